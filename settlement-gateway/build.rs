@@ -1,4 +1,5 @@
-//! Pages are part of the program: it is built anew when their folders get or lose a file.
+//! Build script. The web pages are embedded in the binary, so it is rebuilt when a file is added to
+//! or removed from their directories.
 
 fn main() {
     println!("cargo::rerun-if-changed=checkout");

@@ -63,10 +63,10 @@ use tokio::task::{JoinError, JoinHandle, JoinSet};
 use tokio::time::MissedTickBehavior;
 use tokio_util::sync::CancellationToken;
 
-/// In-flight requests get the shutdown timeout divided by this.
+/// Divisor of the shutdown timeout that gives the time allowed for in-flight HTTP requests.
 const REQUEST_DRAIN_DIVISOR: u32 = 2;
-/// Each short shutdown step, such as closing connections or publishing signed records, gets the
-/// shutdown timeout divided by this.
+/// Divisor of the shutdown timeout that gives the time allowed for each short shutdown step, such
+/// as closing connections or publishing signed records.
 const SHUTDOWN_STEP_DIVISOR: u32 = 8;
 
 /// An initialised gateway with bound listeners, ready to run.
@@ -187,7 +187,7 @@ pub async fn build_with_options(
         },
         free_bytes_min: FREE_BYTES_MIN,
     };
-    // Both stores of a large bank take seconds to open, so they open side by side.
+    // Open the journal and the mesh node's store concurrently: each takes seconds for a large bank.
     let opening = open_journal(store, &home, &network, number, copies, clock.clone());
     let controls = vec![Control::Filter { bank: number, full_sync }, Control::KeepOutbox];
     let (opened, (daemon, listener, node)) = open_with_node(opening, node, controls).await?;
@@ -232,7 +232,8 @@ pub async fn build_with_options(
         loaded_bank,
         Arc::clone(&keys),
         Arc::clone(&journal),
-        // If the publisher has stopped, the next start continues from its cursor.
+        // A send error means that the publisher task has stopped. The next start publishes these
+        // records from the journal.
         Arc::new(move |publication| drop(publish.blocking_send(publication))),
         Arc::clone(&monitor),
         high_water.clone(),

@@ -390,7 +390,7 @@ mod tests {
     use hundi_node::client::ClientError;
 
     #[test]
-    fn whoever_does_not_know_whether_money_has_moved_is_told_how_to_find_out() {
+    fn retry_advice_is_added_only_when_outcome_is_unknown() {
         let refused = |status| {
             let error = ClientError::Refused { status, detail: "the journal is away".to_owned() };
             with_retry_advice(error.into(), "look").error.to_string()

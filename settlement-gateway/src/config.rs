@@ -74,13 +74,15 @@ pub struct Config {
 pub struct Options {
     /// The Android app and its integrity policy.
     pub android: android::Android,
-    /// The penalty of new grants.
+    /// For new spending grants: how unsettled payments reduce the largest offline payment that
+    /// payees accept.
     pub penalty: Penalty,
-    /// Trusted authorities and reachable networks of webhooks.
+    /// Certificate authorities that webhook requests trust, and internal networks that they may
+    /// reach.
     pub webhooks: webhooks::Webhooks,
-    /// Providers, currency exchange and plugins.
+    /// External payment providers, currency exchange and payment plugins.
     pub rails: rails::Rails,
-    /// Which unscoped mesh peers get every customer's records.
+    /// Which mesh peers may sync every customer's records, if they request no subset of them.
     pub full_sync: FullSync,
     /// Synchronous copy of the embedded stores, on another disk.
     pub mirror: Option<PathBuf>,

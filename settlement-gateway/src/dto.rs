@@ -80,7 +80,7 @@ pub struct Problem {
     pub request_id: Option<String>,
 }
 
-/// A problem as it is sent.
+/// The JSON body of an error response: the standard problem fields and their extensions.
 pub(crate) type ProblemBody = extended::Extended<Problem, ProblemExtensions>;
 
 #[derive(Serialize, ToSchema)]

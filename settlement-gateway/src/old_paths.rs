@@ -1,6 +1,7 @@
-//! Public module paths of earlier releases, kept so that existing programs compile.
+//! Re-exports under the public module paths of earlier releases, kept so that existing programs
+//! compile.
 //!
-//! The lists are closed: new items are reachable only by their current paths.
+//! Do not extend these lists: new items are reachable only by their current paths.
 
 pub use crate::base::{clock, format as words, payment_id, time_zone as zone};
 pub use crate::config::compat as earlier;
@@ -8,7 +9,7 @@ pub use crate::http::public as people;
 pub use crate::recovery::{backup, rebuild, verify as audit};
 pub use crate::storage::stale_marker as newer;
 
-/// Now [`crate::storage::db`].
+/// Former path of [`crate::storage::db`].
 pub mod register {
     #[cfg(any(test, feature = "conformance"))]
     pub use crate::storage::db::conformance;
@@ -18,14 +19,14 @@ pub mod register {
     };
 }
 
-/// Now [`crate::storage::journal`].
+/// Former path of [`crate::storage::journal`].
 pub mod store {
     pub use crate::storage::journal::{
         AccountRow, Both, JournalAndDb, JournalLocation, JournalStore, LockPhase, LockTimes, Place,
         Snapshot, StoreError, Unit, Visit, embedded, open, open_both, open_with_db, postgres,
     };
 
-    /// Now [`crate::conformance`].
+    /// Former path of [`crate::conformance`].
     #[cfg(any(test, feature = "conformance"))]
     pub mod conformance {
         pub use crate::conformance::{
@@ -35,13 +36,13 @@ pub mod store {
     }
 }
 
-/// Now [`crate::telemetry::traces`].
+/// Former path of [`crate::telemetry::traces`].
 pub mod traces {
     pub use crate::config::collector::{BUILT_IN, Collector, ParseCollectorError};
     pub use crate::telemetry::traces::{StartTracesError, Traces};
 }
 
-/// Now [`crate::dto`].
+/// Former path of [`crate::dto`].
 pub mod wire {
     pub use crate::dto::{
         Problem, accounts, books, cases, cash, change_requests as deeds, change_requests,

@@ -94,7 +94,7 @@ pub(crate) struct Service {
     pub(crate) flush: crate::recovery::operations_file::flush::Flush,
     /// The gateway's data directory.
     pub(crate) dir: PathBuf,
-    /// The file that mirrors the embedded stores, if any.
+    /// Path of the file that holds a copy of the embedded databases, if one is configured.
     pub(crate) mirror: Option<PathBuf>,
     /// Ensures that only one backup runs at a time.
     pub(crate) backups: Mutex<()>,
@@ -180,7 +180,7 @@ where
     pasted::parse(text).map_err(wrong)
 }
 
-/// Parses a device ID (author) and checks that its bank number is that of this gateway's bank.
+/// Parses a device ID (`AuthorId`) and checks that the device belongs to this gateway's bank.
 fn parse_author(shared: &Service, text: &str) -> Result<AuthorId, Problem> {
     let author: AuthorId = parse(text, "author (BANK-KEY, as `hundi id` prints it)")?;
     if author.bank == shared.number {
@@ -226,7 +226,7 @@ mod tests {
     use tokio::runtime::Builder;
 
     #[test]
-    fn what_nobody_waits_for_any_more_is_not_begun() {
+    fn dropping_future_cancels_queued_blocking_work() {
         // With a single blocking thread, the second task queues behind the first.
         let runtime = Builder::new_current_thread().max_blocking_threads(1).build().unwrap();
         let (done, wait) = mpsc::channel::<()>();

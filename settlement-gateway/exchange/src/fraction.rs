@@ -2,7 +2,8 @@
 
 use num_bigint::BigUint;
 
-/// A positive rational number. It is not reduced: a rate is the product of only a few short literals.
+/// A positive rational number. It is never reduced to lowest terms, because a rate is the product
+/// of only a few short literals.
 #[derive(Clone, Debug)]
 pub(crate) struct Fraction {
     numerator: BigUint,
@@ -55,7 +56,8 @@ impl Fraction {
         (&self.numerator * amount + &self.denominator - 1_u8) / &self.denominator
     }
 
-    /// Writes `count` significant digits, rounded half up, without exponent notation.
+    /// Formats the number with `count` significant digits, rounded half up, without exponent
+    /// notation.
     pub(crate) fn significant_digits(&self, count: usize) -> String {
         // Scale until the whole part has more than `count` digits, then round at the first surplus digit.
         let scale = self.denominator.to_string().len() + count;

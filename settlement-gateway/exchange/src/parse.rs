@@ -17,7 +17,8 @@ pub use error::{ParseCause, ParseError};
 
 use crate::Rates;
 
-/// The largest rate file: four times the ECB's full history in XML, which is about 8 MB.
+/// Maximum size of a rate file, in bytes: four times the European Central Bank's full XML history
+/// of about 8 MB.
 pub const FILE_BYTES_MAX: usize = 32 << 20;
 
 pub(crate) fn parse(bytes: &[u8]) -> Result<Rates, ParseError> {
@@ -29,7 +30,8 @@ pub(crate) fn parse(bytes: &[u8]) -> Result<Rates, ParseError> {
     let quotes = match (start.next(), start.find(|character| !character.is_whitespace())) {
         (None, _) => return Err(ParseCause::Empty.into()),
         (Some('<'), _) => xml::read(&text)?,
-        // The title of a spreadsheet may start with a bracket too.
+        // A leading bracket alone does not mean JSON, because a spreadsheet's title may start with
+        // one too.
         (Some('{'), _) | (Some('['), None | Some('{' | ']')) => json::read(&text)?,
         _ => sheet::read(&text)?,
     };

@@ -20,10 +20,11 @@ pub struct Rate {
     pub(crate) value: Fraction,
 }
 
-/// A rate or an amount cannot be calculated. Reject the request: a retry gives the same result.
+/// An error in calculating a rate or an amount. Reject the request, because a retry gives the same
+/// result.
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
 pub enum RateError {
-    /// The code is not that of an ISO 4217 currency with a minor unit.
+    /// The code is not an ISO 4217 currency with a minor unit.
     #[error("{0:?} is not an ISO 4217 currency code; use one such as MYR or USD")]
     UnknownCurrency(String),
     /// The rate file does not quote the currency.

@@ -9,7 +9,7 @@ use crate::{ParseError, Rate, RateError, StaleError, parse, staleness};
 /// The mid rates of one rate file.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Rates {
-    /// Never empty.
+    /// The latest rate of each currency. Never empty.
     pub(crate) listings: BTreeMap<Currency, Listing>,
 }
 
@@ -49,17 +49,19 @@ impl Rates {
         self.dates().min().unwrap_or_default()
     }
 
-    /// Lists the ISO codes in alphabetical order, including the base.
+    /// Lists the ISO currency codes in alphabetical order, including the base currency.
     pub fn currencies(&self) -> Vec<String> {
         self.listings.keys().map(|currency| currency.code.to_owned()).collect()
     }
 
-    /// Returns the first second at which the rates are stale. Saturdays and Sundays (UTC) do not count towards the age.
+    /// Returns the Unix time at which the rates become stale. Saturdays and Sundays (UTC) do not
+    /// count towards their age.
     pub fn stale_at(&self, max_age_seconds: u64) -> u64 {
         staleness::stale_at(self.published_at(), max_age_seconds)
     }
 
-    /// Refuses rates from [`stale_at`](Self::stale_at) on, and a table with any rate dated more than a day ahead.
+    /// Fails if `now` has reached [`stale_at`](Self::stale_at), or if any rate is dated more than a
+    /// day in the future.
     pub fn check_fresh(&self, now: u64, max_age_seconds: u64) -> Result<(), StaleError> {
         staleness::check(
             self.published_at(),
@@ -69,7 +71,8 @@ impl Rates {
         )
     }
 
-    /// Returns the exact mid rate between two ISO codes, crossed through the base.
+    /// Returns the exact mid rate between two currencies, computed as a cross rate through the base
+    /// currency.
     pub fn rate(&self, from: &str, to: &str) -> Result<Rate, RateError> {
         let (from, given) = self.find(from)?;
         let (to, received) = self.find(to)?;

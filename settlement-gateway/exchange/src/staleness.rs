@@ -1,11 +1,14 @@
-//! The age of rates, counted on weekdays only because markets publish nothing at weekends. Public holidays count.
+//! The age of exchange rates. Only weekdays count, because markets publish nothing at weekends;
+//! public holidays count as weekdays.
 
 pub(crate) const DAY_SECONDS: u64 = 86_400;
 
-/// East of Greenwich, today's date starts up to 14 hours before it does in UTC.
+/// How far in the future a rate may be dated, in seconds. A local date can start up to 14 hours
+/// before the same date in UTC.
 const AHEAD_SECONDS_MAX: u64 = DAY_SECONDS;
 
-/// The rates must not be used now. Load newer ones, and refuse to quote until then.
+/// An error for rates that are too old or dated in the future. Refuse to quote until valid rates
+/// are loaded.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, thiserror::Error)]
 pub enum StaleError {
     /// The rates are past the staleness limit.
@@ -13,7 +16,7 @@ pub enum StaleError {
     Stale {
         /// The date of the oldest rate, in Unix seconds.
         published_at: u64,
-        /// The first second at which it was stale.
+        /// The time at which that rate became stale, in Unix seconds.
         stale_at: u64,
     },
     /// A rate is dated more than a day ahead.
@@ -37,7 +40,8 @@ pub(crate) fn check(
     if now >= stale_at { Err(StaleError::Stale { published_at: oldest, stale_at }) } else { Ok(()) }
 }
 
-/// Adds weekday seconds to a time. A limit that ends with Friday lasts until Monday starts.
+/// Adds `max_age_seconds` to `published_at`, skipping weekends. A period that runs out at the end
+/// of Friday lasts until the start of Monday.
 pub(crate) fn stale_at(published_at: u64, max_age_seconds: u64) -> u64 {
     const DAY: u128 = DAY_SECONDS as u128;
     const WEEK: u128 = 7 * DAY;

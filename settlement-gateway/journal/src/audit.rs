@@ -27,7 +27,7 @@ use seen::{AuditedEntry, AuditedRefund, DoubleSpenders, Grants};
 /// An invariant violation. The first field of each variant is the event number.
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
 pub enum Finding {
-    /// The numbering has a gap or repeats.
+    /// Event numbers have a gap or a duplicate.
     #[error("event {0}: event numbers are not consecutive")]
     Numbering(u64),
     /// Debits and credits of a transaction differ.
@@ -42,10 +42,10 @@ pub enum Finding {
     /// An account that holds money went below zero.
     #[error("event {0}: {account} was overdrawn", account = .1.kind())]
     Overdrawn(u64, Account),
-    /// More was settled under a grant than its limit and guarantee.
+    /// The total settled under a grant exceeds its limit plus the bank's double-spend guarantee.
     #[error("event {0}: more settled under grant {2} of {1} than limit and guarantee (I3)")]
     Insolvent(u64, AuthorId, Serial),
-    /// An entry was paid while it was paid already.
+    /// An already paid entry was paid again.
     #[error("event {0}: entry {1} was settled more than once (I5)")]
     SettledTwice(u64, Hash),
     /// The posted amount or the debited reserve does not match the entry.
@@ -63,7 +63,7 @@ pub enum Finding {
     /// A reserve was not funded with its grant's limit.
     #[error("event {0}: the reserve of grant {2} of {1} was not funded with its limit")]
     Unfunded(u64, AuthorId, Serial),
-    /// A rule of holds was broken.
+    /// An event broke a rule of holds (money in escrow); the text describes the violation.
     #[error("event {0}: {1}")]
     Hold(u64, &'static str),
 }
@@ -71,19 +71,20 @@ pub enum Finding {
 /// The result of an audit.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Report {
-    /// Events seen.
+    /// The number of events audited.
     pub events: u64,
-    /// The journal hash recomputed; compare it with the bank's and with its bulletins.
+    /// The recomputed hash chain over all events. Compare it with the bank's own and published
+    /// hashes.
     pub head: Hash,
-    /// Transactions seen.
+    /// The number of transactions audited.
     pub transactions: u64,
-    /// Entries whose evidence was verified.
+    /// The number of entries whose signature and body were verified.
     pub entries: u64,
-    /// Entries that are settled, provisional payments included.
+    /// The number of settled entries, including provisionally paid ones.
     pub settled: u64,
-    /// Entries whose body has been erased, so that only the header could be verified.
+    /// The number of entries whose body has been erased, so that only the header could be verified.
     pub erased: u64,
-    /// The sum over all accounts per currency: all zero.
+    /// The sum of all account balances per currency. Each must be zero.
     pub sums: BTreeMap<Currency, i128>,
     /// The recomputed non-zero balances, credits positive.
     pub balances: BTreeMap<(Account, Currency), i128>,
@@ -91,7 +92,7 @@ pub struct Report {
     pub findings: Vec<Finding>,
 }
 
-/// A signature with the event that it is in.
+/// A signature awaiting verification, with the number of the event that contains it.
 type PendingSignature = (u64, (PublicKey, Hash, Signature));
 
 /// Signatures that are still to be verified.
@@ -132,16 +133,17 @@ pub struct Auditor {
     /// Includes grants that an entry references but that were never issued.
     grants: Grants,
     contradicted: DoubleSpenders,
-    /// Authors with a checkpoint that the bank signed in a part of the journal that was lost.
+    /// Authors for whom the bank signed a checkpoint in a lost part of the journal.
     told_of: BTreeSet<AuthorId>,
     entries: BTreeMap<Hash, AuditedEntry>,
-    /// This auditor's shard index and the shard count. Only fast-path payments are sharded.
+    /// This auditor's shard index and the shard count. Only payments settled in a single event (the
+    /// fast path) are sharded.
     share: (u64, NonZeroU64),
     received: u64,
     settled: u64,
     /// The total refunded or returned, by original payment.
     returned: BTreeMap<Hash, u64>,
-    /// Entries that are refunds.
+    /// Refund entries, by id.
     refunds: BTreeMap<Hash, AuditedRefund>,
     holds: holds::Holds,
     findings: Vec<Finding>,
@@ -316,7 +318,7 @@ impl Auditor {
         }
     }
 
-    /// The journal hash after the events so far.
+    /// Returns the hash chain over the events audited so far.
     pub fn head(&self) -> Hash {
         self.head
     }
@@ -411,7 +413,7 @@ impl Auditor {
         }
     }
 
-    /// Reports a posting for an unknown entry, if the entry belongs to this shard.
+    /// Reports a posting for an unknown entry, if the entry belongs to this auditor's shard.
     fn report_missing_entry(&mut self, number: u64, entry: Hash) {
         if self.is_in_shard(&entry) {
             self.findings.push(Finding::NoEvidence(number, entry));
@@ -513,9 +515,9 @@ impl Auditor {
         }
     }
 
-    /// Whether a refund may have been settled from its author's grant in a lost part of the
-    /// journal. That settlement stands even if the author also refused the original payment: the
-    /// author then pays twice, and no other party loses money.
+    /// Whether a refund may have been paid from its author's grant in a lost part of the journal.
+    /// That payment stands even if the author also refused the original payment: the author then
+    /// pays twice, and no other party loses money.
     fn was_settled_before_restore(&mut self, original: &Hash, refund: &Hash) -> bool {
         if !self.keys.contains(&Key::Return(*original)) {
             return false;

@@ -1,9 +1,8 @@
 //! The bank state machine: state, event application, queries and snapshots.
 //!
-//! [`Bank::handle`] decides events from the input and the state, applies each at once, and
-//! returns them with what follows from them. [`Bank::apply`] is the only way the state changes,
-//! so that applying the stored events to an empty bank gives the identical state and the
-//! identical journal hash.
+//! [`Bank::handle`] derives events from an input and the current state, applies each at once, and
+//! returns them with the other outputs. [`Bank::apply`] is the only way the state changes, so
+//! applying the stored events to an empty bank gives the identical state and journal hash.
 
 pub use crate::refusal::HandleError;
 
@@ -36,7 +35,8 @@ use hundi_ledger::trust::Trust;
 /// Bank-wide policy settings that are not part of a grant.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct Profile {
-    /// Percent of a grant's guarantee that one payee may get (the loss rule in docs/protocol/protocol.md).
+    /// The percentage of the bank's double-spend guarantee that one payee may receive (the loss
+    /// rule in docs/protocol/protocol.md).
     pub guarantee_per_payee_percent: u8,
 }
 
@@ -61,13 +61,14 @@ pub struct Bank {
     pub(crate) verifier: Verifier,
     /// Cache of Diffie-Hellman secrets between the bank's sealing keys and devices' keys.
     pub(crate) shared: SharedSecrets,
-    /// The network's roots, and this bank's certificates.
+    /// The trust store: the network's root keys and this bank's certificates.
     pub(crate) trust: Arc<Trust>,
     /// Cache of receipts that were already processed.
     pub(crate) taken: ReceiptCache,
     /// Overrides the clock for event timestamps, Unix seconds.
     pub(crate) date: Option<u64>,
-    /// Debts from rebuilds. They are read from the history at the first tick.
+    /// Customer debts left by rebuilding a lost journal. Loaded from the event history at the first
+    /// tick.
     pub(crate) debts: Option<Debts>,
     restored_events: u64,
 }
@@ -79,8 +80,8 @@ impl Bank {
         Self::with_past(network, number, profile, EventHistory::default())
     }
 
-    /// Like [`Bank::new`], with a given history. Its archive may already contain the events that
-    /// are about to be applied.
+    /// Like [`Bank::new`], with a given event history. The history's archive may already contain
+    /// the events that are about to be applied.
     pub fn with_past(
         network: Network,
         number: BankNumber,
@@ -116,12 +117,14 @@ impl Bank {
         bank
     }
 
-    /// Sets the penalty of future renewals. It is configuration: snapshots do not include it.
+    /// Sets the [`Penalty`] (offline limit reduction per unsettled payment) for future grant
+    /// renewals. It is configuration, so snapshots do not include it.
     pub fn set_penalty(&mut self, penalty: Penalty) {
         self.penalty = penalty;
     }
 
-    /// The penalty of future renewals.
+    /// Returns the offline limit reduction per unsettled payment that future grant renewals will
+    /// carry.
     pub fn penalty(&self) -> Penalty {
         self.penalty
     }
@@ -172,7 +175,7 @@ impl Bank {
         self.date.is_some()
     }
 
-    /// Makes the next event and applies it.
+    /// Creates the next event and applies it to the state.
     pub(crate) fn record(
         &mut self,
         now: u64,
@@ -187,7 +190,7 @@ impl Bank {
         event
     }
 
-    /// Whether an enrolled device already uses this sealing key.
+    /// Whether an enrolled device already uses this sealing (encryption) key.
     pub fn knows_sealing_key(&self, key: &SealingKey) -> bool {
         self.sealing.contains(key)
     }
@@ -214,7 +217,7 @@ impl Bank {
         self.state.bank
     }
 
-    /// Number of the last event; 0 before the first.
+    /// Returns the number of the last event, or 0 if there is none.
     pub fn events(&self) -> u64 {
         self.state.number
     }
@@ -225,28 +228,28 @@ impl Bank {
         self.state.time.at(now)
     }
 
-    /// The bank time used for hold expiry. It follows the timestamp override, so an untrusted clock
-    /// does not advance it.
+    /// Returns the time used to expire escrow holds, Unix seconds. It follows the timestamp
+    /// override, so an untrusted clock does not advance it.
     pub fn hold_time(&self, now: u64) -> u64 {
         self.bank_time(self.date.unwrap_or(now))
     }
 
-    /// When the last event was decided, Unix seconds; 0 before the first.
+    /// Returns the timestamp of the last event (Unix seconds), or 0 if there is none.
     pub fn decided_at(&self) -> u64 {
         self.state.at
     }
 
-    /// The journal hash: the head of the chain over all events.
+    /// Returns the journal hash: the latest value of the hash chain over all events.
     pub fn journal_head(&self) -> Hash {
         self.state.head
     }
 
-    /// The current epoch, which the next bulletin will carry.
+    /// Returns the current epoch: the number of the bank's next bulletin (signed heartbeat).
     pub fn epoch(&self) -> u32 {
         self.state.epoch
     }
 
-    /// Its certificates as they were installed: encoded records without item tag.
+    /// Returns the bank's installed certificates, encoded without the leading type tag.
     pub fn certificates(&self) -> &[Vec<u8>] {
         &self.state.certificates
     }
@@ -266,18 +269,18 @@ impl Bank {
         &self.state.authors
     }
 
-    /// The guarantee pool's exposure to a customer, in minor units: outstanding payouts plus the
-    /// unused part of the customer's largest live guarantee.
+    /// Returns what the bank's double-spend guarantee may cost for a customer, in minor units:
+    /// unrecovered payouts plus the unused part of the customer's largest active guarantee.
     pub fn exposure(&self, customer: &CustomerId, currency: Currency) -> i128 {
         self.state.exposure(customer, currency, Amount::ZERO)
     }
 
-    /// Looks up a grant by device key and serial.
+    /// Looks up a grant by device key and serial number.
     pub fn grant(&self, author: &PublicKey, serial: Serial) -> Option<&GrantState> {
         self.state.grant(author, serial)
     }
 
-    /// An entry, by the hash of its header.
+    /// Looks up a log entry by the hash of its header.
     pub fn entry(&self, id: &Hash) -> Option<EntryState> {
         let held = self.state.entries.get(id).cloned();
         held.or_else(|| self.past.entry(&self.network.id(), id))
@@ -293,7 +296,7 @@ impl Bank {
         &self.state.correspondents
     }
 
-    /// The review cases, open and closed, by the author's key.
+    /// Returns the double-spend review cases, open and closed, by device key.
     pub fn cases(&self) -> &BTreeMap<PublicKey, Case> {
         &self.state.cases
     }
@@ -303,8 +306,8 @@ impl Bank {
         self.state.fault.as_ref()
     }
 
-    /// The whole state as bytes: equal exactly when the states are. With [`Bank::restore`] it saves
-    /// replaying events from the beginning.
+    /// Serialises the whole state. Snapshots are equal exactly when the states are. Pass one to
+    /// [`Bank::restore`] to avoid replaying all events.
     pub fn snapshot(&self) -> Vec<u8> {
         let mut bytes = Vec::new();
         encode_state(&self.state, &mut bytes);
@@ -352,12 +355,13 @@ impl Bank {
     }
 }
 
-/// A bank's state at one moment. Authors are shared with the bank until it changes them.
+/// A copy-on-write image of a bank's state. Per-device data is shared with the bank until the bank
+/// changes it.
 #[derive(Debug)]
 pub struct Image(State);
 
 impl Image {
-    /// Number of the last event that it covers.
+    /// Returns the number of the last event that the image includes.
     pub fn last(&self) -> u64 {
         self.0.number
     }
@@ -368,7 +372,8 @@ impl Image {
     }
 }
 
-/// Older releases cannot decode a later format's prefix, so they cannot skip its activation.
+/// Returns the prefix that marks a snapshot's journal format. Older releases fail to decode it, and
+/// so cannot overlook that a newer format is active.
 fn snapshot_prefix(format: u16) -> alloc::string::String {
     alloc::format!("hundi journal format {format}")
 }

@@ -41,12 +41,13 @@ impl Books {
     /// Posts a transaction.
     ///
     /// # Errors
-    /// See [`Overdrawn`]; nothing is changed then.
+    /// Returns [`Overdrawn`] if an account lacks funds. No balance is changed.
     pub fn post(&mut self, transaction: &Transaction) -> Result<(), Overdrawn> {
         self.check(transaction)?;
         let balances = self.balances.entry(transaction.currency()).or_default();
         for posting in transaction.postings() {
-            // Amounts are below 2^48: 2^79 postings would be needed to leave 128 bits.
+            // Cannot overflow: amounts are below 2^48, so exceeding 128 bits would take 2^79
+            // postings.
             match balances.entry(posting.account) {
                 Entry::Vacant(place) => drop(place.insert(posting.signed())),
                 Entry::Occupied(mut place) => {
@@ -61,7 +62,7 @@ impl Books {
         Ok(())
     }
 
-    /// Drops an account's rows if all its balances are zero. Returns whether they are.
+    /// Removes an account's rows if all its balances are zero. Returns whether they were.
     pub(crate) fn forget_if_empty(&mut self, account: Account) -> bool {
         let is_empty = self.balances(account).all(|(_, balance)| balance == 0);
         if is_empty {
@@ -132,7 +133,7 @@ impl Books {
         })
     }
 
-    /// The sum over all accounts per currency: zero, or the books are broken (invariant I4).
+    /// Returns the sum of all account balances per currency. Each must be zero (invariant I4).
     pub fn sums(&self) -> BTreeMap<Currency, i128> {
         let mut sums = BTreeMap::new();
         for row in self.rows() {
@@ -172,7 +173,7 @@ mod tests {
     use hundi_ledger::id::{AuthorId, BankNumber, PublicKey, Serial};
 
     #[test]
-    fn money_is_not_overdrawn_and_an_empty_reserve_is_forgotten() {
+    fn overdraft_is_rejected_and_empty_reserve_is_dropped() {
         let inr = Currency::new("INR").unwrap();
         let customer = Account::Customer(CustomerId([1; 16]));
         let author = AuthorId { bank: BankNumber(1), key: PublicKey([2; 32]) };

@@ -12,11 +12,11 @@ use crate::work::Work;
 use alloc::vec::Vec;
 
 impl Bank {
-    /// Runs [`Bank::decide`] and then [`Bank::sign_checkpoints`] as one unit of work. Suits callers
-    /// that neither batch checkpoints nor sign on another thread.
+    /// Runs [`Bank::decide`] and then [`Bank::sign_checkpoints`], and merges their outputs. Suits
+    /// callers that neither batch checkpoints nor sign on another thread.
     ///
     /// # Errors
-    /// When the input is refused as a whole; nothing has changed then.
+    /// Returns an error if the whole input is rejected. The state is then unchanged.
     pub fn handle(
         &mut self,
         now: u64,
@@ -34,7 +34,7 @@ impl Bank {
     /// as due but not signed.
     ///
     /// # Errors
-    /// When the input is refused as a whole; nothing has changed then.
+    /// Returns an error if the whole input is rejected. The state is then unchanged.
     pub fn decide(
         &mut self,
         now: u64,
@@ -67,8 +67,8 @@ impl Bank {
         self.submit_watched(now, entropy, submission, keys, &mut |_, _| ())
     }
 
-    /// Like [`Bank::submit`], but calls `watch` with the new events after each entry. It may drain
-    /// them to start storing early, but must commit them atomically with the rest.
+    /// Like [`Bank::submit`], but calls `watch` with the new events after each entry. The callback
+    /// may drain them to start storing early, but must commit them atomically with the rest.
     pub fn submit_watched(
         &mut self,
         now: u64,

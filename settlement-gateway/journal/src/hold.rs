@@ -24,7 +24,7 @@ use hundi_ledger::money::Amount;
 
 /// Maximum number of payers in one hold.
 pub const SHARES_MAX: usize = 64;
-/// Maximum number of vouchers in one sheet (fifty printed pages).
+/// Maximum number of vouchers issued in one batch (fifty printed pages).
 pub const VOUCHERS_MAX: u16 = 500;
 
 /// The initiator of a change to a hold.
@@ -34,7 +34,7 @@ pub enum Actor {
     Bank,
     /// A customer.
     Account(CustomerId),
-    /// The staff, with the id of the audit log entry if there is one.
+    /// A staff member, with the id of the audit log entry if there is one.
     Staff(Option<[u8; 16]>),
 }
 
@@ -45,60 +45,60 @@ pub enum Movement {
     Fund(u8),
     /// The payee is paid.
     Capture,
-    /// The voucher at this position in a sheet is paid.
+    /// The voucher at this position in its batch is redeemed.
     Redeem(u16),
-    /// Part of a cover (the funds backing an app's offline tokens) is released to its account.
+    /// Some of the funds that back an app's offline tokens are released to the owner's account.
     Release,
-    /// The payer with this index gets back the rest of an ended hold.
+    /// The hold has ended, and the payer with this index gets its remaining money back.
     Return(u8),
 }
 
 /// The reason why a hold ended.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, BorshSerialize, BorshDeserialize)]
 pub enum Ending {
-    /// The payee was paid, or the sheet or cover is used up.
+    /// The payee was paid, or the funds behind the vouchers or offline tokens are used up.
     Captured,
-    /// It was cancelled.
+    /// The hold was cancelled.
     Voided,
-    /// Its deadline passed.
+    /// The hold's deadline passed.
     Expired,
 }
 
-/// The postings of a hold so far.
+/// A summary of the money paid into and out of a hold so far.
 #[derive(Clone, Debug, Default, PartialEq, Eq, BorshSerialize, BorshDeserialize)]
 pub struct Progress {
     /// Indexes of the payers who have paid in.
     pub funded: BTreeSet<u8>,
     /// Indexes of the payers whose money was returned.
     pub repaid: BTreeSet<u8>,
-    /// Positions of the redeemed vouchers in the sheet.
+    /// Positions of the redeemed vouchers within their batch.
     pub redeemed: BTreeSet<u16>,
     /// Whether the payee was paid.
     pub is_captured: bool,
     /// The balance of the escrow account.
     pub balance: Amount,
-    /// The total that was returned after the end.
+    /// The total returned to payers after the hold ended.
     pub returned: Amount,
 }
 
-/// The state of a hold.
+/// The state of a hold: money set aside in an escrow account.
 #[derive(Clone, Debug, PartialEq, Eq, BorshSerialize, BorshDeserialize)]
 pub struct Hold {
     /// The terms, which never change.
     pub terms: HoldTerms,
-    /// The postings so far.
+    /// The money paid in and out so far.
     pub progress: Progress,
-    /// None while it is open.
+    /// Why the hold ended and who ended it; `None` while it is open.
     pub end: Option<(Ending, Actor)>,
 }
 
 impl Hold {
-    /// The reason why it has ended; none while it is open.
+    /// Returns why the hold ended, or `None` while it is open.
     pub fn ending(&self) -> Option<Ending> {
         self.end.map(|(ending, _)| ending)
     }
 
-    /// Whether the payer with this index has paid in, even if that was returned since.
+    /// Whether the payer with this index has paid in, even if the money was later returned.
     pub fn is_funded_by(&self, payer: usize) -> bool {
         u8::try_from(payer).is_ok_and(|payer| self.progress.funded.contains(&payer))
     }
@@ -112,20 +112,20 @@ impl Hold {
         })
     }
 
-    /// Whether it is a shared bill with every share in escrow.
+    /// Whether the hold is a shared bill with every share in escrow.
     pub(crate) fn is_collected(&self) -> bool {
         matches!(self.terms.purpose, Purpose::Shares { .. })
             && self.terms.total() == Some(self.progress.balance)
     }
 
-    /// Whether nothing more can be captured.
+    /// Whether the hold has nothing left to pay out to a payee.
     pub(crate) fn is_spent(&self) -> bool {
         self.progress.is_captured
             || self.terms.number().is_some() && self.progress.balance.is_zero()
     }
 
-    /// The bank time at which the hold must be concluded. It is 0 (immediately) if a rebuild left
-    /// the hold half finished.
+    /// Returns the time at which the hold must be closed, Unix seconds. It is 0 (immediately) if
+    /// rebuilding the journal left the hold half finished.
     pub(crate) fn due_at(&self) -> Option<u64> {
         if self.end.is_some() || self.is_collected() || self.is_spent() {
             Some(0)
@@ -134,7 +134,7 @@ impl Hold {
         }
     }
 
-    /// The state after an event of this hold; none if the event cannot follow.
+    /// Returns a hold's state after an event, or `None` if the event is invalid in state `before`.
     pub(crate) fn after(
         before: Option<Self>,
         change: &Change,
@@ -167,7 +167,7 @@ impl Hold {
 }
 
 impl Progress {
-    /// Adds a posting; none if it is a duplicate or overdraws the escrow account.
+    /// Applies a posting. Returns `None` if it is a duplicate or overdraws the escrow account.
     fn post(&mut self, movement: Movement, change: i128) -> Option<()> {
         self.balance = amount_of(i128::from(self.balance.minor()) + change)?;
         let is_new = match movement {

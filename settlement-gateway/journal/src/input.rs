@@ -27,34 +27,35 @@ use hundi_ledger::sign::Signer;
 pub struct Keys {
     /// Signs grants and freezes.
     pub issue: Box<dyn Signer>,
-    /// The certificate that names the issuing key.
+    /// The number of the certificate that authorises the `issue` key.
     pub issue_certificate: u16,
-    /// Signs checkpoints and bulletins.
+    /// Signs checkpoints (settlement statements) and bulletins (heartbeats).
     pub settle: Box<dyn Signer>,
-    /// The certificate that names the settling key.
+    /// The number of the certificate that authorises the `settle` key.
     pub settle_certificate: u16,
-    /// Decrypt entry bodies and receipts. The current key comes first, then retired ones.
+    /// The keys that decrypt entry bodies and receipts. The current key comes first, then retired
+    /// ones.
     pub sealing: Vec<Box<dyn Sealer>>,
 }
 
 impl Keys {
-    /// The error of a failed key operation, if any. All outputs since the last clean check must
-    /// then be discarded, neither stored nor sent.
+    /// Returns the error of a failed key operation, if any. The caller must then discard all
+    /// outputs since the last successful check, without storing or sending them.
     pub fn failure(&self) -> Option<String> {
         let failure = self.issue.failure().or_else(|| self.settle.failure());
         failure.or_else(|| self.sealing.iter().find_map(|sealer| sealer.failure()))
     }
 
-    /// One of the bank's sealing keys.
+    /// Looks up one of the bank's decryption keys by its public key.
     pub(crate) fn sealer(&self, public: &SealingKey) -> Option<&dyn Sealer> {
         self.sealing.iter().find(|sealer| sealer.public() == *public).map(|sealer| &**sealer)
     }
 }
 
-/// The terms of a grant to issue; the rest follows from the author and the books.
+/// The terms of a spending grant to issue. The bank fills in the other fields from its own state.
 #[derive(Clone, Debug, PartialEq, Eq, BorshSerialize, BorshDeserialize)]
 pub struct GrantTerms {
-    /// Where the reserve comes from.
+    /// The source of the funds reserved for the grant.
     pub source: Source,
     /// The maximum total of offline payments.
     pub limit: Amount,
@@ -68,22 +69,23 @@ pub struct GrantTerms {
     pub claim_seconds: u32,
     /// The maximum number of unsettled entries that may precede a payment.
     pub unsettled_max: u8,
-    /// Percent that each unsettled entry takes off what may be accepted offline.
+    /// The percentage by which each unsettled entry reduces the amount that payees accept offline.
     pub penalty_percent: u8,
     /// The percentage below which the penalty never reduces the acceptable amount.
     pub penalty_floor_percent: u8,
-    /// Whether this is a bearer grant.
+    /// Whether this is a bearer grant, whose key several people may hold.
     pub bearer: bool,
-    /// Terms on payees and categories, if any.
+    /// Restrictions on payees and spending categories, if any.
     pub policy: Option<Policy>,
-    /// The owner's verified name if the owner wants it shown. It goes into the signed record and
+    /// The owner's verified name, if the owner wants it shown. It goes into the signed grant but
     /// not into the journal.
     pub display_name: Option<Text<NAME_BYTES_MAX>>,
 }
 
 impl GrantTerms {
-    /// The defaults for a prefunded grant of `limit`: 24 hours, seven days to claim,
-    /// ten unsettled, penalty 10 % down to 30 %, no guarantee, cap at the limit.
+    /// Returns default terms for a prefunded grant of `limit`: valid for 24 hours, claimable for
+    /// seven more days, up to ten unsettled entries, a penalty of 10% each down to 30%, no
+    /// double-spend guarantee, and no lower per-payment cap.
     pub fn prefunded(limit: Amount) -> Self {
         Self {
             source: Source::Prefunded,
@@ -102,8 +104,8 @@ impl GrantTerms {
     }
 }
 
-/// An operation on accounts. `reference` makes it happen once: the same operation again changes
-/// nothing, another one under the same reference is refused.
+/// An operation on accounts, made idempotent by `reference`: a repeat changes nothing, and a
+/// different operation with the same reference is rejected.
 #[derive(Clone, Debug, PartialEq, Eq, BorshSerialize, BorshDeserialize)]
 pub struct Operation {
     /// The type of operation and its accounts.
@@ -119,11 +121,11 @@ pub struct Operation {
 /// The operations on accounts (docs/internals/books.md).
 #[derive(Clone, Copy, Debug, PartialEq, Eq, BorshSerialize, BorshDeserialize)]
 pub enum OperationKind {
-    /// Money comes in for a customer.
+    /// Deposits money into a customer's account.
     Fund(CustomerId),
-    /// A customer takes money out.
+    /// Withdraws money from a customer's account.
     Withdraw(CustomerId),
-    /// The bank sets money aside for guarantees.
+    /// Adds funds to the pool that backs the bank's double-spend guarantees.
     Provision,
     /// Writes off all or part of a double spender's debt.
     WriteOff(CustomerId),
@@ -131,7 +133,7 @@ pub enum OperationKind {
     Recover(CustomerId),
     /// Pays another bank the amount owed to it.
     SettleWindow(BankNumber),
-    /// Another bank pays what it owes.
+    /// Receives another bank's payment of what it owes.
     ReceiveWindow(BankNumber),
     /// Pays out reserved funds for a payment that was settled in a lost part of the journal and
     /// never resubmitted.
@@ -150,7 +152,7 @@ pub enum OperationKind {
         /// The account to credit.
         to: CustomerId,
     },
-    /// Withdraws funds from the guarantee pool that no guarantee needs.
+    /// Withdraws surplus funds from the pool that backs the bank's double-spend guarantees.
     TakeBack,
     /// Refunds part of a transfer. All parts together cannot exceed the original. The reference
     /// must be derived with [`part_of`].
@@ -169,15 +171,17 @@ pub struct Refund {
     pub key: [u8; 16],
     /// The transfer that paid the payee.
     pub transfer: [u8; 16],
-    /// For a payment that was held: the transfer that funded the hold. The refund passes back through the escrow account.
+    /// The transfer that funded the hold, if the payment went through escrow. The refund then
+    /// passes back through the escrow account.
     pub funding: Option<[u8; 16]>,
-    /// The refund posts under [`part_of`] the transfer and this number.
+    /// The index of this partial refund. [`part_of`] derives the posting's reference from it and
+    /// `transfer`.
     pub part: u8,
     /// The currency.
     pub currency: Currency,
     /// The amount.
     pub amount: Amount,
-    /// Whether the request named no amount, and so asked for all that was left.
+    /// Whether the request gave no amount, meaning the whole unrefunded remainder.
     pub is_remainder: bool,
 }
 
@@ -202,9 +206,9 @@ pub fn is_part(reference: &[u8; 16]) -> bool {
 /// A command to the bank.
 #[derive(Clone, Debug, PartialEq, Eq, BorshSerialize, BorshDeserialize)]
 pub enum Input {
-    /// Install a certificate of this bank that its root signed, and publish it.
+    /// Install and publish a certificate signed by this bank's root key.
     InstallCertificate {
-        /// The encoded record without item tag.
+        /// The encoded certificate, without the leading type tag.
         record: Vec<u8>,
     },
     /// Open a customer account. Idempotent.
@@ -212,22 +216,23 @@ pub enum Input {
         /// The customer.
         customer: CustomerId,
     },
-    /// Mark two customers as related parties. The guarantee does not cover payments between them.
+    /// Mark two customers as related parties. The bank's double-spend guarantee does not cover
+    /// payments between them.
     Link {
         /// The first customer.
         a: CustomerId,
         /// The second customer.
         b: CustomerId,
     },
-    /// Enrol a key as an author of a customer and issue its enrolment grant.
+    /// Enrol a customer's device key, and issue the enrolment grant that certifies it.
     Enrol {
         /// The device's owner.
         customer: CustomerId,
         /// The signing key.
         key: PublicKey,
-        /// The sealing key.
+        /// The device's encryption key.
         sealing: SealingKey,
-        /// The author's one currency.
+        /// The only currency in which the device can pay.
         currency: Currency,
         /// The verified name if the owner wants it shown.
         display_name: Option<Text<NAME_BYTES_MAX>>,
@@ -241,19 +246,19 @@ pub enum Input {
         /// The terms.
         terms: GrantTerms,
     },
-    /// Issue any grants due under a device's standing limit ([`crate::rules::renewal`]).
-    /// Idempotent.
+    /// Issue any grants that are due under a device's self-renewing offline limit
+    /// ([`crate::rules::renewal`]). Idempotent.
     Renew {
         /// The author's key.
         author: PublicKey,
-        /// The device's standing offline limit.
+        /// The device's self-renewing offline limit.
         standing: RenewalSettings,
         /// Whether the device has just authenticated.
         is_here: bool,
         /// The display name to put in the grants, if any.
         name: Option<Text<NAME_BYTES_MAX>>,
     },
-    /// Freeze an author.
+    /// Freeze a device key, so that payees refuse its payments.
     Freeze {
         /// The author's key.
         author: PublicKey,
@@ -266,31 +271,31 @@ pub enum Input {
         /// Encoded items, with their tags.
         items: Vec<Vec<u8>>,
     },
-    /// Process due deadlines of claims, key disclosures, pending refunds and holds. Send it about
-    /// once a minute.
+    /// Process expired deadlines: for submitting payments and their decryption keys, for pending
+    /// refunds and for holds. Send it about once a minute.
     Tick,
-    /// Sign a bulletin.
+    /// Sign a bulletin: the bank's heartbeat, with its time, freeze-list digest and journal hash.
     Bulletin,
     /// Close the review of a double spend.
     CloseCase {
         /// The author's key.
         author: PublicKey,
-        /// Contested entries that the review decides against, for complicity.
+        /// Disputed payments to reject because their payees were complicit.
         denied: Vec<Hash>,
     },
     /// Resume signing after an operator has investigated a fault.
     Resume,
-    /// Sign clearings for payments not yet reported to another bank ([`crate::rules::clearing`]).
-    /// Repeat until it produces no events.
+    /// Sign clearings (batches of interbank payments) for payments not yet reported to another bank
+    /// ([`crate::rules::clearing`]). Repeat until it produces no events.
     GiveClearings {
         /// The other bank.
         to: BankNumber,
     },
-    /// Import another bank's clearing. Idempotent.
+    /// Import a clearing (batch of interbank payments) from another bank. Idempotent.
     TakeClearing {
-        /// The encoded record without tag.
+        /// The encoded clearing, without the leading type tag.
         record: Vec<u8>,
-        /// Certificates of the bank that signed it, without item tags.
+        /// The signing bank's certificates, encoded without the leading type tag.
         certificates: Vec<Vec<u8>>,
     },
     /// Declare that the journal was restored from a backup. The bank halts, and on resuming skips
@@ -304,9 +309,9 @@ pub enum Input {
     NameAgain {
         /// The author's key.
         author: PublicKey,
-        /// The entries: by sequence number, with their outcomes.
+        /// The entries to list: sequence number, id and outcome.
         names: Vec<(u32, Hash, Outcome)>,
-        /// Number of the last event when they were read.
+        /// The number of the journal's last event at the time `names` was read.
         after: u64,
     },
     /// Compare-and-set: run the operation only if the account still has the balance that the caller
@@ -319,16 +324,17 @@ pub enum Input {
         /// The expected balance, in the operation's currency.
         holds: Amount,
     },
-    /// Activate a journal format, for good. Repeating it does nothing.
+    /// Permanently activate a journal format version. Idempotent.
     RaiseFormat {
-        /// The format.
+        /// The format version.
         version: u16,
     },
     /// Open, capture or void a hold.
     Hold(HoldInput),
-    /// Record a fact, once per id. A stopped bank accepts it too.
+    /// Record a piece of security state, such as a key revocation, once per id. Accepted even while
+    /// the bank is halted.
     Note(Fact),
-    /// Refund part of a transfer, once per key.
+    /// Refund part of a transfer, once per idempotency key.
     Refund(Refund),
     /// Post two transfers in different currencies atomically.
     Exchange(Box<[Operation; 2]>),

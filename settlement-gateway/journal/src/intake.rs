@@ -36,13 +36,14 @@ enum Answer {
         id: Hash,
         duplicate: bool,
     },
-    /// Settled on the fast path. Its outcome can have changed only if it was reloaded into memory.
+    /// A payment settled in one event (the fast path). Its outcome can have changed since only if
+    /// it was reloaded into memory.
     Paid {
         id: Hash,
     },
 }
 
-/// The unanswered items of a submission, grouped by type, each with its index.
+/// The items of a submission that have no verdict yet, grouped by type, each with its index.
 #[derive(Default)]
 struct Batch {
     records: Vec<(usize, Box<SubmittedRecord>)>,
@@ -86,7 +87,8 @@ impl Work<'_> {
         // processed together with their entries.
         let arriving = batch.entries.iter().filter(|_| !batch.receipts.is_empty());
         let arriving: BTreeSet<Hash> = arriving.filter_map(|(_, it)| it.verified_id()).collect();
-        // A blocked key's receipts serve only to decrypt entries, so they go after the entries.
+        // Receipts signed by a blocked key are used only for decryption, so process them after the
+        // entries.
         let stopped = |(_, it): &mut (usize, Box<SignedItem<Signed<Receipt>>>)| match &it.thing {
             SignatureStatus::Verified(receipt) => self.is_blocked(&receipt.signer),
             _ => false,
@@ -108,16 +110,16 @@ impl Work<'_> {
                 _ => None,
             });
         }
-        // Nearly all entries make one event.
+        // Nearly every entry produces exactly one event.
         self.out.events.reserve(batch.entries.len());
         for (at, arrived) in batch.entries {
             let SignedItem { bytes, thing, reading, .. } = *arrived;
             answers[at] = Some(match thing {
                 SignatureStatus::Verified(entry) => {
                     self.reading = reading.map(|reading| (entry.id(), reading));
-                    // A rejected amount stays reserved until the claim deadline; a returned one is
-                    // available at once. So apply a refusal right after its payment, before a
-                    // pending refund or return can spend the payee's credit.
+                    // A rejected amount stays reserved until the grant's claim deadline, but a
+                    // returned one is available at once. So apply a payee's refusal right after its
+                    // payment, before a pending refund or return can spend the payee's credit.
                     let mut refusals = refusals.remove(&entry.id()).unwrap_or_default();
                     if !refusals.is_empty() && !self.is_returnable(&entry) {
                         self.process_refusals(mem::take(&mut refusals), &arriving, &mut answers);
@@ -160,8 +162,8 @@ impl Work<'_> {
         });
     }
 
-    /// The entry that a receipt refuses, if it is one of `arriving`. A refusal that accuses the payer does not count: its
-    /// amount stays in the reserve for other payees.
+    /// Returns the entry that a receipt refuses, if it is in `arriving`. Ignores refusals that
+    /// accuse the payer, because their amounts stay reserved for other payees.
     fn refused_among(
         &mut self,
         receipt: &SignatureStatus<Signed<Receipt>>,
@@ -176,7 +178,8 @@ impl Work<'_> {
         (returns && arriving.contains(&entry)).then_some(entry)
     }
 
-    /// Whether a refused entry can be posted and returned to its payer. An equivocator's reserve is kept for its other payees.
+    /// Whether a refused payment can be posted and then returned to its payer. A double spender's
+    /// reserved funds are kept for its other payees instead.
     fn is_returnable(&mut self, entry: &Verified<Entry>) -> bool {
         let header = entry.header();
         let author = self.state().authors.get(&header.author.key);
@@ -207,7 +210,7 @@ impl Work<'_> {
         self.load_archived_entries(submission);
     }
 
-    /// Loads into the state the entries that preparation read from the archive.
+    /// Inserts into the state the archived entries that were looked up during preprocessing.
     fn load_archived_entries(&mut self, submission: &mut Submission) {
         for piece in &mut submission.pieces {
             if let SubmittedItem::Entry(it) = piece
@@ -328,14 +331,14 @@ impl Work<'_> {
     }
 }
 
-/// Prefixes an encoded proof with its item tag.
+/// Prefixes an encoded double-spend proof with its type tag.
 pub(crate) fn proof_item(proof: &[u8]) -> Vec<u8> {
     let mut item = vec![PROOF_TAG];
     item.extend_from_slice(proof);
     item
 }
 
-/// The item tag of a proof ([`Item`]).
+/// The type tag of a double-spend proof in an encoded [`Item`].
 const PROOF_TAG: u8 = 6;
 
 impl SignedItem<Entry> {
@@ -353,7 +356,8 @@ fn sort(pieces: Vec<SubmittedItem>, answers: &mut [Option<Answer>]) -> Batch {
     let mut batch = Batch::default();
     let mut first: BTreeMap<Hash, usize> = BTreeMap::new();
     let is_repeat = |piece: &SubmittedItem| match piece {
-        // Preparation skips an entry only if it duplicates an earlier or a recorded one.
+        // Preprocessing leaves an entry unverified only if it duplicates an earlier or a recorded
+        // one.
         SubmittedItem::Entry(it) => matches!(it.thing, SignatureStatus::Unverified(_)),
         _ => false,
     };

@@ -1,7 +1,7 @@
 //! Resource limits that bound the memory, waiting time and computation that external input can
 //! cause, each with its rationale.
 
-/// Maximum items per submission, which is one unit of work. Larger batches verify no faster.
+/// Maximum items per submission, which is committed atomically. Larger batches verify no faster.
 pub const ITEMS_PER_SUBMISSION_MAX: usize = 8_192;
 
 /// Minimum items per worker thread. Smaller batches gain little from batch verification.
@@ -11,37 +11,39 @@ pub const PART_ITEMS_MIN: usize = 16;
 /// individual checks.
 pub const VERIFIED_AGAIN_TOGETHER: usize = 64;
 
-/// Grace period after a grant's claim deadline (seven days). During it, a receipt may still supply
-/// the decryption key of an entry that arrived in time.
+/// Grace period after a grant's deadline for submitting payments (seven days). During it, a receipt
+/// may still supply the decryption key of an entry that arrived in time.
 pub const DISCLOSURE_SECONDS: u64 = 7 * 24 * 3_600;
 
 /// Seconds that a refund waits for its original payment or for funds. It equals a grant's default
-/// lifetime plus claim period, after which the original cannot arrive.
+/// lifetime plus the time allowed for submitting payments, after which the original cannot arrive.
 pub const REFUND_WAIT_SECONDS: u64 = 8 * 24 * 3_600;
 
 /// Maximum pending entries per author: undecrypted payments and waiting refunds. Payees submit
-/// receipts with their entries, so an honest author stays near zero. 256 is four relay windows.
+/// receipts with their entries, so an honest author stays near zero. This is four times the number
+/// of unsettled entries that relays carry per author.
 pub const UNDECIDED_PER_AUTHOR_MAX: usize = 256;
 
 /// Maximum payments in suspense plus pending refunds per author, beyond which further payments to
-/// unenrolled keys are deferred. Each is scanned when claims end. Payees are normally enrolled, so
-/// several occur only if the journal has lost enrolments.
+/// unenrolled keys are deferred. Each is scanned when a grant's claim period ends. Payees are
+/// normally enrolled, so several occur only if the journal has lost enrolments.
 pub const SUSPENDED_PER_AUTHOR_MAX: usize = 1_024;
 
 /// Maximum entries recorded for an author after its first double spend, so that one key cannot fill
-/// the store. Further entries get the proof in response and are not recorded. Payments that precede
-/// the conflict are exempt: they fill at most one relay window, because checkpoints stop raising
-/// `carry_to`.
+/// the store. Further entries get the double-spend proof in response and are not recorded. Payments
+/// that precede the conflict are exempt: they are bounded, because checkpoints stop raising
+/// `carry_to`, the highest sequence number that relays carry.
 pub const AFTER_PROOF_PER_AUTHOR_MAX: usize = 1_024;
 
-/// Maximum unfinished entries per author before entries beyond the relay window (`carry_to`) are
-/// deferred. It is doubled for those that come next in the log. Honest payees hold such entries
-/// only after a restore from backup; 16 windows cover a long gap, and submitting the payee's
-/// checkpoint makes more room.
+/// Maximum unfinished entries per author before entries above `carry_to` (the highest sequence
+/// number that relays carry) are deferred. It is doubled for entries that come next in the log.
+/// Honest payees hold such entries only after a restore from backup. This is 16 times what relays
+/// carry, which covers a long gap, and submitting the payee's checkpoint makes more room.
 pub const BEYOND_WINDOW_PER_AUTHOR_MAX: usize = 1_024;
 
-/// Maximum outcomes retained per author for checkpoints. It exceeds one checkpoint's capacity, so
-/// that a frequent payer can resume paying as soon as some claim periods end.
+/// Maximum payment outcomes retained per author for listing in checkpoints. It exceeds one
+/// checkpoint's capacity, so that a frequent payer can resume paying as soon as some grants' claim
+/// periods end.
 pub const NAMED_PER_AUTHOR_MAX: usize = 2 * hundi_ledger::limits::NAMES_MAX;
 
 /// Maximum receipts recorded per entry, since every reload reads them all. An honest payee signs
@@ -49,30 +51,31 @@ pub const NAMED_PER_AUTHOR_MAX: usize = 2 * hundi_ledger::limits::NAMES_MAX;
 /// exempt.
 pub const RECEIPTS_PER_ENTRY_MAX: usize = 4;
 
-/// Maximum buffered receipts per signer whose entries have not arrived; one merchant's cache.
+/// Maximum receipts buffered per signer while their entries have not arrived. Sized for one
+/// merchant's receipt cache.
 pub const WAITING_RECEIPTS_PER_SIGNER_MAX: usize = 128;
 
 /// Maximum buffered receipts per entry. Leaves room for the real payee beside a few impostors.
 pub const WAITING_RECEIPTS_PER_ENTRY_MAX: usize = 4;
 
-/// Number of recent checkpoint ids (per author) and bulletin ids retained, to detect two different
-/// records with one version number.
+/// Number of recent checkpoint ids (per author) and bulletin (heartbeat) ids retained, to detect
+/// two different records with the same version number.
 pub const REMEMBERED_VERSIONS: usize = 16;
 
-/// Checkpoint numbers skipped after a rebuild, in case unrecovered checkpoints used them.
-/// Exhausting them would take an hour of continuous payments with no checkpoint recovered.
+/// Checkpoint numbers skipped after rebuilding a lost journal, in case unrecovered checkpoints used
+/// them. Exhausting them would take an hour of continuous payments with no checkpoint recovered.
 pub const UNSEEN_CHECKPOINTS: u32 = 1_024;
 
-/// Epochs skipped after a restore, in addition to those elapsed since the backup. Each gateway
-/// start and each freeze uses one.
+/// Epochs (heartbeat numbers) skipped after a restore, in addition to those elapsed since the
+/// backup. Each gateway start and each freeze uses one.
 pub const UNSEEN_EPOCHS: u32 = 64;
 
 /// Cap on the assumed age of a backup. A restore skips record numbers in proportion to that age, so
 /// a clock far ahead could otherwise exhaust them.
 pub const COPY_SECONDS_MAX: u64 = 366 * 24 * 3_600;
 
-/// Maximum unknown bank-signed records collected during one halt: about one per device of a small
-/// bank. Any further record halts the bank again after it resumes.
+/// Maximum bank-signed records missing from the journal that are collected during one safety halt:
+/// about one per device of a small bank. Any further record halts the bank again after it resumes.
 pub const FAULT_RECORDS_MAX: usize = 16_384;
 
 /// Size of each of the receipt cache's two generations, at 32 bytes per receipt. It covers a full
@@ -90,11 +93,12 @@ pub const TRANSACTIONS_PER_EVENT_MAX: usize = 8;
 /// Maximum size of an event when decoding, in bytes: one item plus its envelope.
 pub const EVENT_BYTES_MAX: usize = 2 * hundi_ledger::limits::ITEM_BYTES_MAX;
 
-/// Maximum clearings signed per call. Each is an event of up to 16 KiB.
+/// Maximum clearings (batches of interbank payments) signed per call. Each is an event of up to 16
+/// KiB.
 pub const CLEARINGS_AT_ONCE: usize = 64;
 
-/// The percentage of a customer's guarantee that one payee may receive across all double-spend
-/// cases, so that no single payee exhausts it.
+/// The percentage of the bank's double-spend guarantee for one customer that a single payee may
+/// receive across all cases, so that no payee exhausts it.
 pub const GUARANTEE_PER_PAYEE_PERCENT: u8 = 50;
 
 const _: () = assert!(ITEMS_PER_SUBMISSION_MAX >= hundi_ledger::limits::CARRY_WINDOW as usize);
@@ -103,5 +107,5 @@ const _: () = assert!(
     "an honest window never meets the bound"
 );
 
-/// Maximum holds expired per tick, so that a backlog does not stall payments.
+/// Maximum escrow holds expired per tick, so that a backlog does not stall payments.
 pub const EXPIRIES_PER_TICK_MAX: usize = 1_000;

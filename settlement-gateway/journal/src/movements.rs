@@ -25,7 +25,7 @@ pub struct Movement {
     pub at: u64,
     /// The transaction's key, which identifies its cause.
     pub key: Key,
-    /// The device whose entry moved it, and the entry's sequence number.
+    /// For an offline payment or refund, the signing device and the entry's sequence number.
     pub entry: Option<(PublicKey, u32)>,
     /// Whether this is a refund or return of an offline payment.
     pub is_refund: bool,
@@ -33,34 +33,34 @@ pub struct Movement {
     pub change: i128,
     /// The resulting balance, in minor units.
     pub balance: i128,
-    /// The counterparty account; the one with the largest posting if there are several. For a
-    /// clearing, the other bank's account.
+    /// The counterparty account; the one with the largest posting if there are several. For an
+    /// interbank payment, the other bank's account.
     pub other: Option<Account>,
 }
 
-/// A customer's movements within a time range.
+/// A customer's balance changes within a time range.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct Period {
     /// The opening balance, in minor units.
     pub opening: i128,
     /// The closing balance, in minor units.
     pub closing: i128,
-    /// Oldest first.
+    /// The balance changes, oldest first.
     pub movements: Vec<Movement>,
 }
 
-/// The net effect on one balance of a run of events that are all later than some time. With it, a
-/// query for a period up to that time does not read those events again.
+/// The cached net balance change of a range of events that are all later than `after`. A query for
+/// a period that ends by then need not read those events again.
 #[derive(Clone, Copy, Debug)]
 pub struct LaterEvents {
-    /// Unix seconds.
+    /// All events in the range are later than this time, Unix seconds.
     after: u64,
     first: u64,
     last: u64,
     change: i128,
 }
 
-/// A point-in-time query of a customer's movements. It does not block the bank.
+/// A point-in-time query of a customer's balance changes. It does not block the bank.
 #[derive(Debug)]
 pub struct Movements {
     past: EventHistory,
@@ -74,7 +74,7 @@ pub struct Movements {
 }
 
 impl Bank {
-    /// A customer's movements in one currency.
+    /// Prepares a query of a customer's balance changes in one currency.
     pub fn movements(&self, customer: CustomerId, currency: Currency) -> Movements {
         let held = self.customers().get(&customer);
         let devices: BTreeSet<PublicKey> = held.map(|it| it.authors.clone()).unwrap_or_default();
@@ -99,8 +99,9 @@ impl Movements {
         self.between_skipping(from, to, None).0
     }
 
-    /// Like [`Self::between`], and also sums up the events after the period. `known` must come from
-    /// a query for the same customer and currency on the same journal.
+    /// Like [`Self::between`], and also returns the net change after the period, which later calls
+    /// can pass as `known`. `known` must come from a query for the same customer and currency on
+    /// the same journal.
     pub fn between_skipping(
         self,
         from: u64,
@@ -165,7 +166,8 @@ impl Movements {
         (self.period(&found, later), LaterEvents { after: to, first: first_later, last, change })
     }
 
-    /// Works back from the current balance through the period's events and the changes of later ones.
+    /// Computes the period's balances by undoing `later` changes and then the `found` events,
+    /// starting from the current balance.
     fn period(&self, found: &BTreeMap<u64, Event>, mut later: BTreeMap<u64, i128>) -> Period {
         let (mut balance, mut closing, mut movements) = (self.total, None, Vec::new());
         for event in found.values().rev() {
@@ -189,7 +191,7 @@ impl Movements {
         Period { opening: balance, closing: closing.unwrap_or(balance), movements }
     }
 
-    /// See [`Movement`]: `entry` and `is_refund`.
+    /// Returns the `entry` and `is_refund` fields of the [`Movement`] for a transaction key.
     fn moved_by(&self, key: &Key) -> (Option<(PublicKey, u32)>, bool) {
         let (Key::Settle(id) | Key::Refund(id)) = key else {
             return (None, matches!(key, Key::Return(_)));
@@ -236,7 +238,8 @@ impl Movements {
 
     fn other(&self, transaction: &Transaction, change: i128) -> Option<Account> {
         if let Key::Clearing(bank, _) | Key::ClearingPaid(bank, _) = transaction.key() {
-            // A clearing credits several customers at once; they are not each other's counterparty.
+            // One interbank batch credits several customers at once; they are not each other's
+            // counterparty.
             return Some(Account::DueFrom(bank));
         }
         let others = transaction.postings().iter().filter(|posting| {

@@ -4,8 +4,8 @@
 //!
 //! Items are sent in this order: the payer's enrolment grant, needed for decryption; a checkpoint
 //! that lists the entry, so that the device does not relay it; and the entry, unless the payee has
-//! signed a receipt for it. An older entry needs a fresh checkpoint. That also lists neighbouring
-//! entries, so it serves other payees and does not reveal the requester.
+//! signed a receipt for it. An older entry needs a fresh checkpoint, which also lists neighbouring
+//! entries so that it serves other payees and does not reveal the requester.
 
 use crate::bank::Bank;
 use crate::books::account::CustomerId;
@@ -48,7 +48,7 @@ pub struct Payee {
 /// A payee's position in its notification stream.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct Cursor {
-    /// Number of the last event that was looked at.
+    /// The number of the last event scanned for this payee.
     pub told: u64,
     /// Entries to revisit, each with the last event number reported for it. They had no final
     /// outcome, or no checkpoint listed it yet.
@@ -79,15 +79,15 @@ impl Cursor {
 /// An incoming payment to report to its payee.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct IncomingPayment {
-    /// The entry.
+    /// The entry's id.
     pub id: Hash,
-    /// Its header.
+    /// The entry's signed header.
     pub header: SignedHeader,
     /// The settlement outcome.
     pub outcome: Outcome,
     /// The encrypted body; `None` if the payee already has it or the bank has erased it.
     pub body: Option<Vec<u8>>,
-    /// Number of the event that made it durable.
+    /// The number of the event that first stored the entry.
     durable: u64,
 }
 
@@ -110,8 +110,8 @@ pub struct NoticeDelivery {
     /// Payments missing from the latest checkpoint. Pass them to [`EventHistory::around`] to build the
     /// next.
     pub unnamed: Vec<IncomingPayment>,
-    /// The cursor to store once `items` are delivered. Payments in `unnamed` stay open in it, so
-    /// they are retried without blocking later ones.
+    /// The cursor to store once `items` are delivered. It still tracks the payments in `unnamed`,
+    /// so they are retried without blocking later ones.
     pub cursor: Cursor,
 }
 
@@ -130,7 +130,7 @@ impl Bank {
 struct LoadedEntry {
     state: EntryState,
     body: Vec<u8>,
-    /// Number of the last event that gave it an outcome.
+    /// The number of the last event that set the entry's outcome.
     decided: u64,
 }
 
@@ -205,9 +205,9 @@ impl EventHistory {
         NoticeBatch { paid, cursor: Cursor { told: until.max(cursor.told), open }, more }
     }
 
-    /// Collects outcomes for [`crate::input::Input::NameAgain`]: one author's payments `paid`, then
-    /// the other entries in their sequence blocks. `paid` comes first because the checkpoint may
-    /// not fit them all.
+    /// Collects the outcomes to list in a reissued checkpoint ([`crate::input::Input::NameAgain`]):
+    /// one author's payments `paid`, then the other entries in the same blocks of sequence numbers.
+    /// `paid` comes first because the checkpoint may not fit them all.
     pub fn around(
         &self,
         network: &NetworkId,
@@ -290,7 +290,7 @@ fn is_in_time(network: &NetworkId, bytes: &[u8], now: u64) -> bool {
 }
 
 impl IncomingPayment {
-    /// The entry as its author signed it.
+    /// Re-encodes the complete signed entry. Returns `None` if its body is absent.
     fn item(&self, network: &NetworkId) -> Option<Vec<u8>> {
         let SignedHeader { header, signature } = &self.header;
         let bytes = [&header.head()[..], &signature.0, self.body.as_ref()?].concat();
@@ -299,7 +299,8 @@ impl IncomingPayment {
 }
 
 impl Work<'_> {
-    /// Signs a checkpoint that also lists `names`, unless the author changed after event `after`.
+    /// Signs a checkpoint that also lists the outcomes in `names`, unless the author's state
+    /// changed after event `after`.
     pub(crate) fn reissue_checkpoint(
         &mut self,
         key: PublicKey,
@@ -325,8 +326,8 @@ impl Work<'_> {
     }
 }
 
-/// Adds as many outcomes to the draft as fit. Returns `None` unless the first one ends up listed;
-/// the draft may already contain it.
+/// Adds as many outcomes to a draft checkpoint as fit. Returns `None` unless the first outcome ends
+/// up listed; the draft may already contain it.
 fn with_names(mut draft: Checkpoint, names: &[(u32, Hash, Outcome)]) -> Option<Checkpoint> {
     let tag = tags(draft.salt);
     let mut all: BTreeMap<(u32, [u8; 16]), Outcome> =

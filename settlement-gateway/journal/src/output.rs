@@ -18,7 +18,8 @@ use hundi_ledger::record::checkpoint::Outcome;
 pub struct Outputs {
     /// The new events, in order.
     pub events: Vec<Event>,
-    /// One per item of [`crate::input::Input::Submit`], in its order; empty for other inputs.
+    /// One verdict per item of [`crate::input::Input::Submit`], in the same order; empty for other
+    /// inputs.
     pub verdicts: Vec<Verdict>,
     /// Encoded items to publish: grants, checkpoints, freezes, bulletins, certificates, proofs.
     pub records: Vec<Vec<u8>>,
@@ -27,7 +28,7 @@ pub struct Outputs {
 }
 
 impl Outputs {
-    /// Appends the outputs of a later call in the same unit of work.
+    /// Appends the outputs of a later call, to be committed atomically with these.
     pub fn append(&mut self, next: Self) {
         self.events.extend(next.events);
         self.verdicts.extend(next.verdicts);
@@ -39,35 +40,36 @@ impl Outputs {
 /// The bank's answer to one submitted item.
 #[derive(Clone, Debug, PartialEq, Eq, BorshSerialize, BorshDeserialize)]
 pub enum Verdict {
-    /// The entry has a recorded outcome, which every retry returns. A contested entry gets a new
-    /// outcome when its review closes.
+    /// The entry has a recorded outcome, which every retry returns. An entry contested after a
+    /// double spend gets a new outcome when the review closes.
     Decided {
         /// The entry.
         entry: Hash,
         /// The outcome.
         outcome: Outcome,
-        /// Whether it was known before.
+        /// Whether the bank already had the entry.
         duplicate: bool,
-        /// The encoded proof item, if the author has double-spent.
+        /// The encoded double-spend proof against the entry's author, if there is one.
         proof: Option<Vec<u8>>,
     },
-    /// The entry is durable at the bank and not decided yet. Ask again, or send what is missing.
+    /// The bank has stored the entry, but it has no outcome yet. Ask again, or send the missing
+    /// prerequisite.
     Held {
         /// The entry.
         entry: Hash,
         /// The missing prerequisite.
         wants: Prerequisite,
-        /// Whether it was known before.
+        /// Whether the bank already had the entry.
         duplicate: bool,
     },
-    /// A receipt, proof or record of this bank was accepted, or was already known.
+    /// A receipt, double-spend proof or record of this bank was accepted, or was already known.
     Taken {
-        /// Its id.
+        /// The item's id.
         id: Hash,
-        /// Whether it was known before.
+        /// Whether the bank already had the item.
         duplicate: bool,
     },
-    /// Not recorded. Submit it again later.
+    /// The item was not recorded. Submit it again later.
     Later(RetryReason),
     /// Permanently rejected: do not resubmit these bytes. Other entries with the same author and
     /// sequence number are unaffected.
@@ -79,28 +81,28 @@ pub enum Verdict {
 pub enum Prerequisite {
     /// The payee's receipt, which discloses the decryption key.
     Disclosure,
-    /// The original of a refund, or a balance to return it from.
+    /// A refund's original payment, or enough balance to pay the refund.
     Original,
 }
 
 /// The reason why an item was deferred without being recorded.
 #[derive(Clone, Debug, PartialEq, Eq, BorshSerialize, BorshDeserialize)]
 pub enum RetryReason {
-    /// The item belongs to another bank, which alone can decide it.
+    /// The item belongs to another bank, and only that bank can settle it.
     OtherBank,
     /// The author is not enrolled here.
     AuthorUnknown,
-    /// The author has no grant of that serial.
+    /// The author has no grant with the entry's grant serial number.
     GrantUnknown,
     /// A required entry is missing; submit it too. It is the receipt's entry or, after a restore
     /// from backup, a later entry that links this one to a checkpoint.
     EntryUnknown,
     /// A limit in [`crate::limits`] is reached. Includes the proof if the author has double-spent.
     Capacity {
-        /// The proof item.
+        /// The encoded double-spend proof, if any.
         proof: Option<Vec<u8>>,
     },
-    /// A bank record whose certificate is not installed.
+    /// The item is a bank-signed record whose certificate is not installed.
     CertificateUnknown,
     /// The bank has stopped because of a fault.
     Stopped,
@@ -109,11 +111,11 @@ pub enum RetryReason {
 /// The reason why an item is permanently rejected.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, BorshSerialize, BorshDeserialize)]
 pub enum RejectReason {
-    /// Not the encoding of an item.
+    /// The bytes do not decode as an item.
     Malformed,
     /// The signature is invalid, or the signer is not authorised.
     Signature,
-    /// A receipt that this bank cannot read.
+    /// The item is a receipt that this bank cannot decrypt.
     Unreadable,
     /// The receipt is not from the entry's payee, or its key does not decrypt the entry.
     NotPayee,
@@ -122,52 +124,52 @@ pub enum RejectReason {
 /// A notification for WebSocket subscribers, webhooks and staff. Contains only ids and amounts.
 #[derive(Clone, Debug, PartialEq, Eq, BorshSerialize, BorshDeserialize)]
 pub enum Notification {
-    /// An entry got an outcome.
+    /// The bank recorded an outcome for an entry.
     Outcome {
         /// The entry.
         entry: Hash,
-        /// Its author.
+        /// The entry's author.
         author: AuthorId,
-        /// Its sequence number.
+        /// The entry's sequence number.
         sequence: u32,
         /// The outcome.
         outcome: Outcome,
         /// The payee, if the body was decrypted.
         payee: Option<AuthorId>,
-        /// The payment request that it answers, for a payment.
+        /// For a payment, the id of the payee's request that it fulfils.
         request: Option<RequestId>,
-        /// The amount it moves.
+        /// The amount paid or refunded.
         amount: Amount,
         /// The currency.
         currency: Currency,
     },
-    /// An author asks for its next grant; the bank's policy answers with
-    /// [`crate::input::Input::IssueGrant`] or not at all.
+    /// A device requested its next grant. The bank's limit policy may respond with
+    /// [`crate::input::Input::IssueGrant`].
     GrantRequested {
         /// The author.
         author: PublicKey,
         /// The request's sequence number in the author's log.
         sequence: u32,
-        /// The serial that the next grant would have.
+        /// The serial number that the next grant would have.
         serial: Serial,
-        /// The limit asked for.
+        /// The requested offline limit.
         limit: Amount,
     },
     /// A double spend was detected and a review case opened.
     CaseOpened {
         /// The author.
         author: PublicKey,
-        /// Its customer.
+        /// The customer who owns the device.
         customer: CustomerId,
     },
-    /// A review case closed.
+    /// The review of a double spend was closed.
     CaseClosed {
         /// The author.
         author: PublicKey,
     },
-    /// Money was paid for an author of this bank that is not enrolled.
+    /// A payment to an unenrolled key of this bank was posted to a suspense account.
     InSuspense {
-        /// The author.
+        /// The unenrolled payee.
         author: AuthorId,
         /// The amount posted to suspense.
         amount: Amount,

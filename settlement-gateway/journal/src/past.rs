@@ -1,5 +1,5 @@
 //! Event history, indexed by topic. An entry is evicted from memory once it and all its
-//! predecessors are decided. A retry, late receipt, refund or double spend reloads it from its
+//! predecessors have outcomes. A retry, late receipt, refund or double spend reloads it from its
 //! events. Eviction never changes a result.
 //!
 //! Recent events stay in memory until the caller confirms that an [`Archive`] has them, or
@@ -31,19 +31,19 @@ use hundi_ledger::record::clearing::Clearing;
 pub enum Topic {
     /// An entry, by the hash of its header.
     Entry(Hash),
-    /// An author: the events that made its entries or their headers known.
+    /// The events that first recorded this author's entries or their headers.
     Author(PublicKey),
-    /// A customer: the events that moved its online balance.
+    /// The events that changed this customer's online balance.
     Customer(CustomerId),
     /// The reference of an operation.
     Operation([u8; 16]),
-    /// A payee's device: the events that decrypted a payment to it or changed its suspense account.
-    /// Fast-path payments are indexed under the customer instead.
+    /// The events that decrypted a payment to this device or changed its suspense account. Payments
+    /// settled in a single event are indexed under the customer instead.
     Payee(PublicKey),
     /// An [`Event::record_id`].
     Record([u8; 16]),
-    /// The events that a gateway projects into its customer database: opened holds, refunds and
-    /// facts.
+    /// The events that a gateway copies into its customer database: opened holds, refunds and
+    /// security state such as key revocations.
     Projected,
 }
 
@@ -157,7 +157,7 @@ pub trait Archive {
         all.into_iter().rev().filter(|event| event.number > after).take(max).collect()
     }
 
-    /// The lowest limit that the bank has declined for a device
+    /// Returns the lowest offline limit that the bank has declined for a device
     /// ([`crate::rules::renewal::RenewalSettings`]), or zero if none.
     fn refused(&self, author: &PublicKey) -> Amount {
         let _ = author;
@@ -168,9 +168,10 @@ pub trait Archive {
 /// The queryable event history: recent pages in memory and an optional archive. Cheap to clone.
 #[derive(Clone, Default)]
 pub struct EventHistory {
-    /// Oldest first; events are added to the last.
+    /// The pages in memory, oldest first. New events go into the last page.
     pages: Vec<Arc<Page>>,
-    /// Number of the last event: the archive may know of later ones, while a bank replays them.
+    /// The number of the last event added. While a bank replays events, the archive may already
+    /// hold later ones.
     last: u64,
     archive: Option<Arc<dyn Archive + Send + Sync>>,
 }
@@ -298,7 +299,7 @@ impl EventHistory {
         (self.first_in_memory()..=self.last + 1).contains(&archived.until)
     }
 
-    /// All entries of an author.
+    /// Reconstructs all of an author's entries from the event history.
     pub(crate) fn entries_of(
         &self,
         network: &NetworkId,
@@ -404,7 +405,8 @@ impl Bank {
         &self.past
     }
 
-    /// The events since the last call, to be archived by the driver; none when there are none.
+    /// Returns the page of events since the last call, for the caller to archive. `None` if there
+    /// are no new events.
     pub fn turn_page(&mut self) -> Option<Arc<Page>> {
         self.past.turn()
     }
@@ -474,7 +476,7 @@ mod tests {
     use core::cell::Cell;
 
     #[test]
-    fn what_was_read_back_is_read_once_however_much_it_is() {
+    fn entry_cache_loads_each_id_only_once() {
         let (read_back, reads) = (EntryCache::default(), Cell::new(0));
         let read = || {
             reads.set(reads.get() + 1);

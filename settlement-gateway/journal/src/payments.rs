@@ -18,15 +18,15 @@ const READ_AT_ONCE: usize = 256;
 /// A payment or refund that a customer sent or received.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Payment {
-    /// The entry.
+    /// The entry's id.
     pub id: Hash,
     /// The event number. Pass it as `before` to fetch the next page.
     pub event: u64,
-    /// The time at which the bank recorded it, Unix seconds.
+    /// The time at which the bank recorded the payment, Unix seconds.
     pub at: u64,
-    /// Whether the customer has signed it.
+    /// Whether the customer sent the payment, rather than received it.
     pub outgoing: bool,
-    /// The entry as it is now.
+    /// The entry's current state.
     pub entry: EntryState,
 }
 

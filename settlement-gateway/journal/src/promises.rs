@@ -28,8 +28,8 @@ impl Bank {
     }
 }
 
-/// Whether a grant can still be spent. A bearer grant may have several holders, so one holder's log
-/// cannot end it.
+/// Whether a grant can still be spent. Several people may hold a bearer grant's key, so one
+/// holder's log cannot end it.
 fn is_live(author: &Author, state: &GrantState, now: u64) -> bool {
     let grant = &state.grant;
     let is_over = state.ended || state.closed;

@@ -1,13 +1,15 @@
-//! Disaster recovery: rebuilds the books from records held by other nodes. These are the bank's
-//! grants, checkpoints, freezes and bulletins, its devices' entries, and receipts.
+//! Disaster recovery: rebuilds the double-entry books from records held by other nodes. These are
+//! the bank's grants, checkpoints, freezes and bulletins (heartbeats), its devices' entries, and
+//! receipts.
 //!
-//! Outcomes in checkpoints are final. Other entries are decided by the normal rules, as if
+//! Outcomes in checkpoints are final. Other entries are settled by the normal rules, as if
 //! submitted at the time of the latest bulletin. A rebuild works on an empty journal or a restored
 //! backup, and is idempotent.
 //!
 //! Signed records contain neither device ownership nor online operations; [`Accounts`] supplies
 //! those. Timestamps give only an approximate order, so an account that runs short gets a temporary
-//! advance, which is reclaimed at the end. What the account cannot repay becomes its debt.
+//! advance, which is reclaimed at the end. Any amount that the account cannot repay becomes its
+//! debt.
 
 pub mod accounts;
 pub(crate) mod debts;
@@ -46,13 +48,13 @@ use hundi_ledger::trust::VerifiedItem;
 /// Data that a rebuild could not recover.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, thiserror::Error)]
 pub enum Missing {
-    /// An inclusive range of sequence numbers of entries that the bank had decided.
+    /// Entries for which the bank had recorded outcomes, as an inclusive range of sequence numbers.
     #[error("{0}: {entries}", entries = numbered(*.1, *.2))]
     Entries(AuthorId, u32, u32),
-    /// Entries that settled this amount under a live grant.
+    /// Entries that settled this total amount under a grant that is still active.
     #[error("{0}: entries that settled {2} minor units under grant {1}, which stay in its reserve")]
     Settled(AuthorId, Serial, Amount),
-    /// A grant. Nothing under it can be settled.
+    /// A grant, without which no payment made under it can be settled.
     #[error("{0}: grant {1}")]
     Grant(AuthorId, Serial),
     /// The payee's receipt, which is needed to decrypt the entry.
@@ -75,8 +77,8 @@ fn numbered(first: u32, last: u32) -> String {
 /// Prefix of the references of rebuild advances. Other references are random or hashes.
 const ADVANCE: [u8; 8] = *b"advance ";
 
-/// Whether the reference marks a synthetic posting by a rebuild: an advance, a debt, their
-/// repayment, or a correcting transfer.
+/// Whether the reference marks a synthetic posting made while rebuilding the journal: an advance, a
+/// debt, a repayment of either, or a correcting transfer.
 pub fn is_advance(reference: &[u8; 16]) -> bool {
     reference.starts_with(&ADVANCE)
 }
@@ -92,8 +94,8 @@ pub struct Rebuilt {
 }
 
 impl Bank {
-    /// Rebuilds the books from `items`, which may be untrusted. Installs the bank's certificates
-    /// and clears any fault. `entropy` is 32 fresh random bytes.
+    /// Rebuilds a lost journal from `items`, which may be untrusted. Installs the bank's
+    /// certificates and clears any fault. `entropy` is 32 fresh random bytes.
     pub fn rebuild(
         &mut self,
         now: u64,
@@ -105,7 +107,8 @@ impl Bank {
         self.rebuild_with(now, entropy, items, (accounts, &[]), keys)
     }
 
-    /// Like [`Bank::rebuild`], and replays recovery records in their order. It activates the newest format if there are any.
+    /// Like [`Bank::rebuild`], and also replays the exported events `replayed` in order. If there
+    /// are any, it activates the newest journal format.
     pub fn rebuild_with(
         &mut self,
         now: u64,
@@ -139,8 +142,9 @@ impl Bank {
         Rebuilt { outputs, missing }
     }
 
-    /// Registers a key that only receives, ahead of a rebuild that may not find its grant. Payments
-    /// to it would otherwise end in suspense. Signs no grant, and does nothing for a known key.
+    /// Registers a receive-only key before a rebuild that may not find its enrolment grant.
+    /// Payments to it would otherwise go to a suspense account. Signs no grant, and does nothing
+    /// for a known key.
     pub fn admit_payee(
         &mut self,
         now: u64,
@@ -151,7 +155,7 @@ impl Bank {
         if self.authors().contains_key(&key) {
             return Vec::new();
         }
-        // Neither step draws random bytes.
+        // A zero seed is safe: neither step uses randomness.
         let mut work = Work::new(self, now, [0; 32], keys);
         work.open_customer(customer);
         work.admit(customer, key, sealing, currency);
@@ -164,7 +168,7 @@ struct Rebuild<'r, 'w> {
     accounts: &'r Accounts,
     /// The current time, Unix seconds.
     now: u64,
-    /// The bank's clock when the newest bulletin was signed.
+    /// The time of the newest recovered bulletin (the bank's signed heartbeat), Unix seconds.
     until: u64,
     receipts: Vec<Signed<Receipt>>,
     /// Indexes into `receipts` by entry, built on first use.
@@ -177,7 +181,8 @@ struct Rebuild<'r, 'w> {
     refunds: Vec<(Hash, Account)>,
     /// Entries that were settled and are to be returned.
     returns: Vec<Hash>,
-    /// Entries that no checkpoint covers, each with the latest time at which it would be on time.
+    /// Entries that no checkpoint covers, each with the latest arrival time that meets its
+    /// deadline.
     unsaid: Vec<(u64, RecoveredEntry)>,
     /// Items to submit through normal intake at the end.
     rest: Vec<Vec<u8>>,
@@ -226,8 +231,8 @@ impl Work<'_> {
         (found, records.into_iter().map(|(_, item)| item).collect())
     }
 
-    /// Whether an item is this bank's, its authors', or about its authors' entries. Cards are no
-    /// part of the books.
+    /// Whether an item concerns this bank, its devices or their entries. Excludes name cards
+    /// (signed display names), which the journal does not record.
     fn concerns(&self, item: &Item) -> bool {
         let bank = match (item, item.subject()) {
             (Item::Grant(grant), _) if grant.is_card() => return false,
@@ -253,12 +258,13 @@ impl Rebuild<'_, '_> {
         for freeze in logs.values().filter_map(|log| log.freeze.clone()) {
             self.adopt_record(&Item::Freeze(freeze));
         }
-        // Restore the epoch before proofs trigger freezes. A freeze dated too early would make
-        // payees appear to have known of it.
+        // Restore the epoch (heartbeat number) before double-spend proofs trigger freezes. A freeze
+        // dated too early would make payees appear to have known of it.
         if let Some(newest) = records.iter().find(|record| matches!(record, Item::Bulletin(_))) {
             self.adopt_record(newest);
         }
-        // The files also list the postings of each record as plain operations.
+        // The exported files also list each replayed event's postings as plain operations. Skip
+        // those.
         let recorded: BTreeSet<Key> =
             replayed.iter().flat_map(Record::transactions).map(Transaction::key).collect();
         let operations = self
@@ -281,7 +287,8 @@ impl Rebuild<'_, '_> {
         self.work.resume();
         // Balances still include advances, so do not retry other pending work yet.
         self.work.pay_ready();
-        // Payouts from a reserve need its claim period to have ended, so they run after the tick.
+        // Paying out of a grant's reserve requires its claim period to have ended, so do it after
+        // the tick.
         let is_paid_out = |it: &&Operation| matches!(it.kind, OperationKind::PayOut { .. });
         let (paid_out, others): (Vec<_>, Vec<_>) = others.into_iter().partition(is_paid_out);
         others.into_iter().for_each(|operation| self.operate(operation));
@@ -291,7 +298,7 @@ impl Rebuild<'_, '_> {
         self.work.tick();
         paid_out.into_iter().for_each(|operation| self.operate(operation));
         for author in &self.accounts.reviewed {
-            // It is closed already, or there is nothing to close.
+            // An error only means that the review is already closed or was never opened.
             let _closed = self.work.close_case(*author, &[]);
         }
         self.work.close_superseded();
@@ -362,8 +369,8 @@ impl Rebuild<'_, '_> {
         }
     }
 
-    /// Reclaims advances left by earlier releases' rebuilds (up to event `last`), to the extent that the real
-    /// deposits are now recovered.
+    /// Reclaims temporary advances that rebuilds by earlier releases left in place (up to event
+    /// `last`), as far as the real deposits have been recovered.
     fn reclaim_presumed(&mut self, last: u64) {
         let network = self.work.bank.network.id();
         for ((customer, currency), shown) in mem::take(&mut self.shown) {
@@ -435,8 +442,8 @@ impl Rebuild<'_, '_> {
         moved
     }
 
-    /// Reclaims the advances. Those of accounts missing from the accounts file stay outstanding,
-    /// because their deposits are unknown.
+    /// Reclaims the temporary advances made during replay. Advances to accounts missing from the
+    /// accounts file stay outstanding, because their deposits are unknown.
     fn reclaim_advances(&mut self) {
         for ((customer, currency), advanced) in mem::take(&mut self.advanced) {
             let account = Account::Customer(customer);

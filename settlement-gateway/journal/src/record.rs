@@ -12,7 +12,7 @@ use alloc::vec::Vec;
 use hundi_ledger::codec;
 use hundi_ledger::id::NetworkId;
 
-/// An event that a rebuild replays as it was decided.
+/// An exported event, which rebuilding the journal replays unchanged.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Record {
     id: [u8; 16],
@@ -21,7 +21,7 @@ pub struct Record {
 }
 
 impl Record {
-    /// The record of an event, if it needs one.
+    /// Returns the recovery record of an event, or `None` if the event needs none.
     pub fn of(event: &Event) -> Option<Self> {
         Some(Self {
             id: event.record_id()?,
@@ -40,12 +40,12 @@ impl Record {
         &self.transactions
     }
 
-    /// The fact, if the record holds one.
+    /// Returns the security state (such as a key revocation) that the record carries, if any.
     pub fn fact(&self) -> Option<&Fact> {
         if let Change::Noted { fact } = &self.change { Some(fact) } else { None }
     }
 
-    /// The customers' accounts that must exist for it.
+    /// Lists the customer accounts that must exist before the record is replayed.
     pub fn accounts(&self) -> impl Iterator<Item = CustomerId> + '_ {
         let opened =
             if let Change::HoldOpened { hold, .. } = &self.change { Some(hold) } else { None };
@@ -57,14 +57,14 @@ impl Record {
             .filter(|it| EscrowId::of(it).is_none())
     }
 
-    /// The bytes to store, which end with a checksum.
+    /// Serialises the record and appends a checksum.
     pub fn encode(&self) -> Vec<u8> {
         let mut bytes = codec::encode(&(&self.transactions, &self.change));
         bytes.extend(derive_id("checksum", &bytes));
         bytes
     }
 
-    /// Reads stored bytes; none if they are damaged or of a later format.
+    /// Parses a stored record. Returns `None` if it is damaged or of a later format.
     pub fn decode(bytes: &[u8]) -> Option<Self> {
         let (bytes, _) = bytes
             .split_last_chunk()
@@ -76,7 +76,8 @@ impl Record {
 }
 
 impl Event {
-    /// The id of a hold event, refund or fact. Unlike the event's number, it is the same after a rebuild.
+    /// Returns the stable id of a hold event, refund or [`Fact`]. Unlike the event's number, it
+    /// survives rebuilding the journal.
     pub fn record_id(&self) -> Option<[u8; 16]> {
         Some(match &self.change {
             Change::HoldOpened { hold, .. } => opening_id(hold.terms.pot()),
@@ -103,7 +104,7 @@ pub(crate) fn opening_id(pot: EscrowId) -> [u8; 16] {
     derive_id("hold opened", &pot.account().0)
 }
 
-/// A second id of the event that opened a sheet.
+/// Returns the id by which a voucher batch's opening event can be found from the batch number.
 pub(crate) fn sheet_id(number: u32) -> [u8; 16] {
     derive_id("sheet", &number.to_be_bytes())
 }

@@ -30,25 +30,25 @@ pub enum HandleError {
     /// The key was not enrolled.
     #[error(transparent)]
     Enrol(#[from] EnrolError),
-    /// No grant was issued.
+    /// The grant was not issued.
     #[error(transparent)]
     IssueGrant(#[from] IssueGrantError),
     /// The operation was not carried out.
     #[error(transparent)]
     Operate(#[from] OperateError),
-    /// The case stays open.
+    /// The double-spend review was not closed.
     #[error(transparent)]
     CloseCase(#[from] CloseCaseError),
-    /// The clearing was not issued or imported.
+    /// The clearing (batch of interbank payments) was not issued or imported.
     #[error(transparent)]
     Clearing(#[from] ClearingError),
-    /// The hold was not changed.
+    /// The command on an escrow hold was rejected.
     #[error(transparent)]
     Hold(#[from] HoldError),
     /// The input needs journal format 2. Retry after [`crate::input::Input::RaiseFormat`].
     #[error("journal format 2 is not active yet")]
     FormatInactive,
-    /// No format that this release knows can record the input.
+    /// No journal format that this release supports can record the input.
     #[error("the journal cannot record this")]
     Unsupported,
 }
@@ -56,16 +56,17 @@ pub enum HandleError {
 /// Why a certificate was not installed.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, thiserror::Error)]
 pub enum InstallError {
-    /// Not a certificate.
+    /// The bytes do not decode as a certificate.
     #[error(transparent)]
     Decode(#[from] DecodeError),
-    /// Not signed by a root of this network.
+    /// The certificate is not signed by a root key of this network.
     #[error(transparent)]
     Verify(#[from] VerifyError),
     /// The certificate belongs to another bank.
     #[error("the certificate is for another bank")]
     OtherBank,
-    /// It would invalidate records already signed. Have the root sign one with a later bound.
+    /// The certificate would invalidate records already signed under an earlier one. Have the root
+    /// key sign one that keeps the earlier certificate valid for longer.
     #[error(
         "certificate {number} honours certificate {earlier} only up to epoch {epoch_last}, and \
          these books are at {epoch}: have the root sign one with a later bound"
@@ -75,9 +76,9 @@ pub enum InstallError {
         number: u16,
         /// The earlier certificate.
         earlier: u16,
-        /// The last epoch in which the earlier certificate would be valid.
+        /// The last epoch (heartbeat number) in which the earlier certificate would be valid.
         epoch_last: u32,
-        /// The current epoch.
+        /// The bank's current epoch (heartbeat number).
         epoch: u32,
     },
 }
@@ -91,7 +92,8 @@ pub enum OperateError {
     /// The refund exceeds the remaining refundable amount, given here.
     #[error("only {0} minor units are left to refund")]
     Returned(Amount),
-    /// Outstanding guarantees need the pool, except for this amount in minor units.
+    /// The withdrawal would leave too little to back outstanding double-spend guarantees. Holds the
+    /// withdrawable amount, in minor units.
     #[error("guarantees may still need the rest of the pool: {0} minor units can be withdrawn")]
     Needed(i128),
     /// The amount is zero.
@@ -103,11 +105,11 @@ pub enum OperateError {
     /// The account has insufficient funds.
     #[error("insufficient funds in the {} account", .0.kind())]
     Funds(Account),
-    /// The amount exceeds the other bank's debt. Import its clearings first.
+    /// The amount exceeds the other bank's debt. Import its clearings (payment batches) first.
     #[error("bank {0} owes only {1} minor units")]
     Owed(BankNumber, i128),
-    /// The amount includes payments not yet reported in a clearing. Those can still be returned to
-    /// their payers, so the bank could pay twice. Issue a clearing first.
+    /// The amount includes payments not yet reported to the other bank in a clearing. Those can
+    /// still be returned to their payers, so the bank could pay twice. Issue a clearing first.
     #[error("clearings issued to bank {0} cover only {1} minor units")]
     Untold(BankNumber, i128),
     /// The grant has no funds reserved for lost entries, or its claim period has not ended.
@@ -127,17 +129,17 @@ pub enum EnrolError {
     /// The key is weak: its signatures would be ambiguous. Generate another key.
     #[error(transparent)]
     Key(#[from] KeyError),
-    /// The sealing key is of small order. Make another key.
+    /// The encryption key is a small-order curve point. Generate another key.
     #[error("the sealing key is of small order")]
     SealingKey,
-    /// The key is an author of this bank already.
+    /// The key is already enrolled at this bank.
     #[error("this key is enrolled already")]
     Known,
     /// The key was enrolled in a lost part of the journal, and a second enrolment would conflict
     /// with that. Rebuild from the device's records, or generate another key.
     #[error("this key was enrolled in a part of the journal that was lost")]
     Lost,
-    /// The bank has no sealing key to name in grants.
+    /// The bank has no encryption key to put in grants.
     #[error("the bank has no sealing key")]
     NoSealingKey,
 }
@@ -151,53 +153,55 @@ pub enum IssueGrantError {
     /// The author is frozen: enrol a new key.
     #[error("the device is frozen")]
     Frozen,
-    /// Too many grants of the author are alive, or its serials are used up.
+    /// The device has too many active grants, or has used up its grant serial numbers.
     #[error("the device has reached the maximum number of grants")]
     TooMany,
     /// The author's checkpoints have no room to list the outcomes of more payments.
     #[error("the device has paid too often to get another grant now")]
     Crowded {
-        /// The time at which enough claim periods will have ended to make room, Unix seconds.
+        /// The time at which enough older grants' claim periods will have ended to make room, Unix
+        /// seconds.
         until: u32,
     },
-    /// Limit plus guarantee overflows `Amount`.
+    /// The limit plus the double-spend guarantee overflows `Amount`.
     #[error("limit and guarantee together are too large")]
     TooMuch,
     /// The customer's balance does not cover the limit.
     #[error("the balance does not cover the limit")]
     Funds,
-    /// The guarantee pool does not cover another open guarantee.
+    /// The bank's pool for double-spend guarantees is too small to back another one.
     #[error("the guarantee pool does not cover this guarantee")]
     Pool,
     /// The terms fail the grant record's validation.
     #[error(transparent)]
     Terms(#[from] DecodeError),
-    /// The bank has no sealing key to name in grants.
+    /// The bank has no encryption key to put in grants.
     #[error("the bank has no sealing key")]
     NoSealingKey,
 }
 
-/// Why a review stays open.
+/// The reason why a double-spend review could not be closed.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, thiserror::Error)]
 pub enum CloseCaseError {
-    /// There is no open case of this author.
+    /// The device has no open review case.
     #[error("this device has no open case")]
     NotOpen,
-    /// Payees may still claim under a grant of this author. Close it after that time.
+    /// Payees may still submit payments under one of the device's grants. Close the review after
+    /// this time (Unix seconds).
     #[error("payees may still claim until {0} (Unix seconds)")]
     TooEarly(u64),
-    /// An entry to deny is not pending in this case.
+    /// A payment listed for denial is not pending in this review.
     #[error("payment {0} is not pending in this case")]
     NotProvisional(Hash),
 }
 
-/// The reason why a clearing was not issued or imported.
+/// The reason why a clearing (batch of interbank payments) was not issued or imported.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, thiserror::Error)]
 pub enum ClearingError {
     /// The network has no other bank of that number.
     #[error("the network has no other bank {0}")]
     Bank(BankNumber),
-    /// Not a clearing.
+    /// The bytes do not decode as a clearing.
     #[error("not a clearing of this network: {0}")]
     Decode(#[from] DecodeError),
     /// The signature or its certificate is invalid.
@@ -211,7 +215,7 @@ pub enum ClearingError {
     Certificate {
         /// The issuing bank.
         bank: BankNumber,
-        /// Its number.
+        /// The clearing's number.
         number: u32,
     },
     /// The clearing is between two other banks.
@@ -227,9 +231,9 @@ pub enum ClearingError {
     Gap {
         /// The issuing bank.
         bank: BankNumber,
-        /// The next number.
+        /// The number of the next clearing to import.
         expected: u32,
-        /// Its number.
+        /// The number of the submitted clearing.
         given: u32,
     },
     /// A different clearing with this number is already recorded.
@@ -239,7 +243,7 @@ pub enum ClearingError {
     Other {
         /// The issuing bank.
         bank: BankNumber,
-        /// The number.
+        /// The clearing's number.
         number: u32,
     },
     /// This payment already appeared in an earlier clearing.

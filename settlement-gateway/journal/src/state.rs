@@ -36,12 +36,12 @@ use hundi_ledger::record::freeze::FreezeReason;
 use hundi_ledger::record::grant::Grant;
 use hundi_ledger::record::proof::Claim;
 
-/// Where a grant's reserve comes from, and where the rest of it returns.
+/// The source of the funds reserved for a grant. Unspent funds return to it.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, BorshSerialize, BorshDeserialize)]
 pub enum Source {
     /// The customer's online balance.
     Prefunded,
-    /// The bank's credit.
+    /// Credit extended by the bank.
     Credit,
 }
 
@@ -52,7 +52,7 @@ pub enum EntryContent {
     Payment {
         /// The receiving device.
         payee: AuthorId,
-        /// The payee's payment request that this answers.
+        /// The id of the payee's request that this payment fulfils.
         request: RequestId,
     },
     /// A refund.
@@ -87,13 +87,13 @@ impl EntryContent {
 /// An entry's processing status.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, BorshSerialize, BorshDeserialize)]
 pub enum EntryStatus {
-    /// Only its header is known, from a proof.
+    /// Only the entry's header is known, from a double-spend proof.
     HeaderOnly,
     /// Recorded, but not yet decrypted.
     Unopened,
-    /// A refund that waits for its original or for a balance.
+    /// A refund that is waiting for its original payment or for sufficient funds.
     Waiting {
-        /// When it lapses, Unix seconds.
+        /// The time at which the pending refund expires, Unix seconds.
         until: u64,
     },
     /// Affected by a double spend and not yet paid.
@@ -102,9 +102,9 @@ pub enum EntryStatus {
     Provisional {
         /// The beneficiary.
         party: Party,
-        /// From the reserve.
+        /// The amount paid from the payer's reserved funds.
         from_reserve: Amount,
-        /// From the guarantee.
+        /// The amount paid from the bank's double-spend guarantee.
         from_guarantee: Amount,
     },
     /// Settled, rejected or returned.
@@ -122,7 +122,7 @@ impl EntryStatus {
     }
 }
 
-/// The state of one entry at its author's bank.
+/// The state of one log entry at its author's bank.
 #[derive(Clone, Debug, PartialEq, Eq, BorshSerialize, BorshDeserialize)]
 pub struct EntryState {
     /// The header with its signature.
@@ -131,9 +131,10 @@ pub struct EntryState {
     pub claim: Claim,
     /// Hash of the complete bytes first received; none while only the header is known.
     pub bytes: Option<Hash>,
-    /// The encrypted body. Cleared once the entry is decrypted or decided.
+    /// The encrypted body. Cleared once the entry is decrypted or has an outcome.
     pub body: Vec<u8>,
-    /// The number of the event that recorded it, which sets its priority after a double spend.
+    /// The number of the event that recorded the entry. Earlier entries have priority after a
+    /// double spend.
     pub durable: u64,
     /// The body's content, once decrypted.
     pub opened: Option<EntryContent>,
@@ -141,17 +142,19 @@ pub struct EntryState {
     pub standing: EntryStatus,
     /// The ids of the payee's recorded receipts and refusals.
     pub receipts: Vec<Hash>,
-    /// Whether its payee refused it with a signature.
+    /// Whether the payee signed a refusal of the payment.
     pub refused: bool,
-    /// The latest epoch for which the payee declared that it had the full freeze list.
+    /// The latest epoch (bank heartbeat number) for which the payee declared that it had the full
+    /// freeze list.
     pub freezes_epoch: Option<u32>,
     /// The amount paid for this entry under its grant.
     pub paid: Amount,
-    /// The part of `paid` that came from the guarantee. Set when the review closes.
+    /// The part of `paid` that came from the bank's double-spend guarantee. Set when the review
+    /// closes.
     pub from_guarantee: Amount,
     /// The refunds of this payment.
     pub refunds: Refunds,
-    /// Whether a return from the payee's balance is still due.
+    /// Whether the payment must still be returned to the payer, once the payee has the funds.
     pub return_due: bool,
 }
 
@@ -162,41 +165,43 @@ impl EntryState {
     }
 }
 
-/// One grant at its home bank.
+/// The state of a spending grant at the bank that issued it.
 #[derive(Clone, Debug, PartialEq, Eq, BorshSerialize, BorshDeserialize)]
 pub struct GrantState {
     /// The grant, without display name.
     pub grant: Grant,
     /// The id of the signed record.
     pub id: Hash,
-    /// Where the reserve came from.
+    /// The source of the funds reserved for the grant.
     pub source: Source,
-    /// The total paid under the grant, including from the guarantee (invariant I3).
+    /// The total paid under the grant, including from the bank's double-spend guarantee (invariant
+    /// I3).
     pub settled: Amount,
     /// The amount that checkpoints show as settled, but whose entries were lost in a restore. It
     /// stays in the reserve until they are resubmitted.
     pub missing: Amount,
     /// Whether the device has closed the grant, releasing the unspent reserve.
     pub closed: bool,
-    /// The number of releases from the reserve so far.
+    /// The number of times that funds were released from the grant's reserve.
     pub releases: u16,
-    /// Whether the claim deadline has passed.
+    /// Whether the deadline for submitting payments under the grant has passed.
     pub claims_ended: bool,
-    /// Whether the claim deadline has passed and no entry is pending.
+    /// Whether the deadline for submitting payments has passed and no entry is pending.
     pub ended: bool,
-    /// The cumulative spending within the fully decided prefix of the log.
+    /// The cumulative spending under the grant, within the prefix of the log in which every entry
+    /// has an outcome.
     pub frontier_total: Amount,
-    /// The number of entries that are neither decided nor contested.
+    /// The number of the grant's entries that have no outcome yet.
     pub undecided: u32,
-    /// The total of undecided entries, in minor units. Malicious entries can push it past any
-    /// limit.
+    /// The total of the grant's entries that have no outcome yet, in minor units. Malicious entries
+    /// can push it past any limit.
     pub undecided_amount: u128,
 }
 
-/// A freeze in force.
+/// An active freeze of a device.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, BorshSerialize, BorshDeserialize)]
 pub struct FreezeState {
-    /// The first epoch whose bulletin covers the freeze.
+    /// The number of the first bank heartbeat (bulletin) that covers the freeze.
     pub epoch: u32,
     /// The reason for the freeze.
     pub reason: FreezeReason,
@@ -209,7 +214,7 @@ pub struct FreezeState {
 pub struct ListedOutcome {
     /// The outcome.
     pub outcome: Outcome,
-    /// The grant that the entry is under.
+    /// The serial number of the grant under which the entry was made.
     pub serial: Serial,
     /// Whether the entry spends from the grant.
     pub spends: bool,
@@ -220,48 +225,48 @@ pub struct ListedOutcome {
 pub struct Author {
     /// The device's owner.
     pub customer: CustomerId,
-    /// Its X25519 key.
+    /// The device's X25519 encryption key.
     pub sealing: SealingKey,
-    /// Its one currency.
+    /// The only currency in which the device can pay.
     pub currency: Currency,
-    /// Its grants.
+    /// The device's grants, by serial number.
     pub grants: BTreeMap<Serial, Box<GrantState>>,
     /// The ids of in-memory entries by log and sequence number. Conflicting ones are in arrival
     /// order.
     pub index: BTreeMap<(Class, u32), Vec<Hash>>,
-    /// Whether all its entries are pinned in memory, as they are after a double spend.
+    /// Whether all the device's entries are pinned in memory, as they are after a double spend.
     pub whole: bool,
-    /// The last entry of each log's fully decided prefix.
+    /// For each of the device's logs, the last entry up to which all entries have outcomes.
     pub tips: BTreeMap<Class, Claim>,
     /// The outcomes to list in checkpoints, by sequence number and entry.
     pub named: BTreeMap<(u32, Hash), ListedOutcome>,
-    /// Grants with outcomes that overflowed `named`. Checkpoints are marked incomplete until these
-    /// grants' claim periods end.
+    /// Grants with outcomes that did not fit in `named`. Checkpoints are marked incomplete until
+    /// these grants' claim periods end.
     pub unnamed: BTreeSet<Serial>,
-    /// Number of the last checkpoint.
+    /// The number of the device's latest checkpoint.
     pub checkpoint: u32,
     /// Checkpoint numbers above this were skipped after a restore, because lost checkpoints may
     /// have used them. `u32::MAX` if none were skipped.
     pub unseen_above: u32,
-    /// Ids of the last checkpoints by number.
+    /// The ids of the device's recent checkpoints, by number.
     pub checkpoints: BTreeMap<u32, Hash>,
     /// The highest sequence number that relays will forward.
     pub carry_to: u32,
     /// The number of the last event that invalidated checkpoint drafts.
     pub changed: u64,
-    /// The number of the oldest event that still needs a checkpoint.
+    /// The number of the oldest event not yet reported in a checkpoint.
     pub due: Option<u64>,
-    /// The freeze in force.
+    /// The active freeze, if the device is frozen.
     pub freeze: Option<FreezeState>,
-    /// The first proof of a contradiction.
+    /// The first double-spend proof against the device, encoded.
     pub proof: Option<Vec<u8>>,
     /// The number of entries not yet decrypted.
     pub unopened: u32,
-    /// Refunds that wait, and payments that wait in suspense.
+    /// The device's pending refunds, and its payments held in suspense for unenrolled payees.
     pub waiting: BTreeSet<Hash>,
-    /// Entries recorded since the first contradiction.
+    /// The number of entries recorded since the device's first double spend.
     pub after_proof: u32,
-    /// The highest grant serial that may have been used in a lost part of the journal.
+    /// The highest grant serial number that may have been used in a lost part of the journal.
     pub serial_above: Serial,
     /// The first sequence number beyond all recovered checkpoints. Older releases rely on it.
     pub told_until: u32,
@@ -270,20 +275,22 @@ pub struct Author {
 /// The review case for one author's double spend.
 #[derive(Clone, Debug, PartialEq, Eq, BorshSerialize, BorshDeserialize)]
 pub struct Case {
-    /// When it was opened, by bank time.
+    /// The time at which the case was opened, Unix seconds on the bank's jump-resistant clock.
     pub opened: u64,
     /// For each grant, the cumulative spending at which the earliest conflict starts.
     pub lowest: BTreeMap<Serial, Amount>,
-    /// The random seeds that order contested payments, by grant. Drawn after the claim deadline.
+    /// The random seeds that shuffle contested payments, by grant. Generated after the claim
+    /// deadline.
     pub drawn: BTreeMap<Serial, [u8; 32]>,
-    /// When it was closed, Unix seconds.
+    /// The time at which the case was closed, Unix seconds.
     pub closed: Option<u64>,
 }
 
-/// Guarantee payouts for a customer's double spends, in one currency.
+/// The amounts that the bank has paid to victims of a customer's double spends, in one currency.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, BorshSerialize, BorshDeserialize)]
 pub struct GuaranteeUsage {
-    /// Counts against the one guarantee that all grants of the customer share.
+    /// The total paid out. It counts against a single limit (the guarantee) that all the customer's
+    /// grants share.
     pub used: Amount,
     /// The part of `used` that is neither recovered nor written off.
     pub open: Amount,
@@ -291,27 +298,27 @@ pub struct GuaranteeUsage {
     pub under_review: Amount,
 }
 
-/// A customer's devices, related parties and guarantee usage.
+/// A customer's devices, related parties and double-spend payouts.
 #[derive(Clone, Debug, Default, PartialEq, Eq, BorshSerialize, BorshDeserialize)]
 pub struct Customer {
     /// The keys of the customer's devices.
     pub authors: BTreeSet<PublicKey>,
-    /// Related parties. The guarantee does not cover payments to them.
+    /// Related parties. The bank's double-spend guarantee does not cover payments to them.
     pub links: BTreeSet<CustomerId>,
-    /// Guarantees per currency.
+    /// The bank's payouts for this customer's double spends, by currency.
     pub guaranteed: BTreeMap<Currency, GuaranteeUsage>,
-    /// Guarantee payouts per payee across all cases, to enforce the cap per payee.
+    /// The bank's double-spend payouts per payee across all cases, to enforce the cap per payee.
     pub guaranteed_to: BTreeMap<(Currency, Party), Amount>,
 }
 
-/// A receipt that came before its entry.
+/// A receipt that is buffered because it arrived before its entry.
 #[derive(Clone, Debug, PartialEq, Eq, BorshSerialize, BorshDeserialize)]
 pub struct WaitingReceipt {
-    /// Its id.
+    /// The receipt's id.
     pub id: Hash,
     /// The device that signed the receipt.
     pub signer: AuthorId,
-    /// The encoded record.
+    /// The encoded receipt.
     pub record: Vec<u8>,
 }
 
@@ -320,10 +327,11 @@ pub struct WaitingReceipt {
 pub(crate) struct State {
     pub(crate) bank: BankNumber,
     pub(crate) number: u64,
-    /// When the last event was decided, Unix seconds.
+    /// The timestamp of the last event, Unix seconds.
     pub(crate) at: u64,
     pub(crate) head: Hash,
-    /// The current epoch. It exceeds every bulletin's, so the next bulletin covers a new freeze.
+    /// The number of the bank's next heartbeat (bulletin). A new freeze carries it, so that
+    /// heartbeat covers the freeze.
     pub(crate) epoch: u32,
     pub(crate) bulletins: BTreeMap<u32, Hash>,
     pub(crate) certificates: Vec<Vec<u8>>,
@@ -340,18 +348,18 @@ pub(crate) struct State {
     /// Queue of due checkpoints: maps the triggering event's number and the author to the event's
     /// time.
     pub(crate) due: BTreeMap<(u64, PublicKey), u64>,
-    /// Grants' claim deadlines, earliest first.
+    /// Each grant's deadline for submitting payments, earliest first.
     pub(crate) deadlines: BTreeSet<(u64, PublicKey, Serial)>,
     /// Expiry times of pending refunds, earliest first.
     pub(crate) refund_deadlines: BTreeSet<(u64, Hash)>,
     /// Pending refunds, by original payment.
     pub(crate) refunds_waiting: BTreeMap<Hash, BTreeSet<Hash>>,
-    /// Entries whose return is due, by their payee.
+    /// Settled payments that must still be returned to their payers, by payee.
     pub(crate) returns_due: BTreeMap<AuthorId, BTreeSet<Hash>>,
     pub(crate) waiting_receipts: BTreeMap<Hash, Vec<WaitingReceipt>>,
     pub(crate) waiting_per_signer: BTreeMap<AuthorId, u32>,
     pub(crate) fault: Option<Fault>,
-    /// Faults that an operator has looked into.
+    /// The ids of bank-signed records missing from the journal that an operator has acknowledged.
     pub(crate) acknowledged: BTreeSet<Hash>,
     pub(crate) correspondents: BTreeMap<BankNumber, Correspondent>,
     /// Device keys that appear in bank-signed records but whose enrolment is missing from the
@@ -404,7 +412,7 @@ impl State {
         AuthorId { bank: self.bank, key }
     }
 
-    /// The grant that an entry is under, if the bank issued it.
+    /// Looks up a grant by device key and serial number.
     pub(crate) fn grant(&self, key: &PublicKey, serial: Serial) -> Option<&GrantState> {
         self.authors.get(key)?.grants.get(&serial).map(Box::as_ref)
     }
@@ -421,8 +429,9 @@ impl State {
         !self.refund_deadlines.is_empty() || !self.returns_due.is_empty()
     }
 
-    /// The guarantee pool's exposure to a customer, in minor units: outstanding payouts plus the
-    /// unused part of the largest live guarantee, taken to be no less than `at_least`.
+    /// Returns what the bank's double-spend guarantee may cost for a customer, in minor units:
+    /// unrecovered payouts plus the unused part of the largest active guarantee, taken to be no
+    /// less than `at_least`.
     pub(crate) fn exposure(
         &self,
         customer: &CustomerId,
@@ -439,7 +448,8 @@ impl State {
         i128::from(paid.open.minor()) + i128::from(left)
     }
 
-    /// The guarantee pool's total exposure, optionally including a proposed guarantee `with`.
+    /// Returns what all double-spend guarantees may cost the bank, in minor units, optionally
+    /// including a proposed guarantee `with`.
     pub(crate) fn all_exposures(
         &self,
         currency: Currency,
@@ -479,23 +489,25 @@ impl Author {
         }
     }
 
-    /// The last entry of the payment log's fully decided prefix.
+    /// Returns the last entry of the payment log up to which all entries have outcomes.
     pub fn frontier(&self) -> Option<Frontier> {
         let tip = self.tips.get(&Class::Money)?;
         Some(Frontier { sequence: tip.sequence(), hash: tip.id })
     }
 
-    /// The first sequence number after the payment log's fully decided prefix.
+    /// Returns the first sequence number after the prefix of the payment log in which every entry
+    /// has an outcome.
     pub fn undecided_from(&self) -> u32 {
         self.tips.get(&Class::Money).map_or(0, |tip| tip.sequence().saturating_add(1))
     }
 
-    /// The first sequence number of the recently decided entries, which every checkpoint lists.
+    /// Returns the first sequence number of the recently settled or rejected entries, which every
+    /// checkpoint lists.
     pub(crate) fn recent_from(&self) -> u32 {
         self.undecided_from().saturating_sub(NAMES_DECIDED as u32)
     }
 
-    /// Whether `sequence` lies within the log's fully decided prefix.
+    /// Whether `sequence` lies within the prefix of the log in which every entry has an outcome.
     pub(crate) fn is_behind(&self, class: Class, sequence: u32) -> bool {
         self.tips.get(&class).is_some_and(|tip| sequence <= tip.sequence())
     }
@@ -514,11 +526,12 @@ impl Author {
             let mut open = self.index.range((class, next)..=(class, u32::MAX));
             self.index.len() >= most && open.nth(most - 1).is_some()
         };
-        // A double spender's window never grows, unless a checkpoint lost in a restore extended it.
+        // A double spender's `carry_to` limit never grows, unless a checkpoint lost in a restore
+        // raised it.
         (self.proof.is_none() || self.unseen_above != u32::MAX) && !is_crowded()
     }
 
-    /// Whether the entry directly extends a fully decided log.
+    /// Whether the entry directly extends a log in which every entry has an outcome.
     pub(crate) fn is_next(&self, claim: &Claim) -> bool {
         let (class, sequence) = (claim.kind.class(), claim.sequence());
         let follows = match self.tips.get(&class) {
@@ -528,7 +541,8 @@ impl Author {
         follows && self.index.range((class, sequence)..=(class, u32::MAX)).next().is_none()
     }
 
-    /// Whether the decided log has closed this grant or moved on to a later one.
+    /// Whether the settled part of the device's log has closed this grant or moved on to a later
+    /// one.
     pub(crate) fn has_ended(&self, serial: Serial) -> bool {
         self.tips.get(&Class::Money).is_some_and(|tip| {
             tip.serial > serial || tip.serial == serial && tip.kind == Kind::CLOSE
@@ -566,8 +580,8 @@ impl Author {
         }
     }
 
-    /// Extends the log's decided prefix to this entry, and prunes outcomes that need no more
-    /// listing.
+    /// Extends the log's settled prefix to this entry, and prunes outcomes that checkpoints need no
+    /// longer list.
     pub(crate) fn advance_tip(&mut self, claim: Claim) {
         let before = self.recent_from();
         self.tips.insert(claim.kind.class(), claim);
@@ -592,8 +606,8 @@ impl Author {
 }
 
 impl GrantState {
-    /// Whether the reserve is pooled for the victims of a double spend. Bearer grants are not,
-    /// because they have no accountable holder.
+    /// Whether the grant's reserve is pooled for the victims of a double spend. Bearer grants'
+    /// reserves are not, because they have no accountable holder.
     pub(crate) fn is_shared(&self) -> bool {
         self.grant.serial != Serial::ENROLMENT && !self.grant.is_bearer()
     }

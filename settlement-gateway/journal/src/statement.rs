@@ -27,7 +27,7 @@ pub struct Line {
     pub currency: Currency,
     /// The balance change in minor units; negative for a debit.
     pub change: i128,
-    /// The balance after it, in minor units.
+    /// The balance after this transaction, in minor units.
     pub balance: i128,
 }
 

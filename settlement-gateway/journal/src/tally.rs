@@ -1,8 +1,8 @@
-//! Running statistics: entry counts by status, the age of pending entries, open reviews and
-//! guarantee exposure.
+//! Running statistics: entry counts by status, the age of pending entries, open double-spend
+//! reviews and the bank's potential double-spend payouts.
 //!
-//! They affect no decision. The caller feeds in every batch of events, from the start or from a
-//! stored tally, so that queries need not scan all entries.
+//! They do not affect settlement. The caller feeds in every batch of events, from the start or from
+//! a stored tally, so that queries need not scan all entries.
 
 use crate::bank::Bank;
 use crate::books::account::{Account, CustomerId};
@@ -34,12 +34,14 @@ impl PendingEntries {
     }
 }
 
-/// The guarantee pool and its exposure in one currency, in minor units.
+/// The funds backing the bank's double-spend guarantees, and their potential cost, in minor units
+/// of one currency.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, BorshSerialize, BorshDeserialize)]
 pub struct Guarantees {
-    /// The pool's balance.
+    /// The balance of the account that backs the guarantees.
     pub pool: i128,
-    /// Outstanding payouts plus the unused part of each customer's largest live guarantee.
+    /// Unrecovered payouts plus the unused part of each customer's largest active double-spend
+    /// guarantee.
     pub exposure: i128,
 }
 
@@ -130,12 +132,12 @@ impl Tally {
         self.accepted
     }
 
-    /// Entries that have this outcome now.
+    /// Returns the number of entries that currently have this outcome.
     pub fn with_outcome(&self, outcome: Outcome) -> u64 {
         self.outcomes.get(&outcome).copied().unwrap_or(0)
     }
 
-    /// Entries that were rejected, for whatever reason.
+    /// Returns the number of rejected entries, for any reason.
     pub fn rejected(&self) -> u64 {
         let rejected = self.outcomes.iter().filter(|(outcome, _)| {
             !matches!(outcome, Outcome::Settled | Outcome::Contested | Outcome::Returned)
@@ -143,7 +145,7 @@ impl Tally {
         rejected.map(|(_, count)| count).sum()
     }
 
-    /// Entries that have no outcome yet.
+    /// Returns the number of entries that have no outcome yet.
     pub fn waiting(&self) -> u64 {
         self.waiting.since.len() as u64
     }
@@ -153,28 +155,29 @@ impl Tally {
         self.waiting.oldest.first().map(|(at, _)| *at)
     }
 
-    /// Entries that wait for a review to close.
+    /// Returns the number of entries waiting for a double-spend review to close.
     pub fn contested(&self) -> u64 {
         self.contested.since.len() as u64
     }
 
-    /// The arrival time of the oldest contested entry, Unix seconds.
+    /// Returns the arrival time of the oldest entry awaiting a double-spend review, Unix seconds.
     pub fn oldest_contested(&self) -> Option<u64> {
         self.contested.oldest.first().map(|(at, _)| *at)
     }
 
-    /// Reviews that are open.
+    /// Returns the number of open double-spend reviews.
     pub fn reviews(&self) -> u64 {
         self.reviews.len() as u64
     }
 
-    /// Pool balance and exposure for each currency seen so far.
+    /// Returns the backing and potential cost of double-spend guarantees, for each currency seen so
+    /// far.
     pub fn guarantees(&self) -> impl Iterator<Item = (Currency, Guarantees)> + '_ {
         self.guarantees.iter().map(|(currency, guarantees)| (*currency, *guarantees))
     }
 }
 
-/// The currency and customer whose guarantee exposure the change may affect.
+/// Returns the currency and customer whose potential double-spend payout the change may affect.
 fn exposed(change: &Change, bank: &Bank) -> Option<(Currency, CustomerId)> {
     let of_author = |key: &PublicKey| {
         let author = bank.authors().get(key)?;

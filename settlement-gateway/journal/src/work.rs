@@ -46,26 +46,27 @@ pub(crate) struct Work<'a> {
     pub(crate) bank: &'a mut Bank,
     /// The clock reading, Unix seconds.
     pub(crate) now: u64,
-    /// The jump-resistant time used for claim deadlines.
+    /// The jump-resistant time used for deadlines, Unix seconds.
     pub(crate) bank_time: u64,
     pub(crate) keys: &'a Keys,
     pub(crate) out: Outputs,
     /// Credited accounts, whose pending refunds and returns must be retried.
     pub(crate) credited: BTreeSet<Account>,
-    /// Newly decided payments and refunds, whose dependants must be retried.
+    /// Payments and refunds that just got an outcome, whose dependent refunds and returns must be
+    /// retried.
     pub(crate) decided: BTreeSet<Hash>,
-    /// Entries that a receipt or a recovered checkpoint has made decidable.
+    /// Pending entries that a receipt or a recovered checkpoint has unblocked.
     pub(crate) ready: BTreeSet<Hash>,
     /// Authors to whom funds were returned, whose contested payments must be retried.
     pub(crate) refilled: BTreeSet<PublicKey>,
     /// Authors that moved on to a later grant, whose earlier grants must be closed.
     pub(crate) went_on: BTreeSet<PublicKey>,
-    /// Credited accounts that have a debt from a rebuild.
+    /// Newly credited accounts that owe a debt from rebuilding the journal.
     pub(crate) debtors: BTreeSet<(CustomerId, Currency)>,
     /// The cached decryption result of the entry being processed.
     pub(crate) reading: Option<(Hash, Decryption)>,
-    /// The last requester's lowest declined limit, cached so that a run of requests needs one
-    /// lookup.
+    /// The lowest offline limit declined for the last requesting device, cached so that consecutive
+    /// requests need one lookup.
     pub(crate) refused: Option<(PublicKey, Amount)>,
     /// Entries reloaded from history since the last event.
     read_back: EntryCache,
@@ -106,7 +107,7 @@ impl<'a> Work<'a> {
         self.state().entries.get(id).or_else(|| self.read_back.get_or_read(id, read))
     }
 
-    /// Makes an event, applies it, and keeps it for the outputs.
+    /// Creates an event, applies it, and appends it to the outputs.
     pub(crate) fn record(&mut self, change: Change, transactions: Vec<Transaction>) {
         if self.state().waits_for_money() {
             for posting in transactions.iter().flat_map(Transaction::postings) {
@@ -145,7 +146,7 @@ impl<'a> Work<'a> {
         self.out.notifications.push(notification);
     }
 
-    /// 32 fresh bytes of this call's entropy.
+    /// Derives 32 fresh random bytes from this call's entropy.
     pub(crate) fn draw(&mut self) -> [u8; 32] {
         self.drawn += 1;
         let mut hasher = blake3::Hasher::new_derive_key("hundi v1 journal entropy");
@@ -174,7 +175,7 @@ impl<'a> Work<'a> {
         self.state().author_id(key)
     }
 
-    /// Verifies an item by the network's roots and this bank's certificates.
+    /// Verifies an item against the network's root keys and this bank's certificates.
     pub(crate) fn verify(&mut self, item: Item) -> Result<VerifiedItem, VerifyError> {
         let Bank { trust, verifier, .. } = &mut *self.bank;
         trust.verify_with(item, verifier)

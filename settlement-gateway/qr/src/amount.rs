@@ -13,7 +13,7 @@ pub(crate) fn parse(field: &'static str, value: &str, exponent: u32) -> Result<u
     })
 }
 
-/// Parses an amount for which zero means none.
+/// Parses an amount, returning `None` if it is zero.
 pub(crate) fn parse_or_zero(
     field: &'static str,
     value: &str,
@@ -25,7 +25,8 @@ pub(crate) fn parse_or_zero(
     }
 }
 
-/// Writes an amount with two decimals, as the currencies of all writable schemes have.
+/// Formats an amount with two decimals, which is right for the currency of every scheme that can be
+/// written.
 pub(crate) fn write(field: &'static str, minor: u64) -> Result<String, WriteError> {
     if !(1..=AMOUNT_MINOR_MAX).contains(&minor) {
         return Err(WriteError::Amount(field));
@@ -37,7 +38,8 @@ fn to_minor(value: &str, exponent: u32) -> Result<u64, AmountError> {
     match hundi_decimal::parse(value, exponent) {
         Err(DecimalError::NotANumber) => Err(AmountError::NotANumber),
         Err(DecimalError::TooManyDecimals) => Err(AmountError::TooManyDecimals),
-        // "500.00" yen is harmless, but "10.500" rupees may mean ten thousand five hundred.
+        // Reject excess decimals even if they are zeros: "10.500" rupees may mean 10,500. Two are
+        // always allowed, as in "500.00" yen.
         _ if written_places(value) > exponent.max(2) as usize => Err(AmountError::TooManyDecimals),
         Ok(0) => Err(AmountError::Zero),
         Ok(minor) => Ok(minor),

@@ -7,7 +7,7 @@ use crate::Scheme;
 pub struct MerchantCode {
     /// The merchant's accounts, most specific first. Never empty after parsing.
     pub accounts: Vec<MerchantAccount>,
-    /// The merchant's name. A code without one yields the ID of its first account.
+    /// The merchant's name, or the first account's ID if the code has no name.
     pub name: String,
     /// The merchant's city. Empty if the code has none, as in a UPI link.
     pub city: String,
@@ -19,7 +19,7 @@ pub struct MerchantCode {
     pub amount_minor: Option<u64>,
     /// Whether the payer chooses the amount: none is given, or PayNow's flag or UPI's `mam` says so.
     pub is_amount_editable: bool,
-    /// The least that the payer may pay.
+    /// The minimum amount that the payer may pay, in minor units.
     pub min_minor: Option<u64>,
     /// A tip or a convenience fee.
     pub surcharge: Option<Surcharge>,
@@ -36,7 +36,8 @@ pub struct MerchantCode {
 }
 
 impl MerchantCode {
-    /// Adds the mandatory convenience fee, rounding half up. Returns `None` on overflow.
+    /// Returns `amount_minor` plus any mandatory convenience fee, rounded half up. Returns `None`
+    /// on overflow.
     pub fn payable_minor(&self, amount_minor: u64) -> Option<u64> {
         let fee_minor = match self.surcharge {
             None | Some(Surcharge::Tip) => 0,
@@ -50,10 +51,10 @@ impl MerchantCode {
     }
 }
 
-/// The merchant's address in one scheme.
+/// The merchant's account in one payment scheme.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct MerchantAccount {
-    /// The scheme that reaches the account.
+    /// The payment scheme that the account belongs to.
     pub scheme: Scheme,
     /// The DuitNow QR ID, PayNow proxy, UPI address or other merchant ID.
     pub id: String,

@@ -9,7 +9,7 @@ mod write;
 pub(crate) use parse::{local_name, parse};
 pub(crate) use write::write;
 
-/// The tags of the root.
+/// Top-level tags of an EMVCo payload.
 mod tag {
     pub(super) const FORMAT: u8 = 0;
     pub(super) const INITIATION: u8 = 1;
@@ -30,7 +30,7 @@ mod tag {
     pub(super) const CRC: u8 = 63;
     pub(super) const LANGUAGE: u8 = 64;
 
-    // Within the additional data.
+    // Tags within the additional data template.
     pub(super) const BILL_NUMBER: u8 = 1;
     pub(super) const REFERENCE_LABEL: u8 = 5;
     pub(super) const PURPOSE: u8 = 8;
@@ -39,12 +39,13 @@ mod tag {
 /// The tag and length that precede the checksum and are covered by it.
 const CRC_HEADER: &str = "6304";
 
-/// Tells whether the text starts with a payload format indicator.
+/// Returns whether the text starts with EMVCo's payload format indicator.
 pub(crate) fn is_merchant_presented(text: &str) -> bool {
     matches!(text.as_bytes(), [b'0', b'0', b'0', b'2', b'0', b'1'..=b'9', ..])
 }
 
-/// Tells whether the text starts with the Base64 of the consumer-presented indicator, `CPV01`.
+/// Returns whether the text starts with the Base64 of `CPV01`, which marks a consumer-presented
+/// code.
 pub(crate) fn is_consumer_presented(text: &str) -> bool {
     text.starts_with("hQVDUFYw")
 }

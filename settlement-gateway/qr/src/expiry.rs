@@ -11,7 +11,8 @@ const INDIA_OFFSET_SECONDS: i64 = 5 * 3600 + 1800;
 const EPOCH: DateTime = date(1970, 1, 1).at(0, 0, 0, 0);
 const END_OF_DAY: Time = Time::constant(23, 59, 59, 0);
 
-/// Parses `YYYYMMDD`, which includes that day, or `[YY]YYMMDDhhmmss`, in Singapore time.
+/// Parses a PayNow expiry in Singapore time: `YYYYMMDD` (valid to the end of that day) or
+/// `[YY]YYMMDDhhmmss`.
 pub(crate) fn parse_paynow(value: &str) -> Result<u64, ParseError> {
     let full = match value.len() {
         8 => format!("{value}235959"),
@@ -31,9 +32,9 @@ pub(crate) fn write_paynow(unix: u64) -> Result<String, WriteError> {
     Ok(local.strftime(format).to_string())
 }
 
-/// Parses an ISO 8601 time, which is Indian unless it has an offset.
+/// Parses a UPI expiry in ISO 8601, assuming Indian time if it has no offset.
 pub(crate) fn parse_upi(value: &str) -> Result<u64, ParseError> {
-    // Issuers leave the plus of the offset unescaped, so it arrives as a space.
+    // Issuers leave the `+` of the UTC offset unescaped, so URL decoding turns it into a space.
     let restored = match value.rsplit_once(' ') {
         Some((time, offset)) if time.contains(':') => format!("{time}+{offset}"),
         _ => value.to_owned(),
@@ -48,7 +49,8 @@ pub(crate) fn write_upi(unix: u64) -> Result<String, WriteError> {
     Ok(to_local(unix, INDIA_OFFSET_SECONDS)?.strftime("%Y-%m-%dT%H:%M:%S+05:30").to_string())
 }
 
-/// Converts by civil arithmetic, because the common "99991231" is beyond `jiff::Timestamp`.
+/// Converts a local time to Unix seconds. Avoids `jiff::Timestamp`, whose range excludes the common
+/// expiry "99991231".
 fn to_unix(local: DateTime, offset_seconds: i64) -> u64 {
     u64::try_from(local.duration_since(EPOCH).as_secs() - offset_seconds).unwrap_or(0)
 }

@@ -8,9 +8,10 @@ use qrcode::types::QrResult;
 use qrcode::{Color, EcLevel, QrCode, Version};
 use std::io::Write;
 
-/// The margin that ISO 18004 requires.
+/// Width of the blank margin that ISO 18004 requires, in modules (QR code squares).
 const QUIET_ZONE_MODULES: usize = 4;
-/// At one bit per pixel, this makes a module one byte wide.
+/// Width of one module (QR code square), in pixels. At one bit per pixel, a module is exactly one
+/// byte wide.
 const MODULE_PIXELS: u32 = 8;
 const ECI_UTF8: u32 = 26;
 
@@ -64,7 +65,8 @@ fn encode(text: &str) -> Result<QrCode, ImageError> {
     symbol.ok_or(ImageError::TooLong)
 }
 
-/// Declares UTF-8 and forces byte mode. The automatic choice takes some UTF-8 for Shift JIS.
+/// Encodes text in byte mode, declared as UTF-8. Automatic mode selection mistakes some UTF-8 for
+/// Shift JIS.
 fn encode_utf8(text: &str, version: Version) -> QrResult<QrCode> {
     let mut bits = Bits::new(version);
     bits.push_eci_designator(ECI_UTF8)?;

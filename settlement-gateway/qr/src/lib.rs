@@ -21,7 +21,7 @@ pub use image::{png, svg};
 pub use limits::TEXT_BYTES_MAX;
 pub use scheme::Scheme;
 
-/// Tells whether the text looks like an EMVCo code or a UPI link, valid or not.
+/// Returns whether the text looks like an EMVCo code or a UPI link, valid or not.
 pub fn is_foreign(text: &str) -> bool {
     let text = text::trim(text);
     emv::is_merchant_presented(text) || emv::is_consumer_presented(text) || upi::is_link(text)
@@ -40,7 +40,7 @@ pub fn parse(text: &str) -> Result<MerchantCode, ParseError> {
     }
 }
 
-/// Returns the merchant's name in its own script (template 64), if an EMVCo code has one.
+/// Returns the merchant's name in its local writing system (EMVCo tag 64), if the code has one.
 pub fn local_name(text: &str) -> Option<String> {
     (text.len() <= TEXT_BYTES_MAX).then(|| emv::local_name(text::trim(text)))?
 }

@@ -7,7 +7,8 @@ pub enum Scheme {
     DuitNow,
     /// Singapore's national scheme.
     PayNow,
-    /// India's EMVCo code. The ID is a UPI address, or an IFSC followed by an account number.
+    /// India's EMVCo scheme. The account ID is a UPI address, or a bank branch code (IFSC) followed
+    /// by an account number.
     BharatQr,
     /// India's Unified Payments Interface.
     Upi,
@@ -29,7 +30,7 @@ pub enum Scheme {
     Other,
 }
 
-/// The values that every code of a scheme shares.
+/// A payment scheme's country and currency, and its default city and merchant category code.
 pub(crate) struct Market {
     pub(crate) country: &'static str,
     pub(crate) currency: &'static str,
@@ -72,7 +73,7 @@ impl Scheme {
         }
     }
 
-    /// Returns the name for people.
+    /// Returns the display name.
     pub fn name(self) -> &'static str {
         match self {
             Self::DuitNow => "DuitNow",
@@ -90,18 +91,19 @@ impl Scheme {
         }
     }
 
-    /// Finds a scheme by its identifier, in any case.
+    /// Finds a scheme by its identifier, ignoring case.
     pub fn from_id(id: &str) -> Option<Self> {
         Self::ALL.iter().copied().find(|scheme| scheme.id().eq_ignore_ascii_case(id))
     }
 
-    /// Returns the only currency of a scheme that can be written, and `None` for the others.
+    /// Returns the scheme's currency, or `None` if this crate cannot write the scheme's codes.
     pub fn currency(self) -> Option<&'static str> {
         self.market().map(|market| market.currency)
     }
 
     pub(crate) fn market(self) -> Option<Market> {
-        // MCC 5999 is miscellaneous retail. 0000 is usual in PayNow, but marks a person in DuitNow.
+        // Default merchant category codes: 5999 is miscellaneous retail. 0000 is usual in PayNow,
+        // but means an individual in DuitNow.
         let (country, currency, city, mcc) = match self {
             Self::DuitNow | Self::Tng | Self::Boost => ("MY", "MYR", "Kuala Lumpur", 5999),
             Self::PayNow => ("SG", "SGD", "Singapore", 0),

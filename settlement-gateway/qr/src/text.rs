@@ -3,7 +3,7 @@
 use crate::limits::EXCERPT_CHARS_MAX;
 use crate::{ParseError, WriteError};
 
-/// Removes what scanners and clipboards put around a code.
+/// Trims the white space and invisible characters that scanners and clipboards add around a code.
 pub(crate) fn trim(text: &str) -> &str {
     text.trim_matches(|c: char| c.is_whitespace() || is_hidden(c))
 }
@@ -15,7 +15,8 @@ pub(crate) fn clean(text: &str) -> Option<String> {
     (!words.is_empty()).then(|| words.join(" "))
 }
 
-/// Transliterates to printable ASCII and shortens. Returns `None` if nothing is left.
+/// Transliterates to printable ASCII and truncates to `chars_max`. Returns `None` if nothing is
+/// left.
 pub(crate) fn ascii(text: &str, chars_max: usize) -> Option<String> {
     let ascii = clean(&any_ascii::any_ascii(&clean(text)?))?;
     clean(&ascii.chars().take(chars_max).collect::<String>())
@@ -26,7 +27,7 @@ pub(crate) fn excerpt(text: &str) -> String {
     clean(text).unwrap_or_default().chars().take(EXCERPT_CHARS_MAX).collect()
 }
 
-/// Builds the error for an impossible value.
+/// Builds the error for an invalid field value.
 pub(crate) fn invalid(field: &'static str, value: &str) -> ParseError {
     ParseError::Invalid { field, value: excerpt(value) }
 }
@@ -35,7 +36,7 @@ pub(crate) fn is_digits(text: &str) -> bool {
     !text.is_empty() && text.bytes().all(|byte| byte.is_ascii_digit())
 }
 
-/// Tells whether the text is printable ASCII without spaces.
+/// Returns whether the text is non-empty printable ASCII without spaces.
 pub(crate) fn is_identifier(text: &str) -> bool {
     !text.is_empty() && text.bytes().all(|byte| byte.is_ascii_graphic())
 }
@@ -45,7 +46,8 @@ pub(crate) fn mcc(text: &str) -> Option<u16> {
     text.parse().ok().filter(|_| text.len() <= 4 && is_digits(text))
 }
 
-/// Checks a reference for writing. It is never shortened, because the merchant reconciles by it.
+/// Validates a payment reference for writing. An overlong one is an error, because the merchant
+/// needs it intact for reconciliation.
 pub(crate) fn reference(text: Option<&str>, chars_max: usize) -> Result<Option<&str>, WriteError> {
     let Some(text) = text.map(str::trim).filter(|text| !text.is_empty()) else { return Ok(None) };
     let fits = text.len() <= chars_max && text.bytes().all(|byte| matches!(byte, b' '..=b'~'));

@@ -5,20 +5,22 @@ use std::fmt::Debug;
 
 /// A client for one provider. Every call blocks until the reply or the timeout.
 pub trait Adapter: Debug + Send + Sync {
-    /// Returns the reference by which the provider deduplicates a payment. It ends with the ID in
+    /// Returns the reference by which the provider deduplicates a payment, ending with `id` in
     /// hexadecimal. `created_at` is in Unix seconds.
     fn reference(&self, id: &[u8; 16], _created_at: u64) -> String {
         format!("hundi-{:032x}", u128::from_be_bytes(*id))
     }
 
-    /// Sends a payment, or opens a hosted checkout. Repeating it cannot pay twice.
+    /// Sends a payment, or opens a hosted checkout. Idempotent: repeating a request never pays
+    /// twice.
     fn submit(&self, request: &Request) -> Result<Submitted, CallError>;
 
-    /// Reads a payment. `None` means that the provider explicitly does not know the reference.
+    /// Fetches a payment's status. Returns `None` only if the provider states that the reference is
+    /// unknown.
     fn query(&self, lookup: &Lookup) -> Result<Option<Report>, CallError>;
 
     /// Lists at least the payments created in `from..until` (Unix seconds), with one report per
-    /// transaction. `None` if the provider has no such call.
+    /// transaction. Returns `None` if the provider has no listing API.
     fn list(&self, _from: u64, _until: u64) -> Result<Option<Vec<Report>>, CallError> {
         Ok(None)
     }
@@ -52,7 +54,7 @@ pub trait Adapter: Debug + Send + Sync {
     }
 }
 
-/// Extracts the ID from a [reference](Adapter::reference).
+/// Extracts the payment ID from a [reference](Adapter::reference).
 pub fn payment_id(reference: &str) -> Option<[u8; 16]> {
     let hex = reference.get(reference.len().checked_sub(32)?..)?;
     let is_hex = hex.bytes().all(|it| it.is_ascii_hexdigit());
@@ -80,45 +82,46 @@ pub enum Direction {
 /// A payment to submit.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Request {
-    /// See [`Adapter::reference`].
+    /// The payment's idempotency reference, from [`Adapter::reference`].
     pub reference: String,
     /// The amount that the provider pays or collects.
     pub amount: Money,
-    /// The other party.
+    /// The payee, or the payer in the case of a hosted checkout.
     pub destination: Destination,
     /// Text for the other party's statement.
     pub narration: String,
 }
 
-/// The other party of a payment. The gateway stores it, so fields may only be added.
+/// The counterparty of a payment. The gateway persists this type, so fields may be added but not
+/// changed or removed.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(tag = "type", rename_all = "snake_case")]
 pub enum Destination {
-    /// The customer pays in on the provider's page.
+    /// A deposit that the customer pays on the provider's hosted checkout page.
     Checkout {
-        /// The address for the provider's receipt.
+        /// The email address for the provider's receipt.
         email: String,
         /// The customer's name.
         name: String,
         /// The page to which the provider sends the customer afterwards.
         return_url: String,
-        /// The time for which the page accepts payments.
+        /// How long the checkout page accepts payments, in minutes.
         valid_minutes: u32,
     },
     /// An account at another bank.
     BankAccount {
-        /// See [`Bank::code`].
+        /// The provider's code for the bank, from [`Bank::code`].
         bank: String,
         /// The account number.
         account: String,
     },
-    /// Airtime, or a data plan.
+    /// A top-up of mobile airtime or a data plan.
     Phone {
-        /// See [`Service::id`].
+        /// The mobile service's ID, from [`Service::id`].
         service: String,
-        /// The number in E.164 form.
+        /// The phone number, in E.164 form.
         phone: String,
-        /// See [`Product::id`]. `None` for airtime.
+        /// The data plan's ID, from [`Product::id`]. `None` for airtime.
         product: Option<String>,
     },
     /// A merchant of a QR scheme or e-wallet.
@@ -129,15 +132,15 @@ pub enum Destination {
         id: String,
         /// The merchant's name, as the code gives it.
         name: String,
-        /// The scanned text.
+        /// The full text of the scanned QR code.
         code: String,
     },
 }
 
-/// A payment to read.
+/// The key for querying a payment at its provider.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Lookup {
-    /// See [`Adapter::reference`].
+    /// The payment's reference, from [`Adapter::reference`].
     pub reference: String,
     /// The payment's direction.
     pub direction: Direction,
@@ -168,7 +171,7 @@ pub struct Report {
     pub amount: Option<Money>,
     /// The provider's explanation, or empty.
     pub message: String,
-    /// The merchant ID that was paid, only if another system's user has paid this bank.
+    /// The merchant ID that was paid. Set only for incoming payments from another system's users.
     pub payee: Option<String>,
 }
 
@@ -179,11 +182,11 @@ pub enum Status {
     Pending,
     /// Paid.
     Succeeded,
-    /// Failed for good, or reversed.
+    /// Permanently failed, or reversed.
     Failed,
 }
 
-/// A call without a usable reply. The texts contain no secrets.
+/// The error of a provider call that got no usable reply. Messages contain no secrets.
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
 pub enum CallError {
     /// No connection was made, so the provider cannot have received the request.
@@ -198,12 +201,12 @@ pub enum CallError {
 /// The reason why a webhook is refused.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, thiserror::Error)]
 pub enum WebhookError {
-    /// Its secret or signature is missing or wrong.
+    /// The webhook's secret or signature is missing or wrong.
     #[error(
         "the webhook's signature is missing, wrong or outdated: check the secret and the clocks"
     )]
     Unauthenticated,
-    /// It is authentic, but unreadable.
+    /// The webhook is authentic, but its body cannot be parsed.
     #[error("the webhook's body is not in the provider's format")]
     Malformed,
 }
@@ -211,9 +214,9 @@ pub enum WebhookError {
 /// A bank that accepts payouts.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Bank {
-    /// The provider's code for it.
+    /// The provider's code for the bank.
     pub code: String,
-    /// Its name.
+    /// The bank's display name.
     pub name: String,
 }
 
@@ -222,23 +225,23 @@ pub struct Bank {
 pub struct Service {
     /// The provider's ID, such as `mtn` or `mtn-data`.
     pub id: String,
-    /// Its name.
+    /// The service's display name.
     pub name: String,
-    /// The smallest amount, in minor units.
+    /// The minimum purchase, in minor units.
     pub min_minor: Option<u64>,
-    /// The largest amount, in minor units.
+    /// The maximum purchase, in minor units.
     pub max_minor: Option<u64>,
     /// The data plans. Empty for airtime.
     pub products: Vec<Product>,
 }
 
-/// A data plan.
+/// A mobile data plan.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Product {
-    /// The provider's ID.
+    /// The provider's ID for the plan.
     pub id: String,
-    /// Its name.
+    /// The plan's display name.
     pub name: String,
-    /// Its price, in minor units.
+    /// The plan's price, in minor units.
     pub price_minor: u64,
 }

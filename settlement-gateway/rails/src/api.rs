@@ -1,30 +1,32 @@
-//! The calls that all adapters share: JSON replies under a base URL, and provider text made safe to
-//! log.
+//! Code shared by all provider adapters: JSON requests under a base URL, and sanitising of provider
+//! text for logs.
 
 use crate::json::Json;
 use crate::{Bank, CallError, Endpoint, HttpClient, Secret};
 use serde::Serialize;
 use ureq::http::Method;
 
-/// The longest reply is a list of some hundred banks or plans, below 100 kB.
+/// Maximum reply size, in bytes. The largest real reply, a list of a few hundred banks or plans, is
+/// under 100 kB.
 const REPLY_BYTES_MAX: u64 = 2 << 20;
 
-/// Enough for a sentence. A provider's explanation is stored and logged.
+/// Maximum length of a provider's message that is stored and logged, in characters.
 const MESSAGE_CHARS_MAX: usize = 200;
 
-/// The pages of one listing: 100,000 payments at Flutterwave's ten to a page.
+/// Maximum pages fetched for one listing, which is 100,000 payments at Flutterwave's ten per page.
 pub(crate) const PAGES_MAX: u64 = 10_000;
 
-/// The payments of one listing, which are held in memory.
+/// Maximum payments in one listing, since all of them are held in memory.
 pub(crate) const REPORTS_MAX: usize = 1_000_000;
 
 pub(crate) type Headers<'a> = &'a [(&'a str, &'a str)];
 
-/// A provider's API.
+/// A client for one provider's JSON API.
 pub(crate) struct Api {
     base: String,
     pooled: HttpClient,
-    /// Writes use a new connection each: a stale one fails in a way that leaves the outcome unknown.
+    /// An unpooled client for writes, because failure on a stale pooled connection would leave the
+    /// outcome unknown.
     fresh: HttpClient,
     secrets: Vec<Secret>,
 }
@@ -36,7 +38,7 @@ pub(crate) struct Reply {
 }
 
 impl Api {
-    /// Builds a client that removes `secrets` from the text that it quotes.
+    /// Builds a client that redacts `secrets` from any provider text that it returns.
     pub(crate) fn new(endpoint: Endpoint, secrets: &[&Secret]) -> Self {
         Self {
             base: endpoint.url.trim_end_matches('/').to_owned(),
@@ -95,7 +97,7 @@ impl Api {
         text.chars().take(MESSAGE_CHARS_MAX).collect()
     }
 
-    /// Describes a reply that proves nothing.
+    /// Builds the unknown-outcome error for a reply that shows neither success nor failure.
     pub(crate) fn unexpected(&self, reply: &Reply) -> CallError {
         let body = &reply.body;
         let message = body["message"].or(&body["response_description"]).text();
@@ -116,17 +118,17 @@ fn parse((status, body): (u16, Vec<u8>)) -> Result<Reply, CallError> {
     Ok(Reply { status, body: Json::parse(&body).ok_or_else(unreadable)? })
 }
 
-/// Encodes a query or a form.
+/// URL-encodes pairs as a query string or form body.
 pub(crate) fn form(pairs: &[(&str, &str)]) -> String {
     form_urlencoded::Serializer::new(String::new()).extend_pairs(pairs).finish()
 }
 
-/// Encodes one segment of a path.
+/// Percent-encodes one segment of a URL path.
 pub(crate) fn segment(text: &str) -> String {
     form_urlencoded::byte_serialize(text.as_bytes()).collect::<String>().replace('+', "%20")
 }
 
-/// Reads a list of objects with a `code` and a `name`.
+/// Parses a JSON list of banks, each with a `code` and a `name`.
 pub(crate) fn read_banks(list: &Json) -> Option<Vec<Bank>> {
     let read = |it: &Json| Some(Bank { code: it["code"].string()?, name: it["name"].string()? });
     Some(list.list()?.iter().filter_map(read).collect())

@@ -12,7 +12,8 @@ use serde_json::json;
 use std::collections::{BTreeMap, BTreeSet};
 use ureq::http::{HeaderMap, Method};
 
-/// A connector, which pays merchants and bank accounts.
+/// A client for a bank's connector service, which pays merchants and bank accounts through an
+/// external scheme.
 #[derive(Debug)]
 pub struct Connector {
     api: Api,
@@ -53,11 +54,11 @@ impl Connector {
 
     fn authenticate(&self, header: &dyn Fn(&str) -> Option<String>, body: &[u8]) -> Option<()> {
         let secret = self.webhook_secret.expose();
-        // Anyone can sign with an empty key.
+        // Reject an empty webhook secret, since anyone could sign with it.
         if secret.trim_start_matches("whsec_").is_empty() {
             return None;
         }
-        // The library's arithmetic overflows on extreme timestamps.
+        // Reject extreme timestamps, which would overflow in `standardwebhooks`.
         header("webhook-timestamp")?.parse::<u32>().ok()?;
         let mut headers = HeaderMap::new();
         for name in ["webhook-id", "webhook-timestamp", "webhook-signature"] {
@@ -119,7 +120,8 @@ impl Adapter for Connector {
             let rows = reply.body["payments"].list().filter(|_| reply.status == 200);
             for row in rows.ok_or_else(|| self.api.unexpected(&reply))? {
                 let report = self.report(row).ok_or_else(|| self.api.unexpected(&reply))?;
-                // Two payments under one reference must both reach reconciliation.
+                // Key by provider ID too, so that reconciliation sees both of two payments that
+                // share a reference.
                 reports.insert((report.reference.clone(), report.provider_id.clone()), report);
             }
             cursor = reply.body["next"].string();

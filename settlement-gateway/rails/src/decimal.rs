@@ -8,7 +8,7 @@ pub(crate) fn exponent(currency: &str) -> Option<u32> {
     Some(iso_currency::Currency::from_code(currency)?.exponent().map_or(0, u32::from))
 }
 
-/// Reads text such as `1250.50`. `None` unless it is a whole number of minor units.
+/// Parses an amount such as `1250.50`. Returns `None` unless it is a whole number of minor units.
 pub(crate) fn decode(text: &str, currency: &str) -> Option<Money> {
     let minor = hundi_decimal::parse(text, exponent(currency)?).ok()?;
     let has_bare_point = text.starts_with('.') || text.ends_with('.');

@@ -18,16 +18,16 @@ use ureq::http::Method;
 
 const DAY: u64 = 86_400;
 
-/// Flutterwave's limit for a checkout session.
+/// Flutterwave's maximum duration of a checkout session, in minutes.
 const SESSION_MINUTES_MAX: u32 = 1440;
 
-/// The limit in Flutterwave's Node SDK.
+/// Maximum length of a transfer's narration, as enforced by Flutterwave's Node SDK.
 const NARRATION_CHARS_MAX: usize = 100;
 
-/// Phrases of an error after which the request may still be executed.
+/// Phrases in an error message which mean that the request may still be executed.
 const IN_DOUBT: [&str; 6] = ["timeout", "time out", "timed out", "process", "pending", "progress"];
 
-/// Phrases of an error that refuses a transfer before it is created.
+/// Phrases in an error message which mean that a transfer was refused before it was created.
 const REFUSALS: [&str; 10] = [
     "is required",
     "secret key required",
@@ -41,11 +41,12 @@ const REFUSALS: [&str; 10] = [
     "account resolve failed",
 ];
 
-/// Phrases of an error that denies the existence of an account.
+/// Phrases in an error message which mean that the bank account does not exist.
 const NO_ACCOUNT: [&str; 4] =
     ["account number is invalid", "invalid account", "could not be validated", "unknown bank code"];
 
-/// The country whose banks take each currency. Currencies of several countries are left out.
+/// The country to use for listing banks in each currency. Currencies shared by several countries
+/// are omitted.
 const COUNTRIES: [(&str, &str); 10] = [
     ("EGP", "EG"),
     ("ETB", "ET"),
@@ -113,7 +114,8 @@ impl Flutterwave {
         match error_text(&reply) {
             None if is_success(&reply) && is_web => Ok(Submitted::Checkout(link.to_owned())),
             Some(text) if is_duplicate(&text) => Ok(Submitted::Accepted),
-            // Nobody can pay without the link.
+            // Report a definite rejection, because nobody can pay a checkout whose link was never
+            // returned.
             Some(_) => Ok(self.rejected(&reply)),
             None => Err(self.api.unexpected(&reply)),
         }
@@ -159,7 +161,8 @@ impl Flutterwave {
         if verified.status == Status::Succeeded {
             return Ok(Some(verified));
         }
-        // Verification returns a single attempt. The others lie within one session of it.
+        // Flutterwave's verify call returns only one payment attempt, so list the others, which lie
+        // within one checkout session of it.
         let created_at = reply.body["data"]["created_at"].text().parse::<Timestamp>().ok();
         let created_at = created_at.and_then(|it| u64::try_from(it.as_second()).ok());
         let created_at = created_at.ok_or_else(|| self.api.unexpected(&reply))?;
@@ -235,7 +238,8 @@ impl Adapter for Flutterwave {
                     "redirect_url": return_url,
                     "customer": { "email": email, "name": name },
                     "customizations": { "description": narration },
-                    // Integrations differ on where the duration belongs, so it is given twice.
+                    // Send the session duration in both places, because known integrations disagree
+                    // on where it belongs.
                     "session_duration": minutes,
                     "configurations": { "session_duration": minutes },
                 });
@@ -333,14 +337,16 @@ fn mentions(text: &str, phrases: &[&str]) -> bool {
     phrases.iter().any(|it| text.contains(it))
 }
 
-/// Picks the attempt that decides a reference: a successful one, or else a pending one.
+/// Picks the payment attempt that determines a reference's status, preferring successful over
+/// pending over failed.
 fn decisive(attempts: Vec<Report>, reference: &str) -> Result<Report, CallError> {
     let rank = |it: &Report| (it.status == Status::Succeeded, it.status == Status::Pending);
     let attempts = attempts.into_iter().filter(|it| it.reference == reference);
     attempts.max_by_key(rank).ok_or_else(api::other_reference)
 }
 
-/// Returns dates that enclose a period in any time zone, whether or not the last day is included.
+/// Returns a date range that covers `from..until` in any time zone, whether or not the API includes
+/// the end date.
 fn dates(from: u64, until: u64) -> (String, String) {
     let date = |seconds: u64| {
         let time = i64::try_from(seconds).ok().and_then(|it| Timestamp::from_second(it).ok());

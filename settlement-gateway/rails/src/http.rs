@@ -1,5 +1,5 @@
-//! The blocking HTTP client: timeouts, trust roots, bounded bodies, and whether a failed request
-//! can have been received.
+//! A blocking HTTP client with timeouts, custom trust roots and size limits, whose errors say
+//! whether the request may have reached the server.
 
 use crate::CallError;
 use std::fmt;
@@ -16,11 +16,11 @@ use ureq::{Agent, Error};
 /// The address of a server. `Debug` shows only the host, because a URL can hold a key.
 #[derive(Clone)]
 pub struct Endpoint {
-    /// The URL. An adapter appends its paths to it.
+    /// The base URL, to which an adapter appends its paths.
     pub url: String,
-    /// The limit for one request, from the DNS look-up to the end of the reply.
+    /// The timeout for one request, from the DNS look-up to the end of the reply.
     pub timeout: Duration,
-    /// Certificates in DER form. If there are any, they replace the public roots.
+    /// Trusted CA certificates in DER form. If there are any, they replace the public roots.
     pub authorities: Vec<Vec<u8>>,
 }
 
@@ -114,7 +114,8 @@ impl HttpClient {
             None => self.agent.run(request),
         };
         let mut response = response.map_err(classify)?;
-        // The reader fails on reaching its limit, even if the body ends there.
+        // Allow one extra byte, because the reader fails on reaching its limit even if the body
+        // ends there.
         let reader = response.body_mut().with_config().limit(bytes_max.saturating_add(1));
         let bytes = reader.read_to_vec().map_err(classify)?;
         if bytes.len() as u64 > bytes_max {
@@ -143,8 +144,9 @@ fn classify(error: Error) -> CallError {
     CallError::Unknown(problem.to_owned())
 }
 
-/// Marks the errors of a resolver or connector, which both finish before a request's first byte is
-/// written. The kind of an error cannot show this: a timeout or a reset can happen at any stage.
+/// Wraps a DNS resolver or connector to mark its errors as "not sent", since both finish before the
+/// request is written. The error kind alone cannot show this, because a timeout or reset can happen
+/// at any stage.
 #[derive(Debug)]
 struct Setup<T>(T);
 

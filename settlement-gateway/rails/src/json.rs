@@ -7,7 +7,8 @@ use serde_json::value::RawValue;
 use std::collections::BTreeMap;
 use std::ops::Index;
 
-/// Deeper values read as null, which bounds the recursion. No field that is used lies below level 5.
+/// Maximum nesting depth, which bounds the recursion. Deeper values parse as null; no field in use
+/// is deeper than 5.
 const DEPTH_MAX: u8 = 8;
 
 /// A JSON value. Indexing by a missing key gives null.
@@ -66,7 +67,7 @@ impl Json {
         matches!(self, Self::Null)
     }
 
-    /// Returns `other` in place of null.
+    /// Returns this value, or `other` if this value is null.
     pub(crate) fn or<'a>(&'a self, other: &'a Json) -> &'a Json {
         if self.is_null() { other } else { self }
     }

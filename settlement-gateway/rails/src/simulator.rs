@@ -32,15 +32,15 @@ use tokio::sync::oneshot;
 pub enum Provider {
     /// Hosted checkout and payouts.
     Flutterwave,
-    /// Airtime and data. It refuses a reference that does not begin with its clock's date in Lagos.
+    /// Airtime and data. Rejects a reference that does not start with the current date in Lagos.
     Vtpass,
-    /// Payments to merchants and bank accounts.
+    /// A bank's connector to an external scheme, for payments to merchants and bank accounts.
     Connector,
-    /// SMS.
+    /// Text messages (SMS).
     Twilio,
 }
 
-/// An authenticated request, as the script sees it.
+/// A summary of an authenticated request, passed to the fault injection script.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Call {
     /// The request's purpose.
@@ -64,7 +64,8 @@ pub enum CallKind {
     Other,
 }
 
-/// The handling of one request. For a checkout, the outcome applies to the first attempt to pay.
+/// How the simulator handles one request. For a checkout, the outcome applies to the customer's
+/// first payment attempt.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Behaviour {
     /// The payment succeeds at once.
@@ -73,21 +74,23 @@ pub enum Behaviour {
     StayPending,
     /// The payment is accepted, and then fails.
     Fail,
-    /// A new payment is refused. A read gets status 503.
+    /// A new payment is refused, and a query gets status 503.
     Reject,
     /// Nothing is executed, and the reply is status 504.
     LoseRequest,
     /// The request is executed, and the connection is then cut.
     LoseReply,
-    /// The reply is status 504. A submission is executed at [`Simulator::release_delayed`].
+    /// The reply is status 504, but a submission is still executed later, by
+    /// [`Simulator::release_delayed`].
     Delay,
-    /// The request is executed, and the reply is HTML or truncated JSON, in turn.
+    /// The request is executed, but the reply is invalid: alternately HTML and truncated JSON.
     Garbage,
-    /// The payment succeeds, but reports give one minor unit more. On a read, only that reply does.
+    /// The payment succeeds, but is reported as one minor unit more. If applied to a query, only
+    /// that reply is wrong.
     WrongAmount,
 }
 
-/// The truth about a payment.
+/// The actual state of a simulated payment, whatever the simulator has reported.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct SimulatedPayment {
     /// The client's reference.
@@ -153,12 +156,14 @@ impl Simulator {
         self.shared.with_store(|it| it.webhook_url = url.map(str::to_owned));
     }
 
-    /// Replaces the system clock, in Unix seconds. Webhook signatures always use real time.
+    /// Replaces the simulator's clock with `now`, which returns Unix seconds. Webhook signatures
+    /// always use real time.
     pub fn set_clock(&self, now: impl Fn() -> u64 + Send + Sync + 'static) {
         self.shared.with_store(|it| it.clock = Box::new(now));
     }
 
-    /// Sets the function that decides each request's behaviour, in place of the magic amounts.
+    /// Sets a callback that chooses each request's behaviour, replacing the default rules based on
+    /// the amount.
     pub fn set_script(&self, script: impl FnMut(&Call) -> Behaviour + Send + 'static) {
         self.shared.set_script(Box::new(script));
     }
@@ -179,7 +184,7 @@ impl Simulator {
         self.shared.with_store(|it| it.pay_checkout(reference, amount).is_some())
     }
 
-    /// Pays a merchant of the bank through a connector, and returns the payment's reference.
+    /// Simulates an incoming payment to one of the bank's merchants, and returns its reference.
     /// `POST /incoming` does the same with `{"payee", "amount_minor", "currency"}`.
     pub fn receive(&self, merchant_id: &str, amount: Money) -> String {
         self.shared.with_store(|it| it.receive(merchant_id, amount))
@@ -190,7 +195,8 @@ impl Simulator {
         self.shared.release_delayed();
     }
 
-    /// Builds a webhook that claims any status, even for an unknown reference. Twilio's is empty.
+    /// Builds a webhook that reports the status `claimed`, even for an unknown reference. For
+    /// Twilio, the webhook is empty.
     pub fn webhook(&self, reference: &str, claimed: Status, is_authentic: bool) -> Webhook {
         self.shared.webhook(reference, claimed, is_authentic)
     }

@@ -20,20 +20,21 @@ const CURRENCY: &str = "NGN";
 /// Lagos is on UTC+1 all year.
 const LAGOS_OFFSET_SECONDS: u64 = 3600;
 
-/// VTpass lists about ten services in a category, and each data service costs a request.
+/// Maximum services read per category. VTpass lists about ten, and each data service needs an extra
+/// request.
 const SERVICES_MAX: usize = 32;
 
-/// The codes that refuse a purchase. Code 019 (the same purchase within 30 seconds) is left out,
-/// because the earlier purchase can be this one.
+/// Response codes that definitely reject a purchase. Code 019 (duplicate within 30 seconds) is
+/// omitted, because the earlier purchase may be a previous attempt at this one.
 const REFUSALS: [&str; 21] = [
     "010", "011", "012", "013", "016", "017", "018", "021", "022", "023", "024", "027", "028",
     "030", "031", "032", "034", "035", "085", "087", "091",
 ];
 
-/// A VTpass account.
+/// A client for one VTpass account.
 ///
-/// VTpass accepts a reference only on the day with which it begins, so it rejects a request that is
-/// resent after midnight in Lagos.
+/// A reference starts with a date, and VTpass accepts it only on that day. A request that is resent
+/// after midnight in Lagos is therefore rejected.
 #[derive(Debug)]
 pub struct Vtpass {
     api: Api,
@@ -57,7 +58,7 @@ struct Purchase<'a> {
 }
 
 impl Vtpass {
-    /// The live URL.
+    /// The production base URL.
     pub const URL: &str = "https://vtpass.com";
 
     /// Builds a client. VTpass does not sign callbacks, so the callback URL carries `webhook_secret`
@@ -78,7 +79,8 @@ impl Vtpass {
         self.api.get(path, &[query], &keys)
     }
 
-    /// Posts a request about a reference, and refuses a reply about another one.
+    /// Posts a request for the payment `reference`, and fails if the reply names a different
+    /// reference.
     fn post(&self, path: &str, reference: &str, body: &impl Serialize) -> Result<Reply, CallError> {
         let keys = [("api-key", self.api_key.expose()), ("secret-key", self.secret_key.expose())];
         let reply = self.api.send_json(Method::POST, path, &keys, body)?;
@@ -95,7 +97,7 @@ impl Vtpass {
             Some(Service {
                 id: row["serviceID"].string()?,
                 name: row["name"].string()?,
-                // The misspelling is VTpass's.
+                // VTpass misspells this field name, so accept both spellings.
                 min_minor: kobo(row["minimium_amount"].or(&row["minimum_amount"])),
                 max_minor: kobo(&row["maximum_amount"]),
                 products: Vec::new(),
@@ -118,7 +120,7 @@ impl Vtpass {
                 price_minor: kobo(&row["variation_amount"])?,
             })
         };
-        // Both spellings are documented.
+        // VTpass documents both spellings of this field name.
         let rows = content["variations"].or(&content["varations"]).list().unwrap_or_default();
         Ok(rows.iter().filter_map(read).collect())
     }
@@ -173,7 +175,8 @@ impl Adapter for Vtpass {
             (200, "000" | "001", "delivered") => Status::Succeeded,
             (200, "000" | "001", "failed" | "reversed")
             | (200, "016" | "040" | "091", "failed" | "reversed" | "") => Status::Failed,
-            // Code 044, "resolved", does not say which way.
+            // Code 044 ("resolved") does not say whether the payment succeeded, so treat it as
+            // pending.
             (200, "000" | "001" | "016" | "040" | "044" | "089" | "091" | "099", _) => {
                 Status::Pending
             }
@@ -182,7 +185,8 @@ impl Adapter for Vtpass {
         if status != Status::Pending && body["requestId"].text() != reference {
             return Err(api::other_reference());
         }
-        // A reversal's outer amount is net of commission, so the record's own comes first.
+        // Prefer the transaction record's amount, because the top-level amount of a reversal is net
+        // of commission.
         let amount = record["amount"].or(&record["unit_price"]).or(&body["amount"]);
         Ok(Some(Report {
             payee: None,
@@ -213,7 +217,8 @@ impl Adapter for Vtpass {
 
     fn services(&self) -> Result<Vec<Service>, CallError> {
         let mut services = self.category("airtime")?;
-        // Foreign airtime, and broadband such as `smile-direct`, need more than a phone number.
+        // Skip foreign airtime and broadband services such as `smile-direct`, which need more than
+        // a phone number.
         services.retain(|it| it.id != "foreign-airtime");
         for service in self.category("data")?.into_iter().filter(|it| it.id.ends_with("-data")) {
             let products = self.products(&service.id)?;

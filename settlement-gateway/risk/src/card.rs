@@ -96,7 +96,7 @@ impl Card {
         points.chain([self.base]).map(i32::from).sum()
     }
 
-    /// The score of a customer.
+    /// Returns a customer's risk score.
     pub fn score(&self, facts: &Facts) -> Score {
         Score::of(self.sum(facts))
     }
@@ -128,7 +128,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn the_manual_has_the_usual_card_and_every_direction() {
+    fn documentation_matches_default_scorecard() {
         let manual = include_str!("../../../docs/operating/risk.md");
         for (input, steps) in Card::usual().steps {
             let row = format!("| `{}` |", input.name());
@@ -141,7 +141,7 @@ mod tests {
     }
 
     #[test]
-    fn a_card_that_goes_against_a_direction_is_refused() {
+    fn scorecard_with_non_monotonic_or_unordered_bins_is_rejected() {
         let mut card = Card::usual();
         assert_eq!((card.check(), card.score(&Facts::ORDINARY)), (Ok(()), Score(500)));
         for wrong in [[(0, 0), (1, -1)], [(1, 0), (2, 5)], [(0, 0), (0, 5)]] {

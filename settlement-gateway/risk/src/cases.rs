@@ -130,9 +130,10 @@ fn parse_timestamp(text: &str) -> Option<u64> {
     seconds().or_else(|| u64::try_from(at?.as_second()).ok())
 }
 
-/// Parses a localised number. If both comma and point occur, the last is the decimal separator. A
-/// lone comma groups digits only if three digits follow it. In semicolon-delimited files it is
-/// always decimal, and points before three digits group them.
+/// Parses a localised number. If both a comma and a point occur, the last one is the decimal
+/// separator. A lone comma is a thousands separator only if three digits follow it. In
+/// semicolon-delimited files, a comma is always decimal, and a point before three digits is a
+/// thousands separator.
 fn parse_number(text: &str, between: u8) -> Option<u32> {
     let text: String = text.chars().filter(|it| !it.is_whitespace() && *it != '\'').collect();
     let is_decimal = |(before, after): (&str, &str)| {
@@ -163,7 +164,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn points_group_digits_where_semicolons_part_the_cells() {
+    fn point_is_thousands_separator_in_semicolon_delimited_files() {
         let read = [("1.234", b';'), ("1.234", b','), ("12.5", b';'), ("1.234.567,8", b';')];
         assert_eq!(
             read.map(|(text, between)| parse_number(text, between)),
@@ -172,7 +173,7 @@ mod tests {
     }
 
     #[test]
-    fn a_table_is_read_as_people_save_it() {
+    fn training_csv_is_parsed_in_spreadsheet_export_variants() {
         let case = Case {
             at: 1_798_243_200,
             facts: Facts::ORDINARY.with(Input::DayPaid, 1_250),
@@ -190,7 +191,7 @@ mod tests {
     }
 
     #[test]
-    fn what_cannot_be_read_is_named_with_its_line() {
+    fn csv_errors_report_column_and_line_number() {
         let wrong = |text: &str| read(text).unwrap_err().to_string();
         assert!(
             wrong("").ends_with("It lacks date") && wrong("date,label").ends_with("every input")

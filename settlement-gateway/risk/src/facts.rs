@@ -9,7 +9,7 @@ use utoipa::ToSchema;
 #[serde(rename_all = "snake_case")]
 #[schema(as = ScoreInput)]
 pub enum Input {
-    /// Days with the bank.
+    /// Age of the account, in days.
     Days,
     /// Payments in the last 30 days.
     Payments,
@@ -23,7 +23,7 @@ pub enum Input {
     Flags,
     /// Days since the newest active device was enrolled.
     DeviceDays,
-    /// Devices that were stopped.
+    /// Number of the account's devices that have been frozen.
     Stopped,
     /// Amount paid in the last 24 hours.
     DayPaid,
@@ -90,12 +90,12 @@ impl Input {
     }
 }
 
-/// A value for each input.
+/// One customer's scoring inputs, with a value for each [`Input`].
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct Facts(pub [u32; Input::ALL.len()]);
 
 impl Facts {
-    /// The baseline customer, relative to whom points are counted.
+    /// The inputs of the baseline customer, against whom scorecard points are measured.
     pub const ORDINARY: Self = Self([60, 10, 0, 1, 0, 0, 30, 0, 0]);
 
     /// Returns a copy with one input replaced.

@@ -61,7 +61,7 @@ pub(crate) fn ranked(card: &Card, cases: &[Case]) -> Vec<(i32, usize, usize)> {
     all.chunk_by(|one, other| one.0 == other.0).map(group).collect()
 }
 
-/// Returns the probability of a loss, given the bank's overall loss rate `share`.
+/// Converts scorecard points to a probability of loss, given the bank's overall loss rate `share`.
 pub(crate) fn chance(points: i32, share: f64) -> f64 {
     logistic(f64::from(points) / 100.0 + (share / (1.0 - share)).ln())
 }
@@ -111,7 +111,7 @@ mod tests {
     use crate::facts::{Facts, Input};
 
     #[test]
-    fn figures_are_those_worked_out_by_hand() {
+    fn scorecard_metrics_match_hand_computed_values() {
         let case = |(disputes, is_loss)| Case {
             at: 0,
             facts: Facts::ORDINARY.with(Input::Disputes, disputes),
@@ -119,7 +119,8 @@ mod tests {
         };
         let cases = [(3, true), (2, false), (1, true), (1, false), (0, false)].map(case);
         let figures = Figures::of(&Card::usual(), &cases, 0.5);
-        // Of six pairs four are in order and one is a tie; the losses are found among one case and among four.
+        // AUROC: of the six loss/non-loss pairs, four are ranked correctly and one is tied. AUPRC:
+        // the precision is 1/1 at the first loss and 2/4 at the second.
         assert_eq!((figures.auroc, figures.auprc), (0.75, 0.75));
         assert_eq!(
             figures.alarms.iter().map(|it| (it.found, it.false_alarms)).collect::<Vec<_>>(),

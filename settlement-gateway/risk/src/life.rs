@@ -19,8 +19,8 @@ pub struct Payment {
     pub minor: u64,
     /// The payee's account.
     pub to: [u8; 16],
-    /// Whether the payee was credited. If not, the payment counts only for `velocity` and in
-    /// the daily total per payee.
+    /// Whether the payee was credited. If not, the payment counts only for the `velocity` rule and
+    /// in the daily total per payee.
     pub has_arrived: bool,
     /// The payment's channel and identifier.
     pub by: PaymentSource,
@@ -40,9 +40,9 @@ pub enum PaymentSource {
 pub struct Device {
     /// Enrolment time, in Unix seconds.
     pub since: u64,
-    /// When it was stopped.
+    /// When the device was frozen, in Unix seconds.
     pub stopped: Option<u64>,
-    /// When it was caught double-spending.
+    /// When the device was caught double-spending, in Unix seconds.
     pub contradicted: Option<u64>,
 }
 
@@ -53,15 +53,15 @@ pub struct AccountHistory {
     pub since: u64,
     /// Minor units per major unit.
     pub unit: u64,
-    /// The holder's KYC tier.
+    /// The account holder's identity verification (KYC) tier.
     pub tier: u8,
     /// Outgoing payments, oldest first.
     pub payments: Vec<Payment>,
     /// Every device ever enrolled.
     pub devices: Vec<Device>,
-    /// The period during which each dispute counts.
+    /// For each dispute, the period during which it affects the risk score.
     pub disputes: Vec<Range<u64>>,
-    /// The period during which each fraud flag counts.
+    /// For each fraud flag, the period during which it affects the risk score.
     pub flags: Vec<Range<u64>>,
     /// Times at which the bank wrote off the account's debt.
     pub losses: Vec<u64>,
@@ -194,13 +194,13 @@ mod tests {
     }
 
     #[test]
-    fn facts_are_those_of_their_moment() {
+    fn scoring_inputs_reflect_history_at_given_time() {
         assert_eq!(life().at(50 * DAY).facts(), Facts([50, 2, 200, 2, 1, 1, 5, 1, 300]));
         assert_eq!(life().at(30 * DAY).facts(), Facts([30, 1, 900, 2, 0, 0, 30, 0, 0]));
     }
 
     #[test]
-    fn a_case_waits_thirty_days_for_its_label() {
+    fn training_case_is_labelled_only_after_thirty_days() {
         let labels = |day| life().cases(day * DAY).map(|it| it.is_loss).collect::<Vec<_>>();
         assert_eq!((labels(59), labels(91)), (vec![false], vec![false, true, false]));
     }

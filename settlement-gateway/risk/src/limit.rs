@@ -53,18 +53,18 @@ pub enum LimitImprovement {
     Cleared,
     /// The customer verifies their identity.
     Identity,
-    /// This many days pass.
+    /// The customer waits this many days.
     Days(u32),
 }
 
 impl Tiers {
-    /// Each limit, and the score below which it is given.
+    /// Returns the tiers, each as an exclusive upper score bound and a limit in major units.
     pub fn all(&self) -> &[(Score, u32)] {
         &self.0
     }
 
-    /// Returns a customer's limit. With any scorecard, new customers never get the top tier and a
-    /// fraud flag costs at least one tier.
+    /// Returns a customer's offline limit, in major units. With any scorecard, a new customer never
+    /// gets the top tier, and a fraud flag lowers the limit by at least one tier.
     pub fn limit(&self, card: &Card, facts: &Facts) -> u32 {
         let place = |facts: &Facts| {
             let score = card.score(facts);
@@ -100,7 +100,8 @@ pub fn disclosed_inputs(card: &Card, facts: &Facts) -> impl Iterator<Item = Inpu
         match input {
             Input::Days | Input::Payments | Input::Disputes => true,
             Input::Flags => facts[input] > 0,
-            // Every newcomer's phone is new.
+            // Mention a new phone only if it is newer than the account, since every new customer's
+            // phone is new.
             Input::DeviceDays => counts && facts[input] + 1 < facts[Input::Days],
             _ => counts,
         }
@@ -120,7 +121,8 @@ pub(crate) mod tests {
         Card { base, steps: [].into() }
     }
 
-    /// More of one input never moves score or limit against its direction.
+    /// Asserts monotonicity: increasing one input never moves the score or limit against that
+    /// input's risk direction.
     pub(crate) fn keeps_directions(card: &Card) {
         let value = || prop_oneof![0..5_u32, 0..400_u32, 0..60_000_u32, any::<u32>()];
         let cases = (proptest::array::uniform9(value()), 0..Input::ALL.len(), value());
@@ -143,12 +145,12 @@ pub(crate) mod tests {
     }
 
     #[test]
-    fn the_usual_card_never_goes_against_a_direction() {
+    fn default_scorecard_is_monotonic_in_every_input() {
         keeps_directions(&Card::usual());
     }
 
     #[test]
-    fn every_tier_ends_at_its_score() {
+    fn limit_changes_exactly_at_tier_score_boundaries() {
         let edges =
             [(-140, 5_000), (-138, 3_000), (-41, 3_000), (-40, 1_500), (40, 1_500), (41, 500)];
         for (points, limit) in
@@ -159,7 +161,7 @@ pub(crate) mod tests {
     }
 
     #[test]
-    fn a_newcomer_never_gets_the_most_and_a_flag_costs_a_tier() {
+    fn new_account_or_fraud_flag_lowers_limit_by_one_tier() {
         let limit = |days, flags| {
             let facts = Facts::ORDINARY.with(Input::Days, days).with(Input::Flags, flags);
             Tiers::default().limit(&flat(-900), &facts)
@@ -171,7 +173,7 @@ pub(crate) mod tests {
     }
 
     #[test]
-    fn a_customer_hears_the_nearest_way_to_more() {
+    fn customer_is_shown_first_change_that_raises_limit() {
         let (tiers, card) = (Tiers::default(), Card::usual());
         let facts = Facts::ORDINARY.with(Input::Payments, 14).with(Input::DeviceDays, 60);
         let words: Vec<_> = disclosed_inputs(&card, &facts).map(|it| it.words(facts[it])).collect();
@@ -190,7 +192,7 @@ pub(crate) mod tests {
     }
 
     #[test]
-    fn tiers_are_read_as_they_are_written() {
+    fn limit_tiers_round_trip_and_invalid_text_is_rejected() {
         assert_eq!(Tiers::default().to_string().parse(), Ok(Tiers::default()));
         for wrong in
             ["", "0.5:100", "0.5:100, 0.4:50", "0.4:50, 0.5:100", "20:100, 40:50", "NaN:9, 1:1"]

@@ -9,9 +9,9 @@ const EARTH_KM: f64 = 6_371.0;
 /// A geographic location, in degrees.
 #[derive(Clone, Copy, Debug, PartialEq, Serialize, Deserialize)]
 pub struct Place {
-    /// North of the equator.
+    /// Degrees north of the equator.
     pub latitude: f64,
-    /// East of Greenwich.
+    /// Degrees east of Greenwich.
     pub longitude: f64,
 }
 
@@ -82,9 +82,9 @@ mod tests {
     use super::*;
 
     #[test]
-    fn distances_are_those_on_a_globe() {
+    fn great_circle_distances_match_known_values() {
         let place = |latitude, longitude| Place { latitude, longitude };
-        // From Delhi to Mumbai, across the date line, and to the other end of the world.
+        // Test Delhi to Mumbai, a hop across the date line, and two antipodal points.
         let ways = [
             ((28.6139, 77.209), (19.076, 72.8777)),
             ((0.0, 179.95), (0.0, -179.95)),
@@ -96,7 +96,7 @@ mod tests {
     }
 
     #[test]
-    fn a_place_is_read_as_maps_give_it() {
+    fn coordinates_are_parsed_from_degrees_and_map_links() {
         let read = |text: &str| text.parse::<Place>().ok().map(|it| it.to_string());
         for text in [
             " (12.5, −77.25) ",

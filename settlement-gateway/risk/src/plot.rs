@@ -5,7 +5,7 @@ use crate::cases::Case;
 use crate::figures::{Figures, ranked};
 use crate::train::TrainedScorecard;
 
-/// Side length of a panel. `APART` is the horizontal offset between panels.
+/// Side length of one chart panel, in SVG units. `APART` is the horizontal offset between panels.
 const SIDE: f64 = 260.0;
 const APART: usize = 340;
 /// Stroke styles for the trained and the active scorecard.
@@ -16,7 +16,7 @@ const PENS: [&str; 2] = [
 
 type Line = Vec<(f64, f64)>;
 
-/// An SVG file with three panels: ROC, precision and recall, calibration.
+/// Renders an SVG with three panels: the ROC curve, the precision-recall curve and calibration.
 pub fn svg(learned: &TrainedScorecard, in_use: &Card, held_out: &[Case]) -> String {
     let TrainedScorecard { card, figures, before, held_out_from, held_out_losses: losses, .. } =
         learned;

@@ -69,8 +69,8 @@ impl Kind {
         }
     }
 
-    /// Whether the rule also applies to offline payments. These carry no location, and the offline
-    /// limit already reflects the payer's record.
+    /// Whether the rule also applies to offline payments. The other rules do not, because offline
+    /// payments carry no location and the offline limit already reflects the payer's history.
     pub fn is_for_phones(self) -> bool {
         matches!(self, Self::Velocity | Self::Amount | Self::Hour | Self::NewPayee)
     }
@@ -157,8 +157,8 @@ impl Rule {
         }
     }
 
-    /// The default `large` rule, which matches by amount alone. It is a form of `amount`, so that
-    /// older gateways and clients can read its matches, but is configured separately.
+    /// The default `large` rule, which matches by amount alone. It is encoded as an `amount` rule
+    /// so that older gateways and clients can read its matches, but is configured separately.
     pub const LARGE: Self = Self {
         rule: Kind::Amount,
         action: Action::Off,
@@ -177,13 +177,14 @@ impl Rule {
         if self.is_large() { "large" } else { self.rule.name() }
     }
 
-    /// Returns the seconds of history needed to judge a payment that is not exempt.
+    /// Returns the seconds of payment history needed to evaluate this rule for a non-exempt
+    /// payment.
     pub fn horizon(&self) -> u64 {
         if self.is_large() { 0 } else { self.rule.horizon() }
     }
 
-    /// Whether `above` exempts the payment. This needs a day of history: smaller payments to one
-    /// payee add up, so that splitting does not evade the rule.
+    /// Whether the payment is small enough to be exempt under `above`. Small payments to one payee
+    /// add up over a day, so that splitting a payment does not evade the rule.
     pub fn exempts(&self, before: &HistorySnapshot, payment: &Payment) -> bool {
         let above = self.above_minor(before);
         totals::with_parts(before, payment, 0..=above) <= above
@@ -326,7 +327,7 @@ mod tests {
     }
 
     #[test]
-    fn velocity_counts_this_payment_and_those_of_the_last_hour() {
+    fn velocity_rule_counts_current_payment_and_previous_hour() {
         let meets = |ago, count| {
             meets(Rule::usual(Kind::Velocity), &after(vec![paid(ago, 5); count]), 5, 12, None)
         };
@@ -334,7 +335,7 @@ mod tests {
     }
 
     #[test]
-    fn what_was_held_makes_no_sum_usual_and_no_payee_known() {
+    fn held_payments_affect_neither_mean_amount_nor_known_payees() {
         let held = Payment { has_arrived: false, ..paid(9, 900_000) };
         let life = after([vec![paid(DAY, 100); 3], vec![held]].concat());
         assert_eq!(
@@ -356,7 +357,7 @@ mod tests {
     }
 
     #[test]
-    fn hours_may_go_over_midnight() {
+    fn hour_rule_window_may_span_midnight() {
         let hours = |threshold, until| {
             let rule = Rule { threshold, until: Some(until), ..Rule::usual(Kind::Hour) };
             (0..24).filter(|hour| meets(rule, &after(vec![]), 1, *hour, None)).collect::<Vec<_>>()
@@ -368,7 +369,7 @@ mod tests {
     }
 
     #[test]
-    fn a_contradiction_counts_for_its_days() {
+    fn double_spend_rule_matches_only_within_configured_days() {
         let meets = |days: u64| {
             let devices =
                 vec![Device { contradicted: Some(NOW - days * DAY), ..Device::default() }];
@@ -384,13 +385,13 @@ mod tests {
     }
 
     #[test]
-    fn distance_counts_where_both_places_are_known() {
+    fn distance_rule_matches_only_known_distance_above_threshold() {
         let meets = |it| meets(Rule::usual(Kind::Distance), &after(vec![]), 1, 12, it);
         assert_eq!([None, Some(20.0), Some(20.01)].map(meets), [false, false, true]);
     }
 
     #[test]
-    fn a_rule_that_cannot_be_meant_is_refused() {
+    fn rule_with_invalid_threshold_fails_validation() {
         assert!(Kind::ALL.into_iter().all(|it| Rule::usual(it).check().is_ok()));
         for (rule, threshold) in [
             (Kind::Score, 90.0),

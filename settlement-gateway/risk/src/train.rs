@@ -15,10 +15,11 @@ use serde::{Deserialize, Serialize};
 use thiserror::Error;
 use utoipa::ToSchema;
 
-/// Minimum cases of each class in the training set and, below, in the hold-out set.
+/// Minimum number of losses, and of non-losses, in the training set. `HELD_OUT_MIN` is the same for
+/// the hold-out set.
 const LEARNED_MIN: usize = 30;
 const HELD_OUT_MIN: usize = 10;
-/// An input is trained only if this many cases differ from its median.
+/// An input is trained only if at least this many cases differ from its median.
 const DIFFERING_MIN: usize = 30;
 /// Quantile bins per input, not counting extra bins for rare values. Adjacent bins differ by at
 /// least `POINTS_APART`.
@@ -34,11 +35,11 @@ pub enum TrainError {
          many other cases, plus {HELD_OUT_MIN} later ones of each for evaluation"
     )]
     TooFew {
-        /// All cases.
+        /// Total number of cases.
         cases: usize,
-        /// Losses among them.
+        /// Total number of cases labelled as losses.
         losses: usize,
-        /// Losses in the hold-out.
+        /// Number of losses in the hold-out set.
         late_losses: usize,
     },
     /// The cases cannot be split by time, because most share one timestamp.
@@ -121,8 +122,8 @@ pub fn train<'c>(
     Ok((learned, late))
 }
 
-/// Fits the bins. Inputs that barely vary keep their defaults, so a dispute counts even at a bank
-/// that has had none.
+/// Fits a scorecard's bins to `cases`. Inputs that barely vary keep their default bins, so a
+/// dispute adds risk even at a bank that has had none.
 fn learn(cases: &[Case]) -> Result<Card, TrainError> {
     let varying = Input::ALL.into_iter().filter_map(|input| {
         let mut values: Vec<u32> = cases.iter().map(|it| it.facts[input]).collect();
@@ -216,7 +217,8 @@ mod tests {
     use crate::card::logistic;
     use crate::limit::tests::keeps_directions;
 
-    /// Here new phones and large days are the risk. Old customers lose more, too, which no card may follow.
+    /// Generates cases in which new phones and high daily spending predict losses. Older accounts
+    /// also lose more, a trend that the monotonic constraints must exclude.
     fn cases(count: u64) -> Vec<Case> {
         // Not `hundi-seeded`: the thresholds in the tests below apply to this exact sample.
         let mut seed = 46_u64;
@@ -246,11 +248,11 @@ mod tests {
     }
 
     #[test]
-    fn a_learned_card_beats_the_usual_one_on_later_cases_and_keeps_every_direction() {
+    fn trained_scorecard_beats_default_on_holdout_and_is_monotonic() {
         let mut cases = cases(3_000);
         let (learned, late) = train(&mut cases, &Card::usual()).unwrap();
         let (TrainedScorecard { card, figures, before, .. }, from) = (&learned, late[0].at);
-        // The card by which the cases were drawn, as far as it keeps the directions.
+        // Build the best monotonic scorecard for the model that generated the cases.
         let device = [(0, 250), (40, 0)].map(|(from, points)| Step { from, points });
         let paid =
             (0..200).map(|points: i16| Step { from: 20 * points.unsigned_abs() as u32, points });
@@ -266,13 +268,13 @@ mod tests {
         assert_eq!(card.check(), Ok(()));
         keeps_directions(card);
         assert_eq!(card.steps[&Input::Disputes], Card::usual().steps[&Input::Disputes]);
-        // What happens in the hold-out teaches nothing.
+        // Flipping the hold-out labels must not change the trained scorecard.
         cases.iter_mut().filter(|it| it.at >= from).for_each(|it| it.is_loss = !it.is_loss);
         assert_eq!(train(&mut cases, &Card::usual()).unwrap().0.card, *card);
     }
 
     #[test]
-    fn too_few_cases_teach_nothing() {
+    fn training_rejects_too_few_undated_or_inverted_cases() {
         let why = |mut cases: Vec<Case>| train(&mut cases, &Card::usual()).err();
         let all = |change: fn(Case) -> Case| cases(3_000).into_iter().map(change).collect();
         for few in [Vec::new(), cases(100)] {

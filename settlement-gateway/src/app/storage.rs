@@ -43,16 +43,18 @@ pub(super) struct RestoreState {
     pub(super) dir: Option<PathBuf>,
 }
 
-/// The files on another disk from which the stores can be recovered.
+/// Paths of the recovery files on a second disk: the mirror of the stores and the log of
+/// operations.
 pub(super) struct Copies {
     pub(super) mirror: Option<PathBuf>,
     pub(super) operations_file: Option<PathBuf>,
 }
 
-/// A running mesh node, its events and its task.
+/// A running peer-to-peer (mesh) node: its handle, its event listener and its task.
 pub(super) type Node = (Daemon, Listener, JoinHandle<Result<(), StoreFailed>>);
 
-/// Starts the mesh node while the journal is being opened. The journal's error takes precedence.
+/// Starts the peer-to-peer (mesh) node while the journal is being opened. If both fail, returns the
+/// journal's error.
 pub(super) async fn open_with_node(
     opening: impl Future<Output = Result<OpenedStorage, BuildError>>,
     config: daemon::Config,
@@ -60,7 +62,7 @@ pub(super) async fn open_with_node(
 ) -> Result<(OpenedStorage, Node), BuildError> {
     let mut platform = Platform::default();
     platform.store.cache_bytes = MESH_INDEX_CACHE_BYTES;
-    // The journal goes first, because starting the node blocks this task.
+    // Poll the journal's future first, because starting the node blocks this task.
     match tokio::join!(biased; opening, Daemon::start_with(config, platform, controls)) {
         (Ok(opened), node) => Ok((opened, node?)),
         (Err(error), node) => {
@@ -72,8 +74,9 @@ pub(super) async fn open_with_node(
     }
 }
 
-/// Decides where publishing begins, from the mesh node's stored `cursor`. After a restore, or without
-/// a cursor for this journal, it reads all signed records.
+/// Determines the journal position from which to publish the bank's signed records to the mesh
+/// node, using the node's stored `cursor`. After a restore, or without a cursor for this journal,
+/// reads all signed records.
 pub(super) async fn find_start(
     opened: OpenedStorage,
     cursor: Option<Vec<u8>>,

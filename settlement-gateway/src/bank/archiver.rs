@@ -296,7 +296,7 @@ mod tests {
     use crate::storage::journal::embedded::Embedded;
 
     #[test]
-    fn a_journal_that_nobody_archived_is_not_in_memory_whole() {
+    fn loading_unarchived_journal_archives_pages_to_bound_memory() {
         let dir = tempfile::tempdir().unwrap();
         let journal = Embedded::open(dir.path(), network().id()).unwrap();
         let mut gateway = TestGateway::load(Arc::new(journal)).unwrap();
@@ -312,7 +312,7 @@ mod tests {
     }
 
     #[test]
-    fn next_snapshot_is_counted_from_the_one_that_was_loaded() {
+    fn snapshot_interval_counts_from_loaded_snapshot() {
         let dir = tempfile::tempdir().unwrap();
         let journal = Embedded::open(dir.path(), network().id()).unwrap();
         let mut gateway = TestGateway::load(Arc::new(journal)).unwrap();
@@ -333,7 +333,7 @@ mod tests {
     }
 
     #[test]
-    fn a_journal_that_was_away_is_asked_again_unless_the_gateway_stops() {
+    fn transient_journal_error_is_retried_until_shutdown() {
         let (jobs, inbox) = mpsc::channel(1);
         let mut answers = vec![Ok(()), Err(away())];
         retry_transient(&inbox, || answers.pop().unwrap()).unwrap();

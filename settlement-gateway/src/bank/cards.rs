@@ -1,4 +1,5 @@
-//! Name cards: grants that carry only a device's verified name ([`Grant::is_card`]).
+//! Name cards: bank-signed records of a device's verified name, shown to the other party of a
+//! payment. They are encoded as grants that carry only the name ([`Grant::is_card`]).
 //!
 //! A card is signed when it is first needed, and again only if its name or the issuing key changes.
 //! It is stored in the customer database alone, and is never journalled or published.
@@ -18,10 +19,10 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 use thiserror::Error;
 
-/// Cards by device.
+/// Bank-signed name records (cards), by device key.
 pub(crate) type Cards = BTreeMap<PublicKey, Signed<Grant>>;
 
-/// Reason that cards are unavailable. The caller may retry.
+/// Error looking up or signing devices' name cards. The caller may retry.
 #[derive(Debug, Error)]
 pub(crate) enum CardError {
     #[error(transparent)]
@@ -32,7 +33,7 @@ pub(crate) enum CardError {
     Keys,
 }
 
-/// Finds devices' cards, and signs those that are missing or outdated.
+/// Looks up devices' bank-signed name records (cards), and signs any that are missing or outdated.
 #[derive(Clone, Debug)]
 pub(crate) struct CardIssuer {
     bank: BankHandle,
@@ -41,10 +42,10 @@ pub(crate) struct CardIssuer {
     keys: Arc<Keys>,
 }
 
-/// What the books know about a device that may have a card.
+/// The ledger's data about a device, as needed to sign its name card.
 struct Device {
     account: CustomerId,
-    /// One of its grants, which supplies its keys and currency.
+    /// Any grant of the device, from which the name card copies the keys and currency.
     grant: Grant,
     is_terminal: bool,
     is_delegate: bool,
@@ -62,7 +63,8 @@ impl Device {
     }
 }
 
-/// Returns the epoch to sign cards in, or `None` while the bank may sign none.
+/// Returns the bank's current time period (epoch) for signing name cards, or `None` if the bank is
+/// halted or the journal format predates cards.
 fn signing_epoch(bank: &Bank) -> Option<u32> {
     (bank.format() >= CARDS_FORMAT && bank.fault().is_none()).then(|| bank.epoch())
 }
@@ -78,13 +80,15 @@ impl CardIssuer {
         Self { bank: bank.clone(), journal, db, keys }
     }
 
-    /// Whether the journal's format allows cards, and the bank is not halted.
+    /// Returns whether name cards can be signed: the journal format supports them, and the bank is
+    /// not halted.
     pub(super) async fn can_sign(&self) -> Result<bool, CardError> {
         Ok(self.bank.ask(signing_epoch).await?.is_some())
     }
 
-    /// Returns the cards of those devices that have one. A device that has stopped showing its name
-    /// has a nameless card. While the bank is halted, outdated cards are omitted.
+    /// Returns the bank-signed name records (cards) of the given devices, where they exist. A
+    /// device that has stopped showing its name has a nameless card. While the bank is halted,
+    /// outdated cards are omitted.
     pub(crate) async fn current(&self, keys: Vec<PublicKey>) -> Result<Cards, CardError> {
         let query = self.bank.ask(move |bank| {
             let keys = keys.iter().filter(|_| bank.format() >= CARDS_FORMAT);
@@ -110,12 +114,13 @@ impl CardIssuer {
         .await
     }
 
-    /// Lists the accounts whose cards may have changed since a time, each with the change's id.
+    /// Lists the accounts whose name cards may have changed since the Unix time `since`, each with
+    /// the change's id.
     pub(super) async fn changes_since(&self, since: u64) -> Result<Vec<cards::Change>, CardError> {
         self.blocking(move |issuer| Ok(cards::changes_since(&*issuer.db, since)?)).await
     }
 
-    /// Returns a device's stored card if it is up to date, and otherwise signs its successor.
+    /// Returns a device's stored name card if it is up to date, and otherwise signs a new one.
     fn refresh(
         &self,
         network: &NetworkId,
@@ -128,7 +133,8 @@ impl CardIssuer {
         let stored = cards::find(db, network, &key)?;
         let name = if shows_name { read_name()? } else { None };
         if name.is_none() && (shows_name || stored.is_none()) {
-            // The name is erased or lost, or there is no card to withdraw.
+            // Sign nothing: the customer's name was erased or lost, or it is hidden and no earlier
+            // name card needs replacing.
             return Ok(None);
         }
         let stored = stored.filter(|card| card.display_name == name);
@@ -140,7 +146,8 @@ impl CardIssuer {
         let card = signed.ok().filter(|_| self.keys.failure().is_none());
         let card = card.ok_or(CardError::Keys)?.into_inner();
         cards::save(db, device.account, &card)?;
-        // An erasure that ran meanwhile has missed this card.
+        // Re-read the name: a concurrent erasure of the customer's data would have missed the name
+        // card that was just stored.
         if shows_name && read_name()?.is_none() {
             cards::delete(db, &key)?;
             return Ok(None);

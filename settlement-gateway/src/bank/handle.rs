@@ -42,13 +42,14 @@ pub(crate) type SendReply = Box<dyn FnOnce() + Send>;
 /// offline payments.
 pub(crate) enum Step {
     Input(Input),
-    /// A command that is built from the state that it applies to.
+    /// A ledger command that is built from the bank's state just before it is applied.
     Computed(Box<dyn FnOnce(&Bank) -> Input + Send>),
     Submission(Submission, Option<SubmissionPermits>),
-    /// Rejects the remaining steps if the journal has this record. A stopped bank rejects them too,
-    /// because a rebuild may yet recover the record. It has no output.
+    /// Rejects the remaining steps if the journal has a record with this ID. A halted bank rejects
+    /// them too, because a rebuild may yet recover the record. Produces no output.
     RequireUnused([u8; 16]),
-    /// Has the due checkpoints signed right after this commit. It has no output.
+    /// Signs the pending settlement statuses (checkpoints) right after this commit. Produces no
+    /// output.
     SignCheckpoints,
 }
 
@@ -99,7 +100,7 @@ impl BankHandle {
     }
 
     /// Like [`BankHandle::handle`], but runs nothing if the journal has a record with the ID
-    /// `record`. No gateway can write in between.
+    /// `record`. The check and the commands are atomic across gateways.
     pub(crate) async fn handle_unless_recorded(
         &self,
         record: Option<[u8; 16]>,
@@ -117,7 +118,8 @@ impl BankHandle {
         self.decide(guard.into_iter().chain(inputs.into_iter().map(step)).collect()).await
     }
 
-    /// Builds a command from the current state and runs it. No gateway can write in between.
+    /// Builds a ledger command from the bank's current state and runs it, atomically across
+    /// gateways.
     pub(crate) async fn handle_computed(
         &self,
         build: impl FnOnce(&Bank) -> Input + Send + 'static,
@@ -145,8 +147,9 @@ impl BankHandle {
         decided.into_iter().next().ok_or(AskBankError::Stopping)
     }
 
-    /// Like [`BankHandle::submit`], for senders that learn the outcome only from a checkpoint.
-    /// Signing then does not wait for more payments by the same devices.
+    /// Like [`BankHandle::submit`], but signs the resulting settlement statuses (checkpoints) at
+    /// once instead of batching them. Use it for senders that have no other way to learn the
+    /// outcome.
     pub(crate) async fn submit_and_sign(
         &self,
         submission: Submission,
@@ -238,7 +241,7 @@ mod tests {
     use tokio::sync::Semaphore;
 
     #[tokio::test]
-    async fn permits_are_held_after_client_disconnects() {
+    async fn disconnected_client_holds_permits_until_submission_is_processed() {
         let (requests, mut inbox) = mpsc::channel(1);
         let bank = BankHandle { requests, network: NetworkId([1; 32]) };
         let (bytes, items) = (Arc::new(Semaphore::new(1)), Arc::new(Semaphore::new(1)));

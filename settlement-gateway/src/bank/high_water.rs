@@ -30,8 +30,8 @@ pub(crate) struct HighWater {
     db: Arc<dyn Database>,
     clock: Clock,
     mark: Mutex<Option<Mark>>,
-    /// The last event read from the journal since the last unit of work ended. Until the next one
-    /// ends, it may be unreplicated, and so unacknowledged: losing it must not halt the bank.
+    /// The last event read from the journal during the current transaction. Until the transaction
+    /// ends, the event may be unreplicated and so unacknowledged: losing it must not halt the bank.
     observed: Mutex<Option<Mark>>,
     /// The high-water mark last written to disk, used to skip redundant writes.
     saved: Mutex<Option<Mark>>,
@@ -61,15 +61,16 @@ impl HighWater {
         Ok(Self { path, db: register, clock, mark, observed: Mutex::default(), saved })
     }
 
-    /// Notes other gateways' events. They count once the unit of work that read them has ended.
+    /// Records the last of the events read from other gateways. It raises the high-water mark only
+    /// once the current journal transaction has ended.
     pub(crate) fn observe(&self, remote: &[Event]) {
         if let Some(last) = remote.last() {
             *locked(&self.observed) = Some(Mark::from_event(last));
         }
     }
 
-    /// Advances the in-memory high-water mark after a unit of work: to the last event that it
-    /// committed, or else to the last that it observed.
+    /// Advances the in-memory high-water mark after a journal transaction: to the last event that
+    /// the transaction committed, or else to the last that it read.
     pub(crate) fn raise(&self, committed: &[Event]) {
         let observed = locked(&self.observed).take();
         if let Some(last) = committed.last().map(Mark::from_event).or(observed) {
@@ -110,7 +111,7 @@ impl HighWater {
     }
 
     /// Halts payment processing if the journal has lost the last event that this gateway saw
-    /// committed. Otherwise observes the journal's last event.
+    /// committed. Otherwise records the journal's last event as read.
     fn enforce(
         &self,
         journal: &dyn JournalStore,

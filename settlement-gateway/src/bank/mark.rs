@@ -1,4 +1,5 @@
-//! A reference to one journal event, by which a gateway recognises the journal that it last saw.
+//! A fingerprint of one journal event, used to check that the journal has not been replaced or
+//! rolled back since the gateway last read it.
 
 use crate::storage::journal::{JournalStore, StoreError};
 use hundi_journal::event::Event;
@@ -18,7 +19,8 @@ impl Mark {
         Self { event: event.number, at: event.at, hash: blake3::hash(&event.encode()).into() }
     }
 
-    /// Marks journal event `number`, or returns `None` if it does not exist.
+    /// Reads the fingerprint of journal event `number`, or returns `None` if the event does not
+    /// exist.
     pub(crate) fn read(
         journal: &dyn JournalStore,
         number: u64,
@@ -27,7 +29,7 @@ impl Mark {
         Ok(event.as_ref().map(Self::from_event))
     }
 
-    /// Whether the journal has the marked event.
+    /// Returns whether the journal still contains this event, with the same timestamp and hash.
     pub(crate) fn is_in(&self, journal: &dyn JournalStore) -> Result<bool, StoreError> {
         Ok(Self::read(journal, self.event)? == Some(*self))
     }

@@ -26,7 +26,8 @@ use std::{future, mem};
 use tokio::time::Instant;
 use tracing::Instrument;
 
-/// Items that a rescan reads from the mesh node at once, so that links are served in between.
+/// Number of stored messages read from the mesh node per page during a rescan. The node serves its
+/// connections between pages.
 const RESCAN_PAGE_ITEMS: usize = 1_024;
 
 /// Task that submits offline payments and other signed messages from the peer-to-peer network to
@@ -45,17 +46,19 @@ pub(crate) struct Intake {
     pub(crate) notices: Arc<NoticeSignals>,
     /// Whether the network has no other bank to pass payments to.
     pub(crate) is_only_bank: bool,
-    /// While any is due, the journal may lack items that the node has already submitted.
+    /// Pending requests to resubmit the mesh node's whole store. While any is pending, the journal
+    /// may lack messages that the node has already submitted.
     pub(crate) comparisons_due: DueComparisons,
 }
 
-/// A submission, and the key of each of its items.
+/// A batch of peer messages to submit for settlement, with each message's key in the node's store.
 struct Batch {
     submission: Submission,
     keys: Vec<Key>,
-    /// The entries' bytes, unless the network has only one bank.
+    /// The encoded log entries, kept for forwarding to payees at other banks. Empty if the network
+    /// has only one bank.
     entries: Entries,
-    /// Items that the bank need not see.
+    /// Keys of the messages that are irrelevant to this bank and are not submitted.
     skipped: Vec<Key>,
 }
 
@@ -115,8 +118,8 @@ impl Intake {
         }
     }
 
-    /// Submits the stored items that the bank has yet to process, or all of them for a full
-    /// comparison. They are read one page at a time.
+    /// Submits the mesh node's unprocessed messages for settlement, one page at a time. Submits all
+    /// stored messages if the journal may be out of date.
     ///
     /// # Errors
     /// Fails if the gateway is shutting down or the journal is unavailable.
@@ -141,7 +144,7 @@ impl Intake {
         self.submit(batch).await
     }
 
-    /// Reads items from the node, which may have deleted some.
+    /// Reads messages from the mesh node's store by key. Deleted messages yield `None`.
     async fn read(&self, keys: Vec<Key>) -> Result<Vec<(Key, Option<Vec<u8>>)>, AskBankError> {
         let read = self.daemon.ask(move |engine, shelf| {
             let view = engine.view(shelf);
@@ -150,7 +153,7 @@ impl Intake {
         read.await.map_err(|_| AskBankError::Stopping)
     }
 
-    /// Adds an item to a batch, and submits the batch if that fills it.
+    /// Adds an encoded message to `batch`, and submits the batch for settlement once it is full.
     async fn push(&self, item: &[u8], batch: &mut Batch) -> Result<(), AskBankError> {
         self.add(item, batch);
         if batch.submission.is_full() || batch.skipped.len() >= RESCAN_PAGE_ITEMS {
@@ -235,7 +238,8 @@ impl Intake {
         // The span has error level so that no log filter removes its id from the messages inside.
         let span = tracing::error_span!("mesh", id = task::new_correlation_id());
         let since = Instant::now();
-        // Nobody waits for an answer to the bank's own records.
+        // Sign settlement statuses at once only for messages from devices. No sender awaits a reply
+        // to the bank's own records.
         let is_awaited =
             keys.iter().any(|key| matches!(key, Key::Entry(..) | Key::Receipt(..) | Key::Proof(_)));
         let outputs = match is_awaited {
@@ -263,7 +267,8 @@ impl Intake {
         self.route(new).await
     }
 
-    /// Updates the node's list of unprocessed items.
+    /// Tells the mesh node which of its stored messages the bank has processed, and which it has
+    /// deferred.
     async fn report(&self, done: Vec<Key>, deferred: Vec<Key>) -> Result<(), AskBankError> {
         if done.is_empty() && deferred.is_empty() {
             return Ok(());
@@ -274,8 +279,8 @@ impl Intake {
             .map_err(|_| AskBankError::Stopping)
     }
 
-    /// Passes newly recorded payments on to their payees at other banks. Only this bank can read
-    /// whom they pay.
+    /// Forwards newly recorded payments to their payees at other banks. Relays cannot do this,
+    /// because the payee is encrypted to this bank.
     async fn route(&self, entries: Vec<(Hash, Vec<u8>)>) -> Result<(), AskBankError> {
         if entries.is_empty() {
             return Ok(());

@@ -1,5 +1,6 @@
-//! Sends each connected device its own name card: once per connection (link), and again when the
-//! card changes. Nothing is acknowledged or stored, because the next connection repeats it.
+//! Sends each connected device the bank-signed record of its own name (its card): once per
+//! connection, and again when the card changes. Delivery is neither acknowledged nor persisted,
+//! because the next connection repeats it.
 
 use super::cards::{CardError, CardIssuer};
 use super::handle::AskBankError;
@@ -14,35 +15,35 @@ use hundi_node::engine::{LinkId, ask};
 use std::collections::{BTreeMap, BTreeSet};
 use tokio::time::Instant;
 
-/// Devices whose cards are looked up together.
+/// Number of devices whose name cards are looked up in one batch.
 const BATCH_SIZE: usize = 32;
 /// How far each read of the change log overlaps the previous one, in seconds. It covers slow
 /// commits and the difference between gateways' clocks.
 const OVERLAP_SECONDS: u64 = 300;
 
-/// Card delivery state of all connected devices.
+/// Delivery state of the name cards of all connected devices.
 #[derive(Debug, Default)]
 pub(super) struct OwnCards {
     links: BTreeMap<LinkId, Delivery>,
-    /// When the change log was last read, in Unix seconds.
+    /// Unix time in seconds at which the log of name card changes was last read.
     read_at: u64,
-    /// The ids of the changes that were read then.
+    /// IDs of the changes in the last read of the change log, used to skip duplicates.
     seen: BTreeSet<Vec<u8>>,
 }
 
 #[derive(Debug)]
 struct Delivery {
     device: Payee,
-    /// Whether the card must be looked up.
+    /// Whether the device's name card must be looked up again.
     is_stale: bool,
-    /// The card that waits for the link to finish syncing.
+    /// A name card to send once the connection has finished syncing.
     unsent: Option<Signed<Grant>>,
-    /// The id of the last card that was sent.
+    /// The id of the last name card sent on this connection.
     sent: Option<Hash>,
 }
 
 impl OwnCards {
-    /// Starts tracking a link that has finished its first session.
+    /// Starts tracking a device's connection, after its first sync session has finished.
     pub(super) fn add(&mut self, link: LinkId, device: Payee) {
         self.links.insert(link, Delivery { device, is_stale: true, unsent: None, sent: None });
     }
@@ -51,7 +52,8 @@ impl OwnCards {
         self.links.remove(link);
     }
 
-    /// Sends the cards that are due. Returns whether it ran out of time and should run again.
+    /// Sends new or changed name cards to connected devices. Returns whether it ran out of time and
+    /// should run again.
     pub(super) async fn deliver(
         &mut self,
         issuer: &CardIssuer,
@@ -89,7 +91,8 @@ impl OwnCards {
         Ok(has_more)
     }
 
-    /// Marks the links of the accounts for which any gateway has logged a change.
+    /// Reads the name card changes logged by all gateways, and marks the affected accounts'
+    /// connections for a new lookup.
     async fn read_changes(&mut self, issuer: &CardIssuer, now: u64) -> Result<(), CardError> {
         let since = self.read_at.min(now).saturating_sub(OVERLAP_SECONDS);
         let changes = issuer.changes_since(since).await?;

@@ -8,10 +8,11 @@
 //! cursor advances once the phone replies to a sync message sent after the notification, which
 //! shows that the notification arrived.
 //!
-//! Only the connections that a new event or a finished session concerns are looked at, in batches.
+//! Only connections that are affected by a new event or have finished a sync session are checked,
+//! in batches.
 //!
-//! A notification includes the payer's name card. The same task sends each phone its own
-//! ([`super::own_cards`]).
+//! A notification includes the payer's bank-signed name (card). The same task sends each phone its
+//! own card ([`super::own_cards`]).
 
 mod payees;
 
@@ -45,12 +46,13 @@ use tokio::time::Instant;
 /// payments. Used to choose the cheaper method.
 const EVENTS_PER_LOOKUP: u64 = 8;
 
-/// Payees whose notifications are composed and sent together.
+/// Number of payees whose notifications are built and sent in one batch.
 const PAYEES_PER_BATCH: usize = 128;
-/// Interval between looks at all connections, which find closed ones and make up for missed signals.
+/// Interval between scans of all connections, which detect closed ones and recover from missed
+/// wake-ups.
 const SWEEP_INTERVAL: Duration = Duration::from_secs(10);
 
-/// Tells the notifier when to run, and which connections have changed.
+/// Wakes the payee notification task, and records which connections have changed.
 #[derive(Debug, Default)]
 pub(crate) struct NoticeSignals {
     pub(super) wake: Notify,
@@ -58,7 +60,7 @@ pub(crate) struct NoticeSignals {
 }
 
 impl NoticeSignals {
-    /// Reports that a connection has authenticated or finished a session.
+    /// Reports that a connection has authenticated or finished a sync session.
     pub(super) fn link_changed(&self, link: LinkId) {
         self.changed.lock().unwrap_or_else(PoisonError::into_inner).insert(link);
         self.wake.notify_one();
@@ -173,7 +175,9 @@ impl PayeeNotifier {
                 continue;
             };
             moved.extend(self.payees.acknowledge(link, peer.told));
-            // The end of a session is signalled, but the enrolment of a connected phone is not.
+            // Unflag connections that are syncing or up to date: the end of a sync session flags
+            // them again. The others stay flagged, because enrolling a connected phone sends no
+            // signal.
             if peer.syncing || peer.in_sync.is_none() || !self.payees.is_due(link) {
                 self.payees.pending.remove(&link);
             } else {
@@ -195,7 +199,8 @@ impl PayeeNotifier {
         Ok(())
     }
 
-    /// Looks up the pending connections, or all of them when a sweep is due.
+    /// Looks up the peers of the connections flagged for checking, or of all connections when the
+    /// periodic full scan is due.
     async fn pending_peers(&mut self) -> Result<Vec<(LinkId, Option<Peer>)>, RoundError> {
         let mut links = self.payees.pending.clone();
         let is_sweep = self.swept_at.elapsed() >= SWEEP_INTERVAL;
@@ -210,8 +215,8 @@ impl PayeeNotifier {
         peers.await.map_err(|_| RoundError::Stopping)
     }
 
-    /// Marks the payees that the new events affect. With many connections, scanning those events
-    /// once is cheaper than one lookup per payee.
+    /// Flags the connected payees that new journal events affect. With many connections, scanning
+    /// those events once is cheaper than one lookup per payee.
     async fn mark_affected(&mut self) -> Result<(), RoundError> {
         let (network, before) = (self.network, self.seen);
         let last = self.bank.ask(|bank| bank.past().last()).await?;
@@ -282,8 +287,8 @@ impl PayeeNotifier {
                 Some(None) => continue,
                 told => told.flatten().inspect(|_| tracing::debug!(payments, "payee notified")),
             };
-            // A checkpoint has limited room. If it listed some payments and not others, run again to
-            // get one for the rest.
+            // A signed settlement status (checkpoint) lists a limited number of payments. If some
+            // were left out, run again to get another checkpoint for them.
             let more = news.more || (payments > 0 && !delivery.unnamed.is_empty());
             moved.extend(self.payees.advance(
                 link,
@@ -298,7 +303,8 @@ impl PayeeNotifier {
         self.move_cursors(moved).await
     }
 
-    /// Looks up the cards of the notices' payers. Names are optional, so a failure delays nothing.
+    /// Looks up the bank-signed names (cards) of the payers in these notifications. Names are
+    /// optional, so a failed lookup does not delay delivery.
     async fn payers_cards(&self, notices: &[Notice]) -> Cards {
         let told = notices.iter().filter(|it| !it.delivery.items.is_empty());
         let payers = told.flat_map(|it| &it.news.paid).map(|paid| paid.header.header.author.key);
@@ -310,9 +316,10 @@ impl PayeeNotifier {
         self.cards.current(payers).await.inspect_err(warn).unwrap_or_default()
     }
 
-    /// Puts the card of each payer that shows its name directly before that payer's items.
+    /// Inserts each payer's name card directly before that payer's messages, unless the payer hides
+    /// its name.
     fn with_cards(&self, items: &[Vec<u8>], cards: &Cards) -> Vec<Vec<u8>> {
-        // The node would drop the items beyond its limit.
+        // Add only as many name cards as fit: the mesh node drops messages beyond its batch limit.
         let room = PUBLISH_ITEMS_MAX.saturating_sub(items.len());
         let (mut all, mut named) = (Vec::new(), BTreeSet::new());
         for item in items {
@@ -389,7 +396,8 @@ impl PayeeNotifier {
             payers
         });
         let payers = query.await?;
-        // One at a time, because a payer's next checkpoint replaces the one for the payee before.
+        // Handle one payee at a time, because each new settlement status (checkpoint) of a payer
+        // replaces the one signed for the previous payee.
         for notice in &mut notices {
             if notice.unnamed_payers().any(|key| payers.contains(&key)) {
                 self.name_again(notice, &payers, &past).await?;
@@ -398,14 +406,16 @@ impl PayeeNotifier {
         Ok(notices)
     }
 
-    /// Has checkpoints signed for a notice's unlisted payments by these payers.
+    /// Requests new signed settlement statuses (checkpoints) from the bank, to cover the
+    /// notification's payments from these payers that none lists yet.
     async fn name_again(
         &self,
         notice: &mut Notice,
         payers: &BTreeSet<PublicKey>,
         past: &EventHistory,
     ) -> Result<(), RoundError> {
-        // The checkpoint that was due may have been signed meanwhile.
+        // Rebuild the notification first: a pending checkpoint that lists the payments may have
+        // been signed meanwhile.
         self.rebuild(notice).await?;
         let mut unnamed: BTreeMap<PublicKey, Vec<IncomingPayment>> = BTreeMap::new();
         for paid in &notice.delivery.unnamed {
@@ -453,7 +463,8 @@ impl Notice {
     }
 }
 
-/// Reads a device's cursor, unless it is damaged or points to an event lost in a restore.
+/// Reads a device's notification cursor. Returns `None` if it is missing, damaged or points to an
+/// event lost in a restore.
 fn load_cursor(journal: &dyn JournalStore, key: &PublicKey) -> Result<Option<Cursor>, StoreError> {
     let held = match journal.cursor(key) {
         Err(error) if !error.is_passing() => None,

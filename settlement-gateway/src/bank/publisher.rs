@@ -1,12 +1,13 @@
-//! Publishes the bank's signed records to the gateway's mesh node.
+//! Publishes the bank's signed records to the gateway's peer-to-peer (mesh) node.
 //!
-//! The node stores a *cursor*: the journal event up to which it has the records. A start or a reload
-//! continues from there. If the cursor is missing, or its event is not in the journal, the journal
-//! may be out of date. Then all records are published, and the intake submits all that the node
-//! stores (a *full comparison*).
+//! The node stores a *cursor*: the journal event up to which it has the records. Publishing resumes
+//! from there after a restart or reload. If the cursor is missing, or its event is not in the
+//! journal, the journal may be out of date. Then all records are published, and the node's whole
+//! store is resubmitted to the bank (a *full comparison*).
 //!
-//! The bank thread waits for this task, which waits for the node, which waits for neither. While it
-//! is far behind, it drops the queued records and later reads them from the journal.
+//! The bank thread waits for this task and this task waits for the node, but the node waits for
+//! neither, so they cannot deadlock. If this task falls far behind, it drops the queued records and
+//! later reads them from the journal.
 
 use super::mark::Mark;
 use super::payee_notices::NoticeSignals;
@@ -29,27 +30,28 @@ use std::sync::Arc;
 use std::sync::atomic::{AtomicUsize, Ordering};
 use tokio::sync::mpsc;
 
-/// Journal events whose records are read at once.
+/// Number of journal events read per page when catching up on unpublished records.
 const PAGE_EVENTS: usize = 4_096;
 
-/// A message from the bank thread.
+/// A message to the publisher from the thread that owns the books.
 #[derive(Debug)]
 pub(crate) enum Publication {
-    /// The records of the events up to `last`, which are committed.
+    /// Signed records from newly committed journal events, up to the event `last`.
     Committed { records: Vec<Vec<u8>>, last: Option<Mark> },
-    /// The bank was reloaded up to this event, so records may have been missed.
+    /// The ledger was reloaded from the journal up to this event, so some records may be
+    /// unpublished.
     Reloaded(Option<Mark>),
 }
 
-/// Passes a message to the publisher, and blocks while its queue is full.
+/// Callback that sends a message to the publisher task, blocking while its queue is full.
 pub(crate) type Publish = Arc<dyn Fn(Publication) + Send + Sync>;
 
-/// The cursor as the node stores it.
+/// The publisher's position in the journal, persisted in the mesh node's store.
 #[derive(Clone, Copy, Debug, Serialize, Deserialize)]
 pub(crate) struct Cursor {
-    /// The node has the records of all events up to this number.
+    /// Number of the journal event up to which the mesh node has all signed records.
     published: u64,
-    /// It was given none of any later event.
+    /// The newest journal event whose signed records may have been sent to the mesh node.
     seen: Mark,
 }
 
@@ -71,24 +73,25 @@ impl Cursor {
     }
 }
 
-/// Where publishing begins.
+/// The journal position from which signed records are published at startup.
 #[derive(Debug)]
 pub(crate) enum Start {
     After(Cursor),
-    /// With all records of the events up to `last`.
+    /// Republish all signed records of the journal events up to `last`.
     Full {
         records: Vec<Vec<u8>>,
         last: Option<Mark>,
     },
 }
 
-/// Full comparisons of which the intake has yet to do its part. They are counted, so that one
-/// requested during another is not lost.
+/// Number of pending requests to resubmit the mesh node's whole store to the bank (full
+/// comparisons). A counter is used so that a request made during a comparison is not lost.
 #[derive(Clone, Debug, Default)]
 pub(crate) struct DueComparisons(Arc<AtomicUsize>);
 
 impl DueComparisons {
-    /// Those of a gateway that is starting.
+    /// Creates the counter at startup: one full comparison is pending if all records must be
+    /// republished.
     pub(crate) fn at(start: &Start) -> Self {
         Self(Arc::new(AtomicUsize::new(matches!(start, Start::Full { .. }).into())))
     }
@@ -101,7 +104,8 @@ impl DueComparisons {
         self.0.load(Ordering::Acquire) > 0
     }
 
-    /// Tells `submit` whether any is due. If it succeeds, those that were due are done.
+    /// Calls `submit` with whether a full resubmission of the mesh node's store is pending. On
+    /// success, clears the requests made before the call.
     pub(crate) async fn serve<E, F: Future<Output = Result<(), E>>>(
         &self,
         submit: impl FnOnce(bool) -> F,
@@ -113,12 +117,13 @@ impl DueComparisons {
     }
 }
 
-/// The records of consecutive events.
+/// The signed records from a range of consecutive journal events.
 #[derive(Default)]
 struct Page {
     records: Vec<Vec<u8>>,
     last: Option<Mark>,
-    /// Whether they include a recovery, which may add records or lose submitted items.
+    /// Whether the page includes a disaster recovery event, which may add signed records or lose
+    /// submitted messages.
     has_recovery: bool,
 }
 
@@ -129,24 +134,26 @@ pub(crate) struct Publisher {
     pub(crate) bank: (NetworkId, BankNumber),
     pub(crate) inbox: mpsc::Receiver<Publication>,
     pub(crate) notices: Arc<NoticeSignals>,
-    /// No cursor is stored while any is due.
+    /// Pending requests to resubmit the mesh node's whole store. No publishing cursor is persisted
+    /// while any is pending.
     pub(crate) comparisons_due: DueComparisons,
     pub(crate) progress: Progress,
 }
 
 #[derive(Debug, Default)]
 pub(crate) struct Progress {
-    /// The number of the event up to which the node has the records.
+    /// Number of the journal event up to which the mesh node has all signed records.
     published: u64,
     seen: Option<Mark>,
-    /// Whether records must be read from the journal.
+    /// Whether some unpublished records are not in the queue and must be read from the journal.
     is_behind: bool,
-    /// The last event of a reloaded bank, until the journal is checked.
+    /// Set after a ledger reload to its last event, and cleared once the journal is checked for
+    /// lost events.
     reloaded: Option<Option<Mark>>,
 }
 
 impl Publisher {
-    /// Runs until the bank thread or the node stops.
+    /// Publishes signed records until the thread that owns the books or the mesh node stops.
     pub(crate) async fn run(mut self, start: Start) {
         if let Err(stopped) = self.serve(start).await {
             tracing::warn!(%stopped, "remaining records will be published at the next start");
@@ -177,7 +184,8 @@ impl Publisher {
         }
     }
 
-    /// Takes one step towards the end of the journal.
+    /// Publishes the next page of missed records from the journal, or all records if the journal
+    /// may have lost events.
     async fn catch_up(&mut self) -> Result<(), Stopped> {
         if let Some(last) = self.progress.reloaded.take() {
             let seen = self.progress.seen;
@@ -186,7 +194,8 @@ impl Publisher {
                 return self.compare_fully(last).await;
             }
         }
-        // Records that are dropped from here on set it again.
+        // Clear the flag before reading, so that records dropped from the queue meanwhile set it
+        // again.
         self.progress.is_behind = false;
         let (bank, after) = (self.bank, self.progress.published);
         let page = self.read(move |journal| read_page(journal, bank, after)).await?;
@@ -218,7 +227,8 @@ impl Publisher {
         self.store_cursor().await
     }
 
-    /// Publishes the records of the events that follow the cursor.
+    /// Sends the signed records of the next journal events to the mesh node, and advances the
+    /// publishing cursor.
     async fn publish(&mut self, records: Vec<Vec<u8>>, last: Option<Mark>) -> Result<(), Stopped> {
         let is_later = |last: &Mark| self.progress.seen.is_none_or(|seen| seen.event < last.event);
         self.progress.seen = last.filter(is_later).or(self.progress.seen);
@@ -249,7 +259,8 @@ impl Publisher {
         Ok(())
     }
 
-    /// Empties the queue before it blocks the bank thread.
+    /// Discards the queued records once the queue is half full, so that it does not block the
+    /// thread that owns the books. They are later read from the journal.
     fn shed(&mut self) {
         if self.inbox.len() < PUBLISH_QUEUE_MAX / 2 {
             return;
@@ -282,7 +293,8 @@ impl Publisher {
     }
 }
 
-/// Reads the records of the next events. Superseded ones are left to their successors' events.
+/// Reads the signed records of the next page of journal events. Skips superseded records, whose
+/// replacements are published with later events.
 fn read_page(
     journal: &dyn JournalStore,
     (network, bank): (NetworkId, BankNumber),
@@ -295,7 +307,7 @@ fn read_page(
         last.insert(event).number - after < PAGE_EVENTS as u64
     })?;
     page.last = last.as_ref().map(Mark::from_event);
-    // Keys sort in an order in which the node can apply their records.
+    // Iterate in key order, which is an order in which the mesh node can apply the records.
     for (key, id) in ids {
         let is_current =
             |bytes: &Vec<u8>| Item::decode(&network, bytes).is_ok_and(|it| it.id() == id);
@@ -314,7 +326,7 @@ fn is_recovery(event: &Event) -> bool {
     )
 }
 
-/// The key and id of the record that an event published.
+/// Returns the store key and id of the signed record that a journal event produced, if any.
 fn signed_record(event: &Event, network: &NetworkId, bank: BankNumber) -> Option<(Key, Hash)> {
     let of = |item: Item| (Key::of(&item), item.id());
     Some(match &event.change {
@@ -334,8 +346,8 @@ fn signed_record(event: &Event, network: &NetworkId, bank: BankNumber) -> Option
     })
 }
 
-/// Whether a record is the enrolment grant of a terminal from before journal format 6. It names the
-/// merchant and never lapses, so nodes refuse it.
+/// Returns whether a record is a shop terminal's enrolment grant from before journal format 6. Such
+/// a grant contains the merchant's name and never expires, so mesh nodes reject it.
 fn is_named_enrolment(network: &NetworkId, record: &[u8]) -> bool {
     let is_it = |grant: &Grant| grant.serial == Serial::ENROLMENT && grant.is_named();
     matches!(Item::decode(network, record), Ok(Item::Grant(grant)) if is_it(&grant))
@@ -360,7 +372,7 @@ mod tests {
     use hundi_journal::input::Input;
 
     #[test]
-    fn cursor_is_refused_if_damaged_of_another_journal_or_followed_by_a_recovery() {
+    fn cursor_is_rejected_if_corrupt_foreign_or_older_than_recovery() {
         let [(_dir, mut gateway), (_other_dir, other)] = [1, 2].map(|number| {
             let dir = tempfile::tempdir().unwrap();
             let journal = Embedded::open(dir.path(), network().id()).unwrap();
@@ -386,7 +398,7 @@ mod tests {
     }
 
     #[tokio::test]
-    async fn comparison_stays_due_if_it_fails_or_is_requested_during_another() {
+    async fn full_resync_stays_pending_after_failure_or_concurrent_request() {
         let due = DueComparisons::at(&Start::Full { records: Vec::new(), last: None });
         assert_eq!(due.serve(async |is_full| Err(is_full)).await, Err(true));
         let interrupted = due.serve(async |is_full| {

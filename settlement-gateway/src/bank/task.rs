@@ -115,7 +115,7 @@ pub fn start(
 ) -> (BankHandle, JoinHandle<Result<(), BankTaskError>>) {
     let publish = move |publication| {
         if let Publication::Committed { records, .. } = publication {
-            // The caller may not want them any more.
+            // Sending fails only if the caller has dropped the receiver.
             drop(publish.blocking_send(records));
         }
     };
@@ -379,7 +379,7 @@ impl BankThread {
             .filter(|_| self.signing_enabled && self.monitor.writes.is_journal_writable())
     }
 
-    /// Returns the time. Event timestamps never go back, even if it is before the last one.
+    /// Returns the Unix time. If it precedes the last event, new events keep that event's time.
     fn read_clock(&mut self) -> u64 {
         let (now, last) = (self.clock.now(), self.bank.decided_at());
         self.bank.date_by((now < last).then_some(last));
@@ -525,7 +525,7 @@ impl BankThread {
                 self.batch.replies.push((reply, answer, span));
             }
             Request::Query(question) => {
-                // Called for its side effect: queries report whether timestamps are overridden.
+                // Side effect: updates the "clock is behind" flag that queries report.
                 self.read_clock();
                 self.batch.query_replies.push(question(&self.bank));
             }
@@ -582,8 +582,8 @@ impl BankThread {
         Ok(Ok(answers))
     }
 
-    /// Postpones renewals while the clock is distrusted: after a real outage, a grant dated from
-    /// the last event could have expired already.
+    /// Runs one ledger command. Skips grant renewals while the system clock is distrusted: after a
+    /// real outage, a grant dated from the last event could already have expired.
     fn decide_input(
         &mut self,
         now: u64,

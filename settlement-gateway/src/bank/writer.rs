@@ -33,9 +33,10 @@ pub(crate) struct Batch {
     /// Records signed by other gateways that share the journal, to be published to this one's
     /// peers.
     pub(crate) remote_records: Vec<Vec<u8>>,
-    /// The last event of those gateways.
+    /// The last journal event read from other gateways that share the journal.
     pub(crate) remote_last: Option<Mark>,
-    /// Whether somebody waits for the checkpoints that this batch makes due.
+    /// Whether a sender is waiting for the settlement statuses (checkpoints) that result from this
+    /// batch, so that they must be signed at once.
     pub(crate) awaits_checkpoints: bool,
 }
 
@@ -203,7 +204,8 @@ impl<B: Fn(&[Event]), A: Fn(&Unit) -> Result<(), StoreError>> WriterState<B, A> 
             drop(reply.send(answer));
         }
         answers.into_iter().for_each(|tell| tell());
-        // The other gateways' records are the earlier ones, and this one's may need them.
+        // Publish other gateways' records first: they are older, and this gateway's records may
+        // depend on them.
         let mut records = heard;
         records.append(&mut unit.records);
         if !records.is_empty() {
@@ -264,7 +266,7 @@ mod tests {
     }
 
     #[test]
-    fn what_comes_while_the_disk_is_busy_becomes_durable_together_and_only_then_is_it_told() {
+    fn batches_queued_during_write_commit_together_before_replies() {
         let mut disk = start();
         let (first, mut first_answer) = batch(1);
         assert!(disk.writer.write(first).is_ok());
@@ -291,7 +293,7 @@ mod tests {
     }
 
     #[test]
-    fn other_gateways_records_are_published_before_the_later_ones_of_this_gateway() {
+    fn other_gateways_records_are_published_before_own_records() {
         let mut disk = start();
         let (own, _) = batch(2);
         assert!(disk.writer.write(Batch { remote_records: vec![vec![1]], ..own }).is_ok());
@@ -301,7 +303,7 @@ mod tests {
     }
 
     #[test]
-    fn an_answer_waits_for_what_it_may_rest_on() {
+    fn query_reply_waits_for_earlier_commits() {
         let mut disk = start();
         let (tell, reply_receiver) = blocking::channel();
         let (decided, _) = batch(1);
@@ -318,7 +320,7 @@ mod tests {
     }
 
     #[test]
-    fn nobody_is_answered_after_the_disk_has_failed() {
+    fn no_replies_are_sent_after_disk_failure() {
         let mut disk = start();
         let (first, first_answer) = batch(1);
         assert!(disk.writer.write(first).is_ok());

@@ -55,7 +55,7 @@ impl AccountNumber {
         digits[..DIGITS - 1].parse().ok().map(Self)
     }
 
-    /// Whether `text` seems meant as an account number, even if it is mistyped.
+    /// Returns whether `text` looks like an account number, even if it is mistyped.
     pub(crate) fn resembles(text: &str) -> bool {
         Self::typed_digits(text).is_some_and(|it| it.len().abs_diff(DIGITS) <= 2)
     }
@@ -86,13 +86,13 @@ mod tests {
     use super::*;
 
     #[test]
-    fn it_stays_as_people_have_written_it_down() {
+    fn account_number_derivation_matches_known_values() {
         assert_eq!(damm_checksum("572"), 4);
         assert_eq!(AccountNumber::from_account(&CustomerId([7; 16])).to_string(), "8495 9991 4980");
     }
 
     #[test]
-    fn one_wrong_digit_and_two_that_were_swapped_are_nobodys_number() {
+    fn check_digit_rejects_single_typos_and_transpositions() {
         for seed in 0..=u8::MAX {
             let number = AccountNumber::from_account(&CustomerId([seed; 16]));
             assert_eq!(AccountNumber::parse(&number.to_string()), Some(number));

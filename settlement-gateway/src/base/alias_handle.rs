@@ -7,16 +7,19 @@ use hundi_node::pasted::{is_invisible, pasted};
 use unicode_normalization::UnicodeNormalization;
 
 const CHARS_MIN: usize = 3;
-/// Shorter than an account ID, so that the two cannot be confused.
+/// Maximum length of a handle, in characters. It is shorter than an account ID, so that the two
+/// cannot be confused.
 const CHARS_MAX: usize = 30;
-/// Enough for a year, too few for a phone number.
+/// Maximum number of digits in a handle: enough for a year, too few for a phone number.
 const DIGITS_MAX: usize = 4;
-/// Generated handles have no vowels, so that they spell no words, and no look-alike letters.
+/// Letters for generated handles: no vowels, so that they spell no words, and no look-alike
+/// letters.
 const ALPHABET: &[u8; 16] = b"bcdfghjkmnprstwz";
-/// Handles that could pass for the bank's own.
+/// Reserved handles, which could be used to impersonate the bank.
 const RESERVED: [&str; 9] =
     ["admin", "bank", "customercare", "help", "hundi", "kyc", "refund", "security", "support"];
-/// Precedes the handle in a link. Wallets of every release open such a link on the payment screen.
+/// Prefix of the handle in a payment link. Wallets of every release open such a link on the payment
+/// screen.
 const LINK_MARK: &str = "pay=@";
 
 /// A valid handle in lower case, without the `@`. It implements neither `Debug` nor `Display`, which
@@ -24,10 +27,10 @@ const LINK_MARK: &str = "pay=@";
 #[derive(Clone)]
 pub(crate) struct Handle(String);
 
-/// How clearly a text refers to an alias.
+/// The form in which a handle appears in user input, from most to least explicit.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub(crate) enum Form {
-    /// A link, with its host if it has one.
+    /// A payment link, with its host if it has one.
     Link(Option<String>),
     /// A handle with an `@`, alone or in a message.
     Marked,
@@ -51,7 +54,8 @@ fn normalise(text: &str) -> String {
     text.replace("%40", "@").replace("%3d", "=").replace("%23", "#")
 }
 
-/// Drops separators and merges look-alike characters. Handles with one skeleton are the same handle.
+/// Returns a handle's canonical form, without separators and with look-alike characters merged.
+/// Handles with the same canonical form are equal.
 fn skeleton(text: &str) -> String {
     text.replace(is_separator, "").replace('0', "o").replace('1', "l")
 }
@@ -124,8 +128,8 @@ impl Handle {
         format!("@{}", self.0)
     }
 
-    /// Returns the fragment of the handle's link. It is also a payee on its own, and is never read
-    /// as a contact's name.
+    /// Returns the URL fragment of the handle's payment link. It is also accepted on its own as a
+    /// payee, and is never mistaken for a contact's name.
     pub(crate) fn fragment(&self) -> String {
         format!("{LINK_MARK}{}", self.0)
     }

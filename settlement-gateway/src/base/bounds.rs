@@ -110,16 +110,17 @@ pub(crate) const UNIT_EVENTS_MAX: usize = 8192;
 /// Journal events held in memory before they are archived as one page, at about 1 KB each.
 pub(crate) const PAGE_EVENTS: usize = 16_384;
 
-/// Devices whose records the mesh node keeps in memory: more than can be connected, so that a
-/// payment's cost does not depend on how many are.
+/// Number of devices whose records the mesh node keeps in memory. It exceeds the connection limit,
+/// so that the cost of a payment does not grow with the number of connections.
 pub(crate) const MESH_RESIDENT_AUTHORS: usize = 20_000;
 
-/// Bytes of the mesh store's index that are cached, enough for those devices.
+/// Size of the mesh store's index cache, in bytes: enough for the 20,000 devices kept in memory.
 pub(crate) const MESH_INDEX_CACHE_BYTES: u64 = 96 << 20;
 
 /// Minimum events between snapshots. Replaying this many at startup takes about a second.
 pub(crate) const SNAPSHOT_EVENTS_MIN: usize = 262_144;
-/// Maximum events between snapshots, so that replaying them leaves room in a 30-second failover.
+/// Maximum journal events between snapshots, so that replaying them fits well within a 30-second
+/// failover.
 pub(crate) const SNAPSHOT_EVENTS_MAX: usize = 4 * SNAPSHOT_EVENTS_MIN;
 
 /// Bytes of a ledger snapshot that cost as much to write as one journal event. Used to save large
@@ -151,7 +152,7 @@ pub(crate) const CLOCK_DRIFT_SECONDS_MAX: u64 = 60;
 /// interval are sent together.
 pub(crate) const PAYEE_NOTICE_INTERVAL: Duration = Duration::from_millis(500);
 
-/// Longest wait before a gateway notices that a connected device needs a new name card.
+/// Interval between checks for connected devices that need a new bank-signed name record (card).
 pub(crate) const CARD_CHECK_INTERVAL: Duration = Duration::from_secs(2);
 
 /// Maximum payment notifications sent to one phone and not yet acknowledged: about 64 KB, which

@@ -2,14 +2,14 @@
 
 /// Consecutive failures that open the breaker.
 const FAILURES_MAX: u32 = 5;
-/// Seconds between probes while it is open.
+/// Seconds between probe calls while the circuit breaker is open.
 const COOL_DOWN_SECONDS: u64 = 30;
 
 #[derive(Clone, Debug, Default)]
 pub(crate) struct Breaker {
     pub(crate) failures: u32,
     pub(crate) last_error: Option<String>,
-    /// The time of the last failure or probe.
+    /// Unix time of the last failed call or probe, in seconds.
     tried_at: u64,
 }
 
@@ -18,12 +18,14 @@ impl Breaker {
         self.failures >= FAILURES_MAX
     }
 
-    /// Whether calls are refused now. A clock that was set back ends the wait.
+    /// Returns whether the breaker is open, so that calls are refused. Setting the clock back ends
+    /// the cool-down.
     pub(crate) fn is_open(&self, now: u64) -> bool {
         self.is_tripped() && now.abs_diff(self.tried_at) < COOL_DOWN_SECONDS
     }
 
-    /// Whether a call may start. A tripped breaker admits one per cool-down.
+    /// Returns whether a call may start. A tripped breaker allows one probe call per cool-down
+    /// period.
     pub(crate) fn admit(&mut self, now: u64) -> bool {
         let is_admitted = !self.is_open(now);
         if is_admitted {
@@ -43,7 +45,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn it_opens_after_five_failures_and_admits_one_probe_per_cool_down() {
+    fn breaker_opens_after_five_failures_then_allows_periodic_probes() {
         let mut breaker = Breaker::default();
         for _ in 0..FAILURES_MAX {
             assert!(breaker.admit(100));

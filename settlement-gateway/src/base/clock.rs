@@ -1,8 +1,8 @@
 //! The gateway's clock, used for all timestamps and expiry in the ledger, services, caches and rate
 //! limiters. I/O timeouts and polling intervals use real time instead.
 //!
-//! A running gateway's clock is guarded against jumps of the system clock. Only `status` and other
-//! systems' protocols read it unguarded.
+//! A running gateway's clock is guarded against jumps of the system clock. Only `status` and the
+//! protocols of external systems use the unguarded time.
 
 mod guard;
 
@@ -42,7 +42,7 @@ impl Offset {
         self.skew_s.store(seconds, Ordering::SeqCst);
     }
 
-    /// Stops the clock for good. It can still be advanced and skewed.
+    /// Stops the test clock permanently. It can still be advanced and skewed.
     pub fn freeze(&self) {
         self.frozen.get_or_init(system_reading);
     }
@@ -65,7 +65,8 @@ impl Clock {
         self.offset.as_deref()
     }
 
-    /// Returns this clock with a new guard, which its clones share.
+    /// Returns a copy of this clock that ignores sudden jumps of the system clock. Its clones share
+    /// the jump guard.
     pub(crate) fn guarded(&self) -> Self {
         let guard = Some(Arc::new(Mutex::new(Guard::new(self.read_raw()))));
         Self { offset: self.offset.clone(), guard }
@@ -80,7 +81,8 @@ impl Clock {
         }
     }
 
-    /// Whether the system clock is distrusted, so that time advances from the last trusted reading.
+    /// Returns whether the system clock is distrusted after a jump, so that time advances from the
+    /// last trusted reading.
     pub(crate) fn is_doubted(&self) -> bool {
         self.guard().is_some_and(|mut guard| {
             guard.read(self.read_raw());
@@ -103,19 +105,21 @@ impl Clock {
         u64::try_from(self.since_epoch().as_micros()).unwrap_or(u64::MAX)
     }
 
-    /// Returns this clock without its guard.
+    /// Returns a copy of this clock without protection against system clock jumps.
     pub(crate) fn raw(&self) -> Self {
         Self { offset: self.offset.clone(), guard: None }
     }
 
-    /// Returns the clock by which phones set theirs. A start long after the last event may follow a
-    /// real outage, and a shop whose clock was set back would accept expired limits.
+    /// Returns the clock that phones synchronise with. It is unguarded after a start long after the
+    /// last journal event: the outage may be real, and a shop whose clock was set back would accept
+    /// expired offline limits.
     pub(crate) fn for_devices(&self) -> Self {
         let may_lag = self.is_doubted() && self.guard().is_some_and(|guard| guard.may_lag());
         if may_lag { self.raw() } else { self.clone() }
     }
 
-    /// Trusts a system clock whose only fault is to be long after the journal's last event.
+    /// Starts trusting the system clock, if it was distrusted only for being far ahead of the last
+    /// journal event, as after a long outage.
     pub(crate) fn accept_outage(&self) {
         if let Some(mut guard) = self.guard().filter(|guard| guard.may_lag()) {
             *guard = Guard::new(self.read_raw());
@@ -136,7 +140,7 @@ impl Clock {
     }
 
     fn since_epoch(&self) -> Duration {
-        // Reading under the lock keeps the guard's readings in order.
+        // Read the system clock under the lock, so that the jump guard sees readings in order.
         self.guard().map_or_else(|| self.read_raw().wall, |mut guard| guard.read(self.read_raw()))
     }
 
@@ -187,12 +191,12 @@ mod tests {
     const DAY: u32 = 86_400;
 
     #[test]
-    fn the_system_clock_cannot_be_moved() {
+    fn system_clock_cannot_be_adjusted() {
         assert!(Clock::system().offset().is_none() && Clock::default().offset().is_none());
     }
 
     #[test]
-    fn advancing_moves_both_times_and_skew_only_wall_time() {
+    fn advance_moves_wall_and_monotonic_time_but_skew_only_wall() {
         let clock = Clock::movable();
         let (wall, monotonic) = (clock.now(), clock.instant());
         let days = || {
@@ -208,7 +212,7 @@ mod tests {
     }
 
     #[test]
-    fn clock_before_the_networks_creation_is_suspect() {
+    fn clock_earlier_than_network_creation_is_suspect() {
         let bank = Bank::new(network(), BANK, Profile::default()).unwrap();
         let suspect_at = |seconds: i64| {
             let (clock, made) = (Clock::movable(), i64::from(bank.network().definition().start));
@@ -220,7 +224,7 @@ mod tests {
     }
 
     #[test]
-    fn deadline_from_a_future_start_counts_as_reached() {
+    fn deadline_counts_as_reached_if_start_is_in_future() {
         assert_eq!([100, 109, 112].map(|now| overdue_by(100, now, 10)), [None, None, Some(2)]);
         assert_eq!(overdue_by(3_700, 100, 10), Some(0));
     }

@@ -4,13 +4,14 @@
 use hundi_decimal::round;
 use hundi_ledger::money::Amount;
 
-/// Digits this far below a minor unit are noise from the other system's floating-point sums.
+/// Decimal places kept below a minor unit. Further digits are treated as floating-point noise from
+/// the source system.
 const NOISE_PLACES: u32 = 4;
 
-/// A literal rounded to minor units.
+/// A decimal amount rounded to minor currency units.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct Rounded {
-    /// The nearest amount. A half is rounded up.
+    /// The nearest amount in minor units. Halves are rounded up.
     pub minor: u64,
     /// Whether a fraction of a minor unit, other than floating-point noise, was rounded off.
     pub had_fraction: bool,
@@ -45,7 +46,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn halves_are_rounded_up_and_noise_is_no_fraction() {
+    fn halves_round_up_and_float_noise_is_ignored() {
         for (literal, minor, had_fraction) in [
             ("9984.999999999998", 998_500, false),
             ("-1.1e-13", 0, false),
@@ -64,7 +65,7 @@ mod tests {
     }
 
     #[test]
-    fn negative_huge_and_malformed_literals_are_not_rounded() {
+    fn negative_huge_and_malformed_amounts_are_rejected() {
         for literal in ["-0.01", "NaN", "Inf", "1e13", "1e300", "1e2147483647", "", "-", "ten"] {
             assert_eq!(rounded(literal, 2), None, "{literal}");
         }

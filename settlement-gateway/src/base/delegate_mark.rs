@@ -1,7 +1,8 @@
-//! The mark that distinguishes a delegate key from the account owner's devices.
+//! The marker that distinguishes the key of a delegate (someone who pays from another person's
+//! account) from the account owner's devices.
 //!
-//! It is the display name in the key's enrolment grant, which other devices lack. The bank signs it
-//! as part of the enrolment, so it survives even a rebuild from the mesh alone.
+//! The marker is a fixed display name in the key's enrolment grant; other devices have none. The
+//! bank signs it as part of the enrolment, so it survives even a rebuild from peers' records alone.
 
 use hundi_journal::bank::Bank;
 use hundi_ledger::codec::{self, Text};
@@ -10,13 +11,14 @@ use hundi_ledger::limits::NAME_BYTES_MAX;
 use hundi_ledger::record::grant::{DELEGATE_MARK, Grant};
 use hundi_ledger::record::{SIGNATURE_BYTES, Signed};
 
-/// The display name to enrol a delegate key with. It must never change.
+/// Returns the fixed display name that marks an enrolment as a delegate's. The value must never
+/// change.
 pub(crate) fn name() -> Option<Text<NAME_BYTES_MAX>> {
     Text::new(DELEGATE_MARK).ok()
 }
 
-/// Whether a key was enrolled with the mark. The journal omits display names, but keeps the hash
-/// that covers them.
+/// Returns whether a key was enrolled as a delegate's. The journal omits display names, so this
+/// compares the hash of the enrolment grant, which covers the name.
 pub(crate) fn is_marked(bank: &Bank, key: &PublicKey) -> bool {
     bank.grant(key, Serial::ENROLMENT).is_some_and(|enrolment| {
         let marked = Grant { display_name: name(), ..enrolment.grant.clone() };

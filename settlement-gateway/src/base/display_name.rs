@@ -6,12 +6,14 @@ use hundi_ledger::id::AuthorId;
 use hundi_ledger::limits::NAME_BYTES_MAX;
 use unicode_segmentation::UnicodeSegmentation;
 
-/// Whether an account's name stands in for a lost one: it is the account's id or a device id.
+/// Returns whether `name` is a placeholder for a lost customer name: the account's id or a device
+/// id.
 pub(crate) fn is_placeholder(account: &CustomerId, name: &str) -> bool {
     name == account.to_string() || name.parse::<AuthorId>().is_ok()
 }
 
-/// Builds "Asha via Ravi". Long names are shortened, so that both always appear.
+/// Builds the display name of a delegate who pays from the owner's account, such as "Asha via
+/// Ravi". Long names are shortened, so that both always appear.
 pub(crate) fn via_name(owner: &str, delegate: &str) -> Text<NAME_BYTES_MAX> {
     const VIA: &str = " via ";
     let room = NAME_BYTES_MAX - VIA.len();
@@ -19,8 +21,8 @@ pub(crate) fn via_name(owner: &str, delegate: &str) -> Text<NAME_BYTES_MAX> {
     truncate_name(&format!("{owner}{VIA}{}", truncate(delegate, room - owner.len())))
 }
 
-/// Fits a customer's name into a card or grant. A longer name is cut between graphemes and
-/// ends in an ellipsis, so that payers do not take it for the whole name.
+/// Truncates a customer's name to fit the bank's signed records. A longer name is cut between
+/// graphemes and ends in an ellipsis, so that payers do not mistake it for the whole name.
 pub(crate) fn truncate_name(name: &str) -> Text<NAME_BYTES_MAX> {
     Text::new(truncate(name, NAME_BYTES_MAX).as_str()).unwrap_or_default()
 }
@@ -41,7 +43,7 @@ mod tests {
     use super::truncate_name;
 
     #[test]
-    fn a_long_name_is_cut_between_graphemes_and_marked() {
+    fn long_name_is_truncated_between_graphemes_with_ellipsis() {
         assert_eq!(&*truncate_name("Ravi's Tea"), "Ravi's Tea");
         let name = "श्री रामेश्वर प्रसाद जनरल स्टोर";
         assert_eq!(&*truncate_name(name), "श्री रामेश्वर प्रसाद ज…");

@@ -15,7 +15,7 @@ mod tests {
     use super::*;
 
     #[tokio::test]
-    async fn who_is_inside_may_finish_and_nobody_else_comes_in() {
+    async fn shutdown_waits_for_admitted_requests_and_rejects_new_ones() {
         let gate = TaskTracker::new();
         let first = admit(&gate).unwrap();
         gate.close();

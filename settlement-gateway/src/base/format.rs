@@ -100,7 +100,7 @@ mod tests {
     use hundi_ledger::record::receipt::PayeeVerdict::*;
 
     #[test]
-    fn phones_have_words_for_every_refusal() {
+    fn wallet_has_message_for_every_refusal_reason() {
         let all: [PayeeVerdict; 7] = [
             RefusedContradiction,
             RefusedFrozen,

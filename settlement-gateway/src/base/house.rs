@@ -9,9 +9,10 @@ const SETTLEMENT_PREFIX: &[u8] = b"settle:";
 /// The purpose of a house account.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) enum House {
-    /// External payments pass through it, and their fees stay in it.
+    /// Transit account, through which payments to external providers pass and which keeps their
+    /// fees.
     Transit,
-    /// Buys and sells its currency. Its balance limits how much customers can buy.
+    /// Currency exchange account. Its balance limits how much of its currency customers can buy.
     Exchange,
 }
 
@@ -35,11 +36,13 @@ pub(crate) fn is_house(account: &CustomerId) -> bool {
 /// Returns the reference of an external payment's second posting: between the transit account and
 /// `nostro`, or from the exchange account to the payee.
 pub(crate) fn settlement_reference(payment: &[u8; 16], created_micros: u64) -> [u8; 16] {
-    // A client chooses the ID but not the time, and so cannot search for a collision.
+    // Include the server's timestamp: a client chooses the payment ID but not the time, and so
+    // cannot search for a hash collision.
     prefixed(SETTLEMENT_PREFIX, &[&payment[..], &created_micros.to_be_bytes()].concat())
 }
 
-/// Whether a posting is a [`settlement_reference`], and so is not cash.
+/// Returns whether `reference` is a [`settlement_reference`], which marks the second posting of an
+/// external payment rather than a cash transaction.
 pub(crate) fn is_settlement(reference: &[u8; 16]) -> bool {
     reference.starts_with(SETTLEMENT_PREFIX)
 }

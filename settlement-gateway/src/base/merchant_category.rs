@@ -52,7 +52,7 @@ impl Group {
     }
 }
 
-/// An item of a policy's category list.
+/// A merchant category in a spending policy: a single code or a named group of codes.
 #[derive(
     Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize, BorshSerialize, BorshDeserialize,
 )]
@@ -69,7 +69,7 @@ impl Category {
         }
     }
 
-    /// Returns the code itself, or a group's most typical code.
+    /// Returns the merchant category code, or for a group its most typical code.
     pub(crate) fn mcc(self) -> Option<u16> {
         match self {
             Self::Group(group) => GROUPS.iter().find(|it| it.0 == group)?.2.first().copied(),

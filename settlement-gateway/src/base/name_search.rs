@@ -212,7 +212,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_name_is_found_as_it_was_heard() {
+    fn phonetic_spellings_match_name() {
         for (query, name) in [
             ("Laxmi", "Lakshmi Devi"),
             ("lakshmi", "Laxmi Stores"),
@@ -246,7 +246,7 @@ mod tests {
     }
 
     #[test]
-    fn others_are_not_found() {
+    fn different_names_do_not_match() {
         for (query, name) in [
             ("Ram", "Raj"),
             ("Lakshmi", "Laksh"),
@@ -264,14 +264,14 @@ mod tests {
     }
 
     #[test]
-    fn a_name_has_what_was_typed_in_any_order_and_with_any_apostrophe() {
+    fn literal_match_ignores_word_order_and_apostrophe_style() {
         for (query, name) in [("ash", "Asha"), ("tea ravi's", "Ravi’s Tea"), ("", "Asha")] {
             assert!(NameQuery::new(query).matches_literally(name), "{query} {name}");
         }
     }
 
     #[test]
-    fn a_letter_is_the_same_as_one_character_or_two() {
+    fn composed_and_decomposed_unicode_letters_are_equal() {
         for (one, two) in [("Jos\u{e9}", "JOSE\u{301}"), ("\u{958}", "\u{915}\u{93c}")] {
             assert_eq!(normalise_name(one), normalise_name(two));
             assert!(
@@ -283,7 +283,7 @@ mod tests {
     }
 
     #[test]
-    fn one_letter_is_one() {
+    fn typo_tolerance_allows_one_edit_but_not_two() {
         for (one, other) in [("ravi", "rav"), ("ravi", "ravis"), ("ravi", "rani"), ("ravi", "rvai")]
         {
             assert!(

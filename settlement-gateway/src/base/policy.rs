@@ -1,5 +1,5 @@
-//! The spending policy engine for delegates, minors and guardians' allowances. It is pure: the
-//! caller supplies the time, the payee's attributes and the day's total.
+//! The spending policy engine, which restricts payments by delegates, minors and customers with a
+//! guardian. It is pure: the caller supplies the time, the payee's attributes and the day's total.
 //!
 //! Policies are stored in the journal, so their fields must not be changed or reordered.
 
@@ -15,7 +15,7 @@ use serde::{Deserialize, Serialize};
 pub(crate) struct Policy {
     pub(crate) payment_max_minor: Option<u64>,
     pub(crate) day_max_minor: Option<u64>,
-    /// The amount that may be set aside for offline payments.
+    /// Maximum amount that may be reserved for offline payments, in minor units.
     pub(crate) offline_max_minor: u64,
     pub(crate) allow_payees: Vec<[u8; 16]>,
     pub(crate) deny_payees: Vec<[u8; 16]>,
@@ -31,7 +31,7 @@ pub(crate) struct Policy {
     Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize, BorshSerialize, BorshDeserialize,
 )]
 pub(crate) struct Window {
-    /// The weekdays on which it starts. Bit 0 is Monday.
+    /// Bit mask of the weekdays on which the period starts. Bit 0 is Monday.
     pub(crate) days: u8,
     pub(crate) from: u16,
     pub(crate) to: u16,
@@ -48,7 +48,7 @@ pub(crate) struct Area {
     pub(crate) radius_km: u16,
 }
 
-/// A payment to be checked.
+/// A payment to check against a spending policy.
 #[derive(Clone, Debug)]
 pub(crate) struct Attempt {
     pub(crate) minor: u64,
@@ -58,15 +58,16 @@ pub(crate) struct Attempt {
     /// Minutes after local midnight.
     pub(crate) minute: u16,
     pub(crate) is_underage: bool,
-    /// `None` for a bearer instrument, which can be spent anywhere at any time.
+    /// The payee, or `None` for a bearer instrument such as a voucher, which can be spent anywhere
+    /// at any time.
     pub(crate) payee: Option<Payee>,
 }
 
-/// The bank's own records of a payee. Nothing here comes from the payer.
+/// A payee's attributes for policy checks. They come from the bank's records, never from the payer.
 #[derive(Clone, Debug)]
 pub(crate) struct Payee {
     pub(crate) account: [u8; 16],
-    /// All accounts of the same person. Denying one denies them all.
+    /// All accounts of the payee's owner. Putting one on the deny list blocks them all.
     pub(crate) related: Vec<[u8; 16]>,
     pub(crate) mcc: Option<u16>,
     pub(crate) place: Option<Place>,
@@ -130,7 +131,8 @@ impl Policy {
         self.check_caps(attempt.minor, attempt.spent_today_minor)
     }
 
-    /// The most that may be set aside offline. Any one payment could spend all of it.
+    /// Returns the maximum amount that may be reserved for offline use. The per-payment limit also
+    /// applies, because one offline payment could spend the whole reserve.
     pub(crate) fn offline_bound(&self) -> u64 {
         self.payment_max_minor
             .into_iter()
@@ -138,7 +140,7 @@ impl Policy {
             .fold(self.offline_max_minor, u64::min)
     }
 
-    /// Whether any rule depends on who is paid.
+    /// Returns whether any rule of the policy depends on the payee.
     pub(crate) fn restricts_payees(&self) -> bool {
         self.has_allow_list()
             || !self.deny_payees.is_empty()

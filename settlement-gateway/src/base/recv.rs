@@ -51,7 +51,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn it_waits_until_something_comes_or_nothing_will() {
+    fn receive_returns_on_message_timeout_or_closed_channel() {
         let (sender, mut inbox) = mpsc::channel(1);
         assert_eq!(receive_within(&mut inbox, Duration::from_millis(1)), RecvOutcome::TimedOut);
         let other = thread::spawn(move || {

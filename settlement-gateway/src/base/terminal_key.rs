@@ -1,7 +1,8 @@
 //! Keys of terminals: the devices that receive the offline payments of a merchant's orders.
 //!
-//! A terminal's signing key is the hash of its sealing key, so nobody knows its secret. It can be
-//! paid, but can never log in, spend or refuse, and no real device can pass for one.
+//! A terminal's public signing key is the hash of its encryption (sealing) key, so nobody knows the
+//! private key. A terminal can be paid, but can never log in, spend or refuse a payment, and no
+//! real device can impersonate one.
 
 use hundi_journal::account::CustomerId;
 use hundi_journal::bank::Bank;
@@ -12,7 +13,8 @@ pub(crate) fn signing_key(sealing: &SealingKey) -> PublicKey {
     PublicKey(blake3::derive_key("hundi 2026 terminal signing key", &sealing.0))
 }
 
-/// Derives terminal keys from a seed. About one hash in 16 is a valid key.
+/// Derives a shop terminal's public signing and encryption keys from a seed. It tries successive
+/// hashes, of which about one in 16 is a valid key.
 pub(crate) fn derive(seed: &[u8]) -> Option<(PublicKey, SealingKey)> {
     (0..=u16::MAX).find_map(|counter| {
         let input = [seed, &counter.to_be_bytes()].concat();
@@ -28,13 +30,14 @@ pub(crate) fn is_terminal(bank: &Bank, key: &PublicKey) -> bool {
     bank.authors().get(key).is_some_and(|it| is_pair(key, &it.sealing))
 }
 
-/// Lists an account's terminals.
+/// Returns the keys of an account's shop terminals.
 pub(crate) fn of_account(bank: &Bank, account: &CustomerId) -> Vec<PublicKey> {
     let keys = bank.customers().get(account).into_iter().flat_map(|it| &it.authors);
     keys.filter(|key| is_terminal(bank, key)).copied().collect()
 }
 
-/// Whether an enrolment is that of a terminal.
+/// Returns whether two keys belong to a shop terminal, whose signing key is the hash of its
+/// encryption (sealing) key.
 pub(crate) fn is_pair(key: &PublicKey, sealing: &SealingKey) -> bool {
     signing_key(sealing) == *key
 }

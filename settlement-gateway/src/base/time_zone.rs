@@ -113,7 +113,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_day_is_that_of_the_bank() {
+    fn date_changes_at_midnight_in_bank_time_zone() {
         let india = Zone::named("Asia/Kolkata").unwrap();
         // 2026-12-21T18:30:00Z is midnight in India.
         let midnight = 1_797_877_800;
@@ -127,14 +127,14 @@ mod tests {
     }
 
     #[test]
-    fn days_end_with_the_last_one_that_there_is() {
+    fn date_range_stops_at_maximum_date_without_overflow() {
         let first = Date::MAX.yesterday().unwrap();
         assert_eq!(days(first, Date::MAX).collect::<Vec<_>>(), [first, Date::MAX]);
         assert_eq!(days(Date::MAX, first).count(), 0);
     }
 
     #[test]
-    fn a_day_of_23_hours_is_one_day() {
+    fn day_lasts_23_hours_when_daylight_saving_starts() {
         let berlin = Zone::named("Europe/Berlin").unwrap();
         let day: Date = "2026-03-29".parse().unwrap();
         assert_eq!(berlin.start_of_day(day_after(day)) - berlin.start_of_day(day), 23 * 3_600);

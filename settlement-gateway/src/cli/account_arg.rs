@@ -1,4 +1,4 @@
-//! Accounts on the command line: an ID, or the 12-digit number that the gateway resolves.
+//! Parsing of account arguments: an account ID, or the 12-digit number that the gateway resolves.
 
 use hundi_gateway::base::format::is_account_number;
 use hundi_node::money::plain_digit;

@@ -92,7 +92,7 @@ mod tests {
     use serde_json::{from_value, json};
 
     #[test]
-    fn a_case_shows_what_closing_it_asks_for() {
+    fn double_spend_case_output_shows_ids_needed_to_close_it() {
         let payee = json!({
             "entry": "cd", "sequence": 3, "serial": 1, "payee": "1-ef", "got_minor": 5, "amount_minor": 7,
             "provisional": true, "outcome": "contested",

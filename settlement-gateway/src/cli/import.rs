@@ -1,4 +1,5 @@
-//! The `import` command: sends payapp's data to the running gateway, and reconciles the totals.
+//! The `import` command: sends the users and balances of payapp, another payment system, to the
+//! running gateway, and reconciles the totals.
 
 mod payapp;
 
@@ -13,7 +14,8 @@ use serde::Serialize;
 use serde_json::json;
 
 const PATH: &str = "/v1/imports/payapp";
-/// Below the admin API's limit on a body.
+/// Maximum size of one batch of rows, in bytes. It is below the admin API's limit on request
+/// bodies.
 const BATCH_BYTES_MAX: usize = 48 * 1024;
 const SECRET_VARIABLE: &str = "PAYAPP_SECRET_KEY";
 
@@ -36,7 +38,7 @@ enum System {
     Payapp,
 }
 
-/// Sends rows in batches, and adds up the results.
+/// Sends rows to the gateway in batches, and sums the results.
 fn send<T: Serialize + Clone>(
     client: &Client,
     rows: &[T],
@@ -74,7 +76,8 @@ pub(super) fn execute(client: &Client, args: &ImportArgs) -> Result<Report, Fail
     source.apply(&checked, true);
     let dry_run = args.dry_run || !source.bad.is_empty() && !args.skip_bad_rows;
     send_secret(dry_run)?;
-    // Nonces precede logins, so that no phone can make an old payment again meanwhile.
+    // Import the nonces of past payments before enabling logins, so that no phone can replay an old
+    // payment in between.
     let nonces = send(client, &source.nonces, |nonces| ImportBatch { nonces, ..base(dry_run) })?;
     let mut outcome = checked;
     if !dry_run {

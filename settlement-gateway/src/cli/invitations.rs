@@ -191,7 +191,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn the_paper_has_its_marks() {
+    fn invitation_template_contains_all_placeholders() {
         for mark in ["{name}", "{bank}", "{until}", "{url}", "{code}"] {
             assert!(INVITATION_TEMPLATE.contains(mark), "{mark}");
         }

@@ -1,4 +1,5 @@
-//! The lines of `status` about the mesh, with the commands that resolve each warning.
+//! Formats the peer-to-peer (mesh) section of the `status` output, with the command that resolves
+//! each warning.
 
 use hundi_gateway::dto::status::Mesh;
 use hundi_node::command_line::{limits_reached, paragraph};

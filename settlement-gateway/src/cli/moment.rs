@@ -31,7 +31,7 @@ mod tests {
     use hundi_gateway::base::format::show_moment;
 
     #[test]
-    fn a_date_is_a_whole_day_and_nonsense_is_refused() {
+    fn date_spans_whole_day_and_invalid_input_is_rejected() {
         let first = 1_797_552_000;
         let day = TimeSpan { first, last: first + 86_399 };
         assert_eq!(parse_moment("2026-12-18"), Ok(day));

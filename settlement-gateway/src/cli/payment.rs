@@ -51,7 +51,8 @@ pub(super) fn show(client: &Client, id: &str) -> Result<Report, Failure> {
     Ok(Report::answered(shown, &entry))
 }
 
-/// Describes a held payment. Returns `None` if it was never held or has been released.
+/// Describes the state of a payment held for fraud review. Returns `None` if it was never held or
+/// has been released.
 fn hold_status(state: Option<PaymentReviewState>) -> Option<&'static str> {
     match state? {
         PaymentReviewState::Released => None,

@@ -144,7 +144,8 @@ fn percent(basis_points: &Value) -> String {
     format!("{} %", hundi_decimal::format(points, 2))
 }
 
-/// Wraps a text under `label`, unless it is absent or empty.
+/// Formats `value` as a wrapped paragraph under `label`. Returns an empty string if it is absent or
+/// empty.
 fn note(label: &str, value: &Value) -> String {
     if text(value).is_empty() { String::new() } else { paragraph(label, text(value)) }
 }

@@ -133,7 +133,7 @@ pub(super) fn rebuild(home: &Home, args: RebuildArgs) -> Result<Report, Failure>
     if run == Run::Real {
         let gaps = gaps::find(home, &settings).map_err(failure)?;
         add_unrecovered(&mut report, &gaps.unnamed);
-        // Missing data is listed above.
+        // Omit the follow-up tasks about missing data, which the report already lists.
         let checks = gaps.tasks.iter().filter(|task| !task.starts_with("Missing"));
         report.text.extend(checks.map(|task| paragraph("TO DO        ", task)));
         report.json["tasks"] = json!(gaps.tasks);
@@ -255,7 +255,7 @@ fn report(books: &RebuildReport, records: Option<&[&Path]>, run: Run) -> Report 
     });
     let mut report = Report::new(shown, json);
     add_frozen(&mut report, &books.frozen_holds);
-    // Phones resubmit missing payments, so those need no operator.
+    // Missing payments alone do not fail the command, because phones resubmit them automatically.
     let returns = |it: &Missing| matches!(it, Missing::Entries(..) | Missing::Settled(..));
     if !books.missing.iter().all(returns) || !truncated.is_empty() {
         report.exit = EXIT_REFUSED;

@@ -1,4 +1,4 @@
-//! The `restore` command, and the lines of `status` about recovery.
+//! The `restore` command, and the disaster recovery section of the `status` output.
 
 use super::run::SettingsArgs;
 use anyhow::anyhow;
@@ -13,7 +13,7 @@ use hundi_node::home::{Home, HomeError};
 use serde_json::json;
 use std::path::{Path, PathBuf};
 
-/// The number of tasks that `status` prints.
+/// Maximum number of post-restore follow-up tasks that `status` prints.
 const TASKS_SHOWN_MAX: usize = 5;
 
 /// Arguments of `restore`.
@@ -30,7 +30,8 @@ pub(crate) struct RestoreArgs {
 
 pub(super) fn execute(dir: &Path, args: RestoreArgs) -> Result<Report, Failure> {
     let home = &Home::open(dir).map_err(|error| match error {
-        // The usual advice is `init`, which would create another bank.
+        // Replace the default error message: it suggests `init`, which would create a different
+        // bank.
         HomeError::NotInitialised(_) => Failure::usage(anyhow!(
             "{} has no bank: first put its genesis, certificates, gateway.toml and hsm.json (in a \
              demo, keys) there",
@@ -91,7 +92,8 @@ pub(super) fn execute(dir: &Path, args: RestoreArgs) -> Result<Report, Failure> 
     Ok(Report { exit, ..Report::new(shown, json) })
 }
 
-/// Formats the lines of `status` about the protection of the books and the tasks from a rebuild.
+/// Formats the `status` lines about the journal's protection against data loss, and the follow-up
+/// tasks left by a rebuild.
 pub(super) fn describe(protection: &Protection, tasks: Option<&RestoreTasks>) -> String {
     let mut shown = match (&protection.mirror, protection.loss_window_s) {
         (Some(mirror), _) => paragraph("mirror    ", mirror),

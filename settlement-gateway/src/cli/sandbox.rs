@@ -63,8 +63,8 @@ pub(crate) struct SandboxArgs {
     earlier: Vec<(CompatApi, SocketAddr)>,
 }
 
-/// Parses `--compat NAME` or `NAME=IP:PORT`. An API whose usual port is the public listener's gets a
-/// free one.
+/// Parses `--compat NAME` or `NAME=IP:PORT`. An emulated API whose default port clashes with the
+/// public listener's gets a free port.
 fn parse_compat(text: &str) -> Result<(CompatApi, SocketAddr), &'static str> {
     let (name, address) = text.split_once('=').map_or((text, None), |(name, it)| (name, Some(it)));
     let (system, usual) = CompatApi::at(name).ok_or("expected payapp, switch, wallet or vendor")?;
@@ -156,7 +156,7 @@ async fn serve(args: &SandboxArgs, is_json: bool, dir: PathBuf) -> Result<(), Fa
         }
         opening.cancel();
         let first_request = merchant::first_request(&public, &api_key);
-        // A compatibility API takes `/docs` without the slash.
+        // Keep the trailing slash: `/docs` without it is routed to an emulated third-party API.
         let docs_url = format!("{public}/docs/");
         let merchant_step = merchant::instructions(&first_request, &docs_url);
         tell(instructions(
@@ -196,7 +196,8 @@ async fn serve(args: &SandboxArgs, is_json: bool, dir: PathBuf) -> Result<(), Fa
 /// works without it.
 fn write_placeholder_page(dir: &Path) -> std::io::Result<PathBuf> {
     let page = dir.join("page");
-    // The portal and the checkout import the wallet's scripts.
+    // Write the wallet's files too, because the customer portal and the checkout page import its
+    // scripts.
     for (name, bytes) in hundi_node::pages::WALLET.files() {
         let path = page.join(name);
         std::fs::create_dir_all(path.parent().unwrap_or(&page))?;

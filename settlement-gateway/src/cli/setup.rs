@@ -91,7 +91,7 @@ pub(super) fn init(dir: &Path, args: InitArgs) -> Result<Report, Failure> {
     let settings = dir.join(keys::SETTINGS_FILE);
     if let Some(mirror) = &mirror {
         let mut text = fs::read_to_string(&settings).unwrap_or_default();
-        // A JSON string is also a TOML string.
+        // Quote the path as JSON, because a JSON string is also a valid TOML string.
         text += &format!("mirror = {}\n", json!(mirror));
         home.replace(keys::SETTINGS_FILE, text.as_bytes())?;
     }
@@ -121,7 +121,8 @@ pub(super) fn init(dir: &Path, args: InitArgs) -> Result<Report, Failure> {
     Ok(Report::new(shown, json))
 }
 
-/// Checks the place of a new bank's mirror, and returns its absolute path.
+/// Validates the location of a new bank's mirror (a synchronous copy of its data), and returns the
+/// absolute path.
 fn check_mirror(file: &Path) -> Result<String, Failure> {
     let path = std::path::absolute(file).map_err(Failure::usage)?;
     let why = match path.to_str() {

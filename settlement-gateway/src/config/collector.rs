@@ -42,7 +42,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_collector_is_an_address_without_tls() {
+    fn collector_url_must_be_plain_http() {
         for good in ["http://127.0.0.1:4318", "http://collector", "http://[::1]:4318/otlp/"] {
             let collector: Collector = good.parse().unwrap();
             assert_eq!(collector.to_string(), good.trim_end_matches('/'));

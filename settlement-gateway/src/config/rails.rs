@@ -1,5 +1,5 @@
-//! The rails file: providers and their tariffs, exchange, SMS and plugins
-//! (docs/operating/rails.md). Without it, the gateway calls no other system.
+//! Configuration from the rails file: external payment providers and their fees, currency exchange,
+//! SMS and plugins (docs/operating/rails.md). Without the file, the gateway calls no other system.
 
 mod file;
 
@@ -10,18 +10,18 @@ use hundi_rails::{Adapter, HttpClient, Secret, Twilio};
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
 
-/// The built-in rail for payments inside the bank.
+/// Name of the built-in payment rail for transfers inside the bank.
 pub(crate) const BOOKS: &str = "books";
-/// The built-in rail for phones' payments to other banks of the network.
+/// Name of the built-in payment rail for phones' payments to other banks of the network.
 pub(crate) const CLEARING: &str = "clearing";
 
-/// A validated rails file.
+/// Validated configuration of payment providers (rails), currency exchange, SMS and plugins.
 #[derive(Clone, Debug)]
 pub struct Rails {
     pub(crate) rails: Vec<Rail>,
-    /// The e-wallet as which this bank's wallets scan codes.
+    /// Name of the e-wallet that this bank's wallets act as when they scan third-party QR codes.
     pub(crate) wallet: Option<String>,
-    /// The time after which staff are shown a payment without an outcome.
+    /// Seconds after which an external payment without an outcome is queued for staff review.
     pub(crate) review_after_seconds: u64,
     pub(crate) exchange: Option<Exchange>,
     pub(crate) sms: Option<Arc<Twilio>>,
@@ -35,7 +35,7 @@ pub(crate) struct Rail {
     pub(crate) provider: &'static str,
     pub(crate) adapter: Arc<dyn Adapter>,
     pub(crate) tariffs: Vec<Tariff>,
-    /// The text before and after the account number in the IDs of this bank's merchants.
+    /// Prefix and suffix that turn an account number into a merchant ID on this payment rail.
     pub(crate) merchant_id: Option<(String, String)>,
     /// The bank's ID in the rail's QR schemes.
     pub(crate) acquirer: Option<String>,
@@ -46,7 +46,7 @@ pub(crate) struct Exchange {
     pub(crate) source: RateSource,
     pub(crate) currencies: Vec<Currency>,
     pub(crate) markup_basis_points: u16,
-    /// Weekends do not count.
+    /// Maximum age of the exchange rates, in seconds, not counting weekends.
     pub(crate) max_age_seconds: u64,
     pub(crate) refresh_seconds: u64,
     pub(crate) quote_seconds: u64,
@@ -81,7 +81,7 @@ pub(crate) struct HttpPlugin {
     pub(crate) screens_internal: bool,
 }
 
-/// A rails file that cannot be used.
+/// An error reading or validating the payment provider configuration (rails file).
 #[derive(Debug, thiserror::Error)]
 #[error("{path}: {cause}")]
 pub struct RailsError {
@@ -104,7 +104,8 @@ impl Default for Rails {
 }
 
 impl Rails {
-    /// Whether the file offers anything that needs background work.
+    /// Returns whether any provider, currency exchange or HTTP plugin is configured, which requires
+    /// background jobs.
     pub(crate) fn is_configured(&self) -> bool {
         let has_plugin = self.plugins.iter().any(|it| matches!(it.step, Step::Http(_)));
         !self.rails.is_empty() || self.exchange.is_some() || has_plugin

@@ -34,7 +34,7 @@ use std::time::Duration;
 /// Prefix of the gateway's environment variables.
 pub const PREFIX: &str = "HUNDI_GATEWAY_";
 
-/// This setting may contain a password, so errors redact its value.
+/// Name of the journal location setting. Its value may contain a password, so errors redact it.
 const STORE: &str = "store";
 
 /// Environment variables that belong to command-line flags rather than settings.
@@ -208,10 +208,10 @@ impl Settings {
         if wrong.is_empty() { Ok(settings) } else { Err(SettingsError(wrong)) }
     }
 
-    /// Checks the settings against each other.
+    /// Checks that the settings are consistent with each other.
     ///
     /// # Errors
-    /// When one needs a listener that is off, or the other storage engine.
+    /// Fails if a setting requires a disabled listener or a different storage engine.
     pub fn check_listeners(&self) -> Result<(), SettingsError> {
         let needs_public = "none while public is off";
         let (key, text, allowed) = match (self.public, &self.public_url, &self.android_app) {
@@ -278,7 +278,7 @@ impl Settings {
         })
     }
 
-    /// Reads the rails file, for [`Options::rails`].
+    /// Reads the payment provider configuration (rails file), for [`Options::rails`].
     ///
     /// # Errors
     /// See [`Rails::read`].

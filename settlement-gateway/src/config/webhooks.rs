@@ -19,7 +19,7 @@ const SYSTEM_BUNDLES: [&str; 4] = [
 static SYSTEM_AUTHORITIES: LazyLock<Option<Vec<CertificateDer<'static>>>> =
     LazyLock::new(|| SYSTEM_BUNDLES.iter().find_map(|it| read_certificates(it.as_ref()).ok()));
 
-/// The receivers that the gateway trusts and may reach.
+/// Trusted certificate authorities and reachable networks for webhooks and push notifications.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 #[non_exhaustive]
 pub struct Webhooks {
@@ -30,10 +30,10 @@ pub struct Webhooks {
 }
 
 impl Webhooks {
-    /// Reads the authorities of `ca_file`, `SSL_CERT_FILE` and the system.
+    /// Loads CA certificates from `ca_file`, `SSL_CERT_FILE` and the system bundle.
     ///
     /// # Errors
-    /// `ca_file` is unreadable or has no certificate.
+    /// Fails if `ca_file` is unreadable or contains no certificate.
     pub fn authorities(&self) -> io::Result<Vec<CertificateDer<'static>>> {
         let own = self.ca_file.as_deref().map(|path| {
             read_certificates(path).map_err(|error| {
@@ -53,7 +53,7 @@ impl Webhooks {
 
 pub(super) fn read_certificates(path: &Path) -> io::Result<Vec<CertificateDer<'static>>> {
     let bytes = std::fs::read(path)?;
-    // A byte order mark would hide the first certificate.
+    // Strip any byte order mark, which would make the PEM parser skip the first certificate.
     let bytes = pasted::text_of(&bytes).map_or(bytes, String::into_bytes);
     let all: Vec<_> = CertificateDer::pem_slice_iter(&bytes).filter_map(Result::ok).collect();
     if all.is_empty() { Err(io::Error::other("it has no PEM certificate")) } else { Ok(all) }

@@ -21,13 +21,13 @@ use utoipa::ToSchema;
 )]
 #[serde(rename_all = "snake_case")]
 pub(crate) enum AliasScope {
-    /// Any customer.
+    /// Any customer can pay the alias.
     General,
-    /// Only the customer in `payer`.
+    /// Only the customer named in the alias's `payer` field can pay it.
     Person,
-    /// Only the verified shop in `payer`.
+    /// Only the bank-verified shop named in the alias's `payer` field can pay it.
     Shop,
-    /// One payment, by `payer` if that is set.
+    /// The alias accepts a single payment, and only from `payer` if that field is set.
     Once,
 }
 
@@ -49,7 +49,7 @@ pub(crate) struct NewAlias {
     pub(crate) account: Option<String>,
     /// The handle to claim. Defaults to a random one.
     pub(crate) handle: Option<String>,
-    /// Defaults to `person` with a `payer`, and to `general` without.
+    /// Who can pay the alias. Defaults to `person` if `payer` is set, and otherwise to `general`.
     pub(crate) scope: Option<AliasScope>,
     /// The only customer who may use the alias, in any form that identifies a payee.
     pub(crate) payer: Option<String>,
@@ -68,7 +68,7 @@ pub(crate) struct RotateAlias {
 /// An alias, as its owner sees it.
 #[derive(Serialize, ToSchema)]
 pub(crate) struct PaymentAlias {
-    /// Stays the same across rotations.
+    /// The alias's ID, which stays the same when its handle is replaced.
     pub(crate) id: String,
     /// The account that is credited.
     pub(crate) account: String,
@@ -89,7 +89,7 @@ pub(crate) struct PaymentAlias {
 /// The caller's aliases.
 #[derive(Serialize, ToSchema)]
 pub(crate) struct PaymentAliases {
-    /// All that are not revoked, newest first.
+    /// The aliases that are not revoked, newest first.
     pub(crate) aliases: Vec<PaymentAlias>,
 }
 

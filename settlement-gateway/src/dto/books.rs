@@ -44,7 +44,7 @@ pub struct BooksReport {
     /// The signed balances: credits are positive.
     #[serde(flatten)]
     pub books: Books,
-    /// The same balances in columns, by currency.
+    /// The trial balances in debit and credit columns, by currency.
     pub columns: BTreeMap<String, TrialColumns>,
 }
 

@@ -165,14 +165,14 @@ pub struct Cash {
     pub corrections: Vec<Correction>,
 }
 
-/// A cash transaction, with the debt that its correction has left.
+/// A cash transaction, with the amount that the customer still owes after a correction.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[non_exhaustive]
 pub struct CashReceipt {
     /// The transaction.
     #[serde(flatten)]
     pub cash: Cash,
-    /// The part of a correction that the balance has not covered yet, in minor units.
+    /// The amount still to collect because the balance did not cover a correction, in minor units.
     #[serde(default)]
     pub owed_minor: u64,
 }

@@ -31,7 +31,8 @@ pub struct Event {
     pub postings: Vec<Posting>,
 }
 
-/// An event as clients receive it. The link is not stored, so old events have it too.
+/// An event with the URL of its resource, as sent to clients. The URL is computed rather than
+/// stored, so old events have it too.
 pub(crate) type LinkedEvent = Extended<Event, Link>;
 
 #[derive(Debug, Serialize, ToSchema)]
@@ -42,7 +43,7 @@ pub(crate) struct Link {
 }
 
 impl Event {
-    /// Returns the form to serialise for clients, which has `url`.
+    /// Returns a serialisable view of the event that adds the affected resource's `url`.
     pub fn linked(&self) -> impl Serialize {
         Extended { base: self, extra: Link { url: self.url() } }
     }

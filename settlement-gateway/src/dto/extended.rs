@@ -1,12 +1,13 @@
-//! Adds response fields to a type whose Rust definition is public, and so cannot gain any.
+//! Adds JSON response fields to public Rust types, which cannot gain fields without breaking
+//! callers.
 
 use serde::Serialize;
 use std::borrow::Cow;
 use utoipa::openapi::{RefOr, Schema};
 use utoipa::{PartialSchema, ToSchema};
 
-/// One JSON object with the fields of both types. Its schema keeps the name of `Base` and stays a
-/// plain object, because generated clients depend on both.
+/// Serialises as one JSON object with the fields of both `Base` and `Extra`. Its OpenAPI schema
+/// keeps the name of `Base` and stays a plain object, because generated clients depend on both.
 #[derive(Debug, Serialize)]
 pub(crate) struct Extended<Base, Extra> {
     #[serde(flatten)]

@@ -59,7 +59,8 @@ impl Kind {
 pub(crate) enum Status {
     /// The rail has not confirmed it yet. An outgoing amount is held.
     Pending,
-    /// The outcome is still unknown, or contradicts the payment. Staff have been told.
+    /// The outcome is still unknown, or the provider's report contradicts the payment. Staff have
+    /// been alerted.
     NeedsReview,
     Succeeded,
     /// Nothing was paid, and any held amount and fee were returned.
@@ -135,7 +136,8 @@ pub(crate) struct NewQuote {
     pub(crate) phone: Option<String>,
     /// For `qr`: the scanned text.
     pub(crate) code: Option<String>,
-    /// For `qr`: the e-wallet that scanned it, such as `tng`. It selects the cross-wallet fee.
+    /// For `qr`: the e-wallet that scanned the code, such as `tng`. It selects the cross-wallet
+    /// fee.
     pub(crate) wallet: Option<String>,
     /// For `exchange`: the customer's account in the other currency.
     pub(crate) to: Option<String>,
@@ -178,11 +180,12 @@ pub(crate) struct Quote {
     pub(crate) rail: String,
     /// The exchange mark-up, in hundredths of a percent.
     pub(crate) markup_basis_points: Option<u16>,
-    /// The rails that `allow_fallback` permits, in order. The largest total is held meanwhile.
+    /// The providers (rails) to try in order if the first fails and `allow_fallback` is set. The
+    /// largest of their totals is held until the payment completes.
     pub(crate) fallback: Vec<Fallback>,
 }
 
-/// A rail to try if those before it fail for certain.
+/// A fallback provider (rail), tried only if those before it have definitely failed.
 #[derive(Debug, Serialize, ToSchema)]
 #[schema(as = QuoteFallback)]
 pub(crate) struct Fallback {
@@ -212,7 +215,8 @@ pub(crate) struct NewExternalPayment {
 #[derive(Debug, Serialize, ToSchema)]
 pub(crate) struct ExternalPayment {
     pub(crate) id: String,
-    /// Null for a collection.
+    /// The ID of the executed quote. Null for an incoming payment from another system
+    /// (`collection`).
     pub(crate) quote: Option<String>,
     pub(crate) status: Status,
     pub(crate) reason: Option<Reason>,
@@ -223,7 +227,7 @@ pub(crate) struct ExternalPayment {
     pub(crate) memo: Option<String>,
     /// The rail of the quote.
     pub(crate) planned_rail: String,
-    /// The rail that carries it, or that was tried last.
+    /// The provider (rail) that processes the payment, or that was tried last.
     pub(crate) actual_rail: String,
     /// The rails that were tried, in order.
     pub(crate) attempts: Vec<Attempt>,
@@ -236,7 +240,7 @@ pub(crate) struct ExternalPayment {
     pub(crate) provider_message: Option<String>,
 }
 
-/// One rail's part in a payment.
+/// One attempt to make the payment through a provider (rail).
 #[derive(Debug, Serialize, ToSchema)]
 #[schema(as = ExternalPaymentAttempt)]
 pub(crate) struct Attempt {
@@ -250,7 +254,7 @@ pub(crate) struct Attempt {
 #[derive(Debug, Serialize, ToSchema)]
 pub(crate) struct ExternalPayments {
     pub(crate) payments: Vec<ExternalPayment>,
-    /// The `after` of the next page.
+    /// The cursor to pass as `after` for the next page.
     pub(crate) next: Option<String>,
 }
 
@@ -260,9 +264,9 @@ pub(crate) struct ExternalPaymentFilter {
     pub(crate) account: Option<String>,
     #[param(inline)]
     pub(crate) status: Option<Status>,
-    /// The `next` of the previous page.
+    /// The pagination cursor: the `next` value of the previous page.
     pub(crate) after: Option<String>,
-    /// From 1 to 100. Defaults to 20.
+    /// The page size, from 1 to 100. Defaults to 20.
     pub(crate) limit: Option<usize>,
 }
 

@@ -1,4 +1,5 @@
-//! Batches of data from payapp's database, which `hundi-gateway import` sends.
+//! Request and response types with which `hundi-gateway import` uploads the database of payapp, a
+//! legacy payment system.
 
 use serde::{Deserialize, Serialize};
 use std::fmt;
@@ -14,7 +15,7 @@ pub struct ImportBatch {
     pub users: Vec<ImportedUser>,
     /// Offline tokens that no shop has redeemed.
     pub tokens: Vec<ImportedToken>,
-    /// Payments that must not be made again.
+    /// The nonces of past payments, so that those payments cannot be replayed.
     pub nonces: Vec<ImportedNonce>,
     /// The old server's `SECRET_KEY`, so that phones stay logged in.
     pub secret_key: Option<String>,
@@ -46,7 +47,8 @@ pub struct ImportedUser {
     pub is_active: bool,
     /// The KYC tier, from 0 to 3.
     pub tier: u8,
-    /// Any flags open one review.
+    /// The user's number of fraud flags in the old system. If it is not zero, one risk review is
+    /// opened.
     pub fraud_flags: u32,
     /// The opening balance in paise.
     pub balance_minor: u64,
@@ -68,7 +70,7 @@ pub struct ImportedToken {
     pub amount_minor: u64,
     /// The time of issue.
     pub issued: u64,
-    /// 32 hexadecimal digits.
+    /// The token's nonce: 32 hexadecimal digits.
     pub nonce: String,
     /// The old server's signature. Only its hash is stored.
     pub signature: String,
@@ -125,7 +127,7 @@ pub struct UserOutcome {
 pub enum ImportStatus {
     /// This batch has imported the user.
     New,
-    /// An earlier import has.
+    /// An earlier import has already created the user.
     Existing,
     /// The user cannot be imported.
     Rejected,

@@ -1,4 +1,5 @@
-//! Mandates (delegations and guardianships of minors), their policies, logs and approvals.
+//! Mandates: arrangements in which one customer supervises another's spending (delegations, and
+//! guardianships of minors), with their policies, logs and approvals.
 
 use crate::base::policy::{Policy, Window};
 use borsh::{BorshDeserialize, BorshSerialize};
@@ -211,15 +212,16 @@ pub(crate) struct OfflineStatus {
     pub(crate) limit_minor: u64,
     /// The amount set aside and not yet claimed.
     pub(crate) reserved_minor: u64,
-    /// The code of the violated rule that stops renewal until the policy is saved again.
+    /// The error code of the policy rule that an offline payment broke. The offline limit is not
+    /// renewed until the policy is saved again.
     pub(crate) stopped_for: Option<String>,
     /// The delegation's current key.
     pub(crate) key: Option<String>,
     /// The time zone of the policy's hours.
     pub(crate) time_zone: String,
-    /// The devices of `allow_payees` that publish their name.
+    /// The device IDs of the policy's trusted payees, if they show their name.
     pub(crate) allow_devices: Vec<String>,
-    /// The devices of `deny_payees` that publish their name.
+    /// The device IDs of the policy's blocked payees, if they show their name.
     pub(crate) deny_devices: Vec<String>,
 }
 

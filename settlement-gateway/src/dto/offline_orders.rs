@@ -1,11 +1,12 @@
-//! Offline payments of orders.
+//! Request and response types for paying a merchant's order offline.
 
 use borsh::{BorshDeserialize, BorshSerialize};
 use serde::{Deserialize, Serialize};
 use utoipa::ToSchema;
 
 // Stored in the journal: only append variants.
-/// `pending` means that the payer has spent the money twice, and a review decides.
+/// The status of an offline payment. `pending` means that the payer has double-spent, and a review
+/// decides the outcome.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
 #[serde(rename_all = "snake_case")]
 #[derive(BorshSerialize, BorshDeserialize)]
@@ -33,8 +34,8 @@ pub(crate) struct OfflineCodes {
     pub(crate) codes: Vec<String>,
 }
 
-/// `incomplete`: scan more codes. `surplus`: the merchant has the money, but it does not pay the
-/// order.
+/// The result of submitting an offline payment's QR codes. `incomplete`: scan more codes.
+/// `surplus`: the merchant has received the money, but it does not pay the order.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, ToSchema)]
 #[serde(rename_all = "snake_case")]
 pub(crate) enum OfflineOutcome {

@@ -218,7 +218,8 @@ pub(crate) struct OrderFilter {
     pub(crate) limit: Option<usize>,
 }
 
-/// Parses a time filter. Milliseconds are refused, because they would silently match all or nothing.
+/// Parses a time filter in Unix seconds. Rejects values in milliseconds, which would silently match
+/// everything or nothing.
 fn unix_seconds<'de, D: Deserializer<'de>>(input: D) -> Result<Option<u64>, D::Error> {
     const SECONDS_MAX: u64 = 99_999_999_999;
     match <String as Deserialize>::deserialize(input)?.parse::<u64>() {
@@ -230,7 +231,8 @@ fn unix_seconds<'de, D: Deserializer<'de>>(input: D) -> Result<Option<u64>, D::E
     }
 }
 
-/// Refuses an explicit null: JavaScript serialises NaN as null, which must not mean "everything".
+/// Parses an optional amount, but rejects an explicit null: JavaScript serialises NaN as null,
+/// which must not mean "the full amount".
 fn non_null_amount<'de, D: Deserializer<'de>>(input: D) -> Result<Option<u64>, D::Error> {
     let detail = "`amount_minor` cannot be null: send an integer, or omit it for the full amount";
     <Option<u64> as Deserialize>::deserialize(input)?.map(Some).ok_or_else(|| Error::custom(detail))

@@ -1,4 +1,5 @@
-//! Rails and what they offer, reconciliation, exchange rates, QR codes and plugins.
+//! Types for payment providers (rails) and their services, reconciliation, exchange rates, QR codes
+//! and plugins.
 
 use super::external::Status;
 use serde::{Deserialize, Serialize};
@@ -7,7 +8,7 @@ use utoipa::{IntoParams, ToSchema};
 /// The rails of a bank.
 #[derive(Debug, Serialize, ToSchema)]
 pub(crate) struct Rails {
-    /// In order of preference.
+    /// The bank's payment providers (rails), in order of preference.
     pub(crate) rails: Vec<Rail>,
     /// The currencies that can be exchanged. Empty if the bank offers no exchange.
     pub(crate) exchange_currencies: Vec<String>,
@@ -61,7 +62,7 @@ pub(crate) struct Tariff {
 }
 
 impl Tariff {
-    /// Returns the fee, rounded half up.
+    /// Returns the fee for an amount in minor units, rounded half up.
     pub(crate) fn fee(&self, minor: u64) -> u64 {
         let share = (u128::from(minor) * u128::from(self.fee_basis_points) + 5_000) / 10_000;
         let fee = self.fee_minor.saturating_add(u64::try_from(share).unwrap_or(u64::MAX));
@@ -269,7 +270,7 @@ pub(crate) struct Plugin {
     pub(crate) name: String,
     pub(crate) is_enabled: bool,
     pub(crate) is_builtin: bool,
-    /// Whether it also screens payments inside the bank.
+    /// Whether the plugin also checks payments between the bank's own customers.
     pub(crate) screens_internal: bool,
     pub(crate) timeout_ms: Option<u64>,
     pub(crate) on_failure: Option<Decision>,
@@ -300,9 +301,9 @@ pub(crate) struct PluginRun {
 pub(crate) enum PluginResult {
     Allowed,
     Denied,
-    /// It is switched off, or had nothing to do.
+    /// The plugin is switched off, or had nothing to do.
     Skipped,
-    /// It failed or missed its deadline, and its `on_failure` applied.
+    /// The plugin failed or timed out, and its `on_failure` setting decided the payment.
     Error,
 }
 
@@ -310,7 +311,7 @@ pub(crate) enum PluginResult {
 #[derive(Debug, Serialize, ToSchema)]
 pub(crate) struct PluginRuns {
     pub(crate) runs: Vec<PluginRun>,
-    /// The `after` of the next page.
+    /// The cursor to pass as `after` for the next page.
     pub(crate) next: Option<String>,
 }
 
@@ -321,7 +322,7 @@ pub(crate) struct PluginRunFilter {
     pub(crate) plugin: Option<String>,
     #[param(inline)]
     pub(crate) result: Option<PluginResult>,
-    /// The `next` of the previous page.
+    /// The pagination cursor: the `next` value of the previous page.
     pub(crate) after: Option<String>,
 }
 

@@ -1,4 +1,4 @@
-//! Refunds, and the status that they share with payments.
+//! Refund requests and responses, and the status type shared by payments and refunds.
 
 use serde::{Deserialize, Serialize};
 use std::collections::BTreeMap;

@@ -1,4 +1,5 @@
-//! How the books are protected against the loss of a disk, and what remains to do after a restore.
+//! Disaster recovery status: the journal's protection against disk loss, and the follow-up tasks
+//! after a restore.
 
 use serde::{Deserialize, Serialize};
 use utoipa::ToSchema;

@@ -134,7 +134,8 @@ pub struct RiskSettings {
     /// The scoring model, limit tiers and other rules.
     #[serde(flatten)]
     pub policy: Policy,
-    /// The rule that matches by amount alone. Absent at older gateways.
+    /// The fraud rule for large payments, which matches by amount alone. Absent if the gateway runs
+    /// an older release.
     pub large: Option<SetRule>,
 }
 

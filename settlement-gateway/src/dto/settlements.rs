@@ -7,7 +7,7 @@ use utoipa::{IntoParams, ToSchema};
 #[derive(Deserialize, IntoParams)]
 #[serde(deny_unknown_fields)]
 pub(crate) struct AccountQuery {
-    /// Defaults to your first account.
+    /// The account ID. Defaults to your first account.
     pub(crate) account: Option<String>,
 }
 
@@ -46,7 +46,7 @@ pub(crate) enum TillStatus {
 #[derive(Deserialize, IntoParams)]
 #[serde(deny_unknown_fields)]
 pub(crate) struct TillQuery {
-    /// Defaults to your first account.
+    /// The account ID. Defaults to your first account.
     pub(crate) account: Option<String>,
     /// The `next` value of the previous page.
     pub(crate) after: Option<String>,
@@ -66,9 +66,9 @@ pub(crate) struct Tills {
 #[derive(Deserialize, ToSchema)]
 #[serde(deny_unknown_fields)]
 pub(crate) struct NewTill {
-    /// Unique among the account's tills.
+    /// The till's name, which must be unique among the account's tills.
     pub(crate) name: String,
-    /// Defaults to your first account.
+    /// The account ID. Defaults to your first account.
     pub(crate) account: Option<String>,
 }
 
@@ -119,7 +119,7 @@ pub(crate) enum SettlementStatus {
     Closed,
 }
 
-/// One till's part of a day.
+/// One till's sales and refunds for a day.
 #[derive(Serialize, ToSchema)]
 pub(crate) struct TillTakings {
     /// Null for takings that belong to no till.
@@ -129,7 +129,7 @@ pub(crate) struct TillTakings {
     pub(crate) takings: Takings,
 }
 
-/// One payment method's part of a day.
+/// One payment method's sales and refunds for a day.
 #[derive(Serialize, ToSchema)]
 pub(crate) struct MethodTakings {
     /// `wallet`, `qr`, `account`, `offline` or `voucher`.

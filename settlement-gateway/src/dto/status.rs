@@ -180,23 +180,25 @@ pub struct Mesh {
     /// The number of connected peers of an earlier release that expect all records but get only
     /// those that concern them.
     pub earlier_peers_filtered: u64,
-    /// The number of connected peers that may be boxes, but that no account names as its box.
+    /// The number of connected peers that may be village hubs (boxes), but are not assigned to any
+    /// account.
     pub unknown_boxes: u64,
     /// How often each limit was reached since the start, by name. Zero counts are omitted.
     pub limits_reached: BTreeMap<String, u64>,
 }
 
-/// [`Status`], with the state of the mesh and the protection of the books.
+/// [`Status`], extended with peer-to-peer (mesh) statistics and the journal's protection against
+/// data loss.
 #[derive(Debug, Serialize, Deserialize)]
 #[non_exhaustive]
 pub struct FullStatus {
-    /// The fields that every release has.
+    /// The status fields that every gateway release reports.
     #[serde(flatten)]
     pub base: Status,
-    /// Empty from a gateway of an earlier release.
+    /// Peer-to-peer (mesh) statistics. Empty if the gateway runs an earlier release.
     #[serde(default)]
     pub mesh: Mesh,
-    /// Empty from a gateway of an earlier release.
+    /// The journal's protection against data loss. Empty if the gateway runs an earlier release.
     #[serde(default)]
     pub protection: Protection,
 }

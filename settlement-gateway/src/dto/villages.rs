@@ -84,7 +84,7 @@ pub(crate) struct VillageSummary {
     /// When a payment or a limit request of one of its phones last reached the bank, by any route,
     /// in Unix seconds.
     pub(crate) last_contact: Option<u64>,
-    /// Whether that was over two days ago.
+    /// Whether the village's last contact with the bank was over two days ago.
     pub(crate) silent: bool,
     /// Payments that the bank has received and not settled, such as those under review.
     pub(crate) unsettled: u64,
@@ -102,7 +102,7 @@ pub(crate) struct VillageDetail {
     pub(crate) village: VillageSummary,
     /// The phones with unsettled or missing payments, then the others by the expiry of their limit.
     pub(crate) phones: Vec<VillagePhone>,
-    /// How many more phones there are.
+    /// The number of further phones that are not listed.
     pub(crate) more: u64,
 }
 
@@ -118,6 +118,6 @@ pub(crate) struct VillagePhone {
     /// When its offline limit expires, in Unix seconds. Renewals since the village's last contact do not
     /// count.
     pub(crate) limit_until: Option<u64>,
-    /// Whether that time has passed.
+    /// Whether the phone's offline limit has expired.
     pub(crate) expired: bool,
 }

@@ -30,7 +30,8 @@ use tower::ServiceExt;
 /// Builds the router that emulates a legacy system's API, with the same body limit, shutdown
 /// handling and metrics as the native customer API.
 pub(crate) fn router(system: CompatApi, app: &Arc<Service>) -> Router {
-    // payapp's requests have nonces of their own.
+    // The payapp API does not use this idempotency middleware, because its requests carry their own
+    // nonces.
     let retries = middleware::from_fn_with_state(Arc::clone(app), retries::serve);
     let (routes, render_error): (_, errors::Render) = match system {
         CompatApi::Payapp => (payapp::routes(), fastapi::render_error),

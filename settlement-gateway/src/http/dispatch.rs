@@ -96,7 +96,8 @@ async fn run_admin_command(
     }
 }
 
-/// Runs a customer's request that creates an object, for which the idempotency key is optional.
+/// Runs a customer API request that creates an object. The idempotency key is optional for such
+/// requests.
 async fn run_creation(
     command: &'static Command<CurrentCustomer>,
     call: Call<CurrentCustomer>,
@@ -115,7 +116,8 @@ async fn run_creation(
     .await
 }
 
-/// Reads the input, and identifies the request if it is a write with an idempotency key.
+/// Reads a request's input. For a write with an idempotency key, also derives the identity used to
+/// detect retries.
 async fn read_keyed_input<By: Caller>(
     command: &Command<By>,
     caller: &str,

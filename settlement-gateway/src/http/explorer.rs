@@ -14,7 +14,7 @@ use std::sync::LazyLock;
 use utoipa_swagger_ui_vendored::SWAGGER_UI_VENDORED;
 use zip::ZipArchive;
 
-/// A file's name, and its contents if the archive has it.
+/// A Swagger UI file's name, and its contents if the release archive contains it.
 type Asset = (&'static str, Option<Vec<u8>>);
 
 /// Same-origin resources only. Swagger UI also needs `data:` icons, and does not support the
@@ -53,7 +53,7 @@ fn serve_file(name: &str) -> Result<Response, Problem> {
 
 fn unpack(path: &str) -> Option<Vec<u8>> {
     let mut archive = ZipArchive::new(Cursor::new(SWAGGER_UI_VENDORED)).ok()?;
-    // The first entry is the top folder, whose name contains the version.
+    // The archive's first entry is its top-level directory, whose name contains the version.
     let name = format!("{}{path}", archive.file_names().next()?.ok()?);
     let mut bytes = Vec::new();
     archive.by_name(&name).ok()?.read_to_end(&mut bytes).ok()?;

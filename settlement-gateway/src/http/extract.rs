@@ -16,7 +16,7 @@ use std::time::Duration;
 
 const REJECTION_BYTES_MAX: usize = 4_096;
 
-/// Converts the plain-text rejection of any axum extractor to a problem.
+/// Converts the plain-text rejection of any axum extractor to a problem+json error response.
 pub(super) async fn ensure_problem(response: Response) -> Response {
     let is_plain = |kind: &HeaderValue| kind.as_bytes().starts_with(b"text/plain");
     let status = response.status();

@@ -54,7 +54,7 @@ pub(crate) async fn reject_if_store_stalled(
     Ok(next.run(request).await)
 }
 
-/// The check of [`reject_if_store_stalled`].
+/// Returns a 503 error if a write to the ledger's storage is hanging.
 pub(crate) fn check_store(monitor: &Monitor) -> Result<(), Problem> {
     if monitor.is_commit_stalled() {
         let detail = "the bank's server is not responding: try again in a minute";

@@ -43,7 +43,7 @@ pub(crate) async fn report<D: ListenerState>(
     Json(Done {})
 }
 
-/// Counts the openings and failures that the Android app reports.
+/// Counts the launches and crashes that the Android app reports.
 pub(crate) async fn report_android<D: ListenerState>(
     State(listener): State<Arc<D>>,
     Body(report): Body<AndroidReport>,
@@ -65,7 +65,7 @@ mod tests {
     use hundi_statement::Language;
 
     #[test]
-    fn every_language_has_all_words_on_every_page_and_paper() {
+    fn every_language_is_fully_translated_in_apps_and_statements() {
         let list = String::from_utf8_lossy(WALLET.file("languages.js").unwrap());
         let listed = list.lines().filter_map(|line| Some(line.split_once(": { name:")?.0.trim()));
         let mut listed: Vec<&str> = listed.collect();
@@ -83,7 +83,7 @@ mod tests {
     }
 
     #[test]
-    fn no_page_takes_the_dates_of_a_language_for_those_of_iso_8601() {
+    fn web_apps_do_not_rely_on_locales_for_iso_dates() {
         for (name, bytes) in
             [&WALLET, &BACK_OFFICE, &CUSTOMER_PORTAL, &LOGIN].into_iter().flat_map(Page::files)
         {

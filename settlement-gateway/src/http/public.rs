@@ -49,7 +49,7 @@ const CONTENT_SECURITY_POLICY: &str = "default-src 'none'; script-src 'self' 'wa
     base-uri 'none'; form-action 'none'; frame-ancestors 'none'; \
     require-trusted-types-for 'script'; trusted-types hundi";
 
-/// Defaults for every response.
+/// Security headers added to every response by default.
 const SECURITY_HEADERS: [(HeaderName, HeaderValue); 5] = [
     (header::CONTENT_SECURITY_POLICY, HeaderValue::from_static(CONTENT_SECURITY_POLICY)),
     (header::X_CONTENT_TYPE_OPTIONS, HeaderValue::from_static("nosniff")),
@@ -220,7 +220,7 @@ mod tests {
     use tower::ServiceExt;
 
     #[tokio::test]
-    async fn nobody_waits_for_a_store_that_hangs() {
+    async fn requests_get_503_while_journal_commit_is_stalled() {
         let monitor = Arc::new(Monitor::new(crate::base::clock::Clock::system()));
         let layer = middleware::from_fn_with_state(Arc::clone(&monitor), reject_if_store_stalled);
         let routes: Router = Router::new().route("/", get(|| async {})).route_layer(layer);

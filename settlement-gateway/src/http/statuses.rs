@@ -1,7 +1,8 @@
-//! Adds `status` to the objects whose public Rust types cannot gain a field.
+//! Adds a `status` field to JSON responses whose public Rust types cannot gain a field.
 //!
-//! One table serves both the OpenAPI schemas and the responses. A route's response schema tells
-//! where such objects occur, so every route that returns one is covered, and others are not parsed.
+//! One table of rules serves both the OpenAPI schemas and the responses. A route's response schema
+//! shows where such objects occur, so every route that returns one is covered, and other responses
+//! are not parsed.
 
 use crate::dto::refunds::PaymentStatus;
 use crate::service::error::Problem;
@@ -15,9 +16,9 @@ use utoipa::openapi::{RefOr, Schema};
 
 #[derive(Clone, Copy)]
 enum Rule {
-    /// The same value as `state`.
+    /// `status` copies the object's `state` field.
     State,
-    /// The payment status of an offline entry's `standing`.
+    /// `status` is derived from the offline payment's settlement state (`standing` field).
     Standing,
     /// The first status whose condition holds.
     First(&'static [(&'static str, When)]),
@@ -27,9 +28,10 @@ enum Rule {
 enum When {
     /// The value at this JSON pointer is neither missing nor null.
     Has(&'static str),
-    /// The time in this field has come.
+    /// The Unix time in this field has passed.
     Past(&'static str),
-    /// The route's path ends with this: the response is the last view of a deleted object.
+    /// The route's path ends with this suffix, which means that the response describes a
+    /// just-deleted object.
     Route(&'static str),
     Always,
 }
@@ -72,7 +74,7 @@ fn rule(schema: &str) -> Option<Rule> {
     }))
 }
 
-/// Adds `status` to the schema of this name, if it has a rule.
+/// Adds the `status` property to the named OpenAPI schema, if a rule exists for it.
 pub(super) fn describe(name: &str, schema: &mut RefOr<Schema>) {
     let (Some(rule), RefOr::T(Schema::Object(object))) = (rule(name), schema) else { return };
     let status = match rule {
@@ -89,12 +91,13 @@ pub(super) fn describe(name: &str, schema: &mut RefOr<Schema>) {
     }
 }
 
-/// The objects in a route's response that need a status: the fields that lead to each, and its rule.
+/// The objects in a route's response that need a `status` field: the JSON path to each, and the
+/// rule that computes it.
 #[derive(Default)]
 pub(super) struct Statuses(Vec<(Vec<String>, Rule)>);
 
 impl Statuses {
-    /// Bounds the search in recursive schemas.
+    /// Maximum nesting depth searched in a response schema, which may be recursive.
     const DEPTH_MAX: usize = 4;
 
     pub(super) fn of(describe: DescribeFn) -> Self {

@@ -1,5 +1,5 @@
-//! Emits the `*.expired` events of requests, shares, vouchers, approvals and mandate invitations.
-//! The objects expire without this job.
+//! Background job that emits `*.expired` feed events for payment requests, split bills, vouchers,
+//! approvals and invitations to supervise spending. The objects themselves expire without this job.
 
 use crate::base::payment_id::PaymentId;
 use crate::service::Service;
@@ -31,7 +31,8 @@ pub(crate) async fn run(app: Arc<Service>) {
     }
 }
 
-/// Queues the deadlines of what an earlier release has left open.
+/// Queues expiry deadlines for the open holds and payment requests that an earlier release created
+/// without them.
 async fn backfill(app: &Service) -> Result<(), Problem> {
     let open = app.bank.ask(|bank| {
         bank.open_holds().values().filter_map(|it| Deadline::of_hold(&it.terms)).collect::<Vec<_>>()
@@ -45,7 +46,8 @@ async fn backfill(app: &Service) -> Result<(), Problem> {
 }
 
 async fn poll(app: &Service) -> Result<(), Problem> {
-    // Bank time does not follow a clock that jumps ahead, and an event cannot be taken back.
+    // Cap the time at the ledger's deadline clock, which ignores forward jumps of the system clock:
+    // an expiry event cannot be retracted.
     let (now, mut after) = (holds::bank_time(app).await?.min(app.clock.now()), None);
     loop {
         let page = app.with_db(move |db| deadlines::due(db, after, now)).await?;
@@ -60,7 +62,8 @@ async fn poll(app: &Service) -> Result<(), Problem> {
     }
 }
 
-/// Returns the events of a deadline that has passed, or `None` if its outcome is still open.
+/// Returns the feed events to emit for a passed deadline, or `None` if the object's outcome is
+/// still undecided.
 async fn expire(
     app: &Service,
     Deadline { at, subject, id }: Deadline,
@@ -102,7 +105,7 @@ async fn expire(
                 announce(object, id, &[mandate.supervisor, mandate.spender].map(CustomerId));
             }
         }
-        // Reading an approval records and announces its expiry.
+        // Reading an approval marks it as expired and emits the event as a side effect.
         Subject::Approval => match approvals::for_staff(app, &PaymentId(id).to_string()).await {
             Err(error) if !error.is_not_found() => return Ok(None),
             _ => {}

@@ -1,6 +1,6 @@
-//! Keeps the mesh node's view of the bank current: which peers are other gateways or village
-//! boxes, whose names are erased, and whether wallets must resubmit after a restore. Also samples
-//! the mesh's metrics.
+//! Background job that keeps the gateway's peer-to-peer (mesh) node up to date on which peers are
+//! other gateways or village hubs (boxes), which customers' names are erased, and whether wallets
+//! must resubmit payments after a restore. Also samples the mesh's metrics.
 
 use crate::service::Service;
 use crate::service::error::Problem;
@@ -16,18 +16,21 @@ use tokio::time::{Instant, sleep};
 
 const PEER_INTERVAL: Duration = Duration::from_secs(1);
 const STATUS_INTERVAL: Duration = Duration::from_secs(5);
-/// The lookup reads every account.
+/// Interval between lookups of erased customers. It is long because each lookup reads every
+/// account.
 const ERASURE_INTERVAL: Duration = Duration::from_secs(3_600);
 
-/// Anybody can claim to be a box, and the lookup reads every village setting. The pause after it is
-/// at least this long, and at least [`BOX_LOOKUP_FACTOR`] times its duration.
+/// Minimum pause between lookups of the registered village hubs (boxes). The pause is also at least
+/// [`BOX_LOOKUP_FACTOR`] times the lookup's duration, because any peer can trigger a lookup, which
+/// reads every village setting.
 const BOX_LOOKUP_INTERVAL: Duration = Duration::from_secs(10);
 const BOX_LOOKUP_FACTOR: u32 = 100;
 
-/// Seconds for which a restore is announced. By then all claims from before it have ended.
+/// Seconds for which a restore from backup is announced to wallets. By then, the deadlines for
+/// submitting all earlier payments have passed.
 const RESTORE_ANNOUNCED_S: u64 = 30 * 86_400;
 
-/// Runs until shutdown.
+/// Keeps the mesh node's information about peers, erasures and restores current, until shutdown.
 pub(crate) async fn run(app: Arc<Service>) {
     let peers = async {
         let mut boxes = KnownBoxes { key_prefixes: BTreeSet::new(), next_lookup: Instant::now() };
@@ -61,7 +64,7 @@ fn log_failure(result: Result<(), Problem>) {
 async fn prove_to_gateways(app: &Service) -> Result<(), Problem> {
     for (link, challenge) in app.daemon.ask(|engine, _| engine.gateway_challenges()).await? {
         let keys = Arc::clone(&app.keys);
-        // An HSM may block.
+        // Sign on the blocking thread pool, because an HSM call may block.
         let signed = tokio::task::spawn_blocking(move || keys.settle.sign(&challenge)).await;
         if let Some(signature) = signed.ok().filter(|_| app.keys.failure().is_none()) {
             let certificate = app.keys.settle_certificate;
@@ -71,7 +74,8 @@ async fn prove_to_gateways(app: &Service) -> Result<(), Problem> {
     Ok(())
 }
 
-/// Wallets resubmit only once, so a bank that is still stopped announces nothing.
+/// Announces a recent restore from backup, so that wallets resubmit their payments. Waits until the
+/// bank is no longer halted, because wallets resubmit only once.
 async fn announce_restore(app: &Service) -> Result<(), Problem> {
     if app.monitor.snapshot().stopped {
         return Ok(());
@@ -85,9 +89,9 @@ async fn announce_restore(app: &Service) -> Result<(), Problem> {
     Ok(())
 }
 
-/// The boxes that accounts named at the last lookup.
+/// Cache of the village hubs (boxes) that are assigned to accounts.
 struct KnownBoxes {
-    /// The hexadecimal digits that end each name.
+    /// Hexadecimal prefixes of the hubs' public keys, taken from the end of each hub's name.
     key_prefixes: BTreeSet<String>,
     next_lookup: Instant,
 }

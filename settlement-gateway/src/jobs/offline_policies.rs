@@ -1,5 +1,6 @@
-//! Applies mandates to offline payments as they arrive. A slow sweep of all mandates completes
-//! whatever a crash, a restore or a failed gateway left undone.
+//! Background job that checks arriving offline payments against the spending policies of delegates
+//! and minors (mandates). A slow scan of all mandates completes any checks missed after a crash,
+//! restore or gateway failure.
 
 use crate::service::Service;
 use crate::service::offline::supervised::reconcile;
@@ -12,7 +13,7 @@ const SWEEP_INTERVAL: Duration = Duration::from_secs(3_600);
 const SWEEP_PAUSE: Duration = Duration::from_millis(10);
 const RETRY_PAUSE: Duration = Duration::from_secs(2);
 
-/// Runs until shutdown.
+/// Checks offline payments against spending policies until shutdown.
 pub(crate) async fn run(app: Arc<Service>) {
     let signals = &app.monitor.renewals.mandates;
     let (mut sweep, mut next_sweep) = (Vec::new(), Instant::now());

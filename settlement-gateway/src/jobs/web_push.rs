@@ -46,7 +46,8 @@ struct Queue {
     notes: VecDeque<Value>,
     failures: usize,
     next_try: Instant,
-    /// The end of the push service's `Retry-After`, which new notifications do not shorten.
+    /// Earliest retry time, from the push service's `Retry-After`. New notifications do not bring
+    /// it forward.
     not_before: Instant,
 }
 
@@ -54,7 +55,8 @@ struct Queue {
 enum PushOutcome {
     /// The notification was accepted or permanently rejected.
     Done,
-    /// With the delay that the push service asked for, in seconds, or 0.
+    /// Delivery failed temporarily. Holds the delay in seconds that the push service requested, or
+    /// 0.
     Retry(u64),
     /// The push subscription has ended, or the bank has blocked (frozen) the device.
     Gone,
@@ -162,7 +164,8 @@ impl Pusher {
             for account in event.accounts.iter().filter(|it| subscribed.contains(*it)) {
                 match account_notifications(&app, event, account).await {
                     Err(problem) if problem.is_server_error() => return Err(problem),
-                    // These were claimed individually, whichever gateway advances the cursor.
+                    // Queue family notifications at once: they were already claimed one by one,
+                    // regardless of which gateway advances the shared cursor.
                     Ok(found) if is_family_event(event) => self.enqueue(found),
                     found => notes.extend(found.into_iter().flatten()),
                 }

@@ -217,7 +217,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn pauses_grow_for_three_days_and_then_it_is_parked() {
+    fn retries_back_off_for_three_days_then_stop() {
         let down = |is_gone| webhook_client::DeliveryError {
             problem: "down".to_owned(),
             is_gone,

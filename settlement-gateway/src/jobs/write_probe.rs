@@ -11,7 +11,8 @@ use std::time::Duration;
 const PROBE_INTERVAL: Duration = Duration::from_secs(5);
 
 /// Tests writes to the journal and the customer database until the gateway stops, and logs when
-/// either becomes unwritable or recovers. The test also reattaches a mirror that has returned.
+/// either becomes unwritable or recovers. The test also reattaches the mirror (the copy on a second
+/// disk) once it is available again.
 pub(crate) async fn run(app: Arc<Service>) {
     let mut reported = BTreeMap::new();
     loop {
@@ -21,7 +22,8 @@ pub(crate) async fn run(app: Arc<Service>) {
         let try_out = move || {
             let probe_db = || if_migrated(login_attempts::probe_write(&*db, now));
             let mut tried = probe_db();
-            // Reattaching can take minutes. Meanwhile the bank must refuse writes, not attempt them.
+            // Publish a mirror outage at once. Reattaching the mirror can take minutes, during
+            // which the bank must reject writes instead of attempting them.
             let outage = tried.as_ref().err().filter(|error| has_mirror && error.is_passing());
             let outage = outage.map(|error| (MIRROR, error.to_string()));
             monitor.writes.probe_errors().extend(outage.clone());
@@ -31,7 +33,8 @@ pub(crate) async fn run(app: Arc<Service>) {
             }
             let db = (CUSTOMER_DB, tried);
             [db, journal].into_iter().filter_map(move |(store, tried)| {
-                // The embedded stores themselves have no transient errors.
+                // Attribute a transient error to the mirror, because the embedded stores themselves
+                // have none.
                 let error = tried.err()?;
                 Some((
                     if has_mirror && error.is_passing() { MIRROR } else { store },

@@ -246,7 +246,7 @@ mod tests {
     }
 
     #[test]
-    fn the_format_marker_and_all_pages_survive_backup_and_restore() {
+    fn journal_format_version_and_all_rows_survive_backup_and_restore() {
         let of = (NetworkId([1; 32]), BankNumber(1));
         let standing = |number: usize| {
             let author = PublicKey(*blake3::hash(&number.to_le_bytes()).as_bytes());

@@ -1,8 +1,9 @@
-//! Erasure of the named grants that the bank signed before journal format 6.
+//! Erasure of spending grants that contain a customer's name, which the bank signed before journal
+//! format 6.
 //!
-//! Only the stored records are deleted, which backups, exports and republication copy. The events
-//! keep each grant's terms and hash without the name, so the books and their audit are unaffected,
-//! and a copy that returns from a peer is still recognised.
+//! Only the stored signed records are deleted, since backups, exports and republication copy those.
+//! The journal's events keep each grant's terms and hash without the name, so the books and their
+//! audit are unaffected, and a copy received from a peer is still recognised.
 
 use crate::storage::db::{Database, erase};
 use crate::storage::journal::{JournalStore, StoreError};
@@ -22,7 +23,7 @@ pub(crate) fn grant_keys(bank: &Bank, devices: &[PublicKey]) -> Vec<Key> {
     devices.iter().flat_map(of_device).collect()
 }
 
-/// Deletes those of the given grants that carry a name. Returns whether there were any.
+/// Deletes the given grants that contain a customer's name. Returns whether there were any.
 pub(crate) fn delete(
     journal: &dyn JournalStore,
     network: &NetworkId,
@@ -35,8 +36,9 @@ pub(crate) fn delete(
     Ok(!named.is_empty() && journal.delete_records(&named)?)
 }
 
-/// Deletes the named grants of all erased customers, and returns the journal's other `records`.
-/// An erasure by an earlier release left them, and a rebuild can bring them back.
+/// Deletes the grants that contain erased customers' names, and returns the rest of the journal's
+/// signed `records`. Such grants remain after an erasure by an earlier release, and a rebuild can
+/// reintroduce them.
 pub(crate) fn purge(
     journal: &dyn JournalStore,
     db: &dyn Database,
@@ -58,7 +60,7 @@ pub(crate) fn purge(
         }
         _ => true,
     });
-    // A full disk must not prevent the start.
+    // Only log a failed deletion, so that a full disk does not prevent startup.
     if let Err(error) = journal.delete_records(&named) {
         tracing::warn!(%error, "erased customers' names stay in the records until the next start");
     }

@@ -284,7 +284,7 @@ mod tests {
     }
 
     #[test]
-    fn a_long_journal_is_written_in_parts_and_gone_on_with() {
+    fn long_journal_is_copied_in_chunks_and_resumed_after_reopen() {
         let dir = tempfile::tempdir().unwrap();
         let journal = Embedded::open(&dir.path().join("journal"), NetworkId([0; 32])).unwrap();
         let events: Vec<Event> = (1..=2_000).map(paid_in).collect();

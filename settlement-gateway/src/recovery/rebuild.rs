@@ -285,7 +285,8 @@ pub fn from_records(
             let (went_on, first, last) = (begun.at, known + 1, bank.events());
             Recovery { first, last, since: known_until.unwrap_or(went_on), resumed_at: went_on }
         });
-        // These come first: a repeated rebuild no longer knows that the books were old.
+        // Save the follow-up tasks before committing the events: after the commit, a repeated
+        // rebuild can no longer tell that the journal was out of date.
         if let Some(since) = known_until {
             tasks::cancel_pending(&*target.db, Clock::system().now())?;
             let lost = tasks::Lost { since, has_operations_file: !operations.is_empty(), names };
@@ -500,7 +501,7 @@ fn move_journal_aside(home: &Home, settings: &Settings, is_part: bool) -> Result
     }
     let aside = home.dir().join("journal.before");
     let moved = remove_folder(&aside);
-    // The mirror has just been found to hold the same as this journal.
+    // Delete the mirror too: it has just been verified to contain the same data as this journal.
     let moved = moved.and_then(|()| settings.mirror().map_or(Ok(()), mirror::delete));
     let moved = moved.and_then(|()| fs::rename(&dir, &aside));
     moved.map_err(|error| HomeError::Io { path: aside, error }.into())

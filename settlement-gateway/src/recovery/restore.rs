@@ -1,6 +1,7 @@
-//! Exact restore. The stores come from the mirror, or from PostgreSQL's own recovery, in a state
-//! that a power cut could have left. They are audited, and the bank resumes unless something shows
-//! that later changes existed. Nothing is inferred: that is left to [`super::rebuild`].
+//! Exact restore from the mirror (a synchronous copy on another disk) or from a recovered
+//! PostgreSQL database. The restored stores are crash-consistent. They are audited, and the bank
+//! resumes unless there is evidence of later changes. Missing data is not reconstructed: that is
+//! left to [`super::rebuild`].
 
 use super::operations_file::records;
 use super::rebuild::{RebuildError, Run, UNPACKED};
@@ -30,7 +31,8 @@ use std::{fs, io};
 
 /// Folder in which the stores are copied, audited and resumed. No gateway starts while it exists.
 pub(crate) const STAGING: &str = "restoring";
-/// Staging folder of a dry run. A starting gateway removes it, because erasure does not reach it.
+/// Staging folder of a dry run. The gateway deletes it at startup, because erasure of customer data
+/// does not cover it.
 pub(crate) const DRY_STAGING: &str = "restore-dry-run";
 const JOURNAL: &str = "journal";
 
@@ -42,15 +44,16 @@ pub struct RestoreReport {
     pub mirror: Option<PathBuf>,
     /// Number of the last restored event.
     pub events: u64,
-    /// The journal's hash after that event.
+    /// The journal's hash after the last restored event.
     pub head: Hash,
-    /// That event's time, in Unix seconds.
+    /// Time of the last restored event, in Unix seconds.
     pub last_event_at: u64,
-    /// What the audit found wrong.
+    /// Violations found by the audit of the restored journal.
     pub findings: Vec<String>,
-    /// Why the bank stays stopped, and what to do. `None` if the restore is complete.
+    /// Why the bank remains halted, and what the operator should do. `None` if the restore is
+    /// complete.
     pub stopped: Option<String>,
-    /// The folder with the stores that the data directory held before.
+    /// The folder to which the data directory's previous stores were moved, if any.
     pub set_aside: Option<PathBuf>,
     /// Whether the system clock is before the last event, or days after it.
     pub is_clock_doubted: bool,
@@ -76,7 +79,8 @@ pub fn restore(
     };
     let node_store = read_node_store(home, is_signed_by_bank);
     let is_live = run == Run::Dry && node_store.is_err();
-    // Its lock keeps a real restore away from a running gateway.
+    // Opening the mesh node's store fails while a gateway holds its lock, which prevents a real
+    // restore under a running gateway.
     let mut signed = if is_live { Vec::new() } else { node_store? };
     if let Some(path) = settings.operations_file() {
         let kept = records::read(path).map_err(failed_at(path))?;
@@ -125,12 +129,14 @@ struct Restore<'a> {
     keys: Keys,
     /// Copies of the bank's signed records from outside the journal.
     signed: Vec<Vec<u8>>,
-    /// Whether this is a dry run beside a running gateway, whose files move ahead of any snapshot.
+    /// Whether this is a dry run while a gateway is running, whose files may be newer than any
+    /// snapshot of them.
     is_live: bool,
 }
 
 impl Restore<'_> {
-    /// `own` is the source if it stays the bank's mirror.
+    /// Extracts the mirror `source` into `staging`, then audits the stores and resumes the bank.
+    /// `own` is set to `source` if that file remains the bank's mirror.
     fn copy_and_resume(
         &self,
         (source, own): (&Path, Option<&Path>),
@@ -160,7 +166,8 @@ impl Restore<'_> {
         Ok(report)
     }
 
-    /// Audits the restored stores, skips record numbers, and resumes if nothing is missing.
+    /// Audits the restored stores, skips ahead in the numbering of signed records, and resumes the
+    /// bank if nothing is missing.
     fn resume(&self, target: &Target) -> Result<RestoreReport, RebuildError> {
         let (journal, db) = (&*target.journal, &*target.db);
         let mut bank = target.load()?;
@@ -181,12 +188,14 @@ impl Restore<'_> {
         }
         if let Some(path) = self.settings.operations_file().filter(|_| !self.is_live) {
             let found = stale_journal::find(path, (&bank, &tasks::deferred(db)?), false);
-            // Logs that an operator has already dealt with precede the current one.
+            // Consider only findings in the current recovery log: an operator has already dealt
+            // with the older, rotated ones.
             let found = found.map_err(failed_at(path))?.filter(|it| it.files.contains(path));
             stale = found.or(stale);
         }
         bank.date_by(Some(self.clock.now().max(last_event_at)));
-        // No copy can prove that it is the newest, so later records' numbers are not used again.
+        // No copy can prove that it is the newest, so record a restore: the bank then avoids
+        // sequence numbers that later signed records may have used.
         let stop = bank.stop_as_restored(self.clock.raw().now(), last_event_at);
         let mut unit = Unit { events: vec![stop], ..Unit::default() };
         let unknown = self.compare_records(&mut bank, &mut unit)?;
@@ -212,7 +221,8 @@ impl Restore<'_> {
             target.append(events, &unit, None)?;
             let method = if journal.is_shared() { Method::Database } else { Method::Mirror };
             let remaining = Vec::from_iter(stopped.clone());
-            // A clock that is days ahead may be right, after a long outage.
+            // Use a clock that may be days ahead of the journal, because it may be right after a
+            // long outage.
             tasks::log(db, (method, self.clock.for_devices().micros()), last_event_at, &remaining)?;
         }
         Ok(RestoreReport {
@@ -227,7 +237,8 @@ impl Restore<'_> {
         })
     }
 
-    /// Shows the stopped bank its own signed records. Returns how many its journal lacks.
+    /// Submits outside copies of the bank's signed records to the halted bank. Returns how many its
+    /// journal lacks.
     fn compare_records(&self, bank: &mut Bank, unit: &mut Unit) -> Result<usize, RebuildError> {
         for items in self.signed.chunks(ITEMS_PER_SUBMISSION_MAX) {
             self.decide(bank, Input::Submit { items: items.to_vec() }, unit)?;
@@ -236,7 +247,7 @@ impl Restore<'_> {
     }
 
     fn decide(&self, bank: &mut Bank, input: Input, unit: &mut Unit) -> Result<(), RebuildError> {
-        // A stopped bank accepts both inputs that a restore gives it.
+        // Errors are not expected: a halted bank accepts both commands that a restore sends.
         let mut outputs =
             bank.decide(self.clock.now(), random()?, input, &self.keys).unwrap_or_default();
         unit.events.append(&mut outputs.events);
@@ -245,7 +256,8 @@ impl Restore<'_> {
     }
 }
 
-/// Reads the positions of the data directory's stores, unless they are missing or damaged.
+/// Reads the write positions of the data directory's journal and database. Returns `None` if they
+/// are missing or damaged.
 fn current_positions(home: &Home) -> Option<Positions> {
     let (dir, path) = (Some(journal_dir(home)).filter(|it| it.is_dir())?, db_file(home));
     let (journal, _) = Store::open(&dir, StoreOptions::default()).ok()?;
@@ -277,7 +289,7 @@ fn install(home: &Home, staging: &Path, network: NetworkId) -> io::Result<Option
     fs::File::open(dir)?.sync_all().map(|()| aside)
 }
 
-/// Whether a folder has only the empty stores that a refused start leaves.
+/// Returns whether a folder contains only the empty stores left by a failed gateway start.
 fn is_blank(folder: &Path, network: NetworkId) -> bool {
     let (dir, file) = (folder.join(JOURNAL), folder.join(DB_FILE_NAME));
     open_with_db(&JournalLocation::Directory, &dir, &file, network).is_ok_and(|(journal, db)| {

@@ -42,8 +42,9 @@ pub(crate) fn with_rotated_copies(file: &Path) -> io::Result<Vec<PathBuf>> {
     Ok(found)
 }
 
-/// Whether a file belongs to a SQLite database, such as a mirror named `operations.mirror`. One in
-/// use is told by its name, because closing it would release this process's locks on it.
+/// Returns whether a file belongs to a SQLite database, such as a mirror named `operations.mirror`.
+/// A database in use is recognised by file name, because opening and closing it would release this
+/// process's locks on it.
 fn is_database(file: &Path) -> bool {
     let (name, mut header) = (file.to_string_lossy(), [0; 6]);
     ["-wal", "-shm", ".part"].iter().any(|suffix| name.ends_with(suffix))
@@ -52,7 +53,8 @@ fn is_database(file: &Path) -> bool {
             && header == *b"SQLite"
 }
 
-/// The bank, and the references of operations that a rebuild has left as tasks.
+/// The bank's state, and the references of the operations that a rebuild deferred to follow-up
+/// tasks.
 pub(crate) type Known<'a> = (&'a Bank, &'a BTreeSet<[u8; 16]>);
 
 /// Result of comparing one recovery log (operations file) with the journal.

@@ -27,7 +27,8 @@ pub(super) struct Target {
 }
 
 impl Target {
-    /// Opens the bank's stores. A dry run only reads them, and leaves the mirror alone.
+    /// Opens the bank's journal and database. A dry run only reads them, and does not attach the
+    /// mirror.
     pub(super) fn open(
         home: &Home,
         settings: &Settings,

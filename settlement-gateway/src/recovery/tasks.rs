@@ -1,5 +1,5 @@
-//! What remains to do after a restore: its entry in the audit log, and the tasks that a rebuild
-//! leaves for the back office.
+//! Follow-up after a restore: its audit log entry, and the tasks that a rebuild leaves for
+//! back-office staff.
 
 use super::rebuild::accounts::ExportedOperation;
 use crate::base::format::show_moment;
@@ -16,31 +16,33 @@ use serde::{Deserialize, Serialize};
 use serde_json::json;
 use std::collections::BTreeSet;
 
-/// Open tasks, keyed by [`Task::id`].
+/// Open follow-up tasks from a rebuild, keyed by [`Task::id`].
 pub(crate) const TASKS: Collection<Task> = Collection::of("restore task");
-/// References of operations that became tasks. The operations file has them before the journal does,
-/// which must not stop the bank.
+/// References of the operations that a rebuild deferred to follow-up tasks. They are in the
+/// recovery log but not yet in the journal, which must not halt the bank.
 const DEFERRED: Collection<[u8; 16]> = Collection::of("deferred operation");
 
-/// Something that a rebuild could not finish.
+/// A follow-up task for work that a journal rebuild could not finish.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub(crate) struct Task {
     pub(crate) detail: String,
-    /// What completes the task. Staff close those without a trigger.
+    /// The condition that completes the task automatically. If `None`, staff must close it.
     pub(crate) trigger: Option<Trigger>,
 }
 
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "snake_case")]
 pub(crate) enum Trigger {
-    /// This operation is posted. It is retried until the books allow it.
+    /// The task completes when this operation is posted. Posting is retried until the ledger
+    /// accepts it.
     Operation(ExportedOperation),
-    /// The payments that this device's grant had settled are back in the books.
+    /// The task completes when the lost settled payments under this device's grant are back in the
+    /// journal.
     Payments { author: [u8; 32], grant: u16 },
 }
 
 impl Task {
-    /// Derives an id that a repeated rebuild reproduces.
+    /// Derives a deterministic task id, so that a repeated rebuild creates no duplicates.
     pub(crate) fn id(&self) -> [u8; 16] {
         let about = self.trigger.as_ref().map_or_else(|| json!(self.detail), |it| json!(it));
         let hash = blake3::hash(about.to_string().as_bytes());
@@ -51,14 +53,16 @@ impl Task {
         Self { detail, trigger: None }
     }
 
-    /// Describes missing data as a task. `failed` is the operation that could not be replayed.
+    /// Converts data that a rebuild found missing into a follow-up task. `failed` is the operation
+    /// that could not be replayed.
     pub(super) fn of_missing(
         bank: &Bank,
         (missing, description): (&Missing, &str),
         failed: Option<&Operation>,
     ) -> Option<Self> {
         let (advice, trigger) = match (missing, failed.filter(|it| is_retried(it))) {
-            // Debts are listed from the books, and entries that moved money are listed as `Settled`.
+            // No task is needed: debts are listed from the ledger, and missing log entries that
+            // moved money are also reported as `Settled`.
             (Missing::PaidIn(..) | Missing::Entries(..), _) => return None,
             (Missing::Settled(author, serial, _), _) => (
                 "They return when the payer's or a payee's phone connects",
@@ -89,7 +93,8 @@ impl Task {
     }
 }
 
-/// Whether an operation fails only because offline payments or clearings have yet to return.
+/// Returns whether a failed operation is worth retrying, because it may only be waiting for lost
+/// offline payments or clearings to be resubmitted.
 fn is_retried(operation: &Operation) -> bool {
     use OperationKind::{PayOut, ReceiveWindow, Recover, SettleWindow, TakeBack, WriteOff};
     matches!(
@@ -98,13 +103,13 @@ fn is_retried(operation: &Operation) -> bool {
     )
 }
 
-/// The extent of a rebuild's loss.
+/// Summary of the data that a journal rebuild could not recover.
 #[derive(Clone, Copy, Debug)]
 pub(super) struct Lost {
-    /// The end of the old books, in Unix seconds.
+    /// Time up to which the old journal was complete, in Unix seconds.
     pub(super) since: u64,
     pub(super) has_operations_file: bool,
-    /// The number of accounts without a name.
+    /// The number of accounts whose customer name was lost.
     pub(super) names: usize,
 }
 
@@ -143,8 +148,8 @@ pub(super) fn checklist(bank: &Bank, settings: &Settings, lost: Lost) -> Vec<Tas
     all.into_iter().flatten().map(Task::manual).collect()
 }
 
-/// Declines pending change requests and withdraws unused invitations. An old database may show them
-/// as open although they were refused or used since.
+/// Declines pending change requests and withdraws unused invitations. A database restored from
+/// backup may show them as open although they were declined or used since.
 pub(super) fn cancel_pending(db: &dyn Database, now: u64) -> Result<(), StoreError> {
     let (most, state) = (i64::MAX as u64, State::Waits.name().to_owned());
     let filter = ChangeRequestFilter { before: most, state, limit: most, ..Default::default() };
@@ -169,7 +174,7 @@ pub(super) fn save(db: &dyn Database, tasks: &[Task]) -> Result<(), StoreError> 
     db.change(&statements).map(drop)
 }
 
-/// Returns the references of all operations that a rebuild has left as tasks.
+/// Returns the references of all operations that a rebuild deferred to follow-up tasks.
 pub(crate) fn deferred(db: &dyn Database) -> Result<BTreeSet<[u8; 16]>, StoreError> {
     Ok(DEFERRED.all(db)?.into_iter().collect())
 }
@@ -183,7 +188,8 @@ pub(super) enum Method {
     Rebuild,
 }
 
-/// Adds a restore to the audit log. The books were whole until `until`, in Unix seconds.
+/// Adds a restore to the audit log. `until` is the time up to which the journal was complete, in
+/// Unix seconds.
 pub(super) fn log(
     db: &dyn Database,
     (method, now_micros): (Method, u64),

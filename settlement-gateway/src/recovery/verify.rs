@@ -258,7 +258,7 @@ mod tests {
     use hundi_ledger::id::Signature;
 
     #[test]
-    fn one_forged_signature_is_found_among_those_that_threads_verify() {
+    fn parallel_audit_detects_single_forged_signature() {
         let mut people = [1, 2].map(Person::new);
         let mut inputs = founding();
         inputs.extend(people.iter().flat_map(Person::joining));

@@ -1,4 +1,4 @@
-//! Accounts named in requests, by ID or by the 12-digit number that customers know.
+//! Resolves the accounts named in requests, by internal ID or by 12-digit account number.
 
 use super::error::Problem;
 use super::{Service, parse};
@@ -7,13 +7,14 @@ use hundi_journal::account::CustomerId;
 use hundi_node::pasted::{self, quoted};
 use serde_json::Value;
 
-/// Resolves any account of the bank. An ID is not checked for existence.
+/// Resolves an account ID or account number to the account's ID. An ID is not checked for
+/// existence.
 pub(crate) async fn resolve(app: &Service, text: &str) -> Result<CustomerId, Problem> {
     let Some(number) = AccountNumber::parse(text) else { return parse_id(text) };
     sole(number, &find_by_number(app, number).await?)
 }
 
-/// Like [`resolve`], but looks for a number only among `accounts`.
+/// Like [`resolve`], but matches an account number only against `accounts`.
 pub(crate) fn resolve_among(
     mut accounts: Vec<CustomerId>,
     text: &str,
@@ -28,19 +29,20 @@ pub(crate) fn names(text: &str, account: CustomerId) -> bool {
     resolve_among(vec![account], text).is_ok_and(|it| it == account)
 }
 
-/// Returns the accounts with this number. It is derived from the ID, so several can share it.
+/// Returns the accounts with this account number. Numbers are derived from IDs, so they can
+/// collide.
 pub(crate) async fn find_by_number(
     app: &Service,
     number: AccountNumber,
 ) -> Result<Vec<CustomerId>, Problem> {
-    // This no-op query makes the thread that owns the books load other gateways' journal events, so
-    // that the account number index includes the accounts they opened.
+    // This no-op query makes the ledger thread load events written by other gateways, so that the
+    // account number index includes the accounts they opened.
     app.bank.ask(|_| ()).await?;
     Ok(app.monitor.account_numbers.find(number))
 }
 
-/// Rewrites the accounts in a staff request as plain IDs. Approval thresholds, the audit log and
-/// erasure all match them as text, so another spelling would evade these.
+/// Replaces account numbers in a staff request with canonical account IDs. Approval thresholds, the
+/// audit log and data erasure match accounts as text, so another spelling would evade them.
 pub(crate) async fn normalise(
     app: &Service,
     path: &mut String,

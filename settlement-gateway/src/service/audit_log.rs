@@ -11,7 +11,8 @@ use crate::storage::db::change_requests::{ChangeRequest, add, find, record_outco
 use serde_json::{Value, json};
 use std::sync::Arc;
 
-/// The author of entries that a customer's device causes. It is not a valid staff login.
+/// The login shown in audit log entries for actions by a customer's device. No staff member can
+/// have it.
 pub(crate) const DEVICE_ACTOR: &str = "(device)";
 
 /// Writes an audit log entry, executes the command and records the outcome.

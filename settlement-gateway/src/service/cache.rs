@@ -30,14 +30,15 @@ const ENTRIES_MAX: usize = 100_000;
 const LOOKUPS_PER_MINUTE: NonZeroU32 = NonZeroU32::new(30).unwrap();
 /// Rate limit on a customer's minor updates, such as device labels. Each one is a disk write.
 const UPDATES_PER_MINUTE: NonZeroU32 = NonZeroU32::new(30).unwrap();
-/// Rate limit on a customer's receipt codes. Each is a signature, possibly by an HSM.
+/// Rate limit on a customer's requests for signed payment receipts. Each may need an HSM signature.
 const RECEIPTS_PER_MINUTE: NonZeroU32 = NonZeroU32::new(60).unwrap();
 /// Rate limit on recording a customer's declined payments. Each record is stored for months.
 const REFUSALS_PER_HOUR: NonZeroU32 = NonZeroU32::new(30).unwrap();
 /// Gateway-wide rate limit on sign-ups from legacy apps. Each can open an account, which
 /// permanently grows the ledger's event log.
 const SIGN_UPS_PER_HOUR: NonZeroU32 = NonZeroU32::new(1_000).unwrap();
-/// Rate limit on a payment link's orders. Anybody can create them, and each one grows the journal.
+/// Rate limit on orders created from one payment link. Anybody can create them, and each
+/// permanently grows the ledger's event log.
 const LINK_ORDERS_PER_MINUTE: NonZeroU32 = NonZeroU32::new(120).unwrap();
 /// TTL of an account's cached running totals. They are recomputed after this long without use.
 const TOTALS_TTL: Duration = Duration::from_secs(30 * 86_400);
@@ -147,7 +148,7 @@ impl CustomerCache {
         check_rate(&self.refusals, who, "").is_ok()
     }
 
-    /// Fails if the customer has exceeded the rate limit on receipt codes.
+    /// Fails if the customer has exceeded the rate limit on signed payment receipts.
     pub(crate) fn check_receipt_rate(&self, who: &str) -> Result<(), Problem> {
         check_rate(
             &self.receipts,

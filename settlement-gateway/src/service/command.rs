@@ -28,7 +28,7 @@ pub(crate) trait Caller: Clone + Send + Sync + 'static {
     type Role: Copy + Send + Sync;
     /// The default role required for read-only commands.
     const READER: Self::Role;
-    /// The idempotency of writes that declare none.
+    /// Default idempotency key namespace for write endpoints that declare none.
     const IDEMPOTENCY: Option<IdempotencyScope> = None;
 
     /// Checks that the caller is authorised to invoke `command` directly.
@@ -97,7 +97,8 @@ pub(crate) struct Command<By: Caller = Principal> {
     pub(crate) idempotency: Option<IdempotencyScope>,
     /// Whether this is a customer's payment attempt. Declines are recorded for support staff.
     pub(crate) is_payment: bool,
-    /// Whether the handler itself deduplicates creations by their key.
+    /// Whether the handler deduplicates by idempotency key itself, so that running it twice is
+    /// safe.
     pub(crate) is_repeatable: bool,
     /// Detects a response body that means "still pending", which is sent as 202 Accepted.
     pub(crate) is_pending: Option<fn(&[u8]) -> bool>,
@@ -315,7 +316,7 @@ impl<By: Caller> Command<By> {
 }
 
 impl Command<CurrentCustomer> {
-    /// Marks a creation whose handler deduplicates by key.
+    /// Marks the handler as safe to run twice, because it deduplicates by idempotency key itself.
     pub(super) fn repeatable(self) -> Self {
         Self { is_repeatable: true, ..self }
     }

@@ -76,7 +76,8 @@ impl AppAccount {
         let most = match check_offline_eligible(app, me, account).await {
             Err(error) if error.is_server_error() => return Err(error),
             Err(_) => 0,
-            // Legacy apps cannot enforce a minor's policy offline.
+            // A minor gets no offline limit: legacy apps cannot enforce the guardian's spending
+            // policy offline.
             Ok(()) if me.restrictions.guardianship.is_some() => 0,
             Ok(()) => me
                 .payment_max()
@@ -164,7 +165,8 @@ pub(crate) async fn advertise(app: &Service, me: &Customer) -> Result<(AppAccoun
         until: now + OFFLINE_LIFETIME + GRACE,
     };
     if !app_account.profile.covers(limit) {
-        // Apps poll this often. With an extra day, an unchanged limit is written once a day.
+        // Apps poll this often, so store the limit with an extra day of validity. An unchanged
+        // limit then needs only one database write a day.
         let limit = ExpiringAmount { until: limit.until + DAY, ..limit };
         app.with_db(move |db| compat::update_profile(db, &account, |it| it.advertise(limit, now)))
             .await?;
@@ -200,7 +202,8 @@ pub(crate) async fn pay_online(
     let pay = || pay_with(app, me, reference, (account, to), minor, false);
     match pay().await {
         Err(refused) if minor > balance && refused.has_code("tier") => Err(insufficient_funds()),
-        // The reserve is touched only once every other check has passed.
+        // Use the funds reserved for offline tokens only if insufficient balance is the sole reason
+        // for the rejection.
         Err(refused) if minor <= balance && refused.has_code("funds") => {
             let lacking = minor.saturating_sub(cover.free);
             cover.release(app, random()?, (lacking, app_account.owed()), None).await?;
@@ -287,8 +290,9 @@ pub(crate) fn is_retryable(refused: &Problem) -> bool {
     refused.is_server_error() || of_bank.iter().chain(&of_payer).any(|it| refused.has_code(it))
 }
 
-/// Marks a refusal of an offline payment as temporary, unless it can never pass. The bank judges
-/// such a payment when it arrives, not when it was made, and the app never resends a rejected one.
+/// Converts the rejection of an uploaded offline payment to a retryable error, unless its cause is
+/// permanent. The checks run at upload time, not payment time, and the legacy app never resends a
+/// rejected payment.
 fn defer(refused: Problem) -> Problem {
     let lasting = ["funds", "no-payee", "closed", "same-account", "other-currency", "key-used"];
     if is_retryable(&refused) || lasting.iter().any(|it| refused.has_code(it)) {
@@ -297,7 +301,8 @@ fn defer(refused: Problem) -> Problem {
     refused.with_code("not-yet")
 }
 
-/// The app keeps one queue for all users of a phone, so another user's payment must stay in it.
+/// Returns a retryable error for another user's payment. The legacy app has one upload queue for
+/// all users of a phone, so the payment must stay queued until its payer or payee logs in.
 fn not_yours() -> Problem {
     Problem::forbidden("waiting for the payer or payee to log in").with_code("not-yet")
 }

@@ -109,7 +109,8 @@ impl Customer {
         Some(PasskeyUser { user_key: who, login, name: name.clone() })
     }
 
-    /// Returns who is paying: this customer, or the delegate who acts for them.
+    /// Returns the person making the payment: this customer, or a delegate authorised to pay from
+    /// their account.
     pub(crate) fn actor(&self) -> &Self {
         self.restrictions.delegate.as_ref().map_or(self, |(_, delegate)| delegate)
     }
@@ -203,13 +204,16 @@ pub(crate) struct PaymentRestrictions {
     /// The time at which a new customer's waiting period ends and payments are allowed.
     pub(crate) pays_from: Option<u64>,
     pub(crate) guardian: Option<Guardian>,
-    /// For a minor, the ID of the guardian's mandate.
+    /// For a minor, the ID of the guardianship whose spending policy applies.
     pub(crate) guardianship: Option<[u8; 16]>,
-    /// While a delegate pays from this customer's account: the delegation's ID, and the delegate.
+    /// Set if another customer (a delegate) is paying from this account: the ID of their
+    /// authorisation, and that customer.
     pub(crate) delegate: Option<([u8; 16], CurrentCustomer)>,
-    /// Whether a refusal that can be waived will become a request for approval.
+    /// Whether a payment that breaks a waivable spending rule becomes an approval request to the
+    /// account owner or guardian.
     pub(crate) requests_approval: bool,
-    /// The approval under which the current payment is made.
+    /// The payment that the account owner or guardian has approved, if the current payment runs
+    /// under such an approval.
     pub(crate) approved: Option<Spend>,
 }
 

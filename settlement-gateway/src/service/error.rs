@@ -198,7 +198,7 @@ impl From<Stopped> for Problem {
 impl From<StoreError> for Problem {
     fn from(error: StoreError) -> Self {
         tracing::error!(%error, "storage operation failed");
-        // The error names paths and database addresses, which are for the log only.
+        // Keep the error's text out of the response: it contains file paths and database addresses.
         let internal = |detail| Self::new(StatusCode::INTERNAL_SERVER_ERROR, detail);
         match error {
             StoreError::Away { .. } => {
@@ -243,7 +243,7 @@ impl From<HandleError> for Problem {
     fn from(error: HandleError) -> Self {
         let advised = |advice: &str| format!("{error}: {advice}");
         let code = match &error {
-            // Wallets translate `stopped` as a frozen phone.
+            // Avoid the code `stopped`, which wallets display as "this phone is frozen".
             HandleError::Stopped => Some("bank-stopped"),
             HandleError::UnknownCustomer(_) => Some("no-account"),
             HandleError::UnknownAuthor(_) => Some("no-device"),
@@ -346,7 +346,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_storage_error_names_no_path() {
+    fn storage_error_response_hides_file_path() {
         let place = || "/srv/bank/register.sqlite".to_owned();
         let full =
             Problem::from(StoreError::Refused { place: place(), error: "disk is full".to_owned() });

@@ -1,5 +1,5 @@
-//! External payments: money that enters or leaves by a rail, and currency exchange
-//! (docs/decisions/0037-run-external-payments-on-one-state-machine.md).
+//! External payments: money that enters or leaves through a payment provider (rail), and currency
+//! exchange (docs/decisions/0037-run-external-payments-on-one-state-machine.md).
 //!
 //! `quotes` prices a payment and `create` posts it. `machine` decides each later step, `driver`
 //! executes it, and `worker` repeats that until the outcome is known. This file reads payments.
@@ -63,7 +63,7 @@ pub(crate) fn admin_commands() -> Vec<Command> {
     all
 }
 
-/// Runs the background work until shutdown.
+/// Runs the background jobs for external payments until shutdown.
 pub(crate) async fn run(app: Arc<Service>) {
     let app = || Arc::clone(&app);
     tokio::join!(
@@ -90,14 +90,14 @@ fn is_open(response: &[u8]) -> bool {
         .is_ok_and(|it: Value| it["status"] == "pending" || it["status"] == "needs_review")
 }
 
-/// Reads a payment as its customer sees it.
+/// Loads an external payment in its customer-facing form.
 pub(crate) async fn find(app: &Service, id: [u8; 16]) -> Result<Option<ExternalPayment>, Problem> {
     let Some(state) = driver::load(app, id).await? else { return Ok(None) };
     let details = driver::details(app, &state).await?;
     Ok(Some(render(state, details, false)))
 }
 
-/// Returns the ID of the quote that a payment has executed.
+/// Returns the ID of the price quote from which an external payment was created.
 pub(crate) async fn executed_quote(app: &Service, id: [u8; 16]) -> Result<Option<String>, Problem> {
     Ok(driver::load(app, id).await?.map(|it| PaymentId(it.quote).to_string()))
 }
@@ -139,7 +139,7 @@ async fn resolve(call: Call, body: Resolution) -> Result<ExternalPayment, Proble
         Status::Failed => false,
         _ => return Err(Problem::input("`outcome` must be `succeeded` or `failed`")),
     };
-    // The rail's own answer takes precedence.
+    // Query the payment provider first: its result takes precedence over a manual decision.
     driver::requery(&call.app, find_for(&call.app, &call.by, &call.at).await?).await?;
     let state = find_for(&call.app, &call.by, &call.at).await?;
     if state.status == Status::NeedsReview {

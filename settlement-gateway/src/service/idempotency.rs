@@ -20,7 +20,8 @@ const BYTES_MAX: usize = 255;
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) enum IdempotencyScope {
     Alias,
-    /// Creates an object without moving money. The key is optional, and scoped to the route.
+    /// A request that creates an object without moving money. Its idempotency key is optional and
+    /// scoped to the route.
     Creation,
     External,
     Payment,
@@ -71,7 +72,8 @@ pub(crate) fn has_reference(body: &[u8]) -> bool {
 }
 
 impl KeyedRequest {
-    /// Identifies a request by its caller, path and key. The layout of a JSON body does not matter.
+    /// Identifies a request by its caller, path and idempotency key. Formatting differences in a
+    /// JSON body are ignored.
     pub(crate) fn new(caller: &str, path: &str, key: &[u8], body: &[u8]) -> Result<Self, Problem> {
         let id = IdempotencyScope::Creation.hash(&format!("{caller}\n{path}\n"), Some(key))?;
         let canonical = serde_json::from_slice(body).map(|mut json: Value| {
@@ -88,8 +90,9 @@ impl KeyedRequest {
         })
     }
 
-    /// Returns the body with a `reference` derived from this request, if the command takes one.
-    /// The journal then deduplicates it for good, also after a restore.
+    /// Returns the body with an added `reference` derived from the idempotency key, if the endpoint
+    /// accepts one. The ledger then deduplicates the request permanently, even after a restore from
+    /// backup.
     pub(crate) fn with_reference(&self, command: &Command, body: &[u8]) -> Option<Vec<u8>> {
         let mut json: Value = serde_json::from_slice(body).ok()?;
         json.as_object_mut()?

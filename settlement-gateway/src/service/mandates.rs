@@ -1,5 +1,6 @@
-//! Endpoints for mandates: delegations and guardianships of minors. A supervisor (owner or
-//! guardian) sets a policy for a spender (delegate or minor), which `policy` enforces.
+//! Endpoints for mandates, which are of two kinds: a delegation lets another customer pay from the
+//! owner's account, and a guardianship restricts a minor's own account. The supervisor (owner or
+//! guardian) sets a spending policy for the spender (delegate or minor), which `policy` enforces.
 
 pub(crate) mod approvals;
 pub(crate) mod lifecycle;
@@ -19,7 +20,7 @@ use crate::storage::db::mandates::{self, Id, Kind, Mandate, party};
 use hundi_journal::account::CustomerId;
 use std::cmp::Reverse;
 
-/// Maximum number of mandates or approvals in a list.
+/// Maximum number of delegations, guardianships or approval requests in a list response.
 const LISTED_MAX: usize = 100;
 
 pub(crate) fn commands() -> Vec<Command> {
@@ -35,7 +36,8 @@ pub(crate) fn commands() -> Vec<Command> {
     .collect()
 }
 
-/// Returns the side of a mandate that the owner of `accounts` is on.
+/// Returns whether the owner of `accounts` is the supervisor or the spender in a delegation or
+/// guardianship.
 fn role_in(mandate: &Mandate, accounts: &[CustomerId]) -> Option<Role> {
     let sides = [(mandate.supervisor, Role::Supervisor), (mandate.spender, Role::Spender)];
     sides.into_iter().find(|(it, _)| accounts.contains(&CustomerId(*it))).map(|(_, role)| role)
@@ -59,7 +61,7 @@ async fn load(app: &Service, id: Id) -> Result<Mandate, Problem> {
     app.with_db(move |db| mandates::find(db, &id)).await?.ok_or_else(not_found)
 }
 
-/// Finds a mandate to which the customer is a party.
+/// Finds a delegation or guardianship to which the customer is a party.
 pub(crate) async fn find_own(
     app: &Service,
     me: &Customer,
@@ -72,7 +74,7 @@ pub(crate) async fn find_own(
     Ok((mandate, role.ok_or_else(not_found)?))
 }
 
-/// Loads the mandates of `accounts`: open ones first, then newest first.
+/// Loads the delegations and guardianships of `accounts`: open ones first, then newest first.
 async fn load_all(
     app: &Service,
     accounts: Vec<CustomerId>,
@@ -88,7 +90,7 @@ async fn load_all(
     .await
 }
 
-/// Lists the mandates of `accounts`, optionally of one kind.
+/// Lists the delegations and guardianships of `accounts`, optionally of one kind only.
 pub(crate) async fn list(
     app: &Service,
     accounts: Vec<CustomerId>,

@@ -76,7 +76,8 @@ async fn show_to_staff(call: command::Call) -> Result<OrderResponse, Problem> {
     Ok(render(&call.app, &find(&call.app, &call.at).await?))
 }
 
-/// Captures once. Repeating a manual capture with the same amount returns the order.
+/// Captures an order's authorised payment, at most once. Repeating the request with the same amount
+/// returns the order.
 async fn capture(
     Call { app, by: me, at: id, .. }: Call,
     body: CaptureOrder,

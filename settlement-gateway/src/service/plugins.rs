@@ -1,5 +1,5 @@
-//! Plugins: the ordered steps that a payment passes before it is posted, their switches and their
-//! log. The built-in steps are in `external::create`.
+//! Payment plugins: the ordered checks that a payment passes before it is posted, enabling and
+//! disabling them, and their log. The built-in plugins are in `external::create`.
 
 use super::Service;
 use super::command::{Call, Command, act, find, read};
@@ -34,15 +34,15 @@ pub(crate) fn commands() -> Vec<Command> {
 }
 
 const LOG_SECONDS: u64 = 30 * 86_400;
-/// The number of payments examined for one page of the log.
+/// Number of payments examined for one page of the plugin log.
 const PAGE_PAYMENTS: usize = 50;
 const REPLY_BYTES_MAX: u16 = 16_384;
 const REASON_CHARS_MAX: usize = 200;
 
-/// A step's result and its text for the log, or its refusal.
+/// A plugin's result with its log message, or the error with which it rejected the payment.
 pub(crate) type StepResult = Result<(PluginResult, String), Problem>;
 
-/// One payment's way through the plugins.
+/// The state of one payment's run through the plugins.
 pub(crate) struct Pipeline<'a> {
     app: &'a Service,
     payment: PaymentId,
@@ -59,7 +59,8 @@ impl<'a> Pipeline<'a> {
         !self.disabled.contains(&Component::Plugin(plugin.name.clone()))
     }
 
-    /// Runs and times a step. A refusal ends the pipeline, and so saves the log.
+    /// Runs and times one plugin. If it rejects the payment, the pipeline ends and its log is
+    /// saved.
     pub(crate) async fn run(
         &mut self,
         plugin: &Plugin,
@@ -94,7 +95,8 @@ impl<'a> Pipeline<'a> {
     }
 }
 
-/// The cause of a plugin's failure is for the log only.
+/// Returns the log message for a plugin's error: the underlying cause if there is one, otherwise
+/// the error's detail.
 fn log_text(why: &Problem) -> String {
     let cause = why.params.as_ref().and_then(|it| it["cause"].as_str());
     cause.map_or_else(|| why.to_dto().detail, str::to_owned)
@@ -115,7 +117,8 @@ fn internal(app: &Service) -> impl Iterator<Item = (&Plugin, &HttpPlugin)> {
     })
 }
 
-/// Passes a payment inside the bank through the plugins that ask for those. Usually there are none.
+/// Runs a payment between this bank's customers through the plugins configured for internal
+/// payments. Usually there are none.
 pub(crate) async fn screen_internal(
     app: &Service,
     me: &Customer,
@@ -155,7 +158,8 @@ struct Reply {
     reason: Option<String>,
 }
 
-/// Asks a bank's own plugin, and applies its `on_failure` if no valid reply arrives in time.
+/// Calls a bank's custom HTTP plugin. Applies its `on_failure` setting if no valid reply arrives in
+/// time.
 pub(crate) async fn ask(plugin: &HttpPlugin, request: &Value) -> StepResult {
     let Reply { decision, reason } = match (fetch(plugin, request).await, plugin.on_failure) {
         (Ok(reply), _) => reply,
@@ -235,7 +239,7 @@ async fn runs(Call { app, .. }: Call, filter: PluginRunFilter) -> Result<PluginR
     Ok(PluginRuns { runs: runs.collect(), next })
 }
 
-/// Decodes the cursor of a list whose keys begin with a time, and which is read newest first.
+/// Decodes the pagination cursor of a newest-first list whose keys begin with a timestamp.
 pub(crate) fn parse_cursor(after: &Option<String>) -> Result<Vec<u8>, Problem> {
     after.as_ref().map_or(Ok(vec![u8::MAX]), |it| {
         HEXLOWER.decode(it.as_bytes()).map_err(|_| {

@@ -1,5 +1,5 @@
-//! Enforcement of spending policies, and the record of mandates' changes. The endpoints are in
-//! `mandates`.
+//! Enforces the spending policies of delegations and guardianships (mandates), and records changes
+//! to them. The endpoints are in `mandates`.
 
 pub(crate) mod changes;
 pub(crate) mod enforce;

@@ -208,8 +208,9 @@ pub trait Database: Rows + Debug + Send + Sync {
         Ok(rows.into_iter().filter_map(read).collect())
     }
 
-    /// Removes deleted rows from the backend's files, after an erasure. Returns false if that must
-    /// be retried. A database server does it by itself.
+    /// Removes deleted rows from the backend's files, after a customer's erasure. Returns false if
+    /// the call must be retried. The default does nothing, because a database server purges rows
+    /// itself.
     ///
     /// # Errors
     /// See [`StoreError`].

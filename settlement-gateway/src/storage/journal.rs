@@ -292,8 +292,8 @@ pub trait JournalStore: Archive + Debug + Send + Sync {
         format::check(format)
     }
 
-    /// Probes a remote store for free disk space. A local store, whose disk can be checked directly,
-    /// checks its mirror instead, and reattaches it after an outage.
+    /// Probes a remote store for free disk space. A local store, whose disk can be checked
+    /// directly, instead checks its mirror on the second disk, and reattaches it after an outage.
     ///
     /// # Errors
     /// Fails if the store is full or unreachable.
@@ -332,7 +332,8 @@ pub trait JournalStore: Archive + Debug + Send + Sync {
     /// See [`StoreError`].
     fn begin(&self, known: u64) -> Result<Vec<Unit>, StoreError>;
 
-    /// Reports the progress of the open unit of work, for an engine that times its write lock.
+    /// Reports which phase the open transaction has reached, for an engine that measures the time
+    /// spent holding its write lock.
     fn enter(&self, phase: LockPhase) {
         let _ = phase;
     }

@@ -2,8 +2,8 @@
 //! database's tables and every key of the journal's store.
 //!
 //! Each commit is durable in the mirror before it reaches its primary store, so the mirror always
-//! holds a state that a power cut could have left, with every acknowledged change. While the mirror
-//! is unwritable, so are the stores. See `docs/decisions/0039-mirror-the-embedded-stores.md`.
+//! holds a crash-consistent state with every acknowledged change. While the mirror is unwritable,
+//! the stores reject writes too. See `docs/decisions/0039-mirror-the-embedded-stores.md`.
 
 mod copy;
 mod file;
@@ -34,7 +34,8 @@ pub(crate) enum MirrorError {
     /// A store or the mirror cannot be read or written.
     #[error(transparent)]
     Store(#[from] StoreError),
-    /// The file does not belong to these stores, and an operator must decide which to keep.
+    /// The mirror file does not match the primary stores, and an operator must decide which to
+    /// keep.
     #[error(transparent)]
     Conflict(HomeError),
 }
@@ -77,23 +78,25 @@ pub(crate) struct Mirror {
     journal_writes: Mutex<()>,
     db_path: PathBuf,
     db: Arc<Mutex<Connection>>,
-    /// The open file, or why writes are refused until [`Mirror::repair`] succeeds.
+    /// The open mirror file, or the outage that blocks writes until [`Mirror::repair`] succeeds.
     file: Mutex<Result<MirrorFile, Outage>>,
 }
 
-// Keeps the public `Sqlite` unwind-safe. A panic between two commits leaves what a crash leaves.
+// Keeps the public `Sqlite` type unwind-safe. A panic between the mirror's commit and the primary's
+// leaves the same recoverable state as a crash.
 impl std::panic::RefUnwindSafe for Mirror {}
 
 #[derive(Debug, Default)]
 struct Outage {
     cause: String,
-    /// Whether a statement had different effects on the two databases, or met a damaged page.
+    /// Whether the mirror must be recopied, because a statement had different effects on it and on
+    /// the primary database, or hit a corrupt page.
     has_diverged: bool,
 }
 
 impl Mirror {
-    /// Brings the mirror at `path` and the stores to the same state. Nothing may have used the
-    /// stores yet, because their last commit may be completed here.
+    /// Opens the mirror at `path` and brings it and the primary stores to the same state. Call it
+    /// before using the stores, because it may complete their interrupted last commit.
     pub(crate) fn attach(
         path: &Path,
         bank: BankId,
@@ -114,7 +117,7 @@ impl Mirror {
         Ok(Arc::new(mirror))
     }
 
-    /// Checks that the mirror is in place, and reattaches it after an outage.
+    /// Checks that the mirror file is still at its path, and reattaches it after an outage.
     pub(crate) fn repair(&self) -> Result<(), StoreError> {
         let _only_repair = lock(&self.repairs);
         if self.write(|file| file.check_in_place().map_err(Outage::from)).is_ok() {
@@ -131,8 +134,8 @@ impl Mirror {
         Ok(())
     }
 
-    /// Opens the mirror, completes a commit that only it has, and seeds it if it is behind. All
-    /// writes fail meanwhile.
+    /// Opens the mirror, applies to the stores any commit that only the mirror has, and recopies
+    /// the mirror if it is behind. All writes fail meanwhile.
     fn reconcile(&self, is_start: bool, has_diverged: bool) -> Result<MirrorFile, MirrorError> {
         let file = MirrorFile::open(&self.path, self.bank)?;
         let (journal_writes, mut db) = (lock(&self.journal_writes), lock(&self.db));
@@ -143,7 +146,8 @@ impl Mirror {
                 let is_older = primary.is_some_and(|it| it.is_ahead_of(&file.positions));
                 MirrorError::conflict(&self.path, if is_older { DIVERGED } else { AHEAD })
             })?;
-            // A running journal has reported that commit as failed, and continues without it.
+            // Complete the journal's last commit only at startup: a running journal has already
+            // reported it as failed, and continues without it.
             let completes_journal = journal == Action::Complete && is_start;
             if completes_journal {
                 self.journal.commit(&file.last_batch()?).map_err(StoreError::from)?;
@@ -163,7 +167,8 @@ impl Mirror {
                 return Ok(file);
             }
         }
-        // Fail before the stores change, in case the disk is missing.
+        // Create the temporary mirror file first, so that a missing disk causes an error before the
+        // stores are changed.
         let part = copy::create_part(&self.path)?;
         Positions::before_seeding(primary)?.save(&self.journal, (&self.db_path, &db))?;
         drop((journal_writes, db));
@@ -173,7 +178,8 @@ impl Mirror {
         Ok(file.ok_or_else(|| unavailable(&self.path, "it was removed"))?)
     }
 
-    /// Runs `work` on the open file. A failure closes it, and later writes are refused.
+    /// Runs `work` on the open mirror file. A failure closes the file, and later writes are
+    /// rejected.
     fn write<T>(
         &self,
         work: impl FnOnce(&mut MirrorFile) -> Result<T, Outage>,
@@ -187,18 +193,19 @@ impl Mirror {
         })
     }
 
-    /// Refuses writes until the next repair, after a primary store failed to follow the mirror.
+    /// Rejects writes until the next repair, after a primary store failed to apply a commit that
+    /// the mirror has.
     pub(crate) fn suspend(&self, cause: &StoreError) {
         *lock(&self.file) = Err(Outage::from(cause.to_string()));
     }
 
-    /// See [`sqlite::truncate_log`].
+    /// Empties the mirror's write-ahead log. See [`sqlite::truncate_log`].
     pub(crate) fn truncate_log(&self) -> Result<bool, StoreError> {
         self.write(|file| Ok(sqlite::truncate_log(&file.connection)?))
     }
 
-    /// Commits statements that changed `counts` rows in the primary's open transaction. Returns the
-    /// position that the primary must commit with them.
+    /// Commits to the mirror the statements that changed `counts` rows in the primary database's
+    /// open transaction. Returns the commit counter that the primary must commit with them.
     pub(crate) fn commit_statements(
         &self,
         statements: &[SqlStatement],

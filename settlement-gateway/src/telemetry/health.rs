@@ -379,7 +379,7 @@ mod tests {
     use hundi_journal::bank::Profile;
 
     #[test]
-    fn what_is_missing_is_named() {
+    fn health_snapshot_names_failing_readiness_checks() {
         let monitor = Monitor::new(Clock::system());
         assert_eq!(monitor.snapshot().failing_checks, ["caught_up"]);
         monitor.set_phase(Phase::Running);
@@ -396,7 +396,7 @@ mod tests {
     }
 
     #[test]
-    fn a_scrape_says_whether_the_clock_is_doubted() {
+    fn metrics_report_whether_system_clock_is_distrusted() {
         let monitor = Monitor::new(Clock::system());
         let mut bank = Bank::new(network(), BANK, Profile::default()).unwrap();
         for (date, says) in [(Some(1), "clock_doubted 1\n"), (None, "clock_doubted 0\n")] {

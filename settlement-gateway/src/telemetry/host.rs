@@ -54,7 +54,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn what_linux_says_is_read_and_nothing_is_made_up() {
+    fn proc_statistics_are_parsed_and_missing_values_omitted() {
         let stat = "cpu  100 200 300 5000 700 100 100 200 50 0\ncpu0 1 2 3 4 5 6 7 8 0 0\n";
         let meminfo = "MemTotal:    8 kB\nMemFree:    1 kB\nMemAvailable:    4 kB\n";
         let machine = HostStats::parse(stat, meminfo, "Name:\tgateway\nVmRSS:\t  2 kB\n");

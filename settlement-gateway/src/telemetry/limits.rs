@@ -1,10 +1,10 @@
-//! Counts of the mesh limits that the gateway enforces outside its mesh node. The names are listed
-//! in docs/reference/limits.md.
+//! Counters of how often peer-to-peer (mesh) resource limits were hit, for the limits that the
+//! gateway enforces outside its mesh node. The names are listed in docs/reference/limits.md.
 
 use std::collections::BTreeMap;
 use std::sync::{Mutex, PoisonError};
 
-/// How often each limit was reached since the start.
+/// Number of times that each resource limit was hit since startup, by limit name.
 #[derive(Debug, Default)]
 pub(crate) struct LimitCounts(Mutex<BTreeMap<&'static str, u64>>);
 
@@ -13,7 +13,7 @@ impl LimitCounts {
         *self.0.lock().unwrap_or_else(PoisonError::into_inner).entry(limit).or_default() += 1;
     }
 
-    /// Adds these counts to those of the mesh node.
+    /// Adds these limit counters to the mesh node's own counters in `totals`.
     pub(crate) fn add_to(&self, totals: &mut BTreeMap<String, u64>) {
         for (limit, count) in self.0.lock().unwrap_or_else(PoisonError::into_inner).iter() {
             *totals.entry((*limit).to_owned()).or_default() += count;

@@ -1,4 +1,5 @@
-//! Work queue of the offline policy job: the mandates whose devices have new entries.
+//! Work queue of the job that checks offline payments against spending policies: the mandates
+//! (delegations and guardianships) whose devices have made new payments.
 
 use hundi_journal::event::{Change, Event};
 use hundi_ledger::id::PublicKey;
@@ -25,7 +26,8 @@ impl MandateSignals {
         self.state.lock().unwrap_or_else(PoisonError::into_inner)
     }
 
-    /// Queues `mandate` whenever an entry of `device` arrives.
+    /// Registers a device, so that its spending `mandate` is queued for checking whenever one of
+    /// its log entries arrives.
     pub(crate) fn watch(&self, device: PublicKey, mandate: MandateId) {
         self.state().watched.insert(device, mandate);
     }

@@ -161,9 +161,9 @@ pub(crate) struct Readings {
     pub(crate) guarantees: Vec<(String, i128, i128)>,
 }
 
-/// The state of external payments.
+/// Metrics about external payments and their providers, sampled at scrape time.
 pub(crate) struct RailReadings {
-    /// Each rail's name, and whether it is down.
+    /// Each payment provider's name, and whether it is down.
     pub(crate) down: Vec<(String, bool)>,
     pub(crate) reviews: usize,
     pub(crate) differences: usize,
@@ -395,7 +395,7 @@ mod tests {
     }
 
     #[test]
-    fn the_guide_has_a_row_for_every_metric_and_no_other() {
+    fn monitoring_guide_documents_exactly_all_metrics() {
         let path = concat!(env!("CARGO_MANIFEST_DIR"), "/../docs/operating/monitoring.md");
         let text = std::fs::read_to_string(path).unwrap();
         let documented = text.lines().filter(|line| line.starts_with(&format!("| `{PREFIX}_")));

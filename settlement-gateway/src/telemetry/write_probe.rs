@@ -119,7 +119,7 @@ mod tests {
     use std::sync::Arc;
 
     #[tokio::test(flavor = "multi_thread")]
-    async fn without_room_a_bank_decides_nothing_and_answers_questions() {
+    async fn full_disk_rejects_writes_but_serves_queries() {
         let [dir, disk] = [(); 2].map(|()| tempfile::tempdir().unwrap());
         let journal = Embedded::open(dir.path(), network().id()).unwrap();
         let journal: Arc<dyn JournalStore> = Arc::new(journal);

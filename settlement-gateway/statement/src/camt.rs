@@ -61,7 +61,7 @@ fn side(minor: i64) -> &'static str {
     if minor < 0 { "DBIT" } else { "CRDT" }
 }
 
-/// Domain, family and sub-family of ISO's bank transaction codes.
+/// Returns a transaction's ISO 20022 bank transaction code: domain, family and sub-family.
 fn codes(line: &Line) -> [&'static str; 3] {
     let came_in = line.change_minor >= 0;
     let transfer = if came_in { "RCDT" } else { "ICDT" };
@@ -76,7 +76,7 @@ fn codes(line: &Line) -> [&'static str; 3] {
     }
 }
 
-/// The message, with a statement for each account.
+/// Renders the camt.053 message, with one statement per account.
 pub(crate) fn write(statement: &Statement) -> Result<Vec<u8>, WriteError> {
     let made_at = Moment::parse(&statement.made_at)?.xml();
     let digits = |text: &str| text.chars().filter(char::is_ascii_digit).collect::<String>();
@@ -88,11 +88,12 @@ pub(crate) fn write(statement: &Statement) -> Result<Vec<u8>, WriteError> {
         xml.leaf("MsgId", &reference(&message));
         xml.leaf("CreDtTm", &made_at);
     });
-    // A later statement supersedes an intraday one, so their ids must differ.
+    // A later statement supersedes an intraday one, so an intraday statement's ID also includes its
+    // time.
     let is_over = made_at[..10] > *statement.to;
     let until = if made_at.starts_with(&statement.to) { &made_at[11..19] } else { "23:59:59" };
-    // Importers expect the next statement to open with a closing balance, so an unfinished day gets
-    // an interim one.
+    // Label an unfinished day's balance as interim (`ITBD`), because importers expect the next
+    // statement to open with any closing balance (`CLBD`).
     let last = if is_over { "CLBD" } else { "ITBD" };
     for account in &statement.accounts {
         let money = Money::of(&account.currency)?;
@@ -114,12 +115,14 @@ pub(crate) fn write(statement: &Statement) -> Result<Vec<u8>, WriteError> {
     Ok(xml.0.into_bytes())
 }
 
-/// Truncates an id to fit a reference. The prefix is enough to look it up.
+/// Truncates an ID to the length of a camt.053 reference. The prefix is enough to look up the
+/// transaction.
 fn reference(id: &str) -> String {
     id.chars().take(REFERENCE_MAX).collect()
 }
 
-/// An account and its lines. `last` is the code of its last balance.
+/// Writes an account, its balances and its transactions. `last` is the type code of the final
+/// balance.
 fn write_account(
     xml: &mut Xml,
     statement: &Statement,
@@ -159,7 +162,7 @@ fn write_account(
     }
 }
 
-/// A party with its name, if it has one.
+/// Writes a party element, including its name unless that is empty.
 fn named(xml: &mut Xml, tag: &str, name: &str) {
     xml.within(tag, |xml| xml.leaf("Nm", &shorten(name, 140)));
 }

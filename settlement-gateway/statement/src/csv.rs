@@ -82,7 +82,8 @@ pub(crate) fn cell(text: &str) -> String {
     if runs || loses_digits(&line) || becomes_a_value(&line) { format!("'{line}") } else { line }
 }
 
-/// Whether reading the text as a number would corrupt it: `007`, an account number, or `12e45`.
+/// Whether a spreadsheet would corrupt the text by reading it as a number: `007`, an account
+/// number, or `12e45`.
 fn loses_digits(text: &str) -> bool {
     let (digits, power) = text.split_once(['e', 'E']).unwrap_or((text, "0"));
     let is_number = |text: &str| !text.is_empty() && text.bytes().all(|it| it.is_ascii_digit());
@@ -90,7 +91,8 @@ fn loses_digits(text: &str) -> bool {
     is_number(digits) && is_number(power) && !is_plain
 }
 
-/// Whether a spreadsheet would convert the text: `5/6`, `Mar 5`, `12:30`, `50%`, `1.50` or `true`.
+/// Whether a spreadsheet would convert the text to a date, number or boolean: `5/6`, `Mar 5`,
+/// `12:30`, `50%`, `1.50` or `true`.
 fn becomes_a_value(text: &str) -> bool {
     const MONTHS: &str =
         "january february march april may june july august september october november december";
@@ -113,7 +115,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn nothing_runs_and_no_digit_is_lost() {
+    fn formulas_and_lossy_numbers_are_escaped() {
         for (text, shown) in [
             ("=HYPERLINK(\"http://x\")", "'=HYPERLINK(\"http://x\")"),
             ("\t=1+1", "'=1+1"),
@@ -136,7 +138,7 @@ mod tests {
     }
 
     #[test]
-    fn a_note_becomes_no_date_and_no_number() {
+    fn text_resembling_date_or_number_is_escaped() {
         for text in ["5/6", "Mar 5", "5-Sept", "12:30", "5 pm", "50%", "1.50", "(5)", "$5", "True"]
         {
             assert_eq!(cell(text), format!("'{text}"));
@@ -147,7 +149,7 @@ mod tests {
     }
 
     #[test]
-    fn quotes_are_those_of_rfc_4180() {
+    fn csv_quoting_follows_rfc_4180() {
         let mut file = String::new();
         push(&mut file, ["a,b", "say \"x\"", "c", "", "", "", "", "", "", "", "", "", "", "é"]);
         assert_eq!(file, "\"a,b\",\"say \"\"x\"\"\",c,,,,,,,,,,,é\r\n");

@@ -20,7 +20,7 @@ pub(crate) struct Moment {
     pub(crate) hour: u8,
     pub(crate) minute: u8,
     pub(crate) second: u8,
-    /// Minutes that the clock is ahead of UTC.
+    /// The UTC offset, in minutes.
     pub(crate) ahead: i16,
 }
 
@@ -84,7 +84,8 @@ impl Moment {
         let text = text.to_ascii_uppercase().replacen(' ', "T", 1).replacen('Z', "+00:00", 1);
         let parsed = strtime::parse("%Y-%m-%dT%H:%M:%S%.f%:z", &text).ok()?;
         let (local, offset_s) = (parsed.to_datetime().ok()?, parsed.offset()?.seconds());
-        // jiff also accepts unpadded numbers and leap seconds.
+        // Require the canonical form, because `jiff` also accepts unpadded numbers and leap
+        // seconds.
         let is_canonical = text.starts_with(&format!("{local:.0}")) && offset_s % 60 == 0;
         Some(Moment {
             day: Day::read(text.get(..10).filter(|_| is_canonical)?)?,
@@ -115,7 +116,7 @@ mod tests {
     use crate::words::ENGLISH;
 
     #[test]
-    fn only_days_of_the_calendar_are_days() {
+    fn invalid_or_non_canonical_dates_and_times_are_rejected() {
         assert_eq!(Day::parse("2028-02-29"), Ok(Day { year: 2028, month: 2, day: 29 }));
         for bad in [
             "",
@@ -140,7 +141,7 @@ mod tests {
     }
 
     #[test]
-    fn a_moment_is_written_one_way() {
+    fn valid_timestamps_are_normalised_and_others_rejected() {
         for (text, xml) in [
             ("2027-01-01T09:00:00+05:30", "2027-01-01T09:00:00+05:30"),
             ("2027-01-01t09:00:00.123456Z", "2027-01-01T09:00:00+00:00"),
@@ -163,7 +164,7 @@ mod tests {
     }
 
     #[test]
-    fn a_period_says_nothing_twice() {
+    fn date_range_omits_repeated_month_and_year() {
         for (from, to, said) in [
             ("2026-12-01", "2026-12-31", "1 – 31 December 2026"),
             ("2026-11-01", "2026-12-31", "1 November – 31 December 2026"),

@@ -30,9 +30,9 @@ pub struct Statement {
     pub bank: String,
     /// The time zone of all dates and times: `Asia/Kolkata`.
     pub time_zone: String,
-    /// The first day: `2026-12-01`.
+    /// The first day of the statement period, such as `2026-12-01`.
     pub from: String,
-    /// The last day, inclusive: `2026-12-31`.
+    /// The last day of the statement period (inclusive), such as `2026-12-31`.
     pub to: String,
     /// Creation time, in RFC 3339 format: `2027-01-01T09:00:00+05:30`.
     pub made_at: String,
@@ -46,11 +46,11 @@ pub struct Statement {
 /// One account in one currency.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Account {
-    /// Its number, 32 hexadecimal digits.
+    /// The account ID, as 32 hexadecimal digits.
     pub account: String,
     /// The account holder's name.
     pub name: String,
-    /// Its currency by ISO 4217: `INR`.
+    /// The ISO 4217 currency code, such as `INR`.
     pub currency: String,
     /// The balance before the first line, in minor units.
     pub opening_minor: i64,
@@ -78,9 +78,9 @@ impl Account {
 /// One transaction on a statement.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Line {
-    /// The day: `2026-12-01`.
+    /// The transaction date, such as `2026-12-01`.
     pub date: String,
-    /// The time of that day: `14:05`.
+    /// The transaction's time of day, such as `14:05`.
     pub time: String,
     /// The transaction type.
     pub kind: Kind,
@@ -102,9 +102,9 @@ pub struct Line {
     pub refund_of: String,
     /// The amount in minor units: positive for a credit, negative for a debit.
     pub change_minor: i64,
-    /// The balance after it, in minor units.
+    /// The balance after this transaction, in minor units.
     pub balance_minor: i64,
-    /// Its id at the bank, up to 64 hexadecimal digits.
+    /// The bank's transaction ID, up to 64 hexadecimal digits.
     pub id: String,
 }
 
@@ -118,7 +118,7 @@ pub enum Kind {
     Refund,
     /// A cash deposit or withdrawal.
     Counter,
-    /// The bank moved money between accounts.
+    /// A transfer between accounts at the bank.
     Transfer,
     /// A sweep of the balance above a threshold to another account of the same holder.
     Sweep,
@@ -131,7 +131,7 @@ pub enum Kind {
 /// The totals of one day.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Day {
-    /// The day: `2026-12-01`.
+    /// The date, such as `2026-12-01`.
     pub date: String,
     /// Total credits, in minor units.
     pub in_minor: i64,
@@ -145,15 +145,15 @@ pub struct Day {
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "snake_case")]
 pub enum Format {
-    /// Comma-separated lines, by RFC 4180.
+    /// CSV, as specified by RFC 4180.
     Csv,
-    /// A workbook, with a sheet for each account.
+    /// An Excel workbook, with a worksheet for each account.
     Xlsx,
-    /// A document to print or to show.
+    /// A PDF document for printing or viewing.
     Pdf,
     /// The bank-to-customer statement of ISO 20022, camt.053.001.08.
     Camt053,
-    /// The [`Statement`] itself.
+    /// The [`Statement`] serialised as JSON.
     Json,
 }
 
@@ -316,7 +316,8 @@ fn with_notes(statement: &Statement, words: &Words) -> Statement {
     statement
 }
 
-/// Returns a copy for CSV and XLSX. Their type labels are fixed, so the memo marks staff transfers.
+/// Returns a copy of the statement for CSV and XLSX export. Their transaction type labels are
+/// fixed, so staff transfers are marked in the memo.
 fn for_tables(statement: &Statement) -> Statement {
     let mut statement = with_notes(statement, &ENGLISH);
     let lines = statement.accounts.iter_mut().flat_map(|account| &mut account.lines);

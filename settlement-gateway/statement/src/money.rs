@@ -22,7 +22,7 @@ pub(crate) fn check(sums: &[i64]) -> Result<(), WriteError> {
 }
 
 impl Money {
-    /// The currency with that code.
+    /// Looks up the formatting rules for an ISO 4217 currency code.
     pub(crate) fn of(code: &str) -> Result<Money, WriteError> {
         let known = iso_currency::Currency::from_code(code);
         let known = known.ok_or_else(|| WriteError::Currency(code.to_owned()))?;
@@ -32,7 +32,7 @@ impl Money {
         Ok(Money { code, decimals, lakhs })
     }
 
-    /// A plain number: `-1250.50`.
+    /// Formats an amount without digit grouping: `-1250.50`.
     pub(crate) fn plain(&self, minor: impl Into<i128>) -> String {
         let minor = minor.into();
         format!("{}{}", if minor < 0 { "-" } else { "" }, self.magnitude(minor))
@@ -71,7 +71,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_currency_says_how_many_decimals_there_are() {
+    fn amounts_use_decimals_and_grouping_of_their_currency() {
         for (code, minor, plain, grouped) in [
             ("INR", 0, "0.00", "0.00"),
             ("INR", -5, "-0.05", "−0.05"),
@@ -93,7 +93,7 @@ mod tests {
     }
 
     #[test]
-    fn other_codes_and_endless_sums_are_refused() {
+    fn unknown_currencies_and_oversized_amounts_are_rejected() {
         for code in ["", "inr", "INRX", "XQQ"] {
             assert_eq!(Money::of(code).err(), Some(WriteError::Currency(code.to_owned())));
         }

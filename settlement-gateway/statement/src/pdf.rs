@@ -65,14 +65,14 @@ mod tests {
     }
 
     #[test]
-    fn without_fonts_the_package_to_install_is_named() {
+    fn missing_font_error_names_package_to_install() {
         let error = write_with(&statement("Asha"), &Database::new()).unwrap_err();
         assert_eq!(error, WriteError::Font);
         assert!(error.to_string().contains("fonts-noto-core"), "{error}");
     }
 
     #[test]
-    fn where_only_dejavu_is_hindi_is_refused_and_other_scripts_keep_nobody_from_a_statement() {
+    fn missing_font_is_error_for_hindi_but_not_other_scripts() {
         let mut installed = Database::new();
         installed.load_fonts_dir("/usr/share/fonts/truetype/dejavu");
         if installed.is_empty() {
@@ -83,7 +83,7 @@ mod tests {
     }
 
     #[test]
-    fn where_fonts_are_hindi_is_drawn_and_the_same_statement_gives_the_same_file() {
+    fn pdf_with_hindi_text_is_small_and_deterministic() {
         let mixed = statement("Asha आशा वर्मा & Söhne");
         match write(&mixed) {
             Err(WriteError::Font) => eprintln!("not tested: this machine has no font for Hindi"),
@@ -97,7 +97,7 @@ mod tests {
     }
 
     #[test]
-    fn a_document_can_be_read_aloud_in_either_language() {
+    fn pdf_is_tagged_for_screen_readers_in_both_languages() {
         for (language, tag) in [(Language::En, "en"), (Language::Hi, "hi")] {
             let mut statement = Statement { language, ..statement("Asha आशा") };
             for line in &mut statement.accounts[0].lines {

@@ -16,11 +16,11 @@ pub enum Cell {
     Text(String),
     /// A machine-readable identifier. Leading zeros are written without an escaping apostrophe.
     Code(String),
-    /// A day: `2026-12-01`.
+    /// A date, such as `2026-12-01`.
     Day(String),
     /// A time of day: `14:05`.
     Time(String),
-    /// Minor units, and their currency.
+    /// An amount in minor units, and its currency code.
     Sum(i64, String),
 }
 
@@ -106,7 +106,7 @@ impl Table {
     }
 }
 
-/// A workbook with a sheet for each table.
+/// Renders an XLSX workbook with one worksheet per table.
 ///
 /// # Errors
 /// Fails on an invalid date or currency, or if a table exceeds the worksheet row limit.
@@ -125,7 +125,7 @@ mod tests {
     use std::io::Cursor;
 
     #[test]
-    fn text_stays_text_and_sums_are_numbers() {
+    fn table_export_keeps_formulas_as_text_and_amounts_numeric() {
         let sum = Cell::Sum(-125_050, "INR".to_owned());
         let rows = vec![vec![Cell::Day("2026-12-21".to_owned()), "=1+1, आशा".into(), sum]];
         let table = Table { name: "Journal", columns: vec!["Date", "Note", "Sum"], rows };

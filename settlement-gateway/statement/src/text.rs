@@ -55,7 +55,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_name_stays_on_its_line_and_turns_nothing_round() {
+    fn sanitising_removes_line_breaks_and_bidi_overrides() {
         for (text, line) in [
             ("  Asha\t \r\nVerma\u{0} ", "Asha Verma"),
             ("\u{202e}olleh\u{2069}", "olleh"),
@@ -68,7 +68,7 @@ mod tests {
     }
 
     #[test]
-    fn what_is_too_long_ends_between_two_letters() {
+    fn long_text_is_truncated_at_grapheme_boundary() {
         assert_eq!(shorten("Asha", 4), "Asha");
         assert_eq!(shorten("Asha Verma", 6), "Asha…");
         assert_eq!(shorten("नमस्ते", 5), "नम…");

@@ -59,7 +59,7 @@ pub(crate) struct Words {
     pub(crate) page: &'static str,
     pub(crate) slip: &'static str,
     pub(crate) recovered: &'static str,
-    /// A transfer by the staff.
+    /// Label of a transfer made by bank staff.
     pub(crate) by_bank: &'static str,
     /// This and the following fields are `[credit, debit]` labels. They match the customer portal.
     pub(crate) payment: [&'static str; 2],
@@ -209,7 +209,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn movements_are_called_as_on_the_customers_page() {
+    fn transaction_labels_match_customer_portal() {
         for (words, page) in [
             (&ENGLISH, include_str!("../../counter/words/en.json")),
             (&HINDI, include_str!("../../counter/words/hi.json")),
@@ -225,7 +225,7 @@ mod tests {
     }
 
     #[test]
-    fn a_tag_names_a_language_that_there_is() {
+    fn language_tag_selects_hindi_or_falls_back_to_english() {
         for (tag, language) in [
             ("hi", Language::Hi),
             ("HI-in", Language::Hi),

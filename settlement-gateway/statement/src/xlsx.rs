@@ -14,16 +14,16 @@ use unicode_segmentation::UnicodeSegmentation;
 /// Name of the daily totals worksheet.
 const DAYS: &str = "Days";
 
-/// Characters that one cell holds.
+/// Excel's maximum number of characters in a cell.
 pub(crate) const CELL_MAX: usize = 32_767;
 
-/// Characters in the name of a sheet.
+/// Excel's maximum number of characters in a worksheet name.
 const SHEET_NAME_MAX: usize = 31;
 
 /// Header rows: holder, account and column names. They are frozen and repeat on each printed page.
 const ROWS_ABOVE: u32 = 3;
 
-/// Line height and, below, row padding, in points. Hindi needs more than English.
+/// Height of one text line, in points, with room for Hindi. `ROW_BESIDES` is the padding per row.
 const LINE_HEIGHT: usize = 15;
 const ROW_BESIDES: usize = 3;
 
@@ -238,12 +238,13 @@ fn write_account(
         row += 1;
     }
     balance(sheet, row, &statement.to, "Closing balance", account.closing_minor)?;
-    // Do not print the id columns: fitting them would shrink the page.
+    // Leave the ID columns out of the print area, because fitting them on the page would shrink the
+    // text.
     sheet.set_print_area(0, 0, row, 6)?;
     Ok(())
 }
 
-/// Returns the width of an amount column, from its minimum and maximum.
+/// Returns the width of an amount column, in characters, based on its smallest and largest amounts.
 fn width_of_sums(money: &Money, sums: impl Iterator<Item = i64> + Clone) -> usize {
     let ends = [sums.clone().min(), sums.max()].map(|end| money.grouped(end.unwrap_or(0)));
     width(ends.iter().map(|text| &**text), 12, 30) + 1
@@ -290,7 +291,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_row_is_as_high_as_its_text() {
+    fn wrapped_line_count_grows_with_text_length() {
         for (text, lines) in [("", 1), ("nine lettr", 1), ("nine letters", 2), ("a b c d e f g", 2)]
         {
             assert_eq!(lines_of(text, 10), lines, "{text}");
@@ -299,7 +300,7 @@ mod tests {
     }
 
     #[test]
-    fn each_sheet_has_a_name_of_its_own_that_excel_takes() {
+    fn worksheet_names_are_unique_and_valid_in_excel() {
         let mut taken = BTreeSet::from([DAYS.to_lowercase()]);
         let mut number = 0;
         let mut name = |name: &str| {

@@ -10,13 +10,13 @@ use crate::gateway::{advance, balance, exhaust};
 use crate::risk::at_a_bank;
 use serde_json::{Value, json};
 
-/// Asha, Ravi and Meera, with 10.00 each.
+/// Creates the customers Asha, Ravi and Meera, with 10.00 each.
 fn customers(bank: &Api, public: &Api) -> [(Api, String); 3] {
     [("Asha", "98765 43210"), ("Ravi", "98765 43211"), ("Meera", "98765 43212")]
         .map(|(name, phone)| customer(bank, public, name, phone, 1_000))
 }
 
-/// Uses the body as the idempotency key.
+/// Requests a new alias, with the hash of `body` as the idempotency key.
 fn try_create(owner: &Api, body: &Value) -> Value {
     owner.move_by(&blake3::hash(body.to_string().as_bytes()).to_hex(), "/v1/aliases", body).1
 }
@@ -44,7 +44,7 @@ pub fn pay(payer: &Api, key: &str, to: &str, minor: u64) -> Value {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn handles_are_unique_and_recognised_however_they_are_written() {
+async fn alias_handles_are_unique_and_normalised() {
     at_a_bank(|bank, public| {
         let [(asha, _), (ravi, account), (meera, meeras)] = customers(bank, &public);
         let alias = create(&ravi, &json!({ "handle": " @Ravi.Tea1 " }));
@@ -87,7 +87,8 @@ async fn handles_are_unique_and_recognised_however_they_are_written() {
             assert_eq!(claim(invalid), "alias-handle", "{invalid}");
         }
 
-        // A stranger's handle captures neither a plain name nor a contact, and the reverse.
+        // Paying a plain name or a saved contact never resolves to a stranger's handle of the same
+        // spelling, or vice versa.
         create(&meera, &json!({ "handle": "milk" }));
         assert_eq!(pay(&asha, "a", "Milk", 1)["code"], "no-payee");
         let found = preview(&asha, "Milk");
@@ -102,7 +103,7 @@ async fn handles_are_unique_and_recognised_however_they_are_written() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn rotation_stops_the_old_handle_but_not_retries_or_contacts() {
+async fn alias_rotation_disables_old_handle_but_keeps_retries_and_contacts() {
     at_a_bank(|bank, public| {
         let [(asha, _), (ravi, account), (meera, _)] = customers(bank, &public);
         let body = json!({ "handle": "chai" });
@@ -147,7 +148,7 @@ async fn rotation_stops_the_old_handle_but_not_retries_or_contacts() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn an_alias_is_limited_to_its_payer_and_its_date() {
+async fn alias_is_restricted_to_its_payer_and_expiry_date() {
     at_a_bank(|bank, public| {
         let [(asha, _), (ravi, _), (meera, shop)] = customers(bank, &public);
         let personal = create(&ravi, &json!({ "handle": "rent", "payer": "98765 43210" }));
@@ -181,7 +182,7 @@ async fn an_alias_is_limited_to_its_payer_and_its_date() {
         assert_eq!(pay(&asha, "b", "@fair", 1), paid);
         assert_eq!(ravi.read(&format!("/v1/aliases/{}", text(&dated["id"])))["state"], "expired");
 
-        // Payments that cannot succeed are no way around the limit on look-ups.
+        // Payments that cannot succeed still count towards the rate limit on alias look-ups.
         let probe = json!({ "to": "@rent", "amount_minor": 0 });
         advance(bank, 60);
         exhaust(30, |_| asha.move_by("probe", "/v1/payments", &probe));

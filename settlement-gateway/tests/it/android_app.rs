@@ -19,7 +19,7 @@ fn asset_links() -> Value {
     json!([{ "target": { "namespace": "web" } }, { "target": app }])
 }
 
-/// Writes a release and returns its APK, which has 1,000 bytes.
+/// Writes a fake Android release to `dir` and returns its 1,000-byte APK.
 pub fn write_release(dir: &Path) -> Vec<u8> {
     let content: Vec<u8> = (0..=250).cycle().take(974).collect();
     let apk = [b"PK\x03\x04".as_slice(), &content, b"PK\x05\x06", &[0; 18]].concat();
@@ -37,7 +37,7 @@ fn download(public: &Api, headers: &[(&str, &str)]) -> (u16, HeaderMap, Vec<u8>)
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn the_app_is_described_and_its_download_resumes() {
+async fn app_metadata_is_served_and_download_is_resumable() {
     let dir = tempfile::tempdir().unwrap();
     let apk = write_release(dir.path());
     let settings = [("android_app", dir.path().to_str().unwrap())];
@@ -101,7 +101,7 @@ async fn no_app_is_offered_by_default() {
 }
 
 #[test]
-fn an_invalid_release_or_policy_prevents_the_start() {
+fn invalid_app_release_or_integrity_policy_prevents_startup() {
     let dir = tempfile::tempdir().unwrap();
     let (bank, release) = (dir.path().join("bank"), dir.path().to_str().unwrap());
     command_line::init(&bank);

@@ -1,4 +1,4 @@
-//! The API in process: a market day, a cheat, an audit, a restart.
+//! In-process tests of the admin API: settlement, double spending, audits and restarts.
 
 use crate::client::Api;
 use crate::gateway::{Running, audited, balance, init, open, until};
@@ -16,7 +16,7 @@ fn line(lines: &[Value], at: usize) -> (&str, Option<&str>) {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn a_day_at_the_bank() {
+async fn offline_payments_settle_once_and_survive_restart() {
     let dir = tempfile::tempdir().unwrap();
     let home = init(&dir.path().join("bank"));
     let gateway = Running::start(&home).await;
@@ -28,7 +28,8 @@ async fn a_day_at_the_bank() {
             let second = asha.pay(&binu, 750);
             let receipt = binu.receipt(&first, PayeeVerdict::Accepted);
 
-            // Out of order, with a receipt and garbage in between: one answer each.
+            // Submit the payments out of order, mixed with a receipt and garbage. Each item gets
+            // one result.
             let garbage = vec![7, 7, 7];
             let items = vec![second.item.clone(), receipt.clone(), garbage, first.item.clone()];
             let lines = api.submit(&items);
@@ -41,7 +42,7 @@ async fn a_day_at_the_bank() {
             assert_eq!(lines[3]["id"], first.id.to_string());
             assert_eq!(balance(api, &binu_account), 500 + 2_000);
 
-            // The same again: the recorded answer, and nothing moves.
+            // Resubmitting a payment returns the recorded outcome and moves no money.
             let lines = api.submit(std::slice::from_ref(&first.item));
             assert_eq!(line(&lines, 0).0, "duplicate");
             assert_eq!(lines[0]["outcome"], "settled");
@@ -70,7 +71,7 @@ async fn a_day_at_the_bank() {
     let head = gateway.with(audited).await;
     gateway.stop().await;
 
-    // After a restart: the same state, the same answers, and it goes on.
+    // After a restart, balances and responses are unchanged and the gateway keeps working.
     let gateway = Running::start(&home).await;
     gateway
         .with(move |api| {
@@ -86,7 +87,7 @@ async fn a_day_at_the_bank() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn a_cheat_is_proven_and_frozen_and_its_payees_are_paid_by_the_rule() {
+async fn double_spender_is_frozen_and_payees_are_paid_in_order() {
     let dir = tempfile::tempdir().unwrap();
     let home = init(&dir.path().join("bank"));
     let gateway = Running::start(&home).await;
@@ -131,7 +132,8 @@ async fn a_cheat_is_proven_and_frozen_and_its_payees_are_paid_by_the_rule() {
             assert!((1..case["claim_until"].as_u64().unwrap()).contains(&bank_time));
             assert!(problem["detail"].as_str().unwrap().contains(&says), "{problem}");
 
-            // No further grant, and the node holds the bank's proof and freeze.
+            // The double spender is refused further grants, and the node stores the bank's proof
+            // and freeze.
             let request = json!({
                 "account": account,
                 "author": cheat.author.to_string(),
@@ -145,8 +147,8 @@ async fn a_cheat_is_proven_and_frozen_and_its_payees_are_paid_by_the_rule() {
         })
         .await;
     gateway.stop().await;
-    // A crash between persist and publish loses nothing: even a node that holds nothing at all is
-    // given every record again by the next run.
+    // A crash between persisting and publishing loses nothing: the next run republishes every
+    // record, even to a node with an empty store.
     forget_node(&home.store()).await;
     let gateway = Running::start(&home).await;
     gateway
@@ -162,13 +164,13 @@ async fn a_cheat_is_proven_and_frozen_and_its_payees_are_paid_by_the_rule() {
     gateway.stop().await;
 }
 
-/// Removes the node's store, once the run that had it open has closed it.
+/// Deletes the node's store once the previous gateway run has closed it.
 async fn forget_node(dir: &Path) {
     closed(dir).await;
     std::fs::remove_dir_all(dir).unwrap();
 }
 
-/// Waits until the run that had a store open has closed it.
+/// Waits until the previous gateway run has closed the store in `dir`.
 async fn closed(dir: &Path) {
     while Store::open(dir, StoreOptions::default()).is_err() {
         tokio::time::sleep(Duration::from_millis(20)).await;
@@ -189,7 +191,7 @@ fn copy(from: &Path, to: &Path) {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn an_old_copy_of_the_books_stops_signing_until_told() {
+async fn stale_journal_halts_signing_until_operator_resumes() {
     crate::gateway::keep_in_directory();
     let dir = tempfile::tempdir().unwrap();
     let home = init(&dir.path().join("bank"));
@@ -199,7 +201,7 @@ async fn an_old_copy_of_the_books_stops_signing_until_told() {
     gateway.stop().await;
     closed(&books).await;
     copy(&books, &saved);
-    // The node hears of a freeze that the restored books know nothing of.
+    // The node stores a freeze that the restored journal will not contain.
     let gateway = Running::start(&home).await;
     let author = asha.author.to_string();
     let frozen = json!([author]);
@@ -248,7 +250,7 @@ async fn an_old_copy_of_the_books_stops_signing_until_told() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn refusals_say_what_to_do() {
+async fn invalid_requests_get_actionable_error_messages() {
     let dir = tempfile::tempdir().unwrap();
     let home = init(&dir.path().join("bank"));
     let gateway = Running::start(&home).await;
@@ -293,21 +295,21 @@ async fn refusals_say_what_to_do() {
             refused("/v1/freezes", json!({ "author": unknown }), 404, "grant issue");
             refused(&format!("/v1/cases/{author}/close"), json!({}), 404, "case list");
 
-            // One reference moves money once.
+            // Repeating a deposit with the same reference moves money only once.
             let body = json!({ "amount_minor": 70, "reference": "ab".repeat(16) });
             let first = api.ok(&fund, &body);
             assert_eq!(api.ok(&fund, &body)["balance_minor"], first["balance_minor"]);
             let other = json!({ "amount_minor": 71, "reference": "ab".repeat(16) });
             refused(&fund, other, 409, "reference");
 
-            // What anybody may hand in is bounded, and says so.
+            // The unauthenticated submission endpoint rejects malformed and oversized bodies.
             assert_eq!(stranger.write(b"a letter").unwrap().0, 400);
             let many = vec![vec![1]; 8_193];
             let many = hundi_node::container::encode(many.iter().map(Vec::as_slice)).unwrap();
             assert_eq!(stranger.write(&many).unwrap().0, 413);
             assert_eq!(stranger.write(&many[..many.len() - 5]).unwrap().0, 400);
 
-            // A freeze stops the device and is shown.
+            // A freeze appears in the device's status and blocks new grants.
             let frozen = api.ok("/v1/freezes", &json!({ "author": author, "reason": "lost" }));
             assert_eq!(frozen["reason"], "lost");
             assert_eq!(api.read(&format!("/v1/grants/{author}"))["frozen"], "lost");
@@ -319,7 +321,7 @@ async fn refusals_say_what_to_do() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn two_gateways_do_not_share_a_directory() {
+async fn second_gateway_cannot_open_same_data_directory() {
     crate::gateway::keep_in_directory();
     let dir = tempfile::tempdir().unwrap();
     let home = init(&dir.path().join("bank"));
@@ -331,7 +333,7 @@ async fn two_gateways_do_not_share_a_directory() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn every_described_route_is_tested() {
+async fn every_openapi_route_appears_in_some_test() {
     let dir = tempfile::tempdir().unwrap();
     let (gateway, people) = Running::start_for_people(&init(&dir.path().join("bank"))).await;
     let read = |api: &Api| api.with_token("").read("/v1/openapi.json");
@@ -344,7 +346,7 @@ async fn every_described_route_is_tested() {
     assert!(untried.is_empty(), "no test here asks for {untried:?}: try them, and write each out");
 }
 
-/// Every file of a folder, and of those in it.
+/// Concatenates the contents of all files under `dir`, recursively.
 fn sources(dir: &Path) -> String {
     let files = std::fs::read_dir(dir).unwrap().map(|file| file.unwrap().path());
     let read = |path: PathBuf| match path.is_dir() {
@@ -354,7 +356,7 @@ fn sources(dir: &Path) -> String {
     files.map(read).collect()
 }
 
-/// Whether a text has a route in it, with whatever stands for its ids.
+/// Returns whether `text` mentions `route`, with any value in place of each path parameter.
 fn names(text: &str, route: &str) -> bool {
     let parts = route.split('{').map(|part| part.split_once('}').map_or(part, |(_, part)| part));
     let parts: Vec<&str> = parts.collect();
@@ -368,7 +370,7 @@ fn names(text: &str, route: &str) -> bool {
     })
 }
 
-/// "I paid 12.50, and they did not get it."
+/// Scenario: a customer complains that a payment of 12.50 never reached the payee.
 #[tokio::test(flavor = "multi_thread")]
 async fn staff_find_a_payment_by_customer_and_amount() {
     let dir = tempfile::tempdir().unwrap();
@@ -401,7 +403,7 @@ async fn staff_find_a_payment_by_customer_and_amount() {
         assert_eq!(payments(&from, "amount_minor=1")["payments"], json!([]));
         assert_eq!(api.get(&format!("/v1/accounts/{from}/payments?limit=0")).0, 400);
 
-        // And what was lost on the way is made good at the counter, once.
+        // Staff make up for a lost payment with an idempotent transfer.
         let reference = "0123456789abcdef0123456789abcdef";
         let transfer = json!({
             "kind": "transfer", "account": from, "to": to, "amount_minor": 100, "reference": reference,
@@ -411,7 +413,7 @@ async fn staff_find_a_payment_by_customer_and_amount() {
             api.ok("/v1/operations", &transfer);
         }
         assert_eq!(balance(api, &to), before + 100);
-        // Cash that leaves the bank is no transfer: nobody is paid by mistake.
+        // A withdrawal that names a recipient is rejected, so that nobody is paid by mistake.
         let withdrawn = json!({
             "kind": "withdraw", "account": from, "to": to, "amount_minor": 100,
             "reference": "1123456789abcdef0123456789abcdef",

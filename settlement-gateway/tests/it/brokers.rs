@@ -1,5 +1,6 @@
-//! `events --follow` feeds the real servers of RabbitMQ and NATS by `docs/deploy/to-broker.py`, and each is killed in between.
-//! `testnet/test.sh --strict` installs them, and their clients for Python.
+//! Pipes `events --follow` through `docs/deploy/to-broker.py` into real RabbitMQ and NATS servers,
+//! and kills each broker mid-stream. `testnet/test.sh --strict` installs the brokers and their
+//! Python clients.
 
 use crate::command_line::{self, Process, command, connect};
 use crate::events::{all, text};
@@ -11,7 +12,7 @@ use std::process::{Command, Stdio};
 const SCRIPT: &str = concat!(env!("CARGO_MANIFEST_DIR"), "/../docs/deploy/to-broker.py");
 const CLIENTS: &str = concat!(env!("CARGO_TARGET_TMPDIR"), "/../tools/broker-clients");
 
-/// Make the queue or stream if there is none, and print what it has.
+/// Python scripts that create the queue or stream if it is missing, and print its messages.
 const RABBITMQ: &str = "import sys, pika
 channel = pika.BlockingConnection(pika.URLParameters(sys.argv[1])).channel()
 for _ in range(channel.queue_declare('hundi', durable=True).method.message_count):
@@ -23,7 +24,7 @@ async def main():
         print((await stream.get_msg('hundi', at + 1)).data.decode())
 asyncio.run(main())";
 
-/// A server, which is killed with all that it has started.
+/// A broker process, whose whole process group is killed on drop.
 struct Server(Process);
 
 impl Server {
@@ -60,7 +61,7 @@ fn nothing_is_lost(scratch: &Path, url: &str, client: &str, start: impl Fn() -> 
             .unwrap();
         said.status.success().then(|| String::from_utf8(said.stdout).unwrap())
     };
-    // One that finds its port or its name not yet given up ends, and is started again.
+    // The broker exits if its port or node name is still in use, so restart it until it responds.
     let ready = || {
         let mut server = start();
         wait_for("the broker answers", || {
@@ -94,7 +95,7 @@ fn nothing_is_lost(scratch: &Path, url: &str, client: &str, start: impl Fn() -> 
         });
         events
     };
-    // It dies with what it has just confirmed, and more comes while it is dead.
+    // Kill the broker just after it confirms events, and produce more events while it is down.
     pay();
     has_all();
     pay();
@@ -114,7 +115,7 @@ fn nothing_is_lost(scratch: &Path, url: &str, client: &str, start: impl Fn() -> 
 
 #[test]
 #[ignore = "brokers: needs brokers"]
-fn nats_gets_every_event_though_it_is_killed() {
+fn nats_receives_every_event_despite_broker_crash() {
     let (dir, [port]) = (tempfile::tempdir().unwrap(), free_ports());
     let args = ["-a", "127.0.0.1", "-p", &port, "-js", "-sd"];
     let start = || Server::start(Command::new("/usr/sbin/nats-server").args(args).arg(dir.path()));
@@ -123,7 +124,7 @@ fn nats_gets_every_event_though_it_is_killed() {
 
 #[test]
 #[ignore = "brokers: needs brokers"]
-fn rabbitmq_gets_every_event_though_it_is_killed() {
+fn rabbitmq_receives_every_event_despite_broker_crash() {
     let (dir, [port, of_erlang, of_names]) = (tempfile::tempdir().unwrap(), free_ports());
     let _names =
         Server::start(Command::new("epmd").args(["-address", "127.0.0.1", "-port", &of_names]));

@@ -1,4 +1,5 @@
-//! Name cards: who receives them, and where names must not appear.
+//! Name cards (bank-signed records of a customer's name): who receives them, and where names must
+//! not appear.
 
 mod earlier;
 mod phone;
@@ -58,7 +59,7 @@ fn close_and_erase(bank: &Api, account: &str) {
     }
 }
 
-/// Opens an empty account whose phone shows its name.
+/// Opens an empty account and enrols a phone that shows the customer's name to payees.
 fn open_named(bank: &Api, name: &str, seed: u8) -> String {
     let account = bank.ok("/v1/accounts", &json!({ "name": name, "currency": "INR" }));
     let device = device(bank, seed);
@@ -109,10 +110,10 @@ async fn stored_cards(home: &Home) -> usize {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn connected_phone_gets_each_new_card_once() {
+async fn connected_phone_receives_each_new_name_card_once() {
     let dir = tempfile::tempdir().unwrap();
     run(&init(&dir.path().join("bank")), |bank, public, network| {
-        // It connects before it is enrolled, and is enrolled before it shows its name.
+        // The phone first connects, is then enrolled, and only then opts in to showing its name.
         let mut phone = Phone::connect(public, network, ASHA);
         phone.sync();
         let (asha, account) = open(bank, "Asha Devi", ASHA, 5_000, 1_000);
@@ -122,7 +123,7 @@ async fn connected_phone_gets_each_new_card_once() {
         rename(bank, &account, "Asha Patil");
         phone.expect(&["Asha Devi", "Asha Patil"]);
 
-        // A new link gets the stored card.
+        // A new connection receives the stored name card.
         let mut again = Phone::connect(public, network, ASHA);
         again.expect(&["Asha Patil"]);
         assert_eq!(again.cards()[0], phone.cards()[1]);
@@ -137,7 +138,7 @@ async fn connected_phone_gets_each_new_card_once() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn notification_has_the_card_of_a_named_payer_only() {
+async fn payee_receives_name_card_only_if_payer_opted_in() {
     let dir = tempfile::tempdir().unwrap();
     run(&init(&dir.path().join("bank")), |bank, public, network| {
         let [mut asha, binu, mut chitra] = [("Asha", ASHA), ("Binu", BINU), ("Chitra", CHITRA)]
@@ -161,7 +162,7 @@ async fn notification_has_the_card_of_a_named_payer_only() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn delegate_card_names_both_until_the_delegate_is_erased() {
+async fn name_card_shows_owner_and_delegate_until_delegate_is_erased() {
     const KEY: u8 = 21;
     let dir = tempfile::tempdir().unwrap();
     let home = init(&dir.path().join("bank"));
@@ -182,7 +183,7 @@ async fn delegate_card_names_both_until_the_delegate_is_erased() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn returned_card_neither_halts_the_bank_nor_enters_a_rebuild() {
+async fn resubmitted_name_card_is_ignored_by_bank_and_rebuild() {
     keep_in_directory();
     let dir = tempfile::tempdir().unwrap();
     let home = init(&dir.path().join("bank"));
@@ -238,7 +239,7 @@ async fn rebuild_keeps_names_and_is_announced_to_wallets() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn erasure_deletes_the_cards_of_merged_accounts() {
+async fn erasure_deletes_name_cards_of_merged_accounts() {
     let dir = tempfile::tempdir().unwrap();
     let home = init(&dir.path().join("bank"));
     run(&home, |bank, public, network| {
@@ -256,7 +257,7 @@ async fn erasure_deletes_the_cards_of_merged_accounts() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn placeholder_name_gets_no_card() {
+async fn account_with_placeholder_name_gets_no_name_card() {
     keep_in_directory();
     let dir = tempfile::tempdir().unwrap();
     let home = init(&dir.path().join("bank"));

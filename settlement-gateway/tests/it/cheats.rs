@@ -1,4 +1,5 @@
-//! Whoever has found a paper, a phone or a way round a rule: customers, and clerks who want to move much alone.
+//! Abuse scenarios: stolen invitations and phones, customers who evade rules, and staff who try to
+//! move large sums without a second approver.
 
 use crate::client::Api;
 use crate::counter::customer;
@@ -11,7 +12,7 @@ use hundi_people::Person;
 use serde_json::{Value, json};
 use std::time::{SystemTime, UNIX_EPOCH};
 
-/// What the bank says to a device that wants to log in.
+/// Attempts a login with the device's key, and returns the response.
 fn log_in(people: &Api, device: &Person) -> (u16, Value) {
     let at = SystemTime::now().duration_since(UNIX_EPOCH).unwrap().as_secs();
     let signature = device.inquire(people.base(), "login", at).to_string();
@@ -20,7 +21,7 @@ fn log_in(people: &Api, device: &Person) -> (u16, Value) {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn a_paper_or_a_phone_that_was_found_pays_nothing_online() {
+async fn stolen_invitation_or_phone_cannot_pay_online() {
     let dir = tempfile::tempdir().unwrap();
     let (gateway, people) = Running::start_for_people(&init(&dir.path().join("bank"))).await;
     let asked = gateway.with(move |bank| {
@@ -52,14 +53,14 @@ async fn a_paper_or_a_phone_that_was_found_pays_nothing_online() {
         assert_eq!(people.ok("/v1/join", &join)["confirmed"], false);
         assert_eq!(log_in(&people, &stranger).1["code"], "digits");
 
-        // A login on a phone that is lost ends with it.
+        // Freezing a lost phone revokes its session.
         let (_, login) = log_in(&people, &lost);
         let phone = people.with_token(login["token"].as_str().unwrap());
         assert_eq!(phone.get("/v1/me").0, 200);
         bank.ok("/v1/freezes", &json!({ "author": lost.author.to_string(), "reason": "lost" }));
         assert_eq!((phone.get("/v1/me").0, log_in(&people, &lost).0), (401, 403));
 
-        // Nor does a phone lead round a login that the bank has ended.
+        // A device key cannot bypass a login that the bank has revoked.
         let (phone, account) = open(bank, "Ravi", 13, 5_000, 500);
         let number = "+91 98765 43211";
         let add = json!({ "account": account, "phone": number, "tier": 1 });
@@ -76,7 +77,7 @@ async fn a_paper_or_a_phone_that_was_found_pays_nothing_online() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn what_came_back_is_no_way_to_pay() {
+async fn refund_cannot_itself_be_refunded() {
     let dir = tempfile::tempdir().unwrap();
     let (gateway, people) = Running::start_for_people(&init(&dir.path().join("bank"))).await;
     let asked = gateway.with(move |bank| {
@@ -95,7 +96,7 @@ async fn what_came_back_is_no_way_to_pay() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn access_to_much_takes_two() {
+async fn access_to_large_balance_needs_second_approver() {
     let dir = tempfile::tempdir().unwrap();
     let (gateway, people) = Running::start_for_people(&init(&dir.path().join("bank"))).await;
     let asked = gateway.with(move |bank| {
@@ -115,7 +116,8 @@ async fn access_to_much_takes_two() {
             "{waits}"
         );
         assert_eq!(agree(&rob, &waits).1["state"], "done");
-        // Whoever is approved once more gets a link, too; and an address has one spelling.
+        // Re-approving a customer also issues a login link, so it needs a second approver too. A
+        // percent-encoded path cannot bypass the check.
         assert_eq!(state(&rita, &format!("/v1/holders/{rich}/approve"), json!({})), "waits");
         let (first, rest) = rich.split_at(1);
         let path = format!("/v1/holders/%{:x}{rest}/link", first.as_bytes()[0]);

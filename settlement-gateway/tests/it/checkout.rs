@@ -48,7 +48,7 @@ async fn with_shop(test: fn(&Api, &Api, &Api, &Api)) {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn a_reusable_link_makes_orders_until_it_is_deactivated_or_expires() {
+async fn reusable_payment_link_creates_orders_until_deactivated_or_expired() {
     with_shop(|bank, public, shop, payer| {
         let body = json!({ "amount_min_minor": 10, "amount_max_minor": 900, "metadata": { "batch": "private" } });
         let (_, link) = shop.move_by("k", LINKS, &body);
@@ -105,7 +105,7 @@ async fn a_reusable_link_makes_orders_until_it_is_deactivated_or_expires() {
 
 /// With PostgreSQL, the payers race through two gateways.
 #[tokio::test(flavor = "multi_thread")]
-async fn a_single_use_link_is_paid_once_in_a_race() {
+async fn single_use_link_is_paid_once_by_concurrent_payers() {
     let dir = tempfile::tempdir().unwrap();
     let home = init(&dir.path().join("bank"));
     let copy = dir.path().join("bank.replica");
@@ -120,7 +120,7 @@ async fn a_single_use_link_is_paid_once_in_a_race() {
         let (shop, account) = customer(bank, &public, "Ravi's Tea", "98765 43210", 0);
         let payers = [(&public, "98765 43211"), (&other, "98765 43212")]
             .map(|(gateway, phone)| customer(bank, &public, "Asha", phone, 100_000).0.at(gateway));
-        // All choose the same amount, then each a different one.
+        // In round 1 all payers choose the same amount; in round 2 each chooses a different one.
         for (round, spread) in [(1, 0), (2, 1)] {
             let link = &shop.ok(LINKS, &json!({ "single_use": true }));
             thread::scope(|scope| {
@@ -144,7 +144,7 @@ async fn a_single_use_link_is_paid_once_in_a_race() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn only_a_captured_payment_uses_up_a_single_use_link() {
+async fn only_captured_payment_consumes_single_use_link() {
     with_shop(|bank, public, shop, payer| {
         let link = shop.ok(LINKS, &json!({ "single_use": true, "capture_method": "manual" }));
         let abandoned = start(public, &link, "k", 100);
@@ -164,7 +164,7 @@ async fn only_a_captured_payment_uses_up_a_single_use_link() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn a_declined_review_does_not_reopen_a_deactivated_link() {
+async fn declined_risk_review_does_not_reopen_deactivated_payment_link() {
     with_shop(|bank, public, shop, payer| {
         bank.ok("/v1/risk/rule", &json!({ "rule": "new_payee", "action": "hold", "above": 0 }));
         let link = shop.ok(LINKS, &json!({}));
@@ -179,7 +179,7 @@ async fn a_declined_review_does_not_reopen_a_deactivated_link() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn a_single_use_link_replaces_an_overdue_order_while_bank_time_lags() {
+async fn single_use_link_replaces_overdue_order_despite_clock_lag() {
     at_bank(|bank| {
         let [shop] = bank.wallets(["Shop"]);
         let link = shop.api.ok(LINKS, &json!({ "single_use": true }));
@@ -192,7 +192,7 @@ async fn a_single_use_link_replaces_an_overdue_order_while_bank_time_lags() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn anonymous_orders_are_limited_per_link() {
+async fn anonymous_orders_are_rate_limited_per_payment_link() {
     with_shop(|bank, public, shop, payer| {
         let [busy, quiet] = [0; 2].map(|_| shop.ok(LINKS, &json!({})));
         let limited =
@@ -210,7 +210,7 @@ async fn anonymous_orders_are_limited_per_link() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn input_is_checked_and_pages_are_locked_down() {
+async fn checkout_validates_input_and_sets_security_headers() {
     with_shop(|_, public, shop, _| {
         for (body, code) in [
             (json!({ "amount_minor": 0 }), "amount"),

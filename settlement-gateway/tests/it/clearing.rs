@@ -1,4 +1,4 @@
-//! Two banks whose customers pay each other, as their operators type it.
+//! Clearing between two banks whose customers pay each other, driven by operator commands.
 
 use crate::client::Api;
 use crate::command_line::{Process, connect, fails, json};
@@ -9,7 +9,7 @@ use hundi_people::Person;
 use serde_json::json;
 use std::path::Path;
 
-/// Two banks of one network, made as docs/operating/running.md says.
+/// Initialises two banks in one network, as described in docs/operating/running.md.
 fn init(first: &Path, second: &Path) {
     let root = json(second, &["root"]);
     let peer = format!("2:{}:Lakshmi", root["root"].as_str().unwrap());
@@ -19,7 +19,8 @@ fn init(first: &Path, second: &Path) {
     json(second, &["init", "--genesis", genesis.to_str().unwrap(), "--bank", "2"]);
 }
 
-/// Two banks: a customer of the first has paid 20.00 to one of the second, whose account is at that path.
+/// Starts two banks, and pays 20.00 from a customer of the first to a customer of the second. Also
+/// returns the API path of the payee's account.
 fn have_paid(first: &Path, second: &Path) -> ([Process; 2], [Api; 2], String) {
     init(first, second);
     crate::gateway::set_midday_zone(second);
@@ -50,7 +51,7 @@ fn have_paid(first: &Path, second: &Path) -> ([Process; 2], [Api; 2], String) {
 }
 
 #[test]
-fn customers_of_one_bank_pay_those_of_another() {
+fn interbank_payments_are_cleared_and_settled() {
     let dir = tempfile::tempdir().unwrap();
     let (first, second) = (dir.path().join("first"), dir.path().join("second"));
     let (processes, [here, there], path) = have_paid(&first, &second);
@@ -88,7 +89,7 @@ fn customers_of_one_bank_pay_those_of_another() {
     assert_eq!(held(), (2_000, 0));
     let statement = there.read(&format!("{path}/statement"));
     assert_eq!(statement["lines"][0]["what"], "clearing");
-    // People read which bank it came from, and find what one of its customers has paid.
+    // The statement names the paying bank, and a search finds the payments of its customer.
     let today = there.read("/v1/days")["today"].as_str().unwrap().to_owned();
     let year = there.read(&format!("{path}/statements/{}.json", &today[..4]));
     let lines = year["accounts"][0]["lines"].as_array().unwrap();
@@ -123,7 +124,7 @@ fn customers_of_one_bank_pay_those_of_another() {
 }
 
 #[test]
-fn the_desk_gives_and_takes_what_banks_tell_each_other() {
+fn back_office_exports_and_imports_clearing_files() {
     let dir = tempfile::tempdir().unwrap();
     let (first, second) = (dir.path().join("first"), dir.path().join("second"));
     let (_processes, [here, there], path) = have_paid(&first, &second);
@@ -139,7 +140,7 @@ fn the_desk_gives_and_takes_what_banks_tell_each_other() {
     assert_eq!(clerk.get("/v1/clearings/2").0, 403);
     let file = meera.download("/v1/clearings/2");
 
-    // Whoever takes a file has seen what is in it. Nothing is taken before the deed.
+    // Staff can preview a clearing file. Nothing is imported until the change request runs.
     let (status, read) = ravi.upload("/v1/clearings/read", &file);
     assert_eq!((status, &read["clearings"]), (200, &given["answer"]["clearings"]), "{read}");
     assert_eq!(there.read(&path)["pending_minor"], 0);
@@ -155,7 +156,7 @@ fn the_desk_gives_and_takes_what_banks_tell_each_other() {
     let dues = json!({ "INR": { "owed_minor": 0, "untold_minor": 0, "owes_minor": 2_000 } });
     assert_eq!(due(&there)["dues"], dues);
 
-    // The bank goes on after a fault when two people say so.
+    // Resuming the bank after a fault needs two staff members.
     let waits = deed(&meera, "/v1/resume", json!({}), "the newest books");
     assert_eq!(waits["state"], "waits");
     assert_eq!(agree(&member(&here, "usha", "admin"), &waits).1["state"], "done");

@@ -1,11 +1,11 @@
-//! An HTTP client for tests: blocking, one object per gateway.
+//! A blocking HTTP client for tests, with one instance per gateway.
 
 use crate::gateway::restore_check;
 use hundi_node::container;
 use hundi_transports::conformance::PATIENCE;
 use serde_json::Value;
 
-/// One gateway's API.
+/// A client for one gateway's API, with a bearer token.
 #[derive(Clone)]
 pub struct Api {
     agent: ureq::Agent,
@@ -34,7 +34,7 @@ impl Api {
         Self { token: token.to_owned(), ..self.clone() }
     }
 
-    /// The same login at another gateway.
+    /// Returns a client that uses this client's token at another gateway.
     pub fn at(&self, gateway: &Self) -> Self {
         gateway.with_token(&self.token)
     }
@@ -44,7 +44,8 @@ impl Api {
         finish(Ok(self.send_get(path))).unwrap()
     }
 
-    /// Like [`Api::get`], without checking the response's form. A body that is not JSON is null.
+    /// Like [`Api::get`], but does not check the response's format. A non-JSON body is returned as
+    /// null.
     pub fn get_unrecorded(&self, path: &str) -> (u16, Value) {
         let mut response = self.send_get(path);
         (response.status().as_u16(), response.body_mut().read_json().unwrap_or_default())
@@ -70,14 +71,14 @@ impl Api {
         finish(request.send_json(body))
     }
 
-    /// Asks for something that moves money, by a key.
+    /// Sends a POST request with `key` as its idempotency key.
     pub fn move_by(&self, key: &str, path: &str, body: &Value) -> (u16, Value) {
         let request = self.agent.post(format!("{}{path}", self.base));
         let request = request.header("authorization", format!("Bearer {}", self.token));
         finish(request.header("idempotency-key", key).send_json(body)).unwrap()
     }
 
-    /// A file.
+    /// Downloads a file, and asserts status 200.
     pub fn download(&self, path: &str) -> Vec<u8> {
         let request = self.agent.get(format!("{}{path}", self.base));
         let request = request.header("authorization", format!("Bearer {}", self.token));
@@ -86,38 +87,38 @@ impl Api {
         answer.body_mut().read_to_vec().unwrap()
     }
 
-    /// Hands over a file.
+    /// Uploads a file as the body of a POST request.
     pub fn upload(&self, path: &str, file: &[u8]) -> (u16, Value) {
         let request = self.agent.post(format!("{}{path}", self.base));
         let request = request.header("authorization", format!("Bearer {}", self.token));
         finish(request.send(file)).unwrap()
     }
 
-    /// The answer to a request that must succeed.
+    /// Sends a POST request, asserts status 200 and returns the JSON body.
     pub fn ok(&self, path: &str, body: &Value) -> Value {
         let (status, answer) = self.post(path, body);
         assert_eq!(status, 200, "{path}: {answer}");
         answer
     }
 
-    /// The answer to a request that must succeed.
+    /// Sends a GET request, asserts status 200 and returns the JSON body.
     pub fn read(&self, path: &str) -> Value {
         let (status, answer) = self.get(path);
         assert_eq!(status, 200, "{path}: {answer}");
         answer
     }
 
-    /// Hands in bytes, without a token.
+    /// Posts raw bytes to `/v1/entries`, without authentication.
     pub fn write(&self, body: &[u8]) -> Option<(u16, Value)> {
         finish(self.agent.post(format!("{}/v1/entries", self.base)).send(body))
     }
 
-    /// Hands in items, without a token; one line each.
+    /// Submits encoded items without authentication, and returns one result per item.
     pub fn submit(&self, items: &[Vec<u8>]) -> Vec<Value> {
         self.try_submit(items).unwrap()
     }
 
-    /// As [`Api::submit`]; none when the gateway did not answer.
+    /// Like [`Api::submit`], but returns `None` if the gateway does not respond.
     pub fn try_submit(&self, items: &[Vec<u8>]) -> Option<Vec<Value>> {
         let body = container::encode(items.iter().map(Vec::as_slice)).unwrap();
         let (status, answer) = self.write(&body)?;

@@ -1,4 +1,4 @@
-//! The gateway's clock: movable in tests and in a sandbox, and nowhere else.
+//! The gateway's clock, which can be advanced only in tests and in a sandbox.
 
 use crate::command_line::{self, Process, connect, fails};
 use crate::counter::{code, customer};
@@ -7,7 +7,7 @@ use hundi_gateway::config::BackOffice;
 use serde_json::json;
 
 #[tokio::test(flavor = "multi_thread")]
-async fn bank_time_and_rate_limits_follow_a_clock_that_is_advanced() {
+async fn advancing_clock_moves_bank_time_and_resets_rate_limits() {
     let dir = tempfile::tempdir().unwrap();
     let (gateway, people) = Running::start_for_people(&init(&dir.path().join("bank"))).await;
     let clock = gateway.clock.clone();
@@ -19,7 +19,8 @@ async fn bank_time_and_rate_limits_follow_a_clock_that_is_advanced() {
         advance(bank, 3_600);
         assert_eq!(key.get("/v1/me").0, 200);
 
-        // Time that has passed since the last bulletin must not be lost.
+        // Time that has elapsed since the bank last signed its time (in a bulletin) must still
+        // count.
         clock.offset().unwrap().advance(50);
         let before = bank.read("/v1/status")["time"].as_u64().unwrap();
         advance(bank, 10 * DAY);
@@ -33,7 +34,7 @@ async fn bank_time_and_rate_limits_follow_a_clock_that_is_advanced() {
 }
 
 #[test]
-fn the_clock_of_a_real_gateway_cannot_be_advanced() {
+fn clock_cannot_be_advanced_outside_sandbox() {
     let dir = tempfile::tempdir().unwrap();
     let dir = dir.path().join("bank");
     command_line::init(&dir);
@@ -44,7 +45,7 @@ fn the_clock_of_a_real_gateway_cannot_be_advanced() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn neither_a_wrong_clock_nor_an_outage_expires_a_voucher() {
+async fn clock_skew_or_outage_does_not_expire_voucher() {
     let dir = tempfile::tempdir().unwrap();
     let home = init(&dir.path().join("bank"));
     let gateway = Running::start(&home).await;
@@ -64,7 +65,7 @@ async fn neither_a_wrong_clock_nor_an_outage_expires_a_voucher() {
     let (second, clock) = (printed.await, gateway.clock.clone());
     gateway.stop().await;
 
-    // No gateway runs until after the last day.
+    // Simulate an outage that lasts until after the voucher's expiry date.
     clock.offset().unwrap().advance((40 * DAY).try_into().unwrap());
     let (gateway, _) = Running::start_by(&home, BackOffice::default(), None, clock).await;
     let taken = gateway.with(move |bank| {
@@ -77,7 +78,7 @@ async fn neither_a_wrong_clock_nor_an_outage_expires_a_voucher() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn short_clock_jump_expires_nothing_dates_nothing_and_grants_nothing() {
+async fn brief_clock_jump_blocks_grants_but_expires_no_orders() {
     let dir = tempfile::tempdir().unwrap();
     let (gateway, people) = Running::start_for_people(&init(&dir.path().join("bank"))).await;
     let clock = gateway.clock.clone();
@@ -104,7 +105,7 @@ async fn short_clock_jump_expires_nothing_dates_nothing_and_grants_nothing() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn sale_is_paid_once_in_the_first_minutes_after_a_long_outage() {
+async fn sale_is_paid_only_once_right_after_long_outage() {
     let dir = tempfile::tempdir().unwrap();
     let home = init(&dir.path().join("bank"));
     let gateway = Running::start(&home).await;

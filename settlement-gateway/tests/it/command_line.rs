@@ -1,4 +1,4 @@
-//! The command line: what it says and with which status it exits.
+//! Output and exit statuses of the command line.
 
 use crate::client::Api;
 use hundi_gateway::storage::journal::JournalStore;
@@ -15,7 +15,7 @@ use std::process::{Child, Command, Output, Stdio};
 use std::sync::atomic::{AtomicU32, Ordering};
 use std::time::{Duration, Instant};
 
-/// The program as a service begins: with 1,024 files that it may open.
+/// Builds a gateway command with a limit of 1,024 open files, as a system service has.
 pub fn command(dir: &Path, args: &[&str]) -> Command {
     let mut command = Command::new("sh");
     command.args(["-c", "ulimit -Sn 1024 && exec \"$0\" \"$@\""]);
@@ -29,7 +29,7 @@ fn gateway(dir: &Path, args: &[&str]) -> Output {
     command(dir, args).output().unwrap()
 }
 
-/// Exactly one JSON object, and status 0.
+/// Runs a command with `--json`, asserts exit status 0 and returns the single JSON object printed.
 pub fn json(dir: &Path, args: &[&str]) -> Value {
     json_with(&mut command(dir, &[&["--json"], args].concat()))
 }
@@ -43,7 +43,8 @@ pub fn json_with(command: &mut Command) -> Value {
     value
 }
 
-/// Exits with `status` and says `says` on standard error; with --json one object besides.
+/// Asserts that a command exits with `status`, prints `says` to standard error and prints nothing
+/// to standard output.
 pub fn fails(dir: &Path, args: &[&str], status: i32, says: &str) {
     fails_with(&mut command(dir, args), status, says);
 }
@@ -64,10 +65,10 @@ pub fn init(dir: &Path) -> Value {
     json(dir, &["init", "--network", "test", "--bank", "1", "--name", "Sahakari"])
 }
 
-/// A gateway process that is killed when the test ends, however it ends.
+/// A gateway process that is killed on drop.
 pub struct Process(pub Child);
 
-/// The API of the process that runs in `dir`.
+/// Returns an API client for the gateway process that runs in `dir`.
 pub fn connect(dir: &Path) -> Api {
     let file: Value =
         serde_json::from_slice(&std::fs::read(dir.join("api.json")).unwrap()).unwrap();
@@ -80,9 +81,9 @@ impl Process {
         Self::start_with(dir, &[], &[])
     }
 
-    /// With more flags, and with variables of its environment.
+    /// Starts the gateway with extra flags and environment variables.
     pub fn start_with(dir: &Path, flags: &[&str], variables: &[(&str, &str)]) -> Self {
-        // The file of a run that was killed names a process that is gone.
+        // Remove the stale `api.json` that a killed run leaves behind.
         drop(std::fs::remove_file(dir.join("api.json")));
         let run = ["run", "--no-mdns", "--listen", "127.0.0.1:0"];
         let mut command = command(dir, &[&run[..], flags].concat());
@@ -99,7 +100,7 @@ impl Process {
         process
     }
 
-    /// Asks it to stop and waits for its end.
+    /// Sends SIGTERM and returns the exit code.
     pub fn stop(self) -> Option<i32> {
         self.signal(rustix::process::Signal::TERM);
         self.ended()
@@ -109,7 +110,7 @@ impl Process {
         rustix::process::kill_process(rustix::process::Pid::from_child(&self.0), signal).unwrap();
     }
 
-    /// Waits for its end.
+    /// Waits for the process to exit and returns its exit code.
     pub fn ended(mut self) -> Option<i32> {
         self.0.wait().unwrap().code()
     }
@@ -117,14 +118,14 @@ impl Process {
 
 impl Drop for Process {
     fn drop(&mut self) {
-        // It has ended already otherwise.
+        // `kill` fails only if the process has already exited.
         drop(self.0.kill());
         drop(self.0.wait());
     }
 }
 
 #[test]
-fn a_bank_from_the_command_line() {
+fn command_line_initialises_runs_and_audits_bank() {
     let parent = tempfile::tempdir().unwrap();
     let dir = parent.path().join("bank");
     let made = init(&dir);
@@ -171,7 +172,7 @@ fn a_bank_from_the_command_line() {
     fails(&dir, &["operate", "withdraw", "2", "--account", account], 1, "fund the account");
     fails(&dir, &["operate", "withdraw", "2"], 2, "--account");
 
-    // Every day, to the same file.
+    // A daily export overwrites the same file.
     let accounts = parent.path().join("accounts.json");
     let exported = || {
         json(&dir, &["account", "export", accounts.to_str().unwrap()]);
@@ -207,7 +208,7 @@ fn a_bank_from_the_command_line() {
 
     let file = parent.path().join("records");
     let written = json(&dir, &["records", file.to_str().unwrap()]);
-    // Two certificates, three grants, a bulletin.
+    // The six items are two certificates, three grants and one bulletin (the bank's signed time).
     assert_eq!(written["items"], 6);
     assert_eq!(json(&dir, &["freeze", &author, "--reason", "lost"])["reason"], "lost");
     assert_eq!(json(&dir, &["case", "list"])["cases"], serde_json::json!([]));
@@ -221,7 +222,8 @@ fn a_bank_from_the_command_line() {
 
     assert_eq!(process.stop(), Some(0), "it stops when told to");
     fails(&dir, &["books"], 3, "nothing is running");
-    // Nobody runs now: the audit opens the directory itself and sees the same.
+    // With the gateway stopped, the audit reads the data directory directly and finds the same
+    // events.
     assert!(json(&dir, &["audit"])["events"].as_u64() >= running["events"].as_u64());
     let (taken, _held) = free_port();
     fails(&dir, &["run", "--no-mdns", "--api", &taken], 3, "choose another --api");
@@ -240,7 +242,7 @@ fn a_bank_from_the_command_line() {
 }
 
 #[test]
-fn what_systemd_lends_may_show_a_bit_of_the_group() {
+fn systemd_credential_files_may_be_group_readable() {
     let parent = tempfile::tempdir().unwrap();
     let (lent, pin) = (parent.path().join("lent"), parent.path().join("lent/pin"));
     std::fs::create_dir(&lent).unwrap();
@@ -259,7 +261,7 @@ fn what_systemd_lends_may_show_a_bit_of_the_group() {
 }
 
 #[test]
-fn an_audit_finds_what_somebody_changed() {
+fn audit_detects_tampered_journal() {
     let parent = tempfile::tempdir().unwrap();
     let dir = parent.path().join("bank");
     init(&dir);
@@ -267,16 +269,16 @@ fn an_audit_finds_what_somebody_changed() {
     let opened = json(&dir, &["account", "open", "Asha", "--currency", "INR"]);
     json(&dir, &["account", "fund", opened["account"].as_str().unwrap(), "12.5"]);
     assert_eq!(process.stop(), Some(0));
-    // The next run begins with a bulletin over all of it.
+    // On restart, the bank signs a bulletin that covers the whole journal so far.
     assert_eq!(Process::start(&dir).stop(), Some(0));
     assert_eq!(json(&dir, &["audit"])["ok"], true);
 
-    // The event of the funding says another time: every sum still holds, the chain does not.
+    // Tamper with the deposit event's timestamp: the sums still balance, but the hash chain breaks.
     let change = |number: u64, value: Option<Vec<u8>>| {
         let (store, _) = Store::open(&dir.join("journal"), StoreOptions::default()).unwrap();
         let (subject, key) = (b"events".to_vec(), number.to_be_bytes().to_vec());
         let write = match value {
-            // It is alone in its unit of work, behind its length.
+            // The stored value is a batch of one length-prefixed event.
             Some(event) => {
                 let length = u32::try_from(event.len()).unwrap().to_be_bytes();
                 Write::Put { subject, key, value: [&length[..], &event].concat() }
@@ -295,7 +297,7 @@ fn an_audit_finds_what_somebody_changed() {
     change(number, Some(genuine.clone()));
     assert_eq!(json(&dir, &["audit"])["ok"], true);
 
-    // Money from nowhere: the amount is changed on one side.
+    // Tamper with the amount on one side of the posting, which creates money.
     let sum = 1_250_u64.to_le_bytes();
     let at = genuine.windows(6).position(|window| *window == sum[..6]).unwrap();
     let mut doubled = genuine.clone();
@@ -312,7 +314,7 @@ fn made_network(dir: &Path) -> hundi_ledger::id::NetworkId {
     hundi_node::home::read_genesis(&dir.join("genesis")).unwrap().id()
 }
 
-/// The audit of a directory finds something, and says so with status 1.
+/// Asserts that auditing `dir` exits with status 1 and reports a finding that contains `what`.
 fn finds(dir: &Path, what: &str) {
     let output = gateway(dir, &["--json", "audit"]);
     assert_eq!(output.status.code(), Some(1), "{}", text(&output.stderr));
@@ -321,7 +323,8 @@ fn finds(dir: &Path, what: &str) {
     assert!(value["findings"].to_string().contains(what), "{value}");
 }
 
-/// An address that nobody has, for a program that is started later. The system gives none of these ports to whoever asks for any.
+/// Returns a free loopback address for a process that starts later. The port lies outside the
+/// system's ephemeral range.
 pub fn unused() -> String {
     static NEXT: AtomicU32 = AtomicU32::new(0);
     loop {
@@ -340,7 +343,7 @@ pub fn free_port() -> (String, std::net::TcpListener) {
 }
 
 #[test]
-fn two_banks_make_one_network() {
+fn second_bank_joins_network_with_genesis_file() {
     let parent = tempfile::tempdir().unwrap();
     let (first, second) = (parent.path().join("first"), parent.path().join("second"));
     let root = json(&second, &["root"])["root"].as_str().unwrap().to_owned();
@@ -355,7 +358,7 @@ fn two_banks_make_one_network() {
 }
 
 #[test]
-fn wrong_usage_says_what_to_do() {
+fn usage_errors_explain_how_to_fix_them() {
     let parent = tempfile::tempdir().unwrap();
     let dir = parent.path().join("nothing");
     for args in [&["status"][..], &["run"], &["audit"], &["account", "list"]] {
@@ -378,7 +381,7 @@ fn wrong_usage_says_what_to_do() {
 }
 
 #[test]
-fn settings_that_are_wrong_are_told_all_at_once() {
+fn all_invalid_settings_are_reported_together() {
     let parent = tempfile::tempdir().unwrap();
     let dir = parent.path().join("bank");
     init(&dir);
@@ -409,12 +412,12 @@ fn settings_that_are_wrong_are_told_all_at_once() {
 }
 
 #[test]
-fn commands_ask_the_gateway_of_this_machine_and_do_nothing_twice() {
+fn commands_ignore_http_proxy_and_are_idempotent() {
     let parent = tempfile::tempdir().unwrap();
     let dir = parent.path().join("bank");
     init(&dir);
     let process = Process::start(&dir);
-    // Nobody may come to the proxy that others on this machine use.
+    // The command must ignore the proxy environment variables.
     let proxy = TcpListener::bind("127.0.0.1:0").unwrap();
     let place = format!("http://{}", proxy.local_addr().unwrap());
     let variables = ["HTTP_PROXY", "http_proxy", "ALL_PROXY"].map(|name| (name, place.as_str()));
@@ -427,7 +430,7 @@ fn commands_ask_the_gateway_of_this_machine_and_do_nothing_twice() {
     assert_eq!(json(&dir, &open)["account"], json(&dir, &open)["account"]);
     assert_eq!(json(&dir, &["account", "list"])["accounts"].as_array().unwrap().len(), 1);
 
-    // Whoever reads has read enough, as `head` has.
+    // A reader that closes the pipe early, as `head` does, causes no error.
     let (reader, writer) = std::io::pipe().unwrap();
     drop(reader);
     let mut list = command(&dir, &["account", "list"]);
@@ -438,7 +441,7 @@ fn commands_ask_the_gateway_of_this_machine_and_do_nothing_twice() {
 }
 
 #[test]
-fn a_database_that_is_away_is_named() {
+fn error_names_unreachable_database() {
     let parent = tempfile::tempdir().unwrap();
     let dir = parent.path().join("bank");
     init(&dir);
@@ -452,7 +455,7 @@ fn a_database_that_is_away_is_named() {
 }
 
 #[test]
-fn a_journal_opens_where_a_process_may_open_few_files() {
+fn journal_opens_under_low_file_descriptor_limit() {
     let parent = tempfile::tempdir().unwrap();
     let dir = parent.path().join("bank");
     init(&dir);

@@ -15,7 +15,7 @@ use hundi_transports::conformance::PATIENCE;
 use serde_json::{Value, json};
 use ureq::http::Request;
 
-/// A legacy system's client. It follows no redirects.
+/// An HTTP client that acts as a legacy system's app. Does not follow redirects.
 #[derive(Clone)]
 struct Legacy {
     base: String,
@@ -26,7 +26,7 @@ struct Legacy {
 struct Reply {
     status: u16,
     text: String,
-    /// Null unless the body is JSON.
+    /// The parsed response body, or null if it is not JSON.
     json: Value,
     location: String,
 }
@@ -98,7 +98,7 @@ impl Reply {
     }
 }
 
-/// Starts a bank that is no sandbox, with simulated providers and a movable clock.
+/// Starts a non-sandbox bank with simulated providers and an adjustable clock.
 fn start(system: &str, settings: &str) -> (Site, Legacy) {
     let (mut site, address) = (Site::new(Clock::movable(), "", true), unused());
     site.edit("bank/gateway.toml", |file| {
@@ -114,7 +114,7 @@ fn api_key(staff: &Api, scopes: &[&str]) -> String {
     text(&staff.ok("/v1/keys", &json!({ "name": "Old system", "rights": scopes }))["secret"]).into()
 }
 
-/// Lists the paths that an API describes, with a value for each parameter.
+/// Lists the method and path of each route in the OpenAPI document, with `1` for every parameter.
 fn described_routes(client: &Legacy) -> Vec<(String, String)> {
     let description = client.get("/openapi.json").is(200);
     let mut all = Vec::new();
@@ -126,7 +126,7 @@ fn described_routes(client: &Legacy) -> Vec<(String, String)> {
     all
 }
 
-/// Returns the described routes that respond without credentials.
+/// Returns the documented routes that do not require authentication.
 fn open_routes(client: &Legacy) -> Vec<String> {
     let all = described_routes(client).into_iter();
     all.filter(|(method, path)| client.send(method, path, "", "").status != 401)

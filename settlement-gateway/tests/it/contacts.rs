@@ -1,4 +1,4 @@
-//! Names that customers give to others, with and without a phone.
+//! Saved contacts: a customer's own names for payees, in the customer portal and on a phone.
 
 use crate::client::Api;
 use crate::counter::customer;
@@ -11,7 +11,7 @@ fn keep(who: &Api, whom: &str, name: &str) -> (u16, Value) {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn somebody_without_a_phone_pays_by_names_of_ones_own() {
+async fn customer_without_device_pays_saved_contacts_by_name() {
     let dir = tempfile::tempdir().unwrap();
     let (gateway, people) = Running::start_for_people(&init(&dir.path().join("bank"))).await;
     let asked = gateway.with(move |bank| {
@@ -32,7 +32,7 @@ async fn somebody_without_a_phone_pays_by_names_of_ones_own() {
             "Ravi's Dairy"
         );
 
-        // One name is one person, and one person has one name.
+        // Contact names and payees map one to one.
         assert_eq!(keep(&asha, &tea, "दूध वाला").1["code"], "name-taken");
         assert_eq!(keep(&asha, &own, "me").1["code"], "same-account");
         assert_eq!(keep(&asha, "99999 99999", "x").1["code"], "no-payee");
@@ -49,7 +49,7 @@ async fn somebody_without_a_phone_pays_by_names_of_ones_own() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn a_phone_and_the_counter_have_the_same_names() {
+async fn contacts_sync_between_phone_and_customer_portal() {
     let dir = tempfile::tempdir().unwrap();
     let (gateway, people) = Running::start_for_people(&init(&dir.path().join("bank"))).await;
     let asked = gateway.with(move |bank| {
@@ -68,16 +68,17 @@ async fn a_phone_and_the_counter_have_the_same_names() {
             json!({ "contacts": [{ "account": tea, "name": "Chai" }] })
         );
 
-        // Another name here is another one there, and the phone still knows how to pay.
+        // Renaming a contact in the portal also renames it on the phone, and keeps its payment
+        // link.
         assert_eq!(keep(&asha, "Chai", "Ravi").0, 200);
         assert_eq!(keep(&asha, &milk, "Milk").1["contacts"].as_array().unwrap().len(), 2);
-        // It gets nobody whom it cannot pay.
+        // The phone receives only contacts that have a device key to pay.
         let phones = json!([{ "author": author, "name": "Ravi", "link": "HUNDI:1" }]);
         assert_eq!(saved(None), phones);
         asha.ok("/v1/contacts/remove", &json!({ "account": tea }));
         assert_eq!(saved(None), json!([]));
 
-        // Whoever is kept here first, and on the phone later, is there once.
+        // A contact saved first in the portal and then on the phone is not duplicated.
         asha.ok("/v1/contacts/remove", &json!({ "account": milk }));
         assert_eq!(keep(&asha, &tea, "Ravi").0, 200);
         saved(Some(&json!({ "author": author, "name": "Chai", "link": "HUNDI:1" })));

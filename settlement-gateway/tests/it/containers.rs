@@ -1,6 +1,6 @@
-//! The image and the compose file do what they say, as far as that shows without containers: the image is
-//! made of what is there, and the commands of the services, each with directories for its volumes and with
-//! free ports, end in two healthy gateways of one bank. They run on the store that needs no server.
+//! Checks the Dockerfile and compose file without a container runtime. The Dockerfile must refer to
+//! files that exist, and the services' commands must start two healthy gateways of one bank. The
+//! commands run on free ports, with directories as volumes and with the embedded store.
 
 use crate::command_line::{Process, command, connect, json, json_with, unused};
 use hundi_gateway::config::settings::{self, Settings};
@@ -21,20 +21,20 @@ fn read(path: &str) -> String {
     std::fs::read_to_string(root().join(path)).unwrap()
 }
 
-/// The instructions of the image, each on one line.
+/// Returns the Dockerfile's instructions, one per line.
 fn image() -> Vec<String> {
     let text = read("docs/deploy/Dockerfile");
     let lines = text.lines().filter(|line| !line.starts_with('#')).collect::<Vec<_>>().join("\n");
     lines.replace("\\\n", " ").lines().map(str::to_owned).collect()
 }
 
-/// What follows an instruction, wherever it stands.
+/// Returns the arguments of every occurrence of a Dockerfile instruction.
 fn said<'a>(image: &'a [String], instruction: &str) -> Vec<&'a str> {
     let lines = image.iter().filter_map(|line| line.strip_prefix(instruction)?.strip_prefix(' '));
     lines.map(str::trim).collect()
 }
 
-/// The variables that the image sets.
+/// Returns the environment variables that the Dockerfile sets.
 fn variables(image: &[String]) -> BTreeMap<String, String> {
     let pairs = said(image, "ENV").into_iter().flat_map(str::split_whitespace);
     pairs.map(|pair| pair.split_once('=').unwrap()).map(|(a, b)| (a.into(), b.into())).collect()
@@ -45,7 +45,7 @@ fn port(address: &str) -> &str {
 }
 
 #[test]
-fn the_image_is_made_of_what_is_there() {
+fn dockerfile_matches_workspace_files_and_rust_version() {
     let image = image();
     let manifest: toml::Table = read("Cargo.toml").parse().unwrap();
     let workspace = &manifest["workspace"];
@@ -82,7 +82,7 @@ fn the_image_is_made_of_what_is_there() {
     assert!(user.parse::<u32>().unwrap() > 0 && said(&image, "RUN")[1].contains(user));
 }
 
-/// A field of a service, its own or taken over from another one.
+/// Returns a field of a compose service, following YAML merge keys (`<<`).
 fn field<'a>(service: &'a Yaml, name: &str) -> Option<&'a Yaml<'a>> {
     let own = service.as_mapping_get(name);
     own.or_else(|| field(service.as_mapping_get("<<")?, name))
@@ -93,7 +93,7 @@ fn texts(service: &Yaml, name: &str) -> Vec<String> {
     list.iter().map(|it| it.as_str().unwrap().to_owned()).collect()
 }
 
-/// As compose reads it when nobody sets anything: `${NAME:-default}`, and `$$` for a `$`.
+/// Expands `${NAME:-default}` and `$$` as compose does when no variables are set.
 fn filled(text: &str) -> String {
     let mut parts = text.split("${");
     let mut filled = parts.next().unwrap().to_owned();
@@ -105,12 +105,12 @@ fn filled(text: &str) -> String {
     filled.replace("$$", "$")
 }
 
-/// What a service runs, with a directory below `volumes` for each of its volumes.
+/// Builds a compose service's command, mapping each of its volumes to a directory under `volumes`.
 fn play(service: &Yaml, volumes: &Path, set: &BTreeMap<String, String>) -> Command {
     let mut named = texts(service, "volumes");
     let own = &set["HUNDI_GATEWAY_DIR"];
     if !named.iter().any(|volume| volume.ends_with(own)) {
-        // The image has one there itself.
+        // The image declares an anonymous volume at this path.
         named.push(format!("nameless:{own}"));
     }
     let mounts: Vec<(String, PathBuf)> = named
@@ -140,7 +140,8 @@ fn play(service: &Yaml, volumes: &Path, set: &BTreeMap<String, String>) -> Comma
     command
 }
 
-/// Whether `migrate` goes as far as the database, which nobody has here.
+/// Returns whether `migrate` gets as far as connecting to the database, which is absent in this
+/// test.
 fn migrates(service: &Yaml, volumes: &Path, set: &BTreeMap<String, String>, store: &str) -> bool {
     let mut set = set.clone();
     let nobody = format!("@{}/", unused());
@@ -153,7 +154,7 @@ fn migrates(service: &Yaml, volumes: &Path, set: &BTreeMap<String, String>, stor
 }
 
 #[test]
-fn the_commands_of_the_services_end_in_two_healthy_gateways() {
+fn compose_service_commands_start_two_healthy_gateways() {
     let image = image();
     let text = read("docs/deploy/compose.yml");
     let file = &Yaml::load_from_str(&text).unwrap()[0];
@@ -164,7 +165,7 @@ fn the_commands_of_the_services_end_in_two_healthy_gateways() {
 
     let set = variables(&image);
     for _ in 0..2 {
-        // The second time it finds the bank and leaves it alone.
+        // The second `init` run finds the existing bank and changes nothing.
         assert!(play(service("init"), volumes, &set).output().unwrap().status.success());
     }
     assert!(volumes.join("root/keys/root").is_file() && volumes.join("bank/keys/bank").is_file());
@@ -229,7 +230,7 @@ fn the_commands_of_the_services_end_in_two_healthy_gateways() {
         assert_eq!(process.stop(), Some(0), "{name}");
     }
 
-    // A key is changed in the bank's directory, and no gateway goes back to the old one.
+    // After a key rotation in the bank's directory, no gateway may revert to the old key.
     let (bank, root) = (volumes.join("bank"), volumes.join("root"));
     let [request, signed] = ["request", "signed"].map(|name| bank.join(name));
     let (request, signed) = (request.to_str().unwrap(), signed.to_str().unwrap());
@@ -238,7 +239,7 @@ fn the_commands_of_the_services_end_in_two_healthy_gateways() {
     json(&root, &["key", "certify", request, signed]);
     json(&bank, &["key", "install", signed]);
     for name in ["gateway-a", "gateway-b"] {
-        // What comes before the program, and no more of that than its help.
+        // With `--help`, the service runs its start-up script but the gateway exits at once.
         let started = play(service(name), volumes, &set).arg("--help").output().unwrap();
         assert!(started.status.success(), "{started:?}");
         let listed = json(&volumes.join(name), &["key", "list"]);

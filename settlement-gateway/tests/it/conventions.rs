@@ -1,4 +1,5 @@
-//! Rules that hold across both APIs: error codes, idempotency keys, statuses and fetchable events.
+//! Conventions shared by the admin and public APIs: error codes, idempotency keys, statuses and
+//! fetchable events.
 
 pub mod feed;
 mod refunds;
@@ -43,7 +44,7 @@ async fn every_error_has_a_code_and_says_whether_to_retry() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn a_retried_creation_gets_the_first_response() {
+async fn retried_create_request_returns_original_response() {
     at_a_bank(|bank, public| {
         let [(shop, account), (other, to)] =
             [0, 1].map(|it| customer(bank, &public, "Shop", &format!("98765 4321{it}"), 0));
@@ -90,7 +91,7 @@ async fn a_retried_creation_gets_the_first_response() {
 
 #[tokio::test(flavor = "multi_thread")]
 async fn every_schema_with_an_id_has_a_status() {
-    // These are requests, lines of reports or parts of other objects, and have no life cycle.
+    // These schemas are requests, report lines or parts of other objects, so they have no status.
     let parts = [
         "AirtimeService",
         "DataPlan",

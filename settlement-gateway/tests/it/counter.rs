@@ -1,4 +1,4 @@
-//! Customers at the bank's counter: becoming one, paying, giving back, asking for money; and whoever tries more than that.
+//! The customer portal's API: sign-up, payments, refunds, payment requests and attempts at abuse.
 
 mod holds;
 mod purse;
@@ -21,7 +21,7 @@ use std::time::{SystemTime, UNIX_EPOCH};
 
 pub const PASSWORD: &str = "correct horse battery";
 
-/// Somebody who has applied, was taken by the bank, and has logged in: with money on the account.
+/// Signs up, approves, funds and logs in a customer. Returns their API client and account ID.
 pub fn customer(bank: &Api, people: &Api, name: &str, phone: &str, fund: u64) -> (Api, String) {
     people.ok("/v1/customers", &json!({ "name": name, "phone": phone, "currency": "INR" }));
     let applied = bank.read("/v1/holders");
@@ -39,7 +39,7 @@ pub fn customer(bank: &Api, people: &Api, name: &str, phone: &str, fund: u64) ->
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn customers_pay_by_phone_give_back_and_ask_for_money() {
+async fn customers_pay_by_phone_number_refund_and_request_money() {
     let dir = tempfile::tempdir().unwrap();
     let (gateway, people) = Running::start_for_people(&init(&dir.path().join("bank"))).await;
     let asked = gateway.with(move |bank| {
@@ -47,7 +47,8 @@ async fn customers_pay_by_phone_give_back_and_ask_for_money() {
         let (ravi, to) = customer(bank, &people, "Ravi's Tea", "+91 98765 43211", 0);
         assert_eq!(asha.read("/v1/payees/98765%2043211")["name"], "Ravi's Tea");
 
-        // The same request moves money once; another one by its key none.
+        // A retry moves money only once, and a different request with the same idempotency key is
+        // rejected.
         let pay = json!({ "to": "98765 43211", "amount_minor": 1_250, "memo": "चाय" });
         let (_, paid) = asha.move_by("a", "/v1/payments", &pay);
         assert_eq!((&paid["to"], &paid["memo"]), (&json!(to), &json!("चाय")), "{paid}");
@@ -58,7 +59,7 @@ async fn customers_pay_by_phone_give_back_and_ask_for_money() {
         assert!(problem["detail"].as_str().unwrap().contains("12.50 INR to Ravi's Tea"));
         assert_eq!(balance(bank, &to), 1_250);
 
-        // The staff finds it by its sum.
+        // Staff can find the payment by its amount.
         let found = bank.read(&format!("/v1/accounts/{to}/payments?amount_minor=1250"));
         let [found] = &found["payments"].as_array().unwrap()[..] else { panic!("{found}") };
         assert_eq!([&found["id"], &found["direction"]], [&paid["id"], &json!("in")]);
@@ -67,7 +68,7 @@ async fn customers_pay_by_phone_give_back_and_ask_for_money() {
         let path = format!("/v1/operations/{}", paid["id"].as_str().unwrap());
         assert_eq!(bank.read(&path)["memo"], "चाय");
 
-        // Forty requests to give back at once return what was paid, and no more.
+        // Forty concurrent refund requests return no more than was paid.
         let path = format!("/v1/payments/{}/refunds", paid["id"].as_str().unwrap());
         let returned: u64 = thread::scope(|scope| {
             let give_back = |n: u64| {
@@ -90,11 +91,11 @@ async fn customers_pay_by_phone_give_back_and_ask_for_money() {
         for account in [&from, &to] {
             let all = bank.read(&format!("/v1/accounts/{account}/payments"));
             let all = all["payments"].as_array().unwrap();
-            // What goes back was for the same.
+            // Refunds carry the original payment's memo.
             assert!(all.len() > 2 && all.iter().all(|it| it["memo"] == "चाय"), "{all:?}");
         }
 
-        // Money that was asked for is paid once, and not after it was taken back.
+        // A payment request is paid at most once, and not after it is withdrawn.
         let ask = json!({ "from": "+919876543210", "amount_minor": 700, "memo": "tea" });
         let (_, request) = ravi.move_by("r", "/v1/requests", &ask);
         let seen = asha.read("/v1/requests")["requests"][0].clone();
@@ -118,7 +119,7 @@ async fn customers_pay_by_phone_give_back_and_ask_for_money() {
         let year = bank.read("/v1/days")["today"].as_str().unwrap()[..4].to_owned();
         let statement = asha.read(&format!("/v1/accounts/all/statements/{year}.json"));
         let lines = statement["accounts"][0]["lines"].as_array().unwrap();
-        // Paid in, paid, 13 parts that came back, and a request.
+        // The statement has the deposit, the payment, 13 partial refunds and the paid request.
         assert_eq!((lines.len(), &lines[1]["memo"]), (16, &json!("चाय")), "{statement}");
         assert_eq!([&lines[1]["kind"], &lines[2]["kind"]], ["transfer", "refund"]);
         audited(bank);
@@ -128,14 +129,15 @@ async fn customers_pay_by_phone_give_back_and_ask_for_money() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn a_key_pays_one_person_and_a_closed_account_gets_nothing() {
+async fn reused_idempotency_key_and_closed_payee_account_are_rejected() {
     let dir = tempfile::tempdir().unwrap();
     let (gateway, people) = Running::start_for_people(&init(&dir.path().join("bank"))).await;
     let asked = gateway.with(move |bank| {
         let (asha, from) = customer(bank, &people, "Asha", "+91 98765 43210", 200);
         let (ravi, to) = customer(bank, &people, "Ravi", "+91 98765 43211", 0);
         let (_, other) = customer(bank, &people, "Meera", "+91 98765 43212", 0);
-        // Wages of one month, all by one key: whoever pays them hears that Meera got nothing.
+        // Reusing one idempotency key for a whole payroll fails, so the payer learns that Meera was
+        // not paid.
         let pay = |to: &str| {
             let body = json!({ "to": to, "amount_minor": 100 });
             asha.move_by("wages of May", "/v1/payments", &body)
@@ -162,7 +164,7 @@ async fn a_key_pays_one_person_and_a_closed_account_gets_nothing() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn whoever_tries_more_gets_nothing() {
+async fn invalid_payments_unauthorised_reads_and_password_guessing_are_rejected() {
     let dir = tempfile::tempdir().unwrap();
     let (gateway, people) = Running::start_for_people(&init(&dir.path().join("bank"))).await;
     let asked = gateway.with(move |bank| {
@@ -173,7 +175,8 @@ async fn whoever_tries_more_gets_nothing() {
             let (got, problem) = pay(&ravi, body.clone());
             assert_eq!(got, status, "{body}: {problem}");
         };
-        // Somebody else's money, sums that are none, payees whom nobody knows.
+        // Paying from another customer's account, an invalid amount or an unknown payee is
+        // rejected.
         refused(json!({ "from": from, "to": to, "amount_minor": 1 }), 404);
         for amount in [json!(-1), json!(1.5), json!("1"), json!(null), json!(1e30)] {
             refused(json!({ "to": from, "amount_minor": amount }), 422);
@@ -188,11 +191,11 @@ async fn whoever_tries_more_gets_nothing() {
             ravi.post("/v1/payments", &json!({ "to": from, "amount_minor": 1 })).1["code"],
             "no-key"
         );
-        // A tier bounds one payment: 10,000 for the first.
+        // The customer's verification tier limits each payment: 10,000 for tier 1.
         let much = pay(&asha, json!({ "to": to, "amount_minor": 1_000_001 }));
         assert_eq!(much.1["code"], "tier");
 
-        // Nobody reads what is none of theirs, nor uses what is the staff's.
+        // Customers can neither read other customers' data nor use the staff API.
         let (_, paid) = pay(&asha, json!({ "to": to, "amount_minor": 5 }));
         let (eve, _) = customer(bank, &people, "=Eve", "+91 98765 43212", 0);
         let path = format!("/v1/payments/{}", paid["id"].as_str().unwrap());
@@ -201,11 +204,12 @@ async fn whoever_tries_more_gets_nothing() {
         let staff = bank.with_token("");
         assert_eq!(staff.get("/v1/accounts").0, 401);
         assert_eq!(people.get("/v1/accounts").0, 401);
-        // An address book is not to be copied.
+        // Payee look-ups are rate limited, to prevent enumeration of customers.
         let looked = exhaust(30, |n| eve.get(&format!("/v1/payees/98765%20{n:05}")));
         assert_eq!(looked[0], 404);
 
-        // A number that is known says nothing to whoever applies by it; and whoever was ended is out at once.
+        // Signing up with a registered phone number reveals nothing, and revoking a login takes
+        // effect at once.
         let again = json!({ "name": "Eve", "phone": "+91 98765 43210", "currency": "INR" });
         assert_eq!(people.post("/v1/customers", &again).0, 200);
         assert_eq!(bank.read("/v1/holders")["holders"], json!([]));
@@ -214,7 +218,7 @@ async fn whoever_tries_more_gets_nothing() {
             people.post("/v1/logins", &body)
         };
         assert_eq!((log_in(PASSWORD).0, log_in("wrong horse battery").0), (200, 401));
-        // Five wrong ones lock the number, however it is written.
+        // Five wrong passwords lock the phone number, however it is formatted.
         let guess = |phone: &str| {
             people.post("/v1/logins", &json!({ "phone": phone, "password": "one of many" }))
         };
@@ -222,7 +226,7 @@ async fn whoever_tries_more_gets_nothing() {
             assert_eq!(guess(phone).1["code"], "no-login");
         }
         assert_eq!([0; 2].map(|_| guess("098765-43211").1["code"].clone()), ["no-login", "locked"]);
-        // With a link from the bank the owner is let in again.
+        // A password reset link from the bank unlocks the login.
         let ravis = bank.read("/v1/holders?phone=98765%2043211")["holders"][0]["holder"].clone();
         let link = bank.ok(&format!("/v1/holders/{}/link", ravis.as_str().unwrap()), &json!({}));
         let secret = link["url"].as_str().unwrap().split_once("#set=").unwrap().1;
@@ -233,7 +237,7 @@ async fn whoever_tries_more_gets_nothing() {
         let path = format!("/v1/holders/{}/end", holder["holder"].as_str().unwrap());
         assert_eq!(bank.ok(&path, &json!({}))["state"], "ended");
         assert_eq!(log_in(PASSWORD).0, 401);
-        // Number and account can be used again, by whoever the bank says.
+        // After the revocation, staff can assign the phone number and the account to another login.
         let add = |phone: &str| {
             let body = json!({ "account": from, "phone": phone, "tier": 1, "same_person": true });
             bank.post("/v1/holders", &body)
@@ -244,7 +248,7 @@ async fn whoever_tries_more_gets_nothing() {
         assert_eq!(add("+91 98765 43210").0, 409, "it is Ravi's");
         assert_eq!(bank.read(&format!("/v1/holders?account={from}"))["holders"][0]["name"], "Ravi");
         assert_eq!(bank.read("/v1/holders?phone=98765%2043210")["holders"], json!([]));
-        // That was a mistake, after all.
+        // Staff undo the assignment by detaching the account from that login.
         let release = format!("/v1/holders/{}/release", ravis.as_str().unwrap());
         let released = bank.ok(&release, &json!({ "account": from }));
         assert_eq!(released["accounts"], json!([to]));
@@ -259,7 +263,7 @@ async fn whoever_tries_more_gets_nothing() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn a_device_logs_in_by_its_key() {
+async fn device_logs_in_with_its_signing_key() {
     let dir = tempfile::tempdir().unwrap();
     let (gateway, people) = Running::start_for_people(&init(&dir.path().join("bank"))).await;
     let asked = gateway.with(move |bank| {
@@ -277,7 +281,7 @@ async fn a_device_logs_in_by_its_key() {
         let (status, login) = log_in(people.base(), "login");
         assert_eq!(status, 200, "{login}");
         let asha = people.with_token(login["token"].as_str().unwrap());
-        // What can be paid online and what is set aside for the phone, in one view.
+        // One response shows both the online balance and the funds reserved for offline payments.
         let own = &asha.read("/v1/accounts")["accounts"][0];
         assert_eq!((&own["balance_minor"], &own["offline_minor"]), (&json!(6_000), &json!(4_000)));
         let (status, paid) =
@@ -290,7 +294,7 @@ async fn a_device_logs_in_by_its_key() {
     gateway.stop().await;
 }
 
-/// What a phone of `payee` asks for.
+/// Builds the payment request that the phone of `payee` would create.
 fn asked(payee: &Person, network: &str, amount: Option<u64>, expires: u32) -> PaymentRequest {
     PaymentRequest {
         version: REQUEST_VERSION,
@@ -306,13 +310,13 @@ fn asked(payee: &Person, network: &str, amount: Option<u64>, expires: u32) -> Pa
     }
 }
 
-/// What it shows.
+/// Returns a message that contains the payee's payment request as a link.
 pub fn code(payee: &Person, network: &str, amount: Option<u64>, expires: u32) -> String {
     format!("Here: https://pay.example/#{}", asked(payee, network, amount, expires).to_uri())
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn a_payee_is_meant_by_a_code_or_by_a_name_of_ones_own() {
+async fn payee_is_resolved_from_payment_code_or_contact_name() {
     let dir = tempfile::tempdir().unwrap();
     let (gateway, people) = Running::start_for_people(&init(&dir.path().join("bank"))).await;
     let asked = gateway.with(move |bank| {
@@ -348,9 +352,9 @@ async fn a_payee_is_meant_by_a_code_or_by_a_name_of_ones_own() {
         let (status, paid) = pay("b", &asks(Some(700)), 700);
         assert_eq!((status, &paid["to"], &paid["memo"]), (200, &json!(to), &json!("चाय")));
         assert_eq!(pay("c", &asks(Some(700)), 70).1["code"], "other-amount");
-        // One sale is paid once; a code on the wall takes many payments.
+        // A code for one sale is paid once, whereas a reusable code accepts many payments.
         assert_eq!(pay("another", &asks(Some(700)), 700), (status, paid.clone()));
-        // Whoever missed the answer gets it, also once the code is over.
+        // A retry gets the original response, even after the code has expired.
         assert_eq!(pay("b", &code(&shop, &network, Some(700), 77), 700), (status, paid));
         let wall = code(&shop, &network, None, until + 2 * 86_400);
         assert_eq!([pay("c", &wall, 35).0, pay("d", &wall, 35).0], [200, 200]);
@@ -360,7 +364,7 @@ async fn a_payee_is_meant_by_a_code_or_by_a_name_of_ones_own() {
         assert_eq!(pay("g", &elsewhere, 70).1["code"], "other-bank");
         assert_eq!(balance(bank, &to), 500 + 100 + 700 + 70);
 
-        // The phone reads who it was.
+        // The phone's account history shows the payee's name.
         let told = ask("/v1/account", None);
         let line = &told["lines"][0];
         assert_eq!((&line["what"], &line["name"]), (&json!("counter"), &json!("Ravi's Tea")));
@@ -371,7 +375,7 @@ async fn a_payee_is_meant_by_a_code_or_by_a_name_of_ones_own() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn nobody_copies_an_address_book() {
+async fn payee_lookups_are_rate_limited_per_customer() {
     let dir = tempfile::tempdir().unwrap();
     let (gateway, people) = Running::start_for_people(&init(&dir.path().join("bank"))).await;
     let asked = gateway.with(move |bank| {
@@ -387,7 +391,7 @@ async fn nobody_copies_an_address_book() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn a_code_that_a_phone_has_paid_or_taken_back_is_not_paid_online() {
+async fn cancelled_or_offline_paid_request_cannot_be_paid_online() {
     let dir = tempfile::tempdir().unwrap();
     let (gateway, people) = Running::start_for_people(&init(&dir.path().join("bank"))).await;
     let asked = gateway.with(move |bank| {
@@ -422,7 +426,7 @@ async fn a_code_that_a_phone_has_paid_or_taken_back_is_not_paid_online() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn a_note_goes_with_the_payment_that_was_refused() {
+async fn memo_of_refused_payment_is_discarded() {
     let dir = tempfile::tempdir().unwrap();
     let (gateway, people) = Running::start_for_people(&init(&dir.path().join("bank"))).await;
     let asked = gateway.with(move |bank| {
@@ -436,18 +440,18 @@ async fn a_note_goes_with_the_payment_that_was_refused() {
             let body = json!({ "to": to, "amount_minor": minor, "memo": memo });
             api.move_by("key", "/v1/payments", &body).1
         };
-        // Whoever writes another sum into a code has not paid it.
+        // Paying a forged code with a different amount does not mark the real code as paid.
         let forged = self::code(&shop, &network, Some(1), u32::try_from(at).unwrap() + 600);
         assert_eq!(pay(&poor, &forged, 1, "")["amount_minor"], 1);
-        // Two try to pay one code, and only one of them can.
+        // Two customers try to pay one code, but only one has the funds.
         assert_eq!(pay(&poor, &code, 700, "hers")["code"], "funds");
         let (_, paid) = kiran.move_by("a", "/v1/payments", &json!({ "to": code, "amount_minor": 700 }));
         assert_eq!(paid["memo"], "चाय", "{paid}");
-        // The same person tries again with less, and another note.
+        // After a refusal, the payer retries with a smaller amount and a different memo.
         let phone = "+91 98765 43210";
         assert_eq!(pay(&kiran, phone, 90_000, "rent")["code"], "funds");
         assert_eq!(pay(&kiran, phone, 900, "a part of the rent")["amount_minor"], 900);
-        // So does the staff.
+        // Staff likewise retry a refused withdrawal with a different amount and memo.
         let mut cash = json!({
             "kind": "withdraw", "account": own, "amount_minor": 90_000, "reference": "77".repeat(16),
             "memo": "all", "slip": "1",
@@ -472,12 +476,12 @@ async fn a_note_goes_with_the_payment_that_was_refused() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn the_address_for_people_refuses_as_the_operators_does() {
+async fn public_and_admin_apis_return_same_error_format() {
     let dir = tempfile::tempdir().unwrap();
     let (gateway, people) = Running::start_for_people(&init(&dir.path().join("bank"))).await;
     let asked = gateway.with(move |bank| {
         for api in [bank, &people] {
-            // What is refused is a problem, which the client checks.
+            // The test client asserts that each error response is a problem document.
             let [unused, unknown] = ["/v1/logins", "/v2"].map(|path| api.get(path).0);
             assert_eq!((unused, unknown), (405, 404));
             let refused = ureq::get(format!("{}/v1/accounts", api.base()))
@@ -495,7 +499,7 @@ async fn the_address_for_people_refuses_as_the_operators_does() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn whoever_the_bank_renames_is_greeted_by_the_new_name() {
+async fn renaming_main_account_updates_customer_profile_name() {
     let dir = tempfile::tempdir().unwrap();
     let (gateway, people) = Running::start_for_people(&init(&dir.path().join("bank"))).await;
     let asked = gateway.with(move |bank| {
@@ -505,7 +509,7 @@ async fn whoever_the_bank_renames_is_greeted_by_the_new_name() {
         let holder = bank.read("/v1/holders?phone=98765%2043210")["holders"][0].clone();
         assert_eq!(holder["name"], "Asha Devi", "the staff reads the same one");
 
-        // Another account may be called otherwise.
+        // Renaming a second account does not change the customer's own name.
         let shop = bank.ok("/v1/accounts", &json!({ "name": "Asha's stall", "currency": "INR" }));
         let shop = shop["account"].as_str().unwrap();
         let add =
@@ -519,7 +523,7 @@ async fn whoever_the_bank_renames_is_greeted_by_the_new_name() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn whoever_pays_gives_the_whole_phone_number() {
+async fn partial_phone_number_matches_no_payee() {
     let dir = tempfile::tempdir().unwrap();
     let (gateway, people) = Running::start_for_people(&init(&dir.path().join("bank"))).await;
     let asked = gateway.with(move |bank| {
@@ -539,7 +543,7 @@ async fn whoever_pays_gives_the_whole_phone_number() {
             assert_eq!(asha.post("/v1/contacts", &contact).1["code"], "no-payee", "{part}");
         }
         assert_eq!(balance(bank, &to), 0);
-        // Whoever looks is counted, and somebody else goes on.
+        // Look-ups are rate limited per customer, so continue as another customer.
         let (meera, _) = customer(bank, &people, "Meera", "+91 98765 43212", 100_000);
         let whole =
             ["98765 43211", "098765 43211", "+91 98765-43211", "91 98765 43211", "00919876543211"];
@@ -550,10 +554,10 @@ async fn whoever_pays_gives_the_whole_phone_number() {
             }
         }
         assert_eq!(balance(bank, &to), 500);
-        // The page writes times by the bank's clock.
+        // The portal gets the bank's time zone for displaying times.
         assert_eq!(meera.read("/v1/me")["time_zone"], bank.read("/v1/days")["time_zone"]);
         assert_ne!(meera.read("/v1/me")["customer"], asha.read("/v1/me")["customer"]);
-        // The staff finds people by less.
+        // Staff can search by a partial phone number.
         assert_eq!(bank.read("/v1/holders?phone=765%2043211")["holders"][0]["name"], "Ravi");
     });
     asked.await;

@@ -1,5 +1,5 @@
-//! More at once than the gateway takes: whoever is let in is answered, whoever is not is told to
-//! come again, and what was answered is in the books, once. Whoever says nothing is in nobody's way.
+//! Overload: every admitted request gets a response and is recorded in the journal once, other
+//! requests are told to retry, and idle connections block nobody.
 
 use crate::command_line::{self, Process, connect, json};
 use crate::gateway::{Running, audited, balance, init, open, until};
@@ -25,13 +25,14 @@ use std::sync::Arc;
 use tokio::sync::mpsc;
 use tokio::task::JoinSet;
 
-/// Requests at once: more than wait for the bank's thread.
+/// Number of concurrent requests, which exceeds the capacity of the bank task's queue.
 const REQUESTS: usize = 600;
 const PAYERS: u8 = 5;
-/// Bytes of the largest submission over HTTP, and how many of those are in progress at once.
+/// Maximum size of an HTTP submission, in bytes. `PLACES` is how many of that size may be in
+/// progress at once.
 const LARGEST: usize = 4 << 20;
 const PLACES: usize = 16;
-/// Connections that say nothing: more than the files that a service may open at first.
+/// Number of idle connections, which exceeds a service's initial limit of open files.
 const SILENT: usize = 1_100;
 
 pub async fn enrol(bank: &BankHandle, seed: u8, device: &Person) {
@@ -50,7 +51,7 @@ pub async fn enrol(bank: &BankHandle, seed: u8, device: &Person) {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn everybody_is_answered_and_everything_answered_is_in_the_books() {
+async fn concurrent_submissions_are_all_answered_and_persisted() {
     crate::gateway::keep_in_directory();
     let dir = tempfile::tempdir().unwrap();
     let home = init(&dir.path().join("bank"));
@@ -87,7 +88,7 @@ async fn everybody_is_answered_and_everything_answered_is_in_the_books() {
         ];
         let client = async move { bank.handle(inputs).await.unwrap() };
         if at % 10 == 9 {
-            // Somebody who does not wait for the answer.
+            // Simulate a client that does not wait for the response.
             drop(tokio::spawn(client));
         } else {
             clients.spawn(client);
@@ -113,12 +114,12 @@ async fn everybody_is_answered_and_everything_answered_is_in_the_books() {
         answered += 1;
     }
     assert_eq!(answered, REQUESTS - REQUESTS / 10);
-    // Nobody has enrolled the payee.
+    // The payee is not enrolled, so the money goes to a suspense account.
     let (paid_to, inr) = (Account::Suspense(payee.author), Currency::new("INR").unwrap());
     let held = loop {
         let paid = move |bank: &Bank| (bank.books().balance(paid_to, inr), bank.journal_head());
         let held = bank.ask(paid).await.unwrap();
-        // Those who did not wait may come last.
+        // Requests whose clients did not wait may be processed last.
         if held.0 == 4 * REQUESTS as i128 {
             break held;
         }
@@ -134,7 +135,7 @@ async fn everybody_is_answered_and_everything_answered_is_in_the_books() {
     assert_eq!((audited.report.settled, audited.findings), (4 * REQUESTS as u64, vec![]));
 }
 
-/// The largest submission: an item, and nonsense.
+/// Builds a submission of the maximum size from `item` and garbage padding.
 fn largest(item: &[u8]) -> Vec<u8> {
     let nonsense = vec![0; 15_000];
     let encode = |last: usize| {
@@ -146,7 +147,7 @@ fn largest(item: &[u8]) -> Vec<u8> {
     encode(last)
 }
 
-/// A submission whose body does not come yet.
+/// Sends the HTTP headers of a submission, but not yet its body.
 fn begin(address: &str, body: &[u8]) -> TcpStream {
     let mut stream = TcpStream::connect(address).unwrap();
     let length = body.len();
@@ -158,7 +159,7 @@ fn begin(address: &str, body: &[u8]) -> TcpStream {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn a_full_gateway_says_so_and_loses_nothing() {
+async fn overloaded_gateway_returns_503_and_loses_no_payments() {
     crate::gateway::keep_in_directory();
     let dir = tempfile::tempdir().unwrap();
     let home = init(&dir.path().join("bank"));
@@ -184,7 +185,8 @@ async fn a_full_gateway_says_so_and_loses_nothing() {
             let (begun, mut answered) = (waiting.len() as u64, 0);
             for (mut stream, body) in waiting {
                 let mut answer = String::new();
-                // Who came while the late one had the last place is gone already.
+                // A submission that arrived while the probe request held the last slot has already
+                // been rejected.
                 let given =
                     stream.write_all(&body).and_then(|()| stream.read_to_string(&mut answer));
                 if given.is_ok() && answer.starts_with("HTTP/1.1 200") {
@@ -205,8 +207,8 @@ async fn a_full_gateway_says_so_and_loses_nothing() {
 }
 
 #[test]
-fn many_silent_connections_keep_nobody_out() {
-    // This test holds the other end of each.
+fn many_idle_connections_do_not_block_other_clients() {
+    // This process holds the client end of every connection, so it needs a high file limit too.
     assert!(open_files() > 3 * SILENT as u64, "too few files for this test");
     let parent = tempfile::tempdir().unwrap();
     let dir = parent.path().join("bank");
@@ -218,7 +220,8 @@ fn many_silent_connections_keep_nobody_out() {
     let silent = places.map(|place| {
         (0..SILENT).map(|_| TcpStream::connect(place).unwrap()).collect::<Vec<TcpStream>>()
     });
-    // A command comes after all of them, and opens files besides.
+    // A command must still succeed behind the idle connections, although it needs more file
+    // descriptors.
     json(&dir, &["account", "open", "Asha", "--currency", "INR"]);
     drop(silent);
     audited(&api);

@@ -1,5 +1,5 @@
-//! The Grafana dashboard asks only for metrics and labels that a running gateway has, and a real Prometheus answers
-//! each of its queries.
+//! Checks that the Grafana dashboard uses only metrics and labels that a running gateway exports,
+//! and that a real Prometheus answers each query.
 
 use crate::client::Api;
 use crate::command_line::{Process, connect, json, unused};
@@ -41,7 +41,8 @@ fn queries() -> Vec<Query> {
     queries
 }
 
-/// Starts a sandbox in `temporary` that has series of every metric. Returns it with its data directory.
+/// Starts a sandbox gateway in `temporary` and waits until it exports every metric. Returns the
+/// process and its data directory.
 fn sandbox(temporary: &Path) -> (Process, PathBuf) {
     let mut command = Command::new(env!("CARGO_BIN_EXE_hundi-gateway"));
     command.args(["sandbox", "--json", "--public", "127.0.0.1:0"]).env("TMPDIR", temporary);
@@ -52,7 +53,7 @@ fn sandbox(temporary: &Path) -> (Process, PathBuf) {
     let ready: Value = serde_json::from_str(&line).unwrap();
     let dir = PathBuf::from(ready["dir"].as_str().unwrap());
     json(&dir, &["operate", "provision", "100", "--currency", "INR"]);
-    // Background jobs fill these in.
+    // These two metrics appear only after background jobs have run.
     let (api, late) = (connect(&dir), ["hundi_gateway_rail_down", "hundi_gateway_disk_free_bytes"]);
     wait_for("the first readings", || {
         let scrape = scrape(&api);
@@ -61,7 +62,7 @@ fn sandbox(temporary: &Path) -> (Process, PathBuf) {
     (process, dir)
 }
 
-/// Splits `a="x",b=~"y"` into names with their operators, and values.
+/// Splits PromQL label matchers such as `a="x",b=~"y"` into pairs of name with operator, and value.
 fn matchers(text: &str) -> impl Iterator<Item = (&str, &str)> {
     let parts: Vec<&str> = text.split('"').collect();
     let pairs: Vec<_> =
@@ -121,7 +122,7 @@ fn check(scrape: &Scrape, expression: &str, legend: &str) -> Result<(), String> 
 }
 
 #[test]
-fn every_metric_and_label_of_the_dashboard_is_in_a_scrape() {
+fn gateway_exports_every_metric_and_label_used_by_dashboard() {
     let temporary = tempfile::tempdir().unwrap();
     let (_sandbox, dir) = sandbox(temporary.path());
     let scrape = scrape(&connect(&dir));

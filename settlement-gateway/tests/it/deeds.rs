@@ -1,4 +1,4 @@
-//! What only commands did before, done from the desk.
+//! Operator commands performed from the back office, as change requests.
 
 use crate::desk::{agree, deed, member};
 use crate::gateway::{Running, audited, init, open};
@@ -6,7 +6,7 @@ use hundi_node::container;
 use serde_json::json;
 
 #[tokio::test(flavor = "multi_thread")]
-async fn what_a_command_does_at_the_books_a_deed_does() {
+async fn operator_commands_are_available_as_change_requests() {
     let dir = tempfile::tempdir().unwrap();
     let gateway = Running::start(&init(&dir.path().join("bank"))).await;
     let asked = gateway.with(|api| {
@@ -16,13 +16,14 @@ async fn what_a_command_does_at_the_books_a_deed_does() {
             .map(|(login, role)| member(api, login, role));
         assert_eq!(sita.read("/v1/promises")["currencies"], json!({ "INR": 5_500 }));
 
-        // Who belongs together.
+        // Link two related accounts.
         let link = format!("/v1/accounts/{account}/links");
         let linked = deed(&sita, &link, json!({ "account": other }), "one family");
         assert_eq!((&linked["state"], &linked["name"]), (&json!("done"), &json!("Asha")));
         assert_eq!(sita.read(&format!("/v1/accounts/{other}"))["links"], json!([account]));
 
-        // A bearer grant is money that leaves the account: above the threshold it takes two, in parts, too.
+        // A bearer grant takes money out of the account, so above the threshold it needs a second
+        // approver, even when split up.
         let voucher = |minor: u64| {
             let author = asha.author.to_string();
             let body = json!({ "account": account, "author": author, "limit_minor": minor, "bearer": true });
@@ -33,13 +34,14 @@ async fn what_a_command_does_at_the_books_a_deed_does() {
         assert_eq!(voucher(600_001)["state"], "waits", "12,000.01 in all");
         assert_eq!(sita.read("/v1/promises")["currencies"]["INR"], 605_500);
 
-        // Everybody's names leave the bank with an admin, who says why.
+        // Exporting all customer names needs a reason and an admin's approval.
         let export = deed(&clerk, "/v1/accounts/export", json!({}), "end of the day");
         assert_eq!(export["state"], "waits");
         let (_, agreed) = agree(&anil, &export);
         assert_eq!(agreed["answer"], json!({ "accounts": 2 }), "{agreed}");
 
-        // A phone's file: read, then handed in, and by nobody twice.
+        // A file of payments from a phone is previewed, then imported. A second import changes
+        // nothing.
         let made = [100, 200].map(|minor| asha.pay(&ravi, minor));
         let items = made.each_ref().map(|made| &*made.item);
         let file = container::encode(items).unwrap();
@@ -53,7 +55,7 @@ async fn what_a_command_does_at_the_books_a_deed_does() {
         let (_, cut) = clerk.upload("/v1/entries/read", &file[..file.len() - 40]);
         assert_eq!((&cut["whole"], &cut["items"]), (&json!(false), &json!(1)), "{cut}");
 
-        // A stopped phone promises nothing any more.
+        // A frozen phone no longer counts towards the bank's offline exposure.
         deed(&clerk, "/v1/freezes", json!({ "author": asha.author.to_string(), "reason": "lost" }), "lost");
         assert_eq!(sita.read("/v1/promises")["currencies"]["INR"], 500);
 

@@ -1,5 +1,5 @@
-//! What is shipped beside the program does what it says: every alert has an entry that says what to do,
-//! about metrics that exist. The unit for systemd is tested with an HSM, in `softhsm.rs`.
+//! Checks the deployment files: every Prometheus alert has a runbook entry and uses existing
+//! metrics. The systemd unit is tested with an HSM, in `softhsm.rs`.
 
 use hundi_gateway::config::rails::Rails;
 use std::collections::BTreeSet;
@@ -13,7 +13,7 @@ pub fn docs(name: &str) -> String {
 }
 
 #[test]
-fn every_alert_has_an_entry_and_is_about_metrics_that_exist() {
+fn every_prometheus_alert_has_runbook_entry_and_uses_known_metrics() {
     let (rules, guide) = (docs("deploy/alerts.yml"), docs("operating/monitoring.md"));
     let named = |text: &str, before: &str| -> BTreeSet<String> {
         text.lines()
@@ -45,7 +45,7 @@ fn every_alert_has_an_entry_and_is_about_metrics_that_exist() {
 }
 
 #[test]
-fn the_example_rails_file_is_valid() {
+fn example_payment_rails_configuration_is_valid() {
     let (dir, example) = (tempfile::tempdir().unwrap(), docs("deploy/rails.toml"));
     for name in example.split('"').filter(|it| it.ends_with(".key")) {
         let path = dir.path().join(name);

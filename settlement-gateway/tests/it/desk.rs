@@ -1,4 +1,4 @@
-//! The desk: who logs in, who may do what, and what two people do together.
+//! The back office: staff login, roles and two-person approval.
 
 mod account_numbers;
 mod again;
@@ -18,7 +18,8 @@ use std::thread;
 
 const PASSWORD: &str = "correct horse battery";
 
-/// Somebody who works at the desk: added by whoever has the machine, and logged in by the link.
+/// Adds a staff member with the operator's token, sets their password and returns their logged-in
+/// client.
 pub fn member(api: &Api, login: &str, role: &str) -> Api {
     let added = api.ok("/v1/staff", &json!({ "login": login, "name": login, "role": role }));
     let secret = added["url"].as_str().unwrap().split_once("#set=").unwrap().1.to_owned();
@@ -39,7 +40,7 @@ pub(crate) fn agree(api: &Api, deed: &Value) -> (u16, Value) {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn staff_log_in_and_out_and_guessing_ends() {
+async fn staff_log_in_and_out_and_wrong_passwords_lock_login() {
     let dir = tempfile::tempdir().unwrap();
     let gateway = Running::start(&init(&dir.path().join("bank"))).await;
     let asked = gateway.with(|api| {
@@ -56,7 +57,8 @@ async fn staff_log_in_and_out_and_guessing_ends() {
         second.ok("/v1/logins/end", &json!({ "everywhere": true }));
         assert_eq!(second.get("/v1/me").0, 401);
 
-        // A name that nobody has is refused like a wrong password, and both are locked after five.
+        // An unknown login gets the same error as a wrong password, and both are locked after five
+        // attempts.
         for login in ["meera", "nobody"] {
             for _ in 0..5 {
                 let (status, problem) = log_in(login, "wrong horse battery");
@@ -64,7 +66,7 @@ async fn staff_log_in_and_out_and_guessing_ends() {
             }
             assert_eq!(log_in(login, PASSWORD).1["code"], "locked", "{login}");
         }
-        // A colleague gives a link, which lets her in at once; then she leaves.
+        // A password reset link unlocks the login at once. The staff member is then revoked.
         let link = api.ok("/v1/staff/meera/link", &json!({}));
         let secret = link["url"].as_str().unwrap().split_once("#set=").unwrap().1;
         let short = json!({ "secret": secret, "password": "short" });
@@ -82,7 +84,7 @@ async fn staff_log_in_and_out_and_guessing_ends() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn a_deed_has_a_reason_is_done_once_and_large_ones_take_two() {
+async fn change_requests_need_reason_and_large_ones_need_second_approver() {
     let dir = tempfile::tempdir().unwrap();
     let gateway = Running::start(&init(&dir.path().join("bank"))).await;
     let asked = gateway.with(|api| {
@@ -92,24 +94,25 @@ async fn a_deed_has_a_reason_is_done_once_and_large_ones_take_two() {
                 .map(|(login, role)| member(api, login, role));
         let fund = format!("/v1/accounts/{account}/fund");
 
-        // Nothing changes without a deed, and no deed is without a reason.
+        // Staff can change data only through a change request, which must give a reason.
         assert_eq!(ravi.post(&fund, &json!({ "amount_minor": 1 })).0, 403);
         let unsaid = json!({ "path": fund, "body": { "amount_minor": 1 }, "reason": " " });
         assert_eq!(ravi.post("/v1/deeds", &unsaid).1["code"], "no-reason");
         assert_eq!(meera.get("/v1/accounts/export").0, 403, "everybody's names");
         assert_eq!(ravi.get("/v1/backup").0, 403, "and what logins are checked by");
 
-        // A small sum: one person, and a second click does nothing.
+        // A small amount needs no second approver, and a double click has no further effect.
         let small = json!({ "amount_minor": 500 });
         let first = deed(&ravi, &fund, small.clone(), "slip 118");
         assert_eq!((&first["state"], &first["name"]), (&json!("done"), &json!("Asha")), "{first}");
         assert_eq!(deed(&ravi, &fund, small.clone(), "slip 118")["id"], first["id"]);
         assert_eq!(balance(api, &account), 5_500);
-        // The books name the deed.
+        // The statement line refers to the change request.
         let statement = api.read(&format!("/v1/accounts/{account}/statement?limit=1"));
         assert_eq!(statement["lines"][0]["of"], first["id"]);
 
-        // Whose role is too small proposes; a refusal is said as it is.
+        // A request beyond the staff member's role waits for approval, and a refused request
+        // reports its cause.
         let proposed = deed(&meera, &fund, small, "slip 119");
         assert_eq!(proposed["state"], "waits");
         assert_eq!(agree(&meera, &proposed).1["code"], "own-deed");
@@ -124,7 +127,7 @@ async fn a_deed_has_a_reason_is_done_once_and_large_ones_take_two() {
             "{refused}"
         );
 
-        // 10,000.01 takes two, and nobody agrees with himself.
+        // 10,000.01 needs a second approver, who cannot be the requester.
         let large = deed(&ravi, &fund, json!({ "amount_minor": 1_000_001 }), "sale of land");
         assert_eq!(large["state"], "waits");
         assert_eq!(agree(&ravi, &large).0, 403);
@@ -135,19 +138,19 @@ async fn a_deed_has_a_reason_is_done_once_and_large_ones_take_two() {
         assert_eq!((&declined["state"], &declined["second"]), (&json!("declined"), &json!("sita")));
         assert_eq!(balance(api, &account), 6_000);
 
-        // What was refused and mended is tried anew, within the same minute, too.
+        // A refused request can be retried once its cause is fixed, even within the same minute.
         let take = json!({ "kind": "withdraw", "account": account, "amount_minor": 6_100 });
         assert_eq!(deed(&ravi, "/v1/operations", take.clone(), "all")["state"], "refused");
         api.ok(&fund, &json!({ "amount_minor": 100 }));
         assert_eq!(deed(&ravi, "/v1/operations", take.clone(), "all")["state"], "done");
         assert_eq!(balance(api, &account), 0);
-        // Whoever has asked by mistake takes it back.
+        // The requester can withdraw a mistaken change request.
         let mine = deed(&meera, &fund, json!({ "amount_minor": 7 }), "slip 121");
         let path = format!("/v1/deeds/{}/second", mine["id"].as_str().unwrap());
         let back = meera.ok(&path, &json!({ "agree": false, "reason": "wrong customer" }));
         assert_eq!(back["state"], "declined");
 
-        // New staff is made by two admins, or by whoever has the machine; its link is kept nowhere.
+        // Adding staff needs two admins or the operator's token. The password link is not stored.
         let anil = member(api, "anil", "admin");
         assert_eq!(ravi.get("/v1/records").0, 403, "they are for machines");
         assert!(!anil.download("/v1/records").is_empty());
@@ -168,7 +171,7 @@ async fn a_deed_has_a_reason_is_done_once_and_large_ones_take_two() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn a_large_sum_takes_two_in_parts_too() {
+async fn splitting_large_amount_does_not_avoid_second_approver() {
     let dir = tempfile::tempdir().unwrap();
     let gateway = Running::start(&init(&dir.path().join("bank"))).await;
     let asked = gateway.with(|api| {
@@ -184,10 +187,10 @@ async fn a_large_sum_takes_two_in_parts_too() {
         assert_eq!(second["state"], "waits", "10,000.01 in all");
         assert_eq!(fund(&eve, &asha, 400_000, "3")["state"], "done");
         assert_eq!(fund(&sita, &asha, 600_000, "4")["state"], "done", "her first one today");
-        // What a colleague has agreed to does not count.
+        // Amounts that a colleague has approved do not count towards the daily total.
         assert_eq!(agree(&sita, &second).1["state"], "done");
 
-        // From many customers to one's own account, at once.
+        // Concurrent transfers to a staff member's own account add up towards the threshold.
         let transfer = |minor: u64| {
             let body =
                 json!({ "kind": "transfer", "account": asha, "to": own, "amount_minor": minor });
@@ -201,7 +204,8 @@ async fn a_large_sum_takes_two_in_parts_too() {
         assert!(states.iter().filter(|state| **state == "done").count() <= 1, "{states:?}");
         assert!(balance(api, &own) < 400_000);
 
-        // Nor does it help to write that account in another way, or to name one that the operation does not use.
+        // The threshold cannot be evaded by spelling the account ID differently, or by naming an
+        // account that the operation does not use.
         let ravi = member(api, "ravi", "reviewer");
         let parts = [(13, own.clone()), (14, format!("\u{200b}{}", own.to_uppercase()))];
         let states = parts.map(|(key, to)| {
@@ -252,7 +256,7 @@ async fn accounts_are_renamed_labelled_found_and_closed() {
         let (status, problem) = api.post(&format!("{empty}/fund"), &json!({ "amount_minor": 1 }));
         assert_eq!(status, 409, "{problem}");
 
-        // What is set aside for guarantees can be taken back.
+        // Money set aside to cover double-spend losses can be withdrawn again.
         let pool = |kind: &str, minor: u64| {
             json!({ "kind": kind, "currency": "INR", "amount_minor": minor })
         };
@@ -266,7 +270,7 @@ async fn accounts_are_renamed_labelled_found_and_closed() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn customers_are_found_as_they_were_heard_and_by_their_phones() {
+async fn customer_search_matches_similar_names_and_phone_numbers() {
     let dir = tempfile::tempdir().unwrap();
     let (gateway, people) = Running::start_for_people(&init(&dir.path().join("bank"))).await;
     let asked = gateway.with(move |bank| {
@@ -281,24 +285,24 @@ async fn customers_are_found_as_they_were_heard_and_by_their_phones() {
             let names = found["accounts"].as_array().unwrap().iter();
             names.map(|it| it["name"].as_str().unwrap().to_owned()).collect()
         };
-        // What was typed comes first. Programs that ask for no more get no more.
+        // Exact matches come first, and similar names are returned only with `similar=true`.
         assert_eq!(found("laxmi", true), ["Laxmi Stores", "Lakshmi Devi"]);
         assert_eq!(found("laxmi", false), ["Laxmi Stores"]);
         assert_eq!(found("lakshmi", true), ["Lakshmi Devi", "Laxmi Stores"]);
         assert_eq!(found("jose alvares", true), ["José Álvarez"]);
         assert_eq!(found("rawi", true), ["Ravi"]);
         assert_eq!(found("43212", true), ["José Álvarez"]);
-        // Whoever calls says a name and the end of the number.
+        // A search can combine a name with the last digits of the phone number.
         assert_eq!(found("lakshmi 43210", true), ["Lakshmi Devi"]);
         assert_eq!(found("laxmi 4321 0", true), ["Lakshmi Devi"]);
         assert_eq!(found("43211 lakshmi", true), ["Laxmi Stores"]);
         assert_eq!(found("ravi 43210", true), [""; 0]);
         assert_eq!(found("nobody", true), [""; 0]);
-        // As it stands on paper, in groups.
+        // An account ID is found when typed in groups, as it is printed.
         let in_groups = format!("{} {}", &accounts[3][..4], &accounts[3][4..]);
         assert_eq!(found(&in_groups, false), ["Ravi"]);
 
-        // Some words are in the numbers of others.
+        // A name such as "facade" can also match another account's hexadecimal ID.
         for (name, number) in [("Zoe", "facade"), ("Facade", "fff")] {
             let reference = format!("{number:0<32}");
             let body = json!({ "name": name, "currency": "INR", "reference": reference });
@@ -318,7 +322,7 @@ async fn customers_are_found_as_they_were_heard_and_by_their_phones() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn a_statement_and_a_day_say_what_people_did() {
+async fn statement_and_daily_report_show_customer_payments() {
     let dir = tempfile::tempdir().unwrap();
     let gateway = Running::start(&init(&dir.path().join("bank"))).await;
     let asked = gateway.with(|api| {
@@ -334,7 +338,7 @@ async fn a_statement_and_a_day_say_what_people_did() {
         let (status, told) = statement(&from, "json");
         assert_eq!(status, 200, "{told}");
         let told = &told["accounts"][0];
-        // A limit moves nothing; a payment does when the bank has paid it.
+        // An offline limit adds no statement line; a payment adds one when it settles.
         let lines = told["lines"].as_array().unwrap().iter();
         let lines = lines.map(|line| {
             json!([line["kind"], line["other"], line["change_minor"], line["balance_minor"]])
@@ -366,7 +370,7 @@ async fn a_statement_and_a_day_say_what_people_did() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn a_statement_has_the_slip_and_the_note_of_cash_and_a_slip_is_found_again() {
+async fn cash_slip_number_appears_on_statement_and_is_searchable() {
     let dir = tempfile::tempdir().unwrap();
     let gateway = Running::start(&init(&dir.path().join("bank"))).await;
     let asked = gateway.with(|api| {

@@ -1,4 +1,5 @@
-//! Own devices at the counter: their owner names them, and stops a stolen one from any browser; whoever has found one does not.
+//! Device management in the customer portal: the owner can label devices and freeze a stolen one
+//! from any browser, but a thief cannot.
 
 use crate::client::Api;
 use crate::counter::{PASSWORD, customer};
@@ -7,7 +8,7 @@ use hundi_people::Person;
 use serde_json::{Value, json};
 use std::time::{SystemTime, UNIX_EPOCH};
 
-/// Lets whoever has an account log in by a password, too.
+/// Adds a password login to an existing account, and returns the logged-in client.
 pub fn with_password(bank: &Api, people: &Api, account: &str, phone: &str) -> Api {
     let holder = json!({ "account": account, "phone": phone, "tier": 1 });
     let link = bank.ok("/v1/holders", &holder);
@@ -17,7 +18,7 @@ pub fn with_password(bank: &Api, people: &Api, account: &str, phone: &str) -> Ap
     people.with_token(login["token"].as_str().unwrap())
 }
 
-/// Asks for something as a device does.
+/// Sends a request that is signed with the device's key.
 pub fn ask_by(people: &Api, device: &Person, path: &str, about: Option<&str>) -> (u16, Value) {
     let at = SystemTime::now().duration_since(UNIX_EPOCH).unwrap().as_secs();
     let signed = device.inquire(people.base(), about.unwrap_or_default(), at).to_string();
@@ -30,7 +31,7 @@ pub fn ask_by(people: &Api, device: &Person, path: &str, about: Option<&str>) ->
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn a_stolen_phone_is_stopped_from_any_browser_and_stops_no_other() {
+async fn owner_can_freeze_stolen_phone_but_thief_cannot_freeze_devices() {
     let dir = tempfile::tempdir().unwrap();
     let (gateway, people) = Running::start_for_people(&init(&dir.path().join("bank"))).await;
     let asked = gateway.with(move |bank| {
@@ -50,7 +51,7 @@ async fn a_stolen_phone_is_stopped_from_any_browser_and_stops_no_other() {
         assert!(!seen.to_string().contains("मेरा"), "it is nobody else's: {seen}");
         assert_eq!(asha.post(&path("label"), &json!({ "label": "a\nb" })).0, 400);
 
-        // Somebody else's device is none, whoever asks; and a guardian has no say here.
+        // Another customer's device is reported as not found, even to the owner's guardian.
         let holder = bank.read("/v1/holders?phone=98765%2043210")["holders"][0]["holder"].clone();
         let guard = format!("/v1/holders/{}/guard", holder.as_str().unwrap());
         bank.ok(&guard, &json!({ "phone": "98765 43211" }));
@@ -63,7 +64,8 @@ async fn a_stolen_phone_is_stopped_from_any_browser_and_stops_no_other() {
         let statement = format!("/v1/wards/{}/statements/{today}.json", holder.as_str().unwrap());
         assert_eq!(ravi.read(&statement)["accounts"][0]["account"], json!(account));
 
-        // Whoever has found the phone is logged in by it, and neither stops a device nor gets a login that lasts.
+        // A thief can log in with the phone's key, but cannot freeze or label devices or register a
+        // passkey.
         let log_in = || ask_by(&people, &stolen, "/v1/logins/device", Some("login"));
         let thief = people.with_token(log_in().1["token"].as_str().unwrap());
         assert_eq!(thief.read("/v1/devices")["devices"][0]["label"], "मेरा फ़ोन");
@@ -72,7 +74,8 @@ async fn a_stolen_phone_is_stopped_from_any_browser_and_stops_no_other() {
         }
         assert_eq!(thief.post("/v1/passkeys/challenge", &json!({})).1["code"], "no-password");
 
-        // The owner stops it, although the guardian has stopped payments, and all other logins end.
+        // The owner can freeze the device even though the guardian has blocked payments. All other
+        // sessions end.
         let stopped = freeze(&asha).1["devices"][0].clone();
         assert_eq!(stopped["frozen"], "lost", "{stopped}");
         assert!(stopped["frozen_at"].is_u64() && stopped["back_by"].is_u64(), "{stopped}");
@@ -88,7 +91,7 @@ async fn a_stolen_phone_is_stopped_from_any_browser_and_stops_no_other() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn labels_are_counted_and_a_thief_cannot_use_up_the_way_to_stop_a_phone() {
+async fn exhausting_label_rate_limit_does_not_block_device_freeze() {
     let dir = tempfile::tempdir().unwrap();
     let (gateway, people) = Running::start_for_people(&init(&dir.path().join("bank"))).await;
     let asked = gateway.with(move |bank| {

@@ -1,6 +1,6 @@
-//! The real program told to stop: it says that it is not ready, takes nothing more, works off what it
-//! took and ends; a second signal ends it at once; and a stranger who dribbles bytes keeps nobody
-//! waiting.
+//! Graceful shutdown of the real binary: it reports not ready, rejects new requests, finishes those
+//! in flight and exits. A second signal stops it at once, and a slow client cannot delay it
+//! indefinitely.
 
 use crate::client::Api;
 use crate::command_line::{Process, connect, init, json, unused};
@@ -16,7 +16,7 @@ use std::io::{Read, Write};
 use std::net::TcpStream;
 use std::path::Path;
 
-/// A submission of which one byte is missing, inside the gateway.
+/// An in-flight HTTP submission whose last byte is withheld.
 struct Held {
     stream: TcpStream,
     last: u8,
@@ -46,7 +46,7 @@ impl Held {
     }
 }
 
-/// A bank with a payer of its own.
+/// Starts a gateway process with a monitoring listener and one enrolled payer.
 fn bank(dir: &Path) -> (Process, Api, Api, Person) {
     init(dir);
     let monitoring = unused();
@@ -66,7 +66,7 @@ fn bank(dir: &Path) -> (Process, Api, Api, Person) {
     (process, api, monitoring, payer)
 }
 
-/// Waits until the gateway says that it drains.
+/// Waits until `/ready` returns 503, and returns the response body.
 fn drains(monitoring: &Api) -> Value {
     let deadline = std::time::Instant::now() + PATIENCE;
     loop {
@@ -80,7 +80,7 @@ fn drains(monitoring: &Api) -> Value {
 }
 
 #[test]
-fn told_to_stop_it_works_off_what_it_took_and_takes_nothing_more() {
+fn sigterm_finishes_in_flight_requests_and_rejects_new_ones() {
     let parent = tempfile::tempdir().unwrap();
     let dir = parent.path().join("bank");
     let (process, api, monitoring, mut payer) = bank(&dir);
@@ -96,7 +96,7 @@ fn told_to_stop_it_works_off_what_it_took_and_takes_nothing_more() {
     process.signal(Signal::TERM);
     assert_eq!(drains(&monitoring)["missing"], object!(["draining"]));
     assert_eq!(monitoring.get("/health").0, 200);
-    // The API still answers, and takes nothing.
+    // While draining, the API still responds but rejects new work.
     assert_eq!(api.get("/ready").1["missing"], object!(["draining"]));
     assert_eq!(api.read("/health/detailed")["phase"], "draining");
     let second = container::encode([made.item.as_slice()]).unwrap();
@@ -112,7 +112,7 @@ fn told_to_stop_it_works_off_what_it_took_and_takes_nothing_more() {
     let refused = refused.config().http_status_as_error(false).build().send(&second).unwrap();
     assert_eq!(refused.headers().get("retry-after").unwrap(), "1");
 
-    // Who was inside is answered, and what was answered is there.
+    // The in-flight request completes, and its payment survives a restart.
     let answer = held.finish();
     assert!(answer.starts_with("HTTP/1.1 200") && answer.contains("\"settled\""), "{answer}");
     assert_eq!(process.ended(), Some(0));
@@ -124,7 +124,7 @@ fn told_to_stop_it_works_off_what_it_took_and_takes_nothing_more() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn who_watches_is_answered_before_the_gateway_is_ready() {
+async fn health_endpoint_responds_before_gateway_is_ready() {
     let dir = tempfile::tempdir().unwrap();
     let home = crate::gateway::init(&dir.path().join("bank"));
     let address = unused();
@@ -144,7 +144,7 @@ async fn who_watches_is_answered_before_the_gateway_is_ready() {
 }
 
 #[test]
-fn a_second_signal_stops_it_at_once() {
+fn second_signal_stops_gateway_immediately() {
     let parent = tempfile::tempdir().unwrap();
     let dir = parent.path().join("bank");
     let (process, api, monitoring, mut payer) = bank(&dir);
@@ -161,11 +161,11 @@ fn a_second_signal_stops_it_at_once() {
 }
 
 #[test]
-fn who_never_finishes_keeps_it_no_longer_than_its_part_of_the_time() {
+fn stalled_request_delays_shutdown_only_until_drain_timeout() {
     let parent = tempfile::tempdir().unwrap();
     let dir = parent.path().join("bank");
     init(&dir);
-    // The variable wins over the file, which nobody could wait for.
+    // The environment variable must override the file's one-hour drain timeout.
     let file = parent.path().join("gateway.toml");
     std::fs::write(&file, "drain_s = 3600\n").unwrap();
     let config = ["--config", file.to_str().unwrap()];
@@ -177,7 +177,8 @@ fn who_never_finishes_keeps_it_no_longer_than_its_part_of_the_time() {
         drop(held);
         ended
     };
-    // On a busy machine the rest may take longer than its part of four seconds.
+    // On a busy machine the remaining shutdown steps may exceed their share of 4 s, so retry with
+    // 40 s.
     let ended = ["4", "40"].into_iter().map(ends).find(|ended| *ended != Some(1));
     assert_eq!(ended, Some(Some(0)));
     let log = std::fs::read_to_string(dir.join("log")).unwrap();

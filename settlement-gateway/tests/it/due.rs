@@ -1,5 +1,5 @@
-//! Checkpoints come after the answers: few under load, all of them before a gateway ends, and after
-//! a kill by the next run.
+//! Deferred signing of bank checkpoints: they follow the responses, are coalesced under load, and
+//! are all signed before shutdown or, after a crash, by the next run.
 
 use crate::crowd::enrol;
 use crate::gateway::init;
@@ -28,7 +28,7 @@ use std::time::{SystemTime, UNIX_EPOCH};
 use tokio::sync::mpsc;
 use tokio::task::JoinHandle;
 
-/// A bank's thread over its store, without a node or an API.
+/// A running bank task and its store, without a node or an API.
 struct Run {
     bank: BankHandle,
     task: JoinHandle<Result<(), BankTaskError>>,
@@ -51,7 +51,7 @@ impl Run {
         Self { bank, task, device: Box::new(device) }
     }
 
-    /// Pays and submits so many times, one payment each.
+    /// Makes `times` payments and submits each one separately.
     async fn pay(&self, payer: &mut Person, payee: &Person, times: usize) -> Vec<Made> {
         let made: Vec<Made> = (0..times).map(|_| payer.pay(payee, 1)).collect();
         for made in &made {
@@ -68,7 +68,7 @@ impl Run {
     }
 }
 
-/// A question that takes its time: everything queues up behind it.
+/// A query that blocks the bank task, so that later requests queue behind it.
 struct Busy {
     go: blocking::Sender<()>,
     question: JoinHandle<Result<(), AskBankError>>,
@@ -96,7 +96,8 @@ impl Busy {
     }
 }
 
-/// Has a request in the queue of a bank that is busy: asked once, it is there.
+/// Polls a request once so that it enters the blocked bank task's queue, and asserts that it is
+/// still pending.
 fn queue(answer: &mut Pin<Box<impl Future<Output: Debug>>>) {
     let early = answer.as_mut().poll(&mut Context::from_waker(Waker::noop()));
     assert!(early.is_pending(), "answered while the bank was busy: {early:?}");
@@ -110,8 +111,8 @@ fn settles(verdict: &Verdict) -> bool {
     matches!(verdict, Verdict::Decided { outcome: Outcome::Settled, duplicate: false, .. })
 }
 
-/// What a store holds: how many checkpoints were signed, whether one is due, and the newest one of an
-/// author.
+/// The checkpoint state of a journal: how many were signed, whether one is pending, and one
+/// author's newest.
 pub struct Stored {
     pub signed: usize,
     pub due: bool,
@@ -137,10 +138,10 @@ fn checkpoint(network: &NetworkId, record: &[u8]) -> Checkpoint {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn what_was_due_at_the_end_of_a_run_is_signed_by_the_next() {
+async fn pending_checkpoint_is_signed_after_restart() {
     let dir = tempfile::tempdir().unwrap();
     let home = init(&dir.path().join("bank"));
-    // As if it were killed before it came to signing: nothing lets it sign.
+    // Simulate a crash before the checkpoint is signed, by never calling `begin_signing`.
     let run = Run::start(&home).await;
     let (mut payer, payee) = ((run.device)(1), (run.device)(2));
     enrol(&run.bank, 1, &payer).await;
@@ -158,7 +159,7 @@ async fn what_was_due_at_the_end_of_a_run_is_signed_by_the_next() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn a_burst_of_one_author_gets_few_checkpoints() {
+async fn payment_burst_from_one_author_produces_few_checkpoints() {
     const BURST: usize = 32;
     let dir = tempfile::tempdir().unwrap();
     let home = init(&dir.path().join("bank"));
@@ -185,8 +186,8 @@ async fn a_burst_of_one_author_gets_few_checkpoints() {
     assert!(ended.signed <= 2, "{} checkpoints for {BURST} submissions", ended.signed);
 }
 
-/// The more is decided, the more checkpoints are signed beside it: otherwise those whom a busy gateway owes
-/// one become more and more.
+/// The number of checkpoints signed must grow with the number of payments processed, or a busy
+/// gateway's backlog would grow without limit.
 #[tokio::test(flavor = "multi_thread")]
 async fn checkpoints_keep_up_with_large_submissions() {
     const PEOPLE: u32 = 400;
@@ -196,7 +197,7 @@ async fn checkpoints_keep_up_with_large_submissions() {
     let payee = fixtures::Person::new(0);
     let mut payers: Vec<fixtures::Person> = (1..=PEOPLE).map(fixtures::Person::new).collect();
     let mut pay = || payers.iter_mut().map(|payer| payer.pay(&payee, 1).item).collect();
-    // Everybody has paid, and has waited for a checkpoint for a minute.
+    // Set up a backlog: every payer has paid and has been waiting a minute for a checkpoint.
     let (mut bank, _) = load(&journal, &network, BANK).unwrap();
     let joining = (0..=PEOPLE).flat_map(|number| fixtures::Person::new(number).joining());
     let first = Input::Submit { items: pay() };

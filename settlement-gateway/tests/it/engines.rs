@@ -1,5 +1,5 @@
-//! The suite for engines of a bank's journal, on the one that needs nothing installed. On PostgreSQL it runs
-//! where there is a server to throw away: in the testnet.
+//! Runs the journal storage conformance suite on the embedded engine. The testnet runs it on a
+//! temporary PostgreSQL server.
 
 use hundi_gateway::conformance::fixtures::network;
 use hundi_gateway::conformance::keeps_what_it_acknowledged;
@@ -8,8 +8,9 @@ use std::sync::Arc;
 
 #[test]
 #[ignore = "long: random work on a store"]
-fn the_embedded_engine_keeps_what_it_acknowledged() {
-    // As it comes, and with units of work that are staged in several batches.
+fn embedded_store_retains_acknowledged_writes() {
+    // Run with the default batch size, then with one so small that an atomic commit spans several
+    // batches.
     for (seed, batch_bytes_max) in [(1, Options::default().batch_bytes_max), (2, 20_000)] {
         let dir = tempfile::tempdir().unwrap();
         let open = || Embedded::open_with(dir.path(), network().id(), options(batch_bytes_max));

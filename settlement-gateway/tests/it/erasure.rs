@@ -1,5 +1,5 @@
-//! Erasure reaches every store. The requests are in `erasure/steps.txt`, and the text fields that
-//! they leave out are in `erasure/exempt.txt`.
+//! Checks that erasing a customer removes their data from every store. The requests that plant
+//! marker text are in `erasure/steps.txt`, and the exempt text fields are in `erasure/exempt.txt`.
 
 use crate::client::Api;
 use crate::command_line::{self, Process, connect, unused};
@@ -12,7 +12,8 @@ use std::fs;
 use std::path::{Path, PathBuf};
 use tempfile::TempDir;
 
-/// A gateway in `bank`, whose mirror and operations file are in `disk`.
+/// A gateway whose data is in the directory `bank`, and whose mirror and operations file are in
+/// `disk`.
 struct Bank {
     _process: Process,
     parent: TempDir,
@@ -172,7 +173,7 @@ fn pattern(path: &str) -> String {
 }
 
 #[test]
-fn every_text_field_is_planted_or_exempt() {
+fn every_api_text_field_is_erasure_tested_or_exempt() {
     let (bank, steps, exempt) = (Bank::start(), lines("steps.txt"), lines("exempt.txt"));
     let mut missing = BTreeSet::new();
     for document in [&bank.admin, &bank.public].map(|it| it.read("/v1/openapi.json")) {

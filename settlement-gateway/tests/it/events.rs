@@ -1,4 +1,4 @@
-//! The feed of events: as pages, as a socket, and as lines.
+//! The event feed, read as HTTP pages, over a WebSocket and as lines from the command line.
 
 use crate::client::Api;
 use crate::command_line::{self, Process, command, connect, fails};
@@ -14,7 +14,7 @@ use std::process::{Command, Stdio};
 use tokio_tungstenite::tungstenite::client::IntoClientRequest;
 use tokio_tungstenite::tungstenite::{self, Message, WebSocket};
 
-/// All events behind a cursor, read in parts of that size.
+/// Reads all events after the cursor, in pages of `limit`.
 pub fn all(api: &Api, after: &str, limit: usize) -> Vec<Value> {
     let (mut events, mut after) = (Vec::new(), after.to_owned());
     loop {
@@ -40,7 +40,7 @@ fn now(api: &Api) -> String {
     text(&api.read("/v1/events?after=now")["next"]).to_owned()
 }
 
-/// As a browser opens it.
+/// Opens the event WebSocket as a browser does, with the token in the subprotocol header.
 fn follow(api: &Api, token: &str, query: &str) -> Option<WebSocket<TcpStream>> {
     let host = api.base().strip_prefix("http://").unwrap();
     let mut request =
@@ -59,7 +59,7 @@ fn heard(socket: &mut WebSocket<TcpStream>, count: usize) -> Vec<Value> {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn everybody_reads_what_is_theirs_in_one_order_whatever_the_parts() {
+async fn callers_see_own_events_in_order_at_any_page_size() {
     let dir = tempfile::tempdir().unwrap();
     let (gateway, people) = Running::start_for_people(&init(&dir.path().join("bank"))).await;
     let asked = gateway.with(move |bank| {
@@ -67,7 +67,7 @@ async fn everybody_reads_what_is_theirs_in_one_order_whatever_the_parts() {
         let begun = now(&shop);
         let ask = |key: &str| text(&shop.move_by(key, "/v1/requests", &json!({ "from": from, "amount_minor": 100 })).1["id"]).to_owned();
         let [paid, declined] = ["a", "b"].map(ask);
-        // What is repeated is told once, also after it was read.
+        // Repeated requests produce each event only once, even after the feed has been read.
         for _ in 0..2 {
             asha.ok(&format!("/v1/requests/{paid}/accept"), &json!({}));
             asha.ok(&format!("/v1/requests/{declined}/decline"), &json!({}));
@@ -82,7 +82,8 @@ async fn everybody_reads_what_is_theirs_in_one_order_whatever_the_parts() {
         assert!(all(&asha, "0", 100).iter().all(|it| it["accounts"] == json!([from])));
         assert_eq!(types(asha.read(&format!("/v1/events?id={declined}"))["events"].as_array().unwrap()), "request.created request.declined");
 
-        // Phones: what is decided long after it came, and what moves no money.
+        // Offline payments also produce events for late outcomes and for changes that move no
+        // money.
         let [(mut payer, of_payer), (payee, of_payee)] = [11, 12].map(|seed| open(bank, "Ravi", seed, 10_000, 5_000));
         let begun = now(bank);
         let [paid, late, early] = [100, 200, 300].map(|minor| payer.pay(&payee, minor));
@@ -105,7 +106,7 @@ async fn everybody_reads_what_is_theirs_in_one_order_whatever_the_parts() {
             }
         }
 
-        // Whoever adds up the postings has the trial balance.
+        // The postings of all events sum to the trial balance.
         let mut books: BTreeMap<String, i64> = BTreeMap::new();
         for event in bank.read("/v1/events?postings=true")["events"].as_array().unwrap() {
             for posting in event["postings"].as_array().into_iter().flatten() {
@@ -117,7 +118,8 @@ async fn everybody_reads_what_is_theirs_in_one_order_whatever_the_parts() {
         for wrong in ["after=soon", "after=", "after=1000000-", "after=-1", "after=18446744073709551615", "limit=0", "limit=1001"] {
             assert_eq!(asha.get(&format!("/v1/events?{wrong}")).0, 400, "{wrong}");
         }
-        // A cursor that was cut, and one beyond all events, are of other books: nothing is left out.
+        // A truncated or out-of-range cursor is treated as belonging to another journal, so the
+        // feed restarts and skips nothing.
         for other in [&begun[..begun.len() - 3], "9223372036854775807"] {
             let told = all(bank, other, 1_000);
             assert_eq!((types(&told[..1]), &told[1..=whole.len()]), ("books.restored".to_owned(), &whole[..]));
@@ -128,7 +130,7 @@ async fn everybody_reads_what_is_theirs_in_one_order_whatever_the_parts() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn a_socket_goes_on_where_it_was_cut_and_misses_nothing_in_a_flood() {
+async fn event_socket_resumes_from_cursor_and_loses_nothing_under_load() {
     let dir = tempfile::tempdir().unwrap();
     let (gateway, people) = Running::start_for_people(&init(&dir.path().join("bank"))).await;
     let asked = gateway.with(move |bank| {
@@ -147,7 +149,7 @@ async fn a_socket_goes_on_where_it_was_cut_and_misses_nothing_in_a_flood() {
         let mut of_one = follow(&people, token, &format!("id={}", text(&missed))).unwrap();
         assert!([&mut socket, &mut of_one].into_iter().all(|it| heard(it, 1)[0]["id"] == missed));
 
-        // More at once than waits for any follower.
+        // Produce a burst of more events than a subscriber's buffer holds.
         let [(mut payer, _), (payee, _)] = [11, 12].map(|seed| open(bank, "Ravi", seed, 10_000, 5_000));
         let begun = now(bank);
         let mut everything = follow(bank, text(&of_bank["secret"]), "after=now").unwrap();
@@ -164,7 +166,7 @@ async fn a_socket_goes_on_where_it_was_cut_and_misses_nothing_in_a_flood() {
 }
 
 #[test]
-fn lines_outlive_a_killed_gateway_a_command_that_fails_and_a_restore() {
+fn events_command_survives_gateway_crash_failed_pipe_and_restore() {
     let scratch = tempfile::tempdir().unwrap();
     let [dir, copy, cursor] = ["bank", "copy", "cursor"].map(|name| scratch.path().join(name));
     let copy_all = |from, to| {
@@ -199,7 +201,8 @@ fn lines_outlive_a_killed_gateway_a_command_that_fails_and_a_restore() {
     assert_eq!(all(&connect(&dir).with_token(text(&key["secret"])), "0", 100).len(), 2);
     drop((follower, gateway));
 
-    // The register has numbered more than these books have.
+    // Restore the older journal, so that the customer database has numbered events that the journal
+    // lacks.
     std::fs::remove_dir_all(dir.join("journal")).unwrap();
     copy_all(copy, dir.join("journal"));
     let _gateway = Process::start(&dir);

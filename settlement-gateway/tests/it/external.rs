@@ -25,7 +25,7 @@ use std::path::{Path, PathBuf};
 /// The opening balance of each account.
 pub const FUNDS: u64 = 1_000_000;
 
-/// The providers of the sandbox's rails file.
+/// Simulators for the payment and SMS providers in the sandbox's `rails.toml`.
 pub struct Providers {
     pub flutterwave: Simulator,
     pub vtpass: Simulator,
@@ -57,7 +57,8 @@ impl Providers {
         ]
     }
 
-    /// Writes the sandbox's rails file with `more` appended, and today's rates. Returns its path.
+    /// Writes today's exchange rates and the sandbox's `rails.toml`, with `more` appended. Returns
+    /// the path of `rails.toml`.
     pub fn write_settings(&self, dir: &Path, more: &str) -> PathBuf {
         let file = include_str!("../../src/cli/sandbox/rails.toml")
             .replace("$KEY", Simulator::API_KEY)
@@ -74,7 +75,7 @@ impl Providers {
     }
 }
 
-/// Writes rates per US dollar that are published `at`.
+/// Writes exchange rates per US dollar, with `at` as their publication time.
 pub fn write_rates(dir: &Path, at: u64, ringgit: &str) {
     let rates = format!(
         r#""MYR": {ringgit}, "SGD": 1.25, "EUR": 0.8, "GBP": 0.75, "THB": 32, "IDR": 16000, "INR": 80, "NGN": 1500"#
@@ -97,7 +98,7 @@ pub async fn at_bank(test: impl FnOnce(&Bank) + Send + 'static) {
     at_bank_with("", test).await;
 }
 
-/// Runs a test at a bank whose rails file ends with `more`.
+/// Runs `test` against a bank with simulated providers, appending `more` to its `rails.toml`.
 pub async fn at_bank_with(more: &str, test: impl FnOnce(&Bank) + Send + 'static) {
     let (parent, providers, clock) =
         (tempfile::tempdir().unwrap(), Providers::start(), Clock::movable());
@@ -216,13 +217,14 @@ impl Bank {
         self.staff.ok(path, &json!({}))
     }
 
-    /// Lets time pass, and has the bank ask the rail about a payment.
+    /// Advances the clock, then makes the bank query the provider for the payment's status.
     pub fn refresh_after(&self, seconds: u64, payment: &Value) -> Value {
         advance(&self.staff, seconds);
         self.act(&format!("/v1/external-payments/{}/refresh", text(&payment["id"])))
     }
 
-    /// Reconciles today, and returns the types of the differences.
+    /// Reconciles today's payments with the providers, and returns the sorted types of the
+    /// discrepancies.
     pub fn differences(&self) -> Vec<String> {
         let day = &midday_zone().moment(self.clock.now())[..10];
         let all = self.staff.ok("/v1/rail-reconciliations", &json!({ "day": day }));
@@ -239,7 +241,7 @@ pub fn path(payment: &Value) -> String {
     format!("/v1/external-payments/{}", text(&payment["id"]))
 }
 
-/// Returns the reference of a payment's first attempt.
+/// Returns the reference under which a payment was first submitted to a provider.
 pub fn reference(payment: &Value) -> &str {
     text(&payment["attempts"][0]["reference"])
 }
@@ -248,7 +250,7 @@ pub fn withdrawal(minor: u64) -> Value {
     json!({ "type": "withdrawal", "amount_minor": minor, "bank": "044", "account_number": "0690 000 031" })
 }
 
-/// Makes a simulator treat every submission and every query like this.
+/// Sets how a simulated provider responds to all submissions and all status queries.
 pub fn behave(simulator: &Simulator, submit: Behaviour, query: Behaviour) {
     simulator.set_script(move |call| match call.kind {
         CallKind::Submit => submit,

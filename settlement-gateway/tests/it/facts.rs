@@ -1,4 +1,5 @@
-//! Safety state that is newer than the backup survives every kind of restore.
+//! Checks that safety-critical changes made after the last backup, such as pauses and revocations,
+//! survive every kind of restore.
 
 mod aliases;
 mod offline_orders;
@@ -22,7 +23,8 @@ use std::path::PathBuf;
 
 const NEW_PASSWORD: &str = "another horse battery";
 
-/// A gateway process with an operations file. Its addresses stay across restarts.
+/// A gateway process that also logs to an operations file for recovery. Its addresses stay the same
+/// across restarts.
 struct Site {
     process: Option<Process>,
     parent: tempfile::TempDir,
@@ -96,7 +98,8 @@ impl Site {
         self.rebuild("--from-backup", "backup");
     }
 
-    /// Runs `check` now and after each kind of restore; tells it whether the register was lost.
+    /// Runs `check` now and after each kind of restore. Its second argument is whether the customer
+    /// database was lost.
     fn survives(&mut self, check: impl Fn(&Api, bool)) {
         check(&self.bank(), false);
         for loss in ["nothing", "register", "register, started too early", "disk"] {
@@ -158,7 +161,7 @@ fn paused_by(bank: &Api, account: &str) -> Value {
 }
 
 #[test]
-fn a_withdrawn_consent_and_its_tags_stay_purged() {
+fn withdrawn_consent_and_its_tags_stay_deleted_after_restore() {
     let mut site = Site::new();
     let [(viewer, account), (owner, shared)] = site.customers(100);
     let terms = json!({ "role": "owner", "with": account, "scope": "lines", "purpose": "Budget", "days": 9, "history_months": 1 });
@@ -185,7 +188,7 @@ fn a_withdrawn_consent_and_its_tags_stay_purged() {
 }
 
 #[test]
-fn mandates_daily_totals_and_approval_decisions_survive() {
+fn delegations_daily_totals_and_approval_decisions_survive_restore() {
     use crate::policy::{caps, link, order, pay};
     let mut site = Site::new();
     site.stop();
@@ -228,7 +231,7 @@ fn mandates_daily_totals_and_approval_decisions_survive() {
 }
 
 #[test]
-fn a_delegate_key_never_becomes_the_owners() {
+fn delegate_key_does_not_gain_owner_rights_after_restore() {
     let mut site = Site::new();
     let mut family = Family::new(&site.bank(), &site.people);
     site.back_up();
@@ -238,7 +241,7 @@ fn a_delegate_key_never_becomes_the_owners() {
 }
 
 #[test]
-fn pauses_switches_and_guardians_survive() {
+fn account_pauses_feature_switches_and_guardians_survive_restore() {
     let mut site = Site::new();
     let bank = site.bank();
     let [(paused, a), (parent, b), (ward, c), (freed, d)] = site.customers(1_000);
@@ -282,7 +285,7 @@ fn pauses_switches_and_guardians_survive() {
 
 #[test]
 #[ignore = "long: many restores"]
-fn closed_merged_and_erased_customers_stay_so() {
+fn account_closures_merges_and_erasures_survive_restore() {
     let mut site = Site::new();
     let bank = site.bank();
     let [(_, closed), (gone, erased), (stays, a), (merged, b), (_, released)] = site.customers(0);
@@ -310,7 +313,7 @@ fn closed_merged_and_erased_customers_stay_so() {
 
 #[test]
 #[ignore = "long: many restores"]
-fn revoked_credentials_of_customers_stay_revoked() {
+fn revoked_customer_credentials_stay_revoked_after_restore() {
     let mut site = Site::new();
     let (bank, people) = (site.bank(), site.people.clone());
     let [(ended, a), (reset, b), (out, _), (again, d)] = site.customers(0);
@@ -341,14 +344,14 @@ fn revoked_credentials_of_customers_stay_revoked() {
         assert_eq!(choose(&people, &link).0, 404);
         assert_eq!(passkeys::log_in(&people, &mut device.clone()).0, 401);
         assert_eq!(bank.read(&format!("/v1/holders?account={a}"))["holders"], json!([]));
-        // A replay leaves newer credentials alone.
+        // Replaying the revocations does not invalidate credentials that were created after them.
         assert!(is_lost || [log_in(1, NEW_PASSWORD), back.get("/v1/me").0] == [200; 2]);
     });
     assert_eq!(choose(&people, &act(&site.bank(), &format!("/v1/holders/{b}/link"))).0, 200);
 }
 
 #[test]
-fn revoked_access_of_staff_and_programs_stays_revoked() {
+fn revoked_staff_logins_and_api_keys_stay_revoked_after_restore() {
     let mut site = Site::new();
     let (bank, logins) = (site.bank(), ["has.left", "demoted", "changed", "logged.out"]);
     let [left, demoted, changed, out] = logins.map(|login| member(&bank, login, "admin"));
@@ -393,7 +396,7 @@ fn revoked_access_of_staff_and_programs_stays_revoked() {
 
 #[test]
 #[ignore = "long: many restores"]
-fn tills_survive_with_their_cash_and_counts() {
+fn teller_tills_and_cash_counts_survive_restore() {
     let mut site = Site::new();
     let (bank, [(_, account)]) = (site.bank(), site.customers(0));
     let tara = member(&bank, "tara.rao", "teller");
@@ -442,7 +445,7 @@ fn tills_survive_with_their_cash_and_counts() {
 
 #[test]
 #[ignore = "long: many restores"]
-fn a_cash_debt_survives_restores_and_is_collected_once() {
+fn cash_debt_survives_restores_and_is_collected_once() {
     let mut site = Site::new();
     let ([(_, id)], bank, of) = (site.customers(0), site.bank(), "0d".repeat(16));
     let account = format!("/v1/accounts/{id}");
@@ -458,7 +461,7 @@ fn a_cash_debt_survives_restores_and_is_collected_once() {
 
 #[test]
 #[ignore = "long: many restores"]
-fn a_stopped_bank_pauses_and_revokes_and_older_facts_do_not_undo_that() {
+fn pause_and_revocation_made_while_bank_is_halted_survive_rebuild() {
     let mut site = Site::new();
     let [(login, account)] = site.customers(0);
     site.back_up();
@@ -480,7 +483,7 @@ fn a_stopped_bank_pauses_and_revokes_and_older_facts_do_not_undo_that() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn a_new_fact_wins_after_the_clock_was_set_back() {
+async fn latest_pause_or_resume_wins_when_clock_goes_backwards() {
     let dir = tempfile::tempdir().unwrap();
     let gateway = Running::start(&gateway::init(&dir.path().join("bank"))).await;
     let clock = gateway.clock.clone();

@@ -30,7 +30,7 @@ use tokio::task::JoinHandle;
 use tokio_postgres::NoTls;
 use tokio_postgres::error::SqlState;
 
-/// How the staff gets to its desk, where people have an address, too.
+/// The back office's URL in tests that also start a public listener.
 pub const DESK: &str = "https://desk.example.org";
 
 /// A running gateway.
@@ -38,7 +38,7 @@ pub struct Running {
     pub api: Api,
     pub address: String,
     people: Option<String>,
-    /// Where the clients of an earlier system ask.
+    /// Base URL of the compatibility API for legacy clients, if enabled.
     pub earlier: Option<String>,
     pub clock: Clock,
     stop: oneshot::Sender<()>,
@@ -53,8 +53,8 @@ pub fn init(dir: &Path) -> Home {
     home
 }
 
-/// A time zone in which it was about noon when the tests began, so that no bank day, month or year
-/// ends during a test. It stays the same when a gateway restarts.
+/// Returns a time zone in which it was about noon when the tests began, so that no banking day,
+/// month or year ends during a test. The zone stays the same across gateway restarts.
 pub fn midday_zone() -> Zone {
     static HOUR: LazyLock<u64> =
         LazyLock::new(|| UNIX_EPOCH.elapsed().unwrap().as_secs() / 3_600 % 24);
@@ -74,17 +74,18 @@ impl Running {
         Self::start_with(home, None, desk, None, Clock::movable(), Options::default()).await
     }
 
-    /// With an address for people, and one for the staff, that can have passkeys. The page is none that any browser would run.
+    /// Starts a gateway with a public listener and a stub web page. Both the public and the
+    /// back-office URL support passkeys.
     pub async fn start_for_people(home: &Home) -> (Self, Api) {
         Self::start_for_people_by(home, BackOffice::default()).await
     }
 
-    /// The same, by other rules of the desk.
+    /// Like `start_for_people`, with custom back-office settings.
     pub async fn start_for_people_by(home: &Home, desk: BackOffice) -> (Self, Api) {
         Self::start_for(home, desk, None).await
     }
 
-    /// The same, which answers the clients of an earlier system, too.
+    /// Like `start_for_people_by`, and also serves the compatibility API named by `earlier`.
     pub async fn start_for(home: &Home, desk: BackOffice, earlier: Option<&str>) -> (Self, Api) {
         let zone = if desk.zone == Zone::default() { midday_zone() } else { desk.zone.clone() };
         Self::start_by(home, BackOffice { zone, ..desk }, earlier, Clock::movable()).await
@@ -97,7 +98,7 @@ impl Running {
         earlier: Option<&str>,
         clock: Clock,
     ) -> (Self, Api) {
-        // Customers share the bank's test receivers.
+        // Let customers' webhooks reach the same test networks as the bank's.
         let mut options = Options::default();
         options.webhooks.customer_networks.clone_from(&desk.programs.webhook_networks);
         Self::start_public(home, desk, earlier, clock, options).await
@@ -206,7 +207,7 @@ impl Running {
         }
     }
 
-    /// Runs blocking calls beside the gateway.
+    /// Runs blocking API calls on a separate thread while the gateway keeps running.
     pub async fn with<T: Send + 'static>(
         &self,
         calls: impl FnOnce(&Api) -> T + Send + 'static,
@@ -216,20 +217,22 @@ impl Running {
     }
 }
 
-/// The folder with the socket of a PostgreSQL server in which gateways have their journals; `hundi-testnet postgres` sets it.
-/// Without it they are in the gateways' directories.
+/// Environment variable with the socket directory of a PostgreSQL server for the gateways'
+/// journals, set by `hundi-testnet postgres`. If it is unset, each journal is in its gateway's
+/// directory.
 const POSTGRES: &str = "HUNDI_TEST_POSTGRES";
 
 thread_local! {
     static IS_ABOUT_DIRECTORY: Cell<bool> = const { Cell::new(false) };
 }
 
-/// Declares that this test is about a gateway's own directory: its journal stays there in the suite `postgres-api` too.
+/// Keeps this test's journal in the gateway's data directory, even in the `postgres-api` suite.
 pub fn keep_in_directory() {
     IS_ABOUT_DIRECTORY.set(true);
 }
 
-/// Where a gateway has its journal. In PostgreSQL, `DIR.replica` shares that of `DIR`.
+/// Returns the location of a gateway's journal. With PostgreSQL, `DIR.replica` shares the journal
+/// of `DIR`.
 pub async fn place(home: &Home) -> JournalLocation {
     let socket = std::env::var(POSTGRES).ok().filter(|_| !IS_ABOUT_DIRECTORY.get());
     let Some(socket) = socket else { return JournalLocation::Directory };
@@ -241,7 +244,7 @@ pub async fn place(home: &Home) -> JournalLocation {
     let (client, connection) = server.connect(NoTls).await.unwrap();
     tokio::spawn(connection);
     if let Err(error) = client.batch_execute(&format!("CREATE DATABASE {name}")).await {
-        // It has one when it starts again.
+        // The database already exists when a gateway restarts.
         assert_eq!(error.code(), Some(&SqlState::DUPLICATE_DATABASE), "{error}");
     }
     let address = format!("postgres://hundi@{}/{name}", socket.replace('/', "%2F"));
@@ -256,7 +259,8 @@ pub async fn place(home: &Home) -> JournalLocation {
     place
 }
 
-/// Builds; the store of an earlier run in this process may be closing still.
+/// Builds the application, retrying while a previous run in this process is still closing its
+/// store.
 async fn build(
     home: &Home,
     people: Option<PublicListener>,
@@ -283,7 +287,7 @@ async fn build(
     }
 }
 
-/// A device that the bank does not know yet.
+/// Creates a device that is not yet enrolled at the bank.
 pub fn device(api: &Api, seed: u8) -> Person {
     let status = api.read("/v1/status");
     let network = status["network"].as_str().unwrap().parse().unwrap();
@@ -291,7 +295,8 @@ pub fn device(api: &Api, seed: u8) -> Person {
     Person::new(network, sealing, seed)
 }
 
-/// A device with an account, funded and granted as stated, in minor units.
+/// Opens an account with `fund` and enrols a device with a spending grant of `limit`, both in minor
+/// units.
 pub fn open(api: &Api, name: &str, seed: u8, fund: u64, limit: u64) -> (Person, String) {
     let device = device(api, seed);
     let opened = api.ok("/v1/accounts", &json!({ "name": name, "currency": "INR" }));
@@ -314,12 +319,13 @@ pub fn open(api: &Api, name: &str, seed: u8, fund: u64, limit: u64) -> (Person, 
 
 pub const DAY: u64 = 86_400;
 
-/// Lets that many seconds pass at the gateway.
+/// Advances the gateway's clock by `seconds`.
 pub fn advance(api: &Api, seconds: u64) {
     api.ok("/v1/clock/advance", &json!({ "seconds": seconds }));
 }
 
-/// Sets the error of the gateway's wall clock, and lets enough time pass for it to be trusted.
+/// Skews the gateway's wall clock by `days`, then advances it until the gateway trusts the new
+/// time.
 pub fn set_trusted_skew(api: &Api, clock: &Clock, days: i64) {
     clock.offset().unwrap().set_skew(days * DAY.cast_signed());
     api.read("/v1/status");
@@ -330,14 +336,14 @@ pub fn balance(api: &Api, account: &str) -> u64 {
     api.read(&format!("/v1/accounts/{account}"))["balance_minor"].as_u64().unwrap()
 }
 
-/// The audit holds; returns the journal hash.
+/// Asserts that the audit passes, and returns the journal's latest hash.
 pub fn audited(api: &Api) -> String {
     let audit = api.read("/v1/audit");
     assert_eq!(audit["ok"], true, "{audit}");
     audit["head"].as_str().unwrap().to_owned()
 }
 
-/// Looks again and again until it holds.
+/// Polls `path` until the response satisfies `holds`, and returns that response.
 pub fn until(api: &Api, path: &str, holds: impl Fn(&Value) -> bool) -> Value {
     let deadline = Instant::now() + PATIENCE;
     loop {
@@ -350,7 +356,7 @@ pub fn until(api: &Api, path: &str, holds: impl Fn(&Value) -> bool) -> Value {
     }
 }
 
-/// Polls until `look` finds something.
+/// Polls `look` until it returns a value, and panics on timeout.
 pub fn wait_for<T>(what: &str, mut look: impl FnMut() -> Option<T>) -> T {
     let begun = Instant::now();
     loop {

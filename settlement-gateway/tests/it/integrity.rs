@@ -14,7 +14,7 @@ use std::process::Command;
 const PATH: &str = "/v1/account/integrity";
 const STRICT: &[(&str, &str)] = &[("integrity_restrict", "root, emulator")];
 
-/// Both listeners of a gateway.
+/// Clients for a gateway's admin and public APIs.
 struct Bank {
     admin: Api,
     public: Api,
@@ -36,7 +36,7 @@ impl Bank {
         self.public.post(path, &self.sign(phone, about, self.next_second()))
     }
 
-    /// Reports signals and returns the decision.
+    /// Submits an integrity report with these signals, and returns the bank's decision.
     fn report(&self, phone: &Person, signals: &[&str]) -> Value {
         let (status, response) = self.send(phone, PATH, &about(signals));
         assert_eq!(status, 200, "{response}");
@@ -54,7 +54,7 @@ impl Bank {
         entries.filter(|it| it["path"] == PATH).cloned().collect()
     }
 
-    /// Waits until a device has exactly this many grants besides its enrolment.
+    /// Waits until a device has exactly `count` spending grants, not counting its enrolment grant.
     fn expect_grants(&self, phone: &Person, count: usize) -> Value {
         let path = format!("/v1/grants/{}", phone.author);
         until(&self.admin, &path, |it| it["grants"].as_array().unwrap().len() == count + 1)
@@ -65,7 +65,7 @@ impl Bank {
         self.admin.post("/v1/limits", &body)
     }
 
-    /// Joins with a rooted phone, which reports before staff confirm it.
+    /// Enrols a rooted phone, which sends its integrity report before staff confirm the enrolment.
     fn join_rooted(&self, minor: u64) -> (Person, String) {
         let invitation = json!({ "name": "Asha", "limit_minor": minor, "fund_minor": minor });
         let invitation = self.admin.ok("/v1/invitations", &invitation);
@@ -99,7 +99,7 @@ async fn run(settings: &[(&str, &str)], test: fn(&Bank)) {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn the_default_policy_warns_and_only_changes_are_logged() {
+async fn default_integrity_policy_warns_and_logs_only_changes() {
     let test = |bank: &Bank| {
         let (phone, account) = open(&bank.admin, "Asha", 11, 5_000, 100);
         assert_eq!(bank.status(&phone)["decision"], Value::Null);
@@ -120,7 +120,7 @@ async fn the_default_policy_warns_and_only_changes_are_logged() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn a_replay_does_not_lift_a_restriction() {
+async fn replayed_integrity_report_does_not_lift_restriction() {
     let test = |bank: &Bank| {
         let (phone, _) = open(&bank.admin, "Asha", 11, 5_000, 100);
         let now = bank.next_second();
@@ -224,7 +224,7 @@ async fn reports_are_bounded_in_size_and_rate() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn a_restricted_phone_joins_and_receives_but_has_no_limit_until_the_policy_changes() {
+async fn restricted_phone_can_receive_but_gets_no_offline_limit() {
     let dir = tempfile::tempdir().unwrap();
     let home = init(&dir.path().join("bank"));
     let restricted = |bank: &Bank| {
@@ -259,7 +259,7 @@ async fn a_restricted_phone_joins_and_receives_but_has_no_limit_until_the_policy
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn a_restriction_stops_renewal_but_not_settlement_until_a_clean_report() {
+async fn restriction_blocks_grant_renewal_until_clean_integrity_report() {
     let test = |bank: &Bank| {
         let [mut phone, mut clean] = [11, 12].map(|seed| {
             let (phone, _) = open(&bank.admin, &format!("Customer {seed}"), seed, 5_000, 100);
@@ -271,7 +271,8 @@ async fn a_restriction_stops_renewal_but_not_settlement_until_a_clean_report() {
         assert_eq!(bank.admin.submit(&entries)[0]["outcome"], "settled");
         let path = format!("/v1/grants/{}", phone.author);
         until(&bank.admin, &path, |it| it["standing"]["asked_minor"] == 1_500);
-        // Renewals run in order, so the first request is decided once this one is.
+        // Grant renewals run in order, so once this request is processed, the restricted phone's
+        // has been too.
         bank.admin.submit(&[clean.ask(2, 1_500).item]);
         bank.expect_grants(&clean, 3);
         bank.expect_grants(&phone, 2);
@@ -284,7 +285,7 @@ async fn a_restriction_stops_renewal_but_not_settlement_until_a_clean_report() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn erasure_removes_the_report_for_good() {
+async fn customer_erasure_permanently_removes_integrity_report() {
     let test = |bank: &Bank| {
         let (phone, account) = bank.join_rooted(0);
         bank.admin.ok(&format!("/v1/accounts/{account}/close"), &json!({}));
@@ -297,7 +298,7 @@ async fn erasure_removes_the_report_for_good() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn a_backup_contains_the_report() {
+async fn backup_contains_integrity_report() {
     keep_in_directory();
     let test = |bank: &Bank| {
         bank.join_rooted(0);

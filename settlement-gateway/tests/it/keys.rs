@@ -1,5 +1,6 @@
-//! The bank's keys: a key that fails ends the bank before anything rests on it, secrets in files are for
-//! a demo, and a key that is rotated leaves everything in effect. With an HSM: `softhsm.rs`.
+//! The bank's signing keys: a signer failure stops the bank before anything unsigned is committed,
+//! key files are allowed only in demos, and rotation keeps existing records valid. HSM tests are in
+//! `softhsm.rs`.
 
 use crate::command_line::{Process, command, connect, fails, init, json};
 use crate::crowd::enrol;
@@ -24,7 +25,7 @@ use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};
 use tokio::sync::mpsc;
 
-/// A key that is somewhere else, until that is gone.
+/// A mock remote signer that fails once `gone` is set.
 #[derive(Debug)]
 struct Remote {
     key: SecretKey,
@@ -51,7 +52,7 @@ impl Signer for Remote {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn a_key_that_fails_ends_the_bank_before_anything_rests_on_it() {
+async fn signer_failure_stops_bank_before_committing_unsigned_records() {
     for at_checkpoint in [false, true] {
         let dir = tempfile::tempdir().unwrap();
         let home = crate::gateway::init(&dir.path().join("bank"));
@@ -78,7 +79,8 @@ async fn a_key_that_fails_ends_the_bank_before_anything_rests_on_it() {
         gone.store(true, Ordering::SeqCst);
         let mut kept = before;
         if at_checkpoint {
-            // The payment needs no signature: it is answered, and what tells of it is never signed.
+            // Settling a payment needs no bank signature, so it succeeds, but its checkpoint is
+            // never signed.
             let items = vec![payer.pay(&payee, 1).item];
             bank.handle(vec![Input::Submit { items }]).await.unwrap();
             kept = journal.events().unwrap().len();
@@ -101,7 +103,7 @@ async fn a_key_that_fails_ends_the_bank_before_anything_rests_on_it() {
 }
 
 #[test]
-fn secrets_in_files_are_for_a_demo() {
+fn file_based_keys_require_demo_profile() {
     let parent = tempfile::tempdir().unwrap();
     let dir = parent.path().join("bank");
     init(&dir);
@@ -109,7 +111,7 @@ fn secrets_in_files_are_for_a_demo() {
     let said = String::from_utf8(refused.stderr).unwrap();
     assert_eq!(refused.status.code(), Some(2), "{said}");
     assert!(said.contains("keys/bank") && said.contains("profile = \"demo\""), "{said}");
-    // What makes it a demo is a setting of the directory, and nothing else does.
+    // Only the `profile` setting enables demo mode.
     std::fs::remove_file(dir.join("gateway.toml")).unwrap();
     fails(&dir, &["run"], 2, "for a demo");
     fails(&dir, &["key", "rotate", "settle"], 2, "for a demo");
@@ -117,7 +119,8 @@ fn secrets_in_files_are_for_a_demo() {
     assert_eq!(process.stop(), Some(0));
 }
 
-/// What the gateway in `dir` signed, as a device takes it, in the order of the file and in the other.
+/// Loads the records signed by the gateway in `dir` into two device replicas: one in file order and
+/// one in reverse.
 fn devices(dir: &Path) -> Vec<Replica> {
     let file = dir.join("records");
     json(dir, &["records", file.to_str().unwrap()]);
@@ -126,7 +129,8 @@ fn devices(dir: &Path) -> Vec<Replica> {
     let take = |items: Vec<&Vec<u8>>| {
         let mut replica = Replica::new(network.clone());
         let shelf: BTreeMap<_, Vec<u8>> = BTreeMap::new();
-        // What comes before what it needs, a grant or its certificate, is taken when it comes again.
+        // Apply the items three times, so that one that precedes its grant or certificate is
+        // accepted on a later pass.
         for item in items.iter().chain(&items).chain(&items) {
             let item = Item::decode(&network.id(), item).unwrap();
             if let Ok(item) = replica.trust().verify(item) {
@@ -138,7 +142,8 @@ fn devices(dir: &Path) -> Vec<Replica> {
     vec![take(items.iter().collect()), take(items.iter().rev().collect())]
 }
 
-/// Pays in a gateway that runs, and waits until devices are told: returns the certificate under which.
+/// Makes a payment and waits for its checkpoint. Returns the number of the certificate that the
+/// checkpoint is signed under.
 fn pay_and_hear(dir: &Path, payer: &mut Person, payee: &Person) -> u16 {
     let api = connect(dir);
     let made = payer.pay(payee, 1);
@@ -157,7 +162,8 @@ fn pay_and_hear(dir: &Path, payer: &mut Person, payee: &Person) -> u16 {
     under[0]
 }
 
-/// Rotates both keys between payments, by what `rotate` does with the name of a role.
+/// Rotates both online keys between payments. `rotate` performs the rotation for the given key
+/// role.
 pub fn rotation(dir: &Path, start: impl Fn() -> Process, rotate: impl Fn(&str) -> Value) {
     let process = start();
     let (mut payer, _) = open(&connect(dir), "Asha", 1, 1_000, 500);
@@ -190,14 +196,15 @@ fn keys_rotate_between_payments() {
     let listed = json(&dir, &["key", "list"]);
     assert_eq!(listed["certificates"].as_array().unwrap().len(), 4);
 
-    // An old copy of the certificates names keys whose checkpoints nobody would believe any more.
+    // The gateway refuses an outdated certificates file, because devices would no longer trust
+    // checkpoints signed with its keys.
     std::fs::write(dir.join("certificates"), old).unwrap();
     fails(&dir, &["run", "--no-mdns"], 2, "old copy");
 }
 
 #[test]
 #[ignore = "long: a thousand epochs"]
-fn a_certificate_that_comes_too_late_is_taken_out_again() {
+fn certificate_installed_after_overlap_period_is_removed() {
     let parent = tempfile::tempdir().unwrap();
     let (dir, file) = (parent.path().join("bank"), parent.path().join("bank/certificates"));
     init(&dir);
@@ -209,7 +216,8 @@ fn a_certificate_that_comes_too_late_is_taken_out_again() {
     let api = connect(&dir);
     let (device, _) = open(&api, "Asha", 11, 10, 10);
     let freeze = value!({ "author": device.author.to_string() });
-    // Each signs a bulletin, which opens an epoch: more than the new certificate leaves to the old key.
+    // Each freeze signs a bulletin and so advances the epoch, past the last one that the new
+    // certificate allows the old key.
     for _ in 0..1_100 {
         api.ok("/v1/freezes", &freeze);
     }
@@ -223,7 +231,7 @@ fn a_certificate_that_comes_too_late_is_taken_out_again() {
 }
 
 #[test]
-fn no_more_certificates_than_devices_keep() {
+fn key_rotation_is_refused_beyond_16_certificates() {
     let parent = tempfile::tempdir().unwrap();
     let dir = parent.path().join("bank");
     init(&dir);

@@ -1,5 +1,5 @@
-//! The real binary, killed with SIGKILL at random instants while batches are handed in. After each
-//! restart everything acknowledged is there, nothing is settled twice, and the audit holds.
+//! Kills the real binary with SIGKILL at random moments while batches are being submitted. After
+//! each restart, every acknowledged payment is present, none is settled twice and the audit passes.
 
 use crate::client::Api;
 use crate::command_line::{Process, connect, init, json};
@@ -11,13 +11,13 @@ use std::collections::BTreeSet;
 use std::path::Path;
 use std::time::{Duration, Instant};
 
-/// How often it is killed at least; `HUNDI_GATEWAY_KILLS` names more for a long run.
+/// Minimum number of kills. `HUNDI_GATEWAY_KILLS` overrides it for a long run.
 const KILLS: u64 = 24;
-/// A run that has not met every case by then fails.
+/// Number of kills after which the test fails if some crash timing has still not occurred.
 const KILLS_MAX: u64 = 240;
-/// Batches handed in between two kills.
+/// Number of batches submitted between two kills.
 const BATCHES: usize = 4;
-/// Payments that one batch carries besides what is handed in again.
+/// Number of new payments per batch, not counting resubmitted ones.
 const BATCH: usize = 8;
 const EACH_MINOR: u64 = 3;
 
@@ -42,7 +42,7 @@ fn customer(dir: &Path, api: &Api, seed: u8) -> Customer {
 
 #[test]
 #[ignore = "long: dozens of kills"]
-fn killed_at_any_instant_it_loses_nothing_and_settles_nothing_twice() {
+fn random_kills_neither_lose_nor_duplicate_payments() {
     let wanted = std::env::var("HUNDI_GATEWAY_KILLS").map_or(KILLS, |kills| kills.parse().unwrap());
     let parent = tempfile::tempdir().unwrap();
     let dir = parent.path().join("bank");
@@ -54,10 +54,10 @@ fn killed_at_any_instant_it_loses_nothing_and_settles_nothing_twice() {
     let mut rng = SeededRng::new(2);
     let mut made: Vec<Made> = Vec::new();
     let mut acknowledged: BTreeSet<String> = BTreeSet::new();
-    // Those that were seen to be settled: they stay so, which the sums tell.
+    // IDs of payments seen as settled. The balances later confirm that they stay settled.
     let mut settled: BTreeSet<String> = BTreeSet::new();
     let (mut unanswered, mut taken_unanswered, mut kills) = (0, 0, 0);
-    // How long the batches take here: the kills are spread over that time, and a little more.
+    // Time the batches on this machine, to spread the kills over slightly more than that duration.
     let since = Instant::now();
     for _ in 0..BATCHES {
         let batch: Vec<Made> =
@@ -70,7 +70,7 @@ fn killed_at_any_instant_it_loses_nothing_and_settles_nothing_twice() {
     let span = u64::try_from(since.elapsed().as_micros()).unwrap() * 5 / 4;
     while kills < wanted || (taken_unanswered == 0 && kills < KILLS_MAX) {
         kills += 1;
-        // Under load: a thread hands in batch after batch, each with something old among it.
+        // A thread submits batches continuously, each including one duplicate payment.
         let batches: Vec<Vec<Made>> = (0..BATCHES)
             .map(|_| {
                 let fresh = (0..BATCH).map(|_| payer.device.pay(&payee.device, EACH_MINOR));
@@ -89,8 +89,8 @@ fn killed_at_any_instant_it_loses_nothing_and_settles_nothing_twice() {
             }
             answered
         });
-        // Some instants fall before the first batch, some between its persist and its answer, some
-        // after the last.
+        // The kill may land before the first batch, between a commit and its response, or after the
+        // last batch.
         std::thread::sleep(Duration::from_micros(rng.below(span)));
         process.0.kill().unwrap();
         process.0.wait().unwrap();
@@ -101,7 +101,7 @@ fn killed_at_any_instant_it_loses_nothing_and_settles_nothing_twice() {
             acknowledged.insert(line["id"].as_str().unwrap().to_owned());
         }
         if kills % 3 == 0 {
-            // The audit of the directory itself, as it lies there after the kill.
+            // Audit the data directory exactly as the kill left it.
             assert_eq!(json(&dir, &["audit"])["ok"], true);
         }
         process = Process::start(&dir);
@@ -127,13 +127,14 @@ fn killed_at_any_instant_it_loses_nothing_and_settles_nothing_twice() {
         let balance = api.read(&format!("/v1/accounts/{}", payee.account))["balance_minor"].clone();
         assert_eq!(balance, settled.len() as u64 * EACH_MINOR, "each settled once");
         assert!(api.read("/v1/books")["currencies"]["INR"]["balanced"] == true);
-        // Whoever was not answered comes again: nobody has more than a window open.
+        // Resubmit the lost payments, so that the payer stays within its window of unsettled
+        // entries.
         for line in api.submit(&lost.iter().map(|it| it.item.clone()).collect::<Vec<_>>()) {
             assert_eq!(line["outcome"], "settled", "{line}");
         }
         settled.extend(lost.iter().map(|it| it.id.to_string()));
     }
-    // Then everything is handed in once more, and everything settles once.
+    // Finally resubmit everything, and check that each payment has settled exactly once.
     for part in made.chunks(500) {
         let items: Vec<Vec<u8>> = part.iter().map(|it| it.item.clone()).collect();
         for line in api.submit(&items) {

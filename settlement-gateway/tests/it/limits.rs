@@ -1,4 +1,4 @@
-//! Standing limits: set once, asked for, renewed, and there after a restart.
+//! Self-renewing offline limits: setting, requesting, renewing and persistence across restarts.
 
 use crate::client::Api;
 use crate::gateway::{Running, audited, init, keep_in_directory, open, until};
@@ -7,7 +7,7 @@ use hundi_gateway::storage::journal::embedded::Embedded;
 use hundi_journal::event::Change;
 use serde_json::{Value, json};
 
-/// Serials and limits of the grants that something may still be promised under.
+/// Returns the serial number and limit of each spending grant that is still open.
 fn live(shown: &Value) -> Vec<(u64, u64)> {
     let grants = shown["grants"].as_array().unwrap();
     let live = grants.iter().filter(|it| it["serial"] != 0 && it["closed"] == false);
@@ -19,7 +19,7 @@ fn set(api: &Api, author: &str, minor: u64) -> Value {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn a_limit_is_set_once_and_goes_on() {
+async fn offline_limit_renews_automatically_and_survives_restart() {
     let dir = tempfile::tempdir().unwrap();
     let home = init(&dir.path().join("bank"));
     let gateway = Running::start(&home).await;
@@ -27,7 +27,7 @@ async fn a_limit_is_set_once_and_goes_on() {
         .with(|api| {
             let (asha, _) = open(api, "Asha", 71, 5_000, 100);
             let author = asha.author.to_string();
-            // What was granted by hand counts.
+            // The manually issued grant counts towards the offline limit.
             assert_eq!(live(&set(api, &author, 1_000)), [(1, 100), (2, 500)]);
             (asha, author)
         })
@@ -58,7 +58,8 @@ async fn a_limit_is_set_once_and_goes_on() {
         .with(move |api| {
             let answered = set(api, &author, 1_000);
             assert_eq!(answered["standing"]["asked_minor"], Value::Null);
-            // The same wish is refused now, and the limit goes on all the same.
+            // The repeated request for a higher limit is refused, but the current limit keeps
+            // renewing.
             let lines = api.submit(&again);
             assert_eq!(
                 (&lines[0]["outcome"], &lines[1]["outcome"]),
@@ -66,7 +67,7 @@ async fn a_limit_is_set_once_and_goes_on() {
             );
             let path = format!("/v1/grants/{author}");
             until(api, &path, |it| live(it) == [(3, 500), (4, 500)]);
-            // Lowered and ended.
+            // Lower the limit to zero, which cancels it.
             set(api, &author, 0);
             let (status, refused) = api.post(
                 "/v1/limits",
@@ -79,9 +80,10 @@ async fn a_limit_is_set_once_and_goes_on() {
     gateway.stop().await;
 }
 
-/// Somebody is heard of at any moment, at a large bank: who waits for money gets a limit all the same.
+/// A large bank always has some active device. A device that was waiting for funds must still get
+/// its grants.
 #[tokio::test(flavor = "multi_thread")]
-async fn who_waits_has_a_turn_at_a_busy_gateway() {
+async fn busy_gateway_does_not_starve_pending_grant_renewals() {
     let dir = tempfile::tempdir().unwrap();
     let gateway = Running::start(&init(&dir.path().join("bank"))).await;
     let waits = |api: &Api| {

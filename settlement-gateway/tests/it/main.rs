@@ -1,5 +1,5 @@
-//! Tests of the gateway through its public faces: the HTTP API in process, the binary's command
-//! line, and the binary killed under load.
+//! Integration tests of the gateway: the HTTP API in process, the binary's command line, and
+//! recovery after the binary is killed under load.
 #![allow(clippy::unwrap_used, clippy::disallowed_methods, missing_docs, unreachable_pub)]
 
 mod aliases;

@@ -1,5 +1,6 @@
-//! What a bank has let go of, it knows: a bank that is loaded again and again from snapshots and an
-//! archive answers and ends as one that has kept everything in memory.
+//! Evicting history from memory does not change behaviour: a bank that is repeatedly reloaded from
+//! snapshots and the archive gives the same responses and final state as one that keeps everything
+//! in memory.
 
 use crate::gateway::init;
 use hundi_gateway::bank::archiver::{load, snapshot};
@@ -22,19 +23,19 @@ use std::sync::Arc;
 
 const NOW: u64 = 2_000_000_000;
 
-/// A bank over its journal.
+/// A bank backed by a persistent journal.
 struct Kept {
     journal: Arc<dyn JournalStore>,
     bank: Bank,
     tally: Tally,
 }
 
-/// The same beside a bank that forgets nothing.
+/// A persisted bank, paired with a reference bank that keeps all history in memory.
 struct Pair {
     network: Network,
     keys: Keys,
     dir: PathBuf,
-    /// Always there, but for the moment between two runs.
+    /// The persisted bank. `None` only during a restart.
     kept: Option<Kept>,
     whole: Bank,
     calls: u8,
@@ -56,7 +57,7 @@ impl Pair {
         journal.append(&Unit { events, records, accounts: Vec::new() }).unwrap();
         tally.follow(&expected.events, bank);
         assert_eq!(bank.snapshot(), self.whole.snapshot());
-        // Stored above, so that a test may drop the rest.
+        // The outputs are already persisted, so callers may ignore the return value.
         Rc::new(expected)
     }
 
@@ -64,7 +65,7 @@ impl Pair {
         self.handle(Input::Submit { items: vec![item.to_vec()] }).verdicts[0].clone()
     }
 
-    /// Lets go of everything that has happened.
+    /// Archives all events and evicts them from memory.
     fn forget(&mut self) {
         let Kept { journal, bank, .. } = self.kept();
         if let Some(page) = bank.turn_page() {
@@ -79,7 +80,7 @@ impl Pair {
         journal.save(&snapshot(&bank.image(), tally, 0)).unwrap();
     }
 
-    /// Loads the bank anew.
+    /// Reloads the persisted bank from its journal, and asserts that it matches the reference bank.
     fn restart(&mut self) {
         let Kept { tally: before, .. } = self.kept.take().unwrap();
         let journal = Embedded::open(&self.dir, self.network.id()).unwrap();
@@ -100,7 +101,7 @@ fn decided(verdict: &Verdict) -> (Outcome, bool, bool) {
 }
 
 #[test]
-fn what_was_let_go_of_is_known() {
+fn bank_behaves_identically_after_evicting_history_from_memory() {
     let dir = tempfile::tempdir().unwrap();
     let home = init(&dir.path().join("bank"));
     let (network, loaded) = (home.network().unwrap(), keys::load(&home).unwrap());
@@ -141,7 +142,7 @@ fn what_was_let_go_of_is_known() {
         }
         match round {
             0 => pair.forget(),
-            // A snapshot that covers more than is archived, and one that covers less.
+            // Cover both cases: a snapshot that is ahead of the archive, and one that is behind it.
             1 => pair.save(),
             3 => {
                 pair.forget();
@@ -153,7 +154,8 @@ fn what_was_let_go_of_is_known() {
     pair.forget();
     assert!(pair.kept().bank.open_entries().is_empty(), "nothing is open");
 
-    // The same bytes again, a receipt, a refusal, and again: each about something long gone.
+    // Submit a duplicate payment, a receipt and a refusal, all for entries that have been evicted
+    // from memory.
     let again = pair.submit(&made[4].item);
     assert_eq!(decided(&again), (Outcome::Settled, true, false));
     let accepted = payee.receipt(&made[6], PayeeVerdict::Accepted);
@@ -169,7 +171,7 @@ fn what_was_let_go_of_is_known() {
     let fund = Operation { kind, currency, amount, reference: [1; 16] };
     assert_eq!(pair.handle(Input::Operate(fund)).events, [], "the reference is known");
 
-    // A clone of the cheat's phone, from before its first payment.
+    // Double-spend from a clone of the phone, taken before its first payment.
     cheat.log = clone;
     let other = cheat.pay(&payee, 5);
     let (outcome, duplicate, proven) = decided(&pair.submit(&other.item));
@@ -181,7 +183,7 @@ fn what_was_let_go_of_is_known() {
     let held = &mut pair.kept().bank;
     assert!(!held.open_entries().is_empty() && held.cases().len() == 1);
 
-    // Another release writes other snapshots: then everything is replayed.
+    // A snapshot in another release's format is ignored, and the whole journal is replayed.
     let last = held.events();
     let unknown = Snapshot { last, bytes: b"the snapshot of another release".to_vec() };
     pair.kept().journal.save(&unknown).unwrap();

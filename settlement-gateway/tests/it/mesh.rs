@@ -1,4 +1,5 @@
-//! The gateway on the mesh: a payment that a device carries settles, and the outcome comes back.
+//! The gateway as a mesh node: a payment relayed by a device settles, and its outcome is synced
+//! back.
 
 use crate::client::Api;
 use crate::command_line::{self, Process, connect};
@@ -24,7 +25,7 @@ use std::net::SocketAddr;
 use std::time::{Duration, Instant};
 
 #[tokio::test(flavor = "multi_thread")]
-async fn what_a_device_carries_settles_and_the_outcome_comes_back() {
+async fn relayed_payment_settles_and_outcome_reaches_relay() {
     let dir = tempfile::tempdir().unwrap();
     let home = init(&dir.path().join("bank"));
     let gateway = Running::start(&home).await;
@@ -53,7 +54,8 @@ async fn what_a_device_carries_settles_and_the_outcome_comes_back() {
     .await
     .unwrap();
 
-    // The gateway tells a stranger of no customer. The carrier has the grants from the payer.
+    // The gateway sends no customer's records to an unknown peer, so the relay gets the grants from
+    // the payer.
     let author = payer.author;
     wait(&carrier, |engine, _| engine.peers().iter().any(|it| it.in_sync == Some(true))).await;
     assert_eq!(carrier.ask(|engine, _| engine.status().authors).await.unwrap(), 0);
@@ -71,7 +73,7 @@ async fn what_a_device_carries_settles_and_the_outcome_comes_back() {
             audited(api);
         })
         .await;
-    // The checkpoint that names the last of them reaches the carrier.
+    // The relay receives the bank checkpoint that settles the last payment.
     let last = made.last().unwrap().id;
     wait(&carrier, move |engine, shelf| {
         let checkpoint = engine.author(&author, shelf).and_then(|held| held.checkpoint());
@@ -85,7 +87,7 @@ async fn what_a_device_carries_settles_and_the_outcome_comes_back() {
     gateway.stop().await;
 }
 
-/// The bank's records about one device.
+/// Returns the bank's signed records about one device.
 async fn records_about(gateway: &Running, home: &Home, author: AuthorId) -> Vec<Vec<u8>> {
     let (file, network) = (gateway.with(|api| api.download("/v1/records")).await, home.network());
     let (mut items, network) = (container::decode(&file).unwrap().items, network.unwrap().id());
@@ -94,7 +96,7 @@ async fn records_about(gateway: &Running, home: &Home, author: AuthorId) -> Vec<
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn box_gets_its_villagers_limits_once_an_account_names_it() {
+async fn village_hub_receives_grants_of_accounts_assigned_to_it() {
     let dir = tempfile::tempdir().unwrap();
     let home = init(&dir.path().join("bank"));
     let gateway = Running::start(&home).await;
@@ -142,7 +144,7 @@ async fn box_gets_its_villagers_limits_once_an_account_names_it() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn a_node_that_is_dialled_is_met_until_it_is_out_of_reach() {
+async fn dialled_peer_stays_connected_until_its_address_is_disallowed() {
     let dir = tempfile::tempdir().unwrap();
     let home = init(&dir.path().join("bank"));
     let gateway = Running::start(&home).await;
@@ -169,14 +171,14 @@ async fn a_node_that_is_dialled_is_met_until_it_is_out_of_reach() {
         .with(move |api| {
             assert_eq!(api.post("/v1/dial", &json!({ "address": "somewhere" })).0, 422);
             assert_eq!(api.read("/v1/peers")["peers"], json!([]));
-            // Somebody at the desk says why, and has to be an admin for that.
+            // Dialling a peer from the back office needs a reason and the admin role.
             let [sita, anil] = [("sita", "reviewer"), ("anil", "admin")]
                 .map(|(login, role)| member(api, login, role));
             let dial = |who: &Api| deed(who, "/v1/dial", json!({ "address": address }), "a branch");
             assert_eq!(dial(&sita)["state"], "waits");
             assert_eq!(dial(&anil)["state"], "done");
             until(api, "/v1/peers", |it| it["peers"] != json!([]));
-            // From now on it is in contact with nobody.
+            // An empty list of permitted addresses disconnects every peer.
             let none = deed(&anil, "/v1/reach", json!({ "reach": [] }), "moving house");
             assert_eq!(none["state"], "done", "{none}");
             until(api, "/v1/peers", |it| it["peers"] == json!([]));
@@ -188,11 +190,11 @@ async fn a_node_that_is_dialled_is_met_until_it_is_out_of_reach() {
 }
 
 #[test]
-fn start_compares_all_records_only_if_the_mesh_store_has_no_cursor() {
+fn startup_compares_all_records_only_without_sync_cursor() {
     let parent = tempfile::tempdir().unwrap();
     let dir = parent.path().join("bank");
     command_line::init(&dir);
-    // Returns how many full comparisons there have been.
+    // Runs the gateway once, and returns the number of full record comparisons logged so far.
     let run = |seed: u8| {
         let process = Process::start_with(&dir, &[], &[("RUST_LOG", "hundi_gateway::bank=info")]);
         let (api, frozen) = (connect(&dir), json!(seed));
@@ -204,7 +206,7 @@ fn start_compares_all_records_only_if_the_mesh_store_has_no_cursor() {
     };
     assert_eq!([run(1), run(2)], [1, 1]);
 
-    // An older store continues from its own cursor.
+    // An older copy of the mesh store resumes from its own cursor, without a full comparison.
     let (store, copy) = (Home::open(&dir).unwrap().store(), parent.path().join("copy"));
     let copied = std::process::Command::new("cp").arg("-a").arg(&store).arg(&copy).status();
     assert!(copied.unwrap().success());
@@ -217,7 +219,7 @@ fn start_compares_all_records_only_if_the_mesh_store_has_no_cursor() {
     assert_eq!([run(5), run(6)], [2, 2]);
 }
 
-/// Asks again and again until it holds.
+/// Polls the daemon until `holds` is true, and panics on timeout.
 async fn wait(
     daemon: &Daemon,
     holds: impl Fn(&engine::Engine, &dyn Shelf) -> bool + Clone + Send + 'static,

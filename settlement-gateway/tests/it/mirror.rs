@@ -1,5 +1,5 @@
-//! The mirror and `restore`, through the command line. A full disk is in
-//! `testnet/tests/it/full_disk.rs`.
+//! Command-line tests of the mirror (a live backup on a second disk) and `restore`. The full-disk
+//! case is in `testnet/tests/it/full_disk.rs`.
 
 use crate::client::Api;
 use crate::command_line::{Process, command, connect, fails, init, json};
@@ -13,7 +13,8 @@ use std::sync::atomic::{AtomicU64, Ordering};
 use std::{fs, thread};
 use tempfile::TempDir;
 
-/// A bank in `bank`, whose mirror and operations file are in `disk`.
+/// A bank whose data is in the directory `bank`, and whose mirror and operations file are in
+/// `disk`.
 struct Bank {
     parent: TempDir,
     dir: PathBuf,
@@ -57,7 +58,7 @@ fn report(dir: &Path, args: &[&str]) -> (Option<i32>, Value) {
 }
 
 #[test]
-fn restore_brings_back_payments_and_decisions_and_resumes() {
+fn restore_from_mirror_recovers_payments_and_settings() {
     let bank = Bank::new().with_operations_file();
     let (process, api) = bank.start();
     let ((mut asha, _), (till, shop)) =
@@ -92,7 +93,7 @@ fn restore_brings_back_payments_and_decisions_and_resumes() {
 }
 
 #[test]
-fn kills_under_load_lose_nothing_with_or_without_the_directory() {
+fn kills_under_load_lose_nothing_even_without_data_directory() {
     let bank = Bank::new();
     let (process, api) = bank.start();
     let (_, account) = open(&api, "Asha", 11, 1, 1);
@@ -128,7 +129,7 @@ fn kills_under_load_lose_nothing_with_or_without_the_directory() {
 }
 
 #[test]
-fn removed_disk_refuses_writes_until_a_new_one_is_seeded() {
+fn writes_are_refused_until_missing_mirror_disk_is_replaced() {
     let bank = Bank::new();
     let (process, api) = bank.start();
     let (_, account) = open(&api, "Asha", 11, 101, 1);
@@ -149,7 +150,7 @@ fn removed_disk_refuses_writes_until_a_new_one_is_seeded() {
 }
 
 #[test]
-fn outdated_mirror_replaces_no_newer_books_and_leaves_the_bank_stopped() {
+fn outdated_mirror_never_overwrites_newer_journal_and_needs_rebuild() {
     let bank = Bank::new().with_operations_file();
     let (process, api) = bank.start();
     let (_, account) = open(&api, "Asha", 11, 101, 1);
@@ -195,7 +196,7 @@ fn failed_or_interrupted_restore_replaces_nothing() {
 }
 
 #[test]
-fn damaged_books_are_set_aside_and_a_backup_cannot_replace_the_mirror() {
+fn restore_moves_damaged_data_aside_and_backup_cannot_replace_mirror() {
     let bank = Bank::new();
     let (process, api) = bank.start();
     let backup = bank.parent.path().join("backup").display().to_string();
@@ -218,9 +219,9 @@ fn damaged_books_are_set_aside_and_a_backup_cannot_replace_the_mirror() {
     compare_rows(&Home::open(&bank.dir).unwrap(), &bank.mirror);
 }
 
-/// The shop withdrew a payment that the backup lacks.
+/// Scenario: the shop has withdrawn money from a payment that is missing from the backup.
 #[test]
-fn rebuild_without_a_mirror_books_a_debt_and_lists_tasks() {
+fn rebuild_without_mirror_records_debt_and_lists_staff_tasks() {
     let parent = tempfile::tempdir().unwrap();
     let [dir, backup, operations] =
         ["bank", "backup", "operations"].map(|it| parent.path().join(it));
@@ -273,7 +274,7 @@ fn rebuild_without_a_mirror_books_a_debt_and_lists_tasks() {
 }
 
 #[test]
-fn rebuild_cancels_what_staff_may_have_refused_and_defers_what_it_cannot_post() {
+fn rebuild_withdraws_open_invitations_and_defers_unpostable_operations() {
     let bank = Bank::new().with_operations_file();
     bank.shell(
         r#"mkdir page; touch page/index.html page/hundi.wasm; echo '"THE SET"' > page/keeper.js
@@ -286,7 +287,7 @@ fn rebuild_cancels_what_staff_may_have_refused_and_defers_what_it_cannot_post() 
     json(&bank.dir, &["invite", "Chitra", "--limit", "100", "--fund", "1000"]);
     json(&bank.dir, &["backup", &backup]);
     process.stop();
-    // The last line takes back a provision that the books have yet to receive.
+    // Append an operation that withdraws guarantee funds which the journal has not yet received.
     let operation = json!({ "kind": "take_back", "currency": "INR", "amount_minor": 7 });
     let line = format!(r#"{{"event":99,"reference":"{:032}",{}"#, 1, &operation.to_string()[1..]);
     bank.shell(&format!("echo '{line}' >> disk/operations; rm disk/operations.mirror*"));
@@ -312,7 +313,7 @@ fn rebuild_cancels_what_staff_may_have_refused_and_defers_what_it_cannot_post() 
 }
 
 #[test]
-fn rebuild_without_an_operations_file_lists_the_lost_money_as_a_task() {
+fn rebuild_without_operations_file_asks_staff_to_reenter_cash() {
     let bank = Bank::new();
     let (process, api) = bank.start();
     let (_, account) = open(&api, "Asha", 11, 101, 1);

@@ -1,4 +1,4 @@
-//! Phones that were away while they were paid, and the gateway that tells them.
+//! The gateway notifies phones of payments that they received while offline.
 
 use crate::gateway::{Running, init, open, until};
 use hundi_gateway::storage::journal::JournalStore;
@@ -29,7 +29,7 @@ struct Phone {
 }
 
 impl Phone {
-    /// Switches it on where it reaches the gateway and nobody else.
+    /// Starts the phone's node with the gateway as its only peer.
     async fn on(home: &Home, dir: &Path, device: &Person, gateway: &Running) -> Self {
         let listens = |api: &crate::client::Api| {
             until(api, "/v1/status", |it| it["listen"].as_array().unwrap().len() == 1)
@@ -57,7 +57,7 @@ impl Phone {
         Self { daemon, task }
     }
 
-    /// The history, once it has so many payments that all came to an end.
+    /// Waits until the history has exactly `count` payments, each with an outcome, and returns it.
     async fn shows(&self, count: usize) -> Vec<PaymentView> {
         let deadline = Instant::now() + PATIENCE;
         loop {
@@ -77,8 +77,8 @@ impl Phone {
     }
 }
 
-/// How far the phone has been told, as any gateway finds it. The store of a gateway that has stopped may be
-/// closing still.
+/// Reads the phone's notification cursor from the journal, retrying while a stopped gateway is
+/// still closing its store.
 fn cursor(home: &Home, device: &Person) -> Option<Cursor> {
     let journal = loop {
         match Embedded::open(&journal_dir(home), home.network().unwrap().id()) {
@@ -93,7 +93,7 @@ fn cursor(home: &Home, device: &Person) -> Option<Cursor> {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn who_was_off_while_it_was_paid_sees_it_all_also_after_the_gateway_has_started_anew() {
+async fn offline_payee_learns_of_all_payments_even_after_gateway_restart() {
     crate::gateway::keep_in_directory();
     let dir = tempfile::tempdir().unwrap();
     let home = init(&dir.path().join("bank"));
@@ -101,13 +101,13 @@ async fn who_was_off_while_it_was_paid_sees_it_all_also_after_the_gateway_has_st
     let (mut payer, payee) = gateway
         .with(|api| (open(api, "Asha", PAYER, 1_000, 900).0, open(api, "Binu", PAYEE, 500, 500).0))
         .await;
-    // More than one log names, each by its own entry.
+    // Make more payments than one bank checkpoint can list individually.
     let made: Vec<_> = (0..150).map(|_| payer.pay(&payee, 1).item).collect();
     gateway.with(move |api| api.submit(&made)).await;
     let phone = Phone::on(&home, dir.path(), &payee, &gateway).await;
     let history = phone.shows(150).await;
     assert!(history.iter().all(|it| it.state == PaymentState::Settled && it.verdict.is_none()));
-    // Paid while it is there.
+    // A further payment arrives while the phone is connected.
     let more = payer.pay(&payee, 7).item;
     gateway.with(move |api| api.submit(&[more])).await;
     phone.shows(151).await;
@@ -126,7 +126,7 @@ async fn who_was_off_while_it_was_paid_sees_it_all_also_after_the_gateway_has_st
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn a_phone_that_is_reported_lost_is_told_nothing() {
+async fn phone_reported_lost_gets_no_payment_notifications() {
     crate::gateway::keep_in_directory();
     let dir = tempfile::tempdir().unwrap();
     let home = init(&dir.path().join("bank"));

@@ -1,10 +1,10 @@
-//! What commands did stands among the deeds.
+//! Command-line operations are recorded in the audit log as change requests.
 
 use crate::command_line::{Process, command, connect, json as run};
 use serde_json::{Value, json};
 
 #[test]
-fn what_commands_did_is_listed_with_the_reason() {
+fn audit_log_lists_operator_commands_with_their_reasons() {
     let dir = tempfile::tempdir().unwrap();
     let dir = &dir.path().join("bank");
     run(dir, &["init", "--network", "test", "--bank", "1", "--name", "Sahakari"]);
@@ -15,13 +15,13 @@ fn what_commands_did_is_listed_with_the_reason() {
     let reference = "00112233445566778899aabbccddeeff";
     let fund = ["account", "fund", account, "500", "--reference", reference];
     run(dir, &[&fund[..], &["--reason", "दुकान की बिक्री"]].concat());
-    // The same number again moves nothing, and does not change who did it and why.
+    // Repeating the reference moves no money, and keeps the original actor and reason.
     run(dir, &[&fund[..], &["--reason", "once more"]].concat());
     let take = ["operate", "withdraw", "501", "--account", account, "--reason", "too much"];
     let refused = command(dir, &take).output().unwrap();
     assert_eq!(refused.status.code(), Some(1));
     run(dir, &["staff", "add", "meera", "--name", "Meera", "--role", "admin"]);
-    // A program that says nothing is noted nowhere.
+    // A direct API call without a reason is not recorded.
     api.ok(&format!("/v1/accounts/{account}/fund"), &json!({ "amount_minor": 1 }));
     let listed = api.read("/v1/deeds?by=-");
     let listed = listed["deeds"].as_array().unwrap().iter().rev();
@@ -35,7 +35,8 @@ fn what_commands_did_is_listed_with_the_reason() {
         json!(["/v1/staff", null, "", "done", machine]),
     ];
     assert_eq!(told.collect::<Vec<_>>(), expected);
-    // The books name the deed, and nobody finds the link in it.
+    // The deposit's reference identifies its change request, and no password link is stored in the
+    // log.
     let paid = api.read(&format!("/v1/deeds/{reference}"));
     assert_eq!(
         (&paid["body"]["amount_minor"], &paid["answer"]["balance_minor"]),

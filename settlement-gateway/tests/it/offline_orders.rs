@@ -1,4 +1,4 @@
-//! Orders that are paid offline. No merchant here has a device.
+//! Orders that are paid offline, to merchants who have no device of their own.
 
 use crate::client::Api;
 use crate::counter::customer;
@@ -10,7 +10,7 @@ use hundi_node::{code, link};
 use hundi_people::{Made, Payee, Person};
 use serde_json::{Value, json};
 
-/// An order of 1,000, with the offline code from its checkout page.
+/// An order for 1,000 minor units, with the offline payment code from its checkout page.
 pub struct Sale {
     pub id: String,
     shop: Api,
@@ -38,7 +38,7 @@ impl Sale {
         )
     }
 
-    /// Shows entries to the checkout page, and returns the outcome or the error's code.
+    /// Submits signed payments through the checkout page, and returns the status or the error code.
     pub fn show(&self, entries: &[&Made]) -> Value {
         self.submit(&codes(entries))
     }
@@ -95,7 +95,7 @@ async fn with_shop(test: fn(&Api, &Api, &str)) {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn every_route_to_the_bank_pays_the_order() {
+async fn offline_payment_pays_order_by_every_submission_route() {
     with_shop(|bank, shop, account| {
         let (mut asha, _) = open(bank, "Asha", 11, 5_000, 5_000);
         let [page, till, sync] = ["page", "till", "sync"].map(|it| Sale::new(bank, shop, it));
@@ -115,7 +115,7 @@ async fn every_route_to_the_bank_pays_the_order() {
             assert_eq!(till.submit(&wrong), "no-payment");
         }
 
-        // The later entry arrives first.
+        // The payer's later payment reaches the bank before the earlier one.
         let (earlier, later) = (till.sign(&mut asha, 1_000), sync.sign(&mut asha, 1_000));
         bank.submit(&[later.item]);
         let order = sync.expect("status", "paid");
@@ -132,7 +132,7 @@ async fn every_route_to_the_bank_pays_the_order() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn money_that_does_not_pay_the_order_is_surplus_until_it_is_returned() {
+async fn unwanted_offline_payment_counts_as_order_surplus_until_refunded() {
     with_shop(|bank, shop, account| {
         let [(mut asha, hers), (mut dev, his)] =
             [11, 12].map(|it| open(bank, "Payer", it, 9_000, 9_000));
@@ -147,7 +147,8 @@ async fn money_that_does_not_pay_the_order_is_surplus_until_it_is_returned() {
         assert_eq!(cancelled.expect("surplus_minor", 1_000)["status"], "cancelled");
         cancelled.expect_events(&["order.created", "order.cancelled", "order.offline_payment"]);
 
-        // An older wallet would pay a large order's code online, past the order.
+        // An older wallet would pay a large order's code as a plain online transfer, bypassing the
+        // order. That is refused.
         let by_code = json!({ "to": online.url, "amount_minor": 1_000 });
         assert_eq!(meera.move_by("code", "/v1/payments", &by_code).1["code"], "order-code");
         assert_eq!(pay(online)["status"], "paid");
@@ -174,7 +175,7 @@ async fn money_that_does_not_pay_the_order_is_surplus_until_it_is_returned() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn a_payer_who_tries_both_ways_pays_once() {
+async fn payer_who_pays_online_and_offline_is_charged_once() {
     with_shop(|bank, shop, account| {
         let (mut phone, hers) = open(bank, "Asha", 11, 4_000, 2_000);
         let link =
@@ -199,7 +200,7 @@ async fn a_payer_who_tries_both_ways_pays_once() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn late_money_pays_an_expired_order_and_money_spent_twice_does_not() {
+async fn late_payment_pays_expired_order_but_double_spend_does_not() {
     with_shop(|bank, shop, account| {
         let [(mut asha, _), (mut cheat, _)] =
             [11, 12].map(|it| open(bank, "Payer", it, 1_000, 1_000));
@@ -212,7 +213,7 @@ async fn late_money_pays_an_expired_order_and_money_spent_twice_does_not() {
         assert_eq!(second.expect("status", "processing")["captured_minor"], 0);
         assert_eq!(second.show(&[&again]), "processing");
 
-        // The merchant's login expires meanwhile.
+        // Poll with the admin API, because the merchant's session expires when the clock advances.
         let reaches = |sale: &Sale, status: &str| {
             until(bank, &format!("/v1/orders/{}", sale.id), |it| it["status"] == status)
         };

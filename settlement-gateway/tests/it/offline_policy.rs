@@ -1,4 +1,5 @@
-//! Policies offline: delegate keys, minors' phones, and the review of their payments.
+//! Spending policies for offline payments: delegate keys, minors' phones and the review of their
+//! payments.
 
 use crate::client::Api;
 use crate::desk::newcomers::join;
@@ -13,13 +14,13 @@ use std::process::Command;
 
 const FUNDS: u64 = 1_000_000;
 const LIMIT: u64 = 10_000;
-/// The seeds of the phones, and of the first delegate key.
+/// Key seeds of the three phones and of the first delegate key.
 const ASHA: u8 = 11;
 const RAVI: u8 = 12;
 const SHOP: u8 = 13;
 const KEY: u8 = 21;
 
-/// Asha supervises Ravi, who pays a shop.
+/// A fixture of three customers: Asha supervises Ravi, who pays a shop.
 #[derive(Clone)]
 pub struct Family {
     bank: Api,
@@ -117,7 +118,8 @@ impl Family {
         self.bank.read(&format!("/v1/grants/{}", key.author))
     }
 
-    /// Signs away up to `wanted` under every grant that the bank would honour. Returns the amount.
+    /// Signs offline payments of up to `wanted` in total, using every valid grant. Returns the
+    /// amount spent.
     fn spend(&self, key: &mut Person, wanted: u64, outbox: &mut Vec<Vec<u8>>) -> u64 {
         let (shop, mut spent) = (device(&self.bank, SHOP), 0);
         for grant in self.grants(key)["grants"].as_array().unwrap() {
@@ -159,7 +161,7 @@ impl Family {
             path: String::new(),
         };
         let key = device(bank, KEY);
-        // A restore may have lost the enrolment.
+        // Expect 401 instead of 403 if a restore has lost the key's enrolment.
         let refusal =
             if bank.get(&format!("/v1/grants/{}", key.author)).0 == 404 { 401 } else { 403 };
         assert_eq!(family.signed(KEY, "/v1/logins/device", "login").0, refusal);
@@ -195,7 +197,7 @@ async fn run(test: impl FnOnce(Family) + Send + 'static) {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn only_the_delegate_enrols_a_key_and_only_within_every_bound() {
+async fn only_delegate_can_enrol_offline_key_within_policy_caps() {
     run(|mut family| {
         family.link("delegations", &caps(2_000, 5_000, 0));
         assert_eq!(family.invitation(RAVI)["code"], "no-offline-limit");
@@ -219,7 +221,8 @@ async fn only_the_delegate_enrols_a_key_and_only_within_every_bound() {
             "no-device"
         );
 
-        // A second key replaces the first, whose money still counts.
+        // A second delegate key replaces the first, whose reserved funds still count towards the
+        // daily cap.
         let invitation = family.invitation(RAVI);
         for _retry in 0..2 {
             assert_eq!(family.redeem(&invitation, KEY + 1)["confirmed"], true);
@@ -233,7 +236,7 @@ async fn only_the_delegate_enrols_a_key_and_only_within_every_bound() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn a_delegate_revoked_while_offline_pays_the_shop_and_the_rest_returns() {
+async fn revoked_delegates_offline_payment_settles_and_unspent_reserve_returns() {
     run(|mut family| {
         family.link("delegations", &caps(2_000, 5_000, 2_000));
         let (mut key, shop, [asha, _, till]) =
@@ -263,7 +266,7 @@ async fn a_delegate_revoked_while_offline_pays_the_shop_and_the_rest_returns() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn a_violation_is_paid_and_logged_and_stops_renewal_until_the_policy_is_saved() {
+async fn offline_policy_violation_is_paid_logged_and_stops_grant_renewal() {
     run(|mut family| {
         let mut phone = device(&family.bank, RAVI);
         family.link("minors", &json!({ "allow_categories": ["education"] }));
@@ -288,7 +291,7 @@ async fn a_violation_is_paid_and_logged_and_stops_renewal_until_the_policy_is_sa
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn every_rule_broken_offline_is_detected_and_costs_at_most_one_limit() {
+async fn offline_violations_are_detected_and_capped_by_offline_limit() {
     for kind in ["delegations", "minors"] {
         for code in ["payee-denied", "payee-not-allowed", "area", "hours"] {
             run(move |mut family| {
@@ -296,7 +299,7 @@ async fn every_rule_broken_offline_is_detected_and_costs_at_most_one_limit() {
                     "payee-denied" => ("deny_payees", json!([family.accounts[2]])),
                     "payee-not-allowed" => ("allow_categories", json!(["transit"])),
                     "area" => ("area", json!({ "latitude": 13, "longitude": 77, "radius_km": 5 })),
-                    // It is about midday at the bank.
+                    // The bank's time is about midday, so this window excludes the payment.
                     _ => ("hours", json!([{ "from": "02:00", "to": "03:00" }])),
                 };
                 let mut policy = caps(2_000, 5_000, 1_000);
@@ -320,7 +323,7 @@ async fn every_rule_broken_offline_is_detected_and_costs_at_most_one_limit() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn freezing_a_delegate_key_suspends_its_delegation_and_keeps_the_owner_logged_in() {
+async fn freezing_delegate_key_suspends_delegation_but_keeps_owner_session() {
     run(|mut family| {
         family.link("delegations", &caps(2_000, 5_000, 2_000));
         let (key, asha) = (family.enrol(), family.login(ASHA));
@@ -333,7 +336,7 @@ async fn freezing_a_delegate_key_suspends_its_delegation_and_keeps_the_owner_log
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn earlier_grants_do_not_block_online_payments_and_are_judged_by_earlier_rules() {
+async fn grants_predating_guardianship_follow_old_rules_and_allow_online_payments() {
     run(|mut family| {
         let mut phone = device(&family.bank, RAVI);
         family.set_limit(&phone);
@@ -341,7 +344,7 @@ async fn earlier_grants_do_not_block_online_payments_and_are_judged_by_earlier_r
         family.link("minors", &caps(500, 1_000, 0));
         let ravi = family.login(RAVI);
         assert!(family.pay_online(&ravi, "first", 300));
-        // The phone's clock dates this before the guardianship.
+        // By the phone's clock, this payment predates the guardianship.
         family.pay_offline(&mut phone, 600);
         assert!(!family.pay_online(&ravi, "second", 101));
         assert_eq!(family.wait_for_spent(900)["offline"]["stopped_for"], Value::Null);
@@ -350,7 +353,7 @@ async fn earlier_grants_do_not_block_online_payments_and_are_judged_by_earlier_r
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn a_wrong_clock_neither_adds_to_a_delegate_key_nor_prevents_its_revocation() {
+async fn clock_skew_neither_increases_delegate_reserve_nor_blocks_revocation() {
     let dir = tempfile::tempdir().unwrap();
     let (gateway, public) = Running::start_for_people(&init(&dir.path().join("bank"))).await;
     let clock = gateway.clock.clone();
@@ -471,7 +474,7 @@ async fn no_mix_of_online_and_offline_payments_exceeds_the_caps() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn recalled_offline_money_makes_room_in_a_minors_daily_cap() {
+async fn returning_unspent_offline_funds_frees_minors_daily_cap() {
     run(|mut family| {
         family.link("minors", &caps(1_000, 1_000, 600));
         let mut phone = device(&family.bank, RAVI);

@@ -69,7 +69,7 @@ fn amount(minor: Option<u64>) -> Value {
     minor.map_or_else(|| json!({}), |it| json!({ "amount_minor": it }))
 }
 
-/// Returns the error code, or else the status.
+/// Returns the response's error code if it has one, otherwise its `status` field.
 fn outcome((_, body): (u16, Value)) -> String {
     text(body.get("code").unwrap_or(&body["status"])).to_owned()
 }
@@ -85,7 +85,7 @@ fn withdraw(api: &Api, payment: &str) -> String {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn an_order_is_paid_once_and_refunded_in_parts() {
+async fn order_is_paid_once_and_allows_partial_refunds() {
     at_bank(|bank| {
         let [shop, asha, ravi] = bank.wallets(["Shop", "Asha", "Ravi"]);
         let items = json!([{ "name": "चाय", "quantity": 3, "amount_minor": 200 }, { "name": "Bun", "amount_minor": 400 }]);
@@ -135,7 +135,7 @@ async fn an_order_is_paid_once_and_refunded_in_parts() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn only_the_merchant_ends_an_authorization() {
+async fn only_merchant_can_capture_or_cancel_authorised_order() {
     at_bank(|bank| {
         let [shop, asha] = bank.wallets(["Shop", "Asha"]);
         let [taken, dropped] = [0; 2].map(|_| Order::new(&shop.api, "manual"));
@@ -190,7 +190,7 @@ async fn only_the_merchant_ends_an_authorization() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn orders_expire_on_bank_time_with_nobody_looking() {
+async fn orders_expire_in_background_and_ignore_clock_skew() {
     at_bank(|bank| {
         let [shop, asha] = bank.wallets(["Shop", "Asha"]);
         let [unpaid, authorized] = [0; 2].map(|_| Order::new(&shop.api, "manual"));
@@ -224,7 +224,7 @@ async fn orders_expire_on_bank_time_with_nobody_looking() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn a_shops_key_pages_through_filtered_orders() {
+async fn merchant_api_key_lists_orders_with_filters_and_pagination() {
     at_bank(|bank| {
         let (owner, _) = customer(&bank.staff, &bank.public, "Shop", "98765 43210", 0);
         let key =
@@ -256,14 +256,14 @@ async fn a_shops_key_pages_through_filtered_orders() {
             ["limit=0", "after=x"].map(|it| outcome(shop.get(&format!("/v1/orders?{it}")))),
             ["limit", "cursor"]
         );
-        // More than the quota of other routes.
+        // Reading an order is allowed more often than the rate limit of other routes permits.
         (0..70).for_each(|_| drop(first.read()));
     })
     .await;
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn invalid_orders_name_their_fault() {
+async fn invalid_orders_are_rejected_with_specific_error_codes() {
     at_bank(|bank| {
         let [shop, asha] = bank.wallets(["Shop", "Asha"]);
         let items = |quantity: u32, minor: u64| json!([{ "name": "Tea", "quantity": quantity, "amount_minor": minor }]);
@@ -312,7 +312,7 @@ async fn null_amounts_and_captures_of_automatic_orders_are_refused() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn lists_take_times_event_types_and_pages() {
+async fn list_routes_validate_time_and_type_filters_and_paginate() {
     at_bank(|bank| {
         let [shop] = bank.wallets(["Shop"]).map(|it| it.api);
         Order::new(&shop, "automatic").cancel();

@@ -1,4 +1,5 @@
-//! Rules between the accounts of one customer: what is above a limit goes away, and what is below one is filled up.
+//! Sweep and top-up rules between one customer's accounts: a balance above a maximum is moved out,
+//! and one below a minimum is refilled.
 
 use crate::client::Api;
 use crate::counter::customer;
@@ -6,7 +7,7 @@ use crate::gateway::{Running, audited, balance, init, until};
 use serde_json::{Value, json};
 use std::thread;
 
-/// One more account of whoever has that phone number.
+/// Opens another account for the customer with this phone number.
 fn second(bank: &Api, name: &str, phone: &str, currency: &str) -> String {
     let opened = bank.ok("/v1/accounts", &json!({ "name": name, "currency": currency }));
     let account = opened["account"].as_str().unwrap().to_owned();
@@ -21,13 +22,13 @@ fn rule(account: &str, when: &str, limit: u64, other: &str) -> Value {
     json!({ "account": account, "when": when, "limit_minor": limit, "other": other })
 }
 
-/// Waits until an account holds that.
+/// Waits until the account's balance equals `minor`.
 fn holds(bank: &Api, account: &str, minor: u64) {
     until(bank, &format!("/v1/accounts/{account}"), |it| it["balance_minor"] == minor);
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn accounts_are_swept_and_topped_up_and_rules_outlive_the_gateway() {
+async fn sweep_and_top_up_rules_apply_and_survive_restart() {
     let dir = tempfile::tempdir().unwrap();
     let home = init(&dir.path().join("bank"));
     let (gateway, people) = Running::start_for_people(&home).await;
@@ -37,12 +38,12 @@ async fn accounts_are_swept_and_topped_up_and_rules_outlive_the_gateway() {
         assert_eq!(ravi.post("/v1/rules", &rule(&shop, "above", 1, &purse)).0, 404);
         let savings = second(bank, "Asha's savings", "+91 98765 43210", "INR");
         let dollars = second(bank, "Asha", "+91 98765 43210", "USD");
-        // The login is kept for a moment, and forgotten when somebody gets an account.
+        // Sessions are cached briefly, but adding an account invalidates the cache.
         let set = |account: &str, when: &str, limit: u64, other: &str| {
             asha.post("/v1/rules", &rule(account, when, limit, other))
         };
         assert_eq!(set(&purse, "above", 1, &dollars).1["code"], "other-currency");
-        // What one customer may pay others does not bound what stays with the same one.
+        // The per-payment tier limit does not apply to transfers between a customer's own accounts.
         let mut much = json!({ "from": savings, "to": purse, "amount_minor": 1_000_001 });
         assert_eq!(asha.move_by("much", "/v1/payments", &much).1["code"], "funds");
         much["to"] = json!(shop);
@@ -57,7 +58,7 @@ async fn accounts_are_swept_and_topped_up_and_rules_outlive_the_gateway() {
         holds(bank, &savings, 40_000);
         assert_eq!(balance(bank, &purse), 60_000);
 
-        // Rules that would pass the same money on for ever are refused, with the reason.
+        // Rules that would move money in an endless cycle are refused, with the reason.
         assert_eq!(set(&savings, "above", 1, &purse).1["code"], "circle");
         let (status, refused) = set(&purse, "below", 60_001, &savings);
         assert_eq!((status, &refused["code"]), (409, &json!("circle")));
@@ -70,7 +71,7 @@ async fn accounts_are_swept_and_topped_up_and_rules_outlive_the_gateway() {
         assert_eq!(asha.move_by("a", "/v1/payments", &pay(50_000)).0, 200);
         holds(bank, &purse, 30_000);
         assert_eq!(balance(bank, &savings), 20_000);
-        // There is no more than there is.
+        // A top-up moves no more than the source account holds.
         assert_eq!(asha.move_by("b", "/v1/payments", &pay(25_000)).0, 200);
         holds(bank, &purse, 25_000);
         assert_eq!(balance(bank, &savings), 0);
@@ -100,7 +101,8 @@ async fn accounts_are_swept_and_topped_up_and_rules_outlive_the_gateway() {
         bank.ok(&path, &json!({ "amount_minor": 45_000 }));
         holds(bank, &savings, 10_000);
         assert_eq!(balance(bank, &purse), 60_000);
-        // Whoever logs in no more has no rules any more, nor has whoever gets the account next.
+        // Revoking a login deletes its sweep rules, so the account's next owner does not inherit
+        // them.
         let holder = bank.read(&format!("/v1/holders?account={purse}"))["holders"][0].clone();
         bank.ok(&format!("/v1/holders/{}/end", holder["holder"].as_str().unwrap()), &json!({}));
         bank.ok(&path, &json!({ "amount_minor": 1 }));
@@ -112,7 +114,7 @@ async fn accounts_are_swept_and_topped_up_and_rules_outlive_the_gateway() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn rules_and_payments_at_once_lose_nothing_and_move_nothing_twice() {
+async fn concurrent_sweeps_and_payments_neither_lose_nor_duplicate_money() {
     let dir = tempfile::tempdir().unwrap();
     let (gateway, people) = Running::start_for_people(&init(&dir.path().join("bank"))).await;
     let asked = gateway.with(move |bank| {
@@ -120,7 +122,7 @@ async fn rules_and_payments_at_once_lose_nothing_and_move_nothing_twice() {
         let (asha, purse) = customer(bank, &people, "Asha", phone, 50_000);
         let (ravi, shop) = customer(bank, &people, "Ravi", "+91 98765 43211", 50_000);
         let savings = second(bank, "Asha", phone, "INR");
-        // Of two rules that are a circle together, one is refused, however close they come.
+        // Of two concurrent rules that would form a cycle, exactly one is accepted.
         let both = [(&purse, &savings), (&savings, &purse)];
         let set: Vec<u16> = thread::scope(|scope| {
             let set = |(account, other): (&String, &String)| {
@@ -134,7 +136,7 @@ async fn rules_and_payments_at_once_lose_nothing_and_move_nothing_twice() {
             asha.ok("/v1/rules/remove", &json!({ "account": account, "when": "above" }));
         }
 
-        // Both rules of an account, while money comes and goes.
+        // Apply both a sweep and a top-up rule while payments flow in and out.
         assert_eq!(asha.post("/v1/rules", &rule(&purse, "above", 20_000, &savings)).0, 200);
         assert_eq!(asha.post("/v1/rules", &rule(&purse, "below", 15_000, &savings)).0, 200);
         thread::scope(|scope| {
@@ -162,14 +164,15 @@ async fn rules_and_payments_at_once_lose_nothing_and_move_nothing_twice() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn a_phone_number_is_paid_on_the_account_that_its_owner_got_first() {
+async fn payment_to_phone_number_credits_oldest_account_in_that_currency() {
     let dir = tempfile::tempdir().unwrap();
     let (gateway, people) = Running::start_for_people(&init(&dir.path().join("bank"))).await;
     let asked = gateway.with(move |bank| {
         let phones = ["+91 98765 43210", "+91 98765 43211"];
         let (asha, _) = customer(bank, &people, "Asha", phones[0], 0);
         let (ravi, rupees) = customer(bank, &people, "Ravi", phones[1], 0);
-        // Their numbers are random.
+        // Account IDs are random, so open several to make sure that the choice does not depend on
+        // ID order.
         let dollars: Vec<String> = (0..6).map(|_| second(bank, "Ravi", phones[1], "USD")).collect();
         let from = second(bank, "Asha", phones[0], "USD");
         bank.ok(&format!("/v1/accounts/{from}/fund"), &json!({ "amount_minor": 100 }));

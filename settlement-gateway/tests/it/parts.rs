@@ -1,11 +1,11 @@
-//! Long lists, read in parts.
+//! Pagination of list endpoints.
 
 use crate::client::Api;
 use crate::counter::customer;
 use crate::gateway::{Running, init, open};
 use serde_json::{Value, json};
 
-/// Every row of a list, asked for one by one.
+/// Fetches every row of a list, with a page size of one.
 fn one_by_one(api: &Api, path: &str, name: &str) -> Vec<Value> {
     let (mut rows, mut after) = (Vec::new(), String::new());
     loop {
@@ -18,7 +18,7 @@ fn one_by_one(api: &Api, path: &str, name: &str) -> Vec<Value> {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn every_long_list_is_there_whole_and_in_parts() {
+async fn paginated_lists_return_same_rows_as_unpaginated() {
     let dir = tempfile::tempdir().unwrap();
     let (gateway, people) = Running::start_for_people(&init(&dir.path().join("bank"))).await;
     let asked = gateway.with(move |bank| {

@@ -1,4 +1,5 @@
-//! Passkeys at the counter and at the desk: adding one, logging in by it, and whoever tries with another one.
+//! Passkeys in the customer portal and the back office: registration, login and attempts with the
+//! wrong passkey.
 
 use crate::client::Api;
 use crate::counter::customer;
@@ -10,20 +11,21 @@ use p256::ecdsa::{Signature, SigningKey};
 use serde_json::{Value, json};
 use sha2::{Digest, Sha256};
 
-/// What a device says of itself: somebody is there, has shown who it is, and the key is attached.
+/// Authenticator data flags: user present, user verified and credential data attached.
 const PRESENT: u8 = 0x01;
 const VERIFIED: u8 = 0x04;
 const ATTACHED: u8 = 0x40;
 
-/// A device that keeps one passkey, and answers as browsers do (<https://www.w3.org/TR/webauthn-3/>).
+/// A mock authenticator with one passkey, which responds as a browser does
+/// (<https://www.w3.org/TR/webauthn-3/>).
 #[derive(Clone)]
 pub struct Device {
     key: SigningKey,
     id: [u8; 16],
-    /// Where its page says it is.
+    /// The web origin that the mock browser reports in its client data.
     origin: String,
     flags: u8,
-    /// How often it has signed.
+    /// The authenticator's signature counter.
     count: u32,
     owner: Value,
 }
@@ -44,21 +46,21 @@ impl Device {
         json!({ "type": kind, "challenge": challenge, "origin": self.origin }).to_string().into()
     }
 
-    /// What it signs, but for the page's part.
+    /// Builds the authenticator data (host hash, flags and counter), and increments the counter.
     fn data(&mut self, host: &Value, flags: u8) -> Vec<u8> {
         self.count += 1;
         let host = Sha256::digest(host.as_str().unwrap());
         [&host[..], &[self.flags | flags], &self.count.to_be_bytes()].concat()
     }
 
-    /// Makes the passkey.
+    /// Creates the passkey, and returns the registration response.
     fn make(&mut self, asked: &Value) -> Value {
         let options = &asked["options"];
         assert_eq!(options["authenticatorSelection"]["requireResidentKey"], true, "{options}");
         self.owner = options["user"]["id"].clone();
         let point = self.key.verifying_key().to_sec1_point(false);
         let (x, y) = (point.x().unwrap(), point.y().unwrap());
-        // An elliptic key for ES256, in CBOR.
+        // A COSE-encoded P-256 public key for ES256.
         let key = [b"\xa5\x01\x02\x03\x26\x20\x01\x21\x58\x20", &x[..], b"\x22\x58\x20", &y[..]];
         let mut data = self.data(&options["rp"]["id"], ATTACHED);
         data.extend([&[0; 16][..], &[0, 16], &self.id, &key.concat()].concat());
@@ -71,7 +73,7 @@ impl Device {
         self.credential(&response)
     }
 
-    /// Logs in by it.
+    /// Signs a login challenge with the passkey.
     fn answer(&mut self, asked: &Value) -> Value {
         let client_data = self.client_data("webauthn.get", asked);
         let data = self.data(&asked["options"]["rpId"], 0);
@@ -95,7 +97,7 @@ impl Device {
     }
 }
 
-/// Adds the device's passkey to a login.
+/// Registers the device's passkey for the logged-in user.
 pub fn add(me: &Api, device: &mut Device) -> (u16, Value) {
     let asked = me.ok("/v1/passkeys/challenge", &json!({}));
     let credential = device.make(&asked);
@@ -113,7 +115,7 @@ fn enter(door: &Api, asked: &Value, credential: &Value) -> (u16, Value) {
     door.post("/v1/logins/passkey", &body)
 }
 
-/// Logs in by the device's passkey.
+/// Logs in with the device's passkey.
 pub fn log_in(door: &Api, device: &mut Device) -> (u16, Value) {
     let asked = ask(door);
     enter(door, &asked, &device.answer(&asked))
@@ -126,7 +128,7 @@ fn inside(door: &Api, device: &mut Device) -> Api {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn a_customer_logs_in_by_a_passkey_and_nobody_else_does() {
+async fn passkey_login_accepts_owner_and_rejects_forgeries() {
     let dir = tempfile::tempdir().unwrap();
     let (gateway, people) = Running::start_for_people(&init(&dir.path().join("bank"))).await;
     let asked = gateway.with(move |bank| {
@@ -136,7 +138,7 @@ async fn a_customer_logs_in_by_a_passkey_and_nobody_else_does() {
         let (ravi, _) = customer(bank, &people, "Ravi", "+91 98765 43211", 0);
         let [mut phone, mut other] = [1, 2].map(|seed| Device::new(&here, seed));
 
-        // One that was made for somebody else, or at another address, is not added.
+        // Registration fails with another user's challenge or from another origin.
         let theirs = asha.ok("/v1/passkeys/challenge", &json!({}));
         let body = json!({ "challenge": theirs["challenge"], "name": "x", "credential": phone.make(&theirs) });
         assert_eq!(ravi.post("/v1/passkeys", &body).1["code"], "no-challenge");
@@ -152,7 +154,7 @@ async fn a_customer_logs_in_by_a_passkey_and_nobody_else_does() {
         assert_eq!(by_phone.read("/v1/me")["name"], "Asha");
         assert!(by_phone.read("/v1/passkeys")["passkeys"][0]["used"].is_u64());
 
-        // An answer is good once, for what was asked, and at this address.
+        // A signed response is valid only once, for its own challenge and at this origin.
         let asked = ask(&people);
         let answer = phone.answer(&asked);
         assert_eq!(enter(&people, &asked, &answer).0, 200);
@@ -168,19 +170,20 @@ async fn a_customer_logs_in_by_a_passkey_and_nobody_else_does() {
         asked["options"]["rpId"] = json!("pay.example.org");
         refused(&asked, &phone.answer(&asked));
 
-        // Somebody who has only found the phone is not let in, nor is an older copy of it. After five of them all nobody is.
+        // Login fails without user verification, or with an outdated signature counter. Five
+        // failures lock the login.
         let asked = ask(&people);
         refused(&asked, &Device { flags: PRESENT, ..phone.clone() }.answer(&asked));
         let asked = ask(&people);
         refused(&asked, &Device { count: 1, ..phone.clone() }.answer(&asked));
         assert_eq!(log_in(&people, &mut phone).1["code"], "locked");
-        // Nor is anybody by somebody else's passkey.
+        // Login with another user's credential ID also fails.
         let mut liar = Device { id: other.id, ..phone.clone() };
         assert_eq!(log_in(&people, &mut liar).1["code"], "no-login", "it says that it is Asha's");
         liar.owner = other.owner.clone();
         assert_eq!(log_in(&people, &mut liar).1["code"], "no-login", "it has another key");
 
-        // Logging out ends what a passkey has begun. Ravi removes his own, and not hers.
+        // Logging out ends a passkey session. Ravi can remove his own passkey, but not Asha's.
         let ravi = inside(&people, &mut other);
         let path = |of: &Api| {
             let id = of.read("/v1/passkeys")["passkeys"][0]["id"].as_str().unwrap().to_owned();
@@ -198,7 +201,7 @@ async fn a_customer_logs_in_by_a_passkey_and_nobody_else_does() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn staff_log_in_by_a_passkey_in_their_role_until_they_leave() {
+async fn staff_passkey_login_keeps_role_until_access_is_revoked() {
     let dir = tempfile::tempdir().unwrap();
     let (gateway, people) = Running::start_for_people(&init(&dir.path().join("bank"))).await;
     let asked = gateway.with(move |bank| {
@@ -209,10 +212,11 @@ async fn staff_log_in_by_a_passkey_in_their_role_until_they_leave() {
         let again = inside(&door, &mut key);
         assert_eq!(again.read("/v1/me")["role"], "support");
         assert_eq!(again.get("/v1/accounts/export").0, 403);
-        // She is no customer, whatever her device says.
+        // A staff passkey does not work on the public API, whatever origin it reports.
         assert_eq!(log_in(&people, &mut key.at(people.base())).1["code"], "no-login");
 
-        // Wrong passwords lock her login, whatever she logs in by. A new password takes earlier passkeys with it.
+        // Wrong passwords also lock passkey login. Setting a new password deletes the existing
+        // passkeys.
         let wrong = json!({ "login": "meera", "password": "wrong horse battery" });
         (0..5).for_each(|_| assert_eq!(door.post("/v1/logins", &wrong).0, 401));
         assert_eq!(log_in(&door, &mut key).1["code"], "locked");
@@ -228,7 +232,7 @@ async fn staff_log_in_by_a_passkey_in_their_role_until_they_leave() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn a_bare_address_has_no_passkeys_and_says_why() {
+async fn passkeys_are_refused_on_ip_address_with_explanation() {
     let dir = tempfile::tempdir().unwrap();
     let gateway = Running::start(&init(&dir.path().join("bank"))).await;
     let asked = gateway.with(|bank| {

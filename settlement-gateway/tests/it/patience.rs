@@ -1,4 +1,5 @@
-//! An audit that takes long: the command waits, says so, and leaves the running gateway's books alone.
+//! A slow audit: the command waits, prints a notice and does not open the running gateway's
+//! journal.
 
 use crate::command_line::{command, init};
 use hundi_gateway::dto::books::Audit;
@@ -7,11 +8,12 @@ use std::io::{BufRead, BufReader, Read, Write};
 use std::net::{TcpListener, TcpStream};
 use std::process::{Child, Stdio};
 
-/// A gateway that says nothing before it is told to.
+/// A mock gateway that responds only when the test tells it to.
 struct Silent(TcpListener);
 
 impl Silent {
-    /// The next request for `path`, not answered yet.
+    /// Accepts the next request, asserts that it is for `path` and returns its connection without
+    /// responding.
     fn asked(&self, path: &str) -> TcpStream {
         let (stream, _) = self.0.accept().unwrap();
         let mut lines = BufReader::new(&stream).lines().map(Result::unwrap);
@@ -27,7 +29,7 @@ fn answer(mut stream: TcpStream, json: &str) {
 }
 
 #[test]
-fn an_audit_is_waited_for_and_the_directory_is_left_alone() {
+fn audit_command_waits_for_slow_gateway_without_opening_journal() {
     let parent = tempfile::tempdir().unwrap();
     let dir = parent.path().join("bank");
     init(&dir);
@@ -51,7 +53,7 @@ fn an_audit_is_waited_for_and_the_directory_is_left_alone() {
     assert_eq!(output.status.code(), Some(0));
     assert!(String::from_utf8(output.stdout).unwrap().starts_with("events       7\n"));
 
-    // The gateway goes in the middle of it.
+    // The gateway disconnects in the middle of the audit.
     let mut child = audit();
     drop(gateway.asked("/v1/audit"));
     says.clear();

@@ -1,4 +1,5 @@
-//! The door for the clients of payapp, by the requests that its app sends.
+//! The compatibility API for the legacy payapp system, tested with the requests that its mobile app
+//! sends.
 
 mod blobs;
 mod client;
@@ -15,7 +16,7 @@ use hundi_transports::conformance::PATIENCE;
 use serde_json::{Value, json};
 use ureq::http::{HeaderMap, Request};
 
-/// The app on one phone.
+/// A mock of the payapp mobile app on one phone.
 #[derive(Clone)]
 pub(crate) struct App {
     base: String,
@@ -28,7 +29,7 @@ impl App {
         Self { base: base.to_owned(), token: String::new(), id: String::new() }
     }
 
-    /// Whatever the status is, the app needs JSON.
+    /// Sends a request and parses the response, which the app requires to be JSON for every status.
     fn send(&self, method: &str, path: &str, body: &str) -> (u16, Value, HeaderMap) {
         let agent = ureq::Agent::config_builder()
             .http_status_as_error(false)
@@ -120,7 +121,7 @@ impl App {
         self.post("/api/offline/sync", &json!({ "blobs": [self.blob(to, major(minor))] }))
     }
 
-    /// What the app queues when it pays offline.
+    /// Builds the JSON record ("blob") that the app queues for an offline payment.
     fn blob(&self, to: &Self, amount: f64) -> Value {
         json!({
             "id": new(), "sender_id": self.id, "receiver_id": to.id, "amount": amount, "nonce": new(),
@@ -129,7 +130,7 @@ impl App {
         })
     }
 
-    /// Hands one in: its status and message.
+    /// Submits one offline payment, and returns `status: message`.
     fn sync(&self, blob: &Value) -> String {
         let result = &self.post("/api/offline/sync", &json!({ "blobs": [blob] }))["results"][0];
         assert_eq!((&result["id"], &result["reason"]), (&blob["id"], &result["message"]));
@@ -152,20 +153,20 @@ fn new() -> String {
     HEXLOWER.encode(&bytes)
 }
 
-/// The same with another field.
+/// Returns a copy of `object` with the field `name` set to `value`.
 fn with(object: &Value, name: &str, value: impl Into<Value>) -> Value {
     let mut object = object.clone();
     object[name] = value.into();
     object
 }
 
-/// Seconds from now until a time, which has to name its zone.
+/// Returns the seconds from now until `time`, which must be a UTC timestamp.
 fn ahead(time: &Value) -> i64 {
     assert!(text(time).ends_with('Z'), "{time}");
     text(time).parse::<jiff::Timestamp>().unwrap().as_second() - crate::risk::now().cast_signed()
 }
 
-/// A real bank with that door.
+/// A non-sandbox bank that serves the payapp compatibility API.
 struct Bank {
     staff: Api,
     counter: Api,
@@ -173,7 +174,7 @@ struct Bank {
 }
 
 impl Bank {
-    /// Somebody whom the bank knows at tier 1, with so many rupees. The limit is 500.
+    /// Registers a tier 1 user with a balance of `rupees`. Their offline limit is 500.
     fn user(&self, name: &str, rupees: u64) -> App {
         let user = self.app.register(name, "user");
         self.staff.ok(&format!("/v1/holders/{}/tier", user.account()), &json!({ "tier": 1 }));
@@ -181,7 +182,7 @@ impl Bank {
         user
     }
 
-    /// Lets days pass. These users then log in again.
+    /// Advances the clock by `days`, and logs the given users in again.
     fn pass_days(&self, days: u64, users: [(&mut App, &str); 2]) {
         crate::gateway::advance(&self.staff, days * crate::gateway::DAY);
         for (user, name) in users {
@@ -197,13 +198,13 @@ impl Bank {
         self.staff.ok(&format!("/v1/accounts/{}/{what}", user.account()), body)
     }
 
-    /// What the books have on the account itself.
+    /// Returns the account's balance in the bank's journal, excluding money reserved for tokens.
     fn booked(&self, user: &App) -> u64 {
         crate::gateway::balance(&self.staff, &user.account())
     }
 }
 
-/// Runs a test with such a bank, whose books are right afterwards.
+/// Runs `test` against a bank with the payapp API, then audits the bank.
 async fn at_bank(test: impl FnOnce(&Bank) + Send + 'static) {
     let dir = tempfile::tempdir().unwrap();
     let home = init(&dir.path().join("bank"));
@@ -218,10 +219,10 @@ async fn at_bank(test: impl FnOnce(&Bank) + Send + 'static) {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn the_three_cases_go_from_registering_to_settled() {
+async fn payments_settle_when_payer_payee_or_both_are_offline() {
     at_bank(|bank| {
         let (asha, shop) = (bank.user("asha", 2_000), bank.shop("chai"));
-        // What both apps ask at their start.
+        // Requests that the payer's and merchant's apps send on start-up.
         asha.post("/api/tokens/request", &json!({}));
         shop.refused("/api/tokens/request", &json!({}), 403, "Only users can request offline tokens");
         assert_eq!(asha.get("/api/user/offline-limit")["limit"], 500.0);
@@ -242,7 +243,7 @@ async fn the_three_cases_go_from_registering_to_settled() {
         assert_eq!((waiting["credits"].as_array().unwrap().len(), &waiting["balance"]), (1, &json!(150.5)));
         assert_eq!(waiting["credits"][0]["id"], paid["transaction_id"]);
 
-        // Both are, and either is first.
+        // Payer and payee are both offline, and either may sync first.
         let [early, late] = [40.0, 9.5].map(|it| asha.blob(&shop, it));
         assert_eq!([asha.sync(&early), shop.sync(&early)], ["accepted: Settled", "duplicate: Already processed"]);
         for _ in 0..2 {
@@ -255,7 +256,7 @@ async fn the_three_cases_go_from_registering_to_settled() {
         let board = shop.get("/api/dashboard/merchant");
         assert_eq!((&board["pending_settlement_count"], &board["user"]["balance"]), (&json!(0), &json!(200.0)));
         assert_eq!(board["total_received"], 200.0);
-        // Midnight may have passed.
+        // Use an upper bound, because midnight may have passed during the test.
         assert!(board["today_received"].as_f64().is_some_and(|it| it <= 200.0));
         let board = asha.get("/api/dashboard/user");
         let sums = ["total_spent", "total_offline_spent", "offline_limit_remaining"].map(|it| board[it].as_f64().unwrap());
@@ -268,7 +269,7 @@ async fn the_three_cases_go_from_registering_to_settled() {
             "offline_limit": 500.0, "offline_limit_used": 170.0, "balance": 1_800.0,
         }));
         assert_eq!((bank.booked(&asha), bank.booked(&shop)), (130_000, 20_000));
-        // Webhooks post this feed.
+        // The event feed, which webhooks deliver, also has all four payments.
         let events = crate::events::all(&bank.staff, "0", 500);
         assert_eq!(events.iter().filter(|it| it["type"] == "payment.settled").count(), 4);
     })
@@ -276,7 +277,7 @@ async fn the_three_cases_go_from_registering_to_settled() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn a_payment_online_happens_once_or_says_why_not() {
+async fn online_payment_is_idempotent_and_failures_report_cause() {
     at_bank(|bank| {
         let (asha, shop, path) =
             (bank.user("asha", 100), bank.shop("chai"), "/api/payments/online");
@@ -288,7 +289,7 @@ async fn a_payment_online_happens_once_or_says_why_not() {
             409,
             "Nonce already used for another payment",
         );
-        // The app queues it, too, if it got no answer.
+        // If the app gets no response, it also queues the payment for offline sync.
         assert_eq!(
             asha.sync(&with(&asha.blob(&shop, 19.99), "nonce", body["nonce"].clone())),
             "duplicate: Already processed"
@@ -312,7 +313,7 @@ async fn a_payment_online_happens_once_or_says_why_not() {
         }
         assert_eq!(asha.ask("POST", path, &online(&asha, 1.0)).0, 400);
         assert_eq!((bank.booked(&asha), bank.booked(&shop)), (8_001, 1_999));
-        // The desk can tell why.
+        // The back office can see why the payment was refused.
         assert_eq!(
             bank.staff.read(&format!("/v1/accounts/{}/refusals", asha.account()))["refusals"]
                 .as_array()
@@ -323,7 +324,8 @@ async fn a_payment_online_happens_once_or_says_why_not() {
             1
         );
 
-        // A dashboard has the newest twenty of one direction, and sums of all.
+        // A dashboard lists the latest 20 payments in one direction, but its totals cover all of
+        // them.
         assert_eq!(asha.get("/api/dashboard/user")["total_spent"], 19.99);
         for _ in 0..30 {
             asha.pay(&shop, 0.1);
@@ -348,7 +350,7 @@ async fn a_payment_online_happens_once_or_says_why_not() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn the_banks_rules_hold_and_refuse_at_this_door_too() {
+async fn risk_rules_hold_and_refuse_payapp_payments() {
     at_bank(|bank| {
         let (asha, shop) = (bank.user("asha", 2_000), bank.shop("chai"));
         let rule = |action| {
@@ -365,7 +367,8 @@ async fn the_banks_rules_hold_and_refuse_at_this_door_too() {
         rule("hold");
         let none = "The bank's rules allow no tokens just now: ask your bank";
         asha.refused("/api/tokens/request", &json!({}), 403, none);
-        // The app would show a receipt for any success.
+        // The app shows a receipt for any successful response, so the payment is refused instead of
+        // held.
         let refused = asha.ask("POST", "/api/payments/online", &online(&shop, 200.0));
         assert_eq!((refused.0, bank.booked(&asha)), (403, 200_000), "{}", refused.1);
         assert!(asha.sync(&asha.blob(&shop, 200.0)).starts_with("pending"));
@@ -403,7 +406,7 @@ async fn the_banks_rules_hold_and_refuse_at_this_door_too() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn it_describes_itself_and_a_bank_has_no_demo_customers() {
+async fn payapp_api_is_documented_and_has_no_demo_customers() {
     at_bank(|Bank { app, counter, .. }| {
         assert_eq!(app.get("/health"), json!({ "status": "healthy" }));
         assert!(
@@ -448,7 +451,7 @@ async fn it_describes_itself_and_a_bank_has_no_demo_customers() {
                     .unwrap()
                     .contains("authorization")
         );
-        // The address is its own.
+        // The payapp API and the public API do not serve each other's routes.
         assert_eq!(
             (counter.get("/api/public-key").0, app.ask("GET", "/v1/bank", &Value::Null).0),
             (404, 404)

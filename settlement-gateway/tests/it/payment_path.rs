@@ -1,4 +1,4 @@
-//! Every way to move money passes the same checks, and reports name its true parties.
+//! Every way of moving money passes the same checks, and reports show the real payer and payee.
 
 use crate::client::Api;
 use crate::counter::customer;
@@ -8,7 +8,7 @@ use crate::gateway::balance;
 use crate::risk::at_a_bank;
 use serde_json::{Value, json};
 
-/// Makes a payment that is held, and returns the path of its review.
+/// Makes a payment that a risk rule holds for review, and returns the review's API path.
 fn held(bank: &Api, payer: &Api, to: &str, minor: u64) -> String {
     bank.ok("/v1/risk/rule", &json!({ "rule": "new_payee", "action": "hold", "above": 0 }));
     let (status, paid) = payer.move_by(
@@ -21,7 +21,7 @@ fn held(bank: &Api, payer: &Api, to: &str, minor: u64) -> String {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn a_pause_and_the_switches_stop_every_new_debit_but_no_retry_and_no_voucher() {
+async fn pause_blocks_new_debits_but_not_retries_or_issued_vouchers() {
     at_a_bank(|bank, people| {
         let (asha, hers) = customer(bank, &people, "Asha", "+91 98765 43210", 10_000);
         let (ravi, his) = customer(bank, &people, "Ravi", "+91 98765 43211", 100);
@@ -61,7 +61,7 @@ async fn a_pause_and_the_switches_stop_every_new_debit_but_no_retry_and_no_vouch
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn reports_name_payer_and_clerk_and_count_held_money_only_when_it_is_paid() {
+async fn reports_show_real_parties_and_count_holds_only_when_paid() {
     at_a_bank(|bank, people| {
         let (asha, hers) = customer(bank, &people, "Asha", "+91 98765 43210", 10_000);
         let (_, shop) = customer(bank, &people, "Shop", "+91 98765 43211", 0);
@@ -123,7 +123,7 @@ async fn reports_name_payer_and_clerk_and_count_held_money_only_when_it_is_paid(
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn closing_the_payee_of_a_bill_returns_its_shares() {
+async fn closing_payee_account_refunds_shared_bill_contributions() {
     at_a_bank(|bank, people| {
         let (asha, hers) = customer(bank, &people, "Asha", "+91 98765 43210", 100);
         let (_, shop) = customer(bank, &people, "Shop", "+91 98765 43211", 0);

@@ -20,7 +20,7 @@ pub const HOUR: u64 = 3_600;
 /// The opening balance of each wallet's account.
 pub const FUNDS: u64 = 1_000_000;
 
-/// A bank in India, where it is Monday, 00:30 at the start.
+/// A test bank in India's time zone, whose clock starts on a Monday at 00:30.
 pub struct Bank {
     pub staff: Api,
     pub public: Api,
@@ -92,7 +92,8 @@ pub fn caps(payment: u64, day: u64) -> Value {
     json!({ "payment_max_minor": payment, "day_max_minor": day })
 }
 
-/// Creates and accepts a mandate of the kind `delegations` or `minors`, and returns its ID.
+/// Creates and accepts a spending mandate, where `kind` is `delegations` or `minors`. Returns its
+/// ID.
 pub fn link(
     kind: &str,
     supervisor: &Api,

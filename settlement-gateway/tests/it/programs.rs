@@ -1,4 +1,4 @@
-//! Keys for programs, their limits, and webhooks.
+//! API keys, their scopes and rate limits, and webhooks.
 
 mod ids;
 mod webhooks;
@@ -30,7 +30,7 @@ fn by(programs: ApiClientPolicy) -> BackOffice {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn a_key_does_what_its_rights_say_for_its_owner_alone_until_it_ends() {
+async fn api_key_is_limited_to_scopes_and_owner_until_revoked() {
     let dir = tempfile::tempdir().unwrap();
     let (gateway, people) = Running::start_for_people(&init(&dir.path().join("bank"))).await;
     let asked = gateway.with(move |bank| {
@@ -57,7 +57,8 @@ async fn a_key_does_what_its_rights_say_for_its_owner_alone_until_it_ends() {
         for path in ["/v1/keys", "/v1/me/details", "/v1/logins/end", "/v1/passkeys/challenge"] {
             assert_eq!(key.post(path, &json!({})).1["code"], "no-right", "{path}");
         }
-        // Another shop's key, and one at the wrong address.
+        // Another shop's key cannot act on this shop, and a customer's key does not work on the
+        // admin API.
         let theirs = with_key(&other, &rights).0;
         assert_eq!([theirs.move_by("k", &refund, &json!({})).0, other.post(&format!("/v1/keys/{id}/end"), &json!({})).0], [404; 2]);
         let rotate = |overlap_s: u64| shop.ok(&format!("/v1/keys/{id}/rotate"), &json!({ "overlap_s": overlap_s }));
@@ -71,12 +72,12 @@ async fn a_key_does_what_its_rights_say_for_its_owner_alone_until_it_ends() {
         assert_eq!(shop.with_token(text(&over["secret"])).get("/v1/me").0, 200);
         crate::gateway::advance(bank, 3_601);
         assert_eq!(shop.with_token(text(&over["secret"])).get("/v1/me").0, 401);
-        // Whoever had stolen the password keeps nothing.
+        // A password reset revokes the API keys, in case a thief created them.
         let link = bank.ok(&format!("/v1/holders/{to}/link"), &json!({}));
         people.ok("/v1/passwords", &json!({ "secret": text(&link["url"]).split_once("#set=").unwrap().1, "password": "another horse battery" }));
         assert_eq!(third.get("/v1/me").0, 401);
 
-        // The main system's.
+        // A bank-level key, as a core banking system would use, is also limited to its scopes.
         let (main, _) = with_key(bank, &["read", "take_payments", "manage"]);
         main.ok(&format!("/v1/accounts/{from}/fund"), &json!({ "amount_minor": 5 }));
         let out = json!({ "kind": "withdraw", "account": from, "amount_minor": 1 });
@@ -99,7 +100,7 @@ async fn a_key_does_what_its_rights_say_for_its_owner_alone_until_it_ends() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn a_caller_hears_what_is_left_and_only_named_sites_read_answers() {
+async fn responses_report_remaining_quota_and_restrict_cors_origins() {
     let dir = tempfile::tempdir().unwrap();
     let origins = vec!["https://shop.example.org".to_owned()];
     let rules = ApiClientPolicy {
@@ -151,7 +152,8 @@ async fn a_caller_hears_what_is_left_and_only_named_sites_read_answers() {
     gateway.stop().await;
 }
 
-/// A receiver on loopback. It answers with a status that can be changed, and at `/silent` never.
+/// Starts a webhook receiver on loopback that responds with the current `status`, and never
+/// responds at `/silent`.
 pub async fn receiver(status: Arc<AtomicU16>) -> (u16, mpsc::Receiver<(HeaderMap, Bytes)>) {
     let (tell, told) = mpsc::sync_channel(100);
     let take = move |Path(name): Path<String>, headers, body| async move {
@@ -175,7 +177,7 @@ pub async fn receiver(status: Arc<AtomicU16>) -> (u16, mpsc::Receiver<(HeaderMap
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn a_receiver_that_was_down_misses_nothing_and_can_tell_what_is_forged_or_comes_twice() {
+async fn webhooks_are_signed_and_redelivered_after_receiver_outage() {
     let (dir, status) = (tempfile::tempdir().unwrap(), Arc::new(AtomicU16::new(500)));
     let (port, told) = receiver(Arc::clone(&status)).await;
     let rules = ApiClientPolicy {
@@ -211,7 +213,8 @@ async fn a_receiver_that_was_down_misses_nothing_and_can_tell_what_is_forged_or_
         assert_eq!(got.iter().map(|(_, body)| serde_json::from_slice(body).unwrap()).collect::<Vec<Value>>(), expected);
         assert!(got.iter().all(|(headers, body)| signer.verify(body, headers).is_ok()));
 
-        // Forged: another body, and another webhook's secret. Late: another time.
+        // Signature verification fails for a different body, another webhook's secret or a changed
+        // timestamp.
         let (headers, body) = got.remove(0);
         let mut late = headers.clone();
         late.insert("webhook-timestamp", 1.into());
@@ -231,7 +234,7 @@ async fn a_receiver_that_was_down_misses_nothing_and_can_tell_what_is_forged_or_
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn nothing_is_posted_to_the_banks_own_network_by_number_or_by_name() {
+async fn webhooks_to_internal_ip_or_hostname_are_blocked() {
     let dir = tempfile::tempdir().unwrap();
     let (port, told) = receiver(Arc::new(AtomicU16::new(200))).await;
     let gateway = Running::start(&init(&dir.path().join("bank"))).await;

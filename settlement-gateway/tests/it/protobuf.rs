@@ -1,14 +1,14 @@
-//! Protocol buffers as far as a collector of traces needs them: fields by number, without a schema.
+//! A minimal schemaless Protocol Buffers decoder, for the mock trace collector.
 
-/// What stands in one field.
+/// The value of one protobuf field.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Value<'a> {
     Number(u64),
-    /// A text, bytes, or a message.
+    /// A length-delimited value: a string, bytes or a nested message.
     Bytes(&'a [u8]),
 }
 
-/// The fields of a message, unless it is none.
+/// Decodes a message into field numbers and values. Returns `None` if it is malformed.
 pub fn fields(mut rest: &[u8]) -> Option<Vec<(u64, Value<'_>)>> {
     let mut fields = Vec::new();
     while !rest.is_empty() {
@@ -28,7 +28,7 @@ pub fn fields(mut rest: &[u8]) -> Option<Vec<(u64, Value<'_>)>> {
     Some(fields)
 }
 
-/// What is no number in the fields `number` of a message.
+/// Returns the length-delimited values of the field `number` in a message.
 pub fn parts(message: &[u8], number: u64) -> Vec<&[u8]> {
     let parts = fields(message).unwrap().into_iter().filter_map(|field| match field {
         (it, Value::Bytes(bytes)) if it == number => Some(bytes),
@@ -37,7 +37,7 @@ pub fn parts(message: &[u8], number: u64) -> Vec<&[u8]> {
     parts.collect()
 }
 
-/// Every number in whatever may be a message, however deep.
+/// Returns every integer in a message, recursing into any bytes that parse as a nested message.
 pub fn numbers(message: &[u8]) -> Vec<u64> {
     let fields = fields(message).unwrap_or_default().into_iter();
     let numbers = fields.flat_map(|(_, value)| match value {
@@ -47,7 +47,7 @@ pub fn numbers(message: &[u8]) -> Vec<u64> {
     numbers.collect()
 }
 
-/// Bytes as text, whatever they are.
+/// Converts bytes to text, replacing invalid UTF-8.
 pub fn text(bytes: &[u8]) -> String {
     String::from_utf8_lossy(bytes).into_owned()
 }

@@ -1,4 +1,4 @@
-//! Closed wallets are told, by a stand-in for a browser's push service.
+//! Web push notifications to wallets that are not open, tested with a mock push service.
 
 mod family;
 
@@ -31,7 +31,8 @@ fn secret() -> SecretKey {
     SecretKey::from_slice(&[7; 32]).unwrap()
 }
 
-/// It is busy the first time, never answers for `silent`, and knows nobody who is `gone`.
+/// Starts a mock push service. It returns 429 for the first message and 410 for `gone`, and never
+/// responds for `silent`.
 async fn service() -> (String, mpsc::Receiver<(String, HeaderMap, Bytes)>) {
     let ((tell, told), is_first) = (mpsc::sync_channel(100), Arc::new(AtomicBool::new(true)));
     let take = move |Path(name): Path<String>, headers, body| async move {
@@ -64,7 +65,7 @@ fn subscription(endpoint: &str) -> String {
     json!({ "endpoint": endpoint, "p256dh": p256dh, "auth": auth, "language": "hi" }).to_string()
 }
 
-/// Whom the bank has signed for, by that key.
+/// Verifies the VAPID token in `headers` against `key`, and returns its audience claim.
 fn audience(headers: &HeaderMap, key: &str) -> Value {
     let bytes = |text: &str| BASE64URL_NOPAD.decode(text.as_bytes()).unwrap();
     let token = headers["authorization"].to_str().unwrap().strip_prefix("vapid t=").unwrap();
@@ -80,7 +81,7 @@ fn audience(headers: &HeaderMap, key: &str) -> Value {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn whoever_wants_it_is_told_sealed_that_money_came_somebody_asks_or_a_payment_was_refused() {
+async fn subscribers_get_encrypted_push_for_payments_requests_and_refusals() {
     let (dir, (origin, told)) = (tempfile::tempdir().unwrap(), service().await);
     let programs = ApiClientPolicy {
         webhook_networks: vec!["127.0.0.1/32".parse().unwrap()],
@@ -119,14 +120,15 @@ async fn whoever_wants_it_is_told_sealed_that_money_came_somebody_asks_or_a_paym
         asha.move_by("b", "/v1/requests", &json!({ "from": account, "amount_minor": 20 }));
         assert_eq!([next(), next(), next()], [json!(["cash", null, 700]), json!(["came", "Asha", 150]), json!(["asked", "Asha", 20])]);
 
-        // What it pays itself is no news, and a phone that shows payers no name has none here.
+        // The phone is not notified of its own outgoing payments, and a payer who hides their name
+        // stays anonymous.
         let (paid, got) = (ravi.pay(&kiran, 300), kiran.pay(&ravi, 40));
         for item in [paid.item.clone(), got.item.clone(), kiran.receipt(&paid, RefusedDeclined), ravi.receipt(&got, RefusedDeclined)] {
             bank.submit(&[item]);
         }
         assert_eq!([next(), next(), next()], [json!(["came", null, 40]), json!(["refused-out", null, 300]), json!(["refused-in", null, 40])]);
 
-        // A share of a bill is a request like any other.
+        // A share of a split bill triggers the same notification as a payment request.
         let (meena, of_meena) = customer(bank, &people, "Meena", "98765 43211", 1_000);
         let shares = [&account, &of_meena].map(|from| json!({ "from": from, "amount_minor": 60 }));
         asha.ok("/v1/holds", &json!({ "reference": "07".repeat(16), "attempt": 0, "to": "98765 43210", "shares": shares }));

@@ -1,5 +1,5 @@
-//! Books that are lost or old, at the command line: a gateway with an old copy signs nothing, and
-//! `rebuild` brings back what was there.
+//! Command-line recovery of a lost or stale journal: a gateway with a stale copy signs nothing, and
+//! `rebuild` recovers the missing data.
 
 use crate::client::Api;
 use crate::command_line::{Process, command, connect, init, json};
@@ -15,7 +15,7 @@ use std::path::{Path, PathBuf};
 use std::process::Command;
 use std::time::{Duration, Instant};
 
-/// Moves a directory away, or back.
+/// Replaces the directory `to` with a copy of `from`.
 fn copy(from: &Path, to: &Path) {
     drop(std::fs::remove_dir_all(to));
     let copied = Command::new("cp").arg("-a").arg(from).arg(to).status().unwrap();
@@ -28,14 +28,14 @@ fn file(dir: &Path, name: &str, items: &[Vec<u8>]) -> String {
     path.to_str().unwrap().to_owned()
 }
 
-/// Sums per currency and account kind, without what is zero.
+/// Returns the non-zero INR balances of the trial balance, by account kind.
 fn books(api: &Api) -> Value {
     let mut books = api.read("/v1/books")["currencies"]["INR"]["accounts"].clone();
     books.as_object_mut().unwrap().retain(|_, balance| balance != 0);
     books
 }
 
-/// The number of the newest checkpoint of a device that the bank has published.
+/// Returns the number of the latest checkpoint that the bank has published for a device.
 fn newest_checkpoint(dir: &Path, device: &Person) -> u32 {
     let path = dir.join("records");
     json(dir, &["records", path.to_str().unwrap()]);
@@ -48,12 +48,12 @@ fn newest_checkpoint(dir: &Path, device: &Person) -> u32 {
     numbers.max().unwrap_or(0)
 }
 
-/// Waits until the bank has told everybody what it decided.
+/// Waits until the bank has signed all pending checkpoints.
 fn told(api: &Api) {
     until(api, "/v1/status", |status| status["checkpoint_due"].is_null());
 }
 
-/// A bank with two accounts; the entries and receipts that were handed in.
+/// A fixture with two accounts, and the payments and receipts submitted so far.
 struct Little {
     asha: Person,
     stall: Person,
@@ -82,7 +82,7 @@ impl Little {
 }
 
 #[test]
-fn lost_books_are_rebuilt_from_what_others_kept() {
+fn lost_journal_is_rebuilt_from_exported_records() {
     let parent = tempfile::tempdir().unwrap();
     let (dir, lost) = (parent.path().join("bank"), parent.path().join("lost"));
     init(&dir);
@@ -102,7 +102,7 @@ fn lost_books_are_rebuilt_from_what_others_kept() {
     let (before, balances) = (books(&api), little.balances(&api));
     assert_eq!(process.stop(), Some(0));
 
-    // Everything but the keys is gone.
+    // Simulate losing everything except the keys.
     let kept = file(parent.path(), "kept", &[&little.handed_in[..], &records].concat());
     copy(&dir, &lost);
     let lose_all = || {
@@ -122,7 +122,7 @@ fn lost_books_are_rebuilt_from_what_others_kept() {
     assert_eq!(api.read("/v1/status")["stopped"], false);
     let names = api.read("/v1/accounts").to_string();
     assert!(names.contains("the stall"), "{names}");
-    // The same entries are answered as they were, and the next one is paid.
+    // Resubmitted payments are reported as duplicates, and a new payment settles.
     assert_eq!(api.submit(&little.handed_in[..1])[0]["verdict"], "duplicate");
     little.pay(&api, 5);
     told(&api);
@@ -130,7 +130,7 @@ fn lost_books_are_rebuilt_from_what_others_kept() {
     audited(&api);
     assert_eq!(process.stop(), Some(0));
 
-    // The bank's own log gives the same books to the last bit.
+    // Rebuilding from the bank's own journal reproduces it exactly.
     lose_all();
     let mark = lost.join("journal").join("original");
     assert!(mark.exists());
@@ -146,7 +146,8 @@ fn lost_books_are_rebuilt_from_what_others_kept() {
     assert_eq!(connect(&dir).read("/v1/accounts").to_string(), names);
     assert_eq!(process.stop(), Some(0));
 
-    // Somebody has restored the journal alone: every account can still be used.
+    // If only the journal is restored, without the customer database, every account is still
+    // usable.
     std::fs::remove_file(dir.join("register.sqlite")).unwrap();
     let process = Process::start(&dir);
     let numbers = |accounts: &Value| -> Vec<Value> {
@@ -158,14 +159,15 @@ fn lost_books_are_rebuilt_from_what_others_kept() {
     assert_eq!(process.stop(), Some(0));
 }
 
-/// What a day is told to have had: payments, their sum, and what was paid in.
+/// Returns a daily report's payment count, total paid and total deposited, from the section
+/// `which`.
 fn had(day: &Value, which: &str) -> [u64; 3] {
     let figures = &day[which]["INR"];
     ["payments", "paid_minor", "in_minor"].map(|name| figures[name].as_u64().unwrap_or(0))
 }
 
 #[test]
-fn a_closed_day_stays_as_it_was_and_nothing_recovered_counts_again() {
+fn rebuild_keeps_closed_days_and_does_not_recount_payments() {
     let parent = tempfile::tempdir().unwrap();
     let dir = parent.path().join("bank");
     init(&dir);
@@ -188,7 +190,7 @@ fn a_closed_day_stays_as_it_was_and_nothing_recovered_counts_again() {
     let records = container::read_file(&dir.join("records")).unwrap().items;
     assert_eq!(process.stop(), Some(0));
 
-    // Somebody had closed a day.
+    // Add a closed banking day to the accounts file.
     let closed = json!({
         "date": "2026-12-01", "closed": 1_796_200_000, "closed_by": "staff:meera", "rejected": 3,
         "currencies": { "INR": {
@@ -203,7 +205,8 @@ fn a_closed_day_stays_as_it_was_and_nothing_recovered_counts_again() {
         std::fs::remove_dir_all(dir.join(gone)).unwrap();
     }
     std::fs::remove_file(dir.join("register.sqlite")).unwrap();
-    // A first attempt noted what it would bring back, and was killed before that was durable.
+    // Simulate a first rebuild that recorded what it would recover, but was killed before its
+    // journal was durable.
     command(&dir, &["rebuild"]).output().unwrap();
     std::fs::remove_dir_all(dir.join("journal")).unwrap();
     let rebuilt = json(&dir, &["rebuild", &kept, "--accounts", file.to_str().unwrap()]);
@@ -231,7 +234,7 @@ fn a_closed_day_stays_as_it_was_and_nothing_recovered_counts_again() {
 }
 
 #[test]
-fn an_old_copy_signs_nothing_until_it_has_caught_up() {
+fn stale_journal_copy_signs_nothing_until_rebuilt() {
     let parent = tempfile::tempdir().unwrap();
     let (dir, old): (PathBuf, _) = (parent.path().join("bank"), parent.path().join("old"));
     init(&dir);
@@ -269,7 +272,7 @@ fn an_old_copy_signs_nothing_until_it_has_caught_up() {
     assert_eq!(api.read("/v1/status")["epoch"], signed);
     assert_eq!(process.stop(), Some(0));
 
-    // Its own node knows what the bank signed, but not all that was paid.
+    // The gateway's mesh node has the records that the bank signed, but not all the payments.
     let output = command(&dir, &["--json", "rebuild"]).output().unwrap();
     let rebuilt: Value = serde_json::from_slice(&output.stdout).unwrap();
     assert_eq!((output.status.code(), &rebuilt["complete"]), (Some(0), &json!(false)));
@@ -280,7 +283,7 @@ fn an_old_copy_signs_nothing_until_it_has_caught_up() {
     let process = Process::start(&dir);
     let api = connect(&dir);
     assert_eq!(api.read("/v1/status")["stopped"], false);
-    // Whoever kept an entry hands it in, and its payee has the money.
+    // Resubmitting the missing payments credits their payees.
     assert!(api.submit(&little.handed_in).iter().all(|answer| answer["verdict"] != "rejected"));
     assert_eq!((books(&api), little.balances(&api)), (before, balances));
     assert_eq!(api.submit(&[next.item])[0]["verdict"], "accepted");
@@ -294,7 +297,7 @@ fn an_old_copy_signs_nothing_until_it_has_caught_up() {
 }
 
 #[test]
-fn a_copy_of_the_whole_directory_signs_nothing_until_it_has_caught_up() {
+fn stale_data_directory_copy_signs_nothing_until_rebuilt() {
     let parent = tempfile::tempdir().unwrap();
     let (dir, old): (PathBuf, _) = (parent.path().join("bank"), parent.path().join("old"));
     init(&dir);
@@ -315,7 +318,7 @@ fn a_copy_of_the_whole_directory_signs_nothing_until_it_has_caught_up() {
     let records = container::read_file(&dir.join("records")).unwrap().items;
     assert_eq!(process.stop(), Some(0));
 
-    // Nothing in the directory knows of what was signed since.
+    // Restore the whole directory, so that it has no trace of the records signed since the copy.
     copy(&old, &dir);
     let process = Process::start(&dir);
     let api = connect(&dir);
@@ -345,7 +348,7 @@ fn a_copy_of_the_whole_directory_signs_nothing_until_it_has_caught_up() {
 }
 
 #[test]
-fn what_was_paid_online_after_a_copy_comes_back_from_the_file_of_operations() {
+fn transfers_made_after_backup_are_recovered_from_operations_file() {
     let parent = tempfile::tempdir().unwrap();
     let (dir, old) = (parent.path().join("bank"), parent.path().join("old"));
     let path = parent.path().join("operations");
@@ -358,7 +361,7 @@ fn what_was_paid_online_after_a_copy_comes_back_from_the_file_of_operations() {
     copy(&dir.join("journal"), &old);
     let process = start();
     let api = connect(&dir);
-    // Somebody joins, whom the copy does not know.
+    // Open an account that the older copy of the journal lacks.
     let (_, late) = open(&api, "Late", 9, 500, 200);
     let [from, to] = &little.accounts;
     let reference = "0e".repeat(16);
@@ -383,7 +386,7 @@ fn what_was_paid_online_after_a_copy_comes_back_from_the_file_of_operations() {
         }
     };
     is_written();
-    // Whoever takes it away gets another one.
+    // The gateway recreates the operations file if it is deleted.
     std::fs::remove_file(path).unwrap();
     is_written();
     assert_eq!(process.stop(), Some(0));
@@ -405,7 +408,7 @@ fn what_was_paid_online_after_a_copy_comes_back_from_the_file_of_operations() {
 }
 
 #[test]
-fn whoever_restores_an_image_says_so() {
+fn restored_command_halts_bank_until_resumed() {
     let parent = tempfile::tempdir().unwrap();
     let dir = parent.path().join("bank");
     init(&dir);
@@ -425,7 +428,7 @@ fn whoever_restores_an_image_says_so() {
 }
 
 #[test]
-fn balances_and_statements_are_there_for_any_time() {
+fn balances_and_statements_can_be_queried_for_any_date() {
     let parent = tempfile::tempdir().unwrap();
     let dir = parent.path().join("bank");
     init(&dir);
@@ -445,7 +448,7 @@ fn balances_and_statements_are_there_for_any_time() {
     assert_eq!((one["lines"].as_array().unwrap().len(), &one["more"]), (1, &json!(true)));
     let none = json(&dir, &["account", "statement", account, "--to", "2020-01-01"]);
     assert_eq!(none["lines"], json!([]));
-    // Long ago there was nothing; by the end of a day far ahead there is what there is now.
+    // The balance is zero at a date long past, and equals the current balance at a future date.
     let then = json(&dir, &["account", "show", account, "--at", "2020-01-01T12:00:00Z"]);
     assert_eq!(then["balance_minor"], 0);
     let ahead = json(&dir, &["account", "show", account, "--at", "2100-01-01"]);

@@ -1,5 +1,5 @@
-//! A register of an earlier release opens whole. The file is in `testnet/released`; this test writes it where `KEEP` names a
-//! folder.
+//! Customer databases from earlier releases open without data loss. The fixtures are in
+//! `testnet/released`; to write new ones, set `KEEP` to a directory.
 
 use hundi_api::phone_wallet::Contact;
 use hundi_gateway::storage::db::conformance::{
@@ -14,7 +14,8 @@ use hundi_ledger::id::{PublicKey, SealingKey};
 use hundi_ledger::money::{Amount, Currency};
 use std::path::Path;
 
-/// One that nobody has used, one whose guest waits, and one that is done, for an account that there was.
+/// Returns three invitations: one unused, one awaiting confirmation, and one completed for an
+/// existing account.
 fn held() -> Vec<Invitation> {
     let invitation = |secret: u8, name: &str| Invitation {
         id: InvitationId::of(&[secret; 16]),
@@ -36,7 +37,7 @@ fn held() -> Vec<Invitation> {
     vec![invitation(1, "चाय की दुकान"), invitation(2, "Asha"), invitation(3, "Ravi")]
 }
 
-/// Who has a name, a device and a contact.
+/// Returns a fixture customer with a name, a device and a contact.
 fn known(customer: u8) -> (CustomerId, AccountRow, Device, Contact) {
     let row = AccountRow { name: "आशा".to_owned(), currency: Currency::new("INR").unwrap() };
     let contact = Contact {
@@ -48,7 +49,8 @@ fn known(customer: u8) -> (CustomerId, AccountRow, Device, Contact) {
     (CustomerId([customer; 16]), row, device, contact)
 }
 
-/// Every release's register of that name has what was written into it.
+/// Checks the database `name` of every stored release with `finds`. If `KEEP` is set, first writes
+/// a new fixture with `writes`.
 fn opens_as_it_was(name: &str, writes: fn(&dyn Database), finds: fn(&dyn Database)) {
     if let Some(dir) = std::env::var_os("KEEP") {
         writes(&Sqlite::open(&Path::new(&dir).join(name)).unwrap());
@@ -68,17 +70,17 @@ fn opens_as_it_was(name: &str, writes: fn(&dyn Database), finds: fn(&dyn Databas
 }
 
 #[test]
-fn a_stored_desk_opens_as_it_was() {
+fn back_office_data_from_old_releases_loads_unchanged() {
     opens_as_it_was("desk.sqlite", write_back_office_fixtures, assert_back_office_fixtures);
 }
 
 #[test]
-fn stored_drawers_open_as_they_were() {
+fn document_collections_from_old_releases_load_unchanged() {
     opens_as_it_was("drawers.sqlite", write_collection_fixtures, assert_collection_fixtures);
 }
 
 #[test]
-fn a_stored_register_opens_as_it_was() {
+fn customer_database_from_old_releases_loads_unchanged() {
     if let Some(dir) = std::env::var_os("KEEP") {
         let register = Sqlite::open(&Path::new(&dir).join("register.sqlite")).unwrap();
         for invitation in held() {
@@ -109,7 +111,7 @@ fn a_stored_register_opens_as_it_was() {
         std::fs::copy(stored, &copy).unwrap();
         let register = Sqlite::open(&copy).unwrap();
         assert_eq!(register.invitations().unwrap(), held());
-        // Older ones have invitations alone.
+        // Fixtures from older releases contain only invitations.
         if !register.accounts().unwrap().is_empty() {
             with_people += 1;
             let (customer, row, device, contact) = known(9);

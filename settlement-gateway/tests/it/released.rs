@@ -1,5 +1,5 @@
-//! Banks that earlier releases stored. Every kind of hold still pays, from the bank's directory and from its backup,
-//! and the state of journal formats 3 and 4 stays in force.
+//! Compatibility with bank data from earlier releases. Every kind of escrow hold still pays out,
+//! from a data directory or a backup, and the state of journal formats 3 and 4 is preserved.
 
 use crate::client::Api;
 use crate::command_line::{command, json};
@@ -16,7 +16,7 @@ use std::fs;
 use std::path::{Path, PathBuf};
 use std::process::Command;
 
-/// The releases that have stored holds.
+/// Returns the release fixture directories that include escrow holds.
 fn releases() -> Vec<PathBuf> {
     let all = fs::read_dir(concat!(env!("CARGO_MANIFEST_DIR"), "/../testnet/released")).unwrap();
     let all: Vec<_> =
@@ -36,7 +36,7 @@ pub fn extract(archive: &Path) -> tempfile::TempDir {
     into
 }
 
-/// Starts the bank on the day on which it was stored.
+/// Starts a release's stored bank, with the clock set to the time when it was stored.
 async fn start(release: &Path, dir: &Path) -> (Running, Api, Value) {
     let stored: Value =
         serde_json::from_slice(&fs::read(release.join("holds.json")).unwrap()).unwrap();
@@ -55,13 +55,13 @@ async fn start_at(time: i64, dir: &Path) -> (Running, Api) {
     (gateway, people)
 }
 
-/// Completes each of the bank's holds.
+/// Pays out each of the stored bank's escrow holds, and checks the results.
 async fn every_hold_pays(release: &Path, dir: &Path) {
     let (gateway, people, stored) = start(release, dir).await;
     let app = App::at(gateway.earlier.as_ref().unwrap());
     let paid = gateway.with(move |bank| {
         assert_eq!(bank.read("/v1/upgrade")["is_pending"], false);
-        // Earlier releases had no `status`.
+        // Holds of earlier releases had no `status` field.
         let mut holds = stored["holds"].clone();
         for it in holds["holds"].as_array_mut().unwrap() {
             it["hold"]["status"] = it["hold"]["state"].clone();
@@ -91,7 +91,7 @@ async fn every_hold_pays(release: &Path, dir: &Path) {
 
 #[tokio::test(flavor = "multi_thread")]
 #[ignore = "quick: needs xz"]
-async fn holds_in_a_stored_directory_pay() {
+async fn holds_in_old_release_data_directory_still_pay_out() {
     for release in releases() {
         let unpacked = unpack(&release);
         every_hold_pays(&release, &unpacked.path().join("bank")).await;
@@ -100,7 +100,7 @@ async fn holds_in_a_stored_directory_pay() {
 
 #[tokio::test(flavor = "multi_thread")]
 #[ignore = "quick: needs xz"]
-async fn holds_in_a_stored_backup_pay() {
+async fn holds_in_old_release_backup_still_pay_out() {
     for release in releases() {
         let unpacked = unpack(&release);
         let [dir, backup] = ["bank", "backup"].map(|it| unpacked.path().join(it));
@@ -115,14 +115,15 @@ async fn holds_in_a_stored_backup_pay() {
     }
 }
 
-/// The last release with journal format 1, whose register had the terms of holds.
+/// Returns the fixture of the last release with journal format 1, which kept the terms of holds in
+/// the customer database.
 fn format_1() -> PathBuf {
     releases().into_iter().find(|it| it.ends_with("2026-12-27")).unwrap()
 }
 
 #[tokio::test(flavor = "multi_thread")]
 #[ignore = "quick: needs xz"]
-async fn frozen_holds_pay_once_their_terms_are_restored() {
+async fn holds_with_lost_terms_pay_out_after_database_restore() {
     let unpacked = unpack(&format_1());
     let [dir, backup] = ["bank", "backup"].map(|it| unpacked.path().join(it));
     fs::remove_file(dir.join("register.sqlite")).unwrap();
@@ -148,7 +149,7 @@ async fn frozen_holds_pay_once_their_terms_are_restored() {
 
 #[tokio::test(flavor = "multi_thread")]
 #[ignore = "quick: needs xz"]
-async fn frozen_holds_never_expire_and_two_admins_void_them() {
+async fn frozen_holds_never_expire_and_need_two_admins_to_void() {
     let unpacked = unpack(&format_1());
     let dir = unpacked.path().join("bank");
     fs::remove_file(dir.join("register.sqlite")).unwrap();
@@ -178,7 +179,7 @@ async fn frozen_holds_never_expire_and_two_admins_void_them() {
 
 #[tokio::test(flavor = "multi_thread")]
 #[ignore = "quick: needs xz"]
-async fn a_stored_bank_keeps_its_format_3_state() {
+async fn journal_format_3_bank_keeps_aliases_and_policies() {
     const STORED_AT: i64 = 1_798_446_600;
     let unpacked = extract(&format_1().with_file_name("2026-12-28-format-3").join("family.tar.xz"));
     let (gateway, people) = start_at(STORED_AT, &unpacked.path().join("bank")).await;
@@ -207,7 +208,7 @@ async fn a_stored_bank_keeps_its_format_3_state() {
 
 #[tokio::test(flavor = "multi_thread")]
 #[ignore = "quick: needs xz"]
-async fn a_stored_bank_keeps_its_format_4_state() {
+async fn journal_format_4_bank_keeps_its_orders() {
     const STORED_AT: i64 = 1_798_458_960;
     let unpacked = extract(&format_1().with_file_name("2026-12-28-format-4").join("orders.tar.xz"));
     let (gateway, people) = start_at(STORED_AT, &unpacked.path().join("bank")).await;

@@ -1,4 +1,4 @@
-//! Holds that are newer than the backup, and the operations file that carries them.
+//! Recovery, from the operations file, of escrow holds created after the last backup.
 
 use crate::command_line::{Process, command, connect, init, json};
 use crate::events::text;
@@ -7,7 +7,7 @@ use serde_json::json;
 use std::fs;
 
 #[test]
-fn a_voucher_is_printed_only_once_a_restore_would_keep_it() {
+fn vouchers_need_writable_operations_file_and_survive_restore() {
     let parent = tempfile::tempdir().unwrap();
     let [dir, disk, backup] = ["bank", "disk", "backup"].map(|it| parent.path().join(it));
     let (file, backup) = (disk.join("operations"), backup.to_str().unwrap());

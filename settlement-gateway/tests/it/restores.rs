@@ -1,4 +1,5 @@
-//! Banks that are restored from copies, in the orders in which people do it: none goes on with money missing.
+//! Restores from copies, with the steps in any order an operator might try: the bank never resumes
+//! with money missing.
 
 use crate::client::Api;
 use crate::command_line::{Process, command, connect, init, json, json_with};
@@ -10,7 +11,7 @@ use std::fs;
 use std::path::{Path, PathBuf};
 use std::process::Command;
 
-/// Orders that are tried, each of so many steps.
+/// Number of random recovery sequences to try, each of `STEPS` steps.
 const ORDERS: u8 = 4;
 const STEPS: u8 = 7;
 
@@ -19,11 +20,11 @@ fn copy(from: &Path, to: &Path) {
     assert!(Command::new("cp").arg("-a").arg(from).arg(to).status().unwrap().success());
 }
 
-/// A bank with one account, a copy of it, and a file of operations on another disk.
+/// A bank with one account, an older copy of it, and an operations file on a separate disk.
 struct Restored {
     parent: tempfile::TempDir,
     account: String,
-    /// What was ever paid in.
+    /// The total ever deposited, in minor units.
     paid_in: u64,
 }
 
@@ -58,14 +59,14 @@ impl Restored {
         self.path("disk/operations")
     }
 
-    /// Starts it, with the file in its settings or without.
+    /// Starts the gateway, with the operations file configured only if `knows` is true.
     fn start(&self, knows: bool) -> Process {
         let file = self.operations();
         let file = if knows { file.to_str().unwrap() } else { "none" };
         Process::start_with(&self.bank(), &[], &[("HUNDI_GATEWAY_OPERATIONS_FILE", file)])
     }
 
-    /// Pays in. Another disk has it when the gateway has stopped.
+    /// Makes a deposit, which is in the operations file by the time the gateway has stopped.
     fn pay_in(&mut self, minor: u64) {
         self.paid_in += minor;
         let drawn = blake3::hash(format!("{} {}", self.account, self.paid_in).as_bytes()).to_hex();
@@ -73,7 +74,8 @@ impl Restored {
         connect(&self.bank()).ok(&format!("/v1/accounts/{}/fund", self.account), &funding);
     }
 
-    /// Whether the bank goes on. Then nothing is missing.
+    /// Returns whether the bank is running rather than halted. If so, asserts that no money is
+    /// missing.
     fn goes_on(&self, api: &Api, order: &str) -> bool {
         let status = api.read("/v1/status");
         let goes_on = status["stopped"] == false;
@@ -83,7 +85,7 @@ impl Restored {
         goes_on
     }
 
-    /// Everything but the keys is gone.
+    /// Deletes all of the bank's data except its keys and configuration.
     fn lose_all(&self) {
         for gone in ["journal", "store"] {
             fs::remove_dir_all(self.bank().join(gone)).unwrap();
@@ -98,7 +100,7 @@ impl Restored {
 
 #[test]
 #[ignore = "long: many restores"]
-fn in_whichever_order_a_bank_is_restored_it_does_not_go_on_with_money_missing() {
+fn no_recovery_sequence_resumes_bank_with_money_missing() {
     let mut reached = 0;
     for order in 0..ORDERS {
         let mut bank = Restored::new();
@@ -111,7 +113,7 @@ fn in_whichever_order_a_bank_is_restored_it_does_not_go_on_with_money_missing() 
             match drawn {
                 0 => copy(&bank.path("copy"), &bank.bank()),
                 1 => {
-                    // Somebody puts the file aside by hand.
+                    // An operator renames the operations file by hand.
                     let aside = ["operations.1", "operations.old"][usize::from(step % 2)];
                     drop(fs::rename(&file, file.with_file_name(aside)));
                 }
@@ -132,13 +134,14 @@ fn in_whichever_order_a_bank_is_restored_it_does_not_go_on_with_money_missing() 
             }
             assert_eq!(process.stop(), Some(0));
             if step % 3 == 0 {
-                // What it has found, a gateway knows that does not know the file.
+                // Once stale data has been detected, a gateway remembers it even without the
+                // operations file configured.
                 let process = bank.start(false);
                 bank.goes_on(&connect(&bank.bank()), &tried);
                 assert_eq!(process.stop(), Some(0));
             }
         }
-        // Whatever was done: this is the way back.
+        // Whatever was tried before, a rebuild from the operations file must recover everything.
         bank.rebuild(&["--operations", bank.operations().to_str().unwrap()]);
         let process = bank.start(true);
         assert!(bank.goes_on(&connect(&bank.bank()), &tried), "{tried}");
@@ -148,7 +151,7 @@ fn in_whichever_order_a_bank_is_restored_it_does_not_go_on_with_money_missing() 
 }
 
 #[test]
-fn what_phones_may_promise_is_known_to_a_bank_that_is_made_of_a_backup() {
+fn restore_recovers_grants_issued_after_backup() {
     let bank = Restored::new();
     let (dir, file) = (bank.bank(), bank.path("backup"));
     let process = bank.start(true);
@@ -156,7 +159,7 @@ fn what_phones_may_promise_is_known_to_a_bank_that_is_made_of_a_backup() {
     let (asha, account) = open(&api, "Asha", 1, 1_000, 100);
     let (stall, _) = open(&api, "the stall", 2, 100, 60);
     json(&dir, &["backup", file.to_str().unwrap()]);
-    // Since then the bank has let her promise more, and has told payees what was paid.
+    // After the backup, the bank issues a larger grant and signs a checkpoint for a payment.
     let mut asha = asha;
     let author = asha.author.to_string();
     let more = json!({ "account": account, "author": author, "limit_minor": 700 });
@@ -179,14 +182,14 @@ fn what_phones_may_promise_is_known_to_a_bank_that_is_made_of_a_backup() {
     let api = connect(&dir);
     assert_eq!(api.read("/v1/status")["stopped"], false);
     assert_eq!(held(&api), [200, 800], "nobody pays out what she can promise");
-    // Her phone brings back what is missing, and stops nobody.
+    // The phone resubmits the missing payment, which does not halt the bank.
     assert_ne!(api.submit(&[paid])[0]["verdict"], "rejected");
     assert_eq!((held(&api), &api.read("/v1/status")["stopped"]), ([200, 790], &json!(false)));
     assert_eq!(process.stop(), Some(0));
 }
 
 #[test]
-fn a_file_that_somebody_has_put_in_the_place_of_the_open_one_gets_everything() {
+fn rotated_operations_file_is_rewritten_in_full() {
     let mut bank = Restored::new();
     let (file, process) = (bank.operations(), bank.start(true));
     fs::rename(&file, file.with_file_name("operations.1")).unwrap();
@@ -194,10 +197,10 @@ fn a_file_that_somebody_has_put_in_the_place_of_the_open_one_gets_everything() {
     bank.pay_in(30);
     assert_eq!(process.stop(), Some(0));
     assert_eq!(fs::read_to_string(&file).unwrap().lines().count(), 3);
-    // Another bank's file is not taken, and nothing is changed by it.
+    // Another bank's operations file is rejected without changing anything.
     let other = Restored::new();
     assert_eq!(bank.rebuild(&["--operations", other.operations().to_str().unwrap()]), Some(2));
-    // An image is restored, and the file was rotated just before.
+    // Restore a machine image just after the operations file was rotated.
     bank.suffer("Recover from a rollback");
     fs::rename(&file, file.with_file_name("operations.1")).unwrap();
     fs::write(&file, "").unwrap();
@@ -207,7 +210,7 @@ fn a_file_that_somebody_has_put_in_the_place_of_the_open_one_gets_everything() {
 }
 
 #[test]
-fn a_register_that_was_lost_comes_back_alone() {
+fn lost_customer_database_is_restored_on_its_own() {
     let bank = Restored::new();
     let (dir, file) = (bank.bank(), bank.path("backup"));
     json(&dir, &["backup", file.to_str().unwrap()]);
@@ -220,7 +223,7 @@ fn a_register_that_was_lost_comes_back_alone() {
     assert_eq!(process.stop(), Some(0));
 }
 
-/// The commands of the manual, by heading.
+/// Returns the shell commands in `docs/operating/rebuild.md`, by section heading.
 fn manual() -> Vec<(String, Vec<String>)> {
     let page = concat!(env!("CARGO_MANIFEST_DIR"), "/../docs/operating/rebuild.md");
     let page = fs::read_to_string(page).unwrap();
@@ -234,13 +237,14 @@ fn manual() -> Vec<(String, Vec<String>)> {
 }
 
 impl Restored {
-    /// What has happened, by the headings of the manual.
+    /// Simulates the failure that the recovery guide's section `heading` covers.
     fn suffer(&mut self, heading: &str) {
         let (bank, copied) = (self.bank(), self.path("copy"));
         match heading {
             "Update a stale journal" | "Accept data loss" => copy(&copied, &bank),
             "Recover from a rollback" => {
-                // An image has the files' times, too: the mark of the journal holds.
+                // A disk image preserves file creation times, so the journal's `original` marker
+                // stays valid.
                 let (mark, kept) = (bank.join("journal/original"), self.path("mark"));
                 fs::rename(&mark, &kept).unwrap();
                 copy(&copied, &bank);
@@ -258,7 +262,7 @@ impl Restored {
         }
     }
 
-    /// Types a line of the manual; `running` is the gateway, if it runs.
+    /// Runs one command from the recovery guide. `running` holds the gateway process, if any.
     fn follow(&self, line: &str, running: &mut Option<Process>) {
         if line == "hundi-gateway run" {
             *running = Some(running.take().unwrap_or_else(|| self.start(true)));
@@ -275,14 +279,14 @@ impl Restored {
         }
         let typed: Vec<&str> = line.strip_prefix("hundi-gateway ").unwrap().split(' ').collect();
         let said = command(&self.bank(), &typed).output().unwrap();
-        // `status` says so by 1 where a bank has stopped.
+        // `status` exits with 1 when the bank is halted.
         assert!(said.status.success() || typed == ["status"], "{line}: {said:?}");
     }
 }
 
 #[test]
 #[ignore = "long: many restores"]
-fn whoever_follows_the_manual_has_it_all_back_whatever_was_tried_before() {
+fn documented_recovery_procedures_work_after_failed_attempts() {
     let manual = manual();
     assert!(manual.len() >= 6);
     for (heading, lines) in &manual {
@@ -300,7 +304,8 @@ fn whoever_follows_the_manual_has_it_all_back_whatever_was_tried_before() {
             assert_eq!(process.stop(), Some(0));
             bank.suffer(heading);
             if !first.is_empty() {
-                // Somebody turns it on and sees, or types what has helped before.
+                // Before following the guide, the operator starts the gateway and may also try
+                // `resume`.
                 let process = bank.start(true);
                 if first == "hundi-gateway resume" {
                     connect(&bank.bank()).post("/v1/resume", &json!({}));
@@ -319,7 +324,7 @@ fn whoever_follows_the_manual_has_it_all_back_whatever_was_tried_before() {
 }
 
 #[test]
-fn what_is_lost_an_operator_says_by_its_number() {
+fn resuming_with_data_loss_requires_confirmation_number() {
     let mut bank = Restored::new();
     copy(&bank.path("copy"), &bank.bank());
     let process = bank.start(true);
@@ -337,7 +342,7 @@ fn what_is_lost_an_operator_says_by_its_number() {
     json(&bank.bank(), &["resume", "--lost", &number.to_string()]);
     bank.paid_in = 100;
     assert!(bank.goes_on(&api, "said"));
-    // Its file begins anew, and nobody is asked again.
+    // A new operations file is started, and the loss need not be confirmed again.
     bank.pay_in(9);
     assert_eq!(process.stop(), Some(0));
     let process = bank.start(true);
@@ -347,7 +352,7 @@ fn what_is_lost_an_operator_says_by_its_number() {
 }
 
 #[test]
-fn a_file_that_is_gone_may_have_known_more() {
+fn missing_operations_file_prevents_resume() {
     let bank = Restored::new();
     copy(&bank.path("copy"), &bank.bank());
     fs::rename(bank.path("disk"), bank.path("unplugged")).unwrap();
@@ -364,9 +369,10 @@ fn a_file_that_is_gone_may_have_known_more() {
     assert_eq!(process.stop(), Some(0));
 }
 
-/// A gateway that was started before its disk was mounted has made it, or somebody who read that it is not there.
+/// An empty operations file may come from a gateway started before its disk was mounted, or from an
+/// operator who saw that it was missing.
 #[test]
-fn an_empty_file_in_its_place_is_no_better() {
+fn empty_operations_file_prevents_resume() {
     let bank = Restored::new();
     copy(&bank.path("copy"), &bank.bank());
     fs::rename(bank.path("disk"), bank.path("unplugged")).unwrap();
@@ -390,7 +396,7 @@ fn an_empty_file_in_its_place_is_no_better() {
 }
 
 #[test]
-fn a_backup_is_made_while_the_gateway_runs_and_becomes_a_stopped_bank() {
+fn live_backup_restores_to_halted_bank() {
     let mut bank = Restored::new();
     let process = bank.start(true);
     let (dir, file) = (bank.bank(), bank.path("backup"));
@@ -415,7 +421,7 @@ fn a_backup_is_made_while_the_gateway_runs_and_becomes_a_stopped_bank() {
     assert!(bank.goes_on(&connect(&dir), "from a backup"));
     assert_eq!(process.stop(), Some(0));
 
-    // One that is made while no gateway runs has all of it. What is not whole is refused.
+    // A backup taken while the gateway is stopped is complete. A truncated backup is rejected.
     backup();
     bank.lose_all();
     let whole = fs::read(&file).unwrap();
@@ -433,7 +439,7 @@ fn a_backup_is_made_while_the_gateway_runs_and_becomes_a_stopped_bank() {
 }
 
 #[test]
-fn after_a_restore_retries_get_their_first_answer_and_customers_are_told() {
+fn restore_keeps_retries_idempotent_and_notifies_customers() {
     let parent = tempfile::tempdir().unwrap();
     let [dir, page, backup, operations] =
         ["bank", "page", "backup", "operations"].map(|it| parent.path().join(it));

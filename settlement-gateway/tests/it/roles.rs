@@ -1,4 +1,5 @@
-//! Shops that were checked, newcomers who wait, and customers who look after others; and whoever tries to get round them.
+//! Verified shops, the waiting period for new customers, guardians, and attempts to bypass these
+//! controls.
 
 use crate::client::Api;
 use crate::counter::{PASSWORD, customer};
@@ -8,7 +9,7 @@ use serde_json::{Value, json};
 use std::thread;
 use std::time::{SystemTime, UNIX_EPOCH};
 
-/// The path of whoever logs in by that number.
+/// Returns the admin API path of the customer who logs in with this phone number.
 fn holder(bank: &Api, phone: &str) -> String {
     let found = bank.read(&format!("/v1/holders?phone={}", phone.replace(' ', "%20")));
     format!("/v1/holders/{}", found["holders"][0]["holder"].as_str().unwrap())
@@ -19,7 +20,7 @@ fn pay(who: &Api, key: &str, to: &str, minor: u64) -> (u16, Value) {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn a_newcomer_is_paid_and_pays_when_the_time_is_over_or_the_staff_says_so() {
+async fn new_customer_pays_only_after_waiting_period_or_staff_approval() {
     let dir = tempfile::tempdir().unwrap();
     let home = init(&dir.path().join("bank"));
     let desk = BackOffice { first_payment_after_h: 72, ..BackOffice::default() };
@@ -33,7 +34,7 @@ async fn a_newcomer_is_paid_and_pays_when_the_time_is_over_or_the_staff_says_so(
         let shown = bank.read("/v1/holders?phone=98765%2043210")["holders"][0].clone();
         let until = shown["pays_from"].as_u64().unwrap();
         assert_eq!(asha.read("/v1/me")["pays_from"], until);
-        // What was asked for is no way round.
+        // Accepting a payment request does not bypass the waiting period.
         let ask = json!({ "from": from, "amount_minor": 700 });
         let (_, request) = ravi.move_by("r", "/v1/requests", &ask);
         let accept = format!("/v1/requests/{}/accept", request["id"].as_str().unwrap());
@@ -51,7 +52,7 @@ async fn a_newcomer_is_paid_and_pays_when_the_time_is_over_or_the_staff_says_so(
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn payers_see_that_a_shop_was_checked() {
+async fn payers_see_whether_shop_is_verified() {
     let dir = tempfile::tempdir().unwrap();
     let (gateway, people) = Running::start_for_people(&init(&dir.path().join("bank"))).await;
     let asked = gateway.with(move |bank| {
@@ -63,7 +64,8 @@ async fn payers_see_that_a_shop_was_checked() {
         assert_eq!(asha.read(&payee)["is_shop"], true);
         shop.move_by("r", "/v1/requests", &json!({ "from": from, "amount_minor": 5 }));
         assert_eq!(asha.read("/v1/requests")["requests"][0]["is_shop"], true);
-        // The tier of whoever is paid bounds nothing: 500 would be the most for this one.
+        // The payee's verification tier does not limit incoming payments, although tier 0 may send
+        // only 500.
         let path = holder(bank, "98765 43211");
         bank.ok(&format!("{path}/tier"), &json!({ "tier": 0 }));
         assert_eq!(pay(&asha, "a", &to, 1_000_000).0, 200);
@@ -75,7 +77,7 @@ async fn payers_see_that_a_shop_was_checked() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn a_guardian_sees_and_bounds_one_customer_until_that_ends() {
+async fn guardian_views_and_limits_ward_until_guardianship_ends() {
     let dir = tempfile::tempdir().unwrap();
     let (gateway, people) = Running::start_for_people(&init(&dir.path().join("bank"))).await;
     let asked = gateway.with(move |bank| {
@@ -91,7 +93,7 @@ async fn a_guardian_sees_and_bounds_one_customer_until_that_ends() {
         };
         let allow = |who: &Api, body: Value| who.post(&ward(&child, "/allowance"), &body);
 
-        // Before, and by whoever is none, nothing is seen or set.
+        // Someone who is not yet the guardian can neither see the statement nor set limits.
         let year = bank.read("/v1/days")["today"].as_str().unwrap()[..4].to_owned();
         let statement = ward(&child, &format!("/statements/{year}.json"));
         assert_eq!((meera.get(&statement).0, allow(&meera, json!({})).0), (404, 404));
@@ -110,7 +112,7 @@ async fn a_guardian_sees_and_bounds_one_customer_until_that_ends() {
         assert_eq!(meera.read(&statement)["accounts"][0]["account"], json!(purse));
         assert_eq!(tara.read("/v1/guardian")["guardian"]["name"], "Customer 43210");
         assert_eq!(ravi.read("/v1/guardian"), json!({ "guardian": null, "left_today": [] }));
-        // Of this one, and of nobody else; the account is seen and not paid from.
+        // Only the guardian has access, only to this ward, and cannot pay from the ward's account.
         for (who, path) in [(&meera, &other), (&eve, &child), (&tara, &child), (&ravi, &child)] {
             assert_eq!(
                 who.get(&ward(path, &format!("/statements/{year}.json"))).1["code"],
@@ -124,7 +126,8 @@ async fn a_guardian_sees_and_bounds_one_customer_until_that_ends() {
         assert_eq!(allow(&meera, json!({ "payment_max": -1 })).0, 422);
         assert_eq!(allow(&meera, json!({ "ward": "x" })).0, 422);
 
-        // 50 at once and 100 on a day: of forty payments at once, five of 20 are made.
+        // With limits of 50 per payment and 100 per day, only five of forty concurrent payments of
+        // 20 succeed.
         assert_eq!(allow(&meera, json!({ "payment_max": 50, "day_max": 100 })).0, 200);
         let left = |minor: u64| {
             let left = json!([{ "currency": "INR", "amount_minor": minor }]);
@@ -145,7 +148,8 @@ async fn a_guardian_sees_and_bounds_one_customer_until_that_ends() {
         left(0);
         let made = paid.iter().position(|status| *status == 200).unwrap();
         assert_eq!(pay(&tara, "b", &shop, 1).1["code"], "guardian-day");
-        // Nor does a payment to oneself, by the key of one that was made, take that one out of the day.
+        // Reusing a payment's idempotency key for a payment to oneself does not remove it from the
+        // daily total.
         assert_eq!(pay(&tara, &format!("n{made}"), &purse, 2_000).1["code"], "key-used");
         assert_eq!(pay(&tara, "b", &shop, 1).1["code"], "guardian-day");
         let ask = json!({ "from": purse, "amount_minor": 1 });
@@ -153,7 +157,8 @@ async fn a_guardian_sees_and_bounds_one_customer_until_that_ends() {
         let accept = format!("/v1/requests/{}/accept", request["id"].as_str().unwrap());
         assert_eq!(tara.post(&accept, &json!({})).1["code"], "guardian-day");
 
-        // What is refused for want of money does not count, and what was paid has the same answer again.
+        // A payment refused for lack of funds does not count towards the daily limit, and a retry
+        // of a completed one still succeeds.
         assert_eq!(allow(&meera, json!({ "day_max": 5_000 })).0, 200);
         assert_eq!(pay(&tara, "c", &shop, 90_001).1["code"], "funds");
         left(490_000);
@@ -163,7 +168,8 @@ async fn a_guardian_sees_and_bounds_one_customer_until_that_ends() {
         assert_eq!(pay(&tara, &format!("n{made}"), &shop, 2_000).0, 200);
         assert_eq!(balance(bank, &purse), 10_000);
 
-        // The end of the link is the end of all of it, and a login that takes the place of another inherits none.
+        // Ending the guardianship removes all its access and limits, and a replacement login does
+        // not inherit them.
         let ended = bank.ok(&format!("{child}/unguard"), &json!({}));
         assert_eq!(ended["guardian"], Value::Null);
         assert_eq!(meera.read("/v1/wards")["wards"], json!([]));
@@ -191,7 +197,7 @@ async fn a_guardian_sees_and_bounds_one_customer_until_that_ends() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn what_was_paid_before_a_guardian_came_counts_for_that_day() {
+async fn payments_made_before_guardianship_count_towards_daily_limit() {
     let dir = tempfile::tempdir().unwrap();
     let (gateway, people) = Running::start_for_people(&init(&dir.path().join("bank"))).await;
     let asked = gateway.with(move |bank| {
@@ -205,7 +211,7 @@ async fn what_was_paid_before_a_guardian_came_counts_for_that_day() {
             let path = child.replace("/v1/holders", "/v1/wards") + "/allowance";
             meera.ok(&path, &json!({ "day_max": most }));
         };
-        // Neither what is received counts, nor what is given back, nor what the staff has moved.
+        // Incoming payments, refunds and staff transfers do not count towards the daily limit.
         assert_eq!(pay(&ravi, "r", &purse, 5_000).0, 200);
         let received = bank.read(&format!("/v1/accounts/{purse}/payments"));
         let received = received["payments"][0]["id"].as_str().unwrap().to_owned();
@@ -225,7 +231,7 @@ async fn what_was_paid_before_a_guardian_came_counts_for_that_day() {
         assert_eq!(pay(&tara, "b", &shop, 4_000).0, 200);
         assert_eq!(left(&tara), 0);
         assert_eq!(pay(&tara, "c", &shop, 1).1["code"], "guardian-day");
-        // The day stays the same when the guardian goes and comes back.
+        // Removing and re-adding the guardian does not reset the daily total.
         bank.ok(&format!("{child}/unguard"), &json!({}));
         assert_eq!(pay(&tara, "c", &shop, 1_000).0, 200);
         guard(120);
@@ -238,12 +244,13 @@ async fn what_was_paid_before_a_guardian_came_counts_for_that_day() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn a_phone_gets_no_higher_limit_than_the_guardian_allows() {
+async fn offline_limit_is_capped_by_guardian_allowance() {
     let dir = tempfile::tempdir().unwrap();
     let (gateway, people) = Running::start_for_people(&init(&dir.path().join("bank"))).await;
     let asked = gateway.with(move |bank| {
         let (meera, _) = customer(bank, &people, "Meera", "+91 98765 43210", 0);
-        // What a phone of somebody with a guardian gets of a standing limit of 4,000.
+        // Sets an offline limit of 4,000 for a new ward with this allowance, and checks how much is
+        // actually granted.
         let granted = |seed: u8, allowance: Value| {
             let phone = format!("+91 98765 432{seed}");
             let (_, account) = customer(bank, &people, "Tara", &phone, 1_000_000);
@@ -259,7 +266,7 @@ async fn a_phone_gets_no_higher_limit_than_the_guardian_allows() {
             let shown = bank.ok("/v1/limits", &limit);
             let halves = shown["grants"].as_array().unwrap().iter().skip(1);
             let granted = halves.map(|it| it["limit_minor"].as_u64().unwrap()).sum::<u64>();
-            // Whoever has set it reads what holds, and who allows no more.
+            // Staff see the limit in force, and which guardian caps it.
             let limits = bank.read("/v1/limits");
             let mut rows = limits["limits"].as_array().unwrap().iter();
             let listed = rows.find(|it| it["account"] == json!(account)).unwrap();
@@ -277,7 +284,7 @@ async fn a_phone_gets_no_higher_limit_than_the_guardian_allows() {
         assert_eq!(granted(22, json!({ "day_max": 1_000, "payment_max": 100 })).2, 20_000);
         let (path, account, stopped) = granted(23, json!({ "is_stopped": true }));
         assert_eq!(stopped, 0);
-        // Once payments are allowed again, the limit comes by itself.
+        // Once the guardian allows payments again, the offline limit is granted automatically.
         meera.ok(&path, &json!({}));
         until(bank, &format!("/v1/accounts/{account}"), |it| it["reserved_minor"] == 400_000);
         audited(bank);
@@ -287,7 +294,7 @@ async fn a_phone_gets_no_higher_limit_than_the_guardian_allows() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn a_login_from_before_the_guardian_is_no_way_round() {
+async fn session_opened_before_guardianship_cannot_bypass_it() {
     let dir = tempfile::tempdir().unwrap();
     let (gateway, people) = Running::start_for_people(&init(&dir.path().join("bank"))).await;
     let asked = gateway.with(move |bank| {

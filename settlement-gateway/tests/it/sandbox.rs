@@ -1,4 +1,4 @@
-//! `sandbox`: a bank to try.
+//! The `sandbox` command, which runs a temporary demo bank.
 
 use crate::client::Api;
 use crate::command_line::{connect, fails, json as run};
@@ -13,7 +13,7 @@ use std::process::{Child, Command, Stdio};
 
 const API_KEY: &str = "key-00000000000000000000000000000001-sandbox";
 
-/// Ends it when a test fails.
+/// A sandbox process that is killed on drop, including when a test fails.
 struct Sandbox(Child);
 
 impl Drop for Sandbox {
@@ -23,7 +23,7 @@ impl Drop for Sandbox {
 }
 
 #[test]
-fn a_sandbox_has_its_demo_customers_and_leaves_nothing_behind() {
+fn sandbox_has_demo_customers_and_cleans_up_on_exit() {
     let [page, temporary] = [0; 2].map(|_| tempfile::tempdir().unwrap());
     for name in ["index.html", "hundi.wasm", "keeper.js"] {
         std::fs::write(page.path().join(name), "\"THE SET\"").unwrap();
@@ -36,7 +36,7 @@ fn a_sandbox_has_its_demo_customers_and_leaves_nothing_behind() {
     let release = tempfile::tempdir().unwrap();
     let apk = crate::android_app::write_release(release.path());
     command.arg("--android-app").arg(release.path());
-    // A real bank's settings are in this shell.
+    // The sandbox must ignore a real bank's settings in the environment.
     command.env("TMPDIR", temporary.path()).env("HUNDI_GATEWAY_STORE", "postgres://nobody@/none");
     let mut sandbox =
         Sandbox(command.stdout(Stdio::null()).stderr(Stdio::piped()).spawn().unwrap());
@@ -63,7 +63,8 @@ fn a_sandbox_has_its_demo_customers_and_leaves_nothing_behind() {
         .each_ref()
         .map(|it| it.read("/v1/accounts")["accounts"][0]["balance_minor"].as_u64().unwrap() / 100);
     assert_eq!(balances, [10_000, 5_000, 2_000, 10_745, 660, 180]);
-    // The earlier app is answered at an address of its own, and where it looks first.
+    // The legacy payapp API is served both on its own listener and on the public one, where the app
+    // connects by default.
     let own = &said[said.iter().position(|it| it.contains("Its dedicated listener")).unwrap() + 1];
     for app in [own.trim(), people.base()].map(App::at) {
         assert_eq!(app.post("/api/admin/seed", &json!({})), json!({ "status": "already_seeded" }));
@@ -106,7 +107,7 @@ fn a_sandbox_has_its_demo_customers_and_leaves_nothing_behind() {
 }
 
 #[test]
-fn test_payers_produce_their_outcomes_with_the_printed_key() {
+fn sandbox_test_payers_give_documented_outcomes_with_printed_api_key() {
     let temporary = tempfile::tempdir().unwrap();
     let mut command = Command::new(env!("CARGO_BIN_EXE_hundi-gateway"));
     command

@@ -1,5 +1,5 @@
-//! What the real program tells whoever watches it: metrics with exact counts after real payments, ids
-//! that connect a request with the log, and neither names nor amounts in any of it.
+//! Observability of the real binary: metrics have exact counts, request IDs link requests to the
+//! log, and neither contains names or amounts.
 
 use crate::client::Api;
 use crate::command_line::{Process, connect, init, json, unused};
@@ -11,17 +11,18 @@ use std::collections::BTreeMap;
 use std::path::Path;
 use std::time::{Duration, Instant};
 
-/// A name and sums that stand nowhere by accident.
+/// A name and amounts that are distinctive enough never to appear in the output by accident.
 const NAME: &str = "Zubeida Quartzmoor";
 const FUNDED_MINOR: u64 = 987_654_300;
 const PAID_MINOR: [u64; 3] = [271_828_100, 314_159_200, 161_803_300];
-/// Fits the limit, and not what a small payment beside it leaves of the reserve.
+/// An amount within the offline limit, but above the reserve that remains after a small conflicting
+/// payment.
 const CONTESTED_MINOR: u64 = 152_209_400;
-/// What is logged: of ours everything.
+/// Log filter that enables trace level for this project's crates.
 const LEVELS: &str = "info,hundi_gateway=trace,hundi_journal=trace,hundi_node=trace,\
                       hundi_engine=trace,hundi_ledger=trace,hundi_transports=trace";
 
-/// A program's answer, with what its header says.
+/// An HTTP response, with its request ID and content type.
 struct Answer {
     status: u16,
     id: String,
@@ -43,7 +44,7 @@ fn read(mut answer: ureq::http::Response<ureq::Body>) -> Answer {
     Answer { status: answer.status().as_u16(), id, kind, body }
 }
 
-/// The samples of a scrape.
+/// Parses a metrics scrape into sample names and values.
 fn samples(text: &str) -> BTreeMap<String, String> {
     assert!(text.ends_with("# EOF\n"), "{text}");
     let lines = text.lines().filter(|line| !line.starts_with('#'));
@@ -54,7 +55,7 @@ fn samples(text: &str) -> BTreeMap<String, String> {
     samples.collect()
 }
 
-/// Whether anything that was answered has still a way to go.
+/// Returns whether the metrics show a non-empty internal queue.
 fn is_busy(text: &str) -> bool {
     let is_idle = |queue| text.contains(&format!("queue_depth{{queue=\"{queue}\"}} 0\n"));
     !["publish", "prepare", "write"].into_iter().all(is_idle)
@@ -76,7 +77,7 @@ fn customer(dir: &Path, api: &Api, seed: u8, more: &[&str]) -> Person {
 }
 
 #[test]
-fn a_scrape_counts_exactly_and_tells_nothing_about_anybody() {
+fn metrics_are_exact_and_contain_no_personal_data() {
     let parent = tempfile::tempdir().unwrap();
     let dir = parent.path().join("bank");
     init(&dir);
@@ -94,11 +95,11 @@ fn a_scrape_counts_exactly_and_tells_nothing_about_anybody() {
     let refused = api.get("/v1/entries/nonsense");
     assert_eq!(refused.0, 400);
 
-    // The address for monitoring needs no token, the API does.
+    // The monitoring listener serves metrics without a token, unlike the admin API.
     let scrape = || ask(ureq::get(format!("http://{monitoring}/metrics")));
     let mut scraped = scrape();
     let deadline = Instant::now() + PATIENCE;
-    // What was signed goes to the mesh after it was answered: until then it waits in a queue.
+    // Signed records are published to the mesh after the response, so wait for the queues to drain.
     while scraped.status == 200 && is_busy(&scraped.body) && Instant::now() < deadline {
         std::thread::sleep(Duration::from_millis(10));
         scraped = scrape();
@@ -147,9 +148,9 @@ fn a_scrape_counts_exactly_and_tells_nothing_about_anybody() {
     let is_id = |it: &&str| it.len() >= 16 && it.bytes().all(|byte| byte.is_ascii_hexdigit());
     assert_eq!(words.find(is_id), None, "an id is in the metrics");
 
-    // What was refused can be found in the log by the id in the refusal.
+    // An error response has a request ID by which it can be found in the log.
     assert_eq!(refused.1["request_id"].as_str().unwrap().len(), 32);
-    // A cheat, so that the bank's thread has something to say.
+    // Double-spend, so that the bank task writes log messages.
     let mut log = payer.log.clone();
     let first = payer.pay(&payee, 500);
     std::mem::swap(&mut payer.log, &mut log);
@@ -182,7 +183,7 @@ fn a_scrape_counts_exactly_and_tells_nothing_about_anybody() {
     tells_nothing(&log);
 }
 
-/// Neither a name nor an amount is there.
+/// Asserts that `text` contains none of the test's names or amounts.
 fn tells_nothing(text: &str) {
     let mut secrets = vec!["Zubeida".to_owned(), "Quartzmoor".to_owned()];
     let funded = [FUNDED_MINOR, FUNDED_MINOR - 900_000_000, CONTESTED_MINOR];

@@ -1,4 +1,5 @@
-//! A shop's tills, and its daily settlement report against its statement.
+//! A shop's tills (points of sale), and the reconciliation of its daily settlement report with its
+//! statement.
 
 use crate::client::Api;
 use crate::command_line;
@@ -42,7 +43,7 @@ pub fn sell(shop: &Api, payer: &Api, order: Value) -> String {
     send(payer, &format!("/v1/orders/{id}/pay"), json!({}))
 }
 
-/// Returns a till's gross and refunds; those of no till for an empty ID.
+/// Returns a till's gross sales and refunds. An empty ID selects sales that have no till.
 pub fn takings(report: &Value, till: &str) -> [i64; 2] {
     let found =
         items(&report["tills"]).iter().find(|it| it["till"].as_str().unwrap_or_default() == till);
@@ -59,7 +60,8 @@ fn lines(shop: &Api, day: &str, filter: &str) -> Vec<Value> {
     lines
 }
 
-/// Checks every day's report, lines and file against its statement. Returns the days, newest first.
+/// Checks each day's settlement report, lines and export against the account statement. Returns the
+/// reports, newest first.
 pub fn reconciled(shop: &Api) -> Vec<Value> {
     let days = items(&shop.read("/v1/settlements")["settlements"]).to_vec();
     for report in &days {
@@ -104,7 +106,7 @@ fn add_phone(bank: &Api, (shop, account): (&Api, &str), seed: u8) -> (Person, St
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn each_till_has_its_total_and_each_day_matches_the_statement() {
+async fn settlement_report_totals_each_till_and_matches_statement() {
     run(|bank, public| {
         let (shop, account) = customer(bank, public, "Shop", "98765 43210", 10_000);
         let (asha, asha_account) = customer(bank, public, "Asha", "98765 43211", 100_000);
@@ -193,7 +195,7 @@ async fn each_till_has_its_total_and_each_day_matches_the_statement() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn tills_are_named_once_archived_and_private() {
+async fn tills_have_unique_names_and_are_archivable_and_private() {
     run(|bank, public| {
         let (shop, account) = customer(bank, public, "Shop", "98765 43210", 100);
         let (other, _) = customer(bank, public, "Other", "98765 43211", 0);

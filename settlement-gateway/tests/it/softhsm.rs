@@ -1,5 +1,5 @@
-//! A bank whose keys are in an HSM: SoftHSM, which Debian has. testnet/test.sh leaves these out where it
-//! is missing.
+//! A bank whose keys are in an HSM, tested with SoftHSM. `testnet/test.sh` skips these tests if it
+//! is not installed.
 
 use crate::command_line::{Process, command, connect, fails_with, json, json_with};
 use crate::deploy::docs;
@@ -14,7 +14,7 @@ use std::time::Duration;
 
 const MODULE: &str = "/usr/lib/softhsm/libsofthsm2.so";
 
-/// A token of its own, and the directory of a bank that has its keys there.
+/// A private SoftHSM token, and the directory of a bank whose keys are stored in it.
 struct Scene {
     parent: tempfile::TempDir,
     dir: PathBuf,
@@ -84,7 +84,7 @@ impl Scene {
         Process::start_with(&self.dir, &[], &variables)
     }
 
-    /// The HSM is pulled out, or connected again.
+    /// Simulates plugging in or unplugging the HSM.
     fn connect(&self, is: bool) {
         let (here, away) = (self.path("tokens"), self.path("away"));
         let (from, to) = if is { (away, here) } else { (here, away) };
@@ -94,7 +94,7 @@ impl Scene {
 
 #[test]
 #[ignore = "hsm: needs softhsm"]
-fn no_online_secret_is_in_the_directory() {
+fn hsm_bank_stores_no_online_keys_on_disk() {
     let scene = Scene::new();
     assert_eq!(scene.init(&[])["demo"], false);
     let files = |dir: &Path| {
@@ -129,7 +129,7 @@ fn no_online_secret_is_in_the_directory() {
 
 #[test]
 #[ignore = "hsm: needs softhsm"]
-fn keys_rotate_in_an_hsm_with_the_root_elsewhere() {
+fn hsm_keys_rotate_with_offline_root_key() {
     let scene = Scene::new();
     let offline = scene.parent.path().join("offline");
     let root = scene.json(&offline, &["root"])["root"].as_str().unwrap().to_owned();
@@ -151,7 +151,7 @@ fn keys_rotate_in_an_hsm_with_the_root_elsewhere() {
     };
     rotation(&scene.dir, || scene.start(), rotate);
 
-    // Another root's signature counts for nothing.
+    // A certificate signed by a different root key is rejected.
     let stranger = scene.parent.path().join("stranger");
     scene.json(&stranger, &["root"]);
     let request = scene.json(&scene.dir, &["key", "rotate", "settle"]);
@@ -162,7 +162,7 @@ fn keys_rotate_in_an_hsm_with_the_root_elsewhere() {
 
 #[test]
 #[ignore = "hsm: needs softhsm"]
-fn an_hsm_that_is_gone_ends_the_gateway_and_loses_nothing() {
+fn hsm_outage_stops_gateway_without_data_loss() {
     let scene = Scene::new();
     scene.init(&[]);
     let process = scene.start();
@@ -171,7 +171,7 @@ fn an_hsm_that_is_gone_ends_the_gateway_and_loses_nothing() {
     let (payee, account) = open(&api, "Ravi", 2, 1_000, 500);
     assert_eq!(api.submit(&[payer.pay(&payee, 10).item])[0]["verdict"], "accepted");
 
-    // A stranger's key that shares nothing with anybody is that stranger's fault, and not the HSM's.
+    // An all-zero public key from a client is reported as a client error, not as an HSM failure.
     let zero = "0".repeat(64);
     let author = hundi_ledger::sign::SecretKey::from_seed(&[9; 32]).public();
     let enrolling = serde_json::json!({
@@ -180,7 +180,7 @@ fn an_hsm_that_is_gone_ends_the_gateway_and_loses_nothing() {
     let (status, refused) = api.post("/v1/grants", &enrolling);
     assert!((400..500).contains(&status), "{refused}");
 
-    // Back within a moment: whoever asks meanwhile waits a little longer.
+    // A brief HSM outage only delays the request.
     scene.connect(false);
     let asked = std::thread::spawn({
         let api = api.clone();
@@ -191,7 +191,7 @@ fn an_hsm_that_is_gone_ends_the_gateway_and_loses_nothing() {
     scene.connect(true);
     assert_eq!(asked.join().unwrap().0, 200);
 
-    // Gone for good: nobody is told of a freeze that nobody signed.
+    // During a lasting HSM outage, the unsigned freeze is discarded and never reported as done.
     scene.connect(false);
     let frozen = serde_json::json!({ "author": payee.author.to_string(), "reason": "lost" });
     assert_eq!(api.post("/v1/freezes", &frozen).0, 503);
@@ -210,7 +210,7 @@ fn an_hsm_that_is_gone_ends_the_gateway_and_loses_nothing() {
 
 #[test]
 #[ignore = "hsm: needs softhsm"]
-fn an_hsm_that_is_lost_is_replaced() {
+fn lost_hsm_is_replaced_by_rotating_all_keys() {
     let scene = Scene::new();
     scene.init(&[]);
     let process = scene.start();
@@ -218,7 +218,7 @@ fn an_hsm_that_is_lost_is_replaced() {
     let (mut payer, _) = open(&api, "Asha", 1, 1_000, 500);
     let (payee, _) = open(&api, "Ravi", 2, 1_000, 500);
     assert_eq!(process.stop(), Some(0));
-    // Another token, without any of the keys.
+    // Replace the HSM token with an empty one.
     std::fs::remove_dir_all(scene.path("tokens")).unwrap();
     scene.make_token();
     scene.fails(&["run", "--no-mdns"], 2, "replace a lost key with `key rotate`");
@@ -236,7 +236,7 @@ fn an_hsm_that_is_lost_is_replaced() {
 
 #[test]
 #[ignore = "hsm: needs softhsm"]
-fn the_unit_starts_a_gateway_and_a_key_that_was_changed_stays() {
+fn systemd_unit_starts_gateway_and_keeps_rotated_key() {
     let scene = Scene::new();
     scene.init(&[]);
     let directory = scene.dir.to_str().unwrap();

@@ -19,7 +19,7 @@ async fn run(test: impl FnOnce(&Api, &Api) + Send + 'static) {
     gateway.stop().await;
 }
 
-/// A customer who has only a wallet.
+/// Creates a customer who has no password, and logs them in with their device key.
 fn wallet(bank: &Api, public: &Api, name: &str, seed: u8) -> (Api, String, Person) {
     let (device, account) = open(bank, name, seed, 100_000, 10_000);
     let (_, login) = ask_by(public, &device, "/v1/logins/device", Some("login"));
@@ -57,7 +57,7 @@ fn flows(of: &Value) -> [i64; 6] {
         .map(|it| of["totals"][format!("{it}_minor")].as_i64().unwrap())
 }
 
-/// Returns the summary of a view's first currency.
+/// Returns a statement view's summary for its first currency.
 fn summary(api: &Api, view: &str) -> Value {
     api.read(&format!("/v1/statements/{view}"))["currencies"][0].clone()
 }
@@ -115,7 +115,7 @@ fn assert_reconciled(api: &Api) {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn totals_reconcile_with_offline_payments_vouchers_refunds_and_recalls() {
+async fn statement_totals_cover_offline_payments_vouchers_refunds_and_returned_funds() {
     run(|bank, public| {
         let (asha, account, mut phone) = wallet(bank, public, "Asha", 11);
         let (shop, till, shop_phone) = wallet(bank, public, "Shop", 12);
@@ -135,7 +135,8 @@ async fn totals_reconcile_with_offline_payments_vouchers_refunds_and_recalls() {
         assert_eq!(flows(&summary(&shop, "business")), [6_700, 0, 0, 100_000, 0, 0]);
         [&asha, &shop].into_iter().for_each(assert_reconciled);
 
-        // A remembered tag covers every way to pay the shop, refunds and later payments.
+        // A tag saved with `remember` applies to all payments to that shop by any method, including
+        // refunds and later payments.
         let offline = line(&asha, "combined", -700);
         label(&asha, "combined", &offline, json!({ "tags": [" =Tea", "=tea"], "remember": true }));
         pay(&asha, &till, 30);
@@ -215,7 +216,7 @@ async fn own_transfers_are_neither_income_nor_spending_and_currencies_stay_apart
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn a_minor_joins_the_family_view_and_a_delegate_is_only_named() {
+async fn family_statement_includes_minors_account_but_not_delegates() {
     run(|bank, public| {
         let [(asha, ..), (ravi, delegate, _), (child, minor, _)] =
             [("Asha", 11), ("Ravi", 12), ("Mini", 13)]
@@ -242,7 +243,7 @@ async fn a_minor_joins_the_family_view_and_a_delegate_is_only_named() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn a_month_ends_at_midnight_in_the_banks_time_zone() {
+async fn statement_month_ends_at_midnight_in_bank_time_zone() {
     let dir = tempfile::tempdir().unwrap();
     let config = BackOffice { zone: Zone::named("Asia/Kolkata").unwrap(), ..BackOffice::default() };
     let (gateway, public) =
@@ -270,7 +271,7 @@ async fn a_month_ends_at_midnight_in_the_banks_time_zone() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn parts_of_an_offline_payment_are_one_line() {
+async fn multi_part_offline_payment_is_one_statement_line() {
     run(|bank, public| {
         let (asha, account, mut phone) = wallet(bank, public, "Asha", 11);
         let (shop, _, shop_phone) = wallet(bank, public, "Shop", 12);
@@ -292,7 +293,7 @@ async fn parts_of_an_offline_payment_are_one_line() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn settle_up_is_personal_unless_labelled() {
+async fn group_debt_repayment_is_not_business_income_unless_labelled() {
     run(|bank, public| {
         let [(asha, ..), (shop, till, _)] =
             [("Asha", 11), ("Shop", 12)].map(|(name, seed)| wallet(bank, public, name, seed));
@@ -311,7 +312,7 @@ async fn settle_up_is_personal_unless_labelled() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn reported_problem_becomes_one_complaint() {
+async fn repeated_payment_problem_report_creates_one_complaint() {
     run(|bank, public| {
         let (asha, account, _) = wallet(bank, public, "Asha", 11);
         let path = format!("/v1/payments/{}/problems", "ab".repeat(32));

@@ -1,5 +1,5 @@
-//! Money that was stuck: paid before books were lost, and handed in by nobody since. In the end the bank pays it to whom it
-//! belongs.
+//! Money stuck in a reserve: a payment settled before the journal was lost and was never
+//! resubmitted. After the claim deadline, staff pay it out to the payee.
 
 use crate::gateway::{Running, audited, balance, place};
 use hundi_gateway::keys::{self, Membership};
@@ -24,7 +24,7 @@ const DAY: u64 = 24 * 3_600;
 const ASHA: CustomerId = CustomerId([1; 16]);
 const RAVI: CustomerId = CustomerId([2; 16]);
 
-/// A bank of a network that began so long ago.
+/// Initialises a bank whose network started at the Unix time `start`.
 fn init(dir: &Path, start: u64) -> Home {
     let home = Home::create(dir).unwrap();
     let root = keys::make_root(&home).unwrap();
@@ -43,7 +43,7 @@ fn init(dir: &Path, start: u64) -> Home {
     home
 }
 
-/// A bank without a gateway, and everything that it has said.
+/// A bank state machine without a gateway, and all the events and records that it has produced.
 struct Books {
     bank: Bank,
     keys: Keys,
@@ -79,8 +79,8 @@ impl Books {
     }
 }
 
-/// Books that were rebuilt without a payment of 40 that they had, and all that happened until `now`: nobody has handed it in,
-/// and by now nobody can. Returns whose it was to pay.
+/// Builds a journal up to `now` that was rebuilt without a settled payment of 40, whose claim
+/// deadline has since passed. Returns the journal and the payer.
 fn write_books(home: &Home, at: u64, now: u64) -> (Unit, Person) {
     let mut lost = Books::begin(home, at);
     let (network, sealing) = (home.network().unwrap().id(), lost.keys.sealing[0].public());
@@ -115,7 +115,7 @@ fn write_books(home: &Home, at: u64, now: u64) -> (Unit, Person) {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn what_nobody_can_hand_in_any_more_is_paid_out_once() {
+async fn lost_payment_is_paid_out_once_after_claim_deadline() {
     let dir = tempfile::tempdir().unwrap();
     let now = SystemTime::now().duration_since(UNIX_EPOCH).unwrap().as_secs();
     let home = init(&dir.path().join("bank"), now - 30 * DAY);
@@ -134,7 +134,8 @@ async fn what_nobody_can_hand_in_any_more_is_paid_out_once() {
     let gateway = Running::start(&home).await;
     let asked = gateway.with(move |api| {
         if api.read("/v1/status")["stopped"] == true {
-            // It takes books that it has not begun itself for a copy.
+            // The gateway halts on a journal that it did not create, treating it as a restored
+            // copy.
             api.ok("/v1/resume", &json!({}));
         }
         let [from, to] = [ASHA, RAVI].map(|customer| customer.to_string());

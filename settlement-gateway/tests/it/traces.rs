@@ -1,7 +1,8 @@
-//! What the program exports to a collector of traces if it is built with the feature `otel`: the way of a
-//! request, from HTTP or from the mesh, to its unit of work, and nothing about anybody.
+//! Trace export with the `otel` feature: a trace follows a request from HTTP or the mesh to its
+//! journal commit, and contains no personal data.
 //!
-//! testnet/test.sh builds and runs it, with the tests of the command line, which hold for this program too.
+//! `testnet/test.sh` builds and runs this test binary, together with the command-line tests, which
+//! must also pass for this build.
 #![allow(clippy::unwrap_used, missing_docs, unreachable_pub, dead_code)]
 
 mod client;
@@ -24,7 +25,7 @@ use protobuf::{Value, fields, numbers, parts, text};
 use std::collections::BTreeMap;
 use std::sync::{Arc, Mutex};
 
-/// A name and sums that stand nowhere by accident.
+/// A name and amounts that are distinctive enough never to appear in the output by accident.
 const NAME: &str = "Zubeida Quartzmoor";
 const FUNDED_MINOR: u64 = 987_654_300;
 const LIMIT_MINOR: u64 = 900_000_100;
@@ -34,10 +35,11 @@ const CARRIED_MINOR: u64 = 161_803_300;
 const TRACE: &str = "4bf92f3577b34da6a3ce929d0e0e4736";
 const CALLER: &str = "00f067aa0ba902b7";
 
-/// Everything that a collector has heard. Messages behind each other are one message.
+/// All bytes that the mock collector has received. Concatenated protobuf messages parse as one
+/// message.
 type Heard = Arc<Mutex<Vec<u8>>>;
 
-/// A collector, and where it listens.
+/// Starts a mock trace collector, and returns its URL and the buffer of received bytes.
 async fn collect() -> (String, Heard) {
     let heard = Heard::default();
     let listener = tokio::net::TcpListener::bind("127.0.0.1:0").await.unwrap();
@@ -52,7 +54,7 @@ async fn collect() -> (String, Heard) {
     (address, heard)
 }
 
-/// One span as a collector has it.
+/// A span decoded from a trace export.
 #[derive(Debug)]
 struct Span {
     trace: String,
@@ -63,7 +65,7 @@ struct Span {
     attributes: BTreeMap<String, String>,
 }
 
-/// The spans of an export.
+/// Decodes all spans in a trace export.
 fn spans(export: &[u8]) -> Vec<Span> {
     let scopes = parts(export, 1).into_iter().flat_map(|it| parts(it, 2));
     let spans = scopes.flat_map(|it| parts(it, 2));
@@ -85,7 +87,8 @@ fn spans(export: &[u8]) -> Vec<Span> {
     spans.collect()
 }
 
-/// What stands in field `number` of a message by key, numbers in decimal.
+/// Decodes the key-value attributes in field `number` of a message, with integers as decimal
+/// strings.
 fn attributes(message: &[u8], number: u64) -> BTreeMap<String, String> {
     let pairs = parts(message, number).into_iter().map(|pair| {
         let value = fields(parts(pair, 2)[0]).unwrap().remove(0).1;
@@ -99,7 +102,7 @@ fn attributes(message: &[u8], number: u64) -> BTreeMap<String, String> {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn a_trace_leads_to_the_unit_of_work_and_tells_nothing_about_anybody() {
+async fn trace_follows_request_to_commit_without_personal_data() {
     let parent = tempfile::tempdir().unwrap();
     let dir = parent.path().join("bank");
     init(&dir);
@@ -109,7 +112,7 @@ async fn a_trace_leads_to_the_unit_of_work_and_tells_nothing_about_anybody() {
     let (mut payer, _) = open(&api, NAME, 71, FUNDED_MINOR, LIMIT_MINOR);
     let (payee, _) = open(&api, NAME, 72, FUNDED_MINOR, LIMIT_MINOR);
 
-    // Over HTTP, by somebody who traces too.
+    // Submit one payment over HTTP, with the caller's trace context.
     let paid = payer.pay(&payee, PAID_MINOR);
     let body = container::encode([paid.item.as_slice()]).unwrap();
     let request = ureq::post(format!("{}/v1/entries", api.base()))
@@ -118,7 +121,7 @@ async fn a_trace_leads_to_the_unit_of_work_and_tells_nothing_about_anybody() {
         .header("tracestate", "who=Zubeida");
     assert_eq!(request.send(&body).unwrap().status(), 200);
 
-    // Over the mesh.
+    // Submit a second payment over the mesh.
     let status = until(&api, "/v1/status", |it| it["listen"].as_array().unwrap().len() == 1);
     let address = status["listen"][0].as_str().unwrap().parse().unwrap();
     let (carrier, _listener, task) = Daemon::start(Config {
@@ -134,7 +137,7 @@ async fn a_trace_leads_to_the_unit_of_work_and_tells_nothing_about_anybody() {
     })
     .await
     .unwrap();
-    // A stranger gets no grants from the gateway.
+    // The gateway sends no grants to an unknown peer, so import them directly.
     let items = container::decode(&api.download("/v1/records")).unwrap().items;
     carrier.command(ask::Publish { items }).await.unwrap();
     let carried = payer.pay(&payee, CARRIED_MINOR);
@@ -165,12 +168,12 @@ async fn a_trace_leads_to_the_unit_of_work_and_tells_nothing_about_anybody() {
     let from_mesh = |span: &&Span| span.name == "mesh" && span.attributes["id"].len() == 32;
     let mut from_mesh = spans.iter().filter(from_mesh);
     assert!(from_mesh.any(|span| below(span) == ["decide", "unit_of_work"]), "{spans:#?}");
-    // What the bank does of itself is in no trace.
+    // The bank's background work starts no traces.
     let first = |span: &&Span| span.parent.is_empty();
     let whole = |span: &Span| span.name == "mesh" || span.name.contains(" /v1/");
     assert!(spans.iter().filter(first).all(whole), "{spans:#?}");
 
-    // Both entries are found by their ids, and nothing else of them or of anybody is there.
+    // The export contains both payments' IDs, but no names or amounts.
     let said = text(&export);
     assert!(said.contains(&paid.id.to_string()) && said.contains(&carried.id.to_string()));
     assert!(numbers(&export).contains(&200), "the status is a number in it");
@@ -190,7 +193,7 @@ async fn a_trace_leads_to_the_unit_of_work_and_tells_nothing_about_anybody() {
 }
 
 #[test]
-fn a_collector_that_is_away_costs_nothing_but_the_traces() {
+fn unreachable_trace_collector_does_not_affect_gateway() {
     let parent = tempfile::tempdir().unwrap();
     let dir = parent.path().join("bank");
     init(&dir);

@@ -1,12 +1,12 @@
-//! "My phone says that the request was cancelled": the bank reads the same word in what the payee's phone has signed.
+//! Staff can see why a payee's phone refused a payment, from the reason in its signed receipt.
 
 use crate::gateway::{Running, audited, init, open};
 use hundi_ledger::record::receipt::PayeeVerdict::{RefusedDeclined, RefusedRequest};
 use serde_json::{Value, json};
 
-/// Whatever came first: the payment or the refusal.
+/// Covers both arrival orders: the payment first, and the refusal first.
 #[tokio::test(flavor = "multi_thread")]
-async fn a_clerk_learns_why_a_phone_has_refused_a_payment() {
+async fn staff_see_why_payee_refused_payment() {
     let dir = tempfile::tempdir().unwrap();
     let gateway = Running::start(&init(&dir.path().join("bank"))).await;
     let asked = gateway.with(|api| {

@@ -1,4 +1,5 @@
-//! Villages: couriers' parcels, what the bank sets for the accounts there, and what its staff see.
+//! Offline villages: payment bundles delivered by couriers, per-account village settings, and the
+//! staff overview.
 
 use crate::client::Api;
 use crate::gateway::{DAY, Running, advance, audited, balance, init, open};
@@ -26,7 +27,7 @@ fn hand_in(people: &Api, question: &Value, parcel: &[u8]) -> (u16, Vec<u8>) {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn a_courier_hands_in_a_parcel_and_hears_only_of_those_in_it() {
+async fn courier_receives_records_only_for_payers_in_submitted_bundle() {
     let dir = tempfile::tempdir().unwrap();
     let (gateway, people) = Running::start_for_people(&init(&dir.path().join("bank"))).await;
     let asked = gateway.with(move |bank| {
@@ -45,7 +46,8 @@ async fn a_courier_hands_in_a_parcel_and_hears_only_of_those_in_it() {
         assert_eq!(hand_in(&people, &signed("parcel"), b"").0, 400);
         assert_eq!(balance(bank, &shop), 1_000);
 
-        // Several couriers bring the same, one of them cut. What the bank has not decided in time, the next one hears.
+        // Several couriers submit the same bundle, one copy truncated. An outcome that is not ready
+        // in time goes to the next courier.
         let is_answered = |parcel: &[u8]| {
             let (status, answers) = hand_in(&people, &signed("parcel"), parcel);
             assert_eq!(status, 200);
@@ -71,7 +73,7 @@ async fn a_courier_hands_in_a_parcel_and_hears_only_of_those_in_it() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn the_bank_tells_phones_of_their_box_and_grants_them_more_days() {
+async fn village_settings_set_hub_address_and_longer_grant_validity() {
     let dir = tempfile::tempdir().unwrap();
     let (gateway, people) = Running::start_for_people(&init(&dir.path().join("bank"))).await;
     let asked = gateway.with(move |bank| {
@@ -101,7 +103,7 @@ async fn the_bank_tells_phones_of_their_box_and_grants_them_more_days() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn account_joins_a_village_in_any_spelling_and_its_phone_is_told() {
+async fn village_name_is_normalised_and_reported_to_phone() {
     let dir = tempfile::tempdir().unwrap();
     let (gateway, people) = Running::start_for_people(&init(&dir.path().join("bank"))).await;
     let asked = gateway.with(move |bank| {
@@ -120,7 +122,7 @@ async fn account_joins_a_village_in_any_spelling_and_its_phone_is_told() {
             bank.ok(&first, &json!({ "village": " RAMPUR  / पूर्व\n" }))["village"],
             "Rampur / पूर्व"
         );
-        // A client from before villages does not move the account.
+        // An older client that omits `village` leaves the account's village unchanged.
         bank.ok(&first, &json!({ "days": 5 }));
         assert_eq!(told(), "Rampur / पूर्व");
         let path = "/v1/villages/rampur%20%2F%20%E0%A4%AA%E0%A5%82%E0%A4%B0%E0%A5%8D%E0%A4%B5";
@@ -165,7 +167,7 @@ async fn staff_see_each_villages_last_contact_open_payments_and_expiring_limits(
         };
         advance(bank, DAY / 2);
         assert_eq!(counts(), [1, 0]);
-        // No renewal can reach a village that is cut off.
+        // Renewed grants cannot reach a village that has no contact with the bank.
         let limit = json!({ "author": meera.author.to_string(), "limit_minor": 1_000 });
         bank.ok("/v1/limits", &limit);
         for (days, expected) in [(1, [0, 1]), (2, [0, 1]), (12, [0, 1]), (20, [0, 0])] {

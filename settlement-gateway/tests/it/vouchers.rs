@@ -1,4 +1,4 @@
-//! Vouchers at the bank: sheets, claims of shops, short codes, and those that customers make.
+//! Vouchers: batches issued by staff, shops' claims, short codes and customer-made vouchers.
 
 mod cancellation;
 
@@ -18,7 +18,7 @@ fn read(bank: &Api, code: &Value) -> (NetworkId, Code) {
     (network, Code::read(&network, text(code)).unwrap())
 }
 
-/// What a shop makes of a paper.
+/// Returns the signed claim that a shop creates when it scans a printed voucher.
 fn claim(bank: &Api, voucher: &Value, shop: &Person) -> String {
     let (network, Code::Paper(voucher, secret)) = read(bank, &voucher["code"]) else {
         panic!("{voucher}")
@@ -26,7 +26,7 @@ fn claim(bank: &Api, voucher: &Value, shop: &Person) -> String {
     Code::Claim(Claim::sign(&network, voucher, shop.author, &key_of(&secret))).text()
 }
 
-/// Has a phone hand in claims, and returns the bank's word on each.
+/// Submits voucher claims from a phone, and returns the bank's verdict on each.
 fn hand_in(bank: &Api, people: &Api, phone: &Person, claims: &[String]) -> Vec<&'static str> {
     let (about, at) = (claims.join(" "), bank.read("/v1/status")["time"].as_u64().unwrap());
     let signature = phone.inquire(people.base(), &about, at).to_string();
@@ -36,7 +36,7 @@ fn hand_in(bank: &Api, people: &Api, phone: &Person, claims: &[String]) -> Vec<&
     answers["codes"].as_array().unwrap().iter().map(word).collect()
 }
 
-/// Issues and prints a sheet. Returns its path and its vouchers.
+/// Issues and prints a batch of vouchers. Returns the batch's API path and its vouchers.
 fn sheet(bank: &Api, account: &str, count: u16) -> (String, Vec<Value>) {
     let issued = bank
         .ok("/v1/vouchers", &json!({ "account": account, "count": count, "each_minor": 10_000 }));
@@ -46,7 +46,7 @@ fn sheet(bank: &Api, account: &str, count: u16) -> (String, Vec<Value>) {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn of_two_who_hand_in_at_once_one_is_paid_and_both_are_told() {
+async fn concurrent_voucher_claims_pay_one_shop_and_inform_both() {
     at_a_bank(|bank, people| {
         let (_, from) = customer(bank, &people, "Relief", "+91 98765 43210", 100_000);
         let shops = [("Ravi", 11), ("Meena", 12)].map(|(name, seed)| open(bank, name, seed, 1, 1));
@@ -76,7 +76,8 @@ async fn of_two_who_hand_in_at_once_one_is_paid_and_both_are_told() {
             8
         );
 
-        // A courier pays the shop and not herself, as often as she brings it.
+        // A claim submitted by a courier pays the shop, not the courier, and resubmitting it is
+        // idempotent.
         let ([(ravi, his), (meena, _)], before) = (&shops, balance(bank, &shops[0].1));
         let carried = [claim(bank, &vouchers[8], ravi), "VOUCHER:NONE".to_owned()];
         assert_eq!([0, 1].map(|_| hand_in(bank, &people, meena, &carried)[0]), ["paid"; 2]);
@@ -96,7 +97,7 @@ async fn of_two_who_hand_in_at_once_one_is_paid_and_both_are_told() {
 
 #[tokio::test(flavor = "multi_thread")]
 #[ignore = "quick: needs fonts"]
-async fn a_large_sheet_takes_two_and_only_who_has_issued_it_prints_it() {
+async fn large_voucher_batch_needs_approval_and_only_issuer_prints() {
     at_a_bank(|bank, people| {
         let (_, from) = customer(bank, &people, "Relief", "+91 98765 43210", 2_000_000);
         let [meera, sunil] = ["meera", "sunil"].map(|login| member(bank, login, "reviewer"));
@@ -118,7 +119,7 @@ async fn a_large_sheet_takes_two_and_only_who_has_issued_it_prints_it() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn a_short_code_pays_once_and_is_not_guessed() {
+async fn voucher_short_code_pays_once_and_resists_guessing() {
     at_a_bank(|bank, people| {
         let (_, from) = customer(bank, &people, "Relief", "+91 98765 43210", 30_000);
         let (asha, hers) = customer(bank, &people, "Asha", "+91 98765 43211", 0);
@@ -139,7 +140,7 @@ async fn a_short_code_pays_once_and_is_not_guessed() {
             [0; 5].map(|_| json!("no-voucher"))
         );
         assert_eq!(take(short(2))["code"], "voucher-locked");
-        // An hour may begin meanwhile.
+        // Allow extra attempts, because the hourly rate limit may reset during the test.
         assert!((0..21).any(|_| take("0000-0000-0000")["code"] == "many-codes"));
         assert_eq!((at_desk(&vouchers[2]["code"], &hers).0, balance(bank, &hers)), (200, 30_000));
     })
@@ -147,7 +148,7 @@ async fn a_short_code_pays_once_and_is_not_guessed() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn a_customer_has_five_small_ones_and_what_nobody_redeems_returns() {
+async fn customer_vouchers_are_capped_and_refunded_on_expiry() {
     at_a_bank(|bank, people| {
         let (asha, hers) = customer(bank, &people, "Asha", "+91 98765 43210", 200_000);
         let (ravi, _) = customer(bank, &people, "Ravi", "+91 98765 43211", 0);
@@ -169,7 +170,7 @@ async fn a_customer_has_five_small_ones_and_what_nobody_redeems_returns() {
         );
         assert_eq!(asha.ok(&stop, &json!({}))["state"], "stopped");
 
-        // Nobody looks at it.
+        // An unredeemed voucher expires in the background, and its money returns.
         let brief = make("g", json!({ "amount_minor": 100_000, "expires_s": 3_600 }));
         advance(bank, 3_601 + 7 * DAY);
         until(bank, &format!("/v1/accounts/{hers}"), |it| it["balance_minor"] == 197_500);
@@ -181,7 +182,7 @@ async fn a_customer_has_five_small_ones_and_what_nobody_redeems_returns() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn a_bound_voucher_is_worth_nothing_unsigned_and_a_second_signature_is_a_flag() {
+async fn device_bound_voucher_needs_signature_and_double_signing_is_flagged() {
     at_a_bank(|bank, people| {
         let [(asha, hers), (ravi, his), (meena, _)] = [("Asha", 10), ("Ravi", 11), ("Meena", 12)]
             .map(|(name, seed)| open(bank, name, seed, 10_001, 1));
@@ -232,7 +233,7 @@ async fn a_bound_voucher_is_worth_nothing_unsigned_and_a_second_signature_is_a_f
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn a_shop_has_seven_days_to_hand_in_a_voucher_and_its_maker_cannot_stop_that() {
+async fn shop_can_claim_expired_voucher_for_seven_days() {
     at_a_bank(|bank, people| {
 let (asha, hers) = customer(bank, &people, "Asha", "+91 98765 43210", 10_000);
 let (shop, its) = open(bank, "Ravi", 11, 1, 1);

@@ -1,5 +1,5 @@
-//! A store that takes no writes is named by whatever tells how the gateway is, although nobody writes, and only as long as that
-//! lasts. A disk that is full is in `testnet/tests/it/full_disk.rs`.
+//! Health, status and metrics report a store that refuses writes, even without traffic, until it
+//! recovers. The full-disk case is in `testnet/tests/it/full_disk.rs`.
 
 use crate::command_line::{Process, connect, init};
 use crate::gateway::until;
@@ -9,7 +9,7 @@ use rusqlite::Connection;
 use serde_json::json;
 
 #[test]
-fn a_register_that_takes_no_writes_is_named_until_it_does() {
+fn unwritable_customer_database_fails_readiness_until_it_recovers() {
     let parent = tempfile::tempdir().unwrap();
     let dir = parent.path().join("bank");
     init(&dir);

@@ -1,11 +1,11 @@
-//! Splits delimited text into rows of trimmed cells, each with its line.
+//! Splits delimited text into rows of trimmed cells, each with its line number.
 
 use super::text::Text;
 
 /// A row with at least one cell that is not blank.
 pub(super) struct Row<'a> {
     pub(super) line: usize,
-    /// The row as written.
+    /// The row's original text.
     pub(super) source: &'a str,
     record: csv::StringRecord,
 }
@@ -19,7 +19,7 @@ impl Row<'_> {
         self.record.iter().map(trim)
     }
 
-    /// Returns a cell, which is blank beyond the end of the row.
+    /// Returns the trimmed cell in `column`, or an empty string if the row is shorter.
     pub(super) fn cell(&self, column: usize) -> &str {
         self.record.get(column).map_or("", trim)
     }
@@ -43,7 +43,8 @@ pub(super) fn rows(text: &Text, delimiter: u8) -> impl Iterator<Item = Row<'_>> 
     rows.filter(|row| row.cells().any(|cell| !cell.is_empty()))
 }
 
-/// Also removes the quotes that remain after a space, and the marks with which spreadsheets force a cell to be text.
+/// Trims white space from a cell, along with leftover quotes and the marks that spreadsheets use to
+/// force a cell to be text.
 fn trim(cell: &str) -> &str {
     let cell = cell.trim_matches(|character: char| {
         character.is_whitespace() || matches!(character, '\u{200B}' | '\u{FEFF}')

@@ -14,7 +14,7 @@ const MONTHS: &str =
     "january february march april may june july august september october november december";
 const WEEKDAYS: &str = "monday tuesday wednesday thursday friday saturday sunday";
 
-/// Spreadsheets count days from the end of 1899. These are the years 2000 to 2099.
+/// Spreadsheet serial dates (days since the end of 1899) for the years 2000 to 2099.
 const SERIAL_DAYS: Range<u64> = 36_526..73_051;
 const SERIAL_DAY_OF_EPOCH: u64 = 25_569;
 
@@ -25,7 +25,8 @@ pub(super) enum Order {
     MonthFirst,
 }
 
-/// Finds the only order in which all dates of a file are valid.
+/// Returns the day and month order under which all of a file's dates are valid, if there is exactly
+/// one.
 pub(super) fn order_of<'a>(values: impl Iterator<Item = &'a str> + Clone) -> Option<Order> {
     let fits = |order| values.clone().all(|value| read(value, order).is_some());
     match (fits(Order::DayFirst), fits(Order::MonthFirst)) {
@@ -51,7 +52,7 @@ pub(super) fn seconds(value: &str, order: Option<Order>) -> Result<u64, ParseCau
     }
 }
 
-/// Tells whether a date is like 26/12/28, in which even the year is uncertain.
+/// Returns whether a date has a form like 26/12/28, in which even the year is ambiguous.
 fn has_short_year(value: &str) -> bool {
     let fields: Vec<_> = value.split(['/', '-', '.', ' ']).take(3).collect();
     fields.len() == 3 && fields.iter().all(|field| is_digits(field) && field.len() <= 2)
@@ -108,7 +109,8 @@ fn date(value: &str, order: Order) -> Option<Date> {
     Date::new(year, month, day.parse().ok()?).ok()
 }
 
-/// Finds a name, or an abbreviation of at least three letters, in a list. Positions count from 1.
+/// Returns the 1-based position of `field` among the space-separated `names`, accepting
+/// abbreviations of three or more letters.
 fn position(names: &str, field: &str) -> Option<i8> {
     names
         .split(' ')

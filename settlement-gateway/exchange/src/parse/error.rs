@@ -4,12 +4,13 @@ use std::fmt;
 
 use super::FILE_BYTES_MAX;
 
-/// A rate file is refused. Keep the previous rates and report the message to the operator.
+/// An error in a rate file. Callers should keep the previous rates and report the message to the
+/// operator.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct ParseError {
     /// The line, counted from 1, unless the cause concerns the whole file.
     pub line: Option<usize>,
-    /// The reason.
+    /// Why the file was rejected.
     pub cause: ParseCause,
 }
 
@@ -115,7 +116,8 @@ impl fmt::Display for ParseError {
 
 impl std::error::Error for ParseError {}
 
-/// Shortens a value for a message. The limit leaves room for a provider's explanation of an error.
+/// Truncates a value for an error message. The limit is long enough for a rate provider's own error
+/// text.
 pub(super) fn excerpt(value: &str) -> String {
     const CHARACTERS_MAX: usize = 200;
     let value = value.trim();

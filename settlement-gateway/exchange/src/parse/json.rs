@@ -46,7 +46,7 @@ pub(super) fn read(text: &Text) -> Result<Vec<Quote>, ParseError> {
     Ok(quotes)
 }
 
-/// Reads a base with a map of rates, or with a map of dates to such maps.
+/// Reads a document that has a base currency and a map of rates, or a map from dates to such maps.
 fn read_table(
     document: &Object<'_>,
     mut rates: Object<'_>,
@@ -63,10 +63,10 @@ fn read_table(
         }
         None => document.date()?,
     };
-    // Frankfurter multiplies its rates by the amount in the request.
+    // The Frankfurter API multiplies its rates by the requested amount, so divide by it.
     let amount = document.get(&["amount"])?.map_or(Ok(Fraction::one()), Value::rate)?;
     for (key, rate) in rates.members() {
-        // The keys of currencylayer are pairs, such as USDMYR.
+        // The currencylayer API uses currency pairs as keys, such as USDMYR.
         let code = key.strip_prefix(from.code).filter(|rest| rest.len() == 3).unwrap_or(key);
         if let Some(to) = Currency::find(code).filter(|_| !rate.is_null()) {
             let value = rate.rate()?.over(&amount);
@@ -94,7 +94,7 @@ fn read_pair(document: &Object<'_>) -> Result<Option<Quote>, ParseError> {
     }))
 }
 
-/// Returns the explanation in an error document.
+/// Returns the rate provider's error message, if the document is an error response.
 fn provider_error(document: &Object<'_>) -> Result<Option<String>, ParseError> {
     let says = |name, word| {
         Ok::<_, ParseError>(document.get(&[name])?.is_some_and(|value| value.string() == word))

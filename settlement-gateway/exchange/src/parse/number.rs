@@ -6,7 +6,8 @@ use super::ParseCause;
 use super::error::excerpt;
 use crate::fraction::Fraction;
 
-/// A double written out in full has about 60 digits. Both limits keep the arithmetic on a rate small.
+/// Limits on a literal's length and exponent, which keep the arithmetic cheap. A double written out
+/// in full has about 60 digits.
 const LITERAL_BYTES_MAX: usize = 100;
 const EXPONENT_MAX: u32 = 40;
 
@@ -17,7 +18,8 @@ pub(super) enum Mark {
     Comma,
 }
 
-/// Finds the decimal mark of a file from its unambiguous rates. `usual` applies if there are none.
+/// Infers a file's decimal mark from its unambiguous rates, falling back to `usual` if there are
+/// none.
 pub(super) fn mark_of<'a>(
     values: impl Iterator<Item = &'a str>,
     usual: Option<Mark>,
@@ -32,7 +34,8 @@ pub(super) fn mark_of<'a>(
     marks.all(|mark| mark == first).then_some(first)
 }
 
-/// Reads a positive rate. The lone separator of `1,234` or `1.234` is accepted only as the file's decimal mark.
+/// Parses a positive rate. An ambiguous literal such as `1,234` or `1.234` is accepted only if its
+/// separator is the file's decimal mark.
 pub(super) fn rate(value: &str, mark: Option<Mark>) -> Result<Fraction, ParseCause> {
     let value = value.trim();
     if value.is_empty() {
@@ -59,7 +62,8 @@ pub(super) fn rate(value: &str, mark: Option<Mark>) -> Result<Fraction, ParseCau
     }
 }
 
-/// Reads the power of ten that a rate is quoted per, such as `100`, `per 100` or `1,000`. One and blank give `None`.
+/// Parses the unit that a rate is quoted per: a power of ten such as `100`, `per 100` or `1,000`.
+/// Returns `None` for 1 or a blank.
 pub(super) fn unit(value: &str, mark: Option<Mark>) -> Result<Option<Fraction>, ParseCause> {
     let lower = value.to_ascii_lowercase();
     let count = lower.trim_start_matches("per").trim();
@@ -81,7 +85,7 @@ pub(super) fn unit(value: &str, mark: Option<Mark>) -> Result<Option<Fraction>, 
     Ok((power > 0).then(|| Fraction::power_of_ten(power)))
 }
 
-/// Tells whether a cell says that no rate was published.
+/// Returns whether a cell is a marker such as `N/A`, meaning that no rate was published.
 pub(super) fn is_unavailable(value: &str) -> bool {
     ["N/A", "NA"].iter().any(|word| value.eq_ignore_ascii_case(word))
 }
@@ -99,7 +103,7 @@ fn split(value: &str, mark: Mark) -> Option<(String, i32)> {
     let (whole, fraction) = mantissa.split_once(decimal).unwrap_or((mantissa, ""));
     let groups: Vec<_> = whole.split([grouping, ' ', '\u{A0}', '\u{202F}', '\'', '’']).collect();
     if let [first, middle @ .., last] = &groups[..] {
-        // Groups of two are the Indian lakh and crore.
+        // Two-digit groups are valid in Indian digit grouping, as in 1,00,000.
         let grouped = (1..=3).contains(&first.len())
             && !first.starts_with('0')
             && [2, 3].iter().any(|&size| middle.iter().all(|group| group.len() == size))

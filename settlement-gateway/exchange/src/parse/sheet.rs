@@ -8,10 +8,11 @@ use super::text::Text;
 use super::{ParseCause, ParseError, date, wide};
 use crate::currency::Currency;
 
-/// Title rows and notes above the header fit on one screen.
+/// Maximum number of rows to search for the header, which allows for titles and notes above it.
 const HEADER_ROWS_MAX: usize = 100;
 
-// The names of each column, in lower case and without punctuation. The first is the one that messages use.
+// Accepted header names for each column, in lower case and without punctuation. Error messages use
+// the first name.
 const DATE: &str = "date day asof asat asofdate ratedate effective effectivedate valuedate validfrom timestamp datetime \
                     published publishedat updated lastupdated tarikh tanggal";
 const BASE: &str =
@@ -100,7 +101,7 @@ fn read_rows(
         .collect()
 }
 
-/// Returns the delimiter and the first row that name the most columns.
+/// Finds the header: the delimiter and first row that match the most known column names.
 fn find_header(text: &Text) -> Result<(u8, Row<'_>), ParseError> {
     let score = |row: &Row<'_>| {
         let named =
@@ -117,13 +118,14 @@ fn find_header(text: &Text) -> Result<(u8, Row<'_>), ParseError> {
     })
 }
 
-/// Tells whether a header has a column per currency, instead of a column of rates.
+/// Returns whether a header has one column per currency, instead of a single rate column.
 fn is_wide(header: &Row<'_>) -> bool {
     header.cells().any(|cell| Currency::find(cell).is_some())
         && !header.cells().any(|cell| is_named(cell, RATE))
 }
 
-/// Tells rates from comments, footers and repeated headers, which hold no date, currency code or series of numbers.
+/// Returns whether a row holds rates. Comments, footers and repeated headers have no date, currency
+/// code or series of numbers.
 fn is_data(row: &Row<'_>, dates: usize) -> bool {
     let day = row.cell(dates);
     let is_numeric = |cell: &str| cell.starts_with(|first: char| first.is_ascii_digit());

@@ -1,4 +1,5 @@
-//! Combines the quotes of a file into one table: finds the common currency and keeps the newest rate of each other.
+//! Combines a file's quotes into one table: finds the currency common to all pairs, and keeps the
+//! newest rate of every other currency.
 
 use std::collections::BTreeMap;
 
@@ -9,14 +10,14 @@ use crate::currency::Currency;
 use crate::fraction::Fraction;
 use crate::rates::Listing;
 
-/// One published rate: `unit` of `from` are worth `value` of `to`.
+/// One published rate: `unit` units of the currency `from` are worth `value` units of `to`.
 pub(super) struct Quote {
     pub(super) line: usize,
     pub(super) published_at: u64,
     pub(super) from: Currency,
     pub(super) to: Currency,
     pub(super) value: Fraction,
-    /// Absent for a rate per one.
+    /// How many units of `from` the rate is quoted per. `None` means one.
     pub(super) unit: Option<Fraction>,
 }
 
@@ -25,7 +26,8 @@ impl Quote {
         self.unit.as_ref().map_or_else(|| self.value.clone(), |unit| self.value.over(unit))
     }
 
-    /// Returns the other currency of the pair, and its worth per one of the common currency.
+    /// Returns the pair's currency other than `common`, and how much of it one unit of `common`
+    /// buys.
     fn against(&self, common: Currency) -> (Currency, Fraction) {
         if self.from == common {
             (self.to, self.per_one())
@@ -35,7 +37,8 @@ impl Quote {
     }
 }
 
-/// Reads a currency code. A code of three letters that names no currency, such as BTC or XAU, gives `None`.
+/// Parses a currency code. Returns `None` for a three-letter code that is not a currency, such as
+/// BTC or XAU.
 pub(super) fn currency(code: &str) -> Result<Option<Currency>, ParseCause> {
     match code.trim().as_bytes() {
         [] => Err(ParseCause::Missing("currency")),
@@ -87,7 +90,8 @@ fn shared_currency(pairs: &[&Quote]) -> Result<Currency, ParseError> {
                 .at(quote.line));
         }
     }
-    // Under "base MYR, currency JPY, unit 100", people usually mean 100 JPY, although the row says 100 MYR.
+    // A row with "base MYR, currency JPY, unit 100" literally means 100 MYR but is usually meant as
+    // 100 JPY, so reject it as ambiguous.
     if let [common] = candidates[..]
         && let Some(quote) = pairs.iter().find(|quote| quote.from == common && quote.unit.is_some())
     {

@@ -1,8 +1,9 @@
-//! Decodes the bytes of a rate file, names the binary files that people supply by mistake, and numbers the lines.
+//! Decodes a rate file to text, identifies binary files supplied by mistake, and maps offsets to
+//! line numbers.
 
 use super::ParseCause;
 
-/// The first bytes of a kind of file, its name and the fix.
+/// Magic bytes of unsupported file types, each with a description and advice for the error message.
 const SIGNATURES: [(&[u8], &str, &str); 4] = [
     (
         b"PK\x03\x04",
@@ -54,12 +55,12 @@ impl Text {
         self.line_ends.partition_point(|&end| (end as usize) < offset) + 1
     }
 
-    /// Returns the line on which a slice of `content` starts.
+    /// Returns the number of the line on which `part`, a slice of `content`, starts.
     pub(super) fn line_of(&self, part: &str) -> usize {
         self.line_at(part.as_ptr().addr() - self.content.as_ptr().addr())
     }
 
-    /// Returns the last line that is not blank.
+    /// Returns the number of the last non-blank line.
     pub(super) fn last_line(&self) -> usize {
         self.line_at(self.content.trim_end().len())
     }

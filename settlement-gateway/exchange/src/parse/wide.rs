@@ -1,4 +1,5 @@
-//! Reads the newest day of the ECB's reference rates in CSV, which has a row per day and a column per currency.
+//! Reads the latest day of the European Central Bank's (ECB) reference rates in CSV, which has a
+//! row per day and a column per currency.
 
 use super::cells::Row;
 use super::error::excerpt;
@@ -7,7 +8,8 @@ use super::table::Quote;
 use super::{ParseCause, ParseError, date};
 use crate::currency::Currency;
 
-/// Columns that the ECB has published every day since 1999, and that few treasuries keep together.
+/// Currency columns that identify a European Central Bank file: it has published them daily since
+/// 1999, and few other sources list them all.
 const ECB_COLUMNS: [&str; 6] = ["USD", "JPY", "CZK", "DKK", "HUF", "PLN"];
 
 pub(super) fn read(
@@ -22,7 +24,7 @@ pub(super) fn read(
     let order = date::order_of(rows.iter().map(|row| row.cell(dates)));
     let days = rows
         .iter()
-        // A repeated header has currency codes but no date.
+        // Skip repeated header rows, which have currency codes but no date.
         .filter(|row| row.cell(dates) != header.cell(dates))
         .map(|row| {
             Ok((date::seconds(row.cell(dates), order).map_err(|cause| cause.at(row.line))?, row))
@@ -57,7 +59,8 @@ fn rate_cell<'a>((name, cell): (&str, &'a str)) -> Option<&'a str> {
     Currency::find(name).map(|_| cell)
 }
 
-/// The file does not name its base. Only the ECB's own columns, or its own punctuation, show that it is the euro.
+/// Returns whether the columns or punctuation match the European Central Bank's. The file names no
+/// base currency, so this is the only evidence that it is the euro.
 fn is_from_ecb(header: &Row<'_>) -> bool {
     let has = |code: &str| header.cells().any(|cell| cell.eq_ignore_ascii_case(code));
     let punctuated =

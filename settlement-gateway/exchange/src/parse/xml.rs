@@ -1,4 +1,5 @@
-//! Reads the newest day of the ECB's reference rates in XML, and recognises HTML pages served in their place.
+//! Reads the latest day of the European Central Bank's (ECB) reference rates in XML, and detects
+//! HTML error pages served instead.
 
 use quick_xml::Reader;
 use quick_xml::events::{BytesStart, Event};
@@ -10,7 +11,8 @@ use super::text::Text;
 use super::{ParseCause, ParseError, date};
 use crate::currency::Currency;
 
-/// One `<Cube currency="…" rate="…"/>`. Only those of the newest day are converted.
+/// One `<Cube currency="…" rate="…"/>` element, as text. Only the latest day's elements are parsed
+/// into rates.
 struct Cube {
     line: usize,
     currency: String,
@@ -68,7 +70,8 @@ pub(super) fn read(text: &Text) -> Result<Vec<Quote>, ParseError> {
         }
     }
     if let Some((line, name)) = root.filter(|(_, name)| name != "Envelope") {
-        // Other publishers copy the ECB's elements with another base.
+        // Reject other root elements: other publishers reuse the ECB's format with a base currency
+        // other than the euro.
         return Err(ParseCause::Format(excerpt(&format!("<{name}>"))).at(line));
     }
     let mut quotes = Vec::new();

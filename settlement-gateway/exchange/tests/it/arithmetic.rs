@@ -6,7 +6,7 @@ use proptest::prelude::*;
 
 use crate::{HEADER, parse, seeded, shown};
 
-/// Currencies with each number of decimal places.
+/// Test currencies and their decimal places, covering 0, 2 and 3.
 const CURRENCIES: [(&str, u32); 4] = [("JPY", 0), ("MYR", 2), ("IDR", 2), ("KWD", 3)];
 
 fn single(rate: &str) -> Rates {
@@ -28,7 +28,7 @@ fn up_to_bits(bits: u32) -> impl Strategy<Value = u64> {
 }
 
 #[test]
-fn rounds_against_the_customer() {
+fn conversion_rounds_in_favour_of_bank() {
     let rate = single("4.0625").rate("usd", "MYR").unwrap().marked_up(50).unwrap();
     assert_eq!(rate.to_string(), "4.0421875");
     assert_eq!((rate.sell(10_000), rate.buy(40_422)), (Ok(40_421), Ok(10_001)));
@@ -38,13 +38,13 @@ fn rounds_against_the_customer() {
 }
 
 #[test]
-fn names_the_currency_without_a_rate() {
+fn error_names_unknown_or_unquoted_currency() {
     assert_eq!(single("4").rate("USD", "NGN"), Err(RateError::Missing("NGN".into())));
     assert_eq!(single("4").rate("XAU", "USD"), Err(RateError::UnknownCurrency("XAU".into())));
 }
 
 #[test]
-fn displays_eight_significant_digits() {
+fn rate_displays_eight_significant_digits() {
     for (rate, expected) in [
         ("1", "1.0000000"),
         ("0.1", "0.10000000"),
@@ -64,7 +64,7 @@ proptest! {
     #![proptest_config(seeded())]
 
     #[test]
-    fn a_round_trip_never_gains(
+    fn round_trip_conversion_never_gains_money(
         rates in prop::array::uniform4(up_to_bits(36)),
         path in prop::collection::vec((0..4_usize, prop_oneof![Just(0), 0..500_u16]), 1..4),
         start in up_to_bits(26),
@@ -79,7 +79,7 @@ proptest! {
     }
 
     #[test]
-    fn buy_is_minimal(
+    fn buy_returns_smallest_sufficient_price(
         rates in prop::array::uniform4(up_to_bits(36)),
         (from, to, mark_up) in (0..4_usize, 0..4_usize, 0..10_000_u16),
         wanted in up_to_bits(63),
@@ -92,7 +92,7 @@ proptest! {
     }
 
     #[test]
-    fn cross_rates_agree_with_big_integers(
+    fn cross_rates_match_big_integer_arithmetic(
         rates in prop::array::uniform4(up_to_bits(64)),
         (from, to, mark_up) in (0..4_usize, 0..4_usize, 0..10_000_u16),
         amount in up_to_bits(64),

@@ -1,16 +1,16 @@
-//! Files that are read, in each format and as spreadsheets save them.
+//! Valid rate files in every supported format, including spreadsheet exports.
 
 use crate::{DAY, HEADER, HOUR, MONDAY, parse, shown};
 
 #[test]
-fn the_example_has_nine_currencies() {
+fn example_rate_file_has_nine_currencies() {
     let rates = parse(include_str!("../../../../docs/deploy/rates.csv"));
     assert_eq!(rates.currencies(), ["EUR", "GBP", "IDR", "INR", "MYR", "NGN", "SGD", "THB", "USD"]);
     assert_eq!((rates.published_at(), shown(&rates, "SGD", "MYR").as_str()), (MONDAY, "3.1614786"));
 }
 
 #[test]
-fn every_format_gives_the_same_rate() {
+fn every_file_format_parses_to_same_rate() {
     for file in [
         include_str!("../samples/ecb.xml"),
         include_str!("../samples/ecb.csv"),
@@ -37,7 +37,7 @@ fn every_format_gives_the_same_rate() {
 }
 
 #[test]
-fn a_history_gives_only_its_newest_day() {
+fn rate_history_file_yields_only_latest_day() {
     assert_eq!(
         parse(include_str!("../samples/ecb.xml")).currencies(),
         ["EUR", "IDR", "MYR", "USD"]
@@ -52,7 +52,7 @@ fn rows_may_be_quoted_in_either_direction() {
 }
 
 #[test]
-fn literals_are_exact_beyond_floating_point() {
+fn rates_are_parsed_exactly_beyond_floating_point_precision() {
     let rates = parse(r#"{"base":"USD","date":"2026-12-28","rates":{"MYR":1.000000000000000001}}"#);
     assert_eq!(rates.rate("USD", "MYR").unwrap().sell(10_u64.pow(18)), Ok(10_u64.pow(18) + 1));
 }
@@ -71,7 +71,7 @@ fn utf16_is_read_with_and_without_a_byte_order_mark() {
 }
 
 #[test]
-fn other_rates_settle_the_decimal_mark() {
+fn ambiguous_decimal_mark_is_inferred_from_other_rates() {
     for (other, rate, expected) in [
         ("0,85", "4,062", "4.0620000"),
         ("0.85", "4.062", "4.0620000"),
@@ -87,7 +87,7 @@ fn other_rates_settle_the_decimal_mark() {
 }
 
 #[test]
-fn dates_are_read_as_people_write_them() {
+fn dates_are_parsed_in_many_everyday_formats() {
     let read = |date: &str| parse(format!("{HEADER}\"{date}\",USD,MYR,4\n")).published_at();
     for date in [
         "2026/12/28",

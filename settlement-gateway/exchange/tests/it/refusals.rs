@@ -1,4 +1,4 @@
-//! Files that are refused, each with a message that names the cause.
+//! Invalid rate files, each rejected with a message that names the cause.
 
 use hundi_exchange::{FILE_BYTES_MAX, Rates};
 use proptest::prelude::*;
@@ -19,7 +19,7 @@ fn refuses(file: impl AsRef<[u8]>, expected: &str) {
 }
 
 #[test]
-fn other_kinds_of_file() {
+fn empty_oversized_and_non_rate_files_are_rejected() {
     refuses(" \n", "is empty");
     refuses(vec![b' '; FILE_BYTES_MAX + 1], "larger than 32 MiB");
     refuses("PK\x03\x04", ".xlsx");
@@ -32,7 +32,7 @@ fn other_kinds_of_file() {
 }
 
 #[test]
-fn error_documents_of_providers() {
+fn provider_error_response_is_rejected_with_its_message() {
     for (file, detail) in [
         (r#"{"message":"not found"}"#, "not found"),
         (
@@ -50,7 +50,7 @@ fn error_documents_of_providers() {
 }
 
 #[test]
-fn bad_json() {
+fn invalid_json_rate_file_is_rejected_with_cause() {
     refuses(r#"{"base":"USD","rates":{"MYR":4}}"#, "the date is missing");
     refuses(r#"{"date":"2026-12-28","rates":{"MYR":4}}"#, "the base currency is missing");
     let with =
@@ -65,7 +65,7 @@ fn bad_json() {
 }
 
 #[test]
-fn bad_rows() {
+fn invalid_csv_row_is_rejected_with_line_and_cause() {
     for (row, expected) in [
         ("2026-12-28,USD,MYR,\"1,234\"", "the rate \"1,234\" is ambiguous"),
         ("2026-12-28,USD,MYR,4,0625", "the cell \"0625\" does not fit"),
@@ -90,7 +90,7 @@ fn bad_rows() {
 }
 
 #[test]
-fn bad_sheets() {
+fn incomplete_or_ambiguous_spreadsheet_is_rejected() {
     refuses(HEADER, "has no rate");
     refuses("base,currency,rate\nUSD,MYR,4\n", "no date column");
     refuses("date,base,currency,rate,mid\n", "\"rate\" and \"mid\" mean the same");
@@ -104,7 +104,7 @@ fn bad_sheets() {
 }
 
 #[test]
-fn a_provider_file_cut_anywhere_is_refused() {
+fn provider_file_truncated_at_any_byte_is_rejected() {
     for file in &SAMPLES[..3] {
         parse(file);
         for end in 0..file.trim_end().len() {
@@ -118,7 +118,7 @@ proptest! {
     #![proptest_config(seeded())]
 
     #[test]
-    fn a_damaged_file_causes_no_panic(
+    fn corrupted_rate_file_causes_no_panic(
         sample in 0..SAMPLES.len(),
         edits in prop::collection::vec((any::<prop::sample::Index>(), "[\",;:<>{e\n\r\u{FEFF}é0-9-]{0,3}"), 1..5),
     ) {

@@ -1,4 +1,4 @@
-//! The staleness limit, checked against a calendar.
+//! The maximum age of exchange rates, checked against an independent calendar calculation.
 
 use hundi_exchange::{Rates, StaleError};
 use jiff::Timestamp;
@@ -13,7 +13,7 @@ fn published(seconds: u64) -> Rates {
 }
 
 #[test]
-fn rates_of_friday_last_the_weekend() {
+fn friday_rates_stay_fresh_over_weekend() {
     let rates = published(MONDAY - 3 * DAY);
     assert_eq!(rates.check_fresh(MONDAY - 1, DAY), Ok(()));
     assert_eq!(
@@ -24,7 +24,7 @@ fn rates_of_friday_last_the_weekend() {
 }
 
 #[test]
-fn one_rate_from_the_future_is_refused() {
+fn single_future_dated_rate_fails_freshness_check() {
     assert_eq!(published(MONDAY + DAY).check_fresh(MONDAY, DAY), Ok(()));
     let rates = parse(format!("{HEADER}2026-12-28,USD,MYR,4\n2026-12-30,USD,SGD,1.3\n"));
     assert_eq!(
@@ -34,7 +34,7 @@ fn one_rate_from_the_future_is_refused() {
 }
 
 #[test]
-fn a_restricted_table_ignores_the_age_of_other_currencies() {
+fn restricted_table_ignores_age_of_excluded_currencies() {
     let rates = parse(include_str!("../samples/treasury.csv"));
     assert_eq!(rates.published_at(), MONDAY - 4 * DAY);
     assert_eq!(rates.restricted_to(&["USD", "MYR"]).unwrap().published_at(), MONDAY);
@@ -45,7 +45,7 @@ proptest! {
     #![proptest_config(seeded())]
 
     #[test]
-    fn only_weekdays_count(start_hours in 0..2000_u64, limit_hours in 0..400_usize) {
+    fn only_weekdays_count_towards_rate_age(start_hours in 0..2000_u64, limit_hours in 0..400_usize) {
         let start = MONDAY + start_hours * HOUR;
         let mut weekday_hours = (start..).step_by(HOUR as usize).filter(|&seconds| {
             let weekday = Offset::UTC.to_datetime(Timestamp::from_second(seconds as i64).unwrap()).weekday();

@@ -10,14 +10,15 @@ use hundi_ledger::money::Currency;
 #[derive(Clone, Debug, Default)]
 pub(super) struct Holds {
     is_active: bool,
-    /// The terms of holds that are open or have money, and whether each has ended.
+    /// The terms of each hold that is open or still has money in escrow, and whether it has ended.
     seen: BTreeMap<EscrowId, (HoldTerms, bool)>,
 }
 
 type Balances = BTreeMap<(Account, Currency), i128>;
 
 impl Holds {
-    /// Checks an event; `balances` include its postings.
+    /// Checks an event against the escrow rules. `balances` must already include the event's
+    /// postings.
     pub(super) fn check(&mut self, event: &Event, balances: &Balances) -> Option<Finding> {
         self.follow(event, balances).err().map(|rule| Finding::Hold(event.number, rule))
     }
@@ -51,7 +52,7 @@ impl Holds {
                     "a hold without a deadline expired",
                 )?;
             }
-            // A frozen hold of format 1 has no terms to compare with.
+            // A legacy hold (journal format 1) may have no recorded terms to check against.
             Change::HoldMoved { pot, movement: Movement::Release, .. }
                 if !self.seen.contains_key(pot) => {}
             Change::HoldMoved { pot, movement, .. } => {
@@ -86,7 +87,7 @@ impl Holds {
     }
 }
 
-/// Whether the terms let a movement credit this amount to an account. A debit is negative.
+/// Whether a hold's terms allow `movement` to credit this amount to `account`. A debit is negative.
 fn is_allowed(terms: &HoldTerms, movement: Movement, account: Account, credit: i128) -> bool {
     let share = |index: u8| {
         let payer = terms

@@ -25,7 +25,8 @@ pub(super) fn is_payee(account: &Account) -> bool {
     )
 }
 
-/// The amount that a return debits from the payee. Excludes the leg that re-commits credit.
+/// Returns the amount that a payment return debits from the payee. Excludes the posting that
+/// restores committed credit.
 pub(super) fn debited_from_payee(transaction: &Transaction) -> u64 {
     let postings = transaction.postings().iter();
     let taken =

@@ -11,13 +11,14 @@ use hundi_ledger::record::grant::Grant;
 /// Audit state of a received entry. Rare data, such as refund details, is stored separately.
 #[derive(Clone, Copy, Debug)]
 pub(super) struct AuditedEntry {
-    /// Six bytes, as on the wire. A `u64` would grow this struct to 16 bytes.
+    /// The amount in minor units: six bytes, as on the wire. A `u64` would grow this struct to 16
+    /// bytes.
     amount: [u8; 6],
     /// The index of the entry's grant in the auditor's grant map.
     grant: u32,
-    /// Whether its settlement was ever posted.
+    /// Whether the entry's settlement was ever posted.
     pub(super) posted: bool,
-    /// Whether it is paid now.
+    /// Whether the entry is currently paid.
     pub(super) paid: bool,
 }
 
@@ -59,10 +60,10 @@ pub(super) struct AuditedRefund {
     pub(super) sum: u64,
 }
 
-/// A grant that was issued, or that an entry names.
+/// Audit state of a grant that the bank issued or that an entry refers to.
 #[derive(Clone, Copy, Debug, Default)]
 pub(super) struct AuditedGrant {
-    /// Limit and guarantee, once it was issued.
+    /// The grant's spending limit and double-spend guarantee; `None` until it is issued.
     terms: Option<(Amount, Amount)>,
     /// The total settled under the grant, in minor units.
     pub(super) settled: i128,
@@ -74,13 +75,14 @@ impl AuditedGrant {
         self.terms.replace((grant.limit, grant.guarantee)).is_none()
     }
 
-    /// Whether more was settled than its limit and guarantee.
+    /// Whether the total settled exceeds the grant's limit plus its double-spend guarantee.
     pub(super) fn is_exceeded(&self) -> bool {
         is_exceeded([self].into_iter())
     }
 }
 
-/// Whether the total settled exceeds the sum of the limits plus the largest guarantee.
+/// Whether the total settled exceeds the sum of the grants' limits plus their largest double-spend
+/// guarantee.
 fn is_exceeded<'a>(grants: impl Iterator<Item = &'a AuditedGrant>) -> bool {
     let (mut settled, mut limits, mut guarantee) = (0, 0, 0);
     for grant in grants {
@@ -92,7 +94,7 @@ fn is_exceeded<'a>(grants: impl Iterator<Item = &'a AuditedGrant>) -> bool {
     settled > limits + i128::from(guarantee)
 }
 
-/// Double spenders, each with a lazily filled cache of its grant serials.
+/// Double spenders, each with a lazily filled cache of its grants' serial numbers.
 #[derive(Clone, Debug, Default)]
 pub(super) struct DoubleSpenders(BTreeMap<AuthorId, Vec<Serial>>);
 
@@ -101,7 +103,7 @@ impl DoubleSpenders {
         self.0.entry(author).or_default();
     }
 
-    /// Invalidates the author's cached serials after a new grant.
+    /// Clears the author's cached grant serial numbers, after a new grant is issued.
     pub(super) fn invalidate(&mut self, author: &AuthorId) {
         if let Some(serials) = self.0.get_mut(author) {
             serials.clear();

@@ -24,7 +24,7 @@ impl fmt::Debug for CustomerId {
     }
 }
 
-/// Text that is not 32 lowercase hexadecimal digits.
+/// The error for a customer id that is not 32 lowercase hexadecimal digits.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, thiserror::Error)]
 #[error("expected 32 hexadecimal digits")]
 pub struct ParseCustomerError;
@@ -52,18 +52,18 @@ pub enum Party {
     Author(AuthorId),
 }
 
-/// An account of the books. Each has one balance per currency.
+/// An account in the double-entry books. Each has one balance per currency.
 #[derive(
     Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash, BorshSerialize, BorshDeserialize,
 )]
 pub enum Account {
-    /// Control account with the core bank: where money comes in and goes out.
+    /// The control account with the core banking system, through which money enters and leaves.
     Nostro,
     /// A customer's online balance.
     Customer(CustomerId),
     /// Funds reserved to back one grant (offline spending limit).
     Reserve(AuthorId, Serial),
-    /// Paid provisionally, not withdrawable until a review closes.
+    /// Funds paid provisionally to a party, who cannot withdraw them until a review closes.
     PendingIn(Party),
     /// Undrawn credit that the bank has committed to grants.
     CreditCommitted,
@@ -71,15 +71,15 @@ pub enum Account {
     CustomerLoan(CustomerId),
     /// Funds that back the bank's guarantees against double spending.
     GuaranteePool,
-    /// The bank's claim on a customer for what it paid beyond a reserve.
+    /// A double spender's debt for what the bank paid beyond the reserved funds.
     DoubleSpendReceivable(CustomerId),
-    /// The bank's expense for guarantees.
+    /// The bank's expense for funding its double-spend guarantees.
     LossExpense,
-    /// Paid to an author of this bank that is not enrolled; must age to zero.
+    /// Funds paid to an unenrolled device key of this bank. The balance must eventually reach zero.
     Suspense(AuthorId),
-    /// Owed to another bank.
+    /// Money owed to another bank.
     DueTo(BankNumber),
-    /// Owed by another bank.
+    /// Money owed by another bank.
     DueFrom(BankNumber),
 }
 
@@ -145,7 +145,7 @@ mod tests {
     use alloc::string::ToString;
 
     #[test]
-    fn customers_print_and_parse() {
+    fn customer_id_round_trips_and_rejects_malformed_text() {
         let id = CustomerId(*b"\x00\x01customers\xfe\xff\x10\x0a\x0b");
         assert_eq!(id.to_string().parse::<CustomerId>().unwrap(), id);
         for bad in ["", "00", "+0000000000000000000000000000001", "zz", &"A".repeat(32)] {

@@ -44,7 +44,7 @@ impl Posting {
     Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash, BorshSerialize, BorshDeserialize,
 )]
 pub enum Key {
-    /// An operator's or customer's request, under the reference that came with it.
+    /// An operator's or customer's request, identified by its idempotency reference.
     Operation([u8; 16]),
     /// A grant is funded.
     Grant(AuthorId, Serial),
@@ -52,21 +52,23 @@ pub enum Key {
     Settle(Hash),
     /// A refund is paid from its author's online balance.
     Refund(Hash),
-    /// A settled payment is returned because its payee waived it.
+    /// A settled payment is returned because its payee refused it or accepted it from a payer known
+    /// to be frozen.
     Return(Hash),
     /// Part of a grant's reserve is released. The number counts that grant's releases.
     Release(AuthorId, Serial, u16),
-    /// A contested entry is paid provisionally.
+    /// An entry that is contested after a double spend is paid provisionally.
     Provisional(Hash),
-    /// A review ends with the payee being paid.
+    /// A double-spend review closes, and the payee's provisional payment becomes final.
     Review(Hash),
     /// A provisional payment is reversed.
     Reverse(Hash),
     /// Funds in suspense are credited to a newly enrolled device's customer.
     Suspense(AuthorId, Currency),
-    /// The incoming clearing with this bank and number is imported.
+    /// An incoming clearing (batch of interbank payments) is imported. Holds the other bank and the
+    /// clearing's number.
     Clearing(BankNumber, u32),
-    /// The other bank has paid for this incoming clearing.
+    /// The other bank has paid for an incoming clearing (batch of interbank payments).
     ClearingPaid(BankNumber, u32),
 }
 
@@ -181,7 +183,7 @@ mod tests {
     use hundi_ledger::id::{BankNumber, NetworkId};
 
     #[test]
-    fn only_balanced_transactions_exist() {
+    fn unbalanced_or_empty_transaction_is_rejected() {
         let inr = Currency::new("INR").unwrap();
         let amount = |minor| Amount::new(minor).unwrap();
         let key = Key::Operation([1; 16]);
@@ -207,7 +209,7 @@ mod tests {
     }
 
     #[test]
-    fn the_auditor_adds_up_for_itself() {
+    fn auditor_detects_unbalanced_transaction() {
         let (inr, amount) = (Currency::new("INR").unwrap(), Amount::new(5).unwrap());
         let half = Posting { side: Side::Debit, account: Account::Nostro, amount };
         let key = Key::Operation([1; 16]);

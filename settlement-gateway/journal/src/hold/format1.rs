@@ -12,7 +12,7 @@ use alloc::vec::Vec;
 use hundi_ledger::id::NetworkId;
 use hundi_ledger::money::{Amount, Currency};
 
-/// The terms of a format 1 hold. Only `is_refused` ever changes, and only once.
+/// The terms of a legacy hold (journal format 1). Only `is_refused` ever changes, and only once.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Terms {
     /// The account that receives the total.
@@ -27,10 +27,10 @@ pub struct Terms {
     pub is_refused: bool,
 }
 
-/// The status of a format 1 hold.
+/// The status of a legacy hold (journal format 1).
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum LegacyHoldStatus {
-    /// Shares are missing, and can still be paid.
+    /// Some payers have not paid their shares yet, and still can.
     Open,
     /// All shares are paid in, and the total is ready for capture.
     Complete,
@@ -54,7 +54,7 @@ pub struct EscrowQuery {
 pub struct EscrowPostings {
     pot: EscrowId,
     lines: Vec<Line>,
-    /// The transfer that paid the payee, in any attempt.
+    /// The transfer that paid the payee, from this hold or a retry of the same payment.
     passed: Option<OperationKind>,
 }
 
@@ -67,7 +67,7 @@ impl Bank {
 }
 
 impl EscrowQuery {
-    /// Reads the journal.
+    /// Reads the escrow account's postings from the event history.
     pub fn read(self) -> EscrowPostings {
         let Self { pot, statement, past, network } = self;
         let lines = statement.collect();
@@ -92,19 +92,19 @@ impl EscrowPostings {
         self.line(reference).map_or(0, |line| line.change)
     }
 
-    /// The transfer that captures a hold which was funded in full under `reference`.
+    /// Returns the transfer that pays the payee, if the hold was funded in full under `reference`.
     pub fn releasing(&self, terms: &Terms, reference: [u8; 16]) -> Option<Operation> {
         let paid = self.line(reference)?.change;
         self.capture_operation(terms).filter(|it| i128::from(it.amount.minor()) == paid)
     }
 
-    /// Whether the payee was paid, in this attempt or another.
+    /// Whether the payee was paid, from this hold or a retry of the same payment.
     pub fn is_passed(&self) -> bool {
         self.passed.is_some()
     }
 
-    /// Computes the status. Read `terms` *after* the postings, so that a concurrent capture cannot
-    /// overtake a participant who declined and saw no deposit.
+    /// Computes the hold's status. Read `terms` *after* the postings, so that a concurrent capture
+    /// cannot overtake a participant who declined and saw no deposit.
     pub fn standing(&self, terms: Option<&Terms>, now: u64) -> LegacyHoldStatus {
         match self.passed {
             Some(OperationKind::Transfer { from, .. }) if from == self.pot.account() => {
@@ -159,7 +159,7 @@ impl EscrowPostings {
 
     fn return_operation(&self, line: &Line) -> Option<Operation> {
         let Key::Operation(transfer) = line.key else { return None };
-        // For a voucher sheet, only the unredeemed part remains.
+        // For a batch of vouchers, only the unredeemed value is left to return.
         let left = line.change.min(self.balance());
         let amount = Amount::new(u64::try_from(left).ok().filter(|it| *it > 0)?).ok()?;
         let (kind, reference) =
@@ -178,7 +178,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn references_lead_back_to_their_pot_and_attempts_share_only_the_sum() {
+    fn escrow_ids_round_trip_and_retries_share_capture_reference() {
         let (first, second) = (EscrowId::new(&[7; 16], 0), EscrowId::new(&[7; 16], 1));
         assert_eq!(EscrowId::of(&second.account()), Some(second));
         assert_eq!(EscrowId::of_share(&second.share(63)), Some((second, 63)));

@@ -1,4 +1,5 @@
-//! Reads holds that are not in memory from the archive: ended ones, and those of format 1.
+//! Reads holds that are not in memory from the event archive: ended holds, and legacy ones (journal
+//! format 1).
 
 use super::{
     Actor, Ending, EscrowId, Hold, HoldTerms, Movement, Progress, Purpose, amount_of, escrow_change,
@@ -19,10 +20,10 @@ pub struct History {
     events: Vec<Event>,
 }
 
-/// One payer's money in an escrow account, by the postings alone.
+/// One payer's money in an escrow account, derived from the postings alone.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct Deposit {
-    /// The reference under which it was paid in.
+    /// The idempotency reference of the deposit.
     pub reference: [u8; 16],
     /// The payer.
     pub payer: CustomerId,
@@ -35,7 +36,7 @@ pub struct Deposit {
 }
 
 impl History {
-    /// Reads the archive.
+    /// Reads all events of the escrow account `pot`.
     pub fn read(past: &EventHistory, network: &NetworkId, pot: EscrowId) -> Self {
         let mut events = past.about(network, &Topic::Customer(pot.account()), u64::MAX, usize::MAX);
         events.reverse();
@@ -47,7 +48,7 @@ impl History {
         self.events.is_empty()
     }
 
-    /// Number of the event that put the hold's terms into the journal.
+    /// Returns the number of the event that recorded the hold's terms.
     pub fn opening(&self) -> Option<u64> {
         self.events.iter().find(|it| it.change.pot().is_some()).map(|it| it.number)
     }
@@ -58,7 +59,8 @@ impl History {
         own.fold(None, |hold, event| Hold::after(hold, &event.change, &event.transactions))
     }
 
-    /// The state of a format 1 hold with these terms; none if they do not explain the postings.
+    /// Reconstructs a legacy hold from externally stored terms. Returns `None` if they do not match
+    /// the postings.
     pub fn with_terms(&self, mut terms: HoldTerms, voided_by: Option<Actor>) -> Option<Hold> {
         let posted: BTreeMap<_, _> = self.operations().map(|(_, it)| (it.reference, it)).collect();
         let mut progress =
@@ -66,7 +68,7 @@ impl History {
         for index in 0..u8::try_from(terms.payers.len()).ok()? {
             let Some(funding) = posted.get(&terms.funding(index)) else { continue };
             let OperationKind::Transfer { from, .. } = funding.kind else { return None };
-            // The postings win any disagreement.
+            // Where the terms and the postings disagree, trust the postings.
             let payer = terms.payers.get_mut(usize::from(index))?;
             (payer.account, payer.amount, terms.currency) =
                 (from, funding.amount, funding.currency);

@@ -6,7 +6,7 @@ use alloc::boxed::Box;
 use borsh::{BorshDeserialize, BorshSerialize};
 use hundi_ledger::money::{Amount, Currency};
 
-/// A request about a hold. Each is atomic, and repeating it records nothing.
+/// A command on a hold (money in escrow). Each is atomic and idempotent.
 #[derive(Clone, Debug, PartialEq, Eq, BorshSerialize, BorshDeserialize)]
 pub enum HoldInput {
     /// Open a hold, and fund it unless it is a shared bill.
@@ -16,31 +16,32 @@ pub enum HoldInput {
         /// The initiator.
         actor: Actor,
     },
-    /// Pay a share of a bill. The last one pays the payee.
+    /// Pay one share of a shared bill. The last share triggers the payment to the payee.
     Fund {
         /// The hold.
         pot: EscrowId,
         /// The payer's index.
         payer: u8,
     },
-    /// Pay a held payment to its payee, and return the rest.
+    /// Pay a held payment to its payee, and return any remainder to the payer.
     Capture {
         /// The hold.
         pot: EscrowId,
-        /// None for the whole amount.
+        /// The amount to capture; `None` for all of it.
         amount: Option<Amount>,
         /// The initiator.
         actor: Actor,
     },
-    /// Pay a voucher.
+    /// Redeem a voucher.
     Redeem {
-        /// The sheet's hold.
+        /// The hold that funds the batch of vouchers.
         pot: EscrowId,
-        /// The voucher's position in the sheet, from 1.
+        /// The voucher's position in its batch, from 1.
         place: u16,
         /// The account to pay.
         payee: CustomerId,
-        /// Whether a shop took it offline, so that the grace period applies.
+        /// Whether a shop accepted the voucher offline, so that it can still be redeemed for a
+        /// while after expiry.
         is_claim: bool,
         /// The initiator.
         actor: Actor,
@@ -54,14 +55,14 @@ pub enum HoldInput {
     },
     /// Release funds that back an account's offline app tokens.
     ReleaseCover(CoverRelease),
-    /// Convert a hold of format 1, whose terms were stored outside the journal.
+    /// Import a legacy hold (journal format 1), whose terms were stored outside the journal.
     Adopt {
         /// The terms.
         terms: Box<HoldTerms>,
-        /// Set if the hold was already cancelled.
+        /// Who cancelled the hold, if it was already cancelled.
         voided_by: Option<Actor>,
     },
-    /// Return the money of a format 1 hold whose terms are lost.
+    /// Return the money of a legacy hold (journal format 1) whose terms are lost.
     VoidFrozen {
         /// The hold.
         pot: EscrowId,
@@ -70,24 +71,25 @@ pub enum HoldInput {
     },
 }
 
-/// Moves money from an account's covers back to the account, earliest deadline first.
+/// A request to move funds that back an app's offline tokens out of escrow and into the owner's
+/// account, earliest deadline first.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, BorshSerialize, BorshDeserialize)]
 pub struct CoverRelease {
-    /// The idempotency reference, which is also that of the payment.
+    /// The idempotency reference, also used for the payment to `payee`.
     pub reference: [u8; 16],
-    /// The account.
+    /// The account that owns the funds.
     pub account: CustomerId,
     /// The currency.
     pub currency: Currency,
-    /// The most to release.
+    /// The maximum amount to release.
     pub amount: Amount,
-    /// The balance that stays in the covers in any case.
+    /// The minimum balance to leave in escrow.
     pub keep: Amount,
-    /// If set, the account pays `amount` to this payee in the same decision, or nothing happens.
+    /// If set, the account pays `amount` to this payee atomically with the release.
     pub payee: Option<CustomerId>,
 }
 
-/// The reason why a hold command was rejected. None is transient.
+/// The reason why a hold command was rejected. Retrying never helps.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, thiserror::Error)]
 pub enum HoldError {
     /// The journal has no such hold.
@@ -99,13 +101,13 @@ pub enum HoldError {
     /// The reference belongs to a hold with other terms.
     #[error("this reference was used for another hold: choose another one")]
     Exists,
-    /// Another sheet has this number.
+    /// Another batch of vouchers has this number.
     #[error("another sheet has this number")]
     NumberTaken,
     /// The terms are inconsistent, or do not allow the request.
     #[error("the terms of the hold do not allow this")]
     Terms,
-    /// A plain operation named an escrow account.
+    /// An ordinary account operation tried to use an escrow account.
     #[error("an escrow account is changed only through its hold")]
     Escrow,
 }

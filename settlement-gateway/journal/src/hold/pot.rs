@@ -8,16 +8,17 @@ use borsh::{BorshDeserialize, BorshSerialize};
 const ESCROW_PREFIX: &[u8; 6] = b"hold: ";
 const SHARE: &[u8; 5] = b"share";
 const CAPTURE_PREFIX: &[u8; 7] = b"passed:";
-/// Prefixes of the references that fund a voucher sheet and redeem a voucher.
+/// Prefixes of the references that fund a batch of vouchers and redeem one voucher.
 const SHEET: &[u8; 6] = b"sheet:";
 const VOUCHER: &[u8; 5] = b"vouch";
 
 /// The id of a hold, which is also the name of its escrow account.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, BorshSerialize, BorshDeserialize)]
 pub struct EscrowId {
-    /// A hash of the payment's reference. All attempts share it, so the payee is paid only once.
+    /// A hash of the payment's reference. All retries of the payment share it, so the payee is paid
+    /// only once.
     pub matter: [u8; 9],
-    /// The attempt number, from 0.
+    /// The retry count of the payment; 0 for the first try.
     pub attempt: u8,
 }
 
@@ -31,12 +32,12 @@ impl EscrowId {
         if let Account::Customer(id) = account { Self::of(id) } else { None }
     }
 
-    /// The escrow account in the ledger.
+    /// Returns the hold's escrow account.
     pub fn escrow(&self) -> Account {
         Account::Customer(self.account())
     }
 
-    /// Derives the hold id from a payment's reference and an attempt number.
+    /// Derives the hold id from a payment's reference and retry count.
     pub fn new(reference: &[u8; 16], attempt: u8) -> Self {
         let hash = blake3::derive_key("hundi 2026 hold", reference);
         Self { matter: core::array::from_fn(|at| hash[at]), attempt }
@@ -58,17 +59,18 @@ impl EscrowId {
         CustomerId(joined(&[ESCROW_PREFIX, &[self.attempt], &self.matter]))
     }
 
-    /// The reference under which a share is paid in. There are no more than [`super::SHARES_MAX`].
+    /// Returns the idempotency reference for paying share `number` of a bill. A bill has at most
+    /// [`super::SHARES_MAX`] shares.
     pub fn share(&self, number: usize) -> [u8; 16] {
         joined(&[SHARE, &[u8::try_from(number).unwrap_or(u8::MAX), self.attempt], &self.matter])
     }
 
-    /// The reference of the capture. It is identical for all attempts.
+    /// Returns the idempotency reference for paying the payee. All retries of the payment share it.
     pub fn sum(&self) -> [u8; 16] {
         joined(&[CAPTURE_PREFIX, &self.matter])
     }
 
-    /// The reference under which a sheet of vouchers is paid in.
+    /// Returns the idempotency reference for funding a batch of vouchers.
     pub fn filling(&self) -> [u8; 16] {
         joined(&[SHEET, &[self.attempt], &self.matter])
     }

@@ -7,26 +7,28 @@ use borsh::{BorshDeserialize, BorshSerialize};
 use hundi_ledger::id::{PublicKey, SealingKey};
 use hundi_ledger::money::{Amount, Currency};
 
-/// The terms of a hold.
+/// The immutable terms of a hold (money in escrow).
 #[derive(Clone, Debug, PartialEq, Eq, BorshSerialize, BorshDeserialize)]
 pub struct HoldTerms {
     /// The idempotency reference.
     pub reference: [u8; 16],
-    /// The attempt to collect a shared bill; 0 for other purposes.
+    /// The retry count for collecting a shared bill; 0 for other holds.
     pub attempt: u8,
-    /// Selects the capture rule.
+    /// The kind of hold, which determines how it pays out.
     pub purpose: Purpose,
     /// The currency.
     pub currency: Currency,
     /// The account that requested the hold.
     pub owner: CustomerId,
-    /// Several for a shared bill, otherwise one.
+    /// The payers: several for a shared bill, otherwise one.
     pub payers: Vec<Payer>,
-    /// None for sheets and covers, and for a payment that leaves the bank through the nostro account.
+    /// The account to pay. `None` if the hold backs vouchers or offline tokens, or if the payment
+    /// leaves the bank through the nostro account.
     pub payee: Option<CustomerId>,
-    /// The original time of opening, Unix seconds. A rebuild keeps it.
+    /// The time at which the hold was opened, Unix seconds. Rebuilding the journal preserves it.
     pub opened_at: u64,
-    /// The bank time at which the rest returns. Without one, only a capture or a void ends the hold.
+    /// The time at which any remaining money is returned, Unix seconds. Without a deadline, only a
+    /// capture or a cancellation ends the hold.
     pub deadline: Option<u64>,
 }
 
@@ -37,50 +39,55 @@ pub struct Payer {
     pub account: CustomerId,
     /// The amount.
     pub amount: Amount,
-    /// The device by which a shared bill named this payer.
+    /// The device key that identified this payer in a shared bill, if any.
     pub device: Option<PublicKey>,
 }
 
-/// The capture rule of a hold.
+/// The kind of a hold, which determines how its money is paid out.
 #[derive(Clone, Debug, PartialEq, Eq, BorshSerialize, BorshDeserialize)]
 pub enum Purpose {
-    /// One capture, in full or in part; the rest returns.
+    /// A single payment, captured in full or in part. Any remainder returns to the payer.
     Payment {
-        /// Tells the gateway which feature owns the hold. The core does not interpret it, so a new code needs no new format.
+        /// Identifies the gateway feature that owns the hold. This crate does not interpret it, so
+        /// a new code needs no new journal format.
         code: u16,
     },
-    /// A shared bill: the last share triggers the capture, once across all attempts.
+    /// A shared bill. The last share triggers the payment to the payee, at most once across all
+    /// retries.
     Shares {
-        /// The device by which the payee was named.
+        /// The device key that identified the payee, if any.
         payee_device: Option<PublicKey>,
         /// The payee's own shares, which move no money.
         payee_shares: Vec<Payer>,
     },
-    /// One capture per voucher.
+    /// A batch of vouchers, each redeemed separately.
     Sheet(Sheet),
-    /// Backs an app's offline tokens, and is released to the account as they are paid.
+    /// Funds that back an app's offline tokens. They are released to the owner's account as the
+    /// tokens are paid.
     Cover {
-        /// The number under which it is listed with the sheets.
+        /// The hold's listing number, from the same series as voucher batch numbers.
         number: u32,
     },
 }
 
-/// A sheet of vouchers. Its codes can be derived from these terms and the bank's keys.
+/// A batch of vouchers issued together. Their codes can be derived from these terms and the bank's
+/// keys.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, BorshSerialize, BorshDeserialize)]
 pub struct Sheet {
     /// The number printed on each voucher.
     pub number: u32,
     /// The number of vouchers.
     pub count: u16,
-    /// The value of each.
+    /// The value of each voucher.
     pub value: Amount,
-    /// The expiry printed on the vouchers. From then until the hold's deadline, only shops' claims are paid.
+    /// The expiry printed on the vouchers, Unix seconds. From then until the hold's deadline, only
+    /// shops that accepted a voucher offline are paid.
     pub valid_until: u64,
     /// The bank's key from which the codes are derived.
     pub key: SealingKey,
-    /// The device that alone can spend the voucher.
+    /// The only device allowed to spend the voucher, if it is restricted.
     pub bound_to: Option<PublicKey>,
-    /// Whether the staff issued it, rather than the customer.
+    /// Whether bank staff issued the vouchers, rather than the customer.
     pub is_by_staff: bool,
 }
 
@@ -117,7 +124,7 @@ impl HoldTerms {
         self.payers.iter().try_fold(Amount::ZERO, |sum, it| sum.add(it.amount).ok())
     }
 
-    /// The number of a sheet or cover.
+    /// Returns the hold's listing number, if it backs vouchers or offline tokens.
     pub fn number(&self) -> Option<u32> {
         match self.purpose {
             Purpose::Sheet(Sheet { number, .. }) | Purpose::Cover { number } => Some(number),

@@ -43,13 +43,14 @@ pub(crate) enum SubmittedItem {
     Absent,
     /// The bytes failed to decode.
     Malformed,
-    /// A proof, or a record of a bank.
+    /// A double-spend proof or a bank-signed record.
     Record(Box<SubmittedRecord>),
     Entry(Box<SignedItem<Entry>>),
     Receipt(Box<SignedItem<Signed<Receipt>>>),
 }
 
-/// A proof or bank record. Once verified, it carries the result and the trust store used.
+/// A double-spend proof or bank-signed record. Once verified, it carries the result and the trust
+/// store used.
 #[derive(Clone, Debug)]
 pub(crate) struct SubmittedRecord {
     pub(crate) item: Item,
@@ -102,7 +103,8 @@ impl<T> SignatureStatus<T> {
     }
 }
 
-/// The bank's and the author's sealing keys. Their shared secret decrypts the author's entries.
+/// The bank's and the author's public encryption keys. Their shared secret decrypts the author's
+/// entries.
 pub(crate) type SealingKeys = (SealingKey, SealingKey);
 
 /// The result of decrypting an entry's body.
@@ -121,7 +123,7 @@ impl Submission {
         Self { network: *network, pieces: Vec::new() }
     }
 
-    /// Decodes items.
+    /// Decodes `items` into a submission.
     pub fn decode(network: &NetworkId, items: &[Vec<u8>]) -> Self {
         let mut submission = Self::new(network);
         submission.pieces.reserve_exact(items.len());
@@ -179,7 +181,7 @@ impl SubmittedItem {
         }
     }
 
-    /// A proof or a bank's record.
+    /// Returns the item if it is a double-spend proof or a bank-signed record.
     pub(crate) fn record(self) -> Option<Item> {
         match self {
             SubmittedItem::Record(it) => Some(it.item),
@@ -336,8 +338,8 @@ impl Bank {
         self.past.entry_after(archived, &network, &id).is_some_and(|held| held.bytes == bytes)
     }
 
-    /// Whether the entry may have been recorded and then evicted from memory. Eviction applies only
-    /// to the fully decided prefix of a log, and never to a double spender.
+    /// Whether the entry may have been recorded and then evicted from memory. Only the prefix of a
+    /// log in which every entry has an outcome is evicted, and never for a double spender.
     pub(crate) fn may_be_archived(&self, header: &Header) -> bool {
         let author = self.state.authors.get(&header.author.key);
         author.is_some_and(|author| {
@@ -380,8 +382,8 @@ impl ReceiptCache {
 }
 
 impl State {
-    /// The keys that decrypt an entry: the bank's sealing key from the grant, and the author's.
-    /// `None` for entry kinds that the bank does not read.
+    /// Returns the keys that decrypt an entry: the bank's encryption key named in the grant, and
+    /// the author's. `None` for entry kinds that the bank does not read.
     pub(crate) fn pair_of(&self, header: &Header) -> Option<SealingKeys> {
         let read = matches!(header.kind, Kind::PAYMENT | Kind::REFUND | Kind::GRANT_REQUEST);
         let author = self.authors.get(&header.author.key).filter(|_| read)?;

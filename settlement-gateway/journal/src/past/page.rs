@@ -70,7 +70,7 @@ impl TopicIndex {
         numbers
     }
 
-    /// All distinct pairs, ascending.
+    /// Returns all distinct (topic digest, event number) pairs, ascending.
     fn all(&self) -> Vec<(u64, u64)> {
         let mut all: Vec<_> =
             self.runs.iter().flat_map(|run| run.iter()).chain(&self.fresh).copied().collect();
@@ -81,7 +81,7 @@ impl TopicIndex {
 }
 
 impl Page {
-    /// Number of the first event; 0 without one.
+    /// Returns the number of the page's first event, or 0 if it is empty.
     pub fn first(&self) -> u64 {
         self.first
     }
@@ -102,7 +102,7 @@ impl Page {
         self.mentions.all()
     }
 
-    /// Number of the last event; 0 without one.
+    /// Returns the number of the page's last event, or 0 if it is empty.
     pub fn last(&self) -> u64 {
         if self.is_empty() { 0 } else { self.first + self.len() as u64 - 1 }
     }
@@ -151,7 +151,7 @@ mod tests {
     use alloc::collections::BTreeSet;
 
     #[test]
-    fn a_copy_shares_all_but_the_newest_piece_and_stays_as_it_was() {
+    fn cloned_page_shares_full_chunks_and_ignores_later_events() {
         let event = |number| Event {
             number,
             at: number,
@@ -171,7 +171,7 @@ mod tests {
     }
 
     #[test]
-    fn events_can_start_before_within_or_after_a_page() {
+    fn events_from_accepts_start_before_within_or_after_page() {
         let mut page = Page::default();
         assert_eq!(page.events_from(0).count(), 0);
         for number in 7..300 {
@@ -183,7 +183,7 @@ mod tests {
     }
 
     #[test]
-    fn mentions_are_found_however_many_runs_they_are_in() {
+    fn topic_index_finds_events_across_sorted_runs_and_buffer() {
         let (mut mentions, mut all) = (TopicIndex::default(), BTreeSet::new());
         for number in 0..9_000 {
             // A few unordered topics, with duplicates.

@@ -10,7 +10,7 @@ use alloc::collections::{BTreeMap, BTreeSet};
 use alloc::vec::Vec;
 use hundi_ledger::id::{AuthorId, PublicKey, Serial};
 
-/// Customers, their authors, and operations.
+/// The customers, device owners and online operations that rebuilding a journal needs.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct Accounts {
     /// Every customer.
@@ -21,7 +21,7 @@ pub struct Accounts {
     pub authors: BTreeMap<PublicKey, CustomerId>,
     /// Grants funded by credit.
     pub lent: BTreeSet<(PublicKey, Serial)>,
-    /// Double spenders whose review is closed.
+    /// Double-spending devices whose review case is closed.
     pub reviewed: BTreeSet<PublicKey>,
     /// Operations requested by operators or customers, in order.
     pub operations: Vec<Operation>,
@@ -48,7 +48,7 @@ impl Accounts {
 }
 
 impl Operation {
-    /// The operation that a transaction was posted for, if it was posted for one.
+    /// Recovers the operation that produced a transaction. Returns `None` for other transactions.
     pub fn of(transaction: &Transaction) -> Option<Self> {
         let Key::Operation(reference) = transaction.key() else { return None };
         let on = |side| transaction.postings().iter().find(|posting| posting.side == side);

@@ -1,8 +1,9 @@
-//! Debts from a rebuild. An account that spent more than its recovered credits owes the difference,
-//! as a loan. Its next credits repay it, such as the lost payments when phones resubmit them.
+//! Debts left by rebuilding a lost journal. An account that spent more than its recovered credits
+//! owes the difference, as a loan. Later credits repay it, such as the lost payments when phones
+//! resubmit them.
 //!
-//! The loan account also holds drawn credit, which is not collected. So these postings have
-//! consecutive references, by which they are found in the history.
+//! The loan account also holds ordinary drawn credit, which must not be collected. Debt postings
+//! therefore have consecutively numbered references, by which they are found in the event history.
 
 use super::ADVANCE;
 use crate::bank::Bank;
@@ -18,7 +19,8 @@ use hundi_ledger::money::{Amount, Currency};
 
 type Debtor = (CustomerId, Currency);
 
-/// The outstanding debts, as of the history's first `postings` loans and repayments.
+/// Outstanding debts from journal rebuilds. `postings` counts the loans and repayments applied so
+/// far.
 #[derive(Clone, Debug, Default)]
 pub(crate) struct Debts {
     postings: u64,
@@ -102,7 +104,8 @@ impl Work<'_> {
         self.post_debt(currency, accounts, amount)
     }
 
-    /// Queues all debts for collection. Gateways of earlier releases credit without collecting.
+    /// Queues all debts for collection, because gateways of earlier releases credit accounts
+    /// without collecting.
     pub(crate) fn review_debts(&mut self) {
         self.debtors = self.debts().owed.keys().copied().collect();
     }

@@ -25,7 +25,7 @@ pub(super) struct RecoveredEntry {
 #[derive(Debug, Default)]
 pub(super) struct Log {
     pub(super) grants: BTreeMap<Serial, Signed<Grant>>,
-    /// Newest first.
+    /// The author's checkpoints, newest first.
     pub(super) checkpoints: BTreeMap<Reverse<(u16, u32, Hash)>, Signed<Checkpoint>>,
     /// The earliest freeze, which takes precedence on all nodes.
     pub(super) freeze: Option<Signed<Freeze>>,
@@ -41,11 +41,12 @@ pub(super) struct RecoveredRecords {
     pub(super) receipts: Vec<Signed<Receipt>>,
 }
 
-/// The entries that are hash-linked to the frontier of an author's latest checkpoint.
+/// The recovered entries that are hash-linked to the last fully settled position (frontier) in an
+/// author's latest checkpoint.
 #[derive(Debug, Default)]
 pub(super) struct Chain {
     pub(super) entries: BTreeSet<Hash>,
-    /// First and last sequence number of those that are missing, ascending.
+    /// Inclusive ranges of missing sequence numbers, ascending.
     pub(super) gaps: Vec<(u32, u32)>,
 }
 
@@ -101,14 +102,15 @@ impl Log {
         self.checkpoints.values().next()
     }
 
-    /// Follows the hashes down from the newest frontier, to sequence number `from`.
+    /// Follows the hash links backwards from the newest checkpoint's last fully settled entry to
+    /// sequence number `from`.
     pub(super) fn chain(&self, from: u32) -> Chain {
         let mut chain = Chain::default();
         let frontier = self.newest_checkpoint().and_then(|checkpoint| checkpoint.frontier);
         let Some(frontier) = frontier.filter(|frontier| frontier.sequence >= from) else {
             return chain;
         };
-        // The entry that comes next on the way down: its number, and its hash if that is known.
+        // The next entry expected, going backwards: its sequence number, and its hash if known.
         let (mut next, mut wanted) = (Some(frontier.sequence), Some(frontier.hash));
         let found = self.entries.range((Class::Money, from)..=(Class::Money, frontier.sequence));
         for ((_, sequence), held) in found.rev() {

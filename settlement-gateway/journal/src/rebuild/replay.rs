@@ -1,4 +1,5 @@
-//! Replays recovery records with their recorded outcomes. Deadlines do not apply, and a record that does not fit is reported.
+//! Replays exported events (recovery records) with their original outcomes. Deadlines do not apply,
+//! and a record that conflicts with the state is reported as missing.
 
 use super::{Missing, Rebuild};
 use crate::books::account::{Account, CustomerId};
@@ -49,7 +50,7 @@ impl Rebuild<'_, '_> {
         self.post(change.clone(), transactions.clone())
     }
 
-    /// Replays a transfer to or from a hold of format 1.
+    /// Replays a transfer to or from the escrow account of a legacy hold (journal format 1).
     pub(super) fn replay_format_1(
         &mut self,
         pot: EscrowId,
@@ -77,7 +78,8 @@ impl Rebuild<'_, '_> {
         self.post(Change::Operated, vec![transaction])
     }
 
-    /// Replays a format 1 transfer as a hold event: the hold was converted from a backup before the operations file was found.
+    /// Replays a legacy (format 1) transfer as a hold event. Needed if the hold was converted from
+    /// a backup before the exported operations file was found.
     fn replay_converted(
         &mut self,
         mut hold: Hold,
@@ -106,7 +108,7 @@ impl Rebuild<'_, '_> {
         Some(())
     }
 
-    /// Records an event, unless it would overdraw an account even after an advance.
+    /// Records an event, unless it would overdraw an account even after a temporary advance.
     fn post(&mut self, change: Change, transactions: Vec<Transaction>) -> Option<()> {
         let mut pending = BTreeMap::new();
         for transaction in &transactions {
@@ -129,7 +131,7 @@ impl Rebuild<'_, '_> {
     }
 }
 
-/// The kind of a format 1 posting, by its reference.
+/// Classifies a posting of a legacy hold (journal format 1) by its reference.
 fn movement_of(terms: &HoldTerms, reference: [u8; 16]) -> Option<Movement> {
     let of_payer = (0..).zip(&terms.payers).find_map(|(index, _)| match terms.funding(index) {
         funding if funding == reference => Some(Movement::Fund(index)),

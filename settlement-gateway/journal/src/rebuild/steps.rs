@@ -26,7 +26,7 @@ struct Step {
     what: StepKind,
 }
 
-#[allow(clippy::large_enum_variant)] // Nearly all are entries, the largest.
+#[allow(clippy::large_enum_variant)] // Nearly all values are `Entry`, the largest variant.
 enum StepKind {
     Grant(Signed<Grant>),
     /// An entry and its checkpointed outcome, if any.
@@ -40,7 +40,7 @@ impl Rebuild<'_, '_> {
             self.order(&key, log, &mut steps, &mut others);
         }
         steps.sort_by_key(|step| step.at);
-        // Conflicting entries are replayed after all main chains.
+        // Replay double-spent entries after every author's main log.
         for Step { at, what } in steps.into_iter().chain(others) {
             self.work.set_time(at);
             match what {
@@ -51,7 +51,8 @@ impl Rebuild<'_, '_> {
         }
     }
 
-    /// Schedules one author's records: the main chain in `steps`, conflicting entries in `others`.
+    /// Schedules one author's records for replay: the main log in `steps`, conflicting entries in
+    /// `others`.
     fn order(
         &mut self,
         key: &PublicKey,
@@ -90,10 +91,11 @@ impl Rebuild<'_, '_> {
                     self.unsaid.push((in_time, held));
                     continue;
                 }
-                // Replay late entries at the claim deadline, so that they cannot displace timely
-                // ones.
+                // Replay late entries at the claim deadline, so that they cannot take funds from
+                // timely ones.
                 let late = said == Some(Outcome::RejectedLate);
-                // An entry created after the last bulletin cannot have arrived before its creation.
+                // An entry created after the bank's last recovered heartbeat cannot have arrived
+                // before its creation.
                 let there = self.until.max(stated.min(self.now));
                 let latest = if late { until } else { until.saturating_sub(1) }.min(there);
                 let first = if late { until } else { first };
@@ -110,7 +112,7 @@ impl Rebuild<'_, '_> {
     }
 
     /// Replays entries that no checkpoint covers. Refunds and undecryptable payments may have been
-    /// pending, so they count as on time. Any other entry would have been decided immediately, so
+    /// pending, so they count as on time. Any other entry would have had an outcome immediately, so
     /// it is treated as a new submission.
     pub(super) fn replay_unlisted(&mut self) {
         for (in_time, held) in mem::take(&mut self.unsaid) {
@@ -126,7 +128,7 @@ impl Rebuild<'_, '_> {
         self.work.set_time(self.until);
     }
 
-    /// Funds a grant that the bank signed.
+    /// Replays the issue of a recovered grant, and funds its reserve.
     fn replay_grant(&mut self, signed: Signed<Grant>) {
         let (key, serial, currency) = (signed.author.key, signed.serial, signed.currency);
         let state = self.work.state();
@@ -145,7 +147,7 @@ impl Rebuild<'_, '_> {
         let funds = Key::Grant(signed.author, serial);
         let funds = Transaction::transfer(funds, currency, from, reserve, signed.limit);
         if funds.as_ref().is_ok_and(|funds| self.work.state().books.check(funds).is_err()) {
-            // The advance would have overflowed `Amount`.
+            // The temporary advance needed to fund the grant would have overflowed `Amount`.
             self.missing.insert(Missing::Grant(signed.author, serial));
             return;
         }

@@ -43,7 +43,8 @@ impl Work<'_> {
         }
     }
 
-    /// Decides entries that a receipt has decrypted or a recovered checkpoint shows as settled.
+    /// Settles pending entries that a receipt has decrypted or that a recovered checkpoint shows as
+    /// settled.
     pub(crate) fn pay_ready(&mut self) {
         mem::take(&mut self.ready).into_iter().for_each(|id| self.pay_if_open(id));
     }
@@ -73,7 +74,7 @@ impl Work<'_> {
         }
     }
 
-    /// Ends the claim periods and pending refunds whose deadlines have passed.
+    /// Processes expired deadlines: ends grants' claim periods and rejects overdue refunds.
     pub(crate) fn tick(&mut self) {
         while let Some((until, key, serial)) = self.state().deadlines.first().copied() {
             if until > self.bank_time {

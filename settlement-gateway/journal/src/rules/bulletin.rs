@@ -8,12 +8,13 @@ use hundi_ledger::record::bulletin::{Bulletin, freezes_digest};
 use hundi_ledger::record::item::Item;
 
 impl Work<'_> {
-    /// Signs a bulletin and starts the next epoch. The epoch first catches up with the clock,
-    /// because it caps the time that a bulletin may state.
+    /// Signs a bulletin (heartbeat) and increments the epoch, which numbers bulletins. The epoch
+    /// first catches up with the clock, because it caps the time that a bulletin may state.
     pub(crate) fn sign_bulletin(&mut self) {
         let definition = self.bank.network.definition();
         let (start, step) = (definition.start, definition.epoch_seconds);
-        // Prefer the timestamp override, so that a wrong clock does not use up future epochs.
+        // Prefer the timestamp override, so that a wrong clock does not use up future heartbeat
+        // numbers.
         let clock = self.bank.date.unwrap_or(self.now).saturating_sub(u64::from(start));
         let elapsed = u32::try_from(clock).unwrap_or(u32::MAX);
         let epoch = self.state().epoch.max(elapsed.div_ceil(step));

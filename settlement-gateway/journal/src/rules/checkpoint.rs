@@ -21,11 +21,11 @@ use hundi_ledger::record::{Signed, VERSION};
 pub struct Draft {
     network: NetworkId,
     checkpoint: Checkpoint,
-    /// Number of the last event when it was drafted.
+    /// The number of the journal's last event at drafting time, used to detect a stale draft.
     after: u64,
 }
 
-/// A draft with its signature.
+/// A signed checkpoint that is not recorded yet.
 #[derive(Clone, Debug)]
 pub struct SignedDraft {
     checkpoint: Signed<Checkpoint>,
@@ -33,7 +33,7 @@ pub struct SignedDraft {
 }
 
 impl Draft {
-    /// Signs it, on any thread.
+    /// Signs the draft checkpoint. May be called on any thread.
     #[must_use]
     pub fn sign(self, keys: &Keys) -> SignedDraft {
         let Self { network, checkpoint, after } = self;
@@ -63,8 +63,8 @@ impl Bank {
         self.state.due.keys().take(max).filter_map(draft).collect()
     }
 
-    /// Records and publishes the drafts that are still current. Stale drafts are dropped, and their
-    /// checkpoints stay due.
+    /// Records and publishes the signed checkpoints that are still current. Stale ones are dropped
+    /// and stay due.
     pub fn record_checkpoints(&mut self, now: u64, signed: Vec<SignedDraft>) -> Outputs {
         let mut outputs = Outputs::default();
         for draft in signed {
@@ -109,7 +109,8 @@ impl Bank {
     }
 }
 
-/// Derives a checkpoint's salt. Drafting later embeds the completeness marker in it.
+/// Derives a checkpoint's random salt. Drafting later embeds in it a marker for whether the list of
+/// outcomes is complete.
 pub(crate) fn salt(entropy: &[u8; 32], author: &PublicKey) -> [u8; 16] {
     let mut hasher = blake3::Hasher::new_derive_key("hundi v1 journal checkpoint salt");
     hasher.update(entropy).update(&author.0);
@@ -137,7 +138,8 @@ impl State {
         let mut names: Vec<Name> = author.names(&salt).collect();
         names.sort_unstable_by_key(|name| (name.sequence, name.tag));
         let window = author.undecided_from().saturating_add(CARRY_WINDOW - 1);
-        // Do not extend a double spender's window: payees must accept no more of its payments.
+        // Do not raise a double spender's highest usable sequence number: payees must accept no
+        // more of its payments.
         let stays = is_crowded(count) || author.proof.is_some();
         let carry_to = if stays { author.carry_to } else { author.carry_to.max(window) };
         Some(Checkpoint {

@@ -1,6 +1,6 @@
 //! Interbank clearing. A payment to another bank's device is owed to that bank and reported in a
-//! clearing ([`hundi_ledger::record::clearing`]). The receiving bank credits its payees as pending,
-//! and releases the funds on interbank settlement.
+//! signed batch, a clearing ([`hundi_ledger::record::clearing`]). The receiving bank credits its
+//! payees as pending, and releases the funds on interbank settlement.
 //!
 //! Settlements are matched to whole clearings of their currency, oldest first. One settlement may
 //! therefore cover several clearings, or part of one.
@@ -65,8 +65,8 @@ impl Work<'_> {
         self.state().returns_due.get(&payee).is_some_and(|due| due.contains(&cleared.entry))
     }
 
-    /// Imports another bank's clearing, or one of this bank's own that is missing after a rebuild.
-    /// `certificates` are the issuer's, encoded without item tag.
+    /// Imports another bank's clearing, or one of this bank's own that is missing after rebuilding
+    /// the journal. `certificates` are the issuer's, encoded without type tags.
     pub(crate) fn import_clearing(
         &mut self,
         record: Vec<u8>,
@@ -115,7 +115,7 @@ impl Work<'_> {
         let Bank { network, verifier, .. } = &mut *self.bank;
         let (id, mut trust) = (network.id(), Trust::new(network.clone()));
         for certificate in certificates {
-            // Ignore certificates that no root has signed.
+            // Ignore certificates that no root key has signed.
             if let Ok(signed) = Signed::<Certificate>::decode(&id, certificate)
                 && let Ok(certificate) = trust.verify_certificate(signed, verifier)
             {
@@ -162,8 +162,8 @@ impl Work<'_> {
         })
     }
 
-    /// Rejects an interbank settlement that exceeds the issued clearings. A rebuild skips this
-    /// check, because it replays settlements before clearings.
+    /// Rejects an interbank settlement that exceeds the issued clearings. Rebuilding the journal
+    /// skips this check, because it replays settlements before clearings.
     pub(crate) fn check_cleared(&self, operation: &Operation) -> Result<(), OperateError> {
         let Operation { kind, currency, amount, reference } = *operation;
         let OperationKind::SettleWindow(bank) = kind else { return Ok(()) };

@@ -14,8 +14,8 @@ use hundi_ledger::record::item::Item;
 use hundi_ledger::record::proof::{Claim, Proof};
 
 impl State {
-    /// Whether a new entry is consistent with its neighbours in the log. False within the decided
-    /// prefix, where another entry already has its sequence number.
+    /// Whether a new entry is consistent with its neighbours in the log. False within the fully
+    /// settled prefix of the log, where another entry already has its sequence number.
     fn fits(&self, author: &Author, claim: &Claim) -> bool {
         let (class, sequence) = (claim.kind.class(), claim.sequence());
         if author.is_behind(class, sequence) {
@@ -34,8 +34,8 @@ impl State {
 
     /// Finds the entries that conflict with `claim`. All the author's entries must be in memory.
     ///
-    /// While the log is consistent, checking the nearest neighbours suffices, because grant serials
-    /// and spending totals only increase.
+    /// While the log is consistent, checking the nearest neighbours suffices, because grant serial
+    /// numbers and spending totals only increase.
     fn contradicting(&self, author: &Author, claim: &Claim) -> Vec<Hash> {
         let class = claim.kind.class();
         let sequence = claim.sequence();
@@ -56,7 +56,7 @@ impl State {
 }
 
 impl Work<'_> {
-    /// Checks a newly recorded header for conflicts. The first conflict freezes the author,
+    /// Checks a newly recorded header for a double spend. The first conflict freezes the author,
     /// publishes the proof and opens a review. Each conflict can lower the spending total up to
     /// which payments are undisputed.
     pub(crate) fn look_for_contradiction(&mut self, key: PublicKey, claim: &Claim) {
@@ -69,7 +69,8 @@ impl Work<'_> {
         let Some(author) = state.authors.get(&key) else { return };
         let found = state.contradicting(author, claim);
         if found.is_empty() {
-            // After a restore, an entry in the decided prefix can be new without conflicting.
+            // After a restore from backup, an entry in the log's settled prefix can be new without
+            // conflicting.
             self.bank.state.unpin_author(&key);
             return;
         }
@@ -106,7 +107,8 @@ impl Work<'_> {
         self.record(Change::Contradicted { author: key, proof: bytes, lowest }, Vec::new());
         if let Some(proof) = proof {
             self.publish(&Item::Proof(proof.into_inner()));
-            // A bearer key has no accountable owner, so it is frozen without this notification.
+            // A bearer grant's key has no accountable owner, so it is frozen without this
+            // notification.
             if !bearer {
                 self.notify(Notification::CaseOpened { author: key, customer });
             }
@@ -134,7 +136,8 @@ impl Work<'_> {
         let Some(known) = self.state().authors.get(&author.key) else {
             return Verdict::Later(RetryReason::AuthorUnknown);
         };
-        // A second proof adds nothing that its entries will not add when they come.
+        // Ignore a second double-spend proof: its entries are checked anyway when they are
+        // submitted.
         let duplicate = known.proof.is_some();
         if !duplicate {
             for (header, claim) in proof.headers().into_iter().zip(proof.claims()) {

@@ -31,7 +31,7 @@ enum Finding {
 }
 
 impl Work<'_> {
-    /// Compares a verified bank record with the books.
+    /// Checks that the journal contains a verified bank-signed record, and halts the bank if not.
     pub(crate) fn compare_with_books(&mut self, item: &Item) -> Verdict {
         match self.find(item) {
             Finding::Known => Verdict::Taken { id: item.id(), duplicate: true },
@@ -48,7 +48,8 @@ impl Work<'_> {
         }
     }
 
-    /// Whether a record of this bank is missing from the journal and not yet acknowledged.
+    /// Whether a record signed by this bank is missing from the journal and not yet acknowledged by
+    /// an operator.
     pub(crate) fn is_unknown_record(&self, item: &Item) -> bool {
         let looked_into = self.state().acknowledged.contains(&item.id());
         matches!(self.find(item), Finding::Lacking) && !looked_into
@@ -67,7 +68,7 @@ impl Work<'_> {
                 let bytes = record.encode();
                 known(state.certificates.contains(&bytes))
             }
-            // Cards are signed outside the journal, and authorise nothing.
+            // Name cards (signed display names) are not journalled, and authorise nothing.
             Item::Grant(record) if record.author.bank == state.bank && record.is_card() => {
                 Finding::Known
             }

@@ -1,4 +1,4 @@
-//! Activates a journal format, and records facts.
+//! Activates a journal format version, and records security state such as key revocations.
 
 use crate::fact::{DATA_BYTES_MAX, Fact};
 use crate::refusal::HandleError;

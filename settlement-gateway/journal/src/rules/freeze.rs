@@ -1,5 +1,6 @@
-//! Freezes: signed records that block a device. Each carries the current epoch, so the next
-//! bulletin's digest covers it, and a payee whose freeze list matches that digest knows of it.
+//! Freezes: signed records that block a device. Each carries the current epoch (heartbeat number),
+//! so the freeze-list digest in the bank's next heartbeat covers it. A payee whose freeze list
+//! matches that digest provably knows of the freeze.
 
 use crate::refusal::HandleError;
 use crate::state::FreezeState;
@@ -33,7 +34,8 @@ impl Work<'_> {
         Ok(())
     }
 
-    /// Freezes an author that is not frozen.
+    /// Signs and publishes a freeze of an author. Does nothing if the author is unknown or already
+    /// frozen.
     pub(crate) fn freeze(&mut self, author: PublicKey, reason: FreezeReason) {
         let frozen = self.state().authors.get(&author).is_none_or(|it| it.freeze.is_some());
         if frozen {

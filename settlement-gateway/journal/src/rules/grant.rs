@@ -25,7 +25,8 @@ use hundi_ledger::record::item::Item;
 use hundi_ledger::record::{VERSION, sign};
 use hundi_ledger::sign::check_key;
 
-/// The highest serial of a grant. The one above it belongs to cards ([`Grant::is_card`]).
+/// The highest serial number of a grant. `u16::MAX` is reserved for signed display names
+/// ([`Grant::is_card`]).
 const SERIAL_MAX: u16 = u16::MAX - 1;
 
 impl Work<'_> {
@@ -74,7 +75,7 @@ impl Work<'_> {
             display_name,
         };
         let signed = self.sign_grant(grant, Source::Prefunded, Vec::new());
-        // Every field is fixed above and keeps the rules of the record.
+        // Validation cannot fail: every field was set to a valid value above.
         assert!(signed.is_ok(), "an enrolment grant keeps the rules of its record");
         Ok(())
     }
@@ -111,7 +112,8 @@ impl Work<'_> {
         if terms.limit.is_zero() {
             return Err(IssueGrantError::Nothing.into());
         }
-        // The settled total can reach limit plus guarantee, and must fit in an `Amount`.
+        // The settled total can reach the limit plus the double-spend guarantee, and must fit in an
+        // `Amount`.
         terms.limit.add(terms.guarantee).map_err(|_| IssueGrantError::TooMuch)?;
         if author.freeze.is_some() || author.proof.is_some() {
             return Err(IssueGrantError::Frozen.into());
@@ -178,7 +180,8 @@ impl Work<'_> {
         Ok(())
     }
 
-    /// Whether the pool covers all open guarantees, one per customer, with this one added.
+    /// Checks that the pool can back all outstanding double-spend guarantees (one per customer),
+    /// including this one.
     fn check_pool(
         &self,
         customer: CustomerId,
@@ -193,7 +196,8 @@ impl Work<'_> {
         if exposure > pool { Err(IssueGrantError::Pool) } else { Ok(()) }
     }
 
-    /// Applies a close entry once all earlier entries are decided. A gap could hide a payment.
+    /// Applies an entry that closes a grant, once all earlier entries have outcomes. A gap could
+    /// hide a payment.
     pub(crate) fn close_if_reached(&mut self, close: &Header) {
         let (key, serial) = (close.author.key, close.serial);
         let author = self.state().authors.get(&key);
@@ -202,7 +206,7 @@ impl Work<'_> {
         }
     }
 
-    /// Applies the close entries whose predecessors were decided in this call.
+    /// Applies the grant-closing entries whose predecessors all got outcomes in this call.
     pub(crate) fn close_reached(&mut self) {
         let state = self.state();
         let passed = state.evictable.iter().filter_map(|id| state.entries.get(id));
@@ -243,7 +247,8 @@ impl Work<'_> {
         self.record(Change::Closed { author: *key, serial, released }, transactions);
     }
 
-    /// Handles a grant's claim deadline, or the end of the key-disclosure period that follows it.
+    /// Handles a grant's deadline for submitting payments, or the end of the later grace period for
+    /// their decryption keys.
     pub(crate) fn end_claims(&mut self, key: PublicKey, serial: Serial) {
         let Some(grant) = self.state().grant(&key, serial) else { return };
         let until = u64::from(grant.grant.claim_until);
@@ -287,7 +292,8 @@ impl Work<'_> {
 }
 
 impl Author {
-    /// Checks the limits on a device's grants and open payments, which can withhold a new grant.
+    /// Checks that the device is within the limits on grants and listed payments, and so may get a
+    /// new grant.
     ///
     /// # Errors
     /// [`IssueGrantError::TooMany`] or [`IssueGrantError::Crowded`].

@@ -1,4 +1,5 @@
-//! Opens, captures, voids and expires holds. Every check comes before the first event, so a refusal changes nothing.
+//! Opens, captures, cancels and expires holds (money in escrow). All checks precede the first
+//! event, so a rejected command changes nothing.
 
 mod convert;
 mod cover;
@@ -159,7 +160,7 @@ impl Work<'_> {
         )
     }
 
-    /// Posts to an open hold, unless that was done before.
+    /// Posts a transaction to an open hold's escrow account. Idempotent.
     fn move_once(
         &mut self,
         hold: &Hold,

@@ -5,11 +5,11 @@
 //! 1. Funds for payments that precede a grant's earliest conflict are set aside for their payees.
 //! 2. Other payments are paid in full from the rest of that reserve, in order of arrival. Uncovered
 //!    payments, and those to the payer's related parties, wait as contested.
-//! 3. When all claim periods have ended, contested payments are paid provisionally and in full, in
-//!    a random order drawn then: first from all remaining reserves, then from the guarantee.
-//! 4. When the review closes, the rest are rejected with the proof (`review`).
+//! 3. When all claim periods have ended, contested payments are shuffled and paid provisionally and
+//!    in full: first from all remaining reserves, then from the bank's double-spend guarantee.
+//! 4. When the review closes, the rest are rejected with the double-spend proof (`review`).
 //!
-//! Amounts that payees waive before then go to the contested payments.
+//! Amounts that payees refuse or forfeit before then go to the contested payments.
 
 mod review;
 
@@ -32,7 +32,7 @@ struct ReserveShare {
 }
 
 impl Work<'_> {
-    /// Rejects the contested entries of a bearer grant whose claims are over.
+    /// Rejects the unpaid double-spent entries of a bearer grant whose claim period has ended.
     pub(crate) fn reject_contested(&mut self, key: &PublicKey, serial: Serial) {
         for id in self.entries_under(key, serial) {
             if self.standing(&id) == Some(EntryStatus::Contested) {
@@ -69,8 +69,8 @@ impl Work<'_> {
         author.is_some_and(|it| it.grants.values().all(|grant| grant.ended || !grant.is_shared()))
     }
 
-    /// Once all claim periods have ended, draws a random order for the contested payments and pays
-    /// them (step 3 of the loss rule).
+    /// Once all claim periods have ended, shuffles the payments contested after a double spend and
+    /// pays them in that order (step 3 of the loss rule).
     pub(crate) fn draw_order(&mut self, author: PublicKey) {
         let grants = self.state().authors.get(&author).map(|author| &author.grants);
         let last = grants.and_then(|grants| grants.keys().next_back()).copied();
@@ -101,10 +101,10 @@ impl Work<'_> {
         }
     }
 
-    /// Pays contested entries provisionally, in the drawn order, while funds last.
+    /// Pays contested entries provisionally, in the review's random order, while funds last.
     fn pay_in_order(&mut self, key: &PublicKey) {
         let Some(case) = self.state().cases.get(key) else { return };
-        // The highest grant serial has the most recent seed.
+        // The shuffle seed recorded for the newest grant is the most recent.
         let seed = case.drawn.values().next_back().copied().unwrap_or_default();
         let mut waiting = self.waiting(key);
         waiting.sort_by_cached_key(|id| {
@@ -202,8 +202,8 @@ impl Work<'_> {
         self.record(change, transaction.into_iter().collect());
     }
 
-    /// Settles an entry that exceeds its reserve during a rebuild. A review had approved it before
-    /// the journal was lost.
+    /// Settles an entry that exceeds its grant's reserve while rebuilding the journal. A
+    /// double-spend review had approved it before the journal was lost.
     pub(crate) fn settle_as_reviewed(&mut self, id: Hash) {
         let Some(entry) = self.entry(&id) else { return };
         let (header, Some(opened)) = (&entry.header.header, entry.opened) else { return };
@@ -214,8 +214,8 @@ impl Work<'_> {
         self.confirm(id);
     }
 
-    /// Whether the payee of an entry accepted one that contradicts it as well: its own receipts
-    /// show that it held both headers. An honest payee refuses the second.
+    /// Whether the entry's payee also accepted a conflicting entry, as its own receipts show. An
+    /// honest payee refuses the second.
     fn accepted_both(&self, key: &PublicKey, id: &Hash) -> bool {
         let state = self.state();
         let accepted = |entry: &EntryState| !entry.refused && entry.freezes_epoch.is_some();
@@ -229,7 +229,7 @@ impl Work<'_> {
         })
     }
 
-    /// Whether open guarantees with this one added stay within the pool.
+    /// Whether the pool for double-spend guarantees covers the unrecovered payouts plus `more`.
     fn pool_covers(&self, currency: Currency, more: Amount) -> bool {
         let open: i128 = self
             .state()
@@ -295,6 +295,6 @@ fn is_provisional(standing: &EntryStatus) -> bool {
 
 fn sum(parts: &[ReserveShare]) -> Amount {
     let sum = parts.iter().map(|part| part.amount.minor()).sum();
-    // Cannot overflow: the parts add up to at most one payment.
+    // Cannot overflow: the shares add up to at most one payment.
     Amount::new(sum).unwrap_or_default()
 }

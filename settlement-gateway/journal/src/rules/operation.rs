@@ -214,8 +214,8 @@ impl GuaranteeUsage {
 }
 
 impl State {
-    /// Rejects a certificate that would invalidate records already signed. Epoch bounds repeated
-    /// from an installed certificate are allowed.
+    /// Rejects a certificate that would invalidate records already signed. It may repeat a cut-off
+    /// for an earlier certificate that an installed certificate already sets.
     fn check_bounds(&self, network: &NetworkId, new: &Certificate) -> Result<(), InstallError> {
         let installed = self.certificates.iter();
         let installed = installed.filter_map(|it| Signed::<Certificate>::decode(network, it).ok());

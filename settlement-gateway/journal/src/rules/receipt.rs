@@ -1,6 +1,6 @@
-//! Payee receipts and signed refusals. Both disclose an entry's decryption key. A payee waives a
-//! payment by refusing it, or by accepting it from a payer known to be frozen, regardless of the
-//! order of arrival.
+//! Payee receipts and signed refusals. Both disclose an entry's decryption key. A payee waives
+//! (forfeits) a payment by refusing it, or by accepting it from a payer known to be frozen,
+//! regardless of the order of arrival.
 
 use crate::intake::prepare::SignatureStatus;
 use crate::limits::{
@@ -28,7 +28,8 @@ impl Work<'_> {
         let receipt = match receipt {
             SignatureStatus::Verified(receipt) => receipt,
             SignatureStatus::Forged(_) => return Verdict::Rejected(RejectReason::Signature),
-            // Preparation skips a receipt for this bank only if it was already processed.
+            // Preprocessing leaves a receipt for this bank unverified only if it was already
+            // processed.
             SignatureStatus::Unverified(receipt) if receipt.payer_bank == self.state().bank => {
                 return Verdict::Taken { id: receipt.id(), duplicate: true };
             }
@@ -86,7 +87,8 @@ impl Work<'_> {
         if waiting.iter().any(|waiting| waiting.id == id) {
             return Verdict::Taken { id, duplicate: true };
         }
-        // Keys cost nothing to create, so only enrolled signers may buffer beyond this call.
+        // Anyone can create keys, so buffer an unenrolled signer's receipt only if its entry is in
+        // this submission.
         let enrolled = signer.bank == state.bank && state.authors.contains_key(&signer.key);
         if self.is_blocked(&signer) || !enrolled && !arriving.contains(&entry) {
             return Verdict::Later(RetryReason::EntryUnknown);
@@ -163,10 +165,10 @@ impl Work<'_> {
     }
 }
 
-/// The hash of the complete bytes of an item that is a receipt.
+/// Hashes a receipt's complete encoding, including the type tag.
 fn bytes_hash(record: &[u8]) -> Hash {
     Hash(*blake3::Hasher::new().update(&[RECEIPT_TAG]).update(record).finalize().as_bytes())
 }
 
-/// The item tag of a receipt ([`hundi_ledger::record::item::Item`]).
+/// The type tag of a receipt in an encoded [`hundi_ledger::record::item::Item`].
 const RECEIPT_TAG: u8 = 8;

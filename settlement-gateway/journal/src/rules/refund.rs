@@ -27,8 +27,8 @@ impl Work<'_> {
         let EntryContent::Refund { payee, original, sum } = refund else { return };
         let spends = !header.amount.is_zero();
         let elsewhere = payee.bank != self.state().bank;
-        // A refund that no grant backs needs an original at this bank and a key that is not
-        // blocked.
+        // A refund from the online balance needs its original payment at this bank, and a key that
+        // is not blocked.
         let out_of_reach = elsewhere || self.is_blocked(&header.author);
         let check = if sum.is_zero() || spends && header.amount != sum || !spends && out_of_reach {
             Check::Reject
@@ -78,8 +78,8 @@ impl Work<'_> {
         }
         match held.standing {
             EntryStatus::Decided(Outcome::Settled) => Check::Good,
-            // Reject rather than block the author's log for a whole review. It can sign a new
-            // refund afterwards.
+            // Reject the refund rather than block the author's log for a whole double-spend review.
+            // The author can sign a new refund afterwards.
             EntryStatus::Decided(_) | EntryStatus::Contested | EntryStatus::Provisional { .. } => {
                 Check::Reject
             }
@@ -128,7 +128,7 @@ impl Work<'_> {
         }
     }
 
-    /// Rejects refunds that have waited long enough.
+    /// Rejects pending refunds whose waiting period has expired.
     pub(crate) fn lapse_refunds(&mut self) {
         while let Some((until, id)) = self.state().refund_deadlines.first().copied() {
             if until > self.bank_time {

@@ -1,9 +1,9 @@
-//! Automatic renewal of offline limits. A device's standing limit is issued as two consecutive
-//! grants of half the amount. Its first entry under the newer grant ends the older one and makes
-//! the next due.
+//! Automatic renewal of offline limits. A device's limit is issued as two consecutive grants of
+//! half the amount. The device's first entry under the newer grant ends the older one and makes the
+//! next due.
 //!
-//! The settings ([`RenewalSettings`]) are stored outside the journal. Whether a grant is due follows from
-//! the journal, so concurrent gateways issue it only once.
+//! The settings ([`RenewalSettings`]) are stored outside the journal. Whether a grant is due
+//! follows from the journal, so concurrent gateways issue it only once.
 
 use crate::bank::Bank;
 use crate::books::account::Account;
@@ -22,19 +22,22 @@ use hundi_ledger::record::proof::Claim;
 
 /// Active grants per device: the current one and its successor.
 const HALVES: usize = 2;
-/// Below this many unexpired grants, a device is renewed as soon as it starts on its newest one. A
-/// regularly connected device has seven; the remaining slots, up to 16, are for devices that
-/// exhaust their grants.
+/// While a device has fewer unexpired grants than this, it gets another as soon as it starts
+/// spending its newest. A regularly connected device has seven; the remaining slots, up to 16, are
+/// for devices that exhaust their grants.
 const EAGER_GRANTS_MAX: usize = 11;
-/// Age at which the newest grant is followed by another in any case, seconds.
+/// The age of a device's newest grant at which the next is issued regardless of spending, in
+/// seconds.
 const AUTO_RENEW_SECONDS: u32 = 36 * 3_600;
-/// A grant that begins within this many seconds counts as begun, because gateways' clocks differ.
+/// Clock skew allowed between gateways: a grant that becomes valid within this many seconds counts
+/// as valid.
 const EARLY_SECONDS_MAX: u32 = 3_600;
 /// Maximum unused grants issued to a device that never requests renewal. Six mean over a week
 /// offline.
 const UNUSED_GRANTS_MAX: usize = 6;
 
-/// A device's standing offline limit and its request status. Stored outside the journal.
+/// A device's self-renewing offline limit and the status of requests to change it. Stored outside
+/// the journal.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, BorshSerialize, BorshDeserialize)]
 pub struct RenewalSettings {
     /// The approved offline limit; zero if it has been revoked.
@@ -43,13 +46,15 @@ pub struct RenewalSettings {
     pub wish: Amount,
     /// The lowest limit that the bank has declined; zero if none.
     pub refused: Amount,
-    /// Whether it has asked for a grant by itself. Devices of the first release do not.
+    /// Whether the device has ever requested a grant itself. First-release wallets never do.
     pub asks: bool,
-    /// The log position at the last change. Requests with a lower sequence number are stale.
+    /// The device's log sequence number when the limit last changed. Requests with a lower one are
+    /// stale.
     pub since: u32,
     /// Whether grants include the account's name, which counterparties can then read.
     pub is_named: bool,
-    /// The offline allowance. It is configured per account and not stored with this value.
+    /// How long the device may pay offline. Configured per account, and not serialised with this
+    /// struct.
     #[borsh(skip)]
     pub stretch: OfflineAllowance,
 }
@@ -67,7 +72,8 @@ impl OfflineAllowance {
     /// The allowed range of `payments`. Relays carry a few more, leaving room for a renewal
     /// request.
     pub const PAYMENTS: RangeInclusive<u8> = 10..=60;
-    /// The allowed range of `days`. More would create more live grants than fit in a checkpoint.
+    /// The allowed range of `days`. More would create more unexpired grants than fit in a
+    /// checkpoint.
     pub const DAYS: RangeInclusive<u8> = 3..=*LONG_HALF_DAYS.end();
 }
 
@@ -120,7 +126,7 @@ impl RenewalSettings {
     }
 
     /// Sets the approved limit and declines any pending request for more. `since` is the device's
-    /// log position as known to the bank.
+    /// log sequence number as known to the bank.
     pub fn allow(&mut self, limit: Amount, since: u32) {
         if self.wish > limit {
             self.refused = self.wish;
@@ -139,8 +145,8 @@ impl RenewalSettings {
         }
     }
 
-    /// Records a device's request; a zero `limit` asks only for renewal. Stale amounts are ignored,
-    /// because couriers may deliver requests out of order.
+    /// Records a device's limit request; a zero `limit` asks only for renewal. Stale amounts are
+    /// ignored, because relays may deliver requests out of order.
     pub fn ask(&mut self, limit: Amount, sequence: u32) {
         self.asks = true;
         if !limit.is_zero() && sequence >= self.since && !self.refuses(limit) {
@@ -149,7 +155,7 @@ impl RenewalSettings {
     }
 }
 
-/// Whether a device is to get another grant.
+/// Whether a device is due another spending grant.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Renewal {
     /// This many grants are due now.
@@ -163,7 +169,7 @@ pub enum Renewal {
 }
 
 impl Bank {
-    /// Decides whether a device is due another grant. `is_here` means that it has just
+    /// Decides whether a device is due another grant. `is_here` means that the device has just
     /// authenticated.
     pub fn renewal(
         &self,
@@ -183,7 +189,7 @@ impl Bank {
         }
         let bank_time = u32::try_from(self.bank_time(now.into())).unwrap_or(u32::MAX);
         if author.begun(now).count() < author.begun(bank_time).count() {
-            // The clock is behind, and hides grants that are in use.
+            // The clock is behind, so grants that are in use appear not to be valid yet.
             return Renewal::Later;
         }
         let is_here = is_here || close.is_some();
@@ -226,13 +232,14 @@ impl Bank {
         Renewal::Due(if standing.asks || is_new { HALVES - live } else { 1 })
     }
 
-    /// Whether the owner of a device has ended its limit, and the bank has set no other since.
+    /// Whether the device's owner has cancelled its offline limit, and the bank has not set a new
+    /// one since.
     pub fn has_ended(&self, author: &Author, standing: &RenewalSettings) -> bool {
         author.last_close(standing).is_some_and(|close| !self.is_renewal_close(close))
     }
 
-    /// Whether a close entry directly follows a grant request with the same timestamp, which means
-    /// renewal. Any other close cancels the limit.
+    /// Whether a grant-closing entry directly follows a grant request with the same timestamp,
+    /// which means renewal. Any other closing entry cancels the offline limit.
     fn is_renewal_close(&self, close: &Claim) -> bool {
         let before = close.position.previous().and_then(|id| self.entry(&id));
         let time = self.entry(&close.id).map(|it| it.header.header.time);
@@ -314,7 +321,8 @@ impl Work<'_> {
 }
 
 impl Author {
-    /// The close entry at the end of the log, unless a grant or limit change has superseded it.
+    /// Returns the log's last entry if it closes a grant, unless a later grant or limit change has
+    /// superseded it.
     fn last_close(&self, standing: &RenewalSettings) -> Option<&Claim> {
         let newest = self.spendable().next_back();
         self.tips.get(&Class::Money).filter(|tip| {
@@ -342,7 +350,7 @@ impl Author {
         self.begun(now).filter(move |it| it.grant.expiry >= now && !ended(it))
     }
 
-    /// Whether a device whose log has reached its newest grant gets another one now.
+    /// Whether a device that has started spending its newest grant is due another one.
     fn needs_another(&self, newest: &GrantState, now: u32) -> bool {
         let lately = self.begun(now).filter(|it| it.grant.expiry >= now).count();
         let used = newest.frontier_total.minor().saturating_mul(4);
@@ -354,7 +362,7 @@ impl Author {
     }
 }
 
-/// A number with all digits but the first set to zero.
+/// Rounds a number down to one significant digit.
 fn first_digit(number: u64) -> u64 {
     number - number % 10_u64.pow(number.checked_ilog10().unwrap_or(0))
 }

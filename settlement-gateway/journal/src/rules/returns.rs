@@ -1,4 +1,5 @@
-//! Returns of settled payments that their payees waived, and tracking of refunded amounts.
+//! Returns settled payments to their payers when the payees refused or forfeited them, and tracks
+//! refunded amounts.
 
 mod given_up;
 
@@ -14,8 +15,8 @@ use hundi_ledger::money::Amount;
 use hundi_ledger::record::checkpoint::Outcome;
 
 impl Work<'_> {
-    /// Returns a settled payment that its payee waived. It is debited once, from the payee only,
-    /// and stays due until the payee has the funds.
+    /// Reverses a settled payment that its payee refused or forfeited. The amount is debited once,
+    /// from the payee only, and stays due until the payee has the funds.
     pub(crate) fn return_posted(&mut self, id: Hash) {
         let Some(entry) = self.entry(&id).cloned() else { return };
         let Some(opened) = entry.opened.filter(|_| self.is_to_return(&id)) else { return };
@@ -25,13 +26,14 @@ impl Work<'_> {
             .filter_map(|(refund, _)| Some(self.entry(&refund)?.standing))
             .collect();
         if refunds.iter().any(|refund| matches!(refund, EntryStatus::Provisional { .. })) {
-            // The refunded amount is not final until the review closes.
+            // The refunded amount is not final until the double-spend review closes.
             return;
         }
         let key = entry.header.header.author.key;
         let Some(currency) = self.state().authors.get(&key).map(|it| it.currency) else { return };
         if self.was_cleared(id, currency, &opened.payee()) {
-            // Already cleared to the payee's bank. A return would take funds owed to other payees.
+            // The payment was already reported to the payee's bank. A return would take funds owed
+            // to other payees.
             return;
         }
         let way_back = self.return_transaction(id, &entry);
@@ -48,7 +50,7 @@ impl Work<'_> {
         }
     }
 
-    /// Whether a posted entry is to go back out of its payee's balance.
+    /// Whether a settled payment must be returned from its payee's balance to the payer.
     fn is_to_return(&self, id: &Hash) -> bool {
         let Some(entry) = self.entry(id) else { return false };
         entry.standing == EntryStatus::Decided(Outcome::Settled)
@@ -56,8 +58,8 @@ impl Work<'_> {
             && !entry.opened.is_some_and(|opened| self.is_blocked(&opened.payee()))
     }
 
-    /// Whether the refund's original was itself waived. The original payer is then owed the money
-    /// anyway, so refusing the refund moves nothing.
+    /// Whether the refund's original payment was itself refused or forfeited. The original payer is
+    /// then owed the money anyway, so refusing the refund moves nothing.
     fn is_owed_back(&self, refund: &EntryState) -> bool {
         let original = refund.opened.and_then(|opened| opened.original(self.state().bank));
         original.is_some_and(|id| {

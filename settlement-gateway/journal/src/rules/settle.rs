@@ -17,9 +17,9 @@ use hundi_ledger::record::entry::{Class, Entry, Header, Kind};
 use hundi_ledger::seal::OpenError;
 
 impl Work<'_> {
-    /// Fast path: records, decrypts and settles a payment in one event. Applies if it is next in a
-    /// fully decided log, on time, covered, and has no buffered receipt. Otherwise returns false,
-    /// and [`Work::decide`] handles the entry; both paths give the same outcome.
+    /// Fast path: records, decrypts and settles a payment in one event. Applies if the payment is
+    /// next in a log with nothing pending, on time, funded, and has no buffered receipt. Otherwise
+    /// returns false, and [`Work::decide`] handles the entry; both paths give the same outcome.
     pub(crate) fn try_fast_path(&mut self, entry: &Verified<Entry>, bytes: Hash) -> bool {
         let (id, header, claim) = (entry.id(), entry.header(), entry.claim());
         let (key, serial, amount) = (header.author.key, header.serial, header.amount);
@@ -64,8 +64,8 @@ impl Work<'_> {
         true
     }
 
-    /// Decides a recorded entry if possible. `arriving` means that it arrived in this call, so the
-    /// claim deadline applies.
+    /// Settles or rejects a recorded entry if possible. `arriving` means that it arrived in this
+    /// call, so the grant's claim deadline applies.
     pub(crate) fn decide(&mut self, id: Hash, arriving: bool) {
         let Some(entry) = self.entry(&id) else { return };
         let (header, opened) = (entry.header.header.clone(), entry.opened);
@@ -79,7 +79,7 @@ impl Work<'_> {
         let moves = spends || header.kind == Kind::REFUND;
         if header.kind.class() == Class::Document || !moves {
             // Entries that move no money need only a valid signature. Read the body first, because
-            // deciding drops it.
+            // recording the outcome drops it.
             let asked = self.read_grant_request(&id, &header);
             let refused = asked.as_ref().and_then(|asked| self.refuse(asked));
             self.decide_as(id, refused.unwrap_or(Outcome::Settled));

@@ -1,5 +1,5 @@
-//! Suspense handling for payments to unenrolled keys. The funds wait for the payee to enrol until
-//! the grant's key-disclosure period ends, and then return to the payer.
+//! Payments to unenrolled keys. The funds wait in a suspense account for the payee to enrol, and
+//! return to the payer when the grace period after the grant's claim deadline ends.
 
 use crate::books::account::Account;
 use crate::limits::SUSPENDED_PER_AUTHOR_MAX;
@@ -46,7 +46,8 @@ impl Work<'_> {
         }
     }
 
-    /// Whether the payment would go to suspense although its author has reached the suspense limit.
+    /// Whether the payment is to an unenrolled key and its author already has the maximum number of
+    /// payments in suspense.
     pub(crate) fn exceeds_suspense_limit(&mut self, entry: &Verified<Entry>) -> bool {
         let author = self.state().authors.get(&entry.header().author.key);
         if author.is_none_or(|author| author.waiting.len() < SUSPENDED_PER_AUTHOR_MAX) {

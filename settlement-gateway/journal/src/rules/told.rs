@@ -1,6 +1,6 @@
 //! Re-settlement of entries lost in a restore from backup. A recovered checkpoint identifies them,
-//! by listing them or through the hash chain from its frontier. Their amounts stay earmarked in the
-//! reserve, so conflicting or withheld entries cannot take the funds.
+//! by listing them or through the hash chain from its last settled entry. Their amounts stay
+//! earmarked in the grant's reserve, so conflicting or withheld entries cannot take the funds.
 
 use crate::state::told::RecoveredStatus;
 use crate::state::{EntryContent, EntryStatus};
@@ -66,7 +66,8 @@ impl Work<'_> {
             .then(|| Reverse(header.sequence()))
     }
 
-    /// Re-posts a settlement that was lost in a restore, then returns it if the payee waived it.
+    /// Re-posts a settlement that was lost in a restore, then reverses it if the payee refused or
+    /// forfeited the payment.
     pub(crate) fn settle_again(&mut self, id: Hash, header: &Header, opened: EntryContent) {
         let returned =
             self.recovered_status(&id, header) == RecoveredStatus::Outcome(Outcome::Returned);

@@ -25,9 +25,9 @@ pub enum ApplyError {
     /// The event number is out of sequence.
     #[error("event {given} does not follow event {held}")]
     Number {
-        /// The last number applied.
+        /// The number of the last event applied.
         held: u64,
-        /// The number given.
+        /// The number of the rejected event.
         given: u64,
     },
     /// A transaction cannot be posted.
@@ -39,7 +39,7 @@ pub enum ApplyError {
     /// An amount overflowed or became negative.
     #[error(transparent)]
     Amount(#[from] AmountError),
-    /// A later release has activated this journal format. Nothing is damaged.
+    /// A later release has activated this unsupported journal format. The store is not corrupt.
     #[error("the journal has format {0}, which this release does not support: run a newer release")]
     Format(u16),
 }
@@ -133,8 +133,8 @@ impl State {
                 if let Some(proof) = proof {
                     let author = self.author_mut(author)?;
                     author.proof.get_or_insert_with(|| proof.clone());
-                    // Fix the final relay window now, so that it does not depend on checkpoint
-                    // timing.
+                    // Fix the double spender's final `carry_to` (the highest sequence number that
+                    // relays forward) now, so that it does not depend on checkpoint timing.
                     let window = author.undecided_from().saturating_add(CARRY_WINDOW - 1);
                     author.carry_to = author.carry_to.max(window);
                 }
@@ -144,7 +144,8 @@ impl State {
                 for (serial, start) in lowest {
                     let held = case.lowest.entry(*serial).or_insert(*start);
                     *held = (*held).min(*start);
-                    // Reopen a closed review if the grant can still receive claims.
+                    // Reopen a closed double-spend review if payments can still be submitted under
+                    // the grant.
                     if grants.get(serial).is_some_and(|grant| !grant.ended) {
                         case.closed = None;
                     }
@@ -214,8 +215,8 @@ impl State {
         Ok(())
     }
 
-    /// Applies a fast-path payment. It extends the decided prefix directly, so the entry is never
-    /// stored in memory.
+    /// Applies a payment that settled in a single event. It extends the log's settled prefix
+    /// directly, so the entry is never stored in memory.
     fn pay_next(&mut self, id: &Hash, header: &Header) -> Result<(), ApplyError> {
         let author = self.author_mut(&header.author.key)?;
         let grant = author.grants.get_mut(&header.serial).ok_or(ApplyError::Unknown)?;
@@ -366,8 +367,8 @@ impl State {
         Ok(())
     }
 
-    /// Extends the log's decided prefix as far as possible. At a fork, follows the branch recorded
-    /// first.
+    /// Extends the prefix of the log in which every entry has an outcome, as far as possible. Among
+    /// conflicting entries, follows the one recorded first.
     pub(crate) fn advance(&mut self, key: &PublicKey, class: Class) {
         let Some(author) = self.authors.get_mut(key).map(Arc::make_mut) else { return };
         loop {

@@ -12,7 +12,7 @@ use hundi_ledger::money::Currency;
 use hundi_ledger::record::Signed;
 use hundi_ledger::record::clearing::{ClearedPayment, Clearing};
 
-/// Clearings in one direction.
+/// The clearings (batches of interbank payments) exchanged with one bank, in one direction.
 #[derive(Clone, Debug, Default, PartialEq, Eq, BorshSerialize, BorshDeserialize)]
 pub struct Clearings {
     /// The number of the latest clearing.
@@ -21,14 +21,14 @@ pub struct Clearings {
     pub unpaid: BTreeMap<u32, UnpaidClearing>,
 }
 
-/// A clearing whose money has not moved yet.
+/// A clearing (batch of interbank payments) that the debtor bank has not paid yet.
 #[derive(Clone, Debug, PartialEq, Eq, BorshSerialize, BorshDeserialize)]
 pub struct UnpaidClearing {
-    /// Its currency.
+    /// The currency of the payments.
     pub currency: Currency,
     /// The total owed, in minor units.
     pub total: i128,
-    /// The encoded record without tag.
+    /// The encoded clearing, without the leading type tag.
     pub record: Vec<u8>,
 }
 
@@ -39,9 +39,9 @@ pub struct Correspondent {
     pub untold: BTreeMap<(Currency, Hash), ClearedPayment>,
     /// Entries that appear in an outgoing clearing but are missing from the rebuilt journal.
     pub lacking: BTreeSet<Hash>,
-    /// Outgoing clearings.
+    /// The clearings sent to the other bank.
     pub given: Clearings,
-    /// Incoming clearings.
+    /// The clearings received from the other bank.
     pub taken: Clearings,
 }
 
@@ -85,8 +85,8 @@ impl State {
         (self.books.balance(Account::DueTo(bank), currency), untold)
     }
 
-    /// Queues payments to other banks for clearing, and dequeues those returned before they
-    /// cleared.
+    /// Queues payments to other banks for the next clearing batch, and dequeues those returned to
+    /// their payers before then.
     pub(crate) fn note_owed(&mut self, event: &Event) {
         for transaction in &event.transactions {
             for posting in transaction.postings() {

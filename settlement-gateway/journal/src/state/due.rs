@@ -1,6 +1,6 @@
 //! Checkpoint scheduling. An author's checkpoint is due from the first reportable event until one
-//! is signed. The queue is part of the state, so it survives a crash between a decision and its
-//! checkpoint.
+//! is signed. The queue is part of the state, so it survives a crash between settling an entry and
+//! signing its checkpoint.
 
 use crate::state::State;
 use crate::state::event::{Change, Event};
@@ -25,7 +25,8 @@ impl State {
         };
         match change {
             Change::GrantIssued { grant, .. } => Some((grant.author.key, false)),
-            // This frees checkpoint space, which may unblock a throttled author.
+            // The end of a claim period frees space in checkpoints, which may unblock a throttled
+            // author.
             Change::ClaimsEnded { author, .. } => {
                 Some((*author, self.authors.get(author).is_some_and(|it| it.is_held_back())))
             }

@@ -1,9 +1,9 @@
-//! Events: the only thing that is stored, and the only thing that changes the bank's state. Each
-//! carries its transactions, so that an auditor can add up the books from the events alone.
+//! Events: the only data that is stored, and the only way in which the bank's state changes. Each
+//! carries its transactions, so that an auditor can recompute all balances from the events alone.
 //!
 //! The hash chain over the events is the journal hash. It covers an entry's header, which commits
-//! to the sealed body, and not the body itself: a body may be erased after its retention term and
-//! the chain still holds.
+//! to the encrypted body, but not the body itself. A body can therefore be erased after its
+//! retention period without breaking the chain.
 
 use crate::books::account::{CustomerId, Party};
 use crate::books::transaction::Transaction;
@@ -28,8 +28,9 @@ use hundi_ledger::record::grant::Grant;
 /// The newest journal format that this release reads and writes.
 pub const FORMAT: u16 = 6;
 
-/// The first format in which names travel in cards ([`Grant::is_card`]) instead of grants. It adds
-/// no event, and only locks out earlier gateways, which a card would halt.
+/// The first journal format in which display names are signed as separate records
+/// ([`Grant::is_card`]) instead of inside grants. It adds no event, and only locks out older
+/// gateways, which such a record would halt.
 pub const CARDS_FORMAT: u16 = 6;
 
 const CONTEXT: &str = "hundi v1 journal event";
@@ -37,9 +38,9 @@ const CONTEXT: &str = "hundi v1 journal event";
 /// One event in the bank's journal.
 #[derive(Clone, Debug, PartialEq, Eq, BorshSerialize, BorshDeserialize)]
 pub struct Event {
-    /// Its number, from 1, without gaps.
+    /// The event number: consecutive, from 1.
     pub number: u64,
-    /// When it was decided by the bank's clock, Unix seconds.
+    /// The time at which the bank recorded the event, Unix seconds.
     pub at: u64,
     /// The transactions that the event posts.
     pub transactions: Vec<Transaction>,
@@ -52,30 +53,31 @@ pub struct Event {
 pub enum Change {
     /// A certificate of this bank was installed.
     CertificateInstalled {
-        /// The encoded record without item tag.
+        /// The encoded certificate, without the leading type tag.
         record: Vec<u8>,
     },
-    /// A customer was opened.
+    /// A customer account was opened.
     CustomerOpened {
         /// The customer.
         customer: CustomerId,
     },
-    /// Two customers were marked as related parties, so the guarantee does not apply between them.
+    /// Two customers were marked as related parties, so the bank's double-spend guarantee does not
+    /// cover payments between them.
     Linked {
         /// The first customer.
         a: CustomerId,
         /// The second customer.
         b: CustomerId,
     },
-    /// A key was enrolled as an author.
+    /// A device key was enrolled.
     Enrolled {
-        /// The key.
+        /// The device's signing key.
         author: PublicKey,
         /// The device's owner.
         customer: CustomerId,
-        /// Its X25519 key.
+        /// The device's X25519 encryption key.
         sealing: SealingKey,
-        /// Its one currency.
+        /// The only currency in which the device can pay.
         currency: Currency,
     },
     /// A grant was signed and its reserve funded. The verified display name is not kept here.
@@ -84,7 +86,7 @@ pub enum Change {
         grant: Box<Grant>,
         /// The id of the signed record.
         id: Hash,
-        /// Where the reserve came from.
+        /// The source of the funds reserved for the grant.
         source: Source,
     },
     /// An online operation, such as a deposit or transfer. Its only effect is the event's
@@ -92,7 +94,7 @@ pub enum Change {
     Operated,
     /// The bank wrote off a double spender's debt.
     WrittenOff {
-        /// The offender.
+        /// The double spender.
         customer: CustomerId,
         /// The currency.
         currency: Currency,
@@ -102,44 +104,44 @@ pub enum Change {
     /// A double spender's debt was repaid, either directly or by a return posted in the preceding
     /// event.
     Recovered {
-        /// The offender.
+        /// The double spender.
         customer: CustomerId,
         /// The currency.
         currency: Currency,
         /// The amount recovered.
         amount: Amount,
     },
-    /// A header became known from a proof, without its body.
+    /// An entry's header was learnt from a double-spend proof, without its body.
     HeaderReceived {
         /// The header.
         header: SignedHeader,
     },
-    /// An entry with its body was made durable: from now on it is *submitted*.
+    /// An entry and its body were stored. From this event on, the entry counts as submitted.
     EntryReceived {
         /// The header.
         header: SignedHeader,
         /// Hash of the complete bytes as received.
         bytes: Hash,
-        /// The sealed body; empty once it has been erased.
+        /// The encrypted body; empty once it has been erased.
         body: Vec<u8>,
     },
-    /// A payment settled on the fast path. Combines [`Change::EntryReceived`],
+    /// A payment was settled in a single event (the fast path). Combines [`Change::EntryReceived`],
     /// [`Change::EntryOpened`] and [`Change::Decided`].
     Paid {
         /// The entry.
         entry: Hash,
-        /// Its header.
+        /// The entry's signed header.
         header: SignedHeader,
         /// Hash of the complete bytes as received.
         bytes: Hash,
         /// The decrypted content.
         opened: EntryContent,
-        /// The sealed body; empty once it has been erased.
+        /// The encrypted body; empty once it has been erased.
         body: Vec<u8>,
     },
-    /// A receipt came before its entry and waits.
+    /// A receipt arrived before its entry and was buffered.
     ReceiptWaiting {
-        /// The entry that it is about.
+        /// The entry that the receipt refers to.
         entry: Hash,
         /// The encoded receipt.
         record: Vec<u8>,
@@ -156,9 +158,10 @@ pub enum Change {
         id: Hash,
         /// Whether the payee refused the payment.
         refused: bool,
-        /// The latest epoch for which the payee had this bank's full freeze list.
+        /// The latest epoch (heartbeat number) for which the payee had this bank's full freeze
+        /// list.
         freezes_epoch: u32,
-        /// The encoded receipt without item tag; empty if `ReceiptWaiting` already stored it.
+        /// The encoded receipt without its type tag; empty if `ReceiptWaiting` already stored it.
         record: Vec<u8>,
     },
     /// An entry's body was decrypted.
@@ -172,7 +175,8 @@ pub enum Change {
     Contradicted {
         /// The author.
         author: PublicKey,
-        /// The encoded proof without item tag, when it is the first.
+        /// The encoded double-spend proof without its type tag. Set only for the author's first
+        /// conflict.
         proof: Option<Vec<u8>>,
         /// For each affected grant, the new cumulative spending at which the earliest conflict
         /// starts.
@@ -182,14 +186,14 @@ pub enum Change {
     Frozen {
         /// The author.
         author: PublicKey,
-        /// The first epoch whose bulletin covers the freeze.
+        /// The number of the first bank heartbeat (bulletin) that covers the freeze.
         epoch: u32,
         /// The reason for the freeze.
         reason: FreezeReason,
         /// The id of the signed record.
         id: Hash,
     },
-    /// An entry got an outcome, or a new one.
+    /// An entry's outcome was set or changed.
     Decided {
         /// The entry.
         entry: Hash,
@@ -200,63 +204,66 @@ pub enum Change {
     },
     /// A payment's refunded total changed, because a refund was settled or undone.
     Refunded {
-        /// The original.
+        /// The refunded payment.
         original: Hash,
         /// The refund.
         refund: Hash,
-        /// The new total of all its refunds.
+        /// The new total of all the payment's refunds.
         sum: Amount,
     },
-    /// A payee waived a settled payment, but does not yet have the funds to return it.
+    /// A settled payment that its payee refused or forfeited must be returned, but the payee lacks
+    /// the funds.
     ReturnDue {
         /// The entry.
         entry: Hash,
     },
-    /// A refund waits for its original or for a balance.
+    /// A refund is waiting for its original payment or for sufficient funds.
     RefundWaiting {
         /// The refund.
         entry: Hash,
-        /// When it lapses, Unix seconds.
+        /// The time at which the pending refund expires, Unix seconds.
         until: u64,
     },
     /// A device closed a grant, and the unspent reserve was released.
     Closed {
         /// The author.
         author: PublicKey,
-        /// The grant.
+        /// The grant's serial number.
         serial: Serial,
         /// The amount released from the reserve.
         released: Amount,
     },
-    /// A grant's claim deadline passed, or its last pending entry was decided after that.
+    /// A grant's deadline for submitting payments passed, or its last pending entry got an outcome
+    /// after that.
     ClaimsEnded {
         /// The author.
         author: PublicKey,
-        /// The grant.
+        /// The grant's serial number.
         serial: Serial,
         /// The amount released from the reserve.
         released: Amount,
         /// Whether the grant has no pending entries left.
         ended: bool,
     },
-    /// The bank drew the randomness that orders provisional payments of one grant.
+    /// The bank generated the random seed that orders provisional payments to a double spender's
+    /// victims.
     Drawn {
         /// The author.
         author: PublicKey,
-        /// The grant.
+        /// The grant's serial number.
         serial: Serial,
-        /// The randomness.
+        /// The random seed for the shuffle.
         seed: [u8; 32],
     },
-    /// A contested entry was paid provisionally.
+    /// An entry contested after a double spend was paid provisionally.
     PaidProvisionally {
         /// The entry.
         entry: Hash,
         /// The beneficiary.
         party: Party,
-        /// From what was left of the reserve.
+        /// The amount paid from the payer's remaining reserved funds.
         from_reserve: Amount,
-        /// From the guarantee.
+        /// The amount paid from the bank's double-spend guarantee.
         from_guarantee: Amount,
     },
     /// A provisional payment was reversed. A `Decided` event follows.
@@ -266,25 +273,25 @@ pub enum Change {
         /// The refunded payment, if the entry is a refund.
         original: Option<Hash>,
     },
-    /// A review closed.
+    /// The review of a double spend was closed.
     CaseClosed {
-        /// The offender.
+        /// The double-spending device.
         author: PublicKey,
     },
     /// A checkpoint was signed.
     CheckpointSigned {
         /// The author.
         author: PublicKey,
-        /// Its number.
+        /// The checkpoint's number.
         number: u32,
         /// The highest sequence number that relays will forward.
         carry_to: u32,
         /// The id of the signed record.
         id: Hash,
     },
-    /// A bulletin was signed.
+    /// A bulletin (the bank's periodic heartbeat) was signed.
     BulletinSigned {
-        /// Its epoch.
+        /// The bulletin's number.
         epoch: u32,
         /// The id of the signed record.
         id: Hash,
@@ -292,30 +299,34 @@ pub enum Change {
     /// A record signed by this bank is missing from the journal. Signing halts until an operator
     /// resumes it; more such records may be found meanwhile.
     FaultFound {
-        /// The offending item, encoded.
+        /// The missing record, encoded with its type tag.
         item: Vec<u8>,
         /// The record's id. After resuming, this record causes no further halt.
         id: Hash,
     },
     /// An operator resumed signing after a fault.
     Resumed,
-    /// A rebuild adopted a bank-signed record that the journal lacked ([`crate::rebuild`]). Its
-    /// content is binding, and its version number is never reused.
+    /// While rebuilding the journal, the bank adopted a record that it had signed but lost
+    /// ([`crate::rebuild`]). The record's content is binding, and its version number is never
+    /// reused.
     TakenOver {
-        /// The record, as an item.
+        /// The record, encoded with its type tag.
         item: Vec<u8>,
     },
-    /// An outgoing clearing was signed, or re-imported after a rebuild.
+    /// An outgoing clearing (batch of interbank payments) was signed, or re-imported after
+    /// rebuilding the journal.
     ClearingGiven {
-        /// The encoded record without tag.
+        /// The encoded clearing, without the leading type tag.
         record: Vec<u8>,
     },
-    /// Another bank's clearing was imported, and its payees were credited as pending.
+    /// Another bank's clearing (batch of interbank payments) was imported, and its payees were
+    /// credited as pending.
     ClearingTaken {
-        /// The encoded record without tag.
+        /// The encoded clearing, without the leading type tag.
         record: Vec<u8>,
     },
-    /// A clearing was paid for: its payees have their money.
+    /// The debtor bank paid for a clearing (batch of interbank payments), which releases the money
+    /// to its payees.
     ClearingPaid {
         /// The bank that owed.
         bank: BankNumber,
@@ -331,12 +342,12 @@ pub enum Change {
     },
     /// A journal format was activated. This variant and those below belong to format 2.
     FormatRaised {
-        /// The format.
+        /// The format version.
         version: u16,
     },
-    /// A hold was opened and funded, or one of format 1 was converted.
+    /// An escrow hold was opened and funded, or a legacy one (journal format 1) was converted.
     HoldOpened {
-        /// The state after this event.
+        /// The hold's state after this event.
         hold: Box<Hold>,
         /// The initiator.
         actor: Actor,
@@ -347,9 +358,9 @@ pub enum Change {
         pot: EscrowId,
         /// The kind of posting.
         movement: Movement,
-        /// The account that the money first came from; none if there are several.
+        /// The account that originally paid the money in; `None` if there are several.
         payer: Option<CustomerId>,
-        /// The account that it is meant for, if that is known.
+        /// The account that the money is meant for, if known.
         payee: Option<CustomerId>,
         /// The initiator.
         actor: Actor,
@@ -358,7 +369,7 @@ pub enum Change {
     HoldEnded {
         /// The hold.
         pot: EscrowId,
-        /// The reason.
+        /// The reason why the hold ended.
         ending: Ending,
         /// The initiator.
         actor: Actor,
@@ -368,15 +379,15 @@ pub enum Change {
         /// The refund, with its idempotency reference.
         refund: Refund,
     },
-    /// A fact was recorded.
+    /// A piece of security state, such as a key revocation, was recorded.
     Noted {
-        /// The fact.
+        /// The recorded state.
         fact: Fact,
     },
 }
 
 impl Change {
-    /// The hold that it changes.
+    /// Returns the escrow hold that this change affects, if any.
     pub fn pot(&self) -> Option<EscrowId> {
         match self {
             Change::HoldOpened { hold, .. } => Some(hold.terms.pot()),
@@ -385,7 +396,8 @@ impl Change {
         }
     }
 
-    /// See [`crate::past::Topic::Projected`].
+    /// Whether gateways copy this change into their customer database
+    /// ([`crate::past::Topic::Projected`]).
     pub fn is_projected(&self) -> bool {
         matches!(
             self,
@@ -395,12 +407,12 @@ impl Change {
 }
 
 impl Event {
-    /// The bytes to store.
+    /// Serialises the event for storage.
     pub fn encode(&self) -> Vec<u8> {
         codec::encode(self)
     }
 
-    /// Appends the bytes to store.
+    /// Appends the serialised event to `bytes`.
     pub fn encode_to(&self, bytes: &mut Vec<u8>) {
         // Writing to memory does not fail.
         drop(borsh::to_writer(bytes, self));
@@ -418,8 +430,8 @@ impl Event {
         Ok(event)
     }
 
-    /// The event with the entry's body erased, as it may be kept after the retention term. The
-    /// journal hash stays the same, and so does the state once the entry is decided.
+    /// Returns the event with the entry's body erased, for storage after the retention period. The
+    /// journal hash is unaffected, and so is the state once the entry has an outcome.
     pub fn erased(mut self) -> Self {
         if let Change::EntryReceived { body, .. } | Change::Paid { body, .. } = &mut self.change {
             body.clear();
@@ -446,7 +458,7 @@ impl Event {
         self.chain_encoded(&self.encode(), head)
     }
 
-    /// [`Event::chain`], of an event that is encoded already.
+    /// Like [`Event::chain`], but takes the event's existing encoding `bytes`.
     pub(crate) fn chain_encoded(&self, bytes: &[u8], head: &Hash) -> Hash {
         let mut hasher = blake3::Hasher::new_derive_key(CONTEXT);
         hasher.update(&head.0);
@@ -470,7 +482,7 @@ mod tests {
     use hundi_ledger::record::entry::{Header, Kind, Position};
 
     #[test]
-    fn a_body_may_go_and_the_chain_holds() {
+    fn erasing_entry_body_keeps_journal_hash_unchanged() {
         let author = AuthorId { bank: BankNumber(1), key: PublicKey([2; 32]) };
         let header = Header {
             version: VERSION,

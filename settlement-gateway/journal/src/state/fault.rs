@@ -30,16 +30,16 @@ pub struct Fault {
 /// Upper bounds on the record numbers that may have been used since a backup.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, BorshSerialize, BorshDeserialize)]
 pub struct SkippedNumbers {
-    /// Checkpoint numbers, per author.
+    /// The count of checkpoint numbers to skip, per author.
     pub checkpoints: u32,
-    /// Grant serials, per author.
+    /// The count of grant serial numbers to skip, per author.
     pub grants: u16,
-    /// Bulletin epochs.
+    /// The count of heartbeat (bulletin) numbers to skip.
     pub epochs: u32,
 }
 
 impl SkippedNumbers {
-    /// Adds the bounds of two restores with no resume between them.
+    /// Adds the skip counts of two restores from backup with no resume between them.
     fn and(self, other: Self) -> Self {
         Self {
             checkpoints: self.checkpoints.saturating_add(other.checkpoints),
@@ -104,8 +104,8 @@ impl State {
                 // ones lack.
                 self.store_recovered(&record);
                 self.advance(&key, Class::Money);
-                // The recovered checkpoint is current in the mesh. Supersede it now, since the
-                // author may never make another payment to trigger that.
+                // Other nodes treat the recovered checkpoint as current. Supersede it now, since
+                // the author may never make another payment to trigger that.
                 self.invalidate_checkpoint(key, true, at);
             }
             Ok(Item::Bulletin(record)) if record.epoch >= self.epoch => {
@@ -113,7 +113,8 @@ impl State {
                 remember(&mut self.bulletins, record.epoch, record.id());
             }
             Ok(Item::Freeze(record)) => {
-                // Catch up the epoch, so that the next bulletin's digest covers this freeze.
+                // Catch up the heartbeat number (epoch), so that the next heartbeat's digest covers
+                // this freeze.
                 self.epoch = self.epoch.max(record.epoch);
                 if let Some(author) = self.authors.get_mut(&record.author.key).map(Arc::make_mut) {
                     let (epoch, reason, id) = (record.epoch, record.reason, record.id());
@@ -129,8 +130,8 @@ impl State {
         }
     }
 
-    /// Adopts a record during a rebuild. Also skips further numbers, because an offline phone may
-    /// hold a newer record.
+    /// Adopts a lost bank-signed record while rebuilding the journal. Also skips further record
+    /// numbers, because an offline phone may hold a newer record.
     pub(crate) fn adopt_record(&mut self, network: &NetworkId, item: &[u8], at: u64) {
         self.merge_recovered(network, item, at);
         let Ok(item) = Item::decode(network, item) else { return };
@@ -147,7 +148,7 @@ impl State {
 }
 
 impl Author {
-    /// Skips checkpoint numbers and grant serials that lost records may have used.
+    /// Skips checkpoint numbers and grant serial numbers that lost records may have used.
     fn skip_numbers(&mut self, checkpoints: u32, grants: u16) {
         let last = self.grants.keys().next_back().map_or(0, |serial| serial.0);
         let last = last.max(self.serial_above.0);
@@ -159,7 +160,7 @@ impl Author {
         self.checkpoint = self.checkpoint.saturating_add(checkpoints);
     }
 
-    /// Whether `number` is newer than every checkpoint recovered so far.
+    /// Whether checkpoint `number` is newer than every checkpoint recovered so far.
     fn has_not_seen(&self, number: u32) -> bool {
         let in_room = self.unseen_above < number && !self.checkpoints.contains_key(&number);
         self.checkpoint < number || in_room

@@ -1,4 +1,5 @@
-//! The state that format 2 adds: open holds and their indexes. A hold leaves memory when it has ended and is empty.
+//! Open holds (money in escrow) and their indexes, which journal format 2 adds. A hold is evicted
+//! from memory once it has ended and is empty.
 
 use crate::bank::Bank;
 use crate::books::account::CustomerId;
@@ -13,9 +14,9 @@ use borsh::{BorshDeserialize, BorshSerialize};
 
 #[derive(Clone, Debug, Default, PartialEq, Eq, BorshSerialize, BorshDeserialize)]
 pub(crate) struct Holds {
-    /// Number of the event that activated format 2.
+    /// The number of the event that activated journal format 2.
     pub(crate) since: Option<u64>,
-    /// The active format, or 0 before any activation. Stored in the snapshot's prefix.
+    /// The active journal format, or 0 before any activation. Stored in the snapshot's prefix.
     #[borsh(skip)]
     pub(crate) format: u16,
     last_projected: u64,
@@ -55,7 +56,7 @@ impl State {
         Ok(())
     }
 
-    /// Applies a hold event, a refund or a fact.
+    /// Applies an event of journal format 2: a hold change, a refund or recorded security state.
     pub(super) fn apply_record(&mut self, event: &Event) -> Result<(), ApplyError> {
         self.holds.since.ok_or(ApplyError::Unknown)?;
         if event.change.is_projected() {
@@ -73,7 +74,7 @@ impl State {
         Ok(())
     }
 
-    /// Whether a change moves money out of a format 1 hold that has no terms.
+    /// Whether a change moves money out of a legacy hold (journal format 1) whose terms are lost.
     pub(crate) fn voids_frozen(&self, change: &Change) -> bool {
         matches!(change, Change::HoldMoved { pot, movement: crate::hold::Movement::Release, .. } if self.customers.contains_key(&pot.account()))
     }
@@ -94,7 +95,8 @@ impl State {
         }
     }
 
-    /// Format 1 opened each escrow account as a customer.
+    /// Lists the escrow accounts of legacy holds, which journal format 1 opened as customer
+    /// accounts.
     fn format1_pots(&self) -> impl Iterator<Item = EscrowId> + '_ {
         self.customers
             .range(EscrowId::MIN.account()..)
@@ -108,17 +110,18 @@ impl Bank {
         self.state.holds.format.max(1)
     }
 
-    /// Number of the event that activated format 2.
+    /// Returns the number of the event that activated journal format 2.
     pub fn format_since(&self) -> Option<u64> {
         self.state.holds.since
     }
 
-    /// Number of the newest event about [`crate::past::Topic::Projected`]; 0 if there is none.
+    /// Returns the number of the newest event that gateways copy into their customer database
+    /// ([`crate::past::Topic::Projected`]), or 0.
     pub fn last_projected(&self) -> u64 {
         self.state.holds.last_projected
     }
 
-    /// The open holds. [`crate::hold::History`] reads the others.
+    /// Returns the open escrow holds. Use [`crate::hold::History`] to read ended or legacy ones.
     pub fn open_holds(&self) -> &BTreeMap<EscrowId, Hold> {
         &self.state.holds.open
     }
@@ -130,13 +133,13 @@ impl Bank {
         pots.filter_map(|(_, pot)| self.open_holds().get(pot))
     }
 
-    /// Whether a tick would end a hold when the clock says `now`.
+    /// Whether a tick at clock time `now` (Unix seconds) would end an escrow hold.
     pub fn has_due_holds(&self, now: u64) -> bool {
         self.fault().is_none()
             && self.state.holds.due.first().is_some_and(|(at, _)| *at <= self.hold_time(now))
     }
 
-    /// The funded holds of format 1 whose terms are not in the journal.
+    /// Lists the funded legacy holds (journal format 1) whose terms are not in the journal.
     pub fn unconverted_holds(&self) -> impl Iterator<Item = EscrowId> + '_ {
         self.state
             .format1_pots()

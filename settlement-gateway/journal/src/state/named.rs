@@ -9,8 +9,8 @@ use hundi_ledger::limits::{CARRY_WINDOW, LIVE_SERIALS_MAX, NAMES_MAX};
 use hundi_ledger::record::checkpoint::{LiveGrant, Name, tags};
 
 impl Author {
-    /// The totals of live grants. A grant that the device has ended is reported as fully spent, so
-    /// that payees accept nothing more under it.
+    /// Returns the spending totals of active grants, for a checkpoint. A grant that the device has
+    /// ended is reported as fully spent, so that payees accept nothing more under it.
     pub(crate) fn live(&self) -> Vec<LiveGrant> {
         let alive = self.grants.values().filter(|grant| !grant.ended);
         let mut alive: Vec<(u32, LiveGrant)> = alive
@@ -24,7 +24,8 @@ impl Author {
                 (if has_ended { it.grant.expiry } else { u32::MAX }, live)
             })
             .collect();
-        // All spendable grants fit, so this drops only those that can no longer be spent.
+        // All spendable grants fit in a checkpoint, so this drops only those that can no longer be
+        // spent.
         if alive.len() > LIVE_SERIALS_MAX {
             alive.sort_by_key(|(in_force_until, _)| Reverse(*in_force_until));
             alive.truncate(LIVE_SERIALS_MAX);
@@ -33,8 +34,8 @@ impl Author {
         alive.into_iter().map(|(_, live)| live).collect()
     }
 
-    /// The outcomes to list in a checkpoint, highest priority first: those decided out of order,
-    /// then recent ones, then older payments and rejections whose grant has not ended.
+    /// Returns the outcomes to list in a checkpoint, highest priority first: those beyond a gap in
+    /// the log, then recent ones, then older payments and rejections whose grant has not ended.
     fn named(&self) -> impl Iterator<Item = (&(u32, Hash), &ListedOutcome)> {
         let at = |sequence| (sequence, Hash([0; 32]));
         let (recent, undecided) = (at(self.recent_from()), at(self.undecided_from()));
@@ -61,13 +62,15 @@ impl Author {
         }
     }
 
-    /// Whether a restore may have lost decided entries of a grant that has not ended.
+    /// Whether a restore from backup may have lost settled or rejected entries of a grant that has
+    /// not ended.
     pub(crate) fn lacks_entries(&self) -> bool {
         let mut grants = self.grants.values().filter(|it| it.grant.serial != Serial::ENROLMENT);
         grants.any(|it| !it.ended && it.grant.first_sequence < self.told_until)
     }
 
-    /// Whether an honest author has less than a full relay window left.
+    /// Whether an honest author is throttled: relays will carry fewer than `CARRY_WINDOW` of its
+    /// unsettled entries.
     pub(crate) fn is_held_back(&self) -> bool {
         let window = self.undecided_from().saturating_add(CARRY_WINDOW - 1);
         self.proof.is_none() && self.carry_to < window
@@ -97,7 +100,8 @@ impl Author {
     }
 }
 
-/// Whether a checkpoint with `names` outcomes lacks room for another relay window of entries.
+/// Whether a checkpoint with `names` outcomes lacks room for `CARRY_WINDOW` more, the most
+/// unsettled entries that relays carry.
 pub(crate) fn is_crowded(names: usize) -> bool {
     names + CARRY_WINDOW as usize > NAMES_MAX
 }

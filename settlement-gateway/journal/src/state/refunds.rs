@@ -14,7 +14,7 @@ pub enum Refunds {
     None,
     /// One refund. Its amount is zero if it was refused.
     One((Hash, Amount)),
-    /// Several, oldest first.
+    /// Several partial refunds, oldest first.
     Parts(Vec<(Hash, Amount)>),
 }
 
@@ -87,7 +87,7 @@ mod tests {
     }
 
     #[test]
-    fn parts_follow_from_what_went_back_in_all() {
+    fn partial_refund_amounts_are_derived_from_running_total() {
         let mut refunds = Refunds::default();
         refunds.set_total(refund(1), amount(5));
         refunds.set_total(refund(2), amount(12));
@@ -108,7 +108,7 @@ mod tests {
 
     /// Snapshots stay compatible with older releases as long as no payment has two refunds.
     #[test]
-    fn one_refund_or_none_is_encoded_as_an_option() {
+    fn zero_or_one_refund_is_encoded_as_option() {
         for known in [None, Some((refund(1), amount(5))), Some((refund(1), Amount::ZERO))] {
             let refunds = known.map_or(Refunds::None, Refunds::One);
             assert_eq!(borsh::to_vec(&refunds).unwrap(), borsh::to_vec(&known).unwrap());

@@ -8,8 +8,8 @@ use alloc::sync::Arc;
 use hundi_ledger::id::Hash;
 
 impl State {
-    /// Adds payments into suspense to the payer's pending set, and removes returned or expired
-    /// ones.
+    /// Tracks each payer's payments to unenrolled payees: adds new ones, and removes returned or
+    /// expired ones.
     pub(crate) fn note_suspended(&mut self, event: &Event) {
         if let Change::ClaimsEnded { author, serial, ended: true, .. } = &event.change {
             let entries = &self.entries;

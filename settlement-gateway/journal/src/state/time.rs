@@ -1,30 +1,32 @@
 //! Bank time: the jump-resistant clock that expires claims and refunds and is published to phones.
 //! It follows the system clock, but a forward jump advances it by only a few hours, giving
-//! operators time to react. It is derived from bulletin events, so all gateways agree on it.
+//! operators time to react. It is derived from the journal's heartbeat (bulletin) events, so all
+//! gateways agree on it.
 
 use borsh::{BorshDeserialize, BorshSerialize};
 
-/// The speed, relative to the clock, at which lagging bank time catches up.
+/// How many times faster than the system clock the bank's time runs while it is catching up.
 const CATCH_UP_FACTOR: u64 = 3;
-/// Maximum seconds counted between two bulletins: far above their normal interval, and far below a
-/// payee's claim period.
+/// Maximum clock seconds counted between two heartbeats (bulletins): far above their normal
+/// interval, and far below the time that payees have to submit payments.
 const COUNTED_SECONDS_MAX: u64 = 3_600;
 /// After an outage longer than this, payees get [`REST_SECONDS`] to submit overdue payments.
 const STOP_SECONDS: u64 = 72 * 3_600;
-/// Seconds for which bank time pauses after a long outage.
+/// Seconds for which the bank's deadline clock pauses after a long outage.
 const REST_SECONDS: u64 = 24 * 3_600;
 
-/// Bank time when the last bulletin was signed.
+/// The state of the bank's jump-resistant clock as of the last heartbeat (bulletin).
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, BorshSerialize, BorshDeserialize)]
 pub(crate) struct BankTime {
-    /// Unix seconds; 0 before the first bulletin.
+    /// The bank's time at its last heartbeat, Unix seconds; 0 before the first.
     time: u64,
-    /// The clock reading at the last bulletin, or the end of the current pause, Unix seconds.
+    /// The system clock at the last heartbeat, or the end of the current pause, Unix seconds.
     since: u64,
 }
 
 impl BankTime {
-    /// Bank time when the clock says `now`.
+    /// Converts the system clock reading `now` to the bank's jump-resistant time, both in Unix
+    /// seconds.
     pub(crate) fn at(self, now: u64) -> u64 {
         if self.time == 0 {
             return now;
@@ -33,7 +35,7 @@ impl BankTime {
         self.time.saturating_add(CATCH_UP_FACTOR * counted).min(now).max(self.time)
     }
 
-    /// Returns the state after a bulletin signed at clock time `now`.
+    /// Returns the clock state after a heartbeat (bulletin) signed at system time `now`.
     pub(crate) fn after_bulletin(self, now: u64) -> Self {
         let stopped = self.time != 0 && now > self.since.saturating_add(STOP_SECONDS);
         let since = if stopped { now.saturating_add(REST_SECONDS) } else { now.max(self.since) };
@@ -47,7 +49,7 @@ mod tests {
 
     const DAY: u64 = 86_400;
 
-    /// A bulletin every minute from `from` to `to`.
+    /// Simulates one heartbeat per minute from `from` to `to`.
     fn run(mut time: BankTime, from: u64, to: u64) -> BankTime {
         for now in (from..=to).step_by(60) {
             time = time.after_bulletin(now);
@@ -56,13 +58,13 @@ mod tests {
     }
 
     #[test]
-    fn it_is_what_a_steady_clock_says() {
+    fn bank_time_equals_steady_system_clock() {
         let time = run(BankTime::default(), DAY, 2 * DAY);
         assert_eq!((time.at(2 * DAY), time.at(2 * DAY + 59)), (2 * DAY, 2 * DAY + 59));
     }
 
     #[test]
-    fn a_clock_that_jumps_ahead_carries_it_on_by_hours() {
+    fn clock_jump_of_days_advances_bank_time_only_hours() {
         let time = run(BankTime::default(), DAY, 2 * DAY);
         let wrong = run(time, 5 * DAY, 5 * DAY + 600);
         assert!(wrong.at(5 * DAY + 600) <= 2 * DAY + 3 * 3_600 + 33 * 60);
@@ -72,7 +74,7 @@ mod tests {
     }
 
     #[test]
-    fn after_a_night_it_catches_up_within_hours() {
+    fn bank_time_catches_up_within_hours_after_overnight_outage() {
         let time = run(BankTime::default(), DAY, 2 * DAY);
         let morning = 2 * DAY + 36_000;
         assert!(run(time, morning, morning + 60).at(morning + 60) < 2 * DAY + 4 * 3_600);
@@ -81,7 +83,7 @@ mod tests {
     }
 
     #[test]
-    fn after_a_long_stop_it_stands_still_for_a_day() {
+    fn bank_time_pauses_one_day_after_long_outage() {
         let time = run(BankTime::default(), DAY, 2 * DAY);
         let back = 12 * DAY;
         let next_day = run(time, back, back + DAY);

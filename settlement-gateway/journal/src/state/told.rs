@@ -13,8 +13,8 @@ use hundi_ledger::money::Amount;
 use hundi_ledger::record::checkpoint::{Checkpoint, Frontier, Outcome};
 use hundi_ledger::record::proof::Claim;
 
-/// Maximum recovered checkpoints per author. The mesh has the newest; offline phones may have older
-/// ones.
+/// Maximum recovered checkpoints stored per author. Online nodes have the newest; offline phones
+/// may have older ones.
 const RECORDS_PER_AUTHOR_MAX: usize = 4;
 
 /// Recovered checkpoints of authors whose entries are missing from the journal, newest first.
@@ -30,12 +30,13 @@ pub(crate) enum RecoveredStatus {
     Outcome(Outcome),
     /// The entry is too old to be listed. It was settled if it is hash-linked to the checkpoint.
     IfLinked,
-    /// Not covered: its sequence number belonged to another entry, or was still undecided.
+    /// No checkpoint covers the entry: its sequence number belonged to another entry, or had no
+    /// outcome yet.
     Nothing,
 }
 
 impl RecoveredStatus {
-    /// Whether money may be set aside for it.
+    /// Whether funds may be earmarked for an entry with this status.
     fn is_paid(self) -> bool {
         use Outcome::{Contested, Returned, Settled};
         match self {
@@ -45,7 +46,7 @@ impl RecoveredStatus {
         }
     }
 
-    /// Whether its payee was credited.
+    /// Whether the entry's payee was credited before the journal was restored.
     pub(crate) fn is_settled(self) -> bool {
         self != RecoveredStatus::Outcome(Outcome::Contested) && self.is_paid()
     }

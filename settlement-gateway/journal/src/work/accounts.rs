@@ -9,7 +9,7 @@ use hundi_ledger::id::{AuthorId, PublicKey, Serial};
 use hundi_ledger::money::Amount;
 
 impl Work<'_> {
-    /// The account that is credited when `payee` is paid for good.
+    /// Returns the account to credit when a payment to `payee` is final.
     pub(crate) fn account_of(&self, payee: &AuthorId) -> Account {
         match self.state().party(payee) {
             Party::Customer(customer) => Account::Customer(customer),
@@ -27,8 +27,8 @@ impl Work<'_> {
         paid_from.unwrap_or_else(|| self.account_of(&opened.payee()))
     }
 
-    /// The payer's account that funded an entry and receives any return. For a credit grant it is
-    /// the loan account.
+    /// Returns the payer's account that funded an entry, and that a reversal credits. For a
+    /// credit-funded grant it is the loan account.
     pub(crate) fn paid_from(&self, entry: &EntryState) -> Option<Account> {
         let header = &entry.header.header;
         let author = self.state().authors.get(&header.author.key)?;

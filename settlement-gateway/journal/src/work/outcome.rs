@@ -46,8 +46,8 @@ impl Work<'_> {
     }
 
     pub(crate) fn notify_outcome(&mut self, id: Hash, notification: Notification) {
-        // Queue dependent refunds and returns for retry. A fast-path payment is not in memory, but
-        // has no refunds yet either.
+        // Queue dependent refunds and returns for retry. A payment settled in a single event is not
+        // in memory, but has no refunds yet either.
         let held = self.state().entries.get(&id);
         let is_refund =
             |held: &EntryState| matches!(held.opened, Some(EntryContent::Refund { .. }));

@@ -12,7 +12,8 @@ use hundi_ledger::record::checkpoint::Outcome;
 use hundi_ledger::record::entry::Header;
 
 impl Work<'_> {
-    /// Pays an entry from its grant's reserve, by the loss rule where it applies.
+    /// Pays an entry from its grant's reserve. If the reserve does not cover it, marks it as
+    /// contested or rejects it.
     pub(crate) fn pay_from_reserve(&mut self, id: Hash, header: &Header, opened: EntryContent) {
         if self.is_covered(&id, header, &opened.payee()) {
             self.settle(id, header, opened);
@@ -55,7 +56,8 @@ impl Work<'_> {
         Transaction::new(Key::Settle(id), author.currency, postings).into_iter().collect()
     }
 
-    /// Marks an uncovered entry as contested (step 2 of the loss rule).
+    /// Marks an entry that a double spender's reserve cannot cover as contested (step 2 of the loss
+    /// rule in `docs/protocol/protocol.md`).
     pub(crate) fn contest(&mut self, id: Hash) {
         let outcome = Outcome::Contested;
         self.record(Change::Decided { entry: id, outcome, paid: Amount::ZERO }, Vec::new());

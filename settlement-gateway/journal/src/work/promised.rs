@@ -19,13 +19,14 @@ impl Work<'_> {
         told.of(&header.author.key, header.sequence(), id)
     }
 
-    /// Whether the entry appears in an outgoing clearing but is missing from the journal.
+    /// Whether the entry was reported to another bank in a clearing batch but is missing from the
+    /// journal.
     pub(crate) fn is_cleared(&self, id: &Hash) -> bool {
         self.state().correspondents.values().any(|other| other.lacking.contains(id))
     }
 
-    /// Whether the entry was settled in a lost part of the journal. If so, the claim deadline does
-    /// not apply, and a payee's refusal takes effect only after it is settled again.
+    /// Whether the entry was settled in a lost part of the journal. If so, the submission deadline
+    /// does not apply, and a payee's refusal takes effect only after the entry is settled again.
     pub(crate) fn was_settled(&self, id: &Hash, header: &Header) -> bool {
         self.recovered_status(id, header).is_settled() || self.is_cleared(id)
     }
@@ -40,7 +41,7 @@ impl Work<'_> {
         left.min(self.reserve(&header.author.key, grant))
     }
 
-    /// Whether contradicting headers are known under this grant.
+    /// Whether a double spend is known under this grant.
     fn is_contested(&self, key: &PublicKey, serial: Serial) -> bool {
         self.state().cases.get(key).is_some_and(|case| case.lowest.contains_key(&serial))
     }
@@ -59,8 +60,8 @@ impl Work<'_> {
             && state.grant(key, serial).is_some_and(GrantState::is_shared)
     }
 
-    /// Whether a review retains the reserve past the claim deadline: the grant was still claimable
-    /// when the case opened, or has a conflict itself.
+    /// Whether a double-spend review retains the grant's reserve past the claim deadline: the grant
+    /// was still claimable when the case opened, or has a conflict itself.
     pub(crate) fn is_kept_for_review(&self, key: &PublicKey, serial: Serial) -> bool {
         let state = self.state();
         let until = state.grant(key, serial).map(|grant| u64::from(grant.grant.claim_until));
@@ -68,7 +69,8 @@ impl Work<'_> {
         self.is_under_review(key, serial) && (until > opened || self.is_contested(key, serial))
     }
 
-    /// Whether an uncovered payment should wait as contested instead of being rejected.
+    /// Whether a payment that the reserve cannot cover should wait as contested instead of being
+    /// rejected.
     pub(crate) fn may_be_covered_later(&self, key: &PublicKey, serial: Serial) -> bool {
         let Some(grant) = self.state().grant(key, serial) else { return false };
         let waits = grant.grant.is_bearer() && !grant.ended && self.is_contested(key, serial);
@@ -96,12 +98,13 @@ impl Work<'_> {
         let Some(grant) = state.grant(key, serial) else { return Amount::ZERO };
         let reserve = self.free(key, grant);
         let lowest = state.cases.get(key).and_then(|case| case.lowest.get(&serial));
-        // Bearer grants set nothing aside: the first payment recorded wins.
+        // Bearer grants (whose key several people may hold) set nothing aside: the first payment
+        // recorded wins.
         let Some(lowest) = lowest.filter(|_| !grant.grant.is_bearer()) else { return reserve };
         let below = self.entries_under(key, serial).into_iter().filter_map(|id| {
             let entry = state.entries.get(&id)?;
             let done = match entry.standing {
-                // The payee waived it, so it needs no funds.
+                // The payee refused or forfeited the payment, so it needs no funds.
                 EntryStatus::Decided(
                     Outcome::Returned | Outcome::RejectedRefused | Outcome::RejectedFrozen,
                 ) => entry.header.header.amount,

@@ -52,7 +52,7 @@ impl Work<'_> {
     }
 
     /// Decrypts a recorded entry with the bank's derived key. Returns `None` if the bank lacks the
-    /// grant's sealing key.
+    /// encryption key named in the grant.
     pub(crate) fn open_derived(
         &mut self,
         id: &Hash,

@@ -35,7 +35,8 @@ impl Work<'_> {
         self.bank.past.record(&self.bank.network.id(), id).is_some()
     }
 
-    /// Whether this transaction was posted before. Fails if its reference was used for another one.
+    /// Whether this transaction was posted before. Fails if its idempotency reference was used for
+    /// a different one.
     pub(crate) fn is_duplicate(&self, transaction: &Transaction) -> Result<bool, OperateError> {
         let Key::Operation(reference) = transaction.key() else {
             return Err(OperateError::Reference);

@@ -1,4 +1,4 @@
-//! Blocked keys and waived payments.
+//! Checks for blocked keys, and for payments that their payees refused or forfeited.
 
 use crate::work::Work;
 use hundi_ledger::id::{AuthorId, Hash};
@@ -6,8 +6,9 @@ use hundi_ledger::record::checkpoint::Outcome;
 use hundi_ledger::record::freeze::FreezeReason;
 
 impl Work<'_> {
-    /// Whether the key was reported lost or blocked by the bank, so that its refusals and balance
-    /// refunds are ignored. A double spender still controls its key and may return money.
+    /// Whether the key was reported lost or blocked by the bank, so that it can neither refuse
+    /// payments nor refund from the online balance. A double spender does not count: it still
+    /// controls its key and may return money.
     pub(crate) fn is_blocked(&self, author: &AuthorId) -> bool {
         let state = self.state();
         let own = (author.bank == state.bank).then(|| state.authors.get(&author.key)).flatten();

@@ -10,7 +10,7 @@ use hundi_ledger::record::item::Item;
 use hundi_ledger::record::network::{Definition, Network};
 use hundi_ledger::record::receipt::PayeeVerdict::{Accepted, RefusedDeclined};
 
-/// One payer with 100 under grant 1 and one payee.
+/// Sets up a payer with a grant of 100, and one payee.
 fn market() -> (World, Wallet, Log, Wallet) {
     let mut world = World::new();
     let (payer, log) = world.payer(1, 100);
@@ -19,7 +19,7 @@ fn market() -> (World, Wallet, Log, Wallet) {
 }
 
 #[test]
-fn forged_truncated_swapped_or_missing_body_burns_nothing() {
+fn tampered_copies_are_rejected_without_affecting_genuine_entry() {
     let (mut world, payer, mut log, payee) = market();
     let good = log.pay(&payer, &payee, 10);
     let events = world.events.len();
@@ -46,7 +46,7 @@ fn forged_truncated_swapped_or_missing_body_burns_nothing() {
 }
 
 #[test]
-fn one_bad_item_never_spoils_its_batch() {
+fn forged_item_does_not_fail_rest_of_batch() {
     let (mut world, payer, mut log, payee) = market();
     let made: Vec<Made> = (0..5).map(|_| log.pay(&payer, &payee, 10)).collect();
     let mut forged = made[2].item.clone();
@@ -62,7 +62,7 @@ fn one_bad_item_never_spoils_its_batch() {
 }
 
 #[test]
-fn replay_on_another_network_bank_or_kind_is_nothing_here() {
+fn entry_replayed_with_other_network_bank_or_kind_fails() {
     let (mut world, payer, mut log, payee) = market();
     let elsewhere = {
         let definition = Definition { epoch_seconds: 61, ..network().definition().clone() };
@@ -88,7 +88,7 @@ fn replay_on_another_network_bank_or_kind_is_nothing_here() {
 }
 
 #[test]
-fn retry_and_second_signature_get_the_recorded_answer() {
+fn resubmitted_or_resigned_entry_returns_recorded_outcome() {
     let (mut world, payer, mut log, payee) = market();
     let made = log.pay(&payer, &payee, 10);
     assert_eq!(outcome_of(&world.submit_one(&made.item)), Some((Outcome::Settled, false, false)));
@@ -110,13 +110,13 @@ fn retry_and_second_signature_get_the_recorded_answer() {
     world.check();
 }
 
-/// A second valid Ed25519 signature of `id`: with a nonce of the signer's own choice.
+/// Returns a second valid Ed25519 signature of `id`, made with a non-deterministic nonce.
 fn resign(wallet: &Wallet, id: Hash) -> Signature {
     crate::signed::with_nonce(&wallet.secret.to_seed(), &id.0)
 }
 
 #[test]
-fn intervals_that_repeat_overlap_skip_or_exceed() {
+fn overspending_is_rejected_and_reused_range_proves_double_spend() {
     let (mut world, payer, log, payee) = market();
     let mut honest = log.clone();
     let made: Vec<Made> = (0..3).map(|_| honest.pay(&payer, &payee, 10)).collect();
@@ -139,7 +139,7 @@ fn intervals_that_repeat_overlap_skip_or_exceed() {
 
 /// Three invalid successors: a gap in the spending total, an overlap, and a wrong previous hash.
 #[test]
-fn a_neighbour_skips_overlaps_or_follows_another() {
+fn inconsistent_next_entry_is_detected_as_double_spend() {
     for (total, previous) in [(15, None), (5, None), (10, Some(Hash([5; 32])))] {
         for later_first in [false, true] {
             let (mut world, payer, mut log, payee) = market();
@@ -159,7 +159,7 @@ fn a_neighbour_skips_overlaps_or_follows_another() {
 }
 
 #[test]
-fn a_gap_that_nobody_fills_delays_nobody() {
+fn missing_entry_does_not_delay_later_payments() {
     let (mut world, payer, mut log, payee) = market();
     let first = log.pay(&payer, &payee, 10);
     let hidden = log.pay(&payer, &payee, 10);
@@ -179,7 +179,7 @@ fn a_gap_that_nobody_fills_delays_nobody() {
 }
 
 #[test]
-fn overlap_across_a_gap_is_a_contradiction_in_either_order() {
+fn overlapping_spending_across_log_gap_is_double_spend() {
     for later_first in [false, true] {
         let (mut world, payer, log, payee) = market();
         let mut near = log.clone();
@@ -198,14 +198,14 @@ fn overlap_across_a_gap_is_a_contradiction_in_either_order() {
 }
 
 #[test]
-fn a_neighbour_that_does_not_fit_with_the_middle_withheld() {
+fn link_to_withheld_conflicting_entry_proves_double_spend() {
     let (mut world, payer, log, payee) = market();
     let mut one = log.clone();
     let first = one.pay(&payer, &payee, 10);
     let mut other = log.clone();
     other.pay(&payer, &payee, 12);
     let second = other.pay(&payer, &payee, 10);
-    // The second entry links to a withheld sibling of the first.
+    // The second entry links to a withheld entry that conflicts with the first.
     assert!(settled(&world.submit_one(&first.item)));
     let verdict = world.submit_one(&second.item);
     let Verdict::Decided { proof: Some(proof), .. } = verdict else { panic!("{verdict:?}") };
@@ -218,7 +218,7 @@ fn a_neighbour_that_does_not_fit_with_the_middle_withheld() {
 }
 
 #[test]
-fn nothing_follows_a_close() {
+fn payment_after_closing_grant_is_double_spend() {
     let (mut world, payer, mut log, payee) = market();
     let paid = log.pay(&payer, &payee, 10);
     let close = log.close(&payer);
@@ -236,7 +236,7 @@ fn nothing_follows_a_close() {
 }
 
 #[test]
-fn a_serial_never_goes_back() {
+fn reverting_to_older_grant_is_double_spend() {
     let (mut world, payer, mut log, payee) = market();
     world.fund(customer(1), 50);
     let second = world.grant(&payer, 50, 0);
@@ -255,7 +255,7 @@ fn a_serial_never_goes_back() {
 }
 
 #[test]
-fn document_and_payment_with_one_number_do_not_contradict() {
+fn document_and_payment_may_share_sequence_number() {
     let (mut world, payer, mut log, payee) = market();
     let document = log.clone().write(&payer, Kind::DOCUMENT, 0, None, None, None);
     let paid = log.pay(&payer, &payee, 10);
@@ -266,7 +266,7 @@ fn document_and_payment_with_one_number_do_not_contradict() {
 }
 
 #[test]
-fn one_key_at_two_banks_is_two_authors() {
+fn same_key_at_two_banks_has_independent_logs() {
     let (mut world, payer, mut log, payee) = market();
     let twin = Wallet::new(OTHER, payer.customer, 1);
     assert_eq!(twin.author.key, payer.author.key);
@@ -280,7 +280,7 @@ fn one_key_at_two_banks_is_two_authors() {
 }
 
 #[test]
-fn keys_that_could_misbehave_are_refused() {
+fn enrolment_rejects_invalid_and_small_order_keys() {
     let mut world = World::new();
     world.handle(Input::OpenCustomer { customer: customer(1) }).unwrap();
     let mut identity = [0; 32];
@@ -316,7 +316,7 @@ fn keys_that_could_misbehave_are_refused() {
 }
 
 #[test]
-fn a_wrong_key_is_settled_by_disclosure_in_either_order() {
+fn undecryptable_payment_settles_once_receipt_supplies_key() {
     for receipt_first in [false, true] {
         let (mut world, payer, mut log, payee) = market();
         let stranger = world.enrol(customer(3), 3);
@@ -336,7 +336,8 @@ fn a_wrong_key_is_settled_by_disclosure_in_either_order() {
             assert_eq!(verdict, wants);
             let verdict = world.submit_one(&pretended);
             assert_eq!(verdict, Verdict::Rejected(RejectReason::NotPayee), "who is not paid");
-            // Past the claim deadline, but within the key-disclosure period.
+            // Past the deadline for submitting payments, but within the grace period for their
+            // decryption keys.
             world.tick_at(CLAIM_UNTIL + DAY);
             assert!(matches!(world.submit_one(&disclosure), Verdict::Taken { .. }));
         }
@@ -347,7 +348,7 @@ fn a_wrong_key_is_settled_by_disclosure_in_either_order() {
 }
 
 #[test]
-fn what_nobody_opens_is_rejected_after_the_time_of_disclosure() {
+fn undecryptable_payment_is_rejected_after_grace_period() {
     let (mut world, payer, mut log, payee) = market();
     let made = log.pay_unopenable(&payer, &payee, 10);
     world.submit_one(&made.item);
@@ -362,7 +363,7 @@ fn what_nobody_opens_is_rejected_after_the_time_of_disclosure() {
 }
 
 #[test]
-fn a_signed_refusal_wins_in_either_order_and_returns_once() {
+fn payee_refusal_overrides_acceptance_in_any_order() {
     for order in [[0, 1, 2], [0, 2, 1], [1, 0, 2], [1, 2, 0], [2, 0, 1], [2, 1, 0]] {
         let (mut world, payer, mut log, payee) = market();
         let made = log.pay(&payer, &payee, 10);
@@ -389,7 +390,7 @@ fn a_signed_refusal_wins_in_either_order_and_returns_once() {
 }
 
 #[test]
-fn a_return_waits_for_the_payees_balance() {
+fn refused_payment_is_returned_once_payee_has_funds() {
     let (mut world, payer, mut log, payee) = market();
     let made = log.pay(&payer, &payee, 10);
     world.submit_one(&made.item);
@@ -406,7 +407,7 @@ fn a_return_waits_for_the_payees_balance() {
 }
 
 #[test]
-fn late_is_final_and_early_is_not_the_payers_clock() {
+fn submission_deadline_uses_bank_clock_and_rejection_is_final() {
     let (mut world, payer, mut log, payee) = market();
     let in_time = log.pay(&payer, &payee, 10);
     let late = log.pay(&payer, &payee, 10);
@@ -424,7 +425,7 @@ fn late_is_final_and_early_is_not_the_payers_clock() {
 }
 
 #[test]
-fn unknown_author_grant_and_entry_are_not_verdicts() {
+fn item_with_unknown_author_grant_or_entry_is_deferred() {
     let (mut world, payer, log, payee) = market();
     let stranger = Wallet::new(BANK, customer(8), 8);
     let made = Log::new(1).pay(&stranger, &payee, 10);
@@ -442,7 +443,7 @@ fn unknown_author_grant_and_entry_are_not_verdicts() {
 }
 
 #[test]
-fn kinds_this_bank_does_not_know() {
+fn unknown_entry_kind_is_rejected_only_if_it_spends() {
     let (mut world, payer, mut log, _) = market();
     let spends = log.write(&payer, Kind(40), 10, None, None, None);
     let speaks = log.write(&payer, Kind(41), 0, None, None, None);
@@ -453,8 +454,9 @@ fn kinds_this_bank_does_not_know() {
 }
 
 #[test]
-fn a_frozen_payers_payment_settles_unless_the_payee_knew() {
-    // Receipts of a batch come first; one by one, the payment is posted before its receipt comes.
+fn frozen_payers_payment_settles_unless_payee_knew_of_freeze() {
+    // In one batch, receipts are processed first. Submitted singly, the payment is posted before
+    // its receipt arrives.
     for (at_once, outcome) in [(4, Outcome::RejectedFrozen), (1, Outcome::Returned)] {
         let (mut world, payer, mut log, payee) = market();
         let unaware = log.pay(&payer, &payee, 10);
@@ -477,7 +479,7 @@ fn a_frozen_payers_payment_settles_unless_the_payee_knew() {
 }
 
 #[test]
-fn first_durable_wins_on_a_bearer_grant() {
+fn double_spent_bearer_grant_pays_first_recorded_payment() {
     let mut world = World::new();
     let voucher = world.enrol(customer(1), 1);
     let (a, b) = (world.enrol(customer(2), 2), world.enrol(customer(3), 3));
@@ -504,7 +506,7 @@ fn first_durable_wins_on_a_bearer_grant() {
 }
 
 #[test]
-fn a_proof_from_elsewhere_freezes_before_any_entry_arrives() {
+fn double_spend_proof_freezes_payer_before_entries_arrive() {
     let (mut world, payer, log, payee) = market();
     let other = world.enrol(customer(3), 3);
     let mut one = log.clone();

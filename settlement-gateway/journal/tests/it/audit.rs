@@ -7,8 +7,8 @@ use hundi_journal::event::{Change, Event};
 use hundi_journal::transaction::{Key, Transaction};
 use hundi_ledger::id::Hash;
 
-/// Two payments to a shop, of 30 and of 20, the first of them refunded with 10; and another refund of the
-/// first, above what is left of it.
+/// Test fixture: payments of 30 and 20 to a shop, a refund of 10 on the first, and a further refund
+/// that exceeds the remainder.
 struct Market {
     world: World,
     paid: [Made; 2],
@@ -66,7 +66,7 @@ fn found(events: &[Event]) -> Vec<Finding> {
 }
 
 #[test]
-fn no_more_goes_back_than_was_paid() {
+fn auditor_reports_return_exceeding_original_payment() {
     let market = Market::new();
     let next = market.next();
     let [first, second] = [0, 1].map(|at| market.paid[at].id);
@@ -84,7 +84,7 @@ fn no_more_goes_back_than_was_paid() {
 }
 
 #[test]
-fn no_original_is_refunded_above_what_was_paid_and_each_refund_moves_what_it_says() {
+fn auditor_reports_excessive_or_misposted_refund() {
     let market = Market::new();
     let next = market.next();
     let again = Key::Refund(market.unpaid.id);
@@ -102,7 +102,7 @@ fn no_original_is_refunded_above_what_was_paid_and_each_refund_moves_what_it_say
 }
 
 #[test]
-fn nothing_is_posted_about_entries_that_are_not_there() {
+fn auditor_reports_postings_for_unknown_entries() {
     let market = Market::new();
     let (next, unknown, paid) = (market.next(), Hash([7; 32]), market.paid[0].id);
     for key in [Key::Settle, Key::Provisional, Key::Refund, Key::Reverse] {
@@ -115,7 +115,7 @@ fn nothing_is_posted_about_entries_that_are_not_there() {
 }
 
 #[test]
-fn what_was_paid_long_ago_is_not_paid_again() {
+fn auditor_reports_payment_settled_twice() {
     let market = Market::new();
     let (next, paid) = (market.next(), market.paid[0].id);
     let wrong = Finding::WrongAmount(next, paid);

@@ -1,4 +1,4 @@
-//! The books against a reference model that keeps plain numbers.
+//! Tests of the double-entry books against a simple reference model of balances.
 
 use crate::world::*;
 use hundi_journal::account::Account;
@@ -21,7 +21,7 @@ proptest! {
     #![proptest_config(ProptestConfig::with_cases(200))]
 
     #[test]
-    fn books_agree_with_plain_numbers(
+    fn balances_match_reference_model_after_random_transactions(
         actions in prop::collection::vec(
             (0u8..12, any::<bool>(), 0..ACCOUNTS, 0..ACCOUNTS, 0u64..30, 0u64..9),
             1..60,
@@ -64,7 +64,7 @@ proptest! {
 }
 
 #[test]
-fn an_operation_happens_once_and_a_statement_shows_it() {
+fn operation_is_idempotent_and_appears_on_statement() {
     let mut world = World::new();
     world.handle(Input::OpenCustomer { customer: customer(1) }).unwrap();
     let operation = |kind, minor, reference| {

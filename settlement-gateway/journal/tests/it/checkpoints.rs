@@ -20,7 +20,7 @@ fn submit(world: &mut World, made: &[Made]) {
 }
 
 #[test]
-fn a_payment_is_named_until_its_claims_end_however_much_follows() {
+fn checkpoints_list_payment_until_claim_period_ends() {
     let mut world = World::new();
     let (payer, mut log) = world.payer(1, 100);
     let payee = world.enrol(customer(2), 2);
@@ -42,7 +42,7 @@ fn a_payment_is_named_until_its_claims_end_however_much_follows() {
 }
 
 #[test]
-fn who_has_paid_too_often_to_be_named_waits_until_claims_end() {
+fn full_checkpoint_throttles_payer_until_claim_period_ends() {
     let mut world = World::new();
     let (payer, mut log) = world.payer(1, 1_000);
     let payee = world.enrol(customer(2), 2);
@@ -79,7 +79,7 @@ fn who_has_paid_too_often_to_be_named_waits_until_claims_end() {
 
 /// A payer that submits its own payments, such as a shop paying suppliers, is never throttled.
 #[test]
-fn however_much_somebody_pays_at_the_gateway_is_settled_and_little_is_remembered() {
+fn thousands_of_directly_submitted_payments_settle_with_bounded_memory() {
     let mut world = World::new();
     let (payer, mut log) = world.payer(1, 2_500);
     let payee = world.enrol(customer(2), 2);
@@ -105,7 +105,7 @@ fn however_much_somebody_pays_at_the_gateway_is_settled_and_little_is_remembered
 }
 
 #[test]
-fn a_grant_that_the_log_has_ended_is_stated_as_used_up() {
+fn checkpoint_reports_closed_or_superseded_grant_as_fully_spent() {
     for closes in [true, false] {
         let mut world = World::new();
         let (payer, mut log) = world.payer(1, 100);
@@ -129,9 +129,9 @@ fn a_grant_that_the_log_has_ended_is_stated_as_used_up() {
     }
 }
 
-/// A gap before a close entry may hide a payment that a payee still holds.
+/// A gap in the log before a grant-closing entry may hide a payment that a payee still holds.
 #[test]
-fn a_close_returns_nothing_before_all_that_precedes_it_is_known() {
+fn closing_grant_releases_funds_only_after_earlier_entries_arrive() {
     let mut world = World::new();
     let (payer, mut log) = world.payer(1, 100);
     let payee = world.enrol(customer(2), 2);
@@ -144,7 +144,7 @@ fn a_close_returns_nothing_before_all_that_precedes_it_is_known() {
 }
 
 #[test]
-fn grants_that_have_ended_and_expired_make_room_for_others() {
+fn superseded_expired_grants_do_not_count_towards_grant_limit() {
     let mut world = World::new();
     let payer = world.enrol(customer(1), 1);
     world.fund(customer(1), 1_000);

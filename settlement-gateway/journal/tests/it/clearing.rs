@@ -84,7 +84,7 @@ fn two_banks() -> (World, Wallet, Log, Other, Wallet) {
     (world, payer, log, other, payee)
 }
 
-/// Issues clearings and returns their records.
+/// Issues clearings (batches of interbank payments) to the second bank, and returns them encoded.
 fn give(world: &mut World) -> Vec<Vec<u8>> {
     let outputs = world.handle(Input::GiveClearings { to: OTHER }).unwrap();
     let given = outputs.events.iter().filter_map(|event| match &event.change {
@@ -99,7 +99,7 @@ fn settle_window(world: &mut World, minor: u64) {
 }
 
 #[test]
-fn a_payee_at_another_bank_gets_its_money_when_the_banks_have_settled() {
+fn payee_at_other_bank_is_paid_after_interbank_settlement() {
     let (mut world, payer, mut log, mut other, payee) = two_banks();
     let first = [log.pay(&payer, &payee, 30), log.pay(&payer, &payee, 12)];
     assert!(world.submit(&[&first[0].item, &first[1].item]).iter().all(settled));
@@ -133,7 +133,7 @@ fn a_payee_at_another_bank_gets_its_money_when_the_banks_have_settled() {
 }
 
 #[test]
-fn no_more_is_received_than_is_owed_and_each_sum_once() {
+fn incoming_settlement_is_idempotent_and_cannot_exceed_debt() {
     let (mut world, payer, mut log, mut other, payee) = two_banks();
     world.submit_one(&log.pay(&payer, &payee, 30).item);
     assert_eq!(other.receive(30, 1), Err(OperateError::Owed(BANK, 0).into()));
@@ -147,7 +147,7 @@ fn no_more_is_received_than_is_owed_and_each_sum_once() {
 }
 
 #[test]
-fn many_payments_are_as_many_clearings_as_they_need() {
+fn many_interbank_payments_split_into_ordered_batches() {
     let (mut world, payer, mut log, mut other, payee) = two_banks();
     let made: Vec<Made> = (0..201).map(|_| log.pay(&payer, &payee, 1)).collect();
     let items: Vec<&[u8]> = made.iter().map(|made| &made.item[..]).collect();
@@ -164,7 +164,7 @@ fn many_payments_are_as_many_clearings_as_they_need() {
 }
 
 #[test]
-fn only_what_its_bank_signed_for_this_one_is_taken_and_no_entry_twice() {
+fn clearing_import_rejects_wrong_signer_recipient_or_duplicate_payment() {
     let (.., mut other, payee) = two_banks();
     let draft = |number, entry| Clearing {
         version: VERSION,
@@ -217,7 +217,7 @@ fn only_what_its_bank_signed_for_this_one_is_taken_and_no_entry_twice() {
 }
 
 #[test]
-fn what_its_payee_refuses_goes_back_until_its_bank_has_been_told() {
+fn refused_interbank_payment_is_returned_only_before_clearing() {
     let (mut world, payer, mut log, _, payee) = two_banks();
     let made = [log.pay(&payer, &payee, 30), log.pay(&payer, &payee, 12)];
     world.submit_one(&made[0].item);
@@ -238,7 +238,7 @@ fn what_its_payee_refuses_goes_back_until_its_bank_has_been_told() {
 
 /// An uncleared payment can still be refused and returned, so its funds must not leave the bank.
 #[test]
-fn a_bank_is_paid_for_what_it_has_been_told_of() {
+fn interbank_settlement_cannot_exceed_issued_clearings() {
     let (mut world, payer, mut log, _, payee) = two_banks();
     let window = OperationKind::SettleWindow(OTHER);
     world.submit_one(&log.pay(&payer, &payee, 12).item);
@@ -262,7 +262,7 @@ fn a_bank_is_paid_for_what_it_has_been_told_of() {
 
 /// Covers an older release that settled with another bank before issuing any clearing.
 #[test]
-fn what_goes_back_as_soon_as_there_is_money_is_not_told() {
+fn payment_awaiting_return_is_left_out_of_clearing() {
     let (world, payer, mut log, _, payee) = two_banks();
     let mut bank = copy(&world.bank, Profile::default());
     let mut calls = 0;
@@ -288,7 +288,7 @@ fn what_goes_back_as_soon_as_there_is_money_is_not_told() {
 }
 
 #[test]
-fn nothing_is_refunded_out_of_a_balance_to_another_bank() {
+fn refund_from_balance_to_other_bank_is_rejected() {
     let (mut world, payer, mut log, _, payee) = two_banks();
     let refund = log.refund(&payer, &payee, Hash([7; 32]), 5, false);
     world.submit_one(&refund.item);
@@ -297,7 +297,7 @@ fn nothing_is_refunded_out_of_a_balance_to_another_bank() {
 }
 
 #[test]
-fn a_bank_that_was_rebuilt_takes_back_what_it_gave() {
+fn rebuilt_bank_reimports_its_own_lost_clearings() {
     let (mut world, payer, mut log, _, payee) = two_banks();
     let made = log.pay(&payer, &payee, 30);
     world.submit_one(&made.item);

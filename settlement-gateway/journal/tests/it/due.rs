@@ -40,7 +40,7 @@ fn checkpoints(outputs: &Outputs) -> Vec<Checkpoint> {
 }
 
 #[test]
-fn a_draft_that_was_overtaken_is_not_recorded() {
+fn stale_checkpoint_draft_is_not_recorded() {
     let mut world = World::new();
     let (payer, mut log) = world.payer(1, 100);
     let payee = world.enrol(customer(2), 2);
@@ -75,7 +75,7 @@ fn a_draft_that_was_overtaken_is_not_recorded() {
 }
 
 #[test]
-fn a_bank_that_has_stopped_signs_nothing_and_forgets_nothing() {
+fn halted_bank_defers_due_checkpoints_until_resumed() {
     let mut world = World::new();
     let (payer, mut log) = world.payer(1, 100);
     let payee = world.enrol(customer(2), 2);
@@ -98,7 +98,7 @@ fn a_bank_that_has_stopped_signs_nothing_and_forgets_nothing() {
 }
 
 #[test]
-fn what_was_due_at_a_crash_is_due_afterwards() {
+fn due_checkpoint_is_still_signed_after_crash() {
     let mut world = World::new();
     let (payer, mut log) = world.payer(1, 100);
     let payee = world.enrol(customer(2), 2);
@@ -116,7 +116,7 @@ fn what_was_due_at_a_crash_is_due_afterwards() {
 }
 
 #[test]
-fn who_waits_for_longest_is_told_first() {
+fn longest_due_checkpoints_are_signed_first() {
     let mut world = World::new();
     let mut payers: Vec<(Wallet, Log)> = (1..=3).map(|n| world.payer(n, 100)).collect();
     let payee = world.enrol(customer(9), 9);
@@ -144,7 +144,7 @@ fn told(checkpoint: &Checkpoint) -> impl PartialEq + std::fmt::Debug + use<> {
 }
 
 #[test]
-fn late_checkpoints_tell_the_same_and_are_fewer() {
+fn deferred_signing_gives_fewer_checkpoints_with_same_content() {
     let mut world = World::new();
     let (wallets, mut logs): (Vec<Wallet>, Vec<Log>) =
         (1..=3).map(|n| world.payer(n, 1_000)).unzip();

@@ -1,4 +1,4 @@
-//! Allocation of payments that payees waive after a double spend.
+//! Tests of where the money goes when payees refuse or forfeit payments after a double spend.
 
 use crate::world::*;
 use hundi_journal::account::Account;
@@ -8,7 +8,8 @@ use hundi_ledger::id::Serial;
 use hundi_ledger::record::checkpoint::Outcome;
 use hundi_ledger::record::receipt::PayeeVerdict::{Accepted, RefusedContradiction};
 
-/// A payer with `limit` under a grant with `guarantee`, three payees, and a pool of 1,000.
+/// Sets up three payees, a payer with a grant of `limit` and a double-spend `guarantee`, and 1,000
+/// to back guarantees.
 fn village(limit: u64, guarantee: u64) -> (World, Wallet, Log, Vec<Wallet>) {
     let mut world = World::with_profile(Profile { guarantee_per_payee_percent: 100 });
     world.operate(OperationKind::Provision, 1_000).unwrap();
@@ -33,9 +34,9 @@ fn got(world: &World, made: &Made) -> u64 {
     world.bank.entry(&made.id).unwrap().paid.minor()
 }
 
-/// The bank has written its claim off when the payee's refusal arrives.
+/// The bank has already written off the double spender's debt when the payee's refusal arrives.
 #[test]
-fn what_was_written_off_and_is_given_up_fills_the_pool() {
+fn refusal_after_write_off_replenishes_guarantee_pool() {
     let (mut world, payer, log, payees) = village(100, 50);
     let first = log.clone().pay(&payer, &payees[0], 70);
     let second = log.clone().pay(&payer, &payees[1], 60);
@@ -49,9 +50,10 @@ fn what_was_written_off_and_is_given_up_fills_the_pool() {
     assert_eq!((world.held(1), pool(&world)), (30, 1_000), "70 of its 100 are spent");
 }
 
-/// The guarantee paid 50: the payer has repaid 20 and the bank has written off 30.
+/// The bank's double-spend guarantee paid 50: the payer has repaid 20 and the bank has written off
+/// 30.
 #[test]
-fn the_pool_gets_back_no_more_than_it_lost() {
+fn guarantee_pool_recovers_no_more_than_it_lost() {
     let (mut world, payer, log, payees) = village(100, 50);
     let pay = |payee: &Wallet, sum| log.clone().pay(&payer, payee, sum);
     let made = [pay(&payees[0], 100), pay(&payees[1], 30), pay(&payees[2], 20)];
@@ -69,9 +71,10 @@ fn the_pool_gets_back_no_more_than_it_lost() {
     assert_eq!([1, 2, 3, 4].map(|n| world.held(n)), [20, 100, 0, 0], "what it had paid for them");
 }
 
-/// A payee returns a guarantee payout, and is then defrauded by the same customer's other device.
+/// A payee returns the bank's double-spend payout, and is then defrauded by the same customer's
+/// other device.
 #[test]
-fn a_share_of_the_guarantee_that_was_given_back_can_be_had_again() {
+fn returned_payout_does_not_count_towards_per_payee_cap() {
     let mut world = World::with_profile(Profile { guarantee_per_payee_percent: 50 });
     world.operate(OperationKind::Provision, 200).unwrap();
     let payers = [world.enrol(customer(1), 1), world.enrol(customer(1), 11)];
@@ -95,7 +98,7 @@ fn a_share_of_the_guarantee_that_was_given_back_can_be_had_again() {
 
 /// The first payee detects the double spend and refuses. The returned funds pay the second.
 #[test]
-fn what_is_given_up_under_a_contradiction_is_for_the_other_payees() {
+fn refused_double_spent_payment_funds_other_payees() {
     for refusal_first in [true, false] {
         let (mut world, payer, log, payees) = village(100, 0);
         let refused = log.clone().pay(&payer, &payees[0], 100);
@@ -120,9 +123,10 @@ fn what_is_given_up_under_a_contradiction_is_for_the_other_payees() {
     }
 }
 
-/// Funds returned before the claim deadline pay contested entries in full, in arrival order.
+/// Funds that a payee returns before the claim deadline pay other double-spend victims in full, in
+/// arrival order.
 #[test]
-fn who_came_first_gets_first_what_comes_back() {
+fn returned_funds_pay_contested_payments_in_arrival_order() {
     let (mut world, payer, log, payees) = village(100, 0);
     let pay = |payee: &Wallet, sum| log.clone().pay(&payer, payee, sum);
     let made = [pay(&payees[0], 90), pay(&payees[1], 95), pay(&payees[2], 60), pay(&payees[1], 40)];
@@ -133,10 +137,10 @@ fn who_came_first_gets_first_what_comes_back() {
     world.check();
 }
 
-/// The reserve's last 30 cover only one of two claims. The draw picks an accomplice, who is denied
-/// or waives the payment, so the other payee gets the 30.
+/// The last 30 reserved cover only one of two double-spent payments. The random order favours an
+/// accomplice, who is denied or refuses the payment, so the other payee gets the 30.
 #[test]
-fn what_a_review_denies_is_for_the_other_payees() {
+fn payment_denied_in_review_funds_other_payees() {
     for denied in [true, false] {
         let (mut world, payer, mut log, payees) = village(100, 0);
         log.pay(&payer, &payees[0], 30);
@@ -164,9 +168,9 @@ fn what_a_review_denies_is_for_the_other_payees() {
     }
 }
 
-/// A review can also deny a contested entry that was never paid provisionally.
+/// A double-spend review can also deny a contested entry that was never paid provisionally.
 #[test]
-fn a_review_denies_who_waits() {
+fn review_can_deny_unpaid_contested_payments() {
     let (mut world, payer, log, payees) = village(100, 0);
     let pay = |payee: &Wallet, sum| log.clone().pay(&payer, payee, sum);
     let made = [pay(&payees[0], 40), pay(&payees[1], 70), pay(&payees[2], 80)];
@@ -178,10 +182,11 @@ fn a_review_denies_who_waits() {
     world.check();
 }
 
-/// One payee returns reserve funds after the guarantee has paid another. In either order, the bank
-/// ends with no loss and the payer keeps the unspent amount.
+/// One payee returns its payment after the bank's double-spend guarantee has paid another. Whether
+/// that happens before or after the review closes, the bank loses nothing and the payer keeps the
+/// unspent amount.
 #[test]
-fn what_comes_back_pays_what_the_guarantee_lost() {
+fn returned_payment_reimburses_banks_double_spend_payout() {
     for close_first in [false, true] {
         let (mut world, payer, log, payees) = village(100, 60);
         let first = log.clone().pay(&payer, &payees[0], 100);

@@ -1,4 +1,5 @@
-//! Holds in format 2. `World::handle` also checks that a refusal changes nothing, and that a bank restored from a snapshot decides alike.
+//! Tests of escrow holds (journal format 2). `World::handle` also checks that a rejected command
+//! changes nothing, and that a bank restored from a snapshot gives the same outputs.
 
 mod recovery;
 
@@ -19,7 +20,7 @@ use hundi_ledger::money::Currency;
 const HOUR: u64 = 3_600;
 const STAFF: Actor = Actor::Staff(None);
 
-/// A bank of format 1 whose customers 1 to 3 have 1,000 each.
+/// Creates a bank on journal format 1 whose customers 1 to 3 have 1,000 each.
 fn old_bank() -> World {
     let mut world = World::new();
     world.handle(Input::Bulletin).unwrap();
@@ -43,7 +44,7 @@ fn terms(id: u8, purpose: Purpose, minor: u64) -> HoldTerms {
     }
 }
 
-/// 300 from customer 1 to customer 3.
+/// Returns the terms of an escrowed payment of 300 from customer 1 to customer 3.
 fn held_payment() -> HoldTerms {
     HoldTerms { payee: Some(customer(3)), ..terms(101, Purpose::Payment { code: 0 }, 300) }
 }
@@ -62,7 +63,8 @@ fn sheet() -> HoldTerms {
     terms(102, Purpose::Sheet(sheet), 300)
 }
 
-/// Shares of 10, from customers 1 and 2 in turn, for customer 3.
+/// Returns the terms of a shared bill payable to customer 3, with shares of 10 from customers 1 and
+/// 2 in turn.
 fn bill(shares: u8, attempt: u8) -> HoldTerms {
     let payers = (0..shares)
         .map(|n| Payer { account: customer(1 + n % 2), amount: amount(10), device: None })
@@ -76,7 +78,7 @@ fn ended(ending: Ending) -> Result<usize, HandleError> {
 }
 
 impl World {
-    /// Returns the number of events.
+    /// Runs a hold command and returns the number of events that it recorded.
     fn hold(&mut self, input: HoldInput) -> Result<usize, HandleError> {
         self.handle(Input::Hold(input)).map(|it| it.events.len())
     }
@@ -104,7 +106,7 @@ impl World {
 }
 
 #[test]
-fn holds_wait_for_the_activation_which_is_repeatable() {
+fn holds_require_format_activation_which_is_idempotent() {
     let mut world = old_bank();
     assert_eq!(world.open_hold(sheet()), Err(HandleError::FormatInactive));
     let mut raise =
@@ -120,7 +122,7 @@ fn holds_wait_for_the_activation_which_is_repeatable() {
 }
 
 #[test]
-fn a_voucher_pays_once_and_a_claim_has_a_grace_period() {
+fn voucher_redeems_once_with_grace_period_for_offline_shops() {
     let mut world = bank();
     let pot = world.open_hold(sheet()).unwrap();
     assert_eq!(world.open_hold(sheet()), Ok(pot));
@@ -150,7 +152,7 @@ fn a_voucher_pays_once_and_a_claim_has_a_grace_period() {
 }
 
 #[test]
-fn a_doubted_clock_expires_nothing() {
+fn untrusted_clock_does_not_expire_holds() {
     let mut world = bank();
     world.open_hold(sheet()).unwrap();
     world.bank.date_by(Some(START));
@@ -160,7 +162,7 @@ fn a_doubted_clock_expires_nothing() {
 }
 
 #[test]
-fn a_bill_is_paid_once_across_attempts() {
+fn shared_bill_is_paid_once_across_retries() {
     let mut world = bank();
     let pot = world.open_hold(bill(64, 0)).unwrap();
     for payer in 0..63 {
@@ -180,7 +182,7 @@ fn a_bill_is_paid_once_across_attempts() {
 }
 
 #[test]
-fn a_partial_capture_returns_the_rest_and_can_be_refunded() {
+fn partial_capture_returns_remainder_and_can_be_refunded() {
     let mut world = bank();
     let pot = world.open_hold(held_payment()).unwrap();
     let mut capture =
@@ -215,7 +217,7 @@ fn a_partial_capture_returns_the_rest_and_can_be_refunded() {
 }
 
 #[test]
-fn a_payout_without_a_deadline_waits_for_its_outcome() {
+fn escrowed_payout_without_deadline_never_expires() {
     let mut world = bank();
     let pot = world.open_hold(HoldTerms { payee: None, deadline: None, ..held_payment() }).unwrap();
     world.tick_at(START + 48 * HOUR);
@@ -224,7 +226,7 @@ fn a_payout_without_a_deadline_waits_for_its_outcome() {
 }
 
 #[test]
-fn an_exchange_posts_both_legs_or_neither() {
+fn currency_exchange_posts_both_legs_or_neither() {
     let (mut world, usd) = (bank(), Currency::new("USD").unwrap());
     let leg = |from, to, currency, minor| Operation {
         kind: OperationKind::Transfer { from: customer(from), to: customer(to) },
@@ -254,7 +256,7 @@ fn an_exchange_posts_both_legs_or_neither() {
 }
 
 #[test]
-fn cover_is_released_only_with_the_payment_that_it_funds() {
+fn offline_token_funds_are_released_atomically_with_payment() {
     let mut world = bank();
     for number in [1, 2] {
         world.open_hold(terms(number, Purpose::Cover { number: number.into() }, 100)).unwrap();
@@ -289,7 +291,7 @@ fn cover_is_released_only_with_the_payment_that_it_funds() {
 }
 
 #[test]
-fn the_audit_finds_a_capture_for_the_wrong_payee() {
+fn auditor_detects_escrow_paid_to_wrong_payee() {
     let mut world = bank();
     let pot = world.open_hold(held_payment()).unwrap();
     world.hold(HoldInput::Capture { pot, amount: None, actor: STAFF }).unwrap();

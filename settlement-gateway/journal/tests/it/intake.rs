@@ -10,7 +10,7 @@ use hundi_ledger::record::freeze::FreezeReason;
 use hundi_ledger::record::receipt::PayeeVerdict::{self, Accepted, RefusedDeclined};
 
 #[test]
-fn what_may_wait_is_bounded_per_author() {
+fn pending_undecryptable_payments_are_limited_per_author() {
     let mut world = World::new();
     let (payer, mut log) = world.payer(1, 10_000);
     let payee = world.enrol(customer(2), 2);
@@ -27,7 +27,7 @@ fn what_may_wait_is_bounded_per_author() {
 }
 
 #[test]
-fn a_contradiction_after_claim_until_takes_nothing_from_who_came_in_time() {
+fn double_spend_after_deadline_does_not_harm_timely_payee() {
     let mut world = World::new();
     let (payer, log) = world.payer(1, 100);
     let payee = world.enrol(customer(2), 2);
@@ -45,7 +45,7 @@ fn a_contradiction_after_claim_until_takes_nothing_from_who_came_in_time() {
 }
 
 #[test]
-fn the_same_bytes_twice_in_one_batch_are_one_entry() {
+fn duplicate_entry_in_one_batch_settles_once() {
     let mut world = World::new();
     let (payer, mut log) = world.payer(1, 100);
     let payee = world.enrol(customer(2), 2);
@@ -62,7 +62,7 @@ fn the_same_bytes_twice_in_one_batch_are_one_entry() {
 }
 
 #[test]
-fn the_bank_agrees_once_with_each_author() {
+fn key_agreement_is_computed_once_per_author() {
     let mut world = World::new();
     let (payer, mut log) = world.payer(1, 100);
     let (other, mut other_log) = world.payer(2, 100);
@@ -71,16 +71,16 @@ fn the_bank_agrees_once_with_each_author() {
         assert!(settled(&world.submit_one(&log.pay(&payer, &other, 1).item)));
         let (a, b) = (log.pay(&payer, &other, 1), other_log.pay(&other, &payer, 1));
         assert!(world.submit(&[&a.item, &b.item]).iter().all(settled));
-        // The payee's receipt is sealed under the same secret.
+        // The payee's receipt is encrypted with the same cached shared secret as its payments.
         let taken = world.submit_one(&receipt(&other, &a, PayeeVerdict::Accepted, 0));
         assert!(matches!(taken, Verdict::Taken { .. }), "{taken:?}");
     }
     assert_eq!(world.bank.agreements() - before, 2);
 }
 
-/// A cached shared secret must not be used after its sealing key is removed.
+/// A cached shared secret must not be used after the bank's decryption key is removed.
 #[test]
-fn a_sealing_key_that_is_gone_opens_nothing() {
+fn removed_bank_key_no_longer_decrypts_entries() {
     let mut world = World::new();
     let (payer, mut log) = world.payer(1, 100);
     let payee = world.enrol(customer(2), 2);
@@ -98,7 +98,7 @@ fn a_sealing_key_that_is_gone_opens_nothing() {
 
 /// A payer cannot exhaust the bank's memory by withholding one entry and submitting its successors.
 #[test]
-fn behind_an_entry_that_never_comes_little_is_kept() {
+fn entries_stored_after_log_gap_are_limited() {
     for kind in [Kind(41), Kind::DOCUMENT] {
         let mut world = World::new();
         let (payer, mut log) = world.payer(1, 100);
@@ -121,7 +121,7 @@ fn behind_an_entry_that_never_comes_little_is_kept() {
 /// A colluding payee could sign thousands of receipts, and every reload of the entry would read
 /// them.
 #[test]
-fn of_many_receipts_for_one_entry_those_are_recorded_that_decide() {
+fn receipts_beyond_limit_are_recorded_only_if_outcome_changes() {
     let mut world = World::new();
     let (payer, mut log) = world.payer(1, 100);
     let payee = world.enrol(customer(2), 2);
@@ -143,13 +143,14 @@ fn of_many_receipts_for_one_entry_those_are_recorded_that_decide() {
         }
         assert_eq!(recorded(&world) - before, 4);
     }
-    // The first refusal counts, whatever came before it; the others add nothing.
+    // The first refusal is recorded even beyond the receipt limit; later refusals are not.
     let before = recorded(&world);
     for item in many(&first, RefusedDeclined) {
         assert!(matches!(world.submit_one(&item), Verdict::Taken { .. }));
     }
     assert_eq!((recorded(&world) - before, world.outcome(&first)), (1, Some(Outcome::Returned)));
-    // And so does the first acceptance that shows that the payee knew of the freeze.
+    // The first acceptance showing that the payee knew of the freeze is also recorded beyond the
+    // limit.
     world.handle(Input::Freeze { author: payer.key(), reason: FreezeReason::Lost }).unwrap();
     let epoch = world.bank.authors()[&payer.key()].freeze.unwrap().epoch;
     for epoch in [epoch - 1, epoch, epoch + 1] {
@@ -160,9 +161,9 @@ fn of_many_receipts_for_one_entry_those_are_recorded_that_decide() {
     world.check();
 }
 
-/// The bank's clock is nine days ahead for a while, then it is set right.
+/// The bank's clock jumps nine days ahead and is then corrected.
 #[test]
-fn a_clock_that_jumps_ends_no_claims() {
+fn forward_clock_jump_does_not_expire_unsubmitted_payments() {
     let mut world = World::new();
     let ((payer, mut log), payee) = (world.payer(1, 100), world.enrol(customer(2), 2));
     let made = [log.pay(&payer, &payee, 10), log.pay(&payer, &payee, 20)];

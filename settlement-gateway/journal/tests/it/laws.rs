@@ -1,6 +1,6 @@
-//! Property tests with random payments, double spends, refunds, closes and receipts, reordered and
-//! duplicated. Each step is audited (I3, I4, I5) and replayed. At the end, no honest payee has lost
-//! money (I2).
+//! Property tests with random payments, double spends, refunds, grant closures and receipts,
+//! reordered and duplicated. Each step is audited (invariants I3, I4, I5) and replayed. At the end,
+//! no honest payee has lost money (I2).
 
 use crate::tally::Beside;
 use crate::world::*;
@@ -26,7 +26,7 @@ use std::collections::{BTreeMap, BTreeSet};
 /// A random action: its kind and four parameters.
 pub type Action = (u8, u8, u8, u8, bool);
 
-/// How often each case was reached, over all runs.
+/// Coverage counters: how often each scenario occurred, over all runs.
 pub type Reached = BTreeMap<String, u64>;
 
 const AUTHORS: usize = 4;
@@ -47,7 +47,7 @@ struct CreatedEntry {
 
 pub struct Run {
     pub world: World,
-    /// Authors of the bank, then an unenrolled one, then one of another bank.
+    /// The bank's enrolled wallets, then an unenrolled one, then one of another bank.
     wallets: Vec<Wallet>,
     /// The branches of each author's log; honest ones have one.
     logs: Vec<Vec<Log>>,
@@ -120,7 +120,7 @@ impl Run {
         }
     }
 
-    /// The entries and receipts that the bank has taken.
+    /// Returns the encoded entries and receipts that the bank has recorded.
     pub fn handed_in(&self) -> Vec<Vec<u8>> {
         let taken = self.world.events.iter().filter_map(|event| match &event.change {
             Change::ReceiptTaken { id, .. } | Change::ReceiptWaiting { id, .. } => Some(*id),
@@ -172,7 +172,8 @@ impl Run {
         let at = usize::from(c) % self.logs[CHEAT].len();
         let mut log = self.logs[CHEAT][at].clone();
         match c % 11 {
-            // A gap that hides an entry, an overlap, a skipped interval, a return in serial.
+            // Corrupt the log: overlap or skip a spending range, hide an entry, or revert to an
+            // older grant.
             0 => log.total = log.total.saturating_sub(7),
             1 => log.total += 3,
             2 => (log.sequence, log.previous) = (log.sequence + 2, Some(Hash([c; 32]))),
@@ -231,7 +232,7 @@ impl Run {
         held.is_some_and(|held| held.standing != EntryStatus::HeaderOnly)
     }
 
-    /// The payee of an entry signs its verdict.
+    /// Makes an entry's payee sign a receipt that accepts or refuses it.
     fn answer(&mut self, at: usize, refuses: bool, a: u8) {
         if self.known.is_empty() {
             return;
@@ -258,7 +259,7 @@ impl Run {
         }
     }
 
-    /// The payee of an entry returns (part of) it, whether it may or not.
+    /// Makes an entry's payee refund some or all of it, whether or not the refund is valid.
     fn refund(&mut self, at: usize, c: u8, spends: bool) {
         if self.known.is_empty() {
             return;
@@ -336,7 +337,7 @@ impl Run {
         }
     }
 
-    /// Bytes with a flipped bit: nothing of the genuine entry changes.
+    /// Submits an entry with one flipped bit, and checks that the bank's state is unchanged.
     fn forge(&mut self, at: usize, bit: usize, reached: &mut Reached) {
         if self.known.is_empty() {
             return;
@@ -364,7 +365,7 @@ impl Run {
         }
     }
 
-    /// Ends all claims and reviews; `late` happens between the end of claims and the review's.
+    /// Ends all claim periods, runs the `late` actions, and then closes all double-spend reviews.
     pub fn settle_down(&mut self, late: &[Action], reached: &mut Reached) {
         self.world.tick_at(self.world.now + 8 * DAY);
         for action in late {
@@ -390,7 +391,7 @@ impl Run {
         payee == CHEAT || links.contains(&self.wallets[payee].customer)
     }
 
-    /// Checks I2: every honest payee that submitted in time was paid.
+    /// Checks invariant I2: every honest payee that submitted in time was paid.
     fn nobody_honest_lost(&self, reached: &mut Reached) {
         let entries = past::entries(&network().id(), &self.world.events);
         let claims: Vec<Claim> = entries.values().map(|entry| entry.claim).collect();
@@ -399,7 +400,8 @@ impl Run {
             let header = known.made.entry.header();
             let promised = self.limits.get(&(known.author, header.serial)).copied();
             if known.author == CHEAT && self.belongs_to_the_cheat(known.payee) {
-                // Related parties are paid last, so I2 does not cover them.
+                // The double spender's related parties are paid last, so the honest-payee invariant
+                // does not cover them.
                 continue;
             }
             let below = if known.author == CHEAT {
@@ -435,7 +437,7 @@ impl Run {
                 Outcome::Returned => known.refused || known.knew || known.payee == AUTHORS,
                 Outcome::RejectedRefused => known.refused,
                 Outcome::RejectedFrozen => known.knew,
-                // The receipt arrived after the key-disclosure period.
+                // The receipt with the decryption key arrived after the grace period.
                 Outcome::RejectedUnopened => !known.opens,
                 _ => false,
             };
@@ -500,7 +502,7 @@ fn count(run: &Run, reached: &mut Reached) {
     }
 }
 
-/// The cases that the random runs must cover.
+/// The scenarios that the random runs must cover.
 const WANTED: &str = "Settled, Contested, Returned, RejectedUncovered, RejectedLate, RejectedFrozen, \
     RejectedUnopened, RejectedRefund, RejectedRefused, contradiction, \
     lower contradiction, provisional from rest, provisional from guarantee, \
@@ -511,7 +513,7 @@ const WANTED: &str = "Settled, Contested, Returned, RejectedUncovered, RejectedL
 
 #[test]
 #[ignore = "long: thousands of random runs"]
-fn random_runs_keep_the_invariants_and_reach_every_case() {
+fn random_runs_keep_invariants_and_cover_every_scenario() {
     let config = Config { cases: 160, failure_persistence: None, ..Config::default() };
     let rng = TestRng::deterministic_rng(RngAlgorithm::ChaCha);
     let mut runner = TestRunner::new_with_rng(config, rng);

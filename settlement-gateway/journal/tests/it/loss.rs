@@ -1,4 +1,5 @@
-//! Loss allocation after a double spend, clause by clause.
+//! Tests of loss allocation after a double spend, for each clause of the loss rule in
+//! `docs/protocol/protocol.md`.
 
 use crate::world::*;
 use hundi_journal::account::{Account, Party};
@@ -15,7 +16,8 @@ use hundi_ledger::record::receipt::PayeeVerdict::{
     Accepted, RefusedContradiction, RefusedDeclined,
 };
 
-/// A payer with `limit` and a guarantee, three payees, and a pool of 1,000.
+/// Sets up three payees, a payer with a grant of `limit` and a double-spend `guarantee`, and 1,000
+/// to back guarantees.
 fn village(limit: u64, guarantee: u64) -> (World, Wallet, Log, Vec<Wallet>) {
     let mut world = World::with_profile(Profile { guarantee_per_payee_percent: 100 });
     world.operate(OperationKind::Provision, 1_000).unwrap();
@@ -31,10 +33,11 @@ fn close(world: &mut World, payer: &Wallet) {
 }
 
 #[test]
-fn below_the_contradiction_is_always_paid_however_late_in_time() {
+fn payments_preceding_double_spend_are_paid_even_if_last() {
     let (mut world, payer, mut log, payees) = village(100, 0);
     let below: Vec<Made> = (0..4).map(|_| log.pay(&payer, &payees[0], 15)).collect();
-    // Two branches above 60 and, in the second, a longer tail.
+    // After spending 60, the log splits into two conflicting branches, the second with two
+    // payments.
     let a = log.clone().pay(&payer, &payees[1], 40);
     let mut branch = log.clone();
     let b = branch.pay(&payer, &payees[2], 25);
@@ -58,7 +61,7 @@ fn below_the_contradiction_is_always_paid_however_late_in_time() {
 }
 
 #[test]
-fn a_lower_contradiction_only_frees_what_was_set_aside() {
+fn discovering_earlier_double_spend_frees_earmarked_funds() {
     let (mut world, payer, log, payees) = village(100, 0);
     let mut one = log.clone();
     let first = one.pay(&payer, &payees[0], 30);
@@ -67,7 +70,8 @@ fn a_lower_contradiction_only_frees_what_was_set_aside() {
     let low = log.clone().pay(&payer, &payees[2], 20);
     assert!(settled(&world.submit_one(&a.item)));
     assert_eq!(outcome_of(&world.submit_one(&b.item)).unwrap().0, Outcome::Contested);
-    // 30 of the 50 left are set aside for the first entry until its sibling shows up.
+    // Of the remaining 50, 30 are earmarked for the first entry until an entry conflicting with it
+    // arrives.
     assert_eq!(world.balance_reserve(&payer, 1), 50);
     assert!(settled(&world.submit_one(&low.item)), "now the lowest start is 0");
     assert!(settled(&world.submit_one(&first.item)), "and the first takes its turn");
@@ -75,7 +79,7 @@ fn a_lower_contradiction_only_frees_what_was_set_aside() {
 }
 
 #[test]
-fn after_claim_until_the_rest_and_the_guarantee_pay_whole_and_provisionally() {
+fn double_spend_victim_is_paid_provisionally_after_claim_deadline() {
     let (mut world, payer, log, payees) = village(100, 70);
     let made: Vec<Made> = payees.iter().map(|payee| log.clone().pay(&payer, payee, 80)).collect();
     for one in &made {
@@ -88,7 +92,8 @@ fn after_claim_until_the_rest_and_the_guarantee_pay_whole_and_provisionally() {
     let error = world.handle(early).unwrap_err();
     assert_eq!(error, HandleError::CloseCase(CloseCaseError::TooEarly(CLAIM_UNTIL)));
     world.tick_at(CLAIM_UNTIL);
-    // 20 are left of the reserve and 70 of the guarantee: one of two is paid whole.
+    // The reserve has 20 left and the bank guarantees 70 more: enough to pay one of the two
+    // payments of 80 in full.
     assert!(made[1..].iter().all(|it| world.outcome(it) == Some(Outcome::Contested)));
     let is_paid = |it: &&Made| !world.bank.entry(&it.id).unwrap().paid.is_zero();
     let paid: Vec<&Made> = made[1..].iter().filter(is_paid).collect();
@@ -110,7 +115,7 @@ fn after_claim_until_the_rest_and_the_guarantee_pay_whole_and_provisionally() {
 }
 
 #[test]
-fn colluding_payer_and_payees_take_no_more_than_reserve_and_guarantee() {
+fn colluding_double_spenders_get_at_most_reserve_plus_guarantee() {
     for payees_percent in [50, 100] {
         let profile = Profile { guarantee_per_payee_percent: payees_percent };
         let mut world = World::with_profile(profile);
@@ -139,9 +144,10 @@ fn colluding_payer_and_payees_take_no_more_than_reserve_and_guarantee() {
 }
 
 #[test]
-fn no_guarantee_for_who_knew_who_is_linked_or_who_refused() {
+fn double_spend_payout_excludes_related_aware_and_refusing_payees() {
     let (mut world, payer, log, payees) = village(100, 100);
-    // The payer's own second key, a linked customer, a payee that knew, one that refused.
+    // Payees: the payer's own second device, a related customer, one that knew of the freeze, and
+    // one that refused.
     let own = world.enrol(customer(1), 9);
     world.handle(Input::Link { a: customer(1), b: customer(3) }).unwrap();
     let knew = world.enrol(customer(5), 5);
@@ -178,7 +184,7 @@ fn no_guarantee_for_who_knew_who_is_linked_or_who_refused() {
 }
 
 #[test]
-fn one_guarantee_for_all_grants_of_a_customer_and_never_above_the_pool() {
+fn double_spend_guarantee_is_per_customer_and_fully_funded() {
     let mut world = World::with_profile(Profile { guarantee_per_payee_percent: 100 });
     world.operate(OperationKind::Provision, 90).unwrap();
     let payers = [world.enrol(customer(1), 1), world.enrol(customer(1), 11)];
@@ -188,7 +194,7 @@ fn one_guarantee_for_all_grants_of_a_customer_and_never_above_the_pool() {
     for payer in &payers {
         world.grant(payer, 100, 50);
     }
-    // Another customer's guarantee would lift the open ones above the pool.
+    // A double-spend guarantee for another customer would exceed the funds that back guarantees.
     let terms = GrantTerms { guarantee: amount(41), ..GrantTerms::prefunded(amount(100)) };
     let more = Input::IssueGrant { author: payees[0].key(), terms };
     assert!(world.handle(more).is_err());
@@ -206,7 +212,7 @@ fn one_guarantee_for_all_grants_of_a_customer_and_never_above_the_pool() {
 }
 
 #[test]
-fn one_payee_gets_its_share_of_a_customers_guarantee_once_over_all_its_devices() {
+fn per_payee_payout_cap_spans_all_double_spenders_devices() {
     let mut world = World::with_profile(Profile { guarantee_per_payee_percent: 50 });
     world.operate(OperationKind::Provision, 200).unwrap();
     let payers = [world.enrol(customer(1), 1), world.enrol(customer(1), 11)];
@@ -227,7 +233,7 @@ fn one_payee_gets_its_share_of_a_customers_guarantee_once_over_all_its_devices()
 }
 
 #[test]
-fn a_review_can_decide_against_a_payee() {
+fn double_spend_review_can_deny_provisional_payment() {
     let (mut world, payer, log, payees) = village(100, 50);
     let first = log.clone().pay(&payer, &payees[0], 70);
     let second = log.clone().pay(&payer, &payees[1], 60);
@@ -248,7 +254,7 @@ fn a_review_can_decide_against_a_payee() {
 }
 
 #[test]
-fn a_refusal_takes_a_provisional_payment_back() {
+fn payee_refusal_reverses_provisional_payment() {
     let (mut world, payer, log, payees) = village(100, 50);
     let first = log.clone().pay(&payer, &payees[0], 70);
     let second = log.clone().pay(&payer, &payees[1], 60);
@@ -264,7 +270,7 @@ fn a_refusal_takes_a_provisional_payment_back() {
 }
 
 #[test]
-fn a_frozen_author_gets_no_grant_and_no_early_return() {
+fn double_spender_gets_no_new_grant_or_early_release() {
     let (mut world, payer, log, payees) = village(100, 0);
     let a = log.clone().pay(&payer, &payees[0], 10);
     let mut branch = log.clone();
@@ -283,7 +289,7 @@ fn a_frozen_author_gets_no_grant_and_no_early_return() {
 }
 
 #[test]
-fn a_contradiction_gets_the_proof_and_never_the_other_payees_outcome() {
+fn conflicting_entries_each_get_own_outcome_with_proof() {
     let (mut world, payer, log, payees) = village(100, 0);
     let a = log.clone().pay(&payer, &payees[0], 90);
     let b = log.clone().pay(&payer, &payees[1], 80);
@@ -300,7 +306,7 @@ fn a_contradiction_gets_the_proof_and_never_the_other_payees_outcome() {
 }
 
 #[test]
-fn a_flood_of_contradictions_is_bounded_and_spares_what_is_below() {
+fn double_spend_flood_is_limited_and_earlier_payment_settles() {
     let (mut world, payer, mut log, payees) = village(10_000, 0);
     let below = log.pay(&payer, &payees[0], 10);
     let flood: Vec<Made> =
@@ -319,7 +325,7 @@ fn a_flood_of_contradictions_is_bounded_and_spares_what_is_below() {
 
 /// Zero-amount entries can always precede the conflict, so they must not be exempt from the limit.
 #[test]
-fn a_flood_that_spends_nothing_is_bounded_as_well() {
+fn flood_of_conflicting_zero_amount_entries_is_limited() {
     let (mut world, payer, mut log, payees) = village(100, 0);
     let below = log.pay(&payer, &payees[0], 10);
     let flood = (0..1_200_u16).map(|n| {
@@ -337,9 +343,10 @@ fn a_flood_that_spends_nothing_is_bounded_as_well() {
     world.check();
 }
 
-/// Checkpoints signed after a backup may have let payees accept entries beyond the backup's window.
+/// Checkpoints signed after a backup may have let payees accept higher sequence numbers than the
+/// backup allows.
 #[test]
-fn a_copy_pays_what_was_promised_below_however_far_on() {
+fn restored_bank_pays_far_ahead_payment_preceding_double_spend() {
     let (mut world, payer, mut log, payees) = village(1_000, 0);
     for _ in 0..80 {
         log.pay(&payer, &payees[0], 1);
@@ -354,9 +361,10 @@ fn a_copy_pays_what_was_promised_below_however_far_on() {
     world.check();
 }
 
-/// No party can influence the payout order: it is drawn at random after the claim deadline.
+/// No party can influence the order in which double-spend victims are paid: it is randomised after
+/// the claim deadline.
 #[test]
-fn the_order_of_the_guarantee_is_drawn_after_claim_until() {
+fn victim_payout_order_is_randomised_after_claim_deadline() {
     let mut first_paid = std::collections::BTreeSet::new();
     for run in 0..16 {
         let (mut world, payer, log, payees) = village(100, 10);
@@ -394,7 +402,7 @@ fn the_order_of_the_guarantee_is_drawn_after_claim_until() {
 
 /// A payee that accepted both conflicting entries knew of the double spend.
 #[test]
-fn no_guarantee_for_who_accepted_both_branches() {
+fn payee_accepting_both_conflicting_payments_gets_no_payout() {
     let (mut world, payer, log, payees) = village(100, 100);
     let whole = log.clone().pay(&payer, &payees[0], 100);
     let pay = |payee: &Wallet, spend| log.clone().pay(&payer, payee, spend);
@@ -419,7 +427,7 @@ fn no_guarantee_for_who_accepted_both_branches() {
 
 /// The finder of a payee's lost phone signs a receipt for a conflicting payment.
 #[test]
-fn a_stopped_key_gives_no_guarantee_up() {
+fn blocked_keys_receipts_do_not_forfeit_double_spend_payout() {
     for reason in [FreezeReason::Lost, FreezeReason::Decision] {
         for (second, receipts_first) in
             [(Accepted, false), (Accepted, true), (RefusedDeclined, false)]
@@ -450,7 +458,7 @@ fn a_stopped_key_gives_no_guarantee_up() {
 
 /// The receipts arrive before the phone is reported lost, and one payment arrives afterwards.
 #[test]
-fn what_a_key_accepted_before_it_was_stopped_counts() {
+fn receipts_submitted_before_key_was_blocked_still_count() {
     let (mut world, payer, log, payees) = village(100, 100);
     let whole = log.clone().pay(&payer, &payees[0], 100);
     let pay = |spend| log.clone().pay(&payer, &payees[1], spend);
@@ -467,7 +475,7 @@ fn what_a_key_accepted_before_it_was_stopped_counts() {
 }
 
 #[test]
-fn a_second_acceptance_takes_back_what_the_guarantee_paid_for_the_first() {
+fn accepting_second_conflicting_payment_reverses_provisional_payout() {
     for late in [0, 1] {
         let (mut world, payer, log, payees) = village(100, 100);
         let whole = log.clone().pay(&payer, &payees[0], 100);
@@ -488,9 +496,9 @@ fn a_second_acceptance_takes_back_what_the_guarantee_paid_for_the_first() {
     }
 }
 
-/// The payee's phone was offline until the review had closed.
+/// The payee's phone was offline until the double-spend review had closed.
 #[test]
-fn a_late_refusal_returns_to_the_bank_what_its_guarantee_paid() {
+fn refusal_after_review_returns_double_spend_payout_to_bank() {
     // Each case: the debt already recovered, and the amount already refunded.
     for (recovered, refunded) in [(0, 0), (10, 0), (0, 40)] {
         let (mut world, payer, log, payees) = village(100, 50);

@@ -1,5 +1,5 @@
-//! The bank through its public interface: conformance of postings, the loss rule, adversaries,
-//! and the invariants under random actions.
+//! Integration tests of the bank's public interface: postings, double-spend loss allocation,
+//! adversarial input, and invariants under random actions.
 #![allow(clippy::unwrap_used, missing_docs, unreachable_pub)]
 
 mod adversary;

@@ -59,7 +59,7 @@ fn name_again(world: &mut World, told: &NoticeDelivery) {
 }
 
 #[test]
-fn who_was_away_gets_grant_checkpoint_and_entry_in_this_order_and_once() {
+fn payee_receives_grants_checkpoint_and_entry_once_in_order() {
     let mut world = World::new();
     let ((payer, mut log), payee) = (world.payer(1, 1_000), world.enrol(customer(2), 2));
     let other = world.enrol(customer(3), 3);
@@ -91,7 +91,7 @@ fn who_was_away_gets_grant_checkpoint_and_entry_in_this_order_and_once() {
 }
 
 #[test]
-fn who_has_the_entry_gets_only_what_says_how_it_ended() {
+fn notification_omits_entry_that_payee_already_has() {
     let mut world = World::new();
     let ((payer, mut log), payee) = (world.payer(1, 1_000), world.enrol(customer(2), 2));
     let made = log.pay(&payer, &payee, 100);
@@ -102,7 +102,7 @@ fn who_has_the_entry_gets_only_what_says_how_it_ended() {
 }
 
 #[test]
-fn what_is_rejected_is_told_with_its_reason() {
+fn payee_is_notified_of_rejection_with_reason() {
     let mut world = World::new();
     let ((payer, mut log), payee) = (world.payer(1, 1_000), world.enrol(customer(2), 2));
     let above = log.clone().pay(&payer, &payee, 1_001);
@@ -121,7 +121,7 @@ fn what_is_rejected_is_told_with_its_reason() {
 }
 
 #[test]
-fn what_is_contested_is_told_and_what_comes_of_it() {
+fn payee_is_notified_of_contested_and_final_outcomes() {
     let mut world = World::new();
     let ((payer, log), payee) = (world.payer(1, 1_000), world.enrol(customer(2), 2));
     let first = world.enrol(customer(3), 3);
@@ -143,7 +143,7 @@ fn what_is_contested_is_told_and_what_comes_of_it() {
 }
 
 #[test]
-fn what_is_long_past_is_named_again_with_everything_around_it() {
+fn reissued_checkpoint_lists_old_payment_and_neighbouring_entries() {
     let mut world = World::new();
     let ((payer, mut log), payee) = (world.payer(1, 1_000), world.enrol(customer(2), 2));
     let other = world.enrol(customer(3), 3);
@@ -178,11 +178,12 @@ fn what_is_long_past_is_named_again_with_everything_around_it() {
 }
 
 #[test]
-fn who_is_paid_now_and_then_by_one_who_pays_all_day_hears_of_all_of_it() {
+fn occasional_payee_of_busy_payer_receives_every_notification() {
     let mut world = World::new();
     let ((payer, mut log), payee) = (world.payer(1, 1_000), world.enrol(customer(2), 2));
     let other = world.enrol(customer(3), 3);
-    // More blocks of numbers than a checkpoint has room for.
+    // Spread the payee's payments over more blocks of sequence numbers than one checkpoint can
+    // list.
     let made: Vec<Made> =
         (0..900).map(|at| log.pay(&payer, if at % 60 == 7 { &payee } else { &other }, 1)).collect();
     for made in made.chunks(50) {
@@ -203,7 +204,7 @@ fn who_is_paid_now_and_then_by_one_who_pays_all_day_hears_of_all_of_it() {
 }
 
 #[test]
-fn what_no_checkpoint_explains_yet_is_told_later_and_keeps_nobody_waiting() {
+fn payment_awaiting_checkpoint_does_not_block_other_notifications() {
     let mut world = World::new();
     let ((payer, mut log), payee) = (world.payer(1, 1_000), world.enrol(customer(2), 2));
     let (second, mut other) = world.payer(3, 1_000);
@@ -212,7 +213,7 @@ fn what_no_checkpoint_explains_yet_is_told_later_and_keeps_nobody_waiting() {
     world.submit(&[&made[0].item, &made[1].item]);
     let explained =
         |item: &Item| matches!(item, Item::Entry(entry) if entry.header().author == second.author);
-    // The first payer's checkpoint is not signed yet: the bank was stopped in between.
+    // Simulate a bank that stopped after settling but before signing the first payer's checkpoint.
     let news = next(&world, &payee, &cursor);
     let told = {
         let without = |key: &Key| match key {
@@ -232,10 +233,10 @@ fn what_no_checkpoint_explains_yet_is_told_later_and_keeps_nobody_waiting() {
     world.check();
 }
 
-/// Older releases listed only the last 64 payments, and the payer may never trigger a new
-/// checkpoint.
+/// Checkpoints of older releases listed only the last 64 payments, and the payer may never trigger
+/// a new one.
 #[test]
-fn what_the_next_checkpoint_would_name_anyhow_is_named_for_who_waits() {
+fn checkpoint_is_reissued_for_payments_omitted_by_older_release() {
     let mut world = World::new();
     let ((payer, mut log), payee) = (world.payer(1, 1_000), world.enrol(customer(2), 2));
     let made: Vec<Made> = (0..100).map(|_| log.pay(&payer, &payee, 1)).collect();
@@ -253,7 +254,7 @@ fn what_the_next_checkpoint_would_name_anyhow_is_named_for_who_waits() {
 }
 
 #[test]
-fn who_was_paid_before_it_was_enrolled_is_told_then() {
+fn payee_paid_before_enrolment_is_notified_after_enrolling() {
     let mut world = World::new();
     let (payer, mut log) = world.payer(1, 1_000);
     let made = log.pay(&payer, &Wallet::new(BANK, customer(2), 2), 100);
@@ -267,7 +268,7 @@ fn who_was_paid_before_it_was_enrolled_is_told_then() {
 
 /// A freeze's reason may be corrected to "lost" later.
 #[test]
-fn a_key_that_was_stopped_and_turns_out_to_be_lost_is_told_nothing() {
+fn frozen_key_later_reported_lost_gets_no_notifications() {
     let mut world = World::new();
     let payee = world.enrol(customer(2), 2);
     let reasons = [FreezeReason::Decision, FreezeReason::Lost, FreezeReason::Decision];
@@ -280,7 +281,7 @@ fn a_key_that_was_stopped_and_turns_out_to_be_lost_is_told_nothing() {
 }
 
 #[test]
-fn a_key_that_is_lost_is_told_nothing() {
+fn lost_or_unenrolled_key_gets_no_notifications() {
     let mut world = World::new();
     let payee = world.enrol(customer(2), 2);
     assert!(world.bank.payee(&payee.author).is_some());
@@ -292,7 +293,7 @@ fn a_key_that_is_lost_is_told_nothing() {
 }
 
 #[test]
-fn many_payments_are_told_in_parts() {
+fn many_payments_are_notified_in_several_batches() {
     let mut world = World::new();
     let ((payer, mut log), payee) = (world.payer(1, 1_000), world.enrol(customer(2), 2));
     let made: Vec<Made> = (0..300).map(|_| log.pay(&payer, &payee, 1)).collect();
@@ -345,7 +346,7 @@ impl Phone {
 
 #[test]
 #[ignore = "long: random runs, with somebody told after nearly every step"]
-fn whatever_happens_each_payee_knows_in_the_end_what_became_of_every_payment() {
+fn payees_eventually_learn_every_outcome_in_random_runs() {
     let config =
         Config { cases: 160, max_shrink_iters: 60, failure_persistence: None, ..Config::default() };
     let rng = TestRng::deterministic_rng(RngAlgorithm::ChaCha);
@@ -357,7 +358,7 @@ fn whatever_happens_each_payee_knows_in_the_end_what_became_of_every_payment() {
             let mut phones: [Phone; 4] = Default::default();
             for (action, visitor) in actions {
                 run.act(action, &mut reached);
-                // On half the visits it disconnects before acknowledging.
+                // On half the visits, the phone disconnects before acknowledging the notifications.
                 let (visitor, goes) = (visitor / 2, visitor % 2 == 1);
                 if let Some(phone) = phones.get_mut(visitor) {
                     let before = phone.cursor.clone();
@@ -380,7 +381,8 @@ fn whatever_happens_each_payee_knows_in_the_end_what_became_of_every_payment() {
                 });
                 for (id, entry) in paid {
                     let (heard, outcome) = (phone.heard.get(id), entry.standing.outcome());
-                    // Allow for payments that the payee itself waived.
+                    // Allow for payments that were returned because the payee itself refused or
+                    // forfeited them.
                     let is_its_word = outcome == Some(Outcome::Returned)
                         && heard == Some(&Outcome::Settled)
                         && !entry.receipts.is_empty();
@@ -397,7 +399,7 @@ fn whatever_happens_each_payee_knows_in_the_end_what_became_of_every_payment() {
 
 /// A truncated cursor fails to decode, so notifications restart from the last 30 days.
 #[test]
-fn a_cursor_that_was_cut_is_none() {
+fn cursor_truncated_mid_field_fails_to_decode() {
     let cursor = Cursor { told: 300, open: [(Hash([7; 32]), 5), (Hash([8; 32]), 9)].into() };
     let bytes = cursor.encode();
     assert_eq!(Cursor::decode(&bytes), Some(cursor));

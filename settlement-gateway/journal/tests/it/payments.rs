@@ -3,9 +3,9 @@
 use crate::world::*;
 use hundi_ledger::record::receipt::PayeeVerdict::Accepted;
 
-/// Covers a payment, one that needs a receipt to decrypt, a refund, and a close entry.
+/// Covers a payment, one that needs a receipt to decrypt, a refund, and a grant-closing entry.
 #[test]
-fn each_payment_is_found_once_by_both_and_page_by_page() {
+fn paginated_history_lists_each_payment_once_for_both_parties() {
     let mut world = World::new();
     let (payer, mut log) = world.payer(1, 100);
     let (shop, mut shop_log) = world.payer(2, 100);

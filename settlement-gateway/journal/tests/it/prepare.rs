@@ -25,7 +25,8 @@ fn copy(world: &World) -> Bank {
     world::copy(&world.bank, Profile::default())
 }
 
-/// Prepares `items` against `bank` on `threads` threads, and submits them to the world's bank.
+/// Preprocesses `items` against `bank` on `threads` threads, and submits them to a copy of the
+/// world's bank.
 fn say(world: &World, bank: &Bank, items: &[Vec<u8>], threads: usize) -> (Outputs, Vec<u8>) {
     let submission = prepared(bank, &world.keys, items, threads);
     let mut decides = copy(world);
@@ -73,7 +74,8 @@ fn crowd(world: &mut World) -> Vec<Vec<u8>> {
     items.push(Log::new(1).pay(&stranger, &authors[0].0, 5).item);
     items.push(Log::new(1).pay(&elsewhere, &authors[0].0, 5).item);
     items.push(Log::new(1).pay(&authors[4].0, &authors[0].0, 9_000).item);
-    // Records of banks, and a proof: genuine ones, and with one byte of the signature changed.
+    // Add bank-signed records and a double-spend proof, each genuine and with one signature byte
+    // changed.
     let (payer, other) = (&authors[3], &authors[4].0);
     let [one, two] = [1, 2].map(|spend| payer.1.clone().pay(&payer.0, other, spend));
     let frozen = Input::Freeze { author: other.key(), reason: FreezeReason::Lost };
@@ -91,7 +93,7 @@ fn crowd(world: &mut World) -> Vec<Vec<u8>> {
 }
 
 #[test]
-fn whoever_prepares_the_answers_are_the_same() {
+fn parallel_preprocessing_does_not_change_verdicts() {
     let mut world = World::new();
     let items = crowd(&mut world);
     let alone = {
@@ -119,7 +121,8 @@ fn whoever_prepares_the_answers_are_the_same() {
     for threads in [1, 2, 3, 7] {
         assert_eq!(say(&world, &copy(&world), &items, threads), alone, "{threads} threads");
     }
-    // Prepared for books that lack authors and certificates, or have half of it already.
+    // Preprocess against a bank that lacks the authors and certificates, then against one whose
+    // state is stale.
     let empty = Bank::new(network(), BANK, Profile::default()).unwrap();
     assert_eq!(say(&world, &empty, &items, 2), alone);
     let (first, second) = items.split_at(items.len() / 2);
@@ -131,7 +134,7 @@ fn whoever_prepares_the_answers_are_the_same() {
 }
 
 #[test]
-fn items_that_were_decoded_elsewhere_are_the_same_submission() {
+fn predecoded_items_give_same_outputs_as_raw_bytes() {
     let mut world = World::new();
     let mut items = crowd(&mut world);
     items.retain(|bytes| Item::decode(&network().id(), bytes).is_ok());
@@ -146,7 +149,7 @@ fn items_that_were_decoded_elsewhere_are_the_same_submission() {
 }
 
 #[test]
-fn events_that_are_taken_while_others_are_decided_are_the_first_ones() {
+fn draining_events_during_submission_preserves_order_and_outputs() {
     let mut world = World::new();
     let items = crowd(&mut world);
     let expected = say(&world, &world.bank, &items, 1);
@@ -165,7 +168,7 @@ fn events_that_are_taken_while_others_are_decided_are_the_first_ones() {
 }
 
 #[test]
-fn a_full_submission_looks_at_no_more_items() {
+fn items_beyond_submission_limit_are_deferred() {
     let mut world = World::new();
     let (payer, mut log) = world.payer(1, 100);
     let made = log.pay(&payer, &payer, 1);
@@ -184,7 +187,7 @@ fn a_full_submission_looks_at_no_more_items() {
 }
 
 #[test]
-fn a_forged_item_among_many_is_found_alone() {
+fn batch_verification_rejects_only_forged_item() {
     let mut world = World::new();
     let (payer, mut log) = world.payer(1, 10_000);
     let (other, mut other_log) = world.payer(2, 10_000);
@@ -209,7 +212,7 @@ fn due(bank: &Bank, submissions: &mut [&mut Submission], threads: usize) -> Vec<
 }
 
 #[test]
-fn what_is_recorded_or_repeated_is_not_verified() {
+fn recorded_and_duplicate_items_skip_signature_verification() {
     let mut world = World::new();
     let (payer, mut log) = world.payer(1, 1_000);
     let payee = world.enrol(customer(2), 2);
@@ -243,9 +246,10 @@ impl Archive for Counted {
     }
 }
 
-/// The archive may be a remote database, and other gateways wait while this one decides.
+/// Archive queries are costly: it may be a remote database, and other gateways wait while this one
+/// settles.
 #[test]
-fn the_archive_is_asked_once_for_an_entry_however_often_it_comes() {
+fn archive_is_queried_once_per_duplicated_entry() {
     let mut world = World::new();
     let (payer, mut log) = world.payer(1, 1_000);
     let payee = world.enrol(customer(2), 2);
@@ -259,7 +263,7 @@ fn the_archive_is_asked_once_for_an_entry_however_often_it_comes() {
     let items = [&once[..], &once, &once].concat();
     let submission = prepared(&bank, &world.keys, &items, 2);
     assert_eq!(asked(), 20);
-    // The verdict still reflects events that follow preparation.
+    // The verdict must still reflect events recorded after preprocessing.
     let refusal =
         Submission::decode(&network().id(), &[receipt(&payee, &made[7], RefusedDeclined, 0)]);
     let refused = bank.submit(world.now, ENTROPY, refusal, &world.keys);
@@ -271,7 +275,7 @@ fn the_archive_is_asked_once_for_an_entry_however_often_it_comes() {
         let outcome = if at % 20 == 7 { Outcome::Returned } else { Outcome::Settled };
         assert_eq!(outcome_of(verdict), Some((outcome, true, false)), "{at}");
     }
-    // Submit without preparation.
+    // Submit the same items without preprocessing.
     let submission = Submission::decode(&network().id(), &items);
     assert_eq!(bank.submit(world.now, ENTROPY, submission, &world.keys).verdicts, verdicts);
     assert_eq!(asked(), 20);
@@ -279,12 +283,12 @@ fn the_archive_is_asked_once_for_an_entry_however_often_it_comes() {
 
 /// A body decrypted with keys that differ from the current state's is decrypted again.
 #[test]
-fn a_stale_reading_is_not_believed() {
+fn decryption_with_stale_keys_is_not_reused() {
     let mut world = World::new();
     let (payer, mut log) = world.payer(1, 100);
     let payee = world.enrol(customer(2), 2);
     let items = [log.pay(&payer, &payee, 10).item];
-    // Other books, in which the same author has another sealing key.
+    // Create a second bank, in which the same author has a different encryption key.
     let mut other = World::new();
     other.handle(Input::OpenCustomer { customer: customer(1) }).unwrap();
     let sealing = SealingSecret::from_bytes(&[77; 32]);
@@ -308,7 +312,7 @@ fn a_stale_reading_is_not_believed() {
         "{verdict:?}"
     );
 
-    // A result from a key that the bank has since removed is not reused either.
+    // A decryption made with a key that the bank has since removed is not reused either.
     let submission = prepared(&world.bank, &world.keys, &items, 1);
     world.keys.sealing.clear();
     let outputs = copy(&world).submit(world.now, ENTROPY, submission, &world.keys);

@@ -29,7 +29,7 @@ impl Shelf for Stored {
     }
 }
 
-/// A payee's device and its replica of the mesh.
+/// A payee's device and its local copy of the network's records.
 pub struct Payee {
     pub wallet: Wallet,
     pub replica: Replica,
@@ -88,7 +88,7 @@ struct Reached {
     second_grants: u64,
 }
 
-/// The next header of a payer that does not keep to the rules.
+/// Returns a dishonest payer's next log position, randomly corrupted.
 fn bend(log: &Log, rng: &mut SeededRng) -> Log {
     let mut bent = log.clone();
     match rng.below(6) {
@@ -171,7 +171,8 @@ fn run(seed: u64, reached: &mut Reached) {
                     writing.pay(&payer, &payee.wallet, spend)
                 };
                 everything.push(made.clone());
-                // The offer brings the grants, and a checkpoint that may be long out of date.
+                // A payment offer includes the payer's grants and the certificates, so give them to
+                // the payee. The payee's copy of the checkpoint may be long out of date.
                 let of_payer = |item: &&Item| match item {
                     Item::Certificate(_) => true,
                     Item::Grant(grant) => grant.author == payer.author,
@@ -235,7 +236,7 @@ fn run(seed: u64, reached: &mut Reached) {
 
 #[test]
 #[ignore = "long: thousands of random verdicts"]
-fn what_an_honest_payee_accepts_the_bank_settles() {
+fn bank_settles_every_payment_honest_payee_accepts() {
     let mut reached = Reached::default();
     for seed in 0..120 {
         run(seed, &mut reached);

@@ -45,7 +45,8 @@ impl Little {
         self.kept.iter().filter(|item| !gone.contains(item)).cloned().collect()
     }
 
-    /// Asha's highest checkpoint number and the highest bulletin epoch in `items`.
+    /// Returns the payer `asha`'s highest checkpoint number and the highest heartbeat (bulletin)
+    /// number in `items`.
     fn newest(&self, items: &[Vec<u8>]) -> (u32, u32) {
         let (mut checkpoint, mut bulletin) = (0, 0);
         for item in items {
@@ -75,8 +76,8 @@ fn accounts(world: &World) -> Accounts {
     Accounts { operations, ..Accounts::of(&world.bank) }
 }
 
-/// Payments, refunds, refusals, a close, a contradiction, a lost phone; grants that live, that ended,
-/// and one that the bank lent.
+/// Builds a scenario with payments, refunds, refusals, a closed grant, a double spend and a lost
+/// phone, under active, ended and credit-funded grants.
 fn little() -> Little {
     let mut world = World::new();
     let mut made: BTreeMap<&'static str, Made> = BTreeMap::new();
@@ -93,7 +94,8 @@ fn little() -> Little {
         world.submit(items);
         moments.push(world.events.len());
     };
-    // Under grants that end: paid, refused before and after it was posted, opened by a receipt.
+    // Payments under grants that will end: settled, refused before and after posting, and decrypted
+    // by a receipt.
     let tea = asha_log.pay(&asha, &stall, 40);
     hand_in(&mut world, &[&tea.item, &receipt(&stall, &tea, Accepted, 0)]);
     let refused = asha_log.pay(&asha, &stall, 30);
@@ -127,7 +129,7 @@ fn little() -> Little {
     hand_in(&mut world, &[&receipt(&stall, &posted, RefusedDeclined, 0)]);
     let loan = lent_log.pay(&lent, &stall, 33);
     hand_in(&mut world, &[&loan.item]);
-    // A double spend under a live grant.
+    // A double spend under a grant that is still active.
     world.fund(customer(3), 100);
     let serial = world.grant(&cheat, 100, 0);
     (cheat_log.serial, cheat_log.total) = (serial, 0);
@@ -149,12 +151,12 @@ fn little() -> Little {
     Little { world, kept, accounts, made, asha, asha_log, stall, moments }
 }
 
-/// Rebuilds from an empty journal.
+/// Rebuilds a bank from an empty journal.
 fn rebuild(kept: &[Vec<u8>], accounts: &Accounts, now: u64) -> (Bank, Rebuilt) {
     catch_up(&[], kept, accounts, now)
 }
 
-/// Rebuilds on top of the backup `copy`.
+/// Rebuilds a bank on top of the backup `copy`.
 fn catch_up(copy: &[Event], kept: &[Vec<u8>], accounts: &Accounts, now: u64) -> (Bank, Rebuilt) {
     let mut bank = Bank::new(network(), BANK, Profile::default()).unwrap();
     let mut events = copy.to_vec();
@@ -199,7 +201,7 @@ fn differences(a: &Balances, b: &Balances) -> BTreeMap<String, i128> {
 }
 
 #[test]
-fn every_account_holds_what_it_held() {
+fn rebuild_restores_every_balance_and_outcome() {
     let little = little();
     let (bank, rebuilt) = rebuild(&little.kept, &little.accounts, little.world.now + 100);
     assert_eq!(rebuilt.missing, BTreeSet::new());
@@ -217,7 +219,7 @@ fn every_account_holds_what_it_held() {
 }
 
 #[test]
-fn an_old_copy_of_any_age_catches_up() {
+fn rebuild_from_backup_of_any_age_restores_balances() {
     let little = little();
     let lost = balances(&little.world.bank);
     for moment in &little.moments {
@@ -230,10 +232,10 @@ fn an_old_copy_of_any_age_catches_up() {
     }
 }
 
-/// Rebuilds after random honest activity.
+/// Rebuilds the journal after random honest activity, and compares the balances.
 #[test]
 #[ignore = "long: hundreds of random books"]
-fn random_books_are_rebuilt() {
+fn rebuild_restores_balances_after_random_activity() {
     let config = Config { cases: 100, failure_persistence: None, ..Config::default() };
     let rng = TestRng::deterministic_rng(RngAlgorithm::ChaCha);
     let mut runner = TestRunner::new_with_rng(config, rng);
@@ -267,7 +269,7 @@ fn random_books_are_rebuilt() {
 }
 
 #[test]
-fn what_nobody_kept_is_listed_and_stays_in_its_reserve() {
+fn unrecovered_entries_are_reported_and_their_funds_stay_reserved() {
     let little = little();
     let (asha, now) = (little.asha.author, little.world.now);
     let kept = little.without(&["oil", "salt"]);
@@ -275,7 +277,7 @@ fn what_nobody_kept_is_listed_and_stays_in_its_reserve() {
     let serial = Serial(2);
     let missing = [Missing::Entries(asha, 5, 6), Missing::Settled(asha, serial, amount(34))];
     assert_eq!(rebuilt.missing, BTreeSet::from(missing));
-    // Nothing else is different.
+    // Only the payer's reserve and the payee's balance differ from the lost journal.
     let lost = balances(&little.world.bank);
     let reserve = Account::Reserve(asha, serial).label();
     let payee = Account::Customer(customer(2)).label();
@@ -301,7 +303,7 @@ fn what_nobody_kept_is_listed_and_stays_in_its_reserve() {
 }
 
 #[test]
-fn without_a_grant_a_receipt_or_accounts_the_list_says_so() {
+fn rebuild_reports_missing_grant_receipt_or_account_data() {
     let little = little();
     let (asha, now, id) = (little.asha.author, little.world.now, network().id());
     let is = |item: &[u8], wanted: &dyn Fn(&Item) -> bool| {
@@ -329,7 +331,7 @@ fn without_a_grant_a_receipt_or_accounts_the_list_says_so() {
 }
 
 #[test]
-fn nothing_is_signed_again_under_a_version_that_was_used() {
+fn rebuilt_bank_never_reuses_record_version_numbers() {
     let little = little();
     let (asha, now) = (little.asha.author, little.world.now);
     let (mut bank, rebuilt) = rebuild(&little.kept, &little.accounts, now);
@@ -348,16 +350,16 @@ fn nothing_is_signed_again_under_a_version_that_was_used() {
     handle(&mut bank, now, Input::IssueGrant { author: asha.key, terms });
     let serial = *bank.authors()[&asha.key].grants.keys().next_back().unwrap();
     assert!(serial > Serial(3), "there is room for a grant that nobody has shown");
-    // The bank knows everything that it ever signed.
+    // The rebuilt bank recognises every record that it signed, so none of them halts it.
     let verdicts = submit(&mut bank, now, &little.kept);
     let stopped = |verdict: &Verdict| matches!(verdict, Verdict::Later(RetryReason::Stopped));
     assert!(!verdicts.iter().any(stopped) && bank.fault().is_none());
 }
 
-/// The payer has discarded settled entries and payees use the latest checkpoint, so a frontier that
-/// regressed would block the payer permanently.
+/// The payer has discarded settled entries and payees use the latest checkpoint, so moving the
+/// log's settled position backwards would block the payer permanently.
 #[test]
-fn a_resumed_old_copy_leaves_decided_what_was_decided() {
+fn restored_bank_never_rewinds_settled_log_position() {
     let mut world = World::new();
     let (payer, mut log) = world.payer(1, 1_000);
     let payee = world.enrol(customer(2), 2);
@@ -417,9 +419,9 @@ fn replay(events: &[Event]) -> Bank {
     bank
 }
 
-/// Another enrolment of the same key would be a second grant under serial 0.
+/// Enrolling the same key again would sign a second, conflicting enrolment grant.
 #[test]
-fn whom_a_lost_record_names_is_not_enrolled_again() {
+fn key_enrolled_in_lost_journal_cannot_enrol_again() {
     let mut world = World::new();
     let known = world.enrol(customer(1), 1);
     let mut bank = replay(&world.events);
@@ -446,14 +448,14 @@ fn whom_a_lost_record_names_is_not_enrolled_again() {
 
 /// None of the records signed after the backup has been recovered.
 #[test]
-fn a_restored_copy_signs_nothing_that_newer_books_can_have_signed() {
+fn restored_bank_skips_record_numbers_possibly_used_since_backup() {
     let mut world = World::new();
     let (payer, mut log) = world.payer(1, 1_000);
     let payee = world.enrol(customer(2), 2);
     world.submit_one(&log.pay(&payer, &payee, 10).item);
     let mut bank = replay(&world.events);
     let next = log.clone().pay(&payer, &payee, 1).item;
-    // A checkpoint a second for an hour would be 3600.
+    // One hour passes after the backup: up to 3,600 checkpoints at one per second.
     world.now += 3_600;
     for _ in 0..50 {
         world.submit_one(&log.pay(&payer, &payee, 1).item);
@@ -475,7 +477,8 @@ fn a_restored_copy_signs_nothing_that_newer_books_can_have_signed() {
     let before = newest(&before);
     assert_eq!((before.0, before.2), (lost.number, serial));
 
-    // Twice, as when the gateway is killed before it has marked the copy.
+    // Declare the restore twice, as when the gateway is killed before marking the backup as
+    // handled.
     for _ in 0..2 {
         let since = bank.decided_at();
         assert!(handle(&mut bank, world.now, Input::Restored { since }).is_empty());
@@ -509,9 +512,10 @@ fn a_restored_copy_signs_nothing_that_newer_books_can_have_signed() {
     assert_eq!(bank.authors()[&payer.key()].frontier(), lost.frontier);
 }
 
-/// A rebuild and a resume each skip numbers. Checkpoints in the first range are detected too.
+/// Rebuilding and resuming each skip a range of checkpoint numbers. Lost checkpoints in the first
+/// range must still be detected.
 #[test]
-fn what_turns_up_after_a_copy_was_rebuilt_is_decided_all_the_same() {
+fn lost_checkpoint_found_after_rebuild_is_still_honoured() {
     let mut world = World::new();
     let (payer, mut log) = world.payer(1, 1_000);
     let payee = world.enrol(customer(2), 2);
@@ -543,7 +547,7 @@ fn what_turns_up_after_a_copy_was_rebuilt_is_decided_all_the_same() {
 
 /// The double spend happened during the outage, so there was no freeze for the payee to know of.
 #[test]
-fn an_honest_payee_keeps_its_money_when_only_phones_know_of_a_contradiction() {
+fn double_spend_discovered_during_rebuild_spares_honest_payee() {
     let mut world = World::new();
     let (cheat, mut log) = world.payer(1, 100);
     let (honest, other) = (world.enrol(customer(2), 2), world.enrol(customer(3), 3));
@@ -562,9 +566,10 @@ fn an_honest_payee_keeps_its_money_when_only_phones_know_of_a_contradiction() {
     assert_eq!(bank.entry(&paid.id).unwrap().standing.outcome(), Some(Outcome::Settled));
 }
 
-/// Numbers are skipped once, above the newest checkpoint, however many are recovered.
+/// Record numbers are skipped once, above the newest checkpoint, however many checkpoints are
+/// recovered.
 #[test]
-fn old_checkpoints_use_up_no_serials() {
+fn recovering_many_checkpoints_skips_grant_numbers_only_once() {
     let mut world = World::new();
     let (payer, mut log) = world.payer(1, 1_000);
     let payee = world.enrol(customer(2), 2);
@@ -585,7 +590,7 @@ fn old_checkpoints_use_up_no_serials() {
 
 /// Rebuilds a backup twice: first without the operations file, then with it.
 #[test]
-fn what_is_presumed_to_be_paid_in_goes_when_it_is_shown() {
+fn inferred_deposit_is_reversed_once_real_deposit_is_recovered() {
     let mut world = World::new();
     let (payer, _) = world.payer(1, 100);
     let copy = world.events.clone();

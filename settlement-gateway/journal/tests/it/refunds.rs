@@ -1,4 +1,5 @@
-//! Refunds in both forms: in parts, never above the original, only to its payer.
+//! Tests of offline refunds, paid from a grant or from the online balance. They may be partial,
+//! never exceed the original payment, and go only to its payer.
 
 use crate::world::*;
 use hundi_journal::account::{Account, Party};
@@ -18,7 +19,7 @@ struct Shop {
     shop_log: Log,
 }
 
-/// A payer with 100 under a grant; a shop with 100 under one.
+/// Sets up a payer and a shop, each with a grant of 100.
 fn shop() -> Shop {
     let mut world = World::new();
     let (payer, log) = world.payer(1, 100);
@@ -27,7 +28,7 @@ fn shop() -> Shop {
 }
 
 #[test]
-fn both_forms_return_what_was_paid() {
+fn refund_from_grant_or_balance_credits_payer() {
     for spends in [false, true] {
         let Shop { mut world, payer, mut log, shop, mut shop_log } = shop();
         let original = log.pay(&payer, &shop, 30);
@@ -41,7 +42,7 @@ fn both_forms_return_what_was_paid() {
 }
 
 #[test]
-fn never_above_the_original_and_only_to_its_payer() {
+fn refund_above_original_or_to_wrong_payer_is_rejected() {
     for spends in [false, true] {
         let Shop { mut world, payer, mut log, shop, mut shop_log } = shop();
         let third = world.enrol(customer(3), 3);
@@ -82,7 +83,7 @@ fn never_above_the_original_and_only_to_its_payer() {
 
 /// Refunds per payment are limited, because each reload of the payment reads them all.
 #[test]
-fn a_payment_is_returned_in_so_many_parts_and_no_more() {
+fn number_of_partial_refunds_per_payment_is_limited() {
     let Shop { mut world, payer, mut log, shop, mut shop_log } = shop();
     let original = log.pay(&payer, &shop, 30);
     world.submit_one(&original.item);
@@ -95,7 +96,7 @@ fn a_payment_is_returned_in_so_many_parts_and_no_more() {
 }
 
 #[test]
-fn a_refund_before_its_original_waits_for_it() {
+fn refund_waits_until_original_payment_arrives() {
     for spends in [false, true] {
         let Shop { mut world, payer, mut log, shop, mut shop_log } = shop();
         let original = log.pay(&payer, &shop, 30);
@@ -112,7 +113,7 @@ fn a_refund_before_its_original_waits_for_it() {
 }
 
 #[test]
-fn a_refund_without_original_lapses() {
+fn refund_expires_if_original_payment_never_arrives() {
     for spends in [false, true] {
         let Shop { mut world, payer, mut log, shop, mut shop_log } = shop();
         let original = log.pay(&payer, &shop, 30);
@@ -127,7 +128,7 @@ fn a_refund_without_original_lapses() {
 }
 
 #[test]
-fn a_refund_out_of_the_balance_waits_for_it() {
+fn refund_from_balance_waits_for_sufficient_funds() {
     let Shop { mut world, payer, mut log, shop, mut shop_log } = shop();
     let original = log.pay(&payer, &shop, 30);
     world.submit_one(&original.item);
@@ -143,7 +144,7 @@ fn a_refund_out_of_the_balance_waits_for_it() {
 }
 
 #[test]
-fn a_pure_merchant_refunds_under_its_enrolment_grant() {
+fn merchant_without_spending_grant_can_refund_from_balance() {
     let mut world = World::new();
     let (payer, mut log) = world.payer(1, 100);
     let merchant = world.enrol(customer(2), 2);
@@ -157,7 +158,7 @@ fn a_pure_merchant_refunds_under_its_enrolment_grant() {
 }
 
 #[test]
-fn refund_and_refusal_together_return_no_more_than_was_paid() {
+fn refund_plus_refusal_never_exceeds_amount_paid() {
     for refusal_first in [false, true] {
         let Shop { mut world, payer, mut log, shop, mut shop_log } = shop();
         let original = log.pay(&payer, &shop, 30);
@@ -178,7 +179,7 @@ fn refund_and_refusal_together_return_no_more_than_was_paid() {
 }
 
 #[test]
-fn a_payment_to_another_bank_returns_nothing_here_whatever_it_names() {
+fn refund_to_other_bank_does_not_reduce_refundable_amount() {
     let Shop { mut world, payer, mut log, shop, mut shop_log } = shop();
     let original = log.pay(&payer, &shop, 30);
     assert!(settled(&world.submit_one(&original.item)));
@@ -196,7 +197,8 @@ fn a_payment_to_another_bank_returns_nothing_here_whatever_it_names() {
     world.check();
 }
 
-/// A shop that has spent its grant, and contradicts itself with a refund that the guarantee could pay.
+/// Sets up a shop that has spent its grant and then double-spends a refund, which the bank's
+/// guarantee could pay.
 fn refund_by_a_cheat() -> (World, Wallet, Made, Made) {
     partial_refund_by_a_cheat(0, 30)
 }
@@ -224,7 +226,7 @@ fn partial_refund_by_a_cheat(before: u64, sum: u64) -> (World, Wallet, Made, Mad
 }
 
 #[test]
-fn what_its_payee_refused_is_not_returned_again_from_the_guarantee() {
+fn bank_does_not_cover_double_spent_refund_of_refused_payment() {
     for withdrawn in [0, 30] {
         let (mut world, shop, original, refund) = refund_by_a_cheat();
         if withdrawn > 0 {
@@ -244,7 +246,7 @@ fn what_its_payee_refused_is_not_returned_again_from_the_guarantee() {
 }
 
 #[test]
-fn what_its_payee_refused_goes_back_when_the_refund_of_it_is_taken_back() {
+fn refused_payment_is_returned_when_its_refund_is_denied() {
     let (mut world, shop, original, refund) = refund_by_a_cheat();
     world.tick_at(CLAIM_UNTIL);
     assert_eq!(world.balance(Account::PendingIn(Party::Customer(customer(1)))), 30);
@@ -258,7 +260,7 @@ fn what_its_payee_refused_goes_back_when_the_refund_of_it_is_taken_back() {
 }
 
 #[test]
-fn a_refund_of_a_contested_payment_waits_for_no_review() {
+fn refund_of_contested_payment_is_rejected_immediately() {
     for refund_first in [false, true] {
         let mut world = World::with_profile(Profile { guarantee_per_payee_percent: 100 });
         world.operate(OperationKind::Provision, 1_000).unwrap();
@@ -289,7 +291,7 @@ fn a_refund_of_a_contested_payment_waits_for_no_review() {
         let provisional = refund();
         world.submit_one(&provisional.item);
         rejected(&world, &provisional);
-        // Once the money is the merchant's, it may return it.
+        // Once the review has paid the merchant, the merchant can refund the payment.
         world.handle(Input::CloseCase { author: payer.key(), denied: vec![] }).unwrap();
         assert!(settled(&world.submit_one(&refund().item)));
         assert_eq!((world.held(1), world.held(2)), (30, 0));
@@ -297,9 +299,10 @@ fn a_refund_of_a_contested_payment_waits_for_no_review() {
     }
 }
 
-/// A partial refund is paid provisionally, the shop gives up the payment, and the review denies the refund, or not.
+/// A double-spent partial refund is paid provisionally, the shop refuses the original payment, and
+/// the review either denies or confirms the refund.
 #[test]
-fn what_its_payee_refused_goes_back_whole_whatever_becomes_of_a_partial_refund() {
+fn refused_payment_returns_in_full_despite_contested_partial_refund() {
     for (before, denied) in [(0, false), (0, true), (5, false), (5, true)] {
         let (mut world, shop, original, refund) = partial_refund_by_a_cheat(before, 20);
         world.tick_at(CLAIM_UNTIL);
@@ -316,7 +319,7 @@ fn what_its_payee_refused_goes_back_whole_whatever_becomes_of_a_partial_refund()
 /// The payer refuses a refund that it has already spent, and owes it until the shop refuses the
 /// original payment.
 #[test]
-fn what_both_refuse_is_owed_by_nobody() {
+fn refusing_both_payment_and_refund_leaves_no_debt() {
     let Shop { mut world, payer, mut log, shop, mut shop_log } = shop();
     let original = log.pay(&payer, &shop, 30);
     let refund = shop_log.refund(&shop, &payer, original.id, 20, false);
@@ -334,7 +337,7 @@ fn what_both_refuse_is_owed_by_nobody() {
 
 /// An attacker spends from a clone of the shop's phone, and the shop then reports it lost.
 #[test]
-fn a_contradicted_key_that_is_reported_lost_moves_nothing_out_of_the_balance() {
+fn cloned_key_reported_lost_cannot_debit_owners_balance() {
     for reported in [false, true] {
         let Shop { mut world, payer, mut log, shop, shop_log } = shop();
         let original = log.pay(&payer, &shop, 30);

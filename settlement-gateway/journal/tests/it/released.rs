@@ -53,7 +53,7 @@ fn journals() -> Vec<Journal> {
 }
 
 #[test]
-fn journals_of_earlier_releases_lead_to_the_same_books() {
+fn journals_of_earlier_releases_replay_to_same_balances() {
     let mut journals = journals();
     assert!(journals.len() > 5);
     for journal in &mut journals {
@@ -80,14 +80,15 @@ fn journals_of_earlier_releases_lead_to_the_same_books() {
 
 /// Gateways of different releases share a journal, and an unknown event would stop the older one.
 #[test]
-fn no_event_and_no_outcome_is_new_to_a_gateway_of_the_release_before() {
+fn event_and_outcome_tags_stay_compatible_with_previous_release() {
     let is_known = |tag: &u8| {
-        // A known tag may fail to decode too, but with a different error.
+        // A known variant tag may fail to decode too, but with a different error.
         let decoded = Change::try_from_slice(&[*tag]);
         decoded.map_or_else(|error| !error.to_string().contains("variant"), |_| true)
     };
     let changes: Vec<u8> = (0..=u8::MAX).filter(is_known).collect();
-    // Format 1 has the tags below 35. Those of format 2 are written only after its activation.
+    // Journal format 1 uses the event tags below 35. Higher tags are written only once format 2 is
+    // active.
     assert_eq!(changes, (0..41).collect::<Vec<u8>>());
     assert_eq!(borsh::to_vec(&Change::FormatRaised { version: 2 }).unwrap(), [35, 2, 0]);
     let outcomes: Vec<u8> =

@@ -16,12 +16,12 @@ use hundi_ledger::record::receipt::PayeeVerdict::RefusedRequest;
 use std::sync::Arc;
 use std::sync::atomic::{AtomicU32, Ordering};
 
-/// The standing limit of a phone that requests its own renewals.
+/// Returns the offline limit settings of a phone that requests its own renewals.
 fn standing(limit: u64) -> RenewalSettings {
     RenewalSettings { limit: amount(limit), asks: true, ..RenewalSettings::default() }
 }
 
-/// A customer with money, and a phone with a standing limit.
+/// Sets up a customer with `money`, and a phone with a self-renewing offline `limit`.
 fn phone(world: &mut World, n: u8, money: u64, limit: u64) -> (Wallet, Log) {
     let wallet = world.enrol(customer(n), n);
     world.fund(customer(n), money);
@@ -34,7 +34,7 @@ fn renew(world: &mut World, wallet: &Wallet, limit: u64, is_here: bool) {
     world.handle(Input::Renew { author: wallet.key(), standing, is_here, name: None }).unwrap();
 }
 
-/// Serials and limits of the spendable grants.
+/// Returns the serial number and limit of each spendable grant.
 fn live(world: &World, wallet: &Wallet) -> Vec<(u16, u64)> {
     let author = &world.bank.authors()[&wallet.key()];
     let now = u32::try_from(world.now).unwrap();
@@ -52,7 +52,7 @@ fn ask(log: &mut Log, wallet: &Wallet, serial: u16, limit: u64) -> Made {
 }
 
 #[test]
-fn a_limit_stands_in_two_halves_that_follow_one_another() {
+fn offline_limit_renews_as_two_rolling_half_size_grants() {
     let mut world = World::new();
     let (payer, mut log) = phone(&mut world, 1, 5_000, 1_000);
     assert_eq!(live(&world, &payer), [(1, 500), (2, 500)]);
@@ -74,7 +74,7 @@ fn a_limit_stands_in_two_halves_that_follow_one_another() {
 }
 
 #[test]
-fn request_arrives_before_the_payments_below_it() {
+fn renewal_request_waits_for_earlier_payments_to_arrive() {
     let mut world = World::new();
     let (payer, mut log) = phone(&mut world, 1, 1_000, 1_000);
     let payee = world.enrol(customer(2), 2);
@@ -97,7 +97,7 @@ fn request_arrives_before_the_payments_below_it() {
 }
 
 #[test]
-fn old_payments_arrive_after_the_successor_is_spent() {
+fn payment_under_old_grant_settles_after_next_is_spent() {
     let mut world = World::new();
     let (payer, mut log) = phone(&mut world, 1, 5_000, 1_000);
     let payee = world.enrol(customer(2), 2);
@@ -115,7 +115,7 @@ fn old_payments_arrive_after_the_successor_is_spent() {
 }
 
 #[test]
-fn off_for_two_weeks_and_paying_again() {
+fn device_offline_two_weeks_gets_new_grants_on_reconnecting() {
     let mut world = World::new();
     let (payer, mut log) = phone(&mut world, 1, 1_000, 1_000);
     world.tick_at(world.now + 14 * DAY);
@@ -133,9 +133,10 @@ fn off_for_two_weeks_and_paying_again() {
     world.check();
 }
 
-/// A device with no active grant asks for renewal with a request followed directly by a close.
+/// A device with no active grant asks for renewal with a request followed directly by a
+/// grant-closing entry.
 #[test]
-fn a_close_behind_a_request_renews_and_a_close_alone_ends_the_limit() {
+fn closing_grant_cancels_limit_unless_preceded_by_renewal_request() {
     let mut world = World::new();
     let (payer, mut log) = phone(&mut world, 1, 5_000, 1_000);
     let asked = ask(&mut log, &payer, 2, 0);
@@ -153,7 +154,7 @@ fn a_close_behind_a_request_renews_and_a_close_alone_ends_the_limit() {
 }
 
 #[test]
-fn who_has_little_money_has_half_of_it_and_devices_share() {
+fn low_balance_shrinks_grants_and_is_shared_between_devices() {
     let mut world = World::new();
     let (first, _) = phone(&mut world, 1, 777, 1_000);
     assert_eq!(live(&world, &first), [(1, 300), (2, 300)]);
@@ -165,10 +166,10 @@ fn who_has_little_money_has_half_of_it_and_devices_share() {
     world.check();
 }
 
-/// A phone of the first release pays from its newest grant and never asks.
+/// A first-release wallet pays from its newest grant and never requests renewal.
 #[test]
 #[ignore = "long: months of renewals"]
-fn phones_that_never_ask_keep_a_limit() {
+fn wallet_that_never_requests_renewal_keeps_offline_limit() {
     let mut world = World::new();
     let payer = world.enrol(customer(1), 1);
     let payee = world.enrol(customer(2), 2);
@@ -179,7 +180,8 @@ fn phones_that_never_ask_keep_a_limit() {
     };
     look(&mut world, false);
     let mut log = Log::new(0);
-    // Regularly online with small payments: it never runs out of grants or offline funds.
+    // While regularly online and making small payments, the phone never runs out of grants or
+    // offline funds.
     for _ in 0..30 * 24 {
         world.tick_at(world.now + 3_600);
         look(&mut world, true);
@@ -189,7 +191,8 @@ fn phones_that_never_ask_keep_a_limit() {
         }
         assert!(settled(&world.submit_one(&log.pay(&payer, &payee, 20).item)));
     }
-    // Then offline: the limit is renewed for a week, after which no funds stay reserved.
+    // Then the phone goes offline: its limit is renewed for a week, after which no funds stay
+    // reserved.
     let mut without = 0;
     for _ in 0..30 * 24 {
         world.tick_at(world.now + 3_600);
@@ -202,7 +205,7 @@ fn phones_that_never_ask_keep_a_limit() {
 }
 
 #[test]
-fn what_is_asked_for_is_answered_in_the_checkpoint() {
+fn checkpoint_reports_outcome_of_grant_request() {
     let mut world = World::new();
     let (payer, mut log) = (world.enrol(customer(1), 1), Log::new(0));
     let asked = |world: &mut World, log: &mut Log, limit| {
@@ -221,7 +224,7 @@ fn what_is_asked_for_is_answered_in_the_checkpoint() {
 
 /// A raised limit or a new deposit takes effect before the next regular renewal.
 #[test]
-fn more_is_granted_beside_what_is_in_force() {
+fn raised_limit_or_deposit_adds_grant_beside_active_ones() {
     let mut world = World::new();
     let (payer, mut log) = phone(&mut world, 1, 5_000, 1_000);
     for _ in 0..3 {
@@ -240,7 +243,7 @@ fn more_is_granted_beside_what_is_in_force() {
 }
 
 #[test]
-fn the_bank_answers_whoever_asks_for_more() {
+fn limit_increase_request_stays_pending_until_approved_or_declined() {
     let mut standing = standing(1_000);
     standing.ask(amount(500), 1);
     assert_eq!((standing.in_force(), standing.unanswered()), (amount(500), None));
@@ -265,7 +268,7 @@ fn the_bank_answers_whoever_asks_for_more() {
 }
 
 #[test]
-fn the_silent_are_not_looked_at_again() {
+fn inactive_device_is_not_polled_for_renewal() {
     let mut world = World::new();
     let (payer, _) = phone(&mut world, 1, 400, 1_000);
     let look = |world: &World, standing, is_here| {
@@ -282,7 +285,7 @@ fn the_silent_are_not_looked_at_again() {
 
 /// A payment above the grant's limit is rejected, and renewal continues.
 #[test]
-fn who_overdraws_is_not_granted_more_for_it() {
+fn overspending_grant_does_not_increase_next_grant() {
     let mut world = World::new();
     let (payer, mut log) = phone(&mut world, 1, 5_000, 1_000);
     let payee = world.enrol(customer(2), 2);
@@ -295,9 +298,10 @@ fn who_overdraws_is_not_granted_more_for_it() {
     world.check();
 }
 
-/// A close cancels the limit even if the previous entry was an earlier renewal request.
+/// Closing a grant cancels the offline limit, even if the previous entry was an older renewal
+/// request.
 #[test]
-fn an_owner_ends_the_limit_right_after_its_renewal() {
+fn owner_can_cancel_offline_limit_right_after_renewal() {
     let mut world = World::new();
     let (payer, mut log) = phone(&mut world, 1, 5_000, 1_000);
     world.submit_one(&ask(&mut log, &payer, 2, 0).item);
@@ -321,7 +325,7 @@ fn an_owner_ends_the_limit_right_after_its_renewal() {
 
 /// The phone does not switch to a manually issued grant, and renewal continues beside it.
 #[test]
-fn a_grant_by_hand_does_not_end_a_limit() {
+fn manually_issued_grant_does_not_stop_automatic_renewal() {
     let mut world = World::new();
     let (payer, mut log) = phone(&mut world, 1, 5_000, 1_000);
     world.grant(&payer, 100, 0);
@@ -334,7 +338,7 @@ fn a_grant_by_hand_does_not_end_a_limit() {
 
 /// A phone whose grant was lost in transit or has expired can request the next.
 #[test]
-fn who_never_got_a_half_gets_the_next() {
+fn device_that_missed_grant_can_request_next() {
     let mut world = World::new();
     let (payer, mut log) = phone(&mut world, 1, 5_000, 1_000);
     world.submit_one(&ask(&mut log, &payer, 2, 0).item);
@@ -351,7 +355,7 @@ fn who_never_got_a_half_gets_the_next() {
 
 /// An inactive device does not reduce the limit of the customer's active one.
 #[test]
-fn old_devices_have_no_share() {
+fn inactive_device_does_not_shrink_new_devices_grants() {
     let mut world = World::new();
     let (_, _) = phone(&mut world, 1, 1_000, 1_000);
     world.tick_at(world.now + 12 * DAY);
@@ -362,9 +366,10 @@ fn old_devices_have_no_share() {
     world.check();
 }
 
-/// The bank can reinstate a cancelled limit, which then lasts until the next close.
+/// The bank can reinstate a cancelled offline limit, which then lasts until the device cancels it
+/// again.
 #[test]
-fn a_bank_sets_an_ended_limit_again() {
+fn bank_can_reinstate_cancelled_offline_limit() {
     let mut world = World::new();
     let (payer, mut log) = phone(&mut world, 1, 5_000, 1_000);
     let payee = world.enrol(customer(2), 2);
@@ -386,7 +391,7 @@ fn a_bank_sets_an_ended_limit_again() {
 
 /// A small grant issued while funds were low does not block later renewals.
 #[test]
-fn a_small_half_is_followed_by_two() {
+fn undersized_grant_does_not_block_later_renewals() {
     let mut world = World::new();
     let (payer, mut log) = phone(&mut world, 1, 1_000, 1_000);
     let payee = world.enrol(customer(2), 2);
@@ -405,7 +410,7 @@ fn a_small_half_is_followed_by_two() {
 
 /// Device limits are in a database, and each lookup blocks the bank.
 #[test]
-fn a_log_full_of_requests_costs_one_look() {
+fn batch_of_grant_requests_needs_one_limit_lookup() {
     struct Counting(AtomicU32);
     impl Archive for Counting {
         fn about(&self, _: &Topic, _: u64, _: usize) -> Vec<Event> {
@@ -430,7 +435,7 @@ fn a_log_full_of_requests_costs_one_look() {
 
 /// A payee submits each payment before its refusal, with arbitrary batch boundaries.
 #[test]
-fn a_refused_payment_in_parts_is_available_again_however_it_is_batched() {
+fn refused_split_payment_is_returned_regardless_of_batching() {
     for order in [[0, 1, 2, 3], [0, 2, 1, 3], [1, 0, 3, 2], [1, 3, 0, 2]] {
         for cuts in 0..8 {
             let mut world = World::new();
@@ -457,7 +462,7 @@ fn a_refused_payment_in_parts_is_available_again_however_it_is_batched() {
 }
 
 #[test]
-fn a_payment_that_arrives_with_its_refusal_pays_no_debt_of_its_payee() {
+fn payment_submitted_with_refusal_does_not_repay_payees_debt() {
     let mut world = World::new();
     let [(creditor, mut earlier), (payer, mut log)] = [1, 2].map(|n| world.payer(n, 100));
     let payee = world.enrol(customer(3), 3);
@@ -472,7 +477,7 @@ fn a_payment_that_arrives_with_its_refusal_pays_no_debt_of_its_payee() {
 }
 
 #[test]
-fn grants_from_a_clock_a_year_ahead_do_not_hold_up_renewal() {
+fn future_dated_grants_do_not_block_renewal() {
     let mut world = World::new();
     world.handle(Input::Bulletin).unwrap();
     let right = world.now;
@@ -486,7 +491,7 @@ fn grants_from_a_clock_a_year_ahead_do_not_hold_up_renewal() {
 }
 
 #[test]
-fn clock_that_is_behind_renews_nothing() {
+fn renewal_is_deferred_while_clock_is_behind() {
     let mut world = World::new();
     world.now += 3 * 86_400;
     world.handle(Input::Bulletin).unwrap();

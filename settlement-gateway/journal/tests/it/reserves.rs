@@ -10,11 +10,11 @@ use hundi_journal::state::Source;
 use hundi_ledger::id::Serial;
 use hundi_ledger::record::checkpoint::Outcome;
 
-/// When the claims of the second grant end.
+/// The deadline for submitting payments under the second grant, Unix seconds.
 const UNTIL: u64 = CLAIM_UNTIL + DAY / 2;
 
-/// A payer with two grants of 50, the second half a day younger than the first, and a balance of nothing; three
-/// payees, and a pool of 1,000.
+/// Sets up a payer with no online balance and two grants of 50 issued half a day apart, three
+/// payees, and 1,000 to back double-spend guarantees.
 fn halves(guarantee: u64) -> (World, Wallet, Vec<Wallet>) {
     let mut world = World::with_profile(Profile { guarantee_per_payee_percent: 100 });
     world.operate(OperationKind::Provision, 1_000).unwrap();
@@ -42,7 +42,7 @@ fn later(total: u64) -> Log {
 
 /// The payer double-spends one grant and leaves the other unused.
 #[test]
-fn the_half_that_was_not_touched_pays_whom_the_other_does_not_cover() {
+fn unused_grants_reserve_pays_double_spend_victim() {
     let (mut world, payer, payees) = halves(0);
     let made = [0, 1].map(|at: usize| Log::new(1).pay(&payer, &payees[at], 50));
     made.iter().for_each(|made| drop(world.submit_one(&made.item)));
@@ -60,10 +60,10 @@ fn the_half_that_was_not_touched_pays_whom_the_other_does_not_cover() {
     world.check();
 }
 
-/// Both halves together pay a victim under either of them, the reserve of its own grant first, and what is
-/// left returns when the review closes.
+/// A double-spend victim is paid from both grants' reserves, starting with the grant that was
+/// spent. The remainder is released when the review closes.
 #[test]
-fn a_victim_under_either_half_is_paid_from_both() {
+fn double_spend_victim_is_paid_from_both_grants_reserves() {
     for serial in [1, 2] {
         let (mut world, payer, payees) = halves(0);
         let log = if serial == 1 { Log::new(1) } else { later(0) };
@@ -81,9 +81,10 @@ fn a_victim_under_either_half_is_paid_from_both() {
     }
 }
 
-/// Even with collusion, a key's grants pay at most their limits plus one guarantee.
+/// Even with collusion, a device's grants pay at most their limits plus one double-spend guarantee
+/// from the bank.
 #[test]
-fn all_halves_together_pay_no_more_than_their_limits_and_one_guarantee() {
+fn payouts_never_exceed_grant_limits_plus_one_guarantee() {
     let (mut world, payer, payees) = halves(20);
     for log in [Log::new(1), later(0)] {
         for payee in &payees {
@@ -102,16 +103,17 @@ fn all_halves_together_pay_no_more_than_their_limits_and_one_guarantee() {
     world.check();
 }
 
-/// The double spender's own and linked accounts submit first but are paid last.
+/// The double spender's own and related accounts submit first but are paid last.
 #[test]
-fn who_belongs_to_the_cheat_is_paid_from_what_the_others_leave() {
+fn double_spenders_related_parties_are_paid_last() {
     for victim in [0, 30, 40] {
         let (mut world, payer, payees) = halves(20);
         let own = world.enrol(customer(1), 9);
         world.handle(Input::Link { a: customer(1), b: customer(4) }).unwrap();
         let made = [0, 1].map(|at: usize| Log::new(1).pay(&payer, &payees[at], 50 - at as u64));
         world.submit_one(&made[0].item);
-        // The proof comes without the second payment, and the other half is there to be taken.
+        // Submit the double-spend proof without the second payment, while the second grant is still
+        // unspent.
         world.submit_one(&proof(&made[0], &made[1]));
         let mut log = later(0);
         let (to_own, to_linked) = (log.pay(&payer, &own, 10), log.pay(&payer, &payees[2], 10));
@@ -132,7 +134,7 @@ fn who_belongs_to_the_cheat_is_paid_from_what_the_others_leave() {
 
 /// One grant is funded by credit. Its payouts become a loan, and the rest stays undrawn.
 #[test]
-fn what_was_lent_pays_and_is_owed() {
+fn victim_payout_from_credit_funded_grant_becomes_loan() {
     let mut world = World::new();
     let payer = world.enrol(customer(1), 1);
     world.fund(customer(1), 50);
@@ -152,9 +154,10 @@ fn what_was_lent_pays_and_is_owed() {
     world.check();
 }
 
-/// An older release closed the review with entries still contested. Closing it again decides them.
+/// An older release closed a double-spend review with payments still contested. Closing it again
+/// settles or rejects them.
 #[test]
-fn who_was_left_waiting_is_decided_when_the_case_is_closed_again() {
+fn reclosing_review_resolves_leftover_contested_payments() {
     let (mut world, payer, payees) = halves(0);
     let made = [0, 1, 2].map(|at: usize| Log::new(1).pay(&payer, &payees[at], 50));
     made.iter().for_each(|made| drop(world.submit_one(&made.item)));
@@ -172,9 +175,10 @@ fn who_was_left_waiting_is_decided_when_the_case_is_closed_again() {
     assert_eq!(again, HandleError::CloseCase(CloseCaseError::NotOpen));
 }
 
-/// Reserves released or past their claim deadline before detection are not pooled.
+/// Reserves that were released or past their claim deadline before the double spend was detected do
+/// not pay its victims.
 #[test]
-fn a_grant_that_was_over_when_the_contradiction_came_returns() {
+fn grant_ended_before_double_spend_detection_is_released() {
     let (mut world, payer, payees) = halves(0);
     world.now = CLAIM_UNTIL;
     for (payee, sum) in payees.iter().zip([50, 10]) {
@@ -188,9 +192,9 @@ fn a_grant_that_was_over_when_the_contradiction_came_returns() {
     world.check();
 }
 
-/// Moving to the next grant releases the rest of the previous one.
+/// Spending from the next grant releases the unspent funds of the previous one.
 #[test]
-fn who_goes_on_under_the_next_grant_has_the_rest_of_the_last_one_back() {
+fn spending_next_grant_releases_rest_of_previous_grant() {
     let mut world = World::new();
     let ((payer, mut log), payee) = (world.payer(1, 100), world.enrol(customer(2), 2));
     let first = log.pay(&payer, &payee, 30);

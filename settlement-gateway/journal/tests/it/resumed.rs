@@ -20,7 +20,7 @@ struct Books {
     events: Vec<Event>,
     records: Vec<Vec<u8>>,
     calls: u8,
-    /// How many events there were after each unit of work.
+    /// The event count after each call to the bank: the points at which a backup can be taken.
     units: Vec<usize>,
 }
 
@@ -100,7 +100,7 @@ fn items(kinds: &[(u8, u8, u8)]) -> Vec<Vec<u8>> {
 /// order.
 #[test]
 #[ignore = "long: hundreds of books that are restored"]
-fn whoever_was_paid_has_its_money_however_often_the_books_are_restored() {
+fn payees_keep_their_money_across_repeated_restores() {
     let mut world = World::new();
     for n in 1..=PEOPLE {
         world.payer(n, 2_000);

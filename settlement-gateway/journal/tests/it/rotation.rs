@@ -1,5 +1,5 @@
-//! Key rotation during payments: a new certificate introduces the next key and limits the epochs in
-//! which the old key is valid.
+//! Tests of key rotation during payments: a new certificate introduces the next key and sets the
+//! last epoch (heartbeat number) in which the old key is valid.
 
 use crate::promise::Payee;
 use crate::world::*;
@@ -13,7 +13,8 @@ use hundi_ledger::record::{VERSION, sign};
 use hundi_ledger::sign::SecretKey;
 use hundi_ledger::verdict::payee::{DeferReason, Judgement};
 
-/// A certificate for the key of this seed, with bounds on earlier ones.
+/// Builds the command that installs a certificate for the key derived from `seed`. `bounds` gives
+/// the last valid epoch of earlier certificates.
 fn certify(number: u16, seed: u8, roles: u8, bounds: &[(u16, u32)]) -> Input {
     let honour = |&(certificate, epoch_last)| EpochBound { certificate, epoch_last };
     let certificate = Certificate {
@@ -29,7 +30,7 @@ fn certify(number: u16, seed: u8, roles: u8, bounds: &[(u16, u32)]) -> Input {
 }
 
 #[test]
-fn keys_change_between_payments_and_devices_honour_both() {
+fn devices_accept_records_from_before_and_after_key_rotation() {
     let mut world = World::new();
     let (payer, mut log) = world.payer(1, 100);
     let payee = world.enrol(customer(2), 2);
@@ -87,7 +88,7 @@ fn keys_change_between_payments_and_devices_honour_both() {
 }
 
 #[test]
-fn no_certificate_takes_the_effect_from_what_the_books_signed() {
+fn certificate_invalidating_already_signed_records_is_rejected() {
     let mut world = World::new();
     world.payer(1, 100);
     world.handle(Input::Bulletin).unwrap();
@@ -98,7 +99,8 @@ fn no_certificate_takes_the_effect_from_what_the_books_signed() {
     world.handle(certify(3, 90, ROLE_SETTLE, &[(2, epoch)])).unwrap();
     world.now += 600;
     world.handle(Input::Bulletin).unwrap();
-    // An existing bound may be repeated but not tightened.
+    // A new certificate may repeat an older certificate's validity cut-off, but not move it
+    // earlier.
     let later = world.bank.epoch();
     let tighter = certify(4, 92, ROLE_SETTLE, &[(2, epoch - 1), (3, later)]);
     assert!(matches!(world.handle(tighter), Err(HandleError::Install(InstallError::Bound { .. }))));

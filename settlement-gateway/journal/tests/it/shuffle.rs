@@ -1,5 +1,5 @@
-//! Order independence: payees receive the same amounts in any order of arrival, provided that
-//! reserve and guarantee cover all payments.
+//! Order independence: payees receive the same amounts in any order of arrival, provided that the
+//! payer's reserve and the bank's double-spend guarantee cover all payments.
 
 mod returns;
 
@@ -110,8 +110,8 @@ fn runner(cases: u32) -> TestRunner {
     TestRunner::new_with_rng(config, TestRng::deterministic_rng(RngAlgorithm::ChaCha))
 }
 
-/// Customers, each with money and a grant of all of it. One has lost its phone, and the phone of the
-/// last was copied.
+/// The number of customers, each with a grant for its whole balance. One has lost its phone, and
+/// the last one's phone was cloned.
 const PEOPLE: u8 = 6;
 const LOST: usize = 4;
 const COPIED: usize = 5;
@@ -170,13 +170,13 @@ fn items(epoch: u32) -> Items {
 
 #[test]
 #[ignore = "long: every order"]
-fn any_order_pays_the_same_people_the_same_sums() {
+fn submission_order_does_not_change_final_balances() {
     let mut world = World::new();
     let wallets: Vec<Wallet> = (1..=PEOPLE).map(|n| world.payer(n, LIMIT).0).collect();
     world.handle(Input::Bulletin).unwrap();
     let items = items(world.bank.epoch());
-    // Computes final balances and settled payments. The loss is reported at some point before the
-    // first receipt that knows of it.
+    // Computes final balances and settled payments. The lost phone is frozen at some point before
+    // the first receipt that shows knowledge of the freeze.
     let end = |order: &[usize], cuts: &[Index], lost: Option<Index>| {
         let known = order.iter().position(|at| items.knowing.contains(at)).unwrap();
         let order: Vec<&Vec<u8>> = order.iter().map(|at| &items.all[*at]).collect();
@@ -206,7 +206,8 @@ fn any_order_pays_the_same_people_the_same_sums() {
     }
 }
 
-/// The reserve and guarantee of a payer that overspends from two cloned phones.
+/// The reserved funds and the bank's double-spend guarantee for a payer that overspends from two
+/// cloned phones.
 const RESERVE: u64 = 100;
 const GUARANTEE: u64 = 60;
 
@@ -241,7 +242,7 @@ fn promises() -> impl Strategy<Value = Vec<Promise>> {
         let payee = if branch == 2 { 3 + at } else { at };
         Promise { branch, payee, sum, told }
     });
-    // A large shortfall is covered only if no payee exceeds the cap.
+    // A large shortfall is covered only if no payee exceeds the per-payee cap on bank payouts.
     let even = any::<bool>();
     (even, prop::collection::vec(promise, 4..30)).prop_map(|(even, mut promises)| {
         promises.sort_by_key(|promise| promise.branch);
@@ -265,8 +266,8 @@ fn contested(promises: &[Promise], payee: usize) -> u64 {
     sum(promises, |it| it.branch > 0 && it.payee == payee)
 }
 
-/// Whether reserve and guarantee cover all payments in any order. No payee's shortfall may exceed
-/// half the guarantee.
+/// Whether the payer's reserve and the bank's double-spend guarantee cover all payments in any
+/// order. No payee's shortfall may exceed half the guarantee.
 fn is_covered(promises: &[Promise]) -> bool {
     let beyond = sum(promises, |_| true).saturating_sub(RESERVE);
     let signed = |branch| sum(promises, |it| [0, branch].contains(&it.branch)) <= RESERVE;
@@ -275,7 +276,7 @@ fn is_covered(promises: &[Promise]) -> bool {
 }
 
 #[test]
-fn whoever_cheats_any_order_pays_all_whom_reserve_and_guarantee_cover() {
+fn covered_double_spend_victims_are_paid_in_any_order() {
     let mut world = World::new();
     world.operate(OperationKind::Provision, 1_000).unwrap();
     let payer = world.enrol(customer(7), 7);
@@ -306,7 +307,7 @@ fn whoever_cheats_any_order_pays_all_whom_reserve_and_guarantee_cover() {
         let mut order: Vec<_> = items.iter().zip(places).collect();
         order.sort_by_key(|(_, place)| *place);
         let mut run = Run::new(&world);
-        // Receipts that know of the freeze can only follow it.
+        // Receipts that show knowledge of the payer's freeze can only be submitted after it.
         for known in [false, true] {
             let now = order.iter().filter(|((knowing, _), _)| *knowing == known);
             let now: Vec<&Vec<u8>> = now.map(|((_, item), _)| item).collect();
@@ -335,7 +336,7 @@ fn whoever_cheats_any_order_pays_all_whom_reserve_and_guarantee_cover() {
 }
 
 #[test]
-fn where_the_cap_can_be_met_who_comes_first_is_paid() {
+fn first_payee_wins_when_shortfall_exceeds_per_payee_cap() {
     for (order, paid) in [([0, 1], [60, 0]), ([1, 0], [0, 80])] {
         let mut world = World::new();
         world.operate(OperationKind::Provision, 1_000).unwrap();

@@ -1,5 +1,5 @@
-//! Bank-signed records: checkpoints, bulletins, freezes and safety halts. Includes helpers that
-//! create alternative valid signatures.
+//! Tests of bank-signed records: checkpoints, bulletins (heartbeats), freezes and safety halts.
+//! Includes helpers that create alternative valid signatures.
 
 use crate::world::*;
 use curve25519_dalek::constants::EIGHT_TORSION;
@@ -57,7 +57,7 @@ fn last_bulletin(world: &World) -> Bulletin {
 }
 
 #[test]
-fn one_checkpoint_per_author_and_batch() {
+fn batch_produces_one_checkpoint_per_author() {
     let mut world = World::new();
     let (a, mut log_a) = world.payer(1, 100);
     let (b, mut log_b) = world.payer(2, 100);
@@ -86,7 +86,7 @@ fn one_checkpoint_per_author_and_batch() {
 }
 
 #[test]
-fn names_hold_the_last_64_and_what_is_not_settled_until_claim_until() {
+fn checkpoint_lists_last_64_entries_and_unexpired_rejections() {
     let mut world = World::new();
     let (payer, mut log) = world.payer(1, 1_000);
     let payee = world.enrol(customer(2), 2);
@@ -119,7 +119,7 @@ fn names_hold_the_last_64_and_what_is_not_settled_until_claim_until() {
 }
 
 #[test]
-fn bulletins_keep_to_the_step_and_cover_the_freezes_before_them() {
+fn heartbeats_limit_time_jumps_and_cover_earlier_freezes() {
     let mut world = World::new();
     let (payer, _) = world.payer(1, 100);
     for (after, expected) in
@@ -164,7 +164,7 @@ pub fn rogue(world: &World, wallet: &Wallet, number: u32) -> Vec<u8> {
 }
 
 #[test]
-fn two_contents_under_one_version_stop_the_bank() {
+fn validly_signed_checkpoint_missing_from_journal_halts_bank() {
     for number in [1, 7] {
         let mut world = World::new();
         let (payer, mut log) = world.payer(1, 100);
@@ -195,7 +195,7 @@ fn two_contents_under_one_version_stop_the_bank() {
 /// A restored bank sees records that it signed after the backup. Once resumed, it skips their
 /// version numbers.
 #[test]
-fn books_that_lack_something_go_on_above_it() {
+fn resumed_bank_skips_version_numbers_of_lost_records() {
     let mut world = World::new();
     let (payer, mut log) = world.payer(1, 100);
     let payee = world.enrol(customer(2), 2);
@@ -232,7 +232,8 @@ fn books_that_lack_something_go_on_above_it() {
     world.handle(Input::Bulletin).unwrap();
     let next = last_bulletin(&world);
     assert_eq!(next.epoch, bulletin.epoch + 1);
-    // The freeze stands: it is in the digest, it is signed once, and there is no further grant.
+    // The recovered freeze applies: the freeze-list digest includes it, it is not signed again, and
+    // the device gets no more grants.
     assert_eq!(next.freezes_digest, freezes_digest(&id, vec![freeze.id()]));
     let reason = FreezeReason::Decision;
     world.handle(Input::Freeze { author: payee.key(), reason }).unwrap();
@@ -246,7 +247,7 @@ fn books_that_lack_something_go_on_above_it() {
 
 /// A recovered checkpoint is superseded immediately, because its author may never pay again.
 #[test]
-fn a_resumed_bank_tells_what_its_books_say() {
+fn resumed_bank_immediately_supersedes_recovered_checkpoint() {
     let mut world = World::new();
     let (payer, mut log) = world.payer(1, 100);
     let payee = world.enrol(customer(2), 2);
@@ -259,9 +260,9 @@ fn a_resumed_bank_tells_what_its_books_say() {
     world.check();
 }
 
-/// The copy is older than the enrolment of the author that the record is about.
+/// The backup predates the enrolment of the author that the lost checkpoint is about.
 #[test]
-fn a_record_about_somebody_whom_the_books_do_not_know_is_gone_on_above_too() {
+fn bank_resumes_after_lost_checkpoint_of_unknown_author() {
     let mut world = World::new();
     let (payer, mut log) = world.payer(1, 100);
     let payee = world.enrol(customer(2), 2);
@@ -281,7 +282,7 @@ fn a_record_about_somebody_whom_the_books_do_not_know_is_gone_on_above_too() {
 
 /// One resume acknowledges all records found during the halt.
 #[test]
-fn a_bank_that_has_stopped_goes_on_above_all_that_it_has_met() {
+fn resume_acknowledges_all_lost_records_found_during_halt() {
     let mut world = World::new();
     let (payer, mut log) = world.payer(1, 100);
     let payee = world.enrol(customer(2), 2);
@@ -313,7 +314,7 @@ fn a_bank_that_has_stopped_goes_on_above_all_that_it_has_met() {
 
 /// A single resume event makes checkpoints due for several authors.
 #[test]
-fn each_author_whose_checkpoint_was_met_is_told_of_anew() {
+fn resume_signs_new_checkpoint_for_each_affected_author() {
     let mut world = World::new();
     let payee = world.enrol(customer(4), 4);
     let payers = [1, 2, 3].map(|n| {
@@ -329,7 +330,7 @@ fn each_author_whose_checkpoint_was_met_is_told_of_anew() {
 }
 
 #[test]
-fn bank_b_cannot_sign_for_the_author_of_bank_a() {
+fn bank_cannot_sign_records_for_other_banks_author() {
     let mut world = World::new();
     let (payer, mut log) = world.payer(1, 100);
     let payee = world.enrol(customer(2), 2);
@@ -352,7 +353,7 @@ fn bank_b_cannot_sign_for_the_author_of_bank_a() {
     for item in items {
         assert_eq!(world.submit_one(&item), Verdict::Rejected(RejectReason::Signature));
     }
-    // With this bank's own settling key, which may not freeze.
+    // A freeze signed with this bank's settlement key is rejected too: that key lacks the role.
     let wrong_role = sign(&id, freeze(2), &*keys(BANK).settle).unwrap().into_inner();
     let verdict = world.submit_one(&Item::Freeze(wrong_role).encode());
     assert_eq!(verdict, Verdict::Rejected(RejectReason::Signature));
@@ -363,7 +364,7 @@ fn bank_b_cannot_sign_for_the_author_of_bank_a() {
 }
 
 #[test]
-fn a_stored_journal_replays_erases_and_shows_damage() {
+fn journal_replays_after_erasure_and_tampering_is_detected() {
     let mut world = World::new();
     let (payer, mut log) = world.payer(1, 100);
     let payee = world.enrol(customer(2), 2);
@@ -372,19 +373,19 @@ fn a_stored_journal_replays_erases_and_shows_damage() {
     world.submit(&items);
     world.check();
     let head = world.bank.journal_head();
-    // Erased bodies leave the journal hash as it is, and only evidence is missing.
+    // Erasing entry bodies leaves the journal hash unchanged; the audit only counts them as erased.
     let erased: Vec<Event> = world.events.iter().cloned().map(Event::erased).collect();
     let report = hundi_journal::audit::audit(network().id(), BANK, &erased);
     assert_eq!((report.head, report.erased, report.findings.len()), (head, 4, 0));
     let mut replayed = Bank::new(network(), BANK, Profile::default()).unwrap();
     erased.iter().for_each(|event| replayed.apply(event).unwrap());
     assert_eq!(replayed.snapshot(), world.bank.snapshot());
-    // A snapshot is the same bank.
+    // A bank restored from a snapshot has the same state.
     let snapshot = world.bank.snapshot();
     let restored = copy(&world.bank, Profile::default());
     assert_eq!(restored.snapshot(), snapshot);
-    // A missing event does not apply; a changed one shows in the hash; a settlement whose
-    // evidence was taken away shows in the audit.
+    // Replay detects a missing event, the journal hash reveals a changed event, and the audit
+    // reports forged entry signatures.
     let mut bank = Bank::new(network(), BANK, Profile::default()).unwrap();
     assert!(bank.apply(&world.events[1]).is_err());
     let mut changed = world.events.clone();
@@ -409,7 +410,7 @@ fn a_stored_journal_replays_erases_and_shows_damage() {
 }
 
 #[test]
-fn the_auditor_sees_what_an_honest_bank_never_does() {
+fn auditor_detects_misposted_and_duplicate_settlements() {
     let mut world = World::new();
     let (payer, mut log) = world.payer(1, 100);
     let payee = world.enrol(customer(2), 2);

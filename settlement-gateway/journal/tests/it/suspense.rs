@@ -12,7 +12,7 @@ const OVER: u64 = CLAIM_UNTIL + DISCLOSURE_SECONDS;
 
 /// Pays 30 to an unknown key, and 10 to a key that enrols after the claim deadline.
 #[test]
-fn what_nobody_was_enrolled_for_goes_back_and_the_rest_to_its_payee() {
+fn suspense_payment_is_returned_unless_payee_enrols_in_time() {
     let mut world = World::new();
     let (payer, mut log) = world.payer(1, 100);
     let [nobody, late] = [8, 9].map(|n| Wallet::new(BANK, customer(n), n));
@@ -28,7 +28,7 @@ fn what_nobody_was_enrolled_for_goes_back_and_the_rest_to_its_payee() {
         [&lost, &found].map(|made| told.outcome(made.entry.header().sequence(), &made.id));
     assert_eq!(outcomes, [Some(Outcome::Returned), Some(Outcome::Settled)]);
     assert_eq!(told.live(log.serial), None, "nothing of the grant waits any more");
-    // A key that enrols after the return gets nothing.
+    // A key that enrols after its payment was returned to the payer gets nothing.
     world.enrol(customer(8), 8);
     world.tick_at(OVER + 1_000 * DAY);
     assert_eq!((world.held(1), world.held(8)), (90, 0));
@@ -36,7 +36,7 @@ fn what_nobody_was_enrolled_for_goes_back_and_the_rest_to_its_payee() {
 }
 
 #[test]
-fn what_was_lent_and_nobody_got_is_lent_no_more() {
+fn unclaimed_credit_funded_payment_cancels_loan() {
     let mut world = World::new();
     let payer = world.enrol(customer(1), 1);
     let terms = GrantTerms { source: Source::Credit, ..GrantTerms::prefunded(amount(100)) };
@@ -49,9 +49,10 @@ fn what_was_lent_and_nobody_got_is_lent_no_more() {
     world.check();
 }
 
-/// Payments in suspense are limited per payer, because each is scanned when claims end.
+/// Payments in suspense are limited per payer, because each is scanned when a grant's claim period
+/// ends.
 #[test]
-fn so_many_payments_wait_for_enrolments_and_others_are_not_held_up() {
+fn suspense_limit_does_not_block_payments_to_enrolled_payees() {
     let mut world = World::new();
     let (payer, mut log) = world.payer(1, 10_000);
     let (shop, nobody) = (world.enrol(customer(2), 2), Wallet::new(BANK, customer(9), 9));

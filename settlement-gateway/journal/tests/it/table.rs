@@ -28,7 +28,7 @@ fn submit(world: &mut World, made: &Made) -> Rc<Outputs> {
 }
 
 #[test]
-fn fund_grant_settle_release() {
+fn prefunded_grant_lifecycle_posts_documented_debits_and_credits() {
     let mut world = World::new();
     let payer = world.enrol(customer(1), 1);
     let payee = world.enrol(customer(2), 2);
@@ -49,7 +49,7 @@ fn fund_grant_settle_release() {
 }
 
 #[test]
-fn a_customer_pays_another_one_at_the_counter() {
+fn online_transfer_moves_money_between_customers() {
     let mut world = World::new();
     for n in [1, 2] {
         world.enrol(customer(n), n);
@@ -66,7 +66,7 @@ fn a_customer_pays_another_one_at_the_counter() {
 }
 
 #[test]
-fn credit_is_committed_drawn_and_released() {
+fn credit_funded_grant_commits_draws_and_releases_credit() {
     let mut world = World::new();
     let payer = world.enrol(customer(1), 1);
     let payee = world.enrol(customer(2), 2);
@@ -91,7 +91,7 @@ fn credit_is_committed_drawn_and_released() {
 }
 
 #[test]
-fn payee_unknown_waits_in_suspense_and_gets_it_when_enrolled() {
+fn payment_to_unknown_payee_waits_in_suspense_until_enrolment() {
     let mut world = World::new();
     let (payer, mut log) = world.payer(1, 100);
     let payee = Wallet::new(BANK, customer(2), 2);
@@ -105,7 +105,7 @@ fn payee_unknown_waits_in_suspense_and_gets_it_when_enrolled() {
 }
 
 #[test]
-fn payee_at_another_bank_is_owed_through_it() {
+fn payment_to_other_bank_posts_to_interbank_account() {
     let mut world = World::new();
     let (payer, mut log) = world.payer(1, 100);
     let payee = Wallet::new(OTHER, customer(2), 2);
@@ -118,7 +118,7 @@ fn payee_at_another_bank_is_owed_through_it() {
 }
 
 #[test]
-fn guarantee_review_provision_write_off_recovery() {
+fn double_spend_payout_write_off_and_recovery_post_correctly() {
     let mut world = World::with_profile(Profile { guarantee_per_payee_percent: 100 });
     let out = world.operate(OperationKind::Provision, 100).unwrap();
     assert_eq!(posted(&out), [(D, "loss_expense", 100), (C, "guarantee_pool", 100)]);
@@ -156,7 +156,7 @@ fn guarantee_review_provision_write_off_recovery() {
 }
 
 #[test]
-fn names_stay_out_of_the_journal() {
+fn display_names_are_not_stored_in_journal() {
     let mut world = World::new();
     let payer = Wallet::new(BANK, customer(1), 1);
     world.handle(Input::OpenCustomer { customer: customer(1) }).unwrap();
@@ -178,7 +178,7 @@ fn names_stay_out_of_the_journal() {
 }
 
 #[test]
-fn format_6_signs_no_name_but_the_delegate_mark() {
+fn format_6_grants_omit_display_names_except_delegate_marker() {
     let mut world = World::new();
     world.handle(Input::RaiseFormat { version: 6 }).unwrap();
     world.handle(Input::OpenCustomer { customer: customer(1) }).unwrap();
@@ -202,12 +202,12 @@ fn format_6_signs_no_name_but_the_delegate_mark() {
 }
 
 #[test]
-fn no_grant_gets_the_serial_of_cards() {
+fn highest_serial_number_is_never_issued_to_grant() {
     let mut world = World::new();
     let wallet = world.enrol(customer(1), 1);
     world.fund(customer(1), 100);
     let (keys, mut bank) = (keys(BANK), copy(&world.bank, Profile::default()));
-    // A grant that the journal has lost makes the bank skip its serial.
+    // A grant that the journal has lost makes the bank skip that grant's serial number.
     let enrolment = &bank.grant(&wallet.key(), Serial::ENROLMENT).unwrap().grant;
     let lost = Grant { serial: Serial(u16::MAX - 2), ..enrolment.clone() };
     let lost = sign(&network().id(), lost, &*keys.issue).unwrap().into_inner();
@@ -221,7 +221,7 @@ fn no_grant_gets_the_serial_of_cards() {
 }
 
 #[test]
-fn an_image_stays_what_the_bank_was() {
+fn state_image_is_unaffected_by_later_payments() {
     let mut world = World::new();
     let (payer, mut log) = world.payer(1, 100);
     let payee = world.enrol(customer(2), 2);

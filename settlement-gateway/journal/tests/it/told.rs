@@ -68,7 +68,8 @@ fn newest_checkpoint(world: &World, payer: &Wallet) -> Vec<u8> {
     world.records.iter().rev().find(of_payer).unwrap().encode()
 }
 
-/// A payer with `limit`, an honest payee and an accomplice, and a copy of the books.
+/// Sets up a payer with a grant of `limit`, an honest payee, an accomplice, and a backup of the
+/// bank.
 fn village(limit: u64) -> (World, Wallet, Log, [Wallet; 2], Restored) {
     let mut world = World::new();
     let (payer, log) = world.payer(1, limit);
@@ -77,9 +78,10 @@ fn village(limit: u64) -> (World, Wallet, Log, [Wallet; 2], Restored) {
     (world, payer, log, payees, restored)
 }
 
-/// Entries 0 and 2 were settled. Entry 1 was withheld, and the checkpoint shows it as undecided.
+/// Entries 0 and 2 were settled. Entry 1 was withheld, and the recovered checkpoint shows no
+/// outcome for it.
 #[test]
-fn what_was_kept_back_until_claims_are_over_is_late() {
+fn withheld_payment_is_rejected_as_late_after_restore() {
     let (mut world, payer, mut log, [payee, accomplice], mut restored) = village(100);
     let made = [&payee, &accomplice, &payee].map(|payee| log.pay(&payer, payee, 30));
     assert!(world.submit(&[&made[0].item, &made[2].item]).iter().all(settled));
@@ -92,9 +94,10 @@ fn what_was_kept_back_until_claims_are_over_is_late() {
     assert_eq!(restored.held([1, 2, 3]), [40, 60, 0]);
 }
 
-/// A timely conflicting payment can use only the free reserve. The settled one is still paid.
+/// After a restore, a timely conflicting payment can use only funds that are not earmarked. The
+/// previously settled payment is still paid.
 #[test]
-fn another_payment_in_the_place_of_one_that_was_settled_takes_what_is_left() {
+fn conflicting_payment_cannot_take_funds_settled_before_restore() {
     for (now, sum, got) in [(START, 40, 0), (START, 10, 10), (CLAIM_UNTIL, 10, 0)] {
         let (mut world, payer, log, [payee, accomplice], mut restored) = village(100);
         let honest = log.clone().pay(&payer, &payee, 90);
@@ -109,9 +112,10 @@ fn another_payment_in_the_place_of_one_that_was_settled_takes_what_is_left() {
     }
 }
 
-/// The payment comes again with its payee's refusal, before it or after it.
+/// A payment lost in a restore is resubmitted, with its payee's refusal in the same batch or a
+/// later one.
 #[test]
-fn what_was_settled_and_is_refused_is_the_payers() {
+fn refused_payment_resubmitted_after_restore_returns_to_payer() {
     for together in [true, false] {
         let (mut world, payer, mut log, [payee, _], mut restored) = village(100);
         let made = log.pay(&payer, &payee, 30);
@@ -133,7 +137,7 @@ fn what_was_settled_and_is_refused_is_the_payers() {
 /// A checkpoint lists at most 512 payments. Older entries count as settled if hash-linked to it.
 #[test]
 #[ignore = "long: hundreds of payments that newer books had settled"]
-fn what_is_older_than_all_names_counts_once_the_log_leads_to_it() {
+fn unlisted_old_payment_resettles_once_hash_linked_to_checkpoint() {
     for in_time in [true, false] {
         let (mut world, payer, mut log, [payee, accomplice], mut restored) = village(620);
         let kept_back = log.clone().pay(&payer, &accomplice, 20);
@@ -156,9 +160,10 @@ fn what_is_older_than_all_names_counts_once_the_log_leads_to_it() {
     }
 }
 
-/// A withheld branch closes the grant before any payment. Funds for settled entries stay reserved.
+/// A withheld conflicting entry closes the grant before any payment. Funds for settled entries stay
+/// reserved.
 #[test]
-fn a_close_that_was_kept_back_returns_nothing_that_was_settled() {
+fn withheld_grant_closure_cannot_release_funds_settled_before_restore() {
     let (mut world, payer, log, [payee, _], mut restored) = village(100);
     let close = log.clone().write(&payer, Kind::CLOSE, 0, None, None, None);
     let honest = log.clone().pay(&payer, &payee, 90);
@@ -172,7 +177,7 @@ fn a_close_that_was_kept_back_returns_nothing_that_was_settled() {
 
 /// The double spend is detected before the payee resubmits the settled entry.
 #[test]
-fn what_a_contradiction_leaves_is_not_what_was_settled() {
+fn double_spend_cannot_take_funds_settled_before_restore() {
     let (mut world, payer, log, [payee, accomplice], mut restored) = village(100);
     let honest = log.clone().pay(&payer, &payee, 90);
     world.submit_one(&honest.item);
@@ -188,7 +193,7 @@ fn what_a_contradiction_leaves_is_not_what_was_settled() {
 
 /// The refusal was recorded only in the lost part of the journal.
 #[test]
-fn what_had_returned_returns_again() {
+fn payment_returned_before_restore_is_returned_again() {
     let (mut world, payer, log, [payee, _], mut restored) = village(100);
     let made = log.clone().pay(&payer, &payee, 30);
     world.submit_one(&made.item);
@@ -204,7 +209,7 @@ fn what_had_returned_returns_again() {
 
 /// A shop refunded a payment from its grant, and the backup lacks that payment.
 #[test]
-fn a_refund_that_was_settled_is_settled_without_its_original() {
+fn refund_resettles_after_restore_without_original_payment() {
     let mut world = World::new();
     let ((shop, mut shop_log), (friend, mut log)) = (world.payer(1, 100), world.payer(2, 100));
     let mut restored = Restored::of(&world);
@@ -219,7 +224,7 @@ fn a_refund_that_was_settled_is_settled_without_its_original() {
 /// The shop refuses the payment before its refund is resubmitted. It signed both and pays both, and
 /// the audit passes.
 #[test]
-fn a_refund_that_was_settled_stands_after_its_original_was_given_up() {
+fn refund_resettles_after_restore_even_if_original_was_refused() {
     let mut world = World::new();
     let ((shop, mut shop_log), (friend, mut log)) = (world.payer(1, 100), world.payer(2, 100));
     let original = log.pay(&friend, &shop, 30);
@@ -245,9 +250,10 @@ fn a_refund_that_was_settled_stands_after_its_original_was_given_up() {
     );
 }
 
-/// The original arrived after the backup. The refund settles without it being resubmitted.
+/// The original payment arrived after the backup. The refund settles although the original is never
+/// resubmitted.
 #[test]
-fn a_refund_that_waits_in_the_copy_is_settled_if_it_was() {
+fn refund_pending_in_backup_settles_from_recovered_checkpoint() {
     let mut world = World::new();
     let ((shop, mut shop_log), (friend, mut log)) = (world.payer(1, 100), world.payer(2, 100));
     let original = log.pay(&friend, &shop, 30);
@@ -265,7 +271,7 @@ fn a_refund_that_waits_in_the_copy_is_settled_if_it_was() {
 /// One backup is restored twice. Checkpoints from the second lost journal give the settled total,
 /// but only those from the first list the entry.
 #[test]
-fn what_the_first_of_two_lost_books_had_settled_is_paid() {
+fn payment_settled_before_two_restores_is_still_paid() {
     // Vary the order of the checkpoint ids, and whether only the newest is recovered.
     for sum in 11..19 {
         let (mut world, payer, mut log, [payee, _], mut second) = village(100);
@@ -287,7 +293,7 @@ fn what_the_first_of_two_lost_books_had_settled_is_paid() {
 
 /// Snapshots of older releases lack recovered checkpoints, so the events must be replayed.
 #[test]
-fn who_lacks_the_checkpoints_reads_the_events_again() {
+fn snapshot_lacking_recovered_checkpoints_is_rejected() {
     let (mut world, payer, mut log, [payee, _], mut restored) = village(100);
     let before = restored.bank.snapshot();
     let made = log.pay(&payer, &payee, 30);
@@ -307,7 +313,7 @@ fn who_lacks_the_checkpoints_reads_the_events_again() {
 
 /// A cleared payment stays owed to the other bank, even if resubmitted late or with a refusal.
 #[test]
-fn what_a_clearing_told_of_is_owed() {
+fn cleared_payment_stays_owed_to_other_bank_after_restore() {
     let (mut world, payer, mut log, _, mut restored) = village(100);
     let payee = Wallet::new(OTHER, customer(9), 9);
     let made = log.pay(&payer, &payee, 30);

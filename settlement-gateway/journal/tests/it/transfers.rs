@@ -1,4 +1,5 @@
-//! Online transfers, their refunds, and withdrawals from the guarantee pool.
+//! Tests of online transfers, their refunds, and withdrawals from the pool that backs double-spend
+//! guarantees.
 
 use crate::world::*;
 use hundi_journal::bank::HandleError;
@@ -19,7 +20,7 @@ fn refused(error: OperateError) -> Result<(), HandleError> {
 }
 
 #[test]
-fn a_transfer_goes_back_in_parts_and_never_more_than_it_was() {
+fn partial_refunds_never_exceed_original_transfer() {
     let mut world = World::new();
     for n in 1..3 {
         world.handle(Input::OpenCustomer { customer: customer(n) }).unwrap();
@@ -45,7 +46,7 @@ fn a_transfer_goes_back_in_parts_and_never_more_than_it_was() {
 }
 
 #[test]
-fn the_pool_gives_back_what_no_guarantee_needs() {
+fn only_surplus_can_be_withdrawn_from_guarantee_pool() {
     let mut world = World::new();
     let payer = world.enrol(customer(1), 1);
     world.fund(customer(1), 100);
@@ -58,7 +59,7 @@ fn the_pool_gives_back_what_no_guarantee_needs() {
 }
 
 #[test]
-fn an_amount_that_follows_from_a_balance_moves_while_it_is_that_one() {
+fn conditional_transfer_runs_only_if_balance_matches() {
     let mut world = World::new();
     for n in 1..3 {
         world.handle(Input::OpenCustomer { customer: customer(n) }).unwrap();

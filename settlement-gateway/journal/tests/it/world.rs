@@ -35,7 +35,8 @@ pub const DAY: u64 = 24 * 3_600;
 pub const CLAIM_UNTIL: u64 = START + 8 * DAY;
 pub const OTHER: BankNumber = BankNumber(2);
 
-/// Bulletin times that keep bank time advancing from `from` to `until`.
+/// Returns the times at which to sign heartbeats (bulletins), so that the bank's clock advances
+/// from `from` to `until`.
 pub fn bulletins(from: u64, until: u64) -> impl Iterator<Item = u64> {
     (from..until).step_by(3 * 3_600).chain([until])
 }
@@ -130,7 +131,8 @@ impl Log {
         }
     }
 
-    /// Signs an entry whose body is sealed under the key that the bank derives, or under `wrong`.
+    /// Signs an entry whose body is encrypted with the key that the bank can derive or, if `wrong`
+    /// is set, with another key.
     pub fn write(
         &mut self,
         wallet: &Wallet,
@@ -152,7 +154,7 @@ impl Log {
         self.write(wallet, Kind::PAYMENT, spend, Some(&payment(payee)), Some(payee), None)
     }
 
-    /// A payment whose body the bank cannot open without the payee's disclosure.
+    /// Signs a payment that the bank cannot decrypt until the payee's receipt supplies the key.
     pub fn pay_unopenable(&mut self, wallet: &Wallet, payee: &Wallet, spend: u64) -> Made {
         let plaintext = payment(payee);
         self.write(wallet, Kind::PAYMENT, spend, Some(&plaintext), Some(payee), Some(9))
@@ -212,7 +214,8 @@ pub fn seal_and_sign(
     Made { id: entry.id(), item: Item::Entry(entry.clone()).encode(), entry, key }
 }
 
-/// A receipt of `payee` for an entry that it read with `made.key`.
+/// Builds `payee`'s encoded receipt for an entry. It discloses the decryption key `made.key` to the
+/// bank.
 pub fn receipt(payee: &Wallet, made: &Made, verdict: PayeeVerdict, freezes_epoch: u32) -> Vec<u8> {
     let network = network().id();
     let bank = keys(made.entry.header().author.bank).sealing[0].public();
@@ -224,14 +227,14 @@ pub fn receipt(payee: &Wallet, made: &Made, verdict: PayeeVerdict, freezes_epoch
     Item::Receipt(sign(&network, draft, &payee.secret).unwrap().into_inner()).encode()
 }
 
-/// The proof that two entries contradict each other, as an item.
+/// Builds the encoded double-spend proof for two conflicting entries.
 pub fn proof(a: &Made, b: &Made) -> Vec<u8> {
     let verify = |made: &Made| made.entry.signed_header().verify(&network().id()).unwrap();
     let proof = Proof::new(&network().id(), &verify(a), &verify(b)).unwrap();
     Item::Proof(proof.into_inner()).encode()
 }
 
-/// The same entry under a signature that differs in its bytes.
+/// Returns the encoded entry with its signature replaced.
 pub fn with_signature(made: &Made, signature: Signature) -> Vec<u8> {
     let mut item = made.item.clone();
     item[91..155].copy_from_slice(&signature.0);
@@ -245,7 +248,7 @@ pub struct World {
     pub events: Vec<Event>,
     pub records: Vec<Item>,
     profile: Profile,
-    /// The bank as it was before the last call.
+    /// The bank's snapshot and event history from before the last call.
     earlier: (Vec<u8>, EventHistory),
     calls: u64,
     replayed: Bank,
@@ -313,7 +316,7 @@ impl World {
             Err(_) => assert_eq!(self.bank.snapshot(), before, "a refusal changes nothing"),
         }
         self.earlier = (before, past);
-        // Stored above, so that a test may drop the rest.
+        // The events and records were stored above, so wrap the outputs to let tests ignore them.
         outputs.map(Rc::new)
     }
 
@@ -378,7 +381,8 @@ impl World {
         *self.bank.authors()[&author].grants.keys().next_back().unwrap()
     }
 
-    /// A customer with money, one author, and a grant over all of the money.
+    /// Sets up customer `n` with one device, and a grant of `limit` that reserves its whole
+    /// balance.
     pub fn payer(&mut self, n: u8, limit: u64) -> (Wallet, Log) {
         let wallet = self.enrol(customer(n), n);
         self.fund(customer(n), limit);
@@ -403,7 +407,8 @@ impl World {
         self.bank.entry(&made.id)?.standing.outcome()
     }
 
-    /// Advances to `now` and ticks. Signs bulletins on the way, because bank time depends on them.
+    /// Advances to `now` and ticks. Signs heartbeats (bulletins) on the way, because the bank's
+    /// clock depends on them.
     pub fn tick_at(&mut self, now: u64) {
         if self.bank.bank_time(now) < now {
             for at in bulletins(self.now, now) {
@@ -415,7 +420,7 @@ impl World {
         self.handle(Input::Tick).unwrap();
     }
 
-    /// The newest checkpoint published about an author, verified as a stranger would.
+    /// Returns the newest checkpoint published about an author, verified as a third party would.
     pub fn checkpoint(&self, wallet: &Wallet) -> Option<Checkpoint> {
         let mut trust = Trust::new(network());
         for number in [1, 2] {
@@ -433,7 +438,8 @@ impl World {
         Some(Checkpoint::clone(&trust.verify_record(newest, &mut Verifier::default()).unwrap()))
     }
 
-    /// Replay identity and all that the independent auditor checks.
+    /// Asserts that replaying the events reproduces the state, and that the independent audit
+    /// passes.
     pub fn check(&self) -> Report {
         assert_eq!(self.replayed.snapshot(), self.bank.snapshot(), "replay gives the same state");
         assert_eq!(self.replayed.journal_head(), self.bank.journal_head());

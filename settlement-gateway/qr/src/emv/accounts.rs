@@ -1,11 +1,13 @@
-//! Parsing of the merchant account information (tags 02 to 51) and the terms that schemes put there.
+//! Parsing of the merchant account information (tags 02 to 51), including the payment terms that
+//! some schemes store there.
 
 use super::registry::{self, GUIDS, WALLETS};
 use super::tag;
 use super::tlv::Fields;
 use crate::{MerchantAccount, MerchantCode, ParseError, Scheme, amount, expiry, text, upi};
 
-/// Adds the accounts and their terms to a code whose country is already set.
+/// Adds the merchant's accounts and their payment terms to `code`, whose country must already be
+/// set.
 pub(super) fn parse(
     root: &Fields,
     exponent: u32,
@@ -14,7 +16,8 @@ pub(super) fn parse(
     for tag in tag::FIRST_TEMPLATE..=tag::LAST_TEMPLATE {
         match root.template(tag) {
             Ok(template) => parse_template(tag, &template, exponent, code)?,
-            // The private format of an unknown scheme must not block the other schemes of a code.
+            // Ignore a malformed template of an unknown scheme, so that the code's other schemes
+            // stay usable.
             Err(ParseError::Malformed(_)) if !names_known_scheme(root.raw(tag)) => {}
             Err(error) => return Err(error),
         }
@@ -54,7 +57,8 @@ fn parse_template(
     let known = GUIDS.iter().find(|(known, ..)| known.eq_ignore_ascii_case(&guid));
     let Some(&(_, scheme, id_tags)) = known else {
         if !guid.eq_ignore_ascii_case(registry::SGQR) {
-            // Some schemes, such as Cambodia's KHQR, put the account in the place of the GUID.
+            // Some schemes, such as Cambodia's KHQR, put the account ID where the scheme's GUID
+            // belongs.
             let id = (1..=99).find_map(|tag| template.label(tag));
             add(code, Scheme::Other, id.as_ref().unwrap_or(&guid), Some(&guid));
         }
@@ -73,7 +77,7 @@ fn parse_template(
             }
             add(code, scheme, id, acquirer);
         }
-        // A second template could contradict the terms of the first.
+        // Reject a second PayNow template, which could contradict the payment terms of the first.
         Scheme::PayNow if code.accounts.iter().any(|account| account.scheme == scheme) => {
             return Err(ParseError::Duplicate("its PayNow account".to_owned()));
         }
@@ -115,7 +119,8 @@ fn parse_npci(
     Ok(())
 }
 
-/// Refuses an identifier with hidden characters. Removing them could name another account.
+/// Rejects an identifier that contains invisible characters, since stripping them could yield a
+/// different account.
 fn identifier<'a>(field: &'static str, id: &'a str) -> Result<&'a str, ParseError> {
     if text::is_identifier(id) { Ok(id) } else { Err(text::invalid(field, id)) }
 }

@@ -28,7 +28,7 @@ pub(crate) fn parse(text: &str) -> Result<MerchantCode, ParseError> {
 
     code.amount_minor = match root.get(tag::AMOUNT) {
         None => None,
-        // Zero is a placeholder only where the code says that the payer enters the amount.
+        // Treat an amount of zero as absent, but only if the code lets the payer enter the amount.
         Some(value) if code.is_amount_editable => amount::parse_or_zero("amount", value, exponent)?,
         Some(value) => Some(amount::parse("amount", value, exponent)?),
     };
@@ -50,7 +50,7 @@ pub(crate) fn local_name(text: &str) -> Option<String> {
     alternate_name(&verify(text).ok()?)
 }
 
-/// Checks the checksum and the version, and decodes the root.
+/// Verifies the checksum and format version, and decodes the top-level fields.
 fn verify(text: &str) -> Result<Fields<'_>, ParseError> {
     let (covered, crc) = text
         .split_at_checked(text.len().saturating_sub(4))
@@ -64,7 +64,7 @@ fn verify(text: &str) -> Result<Fields<'_>, ParseError> {
         return Err(ParseError::Malformed("the code".to_owned()));
     }
     match root.raw(tag::FORMAT) {
-        // EMVCo defines 01, and DuitNow uses 02.
+        // EMVCo defines format version 01, and Malaysia's DuitNow uses 02.
         "01" | "02" => Ok(root),
         other => Err(ParseError::Version(text::excerpt(other))),
     }

@@ -5,7 +5,7 @@ use crate::Scheme;
 pub(super) const DUITNOW: &str = "A0000006150001";
 pub(super) const PAYNOW: &str = "SG.PAYNOW";
 pub(super) const NPCI: &str = "A000000524";
-/// Identifies the SGQR label itself, which is not an account.
+/// The GUID of Singapore's SGQR label template, which is not a merchant account.
 pub(super) const SGQR: &str = "SG.SGQR";
 
 /// Each GUID with its scheme and the tags that may hold the account ID.
@@ -19,11 +19,11 @@ pub(super) const GUIDS: &[(&str, Scheme, &[u8])] = &[
     ("BR.GOV.BCB.PIX", Scheme::Pix, &[1, 25]),
 ];
 
-/// The DuitNow acquirer IDs of TNG Digital, Axiata Digital eCode and GPay Network.
+/// Malaysian e-wallets by DuitNow acquirer ID: TNG Digital, Axiata Digital eCode and GPay Network.
 pub(super) const WALLETS: &[(&str, Scheme)] =
     &[("890053", Scheme::Tng), ("890061", Scheme::Boost), ("890046", Scheme::GrabPay)];
 
-/// Returns the card network that owns a tag of the root.
+/// Returns the card network to which a top-level EMVCo tag is assigned.
 pub(super) fn card_network(tag: u8, country: &str) -> Option<&'static str> {
     match tag {
         2 | 3 => Some("visa"),
@@ -37,7 +37,8 @@ pub(super) fn card_network(tag: u8, country: &str) -> Option<&'static str> {
     }
 }
 
-/// Tells whether the ID is an IFSC (four letters, a zero, six characters) and an account number.
+/// Returns whether the ID is an Indian bank branch code (IFSC: four letters, a zero, six
+/// characters) followed by an account number.
 pub(super) fn is_bank_account(id: &str) -> bool {
     let bytes = id.as_bytes();
     bytes.len() > 11

@@ -4,15 +4,15 @@ use crate::limits::VALUE_CHARS_MAX;
 use crate::{ParseError, WriteError, text};
 use std::collections::BTreeMap;
 
-/// The fields of the root or of one template.
+/// The fields of a payload's top level or of one nested template, by tag.
 #[derive(Default)]
 pub(super) struct Fields<'a>(BTreeMap<u8, &'a str>);
 
 impl<'a> Fields<'a> {
-    /// Decodes the root, or the template with the tag `parent`.
+    /// Decodes the top-level fields, or those of the nested template with the tag `parent`.
     pub(super) fn decode(text: &'a str, parent: Option<u8>) -> Result<Self, ParseError> {
         let place = || parent.map_or("the code".to_owned(), |tag| format!("field {tag:02}"));
-        // Lengths count characters. Some issuers count bytes, which is tried only if that fails.
+        // Lengths count characters. Some issuers count bytes instead, so fall back to that.
         let list = split(text, split_chars)
             .or_else(|| split(text, str::split_at_checked))
             .ok_or_else(|| ParseError::Malformed(place()))?;
@@ -31,12 +31,13 @@ impl<'a> Fields<'a> {
         self.0.get(&tag).map(|value| value.trim()).filter(|value| !value.is_empty())
     }
 
-    /// Returns a value for display. `***` asks the payer for a value, and so is none itself.
+    /// Returns a value cleaned for display. `***` is EMVCo's prompt for payer input, and counts as
+    /// absent.
     pub(super) fn label(&self, tag: u8) -> Option<String> {
         self.get(tag).filter(|value| *value != "***").and_then(text::clean)
     }
 
-    /// Decodes a template, which is empty if absent.
+    /// Decodes the nested template at `tag`. An absent template has no fields.
     pub(super) fn template(&self, tag: u8) -> Result<Self, ParseError> {
         Self::decode(self.raw(tag), Some(tag))
     }

@@ -9,7 +9,7 @@ use crate::{MerchantCode, Scheme, Surcharge, WriteError, amount, text};
 use iso_currency::Currency;
 use std::collections::BTreeMap;
 
-/// The values of the root, in the order of their tags.
+/// The payload's top-level values, ordered by tag.
 type Root = BTreeMap<u8, String>;
 
 pub(crate) fn write(
@@ -22,7 +22,7 @@ pub(crate) fn write(
     let name = text::ascii(&code.name, LABEL_CHARS_MAX).ok_or(WriteError::NoName)?;
     let city = text::ascii(&code.city, CITY_CHARS_MAX).unwrap_or_else(|| market.city.to_owned());
     let mut root = Root::from([
-        // PayNet's standard has its own version number.
+        // Malaysia's DuitNow standard (by PayNet) uses format version 02.
         (tag::FORMAT, if market.country == "MY" { "02" } else { "01" }.to_owned()),
         (tag::INITIATION, if code.is_single_use { "12" } else { "11" }.to_owned()),
         (tag::MCC, format!("{:04}", code.mcc.unwrap_or(market.mcc))),
@@ -89,7 +89,8 @@ fn write_additional_data(
     Ok(())
 }
 
-/// Keeps the original of a transliterated name, and of the city, where they fit.
+/// Encodes the alternate-language template, which keeps the non-ASCII originals of the name and
+/// city if they fit.
 fn language_template(code: &MerchantCode) -> Result<String, WriteError> {
     let original = |value, chars_max| {
         text::clean(value).filter(|value| !value.is_ascii() && value.chars().count() <= chars_max)
@@ -99,7 +100,7 @@ fn language_template(code: &MerchantCode) -> Result<String, WriteError> {
     tlv::encode([(0, language(&name)), (1, &name), (2, &city)])
 }
 
-/// Guesses the template's mandatory ISO 639 language from the script.
+/// Guesses the ISO 639 language code, which EMVCo requires, from the name's writing system.
 fn language(name: &str) -> &'static str {
     let of_char = |c| match c {
         '\u{600}'..='\u{6ff}' => Some("AR"),

@@ -4,7 +4,7 @@ use crate::{ParseError, text};
 use percent_encoding::percent_decode_str;
 use std::collections::BTreeMap;
 
-/// The standard URI scheme, and those by which single apps take the same parameters.
+/// The standard `upi` URI scheme, and app-specific schemes that take the same parameters.
 const URI_SCHEMES: &[&str] =
     &["upi", "bhim", "credpay", "gpay", "paytm", "paytmmp", "phonepe", "tez"];
 
@@ -37,7 +37,8 @@ impl Parameters {
         Ok(Self(parameters))
     }
 
-    /// Returns a value. NPCI's own example writes an absent one as `null`.
+    /// Returns a parameter's value. Treats `null` as absent, as the example in the UPI
+    /// specification does.
     pub(super) fn get(&self, name: &str) -> Option<&str> {
         let value = self.0.get(name)?;
         (!value.is_empty() && !value.eq_ignore_ascii_case("null")).then_some(value)

@@ -1,10 +1,11 @@
-//! The meaning of a UPI link's parameters. A signature (`sign`) is not verified.
+//! Parsing of a UPI link's parameters into a merchant code. The signature (`sign`) is not verified.
 
 use super::is_address;
 use super::link::Parameters;
 use crate::{MerchantAccount, MerchantCode, ParseError, Scheme, amount, expiry, text};
 
-/// The initiation modes of dynamic QR codes: offline and online, each plain and signed.
+/// Values of UPI's `mode` parameter that mark a single-use (dynamic) QR code: offline and online,
+/// each unsigned and signed.
 const DYNAMIC_MODES: &[&str] = &["15", "16", "22", "23"];
 
 pub(crate) fn parse(text: &str) -> Result<MerchantCode, ParseError> {

@@ -5,7 +5,8 @@ use crate::limits::{UPI_LABEL_CHARS_MAX, UPI_REFERENCE_CHARS_MAX};
 use crate::{MerchantCode, Scheme, WriteError, amount, expiry, text};
 use percent_encoding::{AsciiSet, NON_ALPHANUMERIC, utf8_percent_encode};
 
-/// Leaves `@` and `:` as they are in NPCI's examples. A space becomes `%20`, never `+`.
+/// Characters to percent-encode. `@` and `:` stay literal, as in the UPI specification's examples,
+/// and a space becomes `%20`, never `+`.
 const ESCAPED: &AsciiSet =
     &NON_ALPHANUMERIC.remove(b'-').remove(b'.').remove(b'_').remove(b'@').remove(b':');
 

@@ -1,4 +1,4 @@
-//! The ordinary variations of valid input.
+//! Common variations of valid QR codes and UPI links.
 
 use crate::samples::PAYNET;
 use crate::{duitnow, seal};
@@ -17,7 +17,7 @@ fn padding_and_a_lower_case_checksum_are_accepted() {
 }
 
 #[test]
-fn every_spelling_of_a_link_means_the_same() {
+fn equivalent_upi_link_spellings_parse_identically() {
     for text in [
         "UPI://PAY?PA=shop@bank&PN=Tea+Stall&AM=10.5&CU=inr",
         "upi://pay/?pa=shop%40bank&amp;pn=Tea Stall&amp;am=10.50&",
@@ -36,7 +36,7 @@ fn every_spelling_of_a_link_means_the_same() {
 }
 
 #[test]
-fn other_text_is_not_foreign() {
+fn unrelated_text_is_not_detected_as_merchant_code() {
     for text in [
         "",
         "hundi:pay",
@@ -62,7 +62,7 @@ fn amounts_are_in_the_minor_unit_of_the_currency() {
 }
 
 #[test]
-fn a_minimum_makes_the_amount_editable() {
+fn upi_minimum_makes_amount_editable() {
     let terms = |code: MerchantCode| (code.is_amount_editable, code.min_minor);
     assert_eq!(terms(link("am=10")), (false, None));
     assert_eq!(terms(link("am=10&mam=2")), (true, Some(200)));
@@ -70,7 +70,7 @@ fn a_minimum_makes_the_amount_editable() {
 }
 
 #[test]
-fn an_editable_paynow_code_may_hold_a_zero_amount() {
+fn editable_paynow_code_may_have_zero_amount() {
     let text = seal("00020126350009SG.PAYNOW01010020800000000030115303702540105802SG");
     let code = parse(&text).unwrap();
     assert_eq!((&*code.accounts[0].id, code.amount_minor), ("+6500000000", None));
@@ -84,12 +84,12 @@ fn upi_expiry_is_indian_time_unless_it_has_an_offset() {
 }
 
 #[test]
-fn lengths_in_bytes_are_accepted() {
+fn field_lengths_counted_in_bytes_are_accepted() {
     assert_eq!(parse(&duitnow("5905Café6002KL")).unwrap().name, "Café");
 }
 
 #[test]
-fn only_a_mandatory_fee_is_added() {
+fn payable_amount_includes_mandatory_fee_but_not_tip() {
     let payable = |fields, minor| parse(&duitnow(fields)).unwrap().payable_minor(minor);
     assert_eq!(payable("550201", 1000), Some(1000));
     assert_eq!(payable("55020256030.5", 1000), Some(1050));
@@ -106,7 +106,7 @@ fn schemes_are_found_by_their_id() {
 }
 
 #[test]
-fn only_an_ifsc_and_account_number_make_an_indian_bank_account() {
+fn indian_bank_account_needs_branch_code_and_account_number() {
     for (field, scheme) in [("0813BANK000000112", Scheme::BharatQr), ("0803a@b", Scheme::Other)] {
         let code = parse(&seal(&format!("000201{field}53033565802IN"))).unwrap();
         assert_eq!(code.accounts[0].scheme, scheme);

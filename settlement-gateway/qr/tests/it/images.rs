@@ -1,10 +1,10 @@
-//! The images, read back by decoders that share no code with the encoder.
+//! Generated QR images, checked with decoders that share no code with the encoder.
 
 use crate::samples::EMVCO;
 use crate::shop;
 use hundi_qr::{ImageError, Scheme, write};
 
-/// Returns the side and the grey pixels of a PNG file.
+/// Decodes a square PNG file into its side length and greyscale pixels.
 fn pixels(file: &[u8]) -> (usize, Vec<u8>) {
     let mut decoder = png::Decoder::new(std::io::Cursor::new(file));
     decoder.set_transformations(png::Transformations::EXPAND);
@@ -16,7 +16,7 @@ fn pixels(file: &[u8]) -> (usize, Vec<u8>) {
 }
 
 #[test]
-fn rqrr_reads_the_png() {
+fn independent_qr_decoder_reads_generated_png() {
     let codes = [shop(Scheme::Boost, "M1"), shop(Scheme::Upi, "shop@bank")];
     for text in codes.iter().map(|code| write(code).unwrap()).chain([EMVCO.to_owned()]) {
         let (side, pixels) = pixels(&hundi_qr::png(&text).unwrap());
@@ -27,8 +27,8 @@ fn rqrr_reads_the_png() {
 }
 
 #[test]
-fn both_formats_have_a_white_quiet_zone() {
-    // 21 modules and 4 on either side, of 8 pixels each.
+fn png_and_svg_have_white_quiet_zone() {
+    // The image is 21 modules wide plus a margin of 4 on each side, at 8 pixels per module.
     let (side, pixels) = pixels(&hundi_qr::png("A").unwrap());
     assert_eq!(side, 232);
     assert_eq!(pixels.iter().position(|grey| *grey != 255), Some(32 * side + 32));
@@ -38,7 +38,7 @@ fn both_formats_have_a_white_quiet_zone() {
 }
 
 #[test]
-fn text_that_does_not_fit_is_refused() {
+fn empty_or_oversized_text_cannot_be_rendered() {
     assert_eq!(hundi_qr::png(""), Err(ImageError::Empty));
     assert_eq!(hundi_qr::png(&"a".repeat(3000)), Err(ImageError::TooLong));
     assert_eq!(hundi_qr::svg(&"最".repeat(1000)), Err(ImageError::TooLong));

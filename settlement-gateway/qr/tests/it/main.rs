@@ -22,7 +22,7 @@ fn shop(scheme: Scheme, id: &str) -> MerchantCode {
     }
 }
 
-/// Appends the checksum, computed bit by bit and so independently of the crate.
+/// Appends the CRC checksum, computed bit by bit so that it is independent of the code under test.
 fn seal(body: &str) -> String {
     let covered = format!("{body}6304");
     let crc = covered.bytes().fold(0xffff_u16, |crc, byte| {

@@ -11,7 +11,7 @@ fn assert_refused(text: &str, cause: &str) {
 }
 
 #[test]
-fn other_text_is_refused() {
+fn text_that_is_not_merchant_code_is_refused() {
     assert_refused(" \n", "empty");
     assert_refused(&"0".repeat(4097), "too long");
     assert_refused("https://shop.example", "neither an EMVCo merchant code nor a UPI link");
@@ -46,7 +46,7 @@ fn bad_emvco_codes_are_refused() {
 }
 
 #[test]
-fn bad_links_are_refused() {
+fn invalid_upi_links_are_refused_with_cause() {
     assert_refused("upi://mandate?pa=shop@bank&am=1", "recurring payments");
     assert_refused("upi://collect?pa=shop@bank", "for \"collect\"");
     assert_refused("upi://pay?pn=Shop", "no UPI address");
@@ -68,7 +68,7 @@ fn bad_links_are_refused() {
 }
 
 #[test]
-fn every_truncation_is_refused() {
+fn every_truncation_of_emvco_code_is_refused() {
     for (at, _) in EMVCO.char_indices() {
         assert!(parse(&EMVCO[..at]).is_err(), "{at}");
     }

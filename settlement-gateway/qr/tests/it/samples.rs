@@ -1,4 +1,4 @@
-//! Published samples, each with its source.
+//! Published sample QR codes, each with its source.
 
 use crate::account;
 use hundi_qr::{MerchantCode, Scheme, Surcharge, local_name, parse, write};
@@ -6,11 +6,12 @@ use hundi_qr::{MerchantCode, Scheme, Surcharge, local_name, parse, write};
 /// The annex example of EMVCo's merchant-presented specification, from the README of npm's `emvqr`.
 pub(crate) const EMVCO: &str = "00020101021229300012D156000000000510A93FO3230Q31280012D15600000001030812345678520441115802CN5914BEST TRANSPORT6007BEIJING64200002ZH0104最佳运输0202北京540523.7253031565502016233030412340603***0708A60086670902ME91320016A0112233449988770708123456786304A13A";
 
-/// PayNet's retail example, as quoted in a third party's tests that cite docs.developer.paynet.my.
+/// The DuitNow retail example of Malaysia's PayNet, as quoted in a third party's tests that cite
+/// docs.developer.paynet.my.
 pub(crate) const PAYNET: &str = "00020201021126410014A000000615000101065016640209123456789520499995303458540510.005802MY5909QRCSDNBHD6005BANGI6304343F";
 
 #[test]
-fn emvco_example_counts_characters() {
+fn emvco_example_parses_with_lengths_in_characters() {
     let expected = MerchantCode {
         accounts: vec![
             account(Scheme::Other, "A93FO3230Q", Some("D15600000000")),
@@ -60,7 +61,7 @@ fn paynow_example_is_read_and_written_exactly() {
 
 /// Source: the SGQR specimen "FOOD XYZ PTE LTD", from a third party's tests of NETS payment codes.
 #[test]
-fn sgqr_specimen_yields_every_scheme() {
+fn singapore_sample_code_yields_accounts_of_every_scheme() {
     let code = parse("00020101021102164761360000000*1704155123456789123451110123456789012153123456789012341531250003440001034450003445311000126330015SG.COM.DASH.WWW0110000005550127670014A00000076200010120COM.LQDPALLIANCE.WWW021512345678901234503020028660011SG.COM.OCBC0147OCBCP2P629A358D-ECE7-4554-AD56-EBD12D84CA7E4F7329500006SG.EZI013603600006-76bb-4a5a-aa1a-fbcb64d6ecf530850013SG.COM.EZLINK01201234567890123456-1230204SGQR0324A123456,B123456,C12345670404A23X31260008COM.GRAB0110A93FO3230Q32390007COM.DBS011012345678900210123456789033900011SG.COM.NETS01230201401832831128823590002150001118703240000308885872010901199084E5DC3D834430017COM.QQ.WEIXIN.PAY011012345678900204123435660010SG.COM.UOB014845D233507F5E8C306E3871A4E9FACA601A80C114B5645E5D36840009SG.PAYNOW010120216+621234567890123030100408209912310525123456789012345678901234537270009SG.AIRPAY0110A11BC0000X51860007SG.SGQR0112180307510317020701.0003030608100604020205031380609Counter010708201804075204581453037025802SG5916FOOD XYZ PTE LTD6009SINGAPORE6106081006626001081234567R0607876543050330015SG.COM.DASH.WWW0110000005550263045E8D").unwrap();
     let first = [
         account(Scheme::GrabPay, "A93FO3230Q", None),
@@ -91,9 +92,9 @@ fn bharat_qr_example_yields_upi_and_cards() {
     assert_eq!(parse(&write(&code).unwrap()), Ok(code));
 }
 
-/// Source: the same page of Razorpay's API reference.
+/// Source: Razorpay's API reference, "Fetch QR Codes for a Payment ID".
 #[test]
-fn razorpay_upi_example() {
+fn razorpay_example_upi_link_is_parsed() {
     let code = parse("upi://pay?pa=dmart.razorpay@hdfcbank&pn=TestAccount&tr=RZPGT5viB4WHeoUuuqrv2&tn=TestAccountRaftarSoft&am=100&cu=INR&mc=5411").unwrap();
     assert_eq!(code.accounts, [account(Scheme::Upi, "dmart.razorpay@hdfcbank", None)]);
     assert_eq!((code.amount_minor, code.mcc), (Some(10_000), Some(5411)));
@@ -101,7 +102,7 @@ fn razorpay_upi_example() {
 
 /// Source: NPCI's UPI Linking Specifications 1.5.1, section 2.1, as quoted in a third party's tests.
 #[test]
-fn npci_example() {
+fn upi_specification_example_link_is_parsed() {
     let text = "upi://pay?pa=nadeem@npci&pn=nadeem%20chinna&mc=0000&tid=cxnkjcnkjdfdvjndkjfvn&tr=4894398cndhcd23&tn=Pay%20to%20mystar%20store&am=10&mam=null&cu=INR&url=https://mystar.com/orderid=9298yw89e8973e87389e78923ue892";
     let expected = MerchantCode {
         accounts: vec![account(Scheme::Upi, "nadeem@npci", None)],

@@ -8,7 +8,7 @@ fn reread(code: &MerchantCode) -> MerchantCode {
 }
 
 #[test]
-fn a_wallet_is_a_duitnow_acquirer() {
+fn malaysian_ewallet_account_is_written_as_duitnow_code() {
     for (wallet, acquirer) in [(Scheme::Tng, "890053"), (Scheme::Boost, "890061")] {
         let text = write(&shop(wallet, "M1")).unwrap();
         let body = format!(
@@ -22,7 +22,7 @@ fn a_wallet_is_a_duitnow_acquirer() {
 }
 
 #[test]
-fn a_link_escapes_its_values() {
+fn upi_link_values_are_percent_encoded() {
     let code = MerchantCode {
         name: "A&B Café".into(),
         reference: Some("INV/7".into()),
@@ -38,7 +38,7 @@ fn a_link_escapes_its_values() {
 }
 
 #[test]
-fn a_name_is_transliterated_and_shortened() {
+fn merchant_name_is_transliterated_and_truncated() {
     let named =
         |name: &str| write(&MerchantCode { name: name.into(), ..shop(Scheme::Tng, "M1") }).unwrap();
     let chinese = named("最佳运输");
@@ -50,8 +50,8 @@ fn a_name_is_transliterated_and_shortened() {
 }
 
 #[test]
-fn the_terms_survive() {
-    // The last is the end of 9999 in Singapore.
+fn expiry_editability_and_surcharge_survive_round_trip() {
+    // The second expiry is the end of the year 9999 in Singapore time.
     for expires_at in [Some(1_800_000_000), Some(253_402_271_999)] {
         let code = MerchantCode {
             expires_at,
@@ -70,7 +70,7 @@ fn the_terms_survive() {
 }
 
 #[test]
-fn a_code_that_would_change_its_meaning_is_refused() {
+fn writing_fails_if_code_cannot_be_represented_faithfully() {
     let tng = || shop(Scheme::Tng, "M1");
     let two = vec![account(Scheme::Tng, "M1", None), account(Scheme::Boost, "M1", None)];
     for (code, cause) in [

@@ -19,7 +19,7 @@ pub(super) fn link(store: &Store, reference: &str) -> String {
     format!("{}{PATH}?{query}", store.url)
 }
 
-/// Shows the page, or handles its buttons.
+/// Serves the checkout page, or handles a click on its pay or cancel button.
 pub(super) fn serve(store: &mut Store, request: &Incoming) -> Response {
     let reference = request.parameter("tx_ref").unwrap_or_default();
     let Some(checkout) = store.checkouts.iter().find(|it| it.reference == reference).cloned()
@@ -80,7 +80,7 @@ fn page(status: StatusCode, content: &str) -> Response {
     (status, policy, Html(html)).into_response()
 }
 
-/// Escapes the content of an element.
+/// Escapes text for use inside an HTML element.
 fn escape(text: &str) -> String {
     text.replace('&', "&amp;").replace('<', "&lt;").replace('>', "&gt;")
 }

@@ -7,7 +7,7 @@ use crate::{Direction, Money, Status};
 use axum::response::Response;
 use serde_json::{Value, json};
 
-/// Small, so that tests cross page boundaries.
+/// Payments per page of a listing. Kept small so that tests cross page boundaries.
 const PAGE_SIZE: usize = 10;
 
 pub(super) struct Connector;
@@ -61,7 +61,8 @@ impl Dialect for Connector {
         let data = render(record, Behaviour::Normal);
         let id = format!("msg_{}_{}", record.id, data["status"].as_str().unwrap_or_default());
         let mut webhook = json_webhook(&json!({ "type": "payment.updated", "data": data }));
-        // The receiver compares the timestamp with real time.
+        // Use the system clock, because the webhook's receiver compares the timestamp with real
+        // time.
         #[expect(clippy::disallowed_methods, reason = "the provider's own clock")]
         let now = jiff::Timestamp::now().as_second();
         let signer = standardwebhooks::Webhook::new(secret);

@@ -1,4 +1,4 @@
-//! The simulator's HTTP server: it consults the script, injects faults and posts webhooks.
+//! The simulator's HTTP server, which injects scripted faults and posts webhooks.
 
 use super::store::{Record, Store};
 use super::wire::{self, Dialect, Incoming, respond};
@@ -19,10 +19,12 @@ use std::time::Duration;
 use tokio::runtime::{Builder, Handle};
 use tokio::sync::oneshot;
 
-/// A request holds one payment, and a reply to a webhook one acknowledgement.
+/// Maximum body size, in bytes, of an incoming request or of the reply to a webhook. Both are
+/// small.
 const BODY_BYTES_MAX: usize = 64 << 10;
 
-/// The references and messages that one simulator keeps, far more than a sandbox session makes.
+/// Maximum number of references or SMS messages that one simulator stores, far more than a sandbox
+/// session creates.
 const SUBMISSIONS_MAX: usize = 100_000;
 
 const WEBHOOK_TIMEOUT: Duration = Duration::from_secs(10);
@@ -37,7 +39,7 @@ pub(super) struct Shared {
     dialect: &'static dyn Dialect,
     runtime: Handle,
     store: Mutex<Store>,
-    /// Locked separately, so that a script can inspect and change the store.
+    /// The fault injection script, under its own lock so that it can read and change the store.
     script: Mutex<Option<Script>>,
 }
 
@@ -174,7 +176,8 @@ async fn call_api(shared: &Shared, request: Incoming) -> Response {
         Behaviour::Reject if !is_submit => StatusCode::SERVICE_UNAVAILABLE.into_response(),
         Behaviour::LoseReply => {
             drop(execute());
-            // The server closes the connection when a body fails.
+            // A failing body stream makes the server drop the connection, which simulates a lost
+            // reply.
             let cut = Err::<Vec<u8>, _>(io::Error::from(io::ErrorKind::ConnectionAborted));
             Body::from_stream(futures::stream::iter([cut])).into_response()
         }
@@ -195,7 +198,7 @@ async fn call_api(shared: &Shared, request: Incoming) -> Response {
     }
 }
 
-/// Counts a submission, unless the store is full.
+/// Counts a submission under its reference. Returns false if the store is full.
 fn admit(store: &mut Store, call: &Call) -> bool {
     let has_room = store.submissions.len().max(store.messages.len()) < SUBMISSIONS_MAX;
     if has_room && let Some(reference) = &call.reference {

@@ -1,4 +1,4 @@
-//! A simulated provider's books, independent of its wire format.
+//! A simulated provider's payment records, independent of its wire format.
 
 use super::wire::Incoming;
 use super::{Behaviour, SimulatedPayment};
@@ -9,20 +9,22 @@ use std::collections::BTreeMap;
 pub(super) const BANKS: [(&str, &str); 3] =
     [("044", "Access Bank"), ("058", "Guaranty Trust Bank"), ("057", "Zenith Bank")];
 
-/// A transaction.
+/// One transaction at the simulated provider.
 #[derive(Clone)]
 pub(super) struct Record {
     pub(super) id: u64,
     pub(super) payment: SimulatedPayment,
-    /// False for a checkout that nobody has tried to pay, which the API does not show.
+    /// Whether payment was attempted. False for an unused checkout, which the provider's API does
+    /// not list.
     pub(super) is_attempted: bool,
     pub(super) is_reversed: bool,
-    /// The behaviour under which it was submitted.
+    /// The scripted behaviour that applied when the payment was submitted.
     behaviour: Behaviour,
 }
 
 impl Record {
-    /// Returns the amount for a reply that is given under `behaviour`.
+    /// Returns the amount to report, which is one minor unit too high if the submission or this
+    /// query has `WrongAmount`.
     pub(super) fn reported(&self, behaviour: Behaviour) -> Money {
         let is_wrong = [self.behaviour, behaviour].contains(&Behaviour::WrongAmount);
         let Money { currency, minor } = self.payment.amount.clone();
@@ -49,7 +51,7 @@ pub(super) struct Store {
     pub(super) submissions: BTreeMap<String, u32>,
     pub(super) delayed: Vec<Incoming>,
     pub(super) messages: Vec<(String, String)>,
-    /// The records that have become final and await their webhook.
+    /// Records that have reached a final status and whose webhook has not been sent yet.
     pub(super) outbox: Vec<Record>,
     pub(super) garbled_count: u64,
 }

@@ -13,7 +13,8 @@ use serde_json::{Value, json};
 const NETWORKS: [(&str, &str); 4] =
     [("mtn", "MTN"), ("glo", "Glo"), ("airtel", "Airtel"), ("etisalat", "9mobile")];
 
-/// Each network's plans, such as `mtn-1gb`: the end of the code, the name and the price in kobo.
+/// The data plans of every mobile network: the code's suffix (as in `mtn-1gb`), the name and the
+/// price in kobo (1/100 naira).
 const PLANS: [(&str, &str, u64); 3] = [
     ("100mb", "100 MB for 1 day", 10_000),
     ("1gb", "1 GB for 7 days", 50_000),

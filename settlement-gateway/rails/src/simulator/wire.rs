@@ -1,4 +1,4 @@
-//! Requests, responses and amounts as the simulated providers see them.
+//! Request parsing and response formatting shared by the simulated providers.
 
 use super::store::{Record, Store};
 use super::{Behaviour, CallKind, Webhook};
@@ -12,7 +12,7 @@ use std::collections::BTreeMap;
 
 /// One provider's wire format.
 pub(super) trait Dialect: Sync {
-    /// Checks the credentials, and returns the refusal if they are wrong.
+    /// Checks the request's credentials, and returns an error response if they are wrong.
     fn refuse(&self, request: &Incoming) -> Option<Response>;
 
     /// Returns a request's purpose, reference and amount.
@@ -21,7 +21,7 @@ pub(super) trait Dialect: Sync {
     /// Executes a request.
     fn serve(&self, store: &mut Store, request: &Incoming, behaviour: Behaviour) -> Response;
 
-    /// Builds the webhook that announces a record.
+    /// Builds the webhook that reports a transaction's status.
     fn webhook(&self, record: &Record, secret: &str) -> Webhook;
 }
 

@@ -22,7 +22,7 @@ fn report(adapter: &dyn Adapter) -> Option<(Status, Money)> {
     query(adapter, "r1", Direction::In).unwrap().map(|it| (it.status, it.amount.unwrap()))
 }
 
-/// Presses a button, and returns the target of the redirect without following it.
+/// Submits the checkout form with `action`, and returns the redirect URL without following it.
 fn press(link: &str, action: &str) -> String {
     let agent = ureq::Agent::config_builder().max_redirects(0).proxy(None).build().new_agent();
     let response = agent.post(link).send_form([("action", action)]).unwrap();
@@ -30,7 +30,7 @@ fn press(link: &str, action: &str) -> String {
 }
 
 #[test]
-fn the_page_pays_once_and_redirects() {
+fn hosted_checkout_page_pays_once_and_redirects() {
     let (simulator, adapter, link) = open(50_050);
     let page = HttpClient::new(endpoint(&link));
     let html = String::from_utf8(page.get(10_000).unwrap().1).unwrap();
@@ -49,7 +49,7 @@ fn the_page_pays_once_and_redirects() {
 }
 
 #[test]
-fn a_successful_attempt_wins_over_earlier_and_later_failures() {
+fn checkout_succeeds_if_any_payment_attempt_succeeded() {
     let (simulator, adapter, _) = open(1400);
     assert!(simulator.pay_checkout("r1", None));
     assert_eq!(report(&*adapter), Some((Status::Failed, naira(1400))));

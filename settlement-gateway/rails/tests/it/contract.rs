@@ -1,4 +1,4 @@
-//! The contract that every adapter keeps with its simulator, under every behaviour.
+//! Contract tests that run every provider adapter against its simulator, with every injected fault.
 
 use crate::fixtures::{self, NOW, PATIENCE, canned, client, naira, payout, verify};
 use hundi_rails::Status::{Failed, Pending, Succeeded};
@@ -86,7 +86,7 @@ fn every_behaviour_is_reported_truthfully_and_a_resend_pays_once(rail: &Rail) {
         };
         assert_eq!((outcome, rail.status(&request)), (expected, status), "{behaviour:?}");
 
-        // A provider that has the payment must not reject its repetition.
+        // Resubmitting a payment that the provider already has must be accepted, not rejected.
         let again = if status.is_some() { Behaviour::Reject } else { Behaviour::Normal };
         rail.behave(CallKind::Submit, again);
         assert_eq!(rail.adapter.submit(&request), Ok(Submitted::Accepted), "{behaviour:?}");

@@ -87,7 +87,8 @@ pub(crate) fn verify(
     adapter.verify_webhook(&header, &webhook.body)
 }
 
-/// Answers one request with each reply, and hands over the requests. Status 0 closes the connection.
+/// Starts a server that sends each of `replies` in turn. Returns its URL and a channel of the
+/// requests received. Status 0 closes the connection instead.
 pub(crate) fn canned(replies: &[(u16, &str)]) -> (String, Receiver<Webhook>) {
     let listener = TcpListener::bind("127.0.0.1:0").unwrap();
     let url = format!("http://{}", listener.local_addr().unwrap());

@@ -1,4 +1,4 @@
-//! The HTTP client's limits, and the line between "not sent" and "unknown".
+//! The HTTP client's limits, and how it classifies failures as "not sent" or "outcome unknown".
 
 use crate::fixtures::{canned, endpoint, start};
 use hundi_rails::simulator::{Provider, Simulator};
@@ -7,7 +7,8 @@ use std::io::{Read, Write};
 use std::net::TcpListener;
 use std::time::Duration;
 
-/// Posts to a URL that holds a key, and checks that nothing prints the key.
+/// Makes a failing request to a URL that contains an API key, asserts that the key is not leaked,
+/// and returns the error.
 fn failure(url: &str, timeout_ms: u64) -> CallError {
     let timeout = Duration::from_millis(timeout_ms);
     let client = HttpClient::new(Endpoint { timeout, ..endpoint(&format!("{url}/?key=hidden")) });
@@ -17,7 +18,7 @@ fn failure(url: &str, timeout_ms: u64) -> CallError {
 }
 
 #[test]
-fn only_a_failure_to_connect_is_not_sent() {
+fn only_connection_failures_are_classified_as_not_sent() {
     // A socket that is bound but does not listen refuses connections.
     let closed = tokio::net::TcpSocket::new_v4().unwrap();
     closed.bind("127.0.0.1:0".parse().unwrap()).unwrap();
@@ -33,7 +34,7 @@ fn only_a_failure_to_connect_is_not_sent() {
 }
 
 #[test]
-fn a_failed_handshake_is_not_sent() {
+fn failed_tls_handshake_is_classified_as_not_sent() {
     let listener = TcpListener::bind("127.0.0.1:0").unwrap();
     let url = format!("https://{}", listener.local_addr().unwrap());
     std::thread::spawn(move || {
@@ -54,7 +55,7 @@ fn bodies_are_bounded_and_redirects_are_not_followed() {
 }
 
 #[test]
-fn a_dropped_simulator_frees_its_port() {
+fn dropped_simulator_frees_its_port() {
     let (simulator, adapter) = start(Provider::Connector);
     adapter.banks("NGN").unwrap();
     let port = simulator.url().rsplit(':').next().unwrap().parse().unwrap();

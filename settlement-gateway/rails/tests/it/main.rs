@@ -1,4 +1,5 @@
-//! Tests of the clients against the simulators, and against replies in the documented shapes.
+//! Tests of the provider clients against the simulators, and against canned replies in the
+//! documented formats.
 #![allow(clippy::unwrap_used, missing_docs)]
 
 mod checkout;

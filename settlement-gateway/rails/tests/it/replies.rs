@@ -1,4 +1,4 @@
-//! The reading of replies in the providers' shapes, without the simulators.
+//! Parsing of canned provider replies, without the simulators.
 
 use crate::fixtures::{adapter, canned, naira, payout, query};
 use hundi_rails::simulator::{Provider, Simulator};
@@ -39,7 +39,7 @@ fn flutterwave_page(rows: &str, pages: u32) -> String {
 }
 
 #[test]
-fn foreign_replies_prove_nothing() {
+fn unrecognised_replies_leave_outcome_unknown() {
     let deep = format!(r#"{{"data":{}{}}}"#, "[".repeat(100_000), "]".repeat(100_000));
     for provider in [Provider::Flutterwave, Provider::Vtpass, Provider::Connector] {
         for status in [200, 302, 400, 401, 404, 422, 500] {
@@ -55,7 +55,7 @@ fn foreign_replies_prove_nothing() {
 }
 
 #[test]
-fn flutterwave_rejects_only_on_a_known_refusal() {
+fn only_known_flutterwave_errors_count_as_rejection() {
     for (status, message, expected) in [
         (400, "Payout with this ref already exists", "accepted"),
         (400, "amount is required", "rejected"),
@@ -95,7 +95,7 @@ fn flutterwave_reports_only_the_requested_reference() {
 }
 
 #[test]
-fn amounts_are_exact_in_both_directions() {
+fn amounts_are_parsed_and_serialised_exactly() {
     for (text, minor) in [
         ("100", Some(10_000)),
         ("0.29", Some(29)),
@@ -124,7 +124,7 @@ fn amounts_are_exact_in_both_directions() {
 }
 
 #[test]
-fn a_listing_that_does_not_advance_is_an_error() {
+fn pagination_that_does_not_advance_is_error() {
     let page = flutterwave_page(r#"{"id":1,"tx_ref":"r1"}"#, 5);
     let cursor = r#"{"payments":[],"next":"a"}"#;
     for (provider, page) in [(Provider::Flutterwave, page.as_str()), (Provider::Connector, cursor)]
@@ -135,7 +135,7 @@ fn a_listing_that_does_not_advance_is_an_error() {
 }
 
 #[test]
-fn an_echoed_key_is_removed() {
+fn api_key_echoed_by_provider_is_redacted() {
     let body = flutterwave_error(&format!("Invalid key {}", Simulator::API_KEY));
     let error = read(Provider::Flutterwave, Direction::In, (401, &body)).unwrap_err();
     assert_eq!(error.to_string(), "unexpected reply (HTTP 401): Invalid key [secret]");
@@ -156,7 +156,7 @@ fn flutterwave_webhooks_are_read_in_both_formats() {
 }
 
 #[test]
-fn vtpass_codes_are_classified() {
+fn vtpass_response_codes_map_to_payment_statuses() {
     for (code, status, submitted, queried) in [
         ("000", "delivered", "accepted", "succeeded"),
         ("000", "initiated", "accepted", "pending"),
@@ -204,7 +204,7 @@ fn vtpass_amounts_exclude_commission() {
 }
 
 #[test]
-fn vtpass_plans_are_read_in_the_older_spelling() {
+fn vtpass_plans_parse_with_misspelt_field_names() {
     let airtime = r#"{"content":[{"serviceID":"foreign-airtime","name":"Abroad"}]}"#;
     let data = r#"{"content":[{"serviceID":"mtn-data","name":"MTN","minimium_amount":null}]}"#;
     let plans = r#"{"content":{"varations":
@@ -215,7 +215,7 @@ fn vtpass_plans_are_read_in_the_older_spelling() {
 }
 
 #[test]
-fn a_connector_must_name_the_reference() {
+fn connector_reply_with_other_reference_leaves_outcome_unknown() {
     for (status, body, submitted, queried) in [
         (200, r#"{"reference":"r1","status":"succeeded"}"#, "accepted", "succeeded"),
         (200, r#"{"reference":"r1","status":"screening"}"#, "accepted", "pending"),

@@ -23,7 +23,7 @@ fn banks_and_accounts_are_looked_up() {
 }
 
 #[test]
-fn a_listed_plan_is_bought_only_on_the_day_of_its_reference() {
+fn data_plan_purchase_succeeds_only_on_date_in_reference() {
     let (simulator, adapter) = start(Provider::Vtpass);
     let services = adapter.services().unwrap();
     assert_eq!((services[0].min_minor, services[0].max_minor), (Some(100), Some(5_000_000)));
@@ -46,7 +46,7 @@ fn twilio(url: &str, token: &str) -> Twilio {
 }
 
 #[test]
-fn an_sms_arrives_unchanged() {
+fn sms_text_is_delivered_unchanged() {
     let simulator = Simulator::start(Provider::Twilio).unwrap();
     let (client, to, text) = (twilio(&simulator.url(), Simulator::API_KEY), "+60123", "1+1 & ₦");
     assert_eq!(client.send_sms(to, text), Ok(Submitted::Accepted));
@@ -64,7 +64,7 @@ fn an_sms_arrives_unchanged() {
 }
 
 #[test]
-fn a_rate_limited_sms_is_not_rejected() {
+fn rate_limited_sms_has_unknown_outcome() {
     let (url, _) = canned(&[(429, r#"{"code":20429,"more_info":"x","status":429}"#)]);
     assert!(matches!(twilio(&url, "token").send_sms("+60123", "Hi"), Err(CallError::Unknown(_))));
 }

@@ -1,4 +1,5 @@
-//! Running totals per payee, which keep split, nominal or escalating payments from evading a rule.
+//! Running totals per payee, so that a fraud rule cannot be evaded with split, trivially small or
+//! gradually increasing payments.
 
 use crate::DAY;
 use crate::life::{HistorySnapshot, MONTH, Payment};
@@ -6,11 +7,12 @@ use std::ops::RangeInclusive;
 
 /// Minimum number of recent payments for the `amount` rule to apply.
 const USUAL_FROM: usize = 3;
-/// A payee is known for daily totals up to this multiple of what they received earlier.
+/// A payee counts as known, not new, for daily totals of up to this multiple of what the payer has
+/// paid them before.
 const KNOWN_PAYEE_FACTOR: u64 = 5;
 
-/// Adds to a payment the last day's payments to the same payee whose amounts are in `parts`.
-/// Larger ones are left out because they were screened on their own.
+/// Returns the payment's amount plus the last 24 hours' payments to the same payee whose amounts
+/// are within `parts`. Larger payments are excluded, because they were screened on their own.
 pub(super) fn with_parts(
     before: &HistorySnapshot,
     payment: &Payment,
@@ -21,8 +23,8 @@ pub(super) fn with_parts(
     sum(earlier).saturating_add(payment.minor)
 }
 
-/// Returns the payment's multiple of the payer's mean, if that exceeds `permille` thousandths.
-/// Payments of more than twice the mean count as parts of one.
+/// Returns the payment as a multiple of the payer's mean, if that exceeds `permille` thousandths.
+/// Recent payments to the same payee of more than twice the mean are added to it.
 pub(super) fn unusual_multiple(
     before: &HistorySnapshot,
     payment: &Payment,
@@ -39,7 +41,8 @@ pub(super) fn unusual_multiple(
     (total > most).then(|| total.saturating_add(mean / 2) / mean.max(1))
 }
 
-/// Whether the day's total to a payee is out of proportion to what they received in `seconds`.
+/// Whether the last 24 hours' total to the payee is out of proportion to what the payer paid them
+/// in the last `seconds`.
 pub(super) fn is_new_payee(
     before: &HistorySnapshot,
     payment: &Payment,
@@ -54,7 +57,8 @@ pub(super) fn is_new_payee(
         if next <= allowed {
             total = next;
         } else if earlier.has_arrived {
-            // It was reviewed or predates the rule, so it makes the payee known at once.
+            // This earlier payment was reviewed or predates the rule, so it makes the payee known
+            // immediately.
             (allowed, total) = (next.saturating_mul(KNOWN_PAYEE_FACTOR), 0);
         }
     }

@@ -1,4 +1,5 @@
-//! Notification state of the connected payees, indexed by the journal topics that concern each.
+//! Notification state of the connected payees, indexed by the journal lookup keys (topics) of the
+//! events that affect each payee.
 
 use crate::base::bounds::UNACKED_NOTICES_MAX;
 use hundi_journal::news::{Cursor, Payee};
@@ -11,9 +12,10 @@ use std::collections::{BTreeMap, BTreeSet, VecDeque};
 pub(super) struct Payees {
     links: BTreeMap<LinkId, Delivery>,
     by_topic: BTreeSet<(Topic, LinkId)>,
-    /// Links with payments that have no final outcome or checkpoint yet. Any event may bring one.
+    /// Connections of payees whose payments still await a final outcome or a signed settlement
+    /// status. Any new journal event may provide it.
     open: BTreeSet<LinkId>,
-    /// Links to look at in the next round, whether or not they belong to a payee.
+    /// Connections to check in the notifier's next pass, whether or not they belong to a payee.
     pub(super) pending: BTreeSet<LinkId>,
 }
 
@@ -25,7 +27,7 @@ struct Delivery {
     cursor: Cursor,
     /// Unacknowledged batches: sequence number, payment count, and the cursor after the batch.
     sent: VecDeque<(u64, usize, Cursor)>,
-    /// Whether the journal may have more for this payee.
+    /// Whether the journal may contain payments of which this payee has not been notified.
     is_stale: bool,
 }
 
@@ -47,7 +49,8 @@ impl Payees {
         self.links.insert(link, Delivery { payee, cursor, sent: VecDeque::new(), is_stale: true });
     }
 
-    /// Forgets a link that has closed, or now belongs to another key. Returns whether it did.
+    /// Removes a connection that has closed, or is authenticated as a different device. Returns
+    /// whether it was removed.
     pub(super) fn forget_unless(&mut self, link: LinkId, author: Option<AuthorId>) -> bool {
         let Some(gone) =
             self.links.get(&link).map(|it| it.payee).filter(|it| Some(it.author) != author)
@@ -59,7 +62,7 @@ impl Payees {
         self.links.remove(&link).is_some()
     }
 
-    /// Marks the payees that new events with these topics may concern.
+    /// Flags the payees that may be affected by new journal events with these lookup keys (topics).
     pub(super) fn mark(&mut self, topics: Vec<Topic>) {
         let of = |topic| self.by_topic.range((topic, LinkId(0))..=(topic, LinkId(u64::MAX)));
         let concerned = topics.into_iter().flat_map(of).map(|(_, link)| link);
@@ -76,7 +79,8 @@ impl Payees {
         self.pending.extend(self.links.keys());
     }
 
-    /// Whether a link is new, or may have notifications to send and has room for them.
+    /// Returns whether a connection is new, or may have notifications to send and is below its
+    /// limit of unacknowledged ones.
     pub(super) fn is_due(&self, link: LinkId) -> bool {
         self.links.get(&link).is_none_or(|it| {
             it.is_stale
@@ -85,15 +89,17 @@ impl Payees {
         })
     }
 
-    /// Drops the batches up to number `told`. Returns the cursor to store, if it has moved.
+    /// Removes the acknowledged notification batches, up to sequence number `told`. Returns the
+    /// payee's cursor to persist, if it has moved.
     pub(super) fn acknowledge(&mut self, link: LinkId, told: u64) -> Option<(PublicKey, Cursor)> {
         let Delivery { payee, sent, .. } = self.links.get_mut(&link)?;
         let acknowledged = std::iter::from_fn(|| sent.pop_front_if(|(at, ..)| *at <= told));
         acknowledged.last().map(|(.., cursor)| (payee.author.key, cursor))
     }
 
-    /// Records a lookup, and the number and payment count of the batch that it `sent`. Returns a
-    /// cursor to store at once: one that skips a page of events without notifications.
+    /// Updates a payee's cursor after a journal lookup. `sent` is the sequence number and payment
+    /// count of the notification batch sent, if any. Returns a cursor to persist at once if it only
+    /// skips a page of events without notifications.
     pub(super) fn advance(
         &mut self,
         link: LinkId,

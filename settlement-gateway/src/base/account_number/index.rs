@@ -45,7 +45,7 @@ mod tests {
     use crate::base::account_number::COUNT;
 
     #[test]
-    fn it_finds_colliding_accounts_and_no_escrow_or_lost_account() {
+    fn index_finds_colliding_numbers_and_omits_escrow_and_removed_accounts() {
         let [one, twin, next] = [7, 7 + COUNT, 8].map(|it| CustomerId(it.to_be_bytes()));
         let (index, escrow) = (AccountNumberIndex::default(), EscrowId::new(&[1; 16], 0).account());
         index.reset([one, next, escrow].iter());

@@ -38,9 +38,10 @@ pub(super) struct Evidence {
 #[derive(Debug)]
 pub(super) struct Guard {
     trusted: Reading,
-    /// The first reading since the last jump, while it is distrusted.
+    /// The first system clock reading after the last jump. `None` while the clock is trusted.
     doubted: Option<Reading>,
-    /// While `trusted` is only a time from the journal: the readings that count as a correction.
+    /// Range of Unix times in which the system clock counts as corrected. Set only while `trusted`
+    /// is a fallback time taken from the journal.
     plausible: Option<RangeInclusive<u64>>,
 }
 
@@ -49,7 +50,8 @@ impl Guard {
         Self { trusted: first, doubted: None, plausible: None }
     }
 
-    /// Distrusts a reading at startup that contradicts the evidence.
+    /// Distrusts the system clock at startup if it contradicts the journal's timestamps or the
+    /// database server's clock.
     pub(super) fn check(&mut self, raw: Reading, evidence: Evidence) {
         let Evidence { last_event, bank_time, server_time } = evidence;
         let earliest = bank_time.saturating_sub(CLOCK_DRIFT_SECONDS_MAX);
@@ -93,7 +95,8 @@ impl Guard {
         self.doubted.is_some()
     }
 
-    /// Whether the distrusted clock may be right, after a long outage.
+    /// Returns whether the guarded time may be too early, because the distrusted system clock could
+    /// be right after a long outage.
     pub(super) fn may_lag(&self) -> bool {
         self.plausible.is_some() && self.doubted.is_some_and(|it| it.wall > self.trusted.wall)
     }
@@ -108,8 +111,8 @@ mod tests {
     const JOURNAL: Evidence =
         Evidence { last_event: LAST, bank_time: LAST - 30, server_time: None };
 
-    /// Starts a guard at the first reading. Each is an uptime and a wall time, and gives the guarded
-    /// time and whether the clock is distrusted.
+    /// Feeds `(uptime, wall time)` readings to a new clock guard. Returns, for each, the guarded
+    /// time and whether the system clock is distrusted.
     fn run<const N: usize>(evidence: Evidence, readings: [(u64, u64); N]) -> [(u64, bool); N] {
         let start = Instant::now();
         let readings = readings.map(|(uptime, wall)| Reading {
@@ -122,13 +125,13 @@ mod tests {
     }
 
     #[test]
-    fn weekend_outage_and_small_steps_are_trusted() {
+    fn clock_is_trusted_after_weekend_outage_or_small_adjustments() {
         let readings = [(0, LAST + 2 * DAY), (10, LAST + 2 * DAY + 70), (20, LAST + 2 * DAY + 20)];
         assert_eq!(run(JOURNAL, readings), readings.map(|(_, wall)| (wall, false)));
     }
 
     #[test]
-    fn jump_while_running_is_ignored_until_corrected() {
+    fn clock_jump_while_running_is_ignored_until_corrected() {
         for wrong in [LAST + 90, LAST + 2 * DAY, LAST + 365 * DAY, LAST - 2 * DAY, 0] {
             assert_eq!(
                 run(JOURNAL, [(0, LAST), (10, wrong), (18, wrong + 8), (20, LAST + 20)]),
@@ -157,7 +160,7 @@ mod tests {
     }
 
     #[test]
-    fn database_clock_exposes_a_small_error_unless_it_is_implausible_itself() {
+    fn plausible_database_time_overrides_wrong_system_clock() {
         let with = |time| Evidence { server_time: Some(time), ..JOURNAL };
         assert_eq!(run(with(LAST + 5), [(0, LAST + 2 * DAY)]), [(LAST + 5, true)]);
         assert_eq!(run(with(LAST + 5), [(0, LAST + 9)]), [(LAST + 9, false)]);

@@ -1,4 +1,5 @@
-//! Reads payapp's database, in SQLite or PostgreSQL, and names the rows that cannot be imported.
+//! Reads the SQLite or PostgreSQL database of payapp, another payment system, and reports the rows
+//! that cannot be imported.
 
 use anyhow::{Context, anyhow};
 use hundi_gateway::base::decimal::{self, Rounded};
@@ -25,10 +26,11 @@ const TABLES: [(&str, &[&str]); 3] = [
     ("offline_tokens", &["token_id", "user_id", "amount", "issued_at", "nonce", "signature", "status"]),
     ("transactions", &["id", "nonce", "sender_id", "receiver_id", "amount", "status"]),
 ];
-/// No honest value is longer, and a row must fit into a request.
+/// Maximum size of a column value, in bytes. No legitimate value is longer, and a row must fit into
+/// one request.
 const VALUE_BYTES_MAX: usize = 1_000;
 
-/// A row and a remark on it.
+/// An error or warning about one row of the source database.
 #[derive(Debug, Serialize)]
 pub(super) struct Note {
     pub(super) row: String,
@@ -56,10 +58,11 @@ pub(super) struct Source {
     pub(super) nonces: Vec<ImportedNonce>,
     pub(super) bad: Vec<Note>,
     pub(super) warnings: Vec<Note>,
-    /// An unreadable balance counts as zero in these totals.
+    /// Count and total balance of all users in the source database. An unreadable balance counts as
+    /// zero.
     pub(super) all_users: Total,
     pub(super) skipped_users: Total,
-    /// The skipped users whom an earlier import has brought.
+    /// Users who are skipped in this import but were created by an earlier one.
     pub(super) changed_users: BTreeSet<String>,
 }
 
@@ -68,9 +71,9 @@ fn user_row(id: &str, email: &str) -> String {
 }
 
 impl Source {
-    /// Moves the users whom the gateway has rejected to the bad rows, and drops the tokens of those
-    /// who have no account. The others' spent tokens are part of their change in balance, and must
-    /// be deposited before shops collect them.
+    /// Applies the gateway's import results: moves rejected users to the bad rows, and drops the
+    /// payment tokens of users without an account. Other users' spent tokens count towards their
+    /// balance change, and must be deposited before shops collect them.
     pub(super) fn apply(&mut self, outcome: &ImportOutcome, with_warnings: bool) {
         for (user, result) in std::mem::take(&mut self.users).into_iter().zip(&outcome.users) {
             let row = user_row(&user.user, &user.email);
@@ -110,7 +113,8 @@ fn read_tables(database: &str) -> anyhow::Result<Vec<TextRows>> {
         let casts = Vec::from_iter(columns.iter().map(|it| format!("CAST({it} AS TEXT)")));
         format!("SELECT {} FROM {table} ORDER BY 1", casts.join(", "))
     });
-    // Any other URL or connection string may contain a password, so it is not echoed.
+    // Treat the argument as a SQLite path only if it is not a URL or connection string: those may
+    // contain a password, which must not be printed.
     let path = database.strip_prefix("sqlite:///").unwrap_or(database);
     if !path.contains("://") && !path.contains("password=") {
         std::fs::File::open(path).with_context(|| {
@@ -151,7 +155,7 @@ impl Row {
         self.parse(column, |it| Some(it.to_owned()).filter(|it| !it.is_empty()))
     }
 
-    /// Returns a UUID in one spelling.
+    /// Parses a UUID column and returns it in canonical hyphenated form.
     fn id(&self, column: &str) -> Result<String, String> {
         let hex = self.parse(column, |it| pasted::parse::<CustomerId>(it).ok())?.to_string();
         Ok([0..8, 8..12, 12..16, 16..20, 20..32].map(|part| &hex[part]).join("-"))
@@ -251,8 +255,9 @@ impl Source {
         }
     }
 
-    /// payapp revokes a user's tokens at each start of the app, which goes on spending them. Only
-    /// consumed tokens are therefore left out, unless their payer was debited and no shop credited.
+    /// Collects the offline payment tokens to import. Revoked tokens are included, because payapp
+    /// revokes them at each app start while the app keeps spending them. Consumed tokens are
+    /// omitted, unless the payer was debited and no shop was credited.
     fn add_tokens(&mut self, rows: Vec<Row>, transactions: &mut Vec<Row>) {
         let key = |row: &Row, payer| row.id(payer).ok().zip(row.id("nonce").ok());
         let mut uncollected = BTreeMap::from_iter(

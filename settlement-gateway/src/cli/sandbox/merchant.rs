@@ -1,4 +1,4 @@
-//! The sandbox's merchant setup: test payers, the API key and the first request.
+//! The sandbox's merchant setup: test payers, an API key and a sample API request.
 
 use super::{DemoClient, text};
 use hundi_gateway::dto::sandbox::{TestOutcome, TestPayer};
@@ -26,12 +26,14 @@ pub(super) fn seed(bank: &DemoClient, public: &str) -> anyhow::Result<String> {
         if *outcome == TestOutcome::Review {
             for cause in ["flag", "dispute"].repeat(3) {
                 let review = act(cause, json!({ "note": "Raises this test payer's risk score" }))?;
-                // Confirmed reviews count for a year without filling the review queue.
+                // Confirm the review: it then affects the risk score for a year without staying in
+                // the review queue.
                 post(&format!("/v1/reviews/{}/confirm", text(&review["id"])), json!({}))?;
             }
         }
     }
-    // Only repeated flags or disputes reach this score, so other customers are unaffected.
+    // Hold payments only at a risk score that takes repeated fraud flags or disputes to reach, so
+    // that other demo customers are unaffected.
     post("/v1/risk/rule", json!({ "rule": "score", "action": "hold", "threshold": 0.99 }))?;
     let anonymous = DemoClient { url: public.to_owned(), token: String::new() };
     Ok(text(&anonymous.post("/v1/sandbox/key", "", &json!({}))?["api_key"]).to_owned())

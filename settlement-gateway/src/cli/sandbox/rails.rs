@@ -1,4 +1,5 @@
-//! The sandbox's simulated providers, and a customer with accounts in their currencies.
+//! The sandbox's simulated payment providers, and a demo customer with accounts in their
+//! currencies.
 
 use super::{DemoClient, text};
 use anyhow::Context;
@@ -9,7 +10,7 @@ use serde_json::{Value, json};
 use std::path::Path;
 
 const RAILS: &str = include_str!("rails.toml");
-/// Units per US dollar. They are illustrative.
+/// Illustrative exchange rates, in units of each currency per US dollar.
 const RATES: [(&str, &str); 8] = [
     ("MYR", "4.20"),
     ("SGD", "1.30"),
@@ -27,15 +28,16 @@ const PROVIDERS: [(&str, Provider); 5] = [
     ("wallets", Provider::Connector),
     ("sms", Provider::Twilio),
 ];
-/// Amina's accounts and balances, in minor units.
+/// Currencies and opening balances, in minor units, of the demo customer Amina's accounts.
 const ACCOUNTS: [(&str, u64); 3] = [("NGN", 5_000_000), ("MYR", 50_000), ("USD", 10_000)];
 const LIQUIDITY_MINOR: u64 = 100_000_000_000;
 
-/// The running simulators, in the order of `PROVIDERS`.
+/// The running payment provider simulators, in the order of `PROVIDERS`.
 pub(super) struct Simulators(Vec<Simulator>);
 
 impl Simulators {
-    /// Starts the simulators, and writes a rails file for them into `dir`.
+    /// Starts the payment provider simulators, and writes their configuration (the rails file) into
+    /// `dir`.
     pub(super) fn start(dir: &Path, clock: &Clock) -> anyhow::Result<(Self, Rails)> {
         let mut file =
             RAILS.replace("$KEY", Simulator::API_KEY).replace("$SECRET", Simulator::WEBHOOK_SECRET);
@@ -56,7 +58,8 @@ impl Simulators {
         Ok((Self(all), Rails::read(&dir.join("rails.toml"))?))
     }
 
-    /// Directs their webhooks to the gateway, and returns their URLs by name.
+    /// Points the simulators' webhooks at the gateway, and returns the simulators' URLs by provider
+    /// name.
     pub(super) fn connect(&self, public: &str) -> Value {
         let connect = |((name, _), simulator): (&(&str, Provider), &Simulator)| {
             simulator.set_webhook_url(Some(&format!("{public}/v1/rails/{name}/webhook")));
@@ -66,7 +69,8 @@ impl Simulators {
     }
 }
 
-/// Funds the exchange accounts and creates Amina. Returns the invitation for her wallet.
+/// Funds the bank's currency exchange accounts and creates the demo customer Amina. Returns the
+/// invitation for her wallet.
 pub(super) fn seed(bank: &DemoClient, public: &str) -> anyhow::Result<String> {
     let post = |path: &str, body: Value| bank.post(path, "", &body);
     let fund = |account: &Value, minor: u64| {
@@ -101,7 +105,7 @@ pub(super) fn seed(bank: &DemoClient, public: &str) -> anyhow::Result<String> {
     Ok(text(&post("/v1/invitations", invitation)?["url"]).to_owned())
 }
 
-/// Returns this part of the getting-started instructions.
+/// Returns the section of the getting-started instructions about the simulated payment providers.
 pub(super) fn instructions(urls: &Value, invitation: Option<&str>) -> String {
     let wallet = invitation.map(|url| format!("\nHer wallet     {url}")).unwrap_or_default();
     format!(

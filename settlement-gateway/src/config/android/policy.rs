@@ -3,7 +3,7 @@
 use crate::dto::integrity::IntegrityDecision;
 use std::collections::BTreeSet;
 
-/// The signals that a policy can name.
+/// Device integrity signals, such as a rooted phone, that a policy can refer to.
 const SIGNALS: [&str; 8] = [
     "root",
     "test-keys",
@@ -18,7 +18,7 @@ const SIGNALS: [&str; 8] = [
 pub(crate) const SIGNALS_ALLOWED: &str = "none, or a list from root, test-keys, \
     unlocked-bootloader, emulator, debuggable, hooking, software-keystore, no-screen-lock";
 
-/// The signals that cause a warning and those that restrict a device.
+/// The integrity signals that cause a warning, and those that restrict a device.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct IntegrityPolicy {
     pub(crate) warn: BTreeSet<&'static str>,
@@ -59,7 +59,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn the_description_lists_every_signal() {
+    fn allowed_values_text_lists_every_integrity_signal() {
         assert_eq!(SIGNALS_ALLOWED, format!("none, or a list from {}", SIGNALS.join(", ")));
     }
 }

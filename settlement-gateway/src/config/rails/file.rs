@@ -1,4 +1,5 @@
-//! Parses and validates the TOML of a rails file. Errors never quote a line, which may hold a key.
+//! Parses and validates the TOML configuration of payment providers (the rails file). Errors never
+//! quote a line, which may contain a secret.
 
 use super::{
     BOOKS, CLEARING, Exchange, HttpPlugin, Plugin, Rail, Rails, RateSource, Step, read_text,
@@ -21,7 +22,8 @@ use toml::Value;
 use ureq::http::Uri;
 
 const CURRENCIES: [&str; 9] = ["MYR", "USD", "SGD", "EUR", "GBP", "THB", "IDR", "INR", "NGN"];
-/// Names are stored in every payment's journal record.
+/// Maximum length of a rail or plugin name, in bytes. Names are stored in every payment's journal
+/// record.
 const NAME_BYTES_MAX: usize = 32;
 const TIMEOUT_SECONDS: u64 = 20;
 
@@ -155,7 +157,8 @@ pub(super) fn parse(text: &str, dir: &Path) -> Result<Rails, String> {
     let rails: Vec<Rail> = rails.collect::<Result<_, _>>()?;
     check_names("rail", rails.iter().map(|it| &*it.name).chain([BOOKS, CLEARING]))?;
     let mut plugins = Rails::default().plugins;
-    // A voucher is redeemed only after every check has passed.
+    // Keep the built-in voucher plugin last, so that a voucher is redeemed only after every other
+    // check has passed.
     let token = plugins.pop();
     for it in &file.plugins {
         plugins.push(plugin(it, dir).map_err(|why| within("plugin", &it.name, why))?);
@@ -353,7 +356,8 @@ fn plugin(table: &PluginTable, dir: &Path) -> Result<Plugin, String> {
     Ok(Plugin { name: table.name.clone(), step })
 }
 
-/// Replies move money, so only loopback may do without TLS.
+/// Validates a provider's URL. TLS is required except on loopback, because responses cause money to
+/// move.
 fn endpoint(url: &str, timeout: Duration, ca_file: Option<PathBuf>) -> Result<Endpoint, String> {
     let uri: Uri = url.parse().unwrap_or_default();
     let host = uri.host().unwrap_or_default().trim_matches(['[', ']']);
@@ -381,7 +385,8 @@ fn number(
         .ok_or_else(|| format!("{key} must be from {} to {}", range.start(), range.end()))
 }
 
-/// A TOML float prints as the shortest decimal that parses to it, which is the one that was typed.
+/// Converts a TOML value to decimal text. A float prints as the shortest decimal that parses to it,
+/// which is the one that was typed.
 fn decimal_text(value: &Value) -> String {
     match value {
         Value::String(text) => text.clone(),
@@ -413,7 +418,7 @@ mod tests {
     }
 
     #[test]
-    fn fees_are_exact_however_they_are_written() {
+    fn fees_parse_exactly_from_numbers_and_strings() {
         for fields in [
             "fee = 10.75, fee_percent = 1.4, fee_max = 2000",
             "fee = '10.75', fee_percent = '1.40 %', fee_max = '2,000'",
@@ -426,7 +431,7 @@ mod tests {
     }
 
     #[test]
-    fn errors_name_the_cause_and_no_secret() {
+    fn errors_state_cause_without_leaking_secrets() {
         let valid = with_tariff("fee = 1");
         for (text, cause) in [
             (with_tariff("fee = 0.001"), "rail \"a\": tariff 1: fee: INR has 2 decimals"),

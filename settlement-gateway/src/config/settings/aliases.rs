@@ -34,7 +34,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_file_cannot_set_both_names_differently() {
+    fn conflicting_old_and_new_setting_names_are_rejected() {
         let set = |place: &str, key: &str, text: &str| RawSetting {
             place: place.to_owned(),
             key: key.to_owned(),
@@ -48,7 +48,7 @@ mod tests {
     }
 
     #[test]
-    fn former_names_work_in_the_environment() {
+    fn old_setting_names_work_as_environment_variables() {
         for (former, current) in ALIASES {
             let variable = format!("{PREFIX}{}", former.to_uppercase());
             let (given, unknown) = from_environment([(variable, "x".to_owned())]);

@@ -24,7 +24,8 @@ pub struct Key {
     pub(super) set: fn(&mut Settings, &str) -> Option<()>,
 }
 
-/// Most settings; [`keys`] has all. The length is part of this public type, so it must not change.
+/// Definitions of most settings; [`keys`] returns all. The array's length is part of the public
+/// API, so it must not change.
 pub const KEYS: [Key; 44] = [
     Key {
         name: "profile",

@@ -11,7 +11,7 @@ fn example() -> PathBuf {
 }
 
 #[test]
-fn the_example_names_every_key_with_what_holds_without_it() {
+fn example_file_lists_every_setting_with_its_default() {
     let lines = from_file(&example()).unwrap();
     let mut named: Vec<&str> = lines.iter().map(|line| line.key.as_str()).collect();
     let mut keys = Vec::from_iter(keys().iter().map(|key| key.name));
@@ -50,7 +50,7 @@ fn the_example_names_every_key_with_what_holds_without_it() {
 }
 
 #[test]
-fn the_example_says_what_is_allowed() {
+fn example_file_documents_allowed_values() {
     let text = std::fs::read_to_string(example()).unwrap();
     for key in super::keys() {
         let at = text.find(&format!("\n{} = ", key.name)).unwrap();
@@ -59,7 +59,7 @@ fn the_example_says_what_is_allowed() {
 }
 
 #[test]
-fn everything_that_is_wrong_is_told_at_once() {
+fn all_invalid_settings_are_reported_together() {
     let (environment, unknown) = from_environment([
         ("HUNDI_GATEWAY_TICK_S".to_owned(), "0".to_owned()),
         ("HUNDI_GATEWAY_API".to_owned(), String::new()),
@@ -91,7 +91,7 @@ fn everything_that_is_wrong_is_told_at_once() {
 }
 
 #[test]
-fn traces_need_a_program_that_has_them() {
+fn traces_setting_requires_otel_feature() {
     let raw_settings = vec![given("--traces", "traces", "http://127.0.0.1:4318")];
     let gathered = Settings::gather(raw_settings);
     assert_eq!(gathered.is_ok(), collector::BUILT_IN);
@@ -103,13 +103,13 @@ fn traces_need_a_program_that_has_them() {
 }
 
 #[test]
-fn the_last_source_wins() {
+fn later_settings_source_overrides_earlier_one() {
     let all = vec![given("a.toml", "tick_s", "7"), given("--tick", "tick_s", "9")];
     assert_eq!(Settings::gather(all).unwrap().tick, Duration::from_secs(9));
 }
 
 #[test]
-fn every_bound_is_where_it_is_said_to_be() {
+fn numeric_settings_enforce_documented_bounds() {
     for (key, low, high) in [
         ("tick_s", 1, 3_600),
         ("rescan_s", 1, 86_400),

@@ -61,7 +61,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn only_harmless_ids_are_taken() {
+    fn only_short_log_safe_request_ids_are_accepted() {
         let uuid = "3f2504e0-4f89-11d3-9a0c-0305e82c3301";
         for good in ["a", uuid, &"x".repeat(BYTES_MAX), "trace_1.2"] {
             assert!(is_well_formed(good.as_bytes()), "{good}");

@@ -10,7 +10,7 @@ use axum::{Extension, Json, Router};
 use serde_json::{Value, json};
 use std::sync::Arc;
 
-/// A route's method, and the place of its fields.
+/// A route's HTTP method, and where its input fields are read from.
 #[derive(Clone, Copy, Debug)]
 pub(super) enum Input {
     Get,
@@ -27,7 +27,8 @@ pub(super) struct Api {
 }
 
 impl Api {
-    /// Adds a route. Further `paths` are aliases, which are not described.
+    /// Adds a route. Paths after the first are aliases, which are omitted from the OpenAPI
+    /// document.
     pub(super) fn add<H: Handler<T, Arc<Service>>, T: 'static>(
         mut self,
         (input, paths): (Input, &[&str]),
@@ -45,7 +46,8 @@ impl Api {
         self
     }
 
-    /// `about` says how to authenticate.
+    /// Builds the router, including the OpenAPI document and its docs page. `about` describes how
+    /// to authenticate.
     pub(super) fn finish(self, title: &str, about: &str) -> Router<Arc<Service>> {
         let description = json!({
             "openapi": "3.1.0",
@@ -93,7 +95,7 @@ fn operation(input: Input, path: &str, summary: &str, spec: Spec) -> Value {
     operation
 }
 
-/// Wraps trusted HTML in a page.
+/// Wraps trusted, unescaped HTML in a complete HTML document.
 pub(super) fn page(title: &str, head: &str, body: &str) -> Html<String> {
     Html(format!(
         "<!doctype html><html lang=en><meta charset=utf-8><meta name=viewport content='width=device-width'>{head}<title>{title}</title>\

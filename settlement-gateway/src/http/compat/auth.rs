@@ -15,7 +15,7 @@ use std::sync::Arc;
 
 /// Prefix of every session token: the encoded JWT header `{"alg":"HS256","typ":"JWT"}`.
 pub(super) const JWT: &str = "eyJhbGciOiJIUzI1NiIsInR5cCI6IkpXVCJ9.";
-/// In the sandbox, this token or none at all acts for the bank.
+/// Bearer token that authenticates as the bank in the sandbox, as does sending no token.
 pub(super) const SANDBOX_TOKEN: &str = "sandbox";
 
 /// Starts a revocable session. The token looks like a JWT, but its signature is a random secret.
@@ -54,7 +54,8 @@ impl FromRequestParts<Arc<Service>> for Client {
     type Rejection = Problem;
 
     async fn from_request_parts(head: &mut Parts, app: &Arc<Service>) -> Result<Self, Problem> {
-        // A proxy may add the key to requests that carry a user's token, which is narrower.
+        // Prefer the bearer token to the API key: a proxy may add the key to requests that carry a
+        // user's token, which has narrower permissions.
         let key = || Some(head.headers.get("x-api-key")?.to_str().ok()?.trim());
         let identity = identify(app, guard::bearer(&head.headers).or_else(key)).await?;
         let route = head.extensions.get::<MatchedPath>().map(|it| it.as_str().to_owned());

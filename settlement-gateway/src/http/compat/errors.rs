@@ -1,4 +1,5 @@
-//! The outermost layer of every compatibility API: its error format, and CORS for all origins.
+//! Outermost middleware of every legacy compatibility API: converts errors to the legacy format,
+//! and allows all origins (CORS).
 
 use axum::body::to_bytes;
 use axum::extract::Request;
@@ -30,7 +31,8 @@ pub(super) fn capitalise(detail: &str) -> String {
     letters.next().into_iter().flat_map(char::to_uppercase).chain(letters).collect()
 }
 
-/// Allowing any origin is safe because clients authenticate with a header, not with cookies.
+/// Adds the error conversion and CORS middleware. Allowing any origin is safe because clients
+/// authenticate with a header, not with cookies.
 pub(super) fn with_middleware(routes: Router, render: Render) -> Router {
     routes.layer(middleware::from_fn(move |request: Request, next: Next| async move {
         let mut response = match *request.method() {
@@ -54,8 +56,8 @@ pub(super) fn with_middleware(routes: Router, render: Render) -> Router {
     }))
 }
 
-/// Converts the errors that a handler has not rendered itself as JSON or HTML: problem+json, and
-/// axum's rejections.
+/// Converts problem+json errors and axum's rejections to the legacy format. Errors that a handler
+/// already rendered as JSON or HTML are unchanged.
 async fn convert(response: Response, render: Render) -> Response {
     let kind = response.headers().get(header::CONTENT_TYPE).map(HeaderValue::as_bytes);
     if response.status().as_u16() < 400
@@ -69,7 +71,8 @@ async fn convert(response: Response, render: Render) -> Response {
     let detail = problem["detail"].as_str().or(head.status.canonical_reason()).unwrap_or_default();
     let code = problem["code"].as_str().unwrap_or_default().to_owned();
     let mut response = render(Error {
-        // Legacy clients take any 4xx status as final.
+        // Report a request that is still in progress as 503, because legacy clients never retry a
+        // 4xx status.
         status: if code == "in-progress" { StatusCode::SERVICE_UNAVAILABLE } else { head.status },
         code,
         detail: capitalise(detail),

@@ -1,4 +1,5 @@
-//! FastAPI emulation for payapp: `{"detail": …}` error bodies and 422 validation errors.
+//! FastAPI emulation for the legacy payapp API: `{"detail": …}` error bodies and 422 validation
+//! errors.
 
 use super::errors::{Error, capitalise};
 use super::fields::{Fields, Type};

@@ -11,7 +11,7 @@ use hundi_node::money::decimals;
 use hundi_node::pasted::quoted;
 use serde_json::{Value, json};
 
-/// The expected fields of a request.
+/// The name and type of each field that a request is expected to have.
 pub(super) type Spec = &'static [(&'static str, Type)];
 
 /// The expected type of a request field.
@@ -27,7 +27,7 @@ pub(super) enum Type {
     Integer,
     Boolean,
     Object,
-    /// One of these strings, in any case.
+    /// One of these strings, compared case-insensitively.
     Choice(&'static [&'static str]),
     /// The field may be omitted.
     Optional(&'static Type),

@@ -70,7 +70,7 @@ pub(super) fn number(value: &Value) -> Option<&str> {
     value.as_str()?.strip_prefix(NUMBER_PREFIX)
 }
 
-/// Turns a parsed value back into ordinary JSON.
+/// Converts a value from [`read`], in which numbers are prefixed strings, back into ordinary JSON.
 pub(super) fn plain(value: Value) -> Value {
     match value {
         Value::Array(all) => all.into_iter().map(plain).collect(),
@@ -141,7 +141,7 @@ mod tests {
     use serde_json::json;
 
     #[test]
-    fn a_sum_is_read_exactly_or_not_at_all() {
+    fn amount_is_parsed_exactly_or_rejected() {
         for (written, read) in [
             ("19.99", 1_999),
             ("0.07", 7),
@@ -173,7 +173,7 @@ mod tests {
     }
 
     #[test]
-    fn every_sum_is_written_as_it_is_read() {
+    fn amounts_round_trip_through_json() {
         let most = Amount::MAX.minor();
         for sum in (0..20_000).chain(most - 20_000..=most) {
             assert_eq!(minor(&major(sum, rupees()).to_string(), rupees()), Some(sum));
@@ -182,7 +182,7 @@ mod tests {
     }
 
     #[test]
-    fn one_odd_value_leaves_the_others_readable() {
+    fn nan_or_invalid_string_does_not_break_other_values() {
         let all = read(br#"[NaN, -Infinity, 1e400, "a\ud83d", "\ud83d\ude00 1\\u0000\"", "\u00001", true, null, 2.50]"#).unwrap();
         let all = all.as_array().unwrap();
         assert_eq!(
@@ -199,7 +199,7 @@ mod tests {
     }
 
     #[test]
-    fn all_short_documents_are_read_as_by_serde_where_that_reads_them() {
+    fn lenient_parser_matches_serde_on_all_short_valid_documents() {
         fn is_same(ours: &Value, theirs: &Value) -> bool {
             match theirs {
                 Value::Array(all) => ours.as_array().is_some_and(|it| {
@@ -231,7 +231,7 @@ mod tests {
     }
 
     #[test]
-    fn a_token_is_signed_as_payapp_did() {
+    fn token_signing_input_matches_legacy_payapp_server() {
         let text = canonical(&json!({
             "token_id": "00000000-0000-4000-8000-000000000001", "user_id": "00000000-0000-4000-8000-0000000000aa",
             "amount": major(100_000, rupees()), "nonce": "0123456789abcdef0123456789abcdef",

@@ -106,14 +106,15 @@ impl FromRequestParts<Arc<Service>> for User {
         }
         let me = match me {
             Err(problem) if problem.is_server_error() => return Err(problem.into()),
-            // The app shows this error only for an online payment.
+            // Add the advice to log in again only for online payments, the only place where the app
+            // displays this error.
             Err(_) if session.is_some() && head.uri.path() == "/api/payments/online" => {
                 return Err(unknown("Could not validate credentials. Log out, then log in again"));
             }
             Err(_) => return Err(unknown("Could not validate credentials")),
             Ok(me) => me,
         };
-        // A full disk must not stop reads.
+        // Ignore a failure to extend the session, so that a full disk does not block read requests.
         drop(legacy_sessions::extend(app, token).await);
         Ok(Self(me))
     }
@@ -348,7 +349,7 @@ async fn sync_blobs(State(app): App, User(me): User, body: Fields) -> Reply {
     let (mut results, mut batch) = (BTreeMap::new(), Batch::new());
     let blobs = body.list("blobs");
     let mut blobs = Vec::from_iter(blobs.iter().take(ITEMS_MAX).enumerate());
-    // Incoming payments come first, because the outgoing ones may have spent their money.
+    // Settle incoming payments first, because the outgoing ones may depend on that money.
     blobs.sort_by_key(|(_, it)| account(it.text("sender_id"), "").is_ok_and(|it| me.owns(&it)));
     for (place, blob) in blobs {
         let (status, message) = match settle(&app, &me, blob, &mut batch).await {
@@ -590,8 +591,8 @@ fn bad_amount() -> Problem {
     Problem::input("this is no amount").with_code("amount")
 }
 
-/// Reads an offline payment's amount. The app allows any decimals, and the goods have changed
-/// hands, so it is rounded.
+/// Reads an offline payment's amount. Excess decimals are rounded rather than rejected, because the
+/// app allows them and the goods have already been handed over.
 fn amount_of(item: &Fields, currency: Currency) -> Result<u64, Problem> {
     compat::json::number(&item.0["amount"])
         .and_then(|it| decimal::rounded(it, decimals(currency)))
@@ -662,7 +663,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_level_begins_at_its_bound() {
+    fn risk_level_includes_its_lower_score_bound() {
         let levels = ["very_low", "low", "medium", "high", "very_high"];
         let of = |thousandths| level(Score(thousandths).number());
         assert_eq!([0, 200, 400, 600, 800].map(of), levels);

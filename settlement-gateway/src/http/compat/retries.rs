@@ -1,8 +1,8 @@
-//! Makes retries safe on the APIs whose originals had no idempotency.
+//! Idempotency middleware for the emulated legacy APIs that had no protection against retries.
 //!
-//! A POST request runs to its end even if the client disconnects. If it has an `Idempotency-Key`
-//! and succeeds, retries get the same response for a day, and other input under that key is refused.
-//! After that day, a crash or a restore, the journal still deduplicates payments.
+//! A POST request runs to completion even if the client disconnects. If it has an `Idempotency-Key`
+//! and succeeds, retries get the same response for a day, and a different request with that key is
+//! rejected. After that day, a crash or a restore, the journal still deduplicates payments.
 
 use super::json;
 use crate::service::Service;
@@ -56,11 +56,13 @@ pub(super) async fn serve(
     if request.method() != Method::POST {
         return Ok(next.run(request).await);
     }
-    // The body is read first, because a detached task would wait forever for a broken one.
+    // Read the body before spawning the handler, because a detached task would wait forever for an
+    // interrupted upload.
     let (mut head, body) = request.into_parts();
     let body = Bytes::from_request(Request::from_parts(head.clone(), body), &()).await?;
     let mut keyed = None;
-    // The handler refuses bad credentials, unless its route is open.
+    // Ignore authentication failures here: the handler rejects bad credentials, unless its route
+    // needs none.
     if head.headers.contains_key(idempotency::HEADER)
         && let Ok(client) = Client::from_request_parts(&mut head, &app).await
     {

@@ -45,7 +45,7 @@ const TOKEN: Spec = &[
 ];
 const REFUND: Spec = &[("txn_id", Text), ("refund_amount", Null(&Decimal)), ("reason", OPTIONAL)];
 const ACCOUNT: Spec = &[("id", Text), ("name", Text), ("currency", Null(&MONEY))];
-/// The sandbox's payer and payee of requests that name none.
+/// The sandbox's default payer, and below it the default payee, for requests that omit them.
 const DEMO_USER: &str = "demo_user";
 const DEMO_MERCHANT: &str = "DEMO_MERCHANT_001";
 
@@ -113,7 +113,8 @@ fn respond(app: &Service, status: StatusCode, mut body: Value) -> Reply {
     Ok((status, Json(body)))
 }
 
-/// Formats an ID as the original does, but with all the digits that the bank needs to find it.
+/// Formats an ID in the legacy SatuPay style, but with all the digits that the bank needs to look
+/// it up.
 fn public_id(prefix: &str, created: u64, id: [u8; 16]) -> String {
     let at: String = time(created).chars().filter(char::is_ascii_digit).collect();
     format!("{prefix}_{at}_{}", PaymentId(id).to_string().to_uppercase())
@@ -147,7 +148,8 @@ fn required<'a>(body: &'a Fields, name: &str) -> Result<&'a str, Problem> {
     body.optional(name).ok_or_else(|| Problem::input(format!("Missing required field: {name}")))
 }
 
-/// Reads a party that the original let requests omit, although money must have both ends.
+/// Reads a request's payer or payee. The legacy API let clients omit them, but a real payment needs
+/// both.
 fn party<'a>(
     client: &Client,
     body: &'a Fields,
@@ -176,7 +178,7 @@ fn render_transaction(it: &Transaction) -> Value {
     })
 }
 
-/// Clients do not read the status of a 2xx response, so a payment that has failed is an error.
+/// Returns an error for a failed payment, because legacy clients treat any 2xx response as success.
 fn check_not_failed(it: &Transaction) -> Result<(), Problem> {
     if it.status != Status::Failed {
         return Ok(());
@@ -204,7 +206,8 @@ async fn pay(client: Client, Input(body): Input) -> Reply {
             ..Labels::default()
         },
     };
-    // The original's scanners pay a code through this route. They invent IDs for other codes.
+    // Legacy scanner apps pay QR codes through this route. They invent IDs for codes that the bank
+    // did not issue, so an unknown ID is not an error.
     let code = match body.0["metadata"]["qr_code_id"].as_str().and_then(parse_public_id) {
         Some(id) => switch::codes::find(&client.app, id).await?,
         None => None,
@@ -263,7 +266,8 @@ async fn refund(client: Client, Input(body): Input) -> Reply {
     respond(&client.app, StatusCode::OK, response)
 }
 
-/// Renders a token. Without its secret, the `token_id` cannot be redeemed.
+/// Renders a payment token as JSON. Its `token_id` can be redeemed only if it includes the
+/// `secret`.
 fn render_token(it: &Token, secret: &str, status: &str, now: u64) -> Value {
     json!({
         "id": uuid(&it.reference), "token_id": format!("TOKEN_{}_{secret}", it.sheet),

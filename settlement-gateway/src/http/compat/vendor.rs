@@ -32,7 +32,7 @@ const PAYMENT: Spec = OFFLINE_PAYMENT.split_at(1).1;
 const VENDOR: Spec =
     &[("vendorId", Integer), ("name", Text), ("latitude", Decimal), ("longitude", Decimal)];
 const SESSION_SECONDS: u64 = 5 * 3_600;
-/// The original's built-in login, which only the sandbox has.
+/// E-mail address and password of the legacy system's built-in admin, accepted only in the sandbox.
 const DEMO_ADMIN: [&str; 2] = ["admin@example.com", "admin123"];
 
 #[rustfmt::skip]
@@ -95,7 +95,8 @@ fn place(body: &Fields) -> Result<Place, Problem> {
     Ok(Place { latitude, longitude })
 }
 
-/// An API key is accepted as the password, so that an existing client needs only new credentials.
+/// Handles a login. An API key is accepted as the password, so that an existing client needs only
+/// new credentials.
 async fn login(
     State(app): State<Arc<Service>>,
     Input(body): Input,
@@ -170,7 +171,8 @@ async fn register_vendor(client: Client, Input(body): Input) -> Reply {
     Ok("Vendor registration request submitted. Waiting for approval.".to_owned())
 }
 
-/// The path's `adminId` proves nothing, so it is ignored here and in reviews.
+/// Approves a vendor. The `adminId` in the path is unauthenticated, so it is ignored here and in
+/// the review endpoints.
 async fn approve_vendor(client: Client, Path((_, vendor)): Path<(String, String)>) -> Reply {
     vendor::approve_vendor(&client, vendor_id(Some(&vendor))?).await?;
     Ok("Vendor approved successfully.".to_owned())
@@ -195,8 +197,8 @@ fn purchase(body: &Fields) -> Result<Purchase, Problem> {
     })
 }
 
-/// Returns the text for a payment that has arrived, or the only text that clients know for one that
-/// is held, whichever rule holds it.
+/// Returns the response text for a payment: `held` if any fraud rule holds it for review, and
+/// `paid` if it has reached the payee. Legacy clients recognise only one text for held payments.
 fn outcome(payment: &Payment, [paid, held]: [&str; 2]) -> Reply {
     if payment.review.as_ref().is_some_and(|it| it.state == PaymentReviewState::Held) {
         return Ok(held.to_owned());

@@ -32,7 +32,7 @@ use serde_json::{Value, json};
 use std::net::IpAddr;
 use std::sync::Arc;
 
-/// The original serves every route with and without this prefix.
+/// The legacy PayFlow API serves every route both with and without this prefix.
 const PREFIX: &str = "/api/v1";
 const CURRENCY: &str = "NGN";
 const PASSWORD_CHARS_MIN: usize = 8;
@@ -92,7 +92,7 @@ pub(super) fn render_error(Error { status, code, detail, params }: Error) -> Res
         "paused" => "The wallet is paused: activate it, or ask your bank".to_owned(),
         _ => detail,
     };
-    // Clients expect a list in a 422.
+    // FastAPI clients expect `detail` to be a list in a 422 response.
     let detail = match status {
         StatusCode::UNPROCESSABLE_ENTITY => {
             json!([{ "type": "value_error", "loc": ["body"], "msg": detail }])
@@ -156,7 +156,8 @@ async fn render_user(app: &Arc<Service>, me: &CurrentCustomer) -> Result<(Value,
     let account = accounts.first().ok_or_else(|| Problem::not_found("you have no open wallet"))?;
     let user = json!({
         "_id": account.account, "email": person.details.email, "is_active": true, "is_admin": false,
-        // The original's schema requires this field, which disclosed the hash.
+        // The legacy schema requires this field. Leave it empty, so as not to disclose the password
+        // hash.
         "hashed_password": "",
     });
     let wallet = json!({
@@ -210,7 +211,8 @@ fn check_not_failed(payment: &ExternalPayment, code: &'static str) -> Result<(),
     Err(Problem::conflict(detail).with_code(code))
 }
 
-/// Returns the URL at which the client has reached this API. Only loopback is served without TLS.
+/// Returns the base URL that the client used, from the `Host` header. HTTPS is assumed except on
+/// loopback.
 fn origin(headers: &HeaderMap) -> Option<String> {
     let host = headers.get(header::HOST)?.to_str().ok()?;
     let name = host.rsplit_once(':').map_or(host, |(name, _)| name).trim_matches(['[', ']']);
@@ -262,8 +264,8 @@ async fn buy_airtime(client: Client, Input(body): Input) -> Reply {
     })))
 }
 
-/// Acknowledges a forged or malformed webhook as the original does, but not one that could not be
-/// stored, which Flutterwave then repeats.
+/// Handles a Flutterwave webhook. Like the legacy service, it acknowledges forged or malformed
+/// ones. It fails only if a webhook cannot be stored, so that Flutterwave retries.
 async fn webhook(State(app): App, headers: HeaderMap, body: Bytes) -> Result<(), Problem> {
     let find = |name: &str| Some(headers.get(name)?.to_str().ok()?.to_owned());
     for rail in app.rails.rails.iter().filter(|it| it.provider == "flutterwave") {
@@ -277,7 +279,8 @@ async fn webhook(State(app): App, headers: HeaderMap, body: Bytes) -> Result<(),
     Ok(())
 }
 
-/// Authorises a look-up that needed no login in the original. Returns the wallet's currency.
+/// Authorises a catalogue look-up, which needed no login in the legacy API. Returns the wallet's
+/// currency.
 fn catalogue_currency(client: &Client) -> Result<Currency, Problem> {
     match client.customer() {
         Ok(me) => compat::currency(me),
@@ -304,7 +307,8 @@ async fn verify_bank(client: Client, Input(body): Input) -> Reply {
 async fn services(client: Client) -> Reply {
     let currency = catalogue_currency(&client)?;
     let all = catalogue::airtime_services(&client.app, currency).await?.services;
-    // A purchase has no field for a data plan.
+    // Omit data plan services, because the legacy purchase request has no field for choosing a
+    // plan.
     let all = all.iter().filter(|it| it.products.is_empty()).map(|it| {
         json!({
             "serviceID": it.id, "name": it.name, "image": null,

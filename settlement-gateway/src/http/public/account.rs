@@ -66,8 +66,8 @@ pub(super) async fn authenticate_device(
     Ok((author, customer))
 }
 
-/// Returns the integrity report in a request's `about` field, if any. Signatures do not cover the
-/// path, so this alone separates reports from all other requests.
+/// Returns the device integrity report in a request's `about` field, if any. Signatures do not
+/// cover the URL path, so only this field distinguishes a report from other signed requests.
 fn integrity_payload(signed_query: &SignedQuery) -> Option<Value> {
     let mut about: Value = serde_json::from_str(signed_query.about.as_deref()?).ok()?;
     about.as_object_mut()?.remove("integrity")
@@ -91,7 +91,8 @@ async fn authenticate_enrolled(
         return Err(unknown("this request has expired: try again"));
     }
     let stored = public.app.bank.ask(move |bank| {
-        // A rebuild may have lost the enrolment grant. Only then does the database have to decide.
+        // Query the database for a delegate key only if the journal cannot show that this is the
+        // owner's device, as when a rebuild lost the enrolment grant.
         let is_owners = bank.grant(&author.key, Serial::ENROLMENT).is_some()
             && !delegate_mark::is_marked(bank, &author.key);
         (bank.authors().get(&author.key).map(|it| (it.customer, it.freeze.is_some())), is_owners)
@@ -125,8 +126,8 @@ pub(super) async fn authenticate_upload(
     Ok(authenticate_device(public, &signed_query.ok_or_else(unauthorised)?).await?.1)
 }
 
-/// Returns the account. If `about` holds `credits_since=TIME`, its lines are only the online
-/// payments and deposits received since then, which keeps a background poll small.
+/// Returns the device's account. If the request's `about` field is `credits_since=TIME`, lists only
+/// the online payments and deposits received since then, which keeps background polls small.
 pub(super) async fn account(
     State(public): PublicState,
     Body(signed_query): Body<SignedQuery>,
@@ -150,7 +151,8 @@ pub(super) async fn account(
 pub(super) struct PhonePayments {
     #[serde(flatten)]
     page: LabelledPayments,
-    /// With several phones: by ID, the incoming payments that an `other` phone took, or `none`.
+    /// For accounts with several phones: the IDs of incoming payments that this phone did not
+    /// receive, each mapped to `other` (another phone did) or `none` (no phone did).
     #[serde(skip_serializing_if = "BTreeMap::is_empty")]
     elsewhere: BTreeMap<String, &'static str>,
 }
@@ -178,8 +180,9 @@ pub(super) async fn requests(
     requests::list_payable(&public.app, customer).await.map(Json)
 }
 
-/// Returns the customer's mandates, approvals and notices. If `about` holds `after=CURSOR`, first
-/// waits for a change.
+/// Returns the customer's spending supervision arrangements (mandates), payment approvals and
+/// notices. If the request's `about` field is `after=CURSOR`, first waits for a change (long
+/// polling).
 pub(super) async fn family(
     State(public): PublicState,
     Body(signed_query): Body<SignedQuery>,
@@ -189,7 +192,7 @@ pub(super) async fn family(
         query(signed_query.about.as_deref().unwrap_or_default().as_bytes())?;
     if let Some(after) = after {
         family::wait(&public.app, customer, after.parse()?).await;
-        // The phone may have been reported lost during the wait.
+        // Authenticate again, because the phone may have been reported lost during the long poll.
         authenticate_device(&public, &signed_query).await?;
     }
     family::view(&public.app, customer).await.map(Json)

@@ -19,8 +19,8 @@ use axum::{Json, Router};
 use hundi_node::api::openapi::{Routes, describe_operation};
 use std::sync::Arc;
 
-/// Stricter than the wallet's: no workers, other origins or Trusted Types policies. WebAssembly is
-/// for the QR decoder, which reads offline payments.
+/// Content Security Policy, stricter than the wallet's: no workers, other origins or Trusted Types
+/// policies. WebAssembly is allowed for the QR decoder, which reads offline payments.
 const CONTENT_SECURITY_POLICY: &str = "default-src 'none'; script-src 'self' 'wasm-unsafe-eval'; style-src 'self'; \
     img-src 'self'; connect-src 'self'; worker-src 'none'; base-uri 'none'; form-action 'none'; frame-ancestors 'none'; \
     require-trusted-types-for 'script'; trusted-types 'none'";
@@ -49,7 +49,8 @@ pub(super) fn pages() -> Router<Arc<PublicListener>> {
     Router::new().route("/checkout/{*name}", get(page)).route("/pay/{*name}", get(page))
 }
 
-/// Serves a static file, or else the page itself, which explains an unknown ID in the payer's language.
+/// Serves a static file of the checkout, or for any other name the checkout page, which reports an
+/// unknown order ID in the payer's language.
 async fn page(Path(name): Path<String>) -> impl IntoResponse {
     let is_file = [".js", ".css", ".json"].iter().any(|it| name.ends_with(it));
     let headers = [

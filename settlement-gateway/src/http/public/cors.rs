@@ -15,7 +15,7 @@ pub(super) fn allowed_origin(app: &Service, request: &Request) -> Option<HeaderV
         .cloned()
 }
 
-/// Lets `origin` read the response.
+/// Adds the CORS headers that let `origin` read the response.
 pub(super) fn add_headers(headers: &mut HeaderMap, origin: HeaderValue) {
     let extra_headers = [
         (header::ACCESS_CONTROL_ALLOW_HEADERS, "authorization, content-type, idempotency-key"),

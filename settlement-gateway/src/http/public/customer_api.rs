@@ -112,7 +112,8 @@ async fn authorise(
         Ok(()) => next.run(request).await,
         Err(too_many) => too_many.into_response(),
     };
-    // Shared statements must not outlive their consent in a browser cache.
+    // Disable caching, so that a statement shared by another customer is not readable after they
+    // withdraw consent.
     response.headers_mut().insert(header::CACHE_CONTROL, HeaderValue::from_static("no-store"));
     Ok(left.into_iter().fold(response, |response, left| left.add_headers(response)))
 }

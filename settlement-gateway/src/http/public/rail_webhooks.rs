@@ -1,4 +1,4 @@
-//! The route at which providers announce the outcomes of external payments.
+//! Webhook endpoint at which payment providers report the outcomes of external payments.
 
 use super::PublicState;
 use crate::service::error::Problem;
@@ -12,7 +12,8 @@ use serde::Deserialize;
 
 pub(super) const BYTES_MAX: usize = 65_536;
 
-/// VTpass signs nothing, so its callback URL carries the secret.
+/// Query string of a provider's webhook. VTpass does not sign its webhooks, so its callback URL
+/// carries a secret token.
 #[derive(Deserialize)]
 struct Token {
     token: Option<String>,

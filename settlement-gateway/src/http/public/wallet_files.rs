@@ -21,7 +21,7 @@ const MANIFEST_PLACEHOLDER: &str = "\"THE SET\"";
 const ON_DEMAND_PREFIX: &str = "/page/groups/";
 /// Response header that names the wallet version a file belongs to.
 const VERSION_HEADER: &str = "hundi-page";
-/// The encodings of precompressed copies with their file suffixes, best first.
+/// Content encodings of the precompressed files with their file suffixes, in order of preference.
 const ENCODINGS: [(&str, &str); 2] = [("br", ".br"), ("gzip", ".gz")];
 
 fn is_compressed_copy(name: &str) -> bool {
@@ -72,7 +72,8 @@ impl Page {
     /// See [`PageError`].
     pub fn read(dir: &Path) -> Result<Self, PageError> {
         if matches!(dir.try_exists(), Ok(false)) {
-            // The suggested command runs in another directory.
+            // Report an absolute path, because the command that the error suggests runs in another
+            // directory.
             let absolute = std::path::absolute(dir).unwrap_or_else(|_| dir.to_owned());
             return Err(PageError::Missing(absolute));
         }
@@ -181,7 +182,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_set_is_whole_and_has_a_version_of_its_own() {
+    fn wallet_files_must_be_complete_and_are_versioned_by_content() {
         let dir = tempfile::tempdir().unwrap();
         let write = |name: &str, text: &str| fs::write(dir.path().join(name), text).unwrap();
         let none = dir.path().join("none");
@@ -215,7 +216,8 @@ mod tests {
         let accepts = [(header::ACCEPT_ENCODING, HeaderValue::from_static("gzip, br"))];
         let best = next.file_response("hundi.wasm", &accepts.into_iter().collect()).unwrap();
         assert_eq!(best.headers()[header::CONTENT_ENCODING], "br");
-        // An unchanged file is not downloaded again, and joins the next version.
+        // An unchanged file is not downloaded again, and the browser reuses it for the next wallet
+        // version.
         let cached =
             [(header::IF_NONE_MATCH, plain.headers()[header::ETAG].clone())].into_iter().collect();
         let unchanged = next.file_response("hundi.wasm", &cached).unwrap();

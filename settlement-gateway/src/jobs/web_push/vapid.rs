@@ -10,16 +10,18 @@ use ureq::http::Uri;
 use web_push_native::p256::ecdsa::signature::Signer;
 use web_push_native::p256::ecdsa::{Signature, SigningKey};
 
-/// Half the allowed maximum, to tolerate clock skew. A token is renewed halfway through.
+/// Token lifetime in seconds: half the allowed maximum, to tolerate clock skew. A token is renewed
+/// halfway through it.
 const LIFETIME_SECONDS: u64 = 43_200;
-/// Bounds the cache, because wallets choose their push service.
+/// Maximum number of push service origins with a cached token. A limit is needed because wallets
+/// choose their push service.
 const ORIGINS_MAX: usize = 1_000;
 
 pub(super) struct Vapid {
     pub(super) key: SigningKey,
     /// The bank's contact URL.
     contact: Option<String>,
-    /// The signing time and header for each origin.
+    /// Cached `Authorization` headers with their signing times, by push service origin.
     headers: Mutex<BTreeMap<String, (u64, String)>>,
 }
 
@@ -57,7 +59,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_token_is_reused_for_its_origin_until_half_its_lifetime_or_a_clock_reset() {
+    fn token_is_cached_per_origin_until_half_lifetime_or_clock_reset() {
         let vapid = Vapid::new(SigningKey::from_slice(&[7; 32]).unwrap(), None);
         let first = vapid.header("https://a.example/1", 100);
         assert_ne!(vapid.header("https://b.example/1", 100), first);

@@ -129,7 +129,7 @@ mod tests {
     }
 
     #[test]
-    fn among_many_webhooks_only_new_woken_and_replayed_ones_get_a_turn() {
+    fn only_new_triggered_or_replayed_webhooks_are_scheduled() {
         let mut table: BTreeMap<_, _> = (0..2_500).map(|number| row(number, 0)).collect();
         let mut schedule = Schedule::default();
         assert_eq!(round(&mut schedule, &table).len(), 2_500);
@@ -143,7 +143,7 @@ mod tests {
     }
 
     #[test]
-    fn an_event_during_a_turn_gets_the_next_turn() {
+    fn event_during_delivery_schedules_another_delivery() {
         let (mut schedule, (id, row)) = (Schedule::default(), row(1, 0));
         schedule.set(id, Some(row));
         assert_eq!(schedule.start_deliveries(0), [id]);

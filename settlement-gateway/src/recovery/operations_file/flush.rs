@@ -12,7 +12,8 @@ pub(crate) struct Flush {
     pub(crate) requested: Notify,
     /// Number of the last journal event copied to the recovery log; `None` if no log is configured.
     pub(crate) written: watch::Sender<Option<u64>>,
-    /// Counts deletions of signed records. They add no event, but outdate the records file.
+    /// Number of deletions of signed records. They add no journal event, but still require the
+    /// backup of signed records to be rewritten.
     pub(crate) record_deletions: AtomicU64,
 }
 

@@ -39,12 +39,14 @@ pub(crate) fn read(file: &Path) -> io::Result<Vec<Vec<u8>>> {
     Ok(records)
 }
 
-/// The file that marks a journal event which is at least as new as every stored record.
+/// Returns the path of the marker file, which identifies a journal event at least as new as every
+/// backed-up record.
 fn mark_path(file: &Path) -> PathBuf {
     volume_path(file, 1).with_added_extension("mark")
 }
 
-/// Like [`read`], but returns nothing if the journal has the marked event, and so all the records.
+/// Like [`read`], but returns nothing if the journal contains the event in the marker file, and
+/// therefore all the backed-up records.
 pub(crate) fn read_unless_known(
     file: &Path,
     journal: &dyn JournalStore,
@@ -58,8 +60,8 @@ pub(crate) fn read_unless_known(
     }
 }
 
-/// Replaces each volume atomically. New records push others into later volumes, so the last is
-/// written first and a crash in between loses none.
+/// Writes the signed records, replacing each volume file atomically. New records shift others into
+/// later volumes, so the last volume is written first and a crash in between loses none.
 fn write(file: &Path, records: &[Vec<u8>]) -> io::Result<()> {
     let volumes = container::encode_volumes(records).map_err(io::Error::other)?;
     let part = volume_path(file, 1).with_added_extension("part");
@@ -100,7 +102,8 @@ impl SidecarWriter {
             last = Some(event);
             true
         })?;
-        // The mark must never be older than the records.
+        // Write the marker file first: the journal event that it identifies must never be older
+        // than the backed-up records.
         let mut mark = File::create(mark_path(file))?;
         mark.write_all(
             &serde_json::to_vec(&last.as_ref().map(Mark::from_event)).map_err(io::Error::from)?,
@@ -125,7 +128,7 @@ mod tests {
     use std::sync::Arc;
 
     #[test]
-    fn records_are_read_if_the_mark_is_damaged_or_ahead_of_the_journal() {
+    fn records_are_read_if_marker_is_corrupt_or_ahead_of_journal() {
         let dir = tempfile::tempdir().unwrap();
         let [mut current, restored] = ["current", "restored"].map(|name| {
             let journal = Embedded::open(&dir.path().join(name), network().id()).unwrap();
@@ -151,7 +154,7 @@ mod tests {
     }
 
     #[test]
-    fn records_beyond_one_file_are_read_back_and_surplus_volumes_removed() {
+    fn records_span_multiple_files_and_surplus_files_are_removed() {
         let dir = tempfile::tempdir().unwrap();
         let file = dir.path().join("operations.log");
         let count = (64 << 20) / ITEM_BYTES_MAX + 1;

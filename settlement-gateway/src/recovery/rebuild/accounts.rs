@@ -479,7 +479,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn what_was_paid_out_is_read_as_it_was_written_and_whole() {
+    fn pay_out_operation_round_trips_and_requires_all_fields() {
         let (key, to) = (PublicKey([7; 32]), CustomerId([1; 16]));
         let operation = Operation {
             kind: OperationKind::PayOut { author: key, serial: Serial(3), to },
@@ -497,7 +497,7 @@ mod tests {
     }
 
     #[test]
-    fn a_device_that_two_files_give_to_two_accounts_is_given_to_none() {
+    fn device_assigned_to_two_accounts_is_rejected() {
         let line = |account: u8| {
             let device = AuthorId { bank: BankNumber(1), key: PublicKey([7; 32]) };
             let account = CustomerId([account; 16]);
@@ -515,7 +515,7 @@ mod tests {
     }
 
     #[test]
-    fn what_earlier_releases_wrote_of_operations_is_read_whole() {
+    fn operations_files_of_earlier_releases_are_read_completely() {
         let released = concat!(env!("CARGO_MANIFEST_DIR"), "/../testnet/released");
         let files = std::fs::read_dir(released).unwrap();
         let files =

@@ -24,7 +24,7 @@ pub struct Gaps {
     /// Reserved funds (holds) that are frozen because their release conditions were lost; see
     /// [`super::Books::frozen_holds`].
     pub frozen_holds: Vec<(CustomerId, Currency, u64)>,
-    /// The open tasks that need a person.
+    /// Descriptions of the follow-up tasks that staff must do manually.
     pub tasks: Vec<String>,
 }
 

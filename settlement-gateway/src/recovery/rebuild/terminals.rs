@@ -1,6 +1,6 @@
-//! Finds the terminals that a rebuild cannot learn from their enrolment grants. Nodes refuse the
-//! named grants of earlier releases and erasure deletes them, but payments to these terminals must
-//! still reach the merchant's account.
+//! Finds shop terminals whose enrolment grants are unavailable to a rebuild. Grants from earlier
+//! releases contain a name, so mesh nodes reject them and erasure deletes them, but payments to
+//! these terminals must still reach the merchant's account.
 
 use super::Target;
 use crate::base::terminal_key::signing_key;
@@ -16,8 +16,8 @@ use std::collections::BTreeMap;
 /// A terminal's account and currency, and its keys.
 type Enrolment = ((CustomerId, Currency), (PublicKey, SealingKey));
 
-/// Lists the terminals in the recovery records for which `items` has no grant. `rows` are the
-/// accounts that the rebuild adds to the customer database.
+/// Lists the shop terminals that the recovery log mentions but whose enrolment grant is missing
+/// from `items`. `rows` are the accounts that the rebuild adds to the customer database.
 pub(super) fn without_grant(
     target: &Target,
     items: &[Vec<u8>],

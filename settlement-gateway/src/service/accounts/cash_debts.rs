@@ -1,7 +1,8 @@
-//! Debts from cash corrections. An account cannot be overdrawn, so a correction that exceeds its
-//! balance is recorded in the journal and posted in instalments as money arrives.
+//! Customer debts from correcting a cash deposit or withdrawal. An account cannot be overdrawn, so
+//! a correction that exceeds its balance is recorded as a debt and debited in instalments as money
+//! arrives.
 //!
-//! Instalments have consecutive references, so gateways can race or crash safely.
+//! Instalments have consecutive idempotency references, so gateways can race or crash safely.
 
 use super::receipts::{self, CashState};
 use super::trial_balance::available_balance;
@@ -20,11 +21,13 @@ use std::sync::Arc;
 use std::time::{Duration, Instant};
 use utoipa::{IntoParams, ToSchema};
 
-/// The minimum pause between collection passes.
+/// Minimum pause between runs of the debt collection job.
 const PAUSE: Duration = Duration::from_secs(1);
-/// The pause is at least this multiple of the last pass's duration.
+/// The debt collection job pauses for this multiple of its last run's duration, within fixed
+/// bounds.
 const PAUSE_FACTOR: u32 = 20;
-/// A transaction has 256 correction references. After this many, only the whole debt is collected.
+/// Maximum number of partial debits per debt. After that only the whole remainder is collected,
+/// because a cash transaction can have at most 256 correcting postings.
 const INSTALMENTS_MAX: usize = 200;
 
 /// Filter for the list of debts.
@@ -49,7 +52,7 @@ pub(super) async fn list(Call { app, .. }: Call, filter: DebtFilter) -> Result<C
     Ok(CashDebts { debts: outstanding(&app, account).await? })
 }
 
-/// Returns the debt of one or all accounts, by account ID.
+/// Returns the outstanding debt per account ID, for one account or for all.
 pub(crate) async fn totals(
     app: &Service,
     account: Option<CustomerId>,
@@ -73,7 +76,7 @@ async fn outstanding(
     Ok(states.into_iter().map(CashState::into_receipt).filter(|it| it.owed_minor > 0).collect())
 }
 
-/// Records a correction, and posts as much of it as the balance allows.
+/// Records a cash correction as a debt, and debits as much of it as the account's balance allows.
 pub(super) async fn defer(
     app: &Service,
     correction: DeferredCorrection,
@@ -99,7 +102,8 @@ pub(super) async fn covered(app: &Service, posting: &Operation) -> Result<u64, P
     Ok(balance.await?.min(amount.minor()))
 }
 
-/// Posts the next instalment. After a failure, such as a race with a payment, the next pass retries.
+/// Debits the next instalment of a customer's debt. After a failure, such as a race with a payment,
+/// the job's next run retries.
 async fn collect(app: &Service, state: &CashState, memo: Option<String>) {
     let Some(request) = state.deferred_by else { return };
     let posted = async {
@@ -130,7 +134,8 @@ pub(crate) async fn run(app: Arc<Service>) {
     }
 }
 
-/// `settled` has the corrections that are known to be posted in full.
+/// Tries to debit an instalment of every outstanding debt. `settled` caches the debts that are paid
+/// off, so that later runs skip them.
 async fn collect_all(app: &Service, settled: &mut BTreeSet<([u8; 16], u8)>) -> Result<(), Problem> {
     for DeferredCorrection { of, sequence, .. } in app.with_db(|db| DEFERRED.all(db)).await? {
         if settled.contains(&(of, sequence)) {

@@ -64,7 +64,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_slip_has_a_number_that_can_be_looked_for() {
+    fn slip_number_is_normalised_and_invalid_input_rejected() {
         for text in ["118", " 2026/118 "] {
             assert_eq!(parse_slip(text).unwrap(), text.trim());
         }

@@ -50,8 +50,7 @@ struct RunningTotals {
     next: u64,
     /// Time zone used to assign events to days.
     zone: Zone,
-    /// Past data losses, used to report transactions that were posted again afterwards separately
-    /// from new ones.
+    /// Past disaster recoveries, used to report re-posted transactions separately from new ones.
     recovered: RecoveryHistory,
     totals: Totals,
 }
@@ -262,7 +261,7 @@ async fn show(Call { app, at: date, .. }: Call) -> Result<Day, Problem> {
     found.pop().ok_or_else(unreadable)
 }
 
-/// Closes a day, and every open one before it.
+/// Runs the end-of-day close for the given date and all earlier days that are still open.
 async fn close(Call { app, by, at: date, .. }: Call) -> Result<Days, Problem> {
     let to = parse_day(&date)?;
     let (zone, last) = calendar(&app).await?;
@@ -325,7 +324,7 @@ mod tests {
     }
 
     #[test]
-    fn what_was_closed_in_another_zone_counts_once_and_so_does_the_rest() {
+    fn time_zone_change_counts_each_deposit_exactly_once() {
         let (dir, network) = (tempfile::tempdir().unwrap(), NetworkId([0; 32]));
         let journal = Embedded::open(&dir.path().join("journal"), network).unwrap();
         // 2026-12-20T20:00:00Z is the next day in India.

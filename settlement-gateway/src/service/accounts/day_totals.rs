@@ -133,7 +133,7 @@ impl Totals {
         }
     }
 
-    /// Returns whether the event settles a recall: a device moving offline funds back to its own
+    /// Returns whether the event settles a device's return of unspent offline funds to its own
     /// account, which does not count as a payment.
     fn is_recall(&mut self, event: &Event) -> bool {
         let (entry, payee) = match &event.change {
@@ -236,12 +236,13 @@ fn add_transaction(
         Key::Operation(reference) => {
             let [from, to] = transaction.postings() else { return None };
             if lookup::sweep_kind(&reference).is_some() {
-                // A sweep between a customer's own accounts is not a payment.
+                // An automatic transfer (sweep) between a customer's own accounts is not a payment.
                 return None;
             }
             let minor = from.amount.minor();
             match (from.account, to.account) {
-                // An external payment is not cash. Its other posting counts as a transfer.
+                // Skip the settlement posting of a payment through an external provider: it is not
+                // cash, and the payment's other posting already counts as a transfer.
                 _ if is_settlement(&reference) => {}
                 (Account::Nostro, Account::Customer(_)) => figures.in_minor += minor,
                 (Account::Customer(_), Account::Nostro) if is_advance(&reference) => {
@@ -251,7 +252,8 @@ fn add_transaction(
                 }
                 (Account::Customer(_), Account::Nostro) => figures.out_minor += minor,
                 (Account::Customer(_), Account::Customer(_)) if is_advance(&reference) => {}
-                // Held money counts as paid when it is captured, not when it enters escrow or returns.
+                // Escrowed money counts as paid only when it reaches the payee, not when it enters
+                // escrow or returns to the payer.
                 (from, _)
                     if EscrowId::of_ledger(&from)
                         .is_some_and(|escrow| !escrow.is_capture(&reference)) => {}
@@ -419,7 +421,7 @@ mod tests {
     }
 
     #[test]
-    fn events_are_counted_on_the_day_and_in_the_hour_of_the_bank() {
+    fn events_are_totalled_by_local_day_and_hour() {
         let zone = Zone::named("Asia/Kolkata").unwrap();
         let midnight = 1_797_877_800;
         let (asha, ravi) =
@@ -459,7 +461,7 @@ mod tests {
     }
 
     #[test]
-    fn a_correction_is_no_cash() {
+    fn cash_correction_adjusts_totals_only_on_same_day() {
         let (midnight, asha) = (1_797_897_600, Account::Customer(CustomerId([1; 16])));
         let corrects =
             |of, number| Key::Operation(cash_slips::correction_reference(&[of; 16], number));
@@ -479,7 +481,7 @@ mod tests {
     }
 
     #[test]
-    fn what_its_payee_refuses_on_the_same_day_was_never_paid() {
+    fn payment_refused_on_same_day_counts_as_rejected() {
         let (zone, recovered, midnight) =
             (Zone::default(), RecoveryHistory::default(), 1_797_897_600);
         let (asha, ravi) =

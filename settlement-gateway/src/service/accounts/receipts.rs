@@ -49,11 +49,12 @@ pub(super) struct CashState {
     pub(super) cash: Cash,
     account: CustomerId,
     original: Operation,
-    /// The net amount in the books. It differs from that of `cash` while a debt is outstanding.
+    /// Net amount posted to the ledger so far, in minor units. It differs from the corrected amount
+    /// in `cash` while the customer still owes part of a correction.
     pub(super) posted_minor: u64,
-    /// The number of correcting postings.
+    /// Number of ledger postings made so far to correct this transaction.
     pub(super) postings: usize,
-    /// The change request behind the latest [deferred](cash_debts) correction.
+    /// ID of the staff request behind the latest correction recorded as a [debt](cash_debts).
     pub(super) deferred_by: Option<[u8; 16]>,
 }
 
@@ -73,7 +74,7 @@ impl CashState {
         self.cash.corrections.iter().any(|it| it.deed == request)
     }
 
-    /// Builds the posting that brings the net amount in the books to `minor`.
+    /// Builds the correcting posting that brings the transaction's net posted amount to `minor`.
     pub(super) fn posting_to(&self, minor: u64) -> Result<Operation, Problem> {
         Ok(Operation {
             kind: match self.cash.is_in == (minor > self.posted_minor) {
@@ -164,7 +165,8 @@ fn render(
     deferred.retain(|it| it.of == first.reference);
     deferred.sort_by_key(|it| it.sequence);
     for it in &deferred {
-        // Postings after the first deferred correction are instalments, not further corrections.
+        // Once a correction has been recorded as a debt, later postings are instalments of that
+        // debt, not further corrections.
         let was_minor =
             corrections.get(usize::from(it.sequence)).map_or(amount_minor, |it| it.was_minor);
         corrections.truncate(it.sequence.into());
@@ -288,7 +290,7 @@ async fn correct(call: Call, body: CorrectCash) -> Result<CashReceipt, Problem> 
     Ok(load(&app, of).await?.into_receipt())
 }
 
-/// Posts a correction on behalf of a change request.
+/// Posts a cash correction that a staff member requested.
 pub(super) async fn post_correction(
     app: &Service,
     checked: CheckedInstruction,

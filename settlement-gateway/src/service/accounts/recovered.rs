@@ -99,7 +99,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_moment_in_lost_books_is_refused_and_what_came_back_is_known() {
+    fn recovery_history_identifies_lost_period_and_reposted_events() {
         // The journal is intact until noon on the 21st and is recovered at noon on the 23rd.
         let (noon, day) = (1_797_854_400, 86_400);
         let time = Recovery { first: 5, last: 8, since: noon, resumed_at: noon + 2 * day };

@@ -117,7 +117,8 @@ async fn show_one(Call { app, at: id, .. }: Call) -> Result<TillReport, Problem>
     })
 }
 
-/// Records a count and reveals its difference. The first count stands until more cash is handled.
+/// Records a teller's blind cash count (made without seeing the expected total) and returns the
+/// difference. A recount is ignored until the till has handled more cash.
 async fn count_blind(
     Call { app, by, at: id, .. }: Call,
     body: NewBlindCount,
@@ -301,7 +302,7 @@ pub(crate) async fn check_sufficient_cash(
     if minor <= cash_minor {
         return Ok(());
     }
-    // Naming the balance would defeat the blind count.
+    // Do not reveal the till's balance: the teller must count the cash without knowing it.
     let detail = "the till holds too little cash: pay out less, or close it and reopen it with a larger float";
     Err(Problem::conflict(detail).with_code("till-empty"))
 }

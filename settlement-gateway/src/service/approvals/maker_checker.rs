@@ -283,7 +283,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_correction_counts_in_the_place_of_own_cash_and_by_its_difference_otherwise() {
+    fn daily_total_does_not_count_corrected_amounts_twice() {
         let moved = |request, of: Option<u8>, was, minor| CountedAmount {
             request_id: [request; 16],
             corrects: of.map(|it| [it; 16]),

@@ -225,8 +225,8 @@ async fn add<By: Caller>(Call { app, by, .. }: Call<By>, mut body: AddKey) -> Re
     Ok(Key { secret: Some(token), ..stored.await?.key })
 }
 
-/// Gives the sandbox's merchant a key with a fixed, public secret, so that examples and shops'
-/// settings work in every sandbox. Idempotent.
+/// Creates an API key with a fixed, public secret for the sandbox's demo merchant, so that example
+/// code and shop configurations work in every sandbox. Idempotent.
 pub(crate) async fn add_sandbox_key(app: &Service, merchant: &Customer) -> Result<String, Problem> {
     let (id, made) = (CustomerId(1_u128.to_be_bytes()), app.clock.now());
     let key = Key {

@@ -56,7 +56,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn passkeys_take_a_name_and_a_certificate() {
+    fn passkeys_require_https_domain_or_localhost() {
         let unfit = |origin: &str| build_verifier(origin).err();
         for origin in
             ["https://pay.example.org", "https://pay.example.org:8443", "http://localhost:7480"]

@@ -81,7 +81,8 @@ impl Hasher {
     }
 }
 
-/// Whether this is a bcrypt hash that can be verified in about a second. Only imports store those.
+/// Whether a password hash from another system can be imported: it must be bcrypt, with a cost that
+/// takes at most about a second to verify.
 pub(crate) fn is_importable(hash: &str) -> bool {
     hash.parse::<bcrypt::HashParts>().is_ok_and(|it| (4..=14).contains(&it.get_cost()))
 }
@@ -216,7 +217,7 @@ mod tests {
     }
 
     #[tokio::test]
-    async fn a_password_is_the_same_on_every_keyboard() {
+    async fn password_matches_in_any_unicode_normalisation_form() {
         let (one, two) = ("caf\u{e9} and more \u{958}", "cafe\u{301} and more \u{915}\u{93c}");
         let passwords = Passwords::default();
         let new = passwords.hash(one.to_owned()).await.unwrap();
@@ -230,7 +231,7 @@ mod tests {
     }
 
     #[tokio::test]
-    async fn who_hangs_up_keeps_a_place_until_the_hash_is_done() {
+    async fn cancelled_request_holds_permit_until_hashing_finishes() {
         let passwords = Passwords::default();
         let (done, wait) = std::sync::mpsc::channel::<()>();
         let wait = Arc::new(std::sync::Mutex::new(wait));
@@ -262,7 +263,7 @@ mod tests {
     }
 
     #[tokio::test(flavor = "multi_thread")]
-    async fn nobody_learns_from_the_work_who_is_a_customer() {
+    async fn known_and_unknown_users_cause_equal_authentication_work() {
         let dir = tempfile::tempdir().unwrap();
         let home = Home::create(&dir.path().join("bank")).unwrap();
         let (network, bank) = ("test".to_owned(), "Sahakari".to_owned());

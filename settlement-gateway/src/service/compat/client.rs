@@ -64,7 +64,7 @@ impl Client {
         }
     }
 
-    /// Fails unless this is the bank, with all these scopes.
+    /// Fails unless the client acts for the bank and its API key has all these scopes.
     pub(crate) fn require(&self, scopes: &'static [ApiScope]) -> Result<(), Problem> {
         self.check_scopes(Some(scopes))
     }
@@ -82,8 +82,8 @@ impl Client {
         self.keyed_for(self.customer().map_or("bank", |me| customer_scope(me)), input)
     }
 
-    /// Like [`Self::keyed`], for storing the whole response. API keys differ in their scopes, so
-    /// they do not share responses.
+    /// Like [`Self::keyed`], but identifies a cached response to replay on retries. The result
+    /// differs per API key, because keys with different scopes must not share responses.
     pub(crate) fn response_key(&self, input: &Value) -> Result<Option<KeyedRequest>, Problem> {
         let (caller, account) = match &self.identity {
             Identity::Bank(key) => (key.as_ref().map_or("", |it| &it.id), None),
@@ -131,7 +131,7 @@ impl Client {
         })
     }
 
-    /// Reads from the admin API.
+    /// Calls a GET endpoint of the admin API in process.
     pub(crate) async fn get<T: DeserializeOwned>(
         &self,
         path: &str,
@@ -140,17 +140,18 @@ impl Client {
         self.run_admin((false, path, ""), query.to_owned()).await
     }
 
-    /// Reads from the admin API. `at` is the path's parameter.
+    /// Calls a GET endpoint of the admin API in process. `at` is the path parameter.
     pub(crate) async fn get_one(&self, path: &str, at: &str) -> Result<Value, Problem> {
         self.run_admin((false, path, at), String::new()).await
     }
 
-    /// Writes to the admin API. `at` is the path's parameter.
+    /// Calls a POST endpoint of the admin API in process. `at` is the path parameter.
     pub(crate) async fn post(&self, path: &str, at: &str, body: Value) -> Result<Value, Problem> {
         self.run_admin((true, path, at), body.to_string()).await
     }
 
-    /// Loads the owner of a customer's open account, with the scopes of this client's key.
+    /// Loads an open account's owner, so that this client can act as them, limited to its API key's
+    /// scopes. A logged-in customer can act only as themselves.
     pub(crate) async fn act_for(
         &self,
         account: CustomerId,
@@ -170,7 +171,7 @@ impl Client {
         native::call(&self.app, me, Some(reference))
     }
 
-    /// Records in the audit log that the bank's client has moved a customer's money.
+    /// Records in the audit log that an API client of the bank has moved a customer's money.
     pub(super) async fn audit(&self, payment: [u8; 16], account: CustomerId, minor: u64) {
         if self.customer().is_ok() {
             return;
@@ -183,7 +184,7 @@ impl Client {
         let entry = (id, String::new());
         let logged =
             audit_log::record_completed(&self.app, entry, &self.route, &fields, self.reason());
-        // The money has moved, so the client must get its receipt.
+        // Only log a failure: the money has already moved, so the request must still succeed.
         if let Err(problem) = logged.await {
             tracing::error!(?problem, "failed to write an audit log entry");
         }

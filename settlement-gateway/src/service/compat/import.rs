@@ -1,7 +1,8 @@
-//! Imports payapp's users, tokens and used nonces (docs/operating/migrate.md).
+//! Imports users, offline tokens and used payment nonces from the server of payapp, a legacy app
+//! (docs/operating/migrate.md).
 //!
-//! Every step is idempotent, and each opening balance has a reference that is derived from its
-//! account, so the journal books it once however often an import runs.
+//! Every step is idempotent. Each opening balance has a reference derived from its account, so it
+//! is posted once however often an import runs.
 
 use super::{CONFIRMATION_TIMEOUT, GRACE, OFFLINE_LIFETIME, derive_id, legacy_sessions, profile};
 use crate::dto::customer_details::{Details, Pause, PausedBy};
@@ -33,12 +34,12 @@ use serde::{Deserialize, Serialize};
 use serde_json::json;
 
 const PATH: &str = "/v1/imports/payapp";
-/// The users of a batch are imported concurrently, so that they share commits.
+/// Number of users imported concurrently, so that their writes share commits.
 const CONCURRENT_USERS: usize = 16;
 const TIER_MAX: u8 = 3;
 const BALANCE_CHANGED: &str = "balance-changed";
 
-/// Payments that the old server has made, keyed by payer and nonce.
+/// Payments already made on the legacy server before the import, keyed by payer and nonce.
 const NONCES: Collection<UsedNonce> = Collection::of("imported nonce");
 
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
@@ -58,7 +59,7 @@ fn nonce_key(payer: CustomerId, nonce: &str) -> [u8; 16] {
     derive_id("hundi 2026 imported nonce", &[&payer.0, nonce.as_bytes()].concat())
 }
 
-/// Returns the payment that the old server made under a payer's nonce.
+/// Returns the payment that the legacy server made under this payer's nonce, if any.
 pub(super) async fn used_nonce(
     app: &Service,
     payer: CustomerId,
@@ -91,7 +92,7 @@ async fn import(Call { app, by, .. }: Call, batch: ImportBatch) -> Result<Import
     Ok(ImportOutcome { users, tokens, nonces })
 }
 
-/// Returns the number of new nonces.
+/// Imports the nonces of payments already made on the legacy server. Returns how many were new.
 async fn import_nonces(
     app: &Service,
     nonces: Vec<ImportedNonce>,
@@ -119,12 +120,14 @@ async fn import_nonces(
     .await
 }
 
-/// Returns the stand-in for the key of an imported token, whose signature is checked by its hash.
+/// Hashes an imported offline token's signature. The hash is stored in place of a public key, and
+/// the token is verified by comparing hashes.
 pub(crate) fn signature_hash(signature: &str) -> [u8; 32] {
     blake3::derive_key("hundi 2026 imported token", signature.to_ascii_lowercase().as_bytes())
 }
 
-/// Returns the number of new tokens that shops can still redeem.
+/// Imports the legacy server's offline payment tokens. Returns how many are new and still
+/// redeemable.
 async fn import_tokens(
     app: &Service,
     tokens: Vec<ImportedToken>,
@@ -189,7 +192,7 @@ async fn opening_balance(app: &Service, account: CustomerId) -> Result<Option<u6
     Ok(posted.map(|(operation, _)| operation.amount.minor()))
 }
 
-/// Imports a user. A refusal concerns only this user, but a server error ends the batch.
+/// Imports one user. A client error skips only this user, but a server error aborts the batch.
 async fn user_outcome(
     app: &Service,
     user: ImportedUser,
@@ -205,7 +208,7 @@ async fn user_outcome(
     Ok(UserOutcome { user: user.user, status, booked_minor, balance_changed, detail })
 }
 
-/// The bank's data under a user's ID and contact details.
+/// Existing records that match an imported user's ID, e-mail address or phone number.
 struct Existing {
     imported: Option<Imported>,
     has_account: bool,
@@ -281,8 +284,8 @@ fn currency() -> Result<Currency, Problem> {
     parse_currency("INR").map_err(Problem::internal)
 }
 
-/// Creates the login last, so that an interrupted import is resumed and nobody can pay before it is
-/// complete.
+/// Creates an imported user's account, balance and login. The login comes last, so that a rerun
+/// resumes an interrupted import and the user cannot pay before it is complete.
 async fn create(
     app: &Service,
     user: &ImportedUser,
@@ -300,7 +303,8 @@ async fn create(
         state: State::Active,
     };
     let imported = Imported { minor: user.balance_minor, at: now, has_session: false };
-    // The phone may spend the old server's limit before it hears from this bank.
+    // Honour the offline spending limit set by the legacy server: the phone may use it before it
+    // first contacts this bank.
     let limit =
         ExpiringAmount { minor: user.offline_limit_minor, until: now + OFFLINE_LIFETIME + GRACE };
     let named = app.with_db(move |db| {

@@ -1,5 +1,6 @@
-//! Sessions of legacy apps. payapp never asks for the password again and ignores a 401, so its
-//! sessions are extended while in use, and those of its old server carry over.
+//! Login sessions of legacy apps. One of them, payapp, never asks for the password again and
+//! ignores a 401. Its sessions are therefore extended while in use, and tokens issued by its
+//! previous server are accepted.
 
 use crate::service::auth::passwords;
 use crate::service::error::Problem;
@@ -17,17 +18,19 @@ use hundi_risk::DAY;
 use serde::{Deserialize, Serialize};
 use sha2::Sha256;
 
-/// A payapp session ends after so long without a request.
+/// Idle timeout of a legacy app's session, in seconds.
 pub(crate) const IDLE_LIFETIME: u64 = 90 * DAY;
-/// The old server's sessions are accepted for so long after their user's import.
+/// Time after a user's import during which the legacy server's session tokens are accepted, in
+/// seconds.
 const CARRY_OVER: u64 = 30 * DAY;
 const SECRET_BYTES_MIN: usize = 32;
-/// Parts of the secrets that payapp's source code publishes.
+/// Substrings of the default JWT secrets published in the legacy app's source code.
 const PUBLISHED: [&str; 2] = ["hackathon", "change"];
 
 const SECRETS: Collection<SealedSecret> = Collection::of("imported signing secret");
 
-/// The old server's `SECRET_KEY`, encrypted under a key that is in no database backup.
+/// The legacy server's JWT signing secret (`SECRET_KEY`), encrypted under a key that is not in
+/// database backups.
 #[derive(PartialEq, Serialize, Deserialize)]
 struct SealedSecret {
     salt: [u8; 16],
@@ -35,7 +38,7 @@ struct SealedSecret {
     ciphertext: Vec<u8>,
 }
 
-/// Extends a payapp session, at most once a day.
+/// Extends the expiry of a legacy app's session, at most once a day.
 pub(crate) async fn extend(app: &Service, token: &str) -> Result<(), Problem> {
     let hash = blake3::hash(token.as_bytes());
     app.with_db_at(move |db, now| match logins::find_session(db, hash, now)? {
@@ -83,7 +86,7 @@ async fn verify(app: &Service, token: &str) -> Result<Option<Claims>, Problem> {
     });
     let Some((signed, claims, signature)) = parts else { return Ok(None) };
     let Some(stored) = app.with_db(|db| SECRETS.get(db, b"payapp")).await? else { return Ok(None) };
-    // The bank's key may have been retired since the import.
+    // Decryption is impossible if the bank's encryption key has been retired since the import.
     let Ok(cipher) = cipher(app, stored.salt, stored.sealing_key).await else { return Ok(None) };
     let secret =
         cipher.decrypt(&Nonce::default(), &*stored.ciphertext).map_err(Problem::internal)?;
@@ -91,8 +94,8 @@ async fn verify(app: &Service, token: &str) -> Result<Option<Claims>, Problem> {
     Ok(mac.chain_update(signed).verify_slice(&signature).is_ok().then_some(claims))
 }
 
-/// Turns a token of the old server into a revocable session, if it was valid at the import. This
-/// works once per user, and only until they log in or reset their password.
+/// Converts a JWT from the legacy server into a revocable session, if it was valid when the user
+/// was imported. This works once per user, and only until they log in or reset their password.
 pub(crate) async fn carry_over(app: &Service, token: &str) -> Result<(), Problem> {
     let Some(Claims { sub, exp }) = verify(app, token).await? else { return Ok(()) };
     let Ok(account) = pasted::parse::<CustomerId>(&sub) else { return Ok(()) };

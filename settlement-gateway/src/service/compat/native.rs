@@ -26,12 +26,13 @@ pub(super) fn decode<T: DeserializeOwned>(response: &[u8]) -> Result<T, Problem>
     serde_json::from_slice(response).map_err(Problem::internal)
 }
 
-/// Builds a customer's call. `reference` is the ID of the payment that it makes, if any.
+/// Builds the request context for calling a handler as this customer. `reference` is the ID of the
+/// payment that the call makes, if any.
 pub(crate) fn call(app: &Arc<Service>, me: &CurrentCustomer, reference: Option<[u8; 16]>) -> Call {
     Call { app: Arc::clone(app), by: Arc::clone(me), at: String::new(), number: reference }
 }
 
-/// Runs `POST path`, or `GET path` if `body` is `None`.
+/// Calls the customer API in process: `POST path`, or `GET path` if `body` is `None`.
 pub(super) async fn run(call: Call, path: &str, body: Option<Value>) -> Result<Vec<u8>, Problem> {
     let command = find(&CUSTOMER_COMMANDS, body.is_some(), path)?;
     call.by.authorise(command)?;
@@ -64,14 +65,16 @@ pub(crate) async fn pay_quote(
     id: [u8; 16],
     quote: impl Future<Output = Result<Value, Problem>>,
 ) -> Result<ExternalPayment, Problem> {
-    // Repeating a payment with its own quote pays nothing, but gets a deposit its missing link.
+    // On a retry, resubmit the original quote. That moves no money, but creates a deposit's
+    // checkout URL if it is still missing.
     let quote = match external::executed_quote(app, id).await? {
         Some(executed) => executed.into(),
         None => quote.await?["id"].take(),
     };
     let body = serde_json::json!({ "quote": quote });
     let refusal = run(call(app, me, Some(id)), "/v1/external-payments", Some(body)).await.err();
-    // A concurrent retry may have made the payment with its own quote.
+    // Look the payment up even after an error: a concurrent retry may have made it with another
+    // quote.
     let missing = || refusal.unwrap_or_else(|| Problem::internal("a recorded payment is missing"));
     external::find(app, id).await?.ok_or_else(missing)
 }

@@ -218,8 +218,9 @@ fn nonce_used() -> Problem {
     Problem::conflict("this nonce was already used for another payment").with_code("key-used")
 }
 
-/// Returns the reference under which to make a payment, and the payment if it is posted. One that
-/// was returned because nobody reviewed it in time is made again, under a derived reference.
+/// Returns the idempotency reference to use for a payment, and the payment if it is already posted.
+/// If an earlier attempt expired in fraud review and was refunded, derives a new reference so that
+/// it can be made again.
 async fn find_attempt(
     app: &Service,
     mut reference: [u8; 16],
@@ -234,8 +235,8 @@ async fn find_attempt(
     Ok((reference, None))
 }
 
-/// Returns the money that may yet reach the account: under review, on a phone with the native
-/// wallet, or claimed from payers who have not synced.
+/// Returns the amount that may still reach the account: funds held for review, offline funds on a
+/// phone with hundi's own wallet, and payments that their payers have not yet confirmed.
 async fn funds_expected(app: &Service, account: CustomerId) -> Result<u64, Problem> {
     let Some(row) = find_open_account(app, account).await? else { return Ok(0) };
     let read = app.bank.ask(move |bank| {
@@ -306,7 +307,7 @@ async fn pay_within_limit(
             None,
         )
         .await?;
-    // An honest phone stays within a limit that it was told.
+    // Treat the phone as honest if the amount is within a limit that the bank advertised to it.
     let is_honest = minor <= advertised_limit.max(app_account.payment_max);
     let paid = pay(app, payer, reference, (from, payee), minor).await;
     let paid = paid.map_err(|refused| if is_honest { defer(refused) } else { refused })?;

@@ -56,8 +56,8 @@ pub(crate) struct Summary {
     pub(crate) reviews: usize,
 }
 
-/// Whether this voucher batch (sheet) is really a reserve backing the customer's offline tokens.
-/// That money is still the customer's, so reserving it does not count as a payment.
+/// Whether this voucher batch is really the escrow that backs the customer's offline tokens. That
+/// money is still the customer's, so reserving it does not count as a payment.
 fn is_cover(db: &dyn Database, sheet: Option<u32>) -> Result<bool, StoreError> {
     Ok(sheet.map(|it| vouchers::sheet(db, it)).transpose()?.flatten().is_some_and(|it| it.is_cover))
 }

@@ -1,7 +1,8 @@
-//! Accounts for the clients of a payment switch, which name users and merchants by their own IDs.
+//! Compatibility API for clients of a legacy payment switch: maps their own user and merchant IDs
+//! to bank accounts.
 //!
-//! An account's ID is derived from the client's ID, so no mapping is stored that a restore could
-//! lose.
+//! An account's ID is derived from the client's ID, so there is no stored mapping that a restore
+//! from backup could lose.
 
 pub(crate) mod codes;
 pub(crate) mod tokens;
@@ -22,10 +23,10 @@ use serde_json::json;
 
 /// The currency of an account that is opened without one.
 pub(crate) const CURRENCY: &str = "MYR";
-/// The dashboards cover so many of the newest transactions, tokens and codes.
+/// Maximum number of recent transactions, tokens or QR codes that a dashboard includes.
 pub(crate) const DASHBOARD_ROWS: usize = 5_000;
 const ID_BYTES_MAX: usize = 100;
-/// The balance of a user whom the sandbox opens, in major units.
+/// Opening balance of a user created automatically in sandbox mode, in major units.
 const DEMO_BALANCE: u32 = 10_000;
 
 pub(crate) fn currency(code: &str) -> Result<Currency, Problem> {
@@ -36,14 +37,15 @@ pub(super) fn validate_id(id: &str) -> Result<String, Problem> {
     validate::line(id, "user or merchant ID", ID_BYTES_MAX)
 }
 
-/// Returns the account of a client's ID. A UUID is itself the ID of the default currency's account.
+/// Derives the bank account ID for a client-supplied user ID. For the default currency, a UUID is
+/// used as the account ID unchanged.
 fn account_id(id: &str, currency: &str) -> CustomerId {
     pasted::parse(id).ok().filter(|_| currency == CURRENCY).unwrap_or_else(|| {
         CustomerId(derive_id("hundi 2026 switch account", format!("{currency} {id}").as_bytes()))
     })
 }
 
-/// Opens the account for a client's ID. Idempotent.
+/// Opens the bank account for a client-supplied user or merchant ID. Idempotent.
 pub(crate) async fn open(
     client: &Client,
     id: &str,
@@ -61,7 +63,8 @@ pub(crate) async fn open(
     }
 }
 
-/// Finds an ID's account in `currency`, or else its default account. Account numbers work too.
+/// Finds the account in `currency` for a client-supplied ID, falling back to its default-currency
+/// account. Also accepts account numbers.
 async fn find_account(
     client: &Client,
     id: &str,
@@ -102,7 +105,7 @@ impl Party {
         Ok(Self { owner: client.act_for(account).await?.ok_or_else(missing)?, account, currency })
     }
 
-    /// Finds a payer. The sandbox opens an unknown one with demo money.
+    /// Finds a payer. In sandbox mode, an unknown payer gets a new account with a demo balance.
     pub(super) async fn user(client: &Client, id: &str, wanted: Currency) -> Result<Self, Problem> {
         let mut found = find_account(client, id, wanted).await?;
         if client.is_sandbox() && found.is_none_or(|(_, currency)| currency != wanted) {
@@ -116,7 +119,8 @@ impl Party {
         Self::load(client, found, "User").await
     }
 
-    /// Finds a merchant of this bank. The sandbox opens an unknown one in `opening`.
+    /// Finds a merchant at this bank. In sandbox mode, an unknown merchant gets a new account in
+    /// the currency `opening`.
     pub(super) async fn merchant(
         client: &Client,
         id: &str,

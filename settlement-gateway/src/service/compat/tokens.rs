@@ -287,7 +287,8 @@ pub(crate) async fn redeem(
     check_not_halted(app).await?;
     let unknown = || refused("no-token", "this token is unknown or no longer on record");
     let id = spent.token.ok_or_else(unknown)?;
-    // This comes first: the old server may have paid a token after an earlier import.
+    // Check imported payments first: the legacy server may have paid this token after it was
+    // imported as unspent.
     if let Some(outcome) = check_imported(app, me, spent).await? {
         return Ok(outcome);
     }
@@ -335,7 +336,8 @@ pub(crate) async fn redeem(
     }
 }
 
-/// Handles a token that was spent at the server from which this bank has imported its users.
+/// Checks whether the legacy server paid this token before its data was imported. A matching report
+/// is a duplicate; any other report of a paid token is rejected.
 async fn check_imported(
     app: &Service,
     me: &Customer,
@@ -406,7 +408,8 @@ async fn pay_token(
         app_account.cover.reserved().min(app_account.spare() + token.reported.unwrap_or(0));
     let keep = app_account.owed().saturating_sub(token.reported.unwrap_or(0));
     let mut has_arrived = Ok(());
-    // A minor's token predates the guardianship, so its funds have not passed the policy.
+    // A minor's token was issued before they had a guardian, so it must still pass the guardian's
+    // spending policy and cannot take this shortcut.
     if minor <= covered && !is_by_payer && payer.restrictions.guardianship.is_none() {
         // Pay straight from the token reserve. Its funds passed the KYC limits and risk rules when
         // they were reserved, so those checks are not repeated.
@@ -514,7 +517,7 @@ mod tests {
     use hundi_people::rupees;
 
     #[test]
-    fn the_largest_sums_come_first_and_a_small_rest_is_none() {
+    fn split_uses_largest_denominations_and_drops_small_remainder() {
         let of = |minor| split_into_denominations(minor, rupees());
         assert_eq!(of(500_000), [100_000; 5]);
         assert_eq!(of(150_000), [100_000, 50_000]);

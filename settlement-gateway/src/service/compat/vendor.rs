@@ -1,8 +1,8 @@
-//! Users and vendors for the clients of a vendor payment system.
+//! Compatibility API for clients of a legacy vendor payment system: users, vendors and payments.
 //!
 //! A user is an applicant until approved, and their offline balance is a second account. A vendor
-//! has a store account, which is a shop with a location, and a personal account. These accounts
-//! have derived IDs, so no mapping is stored that a restore could lose.
+//! has a store account, which is a shop with a location, and a personal account. Account IDs are
+//! derived, so there is no stored mapping that a restore from backup could lose.
 
 use super::client::Client;
 use super::{derive_id, native, profile};
@@ -31,8 +31,8 @@ use serde_json::json;
 
 /// The users who registered through this API.
 const USERS: Collection<[u8; 16]> = Collection::of("vendor user");
-/// Offline codes, keyed by their payment's ID and indexed by the user's account. The journal, not
-/// this collection, stops a code from paying twice.
+/// One-time codes for offline payments, keyed by their payment's ID and indexed by the user's
+/// account. The ledger, not this collection, stops a code from paying twice.
 const CODES: Collection<Code> = Collection::of("vendor code");
 const CODES_PER_BATCH: usize = 5;
 /// Crockford's Base32 alphabet, which avoids look-alike characters.
@@ -44,7 +44,8 @@ const APPROVED_TIER: u8 = 1;
 #[derive(Clone, PartialEq, Serialize, Deserialize)]
 struct Code {
     text: String,
-    /// The one request that may pay with it.
+    /// ID of the request that has reserved this code. Only that request and its retries may pay
+    /// with it.
     claimed_by: Option<[u8; 16]>,
 }
 
@@ -56,7 +57,8 @@ fn offline_account(user: CustomerId) -> CustomerId {
     CustomerId(derive_id("hundi 2026 offline wallet", &user.0))
 }
 
-/// A store's account ID ends with its vendor ID, so that reviews can name the vendor.
+/// Derives a vendor's store account ID. It ends with the vendor ID, so that fraud reviews can
+/// identify the vendor.
 fn store_account(vendor: u32) -> CustomerId {
     let mut id = derive_id("hundi 2026 vendor store", &vendor.to_be_bytes());
     id[12..].copy_from_slice(&vendor.to_be_bytes());
@@ -116,7 +118,8 @@ pub(crate) async fn find_user(client: &Client, id: CustomerId) -> Result<User, P
     found.ok_or_else(|| Problem::not_found("User not found"))
 }
 
-/// Loads an approved user for an action that needs `scopes` of the bank's key.
+/// Loads an approved user to act on their behalf. If the client uses the bank's API key, that must
+/// have `scopes`.
 async fn act_for(
     client: &Client,
     id: CustomerId,
@@ -136,7 +139,7 @@ async fn act_for(
     Ok(owner)
 }
 
-/// Files an account application, which the back office lists too.
+/// Registers a user by creating an account application, which staff also see in the back office.
 pub(crate) async fn register(
     client: &Client,
     name: &str,
@@ -167,7 +170,7 @@ pub(crate) async fn register(
 
 pub(crate) async fn approve(client: &Client, id: CustomerId) -> Result<(), Problem> {
     client.require(&[ApiScope::Manage])?;
-    // An interrupted approval leaves an active login without an account in the journal.
+    // Check the ledger too: an interrupted approval can leave an active login without an account.
     let is_open = client.app.bank.ask(move |bank| bank.customers().get(&id).is_some()).await?;
     if find_user(client, id).await?.is_approved && is_open {
         return Err(Problem::conflict("User is already approved").with_code("approved"));
@@ -277,7 +280,7 @@ fn code_reference(user: CustomerId, code: &str) -> [u8; 16] {
     derive_id("hundi 2026 offline code", &[&user.0, code.as_bytes()].concat())
 }
 
-/// Returns a user's unused codes, and issues a new batch once all are used.
+/// Returns a user's unused one-time payment codes, issuing a new batch if all are used.
 pub(crate) async fn codes(client: &Client, id: CustomerId) -> Result<Vec<String>, Problem> {
     let app = &client.app;
     if !act_for(client, id, &[ApiScope::PayOut]).await?.owns(&offline_account(id)) {
@@ -293,7 +296,7 @@ pub(crate) async fn codes(client: &Client, id: CustomerId) -> Result<Vec<String>
             unused.push(text);
         }
     }
-    // Used codes are kept until the next batch, to recognise retries.
+    // Keep used codes until the next batch is issued, so that retries can be recognised.
     let mut changes = if unused.is_empty() { paid } else { Vec::new() };
     for _ in 0..if unused.is_empty() { CODES_PER_BATCH } else { 0 } {
         let letter = |byte: &u8| char::from(ALPHABET[usize::from(byte % 32)]);
@@ -349,7 +352,8 @@ pub(crate) async fn pay_online(
     pay_from(client, &me, reference, [user, store], (minor, Some(place))).await
 }
 
-/// Pays from the offline balance, and uses up the code. `request` is the same only for a retry.
+/// Pays from the user's offline balance, consuming a one-time code. `request` identifies the
+/// request across retries.
 pub(crate) async fn pay_offline(
     client: &Client,
     request: [u8; 16],
@@ -368,7 +372,8 @@ pub(crate) async fn pay_offline(
         if is_retry().await? {
             return Ok(paid);
         }
-        // Success would let a second sale of the same price go unpaid.
+        // Reject a reused code. Returning the earlier payment would make a second sale of the same
+        // price look paid.
         let (amount, payee) = (show(paid.amount_minor, currency()?), paid.to_name);
         return Err(Problem::conflict(format!("Code already used for {amount} to {payee}.")));
     }
@@ -376,7 +381,8 @@ pub(crate) async fn pay_offline(
         let [from, to] = claims.map(|claimed_by| Code { text: text.clone(), claimed_by });
         app.with_db(move |db| CODES.replace(db, &reference, &from, &to)).await
     };
-    // A retry resumes the claim of an attempt that has crashed or is still running.
+    // Reserve the code for this request. A retry may take over the reservation of its own crashed
+    // or running attempt.
     if !replace([None, Some(request)]).await? && !is_retry().await? {
         return Err(Problem::conflict("Invalid code. Transaction failed."));
     }
@@ -405,7 +411,7 @@ pub(crate) async fn register_vendor(
         let body = json!({ "name": name, "currency": currency()?.code(), "reference": account.to_string() });
         client.post("/v1/accounts", "", body).await?;
     }
-    // The location comes last, because it marks the registration as complete.
+    // Store the shop's location last, because it marks the registration as complete.
     let place = json!({ "place": format!("{:.7},{:.7}", place.latitude, place.longitude) });
     client.post("/v1/accounts/{id}/place", &store.to_string(), place).await.map(drop)
 }

@@ -283,7 +283,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn an_address_is_taken_as_people_paste_it() {
+    fn email_address_is_normalised_from_pasted_forms() {
         for text in
             [" Asha@Example.org ", "mailto:asha@example.org", "Asha Verma <asha@example.org>"]
         {
@@ -297,7 +297,7 @@ mod tests {
     }
 
     #[test]
-    fn a_date_of_birth_has_its_year_first_or_last() {
+    fn birth_date_parses_with_year_first_or_last() {
         let born = |text| parse_birth_date(text, Date::constant(2026, 12, 26));
         for text in [
             "1980-03-12",

@@ -116,8 +116,8 @@ async fn freeze(Call { app, by: me, at: author, .. }: Call) -> Result<Devices, P
     render(&app, &me).await
 }
 
-/// Lists an account's devices, without delegate keys and terminals. `asks` is the requesting device,
-/// if any, which is marked `is_this`.
+/// Lists an account's devices, excluding keys held by delegates and merchants' virtual checkout
+/// terminals. `asks` is the requesting device, if any, which is marked `is_this`.
 pub(crate) fn account_devices(
     bank: &Bank,
     asks: Option<AuthorId>,

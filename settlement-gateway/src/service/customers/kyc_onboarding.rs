@@ -295,7 +295,8 @@ async fn approve(Call { app, at: id, .. }: Call, body: Tier) -> Result<HolderLin
     app.state.invalidate_caches();
     app.bank.handle(vec![Input::OpenCustomer { customer }]).await?;
     if app.public_url.is_none() {
-        // Only a compatibility API takes applications then, and its users need no password.
+        // Issue no password link. Without a public URL, applications come only from a legacy
+        // compatibility API, whose users need no password.
         let (id, bank) = (customer.to_string(), app.state.bank_name.clone());
         return Ok(HolderLink { holder: id.clone(), account: id, bank, url: None, ends: None });
     }
@@ -309,7 +310,8 @@ async fn decline(Call { app, at: id, .. }: Call) -> Result<Holders, Problem> {
         return Err(Problem::conflict(format!("{} is already a customer", holder.name)));
     }
     app.with_db(move |db| {
-        // An application through a compatibility API has an e-mail address.
+        // Also erase related data, such as the e-mail address that the legacy compatibility APIs
+        // store with an application.
         if db.account(&CustomerId(holder.id))?.is_none() {
             collections::erase(db, &holder.id)?;
         }
@@ -389,8 +391,8 @@ pub(crate) async fn revoke_login(app: &Service, holder: Holder) -> Result<(), Pr
     ended.await
 }
 
-/// Builds the journal records that remove a guardianship. They also reset the ward's spending
-/// allowance, so that a later guardianship does not inherit it.
+/// Builds the journal records that remove a guardianship. They also reset the spending allowance
+/// that the guardian set, so that a later guardianship does not inherit it.
 pub(crate) fn unlink_records(link: &guardians::Link, at: u64) -> [Fact; 2] {
     let guardians::Link { ward, guardian, .. } = *link;
     let allowance = Allowance::default();

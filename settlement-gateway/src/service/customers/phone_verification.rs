@@ -32,15 +32,15 @@ pub(crate) fn admin_commands() -> Vec<command::Command> {
 const PATH: &str = "/v1/phone-verification";
 const CODE_SECONDS: u64 = 600;
 const GUESSES_MAX: u32 = 5;
-/// Messages cost money: at most one a minute, and five a day.
+/// Rate limits on verification SMS, as (messages, window in seconds): one a minute and five a day.
 const SEND_LIMITS: [(usize, u64); 2] = [(1, 60), (5, 86_400)];
 
-/// Keyed by holder, and erased with the primary account.
+/// Phone verification state, keyed by account holder. Erased with their primary account.
 const VERIFICATIONS: Collection<Verification> = Collection::of("phone verification");
 
 #[derive(Clone, Default, PartialEq, Serialize, Deserialize)]
 struct Verification {
-    /// The verified number, and the time.
+    /// The verified phone number and the time of verification.
     verified: Option<(String, u64)>,
     /// A hash of the last code and of the number that it was sent to.
     code: Option<String>,
@@ -84,7 +84,8 @@ async fn for_staff(call: command::Call) -> Result<PhoneVerification, Problem> {
     show(&call.app, holder.as_ref()).await
 }
 
-/// Changes a customer's record by compare-and-swap, so that parallel requests share the limits.
+/// Updates a customer's verification state by compare-and-swap, so that parallel requests cannot
+/// exceed the limits on messages and guesses.
 async fn update<T: Send + 'static>(
     app: &Service,
     me: &Customer,
@@ -131,7 +132,8 @@ async fn send(Call { app, by: me, .. }: Call) -> Result<PhoneVerification, Probl
     }
     let text = format!("{code} is your {} verification code. Never share it.", app.state.bank_name);
     let phone = holder.phone.as_str().to_owned();
-    // After an unknown outcome the message may still arrive, so its code stays valid.
+    // Invalidate the code only if the SMS was definitely not sent. After an unknown outcome it may
+    // still arrive.
     if let Ok(Submitted::Rejected(error)) | Err(CallError::NotSent(error)) =
         run_on_thread(move |_| sms.send_sms(&phone, &text)).await?
     {

@@ -1,5 +1,5 @@
-//! A wallet's view of its delegations and guardianships, served as a long poll so that approval
-//! requests and their answers arrive at once.
+//! Long-poll endpoint for a wallet's family features: delegations (permission to pay from another
+//! customer's account), guardianships of minors, and payment approval requests.
 
 pub(crate) mod digest;
 pub(crate) mod notices;
@@ -22,11 +22,12 @@ use std::sync::Arc;
 use std::time::Duration;
 use tokio::time::{sleep, timeout};
 
-/// Shorter than the 20 seconds after which a wallet abandons a request.
+/// Long-poll timeout. Shorter than the 20 seconds after which a wallet abandons a request.
 const WAIT_MAX: Duration = Duration::from_secs(15);
-/// Paces wallets that cannot subscribe to the feed, for example at the connection limit.
+/// Delay before responding if the long poll cannot subscribe to the event feed, as at the
+/// connection limit. It stops wallets from polling in a tight loop.
 const FALLBACK_WAIT: Duration = Duration::from_secs(2);
-/// How long an approval stays in the view, in seconds.
+/// How long a payment approval request stays in the response, in seconds.
 const APPROVAL_SECONDS: u64 = 86_400;
 
 #[derive(Deserialize)]
@@ -38,7 +39,8 @@ pub(crate) struct FamilyQuery {
 
 #[derive(Default, Serialize)]
 pub(crate) struct FamilyView {
-    /// The next query's `after`. Absent if no mandate is open: such wallets should not wait.
+    /// Cursor to pass as `after` in the next long poll. Absent if the customer has no open
+    /// delegation or guardianship, in which case the wallet should not long-poll.
     #[serde(skip_serializing_if = "Option::is_none")]
     cursor: Option<String>,
     /// Whether the customer is a minor.
@@ -46,7 +48,7 @@ pub(crate) struct FamilyView {
     mandates: Vec<MandateResponse>,
     approvals: Vec<ApprovalResponse>,
     notices: Vec<FamilyNotice>,
-    /// The name of a customer whose request to read statements awaits an answer.
+    /// The name of another customer whose request to read this customer's statements is pending.
     #[serde(skip_serializing_if = "Option::is_none")]
     consent_requester: Option<String>,
 }
@@ -57,7 +59,8 @@ pub(crate) fn is_family_event(event: &Event) -> bool {
         .any(|it| matches_type(&event.kind, it))
 }
 
-/// Returns once the view may have changed since `after`, after [`WAIT_MAX`], or at shutdown.
+/// Long-polls: returns once the customer's family data may have changed since the cursor `after`,
+/// after [`WAIT_MAX`], or at shutdown.
 pub(crate) async fn wait(app: &Arc<Service>, account: CustomerId, after: StartPosition) {
     let changed = timeout(WAIT_MAX, next_change(app, account, after));
     if let Some(Ok(Err(_))) = app.feed.subscribers.stopped.run_until_cancelled(changed).await {
@@ -77,7 +80,8 @@ async fn next_change(
     Ok(())
 }
 
-/// Builds the view for the person who owns `account`.
+/// Builds the summary of delegations, guardianships and approval requests for the owner of
+/// `account`.
 pub(crate) async fn view(app: &Service, account: CustomerId) -> Result<FamilyView, Problem> {
     let found = app.with_db_at(move |db, now| {
         let accounts = person_accounts(db, &account)?;
@@ -87,7 +91,8 @@ pub(crate) async fn view(app: &Service, account: CustomerId) -> Result<FamilyVie
     if all.is_empty() {
         return Ok(FamilyView { consent_requester, ..FamilyView::default() });
     }
-    // Take the cursor first, so that a change during the reads below ends the next wait.
+    // Read the feed cursor first, so that the next long poll reports any change made during the
+    // reads below.
     let cursor = feed::head(app).await?;
     projection::catch_up(app).await?;
     let mandates = mandates::list(app, accounts.clone(), None).await?;

@@ -208,8 +208,8 @@ pub(crate) async fn resolve_cursor(app: &Service, after: StartPosition) -> Resul
     found.ok_or_else(|| Problem::input(detail).with_code("cursor"))
 }
 
-/// Finds the event with this ID that moved money, with its postings. Only references are indexed:
-/// other IDs need the event's sequence number.
+/// Finds the feed event with this ID that moved money, including its postings. Only payment
+/// references are indexed, so any other kind of ID also needs `sequence`.
 pub(super) async fn find_posting(
     app: &Service,
     id: String,

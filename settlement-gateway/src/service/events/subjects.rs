@@ -1,5 +1,6 @@
-//! Reads the subjects of events that have no other route on both APIs: transactions other than
-//! payments, devices, and redemptions. A customer can read exactly those whose events they get.
+//! Endpoints for fetching objects that feed events refer to and that have no other endpoint on both
+//! APIs: non-payment transactions, devices and voucher redemptions. Customers can read only those
+//! whose events they receive.
 
 use super::family::digest;
 use super::feed;
@@ -138,7 +139,8 @@ async fn redemption<By: Caller>(
                 app.with_db(move |db| vouchers::sheet(db, number)).await?.ok_or_else(missing)?;
             (sheet.escrow().voucher(place), may_read(&by, &CustomerId(sheet.account)))
         }
-        // Only those who were shown a token know its random ID, including a shop that was not paid.
+        // A token's ID is random, so knowing it grants read access, even to a shop that was shown
+        // the token but not paid.
         None => {
             let PaymentId(token) = parse(&id, "token")?;
             app.with_db(move |db| TOKENS.get(db, &token)).await?.ok_or_else(missing)?;

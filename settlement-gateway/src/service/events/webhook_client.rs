@@ -115,7 +115,8 @@ pub(crate) struct BatchOutcome {
     pub(crate) failure: Option<DeliveryError>,
 }
 
-/// The rules for outbound requests.
+/// Configuration for outbound HTTP requests: allowlisted internal networks and trusted CA
+/// certificates.
 #[derive(Debug)]
 pub(crate) struct Outbound {
     /// The internal networks that the bank's own webhooks may reach.
@@ -137,7 +138,8 @@ impl Outbound {
         }
     }
 
-    /// Returns the internal networks that are open to a webhook's owner, who is empty for the bank.
+    /// Returns the internal networks that this owner's webhooks may reach. An empty `owner` means
+    /// the bank.
     pub(crate) fn networks(&self, owner: &str) -> &[IpNet] {
         if owner.is_empty() { &self.bank_networks } else { &self.customer_networks }
     }
@@ -164,8 +166,8 @@ impl Outbound {
     }
 }
 
-/// An HTTP client that trusts both the machine's authorities and Mozilla's, which `ureq` cannot
-/// combine in one agent.
+/// An HTTP client that trusts both the system's CA certificates and Mozilla's. It has two agents,
+/// because `ureq` cannot combine them in one.
 #[derive(Clone)]
 pub(crate) struct Client {
     local: Option<Agent>,
@@ -208,7 +210,7 @@ fn is_untrusted(error: &Error) -> bool {
     )
 }
 
-/// Reads seconds or an HTTP date as a delay in seconds.
+/// Parses a `Retry-After` header (seconds or an HTTP date) as a delay in seconds.
 fn parse_retry_after(text: &str, now: u64) -> Option<u64> {
     let until_date = || {
         let date = DateTimeParser::new().parse_timestamp(text).ok()?;
@@ -291,14 +293,14 @@ mod tests {
     use super::*;
 
     #[test]
-    fn retry_after_is_seconds_or_a_date_and_is_capped() {
+    fn retry_after_accepts_seconds_or_date_and_is_capped() {
         let read = ["120", "Thu, 01 Jan 1970 00:10:00 GMT", "999999", "-1", "soon"]
             .map(|it| parse_retry_after(it, 100));
         assert_eq!(read, [Some(120), Some(500), Some(RETRY_AFTER_MAX), None, None]);
     }
 
     #[test]
-    fn only_public_addresses_with_tls_are_taken_unless_the_operator_allows_more() {
+    fn webhook_url_must_be_public_https_unless_allowlisted() {
         for host in [
             "127.0.0.1",
             "10.1.2.3",

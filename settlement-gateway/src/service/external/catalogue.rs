@@ -1,5 +1,5 @@
-//! The providers' lists of banks and of airtime services, cached for an hour, and their look-up
-//! of a bank account's owner.
+//! Look-ups at payment providers: lists of banks and mobile airtime services (cached for an hour),
+//! and the name on a bank account.
 
 use super::{quotes, rails};
 use crate::config::rails::Rail;
@@ -24,10 +24,10 @@ pub(super) fn commands() -> Vec<Command> {
 }
 
 const FRESH_SECONDS: u64 = 3_600;
-/// The length of the longest IBAN.
+/// Maximum length of an account number at another bank: that of the longest IBAN.
 const ACCOUNT_CHARS_MAX: usize = 34;
 
-/// Lists by rail and currency, with the time of their download.
+/// Cached lists by payment provider and currency, each with its download time.
 type Cache<T> = Mutex<BTreeMap<(String, Currency), (u64, Arc<Vec<T>>)>>;
 
 #[derive(Debug, Default)]
@@ -36,7 +36,8 @@ pub(super) struct Catalogue {
     services: Cache<MobileService>,
 }
 
-/// Returns a list, or an older one if the provider does not answer.
+/// Returns a provider's list from the cache or by downloading it. Falls back to a stale copy if the
+/// provider does not respond.
 async fn cached<T: Send + 'static>(
     app: &Service,
     cache: &Cache<T>,
@@ -167,7 +168,7 @@ pub(super) async fn find_owner(
     Ok((owner, bank.name.clone()))
 }
 
-/// Asks the preferred rail for the name on an account at another bank.
+/// Asks the preferred payment provider for the name on an account at another bank.
 pub(crate) async fn account_name(
     app: &Service,
     currency: Currency,

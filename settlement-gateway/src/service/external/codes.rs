@@ -1,4 +1,5 @@
-//! Other systems' QR codes: reads scanned ones, and writes codes for this bank's merchants.
+//! QR codes of external payment schemes: parses scanned codes, and generates codes for this bank's
+//! merchants.
 
 use crate::base::account_number::AccountNumber;
 use crate::config::rails::Rail;
@@ -32,7 +33,7 @@ pub(super) fn parse(app: &Service, text: &str) -> Result<MerchantCode, Problem> 
     Ok(code)
 }
 
-/// Returns the name that a code gives, or else the merchant's ID.
+/// Returns the merchant name in a QR code, falling back to the merchant's ID.
 pub(super) fn merchant_name(code: &MerchantCode) -> String {
     let id = || code.accounts.first().map(|it| it.id.clone()).unwrap_or_default();
     Some(code.name.clone()).filter(|it| !it.is_empty()).unwrap_or_else(id)
@@ -42,7 +43,8 @@ fn serves(rail: &Rail, scheme: Scheme) -> bool {
     rail.tariffs.iter().any(|it| it.service == scheme.id())
 }
 
-/// Returns the account behind one of this bank's merchant IDs on a rail.
+/// Resolves a merchant ID that this bank uses with a payment provider (rail) to the merchant's
+/// account.
 pub(super) async fn account_of(
     app: &Service,
     rail: &Rail,
@@ -59,7 +61,7 @@ pub(super) async fn account_of(
     Ok(if let [account] = found[..] { Some(account) } else { None })
 }
 
-/// Returns the account that a code pays, if this bank has issued it.
+/// Returns the payee's account if this bank issued the QR code.
 pub(super) async fn own_account(
     app: &Service,
     code: &MerchantCode,

@@ -1,4 +1,5 @@
-//! Executes a quote: runs the plugins, records the payment with its hold, and sends it.
+//! Creates an external payment from a price quote: runs the plugins, records the payment, moves its
+//! funds into escrow and submits it to the provider.
 
 use super::{driver, quotes, rails, rates, render};
 use crate::base::house::House;
@@ -36,7 +37,7 @@ use serde_json::json;
 use std::sync::Arc;
 use std::time::Duration;
 
-/// The time for which a request waits for the rail, before it responds with `pending`.
+/// How long a request waits for the payment provider before responding with `pending`.
 const RESPONSE_WAIT: Duration = Duration::from_secs(8);
 /// The tolerated difference between two gateways' clocks.
 const SKEW_SECONDS: u64 = 300;
@@ -47,8 +48,8 @@ pub(super) async fn create(
 ) -> Result<ExternalPayment, Problem> {
     let (id, Call { app, by: me, .. }) = (call.reference_or(None)?, call);
     let quote = parse::<PaymentId>(&body.quote, "quote")?.0;
-    // A client that disconnects must not interrupt a submission: its reply may be the only proof
-    // that nothing was paid.
+    // Spawn a task, so that a client disconnect cannot cancel the call to the provider. The
+    // provider's reply may be the only proof that nothing was paid.
     let (recorded, is_recorded) = tokio::sync::oneshot::channel();
     let task = Arc::clone(&app);
     let mut sending = tokio::spawn(async move {
@@ -72,7 +73,8 @@ pub(super) async fn create(
     Ok(render(state, details, false))
 }
 
-/// Records a payment, unless that was done before. Returns it if this call must send it.
+/// Records an external payment unless it already exists. Returns it if the caller must submit it to
+/// the provider.
 async fn record(
     app: &Service,
     me: &Customer,
@@ -81,7 +83,8 @@ async fn record(
     body: &NewExternalPayment,
 ) -> Result<Option<State>, Problem> {
     if let Some(state) = driver::load(app, id).await? {
-        // A crash can precede a deposit's link. Asking for another moves no money.
+        // After a crash, a deposit may have no checkout URL yet. Resubmit it to get one, which
+        // moves no money.
         let is_checkout = state.expires_at.is_some() && state.status == Status::Pending;
         let lacks_link = is_checkout && driver::details(app, &state).await?.checkout_url.is_none();
         return Ok(Some(state).filter(|_| lacks_link));
@@ -92,7 +95,8 @@ async fn record(
     let posted = post(app, me, (id, quote_id), quote, body).await;
     if posted.as_ref().is_err_and(|it| !it.is_server_error() || it.has_code("rail-unavailable")) {
         match driver::load(app, id).await? {
-            // The journal has refused the hold, or another request with this key has won.
+            // The payment exists despite the error: the ledger refused to escrow its funds, or a
+            // concurrent request with this idempotency key created it. Bring its state up to date.
             Some(state) => drop(driver::requery(app, state).await?),
             None => drop(set_user(app, me, quote_id, id, None).await),
         }
@@ -100,7 +104,8 @@ async fn record(
     posted
 }
 
-/// Claims a quote for a payment, or releases it, unless another payment has claimed it.
+/// Marks a price quote as used by `payment`, or as unused if `used_by` is `None`. Fails if another
+/// payment has used it.
 async fn set_user(
     app: &Service,
     me: &Customer,
@@ -189,7 +194,8 @@ async fn post(
     Ok(is_new.then_some(state))
 }
 
-/// Stores the details, which must precede the payment.
+/// Stores an external payment's details in the database. Call it before recording the payment
+/// itself.
 async fn save_details(app: &Service, state: &State, details: Details) -> Result<(), Problem> {
     let insert = DETAILS.adding(&state.details_key(), Some(state.terms.account), &details)?;
     app.with_db(move |db| db.change(&[insert]).map(drop)).await
@@ -269,7 +275,8 @@ async fn run_plugins<'a>(
         pipeline.run(plugin, work).await?;
     }
     pipeline.save().await?;
-    // The journal checks this too, but would leave a failed payment on record.
+    // Check the balance early. The ledger checks it too, but only after the payment is recorded,
+    // which would leave a failed payment on record.
     let (account, currency) = (Account::Customer(paid.from), paid.currency);
     let balance = app.bank.ask(move |bank| available_balance(bank, account, currency)).await?;
     if paid.recalled.is_empty() && balance < paid.amount.minor() {

@@ -1,7 +1,9 @@
-//! Executes the state machine's steps: calls rails, and commits each version with its postings.
+//! Drives the state machine of external payments: calls payment providers (rails), and commits each
+//! new version of a payment's state with its postings.
 //!
-//! The journal accepts each version once, so of two gateways that act on the same version, one
-//! changes nothing. A submission follows its version into the operations file.
+//! The journal accepts each version once, so if two gateways race, one has no effect. A payment is
+//! submitted to the provider only after its version is in the disaster-recovery log (operations
+//! file).
 
 use super::machine::{self, Context, Observation, Step};
 use super::rails;
@@ -37,7 +39,8 @@ pub(super) async fn load(app: &Service, id: Id) -> Result<Option<State>, Problem
     Ok(retain_journalled(app, Vec::from_iter(stored)).await?.pop())
 }
 
-/// Drops the payments that the journal lacks, because it was restored and the database was not.
+/// Filters out payments that are in the database but not in the journal, as after restoring only
+/// the journal from backup.
 pub(super) async fn retain_journalled(
     app: &Service,
     mut all: Vec<State>,
@@ -50,25 +53,29 @@ pub(super) async fn retain_journalled(
     .await
 }
 
-/// Reads a payment's details, which are empty after an erasure or if a restore has lost them.
+/// Reads a payment's details from the database. They are empty if the customer's data was erased or
+/// a restore from backup lost them.
 pub(super) async fn details(app: &Service, state: &State) -> Result<Details, Problem> {
     let key = state.details_key();
     Ok(app.with_db(move |db| DETAILS.get(db, &key)).await?.unwrap_or_default())
 }
 
-/// Sends a payment whose latest version this task has committed, and acts on the answer.
+/// Submits a payment to its provider and applies the response. Only the task that committed the
+/// payment's latest state may call this.
 pub(super) async fn send(app: &Service, state: State) -> Result<bool, Problem> {
     advance(app, state, true).await
 }
 
-/// Asks the rail about a payment, and acts on the answer. Returns false if that must be repeated.
+/// Queries the provider for a payment's status and applies the response. Returns false if the query
+/// must be repeated.
 pub(super) async fn requery(app: &Service, state: State) -> Result<bool, Problem> {
     advance(app, state, false).await
 }
 
 async fn advance(app: &Service, mut state: State, mut must_send: bool) -> Result<bool, Problem> {
     while machine::awaits_rail(&state) {
-        // A stopped bank may be a stale copy.
+        // Do nothing while the ledger is halted or unwritable: it may be an outdated copy restored
+        // from backup.
         if writable_time(app).await?.is_none() {
             return Ok(false);
         }
@@ -89,7 +96,7 @@ async fn advance(app: &Service, mut state: State, mut must_send: bool) -> Result
     Ok(true)
 }
 
-/// Ends a payment under review as staff have decided.
+/// Completes or fails a payment that awaits manual review, as staff have decided.
 pub(super) async fn resolve(
     app: &Service,
     state: &State,
@@ -108,8 +115,9 @@ pub(super) async fn resolve(
     commit(app, &State { reason: Some(Reason::ResolvedByStaff), ..next }, actor).await.map(drop)
 }
 
-/// Returns the step that the postings already imply: a payment in the bank's own books, a refused
-/// hold, or the rest of a commit that a rebuild has recovered in part.
+/// Returns the next step if the ledger's postings already determine it: for a payment between this
+/// bank's own accounts, a failure to escrow the funds, or a commit that disaster recovery restored
+/// only in part.
 async fn follow_books(app: &Service, state: &State) -> Result<Option<Step>, Problem> {
     let unfunded = Step::Fail(Reason::NotFunded);
     if state.terms.kind.is_inbound() {
@@ -128,12 +136,13 @@ async fn follow_books(app: &Service, state: &State) -> Result<Option<Step>, Prob
     })
 }
 
-/// An escrow ID is a short hash, so a client could make it collide with another payment's.
+/// Finds the escrow hold that funds an external payment. Also compares the hold's reference,
+/// because escrow IDs are short hashes that a client could make collide.
 async fn find_hold(app: &Service, state: &State) -> Result<Option<Hold>, Problem> {
     Ok(holds::find(app, state.escrow()).await?.filter(|it| it.terms.reference == state.id))
 }
 
-/// Returns the step that follows from the rail's answer, and whether there was an answer.
+/// Calls the payment provider. Returns the payment's next step, and whether the provider responded.
 async fn consult_rail(
     app: &Service,
     state: &State,
@@ -142,7 +151,8 @@ async fn consult_rail(
     let before = details(app, state).await?;
     let mut details = before.clone();
     let is_on = toggles::is_rail_on(app, &state.route().rail).await?;
-    // A restore may have lost the steps to this fallback and to a later one, which has paid.
+    // Query before the first submission to a fallback provider. A restore from backup may have lost
+    // the record that this provider or a later one was already used, and has paid.
     let is_new_fallback = must_send && state.current > 0 && state.route().sends == 1;
     let earlier =
         if is_new_fallback { Some(observe(app, state, &mut details).await) } else { None };
@@ -177,7 +187,8 @@ async fn consult_rail(
 async fn save(app: &Service, state: &State, mut details: Details) -> Result<(), Problem> {
     let key = state.details_key();
     app.with_db(move |db| {
-        // Another task may have stored a message meanwhile, but never drops a checkout link.
+        // Another task may have updated the details meanwhile. Overwriting its provider message is
+        // fine, but keep any checkout URL.
         let Some(stored) = DETAILS.get(db, &key)? else { return Ok(()) };
         details.checkout_url = details.checkout_url.or(stored.checkout_url.clone());
         DETAILS.swap(db, &key, &stored, &details).map(drop)
@@ -185,14 +196,16 @@ async fn save(app: &Service, state: &State, mut details: Details) -> Result<(), 
     .await
 }
 
-/// Stores the rail's current answer about a payment that has ended, without acting on it.
+/// Queries the provider about a finished payment and stores the response, without changing the
+/// payment's state.
 pub(super) async fn inspect(app: &Service, state: &State) -> Result<(), Problem> {
     let mut details = details(app, state).await?;
     observe(app, state, &mut details).await;
     save(app, state, details).await
 }
 
-/// Submits the route in use. Returns `None` if only a query can tell the outcome.
+/// Submits the payment to its current provider. Returns `None` if the outcome must be found by a
+/// status query.
 async fn submit(
     app: &Service,
     state: &State,
@@ -219,7 +232,8 @@ async fn submit(
             (format!("{REJECTED}{message}"), Some(Observation::Rejected))
         }
         Err(CallError::NotSent(message)) => (message, Some(Observation::NotSent)),
-        // Without its link, nobody can pay a checkout.
+        // The outcome is unknown. Treat an incoming payment as not sent: we got no checkout URL, so
+        // nobody can pay it.
         Err(CallError::Unknown(message)) => {
             (message, state.terms.kind.is_inbound().then_some(Observation::NotSent))
         }
@@ -244,7 +258,7 @@ async fn observe(app: &Service, state: &State, details: &mut Details) -> Observa
             }
         }
     }
-    // The reason for a rejection says more.
+    // Keep an earlier rejection message, which is more informative than "not found".
     if details.provider_message.as_ref().is_none_or(|it| !it.starts_with(REJECTED)) {
         set_message(details, "does not know this reference");
     }
@@ -279,7 +293,8 @@ pub(super) fn note(state: &State) -> Input {
     )
 }
 
-/// Appends a version with the postings of its status. Returns false if the journal has that version.
+/// Commits the payment's next state version together with the postings that its status requires.
+/// Returns false if that version is already in the journal.
 pub(super) async fn commit(app: &Service, next: &State, actor: Actor) -> Result<bool, Problem> {
     let mut inputs = match next.status {
         Status::Succeeded => settlement(app, next, actor).await?,
@@ -298,7 +313,8 @@ pub(super) async fn commit(app: &Service, next: &State, actor: Actor) -> Result<
     }
 }
 
-/// Builds the postings of a success. The transit account keeps the fee and the mark-up.
+/// Builds the postings for a successful external payment. The fee and the exchange rate mark-up
+/// stay in the bank's transit account.
 async fn settlement(app: &Service, state: &State, actor: Actor) -> Result<Vec<Input>, Problem> {
     let State { id, terms, .. } = state;
     if terms.payee.is_some() {
@@ -328,7 +344,8 @@ async fn settlement(app: &Service, state: &State, actor: Actor) -> Result<Vec<In
     ])
 }
 
-/// Builds the two transfers of a converted payment in the bank's own books.
+/// Builds the two transfers, one per currency, of a currency exchange between accounts at this
+/// bank.
 pub(super) fn exchange_legs(state: &State) -> Result<[Operation; 2], Problem> {
     let Terms { account, payee, amount_minor, receive_minor, .. } = state.terms;
     let (sold, bought) =
@@ -344,7 +361,8 @@ pub(super) fn exchange_legs(state: &State) -> Result<[Operation; 2], Problem> {
     ])
 }
 
-/// Opens a house account, or restores its name after a rebuild.
+/// Opens one of the bank's own internal (house) accounts, or restores its name after disaster
+/// recovery.
 pub(super) async fn open_house(
     app: &Service,
     house: House,

@@ -1,18 +1,18 @@
-//! The state machine of external payments: a pure function from a payment and its rail's answer to
-//! the next step.
+//! The state machine of external payments: a pure function from a payment and the response of its
+//! provider (rail) to the next step.
 //!
-//! Money moves only on a rail's own record of the payment, or on a refusal of the only request that
-//! was ever sent. Time alone never returns it.
+//! Money moves only on the provider's own record of the payment, or if the only request ever sent
+//! was rejected. A timeout alone never causes a refund.
 
 use crate::dto::external::{Reason, Status};
 use crate::storage::db::external::State;
 use hundi_rails::{Report, Status as RailStatus};
 
-/// The most submissions of a payment to one rail.
+/// Maximum number of times a payment is submitted to one provider.
 const SENDS_MAX: u8 = 6;
 const RESEND_AFTER_SECONDS: u64 = 5;
 
-/// A rail's answer about the route in use.
+/// The result of submitting a payment to its current provider, or of querying its status.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub(super) enum Observation {
     /// The latest submission was rejected.
@@ -20,9 +20,10 @@ pub(super) enum Observation {
     /// The latest submission never left the gateway.
     NotSent,
     Report(Report),
-    /// Neither this rail nor a fallback knows the payment.
+    /// Neither the current provider nor any fallback provider has a record of the payment.
     NotFound,
-    /// Only a fallback knows it: a restore has lost the step to that rail.
+    /// Only a fallback provider has a record of the payment, because a restore from backup lost the
+    /// switch to that provider.
     FoundOnFallback,
     NoAnswer,
 }
@@ -30,7 +31,7 @@ pub(super) enum Observation {
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(super) enum Step {
     Wait,
-    /// Submit again, under the same reference.
+    /// Submit the payment to the provider again, under the same idempotency reference.
     Resend,
     FallBack(Reason),
     Succeed,
@@ -39,16 +40,18 @@ pub(super) enum Step {
     Expire,
 }
 
-/// The circumstances of a decision.
+/// Inputs to the state machine besides the payment and the provider's response.
 #[derive(Clone, Copy, Debug)]
 pub(super) struct Context {
     pub(super) now: u64,
     pub(super) review_after_seconds: u64,
-    /// False if the rail is switched off, or a restore has lost the destination.
+    /// Whether the payment can be resubmitted. False if staff have disabled the provider, or a
+    /// restore from backup has lost the payee's details.
     pub(super) can_resend: bool,
 }
 
-/// Whether an answer can still change the payment. A deposit can be paid after its checkout's end.
+/// Whether a response from the provider can still change the payment's status. That includes
+/// expired deposits, which may be paid late.
 pub(super) fn awaits_rail(state: &State) -> bool {
     let is_unpaid =
         state.status != Status::Succeeded && state.reason != Some(Reason::ResolvedByStaff);
@@ -58,7 +61,7 @@ pub(super) fn awaits_rail(state: &State) -> bool {
 pub(super) fn decide(state: &State, observation: &Observation, context: Context) -> Step {
     let changed_at = state.changed_micros / 1_000_000;
     let is_pending = state.status == Status::Pending;
-    // A wrong clock may have dated the payment far ahead.
+    // Use the absolute difference: a wrong clock may have dated the payment far in the future.
     let age = context.now.abs_diff(changed_at);
     let is_overdue = age >= context.review_after_seconds;
     let wait =
@@ -78,10 +81,12 @@ pub(super) fn decide(state: &State, observation: &Observation, context: Context)
         _ if state.terms.kind.is_inbound() => match observation {
             Observation::Rejected => Step::Fail(Reason::Declined),
             Observation::NotSent => Step::Fail(Reason::Unavailable),
-            // Staff could fail it for good while its customer can still pay.
+            // Do not escalate a deposit whose checkout is still open: staff might fail it
+            // permanently while the customer can still pay.
             _ if state.expires_at.is_some_and(|at| context.now < at) => Step::Wait,
             Observation::NoAnswer => wait,
-            // A declined card is not final: the customer can try another on the same page.
+            // Wait for the checkout to expire even if a card was declined, because the customer can
+            // try another on the same page.
             _ if state.status.is_open() && state.expires_at.is_some_and(|at| at <= context.now) => {
                 Step::Expire
             }
@@ -90,11 +95,14 @@ pub(super) fn decide(state: &State, observation: &Observation, context: Context)
         },
         Observation::Report(Report { status: RailStatus::Failed, .. })
         | Observation::FoundOnFallback => give_up(Reason::Declined),
-        // After a resend, an earlier request may still be on its way.
+        // A rejection is final only if the payment was sent once. After a resend, an earlier
+        // request may still succeed.
         Observation::Rejected if sends == 1 => give_up(Reason::Declined),
-        // A fallback may have been paid in a part of the journal that a restore has lost.
+        // "Not sent" is final only for the first provider. A fallback provider may already have
+        // paid, with the record lost in a restore from backup.
         Observation::NotSent if sends == 1 && state.current == 0 => give_up(Reason::Unavailable),
-        // A payment under review is never resent, so that staff can safely fail it.
+        // Resend only pending payments. One awaiting manual review is never resent, so that staff
+        // can safely fail it.
         Observation::NotFound if is_pending && context.can_resend && sends < SENDS_MAX => {
             if age >= RESEND_AFTER_SECONDS { Step::Resend } else { wait }
         }
@@ -102,7 +110,7 @@ pub(super) fn decide(state: &State, observation: &Observation, context: Context)
     }
 }
 
-/// Applies a step to the payment's next version.
+/// Applies a state machine step to `next`, the payment's next state version.
 pub(super) fn apply(mut next: State, step: Step) -> State {
     (next.status, next.reason) = match step {
         Step::Wait => (next.status, next.reason),
@@ -180,7 +188,7 @@ mod tests {
     }
 
     #[test]
-    fn time_never_returns_money_or_changes_the_rail() {
+    fn timeout_never_refunds_payment_or_switches_provider() {
         let mut state = payment(Kind::Withdrawal, 2);
         for _ in 1..SENDS_MAX {
             assert_eq!([0, 5].map(|now| at(now, &state, &NotFound)), [Step::Wait, Step::Resend]);
@@ -198,21 +206,21 @@ mod tests {
     }
 
     #[test]
-    fn a_payment_that_a_wrong_clock_has_dated_ahead_reaches_staff() {
+    fn future_dated_unconfirmed_payment_goes_to_manual_review() {
         let changed_micros = 365 * 24 * HOUR * 1_000_000;
         let state = State { changed_micros, ..payment(Kind::Withdrawal, 1) };
         assert_eq!(at(HOUR, &state, &NoAnswer), Step::Review(Reason::Unconfirmed));
     }
 
     #[test]
-    fn a_deposit_is_not_given_to_staff_while_it_can_be_paid() {
+    fn deposit_goes_to_manual_review_only_after_checkout_expires() {
         let deposit = State { expires_at: Some(2 * HOUR), ..payment(Kind::Deposit, 1) };
         let steps = [HOUR, 2 * HOUR].map(|now| at(now, &deposit, &NoAnswer));
         assert_eq!(steps, [Step::Wait, Step::Review(Reason::Unconfirmed)]);
     }
 
     #[test]
-    fn a_definite_failure_falls_back_only_with_consent() {
+    fn failed_payment_switches_provider_only_if_it_has_fallback() {
         let (alone, with_fallback) = (payment(Kind::Qr, 1), payment(Kind::Qr, 2));
         let failed = report(RailStatus::Failed, "NGN", 100);
         for (answer, why) in [
@@ -230,7 +238,7 @@ mod tests {
     }
 
     #[test]
-    fn success_needs_the_exact_amount_and_currency_and_may_follow_an_expiry() {
+    fn deposit_succeeds_only_with_exact_amount_even_after_expiry() {
         let deposit = payment(Kind::Deposit, 1);
         let declined = report(RailStatus::Failed, "NGN", 110);
         assert_eq!([0, 1_800].map(|now| at(now, &deposit, &declined)), [Step::Wait, Step::Expire]);
@@ -243,7 +251,7 @@ mod tests {
     }
 
     #[test]
-    fn the_largest_payment_fits_a_journal_record() {
+    fn largest_payment_state_fits_in_one_journal_record() {
         let mut state = payment(Kind::Qr, super::super::quotes::ROUTES_MAX);
         state.terms.rate = Some("0".repeat(64));
         let stored = Fact::External(state.into()).encode([0; 16], 0);

@@ -1,4 +1,5 @@
-//! Keeps the metrics of rails, reviews, reconciliations and exchange rates up to date.
+//! Updates the metrics for external payments: provider health, manual reviews, reconciliation
+//! differences and exchange rates.
 
 use super::{rails, rates};
 use crate::base::bounds::DB_PAGE_ROWS;
@@ -15,7 +16,8 @@ const INTERVAL: Duration = Duration::from_secs(10);
 
 async fn read(app: &Service) -> Result<RailReadings, Problem> {
     let rails = rails::describe(app, true).await?.rails;
-    // Each rail has yesterday's reconciliation, and perhaps late differences of today.
+    // Read two reconciliation reports per provider: yesterday's, and today's if differences have
+    // already been found.
     let count = 2 * app.rails.rails.len();
     let stored = app.with_db(move |db| {
         let latest = RECONCILIATIONS.before(db, None, &[u8::MAX], count)?;
@@ -31,7 +33,7 @@ async fn read(app: &Service) -> Result<RailReadings, Problem> {
     })
 }
 
-/// Runs until shutdown.
+/// Refreshes the external payment metrics periodically until shutdown.
 pub(crate) async fn run(app: Arc<Service>) {
     while app.rails.is_configured() {
         match read(&app).await {

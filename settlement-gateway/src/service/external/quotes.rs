@@ -1,4 +1,5 @@
-//! Quotes: chooses a payment's rails, and fixes its fee and exchange rate for a short time.
+//! Price quotes for external payments: chooses the payment providers (rails), and fixes the fee and
+//! exchange rate for a short time.
 
 mod destinations;
 
@@ -21,11 +22,11 @@ use hundi_node::money::show;
 use hundi_rails::Destination;
 use serde_json::json;
 
-/// The most rails for one payment.
+/// Maximum number of providers for one payment, including fallbacks.
 pub(super) const ROUTES_MAX: usize = 3;
-/// The life of a quote without an exchange rate.
+/// Lifetime of a price quote that involves no currency exchange.
 const QUOTE_SECONDS: u64 = 600;
-/// An expired quote is kept so long, to tell a client that it was used.
+/// How long an expired quote is kept, so that a client can still be told that it was already used.
 const RETENTION_SECONDS: u64 = 86_400;
 
 /// A request for a quote, with the paying account resolved.
@@ -41,7 +42,7 @@ struct Query<'a> {
 struct Plan<'a> {
     /// The payee's currency and amount.
     receive: (Currency, u64),
-    /// The payer's amount, if that is the fixed side of an exchange.
+    /// The amount to debit, in minor units, if the request fixes that side of a currency exchange.
     sell_minor: Option<u64>,
     way: Way<'a>,
     to_name: String,
@@ -53,7 +54,7 @@ enum Way<'a> {
     Rails(Vec<Candidate<'a>>),
 }
 
-/// A rail that can carry a payment.
+/// A payment provider (rail) that can carry the payment, with its fees.
 struct Candidate<'a> {
     rail: &'a Rail,
     tariff: &'a Tariff,
@@ -84,7 +85,7 @@ pub(crate) async fn create_on_books(
     store(&query, Plan { sell_minor, ..plan }).await
 }
 
-/// Returns the fee of the first rail that offers a service to the users of an e-wallet.
+/// Returns the fee of the first payment provider that offers `service` to users of this e-wallet.
 pub(crate) fn fee(
     app: &Service,
     service: &str,
@@ -95,7 +96,8 @@ pub(crate) fn fee(
     Some(rails.find_map(|it| tariff(it, service, currency, Some(wallet)))?.fee(minor))
 }
 
-/// Returns a rail's tariff for a service, preferring one for the payer's e-wallet.
+/// Returns a provider's fee schedule for a service, preferring one specific to the payer's
+/// e-wallet.
 fn tariff<'a>(
     rail: &'a Rail,
     service: &str,
@@ -241,7 +243,7 @@ pub(super) async fn check_liquidity(
     Err(Problem::conflict(detail).with_code("no-liquidity"))
 }
 
-/// Lists the rails that offer a service and take payments now, in order of preference.
+/// Lists the providers that offer a service and currently accept payments, in order of preference.
 pub(super) async fn usable_rails<'a>(
     app: &'a Service,
     service: &str,
@@ -280,7 +282,8 @@ impl<'a> Query<'a> {
         Ok(Self { app, me, body, account: *account, currency: row.currency })
     }
 
-    /// Chooses the rails for `minor`, given the services that reach the payee, best first.
+    /// Chooses the providers that can pay the amount `minor`, best first, given the services that
+    /// reach the payee.
     async fn candidates(
         &self,
         name: &str,
@@ -297,7 +300,8 @@ impl<'a> Query<'a> {
                 .iter()
                 .filter(|it| body.rail.as_ref().is_none_or(|name| *name == it.name))
             {
-                // A rail knows a payment by one reference, so it gets one attempt.
+                // List each provider only once: it identifies the payment by one reference, so it
+                // cannot be its own fallback.
                 if let Some(tariff) = tariff(rail, service, &currency.code(), wallet.as_deref())
                     && !all.iter().any(|it| it.rail.name == rail.name)
                 {

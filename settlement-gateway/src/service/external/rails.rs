@@ -1,4 +1,5 @@
-//! Rails at run time: calls behind a circuit breaker, health, and the staff switch.
+//! Run-time state of payment providers (rails): calls through a circuit breaker, health status, and
+//! enabling or disabling by staff.
 
 use super::catalogue::Catalogue;
 use super::rates::RateCache;
@@ -28,7 +29,7 @@ pub(super) fn commands() -> Vec<Command> {
     ]
 }
 
-/// Concurrent calls per rail. Each takes a thread.
+/// Maximum concurrent calls per payment provider. Each uses a thread.
 const CALLS_MAX: usize = 64;
 const QUEUE_TIMEOUT: Duration = Duration::from_secs(10);
 
@@ -38,7 +39,7 @@ pub(crate) struct ExternalState {
     rails: BTreeMap<String, (Mutex<Breaker>, Arc<Semaphore>)>,
     pub(super) catalogue: Catalogue,
     pub(super) rates: RateCache,
-    /// Wakes the worker after a webhook.
+    /// Wakes the background worker when a provider's webhook has queued a task.
     pub(super) queued: Notify,
 }
 
@@ -63,12 +64,12 @@ pub(super) fn find<'a>(app: &'a Service, name: &str) -> Option<&'a Rail> {
     app.rails.rails.iter().find(|it| it.name == name)
 }
 
-/// Whether a rail's circuit breaker refuses calls now.
+/// Whether a payment provider's circuit breaker is open, so that calls are refused.
 pub(super) fn is_open(app: &Service, name: &str) -> bool {
     app.external.breaker(name).is_some_and(|it| it.is_open(app.clock.now()))
 }
 
-/// Calls a rail about a payment. The outcome counts towards its circuit breaker.
+/// Calls a payment provider about a payment. The outcome counts towards its circuit breaker.
 pub(super) async fn call<T: Send + 'static>(
     app: &Service,
     name: &str,
@@ -92,7 +93,8 @@ pub(super) async fn call<T: Send + 'static>(
     done
 }
 
-/// Calls a rail without its circuit breaker, so that a customer's odd input cannot trip it.
+/// Calls a payment provider for a look-up. Bypasses the circuit breaker, so that a customer's bad
+/// input cannot trip it.
 pub(super) async fn look_up<T: Send + 'static>(
     app: &Service,
     name: &str,

@@ -29,7 +29,8 @@ pub(super) fn commands() -> Vec<Command> {
 
 const ACCEPTED: Collection<Levels> = Collection::of("accepted rates");
 const RETRY_SECONDS: u64 = 60;
-/// An amount that is large enough to compare any two rates.
+/// Sample amount that is converted to compare two exchange rates. Large enough that rounding hides
+/// no difference.
 const PROBE_MINOR: u64 = 1_000_000_000;
 
 #[derive(Debug, Default)]
@@ -69,7 +70,7 @@ fn download(config: &Exchange) -> Result<Rates, String> {
     rates.map_err(|cause| format!("{name}: {cause}"))
 }
 
-/// The price of [`PROBE_MINOR`] and the displayed rate, by currency pair.
+/// For each currency pair: the result of converting [`PROBE_MINOR`], and the rate as text.
 type Levels = BTreeMap<String, (u64, String)>;
 
 fn levels(rates: &Rates) -> Levels {
@@ -85,8 +86,9 @@ fn levels(rates: &Rates) -> Levels {
     pairs.filter_map(level).collect()
 }
 
-/// Refuses a table in which a rate has moved by more than a quarter, as after a typing error, unless
-/// staff ask for it. The accepted levels are in the database, so a restart does not forget them.
+/// Accepts a new exchange rate table, unless a rate has moved by more than 25 %, as after a typing
+/// error. Staff can override that check. The accepted rates are stored in the database, so it works
+/// across restarts.
 async fn accept(
     app: &Service,
     rates: Rates,
@@ -140,7 +142,7 @@ async fn current(app: &Service, config: &Exchange) -> Result<Loaded, Problem> {
     }
 }
 
-/// Reloads the rates at their interval. Runs until shutdown.
+/// Reloads the exchange rates periodically until shutdown.
 pub(crate) async fn run(app: Arc<Service>) {
     let Some(config) = &app.rails.exchange else { return };
     loop {
@@ -164,7 +166,7 @@ async fn is_off(app: &Service) -> Result<bool, Problem> {
     Ok(toggles::disabled(app).await?.contains(&Component::Plugin("exchange".to_owned())))
 }
 
-/// Returns the mid rate and the customer's rate.
+/// Returns the mid-market exchange rate and the rate offered to customers.
 pub(super) async fn quote(
     app: &Service,
     from: Currency,
@@ -257,7 +259,8 @@ pub(crate) async fn describe(app: &Service, is_staff: bool) -> Result<ExchangeRa
     Ok(shown)
 }
 
-/// Opens the exchange accounts, so that staff can fund them before the first quote.
+/// Opens the bank's own currency exchange accounts, so that staff can fund them before the first
+/// quote.
 pub(crate) async fn open_accounts(app: &Service) -> Result<(), Problem> {
     if app.bank.ask(|bank| bank.format() >= toggles::FORMAT && bank.fault().is_none()).await? {
         for currency in app.rails.exchange.iter().flat_map(|it| &it.currencies) {

@@ -1,4 +1,5 @@
-//! Daily reconciliation: compares each rail's records with the bank's, and lists the differences.
+//! Daily reconciliation: compares each payment provider's records with the bank's, and lists the
+//! differences.
 
 use super::{driver, quotes, rails, rates, worker};
 use crate::base::payment_id::PaymentId;
@@ -30,7 +31,7 @@ pub(super) fn commands() -> Vec<Command> {
     ]
 }
 
-/// The number of past days that are reconciled if a gateway was down, or a rail did not answer.
+/// Number of past days to reconcile after gateway downtime or a provider outage.
 const CATCH_UP_DAYS: u64 = 7;
 const INTERVAL_SECONDS: u64 = 900;
 const PAGE: usize = 1_000;
@@ -77,8 +78,8 @@ fn empty_report(app: &Service, rail: &str, day: Date) -> Reconciliation {
     Reconciliation { day, rail, at, checked: 0, differences: Vec::new(), error: None }
 }
 
-/// Compares one reference now. A difference joins today's reconciliation, however old the payment
-/// is. Returns whether the rail has answered.
+/// Reconciles one payment with its provider now. Any difference is added to today's report, however
+/// old the payment is. Returns whether the provider responded.
 pub(super) async fn recheck(app: &Service, rail: &str, reference: &str) -> Result<bool, Problem> {
     let Ok(difference) = compare(app, rail, reference, Vec::new()).await? else { return Ok(false) };
     if let Some(Difference { kind, .. }) = &difference {
@@ -140,7 +141,7 @@ async fn reconcile(app: &Service, rail: &str, day: Date) -> Result<Reconciliatio
     Ok(report)
 }
 
-/// Lists the references that the payments of a period have sent to a rail.
+/// Lists the references of the payments submitted to a provider in a period.
 async fn sent_between(
     app: &Service,
     rail: &str,
@@ -166,8 +167,9 @@ async fn sent_between(
     .await
 }
 
-/// Compares one reference. A difference is first given to the state machine, which books a payment
-/// whose webhook was lost. The inner error is the rail's.
+/// Compares the bank's and the provider's records of one payment. On a mismatch, first runs the
+/// payment's state machine, which posts a payment whose webhook was lost. The inner `Err` is the
+/// provider's error.
 async fn compare(
     app: &Service,
     rail: &str,
@@ -195,7 +197,8 @@ async fn compare(
         None => {}
     }
     state = worker::find(app, rail, reference).await?;
-    // A list can be older than the bank's state, or end before the payment.
+    // Query this payment individually: the provider's list may be outdated, or may end before the
+    // payment.
     if let Some(state) = state.as_ref().filter(|_| paid(&reports).count() < 2)
         && let Some(route) =
             state.routes.iter().find(|it| it.rail == rail && it.reference == reference)
@@ -225,7 +228,8 @@ fn difference(
     let kind = match (state, paid(reports).count()) {
         (None, _) if reports.iter().all(|it| it.status == RailStatus::Failed) => return None,
         (None, _) => DifferenceKind::UnknownToBank,
-        // Two rails can share one account at a provider, and so list each other's payments.
+        // Ignore a payment sent through another rail. Two configured rails can share one provider
+        // account, and then list each other's payments.
         (Some(state), _) if !state.routes.iter().any(|it| it.rail == rail) => return None,
         (_, 2..) => DifferenceKind::Duplicate,
         (_, 1) if theirs != ours => DifferenceKind::Amount,
@@ -251,7 +255,8 @@ fn difference(
 
 async fn maintain(app: &Service) -> Result<(), Problem> {
     let Some(bank_time) = writable_time(app).await? else { return Ok(()) };
-    // Bank time ignores a clock that has jumped ahead.
+    // Prune by the earlier of the two clocks: the ledger's clock does not follow a system clock
+    // that has jumped ahead.
     let now = bank_time.min(app.clock.now());
     quotes::prune(app, now).await?;
     plugins::prune_log(app, now).await?;
@@ -272,7 +277,7 @@ async fn maintain(app: &Service) -> Result<(), Problem> {
     Ok(())
 }
 
-/// Reconciles each day that has ended, and prunes old quotes and plugin runs. Runs until shutdown.
+/// Reconciles each finished day, and prunes old price quotes and plugin logs. Runs until shutdown.
 pub(crate) async fn run(app: Arc<Service>) {
     let mut last: Option<u64> = None;
     while app.rails.is_configured() {

@@ -1,4 +1,5 @@
-//! Background work: receives webhooks into the queue, and confirms queued payments with their rail.
+//! Background worker for external payments: queues providers' webhooks, and polls providers for the
+//! status of queued payments.
 
 use super::{codes, driver, machine, rails, reconciliation};
 use crate::dto::external::{Kind, Status};
@@ -16,15 +17,17 @@ use std::sync::Arc;
 use std::time::Duration;
 use tokio::task::JoinSet;
 
-/// References are stored in journal records.
+/// Maximum length of a provider's payment reference, which must fit in a journal record.
 pub(super) const REFERENCE_BYTES_MAX: usize = 128;
 const TASKS_MAX: usize = 32;
-/// A provider's status can lag behind its webhook, so that is confirmed several times.
+/// Number of times to poll a provider after its webhook, because its status API can lag behind.
 const WEBHOOK_TRIES: u32 = 6;
-/// About two days. Reconciliation then takes over a payment that is no longer open.
+/// Maximum polls of an unresponsive provider after a webhook, which take about two days. A finished
+/// payment is then left to daily reconciliation.
 const TRIES_MAX: u32 = 100;
 
-/// Verifies a webhook and queues its confirmation. Returns the body that acknowledges it.
+/// Verifies a provider's webhook and queues a status query to confirm it. Returns the response body
+/// that acknowledges it.
 pub(crate) async fn receive_webhook(
     app: &Service,
     name: &str,
@@ -47,7 +50,7 @@ pub(crate) async fn receive_webhook(
     Ok(adapter.webhook_reply())
 }
 
-/// Finds the payment behind a rail's reference.
+/// Finds an external payment by the reference that its provider uses.
 pub(super) async fn find(
     app: &Service,
     rail: &str,
@@ -62,8 +65,9 @@ pub(super) async fn find(
     Ok(collections(app, reference).await?.0.into_iter().find(|it| it.route().rail == rail))
 }
 
-/// Lists the collections with a reference, at most one per rail, and returns the next one's ID. The
-/// IDs omit the rail's name, so that the journal refuses a second credit under another name.
+/// Lists the incoming merchant payments with this provider reference, at most one per provider, and
+/// returns the ID for the next one. IDs omit the provider's name, so that renaming a provider
+/// cannot credit a payment twice.
 async fn collections(app: &Service, reference: &str) -> Result<(Vec<State>, Id), Problem> {
     let mut all = Vec::new();
     loop {
@@ -80,7 +84,8 @@ fn derive_id(context: &str, key: &str) -> Id {
     std::array::from_fn(|at| hash[at])
 }
 
-/// Records and credits a payment to one of this bank's merchant codes, if the report is of one.
+/// If the provider reports a successful payment to the QR code of one of this bank's merchants,
+/// records it and credits the merchant.
 pub(super) async fn collect(app: &Service, name: &str, report: &Report) -> Result<(), Problem> {
     let Report {
         reference,
@@ -102,7 +107,8 @@ pub(super) async fn collect(app: &Service, name: &str, report: &Report) -> Resul
     }
     require_format(app, toggles::FORMAT).await?;
     let ((earlier, id), now_micros) = (collections(app, reference).await?, app.clock.micros());
-    // A rail that was renamed, or that shares its provider's account, reports credited payments.
+    // Skip a payment that is already credited. It can be reported again under another rail name, if
+    // the rail was renamed or shares a provider account.
     let is_same = |it: &State| it.terms.account == account.0 && it.rail_amount() == *amount;
     if earlier.iter().any(|it| it.route().rail == name || is_same(it)) {
         return Ok(());
@@ -152,14 +158,15 @@ async fn subject(app: &Service, task: &Task) -> Result<Option<State>, Problem> {
     }
 }
 
-/// Confirms one payment with its rail. Returns whether the task is done.
+/// Queries the provider for one payment's status. Returns whether the task is done.
 async fn process(app: &Service, task: &Task) -> Result<bool, Problem> {
     let is_answered = match (subject(app, task).await?, &task.webhook) {
         (Some(state), None) if state.status.is_open() => driver::requery(app, state).await?,
         (Some(state), Some(_)) if machine::awaits_rail(&state) => {
             driver::requery(app, state).await?
         }
-        // This is a collection, or may contradict a payment that has ended.
+        // The webhook is about a new incoming merchant payment, or may contradict a finished
+        // payment. Reconciliation handles both.
         (_, Some(Webhook { rail, reference })) => {
             reconciliation::recheck(app, rail, reference).await?
         }
@@ -203,7 +210,7 @@ async fn start_due(
     Ok(())
 }
 
-/// Works through the queue until shutdown.
+/// Processes the queue of provider status queries until shutdown.
 pub(crate) async fn run(app: Arc<Service>) {
     let (mut tasks, mut running) = (JoinSet::new(), HashMap::new());
     while app.rails.is_configured() {

@@ -1,8 +1,8 @@
-//! Idempotency for requests that the journal cannot deduplicate, such as creating an API key: the
-//! first successful response is kept for a day, and retries get it again.
+//! Idempotency for requests that the ledger cannot deduplicate, such as creating an API key: the
+//! first successful response is cached for a day and replayed to retries.
 //!
-//! Responses contain secrets, so they are encrypted under the bank's sealing key, which is in
-//! neither the database nor its backups.
+//! Responses contain secrets, so they are encrypted under the bank's encryption (sealing) key,
+//! which is in neither the database nor its backups.
 
 use crate::service::error::Problem;
 use crate::service::signing::with_keys;
@@ -22,21 +22,23 @@ use std::time::Duration;
 
 const ATTEMPTS: Collection<Attempt> = Collection::of("idempotent request");
 const KEPT_SECONDS: u64 = 86_400;
-/// An attempt without a response is assumed to have crashed after this time.
+/// Time after which a request that has stored no response is assumed to have crashed.
 const ABANDONED_SECONDS: u64 = 60;
-/// How often and how long a retry waits for a running attempt.
+/// Number of polls, and the delay between them, while a retry waits for the original request to
+/// finish.
 const WAITS: (usize, Duration) = (30, Duration::from_millis(100));
 
 /// A request with an idempotency key.
 #[derive(Clone, Copy)]
 pub(crate) struct KeyedRequest {
-    /// A hash of the caller, the path and the key.
+    /// A hash of the caller, the path and the idempotency key.
     pub(crate) id: [u8; 16],
     /// A hash of `id` and the body.
     pub(crate) fingerprint: [u8; 16],
-    /// The account whose erasure deletes the response.
+    /// The account that owns the cached response. Erasing that customer's data deletes it.
     pub(crate) account: Option<[u8; 16]>,
-    /// Whether the work may run twice, so that a retry need not wait for a crashed attempt.
+    /// Whether the handler is safe to run twice, so that a retry need not wait for an unfinished
+    /// earlier request to time out.
     pub(crate) is_repeatable: bool,
 }
 
@@ -44,11 +46,13 @@ pub(crate) struct KeyedRequest {
 struct Attempt {
     fingerprint: [u8; 16],
     started_at: u64,
-    /// Identifies the attempt, and gives its response an encryption key of its own.
+    /// Random value that identifies this execution of the request, and salts its response's
+    /// encryption key.
     salt: [u8; 16],
-    /// The public half of the bank's key, which may be rotated before a retry.
+    /// The bank's public encryption key when the response was stored. The key may be rotated before
+    /// a retry.
     sealing_key: [u8; 32],
-    /// Encrypted, in Base64. Empty once erased.
+    /// The cached response, encrypted and Base64-encoded. Empty once the customer's data is erased.
     response: Option<String>,
     /// The account or customer that the response describes.
     #[serde(default, skip_serializing_if = "Option::is_none")]
@@ -57,13 +61,15 @@ struct Attempt {
 
 type Work = BoxFuture<'static, Result<Vec<u8>, Problem>>;
 
-/// Runs `work`, or returns the response of an earlier run. A failure does not use up the key.
+/// Runs `work`, or replays the cached response of an earlier run. After a failure, the idempotency
+/// key can be used again.
 pub(crate) async fn once(
     app: Arc<Service>,
     request: KeyedRequest,
     work: Work,
 ) -> Result<Vec<u8>, Problem> {
-    // Spawned, because a client that has disconnected is the most likely one to retry.
+    // Spawn a task so that the response is cached even if the client disconnects, since that client
+    // is the most likely to retry.
     tokio::spawn(async move { run(&app, request, work).await }).await.map_err(Problem::internal)?
 }
 
@@ -88,7 +94,7 @@ async fn run(app: &Service, request: KeyedRequest, work: Work) -> Result<Vec<u8>
         Some(_) => ATTEMPTS.swap(db, &id, &attempt, &finished).map(drop),
         None => ATTEMPTS.forget(db, &id),
     });
-    // The client needs the outcome even if it could not be stored.
+    // Return the outcome to the client even if caching it failed.
     let _logged = stored.await;
     done
 }
@@ -99,7 +105,8 @@ fn subject(response: &[u8]) -> Option<String> {
     fields.find_map(|it| Some(json.pointer(it)?.as_str()?.to_owned()))
 }
 
-/// Returns a finished attempt, or starts one that no other request holds.
+/// Returns the stored result for this idempotency key if the request has finished. Otherwise locks
+/// the key for this request.
 async fn claim(
     app: &Service,
     KeyedRequest { id, fingerprint, account, is_repeatable }: KeyedRequest,
@@ -147,7 +154,8 @@ async fn claim(
     Err(Problem::conflict(detail).with_code("in-progress").with_retry_after(WAITS.1))
 }
 
-/// Derives a cipher for one message from the bank's key whose public half is `sealing_key`.
+/// Derives a single-use cipher from `salt` and the bank's private key that matches the public
+/// `sealing_key`.
 pub(crate) async fn cipher(
     app: &Service,
     salt: [u8; 16],
@@ -165,7 +173,7 @@ pub(crate) async fn cipher(
     .await
 }
 
-/// Deletes a response if it has been kept long enough.
+/// Deletes a cached response if its retention period has passed.
 pub(crate) fn purge(db: &dyn Database, id: &[u8; 16], now: u64) -> Result<(), StoreError> {
     match ATTEMPTS.get(db, id)? {
         Some(it) if it.started_at.saturating_add(KEPT_SECONDS) <= now => ATTEMPTS.forget(db, id),
@@ -173,8 +181,8 @@ pub(crate) fn purge(db: &dyn Database, id: &[u8; 16], now: u64) -> Result<(), St
     }
 }
 
-/// Erases the responses that describe these accounts. Their keys stay used, so that a retry does
-/// not run again.
+/// Erases the cached responses about these accounts. Their idempotency keys stay marked as used, so
+/// that a retry does not run again.
 pub(crate) fn erase(db: &dyn Database, accounts: &[CustomerId]) -> Result<(), StoreError> {
     for (id, old) in ATTEMPTS.rest(db, &[])? {
         if old

@@ -1,4 +1,5 @@
-//! Approvals: a delegate's payment above a cap, or a guardian's override for one payment.
+//! Payment approvals: an account owner allows a delegate's payment above a spending cap, or a
+//! guardian allows one payment that breaks a minor's policy.
 //!
 //! The first decision in the journal is final. Approving then runs the spender's original request
 //! under its idempotency key, with every other check, so the payment is made at most once.
@@ -43,11 +44,12 @@ pub(super) fn commands() -> Vec<Command> {
     ]
 }
 
-/// The time allowed for a decision, in seconds. Somebody is waiting at a till.
+/// Time allowed to approve or decline a payment, in seconds. It is short because the payer may be
+/// waiting at a checkout.
 const LIFETIME_SECONDS: u64 = 600;
-/// Maximum number of pending approvals per mandate.
+/// Maximum number of pending approval requests per delegation or guardianship.
 const PENDING_MAX: usize = 5;
-/// Number of decided approvals kept per spender. Older ones remain in the mandate's log.
+/// Number of answered approval requests kept per payer. Older ones remain only in the activity log.
 const KEPT_MAX: usize = 100;
 
 /// The caller's approvals in both roles, newest first.
@@ -56,7 +58,7 @@ struct PaymentApprovals {
     approvals: Vec<ApprovalResponse>,
 }
 
-/// Stores a request for approval and notifies the supervisor.
+/// Stores a request to approve a payment, and notifies the account owner or guardian.
 pub(super) async fn request(
     app: &Service,
     me: &Customer,
@@ -118,14 +120,14 @@ pub(super) async fn request(
     Ok(approval)
 }
 
-/// Whether an approval can still be decided. One that is dated far in the future cannot, so that a
-/// wrong clock does not extend its life.
+/// Whether an approval request can still be answered. One dated far in the future cannot, so that a
+/// wrong clock does not extend its lifetime.
 fn is_current(approval: &Approval, now: u64) -> bool {
     (approval.created_at.saturating_sub(LIFETIME_SECONDS)..approval.expires_at).contains(&now)
 }
 
-/// Makes the payment if it is approved and still due. Retries by either party call this too, which
-/// completes an approval that a crash interrupted.
+/// Makes the payment if it is approved and has not expired. Retries by either party also call this,
+/// to complete a payment that a crash interrupted.
 pub(super) async fn complete(
     app: &Service,
     mandate: &Mandate,
@@ -159,12 +161,13 @@ pub(super) async fn complete(
     Err(problem)
 }
 
-/// Whether it is too late to make an approved payment. The margin covers a last-second decision.
+/// Whether it is too late to make an approved payment. Allows 60 seconds past expiry, for a
+/// last-second approval.
 fn is_abandoned(approval: &Approval, now: u64) -> bool {
     !is_current(approval, now) && !is_current(approval, now.saturating_sub(60))
 }
 
-/// Returns the error for an approval that has already ended in `state`.
+/// Returns the error for an approval request that has already ended, such as by being declined.
 pub(super) fn closed(state: &str) -> Problem {
     let (code, detail) = match state {
         "declined" => ("approval-declined", "the request was declined, and nothing was paid"),
@@ -194,7 +197,8 @@ async fn find(app: &Service, id: &str) -> Result<(Approval, Mandate), Problem> {
     Ok((approval, mandate))
 }
 
-/// Reads any approval, as its supervisor sees it.
+/// Reads any approval request for staff, in the form shown to the approving account owner or
+/// guardian.
 pub(crate) async fn for_staff(app: &Service, id: &str) -> Result<ApprovalResponse, Problem> {
     let (approval, mandate) = find(app, id).await?;
     render(app, &approval, &mandate, Role::Supervisor).await
@@ -265,7 +269,8 @@ pub(crate) async fn list(
     Ok(listed)
 }
 
-/// Returns an approval's current state, after ending it if it has expired or its mandate has ended.
+/// Builds the response for an approval request. First closes the request if it has expired, or its
+/// delegation or guardianship has ended.
 pub(super) async fn render(
     app: &Service,
     approval: &Approval,

@@ -1,5 +1,5 @@
-//! The life cycle of a mandate: invite, accept or decline, suspend and resume, change the policy,
-//! revoke. Repeating a request has no further effect.
+//! Life cycle of a delegation or guardianship (mandate): invite, accept or decline, suspend and
+//! resume, change the spending policy, revoke. All requests are idempotent.
 
 use super::policies::{self, PolicyChoice};
 use super::{find_own, list, load, load_all, render, require_role};
@@ -63,9 +63,11 @@ pub(super) fn commands() -> Vec<Command> {
     ]
 }
 
-/// Maximum number of open mandates per customer in each role.
+/// Maximum number of open delegations and guardianships per customer in each role (supervisor or
+/// spender).
 const OPEN_MAX: usize = 20;
-/// Maximum number of invitations per supervisor in 24 hours. Each stays in the journal.
+/// Maximum number of invitations that a customer can send in 24 hours. Each is stored permanently
+/// in the journal.
 const DAILY_INVITATIONS_MAX: usize = 40;
 
 /// The caller's delegations, open ones first.
@@ -151,7 +153,8 @@ async fn invite(
     render(&app, new, Role::Supervisor).await
 }
 
-/// Checks that the parties can enter a mandate, and builds it as an invitation.
+/// Checks that the two customers may enter a delegation or guardianship, and builds it in the
+/// invited state.
 pub(super) async fn draft(
     app: &Service,
     kind: Kind,
@@ -183,7 +186,8 @@ pub(super) async fn draft(
     })
 }
 
-/// Returns the accounts of a customer's guardians, by mandate or by allowance.
+/// Returns the accounts of a customer's guardians, whether by a minor's guardianship or by a
+/// staff-assigned link with a spending allowance.
 async fn guardians_of(app: &Service, ward: CustomerId) -> Result<Vec<CustomerId>, Problem> {
     app.with_db(move |db| {
         if let Some(mandate) = mandates::guardianship(db, &ward)? {
@@ -226,8 +230,9 @@ async fn check_can_be_ward(app: &Service, me: &Customer, mandate: &Mandate) -> R
     check_not_guardian(app, ward).await
 }
 
-/// Guards the requests that can widen access. Suspending and revoking are never blocked, so that a
-/// thief cannot use up the rate limit to prevent them.
+/// Checks the account pause and the rate limit before a request that can widen another person's
+/// access. Suspending and revoking skip this, so that a thief cannot use up the rate limit to
+/// prevent them.
 fn check_may_grant(app: &Service, me: &Customer) -> Result<(), Problem> {
     if me.is_paused { Err(paused()) } else { app.cache.check_update_rate(&me.key) }
 }
@@ -274,7 +279,7 @@ async fn transition(
             let detail = "a minor must have a guardian: ask your bank to replace or remove you";
             return Err(Problem::conflict(detail).with_code("guardian-required"));
         }
-        // An expired invitation can be revoked too, in case the clock is wrong.
+        // Allow revoking an invitation that appears expired, in case the clock is wrong.
         Change::Revoked => {}
         _ if !is_open || change == Change::Declined && mandate.is_in_force() => {
             let detail = format!(

@@ -1,4 +1,4 @@
-//! The log of a mandate, which both parties can read.
+//! The activity log of a delegation or guardianship (mandate), which both parties can read.
 
 use super::find_own;
 use crate::base::merchant_category::Group;

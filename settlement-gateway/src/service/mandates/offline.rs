@@ -1,4 +1,5 @@
-//! The offline side of a mandate in the API: its status, and the enrolment of delegate keys.
+//! Offline payments under a delegation or guardianship: reports their status, and enrols the device
+//! keys with which delegates pay from the owner's account.
 
 use super::{find_own, load, require_role};
 use crate::base::delegate_mark;
@@ -24,7 +25,8 @@ use hundi_ledger::id::{AuthorId, PublicKey, SealingKey};
 use hundi_node::money::parse_currency;
 
 const INVITATION_SECONDS: u64 = 600;
-/// Maximum number of keys in a delegation's lifetime. Every phone stores the freeze of each.
+/// Maximum number of device keys over a delegation's lifetime. Each retired key is frozen, and
+/// every phone must store that freeze.
 const KEYS_MAX: usize = 32;
 
 pub(super) fn commands() -> Vec<Command> {
@@ -68,8 +70,8 @@ async fn check_may_enrol(app: &Service, mandate: &Mandate) -> Result<(), Problem
     Ok(())
 }
 
-/// Enrols a delegate key on the owner's account, replacing the delegation's previous key.
-/// Idempotent. Returns false if there is no such invitation for this key.
+/// Enrols a delegate's device key on the account owner's account, replacing the delegate's previous
+/// key. Idempotent. Returns false if there is no such invitation for this key.
 pub(crate) async fn redeem(
     app: &Service,
     id: InvitationId,

@@ -1,5 +1,5 @@
-//! The payment endpoints. They add delegation and approvals to [`pay::pay`], which a delegate calls
-//! as the account's owner, so that all of the owner's limits apply.
+//! The payment endpoints: [`pay::pay`] extended with approval requests and payments by delegates. A
+//! delegate's payment runs as the account's owner, so that all of the owner's limits apply.
 
 use super::{approvals, find_own, load, require_role};
 use crate::dto::mandates::{ApprovalResponse, Role};
@@ -46,7 +46,8 @@ pub(crate) fn commands() -> Vec<Command> {
     ]
 }
 
-/// Generated clients depend on the 200 response being the plain payment schema.
+/// Describes the payment endpoint for OpenAPI. The 200 response must stay the plain payment schema,
+/// because generated clients depend on it.
 fn describe_create(operation: OperationBuilder, schemas: &mut Schemas) -> OperationBuilder {
     let (kind, schema) = Body::<PaymentOutcome>::content(schemas);
     let pending = ResponseBuilder::new()
@@ -152,7 +153,8 @@ async fn pay_directly(
     }
 }
 
-/// Pays under a mandate. If `asks`, a refusal that the supervisor can waive requests an approval.
+/// Pays under a delegation's or guardianship's spending policy. If `asks` is set and the policy
+/// rejects the payment for a waivable reason, requests approval from the account owner or guardian.
 async fn pay_or_ask(
     app: &Service,
     me: &Customer,
@@ -168,7 +170,8 @@ async fn pay_or_ask(
         Ok(payment) => {
             projection::catch_up(app).await?;
             let paid = detail::online(app, Some(me), payment).await?;
-            // The owner or another delegate may have paid the same single-use code.
+            // Check that this delegate made the payment: the account owner or another delegate may
+            // already have paid the same single-use QR code.
             let is_own = paid
                 .extra
                 .via
@@ -222,7 +225,8 @@ async fn follow(
     }
 }
 
-/// Runs the request of an approved payment on behalf of its spender.
+/// Makes a payment that the account owner or guardian has approved, on behalf of the delegate or
+/// minor who requested it.
 pub(super) async fn pay_approved(
     app: &Service,
     mandate: &Mandate,
@@ -251,7 +255,8 @@ async fn pay_under(
     let mut payer = spender.clone();
     if mandate.kind == Kind::Delegation {
         let (owner, is_blocked) = load_owner(app, mandate.supervisor).await?;
-        // The key stays the delegate's, so that their rate limits apply.
+        // Pay as the account owner, but keep the delegate's user ID (`key`), so that the delegate's
+        // rate limits apply.
         payer = Customer { key: payer.key, ..owner };
         payer.restrictions.delegate = Some((mandate.id, Arc::new(spender.clone())));
         let original = match OrderPayee::of(body) {
@@ -274,7 +279,7 @@ async fn pay_under(
     Box::pin(pay_directly(app, &payer, key, body)).await
 }
 
-/// Checks the delegation's state, and the restrictions on the delegate's own payments.
+/// Checks that the delegation is usable, and that the delegate is not barred from making payments.
 async fn check_delegate(
     app: &Service,
     delegate: &Customer,
@@ -308,7 +313,8 @@ fn blocked() -> Problem {
         .with_code("account-blocked")
 }
 
-/// Replaces the message of an error that would tell a delegate about the owner's limits or history.
+/// Redacts an error message that would reveal the account owner's limits or payment history to a
+/// delegate paying from their account.
 async fn hide_owner(
     app: &Service,
     me: &Customer,

@@ -1,4 +1,5 @@
-//! Policy templates, and validation of the policies that customers submit.
+//! Spending policies for delegates and minors: templates, and validation of the policies that
+//! customers submit.
 
 use crate::base::merchant_category::{Category, GROUPS, Group};
 use crate::base::policy::{Area, Policy, Window};
@@ -21,7 +22,7 @@ pub(super) fn commands() -> Vec<Command> {
     vec![read("/v1/policy-templates", "List policy templates and merchant categories", list)]
 }
 
-// With these list lengths, the largest policy fits in one journal record.
+// These limits on a spending policy's lists ensure that it fits in one journal record.
 const PAYEES_MAX: usize = 20;
 const CATEGORIES_MAX: usize = 16;
 const WINDOWS_MAX: usize = 7;
@@ -29,7 +30,8 @@ const WINDOWS_MAX: usize = 7;
 const EVERY_DAY: u8 = 0b111_1111;
 const MONDAY_TO_SATURDAY: u8 = 0b011_1111;
 
-/// Each template's name, category, hours, and caps per payment and day in major units.
+/// Spending policy templates: name, allowed merchant category, allowed hours, and caps per payment
+/// and per day in major units.
 const TEMPLATES: [(&str, Group, Window, [u32; 2]); 2] = [
     (
         "school_only",
@@ -100,7 +102,8 @@ pub(super) fn template(name: &str, currency: Currency) -> Result<Policy, Problem
     })
 }
 
-/// Names the template whose category and hours a policy has.
+/// Returns the name of the template with the same merchant category and hours as this spending
+/// policy, if any.
 pub(super) fn template_of(policy: &Policy) -> Option<&'static str> {
     let found = TEMPLATES.into_iter().find(|(_, group, window, _)| {
         policy.allow_categories == [Category::Group(*group)] && policy.hours == [*window]

@@ -153,7 +153,7 @@ async fn set_guardian(
             kept = Some(new.id);
         }
     }
-    // End the others last, so that the minor is never without a guardian in between.
+    // End the previous guardianships last, so that the minor is never without a guardian.
     for (other, role) in load_all(&app, accounts).await? {
         if other.kind == Kind::Minor
             && role == Role::Spender
@@ -169,8 +169,8 @@ async fn set_guardian(
     })
 }
 
-/// Fails if a minor's guardianship depends on this account. Ending it unasked would lift the
-/// minor's restrictions.
+/// Fails if a minor's guardianship depends on this account. Ending the guardianship implicitly
+/// would lift the minor's spending restrictions.
 pub(crate) async fn check_no_minors(app: &Service, account: CustomerId) -> Result<(), Problem> {
     let all = load_all(app, vec![account]).await?;
     let guards = |(it, role): &&(Mandate, Role)| {

@@ -1,4 +1,5 @@
-//! Name cards for commands. [`crate::bank::cards`] signs them.
+//! Name cards: bank-signed records of a device owner's verified name. [`crate::bank::cards`] signs
+//! them.
 
 use crate::bank::cards::{CardError, CardIssuer};
 use crate::service::Service;
@@ -9,7 +10,7 @@ use hundi_ledger::id::PublicKey;
 use hundi_ledger::record::Signed;
 use hundi_ledger::record::grant::Grant;
 
-/// Returns a device's current card, if it has one.
+/// Returns the bank-signed record of the device owner's name (name card), if the device has one.
 pub(crate) async fn find(app: &Service, key: PublicKey) -> Result<Option<Signed<Grant>>, Problem> {
     let issuer = CardIssuer::new(&app.bank, &app.journal, &app.db, &app.keys);
     match issuer.current(vec![key]).await {
@@ -20,8 +21,8 @@ pub(crate) async fn find(app: &Service, key: PublicKey) -> Result<Option<Signed<
     }
 }
 
-/// Has all gateways send new cards to the connected devices that show an account's name. Call it
-/// after changing the name, or whether a device shows it.
+/// Tells all gateways to send a freshly signed name record (card) to the account's connected
+/// devices that display its name. Call it after changing the name, or whether a device displays it.
 pub(crate) async fn announce_change(app: &Service, account: CustomerId) {
     if let Err(problem) = app.with_db_at(move |db, now| cards::log_change(db, account, now)).await {
         tracing::warn!(?problem, "devices get their new name card only when they reconnect");

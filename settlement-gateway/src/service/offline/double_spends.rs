@@ -235,7 +235,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn who_closes_too_early_reads_what_bank_time_is_and_why_it_lags() {
+    fn error_for_closing_case_early_explains_lagging_clock() {
         let day = 86_400;
         let lags = too_early_message(2 * day, day, 3 * day);
         assert!(lags.contains("which is 1970-01-02T00:00:00Z now: it lags because"), "{lags}");

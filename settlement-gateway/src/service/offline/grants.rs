@@ -219,7 +219,8 @@ async fn revoke_access(app: &Service, author: PublicKey, but: Option<Hash>) -> R
     let delegation = app.with_db(move |db| {
         KEYS.get(db, &author.0)?.map_or(Ok(None), |it| mandates::find(db, &it.mandate))
     });
-    // A delegate's key is on the owner's account, but gives no access to the owner's login.
+    // This key belongs to a delegate who pays from the account. It gives no access to the owner's
+    // login, so only suspend the delegation.
     if let Some(delegation) = delegation.await? {
         return suspend_compromised(app, &delegation).await;
     }

@@ -1,8 +1,8 @@
-//! Device integrity: stores and logs the signals that devices report about themselves, and applies
-//! the bank's policy to them.
+//! Device integrity: stores and logs the signs of tampering (signals) that devices report about
+//! themselves, and applies the bank's policy to them.
 //!
-//! A restriction is never stored. It follows from the latest report and the current policy, so a
-//! change of either lifts it.
+//! A restriction is never stored. It is computed from the latest report and the current policy, so
+//! a change to either can lift it.
 
 use crate::config::android::IntegrityPolicy;
 use crate::dto::change_requests::State;
@@ -25,10 +25,12 @@ const SIGNALS_MAX: usize = 32;
 const SIGNAL_BYTES_MAX: usize = 64;
 /// Length to which descriptive fields, such as the model, are truncated.
 const TEXT_CHARS_MAX: usize = 64;
-/// Maximum changes per device in [`WINDOW_SECONDS`]. Each adds a permanent audit log entry.
+/// Maximum number of times a device's integrity report may change in [`WINDOW_SECONDS`]. Each
+/// change adds a permanent audit log entry.
 const CHANGES_MAX: u32 = 12;
 const WINDOW_SECONDS: u64 = 86_400;
-/// A stored report can be further ahead of a fresh one only if the bank's clock was set back.
+/// If the stored report's timestamp is more than this ahead of a new report's, the bank's clock
+/// must have been set back, so the new report replaces it.
 const AHEAD_SECONDS_MAX: u64 = 3 * ASKING_SECONDS_MAX;
 const MICROS_PER_SECOND: u64 = 1_000_000;
 
@@ -49,7 +51,8 @@ async fn show(Call { app, at: author, .. }: Call) -> Result<DeviceIntegrity, Pro
     })
 }
 
-/// Returns the signals for which a device is restricted, or `None` if it is not.
+/// Returns the reported signs of tampering for which a device is restricted, or `None` if it is
+/// unrestricted.
 pub(crate) async fn restriction(
     app: &Service,
     device: PublicKey,
@@ -64,7 +67,8 @@ pub(crate) async fn restriction(
     Ok((policy.decide(&signals) == IntegrityDecision::Restrict).then(|| causes.collect()))
 }
 
-/// Rejects a staff request to give a restricted device an offline limit.
+/// Fails if the device is restricted for failing integrity checks, so that staff cannot give it an
+/// offline spending limit.
 pub(super) async fn check_unrestricted(app: &Service, device: PublicKey) -> Result<(), Problem> {
     let Some(signals) = restriction(app, device).await? else { return Ok(()) };
     let detail = format!(
@@ -75,7 +79,8 @@ pub(super) async fn check_unrestricted(app: &Service, device: PublicKey) -> Resu
     Err(Problem::conflict(detail).with_code("device-restricted"))
 }
 
-/// Records a device's report, unless a newer one is stored. Returns the decision now in force.
+/// Stores a device's integrity report, unless a newer one is stored. Returns the policy's resulting
+/// decision for the device.
 pub(crate) async fn submit(
     app: &Service,
     (author, customer): (AuthorId, CustomerId),
@@ -88,14 +93,15 @@ pub(crate) async fn submit(
     let stored = app.with_db(move |db| store(db, (author, customer), &submission, &policy));
     let stored = stored.await??;
     if stored.change.id == id {
-        // The change may have lifted a restriction.
+        // The new report may have lifted a restriction, so let the device's offline limit be topped
+        // up.
         app.monitor.renewals.on_authenticated(author.key);
     }
     Ok(app.android.integrity.decide(&stored.report.signals))
 }
 
-/// Bounds a report. Descriptive fields are cleaned instead of rejected, so that an unusual model
-/// name cannot suppress a phone's signals.
+/// Validates an integrity report and limits its size. Descriptive fields are cleaned instead of
+/// rejected, so that an unusual model name cannot hide signs of tampering.
 fn sanitise(mut report: IntegrityReport) -> Result<IntegrityReport, Problem> {
     let is_name = |name: &String| {
         (1..=SIGNAL_BYTES_MAX).contains(&name.len()) && name.bytes().all(|it| it.is_ascii_graphic())
@@ -113,7 +119,8 @@ fn sanitise(mut report: IntegrityReport) -> Result<IntegrityReport, Problem> {
     Ok(report)
 }
 
-/// An incoming report, with the id and time of its audit log entry in case it is a change.
+/// An incoming integrity report, with the ID and time to use in the audit log if it differs from
+/// the stored one.
 struct Submission {
     id: [u8; 16],
     report: IntegrityReport,
@@ -130,7 +137,8 @@ impl Submission {
             || stored.signed_at.saturating_sub(self.signed_at) > AHEAD_SECONDS_MAX
     }
 
-    /// Builds the record that follows `stored`. Fails if the device changes its report too often.
+    /// Builds the record that replaces `stored`. Fails if the device changes its integrity report
+    /// too often.
     fn record(
         &self,
         stored: Option<&StoredReport>,
@@ -143,7 +151,8 @@ impl Submission {
             Some(it) if it.report == self.report && it.change.decision == decision => it.change,
             Some(it) if now.abs_diff(it.change.window_start) < WINDOW_SECONDS => {
                 let LastChange { window_start, window_count, .. } = it.change;
-                // A stricter decision is always accepted, which adds at most two entries.
+                // A report that restricts the device further bypasses the rate limit. That adds at
+                // most two audit log entries.
                 if window_count >= CHANGES_MAX && decision <= it.change.decision {
                     let detail = "this phone's integrity report changes too often: try again later";
                     let wait = Duration::from_secs(window_start + WINDOW_SECONDS - now);

@@ -17,11 +17,11 @@ use hundi_node::money::decimals;
 use std::sync::Arc;
 
 /// Builds the command that tops up a device's offline spending limit. It includes the account
-/// holder's name if the settings say to show it to payees, which the journal ignores once names
-/// travel in cards.
+/// holder's name if the settings say to show it to payees; newer journal formats ignore that, and
+/// sign names separately.
 ///
 /// If the customer has a guardian, the guardian's spending limits cap the amount. An account pause,
-/// a kill switch or an integrity restriction reduces it to zero.
+/// a kill switch or a failed device integrity check reduces it to zero.
 pub(crate) async fn build_renewal(
     app: &Service,
     author: PublicKey,
@@ -56,7 +56,8 @@ pub(crate) async fn build_renewal(
         };
         standing.limit = most.map_or(standing.limit, |most| standing.limit.min(most));
     }
-    // This also fails closed if the device's report cannot be read.
+    // Give no offline funds to a device that failed its integrity check, or whose integrity report
+    // cannot be read.
     if !matches!(integrity::restriction(app, author).await, Ok(None)) {
         standing.limit = Amount::ZERO;
     }

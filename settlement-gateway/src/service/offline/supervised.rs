@@ -1,5 +1,6 @@
-//! Offline limits under a mandate, for delegate keys and minors' phones. A grant cannot be taken
-//! back, so each is sized to keep within the caps however it is spent.
+//! Offline spending limits for delegates' devices and minors' phones. A spending grant cannot be
+//! revoked once issued, so each is sized to stay within the spending policy's caps however it is
+//! spent.
 
 use super::renewal::build_renewal;
 use super::{cards, integrity};
@@ -25,10 +26,11 @@ use hundi_ledger::record::freeze::FreezeReason;
 use hundi_node::money::{decimals, parse_currency};
 use std::cell::Cell;
 
-/// A grant this close to expiry may have expired by the time a renewal is applied.
+/// A spending grant this close to expiry may have expired by the time a top-up is applied.
 const EXPIRY_MARGIN_SECONDS: u64 = 60;
 
-/// Returns the offline limit that a mandate allows now, before the day's spending.
+/// Returns the offline limit that a delegate's or minor's spending policy allows now, before
+/// deducting today's spending.
 pub(crate) async fn limit(
     app: &Service,
     mandate: &Mandate,
@@ -48,8 +50,9 @@ pub(crate) async fn limit(
     })
 }
 
-/// Returns the bank's own bound on a delegate key: the highest limit that it has approved for a
-/// phone of either party. Customers cannot give each other more offline trust than they have.
+/// Returns the bank's cap on a delegate's offline limit: the highest limit it has approved for a
+/// phone of the account owner or the delegate. Delegating must not give anyone a higher limit than
+/// that.
 async fn bank_ceiling(app: &Service, mandate: &Mandate) -> Result<u64, Problem> {
     let parties = [mandate.supervisor, mandate.spender].map(CustomerId);
     let currency = parse_currency(&mandate.currency).map_err(Problem::internal)?;
@@ -83,7 +86,8 @@ async fn bank_ceiling(app: &Service, mandate: &Mandate) -> Result<u64, Problem> 
     Ok(approved.unwrap_or(0).min(major.saturating_mul(10_u64.pow(decimals(currency)))))
 }
 
-/// Returns a customer's KYC cap in major units, or zero if they are paused, new or have a guardian.
+/// Returns a customer's KYC payment limit in major units, or zero if they are paused, in the
+/// new-customer waiting period or have a guardian.
 fn kyc_ceiling(db: &dyn Database, account: CustomerId, now: u64) -> Result<u64, StoreError> {
     let key = holders::holder_of(db, &account)?
         .map_or_else(|| format!("account:{account}"), |it| it.key());
@@ -97,7 +101,8 @@ fn kyc_ceiling(db: &dyn Database, account: CustomerId, now: u64) -> Result<u64, 
     Ok(if is_barred { 0 } else { customer.payment_max().map_or(u64::MAX, Into::into) })
 }
 
-/// Applies a renewal within the device's mandate. Returns it unapplied if the device has none.
+/// Tops up the offline limit of a delegate's or minor's device within its spending policy. For any
+/// other device, returns the command for the caller to apply.
 pub(crate) async fn intercept(app: &Service, renewal: Input) -> Result<Option<Input>, Problem> {
     let Input::Renew { author: key, standing, .. } = renewal else { return Ok(Some(renewal)) };
     let device = app.bank.ask(move |bank| {
@@ -113,7 +118,7 @@ pub(crate) async fn intercept(app: &Service, renewal: Input) -> Result<Option<In
     });
     match mandate.await? {
         (_, Some(mandate)) => renew(app, &mandate, key, renewal).await.map(|()| None),
-        // A delegate key whose delegation was lost gets nothing.
+        // Never top up a delegate's device if the record of its delegation was lost.
         (is_delegate_key, None) => Ok(Some(renewal).filter(|_| !is_delegate_key)),
     }
 }
@@ -149,7 +154,8 @@ async fn renew(
             .await?,
         );
     }
-    // The reservation keeps concurrent online payments from using the same part of the daily cap.
+    // Reserve the top-up against the daily spending cap, so that concurrent online payments cannot
+    // use the same allowance.
     let (id, attempt) = (mandate.id, random()?);
     let debit = Debit { reference: attempt, minor: top_up, at: now };
     if enforce::reserve_debit(app, mandate, &funds, (attempt, debit)).await?.is_err() {
@@ -157,7 +163,8 @@ async fn renew(
     }
     let issued = app.bank.handle_computed(move |bank| {
         if let Input::Renew { standing, .. } = &mut renewal {
-            // A payment that settled meanwhile would make room for more than `top_up`.
+            // Issue nothing if the device's offline funds have changed since the snapshot: after a
+            // settled payment, the same limit would add more than `top_up`.
             standing.limit =
                 if funds.is_current(bank) { standing.limit.min(total) } else { Amount::ZERO };
         }
@@ -168,8 +175,9 @@ async fn renew(
     Ok(issued.map(drop)?)
 }
 
-/// Brings a mandate's devices in line with it: freezes delegate keys that may no longer pay,
-/// reviews new payments, and renews limits. `is_requested` renews even for an absent device.
+/// Updates devices to match their delegation or guardianship: freezes delegates' keys that may no
+/// longer pay, checks new offline payments against the policy, and tops up offline limits. With
+/// `is_requested`, tops up even a device that is not in contact.
 pub(crate) async fn reconcile(app: &Service, id: Id, is_requested: bool) -> Result<(), Problem> {
     projection::catch_up(app).await?;
     let Some(mandate) = app.with_db(move |db| mandates::find(db, &id)).await? else {
@@ -188,7 +196,8 @@ pub(crate) async fn reconcile(app: &Service, id: Id, is_requested: bool) -> Resu
                 .await?;
         }
         if let Some(key) = newest {
-            // Declining the smallest amount declines every request for another limit.
+            // Mark the smallest amount as already declined, which blocks all of the device's
+            // requests for a different limit.
             let refused = amount(1)?;
             let was_named = app.with_journal(move |journal| {
                 let was_named = Cell::new(false);
@@ -215,7 +224,8 @@ pub(crate) async fn reconcile(app: &Service, id: Id, is_requested: bool) -> Resu
     Ok(())
 }
 
-/// Rejects a one-off grant for a minor's phone, because it would ignore the guardian's policy.
+/// Fails if the account is a minor's, because a one-off offline spending grant would bypass the
+/// guardian's policy.
 pub(super) async fn check_no_guardian(app: &Service, account: CustomerId) -> Result<(), Problem> {
     if app.with_db(move |db| mandates::guardianship(db, &account)).await?.is_none() {
         return Ok(());
@@ -225,7 +235,7 @@ pub(super) async fn check_no_guardian(app: &Service, account: CustomerId) -> Res
     Err(Problem::conflict(detail).with_code("has-guardian"))
 }
 
-/// Rejects a delegate key where only the account owner's devices may appear.
+/// Fails if the key belongs to a delegate rather than to one of the account owner's own devices.
 pub(crate) async fn check_not_delegate_key(app: &Service, key: PublicKey) -> Result<(), Problem> {
     if app.bank.ask(move |bank| delegate_mark::is_marked(bank, &key)).await?
         || app.with_db(move |db| KEYS.get(db, &key.0)).await?.is_some()

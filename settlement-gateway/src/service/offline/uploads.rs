@@ -45,7 +45,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn the_oldest_file_goes_and_one_that_is_read_again_stays() {
+    fn oldest_upload_is_evicted_unless_uploaded_again() {
         let files = PendingUploads::default();
         let keep = |it: u8| files.insert(vec![it; TOTAL_BYTES_MAX / 3]);
         let names = [0, 1, 2].map(keep);

@@ -31,7 +31,7 @@ pub(super) fn command() -> Command {
 const LIFETIME_SECONDS: u64 = 3_600;
 const LIFETIME_DAYS_MAX: u64 = 30;
 const ITEMS_MAX: usize = 100;
-/// Short enough to fit whole into a statement's memo.
+/// Maximum length of the merchant's order reference, short enough to fit in a statement's memo.
 const REFERENCE_BYTES_MAX: usize = 128;
 const DESCRIPTION_BYTES_MAX: usize = 1_000;
 const ITEM_NAME_BYTES_MAX: usize = 250;
@@ -42,7 +42,8 @@ async fn create_own(call: Call, body: NewOrder) -> Result<OrderResponse, Problem
     let named = body.account.clone().or(in_currency.map(|it| it.to_string()));
     let order = match me.account(named.as_deref()) {
         Ok((account, row)) => create(&app, (*account, row.currency), key, body, None).await?,
-        // The account may have been closed since the first request.
+        // If this is a retry, return the original order: the account may have been closed since the
+        // first request.
         Err(problem) => replay(&app, find_by_key(&app, key).await?.ok_or(problem)?, &body).await?,
     };
     Ok(render(&app, &order))
@@ -62,7 +63,8 @@ pub(crate) async fn create(
     let (amount_minor, details) = check(&body)?;
     check_currency(&body, currency)?;
     recovery_records::require_format(app, 4).await?;
-    // A link's till was checked when the link was created.
+    // Skip this check for an order from a payment link, whose till (point of sale) was checked when
+    // the link was created.
     if let (Some(till), None) = (&body.till, payment_link) {
         super::tills::require_active(app, account, till).await?;
     }
@@ -92,10 +94,12 @@ pub(crate) async fn create(
         refunded_offline_minor: 0,
         offline: None,
     };
-    // The text is stored first, so that the order never appears without it.
+    // Store the order's details (description, items, metadata) first, so that the order never
+    // appears without them.
     let fingerprint = details.fingerprint;
     let stored = app.with_db(move |db| DETAILS.add(db, &id, Some(account.0), details)).await?;
-    // A link's orders all have the same text, so an interrupted creation must not block the key.
+    // Different stored details mean that the idempotency key was reused. Allow that for a payment
+    // link, whose orders share their text, so that an interrupted creation does not block the key.
     if stored.fingerprint != fingerprint && payment_link.is_none() {
         return Err(key_used("a different order"));
     }
@@ -111,7 +115,8 @@ pub(crate) async fn find_by_key(app: &Service, key: Id) -> Result<Option<Order>,
     }
 }
 
-/// Responds to a repeated request. If the database has lost the order's text, stores it again.
+/// Responds to a retried request to create an order. If the database has lost the order's details,
+/// stores them again.
 async fn replay(app: &Service, order: Order, body: &NewOrder) -> Result<Order, Problem> {
     let ((amount_minor, details), State { id, account, .. }) = (check(body)?, order.state.clone());
     if amount_minor != order.state.amount_minor
@@ -130,8 +135,9 @@ async fn replay(app: &Service, order: Order, body: &NewOrder) -> Result<Order, P
     Ok(order)
 }
 
-/// Derives an order's or link's ID with a secret of the bank's. It cannot be guessed from a predictable
-/// idempotency key, and is the same after a restore that lost the order.
+/// Derives the ID of an order or payment link from the idempotency key and a bank secret. The ID is
+/// unguessable even if the key is predictable, and stays the same if a restore from backup loses
+/// the order.
 pub(super) async fn secret_id(app: &Service, key: Id) -> Result<Id, Problem> {
     with_keys(app, move |keys| {
         let sealing =
@@ -142,8 +148,8 @@ pub(super) async fn secret_id(app: &Service, key: Id) -> Result<Id, Problem> {
     .await
 }
 
-/// Validates the parts of a request that do not depend on the account or the time. Returns the
-/// total and the text.
+/// Validates the parts of a new order that do not depend on the account or the time. Returns its
+/// total in minor units and its descriptive details.
 pub(crate) fn check(body: &NewOrder) -> Result<(u64, Details), Problem> {
     validate::metadata(&body.metadata)?;
     payment_methods(body)?;
@@ -177,7 +183,8 @@ pub(super) fn check_currency(body: &NewOrder, currency: Currency) -> Result<(), 
 }
 
 pub(super) fn fingerprint(mut request: Value) -> Id {
-    // Absent fields are left out, so that adding a field to the API does not change fingerprints.
+    // Drop null fields before hashing, so that adding an optional API field does not change the
+    // fingerprints used to recognise retries.
     if let Value::Object(fields) = &mut request {
         fields.retain(|_, it| !it.is_null());
     }

@@ -1,4 +1,5 @@
-//! Expires orders and authorizations that nobody reads, so that their events are sent.
+//! Background job that expires overdue orders and payment authorisations. Reading an order also
+//! expires it, but its events must be sent even if nobody reads it.
 
 use crate::service::Service;
 use crate::service::error::Problem;
@@ -9,7 +10,7 @@ use std::sync::Arc;
 use std::time::Duration;
 
 const CHECK_EVERY: Duration = Duration::from_secs(1);
-/// The number of orders that expire concurrently, and so share journal commits.
+/// Number of orders expired concurrently, so that their writes share journal commits.
 const BATCH_ORDERS_MAX: usize = 32;
 
 pub(crate) async fn run(app: Arc<Service>) {
@@ -35,6 +36,7 @@ async fn expire(app: &Service, position @ (due, id): Position) -> Result<bool, P
     if order_log::load(app, id).await?.is_some_and(|it| it.state.due_at() == Some(due)) {
         return Ok(false);
     }
-    // The projection has removed the entry, unless a restore lost the order.
+    // Remove the order from the expiry index. This is normally done already, unless a restore from
+    // backup lost the order.
     app.with_db(move |db| index::remove_due(db, position)).await.map(|()| true)
 }

@@ -41,10 +41,11 @@ pub(crate) fn commands() -> Vec<Command> {
 
 const PAGE_LINKS: usize = 20;
 const PAGE_LINKS_MAX: usize = 100;
-/// Also catches an `expires_at` in milliseconds.
+/// Maximum lifetime of a payment link. It also rejects an `expires_at` mistakenly given in
+/// milliseconds.
 const LIFETIME_DAYS_MAX: u64 = 3_660;
 
-/// Loads any merchant's link.
+/// Loads a payment link by ID, without checking who owns it.
 pub(crate) async fn find(app: &Service, id: &str) -> Result<Link, Problem> {
     let PaymentId(id) = id.parse().map_err(|_| missing())?;
     app.with_db(move |db| LINKS.get(db, &id)).await?.ok_or_else(missing)
@@ -74,7 +75,8 @@ async fn create_link(call: Call, body: NewPaymentLink) -> Result<PaymentLink, Pr
     render(&app, link).await
 }
 
-/// Validates a request, including everything that the link's orders will be checked for.
+/// Validates a request for a payment link and builds the link. Also runs the validation that the
+/// link's orders will have to pass.
 async fn build(
     app: &Service,
     me: &Customer,
@@ -203,7 +205,8 @@ async fn show(Call { app, by: me, at: id, .. }: Call) -> Result<PaymentLink, Pro
     render(&app, find_own(&app, &me, &id).await?).await
 }
 
-/// Deactivates a link for good, and cancels its open orders. A retry finishes an interrupted request.
+/// Permanently deactivates a payment link and cancels its open orders. A retry finishes an
+/// interrupted request.
 async fn deactivate(Call { app, by: me, at: id, .. }: Call) -> Result<PaymentLink, Problem> {
     let link = find_own(&app, &me, &id).await?;
     let key = link.id;

@@ -1,8 +1,9 @@
 //! Offline payment of orders (docs/reference/orders.md).
 //!
-//! An order's code is an ordinary payment request to the merchant's [`terminal`]. The journal
-//! settles the payer's entries like any others, whatever has become of the order. This module then
-//! records each entry in the order that it names, and decides whether that is paid.
+//! An order's QR code is an ordinary payment request to the merchant's virtual device, the
+//! [`terminal`]. The journal settles the payer's signed payments (entries) like any others,
+//! whatever has become of the order. This module then records each entry in the order that it
+//! names, and decides whether the order is paid.
 
 pub(super) mod refunds;
 pub(crate) mod submit;
@@ -26,8 +27,8 @@ use hundi_journal::state::EntryContent;
 use hundi_ledger::id::{Hash, RequestId};
 use hundi_ledger::record::checkpoint::Outcome;
 
-/// The number of entries that an order lists. Further ones appear only on the merchant's
-/// statement, unless they change the order's status.
+/// Maximum number of offline payments listed in an order. Further ones appear only on the
+/// merchant's statement, unless they change the order's status.
 const ENTRIES_MAX: usize = 100;
 
 pub(super) fn commands() -> Vec<Command> {
@@ -43,14 +44,15 @@ pub(super) fn render(order: &Order) -> Vec<OfflinePayment> {
     order.offline.entries.iter().map(render).collect()
 }
 
-/// Reads an entry that pays a terminal, with the merchant's account and the request ID.
+/// Reads an offline payment to a merchant's virtual checkout terminal. Returns it with the
+/// merchant's account and the payment request's ID.
 fn read_entry(bank: &Bank, id: Hash) -> Option<(Entry, Id, RequestId)> {
     let entry = bank.entry(&id)?;
     let EntryContent::Payment { payee, request } = entry.opened? else { return None };
     let header = &entry.header.header;
     let (payer, merchant) =
         (bank.authors().get(&header.author.key)?, bank.authors().get(&payee.key)?);
-    // Codes are unsigned, so a payer can alter the bank or the currency.
+    // QR codes are unsigned, so check that the payer has not altered the bank or the currency.
     let is_genuine = payee.bank == bank.number()
         && payer.currency == merchant.currency
         && terminal_key::is_terminal(bank, &payee.key);
@@ -63,7 +65,8 @@ fn read_entry(bank: &Bank, id: Hash) -> Option<(Entry, Id, RequestId)> {
     is_genuine.then_some((entry, merchant.customer.0, request))
 }
 
-/// Records an entry's current status in its order, if it has one, and returns both. Idempotent.
+/// Records an offline payment's current status in the order that it pays, if any, and returns both.
+/// Idempotent.
 async fn record(app: &Service, id: Hash) -> Result<Option<(Order, Entry)>, Problem> {
     let read = || app.bank.ask(move |bank| read_entry(bank, id));
     let Some((_, account, request)) = read().await? else { return Ok(None) };
@@ -71,7 +74,8 @@ async fn record(app: &Service, id: Hash) -> Result<Option<(Order, Entry)>, Probl
     let order = app.with_db(move |db| offline::order_of(db, &account, request, &id.0));
     let Some(order) = order.await? else { return Ok(None) };
     for _ in 0..RETRIES_MAX {
-        // The entry is read after the order, so that an older status never replaces a newer one.
+        // Read the payment after the order, so that a stale payment status never overwrites a newer
+        // one.
         let (Some(order), Some((entry, ..))) = (order_log::load(app, order).await?, read().await?)
         else {
             return Ok(None);
@@ -84,10 +88,10 @@ async fn record(app: &Service, id: Hash) -> Result<Option<(Order, Entry)>, Probl
     Err(contended())
 }
 
-/// Returns the order's next version, unless the entry changes nothing.
+/// Returns the order's next state after this offline payment, or `None` if nothing changes.
 ///
-/// The first payer whose settled entries cover the total pays the order. Expiry does not prevent
-/// that: the wallet checked it when signing, and delivery can take days.
+/// The first payer whose settled payments cover the total pays the order, even if it has expired:
+/// the wallet checked the expiry when signing, and delivery to the bank can take days.
 fn decide(order: &Order, entry: Entry, now_micros: u64) -> Option<State> {
     let (state, change) = (&order.state, Some(Change::Entry(entry)));
     if order.offline.entries.contains(&entry) {

@@ -1,4 +1,4 @@
-//! The payer's endpoint of an order.
+//! The endpoint by which a customer pays a merchant's order.
 
 use super::{find, offline, reload, render};
 use crate::dto::orders::{OrderResponse, PayOrder, PaymentMethod};

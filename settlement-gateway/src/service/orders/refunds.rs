@@ -1,4 +1,4 @@
-//! Refunds of an order, which are those of its captured payment.
+//! Order refund endpoints. Refunding an order refunds the payment captured for it.
 
 use super::{find_own, offline};
 use crate::base::payment_id::PaymentId;

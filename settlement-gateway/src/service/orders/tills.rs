@@ -1,4 +1,5 @@
-//! A shop's tills: those that it names, and its phones. Their totals are in `reports::settlements`.
+//! A shop's points of sale (tills): those that it creates by name, and its phones. Their sales
+//! totals are in `reports::settlements`.
 
 use crate::base::payment_id::PaymentId;
 use crate::dto::settlements::{NewTill, Till, TillKind, TillQuery, TillStatus, TillUpdate, Tills};
@@ -17,11 +18,12 @@ use hundi_ledger::id::{AuthorId, PublicKey};
 use serde::{Deserialize, Serialize};
 use std::collections::BTreeMap;
 
-/// Named tills per account, including archived ones.
+/// Maximum number of named tills (points of sale) per account, including archived ones.
 const TILLS_MAX: usize = 200;
 const NAME_BYTES_MAX: usize = 180;
 
-/// One record per account, so that a compare-and-swap enforces the limit and unique names.
+/// Each shop's tills, stored as one record per account so that a compare-and-swap can enforce the
+/// maximum count and unique names.
 const TILLS: Collection<StoredTills> = Collection::of("shop tills");
 
 /// Named tills and renamed phones, by till ID.
@@ -30,7 +32,7 @@ type StoredTills = BTreeMap<String, StoredTill>;
 #[derive(Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
 struct StoredTill {
     name: String,
-    /// The name at creation, by which a retry is recognised.
+    /// The till's original name, used to recognise a retried creation request.
     created_as: String,
     is_archived: bool,
 }
@@ -45,12 +47,12 @@ pub(crate) fn commands() -> Vec<Command> {
     ]
 }
 
-/// Returns the ID of a phone's till.
+/// Derives the till (point of sale) ID that represents one of a shop's phones.
 pub(crate) fn id_of_phone(key: &PublicKey) -> [u8; 16] {
     std::array::from_fn(|at| key.0[at])
 }
 
-/// Checks the till that a new order or payment link names.
+/// Fails unless the till (point of sale) named in a new order or payment link is active.
 pub(crate) async fn require_active(
     app: &Service,
     account: CustomerId,
@@ -120,7 +122,7 @@ async fn list(Call { app, by: me, .. }: Call, query: TillQuery) -> Result<Tills,
         return Err(Problem::input(detail).with_code("limit"));
     }
     let mut rest = load(&app, me.account(query.account.as_deref())?.0).await?.into_iter();
-    // The search consumes the earlier pages.
+    // `any` advances `rest` past the cursor, which skips the earlier pages.
     if query.after.is_some_and(|after| !rest.any(|it| it.id == after)) {
         let detail = "unknown cursor: pass the previous page's `next` as `after`";
         return Err(Problem::input(detail).with_code("cursor"));
@@ -180,7 +182,8 @@ fn parse_name(text: &str) -> Result<String, Problem> {
     validate::line(text, "name", NAME_BYTES_MAX).map_err(|it| it.with_code("till-name"))
 }
 
-/// Stores the till that `decide` returns, and decides again after a concurrent change.
+/// Stores the till that the callback `decide` returns, calling it again if a concurrent update
+/// conflicts.
 async fn store(
     app: &Service,
     me: &Customer,

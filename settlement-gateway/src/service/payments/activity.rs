@@ -151,8 +151,9 @@ impl MovementSnapshot {
     }
 }
 
-/// Lists an account's movements, newest first. Online counterparties are always named; offline ones
-/// only if they have chosen to show their name. Also returns each line's delegate, if any.
+/// Lists an account's debits and credits, newest first. Online counterparties are always named;
+/// offline ones only if they have chosen to show their name. Also returns the delegate who made
+/// each payment for the owner, if any.
 pub(crate) async fn list_movements(
     app: &Service,
     snapshot: MovementSnapshot,

@@ -1,5 +1,5 @@
-//! Payment aliases: handles that receive payments in place of a phone or account number. This file
-//! has the owner's endpoints.
+//! Payment aliases: handles such as `@asha.tea` that receive payments in place of a phone or
+//! account number. This file has the owner's endpoints.
 //!
 //! A handle belongs to one account for ever, so a payment can only reach the payee that was
 //! previewed. Rotation adds a newer handle to the alias, which retires the earlier ones.
@@ -45,9 +45,11 @@ pub(crate) fn commands() -> Vec<Command> {
 
 /// Maximum number of unrevoked aliases per account.
 const ALIASES_MAX: usize = 100;
-/// Maximum number of handles that an account can ever choose, since none is released again.
+/// Maximum number of custom handles that an account can ever register, since handles are never
+/// released.
 const CHOSEN_MAX: usize = 50;
-/// Maximum number of rotations per alias. Resolving an alias reads all its handles.
+/// Maximum number of times an alias's handle can be replaced. Resolving an alias reads all its past
+/// handles.
 const ROTATIONS_MAX: u32 = 500;
 const LIFETIME_SECONDS_MAX: u64 = 10 * 366 * 86_400;
 
@@ -72,7 +74,8 @@ async fn create(call: Call, body: NewAlias) -> Result<PaymentAlias, Problem> {
     let implied = if body.payer.is_some() { AliasScope::Person } else { AliasScope::General };
     let (scope, expires_at) = (body.scope.unwrap_or(implied), body.expires_at);
     let payer = find_payer(&app, &me, scope, body.payer.as_deref()).await;
-    // A retry compares the payer only if it can still be resolved.
+    // Do not fail yet if the alias's permitted payer cannot be resolved: a retry must still
+    // succeed, and then skips comparing the payer.
     let known_payer = payer.as_ref().ok().copied();
     let claim = match find_original(&app, id, id).await? {
         Some(original) => original,
@@ -102,7 +105,7 @@ async fn rotate(call: Call, body: RotateAlias) -> Result<PaymentAlias, Problem> 
     let chosen = parse_chosen(body.handle.as_deref())?;
     let alias = load_own(&app, &me, &id).await?;
     let Claim { generation, terms, .. } = alias.current;
-    // Each alias has its own namespace of rotation keys.
+    // Scope the idempotency key to this alias, so that it can be reused to rotate another one.
     let hash = blake3::derive_key("hundi 2026 alias rotation", &[terms.id, key].concat());
     let request = std::array::from_fn(|at| hash[at]);
     if let Some(original) = find_original(&app, terms.id, request).await? {
@@ -175,8 +178,8 @@ async fn find_payer(
     Ok(Some(payer.0))
 }
 
-/// Enforces [`ALIASES_MAX`], first by revoking used aliases. Expired ones stay: a wrong clock must
-/// not end an alias permanently.
+/// Enforces [`ALIASES_MAX`], first freeing space by revoking single-use aliases that were paid.
+/// Expired ones are not revoked, because a wrong clock must not end an alias permanently.
 async fn make_room(app: &Service, account: Id) -> Result<(), Problem> {
     let all = app.with_db(move |db| aliases::list(db, &[account])).await?;
     if all.len() < ALIASES_MAX {
@@ -195,7 +198,7 @@ async fn make_room(app: &Service, account: Id) -> Result<(), Problem> {
     recovery_records::record_all(app, used).await
 }
 
-/// Finds the claim that an earlier attempt of this request made.
+/// Finds the handle registration made by an earlier attempt of this request, if it is a retry.
 async fn find_original(app: &Service, alias: Id, request: Id) -> Result<Option<Claim>, Problem> {
     let claims = app.with_db(move |db| CLAIMS.about(db, &alias)).await?;
     Ok(claims.into_iter().find(|it| it.request == request))
@@ -217,11 +220,12 @@ async fn claim_handle(
         }
         None => Handle::generate(random()?).text(),
     };
-    // The first stored spelling wins, so concurrent retries claim the same handle.
+    // Store the handle's text first and use whichever was stored, so that concurrent retries
+    // register the same handle.
     let text = app.with_db(move |db| SPELLINGS.add(db, &request, owner, text)).await?;
     let digest = Handle::parse(&text).ok_or_else(taken)?.digest(&app.network);
-    // The journal accepts one record per ID. With the digest as the ID, it decides between
-    // concurrent claims, also across gateways.
+    // Use the handle's hash as the record ID. The journal accepts one record per ID, so only one
+    // concurrent registration of a handle succeeds, even across gateways.
     let fact = Fact::AliasClaimed(Claim { digest, request, generation, terms });
     app.bank.handle(vec![Input::Note(fact.encode(digest, app.clock.micros()))]).await?;
     projection::catch_up(app).await?;
@@ -244,7 +248,7 @@ async fn check_choice(
     account: Id,
     handle: &Handle,
 ) -> Result<(), Problem> {
-    // The outcome reveals whether the handle exists.
+    // The response reveals whether the handle is taken, so the payee look-up rate limit applies.
     app.cache.check_lookup_rate(&me.key)?;
     if handle.is_reserved(&app.state.bank_name) {
         return Err(taken());
@@ -261,7 +265,8 @@ fn taken() -> Problem {
         .with_code("alias-taken")
 }
 
-/// Builds the response to the request that made `claim`, and to each of its retries.
+/// Builds the response to a request that registered a handle (`claim`). Retries get the same
+/// response.
 async fn respond(
     app: &Service,
     claim: Claim,

@@ -33,8 +33,8 @@ pub(crate) const CONTACTS_MAX: usize = 200;
 /// Distinguishes an alias's ID from an account ID.
 const ALIAS_PREFIX: &str = "alias-";
 
-/// The payee of a contact. One that was saved by an alias refers to the alias's ID, so it survives
-/// rotation and ends with revocation.
+/// The payee of a saved contact. A contact saved by payment alias stores the alias's ID, so it
+/// keeps working if the handle changes and stops if the alias is revoked.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
 pub(crate) enum ContactPayee {
     Account(CustomerId),

@@ -52,7 +52,8 @@ pub(crate) struct Details {
     capture_before: Option<u64>,
 }
 
-/// Describes an ordinary payment that was just made, without reading storage.
+/// Builds the detailed response for an ordinary payment that was just made, without reading
+/// storage.
 pub(crate) fn of_new(base: Payment) -> PaymentDetail {
     let status = status::of_review(base.review.as_ref().map(|it| it.state));
     Extended {
@@ -124,14 +125,15 @@ pub(crate) async fn online(
         && extra.via.is_some()
         && reader.is_some_and(|me| !pay::owns_account(me, &base.from))
     {
-        // The reasons describe the owner's other payments.
+        // Hide the fraud review's reasons from a delegate: they describe the account owner's other
+        // payments.
         review.reasons.clear();
     }
     Ok(Extended { base, extra })
 }
 
-/// As in the payment list, a customer never sees the other party's account, and sees the payee's
-/// name only if the payee has chosen to show it.
+/// Builds the details of an offline payment. A customer never sees the other party's account, and
+/// sees the payee's name only if the payee has chosen to show it.
 async fn offline(
     app: &Service,
     reader: Option<&Customer>,

@@ -128,7 +128,8 @@ async fn screen_and_post<'a>(
 /// `paid`.
 async fn replay_original(app: &Service, paid: &Transfer) -> Result<Payment, Problem> {
     let before = lookup::read(app, paid.id).await?;
-    // A held payment shows its payee in place of the escrow account.
+    // For a payment held in escrow, `before.to` may be the final payee instead of the escrow
+    // account, so accept either.
     let is_payee =
         paid.payee().into_iter().chain([paid.to()]).any(|it| it.to_string() == before.to);
     let ends = is_payee && before.from == paid.from.to_string();

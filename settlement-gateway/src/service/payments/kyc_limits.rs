@@ -245,8 +245,8 @@ fn daily_limit_error(name: &str, limit: u64, currency: Currency) -> Problem {
     limit_error("guardian-day", detail)
 }
 
-/// Removes a payment from the guardians' daily totals, the owner's and a delegate's, after it was
-/// rejected.
+/// Removes a rejected payment from the daily spending totals that guardians limit, for both the
+/// account owner and any delegate who made it.
 pub(crate) async fn release_daily_limit(
     app: &Service,
     me: &Customer,

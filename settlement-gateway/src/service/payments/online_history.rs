@@ -168,7 +168,8 @@ impl OnlinePayment {
             let terms = &found.terms;
             match terms.purpose {
                 Purpose::Shares { .. } => hold = Some(PaymentId(terms.reference).to_string()),
-                // An open external payment or authorization has only `held_until`.
+                // A pending external payment or an uncaptured order payment is not under review, so
+                // it gets only `held_until`.
                 _ if terms.purpose == convert::EXTERNAL && found.end.is_none() => {}
                 Purpose::Payment { .. } if is_authorization(app, &found).await? => {}
                 Purpose::Payment { .. } => {
@@ -176,7 +177,8 @@ impl OnlinePayment {
                 }
                 Purpose::Sheet(_) | Purpose::Cover { .. } => voucher = terms.number(),
             }
-            // An external payment has no deadline, but older wallets show a line without one as paid.
+            // An external payment has no deadline, so report one a day ahead: older wallets show a
+            // payment without a deadline as completed.
             let sliding = (terms.purpose == convert::EXTERNAL).then(|| app.clock.now() + DAY);
             held_until = terms
                 .deadline

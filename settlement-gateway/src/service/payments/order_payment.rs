@@ -27,10 +27,12 @@ use serde_json::json;
 
 /// The time that a merchant has to capture, including any risk review.
 const AUTHORIZATION_SECONDS: u64 = 7 * DAY;
-/// Refusals are recorded only up to this version, so that they cannot fill the journal.
+/// Declined payments are recorded in an order only until it has this many versions, so that
+/// repeated attempts cannot fill the journal.
 const REFUSALS_MAX: u32 = 20;
 
-/// An order in the place of a [`Pay`]'s payee. Clients cannot use this form.
+/// Identifies an order in the payee field of a [`Pay`]. Internal only: clients cannot send this
+/// form.
 #[derive(Clone, Copy, Serialize, Deserialize)]
 pub(crate) struct OrderPayee {
     pub(crate) order: Id,
@@ -67,14 +69,16 @@ pub(crate) async fn pay(
                 _ => check_review_state(paid, body),
             };
         }
-        // A page that was closed and opened again pays with a new key.
+        // Return this customer's existing payment of the order, if any. Reopening the checkout page
+        // generates a new idempotency key.
         if let Some((reference, payer)) =
             order.state.live_payment().and_then(|it| it.reference().zip(it.payer))
             && is_own_payment(app, me, reference, payer).await?
         {
             return lookup::read(app, PaymentId(reference)).await;
         }
-        // If the order has changed, the refusal may only be a lost race.
+        // Report the rejection only if the order is unchanged. Otherwise a concurrent update may
+        // have caused it, so try again.
         if let Some((version, problem)) = refusal.take()
             && version == order.state.version
         {
@@ -90,7 +94,8 @@ pub(crate) async fn pay(
     Err(order_log::contended())
 }
 
-/// A delegate's own payments are only those made under the same delegation.
+/// Whether the caller made this payment. For a delegate paying from another customer's account,
+/// only payments under the same delegation count.
 async fn is_own_payment(
     app: &Service,
     me: &Customer,
@@ -104,7 +109,7 @@ async fn is_own_payment(
     Ok(used.is_some_and(|it| it.id == *delegation))
 }
 
-/// Finds the payment that an earlier request with this key made.
+/// Finds the payment made by an earlier request with this idempotency key.
 pub(crate) async fn find_original(
     app: &Service,
     key: Id,
@@ -131,7 +136,8 @@ async fn draft(
 ) -> Result<Transfer, Problem> {
     let (state, now) = (&order.state, holds::start_time(app).await?);
     let status = match state.status {
-        // Bank time lags after an outage. Refusing by the clock is safe, because it records nothing.
+        // Also check expiry by the system clock, because the ledger's clock lags after an outage.
+        // That is safe even if the clock is wrong, since nothing is recorded.
         OrderStatus::Open if state.expires_at <= now => OrderStatus::Expired,
         OrderStatus::Authorized => OrderStatus::Paid,
         status => status,
@@ -186,7 +192,8 @@ async fn draft(
     })
 }
 
-/// Reports a refusal to the merchant, unless it only asks the payer for a further step.
+/// Records a declined payment in the order for the merchant to see, unless the payer can still
+/// proceed through an approval or a review.
 async fn record_refusal(
     app: &Service,
     me: &Customer,

@@ -1,5 +1,5 @@
-//! Online payments: look up a payee, pay, and read a payment. The routes of the last two are in
-//! `mandates::pay` and `detail`.
+//! Online payments: looking up a payee, paying, and reading a payment. The routes for paying and
+//! reading are in `mandates::pay` and `detail`.
 
 use super::aliases::single_use;
 use super::execute::{self, transfer};
@@ -128,7 +128,7 @@ pub(crate) fn check_review_state(paid: Payment, asked: &Pay) -> Result<Payment, 
 }
 
 pub(crate) fn is_held(answer: &[u8]) -> bool {
-    // The search spares ordinary payments the parsing.
+    // Search for the substring first, to avoid parsing the JSON of payments that are not held.
     str::from_utf8(answer).is_ok_and(|it| it.contains("held"))
         && serde_json::from_slice::<Payment>(answer)
             .is_ok_and(|it| it.review.is_some_and(|it| it.state == PaymentReviewState::Held))
@@ -177,7 +177,8 @@ pub(crate) async fn find_original(
             Ok(Identified::Alias(alias)) => {
                 CustomerId(alias.terms().account).to_string() == before.to
             }
-            // A handle never disappears, so an unknown one was not the original payee.
+            // The payee no longer resolves. Alias handles are never deleted, so an unknown handle
+            // cannot have been the original payee.
             Err(gone) if gone.is_not_found() => {
                 payees::find_handle(&body.to).is_none_or(|(_, form)| form == Form::Bare)
             }

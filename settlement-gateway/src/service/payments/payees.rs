@@ -20,8 +20,8 @@ use hundi_node::link;
 use hundi_node::money::show;
 use hundi_node::pasted::pasted_whole;
 
-/// Input of at least this length is a payment code, or a message with an alias. Names and numbers
-/// are always shorter.
+/// Payee text of at least this length is treated as a QR payment code, or a pasted message
+/// containing an alias. Names and numbers are always shorter.
 const CODE_BYTES_MIN: usize = 100;
 
 /// A payee's account, with the decoded payment request if the payer supplied a payment code.
@@ -58,7 +58,7 @@ pub(crate) fn memo(asked: &PaymentRequest) -> Option<String> {
     Some(asked.memo.to_string()).filter(|memo| !memo.is_empty())
 }
 
-/// The payee that a text refers to, before an alias is checked.
+/// The payee that a text refers to. An alias has not yet been checked for expiry or revocation.
 pub(crate) enum Identified {
     Account(Box<ResolvedPayee>),
     Alias(Box<FoundAlias>),
@@ -83,8 +83,8 @@ pub(crate) async fn resolve_payee(
     }
 }
 
-/// Like [`resolve_payee`], but also tries a plain name as a handle. That is safe only where the payer
-/// confirms the result: a payment to the deleted contact "Ravi" must not reach `@ravi`.
+/// Like [`resolve_payee`], but also tries a plain name as an alias handle. That is safe only where
+/// the payer confirms the result: a payment to the deleted contact "Ravi" must not reach `@ravi`.
 pub(crate) async fn resolve_for_preview(
     app: &Service,
     me: &Customer,
@@ -99,13 +99,14 @@ pub(crate) async fn resolve_for_preview(
     }
 }
 
-/// Finds the handle in a text, unless the text could be a plain name.
+/// Finds an alias handle such as `@ravi` in a text, unless the text could be a plain contact name.
 pub(crate) fn find_handle(text: &str) -> Option<(Handle, Form)> {
     Handle::find(text).filter(|(_, form)| *form != Form::Name)
 }
 
-/// Finds the payee that a text refers to, even by an alias that has ended. Codes, numbers and
-/// contact names take precedence over handles, so that claiming a handle cannot redirect them.
+/// Finds the payee that a text refers to, even through an expired or revoked alias. Codes, numbers
+/// and contact names take precedence over alias handles, so that registering a handle cannot
+/// redirect payments meant for them.
 pub(crate) async fn identify(
     app: &Service,
     me: &Customer,
@@ -160,7 +161,8 @@ pub(crate) fn decode_payment_code(app: &Service, text: &str) -> Result<PaymentRe
         return Err(Problem::conflict(detail).with_code("other-bank"));
     }
     if terminal_key::is_pair(&asked.payee.key, &asked.payee_sealing) {
-        // The merchant would get the money, but the order would stay unpaid.
+        // Reject an order's QR code: paid this way, the merchant would get the money but the order
+        // would stay unpaid.
         let detail =
             "this code belongs to an order: pay on its checkout page, or update your wallet";
         return Err(Problem::conflict(detail).with_code("order-code"));

@@ -33,7 +33,8 @@ pub(crate) fn single_use_reference(
     app: &Service,
     payment_request: &PaymentRequest,
 ) -> Option<[u8; 16]> {
-    // The payee dated the code. By a clock that lags its own, every code would look reusable.
+    // The payee's device set the code's expiry, so compare it with the time that devices use.
+    // Against a lagging clock, every code would look long-lived and therefore reusable.
     let now = app.clock.for_devices().now();
     let is_single_use = !payment_request.request.is_standing()
         && u64::from(payment_request.expires) <= now + SALE_SECONDS;

@@ -1,7 +1,7 @@
-//! Finds which of a shop's phones took a payment.
+//! Determines which of a shop's phones received a payment.
 //!
-//! The journal shows this for offline payments and single-use codes. For vouchers and for reusable
-//! codes that were paid online, only the database does.
+//! The journal shows this for offline payments and single-use QR codes. For vouchers and for
+//! reusable codes that were paid online, only the database does.
 
 use super::payment_codes;
 use crate::base::delegate_mark;
@@ -23,7 +23,7 @@ use hundi_ledger::id::{AuthorId, Hash, NetworkId, PublicKey};
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
-/// The phone whose reusable code was paid, by the reference that credits the shop.
+/// Maps the reference of an online payment to the shop's phone whose reusable QR code was paid.
 const CODE_PHONES: Collection<[u8; 32]> = Collection::of("reusable code phone");
 
 /// Returns an account's phones, and whether each is frozen.
@@ -35,8 +35,8 @@ pub(crate) fn phones(bank: &Bank, account: CustomerId) -> BTreeMap<PublicKey, bo
     own.filter_map(|key| Some((*key, bank.authors().get(key)?.freeze.is_some()))).collect()
 }
 
-/// Records an online payment of a reusable code. It costs a write, so accounts with one phone are
-/// skipped. A failure leaves the payment unassigned.
+/// Records which phone's reusable QR code an online payment used. Skips accounts with one phone, to
+/// save a write. After a failure, the payment is attributed to no phone.
 pub(super) async fn record_code(
     app: &Service,
     (account, phone): (CustomerId, PublicKey),
@@ -54,8 +54,8 @@ pub(super) async fn record_code(
     }
 }
 
-/// Labels the incoming payments that `phone` did not take: `other` if another phone did, otherwise
-/// `none`. Returns nothing unless the account has several phones in use.
+/// Labels the shop's incoming payments that `phone` did not receive: `other` if another of its
+/// phones did, otherwise `none`. Returns nothing unless the account has several phones in use.
 pub(crate) async fn taken_elsewhere(
     app: &Service,
     (account, phone): (CustomerId, PublicKey),
@@ -89,7 +89,8 @@ pub(crate) struct PhoneFinder {
     phones: BTreeMap<PublicKey, bool>,
     past: EventHistory,
     network: NetworkId,
-    /// The voucher sheets read so far, and the phone of each of their redemptions.
+    /// The voucher batches loaded so far. `vouchers` maps each of their redemptions to the phone
+    /// that made it.
     sheets: BTreeSet<EscrowId>,
     vouchers: BTreeMap<[u8; 16], PublicKey>,
 }
@@ -107,7 +108,8 @@ impl PhoneFinder {
         })
     }
 
-    /// Finds the phone of an online or offline payment, which came from `escrow` if it was held. Blocks.
+    /// Finds the shop's phone that received an online or offline payment. `escrow` is the account
+    /// it was paid from, if it was held. Does blocking I/O.
     pub(crate) fn find(
         &mut self,
         db: &dyn Database,

@@ -10,9 +10,10 @@ use crate::storage::db::complaints;
 use serde::{Deserialize, Serialize};
 use utoipa::ToSchema;
 
-/// Time until the answer is due.
+/// Time within which support staff should answer a problem report.
 const ANSWER_WITHIN_SECONDS: u64 = 3 * 86_400;
-/// Unanswered complaints of one account. Every back-office page polls the open ones.
+/// Maximum number of unanswered complaints per account. Limited because every back-office page
+/// polls the open ones.
 const OPEN_MAX: usize = 10;
 
 pub(crate) fn commands() -> Vec<Command> {
@@ -38,7 +39,8 @@ struct ProblemReport {
     answer_by: Option<String>,
 }
 
-/// The payment is not looked up: that it has never reached the bank may be the problem.
+/// Files a customer's complaint about a payment. The payment need not exist: the problem may be
+/// that it never reached the bank.
 async fn report(
     Call { app, by: me, at: payment, .. }: Call,
     body: ReportProblem,

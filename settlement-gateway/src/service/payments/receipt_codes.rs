@@ -48,7 +48,8 @@ async fn receipt(Call { app, by: me, at: id, .. }: Call) -> Result<ReceiptCode, 
         return Err(Problem::conflict(detail).with_code("returned"));
     }
     app.cache.check_receipt_rate(&me.key)?;
-    // The payee hands over goods for a receipt, so its payment must survive a restore.
+    // Wait until the payment is in the disaster-recovery log before signing: the payee hands over
+    // goods in exchange for the receipt.
     flush(&app, credit.event).await?;
     sign_receipt(&app, credit).await
 }
@@ -58,8 +59,8 @@ fn no_receipt() -> Problem {
         .with_code("no-receipt")
 }
 
-/// Finds the transfer that credited the payee. For a share of a bill or a reviewed payment, that
-/// is the capture of the whole escrow.
+/// Finds the transfer that credited the payee. For a share of a split bill or a payment held for
+/// review, that is the payout of the whole escrow.
 async fn final_credit(app: &Service, reference: [u8; 16]) -> Result<Posting, Problem> {
     if is_part(&reference) {
         return Err(no_receipt());
@@ -101,7 +102,8 @@ async fn sign_receipt(app: &Service, credit: Posting) -> Result<ReceiptCode, Pro
         credit;
     let state = app.bank.ask(move |bank| (active_devices(bank, to), rotated_certificates(bank)));
     let (mut devices, certificates) = state.await?;
-    // Name only the till that made the sale, so that the shop's other tills reject the receipt.
+    // If the payment was for one device's single-use QR code, name only that device, so that the
+    // shop's other devices reject the receipt.
     let till = devices.iter().copied().find(|it| payment_codes::is_sale_of(&reference, it, amount));
     if let Some(till) = till {
         devices = vec![till];

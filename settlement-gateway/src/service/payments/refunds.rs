@@ -55,10 +55,11 @@ pub(crate) fn admin_commands() -> Vec<command::Command> {
 
 const REASON_BYTES_MAX: usize = 500;
 
-/// Keyed by the refund's idempotency reference, and erased with the account that made it.
+/// Refund reasons and metadata, keyed by the refund's idempotency reference. Erased with the
+/// refunding account.
 pub(crate) const NOTES: Collection<Notes> = Collection::of("refund notes");
 
-/// The parts of a refund that the journal does not hold.
+/// A refund's details that are stored in the database instead of the journal, such as its reason.
 #[derive(Clone, Default, PartialEq, Serialize, Deserialize)]
 pub(crate) struct Notes {
     reason: Option<String>,
@@ -77,7 +78,8 @@ impl Notes {
         })
     }
 
-    /// Call it before posting, so that the refund's event never arrives before its notes.
+    /// Stores the refund's notes. Call it before posting the refund, so that its event never
+    /// arrives before its notes exist.
     pub(crate) async fn store(
         &self,
         app: &Service,
@@ -191,7 +193,8 @@ async fn reserve_part(
 ) -> Result<u8, Problem> {
     let mut used = lookup::refunds(app, transfer).await?;
     if let Some(funding) = funding {
-        // The return of the rest of a partial capture has used an index of this leg.
+        // Also skip the indexes used by the payer-to-escrow transfer: after a partial capture,
+        // returning the remainder uses one.
         used.extend(lookup::refunds(app, funding).await?);
     }
     projection::catch_up(app).await?;
@@ -235,7 +238,7 @@ async fn post(
         let instruction = Instruction { recalled, ..Instruction::refund(me, refund, ends) };
         match instruction.post(app).await? {
             Ok(_) => return Ok(()),
-            // A concurrent refund has made the remainder smaller.
+            // A concurrent refund has reduced the refundable amount, so refund only what is left.
             Err(AskBankError::Refused(HandleError::Operate(OperateError::Returned(left))))
                 if refund.is_remainder && !left.is_zero() && left < refund.amount =>
             {

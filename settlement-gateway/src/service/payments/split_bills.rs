@@ -59,8 +59,9 @@ fn is_bill(hold: &Hold) -> bool {
     matches!(hold.terms.purpose, Purpose::Shares { .. })
 }
 
-/// A bill's random reference grants read access, because group members without a share need its
-/// state too. Other holds are visible only to their payer, payee and creator.
+/// Whether the customer may read an escrow hold. Anyone who knows a split bill's random reference
+/// may, because group members without a share need its state too. Other holds are visible only to
+/// their payer, payee and creator.
 fn can_read(me: &Customer, hold: &Hold) -> bool {
     is_bill(hold)
         || hold
@@ -213,7 +214,7 @@ async fn resolve_share(
     };
     let device = named.parse::<AuthorId>().ok().map(|it| it.key);
     if crate::base::format::is_account_number(&named) {
-        // Unlike IDs, numbers can be guessed.
+        // Account numbers, unlike IDs, can be guessed, so the payee look-up rate limit applies.
         app.cache.check_lookup_rate(&me.key)?;
     } else if named.parse::<CustomerId>().is_err() && device.is_none() {
         return Err(nobody());
@@ -248,7 +249,8 @@ async fn cancel(Call { app, by: me, at: id, .. }: Call) -> Result<HoldResponse, 
     render_bill(&app, &me, found).await
 }
 
-/// Withdraws an order's payment, which only its payer can do, and only while it is under review.
+/// Cancels a payment for a merchant's order. Only its payer can do that, and only while it is held
+/// for fraud review.
 async fn withdraw_from_order(app: &Service, hold: &Hold, by: CustomerId) -> Result<Hold, Problem> {
     if by == hold.terms.owner {
         order_log::end_review(app, hold, false, Actor::Account(by)).await?;
@@ -275,7 +277,7 @@ async fn cancel_unpaid(app: &Service, hold: Hold, by: CustomerId) -> Result<Hold
     }
 }
 
-/// Lists an account's shares of open bills, paid or not, as payment requests.
+/// Lists an account's shares of open split bills, paid or not, as payment requests.
 pub(crate) async fn open_shares(
     app: &Service,
     account: CustomerId,
@@ -335,7 +337,8 @@ async fn render_share(app: &Service, hold: Hold, number: usize) -> Result<Reques
     })
 }
 
-/// Loads a share and its bill's hold, provided that the customer is the share's payer.
+/// Loads a share of a split bill and the bill's escrow hold, provided that the customer is the
+/// share's payer.
 async fn load_own_share(
     app: &Service,
     me: &Customer,
@@ -350,7 +353,8 @@ async fn load_own_share(
     found.ok_or_else(no_request)
 }
 
-/// Returns a share as a payment request, for its payer, the bill's creator or the bank (`None`).
+/// Returns a share of a split bill as a payment request. `reader` must be its payer, the bill's
+/// creator, or `None` for the bank.
 pub(crate) async fn as_request(
     app: &Service,
     reader: Option<&Customer>,

@@ -179,7 +179,7 @@ mod tests {
     }
 
     #[test]
-    fn rules_that_pass_the_same_money_on_for_ever_are_found() {
+    fn circular_sweep_rules_are_detected() {
         let above = |account, limit, other| rule(account, SweepTrigger::Above, limit, other);
         let below = |account, limit, other| rule(account, SweepTrigger::Below, limit, other);
         for (held, new, found) in [
@@ -199,7 +199,7 @@ mod tests {
     }
 
     #[test]
-    fn whatever_rules_are_accepted_come_to_rest() {
+    fn random_acyclic_sweep_rules_eventually_stop_moving_money() {
         let names = ["a", "b", "c", "d"];
         let mut rng = hundi_seeded::SeededRng::new(7);
         let mut next = |bound| rng.below(bound);

@@ -1,4 +1,5 @@
-//! Records changes to mandates, and announces them to both parties in the event feed.
+//! Records changes to delegations and guardianships (mandates), and publishes them to both parties'
+//! event feeds.
 
 use crate::dto::mandates::Suspension;
 use crate::service::Service;
@@ -12,7 +13,7 @@ use crate::storage::db::payment_approvals::Decision;
 use hundi_journal::account::CustomerId;
 use hundi_journal::input::Input;
 
-/// Applies, logs and announces a change.
+/// Applies a change to a delegation or guardianship, logs it and notifies both parties.
 pub(crate) async fn record(
     app: &Service,
     mandate: &Mandate,
@@ -21,7 +22,8 @@ pub(crate) async fn record(
     let entry =
         Entry { mandate: mandate.id, at_micros: app.clock.micros(), change: change.clone() };
     match &change {
-        // These decide nothing, and must not let a spender grow the journal.
+        // Store declined payments and approval requests only in the database. They change no state,
+        // and a delegate or minor must not be able to grow the permanent journal at will.
         Change::Refused(..) | Change::Requested(..) => {
             let insert = entry.insert_stmt(mandate)?;
             app.with_db(move |db| db.change(&[insert])).await?;
@@ -41,8 +43,9 @@ pub(crate) async fn record(
     announce(app, mandate, &change).await
 }
 
-/// Builds the journal input for a payment or decision. Its ID is derived from the reference, so the
-/// journal keeps only the first: this settles the race between approving and cancelling.
+/// Builds the journal record for a payment or approval decision. Its ID is derived from the
+/// payment's reference, so the journal keeps only the first, which resolves a race between
+/// approving and cancelling.
 pub(super) fn note_once(entry: Entry, spend: &Spend) -> Input {
     let purpose = match entry.change {
         Change::Paid(_) => "paid",
@@ -60,7 +63,7 @@ pub(super) async fn announce(
     change: &Change,
 ) -> Result<(), Problem> {
     let (subject, id) = match (change, mandate.kind) {
-        // An approval is announced together with its payment.
+        // Send no event for an approval: the event for the resulting payment covers it.
         (Change::Decided(_, Decision::Approved), _) => return Ok(()),
         (Change::Requested(spend, _) | Change::Decided(spend, _), _) => {
             ("approval", spend.reference)
@@ -74,7 +77,7 @@ pub(super) async fn announce(
     publish(app, mandate, &format!("{subject}.{}", change.name()), id).await
 }
 
-/// Adds an event to the feeds of both parties.
+/// Adds an event to the feeds of both parties to a delegation or guardianship.
 pub(crate) async fn publish(
     app: &Service,
     mandate: &Mandate,
@@ -93,8 +96,9 @@ pub(crate) async fn publish(
     Ok(())
 }
 
-/// Suspends the delegations and invitations of a customer whose phone or login is compromised. A
-/// thief could otherwise appoint an accomplice, who would keep paying after the phone is blocked.
+/// Suspends the delegations (permissions for others to pay from the account) and invitations of a
+/// customer whose phone or login is compromised. A thief could otherwise appoint an accomplice, who
+/// would keep paying after the phone is blocked.
 pub(crate) async fn suspend_delegations(app: &Service, account: CustomerId) -> Result<(), Problem> {
     let all =
         app.with_db(move |db| mandates::of_accounts(db, &mandates::person_accounts(db, &account)?));
@@ -104,7 +108,8 @@ pub(crate) async fn suspend_delegations(app: &Service, account: CustomerId) -> R
     Ok(())
 }
 
-/// Suspends one delegation until its owner resumes it. Guardianships are left alone.
+/// Suspends one delegation after a device or login is compromised, until the account owner resumes
+/// it. Does nothing for a guardianship.
 pub(crate) async fn suspend_compromised(app: &Service, mandate: &Mandate) -> Result<(), Problem> {
     if mandate.kind == Kind::Delegation && !mandate.has_ended() && mandate.suspension.is_none() {
         record(app, mandate, Change::Suspended(Suspension::LostDevice)).await?;

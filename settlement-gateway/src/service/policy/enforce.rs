@@ -1,5 +1,6 @@
-//! Applies mandates to a payment. Up to three bind it: the guardianships of the account's owner and
-//! of the delegate, and the delegation. A customer without any causes no database query.
+//! Checks a payment against the spending policies of its mandates. Up to three apply: the account
+//! owner's guardianship, the delegate's guardianship, and the delegation. A customer with none
+//! causes no database query.
 
 use super::offline_funds::OfflineFunds;
 use super::{changes, refusal};
@@ -19,8 +20,8 @@ use hundi_journal::account::CustomerId;
 use hundi_journal::input::Input;
 use std::ops::Range;
 
-/// A payment that its mandates allow. It is reserved against their daily caps until
-/// [`Permit::finish`].
+/// Proof that a payment passed its spending policies. Its amount is reserved against their daily
+/// caps until [`Permit::finish`].
 #[derive(Default)]
 #[must_use]
 pub(crate) struct Permit {
@@ -29,7 +30,8 @@ pub(crate) struct Permit {
     spends: Vec<(Mandate, Spend)>,
 }
 
-/// Checks a payment against its mandates. Returns `None` for a retry of a posted payment.
+/// Checks a payment against the spending policies of the payer's delegation and guardianships.
+/// Returns `None` for a retry of a posted payment.
 pub(crate) async fn admit(
     app: &Service,
     me: &Customer,
@@ -39,7 +41,8 @@ pub(crate) async fn admit(
     let own = limits.guardianship.filter(|_| !me.owns(&paid.to()));
     let delegated =
         limits.delegate.iter().flat_map(|(id, who)| [who.restrictions.guardianship, Some(*id)]);
-    // The mandate whose supervisor can approve comes last, so that nobody is asked in vain.
+    // Check last the policy whose owner or guardian can approve an exception, so that they are not
+    // asked to approve a payment that another policy rejects.
     let ids: Vec<Id> = [own].into_iter().chain(delegated).flatten().collect();
     let Some(&primary) = ids.last() else { return Ok(Some(Permit::default())) };
     if lookup::find_posted(app, paid.id.0).await?.is_some() {
@@ -53,7 +56,8 @@ pub(crate) async fn admit(
         .with_code("payee-changed"));
     }
     if !paid.recalled.is_empty() {
-        // Money recalled from an offline limit no longer counts towards the daily cap.
+        // First return the unspent offline funds to the account, so that they no longer count
+        // towards the daily spending cap.
         app.bank.handle(vec![Input::Submit { items: paid.recalled.clone() }]).await?;
     }
     projection::catch_up(app).await?;
@@ -106,12 +110,13 @@ impl Permit {
             {
                 return Ok(verdict);
             }
-            // A renewal took part of the daily cap meanwhile.
+            // A concurrent top-up of the offline limit used part of the daily cap. Release the
+            // reservation and check again.
             app.with_db(move |db| mandate_spending::release(db, &id, attempt)).await?;
         }
     }
 
-    /// Builds the journal records that attribute the payment to its mandates.
+    /// Builds the journal records that log the payment under its delegation and guardianships.
     pub(crate) fn records(&self) -> Vec<Input> {
         let record = |(mandate, spend): &(Mandate, Spend)| {
             let entry = Entry {
@@ -124,8 +129,8 @@ impl Permit {
         self.spends.iter().map(record).collect()
     }
 
-    /// Releases the reservations, and announces the payment if it was posted. Do not call this if
-    /// the outcome is unknown: the amount must then stay reserved.
+    /// Releases the amount reserved against daily spending caps, and publishes the payment if it
+    /// was posted. Do not call this if the outcome is unknown: the amount must then stay reserved.
     pub(crate) async fn finish(self, app: &Service, is_posted: bool) -> Result<(), Problem> {
         let attempt = self.attempt;
         for (mandate, spend) in self.spends {
@@ -140,7 +145,8 @@ impl Permit {
     }
 }
 
-/// Reserves part of the daily cap, beside the day's payments and the offline `funds`.
+/// Reserves an amount against the daily spending cap, which also counts today's payments and the
+/// unspent offline `funds`.
 pub(crate) async fn reserve_debit(
     app: &Service,
     mandate: &Mandate,
@@ -152,8 +158,8 @@ pub(crate) async fn reserve_debit(
     app.with_db(move |db| mandate_spending::reserve(db, &mandate, &day, set_aside, attempt)).await
 }
 
-/// Checks a minor's refund. It only returns money that was received, so caps, hours and allow lists
-/// do not apply; a suspension and the deny rules do.
+/// Checks a refund made by a minor against the guardian's policy. It only returns money that was
+/// received, so caps, hours and allow lists do not apply; a suspension and the deny rules do.
 pub(crate) async fn check_refund(
     app: &Service,
     me: &Customer,
@@ -171,7 +177,8 @@ pub(crate) async fn check_refund(
     Err(refusal::explain(app, &mandate, why, false).await?)
 }
 
-/// Checks one payment at the time `at` against a mandate, as if it were the first of its day.
+/// Checks one payment made at time `at` against a delegate's or minor's spending policy, ignoring
+/// other payments that day.
 pub(crate) async fn judge(
     app: &Service,
     mandate: &Mandate,
@@ -195,7 +202,7 @@ pub(crate) async fn judge(
     Ok(check_state(mandate).and(mandate.policy.check(&attempt)))
 }
 
-/// Returns the amount that counts against today's cap.
+/// Returns the amount that counts against a delegate's or minor's spending cap for today.
 pub(crate) async fn spent_today(app: &Service, mandate: &Mandate) -> Result<u64, Problem> {
     let (id, day) = (mandate.id, day_of(app, app.clock.now()));
     app.with_db(move |db| mandate_spending::total(db, &id, &day)).await
@@ -209,7 +216,8 @@ pub(crate) fn check_state(mandate: &Mandate) -> Result<(), Refusal> {
     }
 }
 
-/// Reads a mandate afresh, since sessions are cached. Returns `None` for an ended guardianship.
+/// Loads a delegation or guardianship from the database, because the cached session may be stale.
+/// Returns `None` for an ended guardianship.
 async fn load(app: &Service, id: Id) -> Result<Option<Mandate>, Problem> {
     let found = app.with_db(move |db| mandates::find(db, &id)).await?;
     let mandate = found
@@ -229,7 +237,7 @@ async fn load_payee(app: &Service, account: CustomerId) -> Result<Payee, Problem
     .await
 }
 
-/// Returns the bank's day that contains `at`, in Unix seconds.
+/// Returns the calendar day in the bank's time zone that contains `at`, as a range of Unix seconds.
 pub(super) fn day_of(app: &Service, at: u64) -> Range<u64> {
     let zone = &app.state.config.zone;
     zone.start_of_day(zone.day(at))..zone.start_of_day(day_after(zone.day(at)))

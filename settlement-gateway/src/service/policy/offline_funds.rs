@@ -1,5 +1,5 @@
-//! The money that a mandate's spender can spend without asking the bank: the unspent grants of a
-//! delegate's keys or a minor's phones. It counts towards the daily cap in advance.
+//! The money that a delegate or minor can spend offline: the unspent spending grants of their
+//! devices. It counts towards their daily spending cap before it is spent.
 
 use super::offline_review;
 use crate::base::delegate_mark;
@@ -14,14 +14,15 @@ use hundi_journal::state::{Author, GrantState};
 use hundi_ledger::id::PublicKey;
 use std::sync::Arc;
 
-/// A snapshot of a mandate's devices, in enrolment order.
+/// A snapshot of the devices that a delegate or minor can pay with offline, in enrolment order.
 #[derive(Clone, Default)]
 pub(crate) struct OfflineFunds {
     pub(crate) devices: Vec<(PublicKey, Arc<Author>)>,
 }
 
 impl OfflineFunds {
-    /// Takes a snapshot, and subscribes the offline policy job to the devices.
+    /// Takes a snapshot of a delegate's or minor's devices, and registers them with the job that
+    /// enforces spending policies on offline payments.
     pub(crate) async fn load(app: &Service, mandate: &Mandate) -> Result<Self, Problem> {
         let (id, spender, currency) =
             (mandate.id, CustomerId(mandate.spender), mandate.currency.clone());
@@ -49,7 +50,8 @@ impl OfflineFunds {
         Ok(snapshot.await?)
     }
 
-    /// Like [`Self::load`], and adds every payment that has left these funds to the day's total.
+    /// Like [`Self::load`], but also logs the devices' new offline payments, so that they count
+    /// towards the daily spending total.
     pub(crate) async fn load_reviewed(app: &Service, mandate: &Mandate) -> Result<Self, Problem> {
         let funds = Self::load(app, mandate).await?;
         for (key, author) in funds.devices.iter().filter(|(_, it)| it.grants.len() > 1) {
@@ -58,18 +60,21 @@ impl OfflineFunds {
         Ok(funds)
     }
 
-    /// The total that payees could still claim, including under expired grants and frozen keys.
+    /// Returns the total unspent offline funds. Includes expired grants and frozen devices, because
+    /// payees may still submit payments made with them.
     pub(crate) fn unspent(&self) -> u64 {
         self.devices.iter().map(|(_, author)| unspent(author, 0)).fold(0, u64::saturating_add)
     }
 
-    /// The part of the daily cap that these funds take. Grants that predate the policy may exceed
-    /// its offline limit, but must not block the payments that it allows.
+    /// Returns the amount that these offline funds count against the daily spending cap. It is
+    /// capped at the policy's offline limit, so that larger grants issued before the policy do not
+    /// block payments that it allows.
     pub(crate) fn charge(&self, mandate: &Mandate) -> u64 {
         self.unspent().min(mandate.policy.offline_bound())
     }
 
-    /// The number of grants ever issued, which reveals a concurrent renewal.
+    /// Returns the number of spending grants ever issued to these devices. A change reveals a
+    /// concurrent top-up.
     pub(crate) fn grants(&self) -> usize {
         self.devices.iter().map(|(_, author)| author.grants.len()).sum()
     }
@@ -87,7 +92,7 @@ impl OfflineFunds {
     }
 }
 
-/// Sums the rest of a device's open grants that do not expire before `at`.
+/// Sums the unspent amounts of a device's open spending grants that do not expire before `at`.
 pub(crate) fn unspent(author: &Author, at: u64) -> u64 {
     let rest = |it: &GrantState| {
         it.grant.limit.minor().saturating_sub(it.settled.max(it.frontier_total).minor())
@@ -99,7 +104,8 @@ pub(crate) fn unspent(author: &Author, at: u64) -> u64 {
     open.map(|it| rest(it)).fold(0, u64::saturating_add)
 }
 
-/// Lists the devices of `accounts`, without delegate keys.
+/// Lists the devices of `accounts`, excluding keys held by delegates and merchants' virtual
+/// checkout terminals.
 pub(crate) fn own_devices(bank: &Bank, accounts: &[CustomerId]) -> Vec<PublicKey> {
     let keys = accounts.iter().filter_map(|it| bank.customers().get(it)).flat_map(|it| &it.authors);
     keys.filter(|key| !delegate_mark::is_marked(bank, key) && !terminal_key::is_terminal(bank, key))

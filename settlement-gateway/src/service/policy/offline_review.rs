@@ -1,5 +1,5 @@
-//! Reviews offline payments after they reach the bank: logs each under its mandate, and reports
-//! those that break the policy. The payee is paid either way.
+//! Checks delegates' and minors' offline payments once they reach the bank: logs each one, and
+//! reports those that break the spending policy. The payee is paid either way.
 
 use super::{changes, enforce};
 use crate::base::policy::Refusal;
@@ -18,15 +18,17 @@ use hundi_ledger::record::checkpoint::Outcome;
 use std::sync::Arc;
 
 const PAGE_EVENTS: usize = 16;
-/// Stands for a payee without an account here, who has no category or place and is on no list.
+/// Placeholder for a payee with no account at this bank. It has no merchant category or location,
+/// and is on no allow or deny list.
 const UNKNOWN_PAYEE: CustomerId = CustomerId([0; 16]);
 
-/// The reference under which an offline payment is logged.
+/// Derives the 16-byte reference under which an offline payment is logged from the payment's hash.
 pub(crate) fn reference(entry: &Hash) -> Id {
     std::array::from_fn(|at| entry.0[at])
 }
 
-/// Reviews a device's new payments. Safe to repeat, and to run on several gateways at once.
+/// Checks a device's new offline payments against its spending policy, and logs them. Safe to
+/// repeat, and to run on several gateways at once.
 pub(super) async fn review(
     app: &Service,
     mandate: &Mandate,
@@ -47,23 +49,26 @@ pub(super) async fn review(
             payee: payee.map(|it| it.0),
             approval: None,
         };
-        // The payer's clock is trusted only between the grant's issue and the payment's arrival.
+        // The payer's clock is untrusted, so clamp the signing time to between the spending grant's
+        // issue and the payment's arrival.
         let granted =
             author.grants.get(&header.serial).map_or(arrived, |it| it.grant.not_before.into());
         let signed = u64::from(header.time).max(granted).min(arrived);
-        // A payee that is hidden from the bank could be anybody, as with a voucher.
+        // If the bank cannot decrypt the payee, pass `None`: it could be anybody, as with a
+        // voucher.
         let payee = entry.opened.map(|_| payee.unwrap_or(UNKNOWN_PAYEE));
         if let Err(refusal) = judge(app, mandate, (spend, payee), [granted, signed]).await? {
             changes::record(app, mandate, Change::Violated(spend, refusal.code().to_owned()))
                 .await?;
         }
-        // Last, because this marks the payment as reviewed.
+        // Log the payment last, because that marks it as checked.
         changes::record(app, mandate, Change::Paid(spend)).await?;
     }
     Ok(())
 }
 
-/// Returns the payments after the last reviewed one with their arrival times, newest first.
+/// Returns the device's offline payments that are not yet checked against the policy, with their
+/// arrival times, newest first.
 async fn unreviewed(
     app: &Service,
     mandate: &Mandate,
@@ -75,7 +80,8 @@ async fn unreviewed(
     let since =
         mandate.accepted_at_micros.filter(|_| mandate.kind == Kind::Minor).unwrap_or(0) / 1_000_000;
     app.with_db_at(move |db, now| {
-        // An acceptance dated by a clock that was ahead must not exempt today's payments.
+        // If a wrong clock dated the guardianship's start in the future, still check the last day's
+        // payments.
         let since = if since > now { now.saturating_sub(hundi_risk::DAY) } else { since };
         let page = |before| past.about(&network, &Topic::Author(key), before, PAGE_EVENTS);
         let pages = std::iter::successors(Some(page(u64::MAX)), |it| Some(page(it.last()?.number)));
@@ -104,14 +110,15 @@ async fn unreviewed(
     .await
 }
 
-/// False for rejected entries, recalls and refunds.
+/// Whether a device's signed record counts as spending. Rejected payments, refunds and returns of
+/// unspent offline funds do not.
 fn is_spending(entry: &EntryState, bank: BankNumber) -> bool {
     matches!(entry.standing.outcome(), None | Some(Outcome::Settled | Outcome::Contested))
         && !entry.is_recall()
         && entry.opened.is_none_or(|it| it.original(bank).is_none())
 }
 
-/// Checks a payment against the mandate as it was when the payment was signed.
+/// Checks an offline payment against the spending policy that was in force when it was signed.
 async fn judge(
     app: &Service,
     mandate: &Mandate,
@@ -120,9 +127,10 @@ async fn judge(
 ) -> Result<Result<(), Refusal>, Problem> {
     let current = mandate.clone();
     let history = app.with_db(move |db| history_if_changed(db, &current, granted)).await?;
-    // A change dated in the future already applies.
+    // Use the current policy if it has not changed since the spending grant was issued. A change
+    // dated in the future counts as already in force.
     if history.first().is_none_or(|it| it.at() > app.clock.now()) {
-        // The grant was sized to fit the daily cap.
+        // The daily total needs no check here: the spending grant was sized to fit the daily cap.
         return enforce::judge(app, mandate, payee, spend.minor, signed).await;
     }
     let mut then = Mandate { accepted_at_micros: None, ..mandate.clone() };
@@ -142,7 +150,8 @@ async fn judge(
     Ok(verdict.and(then.policy.check_caps(spend.minor, others)))
 }
 
-/// Returns all changes of state and policy, newest first, or none if the last was before `since`.
+/// Returns all changes to a delegation's or guardianship's state and policy, newest first. Returns
+/// none if the last change was before `since`.
 fn history_if_changed(
     db: &dyn Database,
     mandate: &Mandate,

@@ -1,4 +1,5 @@
-//! Policy refusals as API errors, with parameters from which a client can build its own message.
+//! Converts spending policy violations to API errors, with parameters from which a client can build
+//! its own message.
 
 use super::changes;
 use crate::base::policy::Refusal;
@@ -11,7 +12,7 @@ use hundi_journal::account::CustomerId;
 use hundi_node::money::{parse_currency, show};
 use serde_json::json;
 
-/// Whether the supervisor can waive this refusal for one payment.
+/// Whether the account owner or guardian can override this policy violation for one payment.
 pub(super) fn is_waivable(refusal: Refusal, kind: Kind) -> bool {
     use Refusal::*;
     match refusal {
@@ -23,7 +24,7 @@ pub(super) fn is_waivable(refusal: Refusal, kind: Kind) -> bool {
     }
 }
 
-/// Logs and announces a refusal, within a rate limit.
+/// Logs a payment that a spending policy rejected, and notifies both parties. Rate-limited.
 pub(crate) async fn log(
     app: &Service,
     mandate: &Mandate,
@@ -37,7 +38,8 @@ pub(crate) async fn log(
     changes::record(app, mandate, Change::Refused(spend, refusal.code().to_owned())).await
 }
 
-/// Builds the error for a refusal. `can_ask` says whether the payer can request an approval.
+/// Builds the API error for a spending policy violation. `can_ask` says whether the payer can
+/// request an approval.
 pub(crate) async fn explain(
     app: &Service,
     mandate: &Mandate,

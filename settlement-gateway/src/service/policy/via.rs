@@ -1,4 +1,5 @@
-//! Labels delegated payments in responses, for receipts that read "Paid by Asha via Ravi".
+//! Labels payments that a delegate made from another customer's account, for receipts that read
+//! "Paid by Asha via Ravi".
 
 use super::offline_review;
 use crate::base::payment_id::PaymentId;
@@ -38,7 +39,7 @@ struct Labels {
     via: Option<Via>,
 }
 
-/// Returns the label of each payment, in the order of `references`.
+/// Returns a label naming the delegate who made each payment, if any, in the order of `references`.
 pub(crate) async fn find(
     app: &Service,
     references: Vec<Option<Id>>,

@@ -188,7 +188,7 @@ fn response(
     })
 }
 
-/// Lists the funded holds that have not yet been migrated from journal format 1.
+/// Lists the funded escrow holds that have not yet been migrated from the old journal format (1).
 pub(crate) async fn unconverted(app: &Service) -> Result<Vec<EscrowId>, Problem> {
     Ok(app.bank.ask(|bank| bank.unconverted_holds().collect()).await?)
 }

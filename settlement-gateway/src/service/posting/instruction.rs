@@ -28,11 +28,14 @@ pub(crate) struct Instruction {
     /// Records signed by the payer's phone that return unspent offline funds to the account. They
     /// are applied first, in the same commit, so that the payment can use that money.
     pub(crate) recalled: Vec<Vec<u8>>,
-    /// A recovery record that precedes `input` in the same commit, even if that is rejected.
+    /// A record of the intent to post, written before `input` in the same commit for disaster
+    /// recovery. It is kept even if `input` is rejected.
     pub(crate) intent: Option<Box<Input>>,
-    /// Recovery records that are appended in the same commit, unless the journal rejects `input`.
+    /// Records that restore related database state after a data loss. They are appended in the same
+    /// commit, unless the journal rejects `input`.
     pub(crate) records: Vec<Input>,
-    /// If the journal has the record with this ID, nothing is posted.
+    /// Guard against concurrent updates: nothing is posted if the journal already has a record with
+    /// this ID.
     pub(crate) unused_record: Option<[u8; 16]>,
     /// The memo's database key and text.
     pub(crate) memo: Option<([u8; 16], String)>,
@@ -133,7 +136,8 @@ impl Instruction {
         }
     }
 
-    /// Builds a refund of an order's offline payment. The caller checks that so much was paid.
+    /// Builds a refund of an order's offline payment. The caller must check that it does not exceed
+    /// the amount paid.
     pub(crate) fn offline_refund(
         me: &Customer,
         reference: [u8; 16],
@@ -262,7 +266,8 @@ impl Instruction {
         )
     }
 
-    /// Captures an external payment. No check applies, because its rail has already paid.
+    /// Pays out an external payment's escrow. No checks apply, because the payment provider has
+    /// already paid.
     pub(crate) fn rail_capture(pot: EscrowId, amount: Amount, actor: Actor) -> Self {
         Self::unchecked(
             pot.sum(),
@@ -270,12 +275,14 @@ impl Instruction {
         )
     }
 
-    /// Books another part of an external payment whose money has already moved.
+    /// Builds a further posting for an external payment that the provider has already executed. No
+    /// checks apply.
     pub(crate) fn rail_settlement(operation: Operation) -> Self {
         Self::unchecked(operation.reference, Input::Operate(operation))
     }
 
-    /// Books an operation that a rebuild deferred. It passed its checks before the data loss.
+    /// Builds an operation that disaster recovery could not post immediately. No checks apply: it
+    /// passed them before the data loss.
     pub(crate) fn deferred(operation: Operation) -> Self {
         Self::unchecked(operation.reference, Input::Operate(operation))
     }

@@ -28,15 +28,16 @@ use hundi_node::money::parse_currency;
 /// A payment of an open order, before it is posted.
 #[derive(Clone, Debug)]
 pub(crate) struct Funding {
-    /// The order's next version, as yet unchanged.
+    /// The order's next version: a copy of its current state, to which the payment's changes are
+    /// still to be applied.
     pub(crate) next: State,
     pub(crate) terms: Box<HoldTerms>,
     pub(crate) method: PaymentMethod,
 }
 
 impl Funding {
-    /// Adds the order's changes to the instruction that opens its hold. `review` has the hold's
-    /// terms if a risk rule holds the payment.
+    /// Adds the order's state change to the instruction that moves its payment into escrow.
+    /// `review` has the escrow terms if the payment is held for fraud review.
     pub(crate) fn attach(&self, instruction: &mut Instruction, review: Option<&HoldTerms>) {
         let terms = review.unwrap_or(&self.terms);
         let payment = Payment {
@@ -86,7 +87,8 @@ pub(crate) async fn load(app: &Service, id: Id) -> Result<Option<Order>, Problem
     Err(contended())
 }
 
-/// Drops the orders that the journal lacks, because it was restored and the database was not.
+/// Filters out orders that are in the database but not in the journal, as after restoring only the
+/// journal from backup.
 pub(crate) async fn retain_journalled(
     app: &Service,
     mut all: Vec<Order>,
@@ -99,8 +101,9 @@ pub(crate) async fn retain_journalled(
     .await
 }
 
-/// Makes the change that needs no request, if there is one: an expiry, the end of the order's link,
-/// or the rest of a partly recovered commit. Returns whether `state` is out of date.
+/// Applies any automatic state change that is due: expiry, cancellation because the payment link
+/// was deactivated, or completing a commit that disaster recovery restored only in part. Returns
+/// whether `state` is out of date.
 async fn advance(app: &Service, state: &State) -> Result<bool, Problem> {
     if let Some(Change::RefundIntent(refund)) = state.offline
         && is_unrecorded(app, state, refund).await?
@@ -135,7 +138,8 @@ async fn advance(app: &Service, state: &State) -> Result<bool, Problem> {
     append(app, next).await.map(|_| true)
 }
 
-/// Whether a refund was posted, but is in no order. The key of a rejected refund can be reused.
+/// Whether this refund's transfer was posted but no order records it. Compares accounts and amount
+/// too, because a rejected refund's idempotency key can be reused.
 async fn is_unrecorded(app: &Service, state: &State, refund: Refund) -> Result<bool, Problem> {
     let reference = refund.reference();
     let Some((posted, _)) = lookup::find_posted(app, reference).await? else { return Ok(false) };
@@ -146,7 +150,8 @@ async fn is_unrecorded(app: &Service, state: &State, refund: Refund) -> Result<b
         && app.with_db(move |db| REFUNDS.get(db, &reference)).await?.is_none())
 }
 
-/// A failed payment can reopen an order after its link was deactivated.
+/// Whether an open order's payment link has been deactivated. A failed payment can reopen an order
+/// after the deactivation.
 async fn is_link_deactivated(app: &Service, state: &State) -> Result<bool, Problem> {
     let (Some(link), OrderStatus::Open) = (state.payment_link, state.status) else {
         return Ok(false);
@@ -154,7 +159,7 @@ async fn is_link_deactivated(app: &Service, state: &State) -> Result<bool, Probl
     Ok(app.with_db(move |db| DEACTIVATED.get(db, &link)).await?.is_some())
 }
 
-/// Returns bank time, unless the bank is stopped or its disk is full.
+/// Returns the ledger's current time, or `None` if the ledger is halted or its disk is full.
 pub(crate) async fn writable_time(app: &Service) -> Result<Option<u64>, Problem> {
     let clock = app.clock.now();
     let now =
@@ -162,7 +167,7 @@ pub(crate) async fn writable_time(app: &Service) -> Result<Option<u64>, Problem>
     Ok(now.filter(|_| app.monitor.writes.is_journal_writable()))
 }
 
-/// Appends a version that moves no money.
+/// Appends an order's next state to the journal, for a change that moves no money.
 pub(crate) async fn append(app: &Service, next: State) -> Result<bool, Problem> {
     let done = app.bank.handle_unless_recorded(Some(next.record_id()), vec![note(&next)]).await;
     finish(app, &next, done.map(drop)).await
@@ -178,14 +183,16 @@ pub(crate) async fn capture(
 ) -> Result<bool, Problem> {
     let mut instruction = Instruction::order_capture(&hold.terms, amount, actor);
     if state.status == OrderStatus::Authorized {
-        // The merchant may have delivered, so the payer cannot back out by pausing their account.
+        // Ignore a pause set by the payer: the merchant may already have delivered, so the payer
+        // must not be able to block the capture.
         instruction.pause = PauseCheck::ByBank(hold.terms.owner);
     }
     commit(app, instruction, &captured(state.next(app.clock.micros()), amount.minor())).await
 }
 
-/// Posts the refund of an offline payment. Its transfer does not name the order, so an intent
-/// precedes it, from which [`advance`] completes a partly recovered commit.
+/// Posts the refund of an order paid offline. The transfer does not name the order, so an intent
+/// record precedes it. If disaster recovery restores only part of the commit, [`advance`] completes
+/// it from that record.
 pub(crate) async fn refund_offline(
     app: &Service,
     state: &State,
@@ -213,7 +220,8 @@ pub(crate) async fn void(app: &Service, state: &State, actor: Actor) -> Result<b
     }
 }
 
-/// Clears or returns an order's payment. Does nothing unless it is still under review.
+/// Ends the fraud review of an order's payment, by approving it or returning it to the payer. Does
+/// nothing unless it is still under review.
 pub(crate) async fn end_review(
     app: &Service,
     hold: &Hold,
@@ -227,7 +235,8 @@ pub(crate) async fn end_review(
         None => None,
     };
     let Some(state) = order.map(|it| it.state).filter(|it| it.escrow() == Some(pot)) else {
-        // The hold has ended, or a rebuild recovered it without its order.
+        // No order uses this escrow hold: it has ended, or disaster recovery restored it without
+        // its order.
         return holds::cancel(app, hold.clone(), actor).await.map(drop);
     };
     match state.capture_method {
@@ -241,7 +250,7 @@ pub(crate) async fn end_review(
     Ok(())
 }
 
-/// The number of times that a request decides again after losing a race.
+/// Maximum number of retries when a concurrent update to the same order wins.
 pub(crate) const RETRIES_MAX: usize = 32;
 
 pub(crate) fn contended() -> Problem {

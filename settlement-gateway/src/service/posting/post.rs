@@ -72,7 +72,8 @@ impl Instruction {
             }
         }
         match self.payee {
-            // Only customers' own requests have a session.
+            // Customers may not pay the bank's internal (house) accounts. `PauseCheck::Session`
+            // identifies a customer's own request.
             Some(payee) if is_house(&payee) && matches!(self.pause, PauseCheck::Session(_)) => {
                 let detail =
                     "this money would go to the bank's own account: pay the person directly";

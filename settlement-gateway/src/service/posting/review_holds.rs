@@ -25,13 +25,14 @@ pub(crate) async fn find_for_transfer(
     Ok(find(app, pot).await?.filter(|it| matches!(it.terms.purpose, Purpose::Payment { .. })))
 }
 
-/// Whether a single payment's hold is reported as its `review`. That includes an uncaptured
-/// authorization, which a client that knows no orders would otherwise show as paid.
+/// Whether the API reports this escrow hold in the payment's `review` field. That includes an
+/// uncaptured order payment, which older clients without order support would otherwise show as
+/// paid.
 pub(crate) fn reads_as_held(hold: &Hold) -> bool {
     is_review(hold) || !hold.progress.is_captured
 }
 
-/// Whether a hold only awaits its merchant's capture.
+/// Whether an escrow hold is an authorised order payment that only awaits the merchant's capture.
 pub(crate) async fn is_authorization(app: &Service, hold: &Hold) -> Result<bool, Problem> {
     let terms = hold.terms.clone();
     Ok(hold.end.is_none()

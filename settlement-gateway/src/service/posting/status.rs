@@ -1,4 +1,5 @@
-//! Derives the one `status` of a payment from its review, its hold or its settlement.
+//! Derives a payment's API `status` from its fraud review, its escrow hold or its offline
+//! settlement state.
 
 use super::holds;
 use super::review_holds::review_state;
@@ -19,7 +20,7 @@ pub(crate) fn of_review(state: Option<PaymentReviewState>) -> PaymentStatus {
     }
 }
 
-/// Maps the `standing` of an offline payment.
+/// Maps an offline payment's settlement state (`standing`) to its API status.
 pub(crate) fn of_standing(standing: &str) -> PaymentStatus {
     match standing {
         "settled" => Succeeded,
@@ -28,8 +29,8 @@ pub(crate) fn of_standing(standing: &str) -> PaymentStatus {
     }
 }
 
-/// Returns the status of a posted payment to the account `to`. A payment into escrow follows its
-/// hold, unless it buys vouchers.
+/// Returns the status of a posted payment to the account `to`. A payment into escrow takes the
+/// status of its hold, unless it funds vouchers.
 pub(crate) async fn of_transfer(app: &Service, to: &CustomerId) -> Result<PaymentStatus, Problem> {
     let Some(pot) = EscrowId::of(to) else { return Ok(Succeeded) };
     let hold = holds::find(app, pot).await?.filter(|it| it.terms.number().is_none());

@@ -1,4 +1,5 @@
-//! Staff switches for rails and plugins. They are journalled, so a restore keeps them.
+//! On/off switches by which staff disable payment providers (rails) and plugins. They are stored in
+//! the journal, so they survive a database restore.
 
 use crate::service::Service;
 use crate::service::error::Problem;

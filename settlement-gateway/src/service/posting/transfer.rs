@@ -39,21 +39,22 @@ pub(crate) enum Target {
     },
     /// The escrow account of a hold that this transfer opens.
     Hold(Box<HoldTerms>),
-    /// An order's merchant, by way of a hold.
+    /// The merchant of an order, paid through escrow.
     Order(Box<Funding>),
-    /// An external payment's rail.
+    /// An external payment, routed through a payment provider.
     Routed(Box<Routed>),
 }
 
-/// The first commit of an external payment.
+/// The data written in the commit that creates an external payment.
 #[derive(Clone, Debug)]
 pub(crate) struct Routed {
     pub(crate) posting: RoutedPosting,
-    /// The payment's first version. It precedes the posting, so that no hold exists without it.
+    /// The journal record of the payment's initial state. It precedes the posting, so that funds
+    /// are never escrowed without a payment record.
     pub(crate) intent: Input,
-    /// The ID of that record.
+    /// The ID of the `intent` record.
     pub(crate) record: [u8; 16],
-    /// Set if the payment stays in the bank's own books.
+    /// The payee's account, if it is at this bank and so no provider is involved.
     pub(crate) payee: Option<CustomerId>,
 }
 

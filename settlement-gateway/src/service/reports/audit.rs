@@ -68,7 +68,7 @@ mod tests {
     use tokio::sync::oneshot;
 
     #[tokio::test]
-    async fn one_at_a_time_and_only_while_somebody_waits() {
+    async fn audit_runs_exclusively_and_stops_when_caller_disconnects() {
         let turn = AuditLock::default();
         let (begin, begun) = oneshot::channel();
         let mut first = Box::pin(turn.try_run(|waited_for| {

@@ -1,7 +1,7 @@
 //! Statement sharing between adults: requesting, granting and withdrawing consent.
 //!
-//! Only the end of a consent is journalled, so a restore can lose a consent but never revive one.
-//! Consents are not cached: every gateway reads them on each request.
+//! Only the end of a consent is recorded in the journal, so a restore from backup can lose a
+//! consent but never revive one. Consents are not cached: every gateway reads them on each request.
 
 use crate::service::command::{act, change, read};
 use crate::service::current_customer::AccessLevel::Authenticated;
@@ -26,7 +26,8 @@ use utoipa::ToSchema;
 const PURPOSE_BYTES_MAX: usize = 240;
 const DAYS_MAX: u16 = 366;
 const HISTORY_MONTHS_MAX: u8 = 24;
-/// Maximum open consents that a customer has started, and separately, that others have started with them.
+/// Maximum number of open statement-sharing consents per customer, counted separately for those
+/// they started and those that others started.
 const OPEN_MAX: usize = 20;
 
 pub(crate) fn commands() -> Vec<Command> {
@@ -104,20 +105,22 @@ struct ConsentList {
     consents: Vec<ConsentResponse>,
 }
 
-/// Lists the customer's open consents. Access stops by the system clock, because bank time can lag.
+/// Lists the customer's unexpired statement-sharing consents. Checks expiry by the system clock,
+/// because the ledger's clock can lag.
 pub(super) async fn open(app: &Service, me: &Customer) -> Result<Vec<Consent>, Problem> {
     let (all, now) = (load(app, me).await?, app.clock.now());
     Ok(all.into_iter().filter(|it| now < it.expires_at).collect())
 }
 
-/// Ends the customer's expired consents and returns the others. Ending is permanent, so it follows
-/// bank time, which resists clock jumps.
+/// Ends the customer's expired statement-sharing consents and returns the rest. Ending is
+/// permanent, so it uses the ledger's clock, which ignores jumps of the system clock.
 async fn load(app: &Service, me: &Customer) -> Result<Vec<Consent>, Problem> {
     if me.api_key.is_some() {
         let detail = "API keys cannot read shared statements: log in as the customer";
         return Err(Problem::forbidden(detail).with_code("customer-only"));
     }
-    // Another gateway may have crashed between journalling a withdrawal and applying it.
+    // Apply pending journal records first: another gateway may have crashed after recording a
+    // withdrawn consent but before updating the database.
     catch_up(app).await?;
     let (own, now) = (me.all_accounts(), holds::bank_time(app).await?);
     let all = app.with_db(move |db| consents::involving(db, &own)).await?;
@@ -126,8 +129,8 @@ async fn load(app: &Service, me: &Customer) -> Result<Vec<Consent>, Problem> {
     Ok(open)
 }
 
-/// Records a use of each consent. Call it after the work and before responding: it fails if a
-/// consent was withdrawn meanwhile, and purges what the work has stored.
+/// Records that each statement-sharing consent was used. Call it just before responding: if a
+/// consent was withdrawn meanwhile, it fails and deletes the data stored under that consent.
 pub(super) async fn confirm_use(app: &Service, ids: Vec<[u8; 16]>) -> Result<(), Problem> {
     let confirmed = app.with_db_at(move |db, now| {
         for id in &ids {
@@ -169,7 +172,8 @@ async fn create(
         );
         return Err(Problem::input(detail).with_code("bad-terms"));
     }
-    // A gateway of format 2 would skip the withdrawal.
+    // Require journal format 3: an older gateway would ignore the record that withdraws this
+    // consent.
     recovery_records::require_format(&app, 3).await?;
     app.cache.check_lookup_rate(&me.key)?;
     let named = payees::resolve_payee(&app, &me, &body.with, &[]).await?;
@@ -202,7 +206,8 @@ async fn create(
     };
     let (existing, lapsed): (Vec<_>, Vec<_>) =
         load(&app, &me).await?.into_iter().partition(|it| now < it.expires_at);
-    // Correcting the clock must not revive a consent beside its replacement.
+    // Permanently end expired consents between the same two customers, so that setting the clock
+    // back cannot revive one alongside the new consent.
     end(&app, &between_same_parties(&app, &new, &lapsed).await?).await?;
     if let Some(earlier) = between_same_parties(&app, &new, &existing).await?.pop() {
         let terms = |it: &Consent| {
@@ -254,7 +259,8 @@ async fn grant(
 
 async fn withdraw(Call { app, by: me, at, .. }: Call) -> Result<Done, Problem> {
     let all = load(&app, &me).await?;
-    // Concurrent requests can create duplicates, none of which may outlive the withdrawal.
+    // End all consents between the same two customers, because concurrent requests can create
+    // duplicates.
     let ended = between_same_parties(&app, find(&all, &at)?, &all).await?;
     end(&app, &ended).await.map(|()| Done {})
 }

@@ -1,5 +1,5 @@
-//! Balances are worked back from today. This cache lets reports on a past period skip the later
-//! events that an earlier report has already summed.
+//! Cache for reports on past periods. A past balance is computed by working back from today's, so
+//! the sum of the events after a period is cached for later reports to reuse.
 
 use hundi_journal::account::CustomerId;
 use hundi_journal::movements::LaterEvents;
@@ -8,12 +8,13 @@ use std::sync::{Mutex, PoisonError};
 
 const ENTRIES_MAX: usize = 50_000;
 
-/// Sums by account and by the last second of the period that they follow.
+/// Cached sums of the journal events after a reporting period, keyed by account and the period's
+/// last second.
 #[derive(Debug, Default)]
 pub(crate) struct LaterEventsCache(Mutex<BTreeMap<(CustomerId, u64), LaterEvents>>);
 
 impl LaterEventsCache {
-    /// Returns the sum that begins soonest after `to`.
+    /// Returns the account's cached sum for the earliest period that ends at or after `to`.
     pub(super) fn nearest(&self, account: CustomerId, to: u64) -> Option<LaterEvents> {
         let entries = self.0.lock().unwrap_or_else(PoisonError::into_inner);
         entries.range((account, to)..=(account, u64::MAX)).next().map(|(_, later)| *later)

@@ -1,6 +1,7 @@
-//! Daily settlement reports: an account's statement for one day, totalled by till and payment method.
+//! Daily settlement reports for merchants: an account's statement for one day, totalled by till
+//! (point of sale) and payment method.
 //!
-//! Amounts and balances are the statement's own movements, so the two always agree. The database
+//! Amounts and balances come from the statement's own lines, so the two always agree. The database
 //! only labels them.
 
 pub(crate) mod lines;
@@ -168,7 +169,7 @@ fn count(takings: &mut Takings, minor: i64) {
     takings.net_minor = takings.net_minor.saturating_add(minor);
 }
 
-/// Resolves one of the customer's accounts. Closed accounts keep their reports.
+/// Resolves one of the customer's accounts, including closed ones, whose reports stay available.
 fn find_account<'c>(me: &'c Customer, id: Option<&str>) -> Result<&'c Account, Problem> {
     me.closed
         .iter()

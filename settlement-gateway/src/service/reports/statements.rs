@@ -254,7 +254,8 @@ struct StatementContext {
     slips: BTreeMap<[u8; 16], String>,
     /// References of transfers made by staff.
     by_bank: BTreeSet<[u8; 16]>,
-    /// The real counterparties of payments through the exchange account, by reference.
+    /// The real counterparty of each currency exchange payment, by reference. The ledger shows only
+    /// the bank's exchange account.
     converted: BTreeMap<[u8; 16], String>,
     /// Maps each refund's reference to that of the original payment.
     returned: BTreeMap<[u8; 16], String>,
@@ -344,7 +345,8 @@ impl StatementContext {
     }
 
     /// Returns the memo of an online payment or staff operation. Memos of offline payments are
-    /// encrypted and unavailable here. A delegate's name comes first, for both kinds.
+    /// encrypted and unavailable here. If a delegate made the payment, online or offline, the memo
+    /// starts with their name.
     fn memo(&self, movement: &Movement) -> String {
         reference(movement).and_then(|it| self.memos.get(&it)).cloned().unwrap_or_default()
     }
@@ -370,7 +372,8 @@ impl StatementContext {
     }
 }
 
-/// Returns the reference under which a payment's delegate is recorded.
+/// Returns the reference by which to look up a payment's memo, and the delegate who made it for the
+/// account owner.
 fn reference(movement: &Movement) -> Option<[u8; 16]> {
     match movement.key {
         Key::Operation(reference) => Some(reference),
@@ -410,7 +413,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_period_is_a_year_a_month_a_day_or_any_days() {
+    fn period_parses_year_month_day_or_date_range() {
         let parsed = |text| {
             DateRange::parse(text).ok().map(|days| (days.from.to_string(), days.to.to_string()))
         };

@@ -1,4 +1,5 @@
-//! Statement views: several accounts read as one, with each line classified and labelled.
+//! Combined statements (views): several accounts read as one, such as a family's or a business's,
+//! with each line classified and labelled.
 //!
 //! Views are computed from the journal on each request. Nothing derived from them is stored, except
 //! the reader's labels.
@@ -102,7 +103,7 @@ struct View {
     accounts: Vec<AccountLines>,
 }
 
-/// One account's part of a view. `rows` has one item for each of `period.movements`.
+/// One account's part of a combined statement. `rows` has one item for each of `period.movements`.
 struct AccountLines {
     source: Source,
     period: Period,
@@ -116,7 +117,8 @@ struct Row {
     /// The payee's merchant category, for spending.
     category: Option<&'static str>,
     label: LineLabel,
-    /// Whether the label is the one remembered for the counterparty.
+    /// Whether the label is the default saved for this counterparty, rather than set on this
+    /// payment.
     is_remembered: bool,
 }
 
@@ -129,7 +131,8 @@ impl View {
     ) -> Result<Self, Problem> {
         let (kind, today) = (ViewKind::of(name), app.state.config.zone.day(app.clock.now()));
         let days = parse_period(period, today)?;
-        // Shorter periods would reveal single payments of a member who shares only totals.
+        // Allow only whole months: shorter periods would reveal individual payments of a family
+        // member who shares only totals.
         if kind == ViewKind::Family && !is_whole_months(days) {
             return Err(bad_period(
                 "the family view covers whole months: use a period such as 2026-12",
@@ -174,7 +177,8 @@ impl View {
         self.accounts.iter().filter(|it| it.source.shows_lines)
     }
 
-    /// Releases a response, unless a consent was withdrawn while it was being built.
+    /// Returns the response, or fails if a statement-sharing consent was withdrawn while it was
+    /// being built.
     async fn release<T>(&self, app: &Service, response: T) -> Result<T, Problem> {
         let used = self.accounts.iter().filter_map(|it| it.source.consent).collect();
         consents::confirm_use(app, used).await.map(|()| response)
@@ -205,8 +209,8 @@ impl AccountLines {
 }
 
 impl Row {
-    /// Unless labelled otherwise, reimbursements, a group's settle-ups and transfers by the bank's
-    /// staff are not business.
+    /// Whether a line is personal rather than business. Unless labelled otherwise, reimbursements,
+    /// settlements of a group's shared expenses and credits by bank staff are personal.
     fn is_personal(&self, db: &dyn Database, own: CustomerId) -> Result<bool, StoreError> {
         let payer = match (self.class.flow, self.label.treatment) {
             (Flow::Income | Flow::Spending, Some(treatment)) => {
@@ -224,8 +228,8 @@ impl Row {
     }
 }
 
-/// Recognises the memo that wallets give a settle-up. That of an offline payment is encrypted, so
-/// the wallets label its line instead.
+/// Whether this is the memo that wallets put on a payment settling a group's shared expenses. An
+/// offline payment's memo is encrypted, so wallets label its statement line instead.
 fn is_settle_up(memo: &str) -> bool {
     memo.strip_prefix("Settle-up ").is_some_and(|id| id.split('-').map(str::len).eq([6, 6, 8]))
 }

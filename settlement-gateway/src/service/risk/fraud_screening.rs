@@ -47,7 +47,8 @@ pub(crate) async fn screen<'a>(
         has_arrived: true,
         by: PaymentSource::Account(reference),
     };
-    // Most payments are small and exempt, which a day of history is enough to show.
+    // Fast path: most payments are small and exempt from the rules, which needs only one day of
+    // history to check.
     if rules.iter().all(|it| amount <= to_minor_units(it.above, currency)) {
         let recent = history::load_from_journal(app, from, currency, DAY).await?;
         rules.retain(|it| !it.exempts(&recent.at(app.clock.now()), payment));

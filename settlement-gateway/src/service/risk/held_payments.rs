@@ -67,7 +67,7 @@ pub(super) async fn open(
     Ok(terms.into())
 }
 
-/// Drops the holds that have passed review, and only await their merchant's capture.
+/// Filters out escrow holds that have passed fraud review and only await the merchant's capture.
 async fn uncleared(app: &Service, holds: Vec<HoldTerms>) -> Result<Vec<HoldTerms>, Problem> {
     app.with_db(move |db| {
         let keep = |terms| is_cleared(db, &terms).map(|it| (!it).then_some(terms)).transpose();
@@ -162,7 +162,7 @@ pub(super) async fn sync_review(app: &Service, review: Review) -> Result<Option<
         (format!("payment.{word}"), review.id.clone(), vec![review.account.clone()]);
     let notice =
         Notice { kind, id, accounts, made: app.clock.micros(), after: app.monitor.events() };
-    // An order announces the end of its payment itself.
+    // Send no notification for an order's payment: the order publishes its own event.
     let notice = (!is_order(&found)).then_some(notice);
     let closed = Review { state, closed: Some(app.clock.now()), ..review };
     let closed = app

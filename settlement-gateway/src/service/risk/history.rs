@@ -33,7 +33,8 @@ use std::collections::BTreeMap;
 /// Journal events to read per account and per device: (initial page size, maximum total).
 const EVENT_LIMITS: (usize, usize) = (128, 2_048);
 const DEVICES_MAX: usize = 8;
-/// Stands for the unknown payees of vouchers and tokens, so that rules add these up.
+/// Placeholder for the unknown payees of vouchers and offline tokens, so that fraud rules total
+/// them as one payee.
 pub(super) const BEARER: CustomerId = CustomerId([0; 16]);
 
 /// A snapshot of the journal, with a map from devices to their owners.
@@ -153,7 +154,8 @@ impl JournalSnapshot {
 /// `stopped` time of 0, because `bank` does not record when that happened.
 fn devices(bank: &Bank, account: &CustomerId, now: u64) -> Vec<(PublicKey, Device)> {
     let device = |key: &PublicKey| {
-        // Delegate keys come and go with their delegations, and say nothing about the owner.
+        // Skip delegates' keys: they change with each delegation, and say nothing about the account
+        // owner's risk.
         let author = bank
             .authors()
             .get(key)

@@ -64,7 +64,8 @@ async fn set(Call { app, .. }: Call, body: ChangeRule) -> Result<RiskSettings, P
     let policy = Policy::current(&app).await?;
     let (rule, last) = (apply_change(&policy, body)?, app.bank.ask(|bank| bank.events()).await?);
     if rule.is_large() {
-        // An older gateway would read it as the `amount` rule, which exempts new payers.
+        // Require journal format 4: an older gateway would misread this rule as the `amount` rule,
+        // which exempts new payers.
         require_format(&app, 4).await?;
     }
     let was_on = policy

@@ -56,14 +56,16 @@ pub(crate) async fn erase_accounts(
     Ok(())
 }
 
-/// Repeats a purge that a reader, such as a backup, has blocked, or that a crash may have prevented.
+/// Retries removing deleted rows from the database's files, if a reader such as a backup blocked
+/// that, or a crash may have interrupted it.
 pub(crate) async fn purge_if_due(app: &Service) {
     if app.state.is_purge_due.load(Ordering::SeqCst) {
         purge(app).await;
     }
 }
 
-/// Removes deleted rows from the database's files, or leaves that to [`purge_if_due`].
+/// Physically removes deleted rows from the database's files. On failure, [`purge_if_due`] retries
+/// later.
 async fn purge(app: &Service) {
     app.state.is_purge_due.store(false, Ordering::SeqCst);
     if !matches!(app.with_db(|db| db.purge_deleted()).await, Ok(true)) {
@@ -71,8 +73,9 @@ async fn purge(app: &Service) {
     }
 }
 
-/// Makes the mesh node refuse the unlapsed named grants of all erased customers. Peers would
-/// otherwise return them after a restart, or after an erasure on another gateway.
+/// Tells the peer-to-peer node to reject unexpired spending grants that contain an erased
+/// customer's name. Peers would otherwise send them back after a restart, or after an erasure on
+/// another gateway.
 pub(crate) async fn refuse_erased_names(app: &Service) -> Result<(), Problem> {
     let found = app.with_db(|db| {
         let erased = erase::all_erased(db)?;
@@ -93,7 +96,8 @@ pub(crate) async fn refuse_erased_names(app: &Service) -> Result<(), Problem> {
     Ok(app.daemon.control(Control::ForgetNames { authors: query.await? }).await?)
 }
 
-/// Deletes the named grants that earlier releases signed for these devices.
+/// Deletes these devices' spending grants that contain the customer's name, as signed by earlier
+/// releases.
 async fn erase_named_grants(app: &Service, devices: Vec<PublicKey>) -> Result<(), Problem> {
     let network = app.network;
     let authors = devices.iter().map(|key| AuthorId { bank: app.number, key: *key }).collect();

@@ -136,7 +136,7 @@ pub(crate) enum Fact {
     /// The idempotency key of a refund made under journal format 1, which stored such keys only in
     /// the database. Newer refunds carry the key in their own journal event.
     RefundKey(RefundKey),
-    /// A voucher sheet pays only claims for vouchers that shops accepted offline.
+    /// A voucher batch was cancelled. It then pays only for vouchers that shops accepted offline.
     SheetCancelled {
         reference: Id,
     },
@@ -156,21 +156,24 @@ pub(crate) enum Fact {
     ConsentEnded {
         id: Id,
     },
-    /// Assigns a key to a delegation. It precedes the key's enrolment.
+    /// Assigns a device key to a delegate who pays from another customer's account. Written before
+    /// the key is enrolled.
     DelegateKey(DelegateKey),
-    /// A cash correction that leaves the customer in debt, or changes that debt.
+    /// A correction of a cash deposit or withdrawal that leaves the customer in debt, or changes
+    /// that debt.
     CashCorrected(DeferredCorrection),
-    /// One version of an order.
+    /// A snapshot of a merchant order's state, written on each change.
     Order(Box<orders::State>),
-    /// A payment link takes no more payments.
+    /// A payment link was deactivated and accepts no more payments.
     LinkDeactivated {
         link: Id,
     },
-    /// Assigns a terminal to a merchant's account. It precedes the terminal's enrolment.
+    /// Assigns a virtual checkout terminal to a merchant's account. Written before the terminal is
+    /// enrolled.
     Terminal(Terminal),
-    /// One version of an external payment.
+    /// A snapshot of an external payment's state, written on each change.
     External(Box<external::State>),
-    /// Staff have switched a rail or plugin.
+    /// Staff have enabled or disabled a payment provider or plugin.
     Toggled {
         component: Component,
         is_on: bool,
@@ -400,7 +403,7 @@ mod tests {
     use hundi_journal::fact::DATA_BYTES_MAX;
 
     #[test]
-    fn stored_tags_stay_and_unknown_kinds_are_skipped() {
+    fn encoded_variant_tags_are_stable_and_unknown_kinds_skipped() {
         let last = (
             PaymentFeature::Transfers,
             Group::Villages,
@@ -424,7 +427,7 @@ mod tests {
     }
 
     #[test]
-    fn many_revocations_are_split_into_facts_that_fit() {
+    fn many_revocations_are_split_into_records_within_size_limit() {
         let facts =
             Fact::for_revocations(&vec![Credential::Session { hash: [1; 32], began: 2 }; 100]);
         assert_eq!(facts.len(), 5);

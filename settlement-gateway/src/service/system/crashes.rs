@@ -61,7 +61,8 @@ impl PendingCrashes {
     }
 }
 
-/// Counts one report. The input is untrusted, so an invalid place is counted as `unknown`.
+/// Tallies one client's crash report. The input is untrusted, so an invalid source location is
+/// counted as `unknown`.
 fn count(visits: u8, crashes: Vec<String>, is_valid: fn(&str) -> bool) -> Tally {
     let mut tally = Tally { visits: visits.into(), ..Tally::default() };
     for place in crashes.into_iter().take(u8::MAX.into()) {
@@ -72,7 +73,8 @@ fn count(visits: u8, crashes: Vec<String>, is_valid: fn(&str) -> bool) -> Tally 
     tally
 }
 
-/// Whether `place` is a file name of `is_allowed` bytes, then `suffix` and a line number.
+/// Whether `place` is a source location: a file name whose bytes satisfy `is_allowed`, then
+/// `suffix` and a line number.
 fn is_location(place: &str, suffix: &str, is_allowed: fn(u8) -> bool) -> bool {
     let parts = place.split_once(suffix);
     parts.is_some_and(|(file, line)| file.bytes().all(is_allowed) && line.parse::<u16>().is_ok())

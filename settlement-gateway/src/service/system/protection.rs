@@ -1,4 +1,5 @@
-//! Reports how the books are protected against the loss of their disk.
+//! Reports how the ledger is protected against disk failure, and how much recent data a failure
+//! could lose.
 
 use crate::dto::restores::Protection;
 use crate::service::Service;
@@ -7,8 +8,8 @@ use crate::storage::db::rows::Columns;
 use std::os::unix::fs::MetadataExt;
 use std::path::Path;
 
-/// Reads whether commits wait for a standby, whether the log is archived, the archive's timeout,
-/// and whether the last attempt to archive failed.
+/// Query for PostgreSQL's durability settings: whether commits wait for a standby, whether the WAL
+/// is archived, the archive timeout, and whether the last archive attempt failed.
 const POSTGRES: &str = "SELECT \
     current_setting('synchronous_standby_names') <> '' AND current_setting('synchronous_commit') NOT IN ('off', 'local'), \
     current_setting('archive_mode') <> 'off', \
@@ -77,7 +78,7 @@ mod tests {
     use crate::storage::db::rows::Value;
 
     #[test]
-    fn loss_window_is_bounded_only_by_a_standby_or_a_working_archive() {
+    fn data_loss_is_bounded_only_with_standby_or_wal_archive() {
         for (row, window, warnings) in [
             ([0, 0, 0, 0], None, 1),
             ([0, 1, 0, 0], None, 1),

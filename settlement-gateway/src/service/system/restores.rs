@@ -1,4 +1,5 @@
-//! The tasks that remain after a rebuild: lists them, and completes those that need no person.
+//! Follow-up tasks after disaster recovery (`rebuild`): lists them, and completes those that need
+//! no manual action.
 
 use crate::base::payment_id::PaymentId;
 use crate::dto::restores::{RestoreTask, RestoreTasks};
@@ -15,9 +16,9 @@ use std::sync::Arc;
 use std::time::{Duration, Instant};
 
 const LISTED_MAX: usize = 1_000;
-/// The minimum pause between passes over the tasks.
+/// Minimum pause between attempts to complete the remaining disaster recovery tasks.
 const PAUSE: Duration = Duration::from_secs(2);
-/// The pause is at least this multiple of the last pass's duration.
+/// The job pauses for this multiple of its last run's duration, if that exceeds the minimum.
 const PAUSE_FACTOR: u32 = 20;
 
 pub(crate) fn commands() -> Vec<Command> {
@@ -76,7 +77,7 @@ async fn close(Call { app, at, .. }: Call) -> Result<Done, Problem> {
     app.with_db(move |db| TASKS.forget(db, &id)).await.map(|()| Done {})
 }
 
-/// Completes tasks until shutdown.
+/// Periodically tries to complete the remaining disaster recovery tasks, until shutdown.
 pub(crate) async fn run(app: Arc<Service>) {
     loop {
         let begun = Instant::now();
@@ -96,7 +97,7 @@ async fn complete_due(app: &Service) -> Result<(), Problem> {
     Ok(())
 }
 
-/// Returns whether the task is complete.
+/// Tries to complete one task left by disaster recovery. Returns whether it is done.
 async fn complete(app: &Service, task: &Task) -> Result<bool, Problem> {
     Ok(match &task.trigger {
         None => false,

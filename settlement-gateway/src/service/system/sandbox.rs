@@ -1,5 +1,5 @@
-//! The sandbox's test helpers for merchants. They act as a test payer or a reviewer through the
-//! ordinary handlers and check no credentials, so only a sandbox may route to them.
+//! Sandbox test helpers for merchants. They act as a test payer or a fraud reviewer through the
+//! ordinary handlers and check no credentials, so they must be reachable only in sandbox mode.
 
 use crate::base::payment_id::PaymentId;
 use crate::dto::orders::{OrderResponse, OrderStatus, PayOrder};
@@ -36,7 +36,7 @@ pub(crate) async fn pay(
     Ok(orders::render(app, &orders::find(app, id).await?))
 }
 
-/// Closes the review of an order's held payment.
+/// Approves or declines an order's payment that is held for fraud review.
 pub(crate) async fn close_review(
     app: &Arc<Service>,
     id: &str,

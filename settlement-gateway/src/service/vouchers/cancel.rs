@@ -1,8 +1,8 @@
-//! Cancelling and voiding voucher sheets.
+//! Cancelling and voiding voucher batches (sheets).
 //!
-//! An offline shop cannot learn of a cancellation, so a *cancelled* sheet keeps its funds in escrow
-//! until its deadline, and still pays claims for vouchers accepted offline. *Voiding* refunds at
-//! once at such shops' expense: only staff can do that (`stop`), and their claims are recorded.
+//! An offline shop cannot learn of a cancellation, so a *cancelled* batch keeps its funds in escrow
+//! until its deadline, and still pays for vouchers accepted offline. *Voiding* refunds at once at
+//! such shops' expense: only staff can do that (`stop`), and the shops' unpaid claims are recorded.
 
 use super::{find_sheet, sheet_response};
 use crate::dto::vouchers::{RedemptionAttempt, Sheet as SheetResponse};
@@ -23,7 +23,7 @@ pub(super) async fn is_cancelled(app: &Service, sheet: &Sheet) -> Result<bool, P
     app.with_db(move |db| vouchers::is_cancelled(db, &reference)).await
 }
 
-/// Whether `account` belongs to the customer who funded the sheet.
+/// Whether `account` belongs to the customer who funded the voucher batch.
 pub(super) async fn is_maker(
     app: &Service,
     sheet: &Sheet,
@@ -34,7 +34,8 @@ pub(super) async fn is_maker(
         || app.with_db(move |db| customer_details::accounts(db, &maker)).await?.contains(&account))
 }
 
-/// Cancels a sheet that is still valid. A token cover is voided, which revokes its tokens.
+/// Cancels a voucher batch that is still valid. A batch that only backs a legacy app's offline
+/// tokens is refunded at once instead, which revokes the tokens.
 pub(super) async fn cancel(
     app: &Service,
     sheet: Sheet,
@@ -64,7 +65,8 @@ pub(super) async fn void_by_staff(
     super::void(&app, find_sheet(&app, &sheet).await?, Actor::Staff(number)).await
 }
 
-/// Records a shop's claim that arrived after the sheet's funds had returned.
+/// Records a shop's attempt to redeem a voucher after its funds were refunded, which leaves the
+/// shop unpaid.
 pub(super) async fn record_unpaid(
     app: &Service,
     sheet: &Sheet,
@@ -80,7 +82,8 @@ pub(super) async fn record_unpaid(
     app.with_db(move |db| REDEMPTIONS.update(db, (&key, Some(escrow)), add)).await.map(drop)
 }
 
-/// Opens a review of a maker who has a voucher's money while another customer's shop is unpaid.
+/// Opens a fraud review of the customer who funded a voucher and got the money back, although
+/// another customer's shop had accepted it offline.
 pub(super) async fn flag_maker(
     app: &Service,
     sheet: &Sheet,
@@ -94,6 +97,7 @@ pub(super) async fn flag_maker(
     let note = format!(
         "Got back the money of voucher {number}, which a shop accepted offline. The sheet names the unpaid shop"
     );
-    // One review per sheet, however many of its vouchers are claimed.
+    // Derive the review's ID from the voucher batch, so that several unpaid vouchers open only one
+    // review.
     flag(app, sheet.escrow().filling(), CustomerId(sheet.account), note).await
 }

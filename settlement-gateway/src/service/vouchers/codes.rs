@@ -202,7 +202,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_short_code_is_read_as_people_write_it() {
+    fn short_code_parsing_tolerates_case_separators_and_lookalikes() {
         for text in ["K7Q0-2XP1-9ABC", " k7qo 2xpl 9abc.", "K७QO2XPI9ABC"] {
             assert_eq!(
                 ShortCode::parse(text).map(|it| it.text()).as_deref(),

@@ -122,7 +122,8 @@ async fn create_voucher(call: Call, body: MakeVoucher) -> Result<SheetResponse, 
     with_code(&app, &sheet, sheet_response(&app, sheet.clone()).await?).await
 }
 
-/// Counts the open vouchers that these accounts made, then all funded and unexpired ones.
+/// Returns two counts of the vouchers that these accounts created: those still open, and all that
+/// are funded and unexpired.
 async fn count_vouchers(
     app: &Service,
     accounts: Vec<CustomerId>,
@@ -180,7 +181,8 @@ fn is_own(me: &Customer, sheet: &Sheet) -> bool {
 async fn withdraw(Call { app, by: me, at: number, .. }: Call) -> Result<SheetResponse, Problem> {
     let sheet =
         Some(find_sheet(&app, &number).await?).filter(|it| is_own(&me, it)).ok_or_else(missing)?;
-    // Staff-issued vouchers belong to their recipients, and a lost bound one is worthless.
+    // Customers cannot cancel staff-issued vouchers, which belong to their recipients. Nor can they
+    // cancel one bound to their phone, which is useless to a finder.
     if sheet.bound_to.is_some() || sheet.by.is_some() {
         let detail = "only the bank can stop a printed sheet or a bound voucher. Unused money returns automatically a week after its last day";
         return Err(Problem::forbidden(detail).with_code("voucher-stays"));

@@ -33,27 +33,30 @@ use std::time::Duration;
 
 /// Maximum number of voucher claims processed per request.
 const CLAIMS_MAX: usize = 100;
-/// Precedes claims whose customer is still at the till, so that a refusal costs the shop nothing.
+/// Prefix on a voucher claim that the shop submits before completing the sale, when a rejection
+/// costs it nothing.
 const AT_TILL: &str = "at-till ";
 /// Brute-force limits on wrongly typed voucher codes: per voucher in total, per caller per hour,
 /// and per caller group (all customers or all staff) per hour.
 const FAILED_ATTEMPTS_MAX: (u32, u32, u32) = (5, 10, 200);
 
-/// The way in which a voucher reached the bank.
+/// The way in which a voucher was submitted for redemption.
 #[derive(Clone, Copy, PartialEq, Eq)]
 enum Channel {
-    /// Its code was presented to the bank.
+    /// The voucher's code was scanned or typed online.
     Direct,
-    /// A shop's claim, before the shop completes the sale.
+    /// A shop submitted a signed claim before completing the sale.
     AtTill,
-    /// A shop's claim, possibly after the goods were handed over.
+    /// A shop submitted a signed claim later, possibly after handing over the goods.
     Offline,
 }
 
-/// Whether a funded, unredeemed voucher is kept for a shop that may have accepted it offline.
+/// Whether to refuse this redemption and keep the voucher's funds for a shop that may have accepted
+/// it offline.
 ///
-/// A maker who redeemed their own voucher would bypass that wait, so their claim only cancels it.
-/// A shop may still accept the staff-issued gift vouchers that it funded.
+/// The customer who funded the voucher could otherwise take the money back by redeeming it, so
+/// their claim only cancels it. A shop may still accept the staff-issued gift vouchers that it
+/// funded.
 async fn is_withheld(
     app: &Service,
     sheet: &Sheet,
@@ -255,8 +258,8 @@ async fn is_recovering(app: &Service) -> Result<bool, Problem> {
 
 /// Processes the signed redemption requests (claims) that a phone uploads for itself or for other
 /// merchants, and returns bank-signed outcomes. Also reports which of the phone's redeemed vouchers
-/// were presented again. Skips invalid claims and other banks' vouchers. Claims are decided in the
-/// order given, which is the order in which a box saw them.
+/// were presented again. Skips invalid claims and other banks' vouchers. Claims are processed in
+/// the order given, which is the order in which a village hub received them.
 pub(crate) async fn redeem_claims(
     app: &Service,
     phone: AuthorId,
@@ -299,7 +302,8 @@ pub(crate) async fn redeem_claims(
                     by: None,
                     signed,
                 };
-                // A courier must not obtain a refusal in another shop's name.
+                // Treat a claim relayed for another shop as made offline, so that the relaying
+                // phone cannot get it rejected by marking the sale as not yet completed.
                 let channel = if payee == phone { channel } else { Channel::Offline };
                 let outcome =
                     match redeem(app, &sheet, number.place, to, (device, by), channel).await {

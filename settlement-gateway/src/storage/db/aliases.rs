@@ -1,5 +1,6 @@
-//! Payment aliases. Claims and revocations are projected from the journal, and hold only IDs and
-//! hashes. The spelling of a handle is personal data, which is stored only here.
+//! Storage of payment aliases, such as `@asha.tea`. Claims and revocations of handles are derived
+//! from the journal, and hold only IDs and hashes. A handle's text is personal data, which is
+//! stored only here.
 
 use super::Database;
 use super::collections::Collection;
@@ -17,12 +18,12 @@ pub(crate) const CLAIMS: Collection<Claim> = Collection::of("alias claim");
 const REVOKED: Collection<bool> = Collection::of("alias revoked");
 /// The IDs of the aliases that are not revoked, grouped by account.
 const LISTED: Collection<Id> = Collection::of("alias of account");
-/// Spellings by [`Claim::request`], grouped by account.
+/// The text of each handle, keyed by [`Claim::request`] and indexed by account.
 pub(crate) const SPELLINGS: Collection<String> = Collection::of("alias spelling");
 /// One marker for each handle that was chosen rather than generated, grouped by account.
 pub(crate) const CHOSEN: Collection<bool> = Collection::of("alias chosen");
-/// The payment reference of a single-use alias, by the idempotency keys that pay it, grouped by that
-/// reference.
+/// The payment reference of a single-use alias, keyed by the idempotency key of each attempt to pay
+/// it and indexed by that reference.
 pub(crate) const PAYMENT_KEYS: Collection<Id> = Collection::of("alias payment key");
 
 /// The terms of an alias, which never change. Stored in the journal: keep the field order.
@@ -47,7 +48,8 @@ pub(crate) struct Claim {
     pub(crate) digest: Id,
     /// The operation ID of the request that created or rotated the alias.
     pub(crate) request: Id,
-    /// The number of earlier rotations. Only the alias's latest handle can be paid.
+    /// The number of times that the alias's handle was replaced before this claim. Only the latest
+    /// handle can be paid.
     pub(crate) generation: u32,
     pub(crate) terms: Terms,
 }

@@ -1,5 +1,6 @@
-//! Name cards: the signed card of each device, the name that it should carry, and a short log of
-//! changes that tells gateways which connected devices to recheck.
+//! Storage of name cards (bank-signed records of a device's display name): each device's card, the
+//! name that it should carry, and a short change log that tells gateways which connected devices to
+//! recheck.
 
 use super::collections::Collection;
 use super::delegate_keys::KEYS;
@@ -17,23 +18,27 @@ use hundi_ledger::record::grant::Grant;
 use hundi_ledger::record::item::Item;
 use serde::{Deserialize, Serialize};
 
-/// Keyed by device and indexed by its account, so that erasure deletes them.
+/// Signed name cards, keyed by device and indexed by account, so that erasing the account deletes
+/// them.
 const CARDS: Collection<StoredCard> = Collection::of("name card");
-/// Accounts whose devices may need a new card. Keyed by the time and a random suffix.
+/// Change log of the accounts whose devices may need a new name card. Keyed by time and a random
+/// suffix.
 const CHANGES: Collection<[u8; 16]> = Collection::of("name card change");
-/// How long a change stays in the log. Gateways read it every few seconds.
+/// Retention of entries in the name card change log, in seconds. Gateways read the log every few
+/// seconds.
 const CHANGE_SECONDS: u64 = 600;
 
-/// An entry of the change log: its id, and the account.
+/// An entry of the name card change log: its id and the affected account.
 pub(crate) type Change = (Vec<u8>, [u8; 16]);
 
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 struct StoredCard {
-    /// The encoded item, in base64.
+    /// The signed name card in its wire encoding, as base64.
     item: String,
 }
 
-/// Returns a device's stored card. A damaged one counts as missing, and is signed again.
+/// Returns a device's stored name card. A corrupt one counts as missing, so that it is signed
+/// again.
 pub(crate) fn find(
     db: &dyn Database,
     network: &NetworkId,
@@ -46,7 +51,7 @@ pub(crate) fn find(
     })
 }
 
-/// Stores a card in place of its predecessor.
+/// Stores a device's signed name card, replacing any previous one.
 pub(crate) fn save(
     db: &dyn Database,
     account: CustomerId,
@@ -61,9 +66,9 @@ pub(crate) fn delete(db: &dyn Database, device: &PublicKey) -> Result<(), StoreE
     CARDS.forget(db, &device.0)
 }
 
-/// Returns the name for a device of `account`: the account's, or "Asha via Ravi" for a delegate
-/// key. Returns `None` if a name is erased or lost. `is_delegate` is whether the key has the
-/// delegate mark.
+/// Returns the display name for a device of `account`: the account's name, or "Asha via Ravi" for a
+/// delegate who pays from it. Returns `None` if a name is erased or lost. `is_delegate` is whether
+/// the key was enrolled as a delegate's.
 pub(crate) fn name(
     db: &dyn Database,
     account: CustomerId,
@@ -83,8 +88,8 @@ fn real_name(db: &dyn Database, account: CustomerId) -> Result<Option<String>, S
     Ok(name.filter(|name| name != ERASED && !is_placeholder(&account, name)))
 }
 
-/// Logs that the cards that show an account's name may have changed. These include the cards of its
-/// delegate keys, which belong to other accounts.
+/// Logs that the name cards showing an account's name may have changed. These include the cards of
+/// keys with which the customer pays as a delegate from other accounts.
 pub(crate) fn log_change(
     db: &dyn Database,
     account: CustomerId,
@@ -95,7 +100,8 @@ pub(crate) fn log_change(
     accounts.extend(delegations.filter(|it| it.spender == account.0).map(|it| it.supervisor));
     let mut statements =
         vec![CHANGES.forgetting_before(&now.saturating_sub(CHANGE_SECONDS).to_be_bytes())];
-    // Without randomness, only a second change within the same second would go unnoticed.
+    // A random number failure is tolerable: at worst, a second change within the same second goes
+    // unnoticed.
     let suffix = getrandom::u64().unwrap_or_default().to_be_bytes();
     for account in accounts {
         let id = [&now.to_be_bytes()[..], &suffix, &account].concat();
@@ -104,7 +110,7 @@ pub(crate) fn log_change(
     db.change(&statements).map(drop)
 }
 
-/// Lists the changes logged at or after `since` (Unix seconds).
+/// Lists the name card changes logged at or after `since` (Unix seconds).
 pub(crate) fn changes_since(db: &dyn Database, since: u64) -> Result<Vec<Change>, StoreError> {
     CHANGES.rest(db, &since.to_be_bytes())
 }

@@ -1,4 +1,5 @@
-//! Cash corrections that the account's balance did not cover, projected from the journal.
+//! Corrections of cash transactions that the account's balance could not cover, derived from the
+//! journal.
 
 use super::collections::Collection;
 use super::rows::SqlStatement;
@@ -6,10 +7,12 @@ use crate::storage::journal::StoreError;
 use borsh::{BorshDeserialize, BorshSerialize};
 use serde::{Deserialize, Serialize};
 
-/// Keyed by cash transaction and sequence number, and indexed by account.
+/// Cash corrections awaiting collection, keyed by cash transaction and sequence number, and indexed
+/// by account.
 pub(crate) const DEFERRED: Collection<DeferredCorrection> = Collection::of("deferred correction");
 
-/// Sets a cash transaction's amount. The difference is posted as the balance allows.
+/// A correction of a cash transaction's amount, whose difference is collected as the account's
+/// balance allows.
 #[derive(
     Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize, BorshSerialize, BorshDeserialize,
 )]

@@ -40,7 +40,8 @@ pub(crate) struct Profile {
     /// The highest unexpired offline spending limit sent to the app. A phone that has not heard of
     /// a later, lower limit may still spend up to this one.
     pub(crate) told: ExpiringAmount,
-    /// Lower limits sent to the app that outlast `told`.
+    /// Lower offline spending limits sent to the app, which expire later than the highest one
+    /// (`told`).
     pub(crate) told_later: Vec<ExpiringAmount>,
     /// Amount paid offline since the app last received payment tokens. `offline_minor` is the
     /// lifetime total.
@@ -52,17 +53,19 @@ pub(crate) struct Profile {
 }
 
 impl Profile {
-    /// Returns the highest limit that the phone may still believe in.
+    /// Returns the highest unexpired offline limit sent to the app, which the phone may still be
+    /// using.
     pub(crate) fn advertised_limit(&self, now: u64) -> u64 {
         self.told_later.iter().map(|it| it.at(now)).fold(self.told.at(now), u64::max)
     }
 
-    /// Whether a limit of at least `limit` is on record for at least as long.
+    /// Returns whether an offline limit at least as high and as long-lived as `limit` was already
+    /// sent to the app.
     pub(crate) fn covers(&self, limit: ExpiringAmount) -> bool {
         limit.minor <= self.advertised_limit(limit.until.saturating_sub(1))
     }
 
-    /// Records a limit, and forgets those that no longer matter.
+    /// Records an offline limit sent to the app, and drops those that are expired or superseded.
     pub(crate) fn advertise(&mut self, limit: ExpiringAmount, now: u64) {
         let mut all = std::mem::take(&mut self.told_later);
         all.extend([self.told, limit]);
@@ -79,13 +82,13 @@ impl Profile {
     }
 }
 
-/// A user's import from the legacy app's own server.
+/// Details of a user's import from the legacy app's original server.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub(crate) struct Imported {
-    /// The opening balance.
+    /// The opening balance, in minor units.
     pub(crate) minor: u64,
     pub(crate) at: u64,
-    /// Whether a login of the old server has been carried over.
+    /// Whether a login session from the old server has been migrated.
     pub(crate) has_session: bool,
 }
 
@@ -137,7 +140,7 @@ pub(crate) struct OfflinePaymentRecord {
     /// A random nonce stored on settlement. Concurrent requests for this payment compare it with
     /// their own to learn which of them recorded the settlement.
     pub(crate) paid_by: Option<[u8; 16]>,
-    /// When the payer first submitted it. Older releases did not record this.
+    /// Time at which the payer first submitted the payment. Older releases did not record it.
     pub(crate) submitted: Option<u64>,
 }
 
@@ -252,7 +255,7 @@ mod tests {
     use serde_json::{from_value, json};
 
     #[test]
-    fn a_lower_limit_counts_after_a_higher_one_has_expired() {
+    fn lower_offline_limit_applies_after_higher_one_expires() {
         let mut profile = Profile::default();
         for (minor, until) in [(500, 10), (100, 18), (100, 20), (50, 15)] {
             profile.advertise(ExpiringAmount { minor, until }, 1);
@@ -262,7 +265,7 @@ mod tests {
     }
 
     #[test]
-    fn drawers_are_read_as_the_first_release_with_apps_has_written_them() {
+    fn legacy_app_records_in_oldest_format_still_deserialise() {
         let (short, long, sum) = (vec![1; 16], vec![2; 32], json!({ "minor": 5, "until": 9 }));
         let profile: Profile = from_value(json!({
             "is_shop": true, "name": { "instead_of": "A", "text": "B" }, "phone": null,

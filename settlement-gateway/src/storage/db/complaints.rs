@@ -111,7 +111,7 @@ mod tests {
     use crate::storage::db::sqlite::Sqlite;
 
     #[test]
-    fn a_refusal_stays_ninety_days() {
+    fn declined_payment_is_retained_for_ninety_days() {
         let dir = tempfile::tempdir().unwrap();
         let (db, asha) = (Sqlite::open(&dir.path().join("register")).unwrap(), CustomerId([1; 16]));
         for at in [1_000, 1_001] {

@@ -22,13 +22,13 @@ pub(crate) struct Consent {
     pub(crate) owner: [u8; 16],
     /// An account of the customer who reads them.
     pub(crate) viewer: [u8; 16],
-    /// Whether the viewer asked for the consent, as opposed to the owner offering it.
+    /// Whether the viewer requested the consent, as opposed to the owner offering it.
     pub(crate) was_requested: bool,
     pub(crate) purpose: String,
     pub(crate) scope: ConsentScope,
-    /// The shared accounts. Empty until granted.
+    /// The accounts whose statements are shared. Empty until consent is granted.
     pub(crate) accounts: Vec<[u8; 16]>,
-    /// The first shared day, which is the first of a month.
+    /// The earliest date whose transactions are shared, always the first of a month.
     pub(crate) since: String,
     pub(crate) created_at: u64,
     pub(crate) expires_at: u64,

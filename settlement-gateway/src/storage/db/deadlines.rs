@@ -1,4 +1,4 @@
-//! A queue of deadlines in time order, so that finding what has expired scans nothing else.
+//! A time-ordered queue of deadlines, so that expired objects can be found without scanning tables.
 
 use super::Database;
 use super::collections::Collection;
@@ -20,15 +20,16 @@ const OPEN_REQUESTS: &str = "SELECT id, expires FROM money_request \
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub(crate) enum Subject {
     Request,
-    /// A split bill or voucher sheet, by its escrow account.
+    /// A split bill or voucher batch, identified by its escrow account.
     Hold,
     Approval,
     Mandate,
-    /// A response that is kept for retries.
+    /// A stored response, kept to answer retries of an idempotent request.
     Response,
 }
 
-/// The time at which to check whether an object has expired. It may have ended before.
+/// A time at which to check whether an object has expired. The object may already have ended by
+/// then.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub(crate) struct Deadline {
     pub(crate) at: u64,
@@ -37,7 +38,8 @@ pub(crate) struct Deadline {
 }
 
 impl Deadline {
-    /// Held payments and orders announce their own expiry, so they have none.
+    /// Returns the deadline of a split bill or voucher batch. Other holds have none here, because
+    /// held payments and orders emit their own expiry events.
     pub(crate) fn of_hold(terms: &HoldTerms) -> Option<Self> {
         let is_announced = matches!(terms.purpose, Purpose::Shares { .. } | Purpose::Sheet(_));
         let at = terms.deadline.filter(|_| is_announced)?;
@@ -52,7 +54,8 @@ impl Deadline {
         DEADLINES.adding(&self.key(), None, &self)
     }
 
-    /// Removes the deadline and queues its events, unless another gateway already has.
+    /// Removes the deadline and queues its expiry events in the feed, unless another gateway
+    /// already has.
     pub(crate) fn finish(self, db: &dyn Database, notices: &[Notice]) -> Result<(), StoreError> {
         let mut all = Vec::new();
         for notice in notices {
@@ -63,7 +66,7 @@ impl Deadline {
     }
 }
 
-/// Adds those deadlines that are not queued yet.
+/// Adds deadlines to the queue, skipping those already in it.
 pub(crate) fn add(db: &dyn Database, new: &[Deadline]) -> Result<(), StoreError> {
     let all = new.iter().map(|it| it.insert_stmt()).collect::<Result<Vec<_>, _>>()?;
     all.chunks(super::BATCH_SIZE).try_for_each(|part| db.change(part).map(drop))
@@ -80,7 +83,7 @@ pub(crate) fn due(
     rows.into_iter().filter_map(|mut row| row.text()).map(|text| DEADLINES.read(&text)).collect()
 }
 
-/// Queues the deadlines of all open payment requests, which earlier releases did not.
+/// Queues the deadlines of all open payment requests. Earlier releases did not queue them.
 pub(crate) fn add_open_requests(db: &dyn Database, now: u64) -> Result<(), StoreError> {
     let read = |mut row: Columns| {
         Some(Deadline { id: row.bytes()?, at: row.number()?, subject: Subject::Request })

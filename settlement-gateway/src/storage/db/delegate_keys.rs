@@ -5,12 +5,15 @@ use super::mandates::Id;
 use borsh::{BorshDeserialize, BorshSerialize};
 use serde::{Deserialize, Serialize};
 
-/// Keyed by public key and indexed by delegation. Projected from the journal, and never erased.
+/// Delegates' device keys, keyed by public key and indexed by delegation. Derived from the journal,
+/// and never erased.
 pub(crate) const KEYS: Collection<DelegateKey> = Collection::of("delegate key");
-/// Keyed by the hash of the secret and indexed by delegation, which has at most one.
+/// Invitations to enrol a delegate's key, keyed by the hash of the secret and indexed by
+/// delegation. Each delegation has at most one.
 pub(crate) const INVITATIONS: Collection<KeyInvitation> = Collection::of("delegate key invitation");
 
-/// Stored in the journal: do not change or reorder the fields.
+/// A device key with which a delegate pays offline. Stored in the journal: do not change or reorder
+/// the fields.
 #[derive(
     Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize, BorshSerialize, BorshDeserialize,
 )]
@@ -23,6 +26,6 @@ pub(crate) struct DelegateKey {
 pub(crate) struct KeyInvitation {
     pub(crate) mandate: Id,
     pub(crate) expires: u64,
-    /// The key that redeemed it first.
+    /// The first device key that redeemed the invitation.
     pub(crate) key: Option<[u8; 32]>,
 }

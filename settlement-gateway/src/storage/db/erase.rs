@@ -33,7 +33,7 @@ const INVITATION: &str = "UPDATE invitation SET name = $1 WHERE id = $2";
 pub(crate) struct ErasureTarget {
     pub(crate) account: CustomerId,
     pub(crate) devices: Vec<PublicKey>,
-    /// See [`delegate_keys`].
+    /// Keys with which the customer pays from other accounts. See [`delegate_keys`].
     pub(crate) delegate_keys: Vec<PublicKey>,
     /// References of the account's operations, which may have memos.
     pub(crate) references: Vec<[u8; 16]>,
@@ -51,8 +51,8 @@ pub(crate) fn all_erased(db: &dyn Database) -> Result<BTreeSet<CustomerId>, Stor
     Ok(db.accounts()?.into_iter().filter(|(_, row)| row.name == ERASED).map(|it| it.0).collect())
 }
 
-/// Lists the keys with which these accounts pay as delegates. Such a key belongs to another
-/// account, but shows both names.
+/// Lists the device keys with which these customers pay as delegates. Such a key belongs to another
+/// account, but its display name includes the delegate's name.
 pub(crate) fn delegate_keys(
     db: &dyn Database,
     accounts: &BTreeSet<CustomerId>,
@@ -76,7 +76,8 @@ pub(crate) fn erase(db: &dyn Database, all: &[ErasureTarget], now: u64) -> Resul
     let persons = accounts.iter().map(|it| customer_details::person(db, it));
     let persons = persons.collect::<Result<Vec<_>, _>>()?;
     let identity = audit_log::redact(db, &accounts)?;
-    // Other customers' declined payments quote the name of a payee or guardian.
+    // Redact other customers' declined payments too: their error messages may quote this customer's
+    // name, as payee or guardian.
     complaints::edit_refusals(db, |refusal| {
         identity.redact(&mut refusal.detail);
         if identity.includes(&refusal.to) {
@@ -98,7 +99,8 @@ pub(crate) fn erase(db: &dyn Database, all: &[ErasureTarget], now: u64) -> Resul
         collections::erase(db, &account.0)?;
         let row = db.account(account)?.map(|row| AccountRow { name: ERASED.to_owned(), ..row });
         db.name(&Vec::from_iter(row.map(|row| (*account, row))))?;
-        // Only now can no gateway sign another card with the name.
+        // Delete the signed name cards last: until the name is overwritten, another gateway could
+        // sign a new one.
         devices.iter().chain(delegate_keys).try_for_each(|key| cards::delete(db, key))?;
         DUE.forget(db, &account.0)?;
     }
@@ -119,13 +121,15 @@ fn erase_metadata(db: &dyn Database, target: &ErasureTarget) -> Result<(), Store
     // escrow account, so also delete the memo under that account's key.
     let released = |escrow: EscrowId| payments::memo_key(&escrow.account(), &escrow.sum());
     let mut memos = vec![notes::original_name_key(account)];
-    // The memo of a deposit from another bank is under the transit account's key.
+    // The memo of a deposit from another bank is stored under the key of the bank's transit
+    // account.
     let transit = db.account(account)?.map(|row| House::Transit.account(row.currency));
     for it in references {
         memos.extend([*it, payments::memo_key(account, it), released(EscrowId::new(it, 0))]);
         memos.extend(transit.map(|transit| payments::memo_key(&transit, it)));
     }
-    // A payment's memo copies the text of the order or request that it pays.
+    // Also delete the payers' memos of payments to this customer, which copy the text of the
+    // customer's order or payment request.
     let requests = payments::requests(db, account, i64::MAX as u64)?.into_iter();
     let requested = requests.filter(|it| it.payee == *account).map(|it| (it.payer, it.id));
     for (payer, it) in requested.chain(orders::online_payments(db, account)?) {

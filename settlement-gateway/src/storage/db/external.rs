@@ -1,5 +1,5 @@
-//! External payments. Their state is projected from the journal; their details and quotes hold
-//! personal data, and exist only here.
+//! Storage of payments through external providers (rails). Their state is derived from the journal;
+//! their details and quotes hold personal data, and exist only here.
 
 pub(crate) mod queue;
 
@@ -23,20 +23,25 @@ use std::collections::BTreeMap;
 
 pub(crate) type Id = [u8; 16];
 
-/// Each payment is its own secondary key, so that several can be read at once.
+/// External payment states, keyed by ID. The ID is also the secondary key, so that several can be
+/// read in one query.
 pub(crate) const PAYMENTS: Collection<State> = Collection::of("external payment");
-/// Keyed by [`State::details_key`].
+/// Personal details of external payments, keyed by [`State::details_key`].
 pub(crate) const DETAILS: Collection<Details> = Collection::of("external details");
-/// All payments by [`State::position`], with their account as the secondary key.
+/// Index of all external payments, keyed by [`State::position`], with their account as the
+/// secondary key.
 pub(crate) const INDEX: Collection<Id> = Collection::of("external index");
-/// Likewise, the payments under review.
+/// Index of the external payments under review, keyed like `INDEX`.
 pub(crate) const REVIEWS: Collection<Id> = Collection::of("external review");
-/// The converted payments in the own books, by the reference of their second leg.
+/// IDs of currency-converted payments within this bank, keyed by the reference of their second
+/// posting (exchange account to payee).
 const SECOND_LEGS: Collection<Id> = Collection::of("exchange leg");
-/// A quote's ID begins with its expiry, so that old ones can be deleted by range.
+/// Price quotes. A quote's ID begins with its expiry time, so that old ones can be deleted by
+/// range.
 pub(crate) const QUOTES: Collection<Quote> = Collection::of("quote");
 
-/// One version of an external payment: a journal record, so it has no personal data.
+/// One version of an external payment's state. It is stored in the journal, so it contains no
+/// personal data.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, BorshSerialize, BorshDeserialize)]
 pub(crate) struct State {
     pub(crate) id: Id,
@@ -47,15 +52,16 @@ pub(crate) struct State {
     pub(crate) status: Status,
     pub(crate) reason: Option<Reason>,
     pub(crate) terms: Terms,
-    /// The planned rail, then the fallbacks that the payer has allowed.
+    /// The providers to try in order: the quoted one, then the fallbacks that the payer has
+    /// allowed.
     pub(crate) routes: Vec<Route>,
-    /// The index of the route in use.
+    /// Index into `routes` of the provider in use.
     pub(crate) current: u8,
-    /// The end of a deposit's checkout.
+    /// For a deposit, the Unix time at which its checkout page expires.
     pub(crate) expires_at: Option<u64>,
 }
 
-/// The part of a payment that does not depend on its rail.
+/// The terms of an external payment that are the same for every provider (rail).
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, BorshSerialize, BorshDeserialize)]
 pub(crate) struct Terms {
     pub(crate) kind: Kind,
@@ -69,7 +75,7 @@ pub(crate) struct Terms {
     pub(crate) receive_currency: String,
     pub(crate) receive_minor: u64,
     pub(crate) rate: Option<String>,
-    /// Set if the payment stays in the bank's own books.
+    /// The payee's account, if the payee is a customer of this bank.
     pub(crate) payee: Option<Id>,
 }
 
@@ -79,14 +85,15 @@ pub(crate) struct Route {
     pub(crate) reference: String,
     /// The amount with this rail's fee, in the account's currency.
     pub(crate) total_minor: u64,
-    /// The number of submissions that may have reached the rail. It is recorded before each.
+    /// The number of submissions that may have reached the provider. It is incremented and
+    /// persisted before each one.
     pub(crate) sends: u8,
     pub(crate) failure: Option<Reason>,
 }
 
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub(crate) struct Details {
-    /// One for each route.
+    /// The payment's destination at each provider, in the order of its routes.
     pub(crate) destinations: Vec<Destination>,
     pub(crate) to_name: String,
     pub(crate) to_detail: String,
@@ -102,7 +109,7 @@ pub(crate) struct Quote {
     pub(crate) terms: Terms,
     pub(crate) routes: Vec<Route>,
     pub(crate) details: Details,
-    /// The payment that has claimed it.
+    /// The ID of the payment that has used this quote, if any.
     pub(crate) used_by: Option<Id>,
 }
 
@@ -119,7 +126,7 @@ impl State {
         std::array::from_fn(|at| hash[at])
     }
 
-    /// Returns the next version, as yet unchanged.
+    /// Returns a copy with the next version number, for the caller to modify.
     pub(crate) fn next(&self, now_micros: u64) -> Self {
         let changed_micros = now_micros.max(self.changed_micros.saturating_add(1));
         Self { version: self.version.saturating_add(1), changed_micros, ..self.clone() }
@@ -137,12 +144,13 @@ impl State {
         &self.routes[usize::from(self.current) + 1..]
     }
 
-    /// The amount that is held until the outcome is known.
+    /// Returns the amount held until the payment's outcome is known: the largest total of any
+    /// provider, in minor units.
     pub(crate) fn held_minor(&self) -> u64 {
         self.routes.iter().map(|it| it.total_minor).max().unwrap_or_default()
     }
 
-    /// The amount that the rail pays or collects.
+    /// Returns the amount that the provider pays out or collects.
     pub(crate) fn rail_amount(&self) -> Money {
         let Terms { kind, receive_currency, receive_minor, .. } = &self.terms;
         let minor = if kind.is_inbound() { self.route().total_minor } else { *receive_minor };
@@ -157,8 +165,8 @@ impl State {
         EscrowId::new(&self.id, 0)
     }
 
-    /// Includes the quote, so that a racing request with the same idempotency key and another quote
-    /// cannot redirect the payment.
+    /// Returns the key of the payment's details. It includes the quote ID, so that a racing request
+    /// with the same idempotency key and another quote cannot redirect the payment.
     pub(crate) fn details_key(&self) -> Vec<u8> {
         [self.id, self.quote].concat()
     }
@@ -168,7 +176,8 @@ impl State {
     }
 }
 
-/// Builds the statements that store a version, and announce its status.
+/// Builds the statements that store a new version of an external payment, and emit a feed event if
+/// its status changed.
 pub(crate) fn version_stmts(
     db: &dyn Database,
     event: &Event,
@@ -185,7 +194,8 @@ pub(crate) fn version_stmts(
         all.push(REVIEWS.adding(&position, None, &id)?);
     }
     if state.status == Status::Succeeded && state.held_minor() > state.route().total_minor {
-        // The journal returns an unused fallback fee under the payment's last refund index.
+        // Reserve the payment's last partial refund number, which the journal uses to return an
+        // unused fallback fee.
         all.push(super::payments::mark_slot_stmt(&id, PARTS_MAX - 1));
     }
     if state.terms.payee.is_some() && state.terms.is_converted() {
@@ -197,7 +207,8 @@ pub(crate) fn version_stmts(
     } else if !state.status.is_open() {
         all.push(first_check.delete_stmt());
     }
-    // A replay starts again from version 0, over a row that may be newer than the journal.
+    // Ignore a stored row that is not older: a journal replay restarts from version 0, and the row
+    // may be ahead of it.
     let before = stored.filter(|it| it.version < state.version);
     if before.is_none_or(|it| it.status != state.status) {
         let kind = match state.status {
@@ -218,7 +229,8 @@ pub(crate) fn version_stmts(
         if let Some(payee) = state.terms.payee.filter(|_| state.terms.is_converted())
             && state.status == Status::Succeeded
         {
-            // The journal has one event for both legs, and the payee can read only the second.
+            // Emit a separate feed event for the payee. The journal has one event for both
+            // postings, but the payee may read only the second.
             let leg = Notice {
                 kind: "payment.settled".to_owned(),
                 id: PaymentId(state.settlement_reference()).to_string(),
@@ -238,7 +250,8 @@ pub(crate) fn kind_of(db: &dyn Database, reference: &Id) -> Result<Option<Kind>,
     Ok(PAYMENTS.get(db, &id)?.map(|it| it.terms.kind))
 }
 
-/// Returns the name of the real payer or payee behind one leg of a converted payment to a merchant.
+/// Returns the name of the real payer or payee for one of the two postings of a currency-converted
+/// payment, which otherwise show the exchange account.
 pub(crate) fn name_behind_leg(db: &dyn Database, leg: &Id) -> Result<Option<String>, StoreError> {
     let first = SECOND_LEGS.get(db, leg)?;
     let terms = PAYMENTS.get(db, &first.unwrap_or(*leg))?.map(|it| it.terms);
@@ -253,8 +266,8 @@ pub(crate) fn party_name(db: &dyn Database, id: &Id) -> Result<Option<String>, S
     Ok(DETAILS.get(db, &state.details_key())?.map(|it| it.to_name))
 }
 
-/// Returns the part of each external payment that went back to its payer. It no longer counts
-/// against daily limits.
+/// Returns the amount of each external payment that was returned to its payer, and so no longer
+/// counts against daily limits.
 pub(crate) fn released(
     db: &dyn Database,
     references: &[Id],

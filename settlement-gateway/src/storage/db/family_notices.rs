@@ -1,4 +1,5 @@
-//! Records which family notices and weekly digests were sent, so that each is sent once.
+//! Records which notifications and weekly digests about supervised spending (family notices) were
+//! sent, so that each is sent once.
 
 use super::Database;
 use super::collections::Collection;
@@ -8,20 +9,21 @@ use super::rows::Value;
 use crate::storage::journal::StoreError;
 use serde::{Deserialize, Serialize};
 
-/// Keyed and indexed by account.
+/// Family notices already claimed for Web Push, keyed and indexed by account.
 pub(crate) const PUSHED: Collection<Pushed> = Collection::of("pushed family notices");
-/// Keyed by account and the date of the week's Monday. Indexed by account.
+/// Weekly digests already sent, keyed by account and the date of the week's Monday, and indexed by
+/// account.
 const DIGESTS: Collection<SentDigest> = Collection::of("family digest");
 
 const ANNOUNCE_IF_STORED: &str = "INSERT INTO drawer (kind, id, about, body) SELECT $1, $2, $3, $4 \
      WHERE EXISTS (SELECT id FROM drawer WHERE kind = 'family digest' AND id = $5 AND body = $6) \
      ON CONFLICT DO NOTHING";
 
-/// The IDs of an account's recent notices that a gateway has taken for Web Push.
+/// The IDs of an account's recent notices that a gateway has claimed for Web Push delivery.
 #[derive(Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub(crate) struct Pushed {
     pub(crate) ids: Vec<String>,
-    /// Identifies which gateway's write succeeded.
+    /// A random value that identifies which of several racing gateways wrote this record.
     pub(crate) nonce: String,
 }
 
@@ -31,7 +33,7 @@ pub(crate) struct SentDigest {
     pub(crate) at: u64,
     pub(crate) spent_minor: u64,
     pub(crate) currency: String,
-    /// Identifies which gateway's write succeeded.
+    /// A random value that identifies which of several racing gateways wrote this record.
     pub(crate) nonce: String,
 }
 

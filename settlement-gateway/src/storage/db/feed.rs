@@ -17,7 +17,8 @@ const OUTBOX: Collection<Notice> = Collection::of("notice");
 const EVENTS: Collection<Event> = Collection::of("event");
 /// Per-account copies of events, keyed by sequence number and account, and indexed by account.
 const ACCOUNT_EVENTS: Collection<Event> = Collection::of("own event");
-/// Distinguishes the webhook IDs of events with the same type and ID. Keyed by sequence number.
+/// For feed events that can recur with the same type and object ID, a value that makes each webhook
+/// ID unique. Keyed by sequence number.
 pub(crate) const OCCURRENCES: Collection<String> = Collection::of("event occurrence");
 
 // The feed's latest position (head) is updated by compare-and-swap. The other statements apply only
@@ -56,7 +57,8 @@ pub(crate) struct Notice {
 }
 
 impl Notice {
-    /// Splits `id` into the object's ID and the occurrence.
+    /// Splits `id` into the object's ID and the optional `#` suffix that distinguishes recurring
+    /// events.
     pub(crate) fn subject(&self) -> (&str, Option<&str>) {
         self.id.split_once('#').map_or((&self.id, None), |(id, occurrence)| (id, Some(occurrence)))
     }

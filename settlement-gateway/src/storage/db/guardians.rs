@@ -218,7 +218,8 @@ pub(crate) fn spent_on_day(
     Ok(total.saturating_sub(released(db, earlier)?))
 }
 
-/// Returns the part of these payments that was authorized for orders, but not captured.
+/// Returns the total of these payments that was authorised for merchants' orders but never
+/// captured.
 pub(crate) fn released(db: &dyn Database, paid: &[Payment]) -> Result<u64, StoreError> {
     let released =
         super::orders::released(db, &Vec::from_iter(paid.iter().map(|it| it.reference)))?;

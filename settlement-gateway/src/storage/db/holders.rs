@@ -605,7 +605,7 @@ mod tests {
     use crate::storage::db::sqlite::Sqlite;
 
     #[test]
-    fn a_phone_is_taken_as_people_dial_it() {
+    fn phone_number_parses_in_national_and_international_formats() {
         let read = |text, country| Phone::parse_in_country(text, country).map(|it| it.0);
         for text in ["98765 43210", "098765-43210", "91 98765 43210", "+91 (0) 98765 43210"] {
             assert_eq!(read(text, 91).as_deref(), Some("+919876543210"), "{text}");
@@ -633,7 +633,7 @@ mod tests {
     }
 
     #[test]
-    fn a_phone_is_found_however_it_is_written() {
+    fn holder_is_found_by_phone_number_in_any_format() {
         let dir = tempfile::tempdir().unwrap();
         let db = Sqlite::open(&dir.path().join("register.sqlite")).unwrap();
         let holder = |id: u8, phone: &str| Holder {

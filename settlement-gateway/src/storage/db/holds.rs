@@ -178,7 +178,8 @@ pub(crate) fn counterparty_name(
     Ok(Some(if more > 0 { format!("{names} +{more}") } else { names }))
 }
 
-/// Like [`counterparty_name`], and looks through the exchange account for the posting `reference`.
+/// Like [`counterparty_name`], but for the currency-converted posting `reference` returns the real
+/// counterparty instead of the bank's exchange account.
 pub(crate) fn counterparty_of(
     db: &dyn Database,
     reference: &[u8; 16],
@@ -204,7 +205,7 @@ mod tests {
     use serde_json::json;
 
     #[test]
-    fn terms_are_read_as_the_first_release_with_holds_has_written_them() {
+    fn hold_records_in_oldest_format_still_deserialise() {
         let [reference, asha, ravi] = [[1; 16], [2; 16], [3; 16]];
         let stored = json!({
             "reference": reference, "attempt": 1, "by": asha, "to": asha, "to_device": null, "currency": "INR", "made": 5, "until": 9,

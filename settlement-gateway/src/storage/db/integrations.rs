@@ -13,8 +13,8 @@ use std::collections::BTreeSet;
 pub(crate) const KEYS: Collection<StoredApiKey> = Collection::of("program key");
 pub(crate) const WEBHOOKS: Collection<StoredWebhook> = Collection::of("webhook");
 
-/// The ID under which concurrent requests create the same webhook, keyed by a hash of its terms.
-/// The ID itself is random, because a removal revokes it for good.
+/// IDs of new webhooks, keyed by a hash of their settings, so that concurrent identical requests
+/// create only one. The ID itself is random, because removing a webhook revokes its ID permanently.
 const NEW_WEBHOOKS: Collection<[u8; 16]> = Collection::of("new webhook");
 
 /// A stored API key. Only hashes of its secrets are stored.
@@ -46,7 +46,7 @@ pub(crate) struct StoredWebhook {
 }
 
 impl StoredWebhook {
-    /// Hashes what makes two webhooks the same.
+    /// Hashes the webhook's owner, URL, account and event types, to detect duplicates.
     fn terms(&self) -> [u8; 32] {
         let Webhook { url, account, types, .. } = &self.hook;
         let terms = serde_json::json!([self.who, url, account, BTreeSet::from_iter(types)]);
@@ -111,7 +111,7 @@ mod tests {
     }
 
     #[test]
-    fn keys_webhooks_and_wallets_are_read_as_their_first_release_has_written_them() {
+    fn api_key_webhook_and_push_records_in_oldest_format_deserialise() {
         again::<StoredApiKey>(
             &json!({ "id": "1", "name": "till", "account": "a", "rights": ["read", "pay_out"], "made": 1, "ends": 2, "old_ends": 3, "used": 4, "who": "w", "hash": "h", "old_hash": "o" }),
         );

@@ -16,7 +16,8 @@ pub(crate) struct StoredReport {
     pub(crate) change: LastChange,
 }
 
-/// The last change of a device's report or decision, which has an audit log entry.
+/// The latest change of a device's integrity report or of the bank's decision on it, as recorded in
+/// the audit log.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub(crate) struct LastChange {
     /// The id of the audit log entry.
@@ -25,8 +26,8 @@ pub(crate) struct LastChange {
     pub(crate) at_micros: u64,
     /// The logged decision. Enforcement ignores it and applies the current policy.
     pub(crate) decision: IntegrityDecision,
-    /// Start of the rate limit's window, in Unix seconds.
+    /// Start of the window in which report changes are rate limited, in Unix seconds.
     pub(crate) window_start: u64,
-    /// Number of changes in that window, including this one.
+    /// Number of changes in the current rate limit window, including this one.
     pub(crate) window_count: u32,
 }

@@ -1,4 +1,5 @@
-//! The log of a mandate: state and policy changes, payments, refusals and approvals.
+//! Activity log of a mandate (a delegation, or a minor's guardianship): state and policy changes,
+//! payments, refusals and approvals.
 //!
 //! Entries are also stored in the journal, so only append variants and never reorder fields.
 
@@ -14,7 +15,8 @@ use borsh::{BorshDeserialize, BorshSerialize};
 use hundi_ledger::codec;
 use serde::{Deserialize, Serialize};
 
-/// Keyed by mandate and inverted time, so the newest comes first. Erased with the spender.
+/// Log entries, keyed by mandate and inverted time, so that the newest comes first. They are erased
+/// with the supervised customer.
 const LOG: Collection<Entry> = Collection::of("mandate log");
 pub(crate) const PAGE_ENTRIES: usize = 200;
 
@@ -86,7 +88,7 @@ impl Change {
         }
     }
 
-    /// Names the setting that this change overwrites, if any.
+    /// Returns the name of the setting that this change overwrites, if any.
     pub(crate) fn setting(&self) -> Option<&'static str> {
         match self {
             Self::Suspended(_) | Self::Resumed => Some("mandate suspension"),
@@ -112,7 +114,8 @@ fn key(mandate: &Id, at_micros: u64, tie_breaker: Id) -> Vec<u8> {
     [&mandate[..], &(!at_micros).to_be_bytes(), &tie_breaker].concat()
 }
 
-/// Returns the newest 40 entries. Cheaper than [`page`], because open wallets poll it.
+/// Returns a mandate's newest 40 log entries. It is cheaper than [`page`], because open wallets
+/// poll it.
 pub(crate) fn recent(db: &dyn Database, mandate: &Mandate) -> Result<Vec<Entry>, StoreError> {
     const RECENT: &str = "SELECT body FROM drawer WHERE kind = 'mandate log' AND id > $1 AND id <= $2 ORDER BY id LIMIT 40";
     let range = vec![mandate.id.into(), Value::Bytes(key(&mandate.id, 0, [u8::MAX; 16]))];

@@ -1,6 +1,6 @@
-//! Daily totals of mandates. Posted payments are projected from the journal, so a restore cannot
-//! reset a total. Payments in flight are reservations in one row per mandate, which gateways update
-//! by compare-and-swap.
+//! Daily spending totals of delegates and minors, per mandate. Posted payments are derived from the
+//! journal, so a restore cannot reset a total. Payments in flight are reservations in one row per
+//! mandate, which gateways update by compare-and-swap.
 
 use super::Database;
 use super::collections::Collection;
@@ -14,7 +14,7 @@ use serde::{Deserialize, Serialize};
 use std::collections::BTreeSet;
 use std::ops::Range;
 
-/// Indexed by mandate and UTC day.
+/// Payments posted under a spending mandate, indexed by mandate and UTC day.
 const POSTED: Collection<Debit> = Collection::of("mandate payment");
 const RESERVED: Collection<Reservations> = Collection::of("mandate reservations");
 
@@ -27,9 +27,11 @@ pub(crate) struct Debit {
 
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 struct Reservations {
-    /// Increases with every change, so that a swap fails if a reservation came and went meanwhile.
+    /// Incremented with every change, so that a compare-and-swap fails even if a reservation was
+    /// added and removed meanwhile.
     version: u64,
-    /// Each attempt has a random ID, so that a failed retry cannot release a concurrent one.
+    /// Reserved amounts by payment attempt. Each attempt has a random ID, so that a failed retry
+    /// cannot release a concurrent one.
     attempts: Vec<(Id, Debit)>,
 }
 
@@ -46,8 +48,9 @@ pub(super) fn insert_stmt(
     POSTED.adding(&[*mandate, spend.reference].concat(), Some(bucket(mandate, at / DAY)), &debit)
 }
 
-/// Returns the reference and amount of each payment posted or reserved during `day`. Read
-/// `reserved` first: a reservation is released only after its payment was projected.
+/// Returns the reference and amount of each payment posted or reserved during `day`. The caller
+/// must read `reserved` first, because a reservation is released only after its payment appears as
+/// posted.
 fn debits(
     db: &dyn Database,
     mandate: &Id,
@@ -95,8 +98,8 @@ pub(crate) fn posted_except(
     Ok(sum(&others))
 }
 
-/// Atomically checks a payment against the caps and adds it to the day's total. `set_aside` counts
-/// as spent.
+/// Atomically checks a payment against the mandate's spending caps and adds it to the day's total.
+/// `set_aside`, the funds reserved for offline use, counts as spent.
 pub(crate) fn reserve(
     db: &dyn Database,
     mandate: &Mandate,
@@ -114,7 +117,7 @@ pub(crate) fn reserve(
         {
             return Ok(Err(refusal));
         }
-        // Drop what crashed requests left behind on earlier days.
+        // Drop stale reservations that crashed requests left on earlier days.
         let mut new = current.retaining(|(_, it)| it.at.saturating_add(DAY) >= day.start);
         new.attempts.push((attempt, debit));
         let stored = RESERVED.swap(db, &mandate.id, &current, &new)?;
@@ -124,7 +127,7 @@ pub(crate) fn reserve(
     }
 }
 
-/// Removes the reservation of an attempt that was rejected, or posted and projected.
+/// Releases a payment attempt's reservation, once the payment is rejected or recorded as posted.
 pub(crate) fn release(db: &dyn Database, mandate: &Id, attempt: Id) -> Result<(), StoreError> {
     let mut stored = RESERVED.get(db, mandate)?;
     while let Some(current) = stored.filter(|it| it.attempts.iter().any(|(id, _)| *id == attempt)) {

@@ -25,14 +25,15 @@ const MANDATES: Collection<Mandate> = Collection::of("mandate");
 const BY_ACCOUNT: Collection<Id> = Collection::of("mandate party");
 /// The reference and delegation of each delegated payment, indexed by reference.
 const DELEGATED: Collection<(Id, Id)> = Collection::of("delegated payment");
-/// The error code of the violation that stops a mandate's offline renewals.
+/// Per mandate, the error code of the policy violation that blocks renewal of its offline limit.
 pub(crate) const OFFLINE_STOPS: Collection<String> = Collection::of("mandate offline stop");
 const CATEGORIES: Collection<u16> = Collection::of("merchant category");
 
 /// The time allowed for accepting an invitation, in seconds.
 pub(crate) const INVITATION_SECONDS: u64 = 7 * 86_400;
 
-/// Stored in the journal: do not change or reorder the fields.
+/// An arrangement in which one customer supervises another's spending. Stored in the journal: do
+/// not change or reorder the fields.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, BorshSerialize, BorshDeserialize)]
 pub(crate) struct Mandate {
     pub(crate) id: Id,
@@ -50,7 +51,7 @@ pub(crate) struct Mandate {
 }
 
 impl Mandate {
-    /// Whether it was accepted and has not ended.
+    /// Returns whether the mandate was accepted and has not ended.
     pub(crate) fn is_in_force(&self) -> bool {
         self.accepted_at_micros.is_some() && !self.has_ended()
     }
@@ -63,7 +64,7 @@ impl Mandate {
         self.is_declined || self.is_revoked
     }
 
-    /// Whether it is in force or can still be accepted.
+    /// Returns whether the mandate is in force, or its invitation can still be accepted.
     pub(crate) fn is_open(&self, now: u64) -> bool {
         self.is_in_force()
             || !self.has_ended() && now < self.created_at.saturating_add(INVITATION_SECONDS)
@@ -101,7 +102,8 @@ pub(crate) fn of_spenders(
     Ok(all.filter(|it| accounts.contains(&CustomerId(it.spender))).map(|it| it.id).collect())
 }
 
-/// Removes the area from the policies under which these accounts spend.
+/// Removes the geographic area, which is personal data, from the spending policies that apply to
+/// these accounts.
 pub(super) fn erase_areas(db: &dyn Database, accounts: &[CustomerId]) -> Result<(), StoreError> {
     for old in of_accounts(db, accounts)? {
         if old.policy.area.is_some() && accounts.contains(&CustomerId(old.spender)) {
@@ -148,8 +150,8 @@ pub(crate) fn supervisors(db: &dyn Database) -> Result<BTreeSet<Id>, StoreError>
     Ok(found)
 }
 
-/// Returns the guardianship in force over the person who owns `account`. If a merge left several,
-/// one set up by staff wins, and then the oldest.
+/// Returns the active guardianship of the person who owns `account`. If a merge of customers left
+/// several, prefers one set up by staff, and then the oldest.
 pub(crate) fn guardianship(
     db: &dyn Database,
     account: &CustomerId,
@@ -162,7 +164,8 @@ pub(crate) fn guardianship(
     Ok(all.min_by_key(|it| (!it.is_mandatory, it.accepted_at_micros, it.id)))
 }
 
-/// Lists the accounts of the person who owns `account`, including it even if its name was lost.
+/// Lists the accounts of the person who owns `account`. The result always includes `account`, even
+/// if its name was lost.
 pub(crate) fn person_accounts(
     db: &dyn Database,
     account: &CustomerId,
@@ -187,7 +190,8 @@ pub(crate) fn delegation_of(
     DELEGATED.get(db, reference)?.map_or(Ok(None), |(_, id)| find(db, &id))
 }
 
-/// Returns the parties to those of the payments that a delegate made, by reference.
+/// Returns the account owner and the delegate for each of these payments that a delegate made, by
+/// payment reference.
 pub(crate) fn via(db: &dyn Database, references: &[Id]) -> Result<BTreeMap<Id, Via>, StoreError> {
     let mut by_mandate = BTreeMap::<Id, Vec<Id>>::new();
     for (reference, id) in DELEGATED.about_any(db, references)? {
@@ -244,7 +248,8 @@ pub(crate) fn apply_stmts(
         Change::Policy(new) => find(db, &id)?.map(|it| (it.spender, &mut **new)),
         _ => None,
     };
-    // A replay of the journal must not bring back an erased customer's area.
+    // A replay of the journal must not restore the geographic area in an erased customer's spending
+    // policy.
     if let Some((spender, policy)) = policy
         && erase::is_erased(db, &CustomerId(spender))?
     {
@@ -262,14 +267,15 @@ pub(crate) fn apply_stmts(
     let Some(before) = find(db, &id)? else { return Ok(Vec::new()) };
     let (mut mandate, mut statements) = (before.clone(), vec![entry.insert_stmt(&before)?]);
     match &entry.change {
-        // Of an acceptance and a concurrent decline, the first in the journal wins.
+        // If an acceptance races with a decline, the first in the journal wins.
         Change::Accepted | Change::Declined
             if before.is_declined || before.accepted_at_micros.is_some() =>
         {
             return Ok(Vec::new());
         }
         Change::Policy(_) => statements.push(OFFLINE_STOPS.forgetting(&id)),
-        // A phone without a network cannot know of a suspension.
+        // Block offline renewals after a policy violation, except for paying while suspended, which
+        // an offline phone cannot know about.
         Change::Violated(_, code) if code != Refusal::Suspended.code() => {
             statements.push(OFFLINE_STOPS.adding(&id, None, code)?)
         }
@@ -283,7 +289,8 @@ pub(crate) fn apply_stmts(
                 )?);
             }
             if mandate.kind == Kind::Delegation {
-                // A payment that is held for review reaches its payee under a second reference.
+                // Also index the escrow release's reference, under which a payment held for review
+                // reaches its payee.
                 for it in [spend.reference, EscrowId::new(&spend.reference, 0).sum()] {
                     statements.push(DELEGATED.adding(&it, Some(it), &(it, id))?);
                 }

@@ -82,7 +82,7 @@ mod tests {
     }
 
     #[test]
-    fn migrations_are_consecutive_and_serve_the_previous_release() {
+    fn migrations_are_consecutive_and_compatible_with_previous_release() {
         for (number, migration) in (1..).zip(&MIGRATIONS) {
             assert_eq!(migration.number, number);
             assert!(migration.min_compatible < number.max(2));
@@ -91,7 +91,7 @@ mod tests {
     }
 
     #[test]
-    fn every_released_register_migrates_to_the_schema_of_a_new_one_also_twice() {
+    fn every_released_database_migrates_idempotently_to_current_schema() {
         let dir = tempfile::tempdir().unwrap();
         let expected = schema(&Sqlite::open(&dir.path().join("new")).unwrap());
         let releases = fs::read_dir(concat!(env!("CARGO_MANIFEST_DIR"), "/../testnet/released"));
@@ -128,7 +128,7 @@ mod tests {
     }
 
     #[test]
-    fn a_later_register_opens_only_while_it_serves_this_release() {
+    fn newer_schema_opens_only_if_compatible_with_this_release() {
         let dir = tempfile::tempdir().unwrap();
         let open = || Sqlite::open(&dir.path().join("register"));
         let known = MIGRATIONS.len() as u64;

@@ -1,5 +1,5 @@
-//! Orders. Their [`State`] is projected from the journal; only the merchant's text ([`Details`])
-//! is stored here alone, and is erased with the merchant.
+//! Storage of merchants' orders. Their [`State`] is derived from the journal. The merchant's free
+//! text ([`Details`]) exists only in the database, and is erased with the merchant.
 
 pub(crate) mod index;
 pub(crate) mod offline;
@@ -23,14 +23,15 @@ const ORDERS: Collection<Order> = Collection::of("order");
 pub(crate) const DETAILS: Collection<Details> = Collection::of("order details");
 /// Order IDs by idempotency key.
 pub(crate) const KEYS: Collection<Id> = Collection::of("order key");
-/// Keyed by escrow account, offline entry or offline refund, and indexed by the payer's reference.
+/// Payments of orders, keyed by escrow account, offline payment ID or offline refund, and indexed
+/// by the payer's reference.
 const ATTEMPTS: Collection<Attempt> = Collection::of("order attempt");
 
 /// One version of an order. It is stored in the journal: do not change its fields or their order.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, BorshSerialize, BorshDeserialize)]
 pub(crate) struct State {
     pub(crate) id: Id,
-    /// Counts from 0. The journal accepts each version once.
+    /// Version number, starting at 0. The journal accepts each version of an order once.
     pub(crate) version: u32,
     /// The hash of the idempotency key that created the order.
     pub(crate) key: Id,
@@ -45,12 +46,13 @@ pub(crate) struct State {
     pub(crate) created_micros: u64,
     pub(crate) changed_micros: u64,
     pub(crate) expires_at: u64,
-    /// Stays `Paid` after refunds: see [`Order::status`].
+    /// The order's status. It remains `Paid` after refunds: see [`Order::status`].
     pub(crate) status: OrderStatus,
-    /// The current payment, or the one that this version returned to its payer.
+    /// The order's current payment, or the payment that was returned to its payer in this version.
     pub(crate) payment: Option<Payment>,
     pub(crate) failure: Option<Failure>,
-    /// The reference of the last refused attempt, so that its retries are not announced again.
+    /// The reference of the last declined payment attempt, so that its retries emit no further feed
+    /// events.
     pub(crate) refused: Option<Id>,
     pub(crate) captured_minor: u64,
     pub(crate) paid_at: Option<u64>,
@@ -64,7 +66,7 @@ pub(crate) struct State {
 )]
 pub(crate) struct Payment {
     pub(crate) source: Source,
-    /// `None` for an offline payer at another bank.
+    /// The payer's account. `None` for an offline payer at another bank.
     pub(crate) payer: Option<Id>,
     pub(crate) method: PaymentMethod,
     /// Whether the payment was held for risk review, and has not been cleared.
@@ -79,7 +81,7 @@ pub(crate) enum Source {
     Offline { entry: [u8; 32] },
 }
 
-/// The merchant's text.
+/// The free text that a merchant entered for an order, such as its reference and description.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub(crate) struct Details {
     /// The hash of the creating request. `None` if the details were lost.
@@ -102,7 +104,7 @@ pub(crate) struct Order {
     pub(crate) details: Details,
 }
 
-/// A payment into an order, including one that was returned.
+/// A payment towards an order, even if it was later returned to the payer.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub(crate) struct Attempt {
     pub(crate) order: Id,
@@ -128,7 +130,7 @@ impl State {
         derive_id(&[b"version", &self.id, &self.version.to_be_bytes()])
     }
 
-    /// Returns the payment, unless it was returned uncaptured.
+    /// Returns the order's payment, unless it was returned to the payer without being captured.
     pub(crate) fn live_payment(&self) -> Option<Payment> {
         self.payment.filter(|_| self.is_pending() || self.status == OrderStatus::Paid)
     }
@@ -138,12 +140,13 @@ impl State {
         matches!(self.status, OrderStatus::Processing | OrderStatus::Authorized)
     }
 
-    /// Returns the escrow account of the live payment, if that was made online.
+    /// Returns the escrow account of the order's current payment, if that was made online.
     pub(crate) fn escrow(&self) -> Option<EscrowId> {
         Some(EscrowId::new(&self.live_payment()?.reference()?, 0))
     }
 
-    /// Returns the bank time at which the order changes without a request.
+    /// Returns the time, by the ledger's deadline clock, at which the order changes state
+    /// automatically, as by expiring.
     pub(crate) fn due_at(&self) -> Option<u64> {
         match (self.status, self.payment.map(|it| it.source)) {
             (OrderStatus::Open, _) => Some(self.expires_at),
@@ -162,7 +165,7 @@ impl Payment {
         Self { source, payer, method: PaymentMethod::Offline, needs_review: false }
     }
 
-    /// Returns the payer's ID of an online payment.
+    /// Returns the payer's reference for the payment, or `None` if it was made offline.
     pub(crate) fn reference(&self) -> Option<Id> {
         if let Source::Hold { reference, .. } = self.source { Some(reference) } else { None }
     }
@@ -181,7 +184,7 @@ impl Order {
         }
     }
 
-    /// Returns the text for both parties' statements.
+    /// Returns the memo shown on the payer's and the merchant's statements.
     pub(crate) fn memo(&self) -> String {
         let Details { reference, description, .. } = &self.details;
         let parts: Vec<&str> = reference.iter().chain(description).map(String::as_str).collect();
@@ -197,18 +200,18 @@ pub(crate) fn derive_id(parts: &[&[u8]]) -> Id {
     std::array::from_fn(|at| hash[at])
 }
 
-/// Reads an order as last projected.
+/// Reads an order, as of the last journal event applied to the database.
 pub(crate) fn find(db: &dyn Database, id: &Id) -> Result<Option<Order>, StoreError> {
     let Some(order) = ORDERS.get(db, id)? else { return Ok(None) };
     Ok(Some(Order { details: DETAILS.get(db, id)?.unwrap_or_default(), ..order }))
 }
 
-/// Finds a payment into an order by its escrow account or its offline entry.
+/// Finds a payment towards an order by its escrow account or its offline payment ID.
 pub(crate) fn attempt(db: &dyn Database, key: &[u8]) -> Result<Option<Attempt>, StoreError> {
     ATTEMPTS.get(db, key)
 }
 
-/// Finds an order by a payment's escrow account or offline entry.
+/// Finds an order by the escrow account or offline payment ID of one of its payments.
 pub(crate) fn for_payment(db: &dyn Database, key: &[u8]) -> Result<Option<Order>, StoreError> {
     attempt(db, key)?.map_or(Ok(None), |it| find(db, &it.order))
 }

@@ -1,5 +1,6 @@
-//! Payments that wait for a supervisor's approval. The request is stored only in the database,
-//! because it holds no money. The decision and the payment are projected from the journal.
+//! Payments by delegates or minors that await a supervisor's approval. The request is stored only
+//! in the database, because it holds no money. The decision and the payment are derived from the
+//! journal.
 
 use super::Database;
 use super::collections::Collection;
@@ -10,7 +11,7 @@ use borsh::{BorshDeserialize, BorshSerialize};
 use serde::{Deserialize, Serialize};
 use serde_json::Value;
 
-/// Indexed by the spender's account.
+/// Approval requests, indexed by the account of the delegate or minor.
 pub(crate) const APPROVALS: Collection<Approval> = Collection::of("payment approval");
 pub(crate) const DECISIONS: Collection<Decision> = Collection::of("payment approval decision");
 /// The reference of the payment made under each approval.
@@ -21,7 +22,7 @@ pub(crate) struct Approval {
     /// The ID derived from the spender's idempotency key.
     pub(crate) id: Id,
     pub(crate) mandate: Id,
-    /// The account of the spender's that was logged in.
+    /// The account with which the delegate or minor was logged in when requesting approval.
     pub(crate) requester: Id,
     /// The body of the payment request, which runs again once it is approved.
     pub(crate) request: Value,
@@ -46,7 +47,7 @@ impl Approval {
     }
 }
 
-/// Stored in the journal: only append variants.
+/// The outcome of a request for payment approval. Stored in the journal: only append variants.
 #[derive(
     Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize, BorshSerialize, BorshDeserialize,
 )]

@@ -8,9 +8,9 @@ use crate::storage::journal::StoreError;
 use serde::{Deserialize, Serialize};
 
 pub(crate) const LINKS: Collection<Link> = Collection::of("payment link");
-/// Projected from the journal.
+/// The payment links that have been deactivated, derived from the journal.
 pub(crate) const DEACTIVATED: Collection<bool> = Collection::of("payment link deactivated");
-/// Each account's links, newest first.
+/// Index of each account's payment links, newest first.
 const INDEX: Collection<(u64, Id)> = Collection::of("payment link index");
 
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
@@ -18,7 +18,7 @@ pub(crate) struct Link {
     pub(crate) id: Id,
     pub(crate) account: Id,
     pub(crate) currency: String,
-    /// `None` if the payer chooses.
+    /// The fixed amount, in minor units. `None` if the payer chooses it.
     pub(crate) amount_minor: Option<u64>,
     pub(crate) amount_min_minor: Option<u64>,
     pub(crate) amount_max_minor: Option<u64>,

@@ -80,7 +80,7 @@ mod tests {
     use crate::storage::db::sqlite::Sqlite;
 
     #[test]
-    fn a_batch_from_a_stale_cursor_changes_nothing() {
+    fn batch_with_stale_replay_cursor_changes_nothing() {
         let dir = tempfile::tempdir().unwrap();
         let db = Sqlite::open(&dir.path().join("register.sqlite")).unwrap();
         let at = |event| Cursor { event, record: [0; 16] };

@@ -1,4 +1,5 @@
-//! Operational data of rails and plugins: staff switches, reconciliations and the plugin log.
+//! Operational data of payment providers (rails) and plugins: which are disabled, reconciliation
+//! results and the plugin log.
 
 use super::collections::Collection;
 use super::rows::SqlStatement;
@@ -7,11 +8,12 @@ use crate::storage::journal::StoreError;
 use borsh::{BorshDeserialize, BorshSerialize};
 use serde::{Deserialize, Serialize};
 
-/// The components that staff have switched off.
+/// The payment providers and plugins that staff have disabled.
 pub(crate) const DISABLED: Collection<Component> = Collection::of("disabled component");
-/// Keyed by day and rail.
+/// Results of reconciling payments with each provider's records, keyed by day and provider.
 pub(crate) const RECONCILIATIONS: Collection<Reconciliation> = Collection::of("reconciliation");
-/// One payment's runs, keyed by time and payment, with the payment as the secondary key.
+/// The plugin executions for each payment, keyed by time and payment, with the payment as the
+/// secondary key.
 pub(crate) const PLUGIN_LOG: Collection<Vec<PluginRun>> = Collection::of("plugin log");
 
 /// A rail or plugin, by name. It is stored in the journal, so variants may only be appended.

@@ -209,7 +209,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn drawers_are_read_as_the_first_release_with_scores_has_written_them() {
+    fn risk_records_in_oldest_format_still_deserialise() {
         fn read<T: DeserializeOwned>(stored: Value) -> T {
             serde_json::from_value(stored).unwrap()
         }

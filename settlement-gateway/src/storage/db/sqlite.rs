@@ -25,7 +25,8 @@ pub struct Sqlite {
     mirror: Option<Arc<Mirror>>,
 }
 
-// Auto traits are part of the public API.
+// Compile-time check that `Sqlite` stays unwind-safe, because auto traits are part of the public
+// API.
 const _: fn(&Sqlite) -> &(dyn UnwindSafe + RefUnwindSafe) = |db| db;
 
 impl Sqlite {
@@ -64,7 +65,7 @@ impl Sqlite {
         Arc::clone(&self.connection)
     }
 
-    /// Makes every later change commit to `mirror` first.
+    /// Makes every later change commit first to `mirror`, the synchronous copy on another disk.
     pub(crate) fn with_mirror(self, mirror: Option<Arc<Mirror>>) -> Self {
         Self { mirror, ..self }
     }
@@ -118,7 +119,7 @@ pub(crate) fn create_private(path: &Path) -> std::io::Result<()> {
     OpenOptions::new().create(true).append(true).mode(0o600).open(path).map(drop)
 }
 
-/// Makes commits survive a power failure, and deletions overwrite the data.
+/// Configures SQLite so that commits survive a power failure and deleted data is overwritten.
 pub(crate) fn configure(connection: &Connection) -> Result<(), Error> {
     connection.busy_timeout(BUSY_TIMEOUT)?;
     connection.pragma_update(None, "journal_mode", "WAL")?;
@@ -197,7 +198,7 @@ impl Rows for Sqlite {
     fn select(&self, (statement, params): &SqlStatement) -> Result<Vec<Columns>, StoreError> {
         let connection = self.connection();
         let found = connection.prepare_cached(statement).and_then(|mut prepared| {
-            // A write from here would bypass the mirror.
+            // Reject queries that write, because they would bypass the mirror on the second disk.
             if !prepared.readonly() {
                 return Err(Error::InvalidQuery);
             }
@@ -234,14 +235,14 @@ mod tests {
     };
 
     #[test]
-    fn a_file_is_copied_from_one_snapshot_in_pages() {
+    fn sqlite_copy_reads_one_snapshot_in_pages() {
         let dir = tempfile::tempdir().unwrap();
         let [from, to] = ["from", "to"].map(|it| Sqlite::open(&dir.path().join(it)).unwrap());
         copies_one_snapshot_in_pages(&from, &to);
     }
 
     #[test]
-    fn a_file_keeps_people() {
+    fn sqlite_backend_passes_database_conformance_suite() {
         let dir = tempfile::tempdir().unwrap();
         let path = dir.path().join("register.sqlite");
         keeps_invitations(&|| Box::new(Sqlite::open(&path).unwrap()));

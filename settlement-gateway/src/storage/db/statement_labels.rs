@@ -1,11 +1,12 @@
-//! Labels that a reader puts on statement lines: tags and tax treatment.
+//! Labels that a customer adds to statement lines: tags and tax treatment.
 
 use super::collections::Collection;
 use serde::{Deserialize, Serialize};
 use utoipa::ToSchema;
 
-/// Labels by their `key`. The secondary key is the reader's account or, for lines read under a
-/// consent, that consent, so that deleting either deletes the labels.
+/// Statement labels, keyed by their `key`. The secondary key is the labelling customer's account
+/// or, for another customer's lines read under a consent, that consent. Deleting either deletes the
+/// labels.
 pub(crate) const LABELS: Collection<StoredLabel> = Collection::of("statement-label");
 
 #[derive(Debug, PartialEq, Eq, Serialize, Deserialize)]
@@ -26,7 +27,7 @@ pub(crate) struct LineLabel {
     pub(crate) place_of_supply: Option<String>,
 }
 
-/// The treatment of a payment in the business view and GSTR-1.
+/// How a payment is treated in the business view and in the GSTR-1 (Indian sales tax) return.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
 #[serde(rename_all = "snake_case")]
 pub(crate) enum TaxTreatment {

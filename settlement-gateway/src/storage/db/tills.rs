@@ -19,7 +19,8 @@ const CASH: Collection<String> = Collection::of("till cash");
 /// Maps each posting that corrects a mistaken cash transaction (see [`correction_key`]) to the id
 /// of the staff change request behind it.
 const CORRECTED: Collection<[u8; 16]> = Collection::of("correction");
-/// Blind counts, keyed by till and its number of transactions, and indexed by till.
+/// Blind counts (cash counted before the expected total is shown), keyed by till and its number of
+/// transactions, and indexed by till.
 const BLIND_COUNTS: Collection<BlindCount> = Collection::of("blind count");
 
 fn key(teller: &str, currency: &str) -> Vec<u8> {
@@ -66,7 +67,8 @@ pub(crate) fn close(db: &dyn Database, closed: &Till) -> Result<(), StoreError> 
     db.change(&statements).map(drop)
 }
 
-/// Stores a blind count. If the same transactions were counted before, returns that count instead.
+/// Stores a blind cash count, made before the expected total is shown. If the till was already
+/// counted after the same transactions, returns that count instead.
 pub(crate) fn add_blind_count(
     db: &dyn Database,
     till: [u8; 16],

@@ -27,7 +27,7 @@ pub(crate) fn for_account(db: &dyn Database, account: &CustomerId) -> Result<Vil
     Ok(VILLAGES.get(db, &account.0)?.unwrap_or_else(default_settings))
 }
 
-/// Returns the name of every box that some account uses.
+/// Returns the names of all village hubs (boxes) that are assigned to an account.
 pub(crate) fn box_names(db: &dyn Database) -> Result<BTreeSet<String>, StoreError> {
     Ok(VILLAGES.all(db)?.into_iter().filter_map(|village| village.near).collect())
 }
@@ -51,7 +51,8 @@ pub(crate) fn name_of(
     Ok(RESIDENTS.about(db, &account.0)?.pop())
 }
 
-/// Moves an account to a village, or out of its village. It adopts the spelling already in use.
+/// Moves an account into a village, or out of its village. If the village exists, its stored
+/// spelling of the name is used.
 pub(crate) fn set_name(
     db: &dyn Database,
     account: &CustomerId,
@@ -69,13 +70,14 @@ pub(crate) fn set_name(
     db.change(&statements).map(drop)
 }
 
-/// Returns the first village, or the one that follows `after`.
+/// Returns the name of the next village after `after` in sort order, or of the first village if
+/// `after` is `None`.
 pub(crate) fn next(
     db: &dyn Database,
     after: Option<&VillageName>,
 ) -> Result<Option<VillageName>, StoreError> {
     let from = after.map_or_else(Vec::new, |village| bound(village, 1));
-    // No UTF-8 text contains this byte.
+    // The byte 0xff never occurs in UTF-8, so it is an upper bound for all village names.
     Ok(RESIDENTS.between(db, &from, &[0xff], 1)?.pop().and_then(|(_, name)| name.parse().ok()))
 }
 
@@ -99,7 +101,8 @@ pub(crate) fn residents(
     }
 }
 
-/// The start (0) or the end (1) of a village's ids.
+/// Returns the lower (`end` = 0) or upper (`end` = 1) bound of the record ids of a village's
+/// accounts.
 fn bound(village: &VillageName, end: u8) -> Vec<u8> {
     [village.canonical().as_bytes(), &[end]].concat()
 }

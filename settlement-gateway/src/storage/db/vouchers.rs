@@ -23,7 +23,7 @@ use serde::{Deserialize, Serialize};
 /// Voucher batches (sheets), keyed by batch number. They are kept when a customer's personal data
 /// is erased, because shops may still redeem them, and name the customer only by account id.
 const SHEETS: Collection<Sheet> = Collection::of("voucher sheet");
-/// The references of cancelled sheets, projected from the journal.
+/// The references of cancelled voucher batches, derived from the journal.
 const CANCELLED: Collection<bool> = Collection::of("cancelled voucher sheet");
 /// The identifying number of each voucher batch, indexed by the account that funds it.
 const OWNED: Collection<u32> = Collection::of("own voucher sheet");
@@ -105,7 +105,7 @@ pub(crate) struct RedemptionLog {
 }
 
 impl RedemptionLog {
-    /// Records an unpaid attempt, once per account and device.
+    /// Records a redemption attempt that was not paid, at most once per account and device.
     pub(crate) fn add_unpaid(&mut self, by: &RedemptionAttempt) {
         let mut known = self.first.iter().map(|(_, it)| it).chain(&self.again);
         let is_known = known.any(|it| (&it.account, &it.device) == (&by.account, &by.device));
@@ -369,7 +369,7 @@ mod tests {
     use serde_json::{from_value, json};
 
     #[test]
-    fn drawers_are_read_as_the_first_release_with_vouchers_has_written_them() {
+    fn voucher_records_in_oldest_format_still_deserialise() {
         let (short, long) = (vec![1; 16], vec![2; 32]);
         let sheet: Sheet = from_value(json!({
             "sheet": 48_213_377, "reference": short, "account": short, "currency": "INR", "count": 2, "each_minor": 5, "made": 1, "until": 9,

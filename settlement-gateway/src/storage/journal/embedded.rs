@@ -399,7 +399,8 @@ impl JournalStore for Embedded {
             writes.extend(later.iter().enumerate().map(|(at, write)| stage(number, at, write)));
             let committed = self.commit_in_parts(writes, self.batch_bytes_max);
             let committed = committed.and_then(|()| self.store.commit(&[head_write]));
-            // Only opening the store cleans up a partial unit, so no error here may be transient.
+            // Report every error as permanent, because a partly written transaction is cleaned up
+            // only when the store is reopened.
             committed.and_then(|()| self.unstage()).map_err(|error| match error {
                 StoreError::Away { place, error } => StoreError::Refused { place, error },
                 error => error,

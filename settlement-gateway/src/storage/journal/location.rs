@@ -102,7 +102,7 @@ mod tests {
     use hundi_ledger::money::Currency;
 
     #[test]
-    fn names_that_lay_beside_a_journal_move_into_the_register() {
+    fn customer_names_migrate_from_journal_store_to_database() {
         let dir = tempfile::tempdir().unwrap();
         let (journal, db) = (dir.path().join("journal"), dir.path().join("register.sqlite"));
         let network = NetworkId([1; 32]);

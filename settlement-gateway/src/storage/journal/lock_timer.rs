@@ -28,7 +28,7 @@ pub struct LockTimes {
     pub committing: Duration,
 }
 
-/// Accumulates [`LockTimes`] from the threads that take part in a unit of work.
+/// Accumulates [`LockTimes`] from the threads that take part in a journal transaction.
 #[derive(Debug, Default)]
 pub(super) struct LockTimer(Mutex<State>);
 
@@ -40,7 +40,8 @@ struct State {
 }
 
 impl LockTimer {
-    /// Starts a turn. An unfinished turn, whose connection was lost, loses its last phase.
+    /// Records that the write lock was acquired. If the previous release was never recorded, as
+    /// after a lost connection, the unfinished phase is not counted.
     pub(super) fn acquire(&self, now: Instant) {
         let mut state = self.state();
         state.times.turns += 1;
@@ -53,7 +54,7 @@ impl LockTimer {
         state.current = state.end_phase(now).map(|()| (phase, now));
     }
 
-    /// Ends the turn, if there is one.
+    /// Records that the write lock was released, if it was held.
     pub(super) fn release(&self, now: Instant) {
         self.state().end_phase(now);
     }
@@ -86,7 +87,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn only_time_under_the_lock_is_counted() {
+    fn only_time_holding_write_lock_is_counted() {
         let (timer, start, ms) = (LockTimer::default(), Instant::now(), Duration::from_millis);
         for turn in [start, start + ms(100)] {
             timer.enter(LockPhase::Committing, turn);

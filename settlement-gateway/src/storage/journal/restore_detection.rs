@@ -76,7 +76,7 @@ mod tests {
     use std::process::Command;
 
     #[test]
-    fn a_copy_is_found_however_it_was_put_in_place() {
+    fn restored_journal_is_detected_for_every_copy_method() {
         let parent = tempfile::tempdir().unwrap();
         let (dir, saved) = (parent.path().join("journal"), parent.path().join("saved"));
         let run = |line: &str| {

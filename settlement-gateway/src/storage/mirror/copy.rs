@@ -1,5 +1,5 @@
-//! Whole copies between the stores and their mirror. Tables are listed from SQLite's catalogue and
-//! keys from the store, so a new feature's data needs no code here.
+//! Full copies between the primary stores and their mirror. Tables are listed from SQLite's
+//! catalogue and keys from the store, so a new feature's data needs no code here.
 
 use super::file::{self, MirrorFile};
 use super::{BankId, MirrorError, Positions, unavailable};
@@ -28,8 +28,8 @@ fn remove(path: &Path) -> io::Result<()> {
         .or_else(|it| if it.kind() == ErrorKind::NotFound { Ok(()) } else { Err(it) })
 }
 
-/// Creates the empty file in which a mirror is seeded. Its folder is never created: it may be
-/// missing because its disk is not mounted.
+/// Creates the empty temporary file in which a new mirror is built. Its directory is never created,
+/// because a missing one may mean that the disk is not mounted.
 pub(super) fn create_part(mirror: &Path) -> Result<PathBuf, StoreError> {
     let part = with_suffix(mirror, ".part");
     remove(&part).and_then(|()| create_private(&part)).map_err(|error| {
@@ -66,7 +66,8 @@ fn copy_tables(connection: &Connection) -> rusqlite::Result<()> {
     Ok(())
 }
 
-/// Copies both stores to `part`, then renames it to `mirror`. Nothing may write to them meanwhile.
+/// Copies the journal store and the customer database to the temporary file `part`, then renames it
+/// to `mirror`. Nothing may write to the stores meanwhile.
 pub(super) fn seed(
     (part, mirror): (&Path, &Path),
     (network, bank): BankId,
@@ -99,7 +100,7 @@ pub(super) fn seed(
     seeded.inspect_err(|_| drop(remove(part)))
 }
 
-/// Both stores, as copied out of a mirror.
+/// A journal store and a customer database that were extracted from a mirror.
 pub(crate) struct Extracted {
     mirror: MirrorFile,
     path: PathBuf,
@@ -148,13 +149,13 @@ pub(crate) fn extract(
 }
 
 impl Extracted {
-    /// The positions of the copies.
+    /// Returns the commit counters of the extracted stores.
     pub(crate) fn positions(&self) -> Positions {
         self.mirror.positions
     }
 
-    /// Moves the copies, which must be unchanged, to a new history. They can then overwrite no
-    /// mirror of the old one, which may have changes that they lack.
+    /// Gives the extracted stores, which must be unchanged, a new random history ID. They then
+    /// cannot overwrite a mirror with the old ID, which may have changes that they lack.
     pub(crate) fn branch(&self, journal: &Path, db: &Path) -> Result<Positions, StoreError> {
         let next = self.mirror.positions.on_new_history()?;
         let (store, _) = Store::open(journal, StoreOptions::default())?;
@@ -162,15 +163,16 @@ impl Extracted {
         next.save(&store, (db, &connection)).map(|()| next)
     }
 
-    /// Moves the mirror to a new history together with the copies. The gateway that wrote the
-    /// mirror can then commit nothing more, should it return.
+    /// Gives the mirror and the extracted stores the same new history ID. This fences the gateway
+    /// that wrote the mirror: if it comes back, it can commit nothing more.
     pub(crate) fn fence(mut self, journal: &Path, db: &Path) -> Result<(), StoreError> {
         let next = self.branch(journal, db)?;
         self.mirror.commit(next, |_| Ok(())).map_err(|outage| unavailable(&self.path, outage.cause))
     }
 }
 
-/// Deletes a mirror that holds nothing of value.
+/// Deletes a mirror file and its write-ahead log. The caller must ensure that its data is not
+/// needed.
 pub(crate) fn delete(mirror: &Path) -> io::Result<()> {
     ["-wal", "-shm", ""].iter().try_for_each(|suffix| remove(&with_suffix(mirror, suffix)))
 }

@@ -1,4 +1,5 @@
-//! The mirror's SQLite file: its own tables, and the commits of both stores.
+//! The mirror's SQLite file: its bookkeeping tables, and the commits of both the journal store and
+//! the customer database.
 
 use super::position::{self, Position, Positions};
 use super::{BankId, MirrorError, Outage, unavailable};
@@ -15,7 +16,8 @@ use std::io::ErrorKind;
 use std::os::unix::fs::MetadataExt;
 use std::path::{Path, PathBuf};
 
-/// The tables beside the customer database's. `mirror_commit` has each store's last commit.
+/// The mirror's own tables, in addition to the customer database's. `mirror_commit` holds each
+/// store's last commit.
 pub(super) const TABLES: [&str; 3] = ["mirror", "mirror_item", "mirror_commit"];
 pub(super) const CREATE: &str = "\
     CREATE TABLE mirror (network BLOB NOT NULL, bank INTEGER NOT NULL, format INTEGER NOT NULL);
@@ -41,9 +43,9 @@ pub(super) struct MirrorFile {
     /// The file's device and inode.
     identity: (u64, u64),
     pub(super) connection: Connection,
-    /// The positions of its last commits, as far as this process knows.
+    /// The mirror's commit counters for both stores, as last seen by this process.
     pub(super) positions: Positions,
-    /// The newest journal format that the release which seeded it supports.
+    /// The newest journal format supported by the release that created this mirror.
     pub(super) format: u16,
 }
 
@@ -85,14 +87,14 @@ impl MirrorFile {
         Ok(Some(Self { path: path.to_owned(), identity, connection, positions, format }))
     }
 
-    /// Fails if the path no longer leads to the open file, to which SQLite would keep writing.
+    /// Fails if the mirror file was moved, replaced or deleted, which SQLite would not notice.
     pub(super) fn check_in_place(&self) -> Result<(), String> {
         let found = fs::metadata(&self.path).map_err(|error| error.to_string())?;
         let is_same = (found.dev(), found.ino()) == self.identity;
         is_same.then_some(()).ok_or_else(|| "the file was replaced".to_owned())
     }
 
-    /// Whether this release seeded the mirror, and no migration has changed `db` since.
+    /// Returns whether this release created the mirror, and no migration has changed `db` since.
     pub(super) fn has_schema_of(&self, db: &Connection) -> bool {
         let version = |it: &Connection| {
             it.query_row(migrations::VERSION, (), |row| row.get::<_, i64>(0)).ok()
@@ -100,7 +102,8 @@ impl MirrorFile {
         self.format == format::SUPPORTED && version(&self.connection) == version(db)
     }
 
-    /// Commits `work` and the positions `next`, unless another process has committed since.
+    /// Commits `work` together with the commit counters `next`. Fails if another process has
+    /// committed to the mirror meanwhile.
     pub(super) fn commit(
         &mut self,
         next: Positions,
@@ -122,12 +125,14 @@ impl MirrorFile {
         Ok(self.check_in_place()?)
     }
 
-    /// Commits a batch of the journal's store, and returns that store's new position.
+    /// Commits a write batch of the journal store to the mirror, and returns that store's new
+    /// commit counter.
     pub(super) fn commit_batch(&mut self, batch: &[Write]) -> Result<Position, Outage> {
         let next = Positions { journal: self.positions.journal.after(batch), ..self.positions };
         self.commit(next, |all| {
             batch.iter().try_for_each(|write| apply(all, write))?;
-            // The values are in `mirror_item`.
+            // Record only the batch's keys, because its values are already in the `mirror_item`
+            // table.
             let keys = batch.iter().map(|write| match write {
                 Write::Put { subject, key, .. } | Write::Delete { subject, key } => (subject, key),
             });
@@ -136,7 +141,8 @@ impl MirrorFile {
         Ok(next.journal)
     }
 
-    /// Commits statements that must change `counts` rows, and returns the database's new position.
+    /// Commits SQL statements to the mirror, checking that they change `counts` rows. Returns the
+    /// customer database's new commit counter.
     pub(super) fn commit_statements(
         &mut self,
         statements: &[SqlStatement],
@@ -156,7 +162,7 @@ impl MirrorFile {
         Ok(next.db)
     }
 
-    /// Returns writes with the effect of the journal store's last commit.
+    /// Reconstructs the writes of the journal store's last commit from the mirror.
     pub(super) fn last_batch(&self) -> Result<Vec<Write>, StoreError> {
         let keys: Vec<(Vec<u8>, Vec<u8>)> = self.last_commit(JOURNAL)?;
         let write = |(subject, key): (Vec<u8>, Vec<u8>)| match get(&self.connection, &subject, &key)

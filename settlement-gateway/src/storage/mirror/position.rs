@@ -1,5 +1,6 @@
-//! Commit counters, which tell whether a store and its mirror hold the same data. Each store keeps
-//! its own among its data, so it is committed, copied and restored with them.
+//! Commit counters (positions), which show whether a store and its mirror hold the same data. Each
+//! store keeps its counter among its data, so the counter is committed, copied and restored with
+//! it.
 
 use crate::storage::db::sqlite::store_error;
 use crate::storage::journal::StoreError;
@@ -10,7 +11,7 @@ use hundi_node::store::{Store, Write};
 use rusqlite::{Connection, OptionalExtension};
 use std::path::Path;
 
-/// The subject and key of the journal store's position.
+/// The namespace and key under which the journal store keeps its commit counter.
 pub(super) const KEY: &[u8] = b"mirror";
 
 const CREATE: &str = "CREATE TABLE IF NOT EXISTS mirror_position \
@@ -18,13 +19,15 @@ const CREATE: &str = "CREATE TABLE IF NOT EXISTS mirror_position \
 const SAVE: &str = "INSERT OR REPLACE INTO mirror_position (id, position) VALUES (1, ?1)";
 const READ: &str = "SELECT position FROM mirror_position";
 
-/// A store's place in its history of commits.
+/// A store's commit counter, with the ID of the commit history that it belongs to.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, BorshSerialize, BorshDeserialize)]
 pub(crate) struct Position {
-    /// Random, and replaced by every restore, which fences the stores that were left behind.
+    /// Random ID of the commit history. Every restore replaces it, so that the superseded stores
+    /// can no longer write to the mirror.
     history: [u8; 16],
     commits: u64,
-    /// The journal's last event. Earlier releases append without counting, and so leave it behind.
+    /// Number of the journal's last event. A mismatch reveals appends by earlier releases, which do
+    /// not update this record.
     head: u64,
     /// Whether the store was written without its mirror.
     is_detached: bool,
@@ -39,7 +42,7 @@ impl Position {
         Self { commits: self.commits + 1, ..self }
     }
 
-    /// Returns the journal store's position after this batch.
+    /// Returns the journal store's commit counter after this write batch.
     pub(super) fn after(self, batch: &[Write]) -> Self {
         let head = batch.iter().rev().find_map(|write| match write {
             Write::Put { subject, value, .. } if subject == HEAD => number_of(value),
@@ -48,8 +51,8 @@ impl Position {
         Self { head: head.unwrap_or(self.head), ..self.next() }
     }
 
-    /// Returns the position to commit with a write that bypasses the mirror, unless it is marked
-    /// already.
+    /// Returns the commit counter flagged as written without the mirror, or `None` if it is already
+    /// flagged.
     pub(crate) fn detached(self) -> Option<Self> {
         (!self.is_detached).then_some(Self { is_detached: true, ..self })
     }
@@ -81,7 +84,7 @@ fn head_of(store: &Store) -> Result<u64, StoreError> {
     Ok(store.get(HEAD, HEAD_KEY)?.and_then(|bytes| number_of(&bytes)).unwrap_or(0))
 }
 
-/// What makes one store and its mirror equal.
+/// The action that brings a store and its mirror to the same state.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(super) enum Action {
     Keep,
@@ -91,7 +94,7 @@ pub(super) enum Action {
     Seed,
 }
 
-/// The positions of both stores.
+/// The commit counters of the journal store and the customer database.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) struct Positions {
     pub(super) journal: Position,
@@ -99,7 +102,7 @@ pub(crate) struct Positions {
 }
 
 impl Positions {
-    /// Returns `None` unless both stores have had a mirror.
+    /// Reads both stores' commit counters. Returns `None` unless both have had a mirror.
     pub(crate) fn of_stores(
         journal: &Store,
         (path, db): (&Path, &Connection),
@@ -108,8 +111,8 @@ impl Positions {
         Ok(Position::of_journal(journal)?.zip(db).map(|(journal, db)| Self { journal, db }))
     }
 
-    /// Returns the actions for the journal and the database, or `None` if the mirror has changes
-    /// that must not be overwritten.
+    /// Returns the actions that resynchronise the journal and the database with the mirror, or
+    /// `None` if the mirror has changes that must not be overwritten.
     pub(super) fn compare(&self, mirror: &Self) -> Option<[Action; 2]> {
         let is_detached = self.journal.is_detached || self.db.is_detached;
         let action = |own: Position, mirror: Position| match mirror.commits.checked_sub(own.commits)
@@ -123,7 +126,8 @@ impl Positions {
         Some([action(self.journal, mirror.journal)?, action(self.db, mirror.db)?])
     }
 
-    /// Whether these stores have gone further than the mirror. Counters continue across histories.
+    /// Returns whether the stores have more commits than the mirror. Counters are comparable even
+    /// after a restore has changed the history ID.
     pub(crate) fn is_ahead_of(&self, mirror: &Self) -> bool {
         match self.compare(mirror) {
             Some(actions) => actions.contains(&Action::Seed),
@@ -131,8 +135,9 @@ impl Positions {
         }
     }
 
-    /// Returns positions beyond those of the mirror that is about to be replaced, which may be one
-    /// commit ahead. If seeding is interrupted, that mirror is still recognised as outdated.
+    /// Returns commit counters beyond those of the mirror that is about to be replaced, which may
+    /// be one commit ahead. If the copy is interrupted, the old mirror is then still recognised as
+    /// outdated.
     pub(super) fn before_seeding(current: Option<Self>) -> Result<Self, StoreError> {
         let skip = |it: Position| Position { is_detached: false, ..it.next().next() };
         match current {
@@ -141,7 +146,7 @@ impl Positions {
         }
     }
 
-    /// Returns these positions on a new history.
+    /// Returns these commit counters with a new random history ID.
     pub(super) fn on_new_history(self) -> Result<Self, StoreError> {
         let mut history = [0; 16];
         getrandom::fill(&mut history).map_err(|error| StoreError::Refused {

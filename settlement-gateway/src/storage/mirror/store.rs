@@ -1,4 +1,5 @@
-//! The journal's key-value store. Its only way to write goes through the mirror, if there is one.
+//! Wrapper around the journal's key-value store that sends every write through the mirror, if there
+//! is one.
 
 use super::{Mirror, Position};
 use crate::storage::db::sqlite::lock;
@@ -7,13 +8,13 @@ use hundi_node::store::{CommitError, ReadError, Store, Values, Write};
 use std::path::Path;
 use std::sync::{Arc, Mutex};
 
-/// A [`Store`] with an optional mirror. The methods without a comment are the store's own.
+/// A [`Store`] with an optional mirror. Undocumented methods simply delegate to the store.
 #[derive(Debug)]
 pub(crate) struct MirroredStore {
     store: Arc<Store>,
     mirror: Option<Arc<Mirror>>,
-    /// For a store that has had a mirror and is opened without it: the position that its first
-    /// commit must save.
+    /// If a previously mirrored store is opened without its mirror: the commit counter, flagged as
+    /// detached, that its first commit must save.
     detaching: Mutex<Option<Position>>,
 }
 
@@ -38,7 +39,7 @@ impl MirroredStore {
         committed.inspect_err(|error| mirror.suspend(error))
     }
 
-    /// See [`Mirror::repair`].
+    /// Reattaches the mirror after an outage, if there is one. See [`Mirror::repair`].
     pub(crate) fn repair_mirror(&self) -> Result<(), StoreError> {
         self.mirror.as_deref().map_or(Ok(()), Mirror::repair)
     }

@@ -1,4 +1,4 @@
-//! Tests of the mirror's commit order, recovery and refusals.
+//! Tests of the mirror's commit order, crash recovery and rejection of mismatched files.
 
 use super::*;
 use crate::storage::db::collections::Collection;
@@ -13,11 +13,11 @@ use tempfile::TempDir;
 const BANK: BankId = (NetworkId([1; 32]), BankNumber(1));
 const NOTES: Collection<u64> = Collection::of("note");
 
-/// A folder with the data directory `bank`, and the mirror's `disk`.
+/// A temporary directory with the data directory `bank` and the mirror's directory `disk`.
 struct Machine(TempDir);
 
 impl Machine {
-    /// Starts with one event and one row.
+    /// Creates a fixture whose stores contain one journal event and one database row.
     fn new() -> Self {
         let machine = Self(tempfile::tempdir().unwrap());
         machine.shell("mkdir bank disk");
@@ -54,7 +54,7 @@ impl Machine {
         extract(&self.mirror(), BANK, (&journal, &db)).unwrap()
     }
 
-    /// Counts the events and rows that a restore would bring back.
+    /// Counts the journal events and database rows that a restore from the mirror would recover.
     fn mirrored(&self) -> (usize, usize) {
         self.extract();
         count(&self.open_in("copy", None).unwrap())
@@ -80,9 +80,10 @@ fn insert(stores: &JournalAndDb) -> Result<(), StoreError> {
     NOTES.add(&*stores.1, &number.to_be_bytes(), None, number).map(drop)
 }
 
-/// The stores of before the last commits are what a kill between the two commits leaves.
+/// Restoring an earlier copy of the stores simulates a crash between the mirror's commit and the
+/// primary's.
 #[test]
-fn commit_that_only_the_mirror_has_is_completed() {
+fn commit_found_only_in_mirror_is_applied_on_open() {
     for (events, rows) in [(1, 0), (0, 1), (1, 1)] {
         let machine = Machine::new();
         machine.shell("cp -a bank before");
@@ -127,7 +128,8 @@ fn mirror_catches_up_with_writes_that_bypassed_it() {
         drop(machine.open().unwrap());
         assert_eq!(machine.mirrored(), expected);
     }
-    // An earlier release moves the head without counting.
+    // Simulate an earlier release, which changes the last event number without updating the commit
+    // counter.
     let (store, _) = Store::open(&machine.paths("bank")[0], StoreOptions::default()).unwrap();
     let (subject, key, value) = (HEAD.to_vec(), HEAD_KEY.to_vec(), 1_u64.to_be_bytes().to_vec());
     store.commit(&[Write::Put { subject, key, value }]).unwrap();
@@ -137,7 +139,7 @@ fn mirror_catches_up_with_writes_that_bypassed_it() {
 }
 
 #[test]
-fn writes_stop_without_the_disk_and_continue_on_any_replacement() {
+fn writes_fail_without_mirror_disk_and_resume_after_replacement() {
     for replacement in ["mv removed disk", "mkdir disk", "cp -a outdated disk"] {
         let machine = Machine::new();
         machine.shell("cp -a disk outdated");
@@ -157,7 +159,7 @@ fn writes_stop_without_the_disk_and_continue_on_any_replacement() {
 }
 
 #[test]
-fn restore_fences_the_stores_that_were_left_behind() {
+fn old_stores_cannot_write_to_mirror_after_restore() {
     let machine = Machine::new();
     let old = machine.open().unwrap();
     let [journal, db] = machine.paths("copy");
@@ -172,7 +174,7 @@ fn restore_fences_the_stores_that_were_left_behind() {
 }
 
 #[test]
-fn stores_restored_from_an_older_copy_never_overwrite_the_mirror() {
+fn stores_restored_from_older_copy_never_overwrite_mirror() {
     let machine = Machine::new();
     let [journal, db] = machine.paths("copy");
     machine.extract().branch(&journal, &db).unwrap();
@@ -186,7 +188,7 @@ fn stores_restored_from_an_older_copy_never_overwrite_the_mirror() {
 }
 
 #[test]
-fn mirror_with_a_damaged_page_is_seeded_again() {
+fn mirror_with_corrupt_page_is_recopied() {
     let machine = Machine::new();
     let page = "SELECT rootpage - 1 FROM sqlite_master WHERE name = 'drawer'";
     let mirror = Connection::open(machine.mirror()).unwrap();
@@ -202,7 +204,7 @@ fn mirror_with_a_damaged_page_is_seeded_again() {
 }
 
 #[test]
-fn mirror_whose_rows_differ_is_seeded_again() {
+fn mirror_with_diverged_rows_is_recopied() {
     let machine = Machine::new();
     let stores = machine.open().unwrap();
     Connection::open(machine.mirror()).unwrap().execute("DELETE FROM drawer", ()).unwrap();
@@ -212,7 +214,7 @@ fn mirror_whose_rows_differ_is_seeded_again() {
 }
 
 #[test]
-fn other_files_are_refused_and_left_alone() {
+fn unrelated_file_at_mirror_path_is_rejected_and_unchanged() {
     let machine = Machine::new();
     let [journal, db] = machine.paths("bank");
     let (paths, other) = ((&*journal, &*db), (BANK.0, BankNumber(2)));
@@ -232,7 +234,7 @@ fn other_files_are_refused_and_left_alone() {
 }
 
 #[test]
-fn query_cannot_write() {
+fn select_rejects_statements_that_write() {
     let stores = Machine::new().open().unwrap();
     stores.1.select(&("DELETE FROM drawer RETURNING body", Vec::new())).unwrap_err();
 }

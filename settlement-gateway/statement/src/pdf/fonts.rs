@@ -26,7 +26,7 @@ const WORDS_MAX: usize = 20_000;
 /// Font file data and the face index within it.
 type File = (Arc<Vec<u8>>, u32);
 
-/// A font, plain and bold.
+/// The regular and bold font files of one family.
 pub(super) type Pair = [File; 2];
 
 /// Selects fonts that cover `letters`. The first covers ASCII, so all amounts use one font.
@@ -141,7 +141,7 @@ impl PlacedWord<'_, '_> {
     }
 }
 
-/// Glyphs of one font in a row.
+/// A run of consecutive glyphs in one font and direction.
 pub(super) struct Run {
     pub(super) font: krilla::text::Font,
     pub(super) glyphs: Vec<KrillaGlyph>,
@@ -175,7 +175,7 @@ impl<'f> Fonts<'f> {
         self.words(text, style.bold).iter().map(|placed| placed.width(style.size)).sum()
     }
 
-    /// The glyphs of a text, from left to right.
+    /// Shapes `text` into glyph runs, ordered from left to right.
     pub(super) fn shape(&self, text: &str, style: Style) -> Vec<Run> {
         let mut runs: Vec<Run> = Vec::new();
         let mut x = 0;
@@ -196,7 +196,7 @@ impl<'f> Fonts<'f> {
         runs
     }
 
-    /// The words of a text, from left to right.
+    /// Splits `text` into shaped words, ordered from left to right.
     fn words(&self, text: &str, bold: bool) -> Vec<PlacedWord<'_, 'f>> {
         let mut words = Vec::new();
         for (range, backwards) in directions(text) {
@@ -231,7 +231,7 @@ impl<'f> Fonts<'f> {
             let (start, end) = (range.start + at, range.start + at + letter.len());
             let draws = |font: &[Font; 2]| letter.chars().all(|it| font[weight].has(it));
             let script = letter.chars().next().map_or(Script::Common, |first| first.script());
-            // Spaces and signs stay with the word before them.
+            // Keep spaces and punctuation in the preceding run if its font can draw them.
             if let Some((font, _, range)) = parts.last_mut()
                 && range.end == start
                 && script == Script::Common
@@ -272,8 +272,8 @@ fn directions(text: &str) -> Vec<(Range<usize>, bool)> {
     ranges.into_iter().map(|range| (range.clone(), levels[range.start].is_rtl())).collect()
 }
 
-/// Returns the leading word, or a single digit or symbol. Amounts rarely repeat, so they are cached
-/// digit by digit.
+/// Returns the leading word, or a single digit or symbol, as the unit for the shaping cache.
+/// Amounts rarely repeat, so they are cached digit by digit.
 fn first_word(text: &str) -> &str {
     let ends = |letter: u8| letter.is_ascii() && !letter.is_ascii_alphabetic();
     let length = text.bytes().position(ends).unwrap_or(text.len());

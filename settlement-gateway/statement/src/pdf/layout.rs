@@ -11,7 +11,7 @@ use unicode_segmentation::UnicodeSegmentation;
 /// A length on paper, in thousandths of a point.
 pub(super) type Length = i32;
 
-/// A4.
+/// Width and height of an A4 page.
 pub(super) const PAGE: (Length, Length) = (595_276, 841_890);
 
 /// The page margin.
@@ -22,7 +22,7 @@ pub(super) const WIDTH: Length = RIGHT - MARGIN;
 /// The lower limit of the table, above the footer.
 pub(super) const BOTTOM: Length = PAGE.1 - 62_000;
 
-/// Between two columns.
+/// Horizontal gap between two table columns.
 pub(super) const GAP: Length = 12_000;
 
 /// Maximum graphemes measured per cell. This is more than a cell can show.
@@ -47,11 +47,11 @@ pub(super) const fn bold(size: Length) -> Style {
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(super) enum Ink {
     Dark,
-    /// For QR codes.
+    /// Pure black, for QR codes.
     Black,
     Soft,
     Seal,
-    /// For credits.
+    /// The colour of credit amounts.
     Credit,
     Line,
     Paper,
@@ -79,13 +79,13 @@ pub(super) enum Mark {
     Fill { x: Length, y: Length, width: Length, height: Length, ink: Ink },
 }
 
-/// The marks of one page, in reading order.
+/// The elements of one page, in reading order.
 pub(super) type Page = Vec<Mark>;
 
 /// A function that measures text width.
 pub(super) type Measure<'a> = &'a dyn Fn(&str, Style) -> Length;
 
-/// All letters that the pages may need.
+/// Returns every character that the statement's pages may contain, for font selection.
 pub(super) fn letters(statement: &Statement) -> BTreeSet<char> {
     let mut letters: BTreeSet<char> = (' '..='~').chain(['–', '−', '·', '…']).collect();
     letters.extend(one_line(&statement.bank).chars());
@@ -99,7 +99,7 @@ pub(super) fn letters(statement: &Statement) -> BTreeSet<char> {
     letters
 }
 
-/// The pages of a statement.
+/// Lays out a statement as pages.
 pub(super) fn lay_out(statement: &Statement, measure: Measure) -> Result<Vec<Page>, WriteError> {
     lay_out_after(Vec::new(), statement, measure)
 }
@@ -228,7 +228,7 @@ impl Columns {
     }
 }
 
-/// The table of one account, page by page.
+/// The layout state of one account's transaction table, which may span pages.
 struct Table<'a> {
     statement: &'a Statement,
     words: &'static Words,
@@ -520,7 +520,7 @@ mod tests {
     use super::*;
     use crate::{Kind, Language};
 
-    /// Every letter is half as wide as high.
+    /// A mock text measurer in which each grapheme is half as wide as the font size.
     fn halves(text: &str, style: Style) -> Length {
         Length::try_from(text.graphemes(true).count()).unwrap() * style.size / 2
     }
@@ -575,7 +575,7 @@ mod tests {
     }
 
     #[test]
-    fn every_page_has_its_header_and_number_and_no_line_is_lost() {
+    fn pagination_keeps_all_rows_with_headers_and_page_numbers() {
         let pages = pages("Asha", 100);
         assert!(pages.len() > 2, "{} pages", pages.len());
         let mut lines = 0;
@@ -589,7 +589,7 @@ mod tests {
     }
 
     #[test]
-    fn a_page_says_whose_it_is_and_what_moved() {
+    fn page_shows_account_holder_summary_and_transactions() {
         let pages = pages("Asha", 1);
         let expected = [
             "Village Bank",
@@ -630,7 +630,7 @@ mod tests {
     }
 
     #[test]
-    fn a_day_of_several_lines_says_what_it_comes_to() {
+    fn day_with_several_transactions_gets_totals_row() {
         let whole = |lines| {
             let pages = pages("Asha", lines);
             let texts = texts(&pages[0]);
@@ -643,7 +643,7 @@ mod tests {
     }
 
     #[test]
-    fn nothing_stands_beyond_the_edge_or_below_the_foot() {
+    fn long_names_stay_within_page_margins() {
         for name in ["Asha", &"x".repeat(5_000), &"आशा वर्मा ".repeat(40)] {
             for mark in pages(name, 50).iter().flatten() {
                 let (x, y, width) = match mark {
@@ -656,7 +656,7 @@ mod tests {
     }
 
     #[test]
-    fn text_breaks_between_words_and_long_words_between_letters() {
+    fn text_wraps_at_spaces_and_splits_overlong_words() {
         let wrap = |text: &str, lines| wrap(text, 10_000, lines, plain(2_000), &halves);
         assert_eq!(wrap("", 2), [""; 0]);
         assert_eq!(wrap("ten letter", 2), ["ten letter"]);

@@ -13,7 +13,7 @@ use crate::{Statement, WriteError};
 const AMOUNT_WIDTH: Length = 88_000;
 const ROW_HEIGHT: Length = 20_000;
 
-/// The totals on the first pages, in the statement's language.
+/// Summary tables for the first pages of a PDF statement, with labels in the statement's language.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Overview {
     /// The heading of the first page.

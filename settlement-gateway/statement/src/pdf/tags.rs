@@ -4,7 +4,7 @@ use super::layout::{Mark, Page, TextRole};
 use krilla::tagging::{Identifier, Node, TableHeaderScope, Tag, TagGroup, TagTree};
 use std::num::{NonZeroU16, NonZeroU32};
 
-/// Columns of a table.
+/// Number of columns in a statement table.
 const COLUMNS: u32 = 5;
 
 /// A tagged text span and its identifier in the PDF.
@@ -23,7 +23,7 @@ pub(super) fn heading(page: &Page) -> Option<String> {
     Some(names.collect::<Vec<_>>().join(" ")).filter(|name| !name.is_empty())
 }
 
-/// The row of a cell.
+/// Returns a span's row index, or `None` if it is not a table cell.
 fn row(read: &TaggedSpan) -> Option<usize> {
     match read.part {
         TextRole::Cell { row, .. } => Some(row),

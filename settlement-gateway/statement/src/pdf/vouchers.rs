@@ -24,7 +24,7 @@ pub struct Sheet {
     pub last_day: String,
     /// The language of the printed text.
     pub language: Language,
-    /// Each one's number, short code, and the text of its QR code.
+    /// Each voucher's number, short code and QR code text.
     pub vouchers: Vec<[String; 3]>,
 }
 
@@ -151,7 +151,7 @@ fn card(
     for (y, row) in (0..).zip(code.to_colors().chunks(code.width())) {
         let mut x = 0;
         for run in row.chunk_by(|one, other| one == other) {
-            // Rows overlap a little, or readers draw light lines between them.
+            // Overlap the QR code's rows slightly, or PDF viewers draw light lines between them.
             let dark = fill(
                 CARD.0 - EDGE - CODE + x * square,
                 EDGE + y * square,

@@ -52,7 +52,8 @@ fn statement(accounts: Vec<Account>) -> Statement {
     }
 }
 
-/// Names that have broken files before.
+/// Returns a statement with hostile names: formulas, markup, control characters and bidirectional
+/// overrides.
 fn hostile() -> Statement {
     let names = [
         "=HYPERLINK(\"http://x\",\"y\")",
@@ -79,7 +80,7 @@ fn workbook(statement: &Statement) -> Xlsx<Cursor<Vec<u8>>> {
 }
 
 #[test]
-fn endings_name_formats() {
+fn file_extensions_map_to_export_formats() {
     for (ending, format) in [
         ("csv", Format::Csv),
         ("XLSX", Format::Xlsx),
@@ -94,7 +95,7 @@ fn endings_name_formats() {
 }
 
 #[test]
-fn csv_says_it_in_one_table() {
+fn csv_export_matches_expected_text() {
     let lines = vec![
         line(Kind::Payment, "Chai, & Co.", "चाय", -1_250, -250),
         line(Kind::Counter, "", "=1+1", 5, -245),
@@ -120,7 +121,7 @@ fn csv_says_it_in_one_table() {
 }
 
 #[test]
-fn tables_keep_the_words_by_which_lines_are_sorted() {
+fn csv_and_xlsx_use_stable_transaction_type_labels() {
     let kinds = [
         (Kind::Payment, -1, "Payment"),
         (Kind::Refund, 1, "Refund"),
@@ -142,7 +143,7 @@ fn tables_keep_the_words_by_which_lines_are_sorted() {
 }
 
 #[test]
-fn camt_closes_no_day_that_is_not_over() {
+fn camt053_reports_interim_balance_for_unfinished_day() {
     let whole = statement(vec![account("Asha", "INR", 1_000, Vec::new())]);
     let early = Statement { made_at: "2026-12-31T09:00:00+05:30".to_owned(), ..whole };
     let written = text(&early, Format::Camt053);
@@ -151,7 +152,7 @@ fn camt_closes_no_day_that_is_not_over() {
 }
 
 #[test]
-fn camt_says_it_in_the_words_of_iso_20022() {
+fn camt053_export_matches_expected_iso_20022_xml() {
     let lines = vec![line(Kind::Refund, "Chai & Co.", "tea", -1_005, -5)];
     let account = Account { days: vec![day(0, 1_005, -5)], ..account("Asha", "KWD", 1_000, lines) };
     let written = text(&statement(vec![account]), Format::Camt053);
@@ -190,7 +191,7 @@ fn camt_says_it_in_the_words_of_iso_20022() {
 }
 
 #[test]
-fn json_is_the_statement_itself() {
+fn json_export_round_trips_to_same_statement() {
     let mut statement = hostile();
     let day = "2026-12-03".to_owned();
     statement.accounts[0].days =
@@ -201,7 +202,7 @@ fn json_is_the_statement_itself() {
 }
 
 #[test]
-fn a_sheet_has_numbers_dates_and_text() {
+fn xlsx_cells_are_typed_as_numbers_dates_and_text() {
     let lines = vec![line(Kind::Transfer, "=1+1", "rent", -1_250, -250)];
     let mut account = account("Asha", "JPY", 1_000, lines);
     let day = "2026-12-03".to_owned();
@@ -230,7 +231,7 @@ fn a_sheet_has_numbers_dates_and_text() {
 }
 
 #[test]
-fn hostile_names_break_no_file() {
+fn hostile_names_are_escaped_in_csv_xml_and_xlsx() {
     let statement = hostile();
     let table = text(&statement, Format::Csv);
     assert!(table.contains("\"'=HYPERLINK(\"\"http://x\"\",\"\"y\"\")\""), "{table}");
@@ -251,7 +252,7 @@ fn hostile_names_break_no_file() {
 }
 
 #[test]
-fn a_pdf_is_made_of_anything_where_fonts_are() {
+fn pdf_export_succeeds_with_hostile_names() {
     match write(&hostile(), Format::Pdf) {
         Err(WriteError::Font) => eprintln!("not tested: this machine has no font for Hindi"),
         written => assert!(written.unwrap().starts_with(b"%PDF-")),
@@ -259,7 +260,7 @@ fn a_pdf_is_made_of_anything_where_fonts_are() {
 }
 
 #[test]
-fn nothing_is_made_of_what_makes_no_sense() {
+fn invalid_statement_is_rejected_with_specific_error() {
     let good =
         || statement(vec![account("Asha", "INR", 0, vec![line(Kind::Payment, "", "", 1, 1)])]);
     type Spoil = fn(&mut Statement);
@@ -288,7 +289,7 @@ fn nothing_is_made_of_what_makes_no_sense() {
 }
 
 #[test]
-fn fifty_thousand_lines_are_all_there() {
+fn large_statement_exports_all_fifty_thousand_lines() {
     let lines: Vec<Line> =
         (1..=50_000).map(|sum| line(Kind::Payment, "Asha आशा", "tea", 1, sum)).collect();
     let statement = statement(vec![account("Asha", "INR", 0, lines)]);
@@ -297,7 +298,7 @@ fn fifty_thousand_lines_are_all_there() {
 }
 
 #[test]
-fn every_table_names_the_slip_behind_the_memo() {
+fn exports_append_cash_slip_number_to_memo() {
     let mut paid = line(Kind::Counter, "Counter", "rice", 500, 500);
     paid.slip = "118".to_owned();
     let mut bare = line(Kind::Counter, "Counter", "", 500, 1_000);

@@ -8,7 +8,7 @@ use proptest::prelude::*;
 /// Currencies with 0, 2 and 3 decimals.
 const CURRENCIES: [(&str, usize); 3] = [("JPY", 0), ("INR", 2), ("KWD", 3)];
 
-/// Minor units of a decimal number.
+/// Parses a decimal amount into minor units.
 fn minor(text: &str, decimals: usize) -> i64 {
     let (whole, fraction) = text.split_once('.').unwrap_or((text, ""));
     format!("{whole}{fraction:0<decimals$}").parse().unwrap()
@@ -39,7 +39,7 @@ proptest! {
     #![proptest_config(ProptestConfig::with_cases(64))]
 
     #[test]
-    fn csv_and_workbook_say_the_same_sums(
+    fn csv_and_xlsx_exports_contain_same_amounts(
         (currency, decimals) in prop::sample::select(&CURRENCIES[..]),
         opening in -9_999_999_999_999i64..9_999_999_999_999,
         changes in prop::collection::vec((any::<String>(), -999_999_999_999i64..999_999_999_999), 0..9),

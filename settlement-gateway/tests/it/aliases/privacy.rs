@@ -1,5 +1,5 @@
-//! Logs, metrics and crash statistics hold no aliases or phone numbers. Exported traces consist of
-//! the spans and events that the most verbose log shows.
+//! Checks that logs, metrics and crash statistics contain no aliases or phone numbers. The most
+//! verbose log also covers exported traces, which consist of the same spans and events.
 
 use super::{create, pay, preview, revoke, rotate};
 use crate::client::Api;
@@ -12,7 +12,7 @@ use serde_json::json;
 use std::fs;
 
 #[test]
-fn the_most_verbose_telemetry_names_nobody() {
+fn trace_level_telemetry_contains_no_aliases_or_phone_numbers() {
     let parent = tempfile::tempdir().unwrap();
     let (dir, page) = (parent.path().join("bank"), parent.path().join("page"));
     init(&dir);

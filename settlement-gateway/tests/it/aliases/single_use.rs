@@ -18,7 +18,7 @@ fn race(both: [&Api; 2], call: impl Fn(&Api) -> Value + Sync) -> [Value; 2] {
 
 /// In the suite `postgres-api`, each payer uses a different gateway.
 #[tokio::test(flavor = "multi_thread")]
-async fn exactly_one_of_two_customers_wins() {
+async fn exactly_one_customer_wins_race_for_alias() {
     let dir = tempfile::tempdir().unwrap();
     let (home, replica) = (init(&dir.path().join("bank")), dir.path().join("bank.replica"));
     assert!(Command::new("cp").arg("-a").args([home.dir(), &replica]).status().unwrap().success());

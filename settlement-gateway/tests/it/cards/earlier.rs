@@ -1,4 +1,4 @@
-//! Banks of journal format 5, whose grants carry names.
+//! Compatibility with journal format 5, in which grants contain the customer's name.
 
 use super::{
     ASHA, BINU, CHITRA, Phone, close_and_erase, contains, is_published, run, with_storage,
@@ -24,7 +24,7 @@ use hundi_people::{Person, amount, rupees};
 use serde_json::json;
 use std::fs;
 
-/// The phone's seed, the name in its grant, and the name of its account.
+/// For each test customer: the phone's key seed, the name in the grant, and the account name.
 const CUSTOMERS: [(u8, &str, &str); 3] =
     [(ASHA, "Asha", "Asha"), (BINU, "Binu", "Binu"), (CHITRA, "Chitra", "Erased customer")];
 
@@ -32,7 +32,7 @@ fn account(seed: u8) -> String {
     CustomerId([seed; 16]).to_string()
 }
 
-/// Writes books in which each customer has a named grant of 100.
+/// Writes a format 5 journal in which each customer has a grant of 100 that contains their name.
 async fn write_format_5(home: &Home) {
     let (network, loaded) = (home.network().unwrap(), keys::load(home).unwrap());
     let certificates = loaded.certificates.into_iter();
@@ -74,7 +74,7 @@ async fn write_format_5(home: &Home) {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn erasure_deletes_named_grants_and_the_books_stay_whole() {
+async fn erasure_deletes_grants_containing_names_and_keeps_journal_consistent() {
     keep_in_directory();
     let dir = tempfile::tempdir().unwrap();
     let home = init(&dir.path().join("bank"));
@@ -88,7 +88,7 @@ async fn erasure_deletes_named_grants_and_the_books_stay_whole() {
         assert!(is_published(bank, "Asha"));
         close_and_erase(bank, &account(ASHA));
         assert!(!is_published(bank, "Asha") && is_published(bank, "Binu"));
-        // A peer's copy is recognised, and not stored again.
+        // A peer's copy of the erased grant is recognised and not stored again.
         bank.submit(&old_records);
         assert_eq!(bank.read("/v1/status")["stopped"], false);
         (old_records, bank.download("/v1/records"), bank.read("/v1/books"))
@@ -96,7 +96,7 @@ async fn erasure_deletes_named_grants_and_the_books_stay_whole() {
     .await;
     assert!(!contains(&records, "Asha"));
 
-    // Restore a new backup, and rebuild on it with a peer's records.
+    // Restore a fresh backup, then rebuild on top of it from a peer's records.
     let [backup, export] = ["backup", "export"].map(|it| dir.path().join(it));
     with_storage(&home, drop).await;
     json(home.dir(), &["backup", backup.to_str().unwrap()]);
@@ -125,9 +125,9 @@ async fn erasure_deletes_named_grants_and_the_books_stay_whole() {
     .await;
 }
 
-/// Only a shared journal waits for `upgrade`.
+/// Needs a shared (PostgreSQL) journal, because only that waits for an explicit `upgrade`.
 #[tokio::test(flavor = "multi_thread")]
-async fn named_terminal_is_succeeded_at_the_upgrade_and_still_paid() {
+async fn merchant_terminal_replaced_by_upgrade_still_receives_payments() {
     let dir = tempfile::tempdir().unwrap();
     let home = init(&dir.path().join("bank"));
     if place(&home).await == JournalLocation::Directory {
@@ -166,9 +166,10 @@ async fn named_terminal_is_succeeded_at_the_upgrade_and_still_paid() {
     );
 }
 
-/// Erasure deletes the grant of a named terminal, and nodes refuse it.
+/// Erasure deletes a merchant terminal's grant if it contains a name, and nodes then refuse that
+/// grant.
 #[tokio::test(flavor = "multi_thread")]
-async fn rebuild_pays_a_terminal_without_its_grant() {
+async fn rebuild_credits_merchant_terminal_whose_grant_is_missing() {
     keep_in_directory();
     let dir = tempfile::tempdir().unwrap();
     let home = init(&dir.path().join("bank"));

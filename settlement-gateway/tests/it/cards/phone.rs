@@ -1,4 +1,5 @@
-//! A web wallet's engine on a real socket, which records the items that the gateway sends it.
+//! A test phone: runs the web wallet's engine over a real socket and records the items that the
+//! gateway sends.
 
 use crate::client::Api;
 use hundi_ledger::record::Signed;
@@ -30,7 +31,7 @@ pub struct Phone {
     end: End,
     /// The items received, in order.
     pub items: Vec<Item>,
-    /// Whether the gateway has announced a restore.
+    /// Whether the gateway has announced that its journal was restored.
     pub has_heard_restore: bool,
 }
 
@@ -65,7 +66,7 @@ impl Phone {
         }
     }
 
-    /// The cards received, in order.
+    /// Returns the name cards received, in order.
     pub fn cards(&self) -> Vec<&Signed<Grant>> {
         let grants = self
             .items
@@ -74,12 +75,12 @@ impl Phone {
         grants.filter(|it| it.is_card()).collect()
     }
 
-    /// The names on the cards received, in order. A nameless card is "".
+    /// Returns the names on the received name cards, in order, with "" for a card without a name.
     pub fn names(&self) -> Vec<&str> {
         self.cards().into_iter().map(|it| it.display_name.as_deref().unwrap_or_default()).collect()
     }
 
-    /// Waits for exactly these cards, and verifies them.
+    /// Waits for name cards with exactly these names, and verifies the cards.
     pub fn expect(&mut self, names: &[&str]) {
         self.run_until(|it| it.names().len() >= names.len());
         assert_eq!(self.names(), names);
@@ -88,7 +89,7 @@ impl Phone {
         }
     }
 
-    /// Stores items, as if a neighbour had sent them.
+    /// Stores items as if a peer had sent them.
     pub fn import(&mut self, items: Vec<Vec<u8>>) {
         let command = Command::Publish(ask::Publish { items });
         self.handle(Input::Command { id: 1, command });

@@ -1,4 +1,4 @@
-//! Each system's documented requests, replayed in order against one sandbox.
+//! Replays each legacy system's documented requests, in order, against one sandbox.
 
 use super::{Legacy, described_routes, vendor, wallet};
 use crate::command_line::{Process, connect};
@@ -10,7 +10,7 @@ use std::path::Path;
 use std::process::{Command, Stdio};
 
 #[test]
-fn the_documented_examples_run_in_the_sandbox() {
+fn documented_legacy_requests_succeed_in_sandbox() {
     let (temporary, systems) = (tempfile::tempdir().unwrap(), ["switch", "wallet", "vendor"]);
     let mut command = Command::new(env!("CARGO_BIN_EXE_hundi-gateway"));
     command.args(["--json", "sandbox", "--public", "127.0.0.1:0"]).env("TMPDIR", temporary.path());
@@ -21,7 +21,7 @@ fn the_documented_examples_run_in_the_sandbox() {
     let ready: Value = serde_json::from_str(&ready).unwrap();
     let clients = systems.map(|it| Legacy::new(text(&ready["compat"][it])));
     assert!(clients.iter().all(|it| described_routes(it).len() > 15));
-    // The first API also shares the public listener.
+    // The first compatibility API is also served on the public listener.
     assert_eq!(
         Legacy::new(text(&ready["url"])).get("/health").is(200)["service"],
         "SatuPay Payment Switch"

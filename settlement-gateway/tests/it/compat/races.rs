@@ -46,7 +46,7 @@ fn race(both: &[Legacy; 2], request: impl Fn(&Legacy, usize) -> Reply + Sync) ->
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn one_of_two_sales_gets_an_offline_code() {
+async fn offline_code_pays_only_one_of_two_concurrent_sales() {
     at_two_gateways("vendor", |_, both| {
         let user = vendor::onboard(&both[0]);
         for code in vendor::codes(&both[0], &user) {
@@ -58,7 +58,7 @@ async fn one_of_two_sales_gets_an_offline_code() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn a_retry_that_overlaps_its_offline_payment_succeeds_too() {
+async fn concurrent_retry_of_offline_payment_succeeds_and_pays_once() {
     at_two_gateways("vendor", |_, both| {
         let user = vendor::onboard(&both[0]);
         for code in vendor::codes(&both[0], &user) {
@@ -71,7 +71,7 @@ async fn a_retry_that_overlaps_its_offline_payment_succeeds_too() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn one_of_two_parties_gets_a_qr_code_or_token() {
+async fn concurrently_used_qr_code_or_token_pays_only_once() {
     at_two_gateways("switch", |staff, both| {
         let (ids, first) = (["siti", "ali", "SHOP", "STALL"], &both[0]);
         let accounts = ids.map(|id| switch::open(staff, first, id, "MYR", 100));

@@ -1,4 +1,4 @@
-//! SatuPay's API at a real bank.
+//! The compatibility API for SatuPay, a legacy payment switch, on a non-sandbox bank.
 
 use super::{ALL_SCOPES, Legacy, api_key, open_routes, start};
 use crate::client::Api;
@@ -9,7 +9,7 @@ use crate::gateway::{DAY, advance, audited, balance};
 use hundi_rails::simulator::Behaviour::{Normal, Reject, StayPending};
 use serde_json::{Value, json};
 
-/// Opens the account of an ID with a balance in whole units.
+/// Opens an account for the legacy user `id` and funds it with `major` whole currency units.
 pub(super) fn open(staff: &Api, switch: &Legacy, id: &str, currency: &str, major: u64) -> String {
     let opened =
         switch.post("/api/accounts", &json!({ "id": id, "name": id, "currency": currency }));
@@ -33,7 +33,7 @@ fn transaction(switch: &Legacy, id: &Value) -> Value {
 }
 
 #[test]
-fn only_a_key_with_the_right_scopes_moves_money_and_the_audit_log_names_it() {
+fn payments_need_scoped_api_key_and_are_audit_logged() {
     let (site, anonymous) = start("switch", "");
     let staff = site.staff();
     assert_eq!(open_routes(&anonymous), ["/health"]);
@@ -91,7 +91,8 @@ fn only_a_key_with_the_right_scopes_moves_money_and_the_audit_log_names_it() {
     switch.post("/api/refund", &json!({ "txn_id": rest["refund_txn_id"] })).is(400);
     assert_eq!([&siti, &shop].map(|it| balance(&staff, it)), [10_000, 0]);
 
-    // Clients show any success as paid, so a payment is refused instead of held.
+    // Legacy clients display any successful response as paid, so a risky payment is refused instead
+    // of held for review.
     staff.ok("/v1/risk/large", &json!({ "action": "hold", "above": 10 }));
     switch.post("/api/pay", &body).says(403, "Nothing was paid");
     let denied = switch.get("/api/dashboard/logs?plugin=risk_checker&status=warning").is(200);
@@ -108,7 +109,7 @@ fn only_a_key_with_the_right_scopes_moves_money_and_the_audit_log_names_it() {
 }
 
 #[test]
-fn rails_and_conversion_report_their_real_outcome() {
+fn external_payments_and_currency_conversions_report_actual_outcome() {
     let (site, anonymous) = start("switch", "");
     let (staff, wallets) = (site.staff(), &site.providers.wallets);
     let switch = anonymous.bearer(&api_key(&staff, ALL_SCOPES));
@@ -119,7 +120,7 @@ fn rails_and_conversion_report_their_real_outcome() {
     let paid =
         switch.post("/api/pay", &payment(&json!({ "amount": 10, "currency": "USD" }))).is(202);
     let shown = transaction(&switch, &paid["txn_id"]);
-    // The rate of 4 has a mark-up of 2.5 %.
+    // The exchange rate is 4, less a mark-up of 2.5 %.
     assert_eq!([&shown["amount"], &shown["original_amount"]], [39.0, 10.0]);
     assert_eq!([&dollars, &shop].map(|it| balance(&staff, it)), [9_000, 3_900]);
     switch
@@ -160,7 +161,7 @@ fn rails_and_conversion_report_their_real_outcome() {
 }
 
 #[test]
-fn tokens_and_codes_pay_once_across_restores_and_expire_by_the_banks_clock() {
+fn tokens_and_qr_codes_expire_and_pay_once_across_restores() {
     let (mut site, anonymous) = start("switch", "");
     let switch = anonymous.bearer(&api_key(&site.staff(), ALL_SCOPES));
     let [siti, ali, shop] = [("siti", 200), ("ali", 100), ("SHOP", 0)]
@@ -234,7 +235,7 @@ fn tokens_and_codes_pay_once_across_restores_and_expire_by_the_banks_clock() {
 }
 
 #[test]
-fn dashboards_follow_cancelled_tokens_and_erased_merchants() {
+fn dashboards_reflect_cancelled_tokens_and_erased_merchants() {
     let (site, anonymous) = start("switch", "");
     let staff = site.staff();
     let switch = anonymous.bearer(&api_key(&staff, ALL_SCOPES));

@@ -1,4 +1,4 @@
-//! Vendor-Payment-System's API at a real bank.
+//! The compatibility API for the legacy Vendor-Payment-System, on a non-sandbox bank.
 
 use super::{ALL_SCOPES, Legacy, Reply, api_key, open_routes, start};
 use crate::counter::PASSWORD;
@@ -8,7 +8,7 @@ use crate::gateway::{advance, audited};
 use serde_json::{Value, json};
 
 const NEAR: f64 = 12.98;
-/// 25 km north of the vendor.
+/// A latitude 25 km north of the vendor.
 const FAR: f64 = 13.2;
 
 pub(super) fn register(vendor: &Legacy, name: &str) -> String {
@@ -24,7 +24,8 @@ pub(super) fn register_vendor(vendor: &Legacy) -> Reply {
     vendor.post("/api/vendors/register", &shop)
 }
 
-/// Returns a user with 800 online and 200 offline, whom the vendor 1 can be paid by.
+/// Creates an approved user with 800 online and 200 offline, and approves vendor 1. Returns the
+/// user's ID.
 pub(super) fn onboard(vendor: &Legacy) -> String {
     let user = register(vendor, "asha");
     vendor.act(&format!("/home/approve/{user}")).says(200, "User approved successfully");
@@ -56,7 +57,7 @@ pub(super) fn codes(vendor: &Legacy, user: &str) -> Vec<Value> {
 }
 
 #[test]
-fn approval_and_the_waiting_period_are_enforced_and_a_user_acts_only_for_themselves() {
+fn approval_waiting_period_and_per_user_access_are_enforced() {
     let (site, anonymous) = start("vendor", "first_payment_after_h = 1");
     let staff = site.staff();
     assert_eq!(open_routes(&anonymous), ["/auth/login"]);
@@ -70,7 +71,7 @@ fn approval_and_the_waiting_period_are_enforced_and_a_user_acts_only_for_themsel
     let [asha, ravi] = ["asha", "ravi"].map(|it| register(&vendor, it));
     let again = json!({ "userName": "Asha", "userEmail": "ASHA@example.com" });
     vendor.post("/home/register", &again).says(400, "already registered");
-    // The back office sees the applications, and declining one frees its address.
+    // The back office lists the applications, and declining one frees its email address.
     assert_eq!(staff.read("/v1/holders")["holders"].as_array().unwrap().len(), 2);
     staff.ok(&format!("/v1/holders/{ravi}/decline"), &json!({}));
     let ravi = register(&vendor, "ravi");
@@ -121,7 +122,7 @@ fn approval_and_the_waiting_period_are_enforced_and_a_user_acts_only_for_themsel
 }
 
 #[test]
-fn a_code_pays_once_across_restores_and_a_rejected_payment_returns_to_its_balance() {
+fn offline_code_pays_once_and_rejected_payment_is_refunded() {
     let (mut site, anonymous) = start("vendor", "");
     site.staff().ok("/v1/risk/rule", &json!({ "rule": "distance", "action": "hold" }));
     let vendor = anonymous.bearer(&api_key(&site.staff(), ALL_SCOPES));
@@ -170,7 +171,7 @@ fn a_code_pays_once_across_restores_and_a_rejected_payment_returns_to_its_balanc
 }
 
 #[test]
-fn a_retry_gets_the_first_response_and_other_input_under_its_key_is_refused() {
+fn idempotency_key_replays_response_and_rejects_different_input() {
     let (site, anonymous) = start("vendor", "");
     let vendor = anonymous.bearer(&api_key(&site.staff(), ALL_SCOPES));
     let (user, keyed) = (onboard(&vendor), vendor.with("idempotency-key", "k"));
@@ -182,7 +183,7 @@ fn a_retry_gets_the_first_response_and_other_input_under_its_key_is_refused() {
     let reader = keyed.bearer(&api_key(&site.staff(), &["read"]));
     pay(&reader, &user, &Value::Null, 10, NEAR).says(403, "Access Denied");
 
-    // The last code of a batch is forgotten when the next batch is issued.
+    // A retry must succeed even after a new batch of offline codes has replaced the code it used.
     let batch = codes(&vendor, &user);
     for code in &batch[1..] {
         pay(&vendor, &user, code, 1, NEAR).is(200);

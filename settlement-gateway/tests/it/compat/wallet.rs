@@ -1,4 +1,4 @@
-//! PayFlow's API at a real bank.
+//! The compatibility API for PayFlow, a legacy wallet service, on a non-sandbox bank.
 
 use super::{Legacy, api_key, open_routes, start};
 use crate::command_line::unused;
@@ -15,7 +15,7 @@ use tokio_tungstenite::tungstenite::{self, Message, WebSocket};
 
 const CREDENTIALS: &str = "email=johndoe%40example.com&password=strongpassword123";
 
-/// Registers the documented user. Returns their ID and token.
+/// Registers the example user from PayFlow's documentation. Returns their ID and access token.
 pub(super) fn register(wallet: &Legacy) -> (String, String) {
     let user = wallet.form("/api/v1/auth/register", CREDENTIALS).is(200);
     assert_eq!((&user["hashed_password"], &user["wallet"]["balance"]), (&json!(""), &json!(0.0)));
@@ -45,7 +45,7 @@ pub(super) fn balance(user: &Legacy) -> Value {
 }
 
 #[test]
-fn only_the_provider_decides_a_deposit_and_only_its_owner_hears_the_amount() {
+fn deposit_needs_provider_confirmation_and_only_owner_sees_amount() {
     let (site, wallet) = start("wallet", "");
     let (staff, provider) = (site.staff(), &site.providers.flutterwave);
     let open = [
@@ -132,7 +132,7 @@ fn only_the_provider_decides_a_deposit_and_only_its_owner_hears_the_amount() {
 }
 
 #[test]
-fn a_withdrawal_is_held_paid_once_across_restores_and_never_shown_as_paid_early() {
+fn withdrawal_stays_pending_until_paid_once_across_restores() {
     let (mut site, wallet) = start("wallet", "");
     let (id, token) = register(&wallet);
     let user = wallet.bearer(&token);
@@ -179,7 +179,7 @@ fn a_withdrawal_is_held_paid_once_across_restores_and_never_shown_as_paid_early(
 }
 
 #[test]
-fn payapp_does_not_extend_a_wallet_session() {
+fn using_payapp_api_does_not_extend_wallet_api_session() {
     let ((mut site, wallet), payapp) = (start("wallet", ""), unused());
     site.edit("bank/gateway.toml", |it| it.replacen('[', &format!("['payapp={payapp}', "), 1));
     site.recover(Loss::Nothing);

@@ -1,4 +1,4 @@
-//! Every event's subject can be fetched by its recipients, and by nobody else.
+//! The object that an event refers to can be fetched by the event's recipients, and by nobody else.
 
 use crate::client::Api;
 use crate::events::{all, text};
@@ -22,7 +22,8 @@ const ROUTES: [&str; 12] = [
     "/v1/transactions/{id}",
 ];
 
-/// Fetches the subject of each event in the caller's feed, and returns the events with them.
+/// Fetches the object that each event in the caller's feed refers to, and returns the events paired
+/// with their objects.
 pub fn fetch_all(api: &Api) -> Vec<(Value, Value)> {
     let fetch = |event: Value| {
         let (url, kind) = (text(&event["url"]), text(&event["type"]));
@@ -44,7 +45,7 @@ pub fn fetch_all(api: &Api) -> Vec<(Value, Value)> {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn every_subject_of_a_rich_feed_can_be_fetched_and_every_expiry_is_announced_once() {
+async fn event_objects_are_fetchable_and_expiries_are_announced_once() {
     at_bank(|bank| {
         let [mut asha, ravi, mut shop, stranger] = bank.wallets(["Asha", "Ravi", "Shop", "Other"]);
         let (staff, empty) = (&bank.staff, json!({}));

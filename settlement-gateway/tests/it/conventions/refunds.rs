@@ -1,11 +1,11 @@
-//! Refunds as objects.
+//! Refunds as API objects with their own IDs.
 
 use crate::events::text;
 use crate::policy::{at_bank, order, pay};
 use serde_json::{Value, json};
 
 #[tokio::test(flavor = "multi_thread")]
-async fn refunds_have_ids_reasons_private_metadata_and_pages() {
+async fn refunds_have_ids_reasons_private_metadata_and_pagination() {
     at_bank(|bank| {
         let [mut asha, mut shop] = bank.wallets(["Asha", "Shop"]);
         let paid = pay(&asha.api, &order(None, &shop.account, 900)).1;

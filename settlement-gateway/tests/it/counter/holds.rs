@@ -1,4 +1,4 @@
-//! A sum that several customers pay together: it is passed on or returned, once.
+//! Shared bills: the customers' shares are held in escrow, then paid out or refunded exactly once.
 
 use super::customer;
 use crate::client::Api;
@@ -18,13 +18,13 @@ use std::time::{SystemTime, UNIX_EPOCH};
 
 const DINNER: &str = "d1d1d1d1d1d1d1d1d1d1d1d1d1d1d1d1";
 
-/// Asha, Ravi and Meena, with 10 each.
+/// Creates the customers Asha, Ravi and Meena, with 10.00 each.
 fn three(bank: &Api, people: &Api) -> [(Api, String); 3] {
     [("Asha", 1), ("Ravi", 2), ("Meena", 3)]
         .map(|(name, digit)| customer(bank, people, name, &format!("+91 98765 4321{digit}"), 1_000))
 }
 
-/// Asha has laid out 6.
+/// Returns a bill of 6.00 that is owed to Asha, in shares of 1.00, 2.00 and 3.00.
 fn bill(all: &[(Api, String); 3]) -> Value {
     let shares = all
         .iter()
@@ -38,7 +38,7 @@ fn with(mut body: Value, name: &str, value: u64) -> Value {
     body
 }
 
-/// The path by which somebody answers the request that waits.
+/// Returns the API path that accepts or declines the payer's open payment request.
 fn request(payer: &Api, answer: &str) -> String {
     let all = payer.read("/v1/requests");
     let open = all["requests"].as_array().unwrap().iter().find(|it| it["state"] == "open");
@@ -54,7 +54,7 @@ fn newest((who, account): &(Api, String)) -> Value {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn shares_are_held_return_when_one_says_no_and_are_passed_on_when_all_have_paid() {
+async fn shared_bill_refunds_on_decline_and_settles_when_fully_paid() {
     let dir = tempfile::tempdir().unwrap();
     let (gateway, people) = Running::start_for_people(&init(&dir.path().join("bank"))).await;
     let asked = gateway.with(move |bank| {
@@ -63,7 +63,8 @@ async fn shares_are_held_return_when_one_says_no_and_are_passed_on_when_all_have
         assert_eq!(asha.get(&path).1["code"], "no-hold");
         let hold = asha.ok("/v1/holds", &bill(&all));
         assert_eq!([&hold["state"], &hold["amount_minor"]], [&json!("open"), &json!(600)]);
-        // Whoever asks second, for whatever, gets the same one.
+        // A second request with the same reference returns the existing hold, even if its contents
+        // differ.
         let mut other = with(bill(&all), "attempt", 1);
         other["shares"][1]["amount_minor"] = json!(999);
         assert_eq!(asha.ok("/v1/holds", &other), hold);
@@ -79,7 +80,7 @@ async fn shares_are_held_return_when_one_says_no_and_are_passed_on_when_all_have
         assert_eq!(newest(&all[1])["held_until"], hold["expires"]);
         let held = bank.read("/v1/holds")["holds"][0].clone();
         assert_eq!([&held["held_minor"], &held["hold"]["to_name"]], [&json!(200), &json!("Asha")]);
-        // Its account is nobody's: it is in no list, and takes no payment.
+        // The escrow account is not listed and cannot be paid directly.
         assert_eq!(bank.read("/v1/accounts")["accounts"].as_array().unwrap().len(), 3);
         let to_pot = json!({ "to": held["account"], "amount_minor": 1 });
         assert_eq!(meena.move_by("pot", "/v1/payments", &to_pot).1["code"], "no-payee");
@@ -87,7 +88,7 @@ async fn shares_are_held_return_when_one_says_no_and_are_passed_on_when_all_have
         assert_eq!(bank.post("/v1/accounts", &as_pot).0, 400);
 
         let (stranger, _) = customer(bank, &people, "Dev", "+91 98765 43214", 0);
-        // A group member without a share follows the bill by its reference.
+        // A group member who has no share can still look up the bill by its reference.
         let followed = stranger.read(&path);
         assert_eq!(followed["state"], "open");
         assert!(followed["shares"].as_array().unwrap().iter().all(|it| it["request"].is_null()));
@@ -134,7 +135,7 @@ async fn shares_are_held_return_when_one_says_no_and_are_passed_on_when_all_have
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn what_cannot_be_collected_is_refused_with_its_cause() {
+async fn invalid_shared_bill_is_rejected_with_specific_error() {
     let dir = tempfile::tempdir().unwrap();
     let (gateway, people) = Running::start_for_people(&init(&dir.path().join("bank"))).await;
     let asked = gateway.with(move |bank| {
@@ -168,9 +169,10 @@ async fn what_cannot_be_collected_is_refused_with_its_cause() {
     gateway.stop().await;
 }
 
-/// Nobody asks the bank anything about the hold: it finds the money in its books.
+/// No request refers to the hold after the restart, so the gateway must find the held money in its
+/// journal.
 #[tokio::test(flavor = "multi_thread")]
-async fn a_gateway_that_starts_returns_what_has_lapsed_whatever_the_register_says() {
+async fn restarted_gateway_expires_holds_by_journal_not_customer_database() {
     let dir = tempfile::tempdir().unwrap();
     let home = init(&dir.path().join("bank"));
     let (gateway, people) = Running::start_for_people(&home).await;
@@ -215,7 +217,7 @@ async fn a_gateway_that_starts_returns_what_has_lapsed_whatever_the_register_say
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn rebuilt_books_have_the_sums_that_were_passed_on_and_the_open_holds() {
+async fn rebuilt_journal_keeps_paid_bills_and_open_holds() {
     let parent = tempfile::tempdir().unwrap();
     let (dir, file) = (parent.path().join("bank"), parent.path().join("accounts.json"));
     let (gateway, people) = Running::start_for_people(&init(&dir)).await;
@@ -234,7 +236,7 @@ async fn rebuilt_books_have_the_sums_that_were_passed_on_and_the_open_holds() {
     gateway.stop().await;
     let rebuilt = tokio::task::spawn_blocking(move || {
         std::fs::write(&file, exported.to_string()).unwrap();
-        // In a database there are none of these.
+        // These files do not exist when the bank uses PostgreSQL.
         drop(["journal", "store"].map(|gone| std::fs::remove_dir_all(dir.join(gone))));
         drop(std::fs::remove_file(dir.join("register.sqlite")));
         let records = parent.path().join("records");
@@ -256,7 +258,7 @@ async fn rebuilt_books_have_the_sums_that_were_passed_on_and_the_open_holds() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn the_board_keeps_each_members_latest_parcel_for_customers() {
+async fn gateway_stores_latest_sync_data_of_each_group_member() {
     let dir = tempfile::tempdir().unwrap();
     let (gateway, people) = Running::start_for_people(&init(&dir.path().join("bank"))).await;
     let asked = gateway.with(move |bank| {

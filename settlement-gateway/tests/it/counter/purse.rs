@@ -1,4 +1,5 @@
-//! One purse: an order brings along what a device has recalled from its limit, and the account pays.
+//! Online payments that draw on offline funds: the request includes entries that return the
+//! device's unspent funds to the account, and the account then pays.
 
 use super::{PASSWORD, customer};
 use crate::client::Api;
@@ -8,7 +9,8 @@ use hundi_people::{Made, Payee, Person};
 use serde_json::{Value, json};
 use std::time::{SystemTime, UNIX_EPOCH};
 
-/// Somebody with 50, of which 40 are set aside for a device, who has logged in.
+/// Creates a logged-in customer with 50.00, of which 40.00 is reserved for a device's offline
+/// payments.
 fn with_50(bank: &Api, people: &Api, seed: u8) -> (Person, Api, String) {
     let (device, account) = open(bank, "Asha", seed, 5_000, 4_000);
     let holder = json!({ "account": account, "phone": format!("98765 400{seed}"), "tier": 1 });
@@ -29,7 +31,7 @@ fn order(to: &str, minor: u64, recalled: &[&Made]) -> Value {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn with_50_somebody_pays_30_once_and_has_made_one_payment() {
+async fn online_payment_using_offline_funds_counts_as_one_payment() {
     let dir = tempfile::tempdir().unwrap();
     let (gateway, people) = Running::start_for_people(&init(&dir.path().join("bank"))).await;
     let asked = gateway.with(move |bank| {
@@ -37,7 +39,8 @@ async fn with_50_somebody_pays_30_once_and_has_made_one_payment() {
         let (_, to) = customer(bank, &people, "Ravi", "+91 98765 43211", 0);
         let pay = |body: &Value| asha.move_by("rice", "/v1/payments", body);
         assert_eq!(pay(&order(&to, 3_000, &[])).1["code"], "funds");
-        // Too little pays nobody, and stays the owner's.
+        // If too little is returned, the payment fails and the returned funds stay in the payer's
+        // account.
         let first = recall(&mut device, 1_500);
         assert_eq!(pay(&order(&to, 3_000, &[&first])).1["code"], "funds");
         assert_eq!([balance(bank, &from), balance(bank, &to)], [2_500, 0]);
@@ -51,7 +54,8 @@ async fn with_50_somebody_pays_30_once_and_has_made_one_payment() {
         assert_eq!([&own["balance_minor"], &own["offline_minor"]], [0, 2_000]);
         assert_eq!(balance(bank, &to), 3_000);
 
-        // Nobody reads of payments to oneself: staff, customer, phone, statement, day.
+        // The device's payments to its own account appear in no staff, customer or phone list,
+        // statement or daily report.
         let list = format!("/v1/accounts/{from}/payments");
         let at = SystemTime::now().duration_since(UNIX_EPOCH).unwrap().as_secs();
         let question = |about: &str| {
@@ -80,13 +84,13 @@ async fn with_50_somebody_pays_30_once_and_has_made_one_payment() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn entries_may_come_by_another_way_and_a_guardians_bounds_hold() {
+async fn returned_offline_funds_may_arrive_separately_and_guardian_limits_apply() {
     let dir = tempfile::tempdir().unwrap();
     let (gateway, people) = Running::start_for_people(&init(&dir.path().join("bank"))).await;
     let asked = gateway.with(move |bank| {
         let (mut device, asha, from) = with_50(bank, &people, 11);
         let (ravi, to) = customer(bank, &people, "Ravi", "+91 98765 43211", 0);
-        // Its payee has not come to the bank yet.
+        // An offline payment that its payee has not yet submitted to the bank.
         let late = device.pay(&open(bank, "Meera", 12, 100, 100).0, 500);
         let ward = bank.read("/v1/holders?phone=98765%2040011")["holders"][0]["holder"].clone();
         let ward = ward.as_str().unwrap();
@@ -128,7 +132,7 @@ async fn entries_may_come_by_another_way_and_a_guardians_bounds_hold() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn customers_do_not_read_who_is_behind_a_device_without_a_name() {
+async fn anonymous_payer_name_is_visible_to_staff_only() {
     let dir = tempfile::tempdir().unwrap();
     let (gateway, people) = Running::start_for_people(&init(&dir.path().join("bank"))).await;
     let asked = gateway.with(move |bank| {
@@ -146,7 +150,7 @@ async fn customers_do_not_read_who_is_behind_a_device_without_a_name() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn the_staff_hears_of_money_that_comes_to_a_closed_account() {
+async fn late_payment_to_closed_account_is_listed_for_staff() {
     let dir = tempfile::tempdir().unwrap();
     let (gateway, _people) = Running::start_for_people(&init(&dir.path().join("bank"))).await;
     let asked = gateway.with(move |bank| {
@@ -177,7 +181,7 @@ async fn the_staff_hears_of_money_that_comes_to_a_closed_account() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn a_login_begins_when_a_wallet_has_scanned_its_code_and_ends_with_the_phone() {
+async fn qr_login_starts_on_scan_and_ends_on_device_freeze() {
     let dir = tempfile::tempdir().unwrap();
     let (gateway, people) = Running::start_for_people(&init(&dir.path().join("bank"))).await;
     let asked = gateway.with(move |bank| {

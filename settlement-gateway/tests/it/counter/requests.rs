@@ -1,4 +1,4 @@
-//! Requests for money that come to nothing: whoever was asked says no, or lets them expire.
+//! Payment requests that the payer declines or leaves to expire.
 
 use super::customer;
 use crate::client::Api;
@@ -9,13 +9,13 @@ const ACCEPT: &str = "/v1/requests/{id}/accept";
 const DECLINE: &str = "/v1/requests/{id}/decline";
 const WITHDRAW: &str = "/v1/requests/{id}/withdraw";
 
-/// What is answered to somebody who does something about a request.
+/// Posts to `route` for the given payment request, and returns the response.
 fn answer(who: &Api, request: &Value, route: &str) -> (u16, Value) {
     who.post(&route.replace("{id}", request["id"].as_str().unwrap()), &json!({}))
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn whoever_is_asked_says_no_and_nobody_else() {
+async fn only_payer_can_decline_payment_request() {
     let dir = tempfile::tempdir().unwrap();
     let (gateway, people) = Running::start_for_people(&init(&dir.path().join("bank"))).await;
     let asked = gateway.with(move |bank| {
@@ -38,7 +38,7 @@ async fn whoever_is_asked_says_no_and_nobody_else() {
         assert_eq!(over["detail"], "this request was declined: ask for a new one");
         assert_eq!(answer(&ravi, &request, WITHDRAW).1["code"], "request-over");
         assert_eq!((balance(bank, &from), balance(bank, &to)), (1_000, 0));
-        // What was paid cannot be declined any more.
+        // A paid request can no longer be declined.
         let (_, second) = ravi.move_by("s", "/v1/requests", &ask);
         assert_eq!(answer(&asha, &second, ACCEPT).0, 200);
         assert_eq!(answer(&asha, &second, DECLINE).1["detail"], "this request was already paid");
@@ -49,7 +49,7 @@ async fn whoever_is_asked_says_no_and_nobody_else() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn a_request_that_has_expired_is_paid_by_nobody() {
+async fn expired_payment_request_cannot_be_paid() {
     let dir = tempfile::tempdir().unwrap();
     let (gateway, people) = Running::start_for_people(&init(&dir.path().join("bank"))).await;
     let asked = gateway.with(move |bank| {
@@ -66,7 +66,7 @@ async fn a_request_that_has_expired_is_paid_by_nobody() {
             let all = all["requests"].as_array().unwrap();
             all.iter().find(|it| it["id"] == request["id"]).unwrap()["state"].clone()
         };
-        // Both of them read it.
+        // Payer and requester see the same states.
         for who in [&asha, &ravi] {
             let all = who.read("/v1/requests");
             assert_eq!([&short, &long].map(|it| state(&all, it)), ["expired", "open"]);

@@ -1,11 +1,12 @@
-//! Whoever got no answer asks again, and hears what was done the first time, whatever has changed at the bank since.
+//! Idempotent retries: a repeated request gets the original response, whatever has changed at the
+//! bank since.
 
 use super::customer;
 use crate::gateway::{Running, init};
 use serde_json::{Value, json};
 
 #[tokio::test(flavor = "multi_thread")]
-async fn what_was_done_is_answered_as_it_was_whatever_has_changed() {
+async fn retry_returns_original_response_despite_later_changes() {
     let dir = tempfile::tempdir().unwrap();
     let (gateway, people) = Running::start_for_people(&init(&dir.path().join("bank"))).await;
     let asked = gateway.with(move |bank| {
@@ -26,7 +27,7 @@ async fn what_was_done_is_answered_as_it_was_whatever_has_changed() {
         };
         let close = |account: &str| bank.ok(&format!("/v1/accounts/{account}/close"), &json!({}));
 
-        // What was paid, and what changes before it is asked for again.
+        // Each case is a payment and a change that is made before the payment is retried.
         type Change<'c> = Box<dyn Fn() + 'c>;
         let to = |who: &str, sum: u64| json!({ "to": who, "amount_minor": sum });
         let changes: [(Value, Change<'_>); 5] = [
@@ -62,13 +63,13 @@ async fn what_was_done_is_answered_as_it_was_whatever_has_changed() {
             assert_eq!(status, 200, "{paid}");
             change();
             assert_eq!(asha.move_by(&key, "/v1/payments", body), (200, paid), "{body}");
-            // Another request by the same key is still another one.
+            // A different request with the same idempotency key is still rejected.
             let mut other = body.clone();
             other["amount_minor"] = json!(501);
             assert_ne!(asha.move_by(&key, "/v1/payments", &other).0, 200, "{body}");
         }
 
-        // Money that was asked for, and the request itself.
+        // Creating and accepting a payment request are idempotent too.
         let ask = json!({ "from": "98765 40001", "amount_minor": 70_000, "memo": "rice" });
         bank.ok(&format!("/v1/holders/{own}/tier"), &json!({ "tier": 2 }));
         bank.ok(&format!("/v1/accounts/{own}/fund"), &json!({ "amount_minor": 70_000 }));
@@ -78,7 +79,8 @@ async fn what_was_done_is_answered_as_it_was_whatever_has_changed() {
         bank.ok(&format!("/v1/holders/{own}/tier"), &json!({ "tier": 0 }));
         assert_eq!(asha.ok(&path, &json!({})), paid);
 
-        // The same from an account that is closed then. It pays nothing more.
+        // Accepting stays idempotent after the payer's account is closed, but no further request is
+        // paid.
         let jar = bank.ok("/v1/accounts", &json!({ "name": "Jar", "currency": "INR" }));
         let jar = jar["account"].as_str().unwrap();
         let hold =
@@ -95,14 +97,14 @@ async fn what_was_done_is_answered_as_it_was_whatever_has_changed() {
         assert_eq!(asha.ok(&first, &json!({})), paid);
         assert_eq!(asha.post(&second, &json!({})).0, 404);
 
-        // Each of those is counted, by the pattern of its path.
+        // Metrics count these requests by route pattern.
         let metrics = String::from_utf8(bank.download("/metrics")).unwrap();
         let route = r#"people_request_seconds_count{route="/v1/requests/{id}/accept","#;
         for counted in ["status=\"200\"} 4\n", "status=\"404\"} 1\n"] {
             assert!(metrics.contains(&format!("{route}{counted}")), "{metrics}");
         }
 
-        // A core banking system does the same by a reference.
+        // A core banking system gets the same idempotency through the `reference` field.
         let reference = |digits: &str| digits.repeat(16);
         let opening = json!({ "name": "Nila", "currency": "INR", "reference": reference("a1") });
         let nila = bank.ok("/v1/accounts", &opening);

@@ -1,4 +1,5 @@
-//! Strangers who want to know who is a customer: by a phone number, a device or a link they learn nothing.
+//! Enumeration resistance: a phone number, device key or link does not reveal to outsiders who is a
+//! customer.
 
 use super::{PASSWORD, customer};
 use crate::gateway::{Running, init, open};
@@ -6,7 +7,7 @@ use hundi_people::Person;
 use serde_json::{Value, json};
 use std::time::{SystemTime, UNIX_EPOCH};
 
-/// The one thing that all of them are told.
+/// Asserts that all responses are identical apart from their request IDs, and returns one of them.
 fn same(answers: impl IntoIterator<Item = (u16, Value)>) -> (u16, Value) {
     let mut answers: Vec<(u16, Value)> = answers.into_iter().collect();
     for (_, answer) in &mut answers {
@@ -18,7 +19,7 @@ fn same(answers: impl IntoIterator<Item = (u16, Value)>) -> (u16, Value) {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn a_stranger_learns_from_no_answer_who_is_a_customer() {
+async fn responses_do_not_reveal_who_is_customer() {
     let dir = tempfile::tempdir().unwrap();
     let (gateway, people) = Running::start_for_people(&init(&dir.path().join("bank"))).await;
     let asked = gateway.with(move |bank| {
@@ -39,7 +40,7 @@ async fn a_stranger_learns_from_no_answer_who_is_a_customer() {
             people.post("/v1/logins", &json!({ "phone": phone, "password": "one of many" }))
         };
         assert_eq!(same(phones.map(guess)).1["code"], "no-login");
-        // Whoever forgets a password gets a link at the bank. One that was used is like one that never was.
+        // A used password reset link is indistinguishable from one that never existed.
         let holder = bank.read("/v1/holders?phone=98765%2043210")["holders"][0].clone();
         let path = format!("/v1/holders/{}/link", holder["holder"].as_str().unwrap());
         let link = bank.ok(&path, &json!({}));
@@ -50,7 +51,7 @@ async fn a_stranger_learns_from_no_answer_who_is_a_customer() {
         assert_eq!(choose(secret).0, 200);
         assert_eq!(same([secret, &"7".repeat(64)].map(choose)).1["code"], "no-link");
 
-        // Of a device only that device learns anything.
+        // A query signed with the wrong key does not reveal whether a device is enrolled.
         let at = SystemTime::now().duration_since(UNIX_EPOCH).unwrap().as_secs();
         for (path, about) in
             [("/v1/account", ""), ("/v1/account/lost", "1-00"), ("/v1/logins/device", "login")]

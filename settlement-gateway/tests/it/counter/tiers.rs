@@ -1,15 +1,15 @@
-//! How much one payment may be, by how well the bank knows its customer.
+//! Per-payment limits for each customer verification (KYC) tier.
 
 use super::customer;
 use crate::gateway::{Running, audited, balance, init};
 use serde_json::{Value, json};
 
-/// Each tier with its bound, in major units, and how that is said.
+/// Each verification tier, its payment limit in major units, and that limit as formatted in errors.
 const BOUNDS: [(u8, u64, &str); 3] =
     [(0, 500, "500.00 INR"), (1, 10_000, "10000.00 INR"), (2, 100_000, "100000.00 INR")];
 
 #[tokio::test(flavor = "multi_thread")]
-async fn each_tier_pays_up_to_its_bound_and_reads_it() {
+async fn each_verification_tier_enforces_and_reports_its_payment_limit() {
     let dir = tempfile::tempdir().unwrap();
     let (gateway, people) = Running::start_for_people(&init(&dir.path().join("bank"))).await;
     let asked = gateway.with(move |bank| {
@@ -34,7 +34,7 @@ async fn each_tier_pays_up_to_its_bound_and_reads_it() {
             assert_eq!((status, &refused["code"]), (403, &json!("tier")));
             let detail = refused["detail"].as_str().unwrap();
             assert!(detail.starts_with(&format!("your limit is {said} per payment")), "{detail}");
-            // What was asked for is no way round.
+            // Accepting a payment request does not bypass the tier limit.
             let ask = json!({ "from": from, "amount_minor": most * 100 + 1 });
             let (_, request) = ravi.move_by(&format!("r{known}"), "/v1/requests", &ask);
             let accept = format!("/v1/requests/{}/accept", request["id"].as_str().unwrap());

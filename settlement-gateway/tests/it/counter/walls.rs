@@ -1,4 +1,5 @@
-//! Codes on a wall, which everybody may pay as often as they like, until the last moment.
+//! Reusable payment codes, as displayed in a shop, which anyone may pay repeatedly until they
+//! expire.
 
 use super::{asked, customer};
 use crate::gateway::{Running, audited, balance, init, open};
@@ -7,7 +8,7 @@ use serde_json::json;
 use std::time::{SystemTime, UNIX_EPOCH};
 
 #[tokio::test(flavor = "multi_thread")]
-async fn a_code_on_the_wall_is_paid_again_on_its_last_day() {
+async fn reusable_code_accepts_repeat_payments_on_its_last_day() {
     let dir = tempfile::tempdir().unwrap();
     let (gateway, people) = Running::start_for_people(&init(&dir.path().join("bank"))).await;
     let tried = gateway.with(move |bank| {
@@ -27,7 +28,7 @@ async fn a_code_on_the_wall_is_paid_again_on_its_last_day() {
         let (status, first) = pay(&asha, "a", &last_day);
         assert_eq!(status, 200, "{first}");
         assert_eq!(asha.read(&format!("/v1/payees/{last_day}"))["name"], "Ravi's Tea");
-        // The same sum once more is another cup of tea.
+        // Paying the same amount again is a separate purchase.
         let (status, second) = pay(&asha, "b", &last_day);
         assert_eq!(status, 200, "{second}");
         assert_ne!(first["id"], second["id"]);

@@ -9,7 +9,7 @@ use crate::risk::at_a_bank;
 use serde_json::json;
 
 #[tokio::test(flavor = "multi_thread")]
-async fn routes_accept_a_number_and_approval_totals_include_it() {
+async fn account_number_works_in_routes_and_approval_totals() {
     at_a_bank(|bank, people| {
         let (asha, id) = customer(bank, &people, "Asha", "+91 98765 43210", 10_000);
         let (ravi, other) = customer(bank, &people, "Ravi", "+91 98765 43211", 0);
@@ -54,7 +54,7 @@ async fn routes_accept_a_number_and_approval_totals_include_it() {
 }
 
 #[test]
-fn commands_accept_a_number_as_printed_and_fit_a_terminal() {
+fn commands_accept_printed_account_number_and_output_fits_terminal() {
     let parent = tempfile::tempdir().unwrap();
     let dir = parent.path().join("bank");
     init(&dir);

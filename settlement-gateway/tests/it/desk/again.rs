@@ -1,4 +1,4 @@
-//! Deeds that were cut off, as by a gateway that was killed in the middle: who may finish which.
+//! Change requests that were interrupted, for example by a crash, and which staff may resume them.
 
 use super::{deed, member};
 use crate::client::Api;
@@ -15,7 +15,7 @@ use serde_json::{Value, json};
 
 const ROLES: [&str; 3] = ["support", "reviewer", "admin"];
 
-/// Where the gateway of that directory keeps its deeds.
+/// Opens the gateway's customer database, which stores the change requests.
 async fn register(home: &Home) -> Box<dyn Database> {
     let (place, home) = (place(home).await, home.clone());
     let open = move || -> Box<dyn Database> {
@@ -29,7 +29,8 @@ async fn register(home: &Home) -> Box<dyn Database> {
     tokio::task::spawn_blocking(open).await.unwrap()
 }
 
-/// Has a deed look as if the gateway had ended before it could note what became of it.
+/// Marks a change request as interrupted, as if the gateway had crashed before recording its
+/// outcome.
 fn cut_off(register: &dyn Database, deed: &Value) {
     let id = HEXLOWER.decode(deed["id"].as_str().unwrap().as_bytes()).unwrap();
     let cut = "UPDATE deed SET state = 'unclear', answer = '', decided = 0 WHERE id = $1";
@@ -41,7 +42,7 @@ fn again(who: &Api, deed: &Value) -> (u16, Value) {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn a_deed_that_was_cut_off_is_finished_by_whoever_may_ask_for_it() {
+async fn resuming_interrupted_change_request_needs_sufficient_role() {
     crate::gateway::restore_check::bypass_mirror();
     let dir = tempfile::tempdir().unwrap();
     let home = init(&dir.path().join("bank"));
@@ -81,7 +82,8 @@ async fn a_deed_that_was_cut_off_is_finished_by_whoever_may_ask_for_it() {
         }
         assert_eq!(balance(api, &account), 5_500, "money moves once");
 
-        // What would do more each time is looked at, and asked for anew.
+        // A non-idempotent request cannot be resumed: staff must check its effect and file a new
+        // one.
         let grant = json!({
             "account": account, "author": device.author.to_string(), "limit_minor": 10,
         });

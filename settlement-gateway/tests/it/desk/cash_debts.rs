@@ -1,4 +1,4 @@
-//! Corrections that exceed the account's balance.
+//! Corrections of cash entries that exceed the account's balance and leave the customer in debt.
 
 use super::tills::column;
 use super::{deed, member};
@@ -9,7 +9,7 @@ use crate::risk::at_a_bank;
 use serde_json::json;
 
 #[tokio::test(flavor = "multi_thread")]
-async fn a_spent_deposit_is_corrected_and_the_debt_collected_or_waived() {
+async fn correcting_spent_deposit_creates_debt_to_collect_or_waive() {
     at_a_bank(|bank, people| {
         let (asha, hers) = customer(bank, &people, "Asha", "+91 98765 43210", 0);
         let (ravi, his) = customer(bank, &people, "Ravi", "+91 98765 43211", 0);
@@ -33,7 +33,7 @@ async fn a_spent_deposit_is_corrected_and_the_debt_collected_or_waived() {
         let receipt = bank.read(&format!("/v1/cash/{}", text(of)));
         assert_eq!(column(&receipt["corrections"], &["was_minor"]), json!([[5_000], [4_000], [500], [1_400]]));
 
-        // The same holds for a withdrawal that was entered too low.
+        // Correcting a withdrawal that was entered too low also creates a debt.
         let of = "0c".repeat(16);
         bank.ok("/v1/operations", &json!({ "kind": "withdraw", "account": hers, "amount_minor": 50, "reference": of }));
         assert_eq!(bank.ok(&format!("{account}/correct"), &json!({ "of": of, "corrected_minor": 500 }))["owed_minor"], 450);

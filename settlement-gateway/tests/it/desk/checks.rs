@@ -1,11 +1,11 @@
-//! The desk asks whether something would wait for a colleague, and whose word a deed waits for.
+//! Dry runs of change requests: whether one would need approval, and who may give it.
 
 use super::{agree, deed, member};
 use crate::gateway::{Running, init, open};
 use serde_json::{Value, json};
 
 #[tokio::test(flavor = "multi_thread")]
-async fn the_gateway_says_what_waits_and_for_whom() {
+async fn dry_run_reports_whether_change_request_needs_approval() {
     let dir = tempfile::tempdir().unwrap();
     let gateway = Running::start(&init(&dir.path().join("bank"))).await;
     let asked = gateway.with(|api| {
@@ -19,7 +19,7 @@ async fn the_gateway_says_what_waits_and_for_whom() {
             (&sita, &fund, sum(1_000), Value::Null),
             (&clerk, &fund, sum(1_000), json!("role")),
             (&sita, &fund, sum(1_000_001), json!("sum")),
-            // Nothing is typed yet.
+            // An empty form needs no approval yet.
             (&sita, &fund, json!({}), Value::Null),
             (&anil, "/v1/resume", json!({}), json!("always")),
             (&sita, "/v1/holders", holder, json!("access")),
@@ -30,10 +30,10 @@ async fn the_gateway_says_what_waits_and_for_whom() {
             let checked = who.ok("/v1/deeds/check", &json!({ "path": path, "body": body }));
             assert_eq!(checked["waits"], waits, "{path} {body}");
         }
-        // Nothing was done by that, nor is it listed.
+        // A dry run neither executes nor stores a change request.
         assert_eq!(api.read("/v1/deeds")["deeds"], json!([]));
 
-        // In parts it is as much.
+        // Amounts split over several requests add up towards the approval threshold.
         assert_eq!(deed(&sita, &fund, sum(600_000), "slip 1")["state"], "done");
         let rest = json!({ "path": fund, "body": sum(600_000) });
         assert_eq!(sita.ok("/v1/deeds/check", &rest)["waits"], "parts");
@@ -45,7 +45,7 @@ async fn the_gateway_says_what_waits_and_for_whom() {
         assert_eq!(yours, [json!(false), json!(false), json!(true)]);
         assert_eq!(agree(&anil, &waits).1["yours"], false, "it is done");
 
-        // `/v1/deeds` is the former name of these routes.
+        // `/v1/deeds` is a deprecated alias of `/v1/change-requests`.
         let id = waits["id"].as_str().unwrap();
         assert_eq!(anil.read(&format!("/v1/change-requests/{id}")), anil.read(&path));
         for (new, body) in [

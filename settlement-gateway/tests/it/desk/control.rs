@@ -1,4 +1,5 @@
-//! Switches and pauses, the refusals and calls that come of them, and what the staff learns of its own deeds and pages.
+//! Feature switches, paused accounts, the resulting refusals and complaints, and the feedback that
+//! staff get on their change requests and page crashes.
 
 use super::tills::column;
 use super::{PASSWORD, agree, deed, member};
@@ -8,7 +9,7 @@ use crate::gateway::{Running, device, init, until};
 use serde_json::{Value, json};
 
 #[tokio::test(flavor = "multi_thread")]
-async fn what_is_switched_off_or_paused_is_refused_with_its_reason_and_the_desk_knows() {
+async fn disabled_features_and_paused_accounts_refuse_with_recorded_reason() {
     let dir = tempfile::tempdir().unwrap();
     let (gateway, people) = Running::start_for_people(&init(&dir.path().join("bank"))).await;
     let asked = gateway.with(move |bank| {
@@ -32,7 +33,7 @@ async fn what_is_switched_off_or_paused_is_refused_with_its_reason_and_the_desk_
         assert_eq!(pay(&shop, "b", &from)["code"], "switched-off");
         assert_eq!(on("online", "shops"), json!({ "off": [] }));
 
-        // Every other kind, and only that one.
+        // Each remaining switch blocks only its own kind of operation.
         let cash = |kind: &str| json!({ "kind": kind, "account": from, "amount_minor": 1, "to": (kind == "transfer").then_some(&to) });
         let bill = json!({ "reference": "11".repeat(16), "to": to, "shares": [{ "from": from, "amount_minor": 1 }] });
         let kinds = [
@@ -57,7 +58,8 @@ async fn what_is_switched_off_or_paused_is_refused_with_its_reason_and_the_desk_
         on("offline", "everybody");
         until(bank, &format!("/v1/accounts/{from}"), |it| it["reserved_minor"] == 4_000);
 
-        // Money comes to a paused account, and none leaves it. What the bank has paused, the customer does not resume.
+        // A paused account can receive money but not send it. The customer cannot lift a pause set
+        // by the bank.
         asha.ok("/v1/me/pause", &json!({}));
         assert_eq!([&pay(&asha, "d", &to)["code"], &pay(&shop, "d", &from)["code"]], [&json!("paused"), &Value::Null]);
         asha.ok("/v1/me/resume", &json!({}));
@@ -77,7 +79,7 @@ async fn what_is_switched_off_or_paused_is_refused_with_its_reason_and_the_desk_
         let paused = days["days"].as_array().unwrap().iter().filter_map(|day| day["refused"]["paused"].as_u64());
         assert_eq!(paused.sum::<u64>(), 1);
 
-        // She complains.
+        // Staff record the customer's complaint.
         let (sita, calls) = (member(bank, "sita", "support"), format!("/v1/accounts/{from}/calls"));
         let complaint = |day: Value| json!({ "text": "Why?", "is_complaint": true, "answer_by": day, "reference": "22".repeat(16) });
         assert_eq!([Value::Null, json!("2020-01-01")].map(|day| sita.post(&calls, &complaint(day)).0), [400; 2]);
@@ -92,7 +94,7 @@ async fn what_is_switched_off_or_paused_is_refused_with_its_reason_and_the_desk_
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn who_asked_gets_the_paper_passwords_change_and_crashes_are_counted() {
+async fn staff_fetch_own_invitations_change_passwords_and_report_crashes() {
     let dir = tempfile::tempdir().unwrap();
     let (gateway, people) = Running::start_for_people(&init(&dir.path().join("bank"))).await;
     let asked = gateway.with(move |bank| {

@@ -1,4 +1,4 @@
-//! People whom the bank does not take after all: applications that are declined, and invitations that are taken back.
+//! Declined customer applications and withdrawn invitations.
 
 use super::{deed, member};
 use crate::client::Api;
@@ -11,7 +11,7 @@ use hundi_people::Person;
 use serde_json::{Value, json};
 
 #[tokio::test(flavor = "multi_thread")]
-async fn somebody_who_is_turned_away_may_apply_again() {
+async fn declined_applicant_may_apply_again() {
     let dir = tempfile::tempdir().unwrap();
     let (gateway, people) = Running::start_for_people(&init(&dir.path().join("bank"))).await;
     let asked = gateway.with(move |bank| {
@@ -33,7 +33,7 @@ async fn somebody_who_is_turned_away_may_apply_again() {
             (&declined["state"], &declined["answer"]["holders"]),
             (&json!("done"), &json!([]))
         );
-        // The application is forgotten: nothing can be done about it any more.
+        // The declined application is deleted, so every route that refers to it fails.
         for route in [
             "/v1/holders/{id}/decline",
             "/v1/holders/{id}/link",
@@ -57,7 +57,8 @@ async fn somebody_who_is_turned_away_may_apply_again() {
     gateway.stop().await;
 }
 
-/// What the bank says to a phone that comes with an invitation, and the digits that the phone shows.
+/// Joins with an invitation from a new phone. Returns the status, the response and the confirmation
+/// digits that the phone displays.
 pub fn join(bank: &Api, people: &Api, invited: &Value, seed: u8) -> (u16, Value, String) {
     let status = bank.read("/v1/status");
     let network = status["network"].as_str().unwrap().parse().unwrap();
@@ -78,7 +79,7 @@ pub fn join(bank: &Api, people: &Api, invited: &Value, seed: u8) -> (u16, Value,
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn nobody_joins_with_an_invitation_that_was_taken_back() {
+async fn withdrawn_invitation_cannot_be_used_to_join() {
     let dir = tempfile::tempdir().unwrap();
     let (gateway, people) = Running::start_for_people(&init(&dir.path().join("bank"))).await;
     let asked = gateway.with(move |bank| {
@@ -108,7 +109,8 @@ async fn nobody_joins_with_an_invitation_that_was_taken_back() {
             (&json!("done"), &json!("Ravi"))
         );
 
-        // Whoever has joined stays, and there is nothing left to take back.
+        // Withdrawing fails when no invitation is open, and does not affect a customer who has
+        // joined.
         for name in ["Asha", "Ravi", "Eve"] {
             let nothing = withdraw(name, "once more");
             assert_eq!(nothing["state"], "refused", "{nothing}");

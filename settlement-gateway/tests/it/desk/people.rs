@@ -1,4 +1,5 @@
-//! Who a customer is: four of one name, two of whom are one, and one who is erased.
+//! Customer identity: distinguishing four customers with the same name, merging two of them and
+//! erasing one.
 
 use super::tills::column;
 use super::{agree, deed, member};
@@ -21,7 +22,7 @@ fn log_in(people: &Api, by: &str) -> Option<Api> {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn customers_of_one_name_are_told_apart_merged_and_erased() {
+async fn customers_with_same_name_are_distinguished_merged_and_erased() {
     let dir = tempfile::tempdir().unwrap();
     let (gateway, people) = Running::start_for_people(&init(&dir.path().join("bank"))).await;
     let asked = gateway.with(move |bank| {
@@ -36,7 +37,7 @@ async fn customers_of_one_name_are_told_apart_merged_and_erased() {
         let set = |account: &str, body: Value| deed(&sita, &details(account), body, "Lakshmi Devi said so");
         set(&b, json!({ "address": "Old Market,\nRampur", "born": "12.03.1980", "document": "Voter ID XK 771" }));
         assert_eq!(set(&c, json!({ "phone": "098765 55555", "main_number": "CIF-0042" }))["state"], "done");
-        // The bank calls back on a number: another one is a reviewer's matter.
+        // The bank uses the phone number for call-backs, so changing it needs a reviewer.
         let waits = set(&c, json!({ "phone": "98765 55556" }));
         assert_eq!(agree(&member(bank, "gita", "support"), &waits).1["code"], "role");
         assert_eq!(set(&c, json!({ "born": "soon" }))["problem"]["code"], "born");
@@ -53,7 +54,7 @@ async fn customers_of_one_name_are_told_apart_merged_and_erased() {
         let pay = json!({ "to": number, "amount_minor": 5, "memo": "for Gita's school" });
         assert_eq!(second.move_by("a", "/v1/payments", &pay).1["to"], json!(d));
 
-        // An e-mail address logs in, with a phone number or without.
+        // A customer can log in by email address, with or without a phone number.
         bank.ok(&details(&d), &json!({ "phone": "98765 77777" }));
         let link = bank.ok("/v1/holders", &json!({ "account": d, "email": "Devi@Example.org", "tier": 1 }));
         let secret = link["url"].as_str().unwrap().split_once("#set=").unwrap().1;
@@ -66,7 +67,7 @@ async fn customers_of_one_name_are_told_apart_merged_and_erased() {
         assert_eq!((&changed["address"], &changed["document"]), (&json!("Old Market, Rampur"), &Value::Null));
         assert_eq!(column(&bank.read(&details(&b))["own_changes"], &["what", "was"]), json!([["email", ""]]));
 
-        // The first two are one person.
+        // Merge the first two customers, who are the same person.
         let merge = deed(&ravi, &format!("/v1/accounts/{a}/merge"), json!({ "other": b }), "one person");
         assert_eq!(agree(&meera, &merge).1["state"], "done");
         assert_eq!((second.get("/v1/me").0, bank.read(&details(&a))), (401, bank.read(&details(&b))));
@@ -74,7 +75,7 @@ async fn customers_of_one_name_are_told_apart_merged_and_erased() {
         assert_eq!(column(&first.read("/v1/accounts")["accounts"], &["account", "balance_minor"]), json!([[a, 10_000], [b, 9_995]]));
         assert!(log_in(&people, "l@example.org").is_some() && log_in(&people, "98765 43211").is_none());
 
-        // She leaves, and is forgotten.
+        // The customer closes her accounts, and her data is erased.
         sita.ok(&format!("/v1/accounts/{b}/calls"), &json!({ "text": "Lakshmi Devi moves to Pune" }));
         let erase = format!("/v1/accounts/{a}/erase");
         assert_eq!(bank.post(&erase, &json!({})).0, 409);
@@ -94,14 +95,15 @@ async fn customers_of_one_name_are_told_apart_merged_and_erased() {
         assert_eq!((found(bank, "lakshmi").as_array().unwrap().len(), &bank.read("/v1/books")["currencies"]), (2, &books));
         audited(bank);
 
-        // An account that is taken from a login is somebody else's, though the login has its number.
+        // An account detached from a login loses that customer's details, even though the login's
+        // ID is the account's ID.
         bank.ok(&details(&d), &json!({ "phone": "98765 66666" }));
         bank.ok("/v1/holders", &json!({ "account": c, "phone": "98765 66666", "tier": 1, "same_person": true }));
         assert_eq!(bank.read(&details(&d))["main_number"], "CIF-0042");
         bank.ok(&format!("/v1/holders/{d}/release"), &json!({ "account": d }));
         assert_eq!((bank.read(&details(&d)), &bank.read(&details(&c))["accounts"]), (json!({ "accounts": [d] }), &json!([c])));
 
-        // What is known of somebody outlasts a login.
+        // A customer's details are kept after the login is revoked.
         bank.ok(&format!("/v1/holders/{d}/end"), &json!({}));
         let known = bank.read(&details(&c));
         assert_eq!([&known["email"], &known["phone"]], ["devi@example.org", "+919876566666"]);

@@ -1,4 +1,5 @@
-//! A payment that the payee's phone has refused after the bank had paid it: nothing was paid, and everybody reads that.
+//! An offline payment that the payee's phone refuses after settlement is reversed, and no report
+//! counts it as paid.
 
 use crate::client::Api;
 use crate::devices::ask_by;
@@ -7,7 +8,7 @@ use hundi_ledger::record::receipt::PayeeVerdict::RefusedDeclined;
 use hundi_people::Person;
 use serde_json::{Value, json};
 
-/// What an account has done, as its phone shows it.
+/// Returns the kind and amount of each line in the account history that the device sees.
 fn lines(people: &Api, device: &Person) -> Vec<(Value, Value)> {
     let (_, told) = ask_by(people, device, "/v1/account", None);
     let lines = told["lines"].as_array().unwrap().iter();
@@ -15,7 +16,7 @@ fn lines(people: &Api, device: &Person) -> Vec<(Value, Value)> {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn what_a_phone_has_refused_counts_nowhere_as_paid() {
+async fn payment_refused_by_payee_is_not_reported_as_paid() {
     let dir = tempfile::tempdir().unwrap();
     let (gateway, people) = Running::start_for_people(&init(&dir.path().join("bank"))).await;
     let asked = gateway.with(move |bank| {

@@ -1,4 +1,4 @@
-//! A teller's day, the journal that has it, and the auditor who reads it.
+//! A teller's cash operations over one day, as seen in the journal and by an auditor.
 
 use super::{agree, deed, member};
 use crate::client::Api;
@@ -13,13 +13,14 @@ fn id(deed: &Value) -> &str {
     deed["id"].as_str().unwrap()
 }
 
-/// What the rows of a list have under some names.
+/// Selects the named fields from each row of a JSON array.
 pub(super) fn column(rows: &Value, names: &[&str]) -> Value {
     let of = |row: &Value| names.iter().map(|name| row[name].clone()).collect::<Value>();
     rows.as_array().unwrap().iter().map(of).collect()
 }
 
-/// Tara opens a till with 1,000, takes 500 and books 5,000, pays 200, corrects the first, and finds 10 missing.
+/// Runs a teller's day: Tara opens a till with 1,000, enters a deposit of 500 as 5,000, pays out
+/// 200, corrects the deposit and closes 10 short.
 fn have_a_day(tara: &Api, ravi: &Api, other: &Api, account: &str) {
     let (fund, correct) =
         (format!("/v1/accounts/{account}/fund"), format!("/v1/accounts/{account}/correct"));
@@ -33,7 +34,7 @@ fn have_a_day(tara: &Api, ravi: &Api, other: &Api, account: &str) {
     let wrong = deed(tara, &fund, cash, "cash");
     assert_eq!(wrong["state"], "done", "{wrong}");
 
-    // 5,000 is the most that she moves alone, and another teller allows nothing more.
+    // A teller may move at most 5,000 alone, and another teller cannot approve more.
     let more = deed(tara, "/v1/operations", out(20_000), "too early");
     assert_eq!((&more["state"], &agree(other, &more).1["code"]), (&json!("waits"), &json!("role")));
     let (sheet, close) =
@@ -45,7 +46,7 @@ fn have_a_day(tara: &Api, ravi: &Api, other: &Api, account: &str) {
         &json!({ "agree": false, "reason": "taken back" }),
     );
 
-    // The right sum takes the place of the wrong one, for that bound too.
+    // The corrected amount replaces the wrong one in the teller's approval limit too.
     let right = |minor: u64| json!({ "of": id(&wrong), "corrected_minor": minor });
     let waits = |who: &Api, minor| {
         who.ok("/v1/deeds/check", &json!({ "path": correct, "body": right(minor) }))["waits"]
@@ -81,7 +82,7 @@ fn have_a_day(tara: &Api, ravi: &Api, other: &Api, account: &str) {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn a_tellers_day_is_in_the_journal_the_postings_and_the_auditors_file() {
+async fn teller_operations_appear_in_journal_postings_and_audit_export() {
     let dir = tempfile::tempdir().unwrap();
     let desk = BackOffice { teller_alone_up_to: Some(5_000), ..BackOffice::default() };
     let (gateway, _) = Running::start_for_people_by(&init(&dir.path().join("bank")), desk).await;
@@ -121,7 +122,7 @@ async fn a_tellers_day_is_in_the_journal_the_postings_and_the_auditors_file() {
         }
         assert_eq!((parts.len(), json!(parts)), (8, audra.read("/v1/journal")["lines"].clone()));
 
-        // The postings add up to the trial balance, and to the till's difference.
+        // The exported postings sum to the trial balance and to the till's cash discrepancy.
         let postings = String::from_utf8(ravi.download(&format!("/v1/postings/{today}.csv"))).unwrap();
         assert!(postings.starts_with("date,account,debit,credit,text,reference\r\n"), "{postings}");
         let mut sums: BTreeMap<String, i64> = BTreeMap::new();
@@ -136,7 +137,7 @@ async fn a_tellers_day_is_in_the_journal_the_postings_and_the_auditors_file() {
         assert!(table.lines().count() == 2 && table.contains(",12.50,INR,Asha,") && table.contains(",'=Tea,"), "{table}");
         assert_eq!(tara.get(&format!("/v1/journal/{today}.csv")).0, 403);
 
-        // An auditor reads all of it, and changes nothing.
+        // The auditor role can read all of this but change nothing.
         let asked = json!({ "path": format!("/v1/accounts/{account}/fund"), "body": { "amount_minor": 1 }, "reason": "x" });
         assert_eq!([audra.post("/v1/deeds", &asked).0, agree(&audra, &moved).0, audra.get("/v1/accounts/export").0], [403; 3]);
         let count = |query: String| audra.read(&format!("/v1/deeds?by=tara&{query}"))["deeds"].as_array().unwrap().len();
@@ -154,7 +155,8 @@ async fn a_tellers_day_is_in_the_journal_the_postings_and_the_auditors_file() {
         audited(api);
         assert_eq!((sheet("Journal").height(), sheet("Deeds").height(), &sheet("Tills")[(1, 10)]), (11, 14, &Data::Float(-10.0)));
 
-        // The 10 were never paid in: a correction after the count takes the difference back.
+        // The missing 10 was never deposited, so a correction after the cash count reverses the
+        // discrepancy.
         let of = &api.read("/v1/deeds?slip=118&state=done")["deeds"][0]["id"];
         let late = json!({ "of": of, "corrected_minor": 49_000 });
         assert_eq!(deed(&ravi, &format!("/v1/accounts/{account}/correct"), late, "found")["state"], "done");

@@ -1,4 +1,4 @@
-//! Other systems' QR codes: reading, paying, issuing and being paid.
+//! Merchant QR codes of external payment schemes: parsing, paying, issuing and receiving payments.
 
 use super::{FUNDS, at_bank, behave, post_webhook};
 use crate::events::{all, text};
@@ -20,7 +20,7 @@ fn qr(code: &str) -> Value {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn a_code_is_named_and_paid_across_wallets_and_currencies() {
+async fn merchant_qr_is_identified_and_paid_across_wallets_and_currencies() {
     at_bank(|bank| {
         let (siti, boost) = (bank.customer(&["MYR"]), code(Scheme::Boost, "M123", 1_250));
         let read =
@@ -66,7 +66,7 @@ async fn a_code_is_named_and_paid_across_wallets_and_currencies() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn our_own_code_is_paid_in_the_books_or_collected_from_its_rail() {
+async fn own_merchant_qr_is_paid_internally_or_through_provider() {
     at_bank(|bank| {
         let (shop, ravi, siti) =
             (bank.customer(&["INR"]), bank.customer(&["INR"]), bank.customer(&["MYR"]));

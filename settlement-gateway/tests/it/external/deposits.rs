@@ -1,4 +1,5 @@
-//! Deposits: webhooks prompt a confirmation, and only that moves money.
+//! Deposits: a webhook only makes the bank query the provider, and only the provider's confirmation
+//! moves money.
 
 use super::{FUNDS, at_bank, path, post_webhook, reference};
 use crate::events::text;
@@ -12,7 +13,7 @@ fn deposit() -> Value {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn a_deposit_is_credited_once_and_only_after_the_provider_confirms_it() {
+async fn deposit_is_credited_once_after_provider_confirms() {
     at_bank(|bank| {
         let (amina, provider) = (bank.customer(&["NGN"]), &bank.providers.flutterwave);
         let payment = until(&amina.api, &path(&amina.pay(&deposit(), false)), |it| {
@@ -50,7 +51,7 @@ async fn a_deposit_is_credited_once_and_only_after_the_provider_confirms_it() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn another_amount_or_currency_goes_to_staff() {
+async fn deposit_with_wrong_amount_or_currency_needs_staff_review() {
     at_bank(|bank| {
         let amina = bank.customer(&["NGN"]);
         for (currency, minor) in [("NGN", 100), ("NGN", 101_500), ("USD", 101_400)] {
@@ -73,7 +74,7 @@ async fn another_amount_or_currency_goes_to_staff() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn a_late_deposit_is_credited_by_its_webhook_or_by_the_daily_reconciliation() {
+async fn late_deposit_is_credited_by_webhook_or_daily_reconciliation() {
     at_bank(|bank| {
         let (amina, provider) = (bank.customer(&["NGN"]), &bank.providers.flutterwave);
         let [announced, silent] = [0; 2].map(|_| {

@@ -18,7 +18,7 @@ pub fn provide(bank: &Bank, currency: &str, minor: u64) {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn a_quote_binds_once_and_both_legs_post_or_neither() {
+async fn exchange_uses_quoted_rate_and_posts_both_legs_atomically() {
     at_bank(|bank| {
         let siti = bank.customer(&["USD", "MYR"]);
         let sell = |minor: u64| json!({ "type": "exchange", "to": siti.accounts[1], "amount_minor": minor });
@@ -54,7 +54,7 @@ async fn a_quote_binds_once_and_both_legs_post_or_neither() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn bad_jumping_and_stale_rates_are_named_and_not_used() {
+async fn invalid_outlying_or_stale_rates_are_reported_and_not_used() {
     at_bank(|bank| {
         let siti = bank.customer(&["USD", "MYR"]);
         let body = json!({ "type": "exchange", "to": siti.accounts[1], "amount_minor": 100 });

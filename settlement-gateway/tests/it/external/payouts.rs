@@ -17,7 +17,7 @@ fn rail_status(bank: &Bank, name: &str) -> Value {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn a_withdrawal_is_quoted_paid_once_and_booked_with_its_fee() {
+async fn withdrawal_is_quoted_paid_once_and_booked_with_fee() {
     at_bank(|bank| {
         let (amina, stranger) = (bank.customer(&["NGN"]), bank.customer(&["NGN"]));
         assert_eq!(amina.api.read("/v1/payout-banks")["banks"][0]["code"], "044");
@@ -56,7 +56,8 @@ async fn a_withdrawal_is_quoted_paid_once_and_booked_with_its_fee() {
         advance(&bank.staff, 600);
         assert_eq!(amina.execute("late", &body).1["code"], "quote-used");
 
-        // A reversal on a later day is listed at once, and in that day's reconciliation.
+        // A provider's reversal on a later day is listed at once, and also in that day's
+        // reconciliation.
         advance(&bank.staff, 3 * DAY);
         let provider = &bank.providers.flutterwave;
         until(&bank.staff, "/v1/rail-reconciliations", |it| {
@@ -81,7 +82,7 @@ async fn a_withdrawal_is_quoted_paid_once_and_booked_with_its_fee() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn a_refused_request_names_its_cause_and_sends_nothing() {
+async fn invalid_withdrawal_reports_cause_and_never_reaches_provider() {
     at_bank(|bank| {
         let (amina, ravi) = (bank.customer(&["NGN"]), bank.customer(&["INR"]));
         for (field, value, code) in [
@@ -115,7 +116,7 @@ async fn a_refused_request_names_its_cause_and_sends_nothing() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn an_unknown_outcome_is_held_requeried_and_shown_to_staff() {
+async fn payout_with_unknown_outcome_is_held_requeried_and_escalated() {
     at_bank(|bank| {
         let (amina, provider) = (bank.customer(&["NGN"]), &bank.providers.flutterwave);
         behave(provider, StayPending, Normal);
@@ -134,7 +135,7 @@ async fn an_unknown_outcome_is_held_requeried_and_shown_to_staff() {
         assert_eq!((&rest["payments"][0]["id"], &rest["next"]), (&late["id"], &Value::Null));
         assert_eq!((bank.balance(&amina), bank.differences()), (FUNDS - 25_000, vec!["unresolved".to_owned(); 2]));
 
-        // The rest of the wallet is not locked.
+        // The customer can still spend the rest of the balance.
         let airtime = json!({ "type": "airtime", "service": "mtn", "phone": "08031234567", "amount_minor": 5_000 });
         amina.reaches(&amina.pay(&airtime, false), "succeeded");
 
@@ -151,7 +152,7 @@ async fn an_unknown_outcome_is_held_requeried_and_shown_to_staff() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn a_rejected_resend_does_not_refund_a_request_that_is_still_on_its_way() {
+async fn rejected_retry_does_not_refund_payout_still_in_flight() {
     at_bank(|bank| {
         let (amina, provider) = (bank.customer(&["NGN"]), &bank.providers.flutterwave);
         let mut script = [Delay].into_iter().chain(std::iter::repeat(Reject));
@@ -173,7 +174,7 @@ async fn a_rejected_resend_does_not_refund_a_request_that_is_still_on_its_way() 
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn fallback_needs_consent_and_a_definite_failure() {
+async fn fallback_to_other_provider_needs_consent_and_definite_failure() {
     at_bank(|bank| {
         let amina = bank.customer(&["NGN"]);
         let cases: [(Behaviour, bool, &str, &str, u64); 7] = [
@@ -205,7 +206,7 @@ async fn fallback_needs_consent_and_a_definite_failure() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn the_switch_and_the_circuit_breaker_stop_new_payments_only() {
+async fn disabled_rail_or_circuit_breaker_blocks_only_new_payments() {
     at_bank(|bank| {
         let (amina, provider) = (bank.customer(&["NGN"]), &bank.providers.flutterwave);
         behave(provider, StayPending, Normal);
@@ -237,7 +238,7 @@ async fn the_switch_and_the_circuit_breaker_stop_new_payments_only() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn airtime_and_data_are_bought_within_a_guardians_limit_which_a_failure_frees() {
+async fn airtime_purchases_count_towards_guardian_limit_unless_they_fail() {
     at_bank(|bank| {
         let (ward, guardian) = (bank.customer(&["NGN"]), bank.customer(&["NGN"]));
         bank.staff.ok(&format!("/v1/holders/{}/guard", ward.holder), &json!({ "phone": guardian.api.read("/v1/me")["phone"] }));

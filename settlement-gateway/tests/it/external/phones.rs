@@ -1,4 +1,4 @@
-//! Phone verification by text message, and a bank without a rails file.
+//! Phone verification by text message, and a bank with no external providers configured.
 
 use super::{at_bank, withdrawal};
 use crate::gateway::advance;
@@ -6,7 +6,7 @@ use crate::policy;
 use serde_json::json;
 
 #[tokio::test(flavor = "multi_thread")]
-async fn a_code_verifies_the_number_within_its_limits() {
+async fn sms_code_verifies_phone_number_with_rate_limits() {
     at_bank(|bank| {
         let amina = bank.customer(&["NGN"]);
         let send = || amina.api.post("/v1/phone-verification", &json!({})).0;
@@ -31,7 +31,7 @@ async fn a_code_verifies_the_number_within_its_limits() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn a_bank_without_a_rails_file_offers_only_its_books() {
+async fn bank_without_providers_offers_only_internal_transfers() {
     policy::at_bank(|bank| {
         let [asha] = bank.wallets(["Asha"]);
         let rails = asha.api.read("/v1/rails");

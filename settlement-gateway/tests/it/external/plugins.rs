@@ -1,4 +1,4 @@
-//! Plugins: their order, switches, log and behaviour on failure.
+//! Payment plugins: their order, enabling and disabling, run log and behaviour on failure.
 
 use super::{Bank, FUNDS, at_bank, at_bank_with, withdrawal};
 use crate::events::text;
@@ -8,7 +8,7 @@ use std::io::{BufRead, BufReader};
 use std::net::TcpListener;
 use std::process::{Child, Command, Stdio};
 
-/// Returns the latest payment's runs as `plugin result`.
+/// Returns the plugin runs of the latest payment, each formatted as `plugin result`.
 fn last_runs(bank: &Bank) -> Vec<String> {
     let payment = bank.staff.read("/v1/plugin-runs")["runs"][0]["payment"].clone();
     let runs = bank.staff.read(&format!("/v1/plugin-runs?payment={}", text(&payment)));
@@ -17,7 +17,7 @@ fn last_runs(bank: &Bank) -> Vec<String> {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn the_built_in_steps_run_in_order_and_can_be_switched() {
+async fn built_in_plugins_run_in_order_and_can_be_disabled() {
     at_bank(|bank| {
         let (amina, friend) = (bank.customer(&["NGN", "USD"]), bank.customer(&["NGN"]));
         let voucher = friend.api.move_by("gift", "/v1/vouchers", &json!({ "amount_minor": 50_000 })).1;
@@ -43,7 +43,7 @@ async fn the_built_in_steps_run_in_order_and_can_be_switched() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn a_silent_plugin_gets_200_ms_and_its_declared_behaviour() {
+async fn unresponsive_plugin_times_out_and_applies_its_failure_policy() {
     let silent = TcpListener::bind("127.0.0.1:0").unwrap();
     let plugin = |on_failure| {
         let address = silent.local_addr().unwrap();

@@ -1,4 +1,4 @@
-//! The external payments of the first release with journal format 5.
+//! Compatibility with external payments stored by the first release that used journal format 5.
 
 use super::{FUNDS, Providers, behave};
 use crate::counter::PASSWORD;
@@ -15,7 +15,7 @@ use std::path::Path;
 
 #[tokio::test(flavor = "multi_thread")]
 #[ignore = "quick: needs xz"]
-async fn stored_payments_open_and_a_pending_one_completes() {
+async fn payments_from_old_release_load_and_pending_one_completes() {
     let release = concat!(env!("CARGO_MANIFEST_DIR"), "/../testnet/released/2026-12-29-format-5");
     let unpacked = extract(&Path::new(release).join("rails.tar.xz"));
     let (dir, providers, clock) = (unpacked.path(), Providers::start(), Clock::movable());

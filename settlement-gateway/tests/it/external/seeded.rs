@@ -27,17 +27,20 @@ use std::sync::{Arc, Mutex};
 use std::thread;
 use std::time::{Duration, Instant};
 
-/// The test that a child process runs in order to become a gateway.
+/// Name of the test that a child process runs to act as the gateway.
 const HOST_TEST: &str = "external::seeded::the_bank_and_its_providers_agree_after_faults";
-/// Outlasts a circuit breaker's cool-down.
+/// A clock advance that is longer than a circuit breaker's cool-down.
 const COOL_DOWN_SECONDS: u32 = 31;
-/// Outlasts the site's `review_after_minutes`.
+/// A clock advance that is longer than the test bank's `review_after_minutes`.
 const REVIEW_SECONDS: u32 = 11 * 60;
-/// Each step of healing takes [`REVIEW_SECONDS`], and all must fit into the bank's day.
+/// Maximum steps to resolve all open payments. Each takes [`REVIEW_SECONDS`], and all must fit into
+/// one banking day.
 const HEALING_STEPS_MAX: u32 = 20;
-/// Timing can hide an outcome from one batch, but not from so many.
+/// Maximum extra batches to run until every expected outcome has occurred, since timing can hide
+/// one from a single batch.
 const EXTRA_BATCHES_MAX: u64 = 10;
-/// The customers who pay at once. With more, a kill would stop most payments before their faults.
+/// Number of customers who pay concurrently. With more, a kill would interrupt most payments before
+/// their faults are injected.
 const LANES: usize = 5;
 /// The opening balance of the account from which the bank sells ringgit.
 const LIQUIDITY: u64 = 1_000_000;
@@ -77,7 +80,7 @@ impl Counts {
     }
 }
 
-/// Prints how to repeat a batch if it fails.
+/// A drop guard that prints the seed for replaying a batch if the test panics.
 struct Replay(u64);
 
 impl Drop for Replay {
@@ -158,7 +161,8 @@ impl Batch {
             while !lanes.iter().all(|it| it.is_finished()) {
                 recover(site);
                 if client.needs_time.swap(false, SeqCst) {
-                    // After a kill, the next process starts from the site's clock.
+                    // Advance the test's own clock too, because a restarted gateway takes its time
+                    // from it.
                     site.clock.offset().unwrap().advance(COOL_DOWN_SECONDS);
                     site.try_advance(COOL_DOWN_SECONDS);
                 }
@@ -180,7 +184,8 @@ impl Batch {
         self.site.providers.named().iter().for_each(|(_, it)| it.release_delayed());
     }
 
-    /// Has the bank ask the rails about every open payment, and returns those that stay open.
+    /// Makes the bank query the providers for every open payment, and returns those that remain
+    /// open.
     fn refresh_open(&self) -> Vec<Value> {
         let is_open = |it: &Value| it["status"] == "pending" || it["status"] == "needs_review";
         let staff = self.site.staff();
@@ -188,7 +193,8 @@ impl Batch {
         self.site.payments().into_iter().filter(is_open).map(refresh).filter(is_open).collect()
     }
 
-    /// Lets the providers finish, time pass and staff decide, until no payment is open.
+    /// Resolves all open payments by letting providers finish, advancing the clock and recording
+    /// staff decisions.
     fn heal(&self, outcomes: &[Outcome<'_>]) {
         let (staff, mut reviewed) = (self.site.staff(), BTreeSet::new());
         for _ in 0..HEALING_STEPS_MAX {
@@ -198,7 +204,8 @@ impl Batch {
             if open.is_empty() {
                 return;
             }
-            // Staff wait one step, for any submission that was on its way when the clock jumped.
+            // Staff wait one step before deciding, in case a submission was in flight when the
+            // clock jumped.
             for payment in open.iter().filter(|it| it["status"] == "needs_review") {
                 if reviewed.insert(text(&payment["id"]).to_owned()) {
                     continue;
@@ -220,7 +227,7 @@ impl Batch {
     }
 }
 
-/// Repeats `attempt` until it has a result.
+/// Retries `attempt` until it returns a value, and panics on timeout.
 fn persist<T>(what: &str, mut attempt: impl FnMut() -> Option<T>) -> T {
     let deadline = Instant::now() + PATIENCE;
     loop {

@@ -1,4 +1,5 @@
-//! A restore neither revives an alias nor frees its handle.
+//! A restore neither reactivates a revoked or used payment alias nor makes its handle available
+//! again.
 
 use super::{Site, text};
 use crate::aliases::{create, pay, preview, revoke, rotate};

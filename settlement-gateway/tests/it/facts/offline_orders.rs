@@ -1,4 +1,5 @@
-//! A restore keeps offline orders paid, their refunds made, and their codes payable.
+//! After a restore, orders paid offline stay paid, their refunds stand and their payment codes
+//! remain valid.
 
 use super::{Site, text};
 use crate::command_line::command;
@@ -11,15 +12,17 @@ fn offline_orders_survive_a_restore() {
     pay_across_a_restore(true);
 }
 
-/// The copy of the bank's signed records lags behind the operations file.
+/// The grant is lost because the recovery copy of the bank's signed records lags behind the
+/// operations file.
 #[test]
-fn a_terminal_whose_grant_was_lost_is_still_paid() {
+fn merchant_terminal_is_paid_although_restore_lost_its_grant() {
     pay_across_a_restore(false);
 }
 
-/// A refund is the file's last three records: intent, transfer, order.
+/// A refund writes three records to the operations file: intent, transfer and order. The test drops
+/// the last.
 #[test]
-fn a_partly_recovered_refund_counts_once() {
+fn partly_recovered_refund_is_counted_once() {
     let mut site = Site::new();
     let [(shop, account)] = site.customers(5_000);
     let (mut asha, _) = open(&site.bank(), "Asha", 11, 2_000, 2_000);
@@ -63,7 +66,7 @@ fn pay_across_a_restore(has_records: bool) {
     let rebuilt = command(&site.dir(), &["rebuild", "--operations", &site.path("operations")])
         .output()
         .unwrap();
-    // Status 1 reports the settled entry as missing. Its payer submits it again.
+    // Exit status 1 reports that the settled payment is missing. The payer resubmits it below.
     assert!(matches!(rebuilt.status.code(), Some(0 | 1)), "{rebuilt:?}");
     site.start();
 

@@ -1,4 +1,4 @@
-//! Orders that are newer than the backup.
+//! Recovery of orders that were created after the last backup.
 
 use super::{Site, act, text};
 use crate::gateway::{audited, balance};
@@ -12,7 +12,7 @@ use std::sync::Arc;
 use tokio::runtime::Runtime;
 
 #[test]
-fn orders_keep_their_status_and_money() {
+fn orders_keep_status_and_funds_after_restore() {
     let mut site = Site::new();
     let [(shop, account), (asha, _), (ravi, _)] = site.customers(10_000);
     site.back_up();
@@ -77,9 +77,10 @@ fn repeated_events_keep_distinct_webhook_ids() {
     assert_eq!((before.len(), ids()), (4, before));
 }
 
-/// The payment is the file's last five records: hold, order, capture, end of the hold, order.
+/// A payment writes five records to the operations file: hold, order, capture, end of hold and
+/// order. The test truncates the file at several of them.
 #[test]
-fn a_partly_recovered_payment_completes_or_stays_in_escrow() {
+fn partly_recovered_payment_completes_or_stays_in_escrow() {
     let mut site = Site::new();
     let [(shop, account), (asha, _)] = site.customers(1_000);
     site.back_up();

@@ -1,4 +1,4 @@
-//! A restore revives neither a used nor a deactivated payment link.
+//! A restore does not reactivate a used or deactivated payment link.
 
 use super::Site;
 use crate::checkout::{deactivate, id, pay, start};

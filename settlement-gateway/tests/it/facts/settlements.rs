@@ -6,7 +6,7 @@ use crate::settlements::{reconciled, sell, send, takings};
 use serde_json::json;
 
 #[test]
-fn sales_newer_than_the_backup_keep_their_tills() {
+fn sales_made_after_backup_keep_their_till_on_restore() {
     let mut site = Site::new();
     site.stop();
     set_midday_zone(&site.dir());

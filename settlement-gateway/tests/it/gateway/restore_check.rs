@@ -1,6 +1,6 @@
-//! The check that ends every in-process API test in the suite `restores`: the gateway's mirror is
-//! restored into an empty directory, and must equal the original. So a feature is covered by its
-//! ordinary tests, and needs no recovery code.
+//! A check that runs after every in-process API test in the `restores` suite: the gateway's mirror
+//! (its live backup) is restored into an empty directory and must equal the original. Each
+//! feature's ordinary tests therefore also cover its recovery, and it needs no recovery code.
 
 use super::{Running, wait_for};
 use crate::client::Api;
@@ -25,15 +25,16 @@ use std::{env, fs, thread};
 use tempfile::TempDir;
 
 static IS_ENABLED: LazyLock<bool> = LazyLock::new(|| env::var_os("HUNDI_TEST_RESTORES").is_some());
-/// The token and path of every GET, by the listener's URL.
+/// The token and path of every GET request made so far, keyed by the listener's URL.
 static READS: Mutex<BTreeMap<String, BTreeSet<(String, String)>>> = Mutex::new(BTreeMap::new());
 
-/// What an operator keeps apart from the books. `page` is the tests' web wallet.
+/// Files that an operator backs up separately from the journal. `page` is the tests' web wallet.
 const KEPT: [&str; 6] = ["genesis", "certificates", "gateway.toml", "keys", "hsm.json", "page"];
-/// The other files that a data directory may have. Peers refill `store`.
+/// The other files that a data directory may contain. The mesh node's `store` is refilled by peers.
 const REPLACEABLE: [&str; 6] = ["journal", "register.sqlite", "store", "api.", "lock", "log"];
 
-/// Paths that describe the process or its mesh node, or list the restore itself.
+/// API paths left out of the comparison, because they describe the process, its mesh node or the
+/// restore itself.
 const EXEMPT_PATHS: [&str; 8] = [
     "/v1/status",
     "/v1/peers",
@@ -44,15 +45,17 @@ const EXEMPT_PATHS: [&str; 8] = [
     "/metrics",
     "/v1/bank",
 ];
-/// Fields that differ between any two requests, or depend on what the restore advances: grant
-/// serials and the journal's position. So does `events`, where it is a number.
+/// JSON fields left out of the comparison. They differ on every request, or depend on grant serial
+/// numbers or the journal position, which a restore advances. `events` is also left out where it is
+/// a number.
 const EXEMPT_FIELDS: [&str; 6] = ["request_id", "serial", "head", "next", "cursor", "more"];
 
 thread_local! {
     static IS_BYPASSED: Cell<bool> = const { Cell::new(false) };
 }
 
-/// Declares that this test writes to a running gateway's database itself, so no mirror can follow.
+/// Skips the restore check for a test that writes directly to a running gateway's database,
+/// bypassing the mirror.
 pub fn bypass_mirror() {
     IS_BYPASSED.set(true);
 }
@@ -64,7 +67,7 @@ pub fn record(base: &str, token: &str, path: &str) {
     }
 }
 
-/// A gateway's mirror, and what it takes to start a copy of that gateway.
+/// A gateway's mirror (its live backup) and the settings needed to start a copy of that gateway.
 pub struct Check {
     scratch: TempDir,
     home: Home,
@@ -80,7 +83,8 @@ impl Drop for Check {
 }
 
 impl Check {
-    /// Gives a gateway a new mirror, if this suite is running.
+    /// Configures a new mirror for a gateway. Returns `None` outside the `restores` suite or if the
+    /// test opted out.
     pub fn begin(
         home: &Home,
         (desk, earlier): (&BackOffice, Option<&str>),
@@ -173,7 +177,7 @@ fn try_copy(from: &Path, to: &Path) -> bool {
     Command::new("cp").arg("-a").args([from, to]).output().unwrap().status.success()
 }
 
-/// Writes the marker without which a gateway takes a journal for a restored copy.
+/// Writes the marker file that stops a gateway from treating the journal as a restored copy.
 fn mark_as_original(journal: &Path) {
     let marker = journal.join("original");
     let created = marker.metadata().unwrap().created().unwrap();
@@ -188,7 +192,7 @@ fn rows(db: &Connection, query: &str) -> Vec<Vec<Column>> {
     rows.unwrap().map(Result::unwrap).collect()
 }
 
-/// Requires the mirror to have exactly the stores' tables, rows and keys.
+/// Asserts that the mirror has exactly the same tables, rows and keys as the gateway's stores.
 pub fn compare_rows(home: &Home, mirror: &Path) {
     let [db, mirror] = [&db_file(home), mirror].map(|it| Connection::open(it).unwrap());
     let catalogue = "SELECT name, type, sql FROM sqlite_master \
@@ -211,7 +215,8 @@ pub fn compare_rows(home: &Home, mirror: &Path) {
     );
 }
 
-/// Requires equal answers. Both gateways may first have to finish their start-up jobs.
+/// Asserts that both gateways give the same response for `path`, retrying while their start-up jobs
+/// finish.
 fn compare_answers(apis: [Api; 2], path: &str) {
     let deadline = Instant::now() + Duration::from_secs(20);
     loop {

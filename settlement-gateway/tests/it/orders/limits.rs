@@ -1,4 +1,4 @@
-//! Orders paid by delegates, minors, wards and paused accounts.
+//! Orders paid by delegates, minors, customers with a guardian and paused accounts.
 
 use super::{Order, outcome};
 use crate::counter::customer;
@@ -8,7 +8,7 @@ use crate::policy::{FUNDS, act, at_bank, caps, delegate, link};
 use serde_json::json;
 
 #[tokio::test(flavor = "multi_thread")]
-async fn uncaptured_money_returns_to_daily_limits() {
+async fn uncaptured_amount_no_longer_counts_towards_daily_limit() {
     at_bank(|bank| {
         let [shop, minor] = bank.wallets(["Shop", "Tara"]);
         let (ward, holder) = customer(&bank.staff, &bank.public, "Ravi", "98765 43210", FUNDS);
@@ -33,7 +33,7 @@ async fn uncaptured_money_returns_to_daily_limits() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn only_the_banks_pause_blocks_a_capture() {
+async fn capture_is_blocked_by_bank_pause_but_not_customer_pause() {
     at_bank(|bank| {
         let [shop] = bank.wallets(["Shop"]);
         let (payer, account) = customer(&bank.staff, &bank.public, "Ravi", "98765 43210", FUNDS);
@@ -48,7 +48,7 @@ async fn only_the_banks_pause_blocks_a_capture() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn an_approval_pays_an_order_that_is_still_open() {
+async fn owner_approval_pays_order_only_if_still_open() {
     at_bank(|bank| {
         let [shop, owner, helper] = bank.wallets(["Shop", "Asha", "Ravi"]);
         let body = json!({ "delegation": delegate(&owner, &helper, &caps(500, 5_000)) });
@@ -74,7 +74,7 @@ async fn an_approval_pays_an_order_that_is_still_open() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn a_delegate_who_reopens_the_page_gets_only_their_own_payment() {
+async fn delegate_retrying_checkout_sees_only_their_own_payment() {
     at_bank(|bank| {
         let [shop, owner, helper] = bank.wallets(["Shop", "Asha", "Ravi"]);
         let body = json!({ "delegation": delegate(&owner, &helper, &caps(1_000, 5_000)) });

@@ -19,7 +19,7 @@ fn race(one: impl FnOnce() -> String, other: impl FnOnce() -> String + Send) -> 
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn one_of_two_racing_requests_wins() {
+async fn only_one_of_two_conflicting_order_requests_succeeds() {
     let dir = tempfile::tempdir().unwrap();
     let (home, replica) = (init(&dir.path().join("bank")), dir.path().join("bank.replica"));
     assert!(Command::new("cp").arg("-a").args([home.dir(), &replica]).status().unwrap().success());

@@ -7,7 +7,7 @@ use crate::policy::{FUNDS, act, at_bank};
 use serde_json::json;
 
 #[tokio::test(flavor = "multi_thread")]
-async fn a_failed_attempt_leaves_the_order_payable() {
+async fn failed_payment_leaves_order_payable() {
     for method in ["automatic", "manual"] {
         at_bank(move |bank| {
             let [shop, asha, ravi] = bank.wallets(["Shop", "Asha", "Ravi"]);

@@ -1,4 +1,4 @@
-//! Payments that the app has promised offline.
+//! Offline payments that the payapp app queues as JSON records ("blobs") and syncs later.
 
 use super::{App, at_bank, new, with};
 use crate::events::text;
@@ -9,13 +9,13 @@ use serde_json::{Value, json};
 const SYNC: &str = "/api/offline/sync";
 
 #[tokio::test(flavor = "multi_thread")]
-async fn nobody_spends_the_money_of_another_or_pays_twice() {
+async fn offline_sync_needs_payer_confirmation_and_never_pays_twice() {
     at_bank(|bank| {
         let (asha, bob, shop) = (bank.user("asha", 1_000), bank.user("bob", 10), bank.shop("chai"));
         assert!(bob.sync(&asha.blob(&bob, 77.0)).starts_with("pending"));
         let blob = asha.blob(&shop, 100.0);
         assert_eq!(bob.sync(&blob), "pending: Waiting for the payer or payee to log in");
-        // A claim under the payer's nonce spoils nothing.
+        // A payee's forged claim with the payer's nonce does not block the real payment.
         assert!(shop.sync(&with(&blob, "amount", 400)).starts_with("pending"));
         let all = std::thread::scope(|all| {
             [0; 6].map(|_| all.spawn(|| asha.sync(&blob))).map(|it| it.join().unwrap())
@@ -37,14 +37,14 @@ async fn nobody_spends_the_money_of_another_or_pays_twice() {
             [shop.sync(&next), asha.sync(&next)],
             ["rejected: Nonce already used for another payment", "duplicate: Already processed"]
         );
-        // Nobody takes another payer's nonce away.
+        // Nonces are scoped per payer, so another payer may use the same one.
         assert_eq!(
             bob.sync(&with(&bob.blob(&shop, 1.0), "nonce", blob["nonce"].clone())),
             "accepted: Settled"
         );
         assert_eq!([&asha, &bob, &shop].map(|it| bank.booked(it)), [90_000, 900, 10_100]);
 
-        // The payee hears of a refusal, so it is final.
+        // A rejection is reported to the payee too, so it must be final.
         let ravi = bank.user("ravi", 9);
         let large = ravi.blob(&shop, 50.0);
         assert_eq!(ravi.sync(&large), "rejected: Insufficient balance");
@@ -54,7 +54,7 @@ async fn nobody_spends_the_money_of_another_or_pays_twice() {
         );
         bank.on(&ravi, "fund", &json!({ "amount_minor": 5_000 }));
         assert_eq!(ravi.sync(&large), "rejected: Insufficient balance");
-        // One sync pays the limit at most.
+        // One sync request settles at most the offline limit, and the rest stays pending.
         let blobs = [300.0, 300.0, 20.0].map(|it| asha.blob(&shop, it));
         let results = asha.post(SYNC, &json!({ "blobs": blobs }))["results"].clone();
         assert_eq!([0, 1, 2].map(|at| &results[at]["status"]), ["accepted", "pending", "accepted"]);
@@ -69,7 +69,7 @@ async fn nobody_spends_the_money_of_another_or_pays_twice() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn a_bad_item_spoils_no_other() {
+async fn invalid_sync_item_does_not_affect_other_items() {
     at_bank(|bank| {
         let (asha, shop) = (bank.user("asha", 1_000), bank.shop("chai"));
         assert_eq!(asha.post(SYNC, &json!({}))["results"], json!([]));
@@ -108,7 +108,7 @@ async fn a_bad_item_spoils_no_other() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn what_is_too_much_for_one_request_is_left_for_the_next_or_refused_in_json() {
+async fn excess_items_are_deferred_and_oversized_body_gets_json_error() {
     at_bank(|bank| {
         let (asha, shop) = (bank.user("asha", 1_000), bank.shop("chai"));
         let mut blobs = vec![asha.blob(&shop, 0.0); 1_999];
@@ -142,7 +142,7 @@ fn signed(blob: &Value, key: &SigningKey) -> Value {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn the_signature_of_the_payers_phone_counts_until_its_logins_end() {
+async fn payer_device_signature_is_accepted_until_logins_are_revoked() {
     at_bank(|bank| {
         let (asha, shop, keys) = (
             bank.user("asha", 1_000),
@@ -185,7 +185,7 @@ async fn the_signature_of_the_payers_phone_counts_until_its_logins_end() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn a_claim_and_a_login_end_in_their_time() {
+async fn unconfirmed_payee_claim_and_idle_session_expire() {
     at_bank(|bank| {
         let (mut asha, mut shop) = (bank.user("asha", 100), bank.shop("chai"));
         let blob = asha.blob(&shop, 10.0);

@@ -1,5 +1,5 @@
-//! Responses judged by what the app does with them: it never resends a rejected payment, ignores a
-//! 401, and spends every limit that it is told.
+//! Checks responses against how the payapp app behaves: it never resends a rejected payment,
+//! ignores a 401, and may spend any offline limit that it receives.
 
 use super::{at_bank, online};
 use crate::events::text;
@@ -7,7 +7,7 @@ use crate::gateway::{DAY, advance};
 use serde_json::{Value, json};
 
 #[tokio::test(flavor = "multi_thread")]
-async fn a_session_lasts_while_it_is_used() {
+async fn using_session_extends_its_expiry() {
     at_bank(|bank| {
         let (asha, shop) = (bank.user("asha", 1_000), bank.shop("chai"));
         for _ in 0..2 {
@@ -23,7 +23,7 @@ async fn a_session_lasts_while_it_is_used() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn no_temporary_cause_rejects_a_payment() {
+async fn temporary_failures_leave_payment_pending_instead_of_rejected() {
     at_bank(|bank| {
         let (asha, ravi, shop) = (bank.user("asha", 125), bank.user("ravi", 1), bank.shop("chai"));
         let rule =
@@ -68,7 +68,7 @@ async fn no_temporary_cause_rejects_a_payment() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn a_limit_counts_whichever_route_has_told_it() {
+async fn offline_limit_reported_by_any_route_is_honoured() {
     at_bank(|bank| {
         let shop = bank.shop("chai");
         for (name, method, path) in [
@@ -105,7 +105,7 @@ async fn the_balance_that_the_app_shows_can_be_paid_online() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn a_payment_that_nobody_reviews_is_rejected_after_thirty_days() {
+async fn unreviewed_held_payment_is_rejected_after_thirty_days() {
     at_bank(|bank| {
         let (asha, shop) = (bank.user("asha", 100), bank.shop("chai"));
         bank.staff.ok("/v1/risk/large", &json!({ "action": "hold", "above": 5 }));

@@ -1,4 +1,4 @@
-//! `import payapp`, from a database with payapp's tables.
+//! The `import payapp` command, which migrates users from a legacy payapp database.
 
 use super::{App, new, online};
 use crate::command_line::{Process, command, connect, fails, init, unused};
@@ -23,7 +23,7 @@ const SECRET: &str = "the-old-servers-own-random-secret-key";
 /// `password123`, as Python's bcrypt hashes it.
 const HASH: &str = "$2b$04$3UoH8muVY4nv.s8peSeOYe1Db1b9YOcTVGuh4hiIT0pa.YNyOsviO";
 
-/// Statements that both SQLite and PostgreSQL run.
+/// Returns SQL that creates the legacy database, valid in both SQLite and PostgreSQL.
 fn database() -> String {
     let issued = jiff::Timestamp::now().strftime("%F %T%.6f");
     format!(
@@ -62,7 +62,7 @@ fn old_session(base: &str, secret: &str, user: &str, expires: u64) -> App {
     App { base: base.to_owned(), token, id: user.to_owned() }
 }
 
-/// Returns the exit status and the report.
+/// Runs `import payapp`, and returns its exit status and JSON report.
 fn import(dir: &Path, source: &str, flags: &[&str]) -> (i32, Value) {
     let mut command = command(dir, &[&["--json", "import", "payapp", source], flags].concat());
     let output = command.env("PAYAPP_SECRET_KEY", SECRET).output().unwrap();
@@ -91,7 +91,7 @@ async fn create_source(dir: &Path) -> String {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn users_keep_their_ids_passwords_money_and_sessions() {
+async fn imported_users_keep_ids_passwords_balances_and_sessions() {
     let (parent, address) = (tempfile::tempdir().unwrap(), unused());
     let (dir, base) = (parent.path().join("bank"), format!("http://{address}"));
     let source = create_source(parent.path()).await;
@@ -182,7 +182,7 @@ async fn users_keep_their_ids_passwords_money_and_sessions() {
     staff.ok("/v1/imports/payapp", &json!({ "nonces": [late] }));
     assert_eq!(token([LATE, LATE, "ab12"], 30.0), "duplicate");
 
-    // A repeat books nothing, and does not bring back a revoked login.
+    // Repeating the import moves no money and does not restore a revoked login.
     staff.ok(&format!("/v1/holders/{ALICE}/end"), &json!({}));
     let (status, report) = import(&dir, &source, &["--skip-bad-rows"]);
     assert_eq!(
@@ -198,7 +198,7 @@ async fn users_keep_their_ids_passwords_money_and_sessions() {
 }
 
 #[test]
-fn a_token_that_is_synced_between_two_imports_is_charged_once() {
+fn token_synced_between_two_imports_is_charged_once() {
     let (parent, address) = (tempfile::tempdir().unwrap(), unused());
     let (dir, source) = (parent.path().join("bank"), parent.path().join("offline_pay.db"));
     let (old, source) = (rusqlite::Connection::open(&source).unwrap(), source.to_str().unwrap());

@@ -1,4 +1,4 @@
-//! Registering, logging in, the profile, and the score.
+//! The payapp API's registration, login, profile and risk score.
 
 use super::{App, ahead, at_bank, new, online, with};
 use crate::events::text;
@@ -9,7 +9,7 @@ const REGISTER: &str = "/api/auth/register";
 const LOGIN: &str = "/api/auth/login";
 
 #[tokio::test(flavor = "multi_thread")]
-async fn who_registers_is_logged_in_at_tier_0_without_money() {
+async fn registration_logs_in_unverified_user_with_zero_balance() {
     at_bank(|bank| {
         let body = json!({ "email": "Asha@example.org", "password": "secret", "full_name": "आशा वर्मा", "phone": "98765 43210", "role": "admin" });
         let answer = bank.app.post(REGISTER, &body);
@@ -40,11 +40,11 @@ async fn who_registers_is_logged_in_at_tier_0_without_money() {
             { "type": "missing", "loc": ["body", "full_name"], "msg": "Field required", "input": null },
         ])));
         assert!(["{", "[]"].iter().all(|it| bank.app.send("POST", REGISTER, it).0 == 422));
-        // Of many at once one is first.
+        // Exactly one of several concurrent registrations succeeds.
         let taken = std::thread::scope(|all| [0; 4].map(|_| all.spawn(|| bank.app.ask("POST", REGISTER, &other).0)).map(|it| it.join().unwrap()));
         assert_eq!(taken.iter().filter(|it| **it == 200).count(), 1, "{taken:?}");
 
-        // The bank's tier bounds a payment, and a number that nobody has checked is paid nothing.
+        // The verification tier limits each payment, and an unverified phone number cannot be paid.
         let shop = bank.shop("chai");
         bank.on(&asha, "fund", &json!({ "amount_minor": 100_000 }));
         asha.refused("/api/payments/online", &online(&shop, 501.0), 403, "Your limit is 500.00 INR per payment: verify your identity to raise it");
@@ -58,7 +58,7 @@ async fn who_registers_is_logged_in_at_tier_0_without_money() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn only_the_right_password_logs_in_and_the_bank_ends_a_login() {
+async fn login_needs_correct_password_and_bank_can_revoke_it() {
     at_bank(|bank| {
         let (asha, ravi, me) = (bank.user("asha", 10), bank.shop("ravi"), "/api/auth/me");
         assert_eq!(bank.app.login("ASHA@example.org", "secret").get(me), asha.get(me));
@@ -108,7 +108,7 @@ async fn only_the_right_password_logs_in_and_the_bank_ends_a_login() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn a_profile_changes_what_the_app_shows_and_not_whom_payers_see() {
+async fn profile_edit_does_not_change_name_shown_to_payers() {
     at_bank(|bank| {
         let (asha, shop) = (bank.user("asha", 10), bank.shop("chai"));
         let put = |app: &App, body| {
@@ -141,7 +141,7 @@ async fn a_profile_changes_what_the_app_shows_and_not_whom_payers_see() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn limit_and_reasons_are_the_banks_own() {
+async fn offline_limit_and_explanation_come_from_bank_risk_score() {
     at_bank(|bank| {
         let (asha, shop) = (bank.user("asha", 320), bank.shop("chai"));
         asha.pay(&shop, 20.0);
@@ -167,7 +167,7 @@ async fn limit_and_reasons_are_the_banks_own() {
         assert!(profile["risk_level"] == "very_high" && text(&profile["explanation"]).ends_with("The bank counts 3 fraud flags. If the bank finds nothing wrong, it becomes ₹500."), "{profile}");
         asha.refused("/api/tokens/request", &json!({}), 403, "Offline payments denied due to high risk score");
         assert_eq!(asha.get("/api/user/offline-limit")["limit"], 0.0);
-        // What her phone has promised within the limit that it was told is still paid.
+        // An offline payment within the limit last reported to the phone is still honoured.
         assert_eq!(asha.sync(&asha.blob(&shop, 250.0)), "accepted: Settled");
     })
     .await;

@@ -1,4 +1,4 @@
-//! Tokens: issuing, spending, revoking.
+//! Issuing, spending and revoking payapp's offline payment tokens.
 
 use super::{App, ahead, at_bank, new, online, with};
 use crate::events::{all, text};
@@ -27,7 +27,8 @@ impl App {
         self.hand_in(&spent(token, Some(self), super::major(minor))).into()
     }
 
-    /// Hands one in: its status and message, or nothing if it is to come again.
+    /// Submits one spent token. Returns `status: message`, or an empty string if the app must retry
+    /// later.
     fn hand_in(&self, item: &Value) -> String {
         let answer = self.post(SYNC, &json!({ "transactions": [item] }));
         let Some(result) = answer["results"].get(0) else { return String::new() };
@@ -36,7 +37,7 @@ impl App {
     }
 }
 
-/// What the app keeps of a code: the payer's copy has no payee.
+/// Builds the app's record of a spent token. The payer's copy has no payee.
 fn spent(token: &Value, to: Option<&App>, amount: f64) -> Value {
     json!({
         "token_id": token["token_id"], "sender_id": token["user_id"], "receiver_id": to.map(|it| &it.id), "receiver_name": "Merchant",
@@ -54,7 +55,7 @@ fn amounts(tokens: &[Value]) -> Vec<f64> {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn tokens_are_signed_and_their_money_is_set_aside_once() {
+async fn tokens_are_signed_and_funds_are_reserved_once() {
     at_bank(|bank| {
         let (asha, shop) = (bank.user("asha", 2_000), bank.shop("chai"));
         let answer = asha.post(REQUEST, &json!({ "requested_amount": 385.5 }));
@@ -84,7 +85,7 @@ async fn tokens_are_signed_and_their_money_is_set_aside_once() {
         let active = asha.get("/api/tokens/active");
         assert_eq!((&active["tokens"], &active["count"]), (&answer["tokens"], &json!(4)));
 
-        // Every start of the app brings new ones, and takes no more money.
+        // Each app start issues new tokens, but reserves no more money.
         let later = [None, Some(0.0), Some(9_000.0)].map(|it| asha.tokens(it));
         assert!(
             later.iter().all(|it| amounts(it) == [500.0])
@@ -95,7 +96,7 @@ async fn tokens_are_signed_and_their_money_is_set_aside_once() {
         asha.refused(REQUEST, &json!({ "requested_amount": -1 }), 400, "Invalid amount");
         asha.pay(&shop, 1_500.0);
         assert_eq!(shop.hand_in(&spent(&first[0], Some(&shop), 200.0)), SETTLED);
-        // Beyond what is set aside a token waits for the account.
+        // A token that exceeds the reserved money stays pending until the account has the funds.
         let beyond = spent(&later[0][0], Some(&shop), 400.0);
         assert_eq!(shop.hand_in(&beyond), "");
         bank.on(&asha, "fund", &json!({ "amount_minor": 10_000 }));
@@ -103,7 +104,8 @@ async fn tokens_are_signed_and_their_money_is_set_aside_once() {
         assert_eq!([asha.balance(), shop.balance()], [0.0, 2_100.0]);
         assert_eq!(asha.tokens(None), [] as [Value; 0]);
 
-        // Who has little can still pay online, and all of it offline.
+        // A user with a small balance can still pay online, and can spend the whole remainder
+        // offline.
         let poor = bank.user("ravi", 300);
         assert_eq!(amounts(&poor.tokens(None)), [100.0, 50.0]);
         poor.pay(&shop, 100.0);
@@ -114,7 +116,7 @@ async fn tokens_are_signed_and_their_money_is_set_aside_once() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn a_token_pays_once_whoever_is_first() {
+async fn token_pays_once_whether_payer_or_payee_syncs_first() {
     at_bank(|bank| {
         let (asha, shop, other) = (bank.user("asha", 2_000), bank.shop("chai"), bank.shop("store"));
         let tokens = asha.tokens(Some(450.0));
@@ -155,7 +157,7 @@ async fn a_token_pays_once_whoever_is_first() {
         });
         assert!(both == [SETTLED, CONSUMED] || both == [CONSUMED, SETTLED], "{both:?}");
         assert_eq!(asha.hand_in(&spent(&tokens[1], None, 80.0)), DUPLICATE);
-        // The change stays the payer's.
+        // The unspent part of a token stays with the payer.
         assert_eq!(
             (asha.balance(), bank.booked(&shop) + bank.booked(&other)),
             (json!(1_800.0), 20_000)
@@ -179,7 +181,7 @@ async fn a_token_pays_once_whoever_is_first() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn no_claim_makes_money_or_takes_more_than_the_payer_says() {
+async fn forged_or_inflated_token_claims_are_not_paid() {
     at_bank(|bank| {
         let (asha, bob, shop) = (bank.user("asha", 2_000), bank.user("bob", 10), bank.shop("chai"));
         let tokens = asha.tokens(Some(450.0));
@@ -210,7 +212,7 @@ async fn no_claim_makes_money_or_takes_more_than_the_payer_says() {
         }
         assert_eq!(shop.hand_in(&spent(&tokens[2], Some(&shop), 50.0)), SETTLED);
         assert!(asha.hand_in(&spent(&tokens[2], None, 5.0)).starts_with("fraud_flagged"));
-        // A payer alone gets nobody flagged.
+        // Conflicting reports from the payer alone do not flag anyone for fraud review.
         let last = &bob.tokens(Some(10.0))[0];
         assert_eq!([bob.hand_in(&spent(last, Some(&asha), 2.0)), bob.hand_in(&spent(last, None, 1.0))], [SETTLED, DUPLICATE]);
         assert_eq!(bob.hand_in(&spent(last, Some(&asha), 3.0)), CONSUMED);
@@ -221,7 +223,7 @@ async fn no_claim_makes_money_or_takes_more_than_the_payer_says() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn owner_and_desk_revoke_what_was_not_reported_as_spent() {
+async fn owner_and_staff_can_revoke_only_unspent_tokens() {
     at_bank(|bank| {
         let (asha, shop) = (bank.user("asha", 2_000), bank.shop("chai"));
         let tokens = asha.tokens(Some(450.0));
@@ -240,7 +242,8 @@ async fn owner_and_desk_revoke_what_was_not_reported_as_spent() {
             ["failed: Token has been revoked", COLLECTED]
         );
 
-        // The money is a sheet without a code, and takes none of the customer's five.
+        // The tokens' reserve is stored as a voucher batch without codes, which does not count
+        // towards the customer's limit of five batches.
         let tokens = asha.tokens(None);
         let own = bank.counter.with_token(&asha.token).read("/v1/vouchers");
         assert_eq!(
@@ -257,7 +260,7 @@ async fn owner_and_desk_revoke_what_was_not_reported_as_spent() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn what_was_reported_as_spent_is_kept_for_the_shop() {
+async fn funds_of_spent_tokens_stay_reserved_for_payee() {
     at_bank(|bank| {
         let (shop, other) = (bank.shop("chai"), bank.shop("store"));
         let spend_two = |user: &App, between: &dyn Fn()| {
@@ -281,13 +284,15 @@ async fn what_was_reported_as_spent_is_kept_for_the_shop() {
                 [COLLECTED; 2]
             );
         };
-        // More is set aside, so no other door pays it out.
+        // The bank reserves extra money for tokens reported as spent, so that no other API can pay
+        // it out.
         let asha = bank.user("asha", 1_000);
         let tokens = spend_two(&asha, &|| ());
         assert_eq!((bank.booked(&asha), asha.balance()), (10_000, json!(100.0)));
         collect(tokens);
 
-        // Where a rule forbids that, the app at least does not, and still repeats an answer.
+        // If a risk rule prevents the extra reservation, the payapp API itself still withholds the
+        // money, and retries still get their original response.
         let (ravi, path) = (bank.user("ravi", 1_000), "/api/payments/online");
         let rule = |action| {
             drop(bank.staff.ok(
@@ -301,7 +306,8 @@ async fn what_was_reported_as_spent_is_kept_for_the_shop() {
         rule("off");
         collect(tokens);
 
-        // Nor does stopping its sheet bring it back.
+        // Cancelling the voucher batch behind the tokens does not release money that was reported
+        // as spent.
         let meena = bank.user("meena", 1_000);
         let tokens = meena.tokens(Some(450.0));
         assert_eq!(meena.hand_in(&spent(&tokens[0], None, 70.0)), SETTLED);
@@ -329,7 +335,7 @@ async fn what_was_reported_as_spent_is_kept_for_the_shop() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn who_has_registered_twice_revokes_the_tokens_of_both() {
+async fn merged_customer_revokes_tokens_of_both_accounts() {
     at_bank(|bank| {
         let (both, shop) = (["asha", "again"].map(|it| bank.user(it, 1_000)), bank.shop("chai"));
         let tokens = both.each_ref().map(|it| it.tokens(Some(100.0)).remove(0));
@@ -348,13 +354,13 @@ async fn who_has_registered_twice_revokes_the_tokens_of_both() {
 
 #[tokio::test(flavor = "multi_thread")]
 #[ignore = "long: a thousand tokens"]
-async fn an_app_that_starts_again_and_again_gets_no_more_than_a_thousand_tokens() {
+async fn outstanding_tokens_are_capped_at_one_thousand() {
     at_bank(|bank| {
         let (asha, shop) = (bank.user("asha", 1_000), bank.shop("chai"));
         let ask = || asha.tokens(Some(385.0));
         let all: Vec<Value> = (0..250).flat_map(|_| ask()).collect();
         assert_eq!((all.len(), ask().len(), bank.booked(&asha)), (1_000, 0, 61_500));
-        // The oldest is still good, and makes room.
+        // The oldest token is still valid, and spending it allows new tokens to be issued.
         assert_eq!(shop.hand_in(&spent(&all[0], Some(&shop), 200.0)), SETTLED);
         assert_eq!(ask().len(), 4);
     })
@@ -362,7 +368,7 @@ async fn an_app_that_starts_again_and_again_gets_no_more_than_a_thousand_tokens(
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn what_the_bank_has_stopped_waits_and_no_phone_is_told_a_limit() {
+async fn blocked_account_has_pending_payments_and_zero_offline_limit() {
     at_bank(|bank| {
         let (asha, shop) = (bank.user("asha", 450), bank.shop("chai"));
         let (tokens, blob) = (asha.tokens(Some(450.0)), asha.blob(&shop, 10.0));
@@ -388,7 +394,7 @@ async fn what_the_bank_has_stopped_waits_and_no_phone_is_told_a_limit() {
         bank.on(&asha, "resume", &json!({}));
         assert_eq!([shop.hand_in(&item), asha.sync(&blob)], [SETTLED, "accepted: Settled"]);
 
-        // A payer who names the payee pays by the rules.
+        // Risk rules apply when the payer's report names the payee.
         bank.staff.ok(
             "/v1/risk/rule",
             &json!({ "rule": "velocity", "action": "refuse", "threshold": 1 }),
@@ -412,7 +418,8 @@ async fn what_the_bank_has_stopped_waits_and_no_phone_is_told_a_limit() {
             shop.hand_in(&spent(&tokens[2], Some(&shop), 20.0)),
             "failed: Token has been revoked"
         );
-        // What she had agreed to before stays, and a promise waits for her next login.
+        // Payments that the payer has already confirmed still settle, but a new claim waits for her
+        // next login.
         assert_eq!(shop.hand_in(&spent(&tokens[1], Some(&shop), 20.0)), COLLECTED);
         assert_eq!(shop.sync(&blob), "duplicate: Already processed");
         assert!(shop.sync(&asha.blob(&shop, 5.0)).starts_with("pending"));
@@ -422,7 +429,7 @@ async fn what_the_bank_has_stopped_waits_and_no_phone_is_told_a_limit() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn whom_a_guardian_bounds_gets_that_limit_and_no_tokens() {
+async fn customer_with_guardian_gets_capped_limit_and_no_tokens() {
     at_bank(|bank| {
         let (mother, child, shop) =
             (bank.user("asha", 10), bank.user("ravi", 1_000), bank.shop("chai"));
@@ -451,7 +458,7 @@ async fn whom_a_guardian_bounds_gets_that_limit_and_no_tokens() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn a_shop_has_a_week_and_then_the_money_returns() {
+async fn unclaimed_token_funds_return_after_one_week_grace_period() {
     at_bank(|bank| {
         let (mut asha, mut shop) = (bank.user("asha", 2_000), bank.shop("chai"));
         let mut tokens = asha.tokens(Some(450.0));
@@ -462,7 +469,7 @@ async fn a_shop_has_a_week_and_then_the_money_returns() {
             (&asha.get("/api/tokens/active")["count"], &*take(&shop, &tokens[0])),
             (&json!(0), SETTLED)
         );
-        // New ones get money that lasts as long as they do, in the place of the old.
+        // New tokens get a new reserve that expires with them, and replaces the old reserve.
         tokens.extend(asha.tokens(None));
         assert_eq!(
             (

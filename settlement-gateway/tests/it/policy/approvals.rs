@@ -1,4 +1,4 @@
-//! A delegate's payments above the caps.
+//! Owner approval of a delegate's payments that exceed the spending caps.
 
 use super::{FUNDS, Wallet, act, at_bank, caps, delegate, new_key, order, pay, types};
 use crate::client::Api;
@@ -17,7 +17,7 @@ fn request(delegate: &Api, key: &str, body: &Value) -> String {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn an_approval_pays_once_and_every_other_ending_pays_nothing() {
+async fn delegate_payment_is_made_once_and_only_if_approved() {
     at_bank(|bank| {
         let [asha, ravi, shop] = bank.wallets(["Asha", "Ravi", "Shop"]);
         let mandate = delegate(&asha, &ravi, &caps(500, 900));
@@ -50,7 +50,7 @@ async fn an_approval_pays_once_and_every_other_ending_pays_nothing() {
         assert_eq!(approve(&asha, &ids[2]), "policy-suspended");
         act(&asha.api, &format!("/v1/delegations/{mandate}/resume"));
         advance(&bank.staff, 601);
-        // Setting the clock back revives nothing.
+        // A finished approval request stays finished, even if the clock is set back.
         for skew in [0, -601] {
             bank.clock.offset().unwrap().set_skew(skew);
             for (ending, id) in endings.iter().zip(&ids) {
@@ -74,7 +74,7 @@ async fn an_approval_pays_once_and_every_other_ending_pays_nothing() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn a_wrong_clock_does_not_reset_the_daily_total() {
+async fn clock_skew_does_not_reset_daily_spending_total() {
     at_bank(|bank| {
         let [asha, ravi] = bank.wallets(["Asha", "Ravi"]);
         let all = order(Some(&delegate(&asha, &ravi, &caps(500, 500))), &ravi.account, 500);

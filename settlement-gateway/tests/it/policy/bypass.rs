@@ -61,12 +61,12 @@ const ROUTES: [Route; 19] = {
     ]
 };
 
-/// Returns a number below `end`, one time in four.
+    /// Returns a random number below `end` one time in four, and otherwise `None`.
 fn rarely(rng: &mut SeededRng, end: usize) -> Option<usize> {
     Some(rng.index(4 * end)).filter(|it| *it < end)
 }
 
-/// The oracle's model of a policy. Payees and categories are indexes of [`PAYEES`].
+/// The test oracle's model of a spending policy. Payees and categories are indexes into [`PAYEES`].
 #[derive(Debug)]
 struct Model {
     is_suspended: bool,
@@ -123,7 +123,8 @@ impl Model {
         self.is_suspended || [self.deny_payee, self.deny_category].contains(&Some(payee))
     }
 
-    /// `hour` counts from midnight on the first Monday.
+    /// Returns whether the policy allows this payment. `hour` counts from midnight on the first
+    /// Monday.
     fn allows(&self, payee: usize, minor: u64, spent: u64, hour: usize) -> bool {
         let mut open = self
             .days()
@@ -168,9 +169,10 @@ struct World {
     helper: User,
     payees: [User; 4],
     second_account: String,
-    /// Tokens that the minor obtained before the guardianship began.
+    /// Offline payment tokens that the minor obtained before the guardianship began.
     tokens: Vec<Value>,
-    /// The mandates under test: the parent's guardianship, and their delegation to the helper.
+    /// IDs of the mandates under test: the parent's guardianship, and the parent's delegation to
+    /// the helper.
     guardianship: String,
     delegation: String,
     /// Unrestricted delegations from the minor to the helper, and back.
@@ -306,7 +308,7 @@ impl World {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn no_route_bypasses_a_policy() {
+async fn no_payment_route_bypasses_spending_policy() {
     at_bank(|bank| {
         let seed = std::env::var("HUNDI_SEED").ok();
         let mut rng = SeededRng::from_key(*blake3::hash(seed.as_deref().unwrap_or("1").as_bytes()).as_bytes());
@@ -349,7 +351,8 @@ async fn no_route_bypasses_a_policy() {
                 seen.insert((route, moved > 0));
             }
         }
-        // With the default seed, every route is refused at times, and fifteen also succeed.
+        // With the default seed, every payment route is refused at least once, and fifteen also
+        // succeed.
         assert!(seed.is_some() || seen.len() >= ROUTES.len() + 15, "{seen:?}");
     })
     .await;

@@ -12,7 +12,7 @@ use std::process::Command;
 use std::thread;
 
 #[tokio::test(flavor = "multi_thread")]
-async fn a_delegate_pays_only_while_active_and_receipts_name_both() {
+async fn delegate_pays_only_while_active_and_receipts_show_both_names() {
     at_bank(|bank| {
         let [asha, ravi, shop] = bank.wallets(["Asha", "Ravi", "Shop"]);
         let invitation = json!({ "to": ravi.account, "policy": caps(500, 900) });
@@ -63,7 +63,7 @@ async fn a_delegate_pays_only_while_active_and_receipts_name_both() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn the_owners_limits_apply_and_stay_private() {
+async fn owner_limits_apply_to_delegate_but_are_not_disclosed() {
     at_bank(|bank| {
         let [asha, ravi, shop, cafe] = bank.wallets(["Asha", "Ravi", "Shop", "Cafe"]);
         let id = delegate(&asha, &ravi, &caps(100 * FUNDS, 100 * FUNDS));
@@ -103,7 +103,7 @@ async fn the_owners_limits_apply_and_stay_private() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn reporting_a_phone_lost_stops_the_delegates_and_invitations_made_with_it() {
+async fn reporting_phone_lost_suspends_delegations_created_with_it() {
     at_bank(|bank| {
         let [stolen, accomplice, sleeper] = bank.wallets(["Asha", "Eve", "Mal"]);
         let active = delegate(&stolen, &accomplice, &caps(500, 900));
@@ -166,7 +166,7 @@ async fn openapi_keeps_the_payment_schema_and_describes_error_params() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn invalid_policies_are_refused_and_the_largest_is_stored() {
+async fn invalid_policies_are_refused_and_maximum_size_policy_is_stored() {
     at_bank(|bank| {
         let [asha, ravi] = bank.wallets(["Asha", "Ravi"]);
         let open = |_| {
@@ -206,7 +206,7 @@ async fn invalid_policies_are_refused_and_the_largest_is_stored() {
 
 /// In the suite `postgres-api`, half of the requests go to a second gateway.
 #[tokio::test(flavor = "multi_thread")]
-async fn races_neither_exceed_the_daily_cap_nor_decide_an_approval_twice() {
+async fn concurrent_requests_neither_exceed_daily_cap_nor_approve_twice() {
     let dir = tempfile::tempdir().unwrap();
     let (home, replica) = (init(&dir.path().join("bank")), dir.path().join("bank.replica"));
     let is_shared = place(&home).await != JournalLocation::Directory;

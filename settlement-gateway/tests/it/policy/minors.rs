@@ -1,4 +1,5 @@
-//! Minors: templates, overrides, the log, and who can start or end a guardianship.
+//! Minors' accounts: policy templates, one-off overrides, the activity log, and who can start or
+//! end a guardianship.
 
 use super::{HOUR, Wallet, act, at_bank, link, order, pay, types};
 use crate::events::text;
@@ -6,7 +7,7 @@ use crate::gateway::advance;
 use serde_json::{Value, json};
 
 #[tokio::test(flavor = "multi_thread")]
-async fn templates_restrict_a_minor_and_an_override_allows_one_payment() {
+async fn policy_template_restricts_minor_and_override_allows_one_payment() {
     at_bank(|bank| {
         let [meera, tara, school, bus, bar] =
             bank.wallets(["Meera", "Tara", "School", "Bus", "Bar"]);
@@ -72,7 +73,7 @@ async fn templates_restrict_a_minor_and_an_override_allows_one_payment() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn a_minor_cannot_leave_and_only_staff_end_a_mandatory_guardianship() {
+async fn only_staff_can_end_mandatory_guardianship() {
     at_bank(|bank| {
         let [meera, tara, friend] = bank.wallets(["Meera", "Tara", "Friend"]);
         let appoint = |body: Value| {

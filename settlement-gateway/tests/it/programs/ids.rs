@@ -1,4 +1,5 @@
-//! A receiver that skips known webhook ids counts each event once.
+//! Webhook IDs are stable across restores, so a receiver that deduplicates by ID counts each event
+//! once.
 
 use super::receiver;
 use crate::command_line::{Process, connect, init, json};
@@ -11,7 +12,7 @@ use std::sync::Arc;
 use tokio::runtime::Runtime;
 
 #[test]
-fn a_restore_changes_cursors_and_no_webhook_id() {
+fn restore_changes_event_cursors_but_not_webhook_ids() {
     let (parent, runtime) = (tempfile::tempdir().unwrap(), Runtime::new().unwrap());
     let (port, told) = runtime.block_on(receiver(Arc::new(200.into())));
     let [dir, backup, operations] =
@@ -22,7 +23,7 @@ fn a_restore_changes_cursors_and_no_webhook_id() {
         ("HUNDI_GATEWAY_WEBHOOK_NETWORKS", "127.0.0.1/32"),
     ];
     let start = || Process::start_with(&dir, &[], &settings);
-    // Two each of accounts, deposits, grants and payments.
+    // Expect eight events: two each for accounts, deposits, grants and payments.
     let received = || -> (BTreeSet<_>, Vec<_>) {
         let all = std::iter::repeat_with(|| told.recv_timeout(PATIENCE).unwrap());
         all.map(|(headers, body)| (headers, serde_json::from_slice::<Value>(&body).unwrap()))

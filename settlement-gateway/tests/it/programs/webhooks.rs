@@ -1,4 +1,5 @@
-//! Webhook creation and delivery rules: duplicates, networks, authorities and `Retry-After`.
+//! Webhook creation and delivery rules: duplicates, permitted networks, certificate authorities and
+//! `Retry-After`.
 
 use crate::counter::customer;
 use crate::events::text;
@@ -29,7 +30,8 @@ const KEY: &str = "-----BEGIN PRIVATE KEY-----
 MC4CAQAwBQYDK2VwBCIEIPxC6SzvzDKG3eXgsBuwwyE5tkpsI6JeGeebwyik+q2s
 -----END PRIVATE KEY-----";
 
-/// Starts a TLS receiver on loopback that always asks for an hour's pause, and returns its URL.
+/// Starts a TLS webhook receiver on loopback that always responds with a one-hour `Retry-After`.
+/// Returns its URL.
 async fn busy_receiver() -> String {
     let certificate = CertificateDer::from_pem_slice(CERTIFICATE.as_bytes()).unwrap();
     let key = PrivateKeyDer::from_pem_slice(KEY.as_bytes()).unwrap();
@@ -53,7 +55,7 @@ async fn busy_receiver() -> String {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn only_the_bank_reaches_its_network_with_its_authority_and_honours_retry_after() {
+async fn webhook_delivery_honours_network_allowlist_custom_ca_and_retry_after() {
     for is_trusted in [true, false] {
         let (dir, url) = (tempfile::tempdir().unwrap(), busy_receiver().await);
         let (mut desk, mut options) = (BackOffice::default(), Options::default());
@@ -91,7 +93,7 @@ async fn only_the_bank_reaches_its_network_with_its_authority_and_honours_retry_
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn identical_webhooks_are_one_until_it_is_removed() {
+async fn creating_identical_webhook_returns_existing_one_until_removed() {
     let (dir, url) = (tempfile::tempdir().unwrap(), busy_receiver().await);
     let settings = [("customer_webhook_networks", "127.0.0.1")];
     let (gateway, public) =

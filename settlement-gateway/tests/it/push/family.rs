@@ -1,4 +1,4 @@
-//! Notices and weekly digests for owners and guardians.
+//! Push notifications and weekly digests for account owners and guardians.
 
 use super::{AUTH, secret, service, subscription, wish};
 use crate::client::Api;
@@ -29,7 +29,7 @@ fn log_in(public: &Api, phone: &Person) -> Api {
     public.with_token(text(&public.ok("/v1/logins/device", &login)["token"]))
 }
 
-/// Asha is the guardian of Ravi, who may pay 500 at a time.
+/// A fixture in which Asha is the guardian of Ravi, who may spend up to 500 per payment.
 struct Family {
     asha: Person,
     ravi: Person,
@@ -102,9 +102,9 @@ async fn a_guardian_is_notified_once_of_each_payment_refusal_and_request() {
     gateway.stop().await;
 }
 
-/// On PostgreSQL, two gateways compete for the digest.
+/// With PostgreSQL, two gateways race to announce the weekly digest.
 #[tokio::test(flavor = "multi_thread")]
-async fn the_digest_sums_a_week_and_is_announced_once() {
+async fn weekly_digest_totals_spending_and_is_announced_once() {
     let dir = tempfile::tempdir().unwrap();
     let (home, replica) = (init(&dir.path().join("bank")), dir.path().join("bank.replica"));
     assert!(Command::new("cp").arg("-a").args([home.dir(), &replica]).status().unwrap().success());
@@ -144,7 +144,7 @@ async fn the_digest_sums_a_week_and_is_announced_once() {
             let settings = BackOffice { zone: midday_zone(), ..BackOffice::default() };
             running.push(Running::start_by(home, settings, None, clock.clone()).await);
         }
-        // Leave time for a duplicate.
+        // Wait long enough for a duplicate announcement to appear.
         tokio::time::sleep(Duration::from_millis(2_300)).await;
         let public = running[0].1.clone();
         let check = move |bank: &Api| {

@@ -1,4 +1,4 @@
-//! Payments that wait for a review: released, refused, taken back, and forgotten until their date.
+//! Payments held for risk review: released, declined, withdrawn or expired.
 
 use super::rules::rule;
 use super::{at_a_bank, close};
@@ -44,7 +44,7 @@ fn heard(who: &Api, paid: &Value) -> Vec<Value> {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn a_held_payment_is_released_once_and_can_be_given_back() {
+async fn held_payment_is_released_once_and_can_be_refunded() {
     at_a_bank(|bank, people| {
         let two = Two::new(bank, &people);
         let (status, refused) = two.pay("a", false);
@@ -64,7 +64,7 @@ async fn a_held_payment_is_released_once_and_can_be_given_back() {
         assert_eq!((two.asha.get(&path).0, two.ravi.get(&path).0), (200, 404));
         let receipt = format!("/v1/payments/{}/receipt", text(&held["id"]));
         assert_eq!((&two.asha.get(&receipt).1["code"], two.ravi.get(&receipt).0), (&json!("held"), 404));
-        // Its terms name a share, which is no way round.
+        // The payer cannot bypass the review by accepting the hold's share as a payment request.
         let share =
             CustomerId(EscrowId::new(&text(&held["id"]).parse::<CustomerId>().unwrap().0, 0).share(0));
         assert_eq!(two.asha.read(&format!("/v1/holds/{}", text(&held["id"])))["shares"][0]["request"], Value::Null);
@@ -125,7 +125,7 @@ async fn a_held_payment_is_released_once_and_can_be_given_back() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn a_held_payment_returns_when_it_is_refused_taken_back_or_forgotten() {
+async fn held_payment_is_refunded_when_declined_withdrawn_or_expired() {
     at_a_bank(|bank, people| {
         let two = Two::new(bank, &people);
         let [refused, withdrawn] = ["a", "b"].map(|key| two.pay(key, true).1);
@@ -144,7 +144,7 @@ async fn a_held_payment_returns_when_it_is_refused_taken_back_or_forgotten() {
             [&withdrawn["id"], &json!("withdrawn")]
         );
 
-        // Nobody looks at it, or asks for it.
+        // A held payment that nobody reviews or queries expires in the background.
         let body =
             json!({ "to": two.accounts[1], "amount_minor": 900, "may_wait": true, "wait_s": 600 });
         two.asha.move_by("c", "/v1/payments", &body);
@@ -177,7 +177,7 @@ async fn a_held_payment_returns_when_it_is_refused_taken_back_or_forgotten() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn of_two_who_decide_at_once_one_does_and_few_payments_wait() {
+async fn held_payments_are_capped_and_only_one_concurrent_decision_wins() {
     at_a_bank(|bank, people| {
         let two = Two::new(bank, &people);
         let too_much = json!({ "to": two.accounts[1], "amount_minor": 10_001, "may_wait": true });
@@ -200,7 +200,7 @@ async fn of_two_who_decide_at_once_one_does_and_few_payments_wait() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn a_held_payment_passes_no_guard() {
+async fn held_payment_does_not_bypass_account_safeguards() {
     at_a_bank(|bank, people| {
         let two = Two::new(bank, &people);
         let on_payer = |what: &str, body: Value| {

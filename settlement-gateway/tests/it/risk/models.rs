@@ -1,11 +1,11 @@
-//! Learning a card by command, comparing it, switching to it and going back.
+//! Commands that train a risk scorecard, compare it, activate it and revert it.
 
 use crate::command_line::{Process, command, connect, fails, init, json};
 use crate::desk::{deed, member};
 use crate::gateway::{open, until};
 use serde_json::json;
 
-/// At this bank whoever has not shown who they are is a risk, and nobody else.
+/// Returns CSV training data in which only a low verification tier predicts a loss.
 fn cases() -> String {
     let case = |number: u32| {
         let (tier, chance) = (number % 4, number / 4 % 50);
@@ -16,7 +16,7 @@ fn cases() -> String {
 }
 
 #[test]
-fn a_card_is_learned_compared_used_and_left() {
+fn scorecard_is_trained_compared_activated_and_reverted() {
     let dir = tempfile::tempdir().unwrap();
     let home = dir.path().join("bank");
     init(&home);

@@ -1,4 +1,4 @@
-//! Each rule on real payments, and tried on the past.
+//! Each fraud rule, applied to live payments and back-tested on past ones.
 
 use super::{ASHA, SHOP, after, asks, at_a_bank, close, limit, logged_in, mark, newest, now, set};
 use crate::client::Api;
@@ -12,7 +12,7 @@ pub(super) fn rule(bank: &Api, body: Value) {
     bank.ok("/v1/risk/rule", &body);
 }
 
-/// The rules for which a new payment is refused; none if it is paid.
+/// Attempts a payment, and returns the names of the rules that refused it, or null if it was paid.
 fn met(who: &Api, to: impl ToString, minor: u64, place: Value) -> Value {
     static KEYS: AtomicU32 = AtomicU32::new(0);
     let body = json!({ "to": to.to_string(), "amount_minor": minor, "place": place });
@@ -30,7 +30,7 @@ fn pays(who: &Api, to: impl ToString, minor: u64) -> Value {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn velocity_counts_payments_that_come_at_once() {
+async fn velocity_rule_counts_concurrent_payments() {
     at_a_bank(|bank, people| {
         let (asha, _) = customer(bank, &people, "Asha", "+91 98765 43210", 10_000);
         let (_, to) = customer(bank, &people, "Ravi", "+91 98765 43211", 0);
@@ -51,7 +51,7 @@ async fn velocity_counts_payments_that_come_at_once() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn amount_and_new_payee_go_by_ones_own_history() {
+async fn amount_and_new_payee_rules_use_payers_own_history() {
     after(40, 51, |bank, people, phone| {
         let (asha, (_, stranger)) = (logged_in(&people, &phone), open(bank, "Ravi", 12, 100, 100));
         rule(bank, json!({ "rule": "amount", "action": "refuse" }));
@@ -74,11 +74,11 @@ async fn amount_and_new_payee_go_by_ones_own_history() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn hour_and_score_leave_no_way_round_by_a_request_or_a_share() {
+async fn risk_rules_also_cover_payment_requests_and_bill_shares() {
     at_a_bank(|bank, people| {
         let (asha, from) = customer(bank, &people, "Asha", "+91 98765 43210", 10_000);
         let (ravi, to) = customer(bank, &people, "Ravi", "+91 98765 43211", 0);
-        // The hour may turn meanwhile.
+        // Use a three-hour window, because the hour may change during the test.
         let hour: u64 = midday_zone().moment(now())["YYYY-MM-DD, ".len()..][..2].parse().unwrap();
         let hours = |from: u64| json!({ "rule": "hour", "action": "refuse", "threshold": (hour + from) % 24, "until": (hour + from + 3) % 24 });
         rule(bank, hours(0));
@@ -101,7 +101,7 @@ async fn hour_and_score_leave_no_way_round_by_a_request_or_a_share() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn contradicted_is_about_the_account_of_a_phone_that_promised_twice() {
+async fn double_spend_rule_blocks_online_payments_from_same_account() {
     at_a_bank(|bank, people| {
         let (asha, from) = customer(bank, &people, "Asha", "+91 98765 43210", 10_000);
         let (shop, to) = open(bank, "Ravi", 12, 100, 100);
@@ -121,7 +121,7 @@ async fn contradicted_is_about_the_account_of_a_phone_that_promised_twice() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn distance_counts_where_both_places_are_known_and_pages_ask_only_then() {
+async fn distance_rule_applies_only_when_both_locations_are_known() {
     at_a_bank(|bank, people| {
         let (asha, _) = customer(bank, &people, "Asha", "+91 98765 43210", 10_000);
         let (phone, to) = open(bank, "Ravi", 12, 100, 100);
@@ -137,7 +137,7 @@ async fn distance_counts_where_both_places_are_known_and_pages_ask_only_then() {
         );
         assert_eq!((asked(), met(&asha, &to, 1, north(14.0))), ([false, false], Value::Null));
         rule(bank, json!({ "rule": "distance", "action": "refuse" }));
-        // 19.9 km, 20.1 km, and nobody knows.
+        // Pay from 19.9 km away, from 20.1 km away and from an unknown location.
         assert_eq!(
             [north(13.179), north(13.181), Value::Null].map(|it| met(&asha, &to, 1, it)),
             [Value::Null, json!(["distance"]), Value::Null]
@@ -166,7 +166,7 @@ async fn distance_counts_where_both_places_are_known_and_pages_ask_only_then() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn what_a_phone_has_paid_stays_paid_and_lowers_its_next_limit() {
+async fn risky_offline_payment_settles_but_lowers_offline_limit() {
     after(61, 51, |bank, _, mut phone| {
         let (shop, to) = open(bank, "Ravi", 12, 100, 100);
         let half = newest(&set(bank, &phone, None));
@@ -195,7 +195,7 @@ async fn what_a_phone_has_paid_stays_paid_and_lowers_its_next_limit() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn a_rule_is_tried_on_the_last_month() {
+async fn risk_rule_is_backtested_on_last_month_of_payments() {
     after(61, 51, |bank, people, mut phone| {
         let (asha, (shop, to)) = (logged_in(&people, &phone), open(bank, "Ravi", 12, 100, 100));
         let half = newest(&set(bank, &phone, None));
@@ -238,7 +238,7 @@ async fn a_rule_is_tried_on_the_last_month() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn nominal_split_and_escalating_payments_do_not_make_a_payee_known() {
+async fn small_or_split_payments_do_not_bypass_new_payee_rule() {
     at_a_bank(|bank, people| {
         let (asha, _) = customer(bank, &people, "Asha", "+91 98765 43210", 100_000);
         let key =
@@ -268,7 +268,8 @@ async fn large_and_unusual_amounts_add_up_per_payee() {
             [40_000, 40_000, 15_000].map(|it| pays(&asha, SHOP, it).is_null()),
             [true, false, true]
         );
-        // The prepared journal is in format 1, which PostgreSQL does not leave by itself.
+        // The prepared journal is in format 1, and a PostgreSQL journal is not upgraded
+        // automatically.
         bank.ok("/v1/upgrade", &json!({}));
         let set = bank.ok("/v1/risk/large", &json!({ "action": "hold", "above": 10 }));
         assert_eq!([&set["large"]["action"], &set["rules"][1]["action"]], ["hold", "refuse"]);

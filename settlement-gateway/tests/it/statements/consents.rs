@@ -1,4 +1,4 @@
-//! The family view, and consent to share statements.
+//! The family statement view, and consent to share statements with another customer.
 
 use super::{export, flows, items, label, line, pay, run, summary, text, wallet};
 use crate::client::Api;
@@ -77,7 +77,7 @@ async fn consent_is_requested_granted_used_and_withdrawn() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn consent_expires_and_wards_need_none() {
+async fn statement_consent_expires_and_guardians_need_none() {
     run(|bank, public| {
         let [(asha, hers), (ravi, his), (child, ward)] =
             [0, 1, 2].map(|it| customer(bank, public, "Rao", &format!("98765 4321{it}"), 100));
@@ -103,7 +103,7 @@ async fn consent_expires_and_wards_need_none() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn a_request_by_alias_shows_in_the_owners_wallet_until_answered() {
+async fn consent_request_by_alias_shows_in_wallet_until_answered() {
     run(|bank, public| {
         let (asha, _, her_phone) = wallet(bank, public, "Asha", 11);
         let (ravi, _, his_phone) = wallet(bank, public, "Ravi", 12);
@@ -126,7 +126,7 @@ async fn a_request_by_alias_shows_in_the_owners_wallet_until_answered() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn a_clock_far_ahead_only_suspends_consents() {
+async fn clock_jump_hides_consents_without_deleting_them() {
     let dir = tempfile::tempdir().unwrap();
     let (gateway, public) = Running::start_for_people(&init(&dir.path().join("bank"))).await;
     let clock = gateway.clock.clone();
@@ -151,7 +151,7 @@ async fn a_clock_far_ahead_only_suspends_consents() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn erasure_deletes_consents_in_both_directions() {
+async fn customer_erasure_deletes_given_and_received_consents() {
     run(|bank, public| {
         let [(asha, hers), (ravi, his)] =
             [0, 1].map(|it| customer(bank, public, "Rao", &format!("98765 4321{it}"), 0));
@@ -168,7 +168,7 @@ async fn erasure_deletes_consents_in_both_directions() {
 
 /// Needs PostgreSQL, so it only has an effect in the suite `postgres-api`.
 #[tokio::test(flavor = "multi_thread")]
-async fn withdrawal_is_immediate_on_another_gateway() {
+async fn consent_withdrawal_applies_immediately_on_other_gateway() {
     let dir = tempfile::tempdir().unwrap();
     let (home, replica) = (init(&dir.path().join("bank")), dir.path().join("bank.replica"));
     if place(&home).await == JournalLocation::Directory {

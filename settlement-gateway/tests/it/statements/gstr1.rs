@@ -1,4 +1,4 @@
-//! GSTR-1 files.
+//! Export of a shop's sales as GSTR-1, India's goods and services tax (GST) return.
 
 use super::{content, label, line, pay, refund, run, send, text, wallet};
 use serde_json::{Value, json};
@@ -6,7 +6,7 @@ use serde_json::{Value, json};
 const GSTIN: &str = "27AAPFU0939F1ZV";
 
 #[tokio::test(flavor = "multi_thread")]
-async fn only_sales_are_reported_net_of_refunds_by_state_and_rate() {
+async fn tax_return_reports_net_sales_by_state_and_rate() {
     run(|bank, public| {
         let [(asha, hers, _), (shop, till, _)] = [("Asha", 11), ("Shop", 12)].map(|(name, seed)| wallet(bank, public, name, seed));
         let month = text(&bank.read("/v1/days")["today"])[..7].to_owned();
@@ -29,7 +29,7 @@ async fn only_sales_are_reported_net_of_refunds_by_state_and_rate() {
             refund(&shop, &pay(&asha, &till, minor), minor / 50);
             label(&shop, "business", &line(&shop, "business", minor as i64), body);
         }
-        // Neither a supplier's refund nor a share of a bill that the shopkeeper paid is a sale.
+        // Neither a supplier's refund nor a friend's share of a split bill counts as a sale.
         refund(&asha, &pay(&shop, &hers, 600), 600);
         let shares = [&hers, &till].map(|it| json!({ "from": it, "amount_minor": 250 }));
         shop.ok("/v1/holds", &json!({ "reference": "d1".repeat(16), "to": till, "shares": shares }));

@@ -1,4 +1,5 @@
-//! A maker's attempts to get back the money of a voucher that a shop accepted offline.
+//! Attempts by a voucher's issuer to get the money back after a shop has accepted the voucher
+//! offline.
 
 use super::{claim, hand_in, sheet};
 use crate::gateway::{DAY, advance, balance, open, until};
@@ -6,7 +7,7 @@ use crate::risk::{at_a_bank, logged_in};
 use serde_json::json;
 
 #[tokio::test(flavor = "multi_thread")]
-async fn the_shop_is_paid_whatever_the_maker_tries() {
+async fn issuer_cannot_reclaim_voucher_that_shop_accepted_offline() {
     at_a_bank(|bank, people| {
         let [(asha, hers), (second_phone, second), (shop, its)] =
             [("Asha", 10), ("Asha", 11), ("Ravi", 12)]
@@ -47,7 +48,7 @@ async fn the_shop_is_paid_whatever_the_maker_tries() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn a_cancelled_sheet_pays_only_offline_claims_and_then_returns() {
+async fn cancelled_voucher_batch_pays_only_offline_claims_then_refunds_rest() {
     at_a_bank(|bank, people| {
         let [(asha, hers), (shop, its)] =
             [("Asha", 10), ("Ravi", 11)].map(|(name, seed)| open(bank, name, seed, 30_001, 1));
@@ -74,7 +75,7 @@ async fn a_cancelled_sheet_pays_only_offline_claims_and_then_returns() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn staff_see_the_unpaid_shop_and_the_maker_who_has_its_money() {
+async fn unpaid_voucher_claim_is_listed_and_opens_review_of_issuer() {
     at_a_bank(|bank, people| {
         let (shop, _) = open(bank, "Ravi", 10, 1, 1);
         for (seed, outcome) in [(11, "stopped"), (12, "taken")] {

@@ -1,4 +1,5 @@
-//! Converts holds of format 1. The escrow account and its postings stay as they are.
+//! Converts legacy holds (journal format 1) to the current format. The escrow account and its
+//! postings are unchanged.
 
 use crate::books::account::Account;
 use crate::hold::{Actor, Deposit, EscrowId, HoldError, HoldTerms, Movement};

@@ -1,4 +1,5 @@
-//! Releases the cover of an app's tokens, and pays a token from it in the same decision.
+//! Releases escrowed funds that back an app's offline tokens, and optionally pays a token from them
+//! atomically.
 
 use crate::books::account::Account;
 use crate::books::transaction::Transaction;
@@ -47,14 +48,15 @@ impl Work<'_> {
         Ok(())
     }
 
-    /// The total to release in minor units, and a transaction for each cover; nothing if this reference has released before.
+    /// Returns the total to release in minor units, and one transaction per escrow account. Empty
+    /// if this reference was already released.
     fn plan_release(
         &self,
         release: &CoverRelease,
     ) -> Result<(u64, Vec<(EscrowId, Transaction)>), OperateError> {
         let CoverRelease { account, currency, amount, keep, .. } = *release;
         let mut reference = derive_id("cover release", &release.reference);
-        // With a payee, the payment itself prevents a second release.
+        // With a payee, the payment's idempotency check prevents a second release.
         if release.payee.is_none() && self.operation(reference).is_some() {
             return Ok((0, Vec::new()));
         }

@@ -12,8 +12,8 @@ use alloc::vec;
 use alloc::vec::Vec;
 
 impl Work<'_> {
-    /// Expires due holds. A rebuild never calls this, because a later file may still contain
-    /// captures.
+    /// Expires overdue holds. Never called while rebuilding the journal, because a later import
+    /// file may still contain their captures.
     pub(crate) fn expire_holds(&mut self) {
         let due = self.state().holds.due.range(..=(self.bank.hold_time(self.now), EscrowId::MAX));
         let due: Vec<EscrowId> = due.take(EXPIRIES_PER_TICK_MAX).map(|(_, pot)| *pot).collect();
@@ -29,7 +29,8 @@ impl Work<'_> {
         Ok(())
     }
 
-    /// Records everything that follows from a hold's state: the capture of a collected bill, the end, and the returns.
+    /// Finishes a hold that is due: pays a fully funded shared bill, records the end, and returns
+    /// any remaining money.
     pub(super) fn conclude(&mut self, pot: EscrowId, actor: Actor) {
         let Some(hold) =
             self.bank.open_holds().get(&pot).filter(|it| self.has_passed(it.due_at())).cloned()
@@ -49,7 +50,8 @@ impl Work<'_> {
         while self.return_stake(pot).is_some() {}
     }
 
-    /// Pays a collected bill, unless another attempt of format 1 has paid it.
+    /// Pays a fully funded shared bill, unless a legacy (format 1) retry of the same bill has paid
+    /// it.
     fn capture_bill(&mut self, Hold { terms, progress, .. }: &Hold) -> Ending {
         let (pot, payer, payee) = (terms.pot(), terms.sole_payer(), terms.payee);
         let payment = payee.and_then(|to| {
@@ -72,11 +74,13 @@ impl Work<'_> {
         Ending::Captured
     }
 
-    /// Returns one payer's money, if any is left. Each gets an event, since one cannot carry 64 transactions.
+    /// Returns one payer's money, if any is left. Each payer gets its own event, since one event
+    /// cannot carry 64 transactions.
     fn return_stake(&mut self, pot: EscrowId) -> Option<()> {
         let hold = self.bank.open_holds().get(&pot)?;
         let ((index, payer, amount), (_, actor)) = (hold.stakes().next()?, hold.end?);
-        // Refunds of a captured payment count their parts from 0.
+        // Use the last partial-refund index, because refunds of a captured payment number theirs
+        // from 0.
         let part = if hold.progress.is_captured { PARTS_MAX - 1 } else { 0 };
         let (currency, payee) = (hold.terms.currency, hold.terms.payee);
         let reference = self.unused(part_of(&hold.terms.funding(index), part));

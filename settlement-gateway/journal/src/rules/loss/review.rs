@@ -27,7 +27,7 @@ impl Work<'_> {
         let author = self.author(&key)?;
         let (case, mut open) = (self.state().cases.get(&key), self.waiting(&key));
         open.extend(self.reviewed(&key, is_provisional));
-        // Older releases could close a case with entries still contested, so allow closing it
+        // Older releases could close a review with payments still contested, so allow closing it
         // again.
         let case = case.filter(|case| case.closed.is_none() || !open.is_empty());
         let case = case.ok_or(CloseCaseError::NotOpen)?;
@@ -103,7 +103,8 @@ impl Work<'_> {
         if source == Source::Prefunded { released.minor() } else { 0 }
     }
 
-    /// Recovers guarantee payouts from the payer, up to the `returned` amount just released.
+    /// Recovers from a double spender what the bank paid on its behalf, up to the `returned` amount
+    /// just released from its reserves.
     fn collect(&mut self, key: &PublicKey, returned: u64) {
         let Some(author) = self.state().authors.get(key) else { return };
         let (customer, currency) = (author.customer, author.currency);
@@ -122,7 +123,7 @@ impl Work<'_> {
     }
 }
 
-/// Whether a review waits for the end of a grant's claims.
+/// Whether the review cannot close until this grant's claim period has ended.
 fn is_about(case: &Case, grant: &GrantState) -> bool {
     let serial = grant.grant.serial;
     grant.is_shared() || serial != Serial::ENROLMENT && case.lowest.contains_key(&serial)

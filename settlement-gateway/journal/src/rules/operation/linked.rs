@@ -48,7 +48,8 @@ impl Work<'_> {
         let has_key = self.require_format_2().is_ok();
         for transaction in &transactions {
             if self.is_duplicate(transaction)? {
-                // Format 1 does not record keys, and relies on the caller's choice of the part.
+                // Journal format 1 stores no refund idempotency keys, and relies on the caller's
+                // partial-refund index instead.
                 return if has_key { Err(OperateError::Reference.into()) } else { Ok(()) };
             }
         }

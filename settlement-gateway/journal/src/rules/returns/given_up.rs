@@ -12,9 +12,9 @@ use hundi_ledger::money::{Amount, Currency};
 use hundi_ledger::record::checkpoint::Outcome;
 
 impl Work<'_> {
-    /// Builds the postings that allocate a returned amount. During a review it goes to the reserve,
-    /// for contested payments. Otherwise it repays the payer's guarantee debt, then the pool's
-    /// write-offs, and the rest goes to the funding account.
+    /// Builds the postings that allocate a returned amount. During a double-spend review it goes to
+    /// the grant's reserve, for contested payments. Otherwise it repays the payer's double-spend
+    /// debt, then the bank's write-offs of that debt, and the rest goes to the funding account.
     pub(crate) fn return_postings(
         &self,
         entry: &EntryState,
@@ -47,7 +47,8 @@ impl Work<'_> {
         ])
     }
 
-    /// The guarantee losses caused by a customer: outstanding debt, and unrecovered write-offs.
+    /// Returns the bank's losses from a customer's double spending: outstanding debt, and
+    /// unrecovered write-offs.
     fn guarantee_losses(&self, customer: &CustomerId, currency: Currency) -> (Amount, Amount) {
         let held = self.state().customers.get(customer);
         let held = held.and_then(|held| held.guaranteed.get(&currency)).copied();
@@ -68,7 +69,8 @@ impl Work<'_> {
         (held.claim(), Amount::new(left).unwrap_or_default())
     }
 
-    /// The amount that a payee has received from a customer's guarantee, net of returns.
+    /// Returns the net amount that a payee has received from the bank's guarantee for a customer's
+    /// double spending.
     pub(crate) fn share_of(
         &self,
         customer: &CustomerId,

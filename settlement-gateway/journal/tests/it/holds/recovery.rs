@@ -1,4 +1,5 @@
-//! Conversion of format 1 holds, and rebuilds from recovery records.
+//! Tests of converting legacy holds (journal format 1), and of rebuilding holds from exported
+//! events.
 
 use super::*;
 use hundi_journal::bank::{Bank, Profile};
@@ -6,7 +7,8 @@ use hundi_journal::event::Event;
 use hundi_journal::rebuild::accounts::Accounts;
 use hundi_journal::record::Record;
 
-/// A bank that issued the sheet in format 1, paid its first voucher to customer 2, and then activated format 2.
+/// Creates a bank that issued a voucher batch under journal format 1, paid the first voucher to
+/// customer 2, and then activated format 2.
 fn upgraded() -> World {
     let (mut world, pot) = (old_bank(), sheet().pot());
     world.handle(Input::OpenCustomer { customer: pot.account() }).unwrap();
@@ -33,7 +35,7 @@ fn adopt(terms: HoldTerms) -> HoldInput {
 }
 
 #[test]
-fn a_converted_sheet_keeps_its_redeemed_vouchers() {
+fn converted_legacy_voucher_batch_keeps_its_redemptions() {
     let mut world = upgraded();
     let other = HoldTerms { reference: sheet().reference, ..held_payment() };
     assert_eq!(
@@ -54,7 +56,7 @@ fn a_converted_sheet_keeps_its_redeemed_vouchers() {
 }
 
 #[test]
-fn a_hold_without_terms_stays_frozen_until_it_is_voided() {
+fn legacy_hold_without_terms_stays_locked_until_voided() {
     let (mut world, pot) = (upgraded(), sheet().pot());
     world.tick_at(START + 48 * HOUR);
     assert_eq!(world.redeem(2, 3, true), Err(HoldError::Unknown.into()));
@@ -66,7 +68,7 @@ fn a_hold_without_terms_stays_frozen_until_it_is_voided() {
     assert_eq!((world.balances(), world.bank.customers().len()), ([900, 1_100, 1_000], 3));
 }
 
-/// Rebuilds from a file with these events, long after every deadline.
+/// Rebuilds `bank` from an export of these events, long after every deadline.
 fn rebuild(bank: &mut Bank, events: &[Event]) {
     let operations =
         events.iter().flat_map(|it| &it.transactions).filter_map(Operation::of).collect();
@@ -86,7 +88,7 @@ fn rebuild(bank: &mut Bank, events: &[Event]) {
 }
 
 #[test]
-fn any_backup_and_any_cut_of_the_file_lead_to_the_same_holds() {
+fn rebuild_from_any_backup_and_truncated_export_restores_holds() {
     let mut world = upgraded();
     world.hold(adopt(sheet())).unwrap();
     let [payment, bill] = [held_payment(), bill(2, 0)].map(|it| world.open_hold(it).unwrap());
@@ -116,7 +118,7 @@ fn any_backup_and_any_cut_of_the_file_lead_to_the_same_holds() {
 }
 
 #[test]
-fn a_tick_completes_a_decision_whose_last_events_were_lost() {
+fn tick_completes_hold_whose_final_events_were_lost() {
     let mut world = bank();
     let pot = world.open_hold(bill(2, 0)).unwrap();
     for payer in 0..2 {
@@ -129,7 +131,7 @@ fn a_tick_completes_a_decision_whose_last_events_were_lost() {
 }
 
 #[test]
-fn a_damaged_record_is_refused() {
+fn corrupted_or_truncated_recovery_record_fails_to_decode() {
     let mut world = bank();
     world.open_hold(sheet()).unwrap();
     let bytes = world.events.iter().find_map(Record::of).unwrap().encode();
@@ -141,10 +143,10 @@ fn a_damaged_record_is_refused() {
 }
 
 #[test]
-fn a_file_that_is_found_after_the_conversion_still_pays_its_vouchers() {
+fn export_imported_after_hold_conversion_replays_voucher_redemptions() {
     let mut world = upgraded();
     let mut bank = Bank::new(network(), BANK, Profile::default()).unwrap();
-    // The backup lacks the redemption and the activation.
+    // The backup lacks the voucher redemption and the activation of journal format 2.
     world.events[..world.events.len() - 2].iter().for_each(|event| bank.apply(event).unwrap());
     for input in [Input::RaiseFormat { version: 2 }, Input::Hold(adopt(sheet()))] {
         drop(bank.decide(START, [0; 32], input, &world.keys).unwrap());

@@ -80,7 +80,8 @@ fn orders(count: usize) -> Vec<Vec<usize>> {
     places.collect()
 }
 
-/// A payer with 100 of its own, or lent, and a shop with 100, each under a grant.
+/// Sets up a payer and a shop, each with a grant of 100. If `lent`, the payer's grant is funded by
+/// credit.
 fn market(lent: bool) -> (World, Wallet, Wallet) {
     let mut world = World::new();
     let payer = if lent {
@@ -101,7 +102,7 @@ fn loan(run: &Run) -> i128 {
 
 #[test]
 #[ignore = "long: every order"]
-fn refunds_and_refusals_in_every_order_end_in_the_same_sums() {
+fn refunds_and_refusals_give_same_balances_in_any_order() {
     for lent in [false, true] {
         let (world, payer, shop) = market(lent);
         for papers in Papers::all() {
@@ -110,7 +111,7 @@ fn refunds_and_refusals_in_every_order_end_in_the_same_sums() {
             let (own, owed) = if lent { (0, kept) } else { (100 - kept, 0) };
             for order in orders(items.len()) {
                 let items: Vec<&Vec<u8>> = order.iter().map(|at| &items[*at]).collect();
-                // One by one, the first ones and the last ones together, or all at once.
+                // Submit the first `first` items singly, and the rest as one batch.
                 let every = if items.len() > 4 { items.len() } else { 1 };
                 for first in (0..=items.len()).step_by(every) {
                     let mut run = Run::new(&world);
@@ -127,9 +128,10 @@ fn refunds_and_refusals_in_every_order_end_in_the_same_sums() {
     }
 }
 
-/// After the report nothing that the lost phone signs takes the shop's money, whatever comes first.
+/// Once the shop's phone is reported lost, no refund or refusal that it signs takes the shop's
+/// money, in any order.
 #[test]
-fn what_a_lost_phone_gives_up_counts_for_nothing_in_any_order() {
+fn lost_phones_refunds_and_refusals_move_no_money() {
     let refunds: [&[(u64, bool)]; 4] =
         [&[], &[(20, false)], &[(PAID, false)], &[(20, false), (10, false)]];
     let papers = refunds.map(|refunds| Papers { refunds, refund_refused: false, given_up: true });

@@ -30,7 +30,8 @@ pub(super) fn write(
             Scheme::BharatQr | Scheme::Upi => (tag::FIRST_TEMPLATE, npci(account, code)?),
             _ => (tag::FIRST_TEMPLATE, duitnow(account)?),
         };
-        // A wallet and its national scheme yield the same template, and share it.
+        // An e-wallet account and its national scheme's account encode to the same template, so
+        // they can share a tag.
         if *root.entry(tag).or_insert_with(|| value.clone()) != value {
             return Err(extra);
         }
@@ -54,7 +55,8 @@ fn duitnow(account: &MerchantAccount) -> Result<String, WriteError> {
 
 fn paynow(account: &MerchantAccount, code: &MerchantCode) -> Result<String, WriteError> {
     let is_mobile = account.id.strip_prefix('+').is_some_and(text::is_digits);
-    // Every UEN has a letter. Digits alone are a mobile number without its country code.
+    // A Singapore business number (UEN) always has a letter, so an all-digit ID is a mobile number
+    // that lacks its country code.
     let is_uen = !account.id.starts_with('+') && !text::is_digits(&account.id);
     require(account, is_mobile || is_uen, "a UEN, or a mobile number with its country code (+65)")?;
     let is_editable = code.is_amount_editable || code.amount_minor.is_none();
@@ -75,7 +77,7 @@ fn npci(account: &MerchantAccount, code: &MerchantCode) -> Result<String, WriteE
     tlv::encode([(0, registry::NPCI), (1, &account.id), (2, &minimum)])
 }
 
-/// Finds a free tag of the card's network.
+/// Finds an unused top-level tag that is assigned to the account's card network.
 fn card_tag(account: &MerchantAccount, market: &Market, root: &Root) -> Option<u8> {
     let network = account.acquirer.as_deref()?;
     (0..tag::FIRST_TEMPLATE).find(|tag| {

@@ -36,7 +36,8 @@ pub(crate) fn trust(risk: &Risk) -> f64 {
     Score::of(-points(risk, &[Input::DeviceDays, Input::Stopped])).number()
 }
 
-/// Converts points to their effect on a middling score. The app draws a full bar for 0.35.
+/// Converts risk points to their effect on a mid-range score, capped at 0.35, which the app draws
+/// as a full bar.
 pub(crate) fn contribution(points: i32) -> f64 {
     let thousandths = (points.unsigned_abs() * 5 / 2).min(350);
     Score(u16::try_from(thousandths).unwrap_or_default()).number().copysign(points.into())

@@ -1,4 +1,4 @@
-//! SatuPay's QR codes and cross-wallet routing.
+//! QR code and cross-wallet routing endpoints of the emulated SatuPay API.
 
 use super::{
     DEMO_MERCHANT, DEMO_USER, MONEY, OPTIONAL, Reply, amount, check_not_failed, merge, money,
@@ -21,7 +21,7 @@ use serde_json::{Value, json};
 
 const WALLETS: [&str; 3] = ["tng", "boost", "grabpay"];
 const DEFAULT_MINUTES: u64 = 15;
-/// The demo's amount in sen, if the request has none.
+/// Default amount of the demo payment, in sen (hundredths of a ringgit).
 const DEMO_MINOR: u64 = 2_550;
 
 #[rustfmt::skip]
@@ -37,7 +37,7 @@ pub(super) const DEMO: Spec = &[
     ("customer_user_id", OPTIONAL),
 ];
 
-/// Builds the JSON that the code's image holds, and that SatuPay's apps read.
+/// Builds the JSON payload of a QR code, in the format that SatuPay's apps read.
 fn payload(code: &Code) -> Result<Value, Problem> {
     let id = public_id("QR", code.created, code.id);
     let sum = show_number(code.minor, currency(&code.currency)?);
@@ -105,7 +105,8 @@ pub(super) async fn generate(client: Client, Input(body): Input) -> Reply {
     respond(app, StatusCode::CREATED, response)
 }
 
-/// Finds the request's code, and the fee for the request's wallet if that can pay it.
+/// Looks up the request's QR code, and the fee for paying it from the request's e-wallet, if that
+/// wallet can pay it.
 async fn find(client: &Client, body: &Fields) -> Result<(Code, String, Option<u64>), Problem> {
     client.require(&[ApiScope::PayOut])?;
     let found = match parse_public_id(body.text("qr_code_id")) {
@@ -170,7 +171,7 @@ pub(super) async fn route(client: Client, Input(body): Input) -> Reply {
     respond(app, StatusCode::ACCEPTED, response)
 }
 
-/// Makes a real payment, so only the sandbox offers it.
+/// Handles the demo endpoint. It makes a real payment, so it is available only in the sandbox.
 pub(super) async fn demo(client: Client, Input(body): Input) -> Reply {
     if !client.is_sandbox() {
         let detail = "Only the sandbox has demos: use /api/qr/generate and /api/qr/route";

@@ -1,4 +1,5 @@
-//! SatuPay's dashboard: lists and totals of recent transactions, tokens, codes and plugin runs.
+//! Dashboard endpoints of the emulated SatuPay API: lists and totals of recent transactions,
+//! tokens, QR codes and plugin runs.
 
 use super::{
     OPTIONAL, Reply, amount, health_report, merge, render_token, render_transaction, respond,
@@ -30,15 +31,15 @@ pub(super) const LOGS: Spec = &[PAGE[0], PAGE[1], ("plugin", OPTIONAL), ("status
 /// The default and maximum number of rows per page.
 const ROWS: (usize, usize) = (50, 100);
 const DAYS_MAX: u64 = 366;
-/// The pages of the bank's plugin log that are read. Each covers 50 payments.
+/// Maximum number of pages read from the bank's plugin log. Each covers 50 payments.
 const LOG_PAGES: usize = 4;
-/// The bank's built-in plugins, with the original's names and titles.
+/// The bank's built-in plugins, each with its name and title in the legacy SatuPay API.
 const PLUGINS: [(&str, &str, &str); 3] = [
     ("exchange", "fx_converter", "FX Converter"),
     ("risk", "risk_checker", "Risk Checker"),
     ("token", "token_handler", "Token Handler"),
 ];
-/// The upper bounds of the amount distribution, in sen.
+/// Buckets of the payment amount histogram: label and upper bound in sen (hundredths of a ringgit).
 const RANGES: [(&str, u64); 5] = [
     ("0-50", 5_000),
     ("51-200", 20_000),
@@ -55,7 +56,7 @@ fn text(value: &Value) -> &str {
     value.as_str().unwrap_or_default()
 }
 
-/// Writes a ratio with two decimals, like an amount.
+/// Returns `part` as a percentage of `whole`, formatted like an amount with two decimals.
 fn percent(part: usize, whole: usize) -> Value {
     amount(CURRENCY, (part * 10_000).checked_div(whole).unwrap_or(0) as u64)
 }
@@ -79,7 +80,8 @@ fn page(name: &str, mut rows: Vec<Value>, query: &Fields, filters: &[(&str, &str
     })
 }
 
-/// Returns the amount of a payment that was made in ringgit. Refunds are not volume.
+/// Returns a transaction's contribution to the ringgit payment volume, in minor units. Refunds do
+/// not count.
 fn ringgit(it: &Transaction) -> Option<u64> {
     let sides = [Some(&it.amount), it.converted_from.as_ref()].into_iter().flatten();
     let (_, minor) = sides.into_iter().find(|(currency, _)| currency == CURRENCY)?;
@@ -171,7 +173,7 @@ pub(super) async fn overview(client: Client) -> Reply {
     let merchants = BTreeSet::from_iter(all.iter().filter_map(|it| it.labels.merchant.id.as_ref()));
     let seconds: u64 = all.iter().map(|it| it.updated.saturating_sub(it.created)).sum();
     let response = json!({
-        // The original's analytics page reads the top level.
+        // Repeat the totals at the top level, where the legacy analytics page reads them.
         "total_transactions": all.len(), "total_volume": totals["total_volume"],
         "success_rate": totals["success_rate"], "failed_transactions": totals["failed"],
         "avg_processing_time": seconds / all.len().max(1) as u64, "active_merchants": merchants.len(),
@@ -196,7 +198,8 @@ pub(super) async fn overview(client: Client) -> Reply {
     respond(app, StatusCode::OK, response)
 }
 
-/// Parses a time in ISO 8601. One without a zone is UTC, and a date means its midnight.
+/// Parses an ISO 8601 query parameter. A time without a zone is UTC, and a date means midnight at
+/// its start.
 fn parse_time(query: &Fields, name: &str) -> Result<Option<i64>, Problem> {
     let Some(text) = query.optional(name) else { return Ok(None) };
     let civil = || text.parse().or_else(|_| text.parse::<Date>().map(DateTime::from));

@@ -1,7 +1,7 @@
-//! A PayFlow transaction's status, as a page and on a WebSocket.
+//! Transaction status page and WebSocket of the emulated PayFlow API.
 //!
-//! Browsers open both without a login, so a reference alone reveals only the status, and changes
-//! nothing.
+//! Browsers open both without a login, so a transaction reference alone reveals only the status,
+//! and changes nothing.
 
 use super::{App, provider_reference};
 use crate::dto::external::{ExternalPayment, Kind, Status};
@@ -27,10 +27,10 @@ use std::time::Duration;
 use tokio::sync::Semaphore;
 use tokio::time::{sleep, timeout};
 
-/// Each open socket reads its payment this often while the journal grows.
+/// Interval at which each open WebSocket re-reads its payment, if the journal has new events.
 const POLL_INTERVAL: Duration = Duration::from_secs(1);
 const FIRST_MESSAGE_TIMEOUT: Duration = Duration::from_secs(30);
-/// A checkout is valid for half of this.
+/// Maximum lifetime of a status WebSocket: twice the validity of a checkout.
 const SOCKET_LIFETIME: Duration = Duration::from_secs(3_600);
 const MESSAGE_BYTES_MAX: usize = 4_096;
 static SOCKETS: Semaphore = Semaphore::const_new(500);
@@ -75,7 +75,7 @@ async fn status_page(app: &Service, reference: &str, what: &str) -> Page {
     Ok((status, page(&format!("{what} {state}"), head, &body)))
 }
 
-/// Ignores the query's `status`, which anybody could send.
+/// Serves a deposit's status page. Ignores the `status` query parameter, which anyone could forge.
 pub(super) async fn deposit_page(State(app): App, Input(query): Input) -> Page {
     status_page(&app, query.text("tx_ref"), "Payment").await
 }
@@ -134,7 +134,8 @@ async fn report(
             Some(payment) if !payment.status.is_open() => break payment,
             Some(_) => {}
         }
-        // Every change of a payment is a journal event.
+        // Wait for a new journal event before re-reading the payment, because every change to it
+        // adds one.
         loop {
             tokio::select! {
                 () = sleep(POLL_INTERVAL) => if app.monitor.events() != events { break },

@@ -171,8 +171,9 @@ pub(super) async fn set_password(
     Body(body): Body<NewPassword>,
 ) -> Result<Json<Login>, Problem> {
     let NewPassword { secret, password } = body;
-    // Suspend first, so that an interrupted reset cannot skip it, and again once the old sessions
-    // can no longer resume anything.
+    // Suspend the customer's payment delegations before the password reset, so that an interrupted
+    // reset cannot skip it. Suspend them again afterwards, in case an old session resumed one
+    // meanwhile.
     let accounts = accounts_being_reset(&public.app, &secret).await?;
     for account in &accounts {
         suspend_delegations(&public.app, *account).await?;

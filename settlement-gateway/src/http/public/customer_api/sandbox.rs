@@ -1,4 +1,5 @@
-//! Routes that exist only in a sandbox. They take no token, because its passwords are public.
+//! Customer API routes that exist only in the sandbox. They need no token, because the sandbox's
+//! passwords are public.
 
 use crate::dto::orders::OrderResponse;
 use crate::dto::risk::State::{Cleared, Confirmed};

@@ -88,7 +88,7 @@ mod tests {
     use serde_json::{Value, json};
 
     #[test]
-    fn what_cannot_hold_together_is_named_with_its_lines() {
+    fn conflicting_entries_are_reported_with_line_numbers() {
         let account = |number: &str, device: &str| json!({ "account": number, "name": "Asha", "currency": "INR", "devices": [{ "author": device }] });
         let moved = |reference: &str, currency: &str, minor: u64| json!({ "kind": "fund", "account": "a1", "currency": currency, "amount_minor": minor, "reference": reference });
         let said = |accounts: &[Value], operations: &[Value]| {

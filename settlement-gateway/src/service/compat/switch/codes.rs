@@ -1,5 +1,5 @@
-//! The switch's QR codes: single-use requests for a fixed amount. A code's payment has an ID that
-//! is derived from the code, so the journal posts it once.
+//! QR codes of the legacy payment switch API: single-use requests for a fixed amount. The payment's
+//! ID is derived from the code, so a code cannot be paid twice.
 
 use super::transactions::{self, Kind, Labels, NewPayment, Status, Transaction, merchant_code};
 use super::{CURRENCY, DASHBOARD_ROWS, Party, currency, validate_id};
@@ -17,14 +17,16 @@ use hundi_risk::DAY;
 use serde::{Deserialize, Serialize};
 use serde_json::json;
 
-/// Keyed by ID, which begins with the creation time, and erased with the merchant's account.
+/// Stored QR codes, keyed by an ID that begins with the creation time. Erased with the merchant's
+/// account.
 const CODES: Collection<Code> = Collection::of("switch code");
 pub(crate) const LIFETIME_MAX: u64 = 30 * DAY;
 
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub(crate) struct Code {
     pub(crate) id: [u8; 16],
-    /// `tng` or `boost` for a merchant of that wallet, or `merchant` for one of this bank.
+    /// The merchant's network: the e-wallet `tng` or `boost`, or `merchant` for an account at this
+    /// bank.
     pub(crate) kind: String,
     pub(crate) merchant: String,
     pub(crate) currency: String,
@@ -47,7 +49,8 @@ impl Code {
         }
     }
 
-    /// Returns the fee for paying it from `wallet`, or `None` if no rail does that.
+    /// Returns the fee for paying this QR code from the e-wallet `wallet`, or `None` if no payment
+    /// provider supports that.
     pub(crate) fn fee(&self, app: &Service, wallet: &str) -> Option<u64> {
         Scheme::from_id(&self.kind).map_or(Some(0), |scheme| {
             quotes::fee(app, scheme.id(), wallet, (&self.currency, self.minor))
@@ -102,7 +105,7 @@ pub(crate) async fn scan(client: &Client, code: Code) -> Result<Option<Code>, Pr
     marked.await
 }
 
-/// Pays a code from a user's wallet.
+/// Pays a QR code from a user's e-wallet.
 pub(crate) async fn route(
     client: &Client,
     code: Code,
@@ -128,7 +131,7 @@ pub(crate) async fn route(
     pay(client, code, new).await
 }
 
-/// Makes a code's one payment. Repeating it returns the same transaction.
+/// Pays a QR code at most once. A repeated call returns the same transaction.
 pub(crate) async fn pay(
     client: &Client,
     code: Code,

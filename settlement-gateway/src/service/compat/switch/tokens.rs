@@ -1,5 +1,5 @@
-//! The switch's offline tokens. Each is a customer's voucher, and its secret is the voucher's short
-//! code, which is not stored.
+//! Offline payment tokens of the legacy payment switch API. Each is implemented as a prepaid
+//! voucher, whose short code is the token's secret and is not stored.
 
 use super::transactions::{self, Kind, Labels, Merchant, Transaction};
 use super::{DASHBOARD_ROWS, Party, currency};
@@ -20,7 +20,8 @@ use serde::{Deserialize, Serialize};
 use serde_json::{Value, json};
 use std::sync::Arc;
 
-/// Keyed by creation time and sheet number, and erased with the user's account.
+/// Stored offline tokens, keyed by creation time and voucher batch number. Erased with the user's
+/// account.
 const TOKENS: Collection<Token> = Collection::of("switch token");
 
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
@@ -39,7 +40,7 @@ fn key(created: u64, sheet: u32) -> Vec<u8> {
     [&created.to_be_bytes()[..], &sheet.to_be_bytes()].concat()
 }
 
-/// Moves the amount into escrow. Returns the token and its secret.
+/// Issues an offline token and moves its amount into escrow. Returns the token and its secret.
 pub(crate) async fn create(
     client: &Client,
     reference: [u8; 16],
@@ -82,7 +83,7 @@ fn no_token() -> Problem {
     Problem::not_found("there is no such token").with_code("no-voucher")
 }
 
-/// Stops a user's token, and returns its money.
+/// Cancels a user's offline token and refunds its amount.
 pub(crate) async fn cancel(client: &Client, number: u32, user: &str) -> Result<(), Problem> {
     client.require(&[ApiScope::PayOut])?;
     let sheet = find_sheet(&client.app, number).await?;
@@ -96,7 +97,7 @@ pub(crate) async fn cancel(client: &Client, number: u32, user: &str) -> Result<(
     client.post("/v1/vouchers/{id}/stop", &number.to_string(), Value::Null).await.map(drop)
 }
 
-/// Pays a token to a merchant.
+/// Redeems an offline token, paying its amount to a merchant.
 pub(crate) async fn redeem(
     client: &Client,
     (number, secret): (u32, &str),
@@ -113,7 +114,8 @@ pub(crate) async fn redeem(
         Some(keyed) => replay::once(Arc::clone(app), keyed, Box::pin(take)).await?,
         None => take.await?,
     })?;
-    // The secret alone selects the voucher.
+    // Use the number of the voucher that was actually redeemed: the secret selects it, whatever
+    // `number` the client sent.
     let parts = taken.number.split_once('-');
     let parts = parts.and_then(|(sheet, place)| sheet.parse().ok().zip(place.parse().ok()));
     let (number, place) = parts.ok_or_else(|| Problem::internal("malformed voucher number"))?;
@@ -147,7 +149,8 @@ pub(crate) async fn recent(client: &Client) -> Result<Vec<(Token, &'static str)>
         .ask(move |bank| Vec::from_iter(ids.iter().map(|it| bank.open_holds().contains_key(it))));
     let mut all = Vec::with_capacity(rows.len());
     for ((_, token), is_held) in rows.into_iter().zip(held.await?) {
-        // The token may have been redeemed or stopped through the bank's own API.
+        // Check the ledger too: the token may have been redeemed or cancelled through the bank's
+        // native API.
         let payment = EscrowId::new(&token.reference, 0).voucher(1);
         let is_paid = token.redeemed.is_some()
             || !is_held && lookup::find_posted(app, payment).await?.is_some();

@@ -1,5 +1,5 @@
-//! The switch's payments and refunds. Amounts and outcomes come from the bank; the database adds
-//! only the client's own labels, and an index for the dashboards.
+//! Payments and refunds of the legacy payment switch API. Amounts and outcomes come from the
+//! ledger; the database adds only client-supplied labels and an index for the dashboards.
 
 use super::{CURRENCY, DASHBOARD_ROWS, Party, currency, find_account, validate_id};
 use crate::base::payment_id::PaymentId;
@@ -22,9 +22,10 @@ use serde::{Deserialize, Serialize};
 use serde_json::{Value, json};
 use std::collections::BTreeMap;
 
-/// Keyed by creation time and ID, and erased with the payer's account.
+/// Dashboard index of transactions, keyed by creation time and ID. Erased with the payer's account.
 const TRANSACTIONS: Collection<Transaction> = Collection::of("switch transaction");
-/// A transaction's merchant, under the same key. It is erased with the merchant's account.
+/// Each transaction's merchant details, under the transaction's key. Stored separately so that they
+/// are erased with the merchant's account.
 const MERCHANTS: Collection<Merchant> = Collection::of("switch merchant");
 const LABELS_BYTES_MAX: usize = 4_096;
 
@@ -72,7 +73,7 @@ pub(crate) struct Transaction {
     pub(crate) id: [u8; 16],
     pub(crate) created: u64,
     pub(crate) updated: u64,
-    /// Orders the transactions of one second.
+    /// Time of recording in Unix microseconds, to order transactions within the same second.
     recorded_micros: u64,
     pub(crate) status: Status,
     /// The user's account.
@@ -140,7 +141,8 @@ impl Transaction {
         };
         let paid = match lookup::read(app, PaymentId(id)).await {
             Err(none) if none.is_not_found() => return Ok(None),
-            // The switch makes no payments that are held for review.
+            // This API never makes payments that are held for fraud review, so this one is not its
+            // own.
             Ok(paid) if paid.review.is_some() => return Ok(None),
             paid => paid?,
         };
@@ -166,7 +168,8 @@ impl Transaction {
     }
 }
 
-/// Reads a transaction, and updates its entry in the index.
+/// Reads a transaction's current state from the ledger, and refreshes its row in the dashboard
+/// index.
 pub(crate) async fn find(app: &Service, id: [u8; 16]) -> Result<Option<Transaction>, Problem> {
     let Some(current) = Transaction::read(app, id).await? else { return Ok(None) };
     app.with_db(move |db| {
@@ -182,7 +185,8 @@ pub(crate) async fn find(app: &Service, id: [u8; 16]) -> Result<Option<Transacti
     .await
 }
 
-/// Adds a transaction to the index and the audit log. `merchant` is `None` at another bank.
+/// Adds a transaction to the dashboard index and the audit log. `merchant` is `None` if the payee
+/// has no account at this bank.
 pub(super) async fn record(
     client: &Client,
     id: [u8; 16],
@@ -200,7 +204,7 @@ pub(super) async fn record(
         TRANSACTIONS.adding(&new.key(), Some(user.0), &new)?,
         MERCHANTS.adding(&new.key(), Some(merchant.unwrap_or(user).0), &new.labels.merchant)?,
     ];
-    // The money has moved, so the client must get its receipt.
+    // Only log a failure: the money has already moved, so the request must still succeed.
     if let Err(problem) = app.with_db(move |db| db.change(&insert)).await {
         tracing::error!(?problem, "failed to index a switch transaction");
     }
@@ -230,7 +234,8 @@ pub(crate) async fn recent(client: &Client) -> Result<Vec<Transaction>, Problem>
 pub(crate) struct NewPayment {
     pub(crate) user: String,
     pub(crate) merchant: String,
-    /// The scheme in which `merchant` is registered, or `None` for an account of this bank.
+    /// The external QR payment scheme in which `merchant` is registered, or `None` for an account
+    /// at this bank.
     pub(crate) scheme: Option<Scheme>,
     /// The payer's e-wallet, which selects the cross-wallet fee.
     pub(crate) wallet: Option<String>,
@@ -239,7 +244,7 @@ pub(crate) struct NewPayment {
     pub(crate) labels: Labels,
 }
 
-/// Writes the code by which a scheme's rail reaches a merchant.
+/// Builds the QR code payload that addresses a payment to a merchant in an external payment scheme.
 pub(super) fn merchant_code(
     scheme: Scheme,
     merchant: &str,
@@ -256,7 +261,7 @@ pub(super) fn merchant_code(
     hundi_qr::write(&code).map_err(Problem::input)
 }
 
-/// Makes the payment `id` through the bank's plugins, unless it exists.
+/// Makes the payment `id` through the bank's pipeline of payment plugins, unless it already exists.
 pub(crate) async fn pay(
     client: &Client,
     id: [u8; 16],
@@ -301,7 +306,7 @@ pub(crate) async fn pay(
     record(client, id, (payer.account, payee), labels).await
 }
 
-/// Refunds `minor` of a payment, or the rest of it.
+/// Refunds `minor` minor units of a payment, or by default all that is not yet refunded.
 pub(crate) async fn refund(
     client: &Client,
     key: [u8; 16],

@@ -1,4 +1,5 @@
-//! The weekly digest for owners and guardians. Weeks run from Monday in the bank's time zone.
+//! Weekly spending summary (digest) for customers who supervise a delegate or a minor. Weeks start
+//! on Monday in the bank's time zone.
 
 use crate::base::clock::is_suspect;
 use crate::service::command::{self, Caller, find};
@@ -29,9 +30,11 @@ pub(crate) fn commands() -> Vec<Command> {
 pub(super) const EVENT: &str = "digest.ready";
 const WEEKS_AGO_MAX: u8 = 12;
 const PAYEES_MAX: usize = 5;
-/// Delays the notice from midnight until Monday morning.
+/// Delay after the week ends before the digest notification is sent, so that it arrives at 09:00 on
+/// Monday.
 const NOTICE_DELAY_SECONDS: u64 = 9 * 3_600;
-/// Interval between checks of the clock. They read nothing else until a new week is due.
+/// Interval between checks whether a new weekly digest is due. Until one is, a check only reads the
+/// clock.
 const TICK: Duration = Duration::from_secs(2);
 
 #[derive(Deserialize, IntoParams)]
@@ -100,7 +103,7 @@ fn monday(app: &Service, at: u64, weeks_ago: u8) -> Date {
     )
 }
 
-/// Returns the Monday of the latest week whose notice is due.
+/// Returns the Monday of the latest week whose digest notification is due.
 pub(super) fn due_week(app: &Service, now: u64) -> Date {
     monday(app, now.saturating_sub(NOTICE_DELAY_SECONDS), 1)
 }
@@ -116,7 +119,8 @@ async fn show(Call { app, by: me, .. }: Call, query: DigestQuery) -> Result<Fami
     render(&app, me.all_accounts(), from).await
 }
 
-/// Reads the digest that an event names as `ACCOUNT-MONDAY`.
+/// Returns the weekly digest that a feed event refers to. Its ID is `ACCOUNT-MONDAY`: an account ID
+/// and the week's first date.
 pub(crate) async fn show_announced<By: Caller>(
     call: command::Call<By>,
 ) -> Result<FamilyDigest, Problem> {
@@ -213,7 +217,8 @@ fn total(db: &dyn Database, mandate: &Mandate, week: &Week) -> Result<WeekTotals
     Ok(totals)
 }
 
-/// Announces each week's digests until shutdown. After downtime, announces only the latest week.
+/// Publishes an event for each weekly digest, until shutdown. After downtime, skips all but the
+/// latest week.
 pub(crate) async fn run(app: Arc<Service>) {
     let mut announced = None;
     loop {

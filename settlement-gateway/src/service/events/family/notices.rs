@@ -1,5 +1,5 @@
-//! Notices for the parties to a mandate. They are derived from its log, so an open wallet, Web Push
-//! and the Android app all show the same ones.
+//! Notifications for both parties to a delegation or guardianship (mandate). They are derived from
+//! its activity log, so the wallet, Web Push and the Android app all show the same ones.
 
 use super::digest;
 use crate::service::error::Problem;
@@ -20,16 +20,17 @@ const LISTED_SECONDS: u64 = 7 * 86_400;
 /// The longest expected delay between a log entry and its feed event, in seconds.
 const ANNOUNCE_SECONDS: u64 = 60;
 
-/// Has every field of a payment's push payload, which older wallets expect.
+/// A notification about a delegation or guardianship. It has every field of a payment's push
+/// payload, because older wallets expect them.
 #[derive(Serialize)]
 pub(crate) struct FamilyNotice {
-    /// Selects the wallet's text.
+    /// The notification type, from which the wallet builds the localised text.
     what: &'static str,
     id: String,
     at: u64,
     #[serde(skip_serializing_if = "Option::is_none")]
     mandate: Option<String>,
-    /// The other party to the mandate.
+    /// Name of the other party to the delegation or guardianship.
     name: Option<String>,
     payee: Option<String>,
     amount_minor: u64,
@@ -96,7 +97,7 @@ pub(super) async fn list(
     .await
 }
 
-/// Returns the type and the recipient of a log entry's notice, if it has one.
+/// Returns the type and recipient of the notification that an activity log entry triggers, if any.
 fn classify(mandate: &Mandate, entry: &Entry, log: &[Entry]) -> Option<(&'static str, Id)> {
     let is_violation =
         |it: &Entry| it.change.name() == "violated" && it.change.spend() == entry.change.spend();
@@ -140,8 +141,8 @@ fn render(
     })
 }
 
-/// Takes the notices to push for a feed event at time `at`, oldest first. An event names only its
-/// mandate and can stand for several log entries, so this remembers which ones any gateway took.
+/// Returns the notifications to push for a feed event at time `at`, oldest first, and marks them as
+/// pushed for all gateways. One event can cover several notifications and does not say which.
 pub(crate) async fn take_unpushed(
     app: &Service,
     account: CustomerId,

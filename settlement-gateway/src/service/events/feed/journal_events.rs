@@ -159,7 +159,8 @@ impl JournalSnapshot {
                 let kind = match change {
                     Change::ClearingTaken { .. } => "clearing.taken",
                     Change::ClearingPaid { .. } => "clearing.paid",
-                    // An exchange has its own events.
+                    // Use the generic type for a currency exchange (several transactions), which is
+                    // announced by separate events.
                     Change::Operated if event.transactions.len() > 1 => "books.posted",
                     _ => Operation::of(first)
                         .and_then(|it| operation_event_type(&it))

@@ -18,8 +18,8 @@ use tokio_util::sync::CancellationToken;
 
 /// Minimum pause between broadcasts, so that events are delivered in batches.
 const PAUSE: Duration = Duration::from_millis(100);
-/// Waking a subscriber costs far more than one event, so the pause grows with the number of
-/// subscribers that the last broadcast woke, up to [`POLL_INTERVAL`].
+/// Pause between broadcasts per subscriber woken by the last one, up to [`POLL_INTERVAL`] in total.
+/// Waking a subscriber costs far more than delivering one more event.
 const PAUSE_PER_WAKEUP: Duration = Duration::from_millis(1);
 /// Maximum number of events per broadcast.
 const BROADCAST_EVENTS_MAX: usize = 20_000;
@@ -95,7 +95,8 @@ pub(crate) async fn run(app: Arc<Service>) {
     }
 }
 
-/// Broadcasts the next page of events. Returns the pause before the next one, unless that is due.
+/// Broadcasts the next page of events. Returns how long to pause before the next broadcast, or
+/// `None` to continue at once.
 async fn broadcast_page(app: &Service) -> Result<Option<Duration>, Problem> {
     let all = &app.feed.subscribers.registry;
     let Some(from) = locked(all).broadcast_cursor else { return Ok(Some(PAUSE)) };

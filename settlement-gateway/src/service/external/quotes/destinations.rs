@@ -1,4 +1,4 @@
-//! Validates the other party of each type of external payment.
+//! Validates the counterparty of each type of external payment.
 
 use super::{Plan, Query, Way, check_range};
 use crate::base::account_number::AccountNumber;
@@ -12,7 +12,8 @@ use hundi_node::money::show;
 use hundi_rails::Destination;
 
 const CHECKOUT_MINUTES: u32 = 30;
-/// The calling code of Nigeria, where the airtime provider sells, and the length of its numbers.
+/// Country calling code and phone number length for mobile airtime top-ups, which the provider
+/// sells only in Nigeria.
 const AIRTIME_COUNTRY: (u16, usize) = (234, 14);
 
 pub(super) async fn plan<'a>(query: &Query<'a>) -> Result<Plan<'a>, Problem> {
@@ -40,7 +41,8 @@ fn amount(minor: Option<u64>) -> Result<u64, Problem> {
     Ok(Amount::new(minor)?.minor())
 }
 
-/// Returns the amount of a data plan or code, which the request may repeat but not change.
+/// Returns the fixed price of a mobile data plan or QR code. Fails if the request gives a different
+/// amount.
 fn fixed(query: &Query<'_>, minor: u64, currency: Currency) -> Result<u64, Problem> {
     if query.body.amount_minor.is_some_and(|it| it != minor) {
         let detail = format!("the amount is fixed at {}: omit yours", show(minor, currency));
@@ -59,7 +61,8 @@ async fn deposit<'a>(query: &Query<'a>) -> Result<Plan<'a>, Problem> {
             Some(_) => {
                 return Err(Problem::input("`email` must be an address such as asha@example.org"));
             }
-            // The provider needs an address, and many customers have none.
+            // Use a placeholder: the provider requires an e-mail address, and many customers have
+            // none.
             None => format!("{}@customers.invalid", AccountNumber::from_account(&account).digits()),
         };
     let return_url = body.return_url.as_deref().map(|it| validate::return_url(it, "return_url"));
@@ -91,7 +94,8 @@ async fn withdrawal<'a>(query: &Query<'a>) -> Result<Plan<'a>, Problem> {
     let (mut confirmed, mut names, mut refusal) = (Vec::new(), None, None);
     for candidate in candidates {
         match catalogue::find_owner(query.app, (candidate.rail, currency), bank, &account).await {
-            // Bank codes differ between providers, so a fallback must name the same owner.
+            // Bank codes differ between providers, so accept a fallback provider only if it reports
+            // the same account holder.
             Ok((owner, bank)) => {
                 if names.get_or_insert((owner.clone(), bank)).0.eq_ignore_ascii_case(&owner) {
                     confirmed.push(candidate);

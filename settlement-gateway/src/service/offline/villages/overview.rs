@@ -1,5 +1,5 @@
-//! The back office's view of villages: when each was last heard from, and which phones need a visit.
-//! A request reads only the accounts of the villages that it shows.
+//! Back-office overview of villages without internet: when each last reached the bank, and which
+//! phones need a courier's visit. A request reads only the accounts of the villages that it shows.
 
 use crate::base::bounds::DB_PAGE_ROWS;
 use crate::base::terminal_key;
@@ -20,17 +20,22 @@ use std::cmp::Reverse;
 use utoipa::IntoParams;
 
 const VILLAGES_PER_PAGE: usize = 25;
-/// Phones that a village's page lists.
+/// Maximum number of phones listed on a village's page.
 const PHONES_MAX: usize = 500;
-/// A limit counts as expiring for so many seconds. A phone in contact renews it two days ahead.
+/// An offline limit is shown as expiring this many seconds before its expiry. A connected phone
+/// renews it two days ahead.
 const EXPIRING_S: u64 = 24 * 3_600;
-/// An expired limit is reported for so many seconds. After that, the phone counts as unused.
+/// Seconds for which an expired offline limit is still reported. After that, the phone counts as
+/// unused.
 const EXPIRED_S: u64 = 30 * 24 * 3_600;
-/// After so many seconds without contact, the usual limit has a day left.
+/// Seconds without contact after which a village is shown as silent. A default offline limit then
+/// has one day left.
 const SILENT_S: u64 = 2 * 24 * 3_600;
-/// Grants that are issued within so many seconds of a contact count as its answer.
+/// A spending grant issued within this many seconds after a village's contact with the bank is
+/// assumed to have reached the phone.
 const ANSWER_S: u64 = 3_600;
-/// The newest grants of a phone that are looked at: more than a bank issues without contact.
+/// Number of a phone's newest spending grants to examine. It exceeds the number that the bank
+/// issues while the phone is out of contact.
 const GRANTS_MAX: usize = 16;
 
 /// Selects a page of villages.
@@ -41,17 +46,19 @@ pub(super) struct VillageQuery {
     after: Option<String>,
 }
 
-/// One phone's state in the books.
+/// One phone's offline payment state, as the bank's ledger records it.
 struct Phone {
     key: PublicKey,
     account: CustomerId,
-    /// The number of an event that is not before its last entry's arrival.
+    /// Upper bound on the number of the journal event in which the phone's last signed record
+    /// arrived.
     changed: u64,
     unsettled: u64,
     missing: u64,
-    /// When its first spending grant was issued, which it got while enrolling.
+    /// Issue time of the phone's first spending grant, which it received during enrolment.
     first_issued: u64,
-    /// The issue and expiry times of its newest grants. None if it needs no new one.
+    /// Issue and expiry times of the phone's newest spending grants. Empty if the phone is frozen
+    /// or its last grant is closed.
     grants: Vec<(u64, u64)>,
     limit_until: Option<u64>,
 }
@@ -83,8 +90,8 @@ impl Phone {
         })
     }
 
-    /// Finds the end of the limit that the phone can have. The bank also renews without being asked,
-    /// but a grant from after the village's last contact has not reached it.
+    /// Computes when the offline limit that the phone actually holds expires. Ignores spending
+    /// grants issued after the village's last contact, which cannot have reached the phone.
     fn find_limit(&mut self, last_contact: Option<u64>, now: u64) {
         let reached = self.first_issued.max(last_contact.unwrap_or(0)) + ANSWER_S;
         let held = self.grants.iter().filter(|(issued, _)| *issued <= reached);
@@ -143,7 +150,7 @@ async fn summarise(
     let residents = app.with_db(move |db| villages::residents(db, &village)).await?;
     let Some((name, accounts)) = residents else { return Ok(None) };
     let (mut phones, mut past) = (Vec::new(), EventHistory::default());
-    // In pages, so that payments are settled in between.
+    // Query in pages, so that payment settlement can run in between.
     for page in accounts.chunks(DB_PAGE_ROWS).map(Vec::from) {
         let query = app.bank.ask(move |bank| {
             let keys =
@@ -174,8 +181,8 @@ async fn summarise(
     Ok(Some((summary, phones)))
 }
 
-/// The time at which the last entry of these devices arrived. It looks up only those that have
-/// changed since the latest one found.
+/// Returns when the bank last received a signed record from any of these devices. Skips devices
+/// that have not changed since the newest record found so far.
 fn last_contact(
     past: &EventHistory,
     network: &NetworkId,

@@ -47,7 +47,8 @@ pub(crate) async fn start(
         let (count, last) = last_order(app, link).await?;
         require_active(status_with(app, link, last.as_ref()).await?)?;
         let open = last.filter(|it| it.state.status == OrderStatus::Open);
-        // While bank time lags after an outage, an overdue order stays open but cannot be paid.
+        // Check expiry by the system clock. After an outage the ledger's clock lags, so an overdue
+        // order can still be open but cannot be paid.
         if let Some(order) = &open
             && order.state.amount_minor == amount
             && order.state.expires_at > app.clock.now()
@@ -61,7 +62,8 @@ pub(crate) async fn start(
         }
         let key = if link.single_use { numbered_key(&link.id, count) } else { key };
         match create_order(app, link, key, amount).await {
-            // A concurrent deactivation may have missed this order.
+            // Check again whether the link is active: a concurrent deactivation may have missed
+            // this new order.
             Ok(order) if is_inactive(app, link).await? => return cancel_if_open(app, order).await,
             Ok(order) if order.state.amount_minor == amount => return Ok(order),
             Err(problem) if !problem.has_code("key-used") => return Err(problem),
@@ -149,12 +151,13 @@ fn numbered_key(link: &Id, number: u64) -> Id {
     derive_id(&[b"single-use link order", link, &number.to_be_bytes()])
 }
 
-/// Returns the number of a single-use link's orders, and the last of them.
+/// Returns how many orders a single-use payment link has created, and the latest one.
 async fn last_order(app: &Service, link: &Link) -> Result<(u64, Option<Order>), Problem> {
     if link.single_use {
         let id = link.id;
         projection::catch_up(app).await?;
-        // After a restore of the journal alone, the database knows orders that no longer exist.
+        // Search backwards for an order that still exists: if only the journal was restored from
+        // backup, the database lists orders that were lost.
         for number in (0..app.with_db(move |db| count_orders(db, &id)).await?).rev() {
             if let Some(order) = create::find_by_key(app, numbered_key(&id, number)).await? {
                 return Ok((number + 1, Some(order)));
@@ -164,7 +167,8 @@ async fn last_order(app: &Service, link: &Link) -> Result<(u64, Option<Order>), 
     Ok((0, None))
 }
 
-/// Finds the first unused number by exponential search.
+/// Counts a payment link's consecutively numbered orders, by exponential search for the first
+/// unused number.
 fn count_orders(db: &dyn Database, link: &Id) -> Result<u64, StoreError> {
     let (mut count, mut step) = (0, 1);
     while step > 0 {

@@ -1,6 +1,6 @@
-//! Refunds of offline payments. A terminal cannot sign one, so each is a transfer to the payer's
-//! account. It commits with the order's next version, which keeps concurrent refunds within what
-//! was paid.
+//! Refunds of orders paid offline. A merchant's virtual terminal cannot sign an offline refund, so
+//! each is an online transfer to the payer's account. It is committed with the order's next
+//! version, so concurrent refunds cannot exceed what was paid.
 
 use crate::base::payment_id::PaymentId;
 use crate::dto::orders::OrderResponse;
@@ -53,8 +53,9 @@ pub(crate) async fn create(
         }
         let refund = plan(&order, key, body.amount_minor)?;
         let reference = refund.reference();
-        // The notes catch this too, unless a restore lost them. The journal would then take an
-        // equal transfer for a retry, and the order would record a refund that moved no money.
+        // Reject an idempotency key already used to refund another order. The stored refund notes
+        // normally catch this, but a restore can lose them. The ledger would then treat the
+        // transfer as a retry, and this order would record a refund that moved no money.
         if app.with_db(move |db| attempt(db, &reference)).await?.is_some_and(|it| it.order != id) {
             return Err(key_used("a refund of another order"));
         }
@@ -116,10 +117,12 @@ async fn read(app: &Service, me: &Customer, refund: &Refund) -> Result<dto::Refu
     refunds::find(app, Some(me), &PaymentId(refund.reference()).to_string()).await
 }
 
-/// Needs no idempotency key, because a repeated request finds no surplus.
+/// Refunds offline overpayments on an order. Needs no idempotency key, because a repeated request
+/// finds nothing left to refund.
 async fn return_surplus(Call { app, by: me, at: id, .. }: Call) -> Result<OrderResponse, Problem> {
     let order = find_own(&app, &me, &id).await?;
-    // A payer whose account is closed must not keep the others from their money.
+    // Continue after a failure, such as a closed account, so that the other payers are still
+    // refunded.
     let mut result = Ok(());
     for (entry, _) in order.surplus() {
         result = result.and(return_to(&app, &me, order.state.id, entry.payer).await);

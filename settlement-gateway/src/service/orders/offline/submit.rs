@@ -51,7 +51,8 @@ async fn at_till(
     submit(&app, &body.codes, &|state| accounts.contains(&CustomerId(state.account))).await
 }
 
-/// Needs no login, because the payer has signed the payment.
+/// Settles an offline payment submitted through the checkout page. Needs no login, because the
+/// payer has signed the payment.
 pub(crate) async fn at_checkout(
     app: &Service,
     id: &str,
@@ -103,7 +104,8 @@ fn read_codes(codes: &[String]) -> Result<Progress, Problem> {
     last.ok().flatten().ok_or_else(no_payment)
 }
 
-/// Submits the entries in a wallet's messages to the journal, and returns their IDs.
+/// Submits the signed offline payments in a wallet's messages for settlement, and returns their
+/// IDs.
 async fn settle(app: &Service, messages: &[Vec<u8>]) -> Result<Vec<Hash>, Problem> {
     let permits = admit(app, messages)?;
     let (mut ids, mut items) = (Vec::new(), Vec::new());
@@ -118,7 +120,8 @@ async fn settle(app: &Service, messages: &[Vec<u8>]) -> Result<Vec<Hash>, Proble
         ids.push(entry.id());
         items.push(offer.entry.to_vec());
     }
-    // A rebuild recovers entries from the mesh.
+    // Also publish the payments to the peer-to-peer network, from which disaster recovery can
+    // retrieve them.
     app.daemon.command(ask::Publish { items: items.clone() }).await.map_err(|_| try_later())?;
     let submission = Submission::decode(&app.network, &items);
     for verdict in app.bank.submit_with_permits(submission, Some(permits)).await?.verdicts {
@@ -131,7 +134,7 @@ async fn settle(app: &Service, messages: &[Vec<u8>]) -> Result<Vec<Hash>, Proble
     Ok(ids)
 }
 
-/// Reserves capacity from the limits that all uploads of entries share.
+/// Acquires permits from the concurrency limits shared by all uploads of offline payments.
 fn admit(app: &Service, messages: &[Vec<u8>]) -> Result<SubmissionPermits, Problem> {
     let take = |limit: &Arc<Semaphore>, count: usize| {
         let count = u32::try_from(count).unwrap_or(u32::MAX);

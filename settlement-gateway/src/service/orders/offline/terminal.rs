@@ -1,8 +1,9 @@
-//! The link that wallets scan, and the terminal that its offline code pays.
+//! An order's wallet link and offline QR code, and the virtual merchant device (terminal) that the
+//! code pays.
 //!
 //! A merchant's own phone cannot be the payee: there may be none, and it would refuse a request
-//! that it did not make. The code carries the terminal's card, so that payers can verify the
-//! merchant's name offline. A new bank key needs a new terminal.
+//! that it did not make. The code carries a bank-signed name record (card), so that payers can
+//! verify the merchant's name offline. A new bank key needs a new terminal.
 //!
 //! Before journal format 6, the name is in the terminal's enrolment grant instead. A grant never
 //! changes, so there a new name needs a new terminal too. Such terminals can still be paid.
@@ -33,15 +34,16 @@ use hundi_ledger::replica::Key;
 use hundi_ledger::request::{PaymentRequest, REQUEST_VERSION};
 
 const HOUR: u64 = 3_600;
-/// The longest life of a code. Wallets treat one that lasts more than a day as reusable.
+/// Maximum lifetime of an order's offline QR code. Wallets treat a code valid for over a day as
+/// reusable.
 const CODE_HOURS_MAX: u64 = 12;
-/// Keeps the QR code coarse enough for a cheap camera.
+/// Maximum memo length in an order's QR code, small enough for a cheap camera to scan the code.
 const MEMO_BYTES_MAX: usize = 48;
 
-/// Returns the link that opens an order in the wallet. The offline code comes last, where wallets
-/// that know no orders find it.
+/// Returns the URL that opens an order in the wallet. The offline payment code comes last, where
+/// older wallets without order support look for it.
 pub(crate) async fn wallet_url(app: &Service, order: &Order) -> String {
-    // While no terminal can be enrolled, the other ways to pay still work.
+    // If the offline payment code cannot be built, omit it: the order can still be paid online.
     let code = payment_code(app, order)
         .await
         .inspect_err(|problem| tracing::debug!(?problem, "an order has no offline code"));
@@ -63,12 +65,13 @@ async fn payment_code(app: &Service, order: &Order) -> Result<Option<String>, Pr
         found => found,
     };
     let Some(enrolment) = enrolment else { return Ok(None) };
-    // Without a card, as when the name is lost, the code can still be paid.
+    // The merchant's bank-signed name record (card) is optional: the code can be paid without it.
     let card = cards::find(app, enrolment.author.key)
         .await
         .inspect_err(|problem| tracing::warn!(?problem, "an order's offline code has no name"));
     let grant = card.ok().flatten().unwrap_or(enrolment);
-    // Whole hours, so that the code does not change while it is being scanned.
+    // Round the expiry to whole hours, so that the QR code does not change while it is being
+    // scanned.
     let expires = state.expires_at.min((app.clock.now() / HOUR + CODE_HOURS_MAX) * HOUR);
     let request = PaymentRequest {
         version: REQUEST_VERSION,
@@ -95,8 +98,8 @@ fn shorten(mut text: String, bytes_max: usize) -> String {
     text
 }
 
-/// Finds the enrolment grant of the account's terminal that has the current bank key, and this name
-/// or none.
+/// Finds the merchant's virtual terminal that was enrolled under the current bank key, with this
+/// name or none. Returns its signed enrolment grant.
 async fn find(
     app: &Service,
     account: CustomerId,
@@ -121,8 +124,9 @@ async fn enrol(
     (customer, currency): (CustomerId, Currency),
     name: Option<&str>,
 ) -> Result<Option<Signed<Grant>>, Problem> {
-    // Concurrent requests derive the same key. A restore raises the epoch, so the bank never signs
-    // a second grant for a key whose enrolment it has lost.
+    // Derive the terminal's key deterministically, so that concurrent requests agree on it. The
+    // epoch (a counter) rises after a restore from backup, so the bank never enrols the same key
+    // twice.
     let seed = codec::encode(&(
         app.network,
         customer,
@@ -145,8 +149,9 @@ async fn enrol(
     find(app, customer, name).await
 }
 
-/// Enrols those terminals again that a restore has lost, once a payment waits for them in suspense.
-/// Unlike a phone, a terminal cannot bring its grant back.
+/// Re-enrols merchants' virtual terminals that a restore from backup has lost, once a payment to
+/// one is waiting in a suspense account. Unlike a phone, a terminal has no copy of its enrolment to
+/// resubmit.
 pub(super) async fn recover(app: &Service, terminals: Vec<Terminal>) -> Result<(), Problem> {
     let lost = app.bank.ask(move |bank| {
         let enrolment = |it: Terminal| {
@@ -170,7 +175,8 @@ pub(super) async fn recover(app: &Service, terminals: Vec<Terminal>) -> Result<(
     Ok(())
 }
 
-/// Ignores a refusal, because another request or gateway may have been first.
+/// Enrols a merchant's virtual terminal. Ignores a rejection, because another request or gateway
+/// may have enrolled it first.
 async fn ensure_enrolled(app: &Service, enrolment: Input) -> Result<(), Problem> {
     match app.bank.handle(vec![enrolment]).await {
         Ok(_) | Err(AskBankError::Refused(_)) => Ok(()),

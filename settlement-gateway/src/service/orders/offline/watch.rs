@@ -1,7 +1,7 @@
-//! Finds entries that pay orders, by whatever route they reached the bank.
+//! Background job that finds offline payments for orders, however they reached the bank.
 //!
-//! It follows the journal's index for each merchant who accepts offline payment, so other
-//! customers' payments cost nothing. Recording is idempotent, so cursors only save work.
+//! It reads the journal's index only for merchants who accept offline payment, so other customers'
+//! payments cost nothing. Recording is idempotent, so cursors only save work.
 
 use super::{record, terminal};
 use crate::base::terminal_key;
@@ -22,21 +22,22 @@ use std::time::{Duration, Instant};
 
 const PAUSE_MIN: Duration = Duration::from_millis(500);
 const PAUSE_MAX: Duration = Duration::from_secs(30);
-/// The pause after a pass is this multiple of its duration.
+/// The job pauses after each scan for this multiple of the scan's duration.
 const PAUSE_FACTOR: u32 = 20;
 const PAGE_EVENTS: usize = 1_000;
 
-/// Keyed by account or terminal.
+/// Scan positions in the journal, keyed by merchant account or virtual terminal.
 const CURSORS: Collection<Cursor> = Collection::of("offline order cursor");
 
-/// The last event read. After a restore its fingerprint differs, and reading starts again.
+/// The last journal event scanned. If a restore from backup changes that event's fingerprint, the
+/// scan restarts from the beginning.
 #[derive(Clone, Copy, Default, PartialEq, Serialize, Deserialize)]
 struct Cursor {
     event: u64,
     fingerprint: Id,
 }
 
-/// Runs until shutdown.
+/// Scans periodically for offline payments of orders, until shutdown.
 pub(crate) async fn run(app: Arc<Service>) {
     let mut checked = 0;
     loop {
@@ -51,7 +52,8 @@ pub(crate) async fn run(app: Arc<Service>) {
     }
 }
 
-/// Returns the number of the last event covered. Does nothing if that is still `checked`.
+/// Records new offline payments in their orders, and returns the number of the last journal event
+/// scanned. Does nothing if there are no events after `checked`.
 async fn run_pass(app: &Service, checked: u64) -> Result<u64, Problem> {
     let events = app.bank.ask(|bank| bank.events()).await?;
     if events == checked {
@@ -70,7 +72,8 @@ async fn run_pass(app: &Service, checked: u64) -> Result<u64, Problem> {
     result.map(|()| events)
 }
 
-/// Records what has arrived since the last pass, before an order is paid online or cancelled.
+/// Records the merchant's offline payments that arrived since the last background scan. Call it
+/// before an order is paid online or cancelled.
 pub(crate) async fn refresh(app: &Service, order: &Order) -> Result<(), Problem> {
     if order.state.accepts_offline() { follow(app, order.state.account, 1).await } else { Ok(()) }
 }
@@ -80,7 +83,8 @@ async fn follow(app: &Service, account: Id, pages_max: usize) -> Result<(), Prob
         (terminal_key::of_account(bank, &CustomerId(account)), bank.past().clone())
     });
     let (terminals, past) = snapshot.await?;
-    // Entries that settle on arrival are indexed under the account, and all others under the payee.
+    // Scan both indexes: offline payments that settle immediately are indexed under the merchant's
+    // account, and all others under the receiving terminal's key.
     let by_payee = terminals.iter().map(|key| (key.0.to_vec(), Topic::Payee(*key)));
     let topics: Vec<_> =
         by_payee.chain([(account.to_vec(), Topic::Customer(CustomerId(account)))]).collect();

@@ -12,12 +12,13 @@ use crate::service::posting::holds;
 use crate::storage::db::aliases::{self, Alias, Id, Terms};
 use hundi_journal::account::CustomerId;
 
-/// An alias that the payer is allowed to see. It may have ended.
+/// A payment alias that the payer is allowed to see. It may be expired, revoked or used up.
 pub(crate) struct FoundAlias {
     alias: Alias,
     /// Whether it was found by a handle that has since been replaced.
     is_rotated: bool,
-    /// A payee text that resolves to this alias only, and does not reveal its account.
+    /// A payee string for the payment API that resolves only to this alias, without revealing its
+    /// account.
     pub(crate) address: String,
 }
 
@@ -51,13 +52,15 @@ pub(super) async fn state(app: &Service, alias: &Alias) -> Result<AliasState, Pr
     Ok(match terms.expires_at {
         _ if alias.is_revoked => AliasState::Revoked,
         _ if single_use::is_used(app, terms).await? => AliasState::Used,
-        // Bank time never runs backwards, so setting the clock back revives nothing.
+        // Check expiry against the ledger's monotonic clock too, so that setting the system clock
+        // back cannot revive an alias.
         Some(at) if at <= holds::start_time(app).await? => AliasState::Expired,
         _ => AliasState::Active,
     })
 }
 
-/// An alias for one payer does not exist for other customers. Its owner can preview it.
+/// Whether the customer may see the alias. One restricted to a single payer is visible only to that
+/// payer and to its owner.
 fn is_visible(alias: &Alias, me: &Customer) -> bool {
     let Terms { account, payer, .. } = alias.current.terms;
     me.owns(&CustomerId(account))
@@ -69,7 +72,7 @@ pub(crate) async fn by_handle(
     me: &Customer,
     (handle, form): &(Handle, Form),
 ) -> Result<Option<FoundAlias>, Problem> {
-    // The same handle may belong to somebody else at another bank.
+    // Reject a link to another bank's host: the same handle may belong to somebody else here.
     if matches!(form, Form::Link(at @ Some(_)) if *at != app.public_url.as_deref().and_then(host)) {
         let detail = "this alias is from another bank: ask its owner for a payment code";
         return Err(Problem::conflict(detail).with_code("alias-other-bank"));

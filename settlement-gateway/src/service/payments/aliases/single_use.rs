@@ -27,7 +27,7 @@ pub(super) fn used() -> Problem {
         .with_code("alias-used")
 }
 
-/// Fails for a single-use alias. Call it where using the alias would not use it up.
+/// Fails for a single-use alias. Call it in flows that would not mark the alias as used.
 pub(crate) fn require_reusable(terms: &Terms) -> Result<(), Problem> {
     if terms.scope != AliasScope::Once {
         return Ok(());
@@ -36,8 +36,8 @@ pub(crate) fn require_reusable(terms: &Terms) -> Result<(), Problem> {
     Err(Problem::conflict(detail).with_code("alias-once"))
 }
 
-/// Makes the alias's payment. Binds the idempotency key to it first, so that [`is_retry`] can tell a
-/// retry from a second payment of the same amount.
+/// Pays a single-use alias. First stores the idempotency key with the payment's reference, so that
+/// [`is_retry`] can tell a retry from a second payment of the same amount.
 pub(crate) async fn pay(
     app: &Service,
     me: &Customer,
@@ -58,7 +58,8 @@ pub(crate) async fn pay(
     }
 }
 
-/// Whether this key may have paid `reference`. If a restore has lost the binding, any key may have.
+/// Whether the idempotency `key` may be the one that made the payment `reference`. Also true if a
+/// restore from backup has lost the stored keys.
 pub(crate) async fn is_retry(app: &Service, key: Id, reference: Id) -> Result<bool, Problem> {
     let keys = app.with_db(move |db| PAYMENT_KEYS.ids(db, &reference)).await?;
     Ok(keys.is_empty() || keys.contains(&key.to_vec()))

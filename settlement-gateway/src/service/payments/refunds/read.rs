@@ -119,7 +119,8 @@ pub(crate) async fn find(
     })
 }
 
-/// Finds the notes through the journal's event, which both legs of a refund through escrow share.
+/// Loads a refund's reason and metadata. Looks them up through the refund's journal event, so that
+/// either transfer of a refund through escrow finds them.
 async fn notes(app: &Service, reference: [u8; 16]) -> Result<Notes, Problem> {
     let (past, network) = (app.bank.ask(|bank| bank.past().clone()).await?, app.network);
     let change = app.with_journal(move |journal| {

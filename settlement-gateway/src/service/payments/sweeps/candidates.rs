@@ -101,7 +101,7 @@ mod tests {
     use serde_json::json;
 
     #[test]
-    fn a_turn_reads_one_page_and_the_rules_that_a_payment_or_a_change_affects() {
+    fn scan_reads_one_page_plus_rules_affected_by_changes() {
         let dir = tempfile::tempdir().unwrap();
         let db = Sqlite::open(&dir.path().join("register")).unwrap();
         let journal = Embedded::open(&dir.path().join("journal"), NetworkId([1; 32])).unwrap();

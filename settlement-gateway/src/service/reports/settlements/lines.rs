@@ -44,7 +44,8 @@ pub(super) async fn list(
 ) -> Result<SettlementLines, Problem> {
     let account = find_account(&me, query.account.as_deref())?;
     let limit = usize::from(page_size(query.limit.unwrap_or(PAGE_DEFAULT), PAGE_MAX)?);
-    // The cursor is an index among the day's lines, which are only ever appended.
+    // The cursor is an index into the day's lines. It is stable, because lines are only ever
+    // appended.
     let start: usize =
         query.after.map_or(Ok(0), |it| it.parse()).map_err(|_| bad_page(PAGE_MAX))?;
     let till = match query.till.as_deref() {
@@ -104,7 +105,7 @@ pub(crate) async fn export(
     Ok(StatementFile { name, format: Format::Csv, bytes: format!("\u{feff}{csv}").into_bytes() })
 }
 
-/// Returns a line's cells from "Till" on.
+/// Returns a line's CSV cells, from the "Till" column onwards.
 fn labels(line: SettlementLine, tills: &[Till]) -> [Cell; 10] {
     let till = tills.iter().find(|it| Some(&it.id) == line.till.as_ref());
     let id = |id: Option<String>| Cell::Code(id.unwrap_or_default());

@@ -1,4 +1,5 @@
-//! Decides which movements are sales or their refunds, and finds their order, till and payment method.
+//! Identifies which of a merchant's debits and credits are sales or refunds, and finds their order,
+//! till (point of sale) and payment method.
 
 use crate::base::payment_id::PaymentId;
 use crate::dto::orders::PaymentMethod;
@@ -19,7 +20,7 @@ use std::sync::Arc;
 
 pub(super) struct Row {
     pub(super) movement: Movement,
-    /// The sale that the movement pays or refunds.
+    /// The sale that this credit or debit pays or refunds, if any.
     pub(super) sale: Option<Sale>,
 }
 
@@ -44,7 +45,8 @@ pub(super) async fn attribute(
         let (own, mut rows) =
             (sibling_accounts(&*db, account)?, Vec::with_capacity(movements.len()));
         for (movement, class) in movements {
-            // A sale that a rebuild posted again may already be in an earlier day's report.
+            // A sale posted again by disaster recovery may already be in an earlier day's report,
+            // and must not count twice.
             let is_of_this_day = |sale: &Sale| {
                 let earliest =
                     recovered.lost_since(&movement).map(|it| it.max(sale.paid_at.unwrap_or(0)));

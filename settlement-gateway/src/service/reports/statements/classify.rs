@@ -42,7 +42,7 @@ pub(crate) enum Flow {
     Other,
 }
 
-/// The classification of one movement.
+/// The classification of one statement line.
 #[derive(Debug)]
 pub(crate) struct Class {
     pub(crate) flow: Flow,
@@ -50,11 +50,12 @@ pub(crate) struct Class {
     pub(crate) party: Option<CustomerId>,
     /// The payment's ID. For a refund, that of the original payment.
     pub(crate) payment: String,
-    /// Whether the customer is collecting shares of a bill that they paid.
+    /// Whether this credit reimburses the customer for others' shares of a bill that the customer
+    /// paid.
     pub(crate) is_reimbursement: bool,
 }
 
-/// Reads an account's movements, with one class for each.
+/// Reads an account's debits and credits, and classifies each one.
 pub(crate) async fn read(
     app: &Service,
     (own, row): (CustomerId, &AccountRow),
@@ -76,7 +77,7 @@ pub(crate) async fn read(
     });
     let (period, mut classes, later) = read.await?;
     app.state.later_events.insert(own, to, later);
-    // Refunds and orders reach the database from the journal.
+    // First update the database from the journal, so that it has the latest refunds and orders.
     projection::catch_up(app).await?;
     let devices: BTreeSet<_> =
         period.movements.iter().filter_map(|it| Some(device(&it.other?)?.key)).collect();
@@ -142,7 +143,8 @@ impl Classifier {
             _ if is_credit != (kind == Kind::Refund) => Flow::Income,
             _ => Flow::Spending,
         };
-        // Money released from review comes from the customer's own pending account.
+        // The customer is not their own counterparty. That would otherwise happen for money
+        // released after review, which comes from their own pending account.
         let party = movement.other.as_ref().and_then(customer).filter(|it| *it != self.own);
         let class =
             Class { flow, party, payment: self.payment_id(movement), is_reimbursement: false };
@@ -155,7 +157,8 @@ impl Classifier {
             .escrows
             .entry(escrow)
             .or_insert_with(|| EscrowParties::read(&self.past, &self.network, escrow));
-        // A refund into escrow is the payee's, and reduces their income.
+        // This is the payee's side of an escrow: the payout, or a refund paid back into escrow,
+        // which reduces their income.
         if escrow.is_capture(&reference) || is_part(&reference) && !is_credit {
             return Class {
                 party: sole(&parties.payers),

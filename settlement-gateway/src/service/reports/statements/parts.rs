@@ -1,7 +1,8 @@
 //! Merges the parts of an offline payment into one statement line.
 //!
-//! The books record each part as a payment. Parts are recognised by their request: a sale's is paid
-//! once, and the parts for a wall code are signed in the same second.
+//! A wallet may split one amount into several signed payments (parts), which the ledger records
+//! separately. Parts are matched by their payment request: a single-use QR code is paid only once,
+//! and the parts for a reusable code are signed in the same second.
 
 use hundi_journal::movements::{Movement, Period};
 use hundi_journal::past::EventHistory;
@@ -9,10 +10,12 @@ use hundi_journal::state::EntryContent;
 use hundi_journal::transaction::Key;
 use hundi_ledger::id::{AuthorId, NetworkId, RequestId};
 
-/// The payer, payee and request of a part and, for a wall code, its signing time.
+/// Identifies the purchase that a partial offline payment belongs to: payer, payee, request ID and,
+/// for a reusable QR code, the signing time.
 type Purchase = (AuthorId, AuthorId, RequestId, Option<u32>);
 
-/// Merges adjacent parts, so that running balances stay correct. The line has the first part's ID.
+/// Merges the statement lines of an offline payment that was split into parts. Only adjacent lines
+/// are merged, so that running balances stay correct. The result has the first part's ID.
 pub(super) fn merge(period: &mut Period, past: &EventHistory, network: &NetworkId) {
     let purchase = |movement: &Movement| -> Option<Purchase> {
         let Key::Settle(id) = movement.key else { return None };

@@ -1,4 +1,5 @@
-//! A customer's business profile: the accounts of the business view, and GST details.
+//! A customer's business profile: the accounts in their business statement, and their Indian goods
+//! and services tax (GST) details.
 
 use super::gstr1;
 use crate::service::Service;
@@ -10,7 +11,7 @@ use hundi_journal::account::CustomerId;
 use serde::{Deserialize, Serialize};
 use utoipa::ToSchema;
 
-/// Profiles by the account that was the customer's primary one when saved.
+/// Business profiles, keyed by the customer's primary account at the time of saving.
 const PROFILES: Collection<BusinessProfile> = Collection::of("business-profile");
 
 #[derive(Default, PartialEq, Eq, Serialize, Deserialize, ToSchema)]

@@ -1,4 +1,5 @@
-//! Views as CSV, XLSX and PDF. Files are wrapped in JSON, the only type that wallets relay.
+//! Exports combined statements as CSV, XLSX and PDF. Files are wrapped in JSON, the only content
+//! type that wallets relay.
 
 use super::summary::{FlowTotals, summarise};
 use super::{Flow, Row, View, ViewKind, classify};
@@ -12,7 +13,8 @@ use serde::{Deserialize, Serialize};
 use std::sync::Arc;
 use utoipa::{IntoParams, ToSchema};
 
-/// These bounds keep a typical file below the 8 MiB that the Android app saves.
+/// Line limits per export, chosen to keep a typical file below the Android app's 8 MiB download
+/// limit.
 const TABLE_LINES_MAX: usize = 25_000;
 const PDF_LINES_MAX: usize = 3_000;
 
@@ -93,8 +95,8 @@ fn write(view: &View, mut statement: Statement, format: Format) -> Result<Vec<u8
     }
 }
 
-/// Lists all lines in time order, followed by the totals of members who share nothing else, so that
-/// the income and spending columns add up to the view's totals.
+/// Builds a table of all statement lines in time order. Totals follow for family members who share
+/// only totals, so that the income and spending columns add up to the overall totals.
 fn lines_table(view: &View, statement: &Statement) -> Table {
     let mut rows = Vec::new();
     for (lines, account) in view.detailed().zip(&statement.accounts) {

@@ -1,5 +1,7 @@
-//! GSTR-1 in the JSON format of the GST offline tool: tables 7 (B2CS) and 8 (nil-rated). The other
-//! tables need invoices, which the bank does not have. Receipts are taken to include tax.
+//! Exports GSTR-1, India's goods and services tax (GST) return of sales, in the JSON format of the
+//! government's offline tool. Covers tables 7 (small sales to consumers) and 8 (nil-rated sales);
+//! the others need invoices, which the bank does not have. Amounts received are assumed to include
+//! tax.
 
 use super::export::ExportedFile;
 use super::{Flow, PeriodQuery, View, bad_period, business, is_whole_months};
@@ -13,10 +15,11 @@ use serde::Serialize;
 use std::collections::BTreeMap;
 use utoipa::ToSchema;
 
-/// GST rates, in hundredths of a percent.
+/// India's goods and services tax (GST) rates, in hundredths of a percent.
 const RATES_BP: [u16; 13] = [0, 10, 25, 100, 150, 300, 500, 600, 750, 1_200, 1_800, 2_800, 4_000];
 const WHOLE_BP: i128 = 10_000;
-/// A larger inter-state sale must be reported by invoice, in table 5 (B2CL). In force since August 2024.
+/// Largest inter-state sale that the tax return may aggregate, in paise (1/100 rupee). A larger one
+/// must be reported by invoice, in table 5 (B2CL). In force since August 2024.
 const INTER_STATE_PAISE_MAX: i64 = 10_000_000;
 
 /// The return's totals in paise, and its file.
@@ -32,7 +35,7 @@ pub(super) struct Gstr1 {
     file: ExportedFile,
 }
 
-/// Net receipts in paise, by place of supply and rate.
+/// Net sales in paise (1/100 rupee), by the state of supply and the tax rate.
 type Sales<'a> = BTreeMap<(&'a str, u16), i128>;
 
 pub(super) async fn download(
@@ -72,7 +75,8 @@ pub(super) async fn download(
     Ok(write(&gstin, &filing_period, &sales, invoiced))
 }
 
-/// Writes the JSON as text, because `serde_json` would pass the decimal amounts through floats.
+/// Builds the tax return's JSON as text, because `serde_json` would pass the decimal amounts
+/// through floats.
 fn write(gstin: &str, filing_period: &str, sales: &Sales, invoiced: i128) -> Gstr1 {
     let (mut b2cs, mut nil) = (Vec::new(), BTreeMap::<&str, i128>::new());
     let (mut all_taxable, mut all_tax) = (0, 0);
@@ -124,7 +128,7 @@ fn write(gstin: &str, filing_period: &str, sales: &Sales, invoiced: i128) -> Gst
     }
 }
 
-/// Returns `MMYYYY` of a month, or of a calendar quarter's last month.
+/// Returns the tax filing period as `MMYYYY`: the given month, or a calendar quarter's last month.
 fn filing_period(text: &str) -> Option<String> {
     let DateRange { from, to } = DateRange::parse(text).ok().filter(|it| is_whole_months(*it))?;
     let is_quarter = to.month() == from.month() + 2 && to.month() % 3 == 0;
@@ -143,7 +147,8 @@ fn decimal(hundredths: i128) -> String {
     text.trim_end_matches('0').trim_end_matches('.').to_owned()
 }
 
-/// Normalises a regular taxpayer's GSTIN, and checks its state, shape and Luhn mod 36 check character.
+/// Normalises a regular taxpayer's Indian tax ID (GSTIN), and validates its state code, format and
+/// Luhn mod 36 check character.
 pub(super) fn validate_gstin(text: &str) -> Result<String, Problem> {
     let gstin = text.split_whitespace().collect::<String>().to_ascii_uppercase();
     let fits = |(at, byte): (usize, u8)| match at {
@@ -165,7 +170,7 @@ pub(super) fn validate_gstin(text: &str) -> Result<String, Problem> {
     is_valid.then_some(gstin).ok_or_else(|| Problem::input(detail).with_code("bad-gstin"))
 }
 
-/// Checks a GST state code. Codes 25 and 28 are retired.
+/// Validates an Indian state code for tax (GST) purposes. Codes 25 and 28 are retired.
 pub(super) fn validate_state(code: &str) -> Result<String, Problem> {
     match code.parse::<u8>() {
         Ok(number @ (1..=24 | 26 | 27 | 29..=38 | 97)) => Ok(format!("{number:02}")),

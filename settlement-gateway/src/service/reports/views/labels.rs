@@ -1,5 +1,5 @@
-//! Labels on lines. A payment's own label takes precedence over the one remembered for its
-//! counterparty. Only existing lines can be labelled, which bounds the storage.
+//! Customers' labels on statement lines. A payment's own label takes precedence over the default
+//! saved for its counterparty. Only existing lines can be labelled, which bounds the storage.
 
 use super::sources::{self, Source};
 use super::{Class, classify, gstr1};
@@ -49,7 +49,7 @@ impl<'a> Labels<'a> {
         Ok(Self { source, by_key: stored.into_iter().map(|it| (it.key, it.label)).collect() })
     }
 
-    /// Returns a line's label, and whether it is the one remembered for the counterparty.
+    /// Returns a statement line's label, and whether it is the default saved for the counterparty.
     pub(super) fn find(&self, class: &Class) -> (LineLabel, bool) {
         let own = self
             .by_key
@@ -104,7 +104,8 @@ pub(super) async fn set(
     let mut changes = vec![LABELS.forgetting(&line_key)];
     for (key, scope) in targets {
         changes.push(LABELS.forgetting(&key));
-        // An empty label on a line is kept, because it overrides the remembered one.
+        // Store even an empty label for a single payment, because it overrides the counterparty's
+        // default label.
         if !body.remember || label != LineLabel::default() {
             changes.push(LABELS.adding(
                 &key,

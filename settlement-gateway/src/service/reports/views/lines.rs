@@ -1,4 +1,4 @@
-//! A view's lines, filtered and paged, newest first.
+//! Lists the lines of a combined statement, filtered and paginated, newest first.
 
 use super::{Flow, View, classify};
 use crate::service::account_ref;
@@ -15,7 +15,8 @@ use utoipa::{IntoParams, ToSchema};
 const PAGE_DEFAULT: usize = 50;
 const PAGE_MAX: usize = 500;
 
-/// A line's journal event, account, and index in that account's period. New payments do not shift it.
+/// Pagination cursor for a statement line: its journal event, account, and index within the
+/// account's period. New payments do not shift it.
 type Position = (u64, CustomerId, usize);
 
 #[derive(Deserialize, IntoParams)]

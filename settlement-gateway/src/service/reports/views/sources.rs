@@ -1,4 +1,5 @@
-//! Access control for views: the accounts that a customer may read, from which day and in what detail.
+//! Access control for combined statements: which accounts a customer may read, from which day and
+//! in what detail.
 
 use super::{ViewKind, business};
 use crate::service::Service;
@@ -14,7 +15,7 @@ use hundi_journal::account::CustomerId;
 use jiff::civil::Date;
 use std::collections::BTreeSet;
 
-/// An account in a view.
+/// An account included in a combined statement, with the reader's access to it.
 pub(super) struct Source {
     pub(super) account: CustomerId,
     pub(super) row: AccountRow,
@@ -24,7 +25,7 @@ pub(super) struct Source {
     pub(super) since: Date,
     pub(super) shows_lines: bool,
     pub(super) consent: Option<[u8; 16]>,
-    /// The account or consent under which the reader's labels are stored.
+    /// ID of the account or sharing consent under which the reader's labels are stored.
     pub(super) label_scope: [u8; 16],
 }
 
@@ -49,7 +50,8 @@ pub(super) async fn resolve(
     view: &str,
 ) -> Result<Vec<Source>, Problem> {
     let (kind, mut own) = (ViewKind::of(view), me.all_accounts());
-    // A wallet without a login reads only its own account, but its customer may have others.
+    // A session authenticated only by a device key lists just that device's account, so look up the
+    // customer's other accounts.
     if let (None, Some(&account)) = (&me.holder, own.first()) {
         own = app.with_db(move |db| mandates::person_accounts(db, &account)).await?;
     }
@@ -76,8 +78,8 @@ pub(super) async fn resolve(
     Ok(sources)
 }
 
-/// Lists the accounts of wards and minors. A guardian whom the bank did not appoint sees nothing
-/// from before the month of their invitation.
+/// Lists the accounts of the customers whose guardian is `me`. Unless the bank appointed the
+/// guardian, access starts in the month of their invitation.
 async fn wards(app: &Service, me: &Customer) -> Result<Vec<Source>, Problem> {
     let (own, zone) = (me.all_accounts(), app.state.config.zone.clone());
     let Some(&CustomerId(label_scope)) = own.first() else { return Ok(Vec::new()) };

@@ -1,4 +1,5 @@
-//! A view's totals by currency, month, account, category and tag. Currencies are never added up.
+//! Totals of a combined statement by currency, month, account, category and tag. Different
+//! currencies are never added together.
 
 use super::{Flow, PeriodQuery, Row, View};
 use crate::service::accounts::trial_balance::saturating_i64;

@@ -77,7 +77,8 @@ impl Fact {
             Self::Terminal(it) => vec![TERMINALS.adding(&it.sealing, Some(it.account), &it)?],
             Self::DelegateKey(it) => vec![KEYS.adding(&it.key, Some(it.mandate), &it)?],
             Self::Category { account, mcc } => mandates::category_stmts(&account, mcc)?,
-            // The projection builds these, because they need the journal event.
+            // The `projection` module builds the SQL for these records, because it needs their
+            // journal event.
             Self::Order(_) | Self::External(_) => Vec::new(),
             Self::Toggled { ref component, is_on } => vec![component.toggle_stmt(is_on)?],
             Self::Till(ref till) => till.statements(db)?,

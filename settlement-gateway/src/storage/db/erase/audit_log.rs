@@ -1,5 +1,5 @@
 //! Redaction of the audit log. An entry about an erased customer keeps its identifiers, amounts and
-//! enumerations, and who did what. All other text goes, so a new field is erased by default.
+//! enumerations, and who did what. All other text is removed, so a new field is erased by default.
 
 use crate::dto::change_requests::State;
 use crate::storage::db::change_requests::{self, ChangeRequest, ChangeRequestFilter};
@@ -16,23 +16,25 @@ const REDACTED: &str = "(erased)";
 /// Fields that identify a person.
 const IDENTIFYING: [&str; 7] =
     ["name", "phone", "email", "address", "document", "born", "main_number"];
-/// Fields of free text, which goes even if it looks like an identifier.
+/// Free-text fields, which are erased even if their value looks like an identifier.
 const FREE_TEXT: [&str; 6] = ["notes", "note", "memo", "text", "label", "labels"];
-/// Fields with an enumeration, a number or date that the bank assigned, or a staff login.
+/// Fields kept during erasure, because they hold an enumeration, a bank-assigned number or date, or
+/// a staff login.
 #[rustfmt::skip]
 const KEPT: [&str; 25] = [
     "answer_by", "by", "category", "code", "currency", "kind", "last_day", "matter", "mcc", "number", "outcome", "rail",
     "reason", "receive_currency", "request_id", "rights", "rule", "slip", "state", "status", "teller", "template", "type",
     "types", "what",
 ];
-/// The digits that all spellings of a phone number end with.
+/// Number of trailing digits compared to recognise a phone number in any format.
 const PHONE_END_DIGITS: usize = 9;
 
 /// The present and former names, phone numbers and other details of a customer.
 pub(super) struct Identity(Vec<String>);
 
 impl Identity {
-    /// Whether `text` is one of the details, or the phone number in another spelling.
+    /// Returns whether `text` equals one of the customer's details, or is their phone number in
+    /// another format.
     pub(super) fn includes(&self, text: &str) -> bool {
         let end = phone_end(text);
         self.0
@@ -40,7 +42,8 @@ impl Identity {
             .any(|it| it.eq_ignore_ascii_case(text) || end.is_some() && phone_end(it) == end)
     }
 
-    /// Redacts whole words only: erasing "Ram" leaves "Ramesh" intact.
+    /// Redacts the customer's details from `text`, matching whole words only: erasing "Ram" leaves
+    /// "Ramesh" intact.
     pub(super) fn redact(&self, text: &mut String) {
         for word in &self.0 {
             let found: Vec<usize> = text.rmatch_indices(word).map(|(at, _)| at).collect();
@@ -94,7 +97,7 @@ pub(super) fn redact(db: &dyn Database, accounts: &[CustomerId]) -> Result<Ident
     words.retain(|word| !word.is_empty() && word != super::ERASED);
     words.sort_by_key(|word| Reverse(word.len()));
     let identity = Identity(words);
-    // Staff may name a guardian by phone number alone.
+    // Also search guardian assignments, which may identify the customer by phone number alone.
     let guarded = mentioning(db, "/guard")?.into_iter();
     shared.extend(guarded.filter(|it| {
         let body = parse(&it.body);
@@ -154,7 +157,8 @@ fn is_about(value: &Value, ids: &[String]) -> bool {
 
 fn redact_own(request: &mut ChangeRequest) {
     edit(&mut request.body, |it| drop_text("", it));
-    // The response of a pending request only says why it needs approval.
+    // Leave the response of a pending change request unchanged: it only says why approval is
+    // needed.
     if request.state != State::Waits {
         edit(&mut request.answer, |answer| {
             let title = answer.get("title").filter(|_| request.state != State::Done).cloned();
@@ -164,7 +168,8 @@ fn redact_own(request: &mut ChangeRequest) {
             }
         });
     }
-    // The reason of an API key's entry begins with the key's name, which says who acted.
+    // Keep the start of the reason in an API key's audit entry: it is the key's name, which
+    // identifies who acted.
     let is_by_key = request.who.is_empty() && request.reason.starts_with("Key ");
     let start = if is_by_key { request.reason.find(": ").map(|at| at + 2) } else { Some(0) };
     for (reason, start) in [(&mut request.reason, start), (&mut request.colleague_reason, Some(0))]
@@ -226,7 +231,7 @@ mod tests {
     use serde_json::json;
 
     #[test]
-    fn others_keep_their_names() {
+    fn redaction_leaves_other_customers_names_intact() {
         let (ram, mut text) =
             (Identity(vec!["Ram".to_owned()]), "Ram, and Ramesh for Ram".to_owned());
         ram.redact(&mut text);
@@ -239,7 +244,7 @@ mod tests {
     }
 
     #[test]
-    fn unknown_text_fields_are_dropped() {
+    fn redaction_drops_unknown_text_fields() {
         let id = CustomerId([1; 16]).to_string();
         let mut body =
             json!({ "to": id, "kind": "transfer", "minor": 5, "new": ["x"], "memo": id });

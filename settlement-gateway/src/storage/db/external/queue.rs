@@ -1,4 +1,5 @@
-//! The durable queue of payments to confirm with their rail: open payments, and verified webhooks.
+//! Durable queue of external payments whose status must be confirmed with their provider: open
+//! payments, and those named by a verified webhook.
 
 use super::{Id, State};
 use crate::storage::db::Database;
@@ -8,7 +9,8 @@ use crate::storage::journal::StoreError;
 use serde::{Deserialize, Serialize};
 
 const QUEUE: Collection<Task> = Collection::of("external queue");
-/// Leaves the first submission to the request that created the payment.
+/// Delay before a payment's first queued check, in seconds. It lets the request that created the
+/// payment submit it first.
 const FIRST_DELAY_SECONDS: u64 = 5;
 const DELAY_SECONDS_MAX: u64 = 1_800;
 
@@ -20,7 +22,7 @@ pub(crate) struct Task {
     pub(crate) webhook: Option<Webhook>,
 }
 
-/// The only trusted part of a webhook: its subject.
+/// The payment that a provider's webhook refers to. Nothing else in a webhook is trusted.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub(crate) struct Webhook {
     pub(crate) rail: String,
@@ -51,8 +53,8 @@ impl Task {
         db.change(&[QUEUE.forgetting_about(&self.payment), self.insert_stmt()?]).map(drop)
     }
 
-    /// Moves the task to its next time, with exponential backoff. Returns `None` if another gateway
-    /// has done so.
+    /// Claims the task by rescheduling it with exponential backoff. Returns `None` if another
+    /// gateway claimed it first.
     pub(crate) fn claim(&self, db: &dyn Database, now: u64) -> Result<Option<Self>, StoreError> {
         let delay = (FIRST_DELAY_SECONDS << self.tries.min(16)).min(DELAY_SECONDS_MAX);
         let next = Self { due_at: now + delay, tries: self.tries + 1, ..self.clone() };

@@ -11,11 +11,12 @@ use hundi_node::money::parse_currency;
 
 /// The purpose recorded on a hold that keeps a payment in escrow during risk review.
 pub(crate) const REVIEW: Purpose = Purpose::Payment { code: 0 };
-/// The purpose of an order's payment.
+/// The purpose recorded on a hold that keeps an order's payment in escrow.
 pub(crate) const ORDER: Purpose = Purpose::Payment { code: 1 };
-/// The purpose of an order's payment that a risk rule held.
+/// The purpose recorded on a hold for an order's payment that triggered a risk rule.
 pub(crate) const ORDER_REVIEW: Purpose = Purpose::Payment { code: 2 };
-/// The purpose of an external payment. Only its rail's answer, or two staff members, end the hold.
+/// The purpose recorded on a hold for an external payment. Only the provider's response, or two
+/// staff members, can end the hold.
 pub(crate) const EXTERNAL: Purpose = Purpose::Payment { code: 3 };
 
 /// Converts a journal hold to its database row.

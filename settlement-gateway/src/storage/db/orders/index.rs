@@ -13,18 +13,20 @@ const KIND: &str = "order index";
 const INDEX: Collection<()> = Collection::of(KIND);
 const RANGE: &str =
     "SELECT id FROM drawer WHERE kind = $1 AND id > $2 AND id <= $3 ORDER BY id LIMIT $4";
-/// The list of orders by [`State::due_at`].
+/// Name of the index that sorts orders by their next deadline ([`State::due_at`]).
 const DUE: Id = *b"orders due......";
 
-/// A place in a list: a time and an order.
+/// A position in an order index: a sort time and the order's ID.
 pub(crate) type Position = (u64, Id);
 
-/// Returns an order's place in a merchant's lists. The time is inverted to put the newest first.
+/// Returns an order's position in a merchant's order indexes. The time is inverted to put the
+/// newest first.
 pub(crate) fn position(state: &State) -> Position {
     (!state.created_micros, state.id)
 }
 
-/// Names the list of an account's orders, optionally of one till or link (`origin`) and one status.
+/// Returns the name of the index of an account's orders, optionally filtered by till or payment
+/// link (`origin`) and by status.
 pub(crate) fn by_status(account: &Id, origin: Option<Id>, status: Option<OrderStatus>) -> Id {
     derive_id(&[b"status", account, &codec::encode(&(origin, status))])
 }
@@ -47,7 +49,8 @@ fn keys(order: &Order) -> Vec<Vec<u8>> {
     lists.map(|list| key(list, position(state))).chain(due).collect()
 }
 
-/// Builds the statements that move an order from the lists of `before` to those of `after`.
+/// Builds the statements that update the order indexes when an order changes from `before` to
+/// `after`.
 pub(crate) fn update_stmts(
     before: Option<&Order>,
     after: &Order,
@@ -57,7 +60,8 @@ pub(crate) fn update_stmts(
     removed.chain(new.iter().map(|it| INDEX.adding(it, Some(after.state.account), &()))).collect()
 }
 
-/// Reads up to `limit` places that follow `after` and have a time up to `until`.
+/// Reads up to `limit` positions from an order index, starting after `after` and with a time up to
+/// `until`.
 pub(crate) fn range(
     db: &dyn Database,
     list: Id,

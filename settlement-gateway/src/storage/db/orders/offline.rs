@@ -1,5 +1,5 @@
-//! The offline payments and refunds of an order. A version of the order carries at most one
-//! [`Change`], and the projection collects them into its [`History`].
+//! The offline payments and refunds of an order. Each version of the order carries at most one
+//! [`Change`], and journal replay collects them into its [`History`].
 
 use super::{ATTEMPTS, Attempt, Id, Order, Payment, State, derive_id};
 use crate::dto::offline_orders::OfflinePaymentStatus as Status;
@@ -15,23 +15,26 @@ use hundi_ledger::id::RequestId;
 use serde::{Deserialize, Serialize};
 use std::collections::BTreeMap;
 
-/// Order IDs by account and request ID. Should two orders share its 40 bits, the newer one wins.
+/// Order IDs, keyed by account and the 40-bit request ID that offline payments carry. On a
+/// collision, the newer order wins.
 const REQUESTS: Collection<Id> = Collection::of("order request");
-/// Terminals by sealing key.
+/// Shop terminals, keyed by their public encryption (sealing) key.
 pub(crate) const TERMINALS: Collection<Terminal> = Collection::of("terminal");
-/// The entries that await a review.
+/// IDs of offline payments of orders that await a double-spend review.
 pub(crate) const PENDING: Collection<[u8; 32]> = Collection::of("order pending entry");
-/// Refunds by reference.
+/// Refunds of orders' offline payments, keyed by reference.
 pub(crate) const REFUNDS: Collection<Refund> = Collection::of("order offline refund");
 
-/// Stored in the journal, with the types in it: only append variants, and do not change fields.
+/// A change to an order's offline payments or refunds. It is stored in the journal, with the types
+/// in it: only append variants, and do not change fields.
 #[derive(
     Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize, BorshSerialize, BorshDeserialize,
 )]
 pub(crate) enum Change {
     Entry(Entry),
     Refund(Refund),
-    /// Precedes a refund's transfer, which the journal may still reject.
+    /// An intent to refund, recorded before the refund's transfer, which the journal may still
+    /// reject.
     RefundIntent(Refund),
 }
 
@@ -62,15 +65,16 @@ pub(crate) struct Refund {
     Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize, BorshSerialize, BorshDeserialize,
 )]
 pub(crate) enum RefundKind {
-    /// The request named an amount.
+    /// A refund of a specified amount.
     Amount,
-    /// The request asked for all that was left.
+    /// A refund of everything not yet refunded.
     Remainder,
-    /// Returns money that did not pay the order.
+    /// A refund of surplus money, which the merchant received but which did not pay the order.
     Surplus,
 }
 
-/// Stored in the journal, so that a terminal can be enrolled again if its grant is lost.
+/// A shop terminal that receives offline payments of orders. It is stored in the journal, so that
+/// it can be enrolled again if its enrolment grant is lost.
 #[derive(
     Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize, BorshSerialize, BorshDeserialize,
 )]
@@ -80,16 +84,16 @@ pub(crate) struct Terminal {
 }
 
 impl Terminal {
-    /// The kind of its recovery record.
+    /// Type code of the journal's recovery record that describes a terminal.
     const FACT_KIND: u16 = 30;
 
-    /// Reads the terminal from a recovery record, if that is about one.
+    /// Decodes a terminal from a journal recovery record. Returns `None` for other record types.
     pub(crate) fn from_fact(fact: &Fact) -> Option<Self> {
         Self::try_from_slice(&fact.data).ok().filter(|_| fact.kind == Self::FACT_KIND)
     }
 }
 
-/// Both lists are oldest first.
+/// An order's offline payments and refunds, each oldest first.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub(crate) struct History {
     pub(crate) entries: Vec<Entry>,
@@ -119,7 +123,8 @@ impl History {
         self
     }
 
-    /// Sums a payer's entries that have one of `statuses`, less the surplus that was returned.
+    /// Sums a payer's offline payments that have one of `statuses`, minus any surplus already
+    /// refunded.
     pub(crate) fn total(&self, payer: Id, statuses: &[Status]) -> u64 {
         let paid =
             self.entries.iter().filter(|it| it.payer == payer && statuses.contains(&it.status));
@@ -135,20 +140,22 @@ impl State {
         self.payment_methods.contains(&PaymentMethod::Offline)
     }
 
-    /// Returns the ID by which entries name this order. It lets wallets pay in parts.
+    /// Returns the request ID by which offline payments refer to this order. It is flagged to let
+    /// wallets pay in several parts.
     pub(crate) fn request_id(&self) -> RequestId {
         let hash = derive_id(&[b"offline request", &self.id]);
         RequestId(std::array::from_fn(|at| hash[at])).in_parts()
     }
 
-    /// Returns the payer's account if the live payment is an offline one.
+    /// Returns the payer's account, if the order's current payment was made offline.
     pub(crate) fn offline_payer(&self) -> Option<Id> {
         self.live_payment().filter(|it| it.reference().is_none())?.payer
     }
 }
 
 impl Order {
-    /// Lists the settled money that does not pay the order: each payer's last entry, with the amount.
+    /// Lists the settled offline money that did not go towards paying the order: for each payer,
+    /// their last payment and the surplus amount.
     pub(crate) fn surplus(&self) -> Vec<(Entry, u64)> {
         let settled = self.offline.entries.iter().filter(|it| it.status == Status::Succeeded);
         let last: BTreeMap<Id, Entry> = settled.map(|it| (it.payer, *it)).collect();
@@ -173,7 +180,7 @@ fn request_key(account: &Id, request: RequestId) -> Vec<u8> {
     [&account[..], &request.0].concat()
 }
 
-/// Finds the order that an entry names.
+/// Finds the order that an offline payment refers to.
 pub(crate) fn order_of(
     db: &dyn Database,
     account: &Id,
@@ -186,7 +193,7 @@ pub(crate) fn order_of(
     }
 }
 
-/// Lists the refunds of an entry, oldest first.
+/// Lists the refunds of an offline payment, oldest first.
 pub(crate) fn refunds_of(db: &dyn Database, entry: &[u8; 32]) -> Result<Vec<Refund>, StoreError> {
     let all = super::for_payment(db, entry)?.into_iter().flat_map(|it| it.offline.refunds);
     Ok(all.filter(|it| it.entry == *entry).collect())

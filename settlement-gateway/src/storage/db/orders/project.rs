@@ -1,5 +1,5 @@
-//! Projects an order's journal events into its row, its indexes and the event feed. They commit
-//! together with the projection's cursor, so no event is lost.
+//! Applies an order's journal events to its database row, its indexes and the event feed. These
+//! writes commit together with the replay cursor, so no event is lost.
 
 use super::{ATTEMPTS, Attempt, DETAILS, Id, KEYS, ORDERS, Order, Source, State, index, offline};
 use crate::base::payment_id::PaymentId;
@@ -14,7 +14,8 @@ use hundi_journal::event::Event;
 use hundi_journal::hold::EscrowId;
 use hundi_journal::input::{PARTS_MAX, Refund};
 
-/// The journal events that were announced, so that replaying the journal does not repeat them.
+/// The journal events already published to the event feed, so that replaying the journal does not
+/// repeat them.
 const ANNOUNCED: Collection<()> = Collection::of("order announcement");
 
 type Statements = Result<Vec<SqlStatement>, StoreError>;
@@ -22,7 +23,8 @@ type Statements = Result<Vec<SqlStatement>, StoreError>;
 /// Builds the statements for a new version of an order.
 pub(crate) fn version_stmts(db: &dyn Database, event: &Event, state: &State) -> Statements {
     let stored = super::find(db, &state.id)?;
-    // A replay starts again from version 0, over a row that may be newer than the journal.
+    // Ignore a stored row that is not older: a journal replay restarts from version 0, and the row
+    // may be ahead of it.
     let before = stored.as_ref().filter(|it| it.state.version < state.version);
     let order = Order {
         state: state.clone(),
@@ -61,14 +63,16 @@ pub(crate) fn version_stmts(db: &dyn Database, event: &Event, state: &State) -> 
     Ok(all)
 }
 
-/// Builds the statements for a refund, if it is of an order's payment.
+/// Builds the statements that apply a refund to its order. Returns none if the refunded payment was
+/// not for an order.
 pub(crate) fn refund_stmts(db: &dyn Database, event: &Event, refund: &Refund) -> Statements {
     let Some(pot) = refund.funding.map(|it| EscrowId::new(&it, 0)) else { return Ok(Vec::new()) };
     let Some(before) = super::for_payment(db, &pot.account().0)? else { return Ok(Vec::new()) };
     let (mut order, State { id, account, changed_micros, .. }) =
         (before.clone(), before.state.clone());
     order.refunds.insert(refund.part, refund.amount.minor());
-    // Notices are published in time order, and journal events are dated only to the second.
+    // Feed events are published in time order, but journal timestamps have only one-second
+    // resolution.
     let made = event
         .at
         .saturating_mul(1_000_000)
@@ -101,13 +105,15 @@ fn attempt_stmts(state: &State) -> Statements {
     let mut all =
         vec![ATTEMPTS.forgetting(&key), ATTEMPTS.adding(&key, payment.reference(), &attempt)?];
     if released_minor > 0 && state.captured_minor > 0 {
-        // The journal returns the rest under the payment's last refund index.
+        // Reserve the payment's last partial refund number, which the journal uses to return the
+        // uncaptured amount.
         all.extend(payment.reference().map(|it| payments::mark_slot_stmt(&it, PARTS_MAX - 1)));
     }
     Ok(all)
 }
 
-/// Returns the type of the merchant's event and, if an order can have several, which one this is.
+/// Returns the type of the feed event to send to the merchant for an order change and, for types
+/// that can recur, a value that identifies this occurrence.
 fn merchant_event(before: Option<&State>, state: &State) -> Option<(&'static str, Option<u128>)> {
     let occurrence = Some(state.changed_micros.into());
     Some(match (before, state.status) {
@@ -133,7 +139,8 @@ fn merchant_event(before: Option<&State>, state: &State) -> Option<(&'static str
     })
 }
 
-/// Returns the type of the event that follows the payer's `payment.held`.
+/// Returns the type of the feed event that tells the payer how their held payment ended, or `None`
+/// while it is pending.
 fn payer_event(state: &State) -> Option<&'static str> {
     Some(match (state.status, state.failure) {
         _ if state.is_pending() => return None,
@@ -156,8 +163,8 @@ fn notice(
     Notice { kind: kind.to_owned(), id, accounts, made, after: event.number }.insert_stmt()
 }
 
-/// Returns `statements` only once per journal event. A rebuild gives recovered events new places
-/// in the feed, so they are announced again, under the same webhook IDs.
+/// Returns `statements` only the first time that a journal event is applied. A rebuild gives
+/// recovered events new feed positions, so they are published again, under the same webhook IDs.
 pub(crate) fn unless_announced(
     db: &dyn Database,
     event: &Event,

@@ -45,7 +45,7 @@ mod tests {
     use hundi_ledger::id::Hash;
 
     #[test]
-    fn events_that_fill_more_than_one_chunk_are_cut_where_a_value_ends() {
+    fn events_are_split_into_chunks_at_value_size_limit() {
         let event = |number| {
             let change = Change::FaultFound { item: vec![7; 900], id: Hash([8; 32]) };
             Event { number, at: 9, transactions: Vec::new(), change }

@@ -38,7 +38,7 @@ fn bank() -> Bank {
 }
 
 #[test]
-fn a_unit_in_parts_counts_whole_or_not_at_all() {
+fn multi_batch_commit_is_atomic_across_crashes() {
     let dir = tempfile::tempdir().unwrap();
     let mut bank = bank();
     let (first, second) = (units(&mut bank, 5, 7), units(&mut bank, 7, 30));
@@ -75,7 +75,7 @@ fn a_unit_in_parts_counts_whole_or_not_at_all() {
 
 #[test]
 #[ignore = "long: a large bank"]
-fn a_bank_of_any_size_is_rebuilt_in_one_unit() {
+fn single_transaction_commits_100000_accounts() {
     let dir = tempfile::tempdir().unwrap();
     let journal = Embedded::open(dir.path(), network().id()).unwrap();
     let row = || AccountRow { name: "N".repeat(200), currency: Currency::new("INR").unwrap() };
@@ -88,7 +88,7 @@ fn a_bank_of_any_size_is_rebuilt_in_one_unit() {
 }
 
 #[test]
-fn small_chunks_are_joined_and_nothing_is_lost_by_it() {
+fn small_chunks_are_merged_without_losing_events() {
     let dir = tempfile::tempdir().unwrap();
     let mut bank = bank();
     let journal = Embedded::open(dir.path(), network().id()).unwrap();
@@ -112,7 +112,7 @@ fn small_chunks_are_joined_and_nothing_is_lost_by_it() {
 }
 
 #[test]
-fn a_large_chunk_between_small_ones_is_left_alone_and_every_event_keeps_its_place() {
+fn chunk_merge_skips_large_chunk_and_preserves_event_order() {
     let dir = tempfile::tempdir().unwrap();
     let mut bank = bank();
     let journal = Embedded::open(dir.path(), network().id()).unwrap();
@@ -135,7 +135,7 @@ fn a_large_chunk_between_small_ones_is_left_alone_and_every_event_keeps_its_plac
 }
 
 #[test]
-fn an_event_that_rests_on_what_cannot_be_read_is_no_sign_of_damage() {
+fn replay_reports_failed_history_lookup_as_read_error_not_corruption() {
     let dir = tempfile::tempdir().unwrap();
     let journal = Embedded::open(dir.path(), network().id()).unwrap();
     let enrolled = units(&mut bank(), 1, 2).events.pop().unwrap();
@@ -148,7 +148,7 @@ fn an_event_that_rests_on_what_cannot_be_read_is_no_sign_of_damage() {
 }
 
 #[test]
-fn a_missing_event_is_found() {
+fn reading_journal_reports_missing_event() {
     let dir = tempfile::tempdir().unwrap();
     let mut bank = bank();
     let journal = Embedded::open(dir.path(), network().id()).unwrap();
@@ -171,7 +171,7 @@ fn a_missing_event_is_found() {
 }
 
 #[test]
-fn a_limit_that_cannot_be_read_is_left_alone() {
+fn undecodable_offline_limit_is_not_overwritten() {
     let dir = tempfile::tempdir().unwrap();
     let journal = Embedded::open_with(dir.path(), network().id(), in_parts()).unwrap();
     let store: &dyn JournalStore = &journal;

@@ -22,7 +22,8 @@ const RUN: &[u8] = b"run";
 const BLOCK_ROWS: usize = 512;
 /// The number of sorted runs on one level of the LSM tree that triggers a merge.
 const MERGE_FAN_IN: usize = 4;
-/// Runs above this level have no filters, which limits filters to the newest 17 million events.
+/// Highest LSM level whose runs have in-memory lookup filters. This limits filters to the newest 17
+/// million events.
 const FILTERED_LEVEL_MAX: u32 = 4;
 /// Maximum batch size, so that index writes do not delay journal appends.
 const COMMIT_BYTES: usize = 1 << 20;
@@ -46,8 +47,9 @@ struct Run {
     entry: RunMeta,
     /// The first index row of each stored block, used to find a block by binary search.
     blocks: Vec<Row>,
-    /// For each block that has been searched, the low 16 bits of its digests, sorted. Every payment
-    /// looks up its new reference, and this proves it absent without reading a block of each run.
+    /// Lookup filter per block, built on its first search: the sorted low 16 bits of its key
+    /// digests. Every payment looks up its new reference, and the filters prove it absent without
+    /// reading a block of each run.
     filters: Arc<[OnceLock<Box<[u16]>>]>,
 }
 
@@ -96,7 +98,8 @@ impl TopicIndex {
         let mut orphans = Vec::new();
         for subject in store.subjects() {
             let subject = subject?;
-            // Shorter subjects come first. The longer ones include every author's records.
+            // Key namespaces (subjects) are listed shortest first. Stop at the first that is too
+            // long for an index run, to avoid scanning one namespace per device.
             if subject.len() > RUN.len() + size_of::<u64>() {
                 break;
             }
@@ -277,7 +280,7 @@ struct RunWriter<'a> {
 
 impl<'a> RunWriter<'a> {
     fn new(store: &'a Store, entry: RunMeta) -> Result<Self, StoreError> {
-        // An attempt that the mirror interrupted may have left blocks.
+        // Delete any blocks left by an earlier attempt that a mirror outage interrupted.
         remove(store, &subject(entry.id))?;
         let run = Run::new(entry, Vec::new());
         Ok(Self { store, run, rows: Vec::with_capacity(BLOCK_ROWS), writes: Vec::new() })
@@ -355,7 +358,7 @@ mod tests {
     }
 
     #[test]
-    fn a_filter_skips_only_absent_digests() {
+    fn block_filter_has_no_false_negatives() {
         let dir = tempfile::tempdir().unwrap();
         let store = open(dir.path());
         let even = (1..=100).map(|number| (2 * number, number));
@@ -367,7 +370,7 @@ mod tests {
     }
 
     #[test]
-    fn what_is_found_is_what_was_there_however_runs_were_merged() {
+    fn index_lookups_stay_correct_after_lsm_merges() {
         let dir = tempfile::tempdir().unwrap();
         let store = open(dir.path());
         let mut topics = TopicIndex::open(&store).unwrap();

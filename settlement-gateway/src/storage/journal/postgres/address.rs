@@ -193,7 +193,7 @@ mod tests {
     }
 
     #[test]
-    fn over_a_network_a_server_proves_its_name_unless_told_otherwise() {
+    fn tcp_connections_require_verified_tls_unless_disabled() {
         let roots = |url| address(url).roots().map(Path::to_path_buf);
         assert_eq!(roots("postgres://hundi@db/hundi"), Some(tls::ROOTS.into()));
         let named = roots("postgres://hundi@db/hundi?sslmode=require&sslrootcert=%2Fetc/bank.pem");
@@ -214,14 +214,14 @@ mod tests {
     }
 
     #[test]
-    fn a_socket_is_shown_as_it_is_typed() {
+    fn unix_socket_url_display_round_trips() {
         let shown = address("postgres://hundi@%2Frun%2Fpostgresql/bank").to_string();
         assert_eq!(shown, "postgres://%2Frun%2Fpostgresql:5432/bank");
         assert_eq!(address(&shown).to_string(), shown);
     }
 
     #[test]
-    fn a_password_is_used_and_not_shown() {
+    fn password_is_used_but_never_displayed() {
         let url = address("postgres://hundi:open%20sesame@db:5433/bank");
         assert_eq!(
             format!("{url} {url:?}"),

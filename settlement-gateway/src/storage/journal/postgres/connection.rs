@@ -260,7 +260,8 @@ pub(super) struct Session {
     advisory_locks: bool,
     /// Whether the database required a synchronous standby when this connection was opened.
     has_standby: bool,
-    /// Set by [`open`] when a commit was not replicated.
+    /// Flag set by [`open`] when the server reports that a commit did not reach the synchronous
+    /// standby.
     is_unreplicated: Arc<AtomicBool>,
 }
 

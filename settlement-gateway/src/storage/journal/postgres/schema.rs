@@ -14,7 +14,7 @@ struct Migration {
     number: i64,
     /// The oldest schema version whose gateways can still use the tables after this migration.
     serves: i64,
-    /// Statements, each with a `;` at the end of its last line.
+    /// The migration's SQL statements, each with a `;` at the end of its last line.
     sql: &'static str,
 }
 
@@ -170,7 +170,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn migrations_follow_on_one_another_and_serve_the_release_before() {
+    fn migrations_are_consecutive_and_compatible_with_previous_release() {
         for (at, migration) in (1..).zip(&MIGRATIONS) {
             assert_eq!(migration.number, at);
             // Every migration must stay compatible with the previous schema version.

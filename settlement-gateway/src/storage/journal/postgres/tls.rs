@@ -107,7 +107,7 @@ kMyx8vW6X4sD
     }
 
     #[test]
-    fn a_server_proves_its_name_or_there_is_no_connection() {
+    fn tls_connection_requires_trusted_certificate_matching_host_name() {
         let runtime = tokio::runtime::Builder::new_current_thread().enable_all().build().unwrap();
         let dir = tempfile::tempdir().unwrap();
         let file = |name: &str, text: &str| {

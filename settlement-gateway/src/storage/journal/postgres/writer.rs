@@ -179,7 +179,8 @@ impl Writer {
         let begun = self.begun.take();
         if unit.is_empty() {
             if let Some(session) = self.session.take().filter(|_| begun.is_some()) {
-                // Replies, such as to a retried payment, may rest on other gateways' commits.
+                // Wait until the standby has the other gateways' commits that were read: replies,
+                // such as to a retried payment, may depend on them.
                 if session.has_standby() && self.replicated != self.seen {
                     session.confirm_reads().await?;
                     self.replicated = self.seen;

@@ -1,4 +1,5 @@
-//! One run: a customer who pays and retries, and the webhooks about those payments.
+//! The simulated customer of one seed, who pays and retries, and the provider webhooks for those
+//! payments.
 
 use super::faults::{Checkout, Faults, Kind, Plan, ROUNDS, RUNS_PER_BATCH, WebhookFault};
 use super::site::Site;
@@ -17,18 +18,19 @@ use std::thread;
 
 pub const CURRENCIES: [&str; 2] = ["NGN", "MYR"];
 
-/// The world outside the bank. It repeats each request until a gateway answers it.
+/// An HTTP client for simulated customers and providers, which retries each request until a gateway
+/// responds.
 pub struct Client {
     base: String,
     providers: Arc<Providers>,
     faults: Arc<Faults>,
     counts: Counts,
-    /// Set by a request that waits for a circuit breaker or a rate limit.
+    /// Set when a request needs the clock to advance past a circuit breaker or rate limit.
     pub needs_time: AtomicBool,
     is_abandoned: AtomicBool,
 }
 
-/// Ends the retries if the thread that would restart the gateway panics.
+/// A drop guard that stops the client's retries if the thread that restarts the gateway panics.
 pub struct Abandon<'a>(&'a AtomicBool);
 
 impl Drop for Abandon<'_> {
@@ -82,25 +84,27 @@ impl Client {
 }
 
 pub struct Run {
-    /// One for each of the [`CURRENCIES`].
+    /// The customer's account IDs, one for each of the [`CURRENCIES`].
     pub accounts: [String; 2],
     pub plans: [Plan; ROUNDS],
     token: String,
     merchant_id: String,
 }
 
-/// A payment as the world outside the bank knows it.
+/// A payment as observed by the customer, from outside the bank.
 pub struct Outcome<'a> {
     pub run: &'a Run,
     pub plan: &'a Plan,
-    /// The quote's rail.
+    /// The payment rail named in the quote.
     pub planned_rail: String,
-    /// The request that executed the quote, and its response. Both are null for a collection.
+    /// The request that executed the quote, followed by its response. Both are null for an incoming
+    /// payment.
     pub request: Value,
     pub response: Value,
-    /// A restore may forget the last second's payments, unless a provider has heard of them.
+    /// Whether a restore may lose this payment. It may lose those of the last second that have not
+    /// reached a provider.
     pub may_be_lost: bool,
-    /// The rail and reference for webhooks.
+    /// The payment rail and reference to use in this payment's webhooks.
     subject: Option<(String, String)>,
     is_checkout_used: bool,
     owes_webhook: bool,
@@ -169,7 +173,8 @@ impl Run {
         body
     }
 
-    /// Returns the quote, the request and the payment. A restore or a long wait costs a new quote.
+    /// Quotes and executes a payment, with a new quote after a restore or a long wait. Returns the
+    /// quote, the request and the payment.
     fn quote_and_execute(&self, client: &Client, plan: &Plan) -> [Value; 3] {
         persist("a quote that lasts", || {
             let quote = self.post(client, "/v1/quotes", None, &self.quote_request(plan));

@@ -1,4 +1,4 @@
-//! The payments and faults that follow from a seed, and the script that injects them.
+//! Derives payments and faults from a seed, and injects the faults into the simulated providers.
 
 use super::Counts;
 use super::site::Site;
@@ -27,7 +27,7 @@ pub const WEBHOOK_FAULTS: [WebhookFault; 6] = {
     [Prompt, Lost, Late, Duplicate, Lying, Forged]
 };
 
-/// Returns a random stream that depends only on the seed and purpose.
+/// A deterministic PRNG, seeded by a number and a purpose string.
 pub fn derive_rng(seed: u64, purpose: &str) -> SeededRng {
     SeededRng::from_key(*blake3::hash(format!("{seed} {purpose}").as_bytes()).as_bytes())
 }
@@ -49,12 +49,12 @@ pub enum WebhookFault {
     Lost,
     Late,
     Duplicate,
-    /// Authentic, but it claims the opposite of the truth.
+    /// A correctly authenticated webhook that reports the opposite of the real outcome.
     Lying,
     Forged,
 }
 
-/// The customer's use of a deposit's checkout.
+/// How the customer uses the provider's checkout page for a deposit.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Checkout {
     Paid,
@@ -68,17 +68,19 @@ pub enum Checkout {
 pub struct Plan {
     pub seed: u64,
     pub kind: Kind,
-    /// Unique in its batch, so that a payment is recognised whatever its reference.
+    /// The amount in minor units. Unique within a batch, so that it identifies the payment under
+    /// any reference.
     pub minor: u64,
     pub allows_fallback: bool,
     pub is_sent_twice: bool,
-    /// The handling of its first submissions, over all rails. Later ones are normal.
+    /// How providers handle the payment's first submissions, across all rails. Later submissions
+    /// are handled normally.
     pub submits: Vec<Behaviour>,
-    /// Likewise, of its first queries.
+    /// How providers handle the payment's first status queries.
     pub queries: Vec<Behaviour>,
     pub webhook: WebhookFault,
     pub checkout: Checkout,
-    /// Whether it succeeds if its provider leaves it pending.
+    /// Whether the payment eventually succeeds if its provider leaves it pending.
     pub settles_as_paid: bool,
 }
 
@@ -86,12 +88,14 @@ impl Plan {
     pub fn new(seed: u64, round: usize) -> Self {
         use Checkout::*;
         let mut rng = derive_rng(seed, &format!("round {round}"));
-        // Any 63 consecutive payments pair every kind with every first behaviour.
+        // Any 63 consecutive payments cover every pair of payment kind and first provider
+        // behaviour.
         let number = usize::try_from(seed % 63).unwrap() * ROUNDS + round;
         let kind = KINDS[number % KINDS.len()];
         let mut submits = vec![BEHAVIOURS[number % BEHAVIOURS.len()]];
         submits.extend((0..rng.index(4)).map(|_| rng.one_of(&BEHAVIOURS)));
-        // Most behaviours leave a deposit without its checkout.
+        // Most faults prevent a deposit from getting a checkout page, so give half of the deposits
+        // no submission faults.
         if kind == Kind::Deposit && rng.index(2) == 0 {
             submits.clear();
         }
@@ -111,12 +115,13 @@ impl Plan {
         }
     }
 
-    /// The amount that a provider moves. A depositor also pays the fee of 1.4 %.
+    /// Returns the amount that the provider moves, in minor units. For a deposit, this includes the
+    /// 1.4 % fee.
     pub fn rail_minor(&self) -> u64 {
         if self.kind == Kind::Deposit { self.minor * 1_014 / 1_000 } else { self.minor }
     }
 
-    /// The payee's account number, phone number or merchant ID.
+    /// Returns the payee's account number, phone number or merchant ID.
     pub fn destination(&self) -> String {
         match self.kind {
             Kind::Withdrawal => format!("0690{}1", self.minor),
@@ -125,7 +130,7 @@ impl Plan {
         }
     }
 
-    /// Whether the bank's record is of this payment.
+    /// Returns whether `payment`, from the bank's API, is this planned payment.
     pub fn is_of(&self, payment: &Value) -> bool {
         let field = if self.kind == Kind::ConvertedQr { "receive_minor" } else { "amount_minor" };
         (payment["receive_currency"] == "SGD") == (self.kind == Kind::ConvertedQr)
@@ -143,7 +148,7 @@ impl Plan {
 /// A SIGKILL while a provider handles a submission.
 #[derive(Clone, Copy)]
 pub struct Kill {
-    /// The number of submissions that precede it.
+    /// The number of submissions to let through before the kill.
     pub countdown: usize,
     /// Whether the provider still executes the submission.
     pub is_after: bool,
@@ -151,14 +156,15 @@ pub struct Kill {
 
 #[derive(Default)]
 struct Script {
-    /// The behaviours still to come for submissions and queries, by amount.
+    /// Remaining provider behaviours for submissions and for status queries, keyed by payment
+    /// amount.
     queues: BTreeMap<u64, [Vec<Behaviour>; 2]>,
     amounts: BTreeMap<String, u64>,
     kill: Option<Kill>,
     misreported: BTreeSet<u64>,
 }
 
-/// The script that all providers of a batch share.
+/// The fault injection script that all simulated providers of a batch share.
 pub struct Faults {
     script: Mutex<Script>,
     process: Arc<Mutex<Option<Process>>>,
@@ -194,15 +200,16 @@ impl Faults {
         self.script.lock().unwrap().queues.clear();
     }
 
-    /// Applies a collection's faults to its reference, which no submission names. The bank has only
-    /// the provider's word for its amount, so that is never wrong.
+    /// Registers an incoming payment's reference for fault injection, since the bank never submits
+    /// it. Drops `WrongAmount` faults, because the provider is the bank's only source for the
+    /// amount.
     pub fn announce(&self, reference: &str, minor: u64) {
         let mut script = self.script.lock().unwrap();
         script.amounts.insert(reference.to_owned(), minor);
         script.queues.get_mut(&minor).unwrap()[1].retain(|it| *it != WrongAmount);
     }
 
-    /// Whether a provider may report a wrong amount for this payment for good.
+    /// Returns whether a provider may permanently report a wrong amount for this payment.
     pub fn is_misreported(&self, plan: &Plan) -> bool {
         self.script.lock().unwrap().misreported.contains(&plan.rail_minor())
     }

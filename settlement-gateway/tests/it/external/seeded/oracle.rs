@@ -1,5 +1,5 @@
-//! Judges a healed batch by the providers' records and the public API. It prices payments itself,
-//! from the tariffs and rates of the test's settings.
+//! Checks a finished batch of the fault test against the providers' records and the public API.
+//! Computes expected prices independently, from the test's tariffs and exchange rates.
 
 use super::customer::{CURRENCIES, Outcome, Run};
 use super::faults::{Kind, Plan};
@@ -11,7 +11,8 @@ use hundi_rails::Status;
 use serde_json::Value;
 use std::collections::BTreeMap;
 
-/// Returns what a paid payment adds to its customer's and the bank's own accounts, by currency.
+/// Returns the expected balance changes of a successful payment, per currency: first the
+/// customer's, then the bank's.
 fn postings(plan: &Plan, rail: &str) -> ([i64; 2], [i64; 2]) {
     let minor = plan.minor.cast_signed();
     let fee = match (plan.kind, rail) {
@@ -39,7 +40,7 @@ fn postings(plan: &Plan, rail: &str) -> ([i64; 2], [i64; 2]) {
     }
 }
 
-/// Checks one payment, and returns the rail that has paid it.
+/// Checks one payment, and returns the payment rail that paid it, if any.
 fn check_payment(
     batch: &Batch,
     outcome: &Outcome<'_>,

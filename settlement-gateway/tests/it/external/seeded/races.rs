@@ -30,7 +30,8 @@ fn pay_at_both(staff: &[Api; 2], public: &[Api; 2], providers: &Providers) {
         let body = json!({ "quote": amina.quote(quote)["id"], "allow_fallback": true });
         race(|at| amina.api.at(&public[at]).move_by(keys[at], "/v1/external-payments", &body).1)
     };
-    // The clock makes the payment due at both workers, while staff and webhooks prompt both too.
+    // Advancing the clock makes both gateways' workers poll the payment, while staff refreshes and
+    // webhooks race with them.
     let confirm = |payment: &Value| {
         advance(&staff[0], 60);
         let webhook = provider.webhook(reference(payment), Status::Succeeded, true);

@@ -1,4 +1,5 @@
-//! Directed restores and restarts of the shipped gateway program.
+//! Hand-written restore and restart scenarios for external payments, run on the real gateway
+//! binary.
 
 use super::persist;
 use super::site::{Loss, Site};
@@ -15,7 +16,7 @@ use hundi_rails::{Money, Status};
 use serde_json::json;
 
 #[test]
-fn reconciliation_finds_a_payout_that_a_restore_without_the_operations_file_has_lost() {
+fn reconciliation_finds_payout_lost_by_restore() {
     let mut site = Site::new(Clock::system(), "", false);
     let amina = site.customer(0, &["NGN"]);
     site.back_up();
@@ -29,7 +30,7 @@ fn reconciliation_finds_a_payout_that_a_restore_without_the_operations_file_has_
 }
 
 #[test]
-fn payments_and_switches_survive_a_restore_without_personal_data_in_the_journal() {
+fn restore_keeps_payments_and_switches_without_journalling_personal_data() {
     let mut site = Site::new(Clock::system(), "", true);
     let amina = site.customer(0, &["NGN"]);
     let switch = |what: &str| site.staff().ok(&format!("/v1/{what}"), &json!({}));
@@ -72,7 +73,7 @@ fn payments_and_switches_survive_a_restore_without_personal_data_in_the_journal(
 }
 
 #[test]
-fn a_restore_does_not_retry_the_second_rail_after_the_third_has_paid() {
+fn restore_does_not_retry_second_provider_after_third_paid() {
     let third = Simulator::start(Provider::Connector).unwrap();
     let rail = format!(
         "[[rails]]\nname = 'third'\ntitle = 'Third'\nprovider = 'connector'\nurl = {:?}\n\
@@ -104,7 +105,7 @@ fn a_restore_does_not_retry_the_second_rail_after_the_third_has_paid() {
 }
 
 #[test]
-fn a_renamed_rail_does_not_credit_its_collections_again() {
+fn renaming_payment_rail_does_not_credit_incoming_payments_twice() {
     let mut site = Site::new(Clock::system(), "", true);
     let shop = site.customer(0, &["MYR"]).accounts.remove(0);
     let (id, amount) = (site.merchant_id(&shop), Money { currency: "MYR".to_owned(), minor: 700 });

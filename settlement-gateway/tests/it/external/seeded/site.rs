@@ -1,7 +1,8 @@
 //! A gateway process with simulated providers, which can be killed, backed up and restored.
 //!
-//! The shipped `run` has no movable clock. A site that needs one runs the same application in a
-//! child of this test binary. Backups and rebuilds always use the shipped commands.
+//! The real `run` command has no adjustable clock, so a test that needs one runs the same
+//! application in a child process of this test binary. Backups and rebuilds always use the real
+//! commands.
 
 use super::{HOST_TEST, persist};
 use crate::client::Api;
@@ -27,7 +28,7 @@ const CHILD_AHEAD: &str = "HUNDI_EXTERNAL_CHILD_AHEAD_S";
 pub enum Loss {
     Nothing,
     CustomerDatabase,
-    /// Everything but the keys, the backup and any operations file.
+    /// All data except the keys, the backup and any operations file.
     Disk,
 }
 
@@ -45,7 +46,7 @@ pub struct Site {
 }
 
 impl Site {
-    /// Starts a bank whose rails file ends with `more`.
+    /// Starts a bank with simulated providers, appending `more` to its `rails.toml`.
     pub fn new(clock: Clock, more: &str, has_operations_file: bool) -> Self {
         let (parent, providers, address) =
             (tempfile::tempdir().unwrap(), Providers::start(), unused());
@@ -170,7 +171,7 @@ impl Site {
         staff.ok(&path, &json!({ "amount_minor": minor }));
     }
 
-    /// Returns the merchant ID under which the rail `instant` pays an account.
+    /// Returns the account's merchant ID on the payment rail named `instant`.
     pub fn merchant_id(&self, account: &str) -> String {
         let mut number =
             text(&self.staff().read(&format!("/v1/accounts/{account}"))["number"]).to_owned();
@@ -189,7 +190,8 @@ impl Site {
         }
     }
 
-    /// Reconciles today, and returns the differences. Time passes while a circuit breaker is open.
+    /// Reconciles today's payments with the providers and returns the discrepancies. Advances the
+    /// clock while a circuit breaker is open.
     pub fn reconcile(&self) -> Vec<Value> {
         let day = json!({ "day": &midday_zone().moment(self.clock.now())[..10] });
         persist("a complete reconciliation", || {
@@ -207,13 +209,15 @@ impl Site {
 }
 
 impl Drop for Site {
-    /// The simulators' scripts share the process, so it would outlive the site.
+    /// Kills the gateway explicitly, because the simulators' scripts share its process handle and
+    /// would keep it alive.
     fn drop(&mut self) {
         self.kill();
     }
 }
 
-/// In a child of [`Site`], serves until the parent closes its input, and exits.
+/// If this process was spawned by [`Site`], runs the gateway until standard input closes and then
+/// exits.
 pub fn serve_if_child() {
     let Some(dir) = std::env::var_os(CHILD_DIR) else { return };
     let (home, clock) = (Home::open(Path::new(&dir)).unwrap(), Clock::movable());
