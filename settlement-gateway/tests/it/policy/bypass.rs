@@ -61,7 +61,7 @@ const ROUTES: [Route; 19] = {
     ]
 };
 
-    /// Returns a random number below `end` one time in four, and otherwise `None`.
+/// Returns a random number below `end` one time in four, and otherwise `None`.
 fn rarely(rng: &mut SeededRng, end: usize) -> Option<usize> {
     Some(rng.index(4 * end)).filter(|it| *it < end)
 }
