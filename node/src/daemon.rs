@@ -18,6 +18,7 @@ use crate::store::{CommitError, IndexState, OpenError, ReadError, Store, StoreOp
 use crate::village::VillageName;
 use bluetooth::AdvertisedSession;
 use driver::{Driver, Request};
+use futures::future::BoxFuture;
 use futures::{Sink, Stream};
 use hundi_api::mesh::MeshHealth;
 use hundi_engine::ask::Ask;
@@ -163,6 +164,8 @@ pub struct Daemon {
     pub(crate) uplinks: Uplinks,
 }
 
+type StartResult = Result<(Daemon, Listener, JoinHandle<Result<(), StoreFailed>>), StartError>;
+
 impl Daemon {
     /// Starts a daemon. The join handle completes when it stops.
     ///
@@ -191,9 +194,25 @@ impl Daemon {
     /// See [`StartError`].
     pub async fn start_with(
         config: Config,
-        Platform { clock, radio, store }: Platform,
+        platform: Platform,
         controls: Vec<Control>,
     ) -> Result<(Self, Listener, JoinHandle<Result<(), StoreFailed>>), StartError> {
+        // An `async fn` is compiled in every crate that awaits it, unless a plain `fn` boxes it.
+        fn boxed(
+            config: Config,
+            platform: Platform,
+            controls: Vec<Control>,
+        ) -> BoxFuture<'static, StartResult> {
+            Box::pin(Daemon::launch(config, platform, controls))
+        }
+        boxed(config, platform, controls).await
+    }
+
+    async fn launch(
+        config: Config,
+        Platform { clock, radio, store }: Platform,
+        controls: Vec<Control>,
+    ) -> StartResult {
         let (store, report) = Store::open(&config.store, store)?;
         tracing::info!(?report, "store open");
         let store = Arc::new(store);

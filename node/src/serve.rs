@@ -12,8 +12,8 @@ use std::pin::pin;
 use std::sync::atomic::{AtomicU64, Ordering};
 use std::sync::{Arc, LazyLock};
 use std::time::Duration;
-use tokio::net::TcpListener;
-use tokio::sync::{Semaphore, SemaphorePermit, watch};
+use tokio::net::{TcpListener, TcpStream};
+use tokio::sync::{OwnedSemaphorePermit, Semaphore, SemaphorePermit, watch};
 
 /// A connection is closed after this long without complete request headers, or with an unread
 /// response.
@@ -89,17 +89,14 @@ async fn serve_with_options(
 ) -> io::Result<()> {
     let places = usize::try_from(open_files() / CONNECTIONS_DIVISOR).unwrap_or(usize::MAX);
     let places = Arc::new(Semaphore::new(places.min(Semaphore::MAX_PERMITS)));
-    let mut builder = Builder::new();
-    builder.timer(TokioTimer::new()).header_read_timeout(idle);
     // Each open connection holds a receiver. Dropping the sender, when this future is cancelled, ends them too.
     let stopping = watch::Sender::new(());
-    let unread_ms = u32::try_from(idle.as_millis()).unwrap_or(u32::MAX);
     let mut end = pin!(end);
     loop {
         let next = async {
             // Acquiring cannot fail: the semaphore is never closed.
             let place = Arc::clone(&places).acquire_owned().await;
-            (place, listener.accept().await)
+            (place.ok(), listener.accept().await)
         };
         let (place, accepted) = tokio::select! {
             next = next => next,
@@ -114,27 +111,41 @@ async fn serve_with_options(
                 continue;
             }
         };
-        // Disable Nagle's algorithm: responses are small and latency matters.
-        let _slower = stream.set_nodelay(true);
-        // Have the kernel drop the connection if the client stops reading.
-        let _longer = set_tcp_user_timeout(&stream, unread_ms);
-        let service = TowerToHyperService::new(router.clone());
-        let connection = builder.serve_connection(TokioIo::new(stream), service).with_upgrades();
-        let mut stop = stopping.subscribe();
-        tokio::spawn(async move {
-            let (_place, mut connection) = (place, pin!(connection));
-            // An error only means that the client disconnected.
-            tokio::select! {
-                _ = connection.as_mut() => return,
-                _ = stop.changed() => connection.as_mut().graceful_shutdown(),
-            }
-            drop(connection.await);
-        });
+        spawn_connection(stream, router.clone(), idle, place, stopping.subscribe());
     }
     drop(listener);
     stopping.send_replace(());
     stopping.closed().await;
     Ok(())
+}
+
+/// Serves one connection on a task of its own. Not generic, so that hyper is compiled only in this
+/// crate.
+fn spawn_connection(
+    stream: TcpStream,
+    router: Router,
+    idle: Duration,
+    place: Option<OwnedSemaphorePermit>,
+    mut stop: watch::Receiver<()>,
+) {
+    let mut builder = Builder::new();
+    builder.timer(TokioTimer::new()).header_read_timeout(idle);
+    let unread_ms = u32::try_from(idle.as_millis()).unwrap_or(u32::MAX);
+    // Disable Nagle's algorithm: responses are small and latency matters.
+    let _slower = stream.set_nodelay(true);
+    // Have the kernel drop the connection if the client stops reading.
+    let _longer = set_tcp_user_timeout(&stream, unread_ms);
+    let service = TowerToHyperService::new(router);
+    let connection = builder.serve_connection(TokioIo::new(stream), service).with_upgrades();
+    tokio::spawn(async move {
+        let (_place, mut connection) = (place, pin!(connection));
+        // An error only means that the client disconnected.
+        tokio::select! {
+            _ = connection.as_mut() => return,
+            _ = stop.changed() => connection.as_mut().graceful_shutdown(),
+        }
+        drop(connection.await);
+    });
 }
 
 #[cfg(test)]

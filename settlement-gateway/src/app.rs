@@ -44,6 +44,7 @@ use crate::service::system::resume;
 use crate::storage::journal::{JournalLocation, restore_detection};
 use crate::telemetry::health::{Monitor, Phase, Queue};
 use crate::telemetry::write_probe;
+use futures::future::BoxFuture;
 use hundi_journal::bank::HandleError;
 use hundi_journal::input::Input;
 use hundi_journal::operation::InstallError;
@@ -133,6 +134,22 @@ pub async fn build_with_android(
 /// # Errors
 /// See [`BuildError`].
 pub async fn build_with_options(
+    config: Config,
+    clock: Clock,
+    options: Options,
+) -> Result<Application, BuildError> {
+    // An `async fn` is compiled in every crate that awaits it, unless a plain `fn` boxes it.
+    fn boxed(
+        config: Config,
+        clock: Clock,
+        options: Options,
+    ) -> BoxFuture<'static, Result<Application, BuildError>> {
+        Box::pin(initialise(config, clock, options))
+    }
+    boxed(config, clock, options).await
+}
+
+async fn initialise(
     config: Config,
     clock: Clock,
     options: Options,
@@ -447,6 +464,17 @@ impl Application {
         self,
         shutdown: impl Future<Output = ()> + Send + 'static,
     ) -> Result<(), RunError> {
+        // Boxed for the same reason as in `build_with_options`.
+        fn boxed(
+            app: Application,
+            shutdown: BoxFuture<'static, ()>,
+        ) -> BoxFuture<'static, Result<(), RunError>> {
+            Box::pin(app.serve_until(shutdown))
+        }
+        boxed(self, Box::pin(shutdown)).await
+    }
+
+    async fn serve_until(self, shutdown: BoxFuture<'static, ()>) -> Result<(), RunError> {
         let Self { home, http, public_listener: people, shared, intake, tasks: mut parts, .. } =
             self;
         let Self {

@@ -25,6 +25,12 @@ use crate::owner::Owner;
 /// Returns [`StartError`], leaving nothing running, if the configuration is invalid or a listener
 /// or mDNS cannot be started.
 pub async fn start(config: Config) -> Result<(Handle, Events), StartError> {
+    spawn_swarm(config)
+}
+
+/// The body of [`start`]. An `async fn` would be compiled again, with all of libp2p's generic code,
+/// in every crate that awaits it.
+fn spawn_swarm(config: Config) -> Result<(Handle, Events), StartError> {
     check_network_tag(&config.network_tag)?;
     let addresses = config.reach.as_ref().map_or(0, |reach| reach.len());
     if addresses > REACH_MAX {
