@@ -20,7 +20,8 @@ pub const PREFIX: &str = "RECEIPT:";
 /// Maximum number of payee devices in one receipt. More would make its QR code hard to scan.
 pub const DEVICES_MAX: usize = 32;
 
-/// Identifies a payee's device within one receipt. See [`device_tag`].
+/// A short hash that identifies one of the payee's devices in a bank receipt, computed by
+/// [`device_tag`].
 pub type DeviceTag = [u8; 12];
 
 /// The signed fields of a receipt.
@@ -28,13 +29,13 @@ pub type DeviceTag = [u8; 12];
 pub struct BankReceipt {
     /// Record format version, always [`VERSION`].
     pub version: u8,
-    /// The bank of both parties.
+    /// The bank that holds both the payer's and the payee's account.
     pub bank: BankNumber,
     /// Number of the bank certificate that authorises the signing key.
     pub certificate: u16,
-    /// The number of the bank's latest bulletin (its periodic signed status) at signing.
+    /// Sequence number of the bank's latest periodic status bulletin when it signed the receipt.
     pub epoch: u32,
-    /// The payment's ID in the payee's history.
+    /// The ID under which the payment appears in the payee's transaction history.
     pub payment: [u8; 16],
     /// The currency of `amount`.
     pub currency: Currency,

@@ -23,7 +23,7 @@ pub struct Place {
 pub struct Payment {
     /// The recipient of the payment.
     pub payee: AuthorId,
-    /// The payee's payment request that this entry pays.
+    /// The id of the payment request that this payment fulfils.
     pub request: RequestId,
     /// Free-text note from the payer.
     pub memo: Text<MEMO_BYTES_MAX>,
@@ -31,8 +31,8 @@ pub struct Payment {
     pub category: u8,
     /// Location of the payment, if the payer chose to share it.
     pub place: Option<Place>,
-    /// The id of the bill-sharing group whose bill this entry pays, or an encoded [`Part`] if the
-    /// entry is one part of a larger payment.
+    /// Either the id of a group of people sharing the bill that is being paid or, if the entry is
+    /// one part of a larger payment, an encoded [`Part`].
     pub group: Option<[u8; 8]>,
 }
 
@@ -46,10 +46,11 @@ pub struct Part {
 }
 
 impl Part {
-    /// First byte of a [`Payment::group`] that encodes a part.
+    /// Marker byte that distinguishes an encoded `Part` from a group id in [`Payment::group`].
     const MARK: u8 = b'+';
 
-    /// Encodes the part for [`Payment::group`]. Returns `None` if the total exceeds six bytes.
+    /// Encodes this part as the eight bytes of a payment's [`Payment::group`] field. Returns `None`
+    /// if the total amount does not fit in six bytes.
     pub fn written(self) -> Option<[u8; 8]> {
         let [a, b, c, d, e, f, 0, 0] = self.whole.minor().to_le_bytes() else { return None };
         Some([Self::MARK, self.place, a, b, c, d, e, f])
@@ -120,7 +121,7 @@ impl Plaintext {
         }
     }
 
-    /// Returns the payee to which the ciphertext commits, or `None` for a grant request.
+    /// Returns the recipient of a payment or refund, or `None` for a grant request.
     pub fn payee(&self) -> Option<AuthorId> {
         match self {
             Self::Payment(body) => Some(body.payee),

@@ -1,7 +1,8 @@
-//! Authentication of a device's requests to its bank, for data and actions restricted to its owner.
+//! Signed requests with which a device authenticates to its bank, to access its owner's data or act
+//! for its owner.
 //!
-//! As in [`crate::join`], the device signs a domain-separated hash that cannot be mistaken for an
-//! entry.
+//! The device signs a domain-separated hash, so the signature cannot be reused as that of a payment
+//! or other log entry.
 
 use crate::id::{AuthorId, Hash, NetworkId, Signature};
 use crate::sign::{self, SecretKey, SignatureError};
@@ -66,7 +67,7 @@ mod tests {
     use crate::id::BankNumber;
 
     #[test]
-    fn request_signature_binds_fields_and_expires() {
+    fn device_request_is_invalid_if_altered_or_expired() {
         let key = SecretKey::from_seed(&[1; 32]);
         let author = AuthorId { bank: BankNumber(1), key: key.public() };
         let request = DeviceRequest {

@@ -1,4 +1,4 @@
-//! Deterministic hash maps for per-entry lookups. Iteration order depends only on the sequence of
+//! Hash maps with a deterministic iteration order. The order depends only on the sequence of
 //! insertions and removals, so it is identical on every machine.
 
 use borsh::io::{Error, ErrorKind, Read, Result as IoResult, Write};

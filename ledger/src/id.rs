@@ -58,7 +58,8 @@ bytes_type!(
     SealingKey, 32
 );
 bytes_type!(
-    /// An Ed25519 signature. Record ids exclude it, because a message has many valid signatures.
+    /// An Ed25519 signature. It is not hashed into a record's id, because one message can have many
+    /// valid signatures.
     Signature, 64
 );
 bytes_type!(
@@ -96,8 +97,8 @@ impl fmt::Display for BankNumber {
 pub struct Serial(pub u16);
 
 impl Serial {
-    /// Serial of the enrolment grant, which certifies a key for its lifetime and allows no
-    /// spending.
+    /// Serial number of the grant that a device receives on enrolment. That grant certifies the
+    /// device's key for its lifetime, and allows no spending.
     pub const ENROLMENT: Serial = Serial(0);
 }
 

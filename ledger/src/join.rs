@@ -1,9 +1,9 @@
 //! Device enrolment: the message that a new device signs to accept an invitation, and the six-digit
 //! code that its owner and the inviter compare to confirm the device.
 //!
-//! Entries are signed as bare hashes, so the enrolment hash has its own domain. It covers the
-//! network, the bank, the server address as the device sees it, and both device keys. A server
-//! therefore cannot use enrolment to obtain a signature on anything else.
+//! The device signs a domain-separated hash of the network, the bank, the server address as the
+//! device sees it, and both device keys. A malicious server therefore cannot use enrolment to trick
+//! the device into signing a payment or anything else.
 
 use crate::id::{AuthorId, Hash, NetworkId, SealingKey, Signature};
 use crate::sign::{self, SecretKey, SignatureError};
@@ -67,7 +67,7 @@ mod tests {
     use crate::id::BankNumber;
 
     #[test]
-    fn enrolment_signature_and_code_bind_every_field() {
+    fn changing_any_enrolment_field_invalidates_signature_and_code() {
         let key = SecretKey::from_seed(&[1; 32]);
         let author = AuthorId { bank: BankNumber(1), key: key.public() };
         let newcomer = JoiningDevice {

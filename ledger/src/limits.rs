@@ -3,12 +3,13 @@
 //!
 //! Compile-time assertions at the end of the file check the relations between them.
 
-/// Maximum size of an item (a record with its type tag), in bytes. The largest record is a bank
-/// checkpoint with a full list of payment outcomes.
+/// Maximum size of an item (a record with its type tag), in bytes. The largest record is a bank's
+/// list of settlement outcomes (checkpoint) at its maximum length.
 pub const ITEM_BYTES_MAX: usize = 16 * 1024;
 
-/// Maximum size of an encrypted entry body, in bytes. A payment body takes 127 bytes with a 16-byte
-/// memo, and 378 with the longest memo, a location and a group. The rest is for future entry kinds.
+/// Maximum size of a log entry's encrypted body, in bytes. A payment takes 127 bytes with a 16-byte
+/// memo, and 378 with the longest memo and all optional fields. The spare room is for future entry
+/// kinds.
 pub const BODY_BYTES_MAX: usize = 4 * 1024;
 
 /// Maximum length of a memo, in UTF-8 bytes. Its length prefix is one byte.
@@ -17,12 +18,13 @@ pub const MEMO_BYTES_MAX: usize = 255;
 /// Maximum length of a customer, bank or network name, in UTF-8 bytes.
 pub const NAME_BYTES_MAX: usize = 64;
 
-/// Maximum number of partial refunds of one payment. Every lookup of the payment reads them all.
+/// Maximum number of partial refunds of one payment. It is small because looking up a payment also
+/// reads all its refunds.
 pub const REFUNDS_PER_PAYMENT_MAX: usize = 16;
 
-/// Maximum number of log entries into which one payment is split. Spending a device's whole offline
-/// allowance takes three, because each unsettled entry lowers the amount that payees accept in the
-/// next.
+/// Maximum number of log entries into which one large payment may be split. Payees accept less per
+/// entry while earlier entries are unsettled, so spending a device's whole offline allowance at
+/// once takes three entries.
 pub const PAYMENT_PARTS_MAX: usize = 4;
 
 /// Maximum number of banks in a network definition.
@@ -36,94 +38,104 @@ pub const HONOURS_MAX: usize = 64;
 /// ones are no longer valid.
 pub const CERTIFICATES_PER_BANK_MAX: usize = 16;
 
-/// Maximum number of spending grants that a bank keeps active, or not used up, for one author. The
-/// bank's checkpoint (settlement statement) must list the balance of each.
+/// Maximum number of spending grants per author that are unexpired or still have funds. It is
+/// limited because the bank's signed settlement statement (checkpoint) lists the balance of each.
 pub const GRANTS_PER_AUTHOR_MAX: usize = 16;
 
-/// Number of spending grants that a replica retains per author, highest serial numbers first.
+/// Maximum number of spending grants that a node stores per author. The newest are kept.
 ///
 /// An author that renews twice a day has about twenty grants under which the bank still settles
-/// payments. A sync session can distinguish this many serial numbers. Each grant takes up to 400
-/// bytes.
+/// payments. The sync protocol cannot distinguish more grants per author than this limit. Each
+/// grant takes up to 400 bytes.
 pub const GRANTS_HELD_MAX: usize = 64;
 
-/// Validity of an auto-renewing grant, in seconds. A device's offline allowance is issued as two
-/// such grants (halves). A phone recognises them by this duration, and requests the next
-/// automatically.
+/// Lifetime of an auto-renewing spending grant, in seconds. The bank issues a device's offline
+/// allowance as two such grants, hence "half". A phone recognises them by this exact lifetime, and
+/// renews them automatically.
 pub const HALF_SECONDS: u32 = 72 * 3_600;
 
-/// Longer validities, in days, that a bank may give auto-renewing grants in rarely connected areas.
-/// These grants last one second less than the whole days, which distinguishes them from manual
-/// grants. Earlier phone releases treat them as manual grants.
+/// Range of longer lifetimes, in days, that a bank may give auto-renewing grants in areas with poor
+/// connectivity. The actual lifetime is one second shorter, so that phones can tell these grants
+/// from manually issued ones. Older phone releases do not renew them automatically.
 pub const LONG_HALF_DAYS: core::ops::RangeInclusive<u8> = 4..=10;
 
 /// Age, in seconds, that a phone's newest auto-renewing grant must reach before the phone requests
 /// the next.
 pub const HALF_AGE_SECONDS: u32 = 12 * 3_600;
 
-/// Replaces [`HALF_AGE_SECONDS`] for a phone that reaches its bank only through other devices.
-/// After a renewal request, the rest of the older grant cannot be spent until the bank's response
-/// is relayed back.
+/// Age, in seconds, at which a phone with no direct link to its bank requests the next
+/// auto-renewing grant. It is longer than [`HALF_AGE_SECONDS`] because the request makes the older
+/// grant's remaining funds unspendable until other devices have relayed the bank's response.
 pub const HALF_AGE_AWAY_SECONDS: u32 = 24 * 3_600;
 
-/// Maximum number of an author's entries that relays forward beyond those that the bank has
-/// processed (`carry_to` in `docs/protocol/protocol.md`). It bounds flooding by an enrolled author.
+/// Maximum number of one author's log entries that relays forward while the bank has not yet
+/// processed them (see `carry_to` in `docs/protocol/protocol.md`). It stops an author from flooding
+/// the network.
 pub const CARRY_WINDOW: u32 = 64;
 
-/// Maximum number of per-entry settlement outcomes in one bank checkpoint.
+/// Maximum number of entries listed in one checkpoint, the bank's signed statement of an author's
+/// settlement outcomes.
 ///
-/// A checkpoint lists the last 64 entries that the bank has processed, those settled out of order
-/// (at most [`CARRY_WINDOW`]) and, until their claim deadline, all payments and all outcomes other
-/// than settled. At 21 bytes each, the record stays below [`ITEM_BYTES_MAX`]. While the list is
-/// full, the bank neither raises the author's relay limit (`carry_to`) nor issues grants.
+/// A checkpoint lists:
+///
+/// - the last 64 entries that the bank has processed;
+/// - entries settled out of order (at most [`CARRY_WINDOW`]);
+/// - all payments, and all entries with an outcome other than settled, until their claim deadline.
+///
+/// At 21 bytes per entry, the record stays below [`ITEM_BYTES_MAX`]. While the list is full, the
+/// bank issues no grants to the author, and does not let relays forward any more of its log
+/// (`carry_to`).
 pub const NAMES_MAX: usize = 512;
 
-/// Number of most recently processed entries whose settlement outcomes a bank checkpoint always
-/// lists.
+/// Number of an author's most recently processed log entries that the bank always includes in its
+/// signed list of settlement outcomes (checkpoint).
 pub const NAMES_DECIDED: usize = 64;
 
-/// Number of conflicting headers per author and sequence number that relays need to carry. Two are
-/// enough to prove a double spend, and only the bank needs more.
+/// Number of conflicting entries that a relay keeps when an author signs several with the same
+/// sequence number. Two are enough to prove the double spend; only the bank needs the rest.
 pub const BRANCHES_MAX: usize = 2;
 
-/// Maximum number of entries per author that a replica caches, best effort, for their payees. The
-/// cache takes entries that contradict another entry or a bank checkpoint, or whose author is
-/// outside the range that the replica stores.
+/// Maximum number of entries per author in a node's best-effort cache. The cache holds payments
+/// that the node does not replicate but that their payees may need: those involved in a double
+/// spend, and those of authors outside the node's range of author IDs.
 pub const CACHE_ENTRIES_PER_AUTHOR_MAX: usize = 16;
 
-/// Hard limit on one author's cached entries: [`CACHE_ENTRIES_PER_AUTHOR_MAX`], plus one for each
-/// sequence number before a proven double spend. The latter are at most [`CARRY_WINDOW`] in each of
-/// the author's two logs.
+/// Hard limit on one author's entries in a node's best-effort cache. It exceeds
+/// [`CACHE_ENTRIES_PER_AUTHOR_MAX`] to leave room for the entries that a double spender signed
+/// before the double spend: up to [`CARRY_WINDOW`] in each of its two logs (money and documents).
 #[doc(hidden)]
 pub const CACHED_ENTRIES_MAX: usize = CACHE_ENTRIES_PER_AUTHOR_MAX + 2 * CARRY_WINDOW as usize;
 
-/// Maximum number of authors outside a partial replica's range whose records it caches in order to
-/// relay them. Each takes at most its grants and 16 entries, about 12 KB.
+/// Maximum number of extra authors whose records a node caches for relaying, if it replicates only
+/// a range of author IDs. Each extra author takes at most about 12 KB, for its grants and 16
+/// entries.
 pub const OUTSIDE_AUTHORS_MAX: usize = 256;
 
-/// Number of the [`OUTSIDE_AUTHORS_MAX`] cache slots that always remain for authors in good
-/// standing. Frozen authors and proven double spenders are never evicted, so they could otherwise
-/// take every slot.
+/// Minimum number of cache slots, out of [`OUTSIDE_AUTHORS_MAX`], reserved for authors that are
+/// neither frozen nor proven double spenders. Those two kinds are never evicted, so they could
+/// otherwise fill the cache.
 #[doc(hidden)]
 pub const OUTSIDE_CARRIED_MIN: usize = 192;
 
-/// Maximum number of receipts cached per signer: a day at a busy stall, about 90 KB. Only the bank
-/// can tell which are settled, so a relay evicts the oldest.
+/// Maximum number of payment receipts that a relay caches per payee: a busy stall's daily sales,
+/// about 90 KB. The oldest is evicted first, because a relay cannot tell which receipts are for
+/// settled payments.
 pub const CACHE_RECEIPTS_PER_SIGNER_MAX: usize = 256;
 
-/// Maximum number of allowed payees, and of allowed categories, in a grant's policy.
+/// Maximum length of each allow list (payees and spending categories) with which a grant restricts
+/// payments.
 pub const POLICY_LIST_MAX: usize = 16;
 
-/// Maximum number of unexpired grants in one bank checkpoint: the spending grants plus the
-/// enrolment grant.
+/// Maximum number of grants listed in the bank's settlement statement (checkpoint) for one author:
+/// the spending grants, plus the grant that certifies the author's key.
 pub const LIVE_SERIALS_MAX: usize = GRANTS_PER_AUTHOR_MAX + 1;
 
 /// Maximum number of payments in one interbank clearing. At 70 bytes each, the record stays below
 /// [`ITEM_BYTES_MAX`].
 pub const CLEARED_AT_ONCE_MAX: usize = 200;
 
-/// Maximum number of entry signatures that one sync session verifies for a proven double spender
-/// (invariant I8).
+/// Maximum number of suspicious entries per author, such as a double spender's, whose signatures
+/// one sync session verifies. It limits the CPU time that an attacker can consume (invariant I8).
 pub const PROVEN_VERIFICATIONS_PER_SESSION_MAX: u32 = 3;
 
 const _: () = assert!(NAMES_MAX >= NAMES_DECIDED + CARRY_WINDOW as usize);

@@ -1,8 +1,8 @@
-//! Signing state of an author's own append-only log.
+//! The state that a device needs to sign the next entry of its own append-only log.
 //!
-//! An honest author never signs contradictory entries (invariant I7), so each new header is derived
-//! only from the log's last position. The caller must persist the signed entry and the updated log
-//! before sending any of it.
+//! Each new header is derived only from the last entry, so an honest device never signs two
+//! conflicting entries (invariant I7). The caller must persist the signed entry and the updated log
+//! before sending the entry.
 
 use crate::id::{AuthorId, Hash, Serial};
 use crate::money::{Amount, AmountError};
@@ -15,16 +15,18 @@ use thiserror::Error;
 /// The reason why a new entry cannot be drafted.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Error)]
 pub enum DraftError {
-    /// The key has signed an entry elsewhere, so this device must never sign with it again.
+    /// Another device has signed an entry with the same key, so this device must never sign with it
+    /// again.
     #[error("this key was used elsewhere: enrol a new key")]
     Stopped,
-    /// The grant is closed, or the log has already used a grant with a higher serial number.
+    /// The requested spending grant is no longer usable: the log has an entry that ends it, or one
+    /// that uses a newer grant.
     #[error("grant {0} is closed; use a newer one")]
     Closed(Serial),
     /// The log's sequence numbers are exhausted.
     #[error("the log is full")]
     Full,
-    /// The grant's running total would overflow.
+    /// The total amount spent under the grant would overflow.
     #[error(transparent)]
     Amount(#[from] AmountError),
 }
@@ -67,19 +69,20 @@ impl Log {
         self.last.map_or(Some(0), |last| last.sequence().checked_add(1))
     }
 
-    /// Returns the total spent under grant `serial`, or zero if the last entry used another grant.
+    /// Returns the amount spent so far under the grant numbered `serial`, or zero if the log's last
+    /// entry used another grant.
     pub fn spent_total(&self, serial: Serial) -> Amount {
         self.last.filter(|last| last.serial == serial).map_or(Amount::ZERO, |last| last.spent_total)
     }
 
-    /// Returns the header of the next entry, without changing the log.
+    /// Builds the unsigned header of the next entry, without changing the log.
     ///
-    /// Its `body_hash` is zero. The caller seals the body against [`Header::head`], then fills in
-    /// the hash.
+    /// The header's `body_hash` is zero. The caller encrypts the body, binding it to the bytes from
+    /// [`Header::head`], and then fills in the hash.
     ///
     /// # Errors
-    /// Returns a [`DraftError`] if the log is stopped or full, the grant is closed, or the total
-    /// overflows.
+    /// Returns a [`DraftError`] if signing is disabled, the log is full, the grant is no longer
+    /// usable, or the total spent overflows.
     pub fn draft(
         &self,
         kind: Kind,
@@ -116,8 +119,8 @@ impl Log {
         })
     }
 
-    /// Advances the log past a signed entry. Returns `false`, and changes nothing, if the entry
-    /// does not directly follow the last one or the log is stopped.
+    /// Records a newly signed entry as the log's last. Returns `false`, and changes nothing, if the
+    /// entry does not directly follow the previous one or signing is disabled.
     #[must_use]
     pub fn append(&mut self, claim: Claim) -> bool {
         let follows = claim.kind.class() == self.class
@@ -148,7 +151,7 @@ mod tests {
     use crate::id::{BankNumber, NetworkId, PublicKey};
 
     #[test]
-    fn drafted_entries_chain_without_contradiction() {
+    fn consecutive_log_entries_never_conflict() {
         let author = AuthorId { bank: BankNumber(1), key: PublicKey([1; 32]) };
         let network = NetworkId([0; 32]);
         let mut log = Log::new(author, Class::Money);

@@ -52,8 +52,9 @@ pub trait BankRecord: Record {
     fn bank(&self) -> BankNumber;
     /// Returns the number of the certificate for the signing key.
     fn certificate(&self) -> u16;
-    /// Returns the number of the bank's latest bulletin (periodic signed status) at signing. A
-    /// later certificate can revoke the records signed after a given number.
+    /// Returns the sequence number of the bank's latest periodic status bulletin when it signed
+    /// this record. The number acts as a timestamp: a bank can revoke everything that a key signed
+    /// after a given bulletin.
     fn epoch(&self) -> u32;
 }
 

@@ -1,12 +1,12 @@
-//! Ledger replica: one node's copy of bank records, double-spend proofs and certified authors'
-//! entries.
+//! Ledger replica: one node's copy of bank records, double-spend proofs and the log entries of
+//! authors that have a valid grant.
 //!
-//! The *core* is the state on which replicas converge. For each subject it holds all bank records,
-//! whether a double spend is proven, and the entries that those records admit
-//! ([`author::Author::admits`]). Membership does not depend on arrival order, so replicas with the
+//! The *core* is the state on which replicas converge. It holds all bank-signed records, whether
+//! each author is a proven double spender, and the entries that those records allow
+//! ([`author::Author::admits`]). Its contents do not depend on arrival order, so replicas with the
 //! same items have the same core and digest. The *cache* (receipts, entries of proven double
-//! spenders, entries that dispute a checkpoint) is replicated best effort and excluded from
-//! digests.
+//! spenders, entries that conflict with the bank's settlement outcomes) is replicated best effort
+//! and excluded from digests.
 //!
 //! Merging applies all items of another replica, records before entries, and is always idempotent.
 //! It is also commutative and associative unless one record withdraws an entry that a later record
@@ -15,8 +15,9 @@
 //! (docs/decisions/0003-merge-replicas-as-a-join.md).
 //!
 //! The caller stores the items. The replica emits [`Change`]s to write or delete them, keeps a
-//! small in-memory slot per author, and loads authors on demand from a [`Shelf`] (`slot.rs`).
-//! Per-author summaries let a node restart without reading their items (`summary.rs`).
+//! small in-memory index record per author, and loads authors on demand from the item store, a
+//! [`Shelf`] (`slot.rs`). Per-author snapshots let a node restart without reading their items
+//! (`summary.rs`).
 
 #[doc(hidden)]
 pub mod accumulator;
@@ -93,10 +94,11 @@ pub enum Status {
     /// Not stored: the replica lacks a valid grant for the item's author, or the grant that the
     /// entry uses. Fetch the grant, then apply the item again.
     MissingGrant,
-    /// Not stored: the entry's sequence number is above the limit that relays forward, or the
-    /// author's cache is full.
+    /// Not stored: the entry is too far ahead of the last one that the bank has processed, or the
+    /// cache for its author is full.
     BeyondWindow,
-    /// Not stored: the entry violates its grant's limit or first sequence number.
+    /// Not stored: the entry exceeds its grant's spending limit, or precedes the first sequence
+    /// number that may use the grant.
     Refused,
 }
 
@@ -148,8 +150,8 @@ impl Applied {
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 #[non_exhaustive]
 pub struct Overflows {
-    /// Number of authors outside the replica's range that were evicted at
-    /// [`crate::limits::OUTSIDE_AUTHORS_MAX`].
+    /// Number of authors evicted from a replica that stores only some authors, because its cache of
+    /// the others reached [`crate::limits::OUTSIDE_AUTHORS_MAX`].
     pub outside_authors: u64,
     /// Receipts dropped at [`crate::limits::CACHE_RECEIPTS_PER_SIGNER_MAX`].
     pub receipts: u64,
@@ -171,16 +173,18 @@ pub struct Overflows {
 pub struct Replica {
     trust: Trust,
     bulletins: BTreeMap<BankNumber, Verified<Signed<Bulletin>>>,
-    /// The range of authors whose records this replica stores in full.
+    /// The range of author-id hashes that this replica is responsible for. Other authors are only
+    /// cached.
     scope: Range,
-    /// Cached authors outside the replica's range that may be evicted, oldest first.
+    /// Eviction queue, oldest first, of the authors that are only cached because they are outside
+    /// `scope`.
     outside: VecDeque<AuthorId>,
-    /// Number of cached authors outside the replica's range that must not be evicted, and so are
-    /// not in `outside`.
+    /// Number of cached authors outside `scope` that are exempt from eviction, such as frozen ones.
+    /// They are not in the `outside` queue.
     outside_stay: usize,
     /// Whether stored items are being reloaded, which suspends eviction.
     is_loading: bool,
-    /// Authors whose records are retained even if they are outside the replica's range.
+    /// Authors that are never evicted, even if their ids hash outside `scope`.
     kept: BTreeSet<AuthorId>,
     slots: Slots,
     /// Authors currently loaded in memory, in load order.
@@ -221,9 +225,9 @@ impl Replica {
 
     /// Creates an empty partial replica for a device with little storage.
     ///
-    /// It stores the records of the authors in `scope` or in `kept`, all bank certificates and
-    /// bulletins, and all freezes and double-spend proofs. It also caches a bounded number of other
-    /// authors.
+    /// It stores the records of the authors whose ids hash into `scope` or that are in `kept`, all
+    /// bank certificates and status bulletins, and all freezes and double-spend proofs. It also
+    /// caches a bounded number of other authors.
     pub fn scoped(network: Network, scope: Range, kept: BTreeSet<AuthorId>) -> Self {
         Self {
             scope,
@@ -264,8 +268,7 @@ impl Replica {
         self.trust.network().id()
     }
 
-    /// Returns all known authors, ordered by their [position](range::Positions) in the hashed key
-    /// space.
+    /// Returns all known authors, ordered by the [hash of their id](range::Positions).
     pub fn authors(&self) -> impl ExactSizeIterator<Item = &AuthorId> {
         self.slots.authors()
     }
@@ -285,8 +288,8 @@ impl Replica {
         self.bulletins.get(&bank)
     }
 
-    /// Returns the time in the newest bulletin of `bank`, in Unix seconds. Returns 0 if there is no
-    /// bulletin, or a later certificate has revoked it.
+    /// Returns the latest time that `bank` has signed in a status bulletin, in Unix seconds.
+    /// Returns 0 if there is no bulletin, or a later certificate has revoked it.
     pub fn bank_time(&self, bank: BankNumber) -> u32 {
         let bulletin = self.bulletins.get(&bank).filter(|held| is_honoured(&self.trust, held));
         bulletin.map_or(0, |bulletin| bulletin.time)
@@ -506,8 +509,9 @@ impl Replica {
         }
     }
 
-    /// Builds the result of inserting a record about an author, and re-evaluates the author if it
-    /// changed. `outcome` is `None` if the author has no valid grant.
+    /// Builds the result of inserting a grant or other record about an author. If the record is
+    /// new, also rechecks which of the author's entries to keep. `outcome` is `None` if the author
+    /// has no valid grant.
     fn finish_insert(
         &mut self,
         author: AuthorId,
@@ -538,7 +542,8 @@ fn bank_range(bank: BankNumber) -> core::ops::RangeInclusive<AuthorId> {
     AuthorId { bank, key: PublicKey([0; 32]) }..=AuthorId { bank, key: PublicKey([0xff; 32]) }
 }
 
-/// Returns whether no later certificate has revoked a bank record. Wraps [`Trust::honours`].
+/// Returns whether a bank-signed record is still valid, meaning that no later certificate has
+/// revoked it.
 pub(crate) fn is_honoured<T: BankRecord + Record>(
     trust: &Trust,
     record: &Verified<Signed<T>>,

@@ -19,23 +19,25 @@ use thiserror::Error;
 const SCHEME: &str = "HUNDI:";
 const CHECK_BYTES: usize = 4;
 const BYTES_MAX: usize = 1024;
-/// Maximum number of connection hints in a request.
+/// Maximum number of connection hints (addresses at which to reach the payee) in a payment request.
 pub const HINTS_MAX: usize = 4;
 /// Maximum length of a connection hint, in bytes.
 pub const HINT_BYTES_MAX: usize = 128;
 
-/// Id prefix of reusable (standing) requests. A random id has it with a probability of 2^-32.
-/// Earlier releases use fully random ids for reusable requests too.
+/// Prefix that marks a request id as reusable by many payers, as for a printed QR code. A random id
+/// has it by chance with a probability of 2^-32. Reusable requests from older releases lack it.
 const STANDING: [u8; 4] = *b"many";
-/// Id prefix of requests that one payer may pay in several parts. It leaves 40 random bits to
-/// distinguish a shop's sales. If an earlier release's random id happens to match, that payee
-/// refuses the parts and the money is returned.
+/// Prefix that marks a request id as accepting a payment split into several log entries. It leaves
+/// 40 random bits to distinguish a shop's sales. If an older release generates this prefix by
+/// chance, its payee refuses the split payment and the payer gets the money back.
 const IN_PARTS: [u8; 3] = *b"prt";
-/// Id prefix of reusable requests that may be paid in parts.
+/// Prefix that marks a request id as both reusable by many payers and accepting a payment split
+/// into several log entries.
 const STANDING_IN_PARTS: [u8; 5] = *b"many+";
 
 impl RequestId {
-    /// Marks a random or reusable request id as accepting a payment in several parts.
+    /// Returns this request id with a prefix that tells the payer that it may split the payment
+    /// into several log entries.
     #[must_use]
     pub fn in_parts(mut self) -> Self {
         let mark: &[u8] = if self.is_standing() { &STANDING_IN_PARTS } else { &IN_PARTS };
@@ -68,7 +70,8 @@ pub struct PaymentRequest {
     pub payee: AuthorId,
     /// The payee's X25519 key, to which the payer encrypts the payment.
     pub payee_sealing: SealingKey,
-    /// The request's id, which the payment repeats.
+    /// The request's id, which the payer copies into the payment so that the payee can match the
+    /// two.
     pub request: RequestId,
     /// The currency of the payment.
     pub currency: Currency,

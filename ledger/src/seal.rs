@@ -1,10 +1,12 @@
-//! Encryption (sealing) of entry bodies for two recipients: the author's home bank and the payee.
+//! Encryption (sealing) of log entry bodies for two recipients: the payer's bank and the payee.
 //!
 //! Each pair of parties needs one X25519 key agreement, which the caller caches as a [`Shared`].
-//! Per-entry keys are derived from it and the entry's head. The synthetic IV serves as nonce,
-//! authenticator and key commitment, so a ciphertext has only one valid decryption. A payer could
-//! wrap a key for the payee that differs from the one the bank derives. The payee's receipt
-//! therefore discloses the key it used, and the key that matches the commitment is authoritative.
+//! Each entry's key is derived from that secret and the entry's header. The synthetic IV serves as
+//! nonce, authenticator and key commitment, so a ciphertext has only one valid decryption.
+//!
+//! A dishonest payer could give the payee a key that differs from the one the bank derives. The
+//! payee's receipt therefore tells the bank which key it used, and the bank uses whichever key
+//! matches the commitment.
 
 pub mod card;
 pub mod receipt;
@@ -31,8 +33,8 @@ const VIEW_TAG_CONTEXT: &str = "hundi v1 body view tag";
 
 const IV_BYTES: usize = 32;
 const WRAP_BYTES: usize = 1 + 32;
-/// Bytes that encryption for bank and payee adds to a body: the IV, a short tag by which the payee
-/// recognises the entry, and the wrapped key.
+/// Size overhead of encrypting a payment body, in bytes: the IV, a short tag by which the payee
+/// recognises its own payments, and the body's key encrypted for the payee.
 pub const SEAL_OVERHEAD_BYTES: usize = IV_BYTES + WRAP_BYTES;
 
 /// An X25519 secret key, used only for encryption. It is zeroised on drop and never printed.
@@ -75,8 +77,8 @@ impl core::fmt::Debug for SealingSecret {
     }
 }
 
-/// An X25519 key agreement provider, whose secret key may be external, as in an HSM. Failures are
-/// reported as for a [`crate::sign::Signer`].
+/// An X25519 key agreement provider, whose secret key may be external, as in an HSM. The caller
+/// must check [`Sealer::failure`] before it persists or sends anything that depends on a result.
 pub trait Sealer: core::fmt::Debug + Send + Sync {
     /// Returns the public key.
     fn public(&self) -> SealingKey;
@@ -166,8 +168,8 @@ pub enum SealError {
     /// The other party's key has small order, and must be rejected.
     #[error("sealing key of small order: the shared secret would be zero")]
     ZeroSecret,
-    /// The external key provider does not respond. The caller detects this through
-    /// [`Sealer::failure`], and stops.
+    /// The external key provider, such as an HSM, does not respond. [`Sealer::failure`] returns the
+    /// cause, and the caller must stop.
     #[error("the sealing key provider is not responding")]
     Unavailable,
 }
@@ -194,12 +196,12 @@ pub enum OpenError {
 pub struct DecryptedBody {
     /// The decoded contents.
     pub plaintext: Plaintext,
-    /// The content key, which matches the body's key commitment.
+    /// The symmetric key that decrypted the body, verified against the body's key commitment.
     pub key: ContentKey,
 }
 
-/// Derives an entry's content key from its header bytes (`head`) and the secret that its author
-/// shares with its bank.
+/// Derives the symmetric key that encrypts an entry's body, from the entry's header bytes (`head`)
+/// and the secret that its author shares with its bank.
 pub fn content_key(network: &NetworkId, shared: &Shared, head: &[u8; HEAD_BYTES]) -> ContentKey {
     // `head` binds the key to the bank, author, entry kind and log position.
     ContentKey(derive(CONTENT_CONTEXT, network, &[&shared.0, head]))
@@ -228,7 +230,8 @@ pub fn seal(
     body
 }
 
-/// Decrypts a body with a content key that the bank derived or a receipt disclosed.
+/// Decrypts an entry's body with its symmetric key. The bank either derives that key itself or
+/// obtains it from the payee's receipt.
 ///
 /// # Errors
 /// Returns an [`OpenError`]. Only [`OpenError::Plaintext`] shows that the entry itself is invalid.
@@ -242,8 +245,8 @@ pub fn open(
     let mut text = ciphertext.to_vec();
     apply_stream(network, key, &iv, &mut text);
     let plaintext = Plaintext::decode(header.kind, &text);
-    // If decoding fails, the IV is checked without a payee, so that a mismatch is reported as a
-    // wrong key.
+    // A wrong key usually yields bytes that do not decode. Check the IV before returning a decoding
+    // error, so that this case is reported as a wrong key.
     let payee = plaintext.as_ref().ok().and_then(Plaintext::payee);
     if payee.is_some() != wrap.is_some() && plaintext.is_ok() {
         return Err(OpenError::Malformed);

@@ -105,7 +105,8 @@ pub struct Verifier {
     last: Option<(PublicKey, VerificationKey)>,
     /// Signatures verified in the last batch, each removed when it is looked up.
     ahead: DeterministicMap<Hash, (PublicKey, Signature)>,
-    /// Every signature verified so far. Only set by [`Verifier::remembering`].
+    /// Cache of every signature verified so far. It is `None` unless the verifier was created by
+    /// [`Verifier::remembering`].
     verified: Option<BTreeSet<(Hash, PublicKey, Signature)>>,
 }
 
@@ -116,10 +117,12 @@ impl Verifier {
         Self { verified: Some(BTreeSet::new()), ..Self::default() }
     }
 
-    /// Batch-verifies signatures so that later calls to [`Verifier::verify`] can skip them, and
-    /// discards the previous batch. See [`verify_batch`] for `seed`.
+    /// Verifies signatures in advance as one batch, and caches them so that later calls to
+    /// [`Verifier::verify`] can skip the work. Discards the previous batch. `seed` must be
+    /// unpredictable to the signers.
     ///
-    /// Returns whether all are valid. If not, each is verified individually when requested.
+    /// Returns whether all are valid. If not, none is cached, and each is verified individually
+    /// when requested.
     pub fn verify_ahead(&mut self, items: &[(PublicKey, Hash, Signature)], seed: [u8; 32]) -> bool {
         self.ahead.clear();
         let all_hold = self.verify_all(items, seed).is_ok();
@@ -129,14 +132,15 @@ impl Verifier {
         all_hold
     }
 
-    /// Like [`Verifier::verify_ahead`], for batches that were verified on other threads.
+    /// Caches signatures that were already batch-verified on other threads, so that later calls to
+    /// [`Verifier::verify`] can skip them. Discards the previous batch.
     pub fn accept_ahead(&mut self, batches: impl IntoIterator<Item = VerifiedBatch>) {
         self.ahead.clear();
         let items = batches.into_iter().flat_map(|batch| batch.0);
         self.ahead.extend(items.map(|(key, id, signature)| (id, (key, signature))));
     }
 
-    /// Verifies one signature like [`verify`], using cached results where possible.
+    /// Verifies one signature over a record's id, using cached results where possible.
     ///
     /// # Errors
     /// Returns [`SignatureError`] if the key is not a curve point or the signature is invalid.
@@ -161,8 +165,8 @@ impl Verifier {
         Ok(())
     }
 
-    /// Verifies many signatures like [`verify_batch`], skipping those cached by a
-    /// [`Verifier::remembering`] verifier.
+    /// Verifies many signatures in one batch, skipping any that a verifier created by
+    /// [`Verifier::remembering`] has already verified. `seed` must be unpredictable to the signers.
     ///
     /// # Errors
     /// Returns [`SignatureError`] if any signature is invalid.

@@ -7,7 +7,7 @@ use core::cmp::Ordering;
 
 /// A stable sort with little machine code per call site.
 pub trait OrderBy<T> {
-    /// Sorts like `sort_by_key`.
+    /// Sorts the items by `key`, keeping equal items in their original order.
     fn order_by<K: Ord>(&mut self, key: impl Fn(&T) -> K);
 }
 
@@ -32,7 +32,8 @@ fn sorting_swaps(len: usize, compare: &dyn Fn(usize, usize) -> Ordering) -> Vec<
     let mut sources: Vec<usize> = (0..len).collect();
     sources.sort_by(|a, b| compare(*a, *b));
     for position in 0..len {
-        // Follow an item that earlier swaps have moved.
+        // If an earlier swap moved the item that belongs here, follow the swaps to its current
+        // index.
         while sources[position] < position {
             sources[position] = sources[sources[position]];
         }

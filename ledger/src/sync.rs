@@ -1,11 +1,17 @@
-//! Sync sessions: a sans-IO protocol that reconciles the replicated state (core) of two replicas.
+//! Sync sessions: a sans-IO protocol in which two nodes exchange the ledger records that each
+//! lacks.
 //!
-//! The initiator sends two salted digests. If they differ, the peers take turns. Set-reconciliation
-//! symbols identify the differing authors (`symbols`, `streams`), per-author inventories
-//! (have-vectors) describe what each peer holds (`vector`, `have`), and the missing records follow,
-//! freezes and double-spend proofs first. Range comparison is the fallback when symbols fail to
-//! decode (`range`). Records in the best-effort cache are offered last. If the peers share only
-//! part of the core (`terms`), unexpired freezes and proofs are compared separately (`alerts`).
+//! The initiator sends two salted digests of its records. If the responder's digests differ, the
+//! peers take turns:
+//!
+//! 1. Set reconciliation finds the authors whose records differ (`symbols`, `streams`). If it
+//!    fails, the peers compare hashes of ranges of authors instead (`range`).
+//! 2. The peers list the records that they store for those authors (`vector`, `have`).
+//! 3. They send the missing records, freezes and double-spend proofs first.
+//! 4. They offer the records in their best-effort caches, such as receipts.
+//!
+//! If the peers sync only some authors (`terms`), unexpired freezes and proofs are compared
+//! separately (`alerts`).
 //!
 //! No session state outlives a connection. After an interruption both peers keep the records
 //! received, so the next session has less to do. A session reports success only if the final
@@ -62,16 +68,17 @@ pub const ITEMS_PER_TURN_MAX: usize = 1024;
 const INITIAL_WINDOW_BYTES: usize = 16 * 1024;
 /// Approximate maximum number of record bytes sent in one turn.
 const WINDOW_BYTES_MAX: usize = 256 * 1024;
-/// Maximum number of per-author inventories (have-vectors) sent in one turn.
+/// Maximum number of authors for which one turn tells the peer which records are stored locally.
 const VECTORS_PER_TURN_MAX: usize = 1024;
 /// Maximum number of authors with differing state that are queued for transfer in each direction.
 const QUEUED_AUTHORS_MAX: usize = 2048;
-/// Send backlog, in authors, at which a session reports itself busy, so that the peer starts no new
-/// set-reconciliation streams.
+/// Number of authors with records waiting to be sent at which a session reports itself busy, so
+/// that the peer postpones searching for more differences.
 const BUSY_AUTHORS: usize = 512;
 /// Maximum number of control messages (those that carry no record) in one turn.
 const MESSAGES_PER_TURN_MAX: u32 = 512;
-/// Maximum number of set-reconciliation symbols in one turn.
+/// Maximum number of set-reconciliation symbols (coded sums that reveal which authors differ) in
+/// one turn.
 const SYMBOLS_PER_TURN_MAX: usize = 4096;
 /// Maximum number of sent freezes, double-spend proofs and accompanying grants that a session
 /// tracks to avoid resending them.
@@ -87,8 +94,8 @@ pub const CACHE_OFFERED_MAX: usize = 4096;
 /// Options and resource limits for a sync session.
 #[derive(Clone, Debug)]
 pub struct Config {
-    /// This device's own authors. Their entries are sent first, and do not count towards
-    /// `others_items_max`.
+    /// The authors (signing identities) that belong to this device. Their entries are sent first,
+    /// and do not count towards `others_items_max`.
     pub own: BTreeSet<AuthorId>,
     /// Maximum number of other authors' entries and receipts to relay to the peer. The default is
     /// 0.
@@ -98,9 +105,9 @@ pub struct Config {
     /// Whether the initiator expects the replicas to differ, from an advertised digest or a change
     /// since the last session. If so, it starts set reconciliation in its first turn.
     pub differs: bool,
-    /// Work budget: the total number of authors, cached records and set-reconciliation symbols that
-    /// the session may examine, counting repeats. Any peer message can trigger a partial scan of
-    /// the replica, and a request for symbols can trigger a larger response.
+    /// Limit on the CPU work that a peer can cause in one session. Each author, cached record or
+    /// set-reconciliation symbol examined counts as one unit, every time. The limit is needed
+    /// because a small message can trigger a scan of many authors, or a large response.
     pub looks_max: u64,
     /// Maximum size of an outgoing control message (one that carries no record), in bytes, capped
     /// at [`MESSAGE_BYTES_MAX`].
@@ -179,14 +186,15 @@ enum Stage {
     Done,
 }
 
-/// A pending transfer for one author. It is expanded into items only when the send queue has room.
+/// A pending transfer of one author's records to the peer. The individual records are looked up
+/// only when the send queue has room.
 #[derive(Clone, Debug)]
 enum Work {
     /// Send all of the author's items.
     All(AuthorId),
-    /// Send the author's records that are missing from the peer's inventory.
+    /// Send the author's records that are not in the peer's list of what it stores.
     Lacking(AuthorId, AuthorInventory),
-    /// Send only the log entries that are missing from the peer's inventory.
+    /// Send only the author's log entries that are not in the peer's list of what it stores.
     Entries(AuthorId, AuthorInventory),
     /// Send the items that the peer requested.
     Wanted(Want, SentVector),
@@ -202,8 +210,8 @@ pub struct Session {
     keys: Keys,
     config: Config,
     terms: Terms,
-    /// Whether this side reconciles only a range of authors, because its replica is partial or the
-    /// session options restrict it.
+    /// Whether this side syncs only some authors, because it stores only some or the session
+    /// options restrict it.
     is_scoped: bool,
     peer_flags: u8,
     initiator: bool,
@@ -213,10 +221,10 @@ pub struct Session {
     symbols_received: usize,
     looks: u64,
     finished: bool,
-    /// The range of authors that the peer reconciles.
+    /// The range of author-id hashes that the peer syncs.
     peer_scope: Range,
     scope_sent: bool,
-    /// Whether the peer has sent set-reconciliation symbols for the authors' state.
+    /// Whether the peer has started set reconciliation to find the authors whose records differ.
     core_symbols_received: bool,
     peer_busy: bool,
     /// Whether any item has been sent or received.
@@ -227,30 +235,33 @@ pub struct Session {
     sender: Sender,
     receiver: Receiver,
     sketched: bool,
-    /// Lowest key-space position at which the peer's next range in this turn may start. Ranges must
-    /// ascend without overlapping.
+    /// Lowest author-id hash at which the next range received in this turn may start. The peer must
+    /// send ranges in ascending order, without overlap.
     ranges_from: Option<u64>,
-    /// Ranges of authors that are queued for comparison by their hash sums.
+    /// Ranges of authors whose combined hashes are yet to be sent to the peer for comparison.
     ranges: BTreeSet<Range>,
-    /// Authors whose inventories are to be sent, each as the key range in which the peer can find
-    /// it, its short id, and its full id if known locally.
+    /// Authors whose locally stored records are yet to be listed for the peer. Each tuple holds a
+    /// hash range that contains the author, its short id, and its full id if known.
     pending_vectors: VecDeque<(Range, u64, Option<AuthorId>)>,
-    /// The per-author inventories sent in the last turn, in order. The peer's requests refer to
-    /// them by index.
+    /// The per-author lists of stored records that this side sent in its last turn, in order. The
+    /// peer's requests refer to them by index.
     sent_vectors: Vec<Option<SentVector>>,
-    /// Number of per-author inventories (have-vectors) received in this turn.
+    /// Number of authors for which the peer has listed its stored records in this turn.
     vectors_received: u16,
     wants: Vec<Want>,
     work: VecDeque<Work>,
-    /// Peer inventories whose entries are compared only after the peer's newer checkpoint arrives.
+    /// The peer's list of stored records for each author for which it has a newer bank checkpoint
+    /// (signed settlement outcomes). Entries are compared once that checkpoint arrives.
     awaiting_checkpoint: BTreeMap<AuthorId, AuthorInventory>,
-    /// Authors in `awaiting_checkpoint` whose checkpoint arrived in this turn.
+    /// Authors for which the peer delivered an awaited bank checkpoint (signed settlement outcomes)
+    /// in this turn.
     checkpoints_received: BTreeSet<AuthorId>,
     /// The send queue, in priority order.
     due: BTreeSet<QueuedItem>,
     evidence_sent: BTreeSet<Key>,
     suspects: BTreeSet<AuthorId>,
-    /// Banks whose inventories are to be sent, each flagged `true` if it is a reply.
+    /// Banks whose locally stored records are yet to be listed for the peer. The flag is `true` if
+    /// the list answers one from the peer.
     banks: BTreeSet<(bool, BankNumber)>,
     head_ask: Vec<u64>,
     cache_ask: Vec<u64>,
@@ -281,8 +292,9 @@ impl Session {
         Self::open_with(initiator, handshake_hash, replica, shelf, config, Terms::default())
     }
 
-    /// Like [`Session::open`], but with [`Terms`] that can, for example, narrow the range of
-    /// authors or hide authors from the peer.
+    /// Starts a session with extra options (`terms`), which can, for example, restrict the sync to
+    /// some authors or hide authors from the peer. Returns the session and its first actions. See
+    /// [`Session::open`] for the other arguments.
     pub fn open_with(
         initiator: bool,
         handshake_hash: &[u8; 32],
@@ -377,14 +389,14 @@ impl Session {
         outs
     }
 
-    /// Returns the range of authors that both sides reconcile, or `None` if their ranges are
-    /// disjoint.
+    /// Returns the range of author-id hashes that both sides sync, or `None` if their ranges do not
+    /// overlap.
     pub fn whole(&self, replica: &Replica) -> Option<Range> {
         self.scope(replica).and(&self.peer_scope)
     }
 
     fn begin_core(&mut self, range: Range) {
-        // A range with a 64-bit prefix holds one author, so a single set-reconciliation symbol
+        // A 64-bit hash prefix matches only one author, so a single set-reconciliation symbol
         // reveals any difference.
         self.sender
             .begin(Stream::Core(range), if range.bits() == 64 { 1 } else { INITIAL_CORE_SYMBOLS });
@@ -399,18 +411,18 @@ impl Session {
         })
     }
 
-    /// Returns whether both sides reconcile the same authors and all that they store, so that
-    /// whole-replica fingerprints are comparable.
+    /// Returns whether both sides store and sync exactly the same authors, so that hashes of their
+    /// entire replicas can be compared.
     fn is_comparable(&self, replica: &Replica) -> bool {
         replica.scope() == self.peer_scope
             && self.scope(replica) == self.peer_scope
             && self.head_mode() != HeadMode::Alerts
     }
 
-    /// Returns the salted digest of the local replicated state, under the initiator's or the
-    /// responder's key. If the peers store different ranges of authors, it covers only the
-    /// intersection. If freezes and double-spend proofs are synced separately, it also covers the
-    /// unexpired ones and the bank records.
+    /// Returns the digest of the local records that the peer compares with its own, salted with the
+    /// initiator's or the responder's key. If the peers store different authors, it covers only
+    /// those that both store. If freezes and double-spend proofs are synced separately, it also
+    /// covers the unexpired ones and the banks' own records.
     fn core_digest<const N: usize>(&self, replica: &Replica, initiator: bool) -> [u8; N] {
         let key = if initiator { &self.keys.initiator } else { &self.keys.responder };
         if self.is_comparable(replica) {
@@ -541,7 +553,8 @@ impl Session {
         for stream in self.receiver.abandon_stalled() {
             self.fall_back(stream, replica);
         }
-        // Resume the entry comparisons that were waiting for the peer's newer checkpoint.
+        // Compare log entries for the authors whose newer settlement outcomes (bank checkpoints)
+        // have just arrived from the peer.
         for id in core::mem::take(&mut self.checkpoints_received) {
             let Some(theirs) = self.awaiting_checkpoint.remove(&id) else { continue };
             let Some(author) = replica.peek(&id, shelf) else { continue };
@@ -562,8 +575,8 @@ impl Session {
         });
     }
 
-    /// Falls back to comparing range hashes or bank inventories when a set-reconciliation stream
-    /// fails to decode.
+    /// Falls back to a simpler comparison when set reconciliation fails: hashes of ranges of
+    /// authors, or a list of each bank's stored records.
     fn fall_back(&mut self, stream: Stream, replica: &Replica) {
         if let Stream::Core(range) = stream {
             return self.queue_range(range);
@@ -581,7 +594,8 @@ impl Session {
         }
     }
 
-    /// Queues a transfer, putting this device's own authors first. Drops it if the queue is full.
+    /// Queues the transfer of an author's records, at the front if the author belongs to this
+    /// device. Drops the transfer if the queue is full.
     fn add_work(&mut self, work: Work, author: AuthorId) {
         if self.work.len() >= QUEUED_AUTHORS_MAX {
             self.has_deferred_authors = true;

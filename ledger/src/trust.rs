@@ -44,7 +44,8 @@ pub enum VerifyError {
         /// The number of the signing certificate.
         number: u16,
     },
-    /// The record violates a network rule, such as the bound on a bulletin's time.
+    /// The record violates a network rule, for example by stating a bank time too far in the
+    /// future.
     #[error(transparent)]
     Rule(#[from] DecodeError),
     /// The signature is not that of the stated signer.
@@ -64,7 +65,7 @@ pub enum VerifiedItem {
     Checkpoint(Verified<Signed<Checkpoint>>),
     /// A bank's notice that blocks an author.
     Freeze(Verified<Signed<Freeze>>),
-    /// A bank's signed time and freeze digest.
+    /// A bank's periodic statement of its current time and a hash of all its freezes.
     Bulletin(Verified<Signed<Bulletin>>),
     /// A double-spend proof.
     Proof(Verified<Proof>),
@@ -92,19 +93,22 @@ impl Trust {
         &self.network
     }
 
-    /// Verifies the signatures of any item and, for a bank record, the signer's authority.
+    /// Verifies the signatures of a record of any type and, if a bank signed it, that the bank's
+    /// key is certified for that type.
     ///
     /// # Errors
     /// Returns a [`VerifyError`] if the signer is unknown or unauthorised, a signature is invalid,
-    /// or a bulletin's time is out of bounds.
+    /// or a bank's status bulletin states a time too far in the future.
     pub fn verify(&self, item: Item) -> Result<VerifiedItem, VerifyError> {
         self.verify_with(item, &mut Verifier::default())
     }
 
-    /// Like [`Trust::verify`], but reuses a [`Verifier`], which is faster for many items.
+    /// Verifies a record's signatures and, if a bank signed it, that the bank's key is certified
+    /// for that record type. Reusing one [`Verifier`] is faster for many records.
     ///
     /// # Errors
-    /// Returns the same errors as [`Trust::verify`].
+    /// Returns a [`VerifyError`] if the signer is unknown or unauthorised, a signature is invalid,
+    /// or a bank's status bulletin states a time too far in the future.
     pub fn verify_with(
         &self,
         item: Item,
@@ -160,12 +164,12 @@ impl Trust {
         Ok(record.verify(&certificate.key, with)?)
     }
 
-    /// Verifies a bank's bulletin (periodic signed status), and checks that its time is not later
-    /// than its number allows.
+    /// Verifies a bank's bulletin (periodic signed status), and checks that its time does not
+    /// exceed the network's `start` + bulletin number × `epoch_seconds`.
     ///
     /// # Errors
-    /// Returns [`VerifyError::Rule`] if the time is too late, and otherwise the same errors as
-    /// [`Trust::verify_record`].
+    /// Returns a [`VerifyError`] if the time exceeds that bound, the signer is unknown or
+    /// unauthorised, or the signature is invalid.
     pub fn verify_bulletin(
         &self,
         record: Signed<Bulletin>,
@@ -214,8 +218,9 @@ impl Trust {
         self.certificates.values()
     }
 
-    /// Returns whether a verified record is still in effect. A later certificate revokes it by
-    /// ending the signing key's validity before the record's epoch (bank bulletin number).
+    /// Returns whether a verified bank record has not been revoked. A record is revoked if a newer
+    /// certificate sets a cut-off for its signing key, and the record was signed after that
+    /// cut-off.
     pub fn honours<T: BankRecord>(&self, record: &T) -> bool {
         self.of(record.bank()).all(|later| {
             let bound =

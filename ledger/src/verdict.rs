@@ -1,7 +1,8 @@
-//! Payment acceptance rules for payees and payers.
+//! Rules by which a payee accepts an offline payment, and by which a payer checks one before
+//! signing it.
 //!
-//! The payee decides offline, from a single message. The relay's rules are in
-//! [`crate::replica::Replica::apply`], and the bank's are in the journal.
+//! The payee decides offline, from a single message. The rules for relaying a payment are in
+//! [`crate::replica::Replica::apply`], and those for settling it are in the `hundi-journal` crate.
 
 pub mod payee;
 pub mod payer;

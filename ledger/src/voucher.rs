@@ -1,9 +1,9 @@
-//! Vouchers: amounts that a bank pays on first redemption (docs/protocol/protocol.md). They are not
-//! replicated through the mesh.
+//! Vouchers: amounts that a bank pays to the first shop that redeems them
+//! (docs/protocol/protocol.md). They are not part of the replicated ledger.
 //!
-//! Each voucher names a key. A paper voucher's key is derived from its printed secret, and a bound
-//! voucher uses its owner's device key. A [`Claim`] is that key's signature in favour of one shop,
-//! so a courier can neither spend nor redirect it.
+//! Each voucher names a signing key, which is either derived from a secret printed on the paper or
+//! belongs to the owner's device. That key endorses the voucher to one shop in a [`Claim`], so
+//! whoever carries the claim to the bank can neither spend nor redirect it.
 
 use crate::codec::{self, DecodeError};
 use crate::id::{AuthorId, BankNumber, Hash, NetworkId, PublicKey, Signature, hash_in};
@@ -59,7 +59,7 @@ pub struct Voucher {
     pub bank: BankNumber,
     /// Number of the bank certificate that authorises the signing key.
     pub certificate: u16,
-    /// The number of the bank's latest bulletin (its periodic signed status) at signing.
+    /// Sequence number of the bank's latest periodic status bulletin when it signed the voucher.
     pub epoch: u32,
     /// The voucher's batch and position.
     pub number: Number,
@@ -73,7 +73,7 @@ pub struct Voucher {
     pub until: u32,
     /// Whether `key` belongs to the owner's device, instead of being derived from a printed secret.
     pub is_bound: bool,
-    /// The key that must sign a [`Claim`] to designate the payee.
+    /// The key that must sign the endorsement ([`Claim`]) naming the shop to be paid.
     pub key: PublicKey,
 }
 
@@ -121,7 +121,7 @@ pub struct Answer {
     pub bank: BankNumber,
     /// Number of the bank certificate that authorises the signing key.
     pub certificate: u16,
-    /// The number of the bank's latest bulletin (its periodic signed status) at signing.
+    /// Sequence number of the bank's latest periodic status bulletin when it signed this response.
     pub epoch: u32,
     /// The voucher that was claimed.
     pub number: Number,
@@ -129,7 +129,8 @@ pub struct Answer {
     pub until: u32,
     /// The shop's device that made the claim.
     pub payee: AuthorId,
-    /// The bank's decision. Only [`Outcome::Again`] ever supersedes an earlier one.
+    /// The bank's decision. It is final, except that [`Outcome::Again`] replaces it if another shop
+    /// later claims a voucher already paid to this one.
     pub outcome: Outcome,
 }
 
@@ -205,7 +206,7 @@ impl Claim {
 pub enum Code {
     /// A paper voucher and its secret. Anyone who has both can redeem it.
     Paper(Signed<Voucher>, [u8; SECRET_BYTES]),
-    /// A device-bound voucher that its device has not endorsed yet.
+    /// A voucher that only its owner's device can endorse, and that is not yet endorsed to a shop.
     Bound(Signed<Voucher>),
     /// A voucher endorsed to a shop.
     Claim(Claim),
@@ -371,8 +372,9 @@ impl Code {
         }
     }
 
-    /// Returns the voucher number, expiry, shop and outcome (if any) of a redemption claim or the
-    /// bank's response. Returns `None` for a voucher that has not been endorsed.
+    /// Returns the voucher number, expiry and shop of a redemption claim or of the bank's response
+    /// to one, plus the outcome in the case of a response. Returns `None` for a voucher that is not
+    /// yet endorsed to a shop.
     pub fn about(&self) -> Option<(Number, u32, AuthorId, Option<Outcome>)> {
         match self {
             Self::Claim(it) => Some((it.voucher.number, it.voucher.until, it.payee, None)),
@@ -522,7 +524,7 @@ mod tests {
     }
 
     #[test]
-    fn device_bound_voucher_pays_only_endorsed_shop() {
+    fn voucher_endorsed_to_one_shop_is_rejected_by_others() {
         let trust = trust("a");
         let (network, bound) = (trust.network().id(), voucher(&trust, Some(key(7).public())));
         let by =

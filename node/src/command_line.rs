@@ -363,7 +363,7 @@ mod tests {
     }
 
     #[test]
-    fn allowlist_and_loopback_parsers_validate_input() {
+    fn invalid_allowlist_and_loopback_address_arguments_are_rejected() {
         assert_eq!(parse_reach("none"), Ok(Vec::new()));
         assert_eq!(parse_reach("127.0.0.1:1, 127.0.0.1:2").map(|list| list.len()), Ok(2));
         assert!(parse_reach("").is_err() && parse_reach("localhost").is_err());

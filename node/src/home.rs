@@ -392,7 +392,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn secrets_round_trip_and_require_owner_only_mode() {
+    fn secrets_round_trip_and_require_owner_only_file_permissions() {
         let dir = tempfile::tempdir().unwrap();
         let path = dir.path().join("device");
         assert!(matches!(Home::open(&path), Err(HomeError::NotInitialised(_))));

@@ -34,7 +34,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn substituted_value_is_escaped_and_not_expanded() {
+    fn template_values_are_html_escaped_and_not_expanded_again() {
         let marks = [("{name}", escape("<b>\"{bank}\" & Co")), ("{bank}", "Sahakari".to_owned())];
         let filled = fill("p { top: 0 } {name}, {bank}.", &marks);
         assert_eq!(filled, "p { top: 0 } &lt;b&gt;&quot;{bank}&quot; &amp; Co, Sahakari.");

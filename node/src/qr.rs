@@ -101,7 +101,7 @@ mod tests {
     }
 
     #[test]
-    fn too_wide_code_is_saved_as_svg() {
+    fn qr_code_wider_than_terminal_is_saved_as_svg() {
         let dir = tempfile::tempdir().unwrap();
         let fits = render_within_width("HUNDI:ABC", 40, true, dir.path()).unwrap();
         assert!(fits.lines().all(|it| it.starts_with(BLACK_ON_WHITE) && it.ends_with(PLAIN)));

@@ -24,7 +24,7 @@ mod tests {
     use std::thread::current;
 
     #[test]
-    fn blocking_burst_stays_within_thread_limit() {
+    fn burst_of_blocking_tasks_stays_within_thread_limit() {
         static GATE: RwLock<()> = RwLock::new(());
         let (runtime, closed) = (start().unwrap(), GATE.write());
         let job = || GATE.read().map(|_open| current().id()).unwrap();

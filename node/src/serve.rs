@@ -178,7 +178,7 @@ mod tests {
     }
 
     #[tokio::test]
-    async fn unread_response_closes_connection() {
+    async fn server_disconnects_client_that_never_reads_response() {
         let listener = TcpListener::bind("127.0.0.1:0").await.unwrap();
         let address = listener.local_addr().unwrap();
         let asked = Arc::new(Notify::new());

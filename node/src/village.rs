@@ -66,7 +66,7 @@ mod tests {
     }
 
     #[test]
-    fn equivalent_spellings_share_one_id() {
+    fn equivalent_spellings_of_village_name_give_same_id() {
         for text in ["rampur khurd", " RAMPUR\u{a0} Khurd\r\n", "\u{feff}\u{200e}Rampur Khurd"] {
             assert_eq!(id(text), id("Rampur Khurd"), "{text:?}");
         }

@@ -400,7 +400,7 @@ mod tests {
     }
 
     #[test]
-    fn xx_handshake_agrees_on_hash_and_keys() {
+    fn noise_xx_peers_agree_on_handshake_hash_and_keys() {
         let (mut one, mut two) = xx_channel_pair(1);
         assert_eq!(one.handshake_hash(), two.handshake_hash());
         assert_eq!(one.remote_key(), LinkKey::from_bytes([20; 32]).public());
@@ -416,7 +416,7 @@ mod tests {
     }
 
     #[test]
-    fn channel_is_deterministic_given_entropy() {
+    fn same_random_seed_produces_same_handshake_and_ciphertext() {
         let (mut one, _) = xx_channel_pair(1);
         let (mut again, _) = xx_channel_pair(1);
         assert_eq!(one.handshake_hash(), again.handshake_hash());
@@ -424,7 +424,7 @@ mod tests {
     }
 
     #[test]
-    fn ik_handshake_carries_payloads_both_ways() {
+    fn noise_ik_handshake_carries_payloads_both_ways() {
         let (payer, payee) = (LinkKey::from_bytes([1; 32]), LinkKey::from_bytes([2; 32]));
         let role = Role::InitiateKnown { responder: payee.public() };
         let mut one = Handshake::new(role, &payer, b"net", [3; 32]).unwrap();
@@ -457,7 +457,7 @@ mod tests {
     }
 
     #[test]
-    fn wrong_prologue_or_key_is_rejected() {
+    fn noise_handshake_fails_with_wrong_prologue_or_key() {
         let (payer, payee) = (LinkKey::from_bytes([1; 32]), LinkKey::from_bytes([2; 32]));
         let role = Role::InitiateKnown { responder: payee.public() };
         let first = Handshake::new(role, &payer, b"net", [3; 32]).unwrap().write(b"hello").unwrap();
@@ -516,7 +516,7 @@ mod tests {
     }
 
     #[test]
-    fn nonce_limit_reports_exhausted() {
+    fn decryption_fails_once_nonces_are_exhausted() {
         let (mut one, mut two) = xx_channel_pair(1);
         two.transport.set_receiving_nonce(CHANNEL_MESSAGES_MAX);
         let record = one.seal(b"x").unwrap();

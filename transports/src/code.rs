@@ -144,7 +144,7 @@ mod tests {
     }
 
     #[test]
-    fn qr_reader_switches_series_and_detects_damage() {
+    fn qr_reader_restarts_on_new_sequence_and_detects_corruption() {
         let (codes, others) = (write(&messages()).unwrap(), write(&[vec![9; 500]]).unwrap());
         let mut reader = Reader::default();
         reader.take(&codes[0]).unwrap();

@@ -266,7 +266,7 @@ mod tests {
         }
 
         #[test]
-        fn corrupt_byte_keeps_earlier_items(
+        fn items_before_corrupt_byte_are_still_decoded(
             items in items(),
             at in any::<prop::sample::Index>(),
             change in 1_u8..=255,
@@ -324,7 +324,7 @@ mod tests {
     }
 
     #[test]
-    fn encode_and_decode_enforce_limits() {
+    fn encoding_and_decoding_enforce_item_and_file_size_limits() {
         assert_eq!(encode([&b""[..]]), Err(EncodeError::ItemLength { bytes: 0 }));
         let long = vec![0; ITEM_BYTES_MAX + 1];
         let bytes = long.len();

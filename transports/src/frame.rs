@@ -173,7 +173,7 @@ mod tests {
         }
 
         #[test]
-        fn garbage_is_bounded_and_never_panics(input in proptest::collection::vec(any::<u8>(), 0..4096)) {
+        fn decoding_garbage_never_panics_or_yields_oversized_frames(input in proptest::collection::vec(any::<u8>(), 0..4096)) {
             if let Ok((bodies, _)) = decode_all(&input, 64) {
                 prop_assert!(bodies.iter().all(|body| body.len() <= 64));
             }
@@ -181,7 +181,7 @@ mod tests {
     }
 
     #[test]
-    fn frame_size_limit_is_exact() {
+    fn maximum_size_frame_is_accepted_and_larger_is_rejected() {
         let longest = vec![7; FRAME_BYTES_MAX];
         let stream = encode(&longest, usize::MAX).unwrap();
         assert_eq!(decode_all(&stream, usize::MAX).unwrap(), (vec![longest], true));
@@ -194,7 +194,7 @@ mod tests {
     }
 
     #[test]
-    fn decoder_error_is_permanent() {
+    fn decoder_keeps_failing_after_first_error() {
         let mut decoder = Decoder::new(4);
         let mut input: &[u8] = &[5, 0, 1, 2, 3, 4, 5, 1, 0, 9];
         assert!(decoder.next(&mut input).is_err());

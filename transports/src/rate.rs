@@ -87,7 +87,7 @@ mod tests {
 
     proptest! {
         #[test]
-        fn try_take_never_exceeds_rate_and_burst(
+        fn token_bucket_never_grants_more_than_rate_plus_burst(
             per_second in 1_u64..1000,
             burst in 1_u64..1000,
             steps in proptest::collection::vec((0_u64..500, 1_u64..200), 1..200),
@@ -125,7 +125,7 @@ mod tests {
     }
 
     #[test]
-    fn bucket_handles_extremes_and_backward_time() {
+    fn token_bucket_handles_extreme_rates_and_clock_going_backwards() {
         let rate = Rate { per_second: u64::MAX, burst: u64::MAX };
         let mut bucket = Bucket::new(rate, Duration::from_secs(9));
         assert!(bucket.try_take(Duration::from_secs(1), u64::MAX));

@@ -40,7 +40,8 @@ pub fn parse(text: &str, places: u32) -> Result<u64, ParseError> {
     format!("0{whole}{significant:0<width$}").parse().map_err(|_| ParseError::TooLarge)
 }
 
-/// Returns the number of characters after the point, for callers that also reject surplus zeros.
+/// Returns the number of characters after the decimal point. Callers use it to reject text such as
+/// `1.500`, whose extra zeros [`parse`] ignores.
 pub fn written_places(text: &str) -> usize {
     text.split_once('.').map_or(0, |(_, fraction)| fraction.len())
 }

@@ -18,12 +18,12 @@ pub struct Bulletin {
     pub bank: BankNumber,
     /// Number of the bank certificate that authorises the signing key.
     pub certificate: u16,
-    /// The bulletin's number, which increases with each bulletin of the bank.
+    /// The bulletin's sequence number, which increases with each bulletin that the bank publishes.
     pub epoch: u32,
     /// The bank's clock, in Unix seconds. It may not exceed the network's `start` + `epoch` ×
     /// `epoch_seconds`.
     pub time: u32,
-    /// Number of freezes that `freezes_digest` covers.
+    /// Number of freeze records hashed into `freezes_digest`.
     pub freezes: u32,
     /// [`freezes_digest`] of all freezes that the bank had issued when it signed this bulletin.
     pub freezes_digest: Hash,
@@ -32,9 +32,9 @@ pub struct Bulletin {
 }
 
 impl Bulletin {
-    /// Returns whether `time` is at most the latest that the network allows for this bulletin
-    /// number. The bound limits how far one false bulletin can advance the clock used for
-    /// deadlines.
+    /// Returns whether the bulletin's `time` is at most the network's `start` + `epoch` ×
+    /// `epoch_seconds`. Nodes use that time for deadlines, so the bound limits how far one false
+    /// bulletin can move their clock forward.
     pub fn keeps_time(&self, network: &Network) -> bool {
         let definition = network.definition();
         let allowed = u64::from(self.epoch) * u64::from(definition.epoch_seconds);

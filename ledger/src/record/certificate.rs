@@ -9,18 +9,18 @@ use borsh::{BorshDeserialize, BorshSerialize};
 
 /// Role bit that lets a key sign grants and freezes.
 pub const ROLE_ISSUE: u8 = 1;
-/// Role bit that lets a key sign settlement records: checkpoints, bulletins and interbank
-/// clearings.
+/// Role bit that lets a key sign payment outcomes (checkpoints), the bank's periodic status
+/// (bulletins) and interbank clearings.
 pub const ROLE_SETTLE: u8 = 2;
 
-/// Revokes the records signed under an earlier certificate after a given epoch (bank bulletin
-/// number).
+/// A revocation of an older bank key: records that the key signed after a cut-off are invalid. The
+/// cut-off is an epoch, the sequence number of one of the bank's periodic bulletins.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, BorshSerialize, BorshDeserialize)]
 pub struct EpochBound {
-    /// The number of the earlier certificate.
+    /// Number of the certificate whose key is being revoked.
     pub certificate: u16,
-    /// The last epoch (bank bulletin number) whose records remain valid under the earlier
-    /// certificate.
+    /// The revocation cut-off, as a bank bulletin number. The revoked key's records remain valid
+    /// only if their `epoch` is at most this.
     pub epoch_last: u32,
 }
 
@@ -37,7 +37,8 @@ pub struct Certificate {
     pub key: PublicKey,
     /// The key's roles: [`ROLE_ISSUE`], [`ROLE_SETTLE`] or both.
     pub roles: u8,
-    /// Revocation cut-offs for earlier certificates, by strictly ascending certificate number.
+    /// Revocations of the bank's older keys, each with a cut-off after which the key's records are
+    /// invalid. Sorted by strictly ascending certificate number.
     pub honours: List<EpochBound, HONOURS_MAX>,
 }
 

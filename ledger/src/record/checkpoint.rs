@@ -1,5 +1,5 @@
-//! Checkpoint records: the home bank's settlement outcomes for one author's log. A checkpoint's
-//! size depends on the author's activity, not on the length of the log.
+//! Checkpoints: a bank's signed statements of which payments in one author's log it has settled or
+//! rejected. A checkpoint lists only recent entries, so its size does not grow with the log.
 
 use super::certificate::ROLE_SETTLE;
 use super::{BankRecord, Record, VERSION, rule};
@@ -18,21 +18,25 @@ use borsh::{BorshDeserialize, BorshSerialize};
 pub enum Outcome {
     /// The payment was posted and the payee credited.
     Settled = 0,
-    /// The entry is part of a double spend. Its payee may still be paid when the review closes.
+    /// The entry is part of a double spend. Its payee may still be paid when the bank finishes
+    /// reviewing the case.
     Contested = 1,
     /// The payment was posted and then reversed, because the payee refused it, knew that the payer
     /// was frozen, or never enrolled.
     Returned = 2,
-    /// Rejected: no funds remain for the payment, under the grant's limit or after other payees of
-    /// a double spend were paid.
+    /// Rejected for lack of funds: the payment exceeds the grant's limit, or other payees of a
+    /// double spend have received all the money.
     RejectedUncovered = 16,
-    /// Rejected: it reached the bank after the grant's `claim_until`.
+    /// Rejected: the payment reached the bank after the grant's submission deadline
+    /// (`claim_until`).
     RejectedLate = 17,
     /// Rejected: the payee knew that the payer was frozen.
     RejectedFrozen = 18,
-    /// Rejected: its body could not be decrypted within seven days after `claim_until`.
+    /// Rejected: the bank still could not decrypt the payment seven days after the grant's
+    /// submission deadline (`claim_until`).
     RejectedUnopened = 19,
-    /// Rejected: a refund that exceeds, does not match or lacks its original payment.
+    /// Rejected: the entry is a refund whose original payment is missing, does not match or is too
+    /// small.
     RejectedRefund = 20,
     /// Rejected: the payee signed a refusal.
     RejectedRefused = 21,
@@ -40,8 +44,8 @@ pub enum Outcome {
     RejectedKind = 22,
 }
 
-/// The point up to which the bank has processed an author's log without gaps: the last entry that
-/// has an outcome along with all its predecessors.
+/// The point up to which the bank has processed an author's log without gaps. The bank has decided
+/// the outcome of this entry and of every earlier one.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, BorshSerialize, BorshDeserialize)]
 pub struct Frontier {
     /// The entry's sequence number.
@@ -55,14 +59,14 @@ pub struct Frontier {
 pub struct LiveGrant {
     /// The grant's serial number.
     pub serial: Serial,
-    /// The running total spent under the grant, up to the last entry that the bank has processed
-    /// without gaps.
+    /// Amount spent under the grant, counting only the part of the author's log that the bank has
+    /// processed without gaps.
     pub total: Amount,
     /// Amount settled under the grant, including entries settled out of order.
     pub settled: Amount,
 }
 
-/// The settlement outcome of one log entry, as listed in a checkpoint.
+/// The settlement outcome of one log entry, as listed in the bank's signed statement.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, BorshSerialize, BorshDeserialize)]
 pub struct Name {
     /// The entry's sequence number.
@@ -82,33 +86,38 @@ pub struct Checkpoint {
     pub author: AuthorId,
     /// Number of the bank certificate that authorises the signing key.
     pub certificate: u16,
-    /// The checkpoint's number, which starts at 1 and increases with each checkpoint of the author.
+    /// The checkpoint's sequence number, counted per author from 1.
     pub number: u32,
-    /// The number of the bank's latest bulletin (its periodic signed status) at signing.
+    /// Sequence number of the bank's latest periodic status bulletin when it signed this record.
     pub epoch: u32,
-    /// Highest sequence number of the author's log that relays forward, at most [`CARRY_WINDOW`]
-    /// beyond `frontier`.
+    /// Relays forward the author's entries only up to this sequence number. It is at most
+    /// [`CARRY_WINDOW`] beyond the last entry that the bank has processed in order (`frontier`).
     pub carry_to: u32,
-    /// Salt for the tags in [`Checkpoint::names`], fresh for every checkpoint. Its last four bytes
-    /// may hold a marker: see [`marked`] and [`marked_lacking`].
+    /// Fresh random salt for the entry hashes in [`Checkpoint::names`]. Its last four bytes double
+    /// as a flag: "full" if that list is exhaustive ([`marked`]), or "lost" if the bank needs
+    /// entries resent ([`marked_lacking`]).
     pub salt: [u8; 16],
-    /// The last entry that the bank has processed along with all its predecessors, or `None` if
-    /// there is none yet.
+    /// The last entry of the author's log that the bank has processed with no gaps before it, or
+    /// `None` if there is none yet.
     pub frontier: Option<Frontier>,
     /// The author's unexpired grants, by strictly ascending serial number.
     pub live: List<LiveGrant, LIVE_SERIALS_MAX>,
-    /// Outcomes of individual entries, strictly ascending by sequence number and tag.
+    /// Settlement outcomes of individual log entries, strictly ascending by sequence number and
+    /// then by salted hash (`tag`).
     pub names: List<Name, NAMES_MAX>,
 }
 
-/// Salt suffix that flags a checkpoint's list of payment outcomes as exhaustive.
+/// Flag, stored in the last four bytes of a checkpoint's salt, which means that the checkpoint's
+/// list of payment outcomes is exhaustive.
 const COMPLETE: [u8; 4] = *b"full";
 
-/// Salt suffix that signals that the bank lost already processed entries when it restored a backup.
+/// Flag, stored in the last four bytes of a checkpoint's salt, which means that the bank lost some
+/// log entries when it restored a backup.
 const LACKING: [u8; 4] = *b"lost";
 
-/// Builds a checkpoint salt from random bytes. The salt ends with the marker that
-/// [`Checkpoint::is_complete`] tests if and only if `is_complete` is true.
+/// Builds a checkpoint's salt from random bytes. If `is_complete` is true, the last four bytes are
+/// set to "full", which tells readers that the list of payment outcomes is exhaustive. Otherwise
+/// the salt carries no flag.
 pub fn marked(random: [u8; 16], is_complete: bool) -> [u8; 16] {
     let mut salt = random;
     if is_complete {
@@ -119,21 +128,21 @@ pub fn marked(random: [u8; 16], is_complete: bool) -> [u8; 16] {
     salt
 }
 
-/// Builds a checkpoint salt that asks nodes to resend entries that the bank has lost. See
-/// [`Checkpoint::asks_for`].
+/// Builds a checkpoint's salt that ends in the bytes "lost". This flag asks nodes to resend log
+/// entries that the bank has lost (see [`Checkpoint::asks_for`]).
 pub fn marked_lacking(random: [u8; 16]) -> [u8; 16] {
     let mut salt = random;
     salt[12..].copy_from_slice(&LACKING);
     salt
 }
 
-/// Returns the tag that identifies the entry with id `hash` in a checkpoint with this `salt`.
+/// Returns the salted 16-byte hash under which a checkpoint lists the entry whose id is `hash`.
 pub fn tag(salt: &[u8; 16], hash: &Hash) -> [u8; 16] {
     tags(*salt)(hash)
 }
 
-/// Returns a function that computes [`tag()`] for many entries. It derives the hash context only
-/// once, which halves the work.
+/// Returns a closure that computes the salted hash of an entry id. For many entries it takes half
+/// the work of calling [`tag()`], because it derives the BLAKE3 context only once.
 #[doc(hidden)]
 pub fn tags(salt: [u8; 16]) -> impl Fn(&Hash) -> [u8; 16] {
     let context = hash_derive_key_context("hundi v1 checkpoint name");
@@ -147,36 +156,38 @@ pub fn tags(salt: [u8; 16]) -> impl Fn(&Hash) -> [u8; 16] {
 }
 
 impl Checkpoint {
-    /// Returns the first sequence number that the bank has not processed in order: the one after
-    /// `frontier`, or 0.
+    /// Returns the sequence number at which the unprocessed part of the author's log starts: one
+    /// past the last entry that the bank has processed without gaps, or 0.
     pub fn undecided_from(&self) -> u32 {
         self.frontier.map_or(0, |frontier| frontier.sequence.saturating_add(1))
     }
 
-    /// Returns whether the checkpoint is exhaustive, so that the absence of an entry is meaningful.
+    /// Returns whether the checkpoint's list of outcomes is exhaustive, so that an unlisted payment
+    /// is one that the bank has not processed.
     ///
-    /// A complete checkpoint lists every processed payment whose grant has not passed its claim
-    /// deadline, and reports an ended grant as fully spent. Earlier gateway releases list only the
-    /// last 64 entries, and report the total at which a grant ended.
+    /// An exhaustive checkpoint lists every processed payment until its grant's submission
+    /// deadline, and reports a grant that has ended as fully spent. Older bank software lists only
+    /// the last 64 entries, and reports the amount actually spent under such a grant.
     pub fn is_complete(&self) -> bool {
         self.salt.ends_with(&COMPLETE)
     }
 
-    /// Returns whether the bank has lost an entry that it once processed, and needs it resent. That
-    /// is so if the checkpoint omits the entry, and either ends before `sequence` or has the "lost"
-    /// marker.
+    /// Given an entry that the bank is known to have processed, returns whether the bank has since
+    /// lost it and needs it resent. This is true if the checkpoint does not list the entry, and
+    /// either stops short of `sequence` or is flagged as having lost entries.
     pub fn asks_for(&self, sequence: u32, hash: &Hash) -> bool {
         let is_lacking = self.salt.ends_with(&LACKING);
         (is_lacking || sequence >= self.undecided_from()) && self.outcome(sequence, hash).is_none()
     }
 
-    /// Returns the total spent under grant `serial` up to the `frontier` entry, or zero if the
-    /// grant is not listed.
+    /// Returns the amount spent under the grant numbered `serial`, counting only the part of the
+    /// log that the bank has processed without gaps. Returns zero if the grant is not listed.
     pub fn total(&self, serial: Serial) -> Amount {
         self.live(serial).map_or(Amount::ZERO, |live| live.total)
     }
 
-    /// Returns whether the bank processed an entry other than `hash` at this sequence number.
+    /// Returns whether the entry that the bank processed at this sequence number has an id other
+    /// than `hash`.
     fn decided_other_entry(&self, sequence: u32, hash: &Hash) -> bool {
         match self.frontier.filter(|frontier| frontier.sequence == sequence) {
             Some(frontier) => frontier.hash != *hash,
@@ -188,8 +199,9 @@ impl Checkpoint {
         }
     }
 
-    /// Returns whether the bank processed a different entry at the log position of `claim` or of
-    /// its predecessor. If so, the author has signed conflicting entries.
+    /// Returns whether the entry `claim`, or the predecessor that it links to, differs from the
+    /// entry that the bank processed at the same sequence number. If so, the author has signed two
+    /// versions of its log.
     pub fn contradicts(&self, claim: &Claim) -> bool {
         let before = claim.sequence().checked_sub(1).zip(claim.position.previous());
         self.decided_other_entry(claim.sequence(), &claim.id)
@@ -197,12 +209,12 @@ impl Checkpoint {
                 .is_some_and(|(sequence, previous)| self.decided_other_entry(sequence, &previous))
     }
 
-    /// Returns whether a money entry that the checkpoint does not list may be unknown to the bank,
-    /// although the bank has processed its sequence number. Such an entry is evidence of a double
-    /// spend.
+    /// Returns whether `claim`, an entry that this checkpoint does not list, suggests a double
+    /// spend: the bank has already processed that sequence number, but apparently with a different
+    /// entry.
     pub fn disputes(&self, claim: &Claim) -> bool {
-        // Running totals only increase, so no entry that the bank has processed in order can exceed
-        // the checkpoint's total.
+        // Spending under a grant only increases along the log. If the entry's running total exceeds
+        // the bank's, it cannot be one of the entries that the bank processed in order.
         let spends = claim.start < claim.spent_total;
         let is_beyond = claim.spent_total > self.total(claim.serial);
         claim.sequence() < self.undecided_from()
@@ -228,8 +240,9 @@ impl Checkpoint {
         self.live.binary_search_by_key(&serial, |live| live.serial).ok().map(|at| &self.live[at])
     }
 
-    /// Returns the number of unsettled entries before `sequence`: the sequence numbers between the
-    /// frontier and `sequence` that are not listed as settled.
+    /// Returns how many entries before `sequence` in the author's log are still unsettled. It
+    /// counts those after the last entry processed in order (`frontier`) that are not listed as
+    /// settled.
     pub fn unsettled_before(&self, sequence: u32) -> u32 {
         let from = self.undecided_from();
         let mut settled = 0;

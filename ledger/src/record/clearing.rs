@@ -1,6 +1,7 @@
 //! Interbank clearing records, which list the payments that one bank owes to another.
 //!
-//! Banks exchange them as files. They never enter the mesh, because they identify the payees.
+//! Banks exchange them as files. They are never relayed through the peer-to-peer network, because
+//! they identify the payees.
 
 use super::certificate::ROLE_SETTLE;
 use super::{BankRecord, Record, VERSION, rule};
@@ -10,7 +11,7 @@ use crate::limits::CLEARED_AT_ONCE_MAX;
 use crate::money::{Amount, Currency};
 use borsh::{BorshDeserialize, BorshSerialize};
 
-/// Type tag that precedes a clearing in a file. It differs from every item tag.
+/// First byte of a clearing record in a file. It differs from the type tags of all other records.
 pub const CLEARING_TAG: u8 = 128;
 
 /// A settled payment in an interbank clearing.
@@ -33,7 +34,8 @@ pub struct Clearing {
     pub bank: BankNumber,
     /// Number of the bank certificate that authorises the signing key.
     pub certificate: u16,
-    /// The number of the debtor bank's latest bulletin (its periodic signed status) at signing.
+    /// Sequence number of the debtor bank's latest periodic status bulletin when it signed this
+    /// record.
     pub epoch: u32,
     /// The creditor bank.
     pub to: BankNumber,

@@ -1,7 +1,7 @@
 //! Log entries: the signed records in an author's log.
 //!
-//! The public header claims the interval (`spent_total` − `amount`, `spent_total`] of a grant. The
-//! body is encrypted or empty.
+//! An entry's public header states its amount and the running total spent under its grant, so
+//! anyone can detect two entries that spend the same funds. The body is encrypted or empty.
 
 use super::proof::Claim;
 use super::{SIGNATURE_BYTES, VERSION, Verified, check_version, rule};
@@ -24,7 +24,8 @@ pub const HEADER_BYTES: usize = HEAD_BYTES + 32;
 /// Size of an encoded entry without its body, in bytes.
 pub const ENTRY_OVERHEAD_BYTES: usize = HEAD_BYTES + SIGNATURE_BYTES;
 
-/// The type of a log entry. Unknown kinds are relayed, and follow the rules of their [`Class`].
+/// The type of a log entry. A node relays even kinds that it does not know, under the rules of the
+/// log ([`Class`]) to which they belong.
 #[derive(
     Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash, BorshSerialize, BorshDeserialize,
 )]
@@ -37,14 +38,15 @@ impl Kind {
     pub const REFUND: Kind = Kind(2);
     /// A request to the bank for the next spending grant.
     pub const GRANT_REQUEST: Kind = Kind(3);
-    /// Closes a grant, which releases the rest of its reserved funds.
+    /// Ends a spending grant early, so that the bank can release the unspent funds reserved for it.
     pub const CLOSE: Kind = Kind(4);
-    /// Reserved: an owner's consent to a delegate's payment.
+    /// Reserved for future use: an account owner's approval of a payment made by someone else from
+    /// that account.
     pub const APPROVAL: Kind = Kind(5);
     /// Reserved: a change to a shared document.
     pub const DOCUMENT: Kind = Kind(0x81);
 
-    /// Returns the log to which entries of this kind belong.
+    /// Returns which of an author's two logs (money or documents) holds entries of this kind.
     pub fn class(self) -> Class {
         if self.0 & 0x80 == 0 { Class::Money } else { Class::Document }
     }
@@ -63,8 +65,8 @@ pub enum Class {
     Document = 1,
 }
 
-/// An entry's position in its log. It is encoded as the sequence number, then `previous`, which is
-/// all zeros if and only if the sequence number is 0.
+/// An entry's position in its log. It is encoded as the sequence number followed by the previous
+/// entry's hash, which is all zeros for the first entry only.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Position {
     /// The first entry, with sequence number 0.
@@ -73,7 +75,7 @@ pub enum Position {
     After {
         /// The sequence number, above 0.
         sequence: u32,
-        /// The hash of the author's preceding header in this class.
+        /// The hash of the preceding entry's header in the same log.
         previous: Hash,
     },
 }
@@ -144,7 +146,8 @@ impl Header {
         hash_in(HEADER_CONTEXT, network, &[&codec::encode(self)])
     }
 
-    /// Returns the encoded header without the body hash. Encryption binds the body to these bytes.
+    /// Returns the encoded header without its final field, the body hash. These bytes are the
+    /// associated data when the body is encrypted.
     pub fn head(&self) -> [u8; HEAD_BYTES] {
         let mut head = [0; HEAD_BYTES];
         head.copy_from_slice(&codec::encode(self)[..HEAD_BYTES]);
@@ -190,8 +193,8 @@ pub fn body_hash(network: &NetworkId, body: &[u8]) -> Hash {
     hash_in(BODY_CONTEXT, network, &[body])
 }
 
-/// A header and its signature, without the body. A payer sends the entry that precedes a payment in
-/// this form.
+/// An entry's header and signature, without its body. A payer attaches its previous entry in this
+/// form to each payment, so that the payee can check that the log is continuous.
 #[derive(Clone, Debug, PartialEq, Eq, BorshSerialize, BorshDeserialize)]
 pub struct SignedHeader {
     /// The entry's header.
@@ -209,7 +212,8 @@ impl SignedHeader {
         self.verify_with(network, &mut Verifier::default())
     }
 
-    /// Like [`SignedHeader::verify`], but reuses a [`Verifier`], which is faster for many headers.
+    /// Validates the header and verifies the author's signature. Reusing one [`Verifier`] is faster
+    /// for many headers.
     ///
     /// # Errors
     /// Returns a [`VerifyHeaderError`] if the header or its signature is invalid.
@@ -304,7 +308,7 @@ impl Entry {
         self.verify_with(&mut Verifier::default())
     }
 
-    /// Like [`Entry::verify`], but reuses a [`Verifier`], which is faster for many entries.
+    /// Verifies the author's signature. Reusing one [`Verifier`] is faster for many entries.
     ///
     /// # Errors
     /// Returns [`SignatureError`] if the author did not sign this header in this network.
@@ -313,8 +317,8 @@ impl Entry {
         Ok(Verified(self))
     }
 
-    /// Verifies many entries as one batch, with the same result as [`Entry::verify`] on each. See
-    /// [`crate::sign::verify_batch`] for `seed`.
+    /// Verifies the signatures of many entries in one batch, with the same result as verifying
+    /// each. `seed` randomises the batch, and must be unpredictable to the signers.
     ///
     /// # Errors
     /// Returns all the entries if any signature is invalid. Verify them individually to find which.

@@ -29,7 +29,7 @@ pub struct Freeze {
     pub author: AuthorId,
     /// Number of the bank certificate that authorises the signing key.
     pub certificate: u16,
-    /// The number of the bank's latest bulletin (its periodic signed status) at signing.
+    /// Sequence number of the bank's latest periodic status bulletin when it signed this record.
     pub epoch: u32,
     /// The reason for the freeze.
     pub reason: FreezeReason,

@@ -8,13 +8,13 @@ use crate::limits::{CARRY_WINDOW, HALF_SECONDS, LONG_HALF_DAYS, NAME_BYTES_MAX, 
 use crate::money::{Amount, Currency};
 use borsh::{BorshDeserialize, BorshSerialize};
 
-/// Bit of [`Grant::flags`] that marks a bearer grant (voucher, code or token), whose key may have
-/// several holders. Such a grant allows only payments. The bank does not cover double spends under
-/// it, so an offline payee cannot be certain of being paid.
+/// Bit of [`Grant::flags`] that marks a bearer grant (voucher, code or token), whose secret key
+/// several people may hold. It allows payments but no other kind of entry. The bank does not
+/// compensate payees if it is double-spent, so an offline payee cannot be certain of being paid.
 pub const FLAG_BEARER: u8 = 1;
 
-/// The fixed display name that marks an enrolment grant as belonging to a delegate's key. It must
-/// never change.
+/// Placeholder display name that marks a key as enrolled for a delegate: someone who pays from
+/// another person's account. The value must never change.
 pub const DELEGATE_MARK: &str = "delegate key";
 
 /// A grant's restrictions on payees and spending categories, which a payee can check offline.
@@ -39,16 +39,16 @@ pub struct Grant {
     pub author: AuthorId,
     /// Number of the bank certificate that authorises the signing key.
     pub certificate: u16,
-    /// The number of the bank's latest bulletin (its periodic signed status) at signing.
+    /// Sequence number of the bank's latest periodic status bulletin when it signed this record.
     pub epoch: u32,
     /// The author's X25519 key, used to encrypt outgoing payments and decrypt incoming ones.
     pub author_sealing: SealingKey,
-    /// The bank's X25519 key for entries under this grant.
+    /// The bank's X25519 public key, to which the author encrypts the entries that use this grant.
     pub bank_sealing: SealingKey,
     /// Serial number among the author's grants. Number 0 is the enrolment grant, which only
     /// certifies the author's keys.
     pub serial: Serial,
-    /// The currency of all amounts. Each author has only one.
+    /// The currency of the grant's amounts. All grants of one author use the same currency.
     pub currency: Currency,
     /// [`FLAG_BEARER`] or 0.
     pub flags: u8,
@@ -56,7 +56,8 @@ pub struct Grant {
     pub limit: Amount,
     /// Maximum amount of one payment.
     pub cap: Amount,
-    /// Maximum that the bank pays beyond the reserved funds if the author double-spends.
+    /// Maximum that the bank pays out of its own money to payees of a double spend, once the
+    /// author's reserved funds run out.
     pub guarantee: Amount,
     /// Start of validity, in Unix seconds.
     pub not_before: u32,
@@ -64,29 +65,29 @@ pub struct Grant {
     pub expiry: u32,
     /// Deadline for payments to reach the bank, in Unix seconds by the bank's clock.
     pub claim_until: u32,
-    /// The lowest log sequence number that may use this grant.
+    /// Sequence number of the first entry in the author's log that may spend from this grant.
     pub first_sequence: u32,
-    /// Highest sequence number of the author's log that relays forward, until a bank checkpoint
-    /// raises it.
+    /// Relays forward the author's entries only up to this sequence number. The bank raises the
+    /// limit as it processes entries.
     pub carry_to: u32,
     /// Payees accept a payment only if fewer than this many unsettled entries precede it.
     pub unsettled_max: u8,
-    /// Percentage of `limit` by which each unsettled entry lowers the largest acceptable payment.
-    /// See [`Grant::offline_cap`].
+    /// Percentage of `limit` by which the largest acceptable payment shrinks for each of the
+    /// payer's earlier entries that is still unsettled. [`Grant::offline_cap`] gives the formula.
     pub penalty_percent: u8,
-    /// Lower bound on the per-payment maximum, as a percentage of `limit`, however many entries are
-    /// unsettled.
+    /// Percentage of `limit` below which the penalty for unsettled entries cannot reduce the
+    /// largest acceptable payment.
     pub penalty_floor_percent: u8,
     /// Restrictions on payees and categories, if any.
     pub policy: Option<Policy>,
-    /// The owner's bank-verified name. Only [name cards](Grant::is_card) and grants issued by
-    /// earlier releases have one.
+    /// The owner's bank-verified name. It is set only in [name cards](Grant::is_card), which are
+    /// grants issued just to certify a name, and in grants from older releases.
     pub display_name: Option<Text<NAME_BYTES_MAX>>,
 }
 
 impl Grant {
-    /// Returns the largest payment that a payee may accept offline after `unsettled` unsettled
-    /// entries, ignoring how much of the limit is already spent.
+    /// Returns the largest payment that a payee may accept offline while `unsettled` of the payer's
+    /// earlier entries await settlement. It ignores how much of the limit is already spent.
     ///
     /// The result is `min(cap, limit × max(100 − unsettled × penalty, floor) / 100)`.
     pub fn offline_cap(&self, unsettled: u32) -> Amount {
@@ -108,15 +109,15 @@ impl Grant {
         if LONG_HALF_DAYS.contains(&days) { u32::from(days) * 24 * 3_600 - 1 } else { HALF_SECONDS }
     }
 
-    /// Returns whether this is a *card*: a grant that carries only its author's verified name. A
-    /// card is already expired, so nodes of every release can verify it and none relays it.
+    /// Returns whether this is a *name card*: a grant issued only to certify its author's name.
+    /// Cards are issued already expired, so that even older nodes can verify them but never relay
+    /// them.
     pub fn is_card(&self) -> bool {
         self.serial == Serial(u16::MAX) && self.claim_until == 0
     }
 
-    /// Returns an unsigned name card (a grant that carries only a verified name) for this grant's
-    /// author, to be signed under `certificate` in `epoch`. A card without a name withdraws earlier
-    /// ones.
+    /// Builds an unsigned name card for this grant's author: a grant that allows no spending and
+    /// only certifies `name`. A card without a name withdraws the author's earlier cards.
     #[must_use]
     pub fn card(&self, certificate: u16, epoch: u32, name: Option<Text<NAME_BYTES_MAX>>) -> Self {
         Self {
@@ -141,16 +142,19 @@ impl Grant {
         }
     }
 
-    /// Returns whether the grant reveals a customer's name. [`DELEGATE_MARK`] does not count.
+    /// Returns whether the grant reveals a customer's name, as opposed to having no name or the
+    /// placeholder [`DELEGATE_MARK`].
     pub fn is_named(&self) -> bool {
         let is_mark = |name| self.serial == Serial::ENROLMENT && name == DELEGATE_MARK;
         self.display_name.as_deref().is_some_and(|name| !is_mark(name))
     }
 
-    /// Returns whether replicas must not store this grant, because it would publish a customer's
-    /// name permanently. This applies to [name cards](Self::is_card), and to the named enrolment
-    /// grant of a shop terminal, which is recognised by its signing key being the hash of its
-    /// X25519 key.
+    /// Returns whether nodes must not store this grant, because replicating it would publish a
+    /// customer's name permanently.
+    ///
+    /// This applies to [grants that only certify a name](Self::is_card), and to a shop terminal's
+    /// enrolment grant if it includes a name. A terminal is recognised by its signing key, which is
+    /// a hash of its X25519 key.
     pub fn is_private(&self) -> bool {
         let is_terminal = || {
             let key = blake3::derive_key("hundi 2026 terminal signing key", &self.author_sealing.0);
@@ -159,7 +163,8 @@ impl Grant {
         self.is_card() || self.serial == Serial::ENROLMENT && self.is_named() && is_terminal()
     }
 
-    /// Returns whether [`FLAG_BEARER`] is set.
+    /// Returns whether this is a bearer grant ([`FLAG_BEARER`]), whose secret key several people
+    /// may hold.
     pub fn is_bearer(&self) -> bool {
         self.flags & FLAG_BEARER != 0
     }
@@ -244,7 +249,7 @@ pub(crate) mod tests {
     }
 
     #[test]
-    fn payment_cap_falls_to_floor_as_unsettled_entries_grow() {
+    fn unsettled_payments_lower_maximum_payment_down_to_minimum() {
         let grant = sample();
         let caps: alloc::vec::Vec<u64> =
             [0, 1, 4, 6, 7, 8, 9, u32::MAX].map(|n| grant.offline_cap(n).minor()).into();

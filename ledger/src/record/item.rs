@@ -32,7 +32,7 @@ pub enum Item {
     Checkpoint(Signed<Checkpoint>),
     /// A bank's notice that blocks an author (tag 4).
     Freeze(Signed<Freeze>),
-    /// A bank's signed time and freeze digest (tag 5).
+    /// A bank's periodic statement of its current time and a hash of all its freezes (tag 5).
     Bulletin(Signed<Bulletin>),
     /// A double-spend proof (tag 6).
     Proof(Proof),
@@ -42,12 +42,14 @@ pub enum Item {
     Receipt(Signed<Receipt>),
 }
 
-/// The bank or author that a record is about. Replicas digest and synchronise state per subject.
+/// The bank or author that a record is about. Nodes group records by this key when they compare and
+/// synchronise their data.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
 pub enum Subject {
-    /// A bank, the subject of its certificates and bulletin.
+    /// A bank, for records about the bank itself: its key certificates and status bulletin.
     Bank(BankNumber),
-    /// An author, the subject of its grants, checkpoint, freeze, double-spend proof and entries.
+    /// An author, for records about one device: its grants, log entries, settlement outcomes,
+    /// freeze and double-spend proof.
     Author(AuthorId),
 }
 

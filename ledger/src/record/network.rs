@@ -10,7 +10,8 @@ use alloc::vec::Vec;
 use borsh::{BorshDeserialize, BorshSerialize};
 
 const CONTEXT: &str = "hundi v1 network";
-/// Maximum size of a genesis file: a full bank list with the longest names, plus the other fields.
+/// Maximum size of an encoded network definition, in bytes: a full bank list with the longest
+/// names, plus the other fields.
 const BYTES_MAX: usize = BANKS_MAX * (2 + 32 + 1 + NAME_BYTES_MAX) + 128;
 
 /// A member bank of a network.
@@ -24,17 +25,18 @@ pub struct Bank {
     pub name: Text<NAME_BYTES_MAX>,
 }
 
-/// The contents of a genesis file: a network's member banks and time parameters.
+/// The definition of a payment network, as stored in its genesis file: the member banks and time
+/// parameters.
 #[derive(Clone, Debug, PartialEq, Eq, BorshSerialize, BorshDeserialize)]
 pub struct Definition {
     /// Record format version, always [`VERSION`].
     pub version: u8,
     /// The network's display name.
     pub name: Text<NAME_BYTES_MAX>,
-    /// The network's start time, in Unix seconds. Each bank's published time counts from it.
+    /// The network's start time, in Unix seconds.
     pub start: u32,
-    /// Maximum advance of a bank's published time per bulletin (its periodic signed status), in
-    /// seconds.
+    /// Seconds allowed per bulletin (a bank's periodic signed status). The time in a bank's
+    /// bulletin number `n` may not exceed `start` + `n` × `epoch_seconds`.
     pub epoch_seconds: u32,
     /// The banks, by strictly ascending number.
     pub banks: List<Bank, BANKS_MAX>,
@@ -73,7 +75,7 @@ impl Network {
         Self::new(codec::decode(bytes, BYTES_MAX)?)
     }
 
-    /// Returns the contents of the genesis file.
+    /// Returns the encoded network definition, as stored in a genesis file.
     pub fn encode(&self) -> Vec<u8> {
         codec::encode(&self.definition)
     }

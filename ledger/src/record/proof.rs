@@ -1,8 +1,8 @@
 //! Double-spend detection and proofs.
 //!
-//! Every entry publicly claims an interval of its grant, so overspending requires two contradictory
-//! headers. Those headers and their signatures form a proof that can be verified with only the
-//! network id.
+//! Each entry's public header states the running total spent under its grant, so an author cannot
+//! overspend without signing two headers that contradict each other. Those headers and their
+//! signatures form a proof that anyone can verify with only the network id.
 
 use super::entry::{Class, Entry, Header, Kind, Position, SignedHeader};
 use super::{VERSION, Verified, check_version, rule};
@@ -54,11 +54,16 @@ impl Claim {
         self.position.sequence()
     }
 
-    /// Returns whether an honest author could not have signed both entries.
+    /// Returns whether an honest author could not have signed both entries. The caller must ensure
+    /// that they have the same author.
     ///
-    /// Two entries of the same log contradict each other if they share a sequence number, spend
-    /// overlapping intervals, use grants out of order or after closing them, or are adjacent but do
-    /// not chain. The caller must ensure that both have the same author.
+    /// Two entries of the same log contradict each other if:
+    ///
+    /// - they differ but share a sequence number;
+    /// - their running totals show that they spend the same funds;
+    /// - the later one uses an older grant, or a grant that the earlier one ended; or
+    /// - they are consecutive, but the later one does not continue from the earlier one's hash and
+    ///   running total.
     pub fn contradicts(&self, other: &Claim) -> bool {
         if self.kind.class() != other.kind.class() {
             return false;
@@ -198,7 +203,7 @@ impl Proof {
         self.verify_with(&mut Verifier::default())
     }
 
-    /// Like [`Proof::verify`], but reuses a [`Verifier`].
+    /// Verifies the signatures of both conflicting headers, reusing the caches of `verifier`.
     ///
     /// # Errors
     /// Returns [`SignatureError`] if the author did not sign both headers in this network.
@@ -219,7 +224,8 @@ impl Proof {
         self.wire.author
     }
 
-    /// Returns which of the author's logs contains the contradiction.
+    /// Returns which of the author's two logs (money or documents) contains the conflicting
+    /// entries.
     pub fn class(&self) -> Class {
         self.claims[0].kind.class()
     }

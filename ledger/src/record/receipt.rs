@@ -1,9 +1,9 @@
-//! Receipt records: the payee's final signed verdict on an entry, addressed to the payer and the
-//! payer's bank.
+//! Receipts: a payee's signed, final acceptance or refusal of a payment, addressed to the payer and
+//! the payer's bank.
 //!
-//! The statement is encrypted, so relays see the certified signer and the payer's bank but neither
-//! the entry nor the verdict. A receipt also discloses to the bank the content key that the payee
-//! used, because the payee cannot check that the bank derives the same key. See
+//! The verdict is encrypted: relays see the payee and the payer's bank, but not which payment it
+//! concerns or whether it was accepted. A receipt also gives the bank the key with which the payee
+//! decrypted the payment, in case a dishonest payer used a key that the bank cannot derive. See
 //! [`crate::seal::receipt`].
 
 use super::{Record, Signed, VERSION, Verified, rule};
@@ -22,36 +22,37 @@ pub const STATEMENT_BYTES: usize = 41;
 pub enum PayeeVerdict {
     /// Accepted: all offline checks passed.
     Accepted = 0,
-    /// Refused: the entry contradicts a header that the payee holds, or the payer is a proven
-    /// double spender.
+    /// Refused as a double spend: the payment conflicts with another entry in the payer's log, or
+    /// the payer is already a proven double spender.
     RefusedContradiction = 1,
     /// Refused: the payer is frozen.
     RefusedFrozen = 2,
-    /// Refused: the entry does not pay an open payment request.
+    /// Refused: the payee has no outstanding payment request that this entry pays.
     RefusedRequest = 3,
     /// Refused: the entry does not match the payment request.
     RefusedMismatch = 4,
     /// Refused: the entry exceeds the grant's limit or per-payment cap.
     RefusedLimit = 5,
-    /// Refused: the entry violates the grant's policy or first sequence number, or conflicts with
-    /// the spent total in the bank's checkpoint.
+    /// Refused: the payment breaks the grant's terms (such as allowed payees, categories or first
+    /// sequence number), or spends funds that the bank reports as already spent.
     RefusedTerms = 6,
     /// Refused: the user declined the payment.
     RefusedDeclined = 7,
 }
 
-/// The plaintext of a receipt: a payee's verdict on one entry, and the data it was based on.
+/// The decrypted contents of a receipt: a payee's verdict on one payment, and how recent its
+/// information from the payer's bank was.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, BorshSerialize, BorshDeserialize)]
 pub struct Statement {
     /// The entry's id (header hash).
     pub entry: Hash,
     /// Whether the payee accepted the entry, or why it refused.
     pub verdict: PayeeVerdict,
-    /// Number of the latest bulletin of the payer's bank for which the payee holds every freeze
-    /// issued up to it, or 0 if none.
+    /// How current the payee's list of frozen payers was: the number of the latest status bulletin
+    /// from the payer's bank, or 0 if the payee lacked any freeze issued up to that bulletin.
     pub freezes_epoch: u32,
-    /// Number of the payer's bank checkpoint against which the payee verified the entry, or 0 if
-    /// none.
+    /// Sequence number of the bank's settlement statement (checkpoint) for the payer that the payee
+    /// used to verify the payment, or 0 if none.
     pub checkpoint: u32,
 }
 
@@ -66,9 +67,10 @@ pub struct Receipt {
     pub signer_sealing: SealingKey,
     /// The payer's bank, which can decrypt the statement.
     pub payer_bank: BankNumber,
-    /// Synthetic IV, which also commits to the entry's content key.
+    /// Synthetic IV of the encrypted statement. It also commits to the key that decrypts the
+    /// payment.
     pub iv: Hash,
-    /// The entry's content key, wrapped for the bank.
+    /// The symmetric key that decrypts the payment, itself encrypted for the payer's bank.
     pub wrapped_key: [u8; 32],
     /// The encrypted [`Statement`].
     pub sealed: [u8; STATEMENT_BYTES],

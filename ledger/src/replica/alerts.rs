@@ -1,8 +1,8 @@
-//! Index of live alerts.
+//! Index of the freezes and double-spend proofs that payees still need to know about.
 //!
-//! An *alert* is a freeze or double-spend proof, together with the spending grant that gives it
-//! effect. It is live until that grant expires, so the index grows with the recent freeze rate and
-//! not with the bank's history.
+//! An *alert* is a freeze or proof, together with a spending grant of the author concerned. It is
+//! indexed only until that grant expires, so the index grows with the recent freeze rate and not
+//! with the bank's history.
 
 use super::accumulator::Accumulator;
 use super::elements::{Evidence, element};
@@ -17,8 +17,7 @@ use alloc::collections::BTreeMap;
 /// unexpired spending grant.
 #[derive(Clone, Debug, Default)]
 pub(super) struct Alerts {
-    /// Hash of each alert (freeze or double-spend proof), ordered by its author's position in the
-    /// key space.
+    /// Hash of each alert (freeze or double-spend proof), keyed by its author's id hash and id.
     elements: BTreeMap<(u64, AuthorId), Hash>,
     /// Order-independent hash of all alerts and of the banks' own records.
     pub(super) sum: Accumulator,
@@ -59,8 +58,8 @@ impl Replica {
         Some(self.evidence.get(author)?.grant?.0)
     }
 
-    /// Returns the key-space position, author and hash of each unexpired alert (freeze or
-    /// double-spend proof) in `range`.
+    /// Returns each unexpired freeze or double-spend proof against an author in `range`, as the
+    /// author's id hash, its id and a hash of the records.
     pub(crate) fn alerts_in(&self, range: Range) -> impl Iterator<Item = (u64, &AuthorId, &Hash)> {
         let alerts = self.alerts.elements.range(bounds(range));
         alerts.map(|((position, author), element)| (*position, author, element))

@@ -18,11 +18,12 @@ use crate::trust::Trust;
 use alloc::collections::BTreeMap;
 use alloc::vec::Vec;
 
-/// A replica's state for one author: grants, checkpoint, freeze, double-spend proof and entries.
+/// A replica's state for one author: its grants, latest settlement outcomes (checkpoint), freeze,
+/// double-spend proof and log entries.
 #[derive(Clone, Debug, Default)]
 pub struct Author {
-    /// Whether the author is outside the range that this partial replica stores, so that its
-    /// entries are only cached.
+    /// Whether this author's entries are only cached, because the replica stores only some authors
+    /// and this is not one of them.
     outside: bool,
     pub(super) grants: BTreeMap<Serial, Verified<Signed<Grant>>>,
     pub(super) checkpoint: Option<Verified<Signed<Checkpoint>>>,
@@ -37,16 +38,18 @@ pub struct Author {
 pub enum Refusal {
     /// The replica has no unexpired, unrevoked grant with the serial number that the entry uses.
     MissingGrant,
-    /// The entry exceeds the grant's limit or precedes its first sequence number.
+    /// The entry exceeds its grant's spending limit, or precedes the first sequence number that may
+    /// use the grant.
     Grant,
-    /// The entry's sequence number is above the highest that relays forward (`carry_to`).
+    /// The entry is too far ahead of the last one that the bank has processed: its sequence number
+    /// is above [`Author::carry_to`].
     BeyondWindow,
     /// The bank has already settled or rejected the entry.
     Decided,
     /// The bank has processed this sequence number, but apparently for a different entry. The entry
     /// is cached as double-spend evidence for the bank.
     Disputed,
-    /// The author is outside the range of authors that this partial replica stores.
+    /// This replica stores only some authors, and the entry's author is not one of them.
     OutOfScope,
     /// The author is a proven double spender.
     Proven,
@@ -75,8 +78,8 @@ pub(super) struct InsertOutcome {
 }
 
 impl Author {
-    /// Creates an empty state. `outside` is true if the author is outside the range that the
-    /// replica stores.
+    /// Creates an empty state for an author. `outside` is true if the replica only caches this
+    /// author, instead of storing it in full.
     pub(super) fn new(outside: bool) -> Self {
         Self { outside, ..Self::default() }
     }
@@ -84,8 +87,8 @@ impl Author {
     /// Rebuilds an author's state from its stored items, in any order. `trust` and `bank_time` must
     /// be those under which the items were stored.
     ///
-    /// Entries that the author's grants and checkpoint rule out are skipped. So are undecodable
-    /// items, since the store reports corruption itself.
+    /// Entries that the author's grants or settlement outcomes rule out are skipped. So are
+    /// undecodable items, since the store reports corruption itself.
     pub(super) fn from_stored(
         author: &AuthorId,
         outside: bool,
@@ -141,7 +144,8 @@ impl Author {
         self.grants.values()
     }
 
-    /// Returns the newest checkpoint, even if it is revoked.
+    /// Returns the bank's newest signed settlement outcomes (checkpoint) for this author, even if
+    /// revoked.
     pub fn checkpoint(&self) -> Option<&Verified<Signed<Checkpoint>>> {
         self.checkpoint.as_ref()
     }
@@ -167,9 +171,9 @@ impl Author {
         self.cached.values()
     }
 
-    /// Returns the entries that sync sessions relay, ordered by log class, sequence number and
-    /// hash. These are the fully replicated entries or, for an author outside the replica's range,
-    /// the cached entries that the bank has not processed.
+    /// Returns the author's entries to send to peers, ordered by log (payments or documents),
+    /// sequence number and hash. If the replica only caches this author, they are the cached
+    /// entries that the bank has not processed.
     pub fn carried(&self) -> Vec<Claim> {
         if !self.outside {
             return self.entries.values().copied().collect();
@@ -193,13 +197,14 @@ impl Author {
         keys
     }
 
-    /// Returns the checkpoint, unless a later certificate has revoked it.
+    /// Returns the bank's newest signed settlement outcomes (checkpoint) for this author, unless a
+    /// later certificate has revoked them.
     pub fn checkpoint_in_effect(&self, trust: &Trust) -> Option<&Verified<Signed<Checkpoint>>> {
         self.checkpoint.as_ref().filter(|checkpoint| is_honoured(trust, checkpoint))
     }
 
-    /// Returns the grant with this serial number, unless it is revoked or its claim deadline is
-    /// before `bank_time`.
+    /// Returns the grant with this serial number, unless it is revoked or its deadline for payments
+    /// to reach the bank is before `bank_time`.
     pub fn grant_in_effect(
         &self,
         trust: &Trust,
@@ -215,15 +220,17 @@ impl Author {
         self.grants.keys().any(|serial| self.grant_in_effect(trust, bank_time, *serial).is_some())
     }
 
-    /// Returns the claim deadline and serial number of the valid spending grant that expires last.
+    /// Returns the expiry (the deadline for payments to reach the bank) and serial number of the
+    /// author's valid spending grant that expires last.
     pub(super) fn last_to_lapse(&self, trust: &Trust, bank_time: u32) -> Option<(u32, Serial)> {
         let spending = self.grants.keys().filter(|serial| **serial != Serial::ENROLMENT);
         let grants = spending.filter_map(|serial| self.grant_in_effect(trust, bank_time, *serial));
         grants.map(|grant| (grant.claim_until, grant.serial)).max()
     }
 
-    /// Returns the highest sequence number of the author's payment log that relays forward: the
-    /// maximum `carry_to` of the unrevoked grants and checkpoint.
+    /// Returns the highest sequence number of the author's payment log that nodes may store and
+    /// relay. The bank sets this limit in grants and settlement checkpoints, and the highest
+    /// unrevoked value applies.
     pub fn carry_to(&self, trust: &Trust) -> u32 {
         let grants = self.grants.values().filter(|grant| is_honoured(trust, grant));
         let granted = grants.map(|grant| grant.carry_to).max().unwrap_or(0);
@@ -242,8 +249,9 @@ impl Author {
         if claim.spent_total > grant.limit || claim.sequence() < grant.first_sequence {
             return Err(Refusal::Grant);
         }
-        // Check against the bank's checkpoint first. The sequence-number check would discard an
-        // entry that conflicts with the checkpoint as already processed.
+        // Check against the bank's settlement outcomes first. The sequence-number check below would
+        // discard an entry that conflicts with them as already processed, losing evidence of a
+        // double spend.
         if claim.kind.class() == Class::Money
             && let Some(checkpoint) = self.checkpoint_in_effect(trust)
         {
@@ -256,9 +264,9 @@ impl Author {
         if self.outside { Err(Refusal::OutOfScope) } else { Ok(()) }
     }
 
-    /// Checks that the entry is among the `CARRY_WINDOW` sequence numbers that end at `carry_to`.
-    /// The lower edge bounds the number of stored entries even if the author's checkpoint is
-    /// missing.
+    /// Checks that an entry's sequence number is in the window that nodes relay: for payments, the
+    /// `CARRY_WINDOW` numbers up to `carry_to`. The lower bound limits storage even if the author's
+    /// settlement outcomes have not arrived.
     fn admits_sequence(&self, carry_to: u32, claim: &Claim) -> Result<(), Refusal> {
         let sequence = claim.sequence();
         match claim.kind.class() {
@@ -266,8 +274,8 @@ impl Author {
             Class::Money if sequence.saturating_add(CARRY_WINDOW) <= carry_to => {
                 Err(Refusal::Decided)
             }
-            // Bank checkpoints do not cover document entries and no retention rule is defined for
-            // them, so only the first `CARRY_WINDOW` are relayed.
+            // Document entries are never settled and have no other pruning rule, so only an
+            // author's first `CARRY_WINDOW` are relayed.
             Class::Document if sequence >= CARRY_WINDOW => Err(Refusal::BeyondWindow),
             Class::Money | Class::Document => Ok(()),
         }
@@ -292,7 +300,8 @@ impl Author {
             return InsertOutcome { changed: false, contradicts, dropped_grant: None };
         }
         self.grants.insert(serial, grant);
-        // Keep the enrolment grant and the spending grants with the highest serial numbers.
+        // Over capacity, evict the spending grant with the lowest serial number. The enrolment
+        // grant, which certifies the author's key, is always kept.
         let lowest = self.grants.keys().find(|held| **held != Serial::ENROLMENT).copied();
         let spending =
             self.grants.len() - usize::from(self.grants.contains_key(&Serial::ENROLMENT));
@@ -331,8 +340,8 @@ impl Author {
         InsertOutcome { changed, contradicts, dropped_grant: None }
     }
 
-    /// Deletes the grants whose claim deadline has passed, and all other state once no grant is
-    /// left.
+    /// Deletes the grants whose deadline for payments to reach the bank has passed, and all the
+    /// author's other state once no grant is left.
     pub(super) fn remove_expired(&mut self, author: AuthorId, bank_time: u32) -> Vec<Change> {
         let lapsed: Vec<Serial> = self
             .grants
@@ -431,8 +440,9 @@ impl Author {
             && self.cached.is_empty()
     }
 
-    /// Returns the inputs of the author's state hash, in order: the ids of its grants, checkpoint
-    /// and freeze, its double-spend flag, and the ids of its fully replicated entries.
+    /// Returns the values that are hashed into the author's state hash, in order: the ids of its
+    /// grants, settlement checkpoint and freeze, its double-spend flag, and the ids of its fully
+    /// replicated entries.
     pub(super) fn element_parts(&self, marks: &DomainSeparators) -> Vec<Hash> {
         let mut parts: Vec<Hash> = self.grants.values().map(|grant| grant.id()).collect();
         parts.push(marks.checkpoint);
@@ -445,8 +455,8 @@ impl Author {
     }
 }
 
-/// Accepts an entry only if the bank's checkpoint shows it as not yet processed. Any other entry
-/// already has an outcome, or conflicts with the checkpoint.
+/// Accepts an entry only if the bank's signed settlement outcomes (`checkpoint`) show it as not yet
+/// processed. Any other entry already has an outcome, or conflicts with what the bank processed.
 fn admits_undecided(checkpoint: &Checkpoint, claim: &Claim) -> Result<(), Refusal> {
     if checkpoint.outcome(claim.sequence(), &claim.id).is_some() {
         return Err(Refusal::Decided);

@@ -1,7 +1,7 @@
-//! Bank equivocation: two records with the same identity and version but different content.
+//! Evidence that a bank signed two records with the same identity and version but different
+//! content.
 //!
-//! The fault is stored and reported as evidence. The merge rule selects the same winner on every
-//! replica.
+//! The conflict is stored and reported. Every replica keeps the same one of the two records.
 
 use crate::id::Hash;
 use crate::record::item::Item;

@@ -1,6 +1,6 @@
 //! Per-author cache of entries that are not fully replicated, but that payees or the bank still
-//! need. Their author has double-spent, has signed an entry that conflicts with a bank checkpoint,
-//! or is outside the range that the replica stores.
+//! need. Their author has double-spent, has signed an entry that conflicts with the bank's
+//! settlement outcomes, or is not among the authors that this replica stores in full.
 //!
 //! The author controls the number and arrival order of these entries, so eviction depends on
 //! neither. Payments signed before the double spend always fit. Of the rest, those that cost a
@@ -16,11 +16,12 @@ use crate::trust::Trust;
 use alloc::vec::Vec;
 
 impl Author {
-    /// Returns the cached entries, highest priority first, each with its rank among the entries
+    /// Returns the cached entries, most worth keeping first, each with its index among the entries
     /// that share its sequence number.
     ///
-    /// Entries are ordered by that rank, then spending before non-spending, then by sequence
-    /// number.
+    /// Entries are ordered by that index, so one entry per sequence number comes before any
+    /// duplicate. Next, entries that spend money precede those that do not, and then lower sequence
+    /// numbers go first.
     #[doc(hidden)]
     pub fn cached_by_use(&self) -> Vec<(usize, Claim)> {
         sort_by_priority(self.cached.values().map(|claim| (false, *claim)).collect())
@@ -39,8 +40,9 @@ impl Author {
         self.cached.remove(&gone).map(|claim| claim.id)
     }
 
-    /// Returns the entry to evict from the cache plus `new`, if they exceed its capacity. The
-    /// capacity depends on which entries are present, never on their arrival order.
+    /// Returns the id of the entry to evict so that the cached entries and `new` fit in the cache,
+    /// or `None` if they already fit. Entries signed before a proven double spend do not count
+    /// towards the capacity.
     fn eviction_candidate(&self, trust: &Trust, new: Option<&Claim>) -> Option<Hash> {
         if self.cached.len() + usize::from(new.is_some()) <= CACHE_ENTRIES_PER_AUTHOR_MAX {
             return None;
@@ -55,9 +57,9 @@ impl Author {
         rest.next_back().map(|(_, claim)| claim.id)
     }
 
-    /// Returns whether an unsettled entry precedes its author's proven double spend, so that the
-    /// bank will pay it in full. `decided` is the first sequence number that the bank has not
-    /// processed. Excluding earlier numbers keeps the count of such entries bounded.
+    /// Returns whether an unsettled entry was signed before its author's proven double spend, so
+    /// that the bank will pay it in full. Entries below `decided`, the first sequence number that
+    /// the bank has not processed, never qualify, which bounds how many do.
     fn is_uncontested(&self, decided: u32, claim: &Claim) -> bool {
         let proof = self.proof.as_ref().filter(|_| is_undecided_claim(decided, claim));
         proof.is_some_and(|proof| {
@@ -67,14 +69,15 @@ impl Author {
     }
 }
 
-/// Returns whether an entry is a document change, or is at or after `decided`, the first sequence
-/// number that the bank has not processed.
+/// Returns whether the bank has not processed an entry. This holds for all document entries, and
+/// for payments with a sequence number of `decided` or above.
 pub(super) fn is_undecided_claim(decided: u32, claim: &Claim) -> bool {
     claim.kind.class() == Class::Document || claim.sequence() >= decided
 }
 
-/// Sorts claims by cache priority, and pairs each with its rank within its sequence number. The
-/// input flag marks a new claim, which loses ties.
+/// Sorts log entries so that those most worth caching come first, and pairs each with its index
+/// among the entries that share its sequence number. The input flag marks a newly received entry,
+/// which loses ties.
 fn sort_by_priority(mut claims: Vec<(bool, Claim)>) -> Vec<(usize, Claim)> {
     let place = |claim: &Claim| (claim.kind.class(), claim.sequence());
     let is_free = |claim: &Claim| claim.start == claim.spent_total;

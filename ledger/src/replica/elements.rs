@@ -34,15 +34,16 @@ impl DomainSeparators {
 /// The status of an author that is frozen, a proven double spender, or both.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(super) struct Evidence {
-    /// The epoch (bank bulletin number) and id of the author's freeze, if any.
+    /// The author's freeze, if any: the number of the bank's latest status bulletin when it signed
+    /// the freeze, and the freeze's id.
     pub(super) freeze: Option<(u32, Hash)>,
     /// Whether a double-spend proof is stored.
     pub(super) proven: bool,
     /// Hash of this status for comparison with peers, or `None` while the author has no valid
     /// grant.
     pub(super) element: Option<Hash>,
-    /// The claim deadline and serial number of the author's last spending grant to expire. Peers
-    /// are warned about the author until then.
+    /// The expiry time and serial number of the author's spending grant that expires last. Peers
+    /// are sent the freeze or double-spend proof until then.
     pub(super) grant: Option<(u32, Serial)>,
 }
 
@@ -75,8 +76,8 @@ impl Evidence {
 }
 
 impl Replica {
-    /// Returns the state hash of every bank, then of every author with a valid grant in the
-    /// replica's range.
+    /// Returns the state hash of every bank, then of every author that has a valid grant and that
+    /// this replica stores in full.
     pub fn elements(&self) -> impl Iterator<Item = (Subject, Hash)> {
         let authors = self.authors_in(Range::ALL);
         let authors = authors.map(|(author, element)| (Subject::Author(*author), *element));
@@ -152,9 +153,9 @@ impl Replica {
         core::array::from_fn(|at| wide[at])
     }
 
-    /// Returns the number of the newest bulletin (periodic signed status) of `bank` if the replica
-    /// holds every freeze that the bulletin covers. Returns 0 if one is missing, or the bulletin is
-    /// absent or revoked.
+    /// Checks that no freeze issued by `bank` is missing, against the freeze digest in its newest
+    /// bulletin (periodic signed status). Returns that bulletin's number, or 0 if a freeze is
+    /// missing or the bulletin is absent or revoked.
     pub fn freezes_epoch(&self, bank: BankNumber) -> u32 {
         let bulletin = self.bulletins.get(&bank).filter(|held| is_honoured(&self.trust, held));
         let Some(bulletin) = bulletin else { return 0 };
@@ -237,8 +238,8 @@ impl Replica {
         self.changed.insert(*author);
     }
 
-    /// Updates an author's in-memory index record (slot) and the totals derived from it. Returns
-    /// whether the slot changed.
+    /// Updates an author's in-memory index record, and the replica's digests and counters that
+    /// depend on it. Returns whether the record changed.
     pub(super) fn set_slot(
         &mut self,
         author: AuthorId,
@@ -256,7 +257,8 @@ impl Replica {
         }
         self.members = was_member.iter().chain(slot.member()).fold(self.members, xor);
         self.core.replace(old.0.as_ref(), element.as_ref());
-        // These counters include the slot's old values, so the subtraction cannot underflow.
+        // The counters already include this author's old values, so the subtraction cannot
+        // underflow.
         self.core_len =
             self.core_len + usize::from(element.is_some()) - usize::from(old.0.is_some());
         self.entries_len = self.entries_len + usize::from(entries) - usize::from(old.2);

@@ -17,15 +17,15 @@ pub enum Key {
     Bulletin(BankNumber),
     /// An author's grant, by serial number.
     Grant(AuthorId, Serial),
-    /// An author's newest checkpoint.
+    /// The bank's newest signed settlement outcomes for an author.
     Checkpoint(AuthorId),
     /// An author's freeze.
     Freeze(AuthorId),
     /// The double-spend proof against an author.
     Proof(AuthorId),
-    /// An author's entry by header hash.
+    /// An author's log entry, by the hash of its header.
     Entry(AuthorId, crate::id::Hash),
-    /// A signer's receipt by id.
+    /// A payee's receipt, by its signer and id.
     Receipt(AuthorId, crate::id::Hash),
 }
 
@@ -99,7 +99,7 @@ impl Key {
     }
 }
 
-/// Encodes a subject as a bank number (2 bytes) or an author id (34 bytes).
+/// Encodes the bank or author that a record is about: a 2-byte bank number or a 34-byte author id.
 pub fn subject_bytes(subject: &Subject) -> Vec<u8> {
     match subject {
         Subject::Bank(bank) => bank.0.to_le_bytes().to_vec(),
@@ -107,7 +107,8 @@ pub fn subject_bytes(subject: &Subject) -> Vec<u8> {
     }
 }
 
-/// Decodes the output of [`subject_bytes`]. Returns `None` if the length is invalid.
+/// Decodes a 2-byte bank number or a 34-byte author id, as written by [`subject_bytes`]. Returns
+/// `None` for any other length.
 pub fn subject_from_bytes(bytes: &[u8]) -> Option<Subject> {
     let (bank, key) = bytes.split_first_chunk::<2>()?;
     let bank = BankNumber(u16::from_le_bytes(*bank));

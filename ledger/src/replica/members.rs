@@ -8,8 +8,9 @@ use super::{Replica, Shelf};
 use crate::id::{AuthorId, Hash, hash_in};
 
 impl Slot {
-    /// Returns the author's state hash if it has a spending grant or an unsettled entry. Only
-    /// spending grants expire, so a finite `lapses` implies one.
+    /// Returns the author's state hash if it has a spending grant or an unsettled entry. `lapses`
+    /// is the earliest expiry of the author's grants, and is `u32::MAX` unless one of them is a
+    /// spending grant.
     pub(super) fn member(&self) -> Option<&Hash> {
         self.element.as_ref().filter(|_| self.lapses != u32::MAX || self.entries > 0)
     }
@@ -22,18 +23,19 @@ impl Replica {
         self.slots.get(author).and_then(Slot::member).is_some()
     }
 
-    /// Returns a digest of what local (village) nodes synchronise: active authors, the banks'
-    /// records, and unexpired freezes and double-spend proofs. Unlike [`Replica::digest`], it is
-    /// not collision resistant: use it only as a hint.
+    /// Returns a digest of the records that nodes on one local radio network (a village)
+    /// synchronise: those of banks and of authors with a spending grant or unsettled entry, and
+    /// unexpired freezes and double-spend proofs. Unlike [`Replica::digest`], it is not collision
+    /// resistant: use it only as a hint.
     #[doc(hidden)]
     pub fn village_digest(&self) -> Hash {
         let (network, alerts) = (self.network(), self.alerts.sum.digest(&self.network()));
         hash_in("hundi v1 village digest", &network, &[&self.members.0, &alerts.0])
     }
 
-    /// Returns an author's sort key for eviction from a replica at capacity. Inactive authors are
-    /// evicted first, then authors without unsettled entries, each group by the expiry of its last
-    /// spending grant.
+    /// Returns a sort key for choosing which author to evict from a replica at capacity, lowest
+    /// first. Authors without unsettled entries sort before those with some. Within each group,
+    /// authors without a spending grant come first, then those whose last grant expires soonest.
     #[doc(hidden)]
     pub fn eviction_rank(&self, author: &AuthorId, shelf: &dyn Shelf) -> (bool, Option<u32>) {
         let slot = self.slots.get(author);

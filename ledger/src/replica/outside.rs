@@ -1,4 +1,5 @@
-//! Capacity and eviction for the authors that a partial replica caches from outside its own range.
+//! Eviction for a replica that stores only the authors whose ids hash into its range, and caches a
+//! limited number of other ("outside") authors.
 
 use super::{Change, Replica, Shelf};
 use crate::id::AuthorId;
@@ -7,12 +8,12 @@ use alloc::collections::BTreeSet;
 use alloc::vec::Vec;
 
 impl Replica {
-    /// Makes room for a new author from outside the replica's range, evicting another such author
-    /// if the limit is reached.
+    /// Makes room to cache a new author that this replica does not store in full, evicting another
+    /// such author if the limit is reached.
     ///
     /// The oldest author without cached entries or receipts is evicted, or else the oldest. Frozen
-    /// authors and proven double spenders are never evicted, but `OUTSIDE_CARRIED_MIN` slots always
-    /// remain for others.
+    /// authors and proven double spenders are never evicted, but room for `OUTSIDE_CARRIED_MIN`
+    /// others always remains.
     pub(super) fn make_room_outside(&mut self, author: AuthorId, shelf: &dyn Shelf) -> Vec<Change> {
         if self.knows(&author) || !self.is_outside(&author) {
             return Vec::new();
@@ -42,9 +43,9 @@ impl Replica {
         self.is_loading = true;
     }
 
-    /// Resumes eviction after [`Replica::begin_load`], and returns the deletions for any excess
-    /// authors from outside the replica's range. There are none unless the range has narrowed since
-    /// they were stored.
+    /// Resumes eviction after [`Replica::begin_load`]. If too many authors are now merely cached,
+    /// evicts the excess and returns the deletions to persist. That happens only if the replica
+    /// stores fewer authors in full than it did before the restart.
     pub fn end_load(&mut self, shelf: &dyn Shelf) -> Vec<Change> {
         self.is_loading = false;
         let Self { outside, evidence, kept, .. } = self;
@@ -59,8 +60,8 @@ impl Replica {
         gone.into_iter().flat_map(|gone| self.forget(gone, shelf)).collect()
     }
 
-    /// Removes an author from the eviction queue of out-of-range authors, or from the count of
-    /// those that cannot be evicted.
+    /// Removes a merely cached author (one that the replica does not store in full) from the
+    /// eviction queue, or from the count of those exempt from eviction.
     pub(super) fn leave_outside(&mut self, author: &AuthorId) {
         let before = self.outside.len();
         self.outside.retain(|held| held != author);

@@ -1,14 +1,16 @@
-//! Key-space partitioning: each author hashes to a position that is identical on all nodes.
+//! Partitioning of authors by hash: each author's id hashes to a 64-bit *position* that is
+//! identical on all nodes.
 //!
-//! Sync sessions split large sets into ranges of positions, and a resource-constrained phone stores
-//! only one range, its scope. Hashing spreads each bank's authors evenly. The hash is public, so an
-//! author can grind keys to pick a position, but that only determines which authors share its
-//! range.
+//! Sync sessions split large sets of authors into ranges of positions, and a phone with little
+//! storage stores only one range, its scope. Hashing spreads each bank's authors evenly. The hash
+//! is public, so an author can generate keys until it gets a chosen position, but that only
+//! determines which authors share its range.
 
 use super::Replica;
 use crate::id::{AuthorId, Hash, NetworkId};
 
-/// Maps the authors of one network to 64-bit positions in the key space.
+/// The hash function that maps each author id in a network to a 64-bit value (its position), by
+/// which authors are ordered and split into ranges.
 #[derive(Clone, Debug)]
 pub struct Positions([u8; 32]);
 
@@ -26,21 +28,23 @@ impl Positions {
 }
 
 impl Replica {
-    /// Returns the authors with a valid grant that are within both `range` and the replica's own
-    /// range, with their state hashes, ordered by key-space position. Only authors in the range are
-    /// visited.
+    /// Returns the id and state hash of each author whose id hashes into `range`, in hash order.
+    /// Skips authors that have no valid grant or that the replica only caches. Authors outside
+    /// `range` are not visited.
     pub fn authors_in(&self, range: Range) -> impl Iterator<Item = (&AuthorId, &Hash)> {
         self.positioned_in(range).map(|(_, author, element)| (author, element))
     }
 
-    /// Like [`Replica::authors_in`], but also yields each author's position.
+    /// Returns the id hash, id and state hash of each author whose id hashes into `range`, in hash
+    /// order. Skips authors that have no valid grant or that the replica only caches.
     #[doc(hidden)]
     pub fn positioned_in(&self, range: Range) -> impl Iterator<Item = (u64, &AuthorId, &Hash)> {
         self.reconciled_in(range, false)
     }
 
-    /// Like [`Replica::positioned_in`], but if `is_village` is set, yields only authors with a
-    /// spending grant or an unsettled entry.
+    /// Returns the id hash, id and state hash of each author in `range` that is synced with peers.
+    /// If `is_village` is set, only authors with a spending grant or an unsettled entry are
+    /// included.
     pub(crate) fn reconciled_in(
         &self,
         range: Range,
@@ -52,7 +56,7 @@ impl Replica {
         })
     }
 
-    /// Returns the range of authors whose records this replica stores in full.
+    /// Returns the range of author-id hashes for which this replica stores all records.
     pub fn scope(&self) -> Range {
         self.scope
     }
@@ -62,25 +66,27 @@ impl Replica {
         self.scope != Range::ALL
     }
 
-    /// Returns the single-position range of `author`. For `None`, returns that of position 0, which
-    /// in practice contains no author.
+    /// Returns the range that contains only the hash of this author's id. For `None`, returns the
+    /// range of hash 0, which in practice contains no author.
     #[doc(hidden)]
     pub fn range_of(&self, author: Option<&AuthorId>) -> Range {
         Range::around(64, author.map_or(0, |author| self.positions().of(author)))
     }
 
-    /// Returns whether an author is outside the range that this replica stores in full.
+    /// Returns whether an author's id hashes outside the range for which this replica stores all
+    /// records.
     pub fn is_outside(&self, author: &AuthorId) -> bool {
         self.scope != Range::ALL && !self.scope.contains(self.slots.positions().of(author))
     }
 
-    /// Returns the mapping from authors to positions in this network.
+    /// Returns the hash function by which this network's authors are ordered and split into ranges.
     pub fn positions(&self) -> &Positions {
         self.slots.positions()
     }
 }
 
-/// A range of the author key space: all positions whose highest `bits` bits equal a prefix.
+/// A range of 64-bit author-id hashes (positions): all those whose highest `bits` bits equal a
+/// prefix.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, PartialOrd, Ord)]
 pub struct Range {
     bits: u8,
@@ -88,7 +94,7 @@ pub struct Range {
 }
 
 impl Range {
-    /// The whole key space.
+    /// The range that contains every author.
     pub const ALL: Self = Self { bits: 0, prefix: 0 };
 
     /// Creates a range from the highest `bits` bits of `prefix`. Returns `None` if `bits` exceeds
@@ -97,7 +103,8 @@ impl Range {
         (bits <= 64 && prefix & suffix_mask(bits) == 0).then_some(Self { bits, prefix })
     }
 
-    /// Returns the range with a prefix of `bits` bits (clamped to 64) that contains `position`.
+    /// Returns the range of all hashes that share their highest `bits` bits (at most 64) with
+    /// `position`.
     pub fn around(bits: u8, position: u64) -> Self {
         let bits = bits.min(64);
         Self { bits, prefix: position & !suffix_mask(bits) }
@@ -108,17 +115,17 @@ impl Range {
         self.bits
     }
 
-    /// Returns the lowest position in the range.
+    /// Returns the lowest author-id hash in the range.
     pub fn first(&self) -> u64 {
         self.prefix
     }
 
-    /// Returns the highest position in the range.
+    /// Returns the highest author-id hash in the range.
     pub fn last(&self) -> u64 {
         self.prefix | suffix_mask(self.bits)
     }
 
-    /// Returns whether the range contains `position`.
+    /// Returns whether the range contains the author-id hash `position`.
     pub fn contains(&self, position: u64) -> bool {
         position & !suffix_mask(self.bits) == self.prefix
     }
@@ -140,7 +147,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn ranges_are_nested_or_disjoint() {
+    fn hash_prefix_ranges_are_either_nested_or_disjoint() {
         let half = Range::new(1, 1 << 63).unwrap();
         let quarter = Range::around(2, u64::MAX);
         assert_eq!(quarter.first(), 3 << 62);

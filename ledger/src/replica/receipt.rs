@@ -64,7 +64,7 @@ impl Replica {
     }
 
     /// Removes a receipt from the cache, and returns the deletion to persist if it was there. A
-    /// payee calls this once a checkpoint lists the payment's outcome.
+    /// payee calls this once the bank has reported the payment's outcome.
     pub fn forget_receipt(&mut self, signer: &AuthorId, id: &Hash) -> Option<Change> {
         let held = self.receipts.get_mut(signer)?;
         let at = held.iter().position(|one| one == id)?;

@@ -31,7 +31,8 @@ impl Replica {
         changes
     }
 
-    /// Re-evaluates every author of a bank after its certificates have changed.
+    /// Rechecks which records and entries remain valid for every author of a bank, after the bank's
+    /// certificates have changed.
     ///
     /// Authors are loaded under the previous certificates (`before`) and `bank_time`. If `verify`
     /// is set, their records are verified again, because a certificate was removed.
@@ -54,8 +55,8 @@ impl Replica {
         changes
     }
 
-    /// Re-evaluates a bank's authors that have an expired grant: all of them, or one batch if
-    /// batching is enabled.
+    /// Deletes the expired grants of a bank's authors, and the entries that depend on them. If
+    /// batching is enabled, processes only the first batch of authors.
     pub(super) fn lapse_bank(&mut self, bank: BankNumber, shelf: &dyn Shelf) -> Vec<Change> {
         let bank_time = self.bank_time(bank);
         let due = self.authors_of(bank, |slot| slot.lapses < bank_time);
@@ -65,8 +66,8 @@ impl Replica {
         self.lapse_page(shelf)
     }
 
-    /// Enables batched expiry: when a bank's time advances, only one batch of the authors with
-    /// expired grants is re-evaluated, and the caller continues with [`Replica::lapse_page`]. After
+    /// Makes the replica delete expired grants in batches: when a bank's time advances, only one
+    /// batch of authors is processed, and the caller continues with [`Replica::lapse_page`]. After
     /// an outage, a large bank can have more changes than a store can write atomically.
     pub fn lapse_in_pages(&mut self) {
         let times: BTreeMap<BankNumber, u32> =
@@ -75,13 +76,14 @@ impl Replica {
         self.lapsing = Some(due.map(|(author, _)| *author).collect());
     }
 
-    /// Returns whether [`Replica::lapse_page`] has work left.
+    /// Returns whether any authors' expired grants are still waiting to be deleted by
+    /// [`Replica::lapse_page`].
     pub fn is_lapsing(&self) -> bool {
         self.lapsing.as_ref().is_some_and(|due| !due.is_empty())
     }
 
-    /// Re-evaluates the next batch of authors with expired grants, and returns the changes to
-    /// persist.
+    /// Deletes the expired grants of the next batch of authors, and the entries that depend on
+    /// them. Returns the changes to persist.
     pub fn lapse_page(&mut self, shelf: &dyn Shelf) -> Vec<Change> {
         let Some(due) = &mut self.lapsing else { return Vec::new() };
         let page = due.split_off(due.len().saturating_sub(LAPSES_PER_PAGE));
@@ -104,8 +106,8 @@ impl Replica {
         of_bank.filter(|(_, slot)| concerned(slot)).map(|(author, _)| *author).collect()
     }
 
-    /// Unloads an author that was loaded only to be refreshed. This is safe because the caller
-    /// persists the changes before it accesses the author again.
+    /// Drops an author's state from memory if it was loaded only to recheck its records. This is
+    /// safe because the caller persists the changes before it accesses the author again.
     fn unload_after_refresh(&mut self, author: &AuthorId, was_loaded: bool) {
         if was_loaded && let Some(slot) = self.slots.get_mut(author) {
             slot.unload();
@@ -139,8 +141,8 @@ impl Replica {
         changes
     }
 
-    /// Re-evaluates an author against its records and the bank's clock, removing it if nothing
-    /// remains.
+    /// Deletes an author's expired grants and rechecks which of its entries to keep. Removes the
+    /// author if nothing remains.
     pub(super) fn refresh_author(&mut self, author: AuthorId, shelf: &dyn Shelf) -> Vec<Change> {
         let bank_time = self.bank_time(author.bank);
         let Some((known, trust)) = self.author_mut(&author, shelf) else { return Vec::new() };

@@ -1,9 +1,9 @@
 //! Lazy loading and eviction of per-author state.
 //!
-//! A replica may track 100,000 authors, but needs an author's grants, checkpoint and claims only to
-//! handle an item or query about that author. A small resident slot holds the data needed across
-//! all authors. The full [`Author`] is loaded from the [`Shelf`] on demand and dropped by
-//! [`Replica::evict`]. The core is a function of the stored records, so reloading restores the same
+//! A replica may track 100,000 authors, but needs an author's records and entries only to handle an
+//! item or query about that author. A small index record (slot) per author always stays in memory.
+//! The full [`Author`] is loaded on demand from the item store ([`Shelf`]) and dropped by
+//! [`Replica::evict`]. It is derived only from the stored records, so reloading restores the same
 //! state.
 
 use super::author::Author;
@@ -20,8 +20,8 @@ use core::cell::{Cell, OnceCell};
 pub(super) struct Slot {
     /// The hash of the author's replicated state, or `None` while it has no valid grant.
     pub(super) element: Option<Hash>,
-    /// Earliest claim deadline of the author's grants, in Unix seconds. The author needs no
-    /// re-evaluation until the bank's clock passes it.
+    /// The time at which the first of the author's grants expires, in Unix seconds. Its records
+    /// need no expiry check until the bank's clock passes this time.
     pub(super) lapses: u32,
     /// Number of the author's fully replicated log entries, which excludes cached ones.
     pub(super) entries: u16,
@@ -55,7 +55,8 @@ impl Replica {
         Some(known)
     }
 
-    /// Like [`Replica::author`], but does not cache the state if it has to be loaded.
+    /// Returns an author's state. If it is not in memory, reads it from the item store without
+    /// caching it.
     pub fn peek(&self, author: &AuthorId, shelf: &dyn Shelf) -> Option<Cow<'_, Author>> {
         let slot = self.slots.get(author)?;
         Some(match slot.resident() {
@@ -67,8 +68,8 @@ impl Replica {
         })
     }
 
-    /// Calls `visit` for every author, ordered by key-space position, without caching the states
-    /// that it loads.
+    /// Calls `visit` for every author, in order of id hash, without caching the states that it
+    /// loads.
     pub fn for_each_author(&self, shelf: &dyn Shelf, mut visit: impl FnMut(&AuthorId, &Author)) {
         for (author, slot) in self.slots.iter() {
             match slot.resident() {
@@ -115,7 +116,8 @@ impl Replica {
         Some((known, &self.trust))
     }
 
-    /// Like [`Replica::author_mut`], but creates the author if it is unknown.
+    /// Returns an author's state for modification, creating it if the author is unknown, and the
+    /// bank certificates. The caller must then call [`Replica::reindex_author`].
     pub(super) fn author_or_new(
         &mut self,
         author: AuthorId,
@@ -132,8 +134,9 @@ impl Replica {
         self.author_mut(&author, shelf)
     }
 
-    /// Loads an author under the given earlier certificates and bank time, without marking it as
-    /// accessed. Returns `true` if it was not in memory, in which case the caller must unload it.
+    /// Loads an author's state as it was before a change of bank certificates or time, using the
+    /// previous `trust` and `bank_time`. Does not mark it as recently used. Returns `true` if it
+    /// was not in memory, in which case the caller must unload it.
     pub(super) fn load_for_refresh(
         &self,
         author: &AuthorId,

@@ -1,5 +1,5 @@
-//! Index of the per-author in-memory records (slots), ordered by key-space position so that a range
-//! scan visits only the authors in that range.
+//! Index of the per-author in-memory records (slots), ordered by the hash of the author's id so
+//! that a query for a range of hashes visits only the authors in it.
 
 use super::range::{Positions, Range};
 use super::slot::Slot;
@@ -7,7 +7,7 @@ use crate::id::{AuthorId, NetworkId, PublicKey};
 use alloc::collections::BTreeMap;
 use core::ops::RangeInclusive;
 
-/// The in-memory index records (slots) of all authors, keyed by key-space position.
+/// The in-memory index records (slots) of all authors, ordered by the hash of the author's id.
 #[derive(Clone, Debug)]
 pub(super) struct Slots {
     positions: Positions,
@@ -50,24 +50,25 @@ impl Slots {
         self.slots.remove(&place);
     }
 
-    /// Returns all authors, ordered by key-space position.
+    /// Returns all authors, ordered by the hash of their id.
     pub(super) fn authors(&self) -> impl ExactSizeIterator<Item = &AuthorId> {
         self.slots.keys().map(|(_, author)| author)
     }
 
-    /// Returns all authors and their slots, ordered by key-space position.
+    /// Returns all authors and their in-memory index records, ordered by the hash of their id.
     pub(super) fn iter(&self) -> impl Iterator<Item = (&AuthorId, &Slot)> {
         self.slots.iter().map(|((_, author), slot)| (author, slot))
     }
 
-    /// Returns the position, id and slot of each author in `range`, ordered by position.
+    /// Returns the id hash, id and in-memory index record of each author whose id hashes into
+    /// `range`, in hash order.
     pub(super) fn range(&self, range: Range) -> impl Iterator<Item = (u64, &AuthorId, &Slot)> {
         let slots = self.slots.range(bounds(range));
         slots.map(|((position, author), slot)| (*position, author, slot))
     }
 }
 
-/// Converts `range` into key bounds for a map keyed by position and author.
+/// Converts a range of author-id hashes into key bounds for a map keyed by `(id hash, author)`.
 pub(super) fn bounds(range: Range) -> RangeInclusive<(u64, AuthorId)> {
     (range.first(), LOWEST)..=(range.last(), HIGHEST)
 }

@@ -13,7 +13,8 @@ use crate::limits::{CACHE_RECEIPTS_PER_SIGNER_MAX, CACHED_ENTRIES_MAX};
 use alloc::vec::Vec;
 use borsh::{BorshDeserialize, BorshSerialize};
 
-/// Maximum size of a summary, in bytes: both id lists at capacity, plus the fixed fields.
+/// Maximum size of an author's restart snapshot, in bytes: the most cached entry ids and receipt
+/// ids that it can list, plus the fixed fields.
 const SUMMARY_BYTES_MAX: usize = 32 * (CACHED_ENTRIES_MAX + CACHE_RECEIPTS_PER_SIGNER_MAX) + 128;
 
 #[derive(BorshSerialize, BorshDeserialize)]
@@ -63,11 +64,12 @@ impl Replica {
         Some(bytes)
     }
 
-    /// Restores an author that this replica does not know yet from its stored summary. Apply the
-    /// banks' certificates and bulletins first, because restoring does not re-evaluate the author.
+    /// Adds an author to the replica from its stored snapshot (`summary`), at startup. The author
+    /// must not be known yet. Apply the banks' certificates and status bulletins first, because
+    /// restoring does not recheck the author's records.
     ///
     /// # Errors
-    /// Returns a [`DecodeError`] if the summary is malformed. Apply all stored items instead.
+    /// Returns a [`DecodeError`] if the snapshot is malformed. Apply all stored items instead.
     pub fn restore(&mut self, author: AuthorId, summary: &[u8]) -> Result<(), DecodeError> {
         // For a frozen or double-spending author with an unexpired spending grant, the summary ends
         // with that grant's expiry and serial number.

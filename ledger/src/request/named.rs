@@ -1,7 +1,8 @@
 //! Payment requests with a bank-verified payee name.
 //!
-//! The request embeds the payee's grant, which carries the name. An offline payer can therefore
-//! identify a new payee, and notice when a sticker has replaced a shop's QR code.
+//! The request embeds the payee's bank-signed grant, which carries the name. An offline payer can
+//! therefore identify a new payee, and notice when a fraudster has covered a shop's QR code with
+//! another.
 //!
 //! The text form is a URL fragment: `pay=` followed by the base64url of the encoded request and a
 //! four-byte checksum.
@@ -24,7 +25,8 @@ use thiserror::Error;
 const NAMED_PREFIX: &str = "pay=";
 const BYTES_MAX: usize = ITEM_BYTES_MAX + 1024;
 
-/// Wire form of a named request. It omits the fields that the embedded grant supplies.
+/// Wire form of a payment request that embeds the payee's grant. It omits the fields that can be
+/// read from that grant.
 #[derive(Clone, Debug, PartialEq, Eq, BorshSerialize, BorshDeserialize)]
 struct WireRequest {
     version: u8,

@@ -8,8 +8,8 @@ use chacha20::ChaCha20;
 use chacha20::cipher::{KeyIvInit, StreamCipher};
 use zeroize::Zeroizing;
 
-/// Size of the padded plaintext, in bytes: a length prefix and the longest card. Padding hides the
-/// name's length.
+/// Size of a name card (a bank-verified name) with its length prefix and padding, in bytes. All
+/// cards are padded to this size before encryption, to hide the name's length.
 const PLAINTEXT_BYTES: usize = 288;
 /// Size of an encrypted card, in bytes: the IV and the ciphertext.
 pub const SEALED_BYTES: usize = 32 + PLAINTEXT_BYTES;

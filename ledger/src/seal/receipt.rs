@@ -1,8 +1,9 @@
-//! Encryption of receipt statements for the payer and the payer's bank.
+//! Encryption of a payee's receipt (its acceptance or refusal of a payment) for the payer and the
+//! payer's bank.
 //!
-//! The payer decrypts with its entry's content key. The bank learns that key by unwrapping it with
-//! the secret it shares with the payee. The IV commits to the content key and the statement, and
-//! the payee's signature covers the IV.
+//! The receipt is encrypted under the same symmetric key as the payment, which the payer already
+//! has. The bank gets a copy of that key, encrypted under the secret that it shares with the payee.
+//! The IV commits to the key and the plaintext, and the payee's signature covers the IV.
 
 use super::{ContentKey, Shared, derive, keyed_hash, xor};
 use crate::codec;
@@ -50,8 +51,8 @@ pub fn seal(
     }
 }
 
-/// Decrypts a receipt's statement with an entry's content key. Returns `None` if the key does not
-/// match, which only means that the receipt is for another entry.
+/// Decrypts a receipt with the symmetric key of the payment that it acknowledges. Returns `None` if
+/// the key does not match, which only means that the receipt is for another payment.
 pub fn open(network: &NetworkId, receipt: &Receipt, key: &ContentKey) -> Option<Statement> {
     let signer = Signer { author: receipt.signer, sealing: receipt.signer_sealing };
     let text = apply_stream(network, key, &receipt.iv, receipt.sealed);

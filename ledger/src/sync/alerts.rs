@@ -1,12 +1,13 @@
 //! Sync of alerts: freezes and double-spend proofs against authors that still have an unexpired
-//! spending grant. Every peer gets them, whatever range of authors it stores.
+//! spending grant. Every peer gets all alerts, even if it stores only some authors.
 //!
-//! Alerts are compared by range hashes (`range`), which work for a difference of any size. They are
-//! sent latest expiry first. Each grant directly precedes its freeze or proof, because a partial
-//! replica may otherwise evict the grant before they arrive.
+//! The peers find missing alerts by comparing hashes of ranges of authors (`range`), which works
+//! for a difference of any size. Alerts that expire last are sent first. Each grant directly
+//! precedes its freeze or proof, because a peer that stores only some authors may otherwise evict
+//! the grant before they arrive.
 //!
-//! An earlier release supports only set-reconciliation symbols. It is sent symbols for the bank
-//! records and alerts, and every alert if those do not decode.
+//! Peers on an older release do not support this comparison. They get set-reconciliation symbols
+//! for the bank records and alerts instead, and every alert if those fail to decode.
 
 use super::message::{Bucket, Message, PER_MESSAGE_MAX};
 use super::range::{self, Differences};
@@ -92,8 +93,8 @@ impl Session {
     /// Sends as many queued freezes and double-spend proofs as this turn allows, and returns the
     /// number of records sent.
     pub(super) fn send_alerts(&mut self, replica: &Replica, outs: &mut Vec<Out>) -> usize {
-        // Wait for the peer's bank records: a newer bank time may expire many of the queued freezes
-        // and proofs.
+        // Wait for the peer's bank records first: they may carry a later signed time, by which many
+        // of the queued freezes and proofs have expired.
         if self.banks.iter().any(|(is_answer, _)| !is_answer) {
             return 0;
         }

@@ -9,8 +9,9 @@ use crate::replica::author::Refusal;
 use crate::replica::{Replica, Shelf};
 use alloc::collections::BTreeMap;
 
-/// Maximum number of plausible entries accepted per author in one session: `CARRY_WINDOW` for each
-/// of its two logs. Any more must be forged, since a replica stores no more than that.
+/// Maximum number of valid-looking entries verified per author in one session. An honest peer
+/// cannot send more: it stores at most `CARRY_WINDOW` for each of the author's two logs (payments
+/// and documents).
 const ADMISSIBLE_MAX: u32 = 2 * CARRY_WINDOW;
 
 /// Maximum number of entries accepted from authors without a known grant. An honest peer sends the
@@ -20,12 +21,13 @@ const UNCERTIFIED_MAX: u32 = 64;
 /// Maximum number of authors tracked in each counter map.
 const AUTHORS_MAX: usize = 1024;
 
-/// Counts the entries that one session has forwarded for verification.
+/// Rate limiter that counts the received entries that one session has passed on for signature
+/// verification.
 #[derive(Debug, Default)]
 pub(super) struct EntryLimiter {
     admissible: BTreeMap<AuthorId, u32>,
-    /// Per author, the number of entries that its grants or checkpoint rule out, or that contradict
-    /// a stored entry.
+    /// Per author, the number of received entries that look invalid: the bank's records rule them
+    /// out, or they conflict with a stored entry.
     suspicious: BTreeMap<AuthorId, u32>,
     uncertified: u32,
 }
@@ -53,8 +55,8 @@ impl EntryLimiter {
         }
         let carried = match author.admits(replica.trust(), bank_time, &claim) {
             Ok(()) => true,
-            // An entry that contradicts no other and fits in the cache counts towards the normal,
-            // higher limit.
+            // The entry can only be cached. If the cache would keep it and it conflicts with no
+            // stored entry, it counts as valid-looking, not as suspicious.
             Err(Refusal::Proven | Refusal::OutOfScope) => {
                 author.displaced_by(replica.trust(), &claim) != Some(claim.id)
             }

@@ -1,5 +1,5 @@
-//! Comparison of per-author inventories (have-vectors), which determines the records that each peer
-//! is missing.
+//! Compares the peer's list of the records that it stores for an author or bank with the local
+//! records, to find what to send and what to request.
 
 use super::keys::Keys;
 use super::message::BankVector;
@@ -22,8 +22,9 @@ pub(super) enum Rank {
     EvidenceGrant,
     Evidence,
     OwnGrant,
-    /// The bank's checkpoint for one of this device's authors. It precedes the entries, because it
-    /// may raise the highest sequence number that the peer accepts.
+    /// The bank's signed settlement outcomes for an author that belongs to this device. They are
+    /// sent before that author's entries, because they may raise the highest sequence number that
+    /// the peer accepts.
     OwnCheckpoint,
     OwnEntry,
     Grant,
@@ -36,7 +37,8 @@ pub(super) enum Rank {
 /// An item in the send queue: its priority, its order within that priority, and its key.
 pub(super) type QueuedItem = (Rank, u32, Key);
 
-/// Returns the local inventory of a bank's certificates and bulletin.
+/// Lists a bank's locally stored certificates and latest bulletin (periodic signed status), for
+/// sending to the peer.
 pub(super) fn bank_vector(replica: &Replica, keys: &Keys, bank: BankNumber) -> BankVector {
     let certificates = replica.trust().of(bank).map(|held| (held.number, keys.tag(&held.id())));
     let bulletin = replica.bulletin(bank);
@@ -47,7 +49,8 @@ pub(super) fn bank_vector(replica: &Replica, keys: &Keys, bank: BankNumber) -> B
     }
 }
 
-/// Appends to `due` the bank records that the peer's inventory lacks.
+/// Appends to `due` the bank's records that are stored locally but missing from the peer's list,
+/// `theirs`.
 pub(super) fn queue_missing_bank_records(
     replica: &Replica,
     keys: &Keys,
@@ -103,7 +106,8 @@ impl Serials {
     }
 }
 
-/// Returns the local inventory of an author's records and entries.
+/// Summarises which of an author's records and log entries are stored locally, for sending to the
+/// peer.
 pub(super) fn author_inventory(author: &Author, keys: &Keys) -> AuthorInventory {
     let entries = author.carried();
     let run = |class| {
@@ -158,18 +162,20 @@ fn queue_grants(
     }
 }
 
-/// The result of comparing a peer's inventory of one author with the local state.
+/// The records of one author to send and to request, found by comparing what each peer stores.
 #[derive(Debug, Default)]
 pub(super) struct VectorDiff {
     /// Items that the peer lacks.
     pub(super) due: Vec<QueuedItem>,
     /// Items to request from the peer.
     pub(super) want: Want,
-    /// Whether the peer has a newer checkpoint, which must arrive before entries are compared.
+    /// Whether the peer has newer settlement outcomes (a bank checkpoint) for the author, which
+    /// must arrive before entries are compared.
     pub(super) awaits_checkpoint: bool,
 }
 
-/// Compares the peer's inventory of an author with the local state.
+/// Compares the records that the peer stores for an author (`theirs`) with the local ones, and
+/// returns what to send and what to request.
 pub(super) fn compare(
     trust: &Trust,
     author: &Author,
@@ -184,7 +190,8 @@ pub(super) fn compare(
     if theirs.proven || ours.proven {
         return compared; // A proven double spender's entries are exchanged later, with the cached records.
     }
-    // Ignore a revoked checkpoint.
+    // Find the first sequence number that the bank has not processed, ignoring settlement outcomes
+    // signed with a revoked key.
     let decided = author.checkpoint_in_effect(trust).map_or(0, |held| held.undecided_from());
     let wanted = |class, decided| {
         let Some(run) = theirs.run(class) else { return 0 };
@@ -194,8 +201,8 @@ pub(super) fn compare(
             lacking.filter(|(_, sequence)| ours.is_none_or(|ours| !ours.holds(*sequence)));
         lacking.fold(0, |bits, (bit, _)| bits | 1 << bit)
     };
-    // The peer's inventory already excludes entries that its newer checkpoint shows as processed by
-    // the bank.
+    // If the peer has newer settlement outcomes, it has already dropped the entries that they
+    // cover, so those are not requested.
     compared.want.money = wanted(Class::Money, decided);
     compared.want.documents = wanted(Class::Document, 0);
     compared.awaits_checkpoint = checkpoint_version(theirs) > checkpoint_version(&ours);
@@ -225,15 +232,16 @@ fn compare_records(
         want.enrolment = theirs.serials.enrolled && !ours.serials.enrolled;
         let before = due.len();
         queue_grants(author, id, own, barred, |serial| theirs.serials.lacks(serial), due);
-        // The grants differ but their serial numbers do not: the bank signed two grants with one
-        // number, or left gaps too wide for the bitmap. Exchange all and let the merge rule choose.
+        // The peers' grants hash differently, yet neither lacks a serial number: the bank signed
+        // two grants with one number, or the numbers are too far apart for the bitmap. Exchange all
+        // grants, so that both peers keep the same ones.
         if due.len() == before && want.serials == 0 && !want.enrolment {
             queue_grants(author, id, own, barred, |_| true, due);
             want.grants = true;
         }
     }
-    // If the checkpoint versions are equal but their hashes differ, both sides send their
-    // checkpoint.
+    // The peer with the newer bank checkpoint (signed settlement outcomes) sends it. If the
+    // versions are equal but the contents differ, both peers send theirs.
     if ours.checkpoint != theirs.checkpoint {
         let (mine, other) = (checkpoint_version(ours), checkpoint_version(theirs));
         due.extend((mine >= other && mine.is_some()).then_some(queued_checkpoint(id, own)));
@@ -245,8 +253,8 @@ fn compare_records(
     }
 }
 
-/// Returns the version of the checkpoint in an inventory: its signing certificate's number, then
-/// its own number.
+/// Returns the version of the author's bank checkpoint (signed settlement outcomes), for finding
+/// the newer of two: the signing certificate's number, then the checkpoint's number.
 pub(super) fn checkpoint_version(held: &AuthorInventory) -> Option<(u16, u32)> {
     held.checkpoint.map(|(certificate, number, _)| (certificate, number))
 }
@@ -266,8 +274,8 @@ pub(super) fn queue_missing_entries(
     for claim in &author.carried() {
         let sequence = claim.sequence();
         let run = theirs.run(claim.kind.class());
-        // A different hash at the end of a run of consecutive entries means a conflicting entry.
-        // Sending ours lets the peer build the double-spend proof.
+        // If the peer reports a different hash for this sequence number, the author signed two
+        // conflicting entries. Sending ours lets the peer build the double-spend proof.
         let same = run
             .filter(|run| run.holds(sequence))
             .is_some_and(|run| run.tag(sequence).is_none_or(|tag| tag == keys.tag(&claim.id)));
@@ -277,7 +285,8 @@ pub(super) fn queue_missing_entries(
     }
 }
 
-/// Builds a request for everything in the peer's inventory of a locally unknown author.
+/// Builds a request for every record that the peer has listed for an author that is unknown
+/// locally.
 pub(super) fn want_all(theirs: &AuthorInventory, index: u16) -> Want {
     let bits = |run: &Option<Run>| run.as_ref().map_or(0, |run| run.bitmap);
     Want {
@@ -326,7 +335,8 @@ pub(super) fn queue_wanted_items(
     }
 }
 
-/// The parts of a sent author inventory that are needed to interpret the peer's request bitmaps.
+/// The starting numbers of the bitmaps in which this side listed an author's grants and entries for
+/// the peer. They map the bits of the peer's request back to records.
 #[derive(Clone, Copy, Debug)]
 pub(super) struct SentVector {
     pub(super) author: AuthorId,

@@ -14,8 +14,8 @@ use alloc::collections::BTreeSet;
 use alloc::vec::Vec;
 
 impl Session {
-    /// Returns the state hashes that this session reconciles first: those of the banks and,
-    /// depending on `HeadMode`, of freezes and double-spend proofs.
+    /// Returns the hashes of the high-priority state that the peers compare first: one per bank
+    /// and, depending on `HeadMode`, one per frozen or double-spending author.
     pub(super) fn head<'a>(
         &self,
         replica: &'a Replica,
@@ -47,8 +47,8 @@ impl Session {
         }
     }
 
-    /// Queues a bank's records, or an author's freeze and double-spend proof, according to the
-    /// session's `HeadMode`.
+    /// Queues a bank's records, or an author's freeze and double-spend proof, for sending. Expired
+    /// freezes and proofs are included only in `HeadMode::Evidence`.
     pub(super) fn queue_head_subject(
         &mut self,
         replica: &Replica,
@@ -76,8 +76,9 @@ impl Session {
         self.queue_items(due);
     }
 
-    /// Queues the priority records of the banks and authors that the peer requested by short id.
-    /// Returns the number of banks and authors examined.
+    /// Queues the bank records, freezes and double-spend proofs that the peer requested. `tags`
+    /// holds the short ids of the banks and authors concerned. Returns the number of banks and
+    /// authors examined.
     pub(super) fn handle_head_ask(
         &mut self,
         tags: &BTreeSet<u64>,

@@ -19,8 +19,8 @@ use crate::replica::{Key, Replica, Shelf};
 use alloc::collections::BTreeMap;
 use alloc::vec::Vec;
 
-/// Number of set-reconciliation symbols after which a peer of an earlier release is instead sent
-/// every unexpired freeze and double-spend proof.
+/// Number of symbols after which set reconciliation with a peer on an older release is given up,
+/// and the peer is sent every unexpired freeze and double-spend proof.
 const LIVE_HEAD_SYMBOLS_MAX: usize = 512;
 
 impl Session {
@@ -89,7 +89,8 @@ impl Session {
                 let looks = self.handle_head_ask(&tags.into_iter().collect(), replica, shelf);
                 self.charge_work(looks)?;
             }
-            // A peer that may see only its own records is treated as if the local cache were empty.
+            // This peer may see only its own records, so hide the local cache: request everything
+            // that the peer offers, and ignore its requests.
             Message::Cache(tags) if self.filter().is_some() => self.ask_for_cached(tags.iter()),
             Message::CacheAsk(_) if self.filter().is_some() => {}
             Message::Cache(tags) => {
@@ -152,7 +153,7 @@ impl Session {
         let whole = self.whole(replica);
         if let Stream::Core(range) = stream {
             if whole.and_then(|whole| whole.and(&range)) != Some(range) {
-                return Ok(()); // The peer sent these symbols before it learnt which range of authors we reconcile.
+                return Ok(()); // Ignore set-reconciliation data that the peer sent before it learnt which authors this side syncs.
             }
             self.core_symbols_received = true;
         } else if self.head_mode() == HeadMode::Live && self.terms.has_sent_alerts {
@@ -165,8 +166,8 @@ impl Session {
         let mut receiver = core::mem::take(&mut self.receiver);
         let outcome = receiver.receive_symbols(whole, stream, start, symbols, |count| {
             let (ours, looked) = self.stream_symbols(replica, stream, count);
-            // Each message causes the whole stream to be decoded again, so charge the work budget
-            // for all its symbols.
+            // Each message makes the decoder reprocess all set-reconciliation symbols received so
+            // far, so count them all against the session's work limit.
             looks += looked + count as u64;
             ours
         });
@@ -186,8 +187,8 @@ impl Session {
         }
     }
 
-    /// Queues inventories, records or requests for the banks and authors that set reconciliation
-    /// found to differ.
+    /// Acts on each bank or author that set reconciliation found to differ: queues its records, a
+    /// request for them, or a list of those stored locally.
     fn handle_differences(
         &mut self,
         stream: Stream,
@@ -287,7 +288,8 @@ impl Session {
         }))
     }
 
-    /// Returns the key-space positions of this device's own authors that have log entries to send.
+    /// Returns the id hashes of the authors that belong to this device and have log entries to
+    /// send.
     pub(super) fn own_positions(&self, replica: &Replica, shelf: &dyn Shelf) -> Vec<u64> {
         let sends = |id: &&AuthorId| {
             replica.peek(id, shelf).is_some_and(|known| known.entries().next().is_some())
@@ -311,8 +313,9 @@ impl Session {
                 by_tag.insert(vector.author, (index, vector));
             }
         }
-        // A peer that may see only its own records must give a narrow key range for any other
-        // author. Otherwise it could force a scan of all of a large bank's authors.
+        // A peer that may see only its own records must identify any other author by a long prefix
+        // of its id hash. With a short prefix, it could force a scan of all of a large bank's
+        // authors.
         let searched = match self.filter().filter(|_| range.bits() < OUTSIDE_BITS) {
             Some(filter) => range.and(&filter.shown),
             None => Some(range),
@@ -331,10 +334,11 @@ impl Session {
             let own = self.config.own.contains(id);
             let compared = have::compare(replica.trust(), &author, *id, &self.keys, &theirs, own);
             if self.is_hidden(position) {
-                // Request the first and last entry that the peer holds of each log, even if already
-                // stored or settled. The first entitles the peer to the settlement outcomes, and
-                // the last reveals a double spend. Requesting every entry would let a payer exhaust
-                // a relay's data budget.
+                // This author is hidden from the peer. Besides the missing entries, request the
+                // peer's first and last entry of each of the author's logs, even if already stored
+                // here. Delivering the first entitles the peer to the author's settlement outcomes,
+                // and the last reveals a double spend. Requesting all entries would let a payer
+                // exhaust a relay's data budget.
                 let ends = |run: &Option<Run>| run.as_ref().map_or(0, Run::first_and_last);
                 let money = compared.want.money | ends(&theirs.money);
                 let documents = compared.want.documents | ends(&theirs.documents);
@@ -353,8 +357,8 @@ impl Session {
                 self.add_work(Work::Lacking(*id, theirs), *id);
             }
         }
-        // The remaining inventories are for unknown authors. Request everything if the replica
-        // stores their key range.
+        // The peer's remaining lists are for authors unknown here. Request all their records,
+        // unless this node does not store that range of authors.
         if replica.scope().and(&range).is_some() {
             for (index, vector) in by_tag.into_values() {
                 self.wants.extend(vector.held.map(|theirs| have::want_all(&theirs, index)));
@@ -365,7 +369,8 @@ impl Session {
 
     fn handle_wants(&mut self, wants: &[Want]) {
         for want in wants {
-            // Serve at most one request per inventory sent.
+            // Serve at most one request for each author whose records this side listed, so that
+            // repeated requests cause no extra work.
             let sent = self.sent_vectors.get_mut(usize::from(want.index)).and_then(Option::take);
             if let Some(told) = sent {
                 self.add_work(Work::Wanted(*want, told), told.author);
@@ -404,8 +409,8 @@ impl Session {
         self.queue_items(due);
     }
 
-    /// Returns the first `count` local set-reconciliation symbols of a stream, and the number of
-    /// banks and authors examined.
+    /// Computes the first `count` set-reconciliation symbols from the local records that `stream`
+    /// covers. Also returns the number of banks and authors examined.
     pub(super) fn stream_symbols(
         &self,
         replica: &Replica,

@@ -1,5 +1,5 @@
-//! Per-session hash keys, derived from the link's handshake so that short ids and tags are valid on
-//! that link only.
+//! Hash keys for one sync session. They are derived from the connection's handshake, so the short
+//! hashes that identify authors and records differ on every connection.
 
 use super::field::P;
 use super::symbols::Element;
@@ -14,8 +14,8 @@ pub(super) struct Keys {
     pub(super) responder: [u8; 32],
     short: [u8; 32],
     tag: [u8; 32],
-    /// Key-space position at which the scan over ranges of authors starts. It differs for every
-    /// connection.
+    /// Pseudo-random starting point for iterating over authors or cached records. It differs for
+    /// every connection, so that brief connections do not all sync the same records.
     pub(super) start: u64,
 }
 

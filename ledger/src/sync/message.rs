@@ -16,17 +16,19 @@ use borsh::{BorshDeserialize, BorshSerialize};
 
 /// Maximum size of a control message (one that carries no record), in bytes.
 pub const MESSAGE_BYTES_MAX: usize = 60 * 1024;
-/// Number of child ranges into which a range is split.
+/// Number of subranges into which a range of authors is split when the peers' hashes of it differ.
 pub(super) const FAN_OUT: usize = 16;
-/// Number of bits by which a child range's prefix is longer than its parent's.
+/// Number of bits that each split of a range of authors adds to its hash prefix: log₂ of `FAN_OUT`.
 pub(super) const FAN_BITS: u8 = 4;
-/// Maximum number of elements that are listed for a range instead of splitting it.
+/// Maximum number of authors in a range that are listed individually for the peer. A larger range
+/// is split.
 pub(super) const LIST_MAX: usize = 16;
-/// Maximum number of listed elements accepted in a peer's range.
+/// Maximum number of authors that the peer may list individually for one range.
 pub(super) const LIST_ACCEPTED_MAX: usize = 64;
 /// Maximum number of values in one message. With the size limit, it bounds the work per message.
 pub(super) const PER_MESSAGE_MAX: usize = 2048;
-/// Maximum number of the sender's own authors whose key-space positions an `Estimate` lists.
+/// Maximum number of its own authors that a device may name in an `Estimate`, to have them synced
+/// first.
 pub(super) const OWN_NAMED_MAX: usize = 4;
 
 /// The tag byte of a message that carries one item. Such messages are also valid outside a session.
@@ -49,7 +51,7 @@ pub(super) const OPEN_FORCE: u8 = 1;
 pub(super) const FLAG_ALERTS: u8 = 2;
 /// Session flag: the sender is a bank's gateway.
 pub(super) const FLAG_GATEWAY: u8 = 4;
-/// Session flag: the sender sends only the records that concern the peer.
+/// Session flag: the sender withholds all records except those that concern the peer.
 pub(super) const FLAG_FILTERS: u8 = 8;
 /// Session flag: the sender supports exchanging the ids of villages (named groups of nodes that
 /// replicate each other's records).
@@ -58,23 +60,25 @@ pub(super) const FLAG_VILLAGES: u8 = 16;
 /// other's records).
 pub(super) const FLAG_NAMED: u8 = 32;
 
-/// The set that a stream of set-reconciliation symbols encodes.
+/// The set of records that one run of set reconciliation compares.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub(super) enum Stream {
     /// The banks' records, and all freezes and double-spend proofs.
     Head,
-    /// The replicated state of the authors in a key range.
+    /// The records of the authors whose ids hash into this range.
     Core(Range),
 }
 
-/// Reserved value of a range's prefix length that denotes `Stream::Head` on the wire.
+/// Wire encoding of `Stream::Head`: an invalid prefix length, written where a range of authors
+/// would start.
 const HEAD: u8 = 0xff;
-/// Reserved value of a range's prefix length that marks a message for the separate sync of freezes
-/// and double-spend proofs. It is sent only to a peer that has set [`FLAG_ALERTS`].
+/// An invalid prefix length, written where a range of authors would start, that marks a message as
+/// part of the separate sync of freezes and double-spend proofs. It is sent only to a peer that has
+/// set [`FLAG_ALERTS`].
 const ALERT_SYNC: u8 = 0xfe;
 
-/// A range of the author key space, described by its elements or by the hash sums of its child
-/// ranges.
+/// The sender's summary of a range of authors, for the peer to compare: either a hash per author or
+/// a hash per subrange.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub(super) struct Bucket {
     pub(super) range: Range,
@@ -93,23 +97,25 @@ impl Bucket {
 
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub(super) enum Content {
-    /// The fingerprint of each child range.
+    /// The combined hash of the authors in each subrange.
     Children([u64; FAN_OUT]),
     /// The short id and short state hash of every author in the range, by ascending id.
     Elements(Vec<(u64, u32)>),
 }
 
-/// A peer's inventory of one bank's certificates and latest bulletin (periodic signed status).
+/// A list of the certificates and latest bulletin (periodic signed status) that the sender stores
+/// for one bank.
 #[derive(Clone, Debug, PartialEq, Eq, BorshSerialize, BorshDeserialize)]
 pub(super) struct BankVector {
     pub(super) bank: BankNumber,
     /// The number and short hash of each certificate.
     pub(super) certificates: List<(u16, u32), CERTIFICATES_PER_BANK_MAX>,
-    /// The signing certificate's number, own number and short hash of the bank's latest bulletin.
+    /// The version and hash of the bank's latest bulletin (periodic signed status): signing
+    /// certificate number, bulletin number, short hash.
     pub(super) bulletin: Option<(u16, u32, u32)>,
 }
 
-/// The sender's inventories of the banks whose records differ.
+/// A message that lists the records that the sender stores for each bank on which the peers differ.
 #[derive(Clone, Debug, Default, PartialEq, Eq, BorshSerialize, BorshDeserialize)]
 pub(super) struct Banks {
     /// Whether this message is a reply, which must not be answered again.
@@ -123,8 +129,8 @@ pub(super) struct Banks {
 pub(super) enum Turn {
     /// The session continues with the peer's turn.
     More,
-    /// Like `More`, but the sender has a large backlog and wants no new set-reconciliation streams
-    /// yet.
+    /// The session continues, but the sender has many records queued and asks the peer to postpone
+    /// searching for more differences.
     Busy,
     /// The sender sent nothing in this turn and has nothing pending. Carries the digest of its
     /// replicated state.
@@ -138,7 +144,8 @@ pub(super) enum Message {
     Open(SaltedDigests),
     /// Tag 2: the opening digests with flags. More messages follow until the turn ends.
     OpenMore(u8, SaltedDigests),
-    /// Tag 3: inventories of the authors whose state differs, all in one key range.
+    /// Tag 3: lists of the records that the sender stores for authors on which the peers differ.
+    /// All the authors' ids hash into the given range.
     Have(Range, Vec<Vector>),
     /// Tag 4: the end of a turn.
     Turn(Turn),
@@ -152,19 +159,19 @@ pub(super) enum Message {
     Cache(List<u64, PER_MESSAGE_MAX>),
     /// Tag 9: short hashes of the offered entries and receipts that the sender requests.
     CacheAsk(List<u64, PER_MESSAGE_MAX>),
-    /// Tag 10: requests for records listed in the peer's per-author inventories.
+    /// Tag 10: requests for records that the peer listed in its `Have` messages.
     Wants(Vec<Want>),
-    /// Tag 11: hashes of key ranges, the fallback when set-reconciliation symbols do not decode.
+    /// Tag 11: hashes of ranges of authors, compared as a fallback when set reconciliation fails.
     Ranges(Vec<Bucket>),
     /// Tag 11 with the `ALERT_SYNC` marker: hashes of the unexpired freezes and double-spend
-    /// proofs, by key range.
+    /// proofs, per range of authors.
     AlertRanges(Vec<Bucket>),
-    /// Tag 12: inventories of bank records.
+    /// Tag 12: lists of the certificates and status bulletins that the sender stores for each bank.
     Banks(Banks),
-    /// Tag 13: short ids of the banks whose records, and of the authors whose freezes or
-    /// double-spend proofs, the sender requests.
+    /// Tag 13: a request for banks' records and for authors' freezes and double-spend proofs, by
+    /// the short id of each bank or author.
     HeadAsk(Vec<u64>),
-    /// Tag 14: the range of authors that the sender reconciles.
+    /// Tag 14: the range of author-id hashes that the sender syncs.
     Scope(Range),
     /// Tag 14 with the `ALERT_SYNC` marker: the responder's capability flags.
     Flags(u8),
@@ -178,8 +185,8 @@ pub(super) enum Message {
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub(super) struct Estimate {
     pub(super) sketch: Sketch,
-    /// The top 16 bits of the key-space positions of the sender's own authors, whose ranges are
-    /// sent first.
+    /// The top 16 bits of the id hash of each author that belongs to the sending device, so that
+    /// the peer syncs those authors first.
     pub(super) own: Vec<u16>,
 }
 

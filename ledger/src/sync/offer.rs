@@ -1,8 +1,9 @@
 //! The last phase of a sync session: exchange of the best-effort cache (receipts, and entries that
 //! are not fully replicated).
 //!
-//! A record counts as offered on a link only once the peer holds it or has had a chance to examine
-//! it. All other records are offered again.
+//! Each side offers hashes of its cached records, and the peer requests those that it lacks. Later
+//! sessions on the connection offer a record again, unless the peer is known to hold it or has had
+//! a chance to examine it.
 
 use super::have::Rank;
 use super::message::Message;
@@ -15,12 +16,12 @@ use crate::replica::{Key, Replica, Shelf};
 use alloc::collections::{BTreeMap, BTreeSet};
 use alloc::vec::Vec;
 
-/// Prefix length, in bits, of the key range sent with the inventory of an author that is outside
-/// the reconciled range. It tells the peer where to look that author up.
+/// Number of leading bits of an author's id hash that are sent to help the peer find the author,
+/// when it is outside the range of authors being synced.
 pub(super) const OUTSIDE_BITS: u8 = 16;
 
-/// Number of cached records sent per author in each round-robin pass. A peer verifies this many
-/// unconditionally.
+/// Number of cached records sent for one author before moving on to the next. It equals the number
+/// of suspicious entries per author that a peer verifies in a session.
 const ITEMS_PER_ROUND: u32 = PROVEN_VERIFICATIONS_PER_SESSION_MAX;
 
 /// Keys of the cached records that this session has offered to the peer but not sent.
@@ -50,9 +51,9 @@ impl Session {
         self.offers.get_or_insert_default();
     }
 
-    /// Makes this session offer only the entries of `authors` and the records in `cached`, instead
-    /// of the whole cache. The authors may be outside the reconciled range. Call it before the main
-    /// reconciliation ends.
+    /// Makes this session offer the peer only the entries of `authors` and the records in `cached`,
+    /// instead of the whole cache. `authors` may include authors that the session does not
+    /// otherwise sync. Call it before the session's last phase, which offers the cache.
     pub fn offer_only(&mut self, authors: Vec<AuthorId>, cached: Vec<(Key, Hash)>) {
         self.chosen = Some((authors, cached));
     }
@@ -64,14 +65,16 @@ impl Session {
         self.forget_offer(key);
     }
 
-    /// Stops tracking a pending offer, so that this session never records the item as offered.
+    /// Stops tracking the offer of a cached record, so that the next session offers it to the peer
+    /// again.
     fn forget_offer(&mut self, key: &Key) {
         if let Some(Offers(open)) = &mut self.offers {
             open.remove(key);
         }
     }
 
-    /// Records an offered item as delivered when it is sent.
+    /// Records that an offered cached record was sent, so that later sessions on this link do not
+    /// offer it again.
     pub(super) fn mark_offer_sent(&mut self, key: &Key) {
         if let Some(Offers(open)) = &mut self.offers
             && open.remove(key)
@@ -103,9 +106,10 @@ impl Session {
             None => (Vec::new(), self.choose_cached(replica)),
         };
         self.offers = Some(Offers(fresh.iter().map(|(key, _)| *key).collect()));
-        // Entries cached only because their author is outside this replica's range are fully
-        // replicated at other nodes, so offer them in per-author inventories. Those that conflict
-        // with a bank checkpoint are still offered by hash.
+        // A node that stores only some authors merely caches the other authors' entries, but its
+        // peer may replicate them in full. Offer those entries by author and sequence number, as in
+        // the main sync. Entries that conflict with the bank's settlement outcomes are still
+        // offered by hash.
         let outside = fresh.iter().filter_map(|(key, _)| match key {
             Key::Entry(author, _) => Some(*author),
             _ => None,
@@ -194,8 +198,9 @@ impl Session {
         self.charge_work(entries.len() as u64)?;
         for (author, asked) in entries {
             let Some(known) = replica.peek(&author, shelf) else { continue };
-            // If the double-spend proof was exchanged in this session, its entries have used up the
-            // peer's signature-verification quota for this author.
+            // The peer verifies only a few conflicting entries per author and session. If this
+            // author's double-spend proof was exchanged in this session, that quota is already used
+            // up.
             let is_fresh = self.evidence_sent.contains(&Key::Proof(author));
             let by_use = known.cached_by_use().into_iter();
             let by_use = by_use.filter(|(_, claim)| asked.contains(&claim.id));

@@ -50,8 +50,8 @@ impl Session {
         self.request_more_symbols(replica, shelf, outs);
         self.send_ranges(replica, outs);
         self.send_alert_ranges(replica, outs);
-        // Start new set-reconciliation streams only once some records have been transferred, or
-        // none are expected, so that a brief connection still makes progress.
+        // Search more ranges of authors for differences only once some records have been
+        // transferred, or none are expected, so that a brief connection still delivers records.
         self.send_symbols(
             may_start_streams && (self.made_progress || !leads_to_items),
             replica,

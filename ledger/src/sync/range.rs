@@ -13,19 +13,19 @@ use crate::replica::range::Range;
 use crate::sort::OrderBy;
 use alloc::vec::Vec;
 
-/// Maximum number of elements that are listed for a range instead of splitting it.
+/// Maximum number of authors in a range that are listed individually for the peer. A larger range
+/// is split.
 pub(super) const LISTED: usize = LIST_MAX;
 
-/// An iterator over the key-space position, id and state hash of each author in a set, ordered by
-/// position.
+/// An iterator over the id hash, id and state hash of each author in a set, ordered by id hash.
 pub(super) trait Members<'a>: Iterator<Item = (u64, &'a AuthorId, &'a Hash)> {}
 
 impl<'a, T: Iterator<Item = (u64, &'a AuthorId, &'a Hash)>> Members<'a> for T {}
 
-/// The result of comparing one range with the peer's.
+/// The differences between the two peers within one range of authors.
 #[derive(Debug, Default)]
 pub(super) struct Differences {
-    /// Child ranges whose sums differ, to be compared next.
+    /// Subranges of authors whose hashes differ between the peers, to be compared next.
     pub(super) ranges: Vec<Range>,
     /// Short ids of the authors whose state differs, each with its full id, or `None` if only the
     /// peer has the author.
@@ -34,7 +34,8 @@ pub(super) struct Differences {
     pub(super) lacking: Vec<AuthorId>,
 }
 
-/// Compares the peer's description of a range with the local set, and appends the differences.
+/// Compares the peer's hashes for a range of authors (`bucket`) with the local ones, and appends
+/// the differences to `into`.
 pub(super) fn compare<'a, M: Members<'a>>(
     set: impl Fn(Range) -> M,
     keys: &Keys,
@@ -54,7 +55,8 @@ pub(super) fn compare<'a, M: Members<'a>>(
     }
 }
 
-/// Describes a local range: by its elements if there are few, otherwise by its children's sums.
+/// Summarises a range of local authors for the peer: a hash per author if there are few, otherwise
+/// a hash per subrange.
 pub(super) fn bucket<'a, M: Members<'a>>(
     set: impl Fn(Range) -> M,
     keys: &Keys,

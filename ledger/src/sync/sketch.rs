@@ -1,10 +1,11 @@
-//! Set-difference estimation. Comparing two sketches gives the approximate number of differing
-//! elements, so that set reconciliation can be split into independently decodable ranges.
+//! Estimates how many elements differ between two sets from a fixed-size summary (sketch) of each,
+//! so that set reconciliation can split a large difference into smaller ones.
 //!
-//! Half of the elements hash to the first level, a quarter to the second, and so on (Flajolet and
-//! Martin, 1985). Each level has 32 cells that sum their elements' states. On a level with about as
-//! many differences as cells, the fraction of equal cells gives the estimate (linear counting:
-//! Whang, Vander-Zanden and Taylor, 1990).
+//! A sketch is a table of one-byte checksums (cells), in rows (levels) of 32. Each element is added
+//! to one cell. Half of the elements hash to the first row, a quarter to the second, and so on
+//! (Flajolet and Martin, 1985). In a row with about as many differences as cells, the fraction of
+//! cells that match in both sketches gives the estimate (linear counting: Whang, Vander-Zanden and
+//! Taylor, 1990).
 
 use super::symbols::{Element, mix};
 
@@ -13,20 +14,23 @@ const CELLS: usize = 32;
 /// Size of a sketch, in bytes.
 pub(super) const SKETCH_BYTES: usize = LEVELS * CELLS;
 
-/// Minimum number of cells on one level that must be equal in both sketches for a reliable
-/// estimate.
+/// Minimum number of the 32 checksums in a row that must match between the two peers' tables. With
+/// fewer matches, the row holds too many differences to estimate their number.
 const EQUAL_MIN: usize = 8;
 
-/// Lookup table of `CELLS · ln(CELLS / equal)` in sixteenths, for `equal` from 8 to 32.
+/// Estimated number of differing set elements, times 16, when `equal` of the 32 checksums in a row
+/// match between the peers: `CELLS · ln(CELLS / equal)` for `equal` from 8 to 32.
 const COUNTS: [u32; CELLS - EQUAL_MIN + 1] = [
     710, 649, 596, 547, 502, 461, 423, 388, 355, 324, 295, 267, 241, 216, 192, 169, 147, 126, 106,
     87, 68, 50, 33, 16, 0,
 ];
 
-/// A compact summary of a set for estimating differences: its cell sums, level by level.
+/// A fixed-size summary of a set: `LEVELS` rows of `CELLS` one-byte checksums. Comparing two
+/// estimates how many elements differ.
 pub(super) type Sketch = [u8; SKETCH_BYTES];
 
-/// Computes the sketch of a set.
+/// Summarises a set as a table of checksums, from which a peer can estimate how many elements
+/// differ from its own set.
 pub(super) fn sketch(elements: impl Iterator<Item = Element>) -> Sketch {
     let mut sums = [0u8; SKETCH_BYTES];
     for Element { author, state } in elements {
@@ -46,7 +50,8 @@ pub(super) fn estimate(ours: &Sketch, theirs: &Sketch) -> u64 {
         let equal = ours.iter().zip(theirs).filter(|(ours, theirs)| ours == theirs).count();
         match equal.checked_sub(EQUAL_MIN).and_then(|at| COUNTS.get(at)) {
             Some(count) => sixteenths += u64::from(*count),
-            // This level is saturated. Scale up the higher ones, which sample 2⁻ˡᵉᵛᵉˡ⁻¹ of the set.
+            // Too few checksums in this row match to give an estimate. Extrapolate from the rows
+            // already counted, which hold 2⁻ˡᵉᵛᵉˡ⁻¹ of the set.
             None => return ((sixteenths << (level + 1)) / 16).max(1 << (level + 5)),
         }
     }

@@ -1,10 +1,10 @@
-//! Streams of set-reconciliation symbols: scheduling of outgoing symbols, and buffering of incoming
-//! symbols until they decode.
+//! Streams of set-reconciliation symbols (coded sums that reveal which authors differ between two
+//! peers): scheduling of outgoing symbols, and buffering of incoming ones until they decode.
 //!
-//! If few authors differ, one stream covers all of them. Otherwise the author key space is split
-//! into ranges that decode and transfer independently. Each turn starts more of them, so even a
-//! brief connection makes progress. Ranges with the node's own authors go first, and the rest start
-//! at an offset that changes with every connection.
+//! If few authors differ, one stream covers all of them. Otherwise the authors are split by id hash
+//! into ranges that decode and transfer independently. Each turn starts more ranges, so even a
+//! brief connection makes progress. Ranges that contain the node's own authors go first, and the
+//! rest start at an offset that changes with every connection.
 
 use super::SYMBOLS_PER_TURN_MAX;
 use super::message::Stream;
@@ -13,21 +13,25 @@ use crate::replica::range::Range;
 use alloc::collections::BTreeMap;
 use alloc::vec::Vec;
 
-/// Number of set-reconciliation symbols first sent for the authors' state. They identify ten
-/// differing authors 97 % of the time.
+/// Number of set-reconciliation symbols in the first batch sent to find which authors differ. If
+/// ten authors differ, this batch is enough 97 % of the time.
 pub(super) const INITIAL_CORE_SYMBOLS: usize = 28;
 /// Number of set-reconciliation symbols first sent for bank records, freezes and double-spend
 /// proofs.
 pub(super) const INITIAL_HEAD_SYMBOLS: usize = 8;
-/// Largest estimated difference, in authors, that one stream handles. Larger ones are split.
+/// Largest estimated number of differing authors that is reconciled in one go. Above it, the
+/// authors are split into ranges that are reconciled separately.
 const UNSPLIT_DIFFERENCES_MAX: u64 = 48;
-/// Maximum expected number of differing authors per range after a split.
+/// Target for splitting the authors into ranges: at most this many in each range are expected to
+/// differ between the peers.
 const RANGE_DIFFERENCES_MAX: u64 = 24;
-/// Expected number of differing authors in all the ranges started in the first turn.
+/// Number of differing authors that set reconciliation aims to find in the first turn after
+/// splitting the authors into ranges. The number doubles in later turns.
 const INITIAL_WINDOW_AUTHORS: u64 = 24;
-/// Maximum expected number of differing authors in all the ranges started in one turn.
+/// Maximum number of differing authors that set reconciliation aims to find in one turn. It limits
+/// how many ranges of authors are started at once.
 const WINDOW_AUTHORS_MAX: u64 = 512;
-/// Maximum prefix length of the ranges that a split produces.
+/// Maximum length, in bits, of the id-hash prefixes by which authors are split into ranges.
 const BITS_MAX: u8 = 40;
 /// Maximum number of received set-reconciliation symbols that are buffered until their streams
 /// decode.
@@ -46,28 +50,32 @@ pub(super) struct PendingSymbols {
 /// The schedule for reconciling a large set difference as one stream per subrange of authors.
 #[derive(Clone, Debug)]
 struct Plan {
-    /// The range that is split into 2^`bits` subranges.
+    /// The range of author-id hashes to reconcile, which is split into 2^`bits` subranges.
     whole: Range,
     bits: u8,
     /// Initial number of set-reconciliation symbols per subrange.
     symbols: usize,
-    /// Indexes of the subranges that contain either side's own authors, which are sent first.
+    /// Indexes of the subranges to reconcile first, because they contain an author that belongs to
+    /// this device or to the peer.
     first: Vec<u64>,
     /// Number of subranges in `first` that have been sent.
     first_sent: usize,
-    /// Index of the subrange at which the scan starts. `walked` counts those visited since.
+    /// Index of the subrange to reconcile after those in `first`. The rest follow in order,
+    /// wrapping around, and `walked` counts them.
     start: u64,
     walked: u64,
     /// Expected number of differing authors per subrange.
     differ: u64,
     window: u64,
-    /// Number of streams started in the last turn, or continued if none were started.
+    /// Number of subranges whose reconciliation started in the last turn or, if none did, the
+    /// number that were sent more symbols.
     begun: usize,
 }
 
 impl Plan {
-    /// Returns the next subrange and its initial symbol count, which is doubled for priority
-    /// subranges so that they decode at once.
+    /// Returns the next subrange of authors to reconcile, and how many symbols to send for it.
+    /// Subranges with either device's own authors get twice as many, so that they decode without
+    /// another round trip.
     fn next(&mut self) -> Option<(Range, usize)> {
         if let Some(number) = self.first.get(self.first_sent).copied() {
             self.first_sent += 1;
@@ -99,8 +107,8 @@ impl Plan {
 pub(super) struct Sender {
     due: Vec<PendingSymbols>,
     plan: Option<Plan>,
-    /// The first set-reconciliation symbol of each stream sent in the last turn. It changes
-    /// whenever the encoded set does.
+    /// The first set-reconciliation symbol of each stream sent in the last turn. It sums the whole
+    /// set, so it reveals whether the set has changed since.
     first_symbols: BTreeMap<Stream, Symbol>,
     /// The previous value of `first_symbols`, while a turn is being built.
     previous_first_symbols: BTreeMap<Stream, Symbol>,
@@ -117,9 +125,9 @@ impl Sender {
         self.due.push(PendingSymbols { stream, from: 0, to: symbols });
     }
 
-    /// Queues more set-reconciliation symbols, to a total of at least `least`, for a stream that
-    /// the peer could not decode from its first `next`. Requests for streams that were not in the
-    /// last turn are ignored.
+    /// Queues more set-reconciliation symbols for a stream that the peer could not decode from the
+    /// `next` symbols it has, bringing the total to at least `least`. Does nothing unless the
+    /// stream was sent in the last turn.
     pub(super) fn extend_stream(&mut self, stream: Stream, next: usize, least: usize) {
         let to = (next + (next / 2).max(8)).max(least).min(STREAM_SYMBOLS_MAX);
         let asked = self.due.iter().any(|due| due.stream == stream);
@@ -128,9 +136,9 @@ impl Sender {
         }
     }
 
-    /// Splits `whole` into one stream per subrange, given an estimate of `differ` differing
-    /// authors. `own` lists the positions of both sides' own authors, and the scan begins at
-    /// `start`.
+    /// Plans set reconciliation of the authors in `whole`, of which about `differ` differ between
+    /// the peers. A large difference is split into subranges. Those that contain an author-id hash
+    /// from `own` are sent first, and the rest follow from the hash `start` onwards.
     pub(super) fn plan(&mut self, whole: Range, differ: u64, next: usize, own: &[u64], start: u64) {
         if self.plan.is_some() {
             return;
@@ -175,11 +183,12 @@ impl Sender {
         };
         let mut due = core::mem::take(&mut self.due);
         due.retain(&mut fits);
-        // The first subranges answer the peer's request, so they start even if `new` is false.
+        // The peer is waiting for a reply, so the first subranges of authors are started even if
+        // `new` is false.
         let begun = |plan: &mut Plan| plan.walked + plan.first_sent as u64 > 0;
         let Some(plan) = self.plan.as_mut() else { return due };
-        // While the peer cannot decode most of the streams started last, extend those before
-        // starting more, so that a brief connection still makes progress.
+        // If the peer needs more symbols for most of the author ranges started last, send those
+        // before starting new ranges, so that a brief connection completes some.
         if begun(plan) && (!new || 2 * due.len() > plan.begun) {
             plan.begun = due.len();
             return due;
@@ -188,7 +197,8 @@ impl Sender {
         plan.window = (plan.window * 2).min(WINDOW_AUTHORS_MAX);
         let before = due.len();
         for _ in 0..ranges {
-            // Reserve room for the largest possible stream, so that no subrange is skipped.
+            // Check that this turn has room for the next subrange's symbols before taking it from
+            // the plan, so that no subrange is skipped.
             if left < 2 * plan.symbols {
                 break;
             }
@@ -232,7 +242,8 @@ struct UndecodedStream {
     /// Whether so many differences have been recovered that the stream should need few more
     /// symbols.
     is_nearly_decoded: bool,
-    /// Whether more symbols have been requested and have not arrived.
+    /// Whether more set-reconciliation symbols have been requested from the peer and have not
+    /// arrived.
     asked: bool,
 }
 
@@ -245,7 +256,7 @@ pub(super) struct Receiver {
 /// The result of adding received set-reconciliation symbols to a stream.
 #[derive(Debug)]
 pub(super) enum StreamOutcome {
-    /// The symbols do not continue the buffered ones, and were ignored.
+    /// The received symbols were ignored, because they do not start where the buffered ones end.
     Nothing,
     /// The buffer is full, and the stream was abandoned.
     TooMuch,
@@ -256,8 +267,8 @@ pub(super) enum StreamOutcome {
 }
 
 impl Receiver {
-    /// Buffers the peer's set-reconciliation symbols for `Stream::Head` or for a range within
-    /// `whole`, and tries to decode them.
+    /// Buffers set-reconciliation symbols received from the peer, and tries to decode which banks
+    /// or authors differ. `whole` is the full range of authors being synced.
     ///
     /// `ours(n)` must return the first `n` local symbols. They are recomputed on each call, because
     /// the local set may have changed.
@@ -270,7 +281,8 @@ impl Receiver {
         ours: impl FnOnce(usize) -> Vec<Symbol>,
     ) -> StreamOutcome {
         if stream != Stream::Head && stream != Stream::Core(whole) {
-            // The peer has split the full-range stream into subranges.
+            // The peer has switched to reconciling subranges of authors, so discard the symbols
+            // buffered for the whole range.
             self.open.remove(&Stream::Core(whole));
         }
         let kept: usize = self.open.values().map(|open| open.symbols.len()).sum();

@@ -32,11 +32,13 @@ pub(super) struct Element {
 /// A set-reconciliation symbol: three sums over the set elements that map to its index.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub(super) struct Symbol {
-    /// Σ state, modulo P.
+    /// Sum of the elements' state hashes, modulo `P`.
     state: u64,
-    /// Σ author · state, modulo P.
+    /// Sum of `author · state` over the elements, modulo `P`. If only one element remains, dividing
+    /// by `state` recovers its `author`.
     product: u64,
-    /// Σ check(author) · state, modulo 2¹⁶.
+    /// Checksum that confirms that only one element remains: the sum of `check(author) · state`,
+    /// modulo 2¹⁶.
     check: u16,
 }
 

@@ -11,25 +11,24 @@ use crate::replica::range::Range;
 #[derive(Clone, Debug, Default)]
 #[non_exhaustive]
 pub struct Terms {
-    /// Narrows the range of authors that this session reconciles.
+    /// Restricts the session to the authors whose ids hash into this range.
     pub scope: Range,
     /// Hides all but one author from the peer.
     pub filter: Option<Filter>,
     /// Announces that this side is a gateway.
     pub is_gateway: bool,
-    /// Whether to announce support for alert sync (the separate comparison of unexpired freezes and
-    /// double-spend proofs) even when reconciling all authors, at the cost of one message. An
-    /// initiator needs this to learn its peer's capabilities.
+    /// Whether to send this side's capability flags even when syncing all authors, at the cost of
+    /// one message. An initiator learns its peer's capabilities only if it sends its own.
     pub announces: bool,
-    /// Whether a peer of an earlier release has been sent the current freezes and double-spend
-    /// proofs on this link. If so, they are not reconciled again, since the peer's digest of them
-    /// may never match.
+    /// Whether the peer, which runs an older release, has already been sent the current freezes and
+    /// double-spend proofs on this link. If so, they are not compared again, since the peer's
+    /// digest of them may never match.
     pub has_sent_alerts: bool,
     /// Emulates a release that cannot sync freezes and double-spend proofs separately, for
     /// compatibility tests.
     pub is_earlier_release: bool,
-    /// The village hint to send in the opening, or `None` to opt out of villages (named groups of
-    /// nodes that replicate each other's records).
+    /// Whether this node belongs to a village (a named group of nodes that replicate each other's
+    /// records), as announced in the opening message. `None` announces no support for villages.
     pub village: Option<VillageHint>,
     /// Whether to reconcile only active authors (those with a spending grant or an unsettled
     /// entry), and unexpired freezes and double-spend proofs. Within a village (a named group of
@@ -62,14 +61,14 @@ impl VillageHint {
 #[derive(Clone, Copy, Debug)]
 #[non_exhaustive]
 pub struct Filter {
-    /// The key-space position of the one author that the peer may see, having proved that it owns
-    /// the key.
+    /// The hash range that contains only the author that the peer may see: the one whose key the
+    /// peer has proved that it owns.
     pub(super) shown: Range,
-    /// Whether a responder skips the filter for a full replica that runs an earlier release,
-    /// without the separate sync of freezes and proofs.
+    /// Whether a responder reveals all authors to a peer that syncs every author and runs an older
+    /// release (one without the separate sync of freezes and proofs).
     pub exempts_earlier: bool,
-    /// Whether a responder skips the filter for a full replica that supports the separate sync of
-    /// freezes and proofs.
+    /// Whether a responder reveals all authors to a peer that syncs every author and runs a current
+    /// release (one with the separate sync of freezes and proofs).
     pub exempts_current: bool,
 }
 
@@ -84,15 +83,15 @@ impl Filter {
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 #[non_exhaustive]
 pub struct PeerTraits {
-    /// The peer supports the separate sync of freezes and double-spend proofs, and the device
-    /// messages introduced with it. Between two devices with full replicas, only the responder
-    /// learns this.
+    /// The peer runs a release that supports the separate sync of freezes and double-spend proofs,
+    /// and the device messages introduced with it. If both devices store all authors, only the
+    /// responder learns this.
     pub is_current: bool,
-    /// The peer reconciles only a range of authors.
+    /// The peer syncs only some authors: those whose ids hash into a given range.
     pub is_scoped: bool,
     /// The peer is a bank's gateway.
     pub is_gateway: bool,
-    /// The peer is a gateway that filters the records it sends to this side.
+    /// The peer is a bank's gateway that sends this side only the records that concern it.
     pub filters: bool,
 }
 
@@ -125,8 +124,8 @@ impl Session {
         })
     }
 
-    /// Returns whether the peer filters the records that it sends. The peer announces this before
-    /// its first turn ends.
+    /// Returns whether the peer sends only the records that concern this side. The peer announces
+    /// this before its first turn ends.
     pub fn is_filtered(&self) -> bool {
         self.peer_has(FLAG_FILTERS)
     }
@@ -179,7 +178,8 @@ impl Session {
         if self.terms.is_earlier_release { 0 } else { FLAG_ALERTS | gateway | filters | village }
     }
 
-    /// Returns the active filter, unless the peer is exempt from it.
+    /// Returns the filter that hides other authors' records from the peer, or `None` if there is
+    /// none or the peer is exempt.
     pub(super) fn filter(&self) -> Option<Filter> {
         self.terms.filter.filter(|filter| {
             let exempts = match self.peer_has(FLAG_ALERTS) {
@@ -190,16 +190,16 @@ impl Session {
         })
     }
 
-    /// Returns the range of authors that this side announces. A filter narrows it only for a peer
-    /// that sets `FLAG_ALERTS`, because an earlier release would stop delivering its backlog.
+    /// Returns the range of author-id hashes that this side offers to sync. A responder that shows
+    /// the peer only one author narrows the range to that author. It does not for a peer on an
+    /// older release, which would then stop uploading other authors' records.
     pub(super) fn scope(&self, replica: &Replica) -> Range {
         let announced = self.filter().filter(|_| !self.initiator && self.peer_has(FLAG_ALERTS));
         let narrowed = announced.map_or(self.terms.scope, |filter| filter.shown);
         replica.scope().and(&narrowed).unwrap_or(narrowed)
     }
 
-    /// Returns the key-space position, id and state hash of each author in `range` that the peer
-    /// may see.
+    /// Returns the id hash, id and state hash of each author in `range` that the peer may see.
     pub(super) fn visible_in<'a>(
         &self,
         replica: &'a Replica,

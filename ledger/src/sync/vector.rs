@@ -1,5 +1,5 @@
-//! Have-vectors, which describe a peer's data for one author in about 30 bytes, and the requests
-//! for missing records (wants) that answer them.
+//! Compact lists (have-vectors) of the records that a node stores for one author, about 30 bytes
+//! each, and the requests for missing records (wants) that answer them.
 //!
 //! A vector lists the versions and short hashes (tags) of the author's records, the sequence
 //! numbers of its stored entries, and a tag for the last entry of each contiguous run. Entries are
@@ -12,12 +12,13 @@ use crate::codec::DecodeError;
 use crate::record::entry::Class;
 use alloc::vec::Vec;
 
-/// A have-vector: one peer's inventory of one author.
+/// A list of the records that the sender stores for one author, from which the peer works out what
+/// to send and request.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub(super) struct Vector {
     /// The author's short id in this session.
     pub(super) author: u64,
-    /// The inventory, or `None` if the author is unknown.
+    /// The records that the sender stores for the author, or `None` if it does not know the author.
     pub(super) held: Option<AuthorInventory>,
 }
 
@@ -25,7 +26,8 @@ pub(super) struct Vector {
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub(super) struct AuthorInventory {
     pub(super) serials: Serials,
-    /// The signing certificate's number, own number and short hash of the author's checkpoint.
+    /// The version and hash of the bank's latest settlement outcomes for the author: signing
+    /// certificate number, checkpoint number, short hash.
     pub(super) checkpoint: Option<(u16, u32, u16)>,
     /// A short hash of the author's freeze, if any.
     pub(super) freeze: Option<u16>,
@@ -34,8 +36,8 @@ pub(super) struct AuthorInventory {
     pub(super) documents: Option<Run>,
 }
 
-/// The serial numbers of an author's stored grants: the enrolment grant, and those within 64 of the
-/// highest.
+/// Which of an author's grants are stored: the enrolment grant (which only certifies its key), and
+/// a bitmap of spending grants over the 64 serial numbers up to the highest.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub(super) struct Serials {
     pub(super) enrolled: bool,
@@ -47,8 +49,8 @@ pub(super) struct Serials {
     pub(super) tag: u16,
 }
 
-/// The sequence numbers of one log's stored entries, as a bitmap. A replica's entries of one log
-/// span at most 64 numbers.
+/// The sequence numbers of the stored entries of one author's log, as a bitmap. A node stores a
+/// span of at most 64 numbers per log.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub(super) struct Run {
     /// The lowest sequence number held.
@@ -59,11 +61,12 @@ pub(super) struct Run {
     pub(super) tags: Vec<u32>,
 }
 
-/// A request for the records that a peer's inventory of an author lists, and that are missing
-/// locally.
+/// A request for those of an author's records that the peer has listed as stored, and that are
+/// missing locally.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub(super) struct Want {
-    /// Index of the inventory being answered, among those that the peer sent in its last turn.
+    /// Identifies the author, by its index among those whose records the peer listed in its last
+    /// turn.
     pub(super) index: u16,
     pub(super) checkpoint: bool,
     pub(super) freeze: bool,
@@ -71,9 +74,11 @@ pub(super) struct Want {
     pub(super) enrolment: bool,
     /// Requests all grants.
     pub(super) grants: bool,
-    /// The requested grants, as bits of the inventory's bitmap of serial numbers.
+    /// The requested grants, as a subset of the bitmap in which the peer listed its grants
+    /// (`Serials::bitmap`).
     pub(super) serials: u64,
-    /// The requested payment-log entries, as bits of the inventory's bitmap of sequence numbers.
+    /// The requested payment entries, as a subset of the bitmap in which the peer listed their
+    /// sequence numbers (`Run::bitmap`).
     pub(super) money: u64,
     pub(super) documents: u64,
 }
@@ -85,8 +90,8 @@ fn stretch_ends(bitmap: u64) -> impl Iterator<Item = u32> {
 }
 
 impl Run {
-    /// Builds a run from ascending pairs of sequence number and tag. Numbers 64 or more above the
-    /// first are skipped. Returns `None` if the input is empty.
+    /// Builds the bitmap of stored log entries from ascending pairs of sequence number and short
+    /// hash. Numbers 64 or more above the first are skipped. Returns `None` if the input is empty.
     pub(super) fn of(held: impl Iterator<Item = (u32, u32)>) -> Option<Self> {
         let mut run: Option<(Self, u32)> = None;
         for (sequence, tag) in held {
@@ -98,7 +103,8 @@ impl Run {
                 run.bitmap |= 1;
                 continue;
             }
-            // Of two entries with one sequence number, list the first. The other is resent.
+            // If two entries share a sequence number, list only the first. The peer may then send
+            // the second again.
             if run.bitmap >> bit & 1 == 1 {
                 continue;
             }
@@ -114,13 +120,13 @@ impl Run {
         })
     }
 
-    /// Returns whether the run includes `sequence`.
+    /// Returns whether the log entry with this sequence number is listed as stored.
     pub(super) fn holds(&self, sequence: u32) -> bool {
         let bit = sequence.checked_sub(self.base);
         bit.is_some_and(|bit| bit < 64 && self.bitmap >> bit & 1 == 1)
     }
 
-    /// Returns a mask of the lowest and highest entries.
+    /// Returns the bitmap with only the bits of the first and last stored log entries set.
     pub(super) fn first_and_last(&self) -> u64 {
         self.bitmap.checked_ilog2().map_or(0, |last| 1 | 1 << last)
     }
@@ -278,7 +284,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn inventory_stores_one_hash_per_consecutive_entry_range() {
+    fn consecutive_log_entries_are_summarised_by_their_last_hash() {
         let run = Run::of([(5, 50), (6, 60), (9, 90), (9, 91), (70, 1)].into_iter()).unwrap();
         assert_eq!(run, Run { base: 5, bitmap: 0b10011, tags: alloc::vec![60, 90] });
         assert_eq!([5, 6, 7, 9].map(|at| run.tag(at)), [None, Some(60), None, Some(90)]);
@@ -308,7 +314,7 @@ mod tests {
     }
 
     #[test]
-    fn inventory_and_request_encodings_are_canonical() {
+    fn record_lists_and_requests_have_one_valid_encoding() {
         let mut bytes = Vec::new();
         vectors().iter().for_each(|one| one.encode_to(&mut bytes));
         assert_eq!(Reader(&bytes).rest(Vector::decode_from), Ok(vectors()));

@@ -55,7 +55,8 @@ impl Reader<'_> {
         Symbol::from_bytes(&self.array()?).ok_or(DecodeError::NotCanonical)
     }
 
-    /// Reads a range: its prefix length, then the big-endian prefix in as few bytes as it needs.
+    /// Reads a range of author-id hashes: its prefix length, then the big-endian prefix in as few
+    /// bytes as it needs.
     pub(super) fn range(&mut self) -> Result<Range, DecodeError> {
         let bits = self.u8()?;
         self.range_of(bits)
@@ -87,7 +88,7 @@ pub(super) fn encode_author_tag(author: u64, bytes: &mut Vec<u8>) {
     bytes.extend_from_slice(&author.to_le_bytes()[..5]);
 }
 
-/// Writes a range as its prefix length and big-endian prefix.
+/// Writes a range of author-id hashes as its prefix length and big-endian prefix.
 pub(super) fn encode_range(range: &Range, bytes: &mut Vec<u8>) {
     bytes.push(range.bits());
     let prefix = range.first().to_be_bytes();

@@ -15,10 +15,11 @@ use alloc::collections::BTreeSet;
 use borsh::{BorshDeserialize, BorshSerialize};
 use thiserror::Error;
 
-/// The payee's own record of the payment request, or refunded payment, that an entry refers to.
+/// What the payee's own records say an incoming entry should pay: a payment request that it issued
+/// or, for a refund, a payment that it made.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Expected {
-    /// An open payment request.
+    /// A payment request that the payee issued and that can still be paid.
     Request {
         /// The requested currency.
         currency: Currency,
@@ -27,7 +28,7 @@ pub enum Expected {
         /// The request's expiry, in Unix seconds.
         expires: u32,
     },
-    /// For a refund: the original payment that this device made to the refund's author.
+    /// An earlier payment by this device, which the incoming entry refunds.
     Original {
         /// The currency of the original payment.
         currency: Currency,
@@ -41,10 +42,10 @@ pub enum Expected {
 /// The inputs with which [`judge`] decides on an incoming payment or refund.
 #[derive(Clone, Copy)]
 pub struct Case<'a> {
-    /// The payee's replica, to which the certificates, grants and checkpoint sent with the payment
-    /// have been applied.
+    /// The payee's copy of the ledger. The caller must already have added the supporting records
+    /// that the payer sent with the payment.
     pub replica: &'a Replica,
-    /// The replica's item store.
+    /// The storage backend that holds the replica's records.
     pub shelf: &'a dyn Shelf,
     /// The incoming entry.
     pub entry: &'a Verified<Entry>,
@@ -54,14 +55,15 @@ pub struct Case<'a> {
     pub previous: Option<&'a Verified<SignedHeader>>,
     /// The identity of this device, the payee.
     pub payee: AuthorId,
-    /// The request or original payment that the body refers to.
+    /// The payee's own record of the payment request that is being paid, or of the payment that is
+    /// being refunded.
     pub expected: Expected,
     /// The current time by the payee's clock, in Unix seconds.
     pub now: u32,
 }
 
-/// The reason why a payee cannot accept a payment yet. The response is unsigned and not binding,
-/// and the payment is evaluated again when it is offered again.
+/// The reason why a payee cannot accept a payment yet. Unlike a refusal, this response is neither
+/// signed nor final: the payer may send the same payment again.
 #[derive(
     Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Error, BorshSerialize, BorshDeserialize,
 )]
@@ -73,8 +75,9 @@ pub enum DeferReason {
         "the payee's device does not have the payer's grant yet: sync with the payer or the bank"
     )]
     MissingGrant = 1,
-    /// The payer's earlier history is missing: the preceding header, or a checkpoint that reaches
-    /// the start of the grant.
+    /// The payee cannot check the payer's history. It lacks either the previous entry in the
+    /// payer's log, or the bank's confirmation that it has processed all entries from before this
+    /// grant.
     #[error(
         "the payee's device does not know the payer's earlier payments: the payer has to offer \
          this one again nearby, or the bank settles it"
@@ -89,19 +92,20 @@ pub enum DeferReason {
          decide this payment: do not pay again"
     )]
     Expired = 4,
-    /// Too many unsettled entries precede the payment, or the payee holds an earlier payment that
-    /// the bank's checkpoint does not account for.
+    /// Too many of the payer's earlier entries are unsettled, or one that the payee holds conflicts
+    /// with the bank's statement of the payer's settled payments.
     #[error("the payer's earlier payments have to reach the bank first")]
     TooManyUnsettled = 5,
-    /// The amount exceeds [`Grant::offline_cap`], or what is left of the limit after the settled
-    /// and known pending payments.
+    /// The amount is too high while the payer's earlier payments are unsettled. It exceeds either
+    /// the reduced per-payment maximum ([`Grant::offline_cap`]) or what those payments leave of the
+    /// grant's limit.
     #[error(
         "this is too much while the payer's earlier payments have not reached the bank: take less, \
          or wait until they have"
     )]
     Penalty = 6,
-    /// The entry's sequence number is above the highest that relays forward for this payer, so it
-    /// might never reach the bank.
+    /// The payer's log is too far ahead of what the bank has processed. Relays would not forward
+    /// this entry, so it might never reach the bank.
     #[error("the payer has made too many offline payments and must connect to the bank first")]
     BeyondWindow = 7,
     /// The payment request has expired.
@@ -113,7 +117,8 @@ pub enum DeferReason {
     /// The entry pays another payee, or is of a kind that has no payee.
     #[error("not a payment to this device")]
     NotForMe = 9,
-    /// The bank's checkpoint shows that this sequence number is already processed.
+    /// The bank has already processed this entry, or another with the same sequence number in the
+    /// payer's log.
     #[error("the bank has decided this entry already")]
     Decided = 10,
 }
@@ -123,14 +128,15 @@ pub enum DeferReason {
 pub enum Judgement {
     /// All offline checks passed.
     Accept {
-        /// Number of the latest bulletin of the payer's bank for which the payee holds every freeze
-        /// issued up to it, or 0.
+        /// How current the payee's list of frozen payers is: the number of the latest status
+        /// bulletin from the payer's bank, or 0 if the payee lacks any freeze issued up to that
+        /// bulletin.
         freezes_epoch: u32,
-        /// Number of the payer's bank checkpoint against which the entry was verified, or 0 if
-        /// none.
+        /// Sequence number of the bank's settlement statement (checkpoint) for the payer that was
+        /// used to verify the payment, or 0 if none.
         checkpoint: u32,
-        /// Whether the grant is a bearer grant, whose key may have several holders. If so, the
-        /// acceptance must be shown as uncertain.
+        /// Whether the payment uses a bearer grant, whose key several people may hold. If so, the
+        /// user must be warned that it might not be paid.
         unsure: bool,
     },
     /// A final refusal, which the payee signs in a receipt.
@@ -161,8 +167,8 @@ pub fn judge(case: &Case<'_>) -> Judgement {
     judge_beside(case, &[])
 }
 
-/// Like [`judge`], but also considers `held`: the payer's unsettled payments to this payee, which
-/// the replica may no longer retain.
+/// Decides whether to accept a decrypted payment or refund, also checking it against `held`: the
+/// same payer's earlier unsettled payments to this payee, which the replica may have evicted.
 pub fn judge_beside(case: &Case<'_>, held: &[Claim]) -> Judgement {
     match check(case, held) {
         Ok(judgement) => judgement,
@@ -209,8 +215,8 @@ fn check_addressed(case: &Case<'_>) -> Result<(), Rejection> {
     }
 }
 
-/// Returns the position and spending totals of the preceding header that the payer sent, if it has
-/// the same author.
+/// Returns the log position and spending totals of the previous entry that the payer attached to
+/// the payment. Returns `None` if there is none, or if another author signed it.
 fn previous_claim(case: &Case<'_>) -> Option<Claim> {
     let header = &case.previous?.header;
     let is_of_author = header.author == case.entry.header().author;
@@ -246,8 +252,9 @@ fn check_expected(case: &Case<'_>, grant: &Grant, clock: u32) -> Result<(), Reje
             Ok(())
         }
         (Plaintext::Refund(refund), Expected::Original { currency, unreturned }) => {
-            // A refund with amount 0 is funded from the original payment, which only this device's
-            // own bank can do. Any other bank rejects it.
+            // A refund whose header amount is 0 spends nothing from its sender's grant: the bank
+            // takes the money from the original payment instead. That works only if both parties
+            // use the same bank.
             let is_funded_by_original =
                 header.amount.is_zero() && header.author.bank == case.payee.bank;
             let stated = is_funded_by_original || header.amount == refund.sum;
@@ -277,8 +284,9 @@ fn check_grant_terms(case: &Case<'_>, grant: &Grant) -> Result<(), Rejection> {
     Ok(())
 }
 
-/// Checks that the bank has not processed the entry yet, and that the entry is consistent with the
-/// bank's checkpoint.
+/// Checks an incoming payment against the bank's latest statement of the payer's settlement
+/// outcomes (checkpoint). The payment must not be processed already, nor conflict with entries that
+/// are.
 fn check_checkpoint(case: &Case<'_>, author: &Author) -> Result<(), Rejection> {
     let header = case.entry.header();
     let checkpoint = author.checkpoint_in_effect(case.replica.trust());
@@ -292,18 +300,19 @@ fn check_checkpoint(case: &Case<'_>, author: &Author) -> Result<(), Rejection> {
     if header.start() < total {
         return Err(PayeeVerdict::RefusedTerms.into());
     }
-    // The payer already spent under a newer grant, so this entry reverts to an older one.
+    // A payer must use its grants in order, so reject this payment if the bank has already seen
+    // spending under a newer grant.
     let left_behind =
         checkpoint.live.iter().any(|live| live.serial > header.serial && !live.total.is_zero());
-    // An entry that directly follows the last one the bank processed must chain from it and start
-    // at the bank's total. The payee may lack that header, but the bank has it and can build the
-    // double-spend proof.
+    // If this payment comes directly after the last entry that the bank processed in the payer's
+    // log, it must link to that entry's hash and continue from the bank's total spent. A mismatch
+    // is a double spend, which the bank can prove even if the payee cannot.
     let follows = checkpoint.frontier.filter(|it| Some(it.sequence) == preceding(header));
     let misfit = follows.is_some_and(|frontier| {
         header.position.previous() != Some(frontier.hash) || header.start() != total
     });
-    // The bank may have processed a conflicting entry out of order, at this log position or just
-    // before it.
+    // It is also a double spend if the bank has processed a different entry in place of this
+    // payment, or in place of the entry before it in the payer's log.
     let other = checkpoint.contradicts(&case.entry.claim())
         || previous_claim(case).is_some_and(|it| checkpoint.contradicts(&it));
     if left_behind || misfit || other {
@@ -330,12 +339,15 @@ fn policy_allows(grant: &Grant, plaintext: &Plaintext) -> bool {
     payees && categories
 }
 
-/// Checks that the entry is the first in its log, or that its direct predecessor is known. An older
-/// header could hide entries in between.
+/// Checks that the payee knows the entry directly before this payment in the payer's log, if there
+/// is one. Otherwise the payer could hide spending in the gap.
 ///
-/// The last processed entry in the bank's checkpoint counts as a known predecessor only if the
-/// checkpoint is complete, since an incomplete one does not show whether that entry closed the
-/// grant. The bank must also have processed all entries before the grant's first sequence number.
+/// That entry may be attached to the payment, stored locally, or named as the last processed entry
+/// in the bank's settlement statement (checkpoint). The statement counts only if it is marked as
+/// exhaustive, since otherwise it does not show whether that entry ended the grant.
+///
+/// The bank must also have processed all the payer's entries from before the grant's first sequence
+/// number.
 fn check_position(case: &Case<'_>, author: &Author, grant: &Grant) -> Result<(), Rejection> {
     let header = case.entry.header();
     let checkpoint = author.checkpoint_in_effect(case.replica.trust());
@@ -362,8 +374,9 @@ fn check_position(case: &Case<'_>, author: &Author, grant: &Grant) -> Result<(),
     Err(DeferReason::MissingPrevious.into())
 }
 
-/// Checks the payer's other known entries under unexpired grants. None may conflict with the
-/// checkpoint, and this grant's pending, settled and new spending must fit within its limit.
+/// Checks the payment against the payer's other entries that the payee knows of, ignoring those
+/// under expired grants. None may conflict with what the bank has processed, and the settled,
+/// pending and new payments under this payment's grant must together fit within its limit.
 fn check_known_entries(
     case: &Case<'_>,
     author: &Author,
@@ -395,7 +408,8 @@ fn check_known_entries(
     if promised > limit { Err(DeferReason::Penalty.into()) } else { Ok(()) }
 }
 
-/// A known entry's status according to the payer's checkpoint.
+/// Whether the bank has processed one of the payer's entries, according to its latest settlement
+/// statement (checkpoint).
 enum CheckpointStatus {
     Decided,
     Open,
@@ -405,7 +419,8 @@ enum CheckpointStatus {
 
 fn checkpoint_status(checkpoint: &Checkpoint, claim: &Claim) -> CheckpointStatus {
     let is_decided = claim.sequence() < checkpoint.undecided_from();
-    // Checkpoints omit old entries that spend nothing.
+    // The bank stops listing old entries that spend no money, so their absence does not indicate a
+    // conflict.
     let is_silent = is_decided && claim.start == claim.spent_total;
     if checkpoint.outcome(claim.sequence(), &claim.id).is_some() {
         CheckpointStatus::Decided

@@ -34,7 +34,8 @@ pub enum SpendError {
         /// The maximum amount of one payment.
         cap: Amount,
     },
-    /// The amount exceeds the reduced cap that applies while earlier payments are unsettled.
+    /// The amount exceeds the per-payment maximum, which is reduced while earlier payments are
+    /// unsettled.
     #[error(
         "{unsettled} payments have not reached your bank yet: until they do, one payment can be at \
          most {cap} minor units"
@@ -51,18 +52,20 @@ pub enum SpendError {
         /// Number of unsettled entries before the payment.
         unsettled: u32,
     },
-    /// The key is frozen, is a proven double spender, or has signed entries that this log lacks.
+    /// The device may not pay: its key is frozen, has provably double-spent, or has signed entries
+    /// that are missing from the device's own log.
     #[error("this device is blocked from making payments: contact your bank")]
     Barred,
 }
 
 /// Selects the grant from which to pay `amount` at time `now`, by the rules that payees apply.
 ///
-/// It picks the oldest grant that suffices, because the first entry under a newer grant ends the
-/// older ones.
+/// It picks the oldest grant that suffices, because spending from a newer grant makes all older
+/// ones unusable.
 ///
 /// # Errors
-/// Returns a [`SpendError`] if no grant suffices. It describes the grant with the most left.
+/// Returns a [`SpendError`] if no grant suffices. The error is that of the grant with the most
+/// unspent funds.
 pub fn grant_for<'a>(
     replica: &'a Replica,
     shelf: &dyn Shelf,
@@ -124,9 +127,9 @@ pub fn may_promise(
     Ok(())
 }
 
-/// Returns whether the replica or checkpoint shows entries under this key that the local log lacks,
-/// because the key was copied or the device restored. Signing would then be a double spend
-/// (invariant I7).
+/// Returns whether this device's own log is missing entries that its key is known to have signed,
+/// because the key was copied or the device was restored from a backup. Signing another entry would
+/// then be a double spend (invariant I7).
 fn is_behind(replica: &Replica, author: &Author, log: &Log, serial: Serial) -> bool {
     let next = log.next_sequence().unwrap_or(u32::MAX);
     let draft = log.draft(Kind::PAYMENT, serial, Amount::ZERO, 0);
@@ -148,7 +151,7 @@ fn is_behind(replica: &Replica, author: &Author, log: &Log, serial: Serial) -> b
     contradicted || decided
 }
 
-/// Returns the newest of [`grants_in_use`].
+/// Returns the newest grant that the payer can spend from at time `now`, if any.
 pub fn current_grant<'a>(
     replica: &'a Replica,
     shelf: &dyn Shelf,
@@ -158,10 +161,11 @@ pub fn current_grant<'a>(
     grants_in_use(replica, shelf, log, now).pop()
 }
 
-/// Returns the [`open_grants`] that may be spent from at time `now`, oldest first.
+/// Returns the grants that the payer can spend from at time `now`, oldest first.
 ///
-/// This is the newest currently valid grant. If that is [auto-renewing](Grant::is_half), older
-/// valid non-bearer grants are included too, since they may have more left.
+/// The result includes the newest of the [`open_grants`] that is valid at that time. If that grant
+/// is [auto-renewing](Grant::is_half), older valid grants other than bearer grants are included
+/// too, since they may have more unspent funds.
 pub fn grants_in_use<'a>(
     replica: &'a Replica,
     shelf: &dyn Shelf,
@@ -177,9 +181,9 @@ pub fn grants_in_use<'a>(
     grants
 }
 
-/// Returns the spending grants under which the log can continue, oldest first, ignoring their
-/// validity periods. A grant is usable only once the bank has processed all entries before its
-/// first sequence number.
+/// Returns the spending grants that the payer's next entry could use, oldest first, ignoring their
+/// validity periods. A grant is usable only once the bank has processed all the payer's entries
+/// from before the grant's first sequence number.
 pub fn open_grants<'a>(
     replica: &'a Replica,
     shelf: &dyn Shelf,
@@ -209,8 +213,8 @@ pub fn left(log: &Log, grant: &Grant) -> Amount {
     grant.limit.sub(log.spent_total(grant.serial)).unwrap_or(Amount::ZERO)
 }
 
-/// Decrypts a receipt with an entry's content `key`. Returns `None` unless `payee` signed it and it
-/// refers to `entry`.
+/// Decrypts a payee's receipt with `key`, the symmetric key of the payment that it acknowledges.
+/// Returns `None` unless `payee` signed the receipt and it refers to `entry`.
 pub fn read_receipt(
     replica: &Replica,
     receipt: &Verified<Signed<Receipt>>,

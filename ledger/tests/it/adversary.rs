@@ -19,7 +19,8 @@ use hundi_ledger::record::proof::Proof;
 use hundi_ledger::replica::{Change, Key, Replica, Status};
 use hundi_ledger::trust::{VerifiedItem, VerifyError};
 
-/// Returns a node that holds bank A's certificate and author 1's enrolment and spending grants.
+/// Returns a node that holds bank A's certificate and two grants for test author 1: one that
+/// registers its key, and one that lets it spend.
 fn node() -> Node {
     let one = author(A, 1);
     Node::with(&[certificate(A, 1, &[]), grant(one, 0), grant(one, 1)])
@@ -58,7 +59,8 @@ fn replay_on_other_network_is_rejected() {
     let mut there = Replica::new(elsewhere.clone());
     let own = Item::decode(&elsewhere.id(), &items[0]).unwrap();
     assert!(matches!(there.trust().verify(own), Err(VerifyError::Signature(_))));
-    // Give the other network an equivalent certificate: the replayed signatures must still fail.
+    // Install a validly signed certificate for the same bank key on the second network. Records
+    // replayed from the first network must still fail verification.
     let record = match Item::decode(&id(), &items[0]).unwrap() {
         Item::Certificate(record) => (*record).clone(),
         _ => unreachable!(),
@@ -101,7 +103,7 @@ fn altered_entry_or_item_tag_fails_verification() {
 }
 
 #[test]
-fn bank_cannot_sign_for_foreign_author() {
+fn bank_cannot_sign_records_about_other_banks_customers() {
     let mut node = node();
     node.ingest(&certificate(B, 1, &[])).unwrap();
     let victim = author(A, 1);
@@ -123,7 +125,8 @@ fn bank_cannot_sign_for_foreign_author() {
     for item in &forged {
         assert_eq!(node.ingest(item), None, "does not verify");
     }
-    // Bank B may sign for the same key enrolled at B. That does not affect the author at bank A.
+    // Bank B may register the same public key as its own customer. Freezing that customer must not
+    // freeze bank A's.
     let other = author(B, 1);
     assert_eq!(node.ingest(&grant(other, 0)), Some(Status::Stored));
     assert_eq!(node.ingest(&freeze_with(other, |_| {})), Some(Status::Stored));
@@ -131,7 +134,7 @@ fn bank_cannot_sign_for_foreign_author() {
 }
 
 #[test]
-fn same_key_at_two_banks_is_two_authors() {
+fn same_key_at_two_banks_has_independent_logs() {
     let mut node = node();
     let (mut here, mut there) = (Writer::new(A, 1), Writer::new(B, 1));
     for item in [certificate(B, 1, &[]), grant(there.id, 0), grant(there.id, 1)] {
@@ -152,7 +155,7 @@ fn withheld_entry_proves_double_spend_when_it_arrives() {
     let mut node = node();
     let mut payer = Writer::new(A, 1);
     let (first, middle) = (payer.pay(10), payer.pay(20));
-    // This entry links to `middle`, but its spending total does not continue from it.
+    // This entry names `middle` as its predecessor, but its running total is 45 instead of 30 + 5.
     let misfit =
         payer.sign(Header { spent_total: amount(45), ..payer.next(Kind::PAYMENT, 1, 5) }, b"");
     assert_eq!(node.ingest(&first.bytes), Some(Status::Stored));
@@ -163,7 +166,7 @@ fn withheld_entry_proves_double_spend_when_it_arrives() {
 }
 
 #[test]
-fn document_and_payment_may_share_sequence_number() {
+fn document_and_payment_with_same_sequence_number_do_not_conflict() {
     let mut node = node();
     let mut payer = Writer::new(A, 1);
     let document = payer.sign(payer.next(Kind::DOCUMENT, 0, 0), b"sealed");
@@ -207,10 +210,11 @@ fn relay_stops_storing_flooded_entries_at_sequence_limit() {
     assert!(documents.count() <= CARRY_WINDOW as usize);
 }
 
-/// The author has a long history, but the relay holds only its newest grant and no bank checkpoint.
-/// The number of stored entries must still be bounded.
+/// An author whose log is already 10,000 entries long floods a relay with low-numbered entries. The
+/// relay must bound how many it stores, even without a bank statement (checkpoint) of which are
+/// settled.
 #[test]
-fn entry_flood_is_bounded_without_checkpoint() {
+fn relay_bounds_entry_flood_without_bank_settlement_data() {
     let mut node = node();
     let payer = Writer::new(A, 1);
     let newest = grant_with(payer.id, 2, |grant| {
@@ -248,8 +252,8 @@ fn items_of_author_without_grant_are_not_stored() {
     assert!(node.author(&stranger.id).is_none());
 }
 
-/// Invariant I8: any number of contradicting entries costs only one double-spend proof and a
-/// bounded cache.
+/// However many contradicting entries an author signs, a node stores only one double-spend proof
+/// and a bounded number of the entries (invariant I8).
 #[test]
 #[ignore = "long: a hundred thousand signatures"]
 fn contradicting_entry_flood_uses_bounded_storage() {
@@ -287,7 +291,7 @@ fn contradicting_entry_flood_uses_bounded_storage() {
 }
 
 #[test]
-fn receipts_per_signer_are_bounded() {
+fn node_stores_limited_number_of_receipts_per_signer() {
     let mut node = node();
     let signer = author(A, 1);
     for content in 0..=255 {
@@ -333,11 +337,11 @@ fn conflicting_bank_records_report_fault_and_converge() {
     }
 }
 
-/// An entry that conflicts with a bank checkpoint is moved to the cache. If a superseding
-/// checkpoint allows the entry, it is fully replicated again, as on a node that never saw the first
-/// checkpoint.
+/// A node stops replicating an entry that conflicts with the bank's signed settlement outcomes
+/// (checkpoint). If a replacement checkpoint has no such conflict, the node must replicate the
+/// entry again.
 #[test]
-fn newer_checkpoint_restores_entry_that_older_one_excluded() {
+fn entry_is_replicated_again_after_bank_replaces_conflicting_checkpoint() {
     let mut payer = Writer::new(A, 1);
     let written: Vec<_> = (0..3).map(|_| payer.pay(10)).collect();
     for salt in 0..32u8 {
@@ -367,8 +371,9 @@ fn newer_checkpoint_restores_entry_that_older_one_excluded() {
     panic!("no salt gave the order");
 }
 
-/// The payee of an entry that conflicts with a settled one may never reach the bank. Relays must
-/// therefore cache the entry, even when its sequence number is too old to be relayed normally.
+/// A relay must cache a payment that conflicts with an already settled one, even though its
+/// sequence number is too old for normal relaying. The payee may have no other way to get it to the
+/// bank.
 #[test]
 fn entry_contradicting_settled_entry_is_cached() {
     let mut payer = Writer::new(A, 1);
@@ -399,9 +404,10 @@ fn entry_contradicting_settled_entry_is_cached() {
     }
 }
 
-/// Invariant I8: the cache stays bounded even if a cloned key contradicts every settled entry.
+/// A cloned device signs a conflicting version of each of 40 settled payments. The node must cache
+/// only a bounded number of them (invariant I8).
 #[test]
-fn cache_of_entries_contradicting_checkpoint_is_bounded() {
+fn cache_of_entries_contradicting_settled_payments_is_bounded() {
     let mut payer = Writer::new(A, 1);
     let mut copy = payer.clone();
     let decided: Vec<_> = (0..40).map(|_| payer.pay(1)).collect();
@@ -415,8 +421,8 @@ fn cache_of_entries_contradicting_checkpoint_is_bounded() {
     let mut node = node();
     node.ingest(&checkpoint).unwrap();
     for time in 0..40 {
-        // The clone's entries form a valid chain: they contradict the checkpoint, but not each
-        // other.
+        // The cloned device's payments form a valid hash chain, so they conflict only with the
+        // payments that the bank settled.
         let status = node.ingest(&copy.pay(2).bytes);
         assert_eq!(status == Some(Status::Cached), time < CACHE_ENTRIES_PER_AUTHOR_MAX);
     }
@@ -427,9 +433,9 @@ fn cache_of_entries_contradicting_checkpoint_is_bounded() {
     );
 }
 
-/// Unsettled payments that precede a double spend are paid in full, so they get extra cache slots.
-/// Entries that the bank has already processed get none, however late in the log the double spend
-/// is.
+/// A node gives extra cache slots to a double spender's earlier, unsettled payments, because the
+/// bank pays those in full. The 300 entries that the bank has already processed must earn no extra
+/// slots.
 #[test]
 fn double_spend_late_in_log_does_not_enlarge_cache() {
     let payer = Writer::new(A, 1);
@@ -452,7 +458,7 @@ fn double_spend_late_in_log_does_not_enlarge_cache() {
 }
 
 #[test]
-fn rejected_entry_still_yields_double_spend_proof() {
+fn double_spend_is_detected_even_in_entries_node_discards() {
     let mut payer = Writer::new(A, 1);
     let first = payer.pay(10);
     let settled = payer.pay(10);
@@ -468,8 +474,8 @@ fn rejected_entry_still_yields_double_spend_proof() {
     let applied = decided.apply(&settled.bytes).unwrap();
     assert_eq!(applied.proven, Some(payer.id), "named by the checkpoint, and contradicted");
 
-    // The first header's sequence number is too high to be relayed; the second exceeds the grant's
-    // limit.
+    // Each header contradicts the `settled` payment and also breaks a rule: sequence number 41 is
+    // too high to be relayed, and 1,000 more exceeds the spending limit.
     for header in [payer.at(41, 1, 5, 3), payer.at(7, 1, 5, 1_000)] {
         let mut node = node();
         node.ingest(&settled.bytes).unwrap();
@@ -479,8 +485,9 @@ fn rejected_entry_still_yields_double_spend_proof() {
     }
 }
 
-/// A faulty root key signs two certificates with the same number. Records signed under the losing
-/// certificate must be dropped, so that nodes converge whether or not they saw it.
+/// A faulty bank signs two certificates with the same number, and nodes keep only the one with the
+/// higher id. Records signed with the other certificate's key must be dropped, so that all nodes
+/// converge.
 #[test]
 fn replacing_certificate_drops_records_signed_under_it() {
     let one = author(A, 1);

@@ -18,8 +18,8 @@ fn node(payer: &Writer) -> Node {
     Node::with(&[certificate(A, 1, &[]), grant(payer.id, 0), grant(payer.id, 1)])
 }
 
-/// Returns a payer, its `payments` honest payments, and `forks` conflicting zero-amount entries
-/// that a key thief signs at the next sequence number.
+/// Returns a payer, `payments` honest payments from its log, and `forks` zero-amount entries that
+/// all claim the next sequence number, as if signed with a stolen key.
 fn equivocating_payer(payments: u32, forks: u32) -> (Writer, Vec<Vec<u8>>, Vec<Vec<u8>>) {
     let mut payer = Writer::new(A, 1);
     let honest = (0..payments).map(|_| payer.pay(5).bytes).collect();
@@ -58,8 +58,8 @@ fn payments_made_before_double_spend_stay_cached() {
     }
 }
 
-/// The conflicting entries are at sequence number 0, so no payment precedes them. The cache must
-/// still prefer payments to zero-amount entries.
+/// An author signs 100 conflicting zero-amount entries at sequence number 0, then 10 payments. The
+/// cache must keep all the payments, although none precedes the conflict.
 #[test]
 fn cache_prefers_payments_to_zero_amount_entries() {
     let payer = Writer::new(A, 1);
@@ -104,8 +104,8 @@ fn unlimited() -> Config {
     configs().into_iter().next().unwrap()
 }
 
-/// A peer running an earlier release verifies only three entries per session from a proven double
-/// spender. The entries that it skips must be offered again.
+/// A peer running an earlier release verifies only three entries per sync session from a known
+/// double spender. The sender must offer the skipped entries again in later sessions.
 #[test]
 fn entries_skipped_by_peer_are_offered_again() {
     let (payer, honest, forks) = equivocating_payer(20, 20);
@@ -131,18 +131,18 @@ fn entries_skipped_by_peer_are_offered_again() {
         }
     });
     assert!(contacts >= least, "{contacts}");
-    // A current peer verifies all non-contradicting entries, so it gets every payment in one
-    // session.
+    // A peer running the current release limits only the verification of contradicting entries, so
+    // it gets every honest payment in one session.
     let mut nodes = [nodes[0].clone(), node(&payer)];
     run_session(&mut nodes, 8, configs(), |_, _, _| true);
     let held = cached(&nodes[1]);
     assert!(honest.iter().all(|item| held.contains(item)));
 }
 
-/// The contradicting entries use up the peer's per-session verification budget. Entries that it
-/// skips as a result must be offered again.
+/// Two nodes hold conflicting versions of one payer's log. A node verifies only a few contradicting
+/// entries per sync session, so the sender must offer the rest again until all have arrived.
 #[test]
-fn both_branches_of_double_spend_reach_peer_cache() {
+fn peer_eventually_caches_both_versions_of_double_spenders_log() {
     for heights in [[8, 8], [12, 4], [3, 9]] {
         let payer = Writer::new(A, 1);
         let mut nodes = [node(&payer), node(&payer)];
@@ -174,16 +174,16 @@ fn nodes_with_receipts(signers: u32, receipts: usize) -> [Node; 2] {
 }
 
 #[test]
-fn items_over_session_budget_are_offered_again() {
+fn receipts_beyond_session_limit_sync_in_later_sessions() {
     let mut nodes = nodes_with_receipts(3, 20);
     let few = || Config { others_items_max: 7, ..Config::default() };
     assert_eq!(sync_caches(&mut nodes, 20, few, |_, _| {}), 60usize.div_ceil(7));
 }
 
-/// A long-lived relay caches more receipts than a link can track as already offered. Successive
-/// sessions must still deliver them all.
+/// A connection remembers at most `CACHE_OFFERED_MAX` items as already offered to the peer. A relay
+/// with more receipts than that must still deliver them all over successive sync sessions.
 #[test]
-fn cache_too_large_to_track_syncs_over_several_sessions() {
+fn very_large_cache_syncs_over_several_sessions() {
     let signers = CACHE_OFFERED_MAX / CACHE_RECEIPTS_PER_SIGNER_MAX + 6;
     let mut nodes = nodes_with_receipts(signers as u32, CACHE_RECEIPTS_PER_SIGNER_MAX);
     let held = nodes[0].replica.cached_len();

@@ -1,5 +1,6 @@
-//! Feasibility test for shared documents, which have a reserved entry class but no implementation.
-//! Automerge changes fit into log entries, and applying them in any order yields the same document.
+//! Feasibility test for collaboratively edited documents, a feature that the protocol reserves but
+//! does not implement. Automerge changes fit into log entries, and applying them in any order
+//! yields the same document.
 
 use crate::world::{A, Writer, id};
 use automerge::transaction::Transactable;
@@ -11,7 +12,8 @@ use hundi_seeded::SeededRng;
 /// Number of changes that each of the two editors makes.
 const CHANGES: i64 = 20;
 
-/// Builds an Automerge document from the bodies of the document-class entries.
+/// Builds an Automerge document from the changes stored in the given log entries, ignoring entries
+/// that are not document edits.
 fn document(entries: &[Vec<u8>]) -> Automerge {
     let bodies = entries.iter().filter_map(|item| match Item::decode(&id(), item) {
         Ok(Item::Entry(entry)) if entry.header().kind.class() == Class::Document => {

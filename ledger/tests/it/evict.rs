@@ -55,7 +55,8 @@ impl RestartableNode {
     }
 }
 
-/// Returns a snapshot of everything that a replica can report without loading an author.
+/// Returns a comparable snapshot of the state that a replica keeps in memory even for authors whose
+/// records are only on disk.
 fn summary_snapshot(replica: &Replica) -> impl PartialEq + std::fmt::Debug + use<> {
     let banks = replica.trust().network().definition().banks.iter().map(|bank| bank.number);
     let banks: Vec<_> =
@@ -117,7 +118,8 @@ fn run(rng: &mut SeededRng, items: &generate::Items, shuffled: bool, reached: &m
     let (mut whole, mut evicting, mut opening) =
         (Node::default(), Node::default(), RestartableNode::default());
     for (at, bytes) in items.base.iter().chain(all).enumerate() {
-        // Record coverage only on the reference node, which never evicts.
+        // Count test coverage only on `whole`, the reference node that keeps every author in
+        // memory.
         generate::ingest(&mut whole, bytes, reached);
         evicting.ingest(bytes);
         opening.ingest(bytes);
@@ -178,7 +180,7 @@ fn unloading_authors_preserves_behaviour_with_faulty_banks() {
     reached.expect("wild", &more);
 }
 
-/// An item store wrapper that records which authors are loaded.
+/// An item store wrapper that records which authors' data is read from storage.
 struct RecordingStore<'a>(&'a Node, std::cell::RefCell<BTreeSet<AuthorId>>);
 
 impl Shelf for RecordingStore<'_> {
@@ -192,8 +194,8 @@ impl Shelf for RecordingStore<'_> {
     }
 }
 
-/// Applying a bank's time update (bulletin) loads from storage only the authors whose grants expire
-/// by then. Applying a certificate loads no authors unless it revokes an earlier one.
+/// A bank's signed time update must load from storage only the authors whose grants expire by that
+/// time. A new bank certificate must load no authors unless it revokes an earlier certificate.
 #[test]
 fn applying_bank_record_loads_only_affected_authors() {
     let mut node = Node::with(&[certificate(A, 1, &[])]);
@@ -226,9 +228,9 @@ fn applying_bank_record_loads_only_affected_authors() {
     assert_eq!(node.replica.authors().len(), 3);
 }
 
-/// `authors_in` returns exactly the authors whose hashed position lies in the range.
+/// `authors_in` must return exactly the authors whose hashed ID lies in the given range.
 #[test]
-fn range_query_returns_exactly_its_authors() {
+fn range_query_returns_only_authors_with_hash_in_range() {
     let positions = Positions::new(&id());
     let mut items = vec![certificate(A, 1, &[])];
     items.extend((1..=40).map(|seed| grant(Writer::new(A, seed).id, 0)));

@@ -1,9 +1,10 @@
 //! Seeded generators of record sets for property tests.
 //!
 //! - An *orderly* set comes from honest banks: record numbers ascend, settlement outcomes are
-//!   final, relay limits only advance, and no entry of a double spender has been pruned yet.
+//!   final, the highest sequence number that may be relayed only rises, and no entry of a double
+//!   spender has been pruned yet.
 //! - A *wild* set adds bank faults: conflicting records of every kind, stolen keys that a later
-//!   certificate revokes, checkpoints that undo outcomes, bank clocks that go backwards, and
+//!   certificate revokes, settlement outcomes that are undone, bank clocks that go backwards, and
 //!   surplus grants.
 
 use crate::world::{
@@ -68,15 +69,15 @@ impl Coverage {
 
 /// The encoded items of one generated scenario.
 pub(crate) struct Items {
-    /// Certificates and initial grants that every replica starts with. Empty in a [`wild`]
-    /// scenario.
+    /// Certificates and initial grants that every replica starts with. Empty in the faulty-bank
+    /// scenarios from [`wild`].
     pub(crate) base: Vec<Vec<u8>>,
     pub(crate) records: Vec<Vec<u8>>,
     pub(crate) entries: Vec<Vec<u8>>,
 }
 
-/// Coverage labels for the forms of contradiction, in the order that [`contradiction`] numbers
-/// them.
+/// Coverage labels for the ways in which an author's entries can contradict each other, indexed by
+/// the `form` argument of [`contradiction`].
 const FORMS: [&str; 6] = [
     "proof: same sequence",
     "proof: neighbour that does not fit",
@@ -114,8 +115,8 @@ pub(crate) fn orderly(rng: &mut SeededRng, reached: &mut Coverage) -> Items {
     items
 }
 
-/// Adds an honest author's grants and log entries, and bank checkpoints that settle the log in
-/// stages.
+/// Adds an honest author's grants and log entries to the scenario, with bank statements
+/// (checkpoints) that settle the log in stages.
 fn add_honest_author(
     rng: &mut SeededRng,
     reached: &mut Coverage,
@@ -127,8 +128,8 @@ fn add_honest_author(
     items.base.push(grant_with(writer.id, 0, |_| {}));
     let serials = 1 + rng.below(3) as u16;
     for serial in 1..=serials {
-        // Grants with lower serial numbers tend to expire first. The bank's clock advances to
-        // `START + 30 * EPOCH` at most.
+        // Give earlier grants a generally earlier settlement deadline. Generated bank times go up
+        // to `START + 30 * EPOCH`, so some grants expire during the test.
         let claim = START + u32::from(serial) * (5 + rng.below(20) as u32) * EPOCH;
         items.records.push(grant_with(writer.id, serial, |grant| {
             grant.expiry = START + EPOCH;
@@ -169,8 +170,8 @@ fn add_honest_author(
     }
 }
 
-/// Adds bank checkpoints that each cover more of the log. An entry listed as settled out of order
-/// stays settled in later checkpoints.
+/// Adds a series of bank settlement statements (checkpoints), each covering more of the author's
+/// log. An entry reported as settled out of order stays settled in later statements.
 fn add_checkpoints(
     rng: &mut SeededRng,
     reached: &mut Coverage,
@@ -184,7 +185,8 @@ fn add_checkpoints(
         frontier += rng.below(12) as usize;
         let Some(last) = written.get(frontier) else { break };
         let beyond = written.iter().zip(&settled).skip(frontier + 1).filter(|(_, yes)| **yes);
-        // The first checkpoint lists no entries settled out of order; later ones list them all.
+        // Entries that the bank settled out of order are listed in every checkpoint except the
+        // first.
         let named: Vec<_> =
             beyond.filter(|_| version > 1).map(|(one, _)| (&one.claim, Outcome::Settled)).collect();
         reached.count("settled beyond the frontier", named.len());
@@ -199,7 +201,7 @@ fn add_checkpoints(
     }
 }
 
-/// Adds an author that signs contradicting entries. No checkpoint has pruned any of them.
+/// Adds an author that signs contradicting entries, none of which the bank has settled yet.
 fn add_double_spender(
     rng: &mut SeededRng,
     reached: &mut Coverage,
@@ -288,8 +290,8 @@ pub(crate) fn wild(rng: &mut SeededRng, reached: &mut Coverage) -> Items {
             }
         }
         for _ in 0..rng.below(3) {
-            // Add random bank bulletins, with duplicate numbers, times that go backwards and
-            // revoked signing certificates.
+            // Add random signed time updates from the bank, some with duplicate numbers, times that
+            // go backwards or revoked signing keys.
             let (epoch, certificate) = (rng.below(40) as u32, 1 + rng.below(3) as u16);
             let time = START + rng.below(u64::from(epoch) + 1) as u32 * EPOCH;
             items.records.push(bulletin_with(bank, epoch, time, |bulletin| {
@@ -373,7 +375,8 @@ fn add_faulty_records(rng: &mut SeededRng, items: &mut Items, bank: BankNumber, 
             record.salt = [salt; 16];
             record.frontier = Some(Frontier { sequence: frontier, hash: Hash([3; 32]) });
         }));
-        // A freeze signed with a stolen key: certificate 1 is valid only up to bulletin number 50.
+        // Simulate a freeze signed with a stolen bank key: it is dated to epoch (time period) 51,
+        // but the key is valid only up to epoch 50.
         items.records.push(freeze_with(id, |freeze| freeze.epoch = 51));
     }
     if rng.one_in(4) {
@@ -382,7 +385,8 @@ fn add_faulty_records(rng: &mut SeededRng, items: &mut Items, bank: BankNumber, 
     }
 }
 
-/// Builds a node from the base items and about `share` quarters of the others, recording coverage.
+/// Builds a node from `items.base` and a random sample of the remaining items, each included with
+/// probability `share` / 4.
 pub(crate) fn node(
     rng: &mut SeededRng,
     items: &Items,

@@ -64,7 +64,7 @@ fn three_nodes(
 }
 
 #[test]
-fn merge_satisfies_join_laws_with_honest_banks() {
+fn merge_is_commutative_associative_and_idempotent_with_honest_banks() {
     let reached = over_seeds(90, |rng, reached| {
         let items = generate::orderly(rng, reached);
         let [a, b, c] = three_nodes(rng, &items, false, reached);
@@ -177,9 +177,9 @@ fn shuffled_items_converge_after_merge() {
     });
 }
 
-/// A faulty bank's checkpoint can prune an entry wrongly, which breaks associativity. Merging with
-/// any node that still holds the entry restores it. This is the counter-example in
-/// docs/decisions/0003-merge-replicas-as-a-join.md.
+/// A faulty bank wrongly reports an entry as settled, so a node deletes it. Once that report is
+/// replaced, merging with a node that still holds the entry must restore it. This is the
+/// counter-example to associativity in docs/decisions/0003-merge-replicas-as-a-join.md.
 #[test]
 fn wrongly_pruned_entry_is_restored_from_peer() {
     let mut writer = Writer::new(A, 1);
@@ -194,8 +194,8 @@ fn wrongly_pruned_entry_is_restored_from_peer() {
         })
     };
     let silent = checkpoint_with(writer.id, 1, |_| {});
-    // Of two checkpoints with the same number, the higher id wins. Make the one that omits the
-    // entry win.
+    // When two bank checkpoints share a number, nodes keep the one with the higher id. Choose a
+    // salt that makes `silent`, which does not settle the entry, win.
     let hash = |bytes: &[u8]| Item::decode(&id(), bytes).unwrap().id();
     let names = (0..=255).map(names).find(|named| hash(named) < hash(&silent)).unwrap();
     let with = |item: &Vec<u8>| Node::with(&[&base[..], core::slice::from_ref(item)].concat());

@@ -1,7 +1,8 @@
-//! Checks payment requests, offers and digests against the test vectors in `docs/vectors`.
+//! Checks payment requests, payment offers and replica digests against the test vectors in
+//! `docs/vectors`.
 //!
-//! Set elements, positions, tags, fingerprints and digests are recomputed independently from
-//! `docs/protocol/protocol.md`. The `sessions` module covers sync sessions.
+//! The hashes used in sync are recomputed independently from `docs/protocol/protocol.md`. The
+//! `sessions` module covers whole sync sessions.
 
 use crate::vectors::json::unhex;
 use crate::vectors::messages::{self, Node, SIDES};
@@ -52,8 +53,8 @@ fn payment_offers_match_vectors() {
         let records: Vec<Vec<u8>> = offer.records.iter().map(|item| item.to_vec()).collect();
         assert_eq!(records, rows(&row["records"]).iter().map(unhex).collect::<Vec<_>>());
         assert_eq!(offer.entry.to_vec(), unhex(&row["entry"]));
-        // A payment offer is self-contained: it gives an empty node the payer's grant and
-        // checkpoint.
+        // The records bundled with a payment must be enough to give an empty node the payer's grant
+        // and latest settlement statement (checkpoint).
         let Ok(Item::Entry(entry)) = Item::decode(&network, &offer.entry) else { panic!() };
         let payer = entry.header().author;
         let node = Node::with(&records);
@@ -136,21 +137,22 @@ fn element(of: &Node, subject: &Subject) -> [u8; 32] {
     hash("hundi v1 core element", &[&name, parts.as_flattened()])
 }
 
-/// Recomputes the hash that covers only an author's freeze and whether it is a proven double
-/// spender.
+/// Recomputes the hash that peers compare to sync an author's fraud status: its freeze record, and
+/// whether a double-spend proof exists.
 fn evidence_element(of: &Node, author: &AuthorId) -> [u8; 32] {
     let parts = evidence_parts(of, author).unwrap();
     hash("hundi v1 evidence", &[&author.to_bytes(), parts.as_flattened()])
 }
 
-/// Recomputes an author's position, the keyed hash that assigns it to a sync range.
+/// Recomputes the keyed 64-bit hash of an author's ID, by which sync partitions authors into
+/// ranges.
 pub(crate) fn position(author: &AuthorId) -> u64 {
     let key = blake3::derive_key("hundi v1 position", &network().id().0);
     u64::from_be_bytes(keyed(&key, &author.to_bytes()))
 }
 
-/// Asserts that a test vector row has the expected state hash and per-link short hashes for a bank
-/// or author.
+/// Asserts that a test vector row holds the expected hashes for one bank or author: the hash of its
+/// state, and the truncated hashes sent during sync.
 fn check_row(row: &Value, subject: &Subject, element: [u8; 32], link: &[u8; 32]) {
     let key = |purpose| messages::session_key(purpose, link);
     assert_eq!(element, array(&row["element"]));

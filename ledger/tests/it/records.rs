@@ -68,8 +68,8 @@ fn truncated_or_extended_record_is_rejected() {
         for other in others {
             match Item::decode(&network, &other) {
                 Err(_) => {}
-                // An entry's body extends to the end of the item, so this decodes as a different
-                // entry.
+                // An entry's body has no length prefix, so truncating or extending it yields a
+                // different entry, which must fail verification.
                 Ok(Item::Entry(entry)) => {
                     assert!(matches!(item, Item::Entry(_)), "{name}");
                     assert_ne!(entry.id(), item.id(), "{name}");

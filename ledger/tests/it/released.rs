@@ -119,7 +119,8 @@ impl Phone {
     }
 }
 
-/// Returns the bank's certificate, then an enrolment grant and a spending grant for each phone.
+/// Returns the bank's certificate, then two grants per phone: one that registers its key, and one
+/// that lets it spend.
 fn records(network: &Network, root: &SecretKey, phones: &[&Phone]) -> Vec<Vec<u8>> {
     let (online, sealing) = (SecretKey::from_seed(&[2; 32]), SealingSecret::from_bytes(&[3; 32]));
     let certificate = Certificate {
@@ -237,7 +238,7 @@ fn released_api_completes_offline_payment() {
     let scanned = PaymentRequest::parse(&request.to_uri()).unwrap();
     assert_eq!(scanned, request);
 
-    // The payer signs the payment and builds the offer.
+    // The payer signs the payment and bundles it with the records needed to verify it offline.
     let mut log = Log::new(payer.author, Class::Money);
     let grant = grant_for(&payer.replica, &payer.shelf, &log, amount, NOW).unwrap();
     let mut header = log.draft(Kind::PAYMENT, grant.serial, amount, NOW).unwrap();
@@ -263,7 +264,7 @@ fn released_api_completes_offline_payment() {
         entry: bytes(&item),
     };
 
-    // The payee verifies the offer offline and returns a receipt.
+    // The payee verifies the payment offline and returns a receipt.
     let offer = Offer::decode(&offer.encode()).unwrap();
     let VerifiedItem::Entry(entry) = payee.take(&offer.entry) else { panic!("not an entry") };
     let shared = payee.sealing.agree(&payer.sealing.public()).unwrap();
@@ -293,14 +294,15 @@ fn released_api_completes_offline_payment() {
     let said = read_receipt(&payer.replica, &answer, &payee.author, &entry.id(), &key).unwrap();
     assert!(is_accepted(&said));
 
-    // A courier with an empty replica syncs with the payee and receives the payment.
+    // A third phone, which holds no records yet, syncs with the payee and receives the payment to
+    // relay.
     let mut pair = [payee, Phone::new(&network, 30)];
     meet(&mut pair);
     assert!(pair[1].shelf.contains_key(&Key::Entry(payer.author, entry.id())));
 }
 
-/// Released phones reject unknown outcomes, deferral reasons and item tags. A variant that is added
-/// here must never be sent to them.
+/// Phones running released versions reject unknown payment outcomes, deferral reasons and item
+/// tags. A new variant of these enums must never be sent to those phones.
 #[test]
 fn wire_enums_have_no_unreleased_variants() {
     let outcome = |outcome| match outcome {

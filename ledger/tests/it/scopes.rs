@@ -1,5 +1,5 @@
-//! Tests of scoped replicas: small devices that replicate only a range of authors, and still sync
-//! with other nodes.
+//! Tests of partial replicas: small devices that store only the authors whose hashed ID is in a
+//! given range, and still sync with other nodes.
 
 use crate::sync_limits::{configs, run_session, sync_pair};
 use crate::world::{
@@ -23,7 +23,8 @@ fn scoped(scope: Range, kept: &[AuthorId], items: &[Vec<u8>]) -> Node {
     node
 }
 
-/// Returns grants for the numbered authors, a payment by every third and a freeze of every seventh.
+/// Returns a bank certificate and grants for the test authors in `numbers`. Every third author also
+/// makes a payment, and every seventh is frozen.
 fn sample_items(numbers: core::ops::Range<u32>) -> Vec<Vec<u8>> {
     let mut items = vec![certificate(A, 1, &[])];
     for number in numbers {
@@ -117,7 +118,8 @@ fn partial_replicas_converge_on_shared_author_range() {
 fn partial_replica_never_evicts_pinned_authors() {
     let kept = author(A, 1);
     let positions = Positions::new(&network().id());
-    // Choose a range of authors that excludes the pinned author.
+    // Choose a range of hashed author IDs that excludes `kept`, the author that must never be
+    // evicted.
     let at = (0..4).find(|at| !quarter(*at).contains(positions.of(&kept))).unwrap();
     let mut node = scoped(quarter(at), &[kept], &[certificate(A, 1, &[]), grant(kept, 0)]);
     let cheat = (2..)
@@ -142,11 +144,11 @@ fn partial_replica_never_evicts_pinned_authors() {
     assert_eq!(grants.count(), known + 1, "the cheat has two");
 }
 
-/// A phone forwards a cached entry whose author is outside the phone's range, with the author's
-/// grants, to a node whose range includes it. Entries already marked as offered on the link are not
-/// sent again.
+/// A phone that replicates only a range of author IDs caches a payment by an author outside that
+/// range. It must forward the payment and the author's grants to a full replica, unless it has
+/// already offered them on that connection.
 #[test]
-fn partial_replica_relays_entries_from_outside_its_range() {
+fn partial_replica_relays_payments_of_authors_it_only_caches() {
     let positions = Positions::new(&network().id());
     let mut writers = (0..).map(|number| Writer::new(A, number));
     let mut writer = writers.find(|it| !quarter(0).contains(positions.of(&it.id))).unwrap();
@@ -167,9 +169,8 @@ fn partial_replica_relays_entries_from_outside_its_range() {
     assert_eq!((met.done, met.items), ([Some(true); 2], 0));
 }
 
-/// The phone caches two entries of an author outside its range: a cloned key's payment at a
-/// sequence number that the bank has already processed, and a much later payment. Both must reach
-/// the peer.
+/// A phone caches two payments by an author that it does not replicate: one that reuses an already
+/// settled sequence number, and a much later one. Sync must deliver both to the peer.
 #[test]
 fn conflicting_entry_does_not_block_relaying_later_payment() {
     let positions = Positions::new(&network().id());
@@ -197,8 +198,8 @@ fn conflicting_entry_does_not_block_relaying_later_payment() {
     }
 }
 
-/// Gives a phone with a partial replica `frozen` freezes and then two payments, all for authors
-/// outside its range. Returns the number of cached entries, and whether the phone detects a double
+/// Gives a phone `frozen` freezes and then two payments, all for authors that it only caches and
+/// does not replicate. Returns the number of cached entries, and whether the phone detects a double
 /// spend by the first payer.
 fn cache_after_freezes(frozen: usize) -> (usize, bool) {
     let positions = Positions::new(&network().id());
@@ -232,7 +233,7 @@ fn many_frozen_authors_leave_cache_room_for_payments() {
 /// Grants are public, so anyone can flood a phone with them. They must not evict authors that have
 /// cached payments.
 #[test]
-fn grant_flood_does_not_evict_payers() {
+fn grant_flood_does_not_evict_cached_payments() {
     let positions = Positions::new(&network().id());
     let mut outside = (0..)
         .map(|number| Writer::new(A, number))

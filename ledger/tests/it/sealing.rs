@@ -1,5 +1,6 @@
-//! Adversarial tests of entry body and receipt encryption: wrong readers, a payer that wraps a
-//! different key, bodies moved between entries, and ciphertexts crafted to open under two keys.
+//! Adversarial tests of entry body and receipt encryption: unauthorised readers, a payer that
+//! encrypts with a key the bank cannot derive, bodies moved between entries, and ciphertexts
+//! crafted to decrypt under two keys.
 
 use crate::vectors::crafted;
 use crate::vectors::world::{self, draft, position, sealing};
@@ -56,8 +57,8 @@ mod reference {
         text
     }
 
-    /// Builds an encrypted body whose IV commits to `payee` and `text`, with zeros in place of the
-    /// payee's recognition tag and wrapped key.
+    /// Builds an encrypted entry body whose IV is derived from `payee` and `text`. The 33 bytes
+    /// that let the payee recognise the body and recover its key are left as zeros.
     pub(crate) fn body(key: &[u8; 32], header: &Header, payee: &[u8; 34], text: &[u8]) -> Vec<u8> {
         let iv = iv(key, header, payee, text);
         [&iv[..], &[0; 33], &stream(key, &iv, text)].concat()
@@ -94,7 +95,7 @@ fn only_bank_and_payee_can_decrypt_body() {
 }
 
 #[test]
-fn receipt_gives_bank_key_that_it_cannot_derive() {
+fn payee_receipt_discloses_payment_decryption_key_to_bank() {
     let (network, header) = (network(), header(4));
     let plaintext = world::payment_plaintext("16 bytes of memo");
     // Encrypt with a key that the bank cannot derive, so that only the payee can read the body.
@@ -103,7 +104,8 @@ fn receipt_gives_bank_key_that_it_cannot_derive() {
     let bank = world::bank_content_key(&network, &header);
     assert_eq!(seal::open(&network, &header, &body, &bank), Err(OpenError::Commitment));
     let opened = seal::open_as_payee(&network, &header, &body, &as_payee()).unwrap();
-    // The payee cannot detect this and signs a normal receipt, which discloses the key to the bank.
+    // The payee cannot tell that the bank is unable to decrypt the payment. It signs a normal
+    // receipt, which discloses the decryption key to the bank.
     let statement = Statement {
         entry: header.id(&network),
         verdict: PayeeVerdict::Accepted,
@@ -237,10 +239,12 @@ fn invalid_plaintext_is_distinguished_from_wrong_key() {
     let nonsense = reference::body(&key.to_bytes(), &header, &[0; 34], b"no plaintext at all");
     let opened = seal::open(&network, &header, &nonsense, &key);
     assert!(matches!(opened, Err(OpenError::Plaintext(_))), "{opened:?}");
-    // An undecodable plaintext that commits to a non-zero payee fails the commitment check.
+    // Garbage plaintext names no payee, so if the IV was derived from a non-zero payee, decryption
+    // reports a commitment error instead of a parse error.
     let nonsense = reference::body(&key.to_bytes(), &header, &payee, b"no plaintext at all");
     assert_eq!(seal::open(&network, &header, &nonsense, &key), Err(OpenError::Commitment));
-    // A valid plaintext fails the check if it commits to a payee other than the one it contains.
+    // Decryption must fail if the IV was derived from a different payee than the one named in the
+    // plaintext.
     let text = world::payment_plaintext("memo").encode();
     let other = world::author(1, "payee").to_bytes();
     for wrong in [other, [0; 34]] {

@@ -54,7 +54,8 @@ fn session_transcripts_match_vectors() {
     }
 }
 
-/// Independently recomputes the messages of one session side from that node's current state.
+/// Checks the sync messages that one node sends, by independently recomputing them from that node's
+/// current state.
 struct MessageChecker<'a> {
     link: [u8; 32],
     own: &'a [AuthorId],
@@ -81,7 +82,8 @@ impl MessageChecker<'_> {
         self.node.replica.head_elements().collect()
     }
 
-    /// Returns the authors in a key range, each with its state hash.
+    /// Returns the authors whose hashed ID lies in `range`, each with the hash of its stored
+    /// records.
     fn authors(&self, range: &Value) -> Vec<(AuthorId, Hash)> {
         let (bits, first) = bounds(range);
         let inside = |author: &AuthorId| {
@@ -110,8 +112,8 @@ impl MessageChecker<'_> {
         sum(&self.node.replica.elements().map(|(_, of)| of.0).collect::<Vec<_>>())
     }
 
-    /// Asserts that a message's fields match the sender's state. Returns `false` if the message
-    /// does not describe that state.
+    /// Asserts that a sync message's fields match the sender's state. Returns `false` if the
+    /// message has no such fields to check.
     fn check(&self, side: usize, message: &str, fields: &Value) -> bool {
         match message {
             "open" | "open more" | "turn" | "equal" => return self.check_values(side, fields),
@@ -198,7 +200,8 @@ impl MessageChecker<'_> {
         hex(keyed::<2>(&self.key("tag"), &ids))
     }
 
-    /// Returns the expected JSON of an author's inventory, as sent in a `have` message.
+    /// Returns the expected JSON for one author in a `have` sync message: a summary of which of
+    /// that author's records the sender holds.
     fn expected_vector(&self, author: &Author) -> Value {
         let ids: Vec<Hash> = author.grants().map(|grant| grant.id()).collect();
         let serials: Vec<u16> = author.grants().map(|grant| grant.serial.0).collect();
@@ -266,7 +269,8 @@ impl MessageChecker<'_> {
     }
 }
 
-/// Returns a range's prefix length in bits and its first position.
+/// Parses a JSON range of 64-bit author ID hashes into its prefix length, in bits, and its lowest
+/// hash.
 fn bounds(range: &Value) -> (u64, u64) {
     let mut first = [0; 8];
     let prefix = unhex(&range["prefix"]);

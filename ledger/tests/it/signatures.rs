@@ -33,7 +33,7 @@ fn permutations<T: Copy>(items: &mut [T], from: usize, visit: &mut impl FnMut(&[
 }
 
 #[test]
-fn batch_result_matches_crafted_signature_at_any_position() {
+fn batch_verifies_edge_case_signatures_correctly_at_any_position() {
     for row in rows() {
         assert_eq!(
             verify(&row.key, &row.message, &row.signature).is_ok(),
@@ -78,8 +78,7 @@ fn batch_preverification_does_not_change_verification_result() {
         let items = [honest(1), triple(&row), honest(2)];
         let mut verifier = Verifier::default();
         verifier.verify_ahead(&items, [7; 32]);
-        // The pre-verified batch must not validate a different key, message and signature
-        // combination.
+        // Pre-verifying a batch must not make its signatures pass with a different key or message.
         let (key, message, signature) = honest(1);
         assert!(verifier.verify(&honest(2).0, &message, &signature).is_err(), "{}", row.name);
         assert!(verifier.verify(&key, &honest(2).1, &signature).is_err(), "{}", row.name);
@@ -98,7 +97,8 @@ fn caching_valid_signatures_does_not_change_verification_result() {
         let items = [honest(1), triple(&row), honest(2)];
         for _ in 0..2 {
             assert_eq!(verifier.verify_all(&items, [7; 32]), verify_batch(&items, [7; 32]));
-            // Cached results must not validate a different key, message and signature combination.
+            // A signature cached as valid must not pass once its key, message or signature bytes
+            // are swapped for another's.
             for (one, other) in [(0, 1), (1, 2), (2, 0)] {
                 let ((key, message, signature), (key_2, message_2, signature_2)) =
                     (items[one], items[other]);
@@ -181,8 +181,9 @@ fn crafted_signatures_expose_dalek_inconsistency() {
         .map(|row| row.name.clone())
         .collect();
     println!("dalek disagrees with itself on {} rows: {split:?}", split.len());
-    // Non-canonical encodings of the identity point as R trigger the mismatch with an honest key,
-    // whichever random coefficients the batch uses.
+    // `ed25519-dalek`'s single and batch verification must disagree when the signature's R is a
+    // non-canonical encoding of the identity point. That holds whichever random coefficients the
+    // batch uses.
     for spelling in ["ee..7f", "ee..ff", "01..80"] {
         let name = format!("R not canonical, {spelling}");
         assert!(split.contains(&name), "{name}");

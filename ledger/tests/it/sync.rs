@@ -20,7 +20,8 @@ const TAG_TURN: u8 = 4;
 const TAG_CACHE: u8 = 8;
 const TAG_WANTS: u8 = 10;
 const TAG_EQUAL: u8 = 15;
-/// Payload bytes of a `turn` message: the sender has more to send, or has finished.
+/// Payload bytes of the `turn` message, which hands control of a sync session to the peer: the
+/// sender has more to send, or has finished.
 const MORE: u8 = 0;
 const FINISHED: u8 = 2;
 
@@ -77,8 +78,9 @@ fn receive(node: &mut Node, bytes: &[u8], verified: &mut u32) {
     node.ingest(bytes);
 }
 
-/// Runs one sync session. `link` fills the handshake hash, and `fate` decides the delivery of each
-/// message by its index.
+/// Runs one sync session between two nodes. The byte `link` is repeated to form the connection's
+/// handshake hash. `fate` maps each message's index to whether it is delivered, duplicated or lost,
+/// or the link is cut.
 fn run_session(
     nodes: &mut [Node; 2],
     link: u8,
@@ -154,7 +156,8 @@ fn configs() -> [Config; 2] {
     [unlimited(), unlimited()]
 }
 
-/// Runs a session on a fault-free link and asserts that both sides report the true result.
+/// Runs a sync session on a fault-free link. Asserts that both sides report being in sync exactly
+/// when their digests match.
 fn sync_pair(nodes: &mut [Node; 2], link: u8) -> SessionLog {
     let log = run_session(nodes, link, configs(), |_| Delivery::Arrives);
     assert_eq!(log.errors, 0);
@@ -163,7 +166,8 @@ fn sync_pair(nodes: &mut [Node; 2], link: u8) -> SessionLog {
     log
 }
 
-/// Returns two identical nodes that hold one author's grants, and a writer for that author.
+/// Returns two identical nodes that hold one author's grants, and a `Writer` that signs that
+/// author's entries.
 fn pair() -> ([Node; 2], Writer) {
     let writer = Writer::new(A, 1);
     let node = Node::with(&[certificate(A, 1, &[]), grant(writer.id, 0), grant(writer.id, 1)]);
@@ -185,8 +189,8 @@ fn sync_converges_with_honest_banks() {
         let mut merged = nodes[0].clone();
         merged.merge(&nodes[1]);
         let mut log = sync_pair(&mut nodes, 1);
-        // Newly received grants or checkpoints may make further entries acceptable, which need a
-        // second session.
+        // A node may reject entries until it has the bank records that arrive in the same session,
+        // so allow a second session.
         if log.done != [Some(true); 2] {
             reached.count("second contact", 1);
             log = sync_pair(&mut nodes, 2);
@@ -320,7 +324,8 @@ fn entries_settled_by_bank_are_not_resent() {
         for one in &written[..6] {
             nodes.iter_mut().for_each(|node| assert!(node.ingest(&one.bytes).unwrap().is_new()));
         }
-        // Node 0 has the newer checkpoint; node 1 has two newer entries.
+        // Node 0 knows that the bank has settled five entries, and node 1 only two. Node 1 alone
+        // holds the last two entries.
         nodes[0].ingest(&checkpoint_at(writer.id, 2, &written[4].claim)).unwrap();
         nodes[1].ingest(&checkpoint_at(writer.id, 1, &written[1].claim)).unwrap();
         for one in &written[6..] {
@@ -348,7 +353,7 @@ fn entries_settled_by_bank_are_not_resent() {
 }
 
 #[test]
-fn own_entries_beyond_peer_sequence_limit_are_synced() {
+fn device_syncs_own_entries_to_peer_that_is_far_behind() {
     let (mut nodes, mut writer) = pair();
     let written: Vec<_> = (0..60).map(|_| writer.append(Kind::REFUND, 0, 0, b"")).collect();
     nodes[0].ingest(&checkpoint_at(writer.id, 1, &written[49].claim)).unwrap();
@@ -393,8 +398,8 @@ fn freezes_and_proofs_are_sent_before_entries() {
         let first: Vec<u32> = sent.iter().map(rank).collect();
         let evidence = first.iter().rposition(|rank| *rank == 1).unwrap();
         assert!(!first[..evidence].contains(&3), "before every entry: {first:?}");
-        // The first freeze (tag 4) or proof (tag 6) must be sent within the first two turns after
-        // the opening.
+        // The first freeze (item tag 4) or double-spend proof (item tag 6) must be sent before the
+        // peers have handed over control (`TAG_TURN`) more than twice.
         let turn = log
             .sent
             .iter()
@@ -406,7 +411,7 @@ fn freezes_and_proofs_are_sent_before_entries() {
 
 #[test]
 fn large_freeze_set_syncs_only_missing_items() {
-    // Use more freezes than one message could list by short id.
+    // Use more freezes than a single sync message could list.
     let mut records = vec![certificate(A, 1, &[])];
     for number in 0..2_100 {
         records.push(grant(author(A, number), 0));
@@ -423,7 +428,7 @@ fn large_freeze_set_syncs_only_missing_items() {
 }
 
 #[test]
-fn cached_receipts_are_offered_last_and_once_per_link() {
+fn receipts_sync_after_entries_and_once_per_connection() {
     let (mut nodes, mut writer) = pair();
     let one = writer.pay(1);
     nodes[0].ingest(&one.bytes).unwrap();
@@ -449,7 +454,7 @@ fn cached_receipts_are_offered_last_and_once_per_link() {
 }
 
 #[test]
-fn relay_budget_limits_only_other_authors_entries() {
+fn relay_limit_does_not_apply_to_devices_own_entries() {
     let (mut nodes, mut writer) = pair();
     for _ in 0..9 {
         nodes[0].ingest(&writer.pay(1).bytes).unwrap();
@@ -463,8 +468,8 @@ fn relay_budget_limits_only_other_authors_entries() {
     assert_eq!(log.done, [Some(true); 2], "one's own are outside of it");
 }
 
-/// Invariant I8: a session verifies at most three conflicting entries per author, however many the
-/// author signs.
+/// A sync session verifies the signatures of at most three conflicting entries per author, however
+/// many the peer sends (invariant I8).
 #[test]
 fn flood_of_conflicting_entries_costs_three_signature_checks() {
     let (nodes, mut writer) = pair();
@@ -503,7 +508,8 @@ fn flood_of_conflicting_entries_costs_three_signature_checks() {
     assert!(passed <= 3 + 128, "{passed}");
 }
 
-/// The limit of three verifications applies to each proven double spender separately.
+/// A sync session verifies at most three conflicting entries, but that limit applies to each double
+/// spender separately.
 #[test]
 fn signature_check_limit_applies_per_double_spender() {
     let mut records = vec![certificate(A, 1, &[])];
@@ -522,7 +528,8 @@ fn signature_check_limit_applies_per_double_spender() {
     assert_eq!(cached, 8, "two of each");
 }
 
-/// A peer that echoes the local fingerprint must not make the session report being in sync.
+/// A peer that simply echoes back this node's state fingerprint must not make the session report
+/// that the replicas are in sync.
 #[test]
 fn echoed_fingerprint_does_not_report_in_sync() {
     let (nodes, _) = pair();
@@ -570,7 +577,8 @@ fn turn_and_message_limits_are_enforced() {
         .map(|_| session.handle(&[TAG_WANTS], &node.replica, &node.shelf))
         .position(|it| it.is_err());
     assert!(messages.is_some(), "a turn without end");
-    // A responder must reject a `turn` message that arrives before the opening.
+    // The responding side must reject a `turn` message, which hands it control, if the session's
+    // opening message has not arrived yet.
     let (mut session, _) = Session::open(false, &[1; 32], &node.replica, &node.shelf, unlimited());
     assert_eq!(session.handle(&turn, &node.replica, &node.shelf), Err(SyncError::NotDue));
 }
@@ -608,8 +616,8 @@ fn fuzzed_messages_cannot_fake_in_sync() {
                         match out {
                             Out::Received(item) => receive(&mut victim, &item, &mut 0),
                             Out::Done { in_sync } => {
-                                // Only a fingerprint replayed from the honest session may end in
-                                // sync.
+                                // The session may report being in sync only if the message replays
+                                // a state fingerprint from the real session.
                                 assert!(!in_sync || is_replayed(&honest, &message));
                                 reached.count("ended", 1);
                             }
@@ -653,9 +661,10 @@ fn is_replayed(honest: &[(usize, Vec<u8>)], message: &[u8]) -> bool {
 }
 
 #[test]
-fn conflicting_checkpoints_converge_in_one_session() {
-    // Two checkpoints share a number. Both are sent, one wins, and any entries that only the losing
-    // one pruned are restored.
+fn nodes_with_conflicting_bank_checkpoints_converge_in_one_session() {
+    // A faulty bank signed two different settlement statements (checkpoints) with the same number.
+    // Both nodes must keep the same one, and restore any entries that only the discarded one had
+    // settled.
     let (mut nodes, mut writer) = pair();
     let written: Vec<_> = (0..6).map(|_| writer.pay(1)).collect();
     for one in &written {

@@ -30,7 +30,8 @@ pub(crate) struct ContactOutcome {
     pub(crate) items: usize,
     longest: usize,
     memory: usize,
-    /// Keys of the cached entries and receipts that each side has marked as offered on the link.
+    /// Storage keys of the cached entries and receipts that each side has already offered to its
+    /// peer on this connection.
     pub(crate) offered: [BTreeSet<Key>; 2],
 }
 
@@ -112,7 +113,8 @@ fn grants(numbers: impl Iterator<Item = u32>) -> Vec<Vec<u8>> {
     numbers.map(|number| grant(author(A, number), 0)).collect()
 }
 
-/// Returns two nodes that share `common` authors and each hold `apart` authors of their own.
+/// Returns two nodes that share `common` authors. Each also holds `apart` authors that the other
+/// node lacks.
 fn node_pair(common: u32, apart: u32) -> [Node; 2] {
     let base: Vec<_> = [certificate(A, 1, &[])].into_iter().chain(grants(0..common)).collect();
     [0, 1].map(|side| {
@@ -137,8 +139,8 @@ fn branches(fork: u32, heights: [u32; 2]) -> [Vec<Vec<u8>>; 2] {
     })
 }
 
-/// When two nodes hold diverging logs of any length, both must obtain the double-spend proof at
-/// most one round trip later than honest entries would have synced.
+/// Two nodes hold conflicting versions of one author's log. Whatever their lengths, both nodes must
+/// obtain the double-spend proof within one round trip more than an ordinary sync takes.
 #[test]
 fn diverging_logs_give_both_nodes_double_spend_proof() {
     let mut forks = 0;
@@ -162,8 +164,9 @@ fn diverging_logs_give_both_nodes_double_spend_proof() {
                     }
                     true
                 });
-                // Allow four turns (set reconciliation, inventories, records and requests,
-                // requested records), plus one for the double-spend proof.
+                // An ordinary sync takes four one-way exchanges: set reconciliation, summaries of
+                // the records held, records and requests, then the requested records. Allow a fifth
+                // for the double-spend proof.
                 let proven_at = proven_at.expect("both have the proof");
                 assert!(proven_at <= 5, "fork {fork}, heights {a} and {b}: {proven_at} turns");
                 // Some entries are sent a second time, when the peers exchange their caches.
@@ -200,10 +203,11 @@ fn sync_sends_only_missing_entries() {
     }
 }
 
-/// A later certificate revokes a bank checkpoint, so the entries that it settled are pending again
-/// and must sync to a peer that lacks them. Found by the fuzz target `session`.
+/// The bank revokes the key that signed a settlement statement (checkpoint), so the entries in it
+/// count as unsettled again. They must then sync to a peer that lacks them. Found by the fuzz
+/// target `session`.
 #[test]
-fn entries_under_revoked_checkpoint_sync_again() {
+fn entries_settled_by_revoked_bank_key_sync_again() {
     for side in [0, 1] {
         let mut writer = Writer::new(A, 1);
         let written: Vec<_> = (0..6).map(|_| writer.pay(1)).collect();
@@ -268,10 +272,10 @@ fn pair_missing_payments(authors: u32) -> [Node; 2] {
     nodes
 }
 
-/// After the first batch, a turn that carries inventories or requests starts reconciling no new key
-/// ranges until a record has been sent. A session that is cut early then still makes progress.
+/// Once a sync session has found some differences, it must transfer records before it searches
+/// further ranges of author IDs for more. A session that is cut early then still makes progress.
 #[test]
-fn records_are_sent_before_more_ranges_are_reconciled() {
+fn sync_sends_records_before_searching_for_more_differences() {
     let is_first = |message: &[u8]| {
         let prefix = usize::from(message[1]).div_ceil(8);
         message[2 + prefix..4 + prefix] == [0, 0]
@@ -329,7 +333,7 @@ fn own_entries_sync_first() {
 }
 
 #[test]
-fn reconciling_in_first_message_saves_half_round_trip() {
+fn starting_reconciliation_in_first_message_saves_half_round_trip() {
     // Counts how often the direction of traffic changes before the last item is sent.
     let changes = |differs| {
         let mut nodes = node_pair(1_000, 5);
@@ -354,7 +358,8 @@ fn reconciling_in_first_message_saves_half_round_trip() {
     assert!(met.metadata < 400);
 }
 
-/// Corrupted reconciliation symbols fail to decode, so the session falls back to comparing ranges.
+/// If the set-reconciliation data is corrupt and fails to decode, the session must fall back to
+/// comparing hashes over ranges of author IDs.
 #[test]
 fn corrupt_reconciliation_symbols_fall_back_to_range_comparison() {
     for large in [false, true] {
@@ -419,12 +424,12 @@ fn endless_reconciliation_symbols_abort_session() {
             Ok(outs) => assert!(outs.is_empty()),
             Err(error) => break error,
         }
-        // Wrap around, because a single stream has a maximum length.
+        // Wrap the symbol index at 1,000, because a set-reconciliation stream has a maximum length.
         start = (start + 100) % 1_000;
     };
     assert_eq!(error, SyncError::TooManySymbols);
-    // Endless requests for more set-reconciliation symbols get bounded replies and exhaust the work
-    // budget.
+    // A peer that keeps requesting more set-reconciliation symbols must get replies of bounded
+    // size, until the session's work limit (`looks_max`) ends it.
     let stubborn = |looks_max| {
         let config = Config { looks_max, ..unlimited() };
         let (mut session, _) = Session::open(false, &[1; 32], &node.replica, &node.shelf, config);
@@ -457,8 +462,8 @@ fn endless_reconciliation_symbols_abort_session() {
     assert!(symbols < 60 * 1_024 * SYMBOL_BYTES, "one answer a turn at most");
 }
 
-/// A small request must not be amplified: set-reconciliation symbols are sent only for streams
-/// already started, up to the per-turn limit, and every lookup counts against the work budget.
+/// Small requests must not cause large responses or unlimited work. Set-reconciliation data is sent
+/// only for ranges in progress, in bounded batches, and each lookup counts against a limit.
 #[test]
 fn small_requests_are_not_amplified() {
     let node = node_pair(50, 0)[0].clone();
@@ -473,7 +478,7 @@ fn small_requests_are_not_amplified() {
     let mut handle = |bytes: &[u8]| session.handle(bytes, &node.replica, &node.shelf).unwrap();
     for number in 0..500u16 {
         let [high, low] = number.to_be_bytes();
-        handle(&[TAG_MORE, 16, high, low, 200, 3]); // No stream was started for these key ranges.
+        handle(&[TAG_MORE, 16, high, low, 200, 3]); // These ranges are not being reconciled.
     }
     handle(&[TAG_MORE, 0, 200, 3]);
     let symbols: usize = handle(&MORE)
@@ -484,8 +489,8 @@ fn small_requests_are_not_amplified() {
         })
         .sum();
     assert!((1..=1_024).contains(&symbols), "{symbols}: of the one stream that was begun");
-    // Requests for priority records (tag 13) and offers of cached records (tag 8) also count
-    // against the work budget.
+    // Requests for priority records (message tag 13) and offers of cached records (tag 8) must also
+    // count against the session's work limit.
     for message in [vec![13, 1, 0, 0, 0, 0], vec![8, 1, 0, 1, 1, 1, 1, 1, 1, 1, 1]] {
         let mut node = node.clone();
         let writer = Writer::new(A, 1);
@@ -499,8 +504,8 @@ fn small_requests_are_not_amplified() {
     }
 }
 
-/// A request that refers to an inventory that was never sent is ignored, and a repeated request is
-/// answered once.
+/// A peer repeats its request for missing entries 50 times, and adds one about an author that the
+/// sender never listed. Each entry must be sent once, and the bogus request ignored.
 #[test]
 fn duplicate_item_requests_are_answered_once() {
     let base = [certificate(A, 1, &[]), grant(author(A, 1), 0), grant(author(A, 1), 1)];
@@ -593,8 +598,8 @@ fn messages_respect_link_size_limit() {
         let config = || Config { message_bytes_max: bytes_max, ..unlimited() };
         let met = run_session(&mut nodes, 1, [config(), config()], |_, _, _| true);
         assert_eq!(met.done, [Some(true); 2]);
-        // The message that carries the set-difference estimate cannot be split, so it may exceed
-        // the limit.
+        // The message that estimates how much the two replicas differ cannot be split, so it may
+        // take up to 520 bytes regardless of the limit.
         assert!(met.longest <= bytes_max.max(520), "{} of {bytes_max}", met.longest);
     }
 }
@@ -622,9 +627,9 @@ fn concurrent_gossip_does_not_break_session() {
     }
 }
 
-/// A peer knows the key from which a link's short author ids are derived, so it can craft two
-/// authors whose ids collide. The collision may only delay those authors' sync, and only on that
-/// link.
+/// Sync identifies authors by 40-bit hashes under a per-connection key that the peer knows, so a
+/// peer can craft two colliding authors. A collision may only delay those two authors' sync, and
+/// only on that connection.
 #[test]
 fn short_author_id_collision_only_delays_sync() {
     let link = 5;

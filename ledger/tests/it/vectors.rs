@@ -297,7 +297,7 @@ fn invalid_vectors_fail_with_expected_error() {
 }
 
 #[test]
-fn only_valid_interbank_clearing_vector_is_accepted() {
+fn interbank_clearing_test_vectors_are_accepted_only_if_valid() {
     let (trust, file) = (trust(), file("clearing.json"));
     let network = trust.network().id();
     let bytes = json::unhex(&file["bytes"]);

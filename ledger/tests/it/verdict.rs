@@ -94,7 +94,7 @@ impl Fixture {
         self
     }
 
-    /// Makes the payment under test follow `count` earlier payments.
+    /// Puts `count` earlier payments in the payer's log before the payment under test.
     fn after(mut self, count: u32) -> Self {
         for _ in 1..count {
             let written = self.payer.pay(1);
@@ -137,20 +137,21 @@ fn valid_payment_is_accepted() {
     assert_eq!(Fixture::new().judge(), ACCEPT);
     let any = Expected::Request { currency: inr(), amount: None, expires: NOW };
     assert_eq!(Fixture::new().expects(any).judge(), ACCEPT, "a request that names no amount");
-    // A log's first entry needs no previous header.
+    // The first payment in a log has no predecessor, so the payer need not send a previous entry's
+    // header.
     let mut scene = Fixture::new().expects(request_for(20));
     (scene.entry, scene.previous) = (first().entry, None);
     assert_eq!(scene.judge(), ACCEPT);
-    // The payment directly follows the last entry that the bank's checkpoint has settled.
+    // A payment is accepted if it directly follows the last entry that the bank reports as settled.
     let scene = Fixture::new().with_items(&[checkpoint_at(author(A, 1), 3, &first().claim)]);
     assert_eq!(scene.judge(), Judgement::Accept { freezes_epoch: 0, checkpoint: 3, unsure: false });
-    // The payee holds all freezes that the bank's bulletin covers, so it reports that bulletin's
-    // number.
+    // The payee's freeze list matches the bank's signed status update number 4, so its acceptance
+    // reports `freezes_epoch: 4`.
     let scene = Fixture::new().with_items(&[bulletin_with(A, 4, START + 50, |_| {})]);
     assert_eq!(scene.judge(), Judgement::Accept { freezes_epoch: 4, checkpoint: 0, unsure: false });
     let scene = Fixture::with_grant(|grant| grant.flags = FLAG_BEARER);
     assert_eq!(scene.judge(), Judgement::Accept { freezes_epoch: 0, checkpoint: 0, unsure: true });
-    // The previous header need not be sent if the payee already holds that entry.
+    // The payer need not send the previous entry's header if the payee already holds that entry.
     let mut scene = Fixture::new().with_items(&[first().bytes]);
     scene.previous = None;
     assert_eq!(scene.judge(), ACCEPT);
@@ -169,7 +170,8 @@ fn payment_outside_grant_validity_is_deferred() {
     assert_eq!(scene.judge(), ACCEPT, "its last second");
     scene.now = START + 86_401;
     assert_eq!(scene.judge(), not_now(DeferReason::Expired));
-    // The time in the bank's signed bulletin overrides a local clock that is behind.
+    // The grant counts as expired if the bank's latest signed time says so, even when the payee's
+    // own clock is behind.
     let late = START + 2 * 86_400;
     let scene = Fixture::new().expects(any).with_items(&[bulletin_with(A, 48, late, |_| {})]);
     assert_eq!((scene.now, scene.judge()), (NOW, not_now(DeferReason::Expired)));
@@ -191,7 +193,7 @@ fn payment_outside_grant_validity_is_deferred() {
 }
 
 #[test]
-fn contradicting_or_unlinked_header_is_not_accepted() {
+fn payment_that_breaks_payers_log_chain_is_not_accepted() {
     let payer = Fixture::new().payer;
     // The payment contradicts an entry that the payee already holds.
     let equivocation = payer.sign(payer.next(Kind::PAYMENT, 1, 51), b"");
@@ -206,7 +208,8 @@ fn contradicting_or_unlinked_header_is_not_accepted() {
     let later = payer.sign(payer.at(9, 0, 0, 0).into_refund(), b"");
     let scene = Fixture::new().with_items(&[later.bytes]);
     assert_eq!(scene.judge(), refuse(RefusedContradiction), "serial goes back");
-    // The payment contradicts the previous header sent with it.
+    // The payment's running total does not continue from the previous entry, whose header the payer
+    // sent with it.
     let misfit = |header: &mut Header| header.spent_total = amount(71);
     assert_eq!(Fixture::new().with_header(misfit).judge(), refuse(RefusedContradiction), "gap");
     let previous = |header: &mut Header| {
@@ -217,11 +220,12 @@ fn contradicting_or_unlinked_header_is_not_accepted() {
     let mut scene = Fixture::new();
     scene.previous = None;
     assert_eq!(scene.judge(), not_now(DeferReason::MissingPrevious));
-    // A previous header from another author does not count.
+    // A header from another author's log is not accepted as the payment's predecessor.
     let mut stranger = Writer::new(A, 2);
     scene.previous = Some(stranger.pay(20).entry.verified_header());
     assert_eq!(scene.judge(), not_now(DeferReason::MissingPrevious));
-    // The payment links to sequence 0 but has sequence 2, so the entry between them is missing.
+    // The payment has sequence number 2 but names entry 0 as its predecessor, so the payee has not
+    // seen entry 1.
     let skip = |header: &mut Header| {
         let previous = first().claim.id;
         header.position = Position::After { sequence: 2, previous };
@@ -261,7 +265,7 @@ fn frozen_or_double_spending_payer_is_refused() {
 }
 
 #[test]
-fn payment_must_be_consistent_with_checkpoint() {
+fn payment_must_agree_with_banks_settlement_records() {
     let payer = author(A, 1);
     let scene = |change: &dyn Fn(&mut hundi_ledger::record::checkpoint::Checkpoint)| {
         Fixture::new().with_items(&[checkpoint_with(payer, 1, |record| change(record))])
@@ -275,8 +279,8 @@ fn payment_must_be_consistent_with_checkpoint() {
     let accepted = Judgement::Accept { freezes_epoch: 0, checkpoint: 1, unsure: false };
     assert_eq!(scene(&total(20)).judge(), accepted);
 
-    // The first payment after the last settled entry must start exactly at the checkpoint's spent
-    // total.
+    // The payment directly follows the last settled entry, so its running total must continue
+    // exactly from the total that the bank reports.
     let frontier = |total| {
         move |record: &mut hundi_ledger::record::checkpoint::Checkpoint| {
             record.frontier = Some(Frontier { sequence: 0, hash: first().claim.id });
@@ -293,7 +297,8 @@ fn payment_must_be_consistent_with_checkpoint() {
     });
     none.previous = None;
     assert_eq!(none.judge(), refuse(RefusedContradiction), "a serial that is new starts at 0");
-    // Once the checkpoint lists a newer grant, the older one is closed, whatever its total.
+    // The bank reports that the payer has moved on to grant 2, so a payment under grant 1 is
+    // refused even though its running total is correct.
     let left = scene(&|record| {
         frontier(20)(record);
         let mut both = record.live.to_vec();
@@ -316,10 +321,10 @@ fn payment_must_be_consistent_with_checkpoint() {
     assert_eq!(named.judge(), not_now(DeferReason::Decided));
 }
 
-/// The newest bank checkpoint applies, in any arrival order. Sending an older one with a payment
-/// cannot reopen entries that the bank has since processed.
+/// A payee always uses the bank's newest settlement statement (checkpoint), whatever the arrival
+/// order. A payer cannot reuse a settled sequence number by sending an older statement.
 #[test]
-fn stale_checkpoint_does_not_reopen_settled_entries() {
+fn stale_settlement_report_cannot_reopen_settled_entries() {
     let payer = Writer::new(A, 1);
     let old = checkpoint_with(payer.id, 1, |record| record.carry_to = 30);
     let new = checkpoint_with(payer.id, 2, |record| {
@@ -332,7 +337,8 @@ fn stale_checkpoint_does_not_reopen_settled_entries() {
         }
         assert_eq!(scene.judge(), not_now(DeferReason::Decided));
     }
-    // A payee that holds only the old checkpoint accepts, and reports that checkpoint's number.
+    // A payee that has only the older bank statement accepts the payment, and reports that
+    // statement's number in `checkpoint`.
     let accepted = Judgement::Accept { freezes_epoch: 0, checkpoint: 1, unsure: false };
     assert_eq!(Fixture::new().with_items(&[old]).judge(), accepted);
 }
@@ -348,7 +354,8 @@ fn payee_enforces_sequence_range_and_unsettled_payment_limit() {
     let narrow = |grant: &mut Grant| grant.carry_to = 0;
     let mut payer = Fixture::new().payer;
     let mut scene = Fixture::with_grant(narrow);
-    // The highest `carry_to` of any held grant applies, here that of the enrolment grant.
+    // `carry_to` is the highest sequence number that a payee accepts. The highest value among the
+    // payer's grants applies, here that of grant 0, so the payment passes.
     assert_eq!(scene.judge(), ACCEPT);
     scene.node = Node::with(&[certificate(A, 1, &[]), grant_with(payer.id, 1, narrow)]);
     assert_eq!(scene.judge(), not_now(DeferReason::BeyondWindow));
@@ -359,7 +366,8 @@ fn payee_enforces_sequence_range_and_unsettled_payment_limit() {
     let scene = |grant: fn(&mut Grant)| Fixture::with_grant(grant).after(10);
     assert_eq!(scene(|_| {}).judge(), not_now(DeferReason::TooManyUnsettled), "ten before it");
     assert_eq!(scene(|grant| grant.unsettled_max = 11).judge(), ACCEPT);
-    // An entry that a checkpoint lists as settled does not count towards `unsettled_max`.
+    // A payment that the bank reports as settled does not count towards the grant's limit on
+    // unsettled payments.
     let settled = payer.pay(1);
     let cp = checkpoint_with(payer.id, 1, |record| {
         record.names = names(&[(&settled.claim, Outcome::Settled)]);
@@ -372,7 +380,7 @@ fn payee_enforces_sequence_range_and_unsettled_payment_limit() {
 }
 
 #[test]
-fn payee_enforces_spending_limit_and_shrinking_payment_cap() {
+fn payee_enforces_total_and_per_payment_spending_limits() {
     let pay = |minor: u64| {
         Fixture::new()
             .with_header(|header| {
@@ -394,7 +402,8 @@ fn payee_enforces_spending_limit_and_shrinking_payment_cap() {
         scene.node = Fixture::with_grant(wide).node;
         assert_eq!(scene.judge(), expected, "{minor} of 1,000 with one unsettled");
     }
-    // After n unsettled payments, the maximum amount is limit × max(10 − n, 3) / 10.
+    // The largest acceptable payment shrinks as unsettled payments accumulate: after n of them, it
+    // is the grant's limit × max(10 − n, 3) / 10.
     for (before, cap) in [(1, 900), (2, 800), (6, 400), (7, 300), (8, 300), (9, 300)] {
         for (minor, expected) in [(cap, ACCEPT), (cap + 1, not_now(DeferReason::Penalty))] {
             let mut scene = Fixture::with_grant(wide).after(before);
@@ -425,7 +434,8 @@ fn grant_policy_restricts_payees_and_categories() {
     assert_eq!(allow(vec![payee()], vec![0, 4]), ACCEPT);
     assert_eq!(allow(vec![author(A, PAYEE)], vec![]), refuse(RefusedTerms), "another bank's");
     assert_eq!(allow(vec![], vec![1, 4]), refuse(RefusedTerms));
-    // A bearer grant allows only payments, so a refund is refused.
+    // A grant with `FLAG_BEARER` may be used only for payments, so the payee refuses a refund made
+    // under it.
     let mut scene = Fixture::with_grant(|grant| grant.flags = FLAG_BEARER)
         .with_header(|header| header.kind = Kind::REFUND)
         .expects(Expected::Original { currency: inr(), unreturned: amount(50) });
@@ -455,7 +465,7 @@ fn payment_must_match_payee_and_request() {
 }
 
 #[test]
-fn refund_is_checked_against_original() {
+fn refund_is_checked_against_original_payment() {
     let scene = |bank: BankNumber, spends: u64, sum: u64, unreturned: u64| {
         let mut scene = Fixture::new()
             .with_header(|header| {
@@ -480,9 +490,9 @@ fn refund_is_checked_against_original() {
 }
 
 #[test]
-fn revoked_bulletin_does_not_mark_freeze_list_current() {
-    // This bulletin has number 90, but certificate 2 revokes its signing key for all numbers after
-    // 1.
+fn revoked_bank_key_cannot_confirm_freeze_list_is_current() {
+    // The bank's signed status update is number 90, but certificate 2 revokes its signing key for
+    // every update after number 1.
     let lie = bulletin_with(A, 90, START + 60, |_| {});
     let scene = Fixture::new().with_items(&[lie, certificate(A, 2, &[(1, 1)])]);
     assert_eq!(scene.judge(), ACCEPT);
@@ -503,8 +513,8 @@ fn payer_refuses_to_sign_unacceptable_payment() {
     // A grant that starts at a later sequence number cannot be used yet.
     let later = Fixture::with_grant(|grant| grant.first_sequence = 1).node;
     assert_eq!(spend(&later, &log, 1), Err(SpendError::NoGrant));
-    // After a backup restore, the checkpoint covers entries that the local log lacks, so spending
-    // is blocked.
+    // Simulate a phone restored from a backup: the bank reports entries that the phone's own log
+    // lacks, so the phone must refuse to spend.
     let behind = |change: fn(&mut hundi_ledger::record::checkpoint::Checkpoint)| {
         let mut node = Fixture::new().node;
         node.ingest(&checkpoint_with(payer.id, 1, change)).unwrap();
@@ -520,7 +530,8 @@ fn payer_refuses_to_sign_unacceptable_payment() {
         record.names = names(&[(&first().claim, Outcome::Settled)]);
     };
     assert_eq!(behind(named), Err(SpendError::Barred));
-    // Spending is also blocked if the replica holds an own entry that the local log lacks.
+    // The phone must also refuse to spend if it has received an entry signed with its own key that
+    // is missing from its log.
     let mut node = Fixture::new().node;
     node.ingest(&first().bytes).unwrap();
     assert_eq!(spend(&node, &log, 1), Err(SpendError::Barred));
@@ -528,7 +539,8 @@ fn payer_refuses_to_sign_unacceptable_payment() {
     assert_eq!(spend(&node, &log, 1), Err(SpendError::Barred));
 }
 
-/// Generated parameters of a payer: grant terms, payment history, checkpoint and clocks.
+/// Randomly generated parameters of a payer: grant terms, payment history, what the bank has
+/// settled, and clocks.
 #[derive(Clone, Debug)]
 struct Plan {
     payments: Vec<(u64, bool)>,

@@ -44,7 +44,8 @@ pub(crate) fn root(bank: BankNumber) -> SecretKey {
     key(&format!("root {bank}"))
 }
 
-/// Returns the online signing key that a bank's numbered certificate authorises.
+/// Returns the bank's day-to-day signing key that is authorised by certificate number
+/// `certificate`.
 pub(crate) fn online(bank: BankNumber, certificate: u16) -> SecretKey {
     key(&format!("online {bank} {certificate}"))
 }
@@ -109,8 +110,9 @@ pub(crate) fn signed<T: Record>(
     wrap(sign(&id(), record, key).unwrap().into_inner()).encode()
 }
 
-/// Returns an encoded certificate that may sign every bank record. `bounds` revokes earlier
-/// certificates, each given as (number, last valid epoch).
+/// Returns an encoded bank certificate whose key may sign every kind of bank record. `bounds`
+/// revokes earlier certificates, each given as (certificate number, last time period in which it is
+/// valid).
 pub(crate) fn certificate(bank: BankNumber, number: u16, bounds: &[(u16, u32)]) -> Vec<u8> {
     certificate_with(bank, number, bounds, |_| {})
 }
@@ -140,8 +142,8 @@ pub(crate) fn certificate_with(
     signed(record, &root(bank), Item::Certificate)
 }
 
-/// Returns a default grant. Serial number 0 is a non-expiring enrolment grant; any other has a
-/// limit of 1,000 and is valid for one day.
+/// Returns a default grant. Grant number (`serial`) 0 only registers the author and never expires;
+/// any other allows spending 1,000 and is valid for one day.
 pub(crate) fn grant_record(author: AuthorId, serial: u16) -> Grant {
     let enrolment = serial == 0;
     Grant {
@@ -185,8 +187,9 @@ pub(crate) fn grant_with(
     signed(record, &key, Item::Grant)
 }
 
-/// Returns an encoded bank checkpoint, edited by `change`. By default it settles no entries and has
-/// the same relay limit (`carry_to`) as a default grant.
+/// Returns an encoded checkpoint (the bank's signed settlement outcomes for `author`), edited by
+/// `change`. By default it settles nothing, and lets relays forward the same sequence numbers as a
+/// default grant does.
 pub(crate) fn checkpoint_with(
     author: AuthorId,
     number: u32,
@@ -209,8 +212,8 @@ pub(crate) fn checkpoint_with(
     signed(record, &key, Item::Checkpoint)
 }
 
-/// Returns an encoded checkpoint that settles all entries up to `last`, with the highest relay
-/// limit (`carry_to`) allowed.
+/// Returns an encoded bank checkpoint that reports the author's entries up to `last` as settled,
+/// and lets relays forward the next 64, the maximum.
 pub(crate) fn checkpoint_at(author: AuthorId, number: u32, last: &Claim) -> Vec<u8> {
     checkpoint_with(author, number, |record| {
         record.frontier = Some(Frontier { sequence: last.sequence(), hash: last.id });
@@ -224,8 +227,8 @@ pub(crate) fn live(serial: u16, total: u64) -> List<LiveGrant, 17> {
     List::new(vec![one]).unwrap()
 }
 
-/// Builds a checkpoint's sorted list of entry outcomes, using the default salt of
-/// [`checkpoint_with`].
+/// Builds the sorted list of per-entry settlement outcomes for a bank checkpoint. Entry ids are
+/// hashed with the default salt of [`checkpoint_with`].
 pub(crate) fn names(claims: &[(&Claim, Outcome)]) -> List<Name, 512> {
     let name = |(claim, outcome): &(&Claim, Outcome)| Name {
         sequence: claim.sequence(),
@@ -305,7 +308,8 @@ impl Writer {
         Self { id: author(bank, number), number, last: None }
     }
 
-    /// Returns the header that correctly continues the log.
+    /// Returns a valid header for this author's next log entry, which spends `minor` under grant
+    /// number `serial`.
     pub(crate) fn next(&self, kind: Kind, serial: u16, minor: u64) -> Header {
         let same = self.last.filter(|last| last.serial.0 == serial);
         let start = same.map_or(0, |last| last.spent_total.minor());
@@ -352,8 +356,8 @@ impl Writer {
         written
     }
 
-    /// Returns a payment header at any sequence number and starting total, with a dummy previous
-    /// hash.
+    /// Returns a header for a payment of `minor` at an arbitrary sequence number, as if `from` had
+    /// already been spent under the grant. The previous-entry hash is a dummy.
     pub(crate) fn at(&self, sequence: u32, serial: u16, from: u64, minor: u64) -> Header {
         let position = match sequence {
             0 => Position::First,
@@ -448,13 +452,13 @@ impl Node {
         Some(applied)
     }
 
-    /// Calls [`Node::apply`] and returns only the status, or `None` if the item is invalid.
+    /// Verifies and stores an item. Returns the resulting status, or `None` if the item is invalid.
     pub(crate) fn ingest(&mut self, bytes: &[u8]) -> Option<Status> {
         self.apply(bytes).map(|applied| applied.status)
     }
 
-    /// Returns all stored records in dependency order: bank records, double-spend proofs, entries,
-    /// then the best-effort cache.
+    /// Returns all stored records in dependency order: bank records, double-spend proofs,
+    /// replicated log entries, then records that are only cached.
     pub(crate) fn items(&self) -> Vec<Vec<u8>> {
         let rank = |key: &Key| match key {
             Key::Certificate(..) => 0,

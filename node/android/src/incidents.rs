@@ -219,7 +219,7 @@ mod tests {
     }
 
     #[test]
-    fn alarm_counts_as_missed_after_grace_period() {
+    fn overdue_wake_up_alarm_is_reported_after_grace_period() {
         // The alarm is due at 6,000 s of uptime. Each case is observed twice, ten minutes apart.
         for (uptime_s, mut first, is_announced, is_missed) in [
             (7_700, json!({ "boot": 1, "battery_exempt": true }), false, false),
@@ -244,7 +244,7 @@ mod tests {
     }
 
     #[test]
-    fn panic_is_reported_once_with_location_only() {
+    fn panic_is_reported_once_with_only_its_source_location() {
         let dir = tempfile::tempdir().unwrap();
         record_panics(dir.path().to_owned());
         let (line, result) = (line!(), std::panic::catch_unwind(|| panic!("Asha paid 12.50")));
@@ -264,7 +264,7 @@ mod tests {
     }
 
     #[test]
-    fn failure_during_report_upload_stays_queued_for_next_report() {
+    fn crash_recorded_during_upload_is_kept_for_next_report() {
         let mut incidents = Incidents::default();
         (0..3).for_each(|now| incidents.add_daily("scanning-failed/vivo".to_owned(), now));
         let report = incidents.report(DAY_S).unwrap();

@@ -64,7 +64,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn format_1_key_file_decrypts() {
+    fn key_file_in_format_version_1_still_decrypts() {
         let file = b"AgICAgICAgICAgICAgICAgICAgICAgICz2U17Kl0/06jYmKScVN6nc7W8qs25SgUQ2S/bXLS\
             /JuUfMHVYgBJCV9lk+yLvjw8R8tlSCkjF//PlSp8S5FnhWFjjOVvWn7vtCmEtCzi9a71GA==";
         let file = data_encoding::BASE64.decode(file).unwrap();
@@ -76,7 +76,7 @@ mod tests {
     }
 
     #[test]
-    fn wrong_data_key_is_rejected() {
+    fn loading_keys_with_wrong_decryption_key_fails() {
         let dir = tempfile::tempdir().unwrap();
         let home = Home::create(&dir.path().join("wallet")).unwrap();
         let key = |byte| DataKey::new(&[byte; 32]).unwrap();

@@ -97,14 +97,14 @@ mod tests {
     }
 
     #[test]
-    fn links_encode_as_uri_and_vouchers_as_text() {
+    fn nfc_tag_encodes_urls_as_uri_records_otherwise_text() {
         let read = |text| tag_with_message_selected(text).respond(b"\x00\xb0\x00\x00\x00");
         assert_eq!(read("https://a"), b"\0\x11\xc1\x01\0\0\0\x0aU\0https://a\x90\0");
         assert_eq!(read("V"), b"\0\x0b\xc1\x01\0\0\0\x04T\x02enV\x90\0");
     }
 
     #[test]
-    fn replaced_or_cleared_text_is_unreadable() {
+    fn old_nfc_text_is_unreadable_once_replaced_or_cleared() {
         let mut tag = tag_with_message_selected("first");
         tag.set_text(Some("second")).unwrap();
         assert_eq!(tag.respond(b"\x00\xb0\x00\x00\x02"), NOT_FOUND);

@@ -195,7 +195,7 @@ mod tests {
     }
 
     #[test]
-    fn family_notice_includes_spender_and_payee() {
+    fn family_payment_approval_notification_names_spender_and_payee() {
         let view = json!({ "notices": [{
             "what": "family-asked", "id": "a", "at": 7, "name": "Ravi", "payee": "Tea",
             "amount_minor": 500, "currency": "INR",
@@ -207,7 +207,7 @@ mod tests {
     }
 
     #[test]
-    fn only_received_payments_are_spoken() {
+    fn only_received_payments_are_announced_aloud() {
         assert_eq!(event(Kind::Received, "hi", false).unwrap()["notify"]["language"], "hi");
         for kind in [Kind::Requested, Kind::FailedIn, Kind::FailedOut] {
             assert_eq!(event(kind.clone(), "hi", false), None);

@@ -226,7 +226,7 @@ mod tests {
     }
 
     #[test]
-    fn bank_connections_bypass_non_default_wifi() {
+    fn bank_traffic_uses_default_network_instead_of_secondary_wifi() {
         let routes = |wifi_network, default_network| {
             let facts = Facts { wifi_network, default_network, ..Facts::default() };
             (facts.binds_wifi(), facts.bank_network())
@@ -238,7 +238,7 @@ mod tests {
     }
 
     #[test]
-    fn bank_uses_cellular_when_default_wifi_is_offline() {
+    fn bank_traffic_uses_cellular_when_wifi_has_no_internet() {
         let stayed =
             Facts { wifi_network: 1, default_network: 1, unvalidated: true, ..Facts::default() };
         assert!(stayed.needs_cellular() && !stayed.has_internet() && !stayed.is_metered());

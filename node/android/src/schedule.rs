@@ -236,7 +236,7 @@ mod tests {
     }
 
     #[test]
-    fn online_phone_polls_bank_between_scans() {
+    fn online_phone_polls_bank_between_bluetooth_scans() {
         let idle = Situation { work: Work::default(), has_internet: true, ..CARRYING };
         assert_eq!(round_intervals(&mut schedule_after_close(idle)), [-5, -5, 5, -5]);
         let mut unreachable = schedule_after_close(idle);
@@ -273,7 +273,7 @@ mod tests {
     }
 
     #[test]
-    fn busy_peers_cannot_starve_background_sync() {
+    fn constant_peer_traffic_cannot_postpone_background_sync_indefinitely() {
         for (awake_ms, step_s, round_at_s) in [(0, 20, 60), (200_000, 40, DELAY_MAX_S)] {
             let mut schedule = schedule_after_close(CARRYING);
             for step in 1..round_at_s / step_s {
@@ -289,7 +289,7 @@ mod tests {
     }
 
     #[test]
-    fn heartbeat_interval_starts_when_background_sync_ends() {
+    fn next_periodic_sync_is_timed_from_end_of_previous() {
         let mut schedule = schedule_after_close(Situation { carry: Carry::Never, ..CARRYING });
         assert_eq!(round_intervals(&mut schedule), [-30]);
         schedule.end_round(false, true);
@@ -301,7 +301,7 @@ mod tests {
         /// The budget for keeping the phone awake holds for any sequence of states and sync
         /// durations.
         #[test]
-        fn daily_awake_time_is_at_most_24_minutes(
+        fn background_sync_runs_at_most_24_minutes_per_day(
             steps in prop::collection::vec((any::<[bool; 4]>(), 0..4_usize, 1..=ROUND_MAX.as_secs()), 1..9),
         ) {
             let (mut schedule, mut now_s, mut awake_s) = (Schedule::default(), 0, 0);

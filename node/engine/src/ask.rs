@@ -150,11 +150,11 @@ pub struct Withdraw {
     pub request: RequestId,
 }
 
-/// Moves money from the offline limit back to the bank account, through payments from this device
-/// to itself.
+/// Moves unspent offline funds back to the bank account. The device does so by signing payments to
+/// itself.
 #[derive(Clone, Debug, PartialEq, Eq, BorshSerialize, BorshDeserialize)]
 pub struct Recall {
-    /// The total to return to the account. Earlier returns that the bank has not processed yet
-    /// count towards it, so a retry does not move the money twice.
+    /// The total to move back to the account. Amounts from earlier `Recall` commands that the bank
+    /// has not processed yet count towards it, so a retry does not move the money twice.
     pub amount: Amount,
 }

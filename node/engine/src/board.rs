@@ -13,13 +13,13 @@ use hundi_ledger::sign::{self, SecretKey};
 use hundi_ledger::sort::OrderBy;
 use thiserror::Error;
 
-/// Maximum ciphertext size of a parcel (a member's snapshot of a group), in bytes. It is twice the
-/// size to which one member's edits may grow a group.
+/// Maximum size of a member's encrypted snapshot of an expense-sharing group, in bytes. It is twice
+/// the size up to which a member may add data to a group.
 pub const PARCEL_BYTES_MAX: usize = 256 * 1024;
 /// Maximum size of an encoded [`Question`] or [`Answer`], in bytes.
 pub const MESSAGE_BYTES_MAX: usize = PARCEL_BYTES_MAX + 8 * 1024;
-/// Maximum number of parcels (members' snapshots) stored per group. A new sender's parcel evicts
-/// the oldest.
+/// Maximum number of snapshots stored per expense-sharing group, at one per member. A further
+/// member's snapshot evicts the oldest.
 pub const PARCELS_MAX: usize = 64;
 /// Maximum number of members of a group, including former ones.
 pub const PEOPLE_MAX: usize = 250;
@@ -38,7 +38,7 @@ pub type VersionVector = BTreeMap<MemberId, u32>;
 pub struct Sender {
     /// The key that verifies the member's signatures.
     pub key: PublicKey,
-    /// The public key to which other members encrypt their group snapshots (parcels) for this
+    /// The public key that other members use to encrypt their snapshots of the group for this
     /// member.
     pub sealing: SealingKey,
 }
@@ -54,23 +54,24 @@ impl Sender {
 /// The unencrypted metadata of a parcel (a member's snapshot of a group).
 #[derive(Clone, Debug, PartialEq, Eq, BorshSerialize, BorshDeserialize)]
 pub struct Label {
-    /// The group that the parcel belongs to.
+    /// The expense-sharing group that the snapshot describes.
     pub group: GroupId,
-    /// The member that posted the parcel.
+    /// The group member that uploaded the snapshot.
     pub sender: Sender,
-    /// Version vector of the group edits that the parcel contains.
+    /// Version vector of the group edits that the snapshot contains.
     pub seen: VersionVector,
     /// The membership version: the number of joins and departures so far.
     pub roster: u16,
 }
 
 impl Label {
-    /// Returns a version number that increases with each parcel from the same sender.
+    /// Returns the snapshot's version number, which increases with each upload by the same member.
     pub fn number(&self) -> u64 {
         self.seen.values().copied().map(u64::from).sum()
     }
 
-    /// Returns whether this label is a newer version of `held`, from the same sender.
+    /// Returns whether this snapshot is newer than the stored one (`held`) and comes from the same
+    /// member.
     pub fn replaces(&self, held: &Label) -> bool {
         self.sender == held.sender && self.number() > held.number()
     }
@@ -84,7 +85,7 @@ pub fn covers(one: &VersionVector, other: &VersionVector) -> bool {
 /// One member's view of a group, encrypted for the other members and signed.
 #[derive(Clone, Debug, PartialEq, Eq, BorshSerialize, BorshDeserialize)]
 pub struct Parcel {
-    /// The metadata, which the board can read.
+    /// The unencrypted metadata, which the server can read.
     pub label: Label,
     /// The ciphertext, which only members can decrypt.
     pub sealed: Vec<u8>,
@@ -92,13 +93,14 @@ pub struct Parcel {
 }
 
 impl Parcel {
-    /// Creates a parcel and signs it with the sender's `key`.
+    /// Creates a group snapshot from its metadata and ciphertext, and signs it with the sender's
+    /// `key`.
     pub fn new(label: Label, sealed: Vec<u8>, key: &SecretKey) -> Self {
         let signature = key.sign(&signing_hash(&label, &sealed));
         Self { label, sealed, signature }
     }
 
-    /// Returns whether the parcel is within the size limits and has a valid signature.
+    /// Returns whether the group snapshot is within the size limits and has a valid signature.
     pub fn is_sound(&self) -> bool {
         let Self { label, sealed, signature } = self;
         sealed.len() <= PARCEL_BYTES_MAX
@@ -118,8 +120,8 @@ pub struct Question {
     /// Metadata of the member's current group state, as it would appear on the member's next
     /// upload.
     pub has: Label,
-    /// Senders whose group snapshots (parcels) the member cannot use, each with the highest
-    /// [`Label::number`] to skip.
+    /// The snapshots that the server should not send, because the requester cannot use them. Maps
+    /// each uploader to the highest version ([`Label::number`]) to skip.
     pub skips: BTreeMap<MemberId, u64>,
     /// The member's snapshot of the group, included once the server has requested it with
     /// [`Answer::wants`].
@@ -133,7 +135,7 @@ pub struct Answer {
     /// is `None`.
     pub parcel: Option<Parcel>,
     /// Whether the member should upload its snapshot of the group, because the server lacks some of
-    /// its edits or its membership version.
+    /// the member's edits or its latest member list.
     pub wants: bool,
 }
 
@@ -143,11 +145,11 @@ pub struct Answer {
 pub struct InvalidBoardMessage;
 
 impl Question {
-    /// Decodes a request and verifies its parcel, if it has one.
+    /// Decodes a sync request and verifies the group snapshot in it, if there is one.
     ///
     /// # Errors
-    /// Returns [`InvalidBoardMessage`] if `bytes` is malformed, or if the parcel is invalid or its
-    /// label differs from [`Question::has`].
+    /// Returns [`InvalidBoardMessage`] if `bytes` is malformed, or if the snapshot is invalid or
+    /// its label differs from [`Question::has`].
     pub fn decode(bytes: &[u8]) -> Result<Self, InvalidBoardMessage> {
         let question: Self =
             codec::decode(bytes, MESSAGE_BYTES_MAX).map_err(|_| InvalidBoardMessage)?;
@@ -159,8 +161,9 @@ impl Question {
         }
     }
 
-    /// Selects the response, given the metadata of the snapshots (parcels) stored for the group.
-    /// Returns the sender of the snapshot to send, if any, and the value of [`Answer::wants`].
+    /// Decides how to answer this sync request, given the metadata of the group's stored snapshots.
+    /// Returns the member whose snapshot to send, if any, and whether the requester should upload
+    /// its own.
     pub fn choose(&self, held: &[Label]) -> (Option<MemberId>, bool) {
         let is_skipped = |it: &Label| self.skips.get(&it.sender.id()) >= Some(&it.number());
         let usable: Vec<&Label> = held.iter().filter(|it| !is_skipped(it)).collect();
@@ -168,8 +171,8 @@ impl Question {
         let given = news.max_by_key(|it| it.number()).map(|it| it.sender.id());
         let is_there =
             |(member, stamp)| usable.iter().any(|it: &&Label| it.seen.get(member) >= Some(stamp));
-        // A member who has been offline trusts only senders that it already knows, so every member
-        // must upload a snapshot with the current membership.
+        // Ask every member for a new snapshot after the member list changes, because a member who
+        // was offline accepts snapshots only from senders that it already knows.
         let own = held.iter().find(|it| it.sender == self.has.sender);
         let is_told = own.is_some_and(|it| it.roster >= self.has.roster);
         (given, !is_told || !self.has.seen.iter().all(is_there))
@@ -179,15 +182,15 @@ impl Question {
 /// The metadata and arrival time of a stored group snapshot (parcel).
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct TimestampedLabel {
-    /// The parcel's label.
+    /// The snapshot's unencrypted metadata.
     pub label: Label,
     /// The arrival time, in Unix seconds.
     pub at: u64,
 }
 
 impl TimestampedLabel {
-    /// Returns whether the parcel has expired at `now` (Unix seconds). It also expires if the clock
-    /// was set back by more than [`KEPT_SECONDS`].
+    /// Returns whether the stored snapshot has expired at `now` (Unix seconds). It also expires if
+    /// the clock was set back by more than [`KEPT_SECONDS`].
     pub fn is_over(&self, now: u64) -> bool {
         now.abs_diff(self.at) > KEPT_SECONDS
     }
@@ -199,32 +202,33 @@ pub trait Board {
     /// The backend's error type.
     type Error;
 
-    /// Lists the labels of a group's stored parcels.
+    /// Lists the metadata and arrival time of each snapshot stored for a group.
     ///
     /// # Errors
     /// Returns [`Board::Error`] if the storage fails.
     fn pinned(&self, group: &GroupId) -> Result<Vec<TimestampedLabel>, Self::Error>;
 
-    /// Reads a sender's parcel. Returns `None` if it is missing.
+    /// Reads the group snapshot that `sender` uploaded. Returns `None` if there is none.
     ///
     /// # Errors
     /// Returns [`Board::Error`] if the storage fails.
     fn parcel(&self, group: &GroupId, sender: &MemberId) -> Result<Option<Parcel>, Self::Error>;
 
-    /// Stores a parcel that arrived at `now` (Unix seconds), replacing its sender's previous one.
+    /// Stores a group snapshot that arrived at `now` (Unix seconds), replacing its sender's
+    /// previous one.
     ///
     /// # Errors
     /// Returns [`Board::Error`] if the storage fails.
     fn keep(&mut self, parcel: &Parcel, now: u64) -> Result<(), Self::Error>;
 
-    /// Deletes a sender's parcel.
+    /// Deletes the group snapshot that `sender` uploaded.
     ///
     /// # Errors
     /// Returns [`Board::Error`] if the storage fails.
     fn forget(&mut self, group: &GroupId, sender: &MemberId) -> Result<(), Self::Error>;
 
-    /// Handles a request from [`Question::decode`]: stores its parcel if that is new, and returns
-    /// the response.
+    /// Handles a member's sync request from [`Question::decode`]: stores the uploaded snapshot if
+    /// it is new, and returns the response.
     ///
     /// # Errors
     /// Returns [`Board::Error`] if the storage fails.

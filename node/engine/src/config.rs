@@ -9,14 +9,15 @@ pub struct Config {
     /// eight times this value.
     pub sync_interval_ms: u64,
     /// Whether to authenticate to peers with the wallet's key. Peers then learn which device is
-    /// nearby, and do not rate-limit the third-party entries that they send it.
+    /// nearby, but in return send it other people's payments without a rate limit.
     pub prove_links: bool,
     /// Sharding for devices with little storage: replicate the payments of one in 2ⁿ authors,
     /// including this device's own. 0 replicates all authors. Freezes and double-spend proofs are
     /// kept for every author regardless.
     pub scope_bits: u8,
-    /// Whether to emit [`crate::Event::Intake`] for valid log entries that are not replicated
-    /// between peers. A gateway sets this so that its bank still receives them.
+    /// Whether to emit [`crate::Event::Intake`] for correctly signed log entries that this node
+    /// does not store, such as those over their author's limit. A gateway sets this so that its
+    /// bank still receives them.
     pub intake: bool,
     /// Whether this node is a village hub (box): a local relay that holds payments for absent web
     /// wallets, and bundles payments for phones to carry to the bank.
@@ -24,10 +25,11 @@ pub struct Config {
     /// Maximum number of authors cached in memory between calls. Others are read from the store on
     /// demand.
     pub resident_authors: usize,
-    /// Maximum number of peer links with full synchronisation, capped at [`LINKS_MAX`].
+    /// Maximum number of peer connections that are pushed every new record, capped at
+    /// [`LINKS_MAX`].
     pub links: usize,
-    /// Maximum number of additional phones that a gateway keeps connected, capped at
-    /// [`crate::limits::CROWD_MAX`]. They are pushed only the items that concern them.
+    /// Maximum number of phones that a gateway keeps connected beyond `links`, capped at
+    /// [`crate::limits::CROWD_MAX`]. These phones are pushed only the records that concern them.
     pub crowd: usize,
 }
 

@@ -17,7 +17,7 @@ pub enum Control {
     Filter {
         /// The gateway's bank.
         bank: BankNumber,
-        /// The peers that are exempt from the filter.
+        /// Which peers still receive all records.
         full_sync: FullSync,
     },
     /// Assigns a role to a link. Send it while the link is up or directly before its
@@ -50,7 +50,8 @@ pub enum Control {
         /// The settlement key's signature over the link's challenge.
         signature: Signature,
     },
-    /// Routes a payment to its payee at another bank, directly or through that bank's gateway.
+    /// Forwards a payment to a payee who uses another bank: directly if the payee is connected, and
+    /// through that bank's gateway.
     Deliver {
         /// The payee. Gateways cannot read it from the entry, so the payer's bank supplies it.
         payee: AuthorId,
@@ -63,14 +64,14 @@ pub enum Control {
         /// The time of the restore, in Unix seconds. A wallet resubmits once for each value.
         at: u32,
     },
-    /// Deletes the grants that reveal these authors' names, and rejects such grants from now on. A
-    /// grant stays if peers need it to verify an unexpired freeze or double-spend proof.
+    /// Deletes the grants that contain these authors' names, and rejects such grants from now on. A
+    /// grant is kept if peers need it to verify an unexpired freeze or double-spend proof.
     ForgetNames {
         /// The devices of a customer whose personal data was erased.
         authors: Vec<AuthorId>,
     },
-    /// Uses only the protocol of older releases, which have no separate sync of freezes and
-    /// double-spend proofs. For compatibility tests.
+    /// Makes this node use the sync protocol of older releases, for compatibility tests. That
+    /// protocol has no separate phase for freezes and double-spend proofs.
     #[doc(hidden)]
     EarlierRelease,
     /// Joins a village (a named group of nearby nodes), which limits the records that this node
@@ -89,23 +90,24 @@ pub enum Control {
         /// Items that the bank wants resubmitted later, which stay in the outbox.
         deferred: Vec<Key>,
     },
-    /// Persists the position up to which the bank's records have been published
-    /// ([`crate::Engine::bank_cursor`]).
+    /// Persists how far the gateway has got in publishing its bank's records to the mesh, so that
+    /// it can resume after a restart ([`crate::Engine::bank_cursor`]).
     BankCursor {
         /// The position, which is opaque to the engine. `None` deletes it.
         cursor: Option<Vec<u8>>,
     },
 }
 
-/// Selects which peers get all of a gateway's records, among those that do not limit their sync to
-/// a range of authors. Configured peers and other gateways always get all records.
+/// A gateway's policy for which peers may download all of its records, instead of only their own.
+/// Configured peers and other gateways always may. The policy does not apply to peers that ask for
+/// only a range of author ids.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, BorshSerialize, BorshDeserialize)]
 #[non_exhaustive]
 pub enum FullSync {
-    /// Every peer that does not limit its sync to a range of authors, even one without an account.
+    /// Any peer that asks for all records, even one without an account.
     Anybody,
-    /// Enrolled devices and registered village hubs that run earlier releases, which cannot limit
-    /// their sync to a range of authors.
+    /// Enrolled devices and registered village hubs that run an earlier release, which can only ask
+    /// for all records.
     #[default]
     Customers,
     /// Only peers with [`LinkRole::Listed`], and other gateways.
@@ -122,7 +124,7 @@ pub enum LinkRole {
     Listed,
     /// A gateway of the given bank.
     Gateway(BankNumber),
-    /// A village hub (box) that is registered in the bank's settings for a village.
+    /// A village hub (a local relay for web wallets) that is registered in the bank's settings.
     VillageBox,
 }
 
@@ -135,7 +137,8 @@ pub enum UplinkDemand {
     Request,
     /// An entry that this device signed or received has not been offered to the bank yet.
     Own,
-    /// Other people's entries have not been offered to the bank yet, and the data budget has room.
+    /// Other people's payments are waiting to be uploaded to the bank, and today's mobile data
+    /// budget is not used up.
     Others,
 }
 
@@ -146,20 +149,22 @@ pub enum UplinkDemand {
 pub struct MeshStatus {
     /// Number of unexpired freezes and double-spend proofs held.
     pub alerts: usize,
-    /// The bank's time at the last sync session that left no freeze or double-spend proof missing,
-    /// in Unix seconds.
+    /// When this node last confirmed that it held all of a peer's freezes and double-spend proofs,
+    /// in Unix seconds by its bank's clock.
     pub alerts_as_of: Option<u32>,
     /// Bytes of the data budget used today (UTC).
     pub carried_bytes: u32,
-    /// Number of other payers whose entries are waiting for data budget.
+    /// Number of other payers whose payments this device has yet to upload, because its mobile data
+    /// budget is used up.
     pub payers_waiting: usize,
-    /// Number of peers that get all records only because of [`FullSync`].
+    /// Number of peers that receive all of this gateway's records only because the [`FullSync`]
+    /// policy allows it.
     pub full_sync_peers: usize,
-    /// Number of peers that are sent only the records that concern them, but run an earlier release
-    /// and expect all records.
+    /// Number of peers on an earlier release that ask for all records, but are sent only those that
+    /// concern them.
     pub earlier_peers_filtered: usize,
-    /// Peers without an account that may be unregistered village hubs, with their authenticated
-    /// keys.
+    /// Connected peers that behave like village hubs but are not registered with the bank, each
+    /// with its authenticated key.
     pub unknown_boxes: Vec<(LinkId, AuthorId)>,
     /// How often each resource limit was reached since start-up, by name. Zero counts are omitted.
     pub limits_reached: Vec<(&'static str, u64)>,

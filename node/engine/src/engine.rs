@@ -52,7 +52,7 @@ pub struct Engine {
     mailbox: Option<Mailbox>,
     retention: Retention,
     outbox: Outbox,
-    /// A copy of the persisted mesh status, such as mobile data usage.
+    /// In-memory copy of the mesh status that is persisted, such as today's mobile data usage.
     mesh_state: MeshState,
     caps: CapCounters,
     stored: StoreOverlay,
@@ -147,8 +147,9 @@ impl Engine {
         }
     }
 
-    /// Returns the signatures that [`Engine::foresee`] would verify. A driver can verify them on
-    /// several threads and pass the results to [`Verifier::accept_ahead`].
+    /// Returns the signatures that must be verified to process the encoded `items`. Instead of
+    /// calling [`Engine::foresee`], a driver can verify them on several threads and pass the
+    /// results to [`Verifier::accept_ahead`].
     pub fn upcoming_signatures<'a>(
         &self,
         items: impl IntoIterator<Item = &'a [u8]>,
@@ -211,8 +212,8 @@ impl Engine {
         let (outputs, last, stored) = step.finish();
         self.last = last;
         self.stored = stored;
-        // Evicting authors from the memory cache is safe here, because all changes are already in
-        // the `stored` overlay.
+        // Evicting authors from the in-memory cache loses nothing here, because `self.stored`
+        // already holds every change that is not on disk yet.
         self.relay.evict(self.config.resident_authors);
         Outputs(outputs)
     }

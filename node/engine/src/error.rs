@@ -27,8 +27,8 @@ pub enum SignError {
     /// The wallet is unavailable.
     #[error(transparent)]
     Unable(#[from] WalletUnavailable),
-    /// The key has signed an entry that this device's log lacks, so the device has permanently
-    /// stopped signing.
+    /// This device's key was also used elsewhere, as after cloning or a restore from backup, so the
+    /// device has permanently stopped signing.
     #[error("this key was used elsewhere: enrol a new key with the bank")]
     Stopped,
     /// No usable spending grant is held.
@@ -126,7 +126,8 @@ pub enum PayError {
         /// The maximum amount of one payment.
         cap: Amount,
     },
-    /// The amount exceeds what payees accept while earlier payments are unsettled.
+    /// The amount is too large while earlier payments are unsettled, because payees then accept
+    /// only smaller ones.
     #[error(
         "{unsettled} payments have not reached your bank yet: until they do, one payment can be at \
          most {cap} minor units"
@@ -182,7 +183,8 @@ pub enum RefundError {
     /// The payment is neither accepted nor settled, so there is nothing to refund.
     #[error("this payment was not accepted, so there is nothing to refund")]
     NotReceived,
-    /// The payment is fully refunded, or its refunds differ from [`crate::ask::Refund::returned`].
+    /// The payment is already fully refunded, or the total refunded so far differs from what the
+    /// caller expected ([`crate::ask::Refund::returned`]).
     #[error(
         "this payment was already refunded by {refund}: {returned} minor units returned so far"
     )]
@@ -213,8 +215,8 @@ pub enum RefundError {
          a new limit, or make the refund at the bank"
     )]
     Ended,
-    /// The payer is at another bank, so the refund must spend the offline limit, and no grant
-    /// covers it.
+    /// The payer uses another bank, so the refund must be paid from this device's offline limit,
+    /// which cannot cover it.
     #[error(
         "the payer is at another bank, so a refund uses your limit: ask your bank for a larger one \
          ({0})"
@@ -244,7 +246,8 @@ pub enum LoadError {
     /// The store holds the log of another author, which is given here.
     #[error("the store belongs to author {0}: use its keys, or another directory")]
     OtherAuthor(AuthorId),
-    /// The store holds entries that this device signed, but not the state of its log.
+    /// The store contains entries that this device signed, but has lost the log state needed to
+    /// sign the next one.
     #[error("the store has lost the state of the log: enrol a new key")]
     LogMissing,
 }

@@ -52,8 +52,8 @@ impl Engine {
         let author = wallet.as_ref().map(Wallet::author);
         let mut replica = new_replica(&config, network, author);
         replica.begin_load();
-        // Apply bulletins (the banks' signed time) last, so that which records expire does not
-        // depend on the load order.
+        // Sort the items so that the banks' signed timestamps (bulletins) are applied last.
+        // Otherwise which records expire would depend on the load order.
         decoded.order_by(rank);
         let mut held = BTreeSet::new();
         for item in decoded {
@@ -84,9 +84,9 @@ impl Engine {
             held.contains(key) || wallet.as_ref().is_some_and(|wallet| wallet.keeps(key))
         };
         let superfluous = shelf.keys().filter(|key| !kept(key)).copied().collect();
-        // The first engine call deletes the marker that says all author summaries are stored; it is
-        // written again with the last summary. Summaries of known authors are overwritten instead
-        // of deleted.
+        // The stored per-author summaries must be rebuilt. Delete those of unknown authors, and the
+        // marker row that declares the set complete. The rest are overwritten later, and the marker
+        // is then written again.
         let holds = |key: &Vec<u8>| author_of(key).is_some_and(|author| replica.knows(&author));
         let stale = summaries.into_iter().map(|(key, _)| key).filter(|key| !holds(key)).collect();
         let mut relay = Relay::new(replica, faults, false, config.intake);
@@ -95,9 +95,9 @@ impl Engine {
     }
 }
 
-/// Returns the sort key for applying stored items. Entries go in log order, because a wallet
-/// retains some entries that the bank has already processed, and later ones were never checked
-/// against those.
+/// Returns the sort key for loading stored items. An author's entries load in sequence order,
+/// because the store may hold old, already processed entries that the newer ones were never checked
+/// against.
 fn rank(item: &Item) -> (u8, u32) {
     match item {
         Item::Certificate(_) => (0, 0),

@@ -17,18 +17,18 @@ pub struct LinkId(pub u64);
 pub enum LinkKind {
     /// A link between two mesh nodes, which run sync sessions and push new items to each other.
     Mesh,
-    /// Like [`LinkKind::Mesh`], but the transport also delivers [`crate::Output::Publish`] to this
-    /// peer, so new items need not be pushed on the link.
+    /// A link between two mesh nodes on a transport that also delivers gossip
+    /// ([`crate::Output::Publish`]). The nodes run sync sessions, but need not push new items.
     Gossip,
     /// A direct link from a payer to the payee whose request it scanned. It carries only payment
     /// offers and their replies, and neither end authenticates.
     Payment,
-    /// A link that a web wallet opens to its village hub (a local relay). Like [`LinkKind::Mesh`],
-    /// but the wallet names its payees, receives only the items that concern it, and may carry the
-    /// hub's payments to the bank.
+    /// A link that a web wallet opens to its village hub (a local relay). The wallet tells the hub
+    /// who its payments are for, receives only the items that concern it, and may carry the hub's
+    /// payments to the bank.
     Post,
-    /// The gateway's end of a link from a customer's phone. Like [`LinkKind::Mesh`], but the
-    /// gateway may restrict the phone to the items that concern it ([`crate::Config::crowd`]).
+    /// A gateway's link to a customer's phone. The two run sync sessions, but the gateway may push
+    /// only the items that concern that phone ([`crate::Config::crowd`]).
     Bank,
 }
 
@@ -39,8 +39,8 @@ pub(crate) enum Source {
     /// Gossip, which the transport forwards by itself once the item is accepted.
     Gossip,
     Local,
-    /// An outgoing payment, which is sent on links as a payment offer with its supporting records,
-    /// instead of as a bare item.
+    /// A payment that this device has just signed. It is sent together with the records needed to
+    /// verify it, instead of on its own.
     Offered,
 }
 

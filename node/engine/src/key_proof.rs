@@ -58,7 +58,7 @@ mod tests {
     use hundi_ledger::id::BankNumber;
 
     #[test]
-    fn key_proof_is_invalid_for_other_link_end_or_author() {
+    fn key_proof_cannot_be_replayed_or_reflected() {
         let key = SecretKey::from_seed(&[1; 32]);
         let author = AuthorId { bank: BankNumber(1), key: key.public() };
         let elsewhere = AuthorId { bank: BankNumber(2), ..author };

@@ -58,7 +58,8 @@ impl CapCounters {
         reached.into_iter().for_each(|cap| *self.0.entry(cap).or_default() += 1);
     }
 
-    /// Returns the non-zero counts by name, including the replica's overflow counts.
+    /// Returns how often each limit was reached, by name, including the replica's own limits. Zero
+    /// counts are omitted.
     pub(crate) fn snapshot(&self, replica: &Replica) -> Vec<(&'static str, u64)> {
         let overflows = replica.overflows();
         let of_replica = [

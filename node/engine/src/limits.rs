@@ -7,26 +7,28 @@
 use hundi_ledger::limits::CARRY_WINDOW;
 use hundi_ledger::sync::{CACHE_OFFERS_MAX, ITEMS_PER_TURN_MAX};
 
-/// Maximum number of peer links with full synchronisation, each of which needs a sync session. A
-/// phone has a handful, and a gateway some dozens.
+/// Maximum number of peer connections that are pushed every new record. Each needs its own sync
+/// session. A phone has a handful, and a gateway some dozens.
 pub const LINKS_MAX: usize = 256;
 
-/// Maximum number of additional phones connected to a gateway (its *crowd*), which are pushed only
-/// the items that concern them.
+/// Maximum number of phones that a gateway keeps connected beyond [`LINKS_MAX`]. These phones are
+/// pushed only the records that concern them.
 pub const CROWD_MAX: usize = 16_000;
 
-/// Maximum number of a gateway's additional phone links ([`CROWD_MAX`]) without a bank-certified
-/// key of their own: phones that have just joined, and attackers who only occupy slots.
+/// Maximum number of a gateway's extra phone connections ([`CROWD_MAX`]) that have not
+/// authenticated with a distinct bank-certified key. These are new phones, or attackers trying to
+/// fill the slots.
 #[doc(hidden)]
 pub const CROWD_STRANGERS_MAX: usize = 1024;
 
-/// Share of the link slots that is protected from eviction for peers with a bank-certified key, in
-/// eighths. Each key gets one slot, and the most recently useful links have priority.
+/// Fraction of the connection slots, in eighths, in which peers with a bank-certified key are safe
+/// from eviction. Each key gets one such slot, and peers that most recently delivered new items
+/// have priority.
 #[doc(hidden)]
 pub const CERTIFIED_OF_EIGHT: usize = 6;
 
-/// Share of the link slots that is protected from eviction for links that this node opened (such as
-/// to a gateway) or that serve one payment, in eighths.
+/// Fraction of the connection slots, in eighths, in which outgoing connections (such as to a
+/// gateway) and direct payer-to-payee connections are safe from eviction.
 ///
 /// To evict a new peer before it authenticates, an attacker must fill all unprotected slots within
 /// one round trip.
@@ -42,11 +44,11 @@ pub const MISBEHAVIOUR_MAX: u32 = 8;
 #[doc(hidden)]
 pub const MISBEHAVIOUR_FORGIVEN_MS: u64 = 60_000;
 
-/// Burst size of the rate limit on third-party entries and receipts sent to a peer without a
-/// certified key.
+/// Burst size of the rate limit on sending other people's payments and receipts to a peer without a
+/// bank-certified key, in items.
 ///
-/// A village makes a few hundred payments a day, so an unknown phone can collect them in one
-/// contact. A scraper with many identities gains little over one certified key.
+/// A village makes a few hundred payments a day, so an unknown phone can still collect them all in
+/// one contact. A scraper with many uncertified keys gains little over one certified key.
 #[doc(hidden)]
 pub const STRANGER_ITEMS_MAX: u32 = 1024;
 
@@ -54,18 +56,19 @@ pub const STRANGER_ITEMS_MAX: u32 = 1024;
 #[doc(hidden)]
 pub const STRANGER_ITEM_MS: u64 = 100;
 
-/// Full scans of the replicated records that a peer without a bank-certified key may trigger per
-/// minute. A sync session costs two scans if little differs and six if much does, and sessions are
-/// 15 seconds apart.
+/// Rate limit on the sync work that a peer without a bank-certified key may cause, in full scans of
+/// this node's records per minute. Sync sessions are 15 seconds apart, and each costs two to six
+/// scans, depending on how much differs.
 #[doc(hidden)]
 pub const STRANGER_SCANS_PER_MINUTE: u64 = 16;
 
-/// Full scans of the replicated records that a peer with a bank-certified key may trigger per
-/// minute. Such a peer has more to exchange and is known to a bank, but may still be hostile.
+/// Rate limit on the sync work that a peer with a bank-certified key may cause, in full scans of
+/// this node's records per minute. Such a peer has more to exchange, but may still be hostile.
 #[doc(hidden)]
 pub const CERTIFIED_SCANS_PER_MINUTE: u64 = 16 * STRANGER_SCANS_PER_MINUTE;
 
-/// Minimum cost of one full scan in a peer's rate limit, in authors, even if the node holds fewer.
+/// Lower bound on the number of authors used to compute a peer's rate limit on sync work, so that a
+/// node with few records still allows enough.
 #[doc(hidden)]
 pub const SCAN_AUTHORS_MIN: u64 = 4096;
 
@@ -74,9 +77,8 @@ pub const SCAN_AUTHORS_MIN: u64 = 4096;
 #[doc(hidden)]
 pub const WAITING_MAX: usize = 256;
 
-/// Maximum number of payments awaiting the bank's decision that a payee records per payer. It
-/// equals the number of log entries that relays store per author, which an honest payer never
-/// exceeds.
+/// Maximum number of unsettled payments that a payee records from one payer. An honest payer never
+/// has more, because relays store only this many log entries per author.
 #[doc(hidden)]
 pub const UNDECIDED_PER_PAYER_MAX: usize = CARRY_WINDOW as usize;
 
@@ -88,13 +90,13 @@ pub const JUDGE_AGAIN_MS: u64 = 10_000;
 /// Maximum number of stored payment requests, including paid and expired ones.
 pub const REQUESTS_MAX: usize = 1024;
 
-/// Retention period of an expired payment request, in seconds. Within it, a late payment gets a
-/// non-final "expired" reply instead of a signed refusal.
+/// How long an expired payment request stays stored, in seconds. During this time a late payment
+/// gets an unsigned "expired" reply, instead of a final signed refusal.
 #[doc(hidden)]
 pub const REQUEST_KEPT_S: u32 = 7 * 24 * 3600;
 
-/// Capacity of each of the two generations of the shared-secret cache. A key agreement costs as
-/// much as a signature, and a cached secret takes 96 bytes.
+/// Capacity of each of the two generations (current and previous) of the cache of key-agreement
+/// results. Computing a secret costs as much as a signature, and caching it takes 96 bytes.
 #[doc(hidden)]
 pub const SHARED_SECRETS_MAX: usize = 2048;
 
@@ -106,8 +108,8 @@ pub const FAULTS_MAX: usize = 64;
 /// Maximum number of items in one publish command. Split larger imports into several commands.
 pub const PUBLISH_ITEMS_MAX: usize = 1024;
 
-/// Maximum number of payments without a receipt that are resent on a new link. An honest payer has
-/// fewer.
+/// Maximum number of outgoing payments that are resent on a new link because their payees have not
+/// responded. An honest payer has fewer outstanding.
 #[doc(hidden)]
 pub const OFFERS_PER_LINK_MAX: usize = 16;
 
@@ -116,7 +118,7 @@ pub const OFFERS_PER_LINK_MAX: usize = 16;
 #[doc(hidden)]
 pub const OWN_PUSHES_MAX: usize = 128;
 
-/// Maximum number of bank-certified peers recorded as holding a copy of one payment. Users see only
+/// Maximum number of peers that the wallet records as holding a copy of one payment. Users see only
 /// the count, and a higher one adds no assurance.
 #[doc(hidden)]
 pub const CARRIERS_MAX: usize = 16;
@@ -124,14 +126,15 @@ pub const CARRIERS_MAX: usize = 16;
 /// Default interval between sync sessions on a link, in milliseconds.
 pub const SYNC_INTERVAL_MS: u64 = 15_000;
 
-/// Delay before a payee starts a sync session to confirm a payment notification, in milliseconds.
-/// The accompanying items arrive within it, and the confirmation stops the bank from resending.
+/// Delay between a payee receiving a payment notification from its bank and starting the sync
+/// session that acknowledges it, in milliseconds. It leaves time for the rest of the notification
+/// to arrive. The bank resends until acknowledged.
 #[doc(hidden)]
 pub const ANSWER_SOON_MS: u64 = 1_000;
 
-/// Number of recently received checkpoints (signed payment outcomes) that a payee caches, at up to
-/// 11 KB each. A bank notifies a payee by sending a checkpoint, directly followed by the payments
-/// that it covers.
+/// Number of recently received bank checkpoints (signed payment outcomes) that a payee caches, at
+/// up to 11 KB each. The payee needs them to look up the outcomes of the payments that the bank
+/// sends next.
 #[doc(hidden)]
 pub const TOLD_CHECKPOINTS_MAX: usize = 16;
 
@@ -143,8 +146,8 @@ pub const SYNC_BACKOFF_MAX: u32 = 3;
 #[doc(hidden)]
 pub const SYNC_STALL_MS: u64 = 60_000;
 
-/// One in this many sync sessions reconciles even if the fingerprints match, so that a collision of
-/// six-byte fingerprints cannot persist.
+/// One in this many sync sessions does a full comparison even if both peers' six-byte hashes of
+/// their records match, so that a hash collision cannot hide a difference forever.
 #[doc(hidden)]
 pub const SYNC_FORCED_ONE_IN: u8 = 16;
 
@@ -152,18 +155,18 @@ pub const SYNC_FORCED_ONE_IN: u8 = 16;
 /// Each takes a few KB.
 pub const RESIDENT_AUTHORS_MAX: usize = 4096;
 
-/// Maximum number of author summaries written per call after a full load, which keeps one write
-/// batch to a few MB.
+/// Maximum number of per-author summaries (used for fast start-up) that one engine call writes
+/// while they are being rebuilt. It keeps a write batch to a few MB.
 #[doc(hidden)]
 pub const SUMMARIES_PER_CALL_MAX: usize = 8192;
 
-/// Maximum number of letters (addressed payments and their acknowledgements) in a village hub's
-/// mailbox: a large village's week. Most take half a KB.
+/// Maximum number of payments and acknowledgements in a village hub's mailbox: enough for one week
+/// in a large village. Most take half a KB.
 #[doc(hidden)]
 pub const LETTERS_MAX: usize = 16_384;
 
-/// Maximum number of one payer's payments that wait in a village hub's mailbox: twice the log
-/// entries that relays store per author.
+/// Maximum number of one payer's payments that may wait in a village hub's mailbox. It is twice the
+/// number of log entries that relays store per author.
 #[doc(hidden)]
 pub const LETTERS_PER_PAYER_MAX: usize = 2 * CARRY_WINDOW as usize;
 
@@ -177,8 +180,8 @@ pub const LETTERS_PER_PAYEE_MAX: usize = 2048;
 #[doc(hidden)]
 pub const LETTERS_TO_WHOMEVER_MAX: usize = 64;
 
-/// Time for which a village hub keeps a payment for an absent payee once the bank has processed it,
-/// in seconds. The bank keeps notifying the payee for longer.
+/// How long a village hub keeps a payment that the bank has processed but the payee has not
+/// collected, in seconds. After that, the payee still learns of it from the bank.
 #[doc(hidden)]
 pub const LETTER_KEPT_S: u32 = 14 * 24 * 3600;
 
@@ -187,8 +190,8 @@ pub const LETTER_KEPT_S: u32 = 14 * 24 * 3600;
 #[doc(hidden)]
 pub const LETTER_TO_WHOMEVER_KEPT_S: u32 = 3 * 24 * 3600;
 
-/// Maximum number of recent web wallets for which a village hub requests grants: twice a large
-/// village.
+/// Maximum number of recent users that a village hub remembers, in order to fetch their spending
+/// grants from the bank. It is twice the size of a large village.
 #[doc(hidden)]
 pub const VILLAGERS_MAX: usize = 4096;
 
@@ -196,13 +199,14 @@ pub const VILLAGERS_MAX: usize = 4096;
 /// them to the bank), in bytes: about 2,000 payments. The next courier takes the rest.
 pub const PARCEL_BYTES_MAX: usize = 1 << 20;
 
-/// Maximum bytes for payers from outside the village in a bundle that a phone carries from a hub to
-/// the bank. Such payers may be a whole bank's customers, and the phone's network is slow.
+/// Maximum bytes of non-local payers' records in a bundle that a phone carries from a village hub
+/// to the bank. The hub may hold such records for a whole bank's customers, and the phone's network
+/// is slow.
 #[doc(hidden)]
 pub const PARCEL_OTHERS_BYTES_MAX: usize = 64 * 1024;
 
-/// Minimum interval between bundles of payments (parcels) that a hub builds for one link to carry
-/// to the bank, in milliseconds. Building one scans every author.
+/// Minimum interval between one phone's requests to a village hub for payments to carry to the
+/// bank, in milliseconds. Serving a request scans every author's records.
 #[doc(hidden)]
 pub const PARCEL_EVERY_MS: u64 = 2_000;
 
@@ -213,8 +217,8 @@ pub(crate) const FOLLOWED_PER_LINK_MAX: usize = 2 * WATCHED_MAX;
 /// Maximum number of author subscriptions across all links to a gateway, at about 200 bytes each.
 pub(crate) const FOLLOWED_MAX: usize = 1 << 20;
 
-/// Author subscriptions that each link may have even at `FOLLOWED_MAX`, so that a few peers cannot
-/// starve the others.
+/// Number of authors that a link may always subscribe to, even when the gateway has reached its
+/// total of `FOLLOWED_MAX`, so that a few peers cannot starve the others.
 pub(crate) const FOLLOWED_PER_LINK_MIN: usize = 64;
 
 /// Maximum number of authors whose grants a device requests from a gateway on one link.
@@ -223,17 +227,17 @@ pub(crate) const WATCHED_MAX: usize = VILLAGERS_MAX;
 /// Maximum number of authors in one grant subscription message, so that it fits every transport.
 pub(crate) const WATCHED_PER_MESSAGE_MAX: usize = 512;
 
-/// Minimum interval between requests for a neighbour's grants on mobile data, in seconds. Limits
-/// are renewed at most twice a day.
+/// Minimum interval between requests to the bank for a nearby device's new spending grants over
+/// mobile data, in seconds. Grants are renewed at most twice a day.
 pub(crate) const WATCH_AGAIN_S: u32 = 3 * 3600;
 
-/// Maximum number of payers whose pending entries one sync session offers to a gateway. Each takes
-/// a message, and a peer aborts a session at 512 messages per turn. A sharded replica may add 256
-/// for authors outside its range.
+/// Maximum number of payers whose pending payments a device offers to a gateway in one sync
+/// session. Each takes one message, and the gateway aborts after 512 messages in a row. A device
+/// that stores only a range of author ids may need 256 more messages.
 pub(crate) const OFFERED_PAYERS_MAX: usize = 200;
 
-/// Time after which a payer's pending log entries are offered again on the same link, in seconds.
-/// The gateway may have had no room to subscribe the link to that payer.
+/// Time after which a device offers a payer's pending payments to the same gateway again, in
+/// seconds. The retry covers a gateway that was too full to subscribe the device to their outcomes.
 pub(crate) const OFFER_AGAIN_S: u32 = 3_600;
 
 /// Maximum total size of the interbank payments that a gateway queues for absent payees, in bytes:
@@ -243,36 +247,37 @@ pub(crate) const UNDELIVERED_BYTES_MAX: usize = 16 << 20;
 /// Time for which a gateway queues an interbank payment, in seconds.
 pub(crate) const UNDELIVERED_KEPT_S: u32 = 3 * 24 * 3600;
 
-/// Maximum number of recent neighbours for which a device requests grants.
+/// Maximum number of recently connected peers whose spending grants a device fetches from the bank
+/// on their behalf.
 pub(crate) const NEIGHBOURS_MAX: usize = VILLAGERS_MAX + 256;
 
-/// Maximum age, in seconds, of an already processed entry for which a peer that submits it is sent
-/// the outcome. Applies to entries under an enrolment grant, which never expires. It matches the
-/// lifetime of a spending grant plus its claim period.
+/// Maximum age of an already processed entry that a peer can submit to a gateway to learn its
+/// author's payment outcomes, in seconds. It applies only under an enrolment grant, which never
+/// expires, and matches how long an entry under a spending grant stays valid.
 pub(crate) const ENROLMENT_ENTRY_AGE_S: u32 = 10 * 24 * 3600;
 
-/// Daily bytes of one author's entries that a device uploads on mobile data, so that no payer can
-/// exhaust its budget. About fifty ordinary payments fit.
+/// Maximum bytes per day that a device uploads on mobile data for any one other payer, so that no
+/// payer can use up its data budget. About fifty ordinary payments fit.
 pub(crate) const CARRIED_PER_AUTHOR_BYTES_MAX: u32 = 16 * 1024;
 
 /// Estimated mobile data cost of relaying one author's payments to the bank, in bytes: two entries,
 /// a checkpoint and a grant.
 pub(crate) const CARRY_ESTIMATE_BYTES: u32 = 2048;
 
-/// Estimated mobile data cost of relaying one receipt to the bank, in bytes, including its tag in
-/// both directions.
+/// Estimated mobile data cost of relaying one receipt to the bank, in bytes, including the sync
+/// overhead in both directions.
 pub(crate) const RECEIPT_ESTIMATE_BYTES: u32 = 256;
 
 /// Minimum and maximum backoff before unchanged entries are offered to the bank again, in seconds.
 pub(crate) const CARRY_RETRY_S: (u32, u32) = (60, 6 * 3600);
 
-/// A gateway's sync backoff for a peer that runs an earlier release and is sent only its own
-/// records, in milliseconds: per item that the peer sent in its last session, and the maximum. The
-/// two record sets never match, so the peer resends everything each time.
+/// How long a gateway delays the next sync with a peer on an earlier release, in milliseconds: the
+/// delay per item that the peer last sent, and the maximum. Such a peer expects all records but
+/// gets only its own, so it never appears in sync and resends everything each time.
 pub(crate) const BACKLOG_PAUSE_MS: (u64, u64) = (2_000, 600_000);
 
-/// Maximum number of bank-signed names (name cards) that a wallet caches before their owners'
-/// payments arrive: one per link.
+/// Maximum number of bank-signed name records that a wallet caches for peers who have not paid it
+/// yet. It allows for one per link.
 pub(crate) const HEARD_CARDS_MAX: usize = 64;
 
 /// Maximum number of authors that a node in a village (a local replication group) holds, excluding
@@ -281,36 +286,36 @@ pub(crate) const VILLAGE_AUTHORS_MAX: usize = VILLAGERS_MAX;
 /// Maximum number of payers whose entries one sync session offers to a node of another village
 /// (local replication group).
 pub(crate) const FOREIGN_PAYERS_MAX: usize = 128;
-/// Retention period of receipts, and of authors with no spending grant or pending entry, on a node
-/// in a village (a local replication group). In seconds, by the bank's clock.
+/// How long a node in a village (a local replication group) keeps receipts, and the records of
+/// authors who have neither a spending grant nor a pending entry. In seconds, by the bank's clock.
 pub(crate) const VILLAGE_KEPT_S: u32 = 3 * 24 * 3600;
 /// Time for which a node rejects a receipt that it has deleted, in seconds, so that neighbours
 /// cannot send it back.
 pub(crate) const TOMBSTONE_KEPT_S: u32 = 11 * 24 * 3600;
-/// Maximum number of tombstones for deleted receipts, at 36 bytes each: one and a half times what a
-/// full village needs.
+/// Maximum number of ids of deleted receipts that a node remembers, at 36 bytes each. It is 1.5
+/// times what the largest village needs.
 pub(crate) const TOMBSTONES_MAX: usize = 1 << 17;
 /// Retention period of receipts on a gateway, in seconds by the bank's clock. Rebuilding the bank's
 /// state needs them for as long as payments can be claimed.
 pub(crate) const GATEWAY_RECEIPTS_KEPT_S: u32 = 30 * 24 * 3600;
-/// Lifetime of a link's subscription to an author after it last submitted one of that author's
-/// entries, in seconds.
+/// How long a gateway keeps sending a peer updates about an author after the peer last uploaded one
+/// of that author's entries, in seconds.
 pub(crate) const FOLLOWED_S: u32 = 24 * 3600;
-/// Maximum number of authors swept or evicted per call, which bounds the call's duration and
-/// writes.
+/// Maximum number of authors whose records one engine call checks for expiry or evicts. It bounds
+/// the call's duration and writes.
 pub(crate) const RETENTION_PAGE_AUTHORS: usize = 128;
-/// Maximum number of items in a gateway's outbox.
+/// Maximum number of items that a gateway queues for submission to its bank.
 pub(crate) const OUTBOX_ITEMS_MAX: usize = 262_144;
 
-/// Upper bound on the outputs of one engine call, excluding deletions.
+/// Upper bound on the number of outputs of one engine call, excluding deletions.
 ///
-/// It covers one turn of a sync session, or a full publish command forwarded on every link. A
-/// gateway's additional phones ([`CROWD_MAX`]) add one output per phone for each item that concerns
-/// that phone.
+/// It covers the largest response in a sync session, or the largest publish command forwarded on
+/// every link. A gateway's extra phone connections ([`CROWD_MAX`]) can exceed it, by one output per
+/// phone for each item that concerns that phone.
 pub const OUTPUTS_MAX: usize = 4 * (PUBLISH_ITEMS_MAX * LINKS_MAX + ITEMS_PER_TURN_MAX);
 
-/// Maximum size of an engine message, in bytes. The longest, apart from items and sync messages, is
-/// a payment offer.
+/// Maximum size of an engine message, in bytes. Apart from items and sync messages, the largest is
+/// a payment with the records needed to verify it.
 pub const MESSAGE_BYTES_MAX: usize = 64 * 1024;
 
 const _: () = assert!(CERTIFIED_OF_EIGHT + CHOSEN_OF_EIGHT < 8);

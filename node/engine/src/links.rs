@@ -54,9 +54,9 @@ pub(crate) enum PeerMessage {
     Item(Vec<u8>),
     /// Sync session outputs, to be executed in order.
     Session(Vec<Out>),
-    /// An item that the sync session skipped, because the peer sent too many entries that are not
-    /// eligible for replication. If `is_early`, it may have been pushed before the session began,
-    /// and will not be pushed again.
+    /// An item that the sync session did not accept, because the peer sent too many entries that
+    /// this node does not replicate. `is_early` means that the peer may have pushed it before the
+    /// session began, and so will not resend it.
     Skipped { item: Vec<u8>, is_early: bool },
     /// A payment with the records that its payee needs to validate it.
     Offer(Offer),
@@ -97,8 +97,8 @@ pub(crate) struct Links {
     links: LinkTable,
     /// Logical clock for link eviction. It advances when a link opens or delivers a new item.
     activity_clock: u64,
-    /// The bank, and the policy for which peers get all records. Set only on a gateway that filters
-    /// what its peers receive.
+    /// This gateway's bank, and its policy for which peers may receive all records. `None` if the
+    /// node does not restrict what peers receive.
     gateway: Option<(BankNumber, FullSync)>,
     /// The id of this node's village (local replication group).
     village: [u8; 8],
@@ -212,8 +212,9 @@ impl Links {
                 {
                     return None;
                 }
-                // An unauthenticated gateway is not penalised here: it may have accepted this
-                // gateway's key proof before sending its own.
+                // Do not penalise a sender that has not authenticated as a gateway yet. It may have
+                // verified this gateway first, and started forwarding payments before sending its
+                // own proof.
                 Ok(Message::Post { payee, offer }) if is_gateway => {
                     if is_trusted && !self.deliver(step, payee, &offer) {
                         self.undelivered.push(step, payee, offer.entry.to_vec());
@@ -271,8 +272,8 @@ impl Links {
         // Remove the link before changing its key, because the link table may index it by the old
         // key.
         let Some(mut link) = self.links.remove(&id) else { return true };
-        // One link counts as one neighbour, however many keys it authenticates with. A node that
-        // belongs to a village waits until it knows the peer's village.
+        // Record only the link's first key as a nearby device, so that one peer cannot fill the
+        // list. If this node belongs to a village, wait until the peer's village is known.
         let is_neighbour = !link.is_box() && !self.filters() && !self.has_village();
         if link.proven.replace(author).is_none() && is_neighbour {
             self.neighbours.record_contact(step.now(), author);
@@ -288,13 +289,14 @@ impl Links {
         replica.is_certified(&author).then_some(author)
     }
 
-    /// Guesses whether the peer is a gateway: phones prove a key, whereas gateways have none.
+    /// Guesses that the peer is a gateway if it has not authenticated with a wallet key, as phones
+    /// do.
     pub(crate) fn is_gateway(&self, id: LinkId) -> bool {
         self.links.get(&id).is_some_and(|link| link.proven.is_none())
     }
 
-    /// Scores a link by an item that it delivered. A new item marks the link as recently useful,
-    /// and an invalid one is a protocol violation.
+    /// Updates a link's reputation after it has delivered an item. A new item makes the link less
+    /// likely to be evicted, and an invalid one counts as a protocol violation.
     pub(crate) fn score_item(
         &mut self,
         step: &mut Step<'_>,
@@ -345,8 +347,8 @@ impl Links {
         }
     }
 
-    /// Sends a message on all links with full synchronisation, except payment links and links to a
-    /// village hub, which use mailbox messages.
+    /// Sends a message to all peers, except on direct payment links, links to a village hub and a
+    /// gateway's low-priority phone links.
     pub(crate) fn broadcast(&self, step: &mut Step<'_>, message: &[u8]) {
         let hears = |link: &Link| link.kind != LinkKind::Payment && !link.is_box();
         for (id, _) in self.links.front.iter().filter(|(_, link)| hears(link)) {

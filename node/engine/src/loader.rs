@@ -59,7 +59,8 @@ impl EngineLoader {
             let nothing: BTreeMap<Key, Vec<u8>> = BTreeMap::new();
             let verified = replica.trust().verify(item).ok();
             let applied = verified.map(|item| replica.apply(item, &nothing));
-            // The store mirrors the replica, so applying an item must not replace or evict another.
+            // Each stored item should add exactly one record. If it replaces or evicts another, the
+            // store is inconsistent and needs a full load.
             sound &= applied.is_some_and(|applied| applied.changes.len() == 1);
         }
         Self { replica, state: Vec::new(), has_marker: false, sound }
@@ -101,8 +102,8 @@ impl EngineLoader {
         let mut wallet = Wallet::load(replica.network(), keys, self.state)?;
         let (mut stored, mut superfluous) = (StoreOverlay::default(), Vec::new());
         if let Some(wallet) = &mut wallet {
-            // The replica may now accept entries that only the wallet retained, as it would in a
-            // full load.
+            // Reload these authors from the store, because entries that were kept only for the
+            // wallet may have become eligible for replication. A full load would pick them up too.
             for author in wallet.authors().collect::<BTreeSet<AuthorId>>() {
                 replica.reread(author, shelf);
             }
@@ -115,8 +116,8 @@ impl EngineLoader {
     }
 }
 
-/// Applies the receipts that only the wallet retained to the replica. Returns the keys of the items
-/// that they evict.
+/// Adds the wallet's stored receipts to the replica's cache, if they are missing there. Returns the
+/// keys of the items evicted to make room.
 fn reapply_receipts(replica: &mut Replica, wallet: &Wallet, shelf: &dyn Shelf) -> Vec<Key> {
     let receipts = wallet.own_keys().into_iter().filter(|key| matches!(key, Key::Receipt(..)));
     let lacking: Vec<Key> = receipts.filter(|key| !replica.is_cached(key)).collect();
@@ -135,8 +136,8 @@ fn reapply_receipts(replica: &mut Replica, wallet: &Wallet, shelf: &dyn Shelf) -
     gone
 }
 
-/// Creates an empty replica for the configured range of authors (shard). The range includes
-/// `author`, so that a device always replicates its own log.
+/// Creates an empty replica for the range of author ids (the shard) that `config` selects. The
+/// range includes `author`, so that a device always replicates its own log.
 pub(crate) fn new_replica(config: &Config, network: Network, author: Option<AuthorId>) -> Replica {
     let position = author.map_or(0, |author| Positions::new(&network.id()).of(&author));
     let scope = Range::around(config.scope_bits, position);

@@ -93,8 +93,8 @@ impl Mailbox {
         self.letters.iter().filter(|(_, letter)| letter.payment.is_some()).count()
     }
 
-    /// Stores a payment and offers it to its possible payees. `payee` is set if the payer's web
-    /// wallet sent it, and `None` if another node did.
+    /// Stores a payment and sends it to the connected wallets that may be its payee. `payee` is
+    /// known if the payer's web wallet sent the payment, and `None` if another node did.
     pub(crate) fn handle_payment(
         &mut self,
         context: &mut MailboxContext<'_, '_>,
@@ -119,7 +119,8 @@ impl Mailbox {
         self.letters.put(context, address, letter);
         let pages = context.wallet_links(|author| payee.is_none_or(|payee| payee == author));
         pages.iter().for_each(|page| context.links.send_message(context.step, *page, &offer));
-        // The payee may be a standalone node, or connected to another hub.
+        // Forward the payment to other nodes too, because the payee may run its own node or use
+        // another hub.
         if payee.is_none() || pages.is_empty() {
             context.links.relay_offer(context.step, context.replica, from, &offer);
         }
@@ -217,8 +218,8 @@ impl Mailbox {
             Key::Checkpoint(payer) => {
                 payer == page || letters.of_payer(&payer).any(|(it, _)| it.payee == Some(page))
             }
-            // A receipt from another node does not say which payment it is for, so send it to every
-            // payer waiting for its signer.
+            // A receipt relayed by another node does not identify its payment, so send it to every
+            // wallet that has an unacknowledged payment to the receipt's signer.
             Key::Receipt(signer, _) if !is_by_page => letters
                 .of_payer(&page)
                 .any(|(it, letter)| it.payee == Some(signer) && letter.payment.is_some()),
@@ -237,9 +238,9 @@ impl Mailbox {
         self.sweep(context, key);
     }
 
-    /// Deletes stored payments that the bank has processed, once they are acknowledged or have
-    /// expired uncollected. A payee's refusal is kept while the bank reports the payment as
-    /// settled, since the bank has yet to see it.
+    /// Deletes payments that the bank has processed from the mailbox, once the payee has
+    /// acknowledged them or they have expired. A payee's refusal of a settled payment is kept,
+    /// because the bank has yet to receive it.
     fn sweep(&mut self, context: &mut MailboxContext<'_, '_>, new_key: Key) {
         let is_obsolete = |address: &Address, letter: &Letter| match new_key {
             Key::Checkpoint(payer) if payer == address.payer && letter.payment.is_none() => {
@@ -271,8 +272,8 @@ impl MailboxContext<'_, '_> {
         banks.map(|bank| self.replica.bank_time(bank.number)).fold(self.step.now(), u32::max)
     }
 
-    /// Returns the links of the matching web wallets. Wallets that have not finished a sync session
-    /// are excluded, because they may not know of a freeze yet.
+    /// Returns the links of the web wallets for which `is_recipient` is true. Skips wallets that
+    /// have not finished a sync session, because they may not know yet that a payer is frozen.
     fn wallet_links(&self, is_recipient: impl Fn(AuthorId) -> bool) -> Vec<LinkId> {
         let pages = self
             .links

@@ -11,11 +11,12 @@ const KEY: &[u8] = b"mesh";
 
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, BorshSerialize, BorshDeserialize)]
 pub(crate) struct MeshState {
-    /// See [`crate::control::MeshStatus::alerts_as_of`].
+    /// When this node last confirmed that it held all of a peer's freezes and double-spend proofs,
+    /// in Unix seconds by its bank's clock.
     pub(crate) alerts_as_of: Option<u32>,
     pub(crate) usage: Usage,
-    /// The time of the bank's last restore from backup for which this device has resubmitted its
-    /// payments, or 0.
+    /// When the bank was restored from a backup, in Unix seconds. It is set once this device has
+    /// resubmitted its payments after that restore, and is 0 before any.
     pub(crate) resubmitted_for: u32,
 }
 

@@ -52,8 +52,8 @@ pub(crate) struct KeyProof {
     pub(crate) signature: Signature,
 }
 
-/// A payee's acknowledgement of a payment to a village hub. The receipt alone does not reveal which
-/// payment it is for.
+/// A payee's message that tells a village hub which payment it has accepted or refused. The hub
+/// cannot tell that from the encrypted receipt.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, BorshSerialize, BorshDeserialize)]
 pub(crate) struct PaymentAck {
     pub(crate) payer: AuthorId,
@@ -95,8 +95,8 @@ pub(crate) enum Message {
     /// One item of a bundle that a phone carries from a village hub to the bank, or of the bank's
     /// response that it carries back.
     ParcelItem(List<u8, ITEM_BYTES_MAX>),
-    /// Ends a bundle of `ParcelItem` messages. Sent by a phone, it also requests the hub's bundle
-    /// for the bank.
+    /// Marks the end of a series of `ParcelItem` messages. When a phone sends it, the hub replies
+    /// with the items that the phone should carry to the bank.
     ParcelEnd {
         payments: u32,
     },

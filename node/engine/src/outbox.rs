@@ -23,8 +23,8 @@ pub(crate) struct Outbox {
     pub(crate) is_enabled: bool,
     keys: BTreeMap<Key, ()>,
     cursor: Option<Vec<u8>>,
-    /// Whether an item was dropped from the full outbox. If so, the bank's publishing position (the
-    /// cursor) must not be stored until the next start.
+    /// Whether the outbox was full and dropped an item. If so, no cursor is stored from then on,
+    /// which makes the next start-up compare the node's and the bank's stores in full.
     has_overflowed: bool,
 }
 
@@ -51,7 +51,7 @@ impl Outbox {
         }
     }
 
-    /// Adds a new item to the outbox, unless the bank itself published it.
+    /// Queues a newly stored item for submission to the bank, unless it came from the bank.
     pub(crate) fn note_new(&mut self, step: &mut Step<'_>, key: Key, source: Source) {
         if source != Source::Local || matches!(key, Key::Receipt(..) | Key::Proof(_)) {
             self.add(step, key);
@@ -90,7 +90,7 @@ mod tests {
     use hundi_ledger::id::{BankNumber, NetworkId};
 
     #[test]
-    fn outbox_overflow_clears_bank_cursor_until_restart() {
+    fn outbox_overflow_discards_saved_resume_position() {
         let key =
             |number: usize| Key::Certificate(BankNumber((number >> 16) as u16), number as u16);
         let keys = (1..OUTBOX_ITEMS_MAX).map(|number| (key(number), ())).collect();

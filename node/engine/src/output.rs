@@ -1,6 +1,6 @@
-//! Engine outputs and the driver contract.
+//! Engine outputs, and the rules for executing them.
 //!
-//! A driver must:
+//! The program that embeds the engine (the driver) must:
 //!
 //! 1. Execute outputs in order, finishing those of one call before those of the next.
 //! 2. Apply each write batch ([`Output::Persist`]) atomically, in ascending order, and acknowledge
@@ -134,8 +134,9 @@ pub enum Event {
         /// The item's key.
         key: Key,
     },
-    /// A verified entry arrived that relays do not store but its bank may need: it appears to be
-    /// already processed, or exceeds its author's limits.
+    /// A correctly signed log entry arrived that this node does not store, because it appears to be
+    /// already processed or exceeds its author's limits. A gateway should still pass it to its
+    /// bank.
     ///
     /// Emitted only with [`crate::Config::intake`]. The same entry may be reported more than once.
     Intake {
@@ -178,7 +179,7 @@ pub enum Event {
     Synced {
         /// The session's link.
         link: LinkId,
-        /// Whether both sides ended with equal fingerprints.
+        /// Whether both peers ended with the same records, according to their hashes.
         in_sync: bool,
     },
 }
@@ -218,7 +219,7 @@ pub enum Output {
     GossipVerdict {
         /// The write batch that must be durable first.
         after: u64,
-        /// The `handle` of the input.
+        /// The id that the driver gave the item in [`crate::Input::Gossip`].
         handle: u64,
         /// Whether to forward the item, or to penalise its sender.
         verdict: Acceptance,
@@ -234,7 +235,7 @@ pub enum Output {
     Answer {
         /// The write batch that must be durable first.
         after: u64,
-        /// The `id` of the input.
+        /// The id that the driver gave the command in [`crate::Input::Command`].
         id: u64,
         /// The command's result.
         answer: Answer,

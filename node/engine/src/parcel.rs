@@ -46,13 +46,13 @@ pub struct ParcelReceiver {
 }
 
 impl ParcelReceiver {
-    /// Returns whether a message from a hub is part of a parcel. If so, pass it to
-    /// [`ParcelReceiver::take`] instead of the engine.
+    /// Returns whether a message from a village hub is part of a batch to carry to the bank. If so,
+    /// pass it to [`ParcelReceiver::take`] instead of the engine.
     pub fn is_piece(message: &[u8]) -> bool {
         matches!(message.first(), Some(&(TAG_PARCEL_ITEM | TAG_PARCEL_END)))
     }
 
-    /// Consumes one message, and returns the parcel after the last. Items beyond
+    /// Consumes one message, and returns the complete batch of items after the last. Items beyond
     /// [`PARCEL_BYTES_MAX`] are dropped.
     pub fn take(&mut self, message: &[u8]) -> Option<Parcel> {
         match Message::decode(message).ok()? {
@@ -69,22 +69,22 @@ impl ParcelReceiver {
     }
 }
 
-/// The authors with a verified item in a batch carried from a village hub (a parcel), with the ids
-/// and headers of their entries.
+/// An index, by author, of a batch of items carried from a village hub to the bank. It lists the
+/// entries of each author that has at least one verified item in the batch.
 #[derive(Clone, Debug, Default)]
 pub struct ParcelSubjects(BTreeMap<AuthorId, Subject>);
 
 #[derive(Clone, Debug, Default)]
 struct Subject {
     entries: BTreeSet<Hash>,
-    /// The verified entry under the grant with the highest serial number, which is the last to
-    /// expire.
+    /// The id and header of this author's verified entry under the newest grant, which is the last
+    /// to expire.
     newest: Option<(Hash, Header)>,
 }
 
 impl ParcelSubjects {
-    /// Indexes a parcel's items by author. It verifies only the signatures needed to authorise the
-    /// response for each author.
+    /// Indexes a batch of items from a village hub by author. To save work, it verifies only enough
+    /// signatures to show that the hub may receive each author's records.
     pub fn read(trust: &Trust, items: &[Vec<u8>]) -> Self {
         let mut about: BTreeMap<AuthorId, Subject> = BTreeMap::new();
         for item in items.iter().filter_map(|it| Item::decode(&trust.network().id(), it).ok()) {
@@ -118,9 +118,11 @@ impl Engine {
         })
     }
 
-    /// Builds the response to a batch carried from a village hub, as encoded items: the banks'
-    /// certificates and heartbeats (bulletins), the grants, freezes and double-spend proofs of the
-    /// batch's authors, and the checkpoints of those whose entries it contains.
+    /// Builds the bank's response to a batch carried from a village hub, as encoded items.
+    ///
+    /// It contains the banks' certificates and signed timestamps (bulletins). For each author in
+    /// the batch it adds the grants, any freeze or double-spend proof and, if the batch has entries
+    /// by that author, their signed outcomes (checkpoint).
     pub fn answers(&self, about: &ParcelSubjects, shelf: &dyn Shelf) -> Vec<Vec<u8>> {
         let (replica, view) = (self.replica(), self.view(shelf));
         let trust = replica.trust();

@@ -39,8 +39,8 @@ pub(crate) struct Relay {
     /// Stored items that turned out to be unnecessary at load time. The first engine call deletes
     /// them.
     superfluous: Vec<Key>,
-    /// Keys of outdated per-author summaries and of their completion marker. The first engine call
-    /// deletes them.
+    /// Keys of state rows to delete in the first engine call: outdated per-author summaries, and
+    /// the marker row that declares the summaries complete.
     stale: Vec<Vec<u8>>,
     /// Authors whose personal data was erased. Grants that contain their names are rejected.
     erased: BTreeSet<AuthorId>,
@@ -147,8 +147,8 @@ impl Relay {
         header.verify_with(&self.replica.network(), &mut self.verifier).ok()
     }
 
-    /// Verifies a double-spend proof or a bank record. A record that is already held returns
-    /// `Known` without a signature check.
+    /// Verifies a double-spend proof or a bank-signed record. For one that is already stored,
+    /// returns `Err(Known)` without checking the signature.
     pub(crate) fn verify_record(
         &mut self,
         item: Item,
@@ -163,7 +163,8 @@ impl Relay {
         Ok(self.replica.trust().verify_with(item, &mut self.verifier)?)
     }
 
-    /// Verifies a double-spend proof, unless its author is uncertified or already has one.
+    /// Verifies a double-spend proof, unless no bank has certified the accused author or a proof
+    /// against that author is already stored.
     fn verify_proof(&mut self, proof: Proof) -> Result<VerifiedItem, Published> {
         let author = proof.author();
         if !self.replica.is_certified(&author) {
@@ -189,8 +190,9 @@ impl Relay {
         Ok(self.replica.trust().verify_with(receipt, &mut self.verifier)?)
     }
 
-    /// Verifies an entry if the replica would store it, it reveals a double spend, or the wallet or
-    /// bank wants it. The returned status is set if the entry must not be applied to the replica.
+    /// Verifies an entry's signature, but only if the entry is useful: the replica would store it,
+    /// it reveals a double spend, or the wallet or bank needs it. A returned `Some(status)` is the
+    /// reason not to add it to the replica.
     pub(crate) fn verify_entry(
         &mut self,
         entry: Entry,
@@ -220,8 +222,8 @@ impl Relay {
         known.is_some_and(|known| known.holds(&Claim::of(entry.header(), entry.id())))
     }
 
-    /// Returns whether an entry contradicts a held one, and its author has no double-spend proof
-    /// yet.
+    /// Returns whether an entry conflicts with a stored entry by the same author, and so yields the
+    /// first double-spend proof against that author.
     fn contradicts(&self, author: &AuthorId, claim: &Claim, shelf: &dyn Shelf) -> bool {
         if !self.replica.is_certified(author) || self.replica.is_proven(author) {
             return false;

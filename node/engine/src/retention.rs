@@ -1,10 +1,10 @@
-//! Retention of items that no checkpoint or grant expiry removes: receipts and, in a village,
-//! guests (authors without a spending grant or undecided entry). A device without a village keeps
-//! both.
+//! Deletion of old records that nothing else expires: receipts and, on a node in a village (a local
+//! replication group), inactive authors. An inactive author (*guest*) has neither a spending grant
+//! nor a pending entry. A device without a village keeps both.
 //!
-//! Periodic sweeps timestamp the items, and ages are measured in the time of the node's own bank. A
-//! village node sweeps only when a checkpoint arrives, so a receipt survives until two contacts
-//! with the bank, however far apart.
+//! Periodic sweeps timestamp the records, and their age is measured by the clock of the node's own
+//! bank. A village node sweeps only when signed payment outcomes (a checkpoint) arrive, so a
+//! receipt survives two contacts with the bank, however far apart.
 
 use crate::error::LoadError;
 use crate::limit_counters::Cap;
@@ -27,8 +27,8 @@ const SWEEPS: u32 = 12;
 /// Maximum number of tombstones in one stored row.
 const TOMBSTONES_PER_ROW: usize = 512;
 
-/// The key of a row of deleted-receipt tombstones: its expiry by the bank's clock, and its first
-/// receipt id.
+/// The key of a stored batch of deleted receipts' ids: when the batch expires by the bank's clock,
+/// and its first id.
 type TombstoneRow = (u32, Hash);
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -50,11 +50,12 @@ impl Policy {
     }
 }
 
-/// The retention timestamps of one author.
+/// Timestamps that determine when one author's receipts and records are deleted.
 #[derive(Clone, Debug, Default, PartialEq, Eq, BorshSerialize, BorshDeserialize)]
 struct Age {
     guest_since: Option<u32>,
-    /// Sweep times, each with the id prefix of the newest receipt that had arrived by then.
+    /// Approximate receipt ages: the time of each cleanup sweep, with the id prefix of the author's
+    /// newest receipt at that time.
     receipts: Vec<(u32, [u8; 4])>,
 }
 
@@ -71,9 +72,11 @@ pub(crate) struct Retention {
     /// The node's own bank.
     bank: Option<BankNumber>,
     ages: BTreeMap<AuthorId, Age>,
-    /// The stored rows of tombstones. Their ids move to the replica at start-up.
+    /// The stored batches of deleted receipts' ids. The ids themselves are moved into the replica
+    /// at start-up.
     tombstones: BTreeMap<TombstoneRow, Vec<Hash>>,
-    /// The period in which the last sweep began, if there was one since start-up.
+    /// The number of the time interval in which the last cleanup sweep began, or `None` if there
+    /// has been none since start-up.
     swept: Option<u32>,
     /// Authors that the running sweep has yet to visit.
     due: Vec<AuthorId>,
@@ -130,7 +133,7 @@ impl Retention {
         }
     }
 
-    /// Begins a cleanup sweep if the bank's clock has entered a new sweep period.
+    /// Begins a cleanup sweep, at most once per interval of the bank's clock.
     fn schedule(&mut self, replica: &Replica, policy: Policy) {
         let bank_time = self.bank_time(replica);
         let period = Some(policy.period(bank_time));
@@ -160,8 +163,8 @@ impl Retention {
     ) -> Vec<(AuthorId, Expired)> {
         let Some(policy) = self.policy else { return Vec::new() };
         let bank_time = self.bank_time(replica);
-        // Prefer local time: the bank's last signed time may be days old, so its next update would
-        // expire new timestamps at once.
+        // Timestamp by the local clock, within bounds. The bank's last signed time may be days old,
+        // and records stamped with it would expire as soon as a newer one arrived.
         let now = step.now().clamp(bank_time, bank_time.saturating_add(TOMBSTONE_KEPT_S));
         let page = take_page(&mut self.due).into_iter().map(|author| {
             let before = self.ages.remove(&author).unwrap_or_default();
@@ -246,7 +249,7 @@ mod tests {
     use crate::step::StoreOverlay;
 
     #[test]
-    fn excess_tombstones_are_dropped_and_counted() {
+    fn receipt_tombstones_beyond_limit_are_dropped_and_counted() {
         let mut replica = Replica::new(hundi_people::Issuer::new("test").network);
         let shelf = BTreeMap::new();
         let mut step = Step::new(0, [0; 32], replica.network(), &shelf, StoreOverlay::default(), 0);

@@ -19,12 +19,14 @@ use hundi_ledger::replica::{Change, Key, Shelf};
 /// deletion.
 type Writes = BTreeMap<Key, (u64, Option<Vec<u8>>)>;
 
-/// The differences between the engine's view of the store and the driver's.
+/// The engine's in-memory overlay on the driver's store: writes that are not durable yet, and
+/// stored entries to hide from the replica.
 #[derive(Debug, Default)]
 pub(crate) struct StoreOverlay {
     /// Writes that were issued but are not durable yet, by bank or author.
     pending: BTreeMap<Subject, Writes>,
-    /// Stored entries that only the wallet retains, and that are hidden from the replica.
+    /// Keys of entries that the replica has dropped but that stay stored for the wallet. They are
+    /// hidden from the replica.
     wallet_only: BTreeSet<Key>,
 }
 
@@ -37,7 +39,7 @@ impl StoreOverlay {
         });
     }
 
-    /// Marks an entry as retained only by the wallet.
+    /// Hides a stored entry from the replica, because only the wallet still needs it.
     pub(crate) fn mark_wallet_only(&mut self, key: Key) {
         if matches!(key, Key::Entry(..)) {
             self.wallet_only.insert(key);
@@ -54,8 +56,8 @@ impl StoreOverlay {
     }
 }
 
-/// The store as the engine sees it: the driver's item store with pending writes applied. Per-author
-/// listings omit wallet-only entries.
+/// The driver's item store with the engine's pending writes applied. Listing an author's items
+/// omits the entries that are stored only for the wallet.
 pub(crate) struct View<'a> {
     pub(crate) network: NetworkId,
     pub(crate) shelf: &'a dyn Shelf,
@@ -219,8 +221,8 @@ impl<'a> Step<'a> {
         self.outputs.push(output);
     }
 
-    /// Ends the call. Returns its outputs, the number of the last write batch, and the updated
-    /// overlay.
+    /// Ends the engine call. Returns its outputs, the number of the last write batch, and the
+    /// writes that are not durable yet.
     pub(crate) fn finish(self) -> (Vec<Output>, u64, StoreOverlay) {
         let Self { writes, mut outputs, last, stored, .. } = self;
         let number = if writes.is_empty() { last } else { last + 1 };

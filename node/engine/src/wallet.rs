@@ -107,37 +107,39 @@ pub(crate) struct Wallet {
     refunds: BTreeMap<Hash, BTreeSet<Hash>>,
     /// The ids of this device's own entries, by sequence number.
     own: BTreeMap<u32, Hash>,
-    /// Entries that must still be delivered to the bank or the payee. See `Record::is_open`.
+    /// Ids of the entries for which this device still has something to deliver to the bank or the
+    /// payee. See `Record::is_open`.
     open: BTreeSet<Hash>,
-    /// Entries that the bank has processed, retained until their claim deadline in case the bank
-    /// loses them.
+    /// Ids of the entries that the bank has processed. They stay stored until their settlement
+    /// deadline, in case the bank loses them.
     kept: BTreeSet<Hash>,
-    /// The `kept` entries that a newer checkpoint shows the bank to have lost, and that must be
-    /// resubmitted.
+    /// Ids of the entries that the bank once processed but, according to its newer records, has
+    /// lost. They must be resubmitted.
     lost: BTreeSet<Hash>,
     /// Outgoing payments that their payee has not yet accepted or refused, by sequence number.
     unanswered: BTreeMap<u32, Hash>,
     /// Entries whose deadline for reaching the bank passed without a known outcome.
     lapsed: BTreeSet<Hash>,
     requests: BTreeMap<RequestId, OpenRequest>,
-    /// The multi-part payment that each entry belongs to. `sales` is the reverse index.
+    /// The multi-part payment that each entry belongs to, by entry id. `sales` is the reverse
+    /// index.
     parts: BTreeMap<Hash, Sale>,
     sales: BTreeMap<Sale, BTreeSet<Hash>>,
     waiting: BTreeMap<Hash, PendingPayment>,
     /// When the timer last revalidated the `waiting` payments, in Unix milliseconds.
     validated_ms: u64,
-    /// Receipts of entries that must still be delivered. They stay in the store even if the replica
-    /// drops them.
+    /// Ids of the receipts for payments that still have to reach the bank or the payee. These
+    /// receipts stay stored even if the replica drops them.
     receipts: BTreeSet<Hash>,
-    /// Receipts of entries that need no further delivery. These are ignored if they arrive again.
+    /// Ids of the receipts for finished payments. These receipts are ignored if they arrive again.
     receipts_done: BTreeSet<Hash>,
     /// The bank checkpoints (signed payment outcomes) most recently received on links, including
     /// superseded ones.
     recent_checkpoints: VecDeque<Signed<Checkpoint>>,
     names: Names,
     shared: SharedSecrets,
-    /// Encryption keys of outgoing payments that must still be delivered, needed to decrypt their
-    /// receipts.
+    /// The encryption key of each unfinished outgoing payment, by entry id. It is needed to decrypt
+    /// the payee's receipt.
     content: BTreeMap<Hash, ContentKey>,
     /// Effects queued for the engine to execute.
     effects: Vec<WalletEffect>,
@@ -198,7 +200,8 @@ impl Wallet {
         core::mem::take(&mut self.effects)
     }
 
-    /// Returns the records that must still be delivered to the bank or the payee.
+    /// Returns the history records of the entries that must still be delivered to the bank or the
+    /// payee.
     fn open_records(&self) -> impl Iterator<Item = &Record> {
         self.open.iter().filter_map(|id| self.records.get(id))
     }
@@ -223,7 +226,8 @@ impl Wallet {
         refunds.filter_map(|id| self.records.get(id)).filter(|refund| refund.is_effective_refund())
     }
 
-    /// Returns the total refunded of a payment, not counting `refund`.
+    /// Returns how much of `payment` has been refunded, not counting the refund with the id
+    /// `refund`.
     fn refunded_excluding(&self, payment: &Hash, refund: Option<&Hash>) -> Amount {
         let others = self.refunds_of(payment).filter(|it| Some(&it.id) != refund);
         parts::sum(others.map(|it| it.sum))

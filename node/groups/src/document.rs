@@ -235,7 +235,7 @@ mod tests {
     }
 
     #[test]
-    fn history_is_bounded_and_purges_erased_values() {
+    fn edit_history_is_bounded_and_omits_erased_values() {
         let mut document = Document::load(SavedDocument::default()).unwrap();
         for edit in 0..100 {
             write(&mut document, 1, "sum", &edit.to_string());
@@ -261,7 +261,7 @@ mod tests {
 
         /// Compares with a reference model that records every edit and the edits that it had seen.
         #[test]
-        fn merge_keeps_exactly_non_superseded_values(
+        fn merging_documents_keeps_only_values_not_overwritten_or_erased(
             steps in prop::collection::vec((0..3_usize, 0..3_usize, 0..8_u8), 1..70),
         ) {
             let mut first = Document::load(SavedDocument::default()).unwrap();

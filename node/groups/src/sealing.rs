@@ -114,7 +114,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn decryption_requires_recipient_and_intact_ciphertext() {
+    fn decryption_requires_recipient_key_and_intact_ciphertext() {
         let [asha, ravi, meena] = [1, 2, 3].map(|seed| Keys::new(&[seed; 32]));
         let readers =
             [asha.shared_with(&ravi.sender).unwrap(), RecipientKey::from_invitation(&[9; 16])];

@@ -62,7 +62,7 @@ mod tests {
 
     proptest! {
         #[test]
-        fn shares_sum_exactly_and_each_errs_under_one_unit(
+        fn shares_sum_to_total_with_rounding_errors_below_one(
             sum in 0..1_u64 << 48,
             weights in prop::collection::vec(prop_oneof![0..3_u64, 0..1_u64 << 56], 1..50),
         ) {

@@ -21,7 +21,7 @@ fn group_with_bill() -> (Group, Group, String) {
 }
 
 #[test]
-fn forged_event_is_not_listed_or_undoable() {
+fn group_history_ignores_forged_edit_events() {
     let (mut asha, mut ravi, bill) = group_with_bill();
     let (hers, his) = (asha.event(Kind::Add, &bill), ravi.event(Kind::Add, &bill));
     let genuine = ravi.sign("1", &his);
@@ -41,7 +41,7 @@ fn forged_event_is_not_listed_or_undoable() {
 }
 
 #[test]
-fn bill_collected_by_older_wallet_becomes_debt_only_on_failure() {
+fn legacy_bill_counts_as_debt_only_if_collection_fails() {
     let owed = |group: &Group| group.summary().accounts.iter().map(|it| it.balance).max();
     for (state, expected) in [("paid", 0), ("expired", 450)] {
         let (mut asha, ravi, bill) = group_with_bill();

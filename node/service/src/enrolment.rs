@@ -155,7 +155,7 @@ mod tests {
     }
 
     #[test]
-    fn invitation_is_kept_until_confirmed() {
+    fn invitation_is_kept_until_bank_confirms_enrolment() {
         let invitation = Some([7; INVITATION_BYTES]);
         let mut enrolment = Enrolment { invitation, ..Enrolment::new(String::new()) };
         assert!(enrolment.record_joined(false) && !enrolment.record_joined(false));

@@ -51,7 +51,7 @@ mod tests {
     use hundi_ledger::request::{PaymentRequest, REQUEST_VERSION};
 
     #[test]
-    fn request_is_extracted_from_pasted_text() {
+    fn payment_request_is_extracted_from_pasted_text() {
         let network = NetworkId([1; 32]);
         let request = PaymentRequest {
             version: REQUEST_VERSION,

@@ -245,7 +245,7 @@ mod tests {
     }
 
     #[test]
-    fn minor_units_in_messages_become_major_units() {
+    fn minor_unit_amounts_in_messages_are_reformatted_as_currency() {
         let inr = parse_currency("INR").unwrap();
         let said = "bank 2 owes 1250 minor units, not 5 minor units: ask it";
         assert_eq!(in_major_units(said, inr), "bank 2 owes 12.50 INR, not 0.05 INR: ask it");
@@ -253,7 +253,7 @@ mod tests {
     }
 
     #[test]
-    fn decimals_follow_iso_4217() {
+    fn currency_decimal_places_follow_iso_4217() {
         let (jpy, kwd) = (parse_currency("JPY").unwrap(), parse_currency("KWD").unwrap());
         assert_eq!(parse_amount("12", jpy).unwrap().minor(), 12);
         assert!(parse_amount("12.5", jpy).is_err());
@@ -263,7 +263,7 @@ mod tests {
     }
 
     #[test]
-    fn wallet_page_decimals_match_iso_4217() {
+    fn javascript_and_rust_agree_on_currency_decimal_places() {
         let page = include_str!("../../page/words.js");
         let table = page.split_once("const DECIMALS = [\n").unwrap().1.split_once("];").unwrap().0;
         let on_page = |code: &str| -> u32 {

@@ -72,7 +72,7 @@ mod tests {
     }
 
     #[test]
-    fn payment_sends_token_and_idempotency_key() {
+    fn online_payment_sends_bearer_token_and_idempotency_key() {
         let call = json!({ "path": "/v1/payments", "token": "t", "key": "k", "order": { "n": 1 } });
         let headers = json!({ "authorization": "Bearer t", "idempotency-key": "k" });
         assert_eq!(

@@ -101,13 +101,13 @@ mod tests {
     }
 
     #[test]
-    fn amount_above_offline_cap_is_paid_online() {
+    fn amount_too_large_for_one_offline_payment_goes_online() {
         let expected = [NONE, Offline, Online, Online, Online, Both, Both, NONE];
         assert_eq!(routes(SHOP, true, &Value::Null), expected);
     }
 
     #[test]
-    fn disconnected_or_cross_bank_payment_goes_offline() {
+    fn offline_payment_is_chosen_when_disconnected_or_banks_differ() {
         let expected = [NONE, Offline, Offline, Offline, NONE, NONE, NONE, NONE];
         assert_eq!(routes(SHOP, false, &Value::Null), expected);
         assert_eq!(routes(Payee { is_same_bank: false, ..SHOP }, true, &Value::Null), expected);
@@ -115,13 +115,13 @@ mod tests {
     }
 
     #[test]
-    fn older_wallet_gets_split_offline_payment_where_possible() {
+    fn paying_older_wallet_prefers_several_offline_payments_over_online() {
         let expected = [NONE, Offline, Offline, Offline, Online, Both, Both, NONE];
         assert_eq!(routes(Payee { reads_receipts: false, ..SHOP }, true, &Value::Null), expected);
     }
 
     #[test]
-    fn guardian_rule_decides_between_online_and_offline_payment() {
+    fn parental_control_setting_selects_online_or_offline_payment() {
         for (rule, connected, offline) in [
             ("online_first", Online, Offline),
             ("offline_first", Offline, Offline),
@@ -142,7 +142,7 @@ mod tests {
     }
 
     #[test]
-    fn flags_are_parsed_only_from_link_suffix() {
+    fn payment_link_flags_are_parsed_only_from_url_suffix() {
         for (text, expected) in [
             ("https://pay.example/#pay=AbO.R.O", [true, true]),
             ("Pay (https://pay.example/#pay=Ab.r.o). Thanks", [true, true]),

@@ -111,7 +111,7 @@ mod tests {
     use hundi_ledger::id::{BankNumber, PublicKey};
 
     #[test]
-    fn hub_name_parses_from_text_and_requires_local_host() {
+    fn hub_address_is_parsed_from_text_and_must_be_local() {
         let author = |byte| AuthorId { bank: BankNumber(1), key: PublicKey([byte; 32]) };
         for host in ["192.168.4.1", "10.42.0.1", "tea-stall.local"] {
             let name = BoxName::new(host, &author(0xab)).unwrap();

@@ -253,7 +253,7 @@ mod tests {
     }
 
     #[test]
-    fn metered_bank_link_stays_open_only_when_required() {
+    fn metered_connection_to_bank_stays_open_only_when_needed() {
         let closed = State { platform: Some((true, false)), ..State::default() };
         assert!(!closed.keeps_link_open());
         // Polling by the page does not count if the platform reports that the wallet is off screen.

@@ -268,7 +268,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn format_1_file_loads_without_loss() {
+    fn enrolment_file_in_format_version_1_loads_without_loss() {
         let enrolment =
             json!({ "origin": "https://a", "joined": true, "invitation": Invitation::default() });
         let file = json!({

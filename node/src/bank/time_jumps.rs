@@ -80,7 +80,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn clock_change_between_runs_invalidates_offset() {
+    fn changing_system_clock_between_runs_invalidates_saved_clock_offset() {
         let setting = |boot: &str, booted_at_s, wall_s| Setting {
             boot_id: Some(boot.to_owned()),
             booted_at_s,
@@ -104,7 +104,7 @@ mod tests {
     }
 
     #[test]
-    fn short_suspends_accumulate_but_clock_drift_is_ignored() {
+    fn time_jump_detection_sums_short_suspends_and_ignores_drift() {
         let mut last = Reading { slept_s: 0, booted_at_s: 0 };
         let jumps = [(30, 20), (60, 40), (60, 60), (60, -3_600)]
             .map(|(slept_s, booted_at_s)| last.advance(Reading { slept_s, booted_at_s }));

@@ -101,7 +101,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn budget_parses_size_units_and_rejects_garbage() {
+    fn mobile_data_budget_parses_size_units_and_rejects_garbage() {
         let forms =
             [("700kB", 700_000), ("1.5 MB", 1_500_000), ("2m", 2_000_000), ("Wi-Fi only", 0)];
         for (text, bytes) in forms {

@@ -87,7 +87,7 @@ pub(super) fn failure(problem: Problem) -> Failure {
 #[cfg(test)]
 mod tests {
     #[test]
-    fn invitation_secret_without_host_is_rejected() {
+    fn invitation_link_without_bank_hostname_is_rejected() {
         for text in ["AXHKAXHKAXHKAXHKAXHKAXHKAA", "#join=AXHKAXHKAXHKAXHKAXHKAXHKAA", ""] {
             assert!(super::parse_link(text).is_err(), "{text}");
         }

@@ -133,7 +133,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn wifi_code_escapes_special_characters() {
+    fn wifi_qr_code_escapes_special_characters() {
         assert_eq!(wifi_code("गाँव", ""), "WIFI:T:nopass;S:गाँव;;");
         assert_eq!(wifi_code("Ravi;s", r"a:b\c"), r"WIFI:T:WPA;S:Ravi\;s;P:a\:b\\c;;");
     }

@@ -193,7 +193,7 @@ mod tests {
     }
 
     #[test]
-    fn advertising_stops_at_expiry_or_after_grace_period() {
+    fn advertising_stops_when_request_expires_or_soon_after_payment() {
         let shown = |expires| AdvertisedSession {
             invitation: Invitation::new(&on()).unwrap(),
             request: RequestId([1; 8]),

@@ -484,7 +484,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn page_round_trips_and_detects_wrong_key_or_bit_flip() {
+    fn index_page_decodes_only_with_correct_key_and_bytes() {
         let item = |key: &[u8], deleted| Item {
             key: key.to_vec(),
             first: 3,
@@ -505,7 +505,7 @@ mod tests {
     }
 
     #[test]
-    fn oversized_page_splits_in_key_order() {
+    fn oversized_index_page_splits_in_key_order() {
         let item = |n: u32| Item {
             key: n.to_be_bytes().to_vec(),
             first: 1,

@@ -15,7 +15,7 @@ fn enrolled(parent: &std::path::Path, name: &str, bank: &TestBank, args: &[&str]
 }
 
 #[test]
-fn missing_adapter_is_reported_and_network_payment_works() {
+fn missing_bluetooth_adapter_does_not_prevent_paying_over_network() {
     let dir = tempfile::tempdir().unwrap();
     let bank = TestBank::new("market");
     let ravi = enrolled(dir.path(), "ravi", &bank, &["--ble", "hci7", "--gatt-only"]);

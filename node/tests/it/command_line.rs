@@ -185,7 +185,7 @@ fn invalid_input_gives_exit_code_and_advice() {
 }
 
 #[test]
-fn unpayable_requests_are_rejected_before_signing() {
+fn pay_command_rejects_expired_foreign_or_over_limit_requests() {
     let dir = tempfile::tempdir().unwrap();
     let bank = TestBank::new("market");
     let mut payer = Device::new(dir.path(), "payer", &bank);
@@ -220,7 +220,7 @@ fn world_readable_key_file_is_rejected() {
 
 /// The shell does not expand `~` after `--dir=`, and an empty environment variable counts as unset.
 #[test]
-fn dir_option_expands_tilde_and_ignores_empty_variable() {
+fn dir_option_expands_tilde_and_ignores_empty_environment_variable() {
     let dir = tempfile::tempdir().unwrap();
     let bank = TestBank::new("market");
     let asha = Device::new(dir.path(), "asha", &bank);

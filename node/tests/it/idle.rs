@@ -47,7 +47,7 @@ fn idle_daemon_rarely_wakes() {
 }
 
 #[test]
-fn silent_connections_do_not_block_api() {
+fn many_idle_connections_do_not_block_api() {
     // This process holds the client end of every connection.
     assert!(open_files() > 3 * SILENT_CONNECTIONS as u64, "too few files for this test");
     let dir = tempfile::tempdir().unwrap();

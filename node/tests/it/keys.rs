@@ -25,7 +25,7 @@ fn copy(from: &Path, to: &Path) {
 }
 
 #[test]
-fn keys_never_leak_and_restored_backup_cannot_sign() {
+fn private_keys_never_leak_and_restored_backup_cannot_sign() {
     let dir = tempfile::tempdir().unwrap();
     let bank = TestBank::new("market");
     let mut device = Device::new(dir.path(), "device", &bank);

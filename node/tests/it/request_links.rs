@@ -33,7 +33,7 @@ fn request(bank: &Issuer, seed: u8) -> (PaymentRequest, String) {
 }
 
 #[test]
-fn request_code_takes_name_only_from_same_payees_link() {
+fn payment_link_shows_name_only_if_certified_for_payee() {
     let bank = Issuer::new("links");
     let ((request, named), (_, other)) = (request(&bank, 1), request(&bank, 2));
     let code = request.to_uri();

@@ -206,7 +206,7 @@ fn missing_or_damaged_index_is_rebuilt() {
 }
 
 #[test]
-fn stale_index_replays_newer_batches() {
+fn stale_index_is_updated_by_replaying_newer_writes() {
     let dir = tempfile::tempdir().unwrap();
     let (index, copy) = (dir.path().join("index"), dir.path().join("copy"));
     let (store, _) = open(dir.path());
@@ -263,7 +263,7 @@ fn copy_directory(from: &Path, to: &Path) {
 }
 
 #[test]
-fn corruption_is_reported_and_salvage_reads_rest() {
+fn corruption_is_reported_and_intact_records_can_be_salvaged() {
     let dir = tempfile::tempdir().unwrap();
     let (store, _) = open(dir.path());
     for n in 0..60u8 {
@@ -312,7 +312,7 @@ fn corruption_is_reported_and_salvage_reads_rest() {
 }
 
 #[test]
-fn missing_segment_is_reported_by_path() {
+fn missing_segment_file_error_includes_its_path() {
     let dir = tempfile::tempdir().unwrap();
     let (store, _) = open(dir.path());
     for n in 0..60u8 {
@@ -344,7 +344,7 @@ fn missing_segment_is_reported_by_path() {
 }
 
 #[test]
-fn value_imitating_frame_is_not_replayed() {
+fn crash_recovery_ignores_fake_log_frame_inside_stored_value() {
     let dir = tempfile::tempdir().unwrap();
     let (store, _) = open(dir.path());
     store.commit(&[put(b"s", b"1", b"one")]).unwrap();
@@ -396,7 +396,7 @@ fn compaction_bounds_disk_usage_without_data_loss() {
 }
 
 #[test]
-fn tombstones_stay_bounded_despite_old_segment() {
+fn tombstones_do_not_accumulate_while_old_segment_stays_live() {
     let dir = tempfile::tempdir().unwrap();
     let (store, _) = open(dir.path());
     for n in 0..14u8 {

@@ -71,7 +71,7 @@ proptest! {
     #![proptest_config(ProptestConfig::with_cases(40))]
 
     #[test]
-    fn store_matches_map_model(actions in prop::collection::vec(action_strategy(), 1..50)) {
+    fn store_behaves_like_in_memory_map_under_random_operations(actions in prop::collection::vec(action_strategy(), 1..50)) {
         let dir = tempfile::tempdir().unwrap();
         let mut store = Store::open(dir.path(), options()).unwrap().0;
         let mut model = Contents::new();
@@ -151,7 +151,7 @@ fn three_batches(dir: &Path) -> (Contents, PathBuf, u64) {
 }
 
 #[test]
-fn torn_tail_is_truncated_to_batch_boundary() {
+fn partly_written_last_batch_is_discarded_on_open() {
     let dir = tempfile::tempdir().unwrap();
     let (kept, path, start) = three_batches(dir.path());
     let whole = fs::read(&path).unwrap();
@@ -240,7 +240,7 @@ fn flipped_bits_are_detected_on_open() {
 }
 
 #[test]
-fn damaged_closed_segment_never_returns_wrong_value() {
+fn reading_damaged_older_segment_never_returns_wrong_value() {
     let dir = tempfile::tempdir().unwrap();
     let (store, _) = Store::open(dir.path(), options()).unwrap();
     for n in 0..20u8 {

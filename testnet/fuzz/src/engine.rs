@@ -313,7 +313,7 @@ mod tests {
     use hundi_ledger::replica::Key;
 
     #[test]
-    fn seed_inputs_complete_one_payment() {
+    fn each_fuzz_seed_input_completes_one_payment() {
         for seed in seeds() {
             let [payer, payee] = run(&seed);
             assert_eq!(payer.own.len(), 2, "one grant request, one payment, crash or not");

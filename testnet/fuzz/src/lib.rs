@@ -78,7 +78,7 @@ mod tests {
     }
 
     #[test]
-    fn every_target_passes_its_corpus() {
+    fn every_fuzz_target_runs_its_corpus_without_panicking() {
         for (name, target) in TARGETS {
             let files = corpus(name);
             println!("{name}: {} inputs", files.len());
@@ -121,7 +121,7 @@ mod tests {
     }
 
     #[test]
-    fn canary_panics_only_on_magic_prefix() {
+    fn canary_fuzz_target_panics_only_on_magic_prefix() {
         assert!(std::panic::catch_unwind(|| canary(b"hundi")).is_err());
         canary(b"hund");
     }

@@ -105,7 +105,7 @@ mod tests {
     }
 
     #[test]
-    fn adding_author_updates_its_set_reconciliation_symbols() {
+    fn adding_author_modifies_only_set_reconciliation_messages() {
         let mut message = [&[TAG_SYMBOLS, 0, 0, 0][..], &[0; 2 * SYMBOL_BYTES]].concat();
         add_subject(&mut message, EXTREME_TAGS[0], 3);
         let symbol = [&[3, 0, 0, 0, 0][..], &(product(EXTREME_TAGS[0], 3).to_le_bytes()[..5])];

@@ -157,7 +157,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn only_entries_from_different_log_branches_contradict() {
+    fn only_entries_from_diverging_copies_of_log_conflict() {
         for a in Entry::ALL {
             for b in Entry::ALL {
                 let branches = (a == Entry::Whole && matches!(b, Entry::Part | Entry::Rest))
@@ -168,7 +168,7 @@ mod tests {
     }
 
     #[test]
-    fn each_log_branch_stays_within_spending_limit() {
+    fn double_spender_exceeds_limit_only_across_both_log_copies() {
         for entry in Entry::ALL {
             assert!(entry.total() <= entry.author().limit(), "{entry:?}");
         }

@@ -66,7 +66,7 @@ mod tests {
     }
 
     #[test]
-    fn minimum_bytes_matches_worked_examples() {
+    fn theoretical_minimum_sync_traffic_matches_worked_examples() {
         assert_eq!(minimum_bytes(100_000, 0, Mix::Mixed), 0);
         // Naming one of 256 authors takes 8 bits, and naming the node that is ahead takes 1 more.
         assert_eq!(minimum_bytes(256, 1, Mix::One), 2);

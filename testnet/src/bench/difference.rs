@@ -223,7 +223,7 @@ mod tests {
     use crate::bench::world::Shape;
 
     #[test]
-    fn diverging_two_nodes_gives_each_expected_extra_items() {
+    fn fixture_adds_expected_number_of_unique_items_to_each_node() {
         let world = World::new(1, 40, Shape { enrolled: true, entries: 2 }).unwrap();
         let mut rng = SeededRng::new(1);
         for placement in [Placement::Scattered, Placement::Recent] {

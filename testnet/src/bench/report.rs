@@ -324,7 +324,7 @@ mod tests {
     }
 
     #[test]
-    fn short_syncs_that_lose_items_or_waste_traffic_fail() {
+    fn bench_fails_if_interrupted_syncs_miss_items_or_waste_traffic() {
         let good = ContactSeries {
             entries: 10,
             contacts: 2,

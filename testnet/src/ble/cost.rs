@@ -103,7 +103,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn payment_needs_one_round_trip_and_documented_write_count() {
+    fn bluetooth_payment_takes_one_round_trip_and_documented_write_count() {
         let counted = count().unwrap();
         assert!(counted.iter().all(|offer| offer.round_trips == 1));
         let writes = |at: usize| counted[at].writes.iter().map(|(_, writes)| *writes);

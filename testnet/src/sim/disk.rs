@@ -272,7 +272,7 @@ mod tests {
     }
 
     #[test]
-    fn rewritten_durable_item_is_not_pending() {
+    fn rewriting_already_persisted_item_does_not_mark_it_unsynced() {
         let author = AuthorId { bank: BankNumber(1), key: PublicKey([1; 32]) };
         let key = Key::Entry(author, Hash([2; 32]));
         let (put, delete) = (Write::Item { key, bytes: vec![1] }, Write::DeleteItem { key });

@@ -98,7 +98,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn shops_with_partial_records_accept_double_spends_until_proof_arrives() {
+    fn shops_lacking_payers_history_accept_double_spends_only_briefly() {
         assert_eq!(run(1, Releases::EARLIER, 30).unwrap(), Losses::default());
         // The first victim reports within 30 minutes, and all other shops get the proof within 30
         // more.

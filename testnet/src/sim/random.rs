@@ -86,7 +86,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn streams_depend_only_on_seed_and_purpose() {
+    fn random_streams_depend_only_on_seed_and_purpose() {
         let first = |seed, purpose| derive_rng(seed, purpose).bytes();
         assert_eq!(first(1, Purpose::Radio), first(1, Purpose::Radio));
         assert_ne!(first(1, Purpose::Radio), first(2, Purpose::Radio));

@@ -162,7 +162,7 @@ mod tests {
     }
 
     #[test]
-    fn parser_accepts_only_canonical_spelling() {
+    fn command_parser_accepts_only_canonical_spelling() {
         let hash = "07".repeat(32);
         let opening = |force, differs| {
             Ok(Command::Open(Opening { initiator: true, handshake_hash: [7; 32], force, differs }))

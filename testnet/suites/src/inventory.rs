@@ -185,8 +185,8 @@ mod tests {
     }
 
     #[test]
-    fn a_test_that_no_binary_has_is_named() {
+    fn uncompiled_test_is_reported_by_name() {
         let error = check_complete(Path::new(env!("CARGO_MANIFEST_DIR")), &[]).unwrap_err();
-        assert!(error.to_string().contains("inventory.rs: a_test_that_no_binary_has_is_named"));
+        assert!(error.to_string().contains("inventory.rs: uncompiled_test_is_reported_by_name"));
     }
 }

@@ -100,7 +100,7 @@ mod tests {
     }
 
     #[test]
-    fn commit_hashes_map_to_every_shard() {
+    fn every_test_shard_is_selected_by_some_commit_hash() {
         let reached: BTreeSet<_> = (0..64).map(|it| shard_of(&format!("{it:07x}abc"))).collect();
         assert!(reached.into_iter().eq(1..=shards()));
     }

@@ -75,7 +75,7 @@ fn unmodified_simulation_recording_is_complete_and_passes_audit() {
 }
 
 #[test]
-fn diverging_replica_is_detected() {
+fn replica_not_matching_its_digest_is_detected() {
     assert_violation(Invariant::Convergence, "another digest", |facts| {
         facts.moments[0].nodes[1].core.as_mut().unwrap().truncate(10);
     });
@@ -119,7 +119,7 @@ fn unbalanced_journal_is_detected() {
 }
 
 #[test]
-fn duplicate_changed_or_unfounded_settlement_is_detected() {
+fn violations_of_exactly_once_settlement_are_detected() {
     assert_violation(Invariant::ExactlyOnce, "of a promise of", |facts| {
         let twice = facts.banks[0].transactions[settlement_index(facts)].clone();
         facts.banks[0].transactions.push(twice);
@@ -171,7 +171,7 @@ fn node_storing_too_many_entries_is_detected() {
 }
 
 #[test]
-fn early_reserve_release_or_unjustified_rejection_is_detected() {
+fn bank_releasing_funds_early_or_wrongly_rejecting_payment_is_detected() {
     assert_violation(Invariant::LossRule, "before the end of claims", |facts| {
         let mut released = facts.banks[0].transactions.iter_mut().filter(|one| {
             let from_reserve = |posting: &Posting| {

@@ -313,7 +313,7 @@ fn submit_form(window: &Window<'_>, fields: &[(&str, &str)], why: &str, button: 
 
 #[test]
 #[ignore = "browser: needs chromium"]
-fn back_office_explains_refused_payment_and_offers_cli_operations() {
+fn staff_look_up_refusal_issue_grant_and_import_payments() {
     let (desk, driver) = (BackOffice::open(), Driver::start().unwrap());
     let (mut asha, account) = desk.enrol_customer("Asha", 11, 3_600);
     let long = "श्रीमती सावित्रीबाई रामचंद्र कुलकर्णी की चाय और नाश्ते की दुकान, पुराना बाज़ार";
@@ -401,7 +401,7 @@ fn back_office_explains_refused_payment_and_offers_cli_operations() {
 
 #[test]
 #[ignore = "browser: needs chromium"]
-fn back_office_shows_cli_changes_and_corrects_deposit() {
+fn staff_see_changes_made_by_cli_and_correct_deposit() {
     let (desk, driver) = (BackOffice::open(), Driver::start().unwrap());
     let [(asha, account), (_, other)] =
         [("Asha", 11), ("Ravi", 12)].map(|(name, seed)| desk.enrol_customer(name, seed, 3_600));
@@ -467,7 +467,7 @@ fn back_office_shows_cli_changes_and_corrects_deposit() {
 
 #[test]
 #[ignore = "browser: needs chromium"]
-fn search_finds_customer_by_id_and_deposit_by_slip() {
+fn search_finds_customer_by_id_and_deposit_by_slip_number() {
     let (desk, driver) = (BackOffice::open(), Driver::start().unwrap());
     // Opening an account creates a change request (audit record) with the same ID as the account.
     desk.command(&["account", "open", "Binu", "--currency", "INR"]);

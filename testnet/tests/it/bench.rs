@@ -127,7 +127,7 @@ fn connected_clients_bench_meets_its_targets() {
 
 #[test]
 #[ignore = "long: a bench"]
-fn scale_bench_compares_two_bank_sizes() {
+fn scale_bench_compares_small_and_large_bank() {
     let args = "bench scale --json --small 20 --large 200 --rounds 30 --seconds 1";
     let output = Command::new(PROGRAM).args(args.split(' ')).output().unwrap();
     let progress = String::from_utf8_lossy(&output.stderr);

@@ -56,7 +56,7 @@ fn log_in(window: &Window<'_>, phone: &str) {
 
 #[test]
 #[ignore = "browser: needs chromium, page, axe"]
-fn payment_link_pays_once_despite_closed_tabs() {
+fn reopening_checkout_tab_does_not_charge_customer_twice() {
     let (axe, bank, driver) =
         (AxeChecker::new(), Counter::open().unwrap(), Driver::start().unwrap());
     let (asha, meera) =

@@ -47,20 +47,20 @@ fn previous_release_devices_refuse_frozen_payer() {
 
 #[test]
 #[ignore = "compatibility: needs previous-release"]
-fn old_devices_with_partial_replica_refuse_frozen_payer() {
+fn previous_release_devices_storing_few_authors_refuse_frozen_payer() {
     old_shops_refuse_a_frozen_payer(&["--scope-bits=16"], 0);
 }
 
 /// Uses more freezes than the roughly 750 that fit in the previous release's sync session header.
 #[test]
 #[ignore = "compatibility: needs previous-release"]
-fn old_partial_replicas_refuse_one_of_901_frozen_payers() {
+fn previous_release_devices_refuse_frozen_payer_among_901_freezes() {
     old_shops_refuse_a_frozen_payer(&["--scope-bits=16"], 900);
 }
 
 #[test]
 #[ignore = "compatibility: needs previous-release"]
-fn payments_settle_between_old_and_new_banks() {
+fn payments_settle_between_banks_running_different_releases() {
     let root = tempfile::tempdir().unwrap();
     let [north, south] = ["north", "south"].map(|name| root.path().join(name));
     let peer = format!("2:{}:South", text(&Current.gateway_command(&south, &["root"])["root"]));

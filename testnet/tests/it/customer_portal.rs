@@ -8,7 +8,7 @@ use serde_json::{Value, json};
 
 #[test]
 #[ignore = "quick: needs chromium, page"]
-fn portal_customer_pays_shop_request_once() {
+fn customer_paying_shop_in_web_portal_is_charged_once() {
     let bank = Counter::open().unwrap();
     let driver = Driver::start().unwrap();
     let ravi = bank.welcome(&driver, "Ravi's Tea", false).unwrap();
@@ -243,7 +243,7 @@ fn balance(bank: &Counter, account: &str) -> Value {
 
 #[test]
 #[ignore = "browser: needs chromium, page"]
-fn each_tab_pays_from_its_own_login() {
+fn browser_tab_never_pays_from_another_tabs_login() {
     let (bank, driver) = (Counter::open().unwrap(), Driver::start().unwrap());
     let page = format!("http://{}/counter", bank.people().unwrap());
     let [purse, _, anjali] = create_customer(&bank, "Anjali Devi", "+91 98765 43211", 430_000);

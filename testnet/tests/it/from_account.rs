@@ -218,7 +218,7 @@ fn bank_with_worker_script(script: &str) -> (Counter, TempDir) {
 /// response, and the payment of ₹50 has no faults.
 #[test]
 #[ignore = "browser: needs chromium, page"]
-fn payment_from_offline_funds_plus_balance_is_charged_once() {
+fn payment_combining_offline_funds_and_account_balance_is_charged_once() {
     let (bank, _page) = bank_with_worker_script(
         "const [reach, cuts] = [fetch, new Set()];
         const cut = (step) => { if (!cuts.has(step) && cuts.add(step)) throw new TypeError('lost'); };

@@ -68,7 +68,7 @@ fn gateway_reports_full_disk_serves_reads_and_recovers() {
 
 #[test]
 #[ignore = "power-cuts: needs mount"]
-fn full_journal_mirror_disk_blocks_writes_without_data_loss() {
+fn gateway_refuses_writes_while_mirror_disk_is_full() {
     let (dir, own) = (tempfile::tempdir().unwrap(), tempfile::tempdir().unwrap());
     let disk = Disk::make(own.path(), 256 << 20).unwrap();
     let (program, bank) = (Binaries::find().unwrap().gateway, dir.path().join("bank"));

@@ -108,7 +108,7 @@ fn agent() -> ureq::Agent {
 
 #[test]
 #[ignore = "quick: needs shell-tools"]
-fn merchant_guide_completes_refund_with_verified_webhooks() {
+fn commands_in_merchant_guide_run_through_to_refund() {
     let guide = std::fs::read_to_string(format!("{ROOT}/docs/guides/merchants.md")).unwrap();
     let mut blocks = guide.split("```sh\n").skip(1).map(|it| it.split("```").next().unwrap());
     assert_eq!(blocks.next(), Some("hundi-gateway sandbox\n"));

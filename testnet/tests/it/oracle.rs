@@ -34,10 +34,10 @@ const FEATURES: &[Feature] = &[
 ];
 
 /// Name of the test that also serves as the entry point of the gateway child processes.
-const HOST_TEST: &str = "oracle::a_short_run_pays_everybody_what_they_are_owed";
+const HOST_TEST: &str = "oracle::short_random_run_matches_reference_model";
 
 #[test]
-fn a_short_run_pays_everybody_what_they_are_owed() {
+fn short_random_run_matches_reference_model() {
     host::serve_if_child();
     Plan { seed: 1, steps: 0, on_postgres: false, needs_every_outcome: false }.run();
 }

@@ -198,7 +198,7 @@ fn payment_settles_with_one_phone_online() {
 /// The phones communicate only by QR codes, through blurred simulated cameras.
 #[test]
 #[ignore = "browser: needs chromium, page"]
-fn offline_payment_works_through_blurred_cameras() {
+fn offline_payment_succeeds_with_blurred_qr_code_images() {
     let mut bank = Counter::open().unwrap();
     let driver = Driver::start().unwrap();
     let films = ["ravi", "asha"].map(|name| bank.dir().join(name).with_extension("y4m"));
@@ -228,7 +228,7 @@ fn offline_payment_works_through_blurred_cameras() {
 
 #[test]
 #[ignore = "browser: needs chromium, page"]
-fn payment_not_scanned_by_shop_triggers_warning_and_refund() {
+fn shop_refunds_payment_that_arrives_after_sale_was_cancelled() {
     let mut bank = Counter::open().unwrap();
     let driver = Driver::start().unwrap();
     let ravi = bank.welcome(&driver, "Ravi's Tea", false).unwrap();
@@ -314,7 +314,7 @@ fn switching_tabs_keeps_wallet_state() {
 
 #[test]
 #[ignore = "browser: needs chromium, page"]
-fn replacement_phone_reports_lost_phone() {
+fn customer_reports_lost_phone_from_replacement_phone() {
     let bank = Counter::open().unwrap();
     let driver = Driver::start().unwrap();
     let old = bank.welcome(&driver, "Asha", false).unwrap();

@@ -39,7 +39,7 @@ fn acknowledged_writes_survive_power_cuts() {
 
 #[test]
 #[ignore = "power-cuts: needs mount"]
-fn power_cuts_without_fsync_detect_data_loss() {
+fn power_cut_test_detects_data_loss_when_fsync_is_disabled() {
     let (output, report) = run(&["--cuts", "2", "--without-barrier"]);
     assert_eq!((output.status.code(), &report["ok"]), (Some(1), &false.into()), "{report}");
     for store in STORES {

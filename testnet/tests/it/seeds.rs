@@ -31,7 +31,7 @@ fn assert_no_violation(seed: u64, parts: Value) {
 /// was returned.
 #[test]
 #[ignore = "long: a simulated morning"]
-fn refused_refund_is_counted_once() {
+fn auditor_counts_refund_refused_by_recipient_only_once() {
     let parts = json!({
         "nodes": 14, "minutes": 3,
         "radio": [50, 17, 20, 56, 18, 4],
@@ -56,7 +56,7 @@ fn receipt_from_cloned_phone_is_not_attributed_to_original() {
 /// that all nodes replicate.
 #[test]
 #[ignore = "long: a simulated morning"]
-fn wallet_only_payment_is_not_counted_as_replicated() {
+fn audit_does_not_count_wallets_private_history_as_replicated() {
     let parts = json!({
         "nodes": 13, "gateways": 2, "banks": 2, "minutes": 30,
         "radio": [47, 9, 100, 86, 17, 4],
@@ -70,7 +70,7 @@ fn wallet_only_payment_is_not_counted_as_replicated() {
 /// as a new entry.
 #[test]
 #[ignore = "long: a simulated morning"]
-fn entry_stored_again_is_not_counted_as_new() {
+fn checker_does_not_treat_deleted_then_restored_entry_as_new() {
     let parts = json!({
         "nodes": 13, "minutes": 60,
         "radio": [45, 24, 50, 84, 42, 3],
@@ -84,7 +84,7 @@ fn entry_stored_again_is_not_counted_as_new() {
 /// were lost.
 #[test]
 #[ignore = "long: a simulated morning"]
-fn payment_on_lost_phones_need_not_settle() {
+fn checker_allows_unsettled_payment_if_both_phones_were_lost() {
     let parts = json!({
         "nodes": 17, "gateways": 2, "banks": 2, "minutes": 45,
         "radio": [31, 19, 50, 32, 17, 6],
@@ -97,7 +97,7 @@ fn payment_on_lost_phones_need_not_settle() {
 /// crashed without responding.
 #[test]
 #[ignore = "long: a large village"]
-fn outcomes_persisted_before_crash_are_audited() {
+fn audit_includes_payment_outcomes_persisted_just_before_bank_crash() {
     let parts = json!({
         "nodes": 20, "gateways": 2, "minutes": 45,
         "radio": [29, 8, 50, 21, 57, 5],
@@ -131,7 +131,7 @@ fn no_device_crashes_in_fault_free_phase() {
 /// entry to the bank.
 #[test]
 #[ignore = "long: a simulated morning"]
-fn conflict_with_processed_payment_produces_double_spend_proof() {
+fn double_spend_of_already_processed_payment_is_detected() {
     let parts = json!({
         "nodes": 19, "gateways": 2, "banks": 2, "minutes": 45,
         "radio": [44, 18, 50, 59, 58, 3],
@@ -202,7 +202,7 @@ fn restored_bank_does_not_overpay_attacker_abusing_refunds() {
 /// violation.
 #[test]
 #[ignore = "long: a simulated morning"]
-fn resettled_payment_is_not_late_after_second_restore() {
+fn settling_again_after_two_backup_restores_is_not_reported_late() {
     let parts = json!({
         "nodes": 14, "minutes": 60, "visits": true,
         "radio": [50, 12, 20, 59, 31, 5],
@@ -220,7 +220,7 @@ fn resettled_payment_is_not_late_after_second_restore() {
 /// again, although it had been settled in time before the restore.
 #[test]
 #[ignore = "long: a large village"]
-fn resettled_payment_is_not_late_after_restore() {
+fn settling_again_after_backup_restore_is_not_reported_late() {
     let parts = json!({
         "nodes": 17, "minutes": 90,
         "radio": [44, 1, 20, 42, 75, 4],
@@ -258,7 +258,7 @@ fn reloading_all_records_creates_no_new_double_spend_proofs() {
 /// then lost in a restore.
 #[test]
 #[ignore = "long: a simulated morning"]
-fn unrelayed_payments_require_no_double_spend_proof() {
+fn checker_allows_undetected_double_spend_if_no_node_relays_it() {
     let parts = json!({
         "nodes": 17, "gateways": 2, "banks": 2, "minutes": 45, "visits": true,
         "radio": [25, 17, 100, 43, 80, 3],
@@ -317,7 +317,7 @@ fn superseded_grant_is_not_counted_as_spendable() {
 /// that phone accepted them, the owner lost both.
 #[test]
 #[ignore = "long: a simulated morning"]
-fn payments_accepted_by_lost_phone_cost_owner_nothing() {
+fn customer_loses_no_money_when_others_pay_their_lost_phone() {
     let parts = json!({
         "nodes": 18, "gateways": 2, "banks": 2, "minutes": 45, "expiry_minutes": 22,
         "claim_minutes": 450, "visits": true,
@@ -336,7 +336,7 @@ fn payments_accepted_by_lost_phone_cost_owner_nothing() {
 /// that only its payee could decrypt.
 #[test]
 #[ignore = "long: a simulated morning"]
-fn auditor_uses_receipt_from_lost_phone() {
+fn auditor_decrypts_payment_using_receipt_from_lost_phone() {
     let parts = json!({
         "nodes": 16, "gateways": 2, "banks": 2, "minutes": 30, "visits": true,
         "radio": [33, 4, 20, 68, 67, 3],
@@ -355,7 +355,7 @@ fn auditor_uses_receipt_from_lost_phone() {
 /// afterwards.
 #[test]
 #[ignore = "long: a simulated morning"]
-fn ending_grant_twice_is_not_reported_as_early_release() {
+fn auditor_allows_releasing_funds_of_grant_replaced_by_newer_one() {
     let parts = json!({
         "nodes": 14, "minutes": 60, "visits": true,
         "radio": [38, 10, 50, 20, 85, 4],
@@ -372,7 +372,7 @@ fn ending_grant_twice_is_not_reported_as_early_release() {
 /// had lost in a restore.
 #[test]
 #[ignore = "long: a simulated morning"]
-fn payee_lost_in_restore_needs_no_notification() {
+fn bank_need_not_notify_payee_missing_from_restored_backup() {
     let parts = json!({
         "nodes": 16, "minutes": 60, "visits": true,
         "radio": [46, 22, 100, 88, 53, 3],

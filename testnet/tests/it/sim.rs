@@ -96,7 +96,7 @@ fn same_seed_gives_same_trace() {
 
 #[test]
 #[ignore = "long: simulated mornings"]
-fn enabling_fault_does_not_change_which_phones_meet() {
+fn injecting_clock_drift_does_not_change_simulated_contact_count() {
     let parts = json!({ "nodes": 8, "minutes": 20, "adversaries": [], "faults": {} });
     let whole = scenario(5, parts);
     let mut other = whole.clone();
@@ -150,7 +150,7 @@ fn run_seeds(seeds: u64, parts: &Value) -> Counters {
 
 #[test]
 #[ignore = "long: simulated mornings"]
-fn restore_from_old_journal_keeps_invariants() {
+fn restoring_bank_from_old_backup_keeps_invariants() {
     let parts = json!({
         "nodes": 9, "gateways": 2, "banks": 1, "minutes": 45, "payments_per_hour": 12,
         "adversaries": [], "faults": { "bank-restored": 2, "new-phone": 1 },
@@ -176,7 +176,7 @@ fn repeated_restores_lose_no_cash_deposits() {
 /// that the restore did not lose.
 #[test]
 #[ignore = "long: simulated mornings"]
-fn lost_payment_bug_is_caught_despite_restore() {
+fn checker_catches_injected_payment_loss_even_after_backup_restore() {
     let parts = json!({
         "nodes": 9, "gateways": 1, "banks": 1, "minutes": 45, "payments_per_hour": 12,
         "adversaries": [], "faults": { "bank-restored": 1 },
@@ -190,7 +190,7 @@ fn lost_payment_bug_is_caught_despite_restore() {
 
 #[test]
 #[ignore = "long: simulated mornings"]
-fn bank_signing_conflicting_records_stops_without_harming_others() {
+fn bank_that_signs_conflicting_records_halts_without_breaking_invariants() {
     let parts = json!({
         "nodes": 10, "gateways": 2, "banks": 2, "minutes": 45, "payments_per_hour": 12,
         "adversaries": ["two-faced-bank"], "faults": { "crash": 3 },

@@ -34,7 +34,7 @@ fn gossip_reaches_every_node_over_static_links() {
 
 #[test]
 #[ignore = "long: simulated days"]
-fn offline_village_keeps_paying_while_couriers_renew_limits() {
+fn offline_village_keeps_paying_if_travelling_phones_reach_bank() {
     let live = |couriers, payments, days| {
         let village = Village { payments, days };
         couriers::run(1, &couriers::Setting { people: 6, couriers, village, days: 5 }).unwrap()
@@ -108,7 +108,7 @@ fn propagation_bench_writes_report_and_plot() {
 
 #[test]
 #[ignore = "long: simulated groups"]
-fn shared_bills_converge_and_are_paid_once_or_returned() {
+fn simulated_split_bills_are_paid_once_or_refunded() {
     let outcomes: Vec<_> = (1..=6).map(|seed| groups::run(seed).unwrap()).collect();
     println!("{outcomes:?}");
     assert!(outcomes.iter().any(|it| it.paid > 0 && it.returned > 0 && it.disputed > 0));

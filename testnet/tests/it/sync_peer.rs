@@ -240,7 +240,7 @@ fn bad_lines() -> Vec<(Vec<u8>, &'static str)> {
 }
 
 #[test]
-fn invalid_lines_return_errors_and_keep_session() {
+fn invalid_commands_return_errors_without_ending_sync_session() {
     let bad = bad_lines();
     let sessions = sessions();
     for side in SIDES {
@@ -294,7 +294,7 @@ fn protocol_error_ends_only_current_session() {
 }
 
 #[test]
-fn partial_replicas_store_only_their_range_of_authors() {
+fn sharded_peers_store_only_their_range_of_author_ids() {
     let sessions = sessions();
     let row = sessions.iter().find(|row| text(&row["name"]).starts_with("large")).unwrap();
     let open = [opening(row, SIDES[0]), opening(row, SIDES[1])];

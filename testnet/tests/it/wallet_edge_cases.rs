@@ -130,7 +130,7 @@ fn clone_wallet(from: &Window<'_>, to: &Window<'_>) {
 /// Two copies of one phone spend the same money at two offline shops.
 #[test]
 #[ignore = "browser: needs chromium, page"]
-fn double_spend_warns_payee_and_freezes_both_clones() {
+fn double_spending_from_cloned_wallet_warns_payee_and_freezes_payer() {
     let mut bank = Counter::open().unwrap();
     let driver = Driver::start().unwrap();
     let shops =
@@ -319,7 +319,7 @@ fn clock_skew_is_compensated_and_shown() {
 /// reconnection to correct its clock.
 #[test]
 #[ignore = "browser: needs chromium, page"]
-fn clock_jump_during_outage_is_corrected() {
+fn wallet_reconnects_after_its_clock_jumps_while_offline() {
     let (mut bank, page) = (Counter::open().unwrap(), tempfile::tempdir().unwrap());
     copy_dir(&paths::page().unwrap(), page.path()).unwrap();
     let jump = "const [right, reach] = [Date.now, fetch], test = new BroadcastChannel('test');
@@ -413,7 +413,7 @@ fn settlement_update_does_not_shift_layout() {
 
 #[test]
 #[ignore = "browser: needs chromium, page"]
-fn interrupted_load_shows_error_and_keeps_invitation() {
+fn interrupted_page_load_shows_error_and_keeps_invitation() {
     let (bank, driver) = (Counter::open().unwrap(), Driver::start().unwrap());
     let invitation = json!({ "name": "Asha", "limit_minor": 100_000, "fund_minor": 100_000 });
     let invited: Value = bank.client().post("/v1/invitations", &invitation).unwrap();

@@ -276,7 +276,7 @@ mod tests {
     }
 
     #[test]
-    fn missing_paths_and_existing_planned_paths_are_reported() {
+    fn outdated_file_paths_in_documentation_are_reported() {
         let tree = Tree::of(&[
             (
                 INVARIANTS_PAGE,
@@ -293,7 +293,7 @@ mod tests {
     }
 
     #[test]
-    fn missing_document_in_comment_is_reported() {
+    fn comment_referring_to_nonexistent_document_is_reported() {
         let tree = Tree::of(&[
             ("docs/a.md", ""),
             ("b/src/c.rs", "//! See docs/a.md. Not `docs/gone.md`.\nlet d = \"(docs/a.md)\";"),
@@ -333,7 +333,7 @@ mod tests {
     }
 
     #[test]
-    fn undocumented_vector_file_is_reported() {
+    fn undocumented_test_vector_file_is_reported() {
         let tree = Tree::of(&[
             ("docs/vectors/keys.json", ""),
             ("docs/vectors/lost.json", ""),

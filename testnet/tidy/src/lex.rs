@@ -178,7 +178,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn blanking_removes_comments_and_literals_but_keeps_lines() {
+    fn stripping_comments_and_literals_preserves_line_count() {
         let source = "let a = \"f64 \\\" f64\"; // f64\n/* f64 /* f64 */ f64 */ let b = 'f';\n\
                       let c = r#\"f64 \" f64\"#; let d: &'static str = br\"f64\"; let e = b'\\'';";
         let blanked = code(source);
@@ -196,7 +196,7 @@ mod tests {
     }
 
     #[test]
-    fn only_cfg_test_items_are_blanked() {
+    fn production_code_filter_strips_only_cfg_test_items() {
         let source = "fn a() {}\n#[cfg(test)]\nuse b::{c, d};\nfn e() {}\n#[cfg(test)]\n\
                       #[allow(x)]\nmod tests {\n fn f() { g() }\n}\nfn h() {}\n\
                       #[cfg(test)]\nmod tests;\nfn i() {}";
@@ -211,7 +211,7 @@ mod tests {
     }
 
     #[test]
-    fn cfg_test_file_is_fully_blanked() {
+    fn production_code_filter_strips_whole_cfg_test_file() {
         assert_eq!(production("#![cfg(test)]\nfn a() {}").trim(), "");
     }
 }

@@ -58,7 +58,7 @@ mod tests {
     use crate::report;
 
     #[test]
-    fn call_cycle_between_rules_is_reported() {
+    fn call_cycle_between_journal_rule_modules_is_reported() {
         let of = |a: &str, b: &str, c: &str| {
             let [a, b, c] = [("loss", a), ("loss/review", b), ("refund", c)].map(|(rule, text)| {
                 (format!("{RULES}{rule}.rs"), format!("impl Work<'_> {{\n    {text}\n}}\n"))

@@ -134,7 +134,7 @@ mod tests {
     }
 
     #[test]
-    fn unfinished_markers_are_reported_in_any_file() {
+    fn unfinished_work_markers_are_reported_in_any_file() {
         for mark in UNFINISHED {
             assert!(unfinished(&format!("//! a\n// {mark}: later")).contains("a.rs:2:"), "{mark}");
             let tree = Tree::of(&[("README.md", mark)]);

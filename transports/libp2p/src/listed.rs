@@ -71,7 +71,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn closed_link_history_is_bounded() {
+    fn only_limited_number_of_closed_links_is_remembered() {
         let (listed, address) = (Listed::default(), SocketAddr::from(([192, 0, 2, 1], 1)));
         listed.set_peers(&["[::ffff:192.0.2.1]:1".parse().unwrap()].into());
         for link in (0..=CLOSED_LINKS_REMEMBERED as u64).map(LinkId) {

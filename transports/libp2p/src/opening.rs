@@ -190,14 +190,14 @@ mod tests {
 
     proptest! {
         #[test]
-        fn opening_message_round_trips(opening in opening()) {
+        fn link_handshake_message_round_trips(opening in opening()) {
             let bytes = encode(&opening);
             prop_assert!(bytes.len() <= OPENING_BYTES_MAX);
             prop_assert_eq!(decode(&bytes), Ok(opening));
         }
 
         #[test]
-        fn opening_encoding_is_canonical(
+        fn link_handshake_message_encoding_is_canonical(
             opening in opening(),
             at in any::<prop::sample::Index>(),
             byte in any::<u8>(),

@@ -172,7 +172,7 @@ mod tests {
 
     proptest! {
         #[test]
-        fn advertisement_fits_and_round_trips(
+        fn advertisement_fits_size_limit_and_round_trips(
             beacon in any::<[u8; 10]>(),
             session in any::<[u8; 16]>(),
         ) {
@@ -187,13 +187,13 @@ mod tests {
         }
 
         #[test]
-        fn arbitrary_advertisement_yields_bounded_sighting(bytes in proptest::collection::vec(any::<u8>(), 0..600)) {
+        fn decoding_arbitrary_advertisement_yields_bounded_service_list(bytes in proptest::collection::vec(any::<u8>(), 0..600)) {
             prop_assert!(decode(&bytes).services.len() <= REPORT_BYTES_MAX / 16);
         }
     }
 
     #[test]
-    fn unknown_structures_are_skipped() {
+    fn unknown_advertisement_fields_are_skipped() {
         let mut bytes = vec![2, 0x0a, 8, 0, 5, 0xff, 0x4c, 0, 1, 2];
         bytes.extend_from_slice(&Advertisement::Bare.encode());
         bytes.extend_from_slice(&[30, UUIDS_COMPLETE, 1]);
@@ -211,7 +211,7 @@ mod tests {
     }
 
     #[test]
-    fn fingerprint_depends_on_digest_and_id() {
+    fn advertised_fingerprint_changes_with_data_digest_or_node_id() {
         let (held, other) = ([7; 32], [8; 32]);
         assert_eq!(fingerprint(&held, [1; 4]), fingerprint(&held, [1; 4]));
         assert_ne!(fingerprint(&held, [1; 4]), fingerprint(&held, [2; 4]));

@@ -302,7 +302,7 @@ mod tests {
     }
 
     #[test]
-    fn in_sync_peer_is_skipped() {
+    fn node_does_not_connect_to_peer_with_identical_data() {
         let mut contacts = Contacts::new(ContactTimings::default());
         contacts.see(0, at(1), &node(9, HELD));
         assert_eq!(contacts.judge(0, &own(1), at(1)), Choice::InSync);
@@ -312,7 +312,7 @@ mod tests {
     }
 
     #[test]
-    fn missing_receipt_triggers_periodic_contact_with_synced_peer() {
+    fn payer_awaiting_receipt_periodically_reconnects_to_synced_peer() {
         let mut contacts = Contacts::new(ContactTimings::default());
         let awaits = LocalNodeState { awaits: Some(1), ..own(1) };
         contacts.see(0, at(1), &node(9, HELD));
@@ -330,7 +330,7 @@ mod tests {
     }
 
     #[test]
-    fn newer_payment_triggers_another_contact_with_synced_peer() {
+    fn payer_reconnects_to_synced_peer_for_new_payment_receipt() {
         let mut contacts = Contacts::new(ContactTimings::default());
         contacts.see(0, at(1), &node(9, HELD));
         contacts.connected(0, at(1));
@@ -385,7 +385,7 @@ mod tests {
     }
 
     #[test]
-    fn beaconless_node_is_contacted_periodically() {
+    fn peer_that_advertises_no_sync_state_is_contacted_periodically() {
         let mut contacts = Contacts::new(ContactTimings::default());
         let bare = Sighting { beacon: None, services: vec![crate::ble::advertisement::SERVICE] };
         contacts.see(0, at(1), &bare);

@@ -68,7 +68,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn hello_encoding_is_canonical() {
+    fn stream_preamble_encoding_is_canonical() {
         for kind in 0..=255_u8 {
             let bytes = [kind, 7, 8];
             match Hello::decode(&bytes) {

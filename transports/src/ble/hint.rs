@@ -72,7 +72,7 @@ mod tests {
 
     proptest! {
         #[test]
-        fn payee_connection_hint_round_trips(
+        fn payee_bluetooth_connection_details_round_trip_as_text(
             uuid in any::<[u8; 16]>(),
             key in any::<[u8; 32]>(),
             psm in proptest::option::of(1_u16..),
@@ -84,7 +84,7 @@ mod tests {
         }
 
         #[test]
-        fn hint_encoding_is_canonical(text in "ble:[A-Za-z0-9_-]{64,68}") {
+        fn bluetooth_connection_details_have_one_canonical_encoding(text in "ble:[A-Za-z0-9_-]{64,68}") {
             if let Ok(session) = decode(&text) {
                 prop_assert_eq!(session.encode(), text);
             }
@@ -92,7 +92,7 @@ mod tests {
     }
 
     #[test]
-    fn malformed_hints_are_rejected() {
+    fn malformed_bluetooth_connection_details_are_rejected() {
         let text = Session { uuid: [1; 16], key: [2; 32], psm: None }.encode();
         assert_eq!(decode("/ip4/192.168.1.7/tcp/4001"), Err(DecodeError::Scheme));
         assert_eq!(decode(&text.to_uppercase()), Err(DecodeError::Scheme));

@@ -84,7 +84,7 @@ mod tests {
 
     proptest! {
         #[test]
-        fn info_round_trips_ignoring_trailing_bytes(
+        fn gatt_info_characteristic_round_trips_ignoring_trailing_bytes(
             psm in proptest::option::of(1_u16..),
             unit_bytes_max in any::<u16>(),
             beacon in proptest::option::of([1_u8.., 0.., 0.., 0.., 0.., 0.., 0.., 0.., 0.., 0..]),

@@ -177,7 +177,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn mesh_scan_duty_cycle_is_one_sixth() {
+    fn scanning_for_mesh_peers_runs_one_sixth_of_time() {
         let mut plan = ScanPlan::new(ScanConfig::default());
         let (mut listening_since, mut listened, mut starts) = (None, 0, 0);
         for now_ms in (0..240_000).step_by(100) {
@@ -196,7 +196,7 @@ mod tests {
     }
 
     #[test]
-    fn payee_scan_preempts_mesh_scan() {
+    fn scanning_for_payee_interrupts_scanning_for_mesh_peers() {
         let mut plan = ScanPlan::new(ScanConfig::bluez());
         assert_eq!(plan.steps(0, Want::Mesh), [Step::Start { fast: false }]);
         assert_eq!(plan.steps(100, Want::Payee), [Step::Stop, Step::Start { fast: true }]);
@@ -238,7 +238,7 @@ mod tests {
         }
 
         #[test]
-        fn scheduler_always_issues_command_at_its_deadline(
+        fn scheduler_starts_or_stops_scan_at_every_deadline(
             wants in proptest::collection::vec(1_u8..3, 1..60),
         ) {
             let mut plan = ScanPlan::new(ScanConfig { restart_ms: Some(1_500), ..ScanConfig::default() });

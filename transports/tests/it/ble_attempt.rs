@@ -49,7 +49,7 @@ fn payment_preempts_pending_connection_attempt() {
 }
 
 #[test]
-fn previous_payee_never_receives_new_payment() {
+fn new_payment_is_never_sent_to_previous_payee() {
     let mut radio = connecting(true);
     let _ = radio.handle(1, pay(2));
     let (connection, role) = (ConnectionId(1), Role::Central);
@@ -67,7 +67,7 @@ fn stopping_payment_cancels_pending_connection_attempt() {
 }
 
 #[test]
-fn payee_cancels_pending_mesh_connection_without_backoff() {
+fn requesting_payment_cancels_pending_mesh_connection_without_backoff() {
     let mut radio = connecting(false);
     let _ = radio.handle(1, Input::Invite(Some((session(1), LinkKey::from_bytes([7; 32])))));
     assert_eq!(radio.obsolete_attempt(), Some(FIRST));

@@ -60,7 +60,7 @@ fn exchange(bytes_max: usize, offer: &[u8], answer: &[u8]) -> [Vec<usize>; 3] {
 }
 
 #[test]
-fn payment_uses_minimum_number_of_writes() {
+fn payment_uses_minimum_number_of_bluetooth_writes() {
     let offer = &vectors("payments.json")["offers"][0];
     let whole = bytes(&offer["message"]);
     let all: Vec<Vec<u8>> = offer["records"].as_array().unwrap().iter().map(bytes).collect();

@@ -65,7 +65,7 @@ fn link_restart_does_not_extend_handshake_timeout() {
 
 /// The payee may connect as a mesh peer while the payer is connecting to it.
 #[test]
-fn inbound_connection_does_not_complete_connecting_to_payee() {
+fn inbound_connection_is_not_mistaken_for_pending_outbound_one() {
     let mut radio = radio();
     let uuid = [5; 16];
     let session = Session { uuid, key: LinkKey::from_bytes([77; 32]).public(), psm: None };
@@ -85,7 +85,7 @@ fn inbound_connection_does_not_complete_connecting_to_payee() {
 /// A payment session must be advertised from a new address, even if the mesh advertisement had
 /// already stopped.
 #[test]
-fn payment_session_advertises_from_new_address() {
+fn payee_advertises_payment_request_from_new_bluetooth_address() {
     let mut radio = radio();
     let key = LinkKey::from_bytes([77; 32]);
     let session = Session { uuid: [5; 16], key: key.public(), psm: None };
@@ -100,7 +100,7 @@ fn payment_session_advertises_from_new_address() {
 /// A node with a new payment session briefly makes no connections, because its payer may be
 /// connecting.
 #[test]
-fn new_payment_session_suspends_mesh_connections() {
+fn payee_briefly_stops_dialling_mesh_peers_after_requesting_payment() {
     let mut radio = radio();
     let key = LinkKey::from_bytes([77; 32]);
     let session = Session { uuid: [5; 16], key: key.public(), psm: None };
@@ -125,7 +125,7 @@ fn new_payment_session_suspends_mesh_connections() {
 
 /// A payment times out even if the adapter never appears or is lost during the search.
 #[test]
-fn payment_times_out_without_adapter() {
+fn payment_times_out_while_bluetooth_is_off() {
     let mut radio = Radio::new(0, Config::new(b"net"), [1; 32]);
     let session = Session { uuid: [5; 16], key: LinkKey::from_bytes([77; 32]).public(), psm: None };
     let pay = |until_ms| Input::Pay { session, first: vec![3; 200], until_ms };
@@ -143,7 +143,7 @@ fn payment_times_out_without_adapter() {
 /// Both ends emit `Session` before a payment link's `Up`, and the payer closes the link after the
 /// response.
 #[test]
-fn payment_link_is_flagged_and_closes_after_response() {
+fn payment_connection_is_announced_and_closes_after_payee_responds() {
     let mut simulator = BleSimulator::new(5, RadioConditions::default());
     for at in 0..2 {
         simulator.add(Config::new(b"net"));
@@ -199,7 +199,7 @@ fn peripheral_closes_idle_link() {
 
 /// A link that is paused while closing still ends on time, without a busy loop.
 #[test]
-fn paused_closing_link_ends_without_busy_loop() {
+fn link_paused_while_closing_still_ends_without_busy_loop() {
     let mut simulator = BleSimulator::new(5, RadioConditions::default());
     simulator.add(Config::new(b"net"));
     simulator.add(Config::new(b"net"));
@@ -226,7 +226,7 @@ proptest! {
     /// For any sequence of inputs, no radio busy-loops (the simulator asserts this) and every link
     /// that came up goes down.
     #[test]
-    fn random_inputs_leave_radios_idle_and_links_closed(
+    fn radios_eventually_go_idle_after_any_random_inputs(
         seed in any::<u64>(),
         lost_per_mille in 0_u64..400,
         actions in proptest::collection::vec((0_u8..11, 0_usize..3, prop_oneof![Just(0), 0_u64..300, 0_u64..4_000]), 1..100),

@@ -110,7 +110,7 @@ fn each_new_payment_asks_peer_for_receipt_once() {
 }
 
 #[test]
-fn mesh_link_closed_during_payment_reopens_for_receipt() {
+fn payer_reconnects_to_mesh_peer_afterwards_to_fetch_receipt() {
     let mut simulator = village(&[8, 9], RadioConditions::default());
     let seen = history(&mut simulator, 0, 5_000);
     assert_eq!((ups(&seen).len(), downs(&seen).len()), (1, 0), "they are at it");
@@ -129,7 +129,7 @@ fn mesh_link_closed_during_payment_reopens_for_receipt() {
 }
 
 #[test]
-fn synced_nodes_without_advertised_fingerprint_disconnect_before_handshake() {
+fn nodes_found_in_sync_after_connecting_skip_handshake() {
     let mut simulator = BleSimulator::new(7, RadioConditions::default());
     for _ in 0..2 {
         let at = simulator.add(Config { service_data: false, ..Config::new(b"village") });
@@ -254,7 +254,7 @@ fn several_centrals_share_one_peripheral() {
 }
 
 #[test]
-fn address_changes_with_node_id_and_payment_session() {
+fn bluetooth_address_rotates_periodically_and_for_each_payment_request() {
     let mut simulator = village(&[1], RadioConditions::default());
     let mut known = Vec::new();
     for now_ms in (3_000..6_000_000).step_by(10_000) {
@@ -299,7 +299,7 @@ fn radio_reconnects_after_power_cycle() {
 }
 
 #[test]
-fn hostile_centrals_are_limited_and_timed_out() {
+fn connections_that_stall_handshake_are_limited_and_timed_out() {
     let mut simulator = BleSimulator::new(3, RadioConditions::default());
     for _ in 0..101 {
         simulator.add(Config::new(b"village"));

@@ -21,12 +21,12 @@ fn rows<'a>(file: &'a Value, name: &str) -> &'a [Value] {
 }
 
 #[test]
-fn ble_vector_file_is_up_to_date() {
+fn ble_test_vector_file_matches_current_encoding() {
     assert!(file() == build::file(), "ble.json differs: the encoding changed, or the file did");
 }
 
 #[test]
-fn only_valid_ble_vectors_decode() {
+fn valid_ble_test_vectors_decode_and_invalid_ones_fail() {
     let file = file();
     for row in rows(&file, "fragments") {
         let encoded = bytes(&row["bytes"]);

@@ -13,12 +13,12 @@ fn file() -> Value {
 }
 
 #[test]
-fn code_vector_file_is_up_to_date() {
+fn qr_test_vector_file_matches_current_encoding() {
     assert!(file() == build::file(), "codes.json differs: the encoding changed, or the file did");
 }
 
 #[test]
-fn code_vectors_decode_to_their_messages() {
+fn qr_test_vectors_decode_to_expected_messages() {
     for series in file()["series"].as_array().unwrap() {
         let (mut reader, mut read) = (Reader::default(), Vec::new());
         for code in series["codes"].as_array().unwrap() {

@@ -108,7 +108,7 @@ proptest! {
 }
 
 #[test]
-fn link_survives_only_brief_time_out_of_range() {
+fn link_survives_brief_outage_but_not_long_one() {
     let (mut network, one, two, link) = two_nodes(1, Conditions::default());
     assert!(matches!(network.next_event(seconds(1), two), Some(LinkEvent::Up(_))));
     network.set_place(seconds(2), two, 1);

@@ -374,13 +374,13 @@ fn entry() -> impl Strategy<Value = (Header, Vec<u8>)> {
     })
 }
 
-/// Generates two contradicting headers: either both have the same sequence number, or the second
-/// follows the first without continuing its chain.
+/// Generates two contradicting entry headers by one author: they either share a sequence number, or
+/// are consecutive but not hash-linked.
 fn proof() -> impl Strategy<Value = (Header, Header)> {
     (header(), header(), any::<bool>()).prop_map(|(a, mut b, apart)| {
         if apart && a.kind.class() == Class::Money && a.sequence() < u32::MAX {
-            // The next header uses the same grant, but has a zero spending total and a wrong
-            // previous hash.
+            // Make `b` the entry directly after `a`, under the same grant, but with a zero running
+            // total and a wrong previous-entry hash.
             b.kind = Kind::GRANT_REQUEST;
             (b.amount, b.spent_total) = (Amount::ZERO, Amount::ZERO);
             b.position = world::position(a.sequence() + 1, Hash([0x77; 32]));

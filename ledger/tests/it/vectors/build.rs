@@ -97,7 +97,8 @@ pub(crate) fn items(network: &NetworkId) -> Vec<(&'static str, Item)> {
     items
 }
 
-/// Returns one receipt per payee verdict for the sample payment with a 16-byte memo.
+/// Returns sample receipts for one payment, one for each way in which a payee can accept or refuse
+/// it.
 pub(crate) fn receipts(network: &NetworkId) -> Vec<Item> {
     let entry = &world::entries(network)[1].entry;
     let key = world::bank_content_key(network, entry.header());

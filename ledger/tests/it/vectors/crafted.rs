@@ -40,7 +40,8 @@ fn join(r: &[u8; 32], s: &Scalar) -> Signature {
     Signature(bytes)
 }
 
-/// Builds a signature with `spelled` as the exact encoding of R, and s = r + H(R, A, M) a.
+/// Builds an Ed25519 signature whose R is exactly the bytes `spelled`, and whose s is r + H(R, A,
+/// M) · a.
 fn with_r(spelled: [u8; 32], r: Scalar, key: &PublicKey, a: Scalar, message: &Hash) -> Signature {
     let k = scalar(&[&spelled, &key.0, &message.0]);
     join(&spelled, &(r + k * a))
@@ -100,8 +101,8 @@ pub(crate) fn rows() -> Vec<Row> {
         push(format!("R is torsion point {at}"), key, signature, true);
     }
     for spelled in non_canonical_points() {
-        // The signature is valid only for small-order points; the others have no known discrete
-        // logarithm.
+        // With a zero nonce, the signature is valid only if R decodes to a small-order point. No
+        // valid signature can be built for the other points, whose discrete logarithm is unknown.
         let point = CompressedEdwardsY(spelled).decompress().unwrap();
         let small = point.is_small_order();
         let signature = with_r(spelled, Scalar::ZERO, &key, a, &message);
@@ -159,7 +160,8 @@ pub(crate) fn no_point() -> [u8; 32] {
         .unwrap()
 }
 
-/// Returns named public keys, each with the expected result of the enrolment key check.
+/// Returns named public keys, each with the expected result of the weak-key check that a bank runs
+/// when it registers a device.
 pub(crate) fn keys() -> Vec<(String, PublicKey, &'static str)> {
     let mut keys = vec![("honest".to_owned(), SecretKey::from_seed(&[0x51; 32]).public(), "ok")];
     let a = secret_scalar(&[0x51; 32]);

@@ -42,7 +42,8 @@ impl Refused {
         self.row("item", name, error, bytes);
     }
 
-    /// Adds a row for the invalid record bytes `covered`, correctly signed with `key`.
+    /// Adds a test vector for a record whose content, `covered`, is invalid but correctly signed
+    /// with `key`.
     fn signed<T: Record>(&mut self, name: &str, error: &str, covered: &[u8], key: &SecretKey) {
         let signature = key.sign(&hash_in(T::CONTEXT, &self.network, &[covered]));
         let bytes = [&[tag_of(T::CONTEXT)], covered, &signature.0].concat();
@@ -279,8 +280,8 @@ fn checkpoints(refused: &mut Refused) {
     let frontier = Some(Frontier { sequence: 3, hash: Hash([0; 32]) });
     let plain = Checkpoint { frontier, live: List::default(), ..good };
     let bytes = encode(&plain);
-    // Corrupt the first outcome in the checkpoint's `names` list, which starts after 102 bytes and
-    // two 2-byte list lengths.
+    // Corrupt the outcome byte of the first payment listed in the checkpoint. That list starts
+    // after 102 bytes of fixed fields and two 2-byte list lengths.
     let outcome = patched(&bytes, 106 + 20, &[3]);
     refused.signed::<Checkpoint>("unknown outcome", "canonical", &outcome, &key);
     let flag = patched(&bytes, 65, &[2]);
@@ -383,8 +384,9 @@ fn plaintexts(refused: &mut Refused) {
 fn signers(refused: &mut Refused) {
     let (here, there) = (refused.network, world::other_network().id());
     for (name, item) in super::build::items(&there) {
-        // Records from the other network should fail only on their signature. Proofs are skipped:
-        // they contain that network's hashes, so they would already fail to decode.
+        // Add records signed for a different network, which must fail only on their signature.
+        // Double-spend proofs are skipped: they contain that network's hashes, so they would
+        // already fail to decode.
         if matches!(
             name,
             "issue" | "spending" | "nothing decided" | "lost" | "document" | "accepted"
@@ -453,8 +455,8 @@ pub(crate) fn bodies(network: &NetworkId) -> Value {
     let stranger = sealing("payer").agree(&sealing("stranger").public()).unwrap();
     let plaintext = named.plaintext.unwrap();
     let wrapped = seal::seal(network, &header.head(), &key, Some(&stranger), &plaintext);
-    // Keep the tag by which the payee recognises the body, so that only the key commitment check
-    // can reject it.
+    // Keep the IV and the one-byte recipient tag, but swap in a wrong wrapped key, so that only the
+    // key commitment check can reject the body.
     let wrong = [&body[..33], &wrapped[33..]].concat();
     vec![
         row("iv changed", "bank", "commitment", &flip(0)),

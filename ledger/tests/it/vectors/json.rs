@@ -200,7 +200,7 @@ fn proof(of: &Proof) -> Value {
     json!({ "headers": sides, "header_ids": ids })
 }
 
-/// Converts a receipt's decrypted statement to JSON.
+/// Converts the decrypted content of a payee's receipt to JSON.
 pub(crate) fn statement(of: &Statement) -> Value {
     json!({
         "entry": hex(of.entry.0),

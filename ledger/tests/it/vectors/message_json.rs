@@ -1,6 +1,6 @@
 //! An independent parser that converts sync messages to JSON, written from
-//! `docs/protocol/protocol.md`. Tags, prefixes, bitmaps, sums and symbols are shown as their wire
-//! bytes.
+//! `docs/protocol/protocol.md`. Opaque fields, such as hashes, bitmaps and set-reconciliation
+//! symbols, are shown as their wire bytes in hexadecimal.
 
 use super::json::hex;
 use serde_json::{Value, json};
@@ -181,7 +181,8 @@ fn vector(reader: &mut Reader<'_>) -> Value {
 
 fn run(reader: &mut Reader<'_>) -> Value {
     let (base, bitmap) = (reader.u32(), reader.counted());
-    // One entry hash follows for each stretch of consecutive set bits in the bitmap.
+    // The bitmap marks which sequence numbers the sender holds. One 4-byte entry hash follows for
+    // each run of consecutive set bits.
     let mut bits = [0; 8];
     let bytes = super::json::unhex(&bitmap);
     bits[..bytes.len()].copy_from_slice(&bytes);

@@ -66,8 +66,8 @@ pub(crate) struct Meeting {
     /// Whether the initiator expects the replicas to differ, and so sends set-reconciliation
     /// symbols with its opening message.
     pub(crate) differs: bool,
-    /// Transcript indexes of messages to drop. Real links lose none, but this is the only way to
-    /// show the fallback after set reconciliation fails.
+    /// Indexes of the session's messages to drop. Real links lose none, but dropping is the only
+    /// way for a test vector to show the fallback after set reconciliation fails.
     pub(crate) lost: Vec<usize>,
 }
 
@@ -109,8 +109,8 @@ impl Meeting {
         self.run_watched(|_, _, _| {})
     }
 
-    /// Runs the session like `run`, calling `watch` with the sender's index, its current state and
-    /// each message that it sends.
+    /// Runs the sync session, calling `watch` for every message with the sender's index, the
+    /// sender's current state and the message bytes.
     pub(crate) fn run_watched(
         &self,
         mut watch: impl FnMut(usize, &Node, &[u8]),
@@ -241,7 +241,7 @@ fn digests(network: &NetworkId) -> Value {
     json!({ "accumulators": accumulators.collect::<Vec<_>>(), "replicas": replicas })
 }
 
-/// Encodes a bank number or an author id, as sync hashes it.
+/// Encodes a bank number or an author id as the bytes that the sync protocol hashes to identify it.
 pub(crate) fn subject_bytes(of: &Subject) -> Vec<u8> {
     match of {
         Subject::Bank(bank) => bank.0.to_le_bytes().to_vec(),

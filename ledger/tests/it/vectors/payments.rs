@@ -1,4 +1,5 @@
-//! Builds `payments.json`: test vectors for payment requests and offers.
+//! Builds `payments.json`: test vectors for payment requests, and for offers (payments bundled with
+//! the records needed to verify them offline).
 
 use super::json::{self, hex};
 use super::messages::subject;

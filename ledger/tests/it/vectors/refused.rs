@@ -3,7 +3,8 @@
 
 use serde_json::{Value, json};
 
-/// Returns a hex `ranges` message that lists `count` elements for the full range.
+/// Returns, in hexadecimal, a `ranges` sync message that lists `count` authors, each as a short id
+/// and a state hash.
 fn listed(count: usize) -> String {
     // The short author ids must ascend as little-endian integers.
     let element = |at: usize| format!("{:02x}0000000001000000", at + 1);
@@ -18,15 +19,16 @@ fn certificates(count: usize) -> String {
     format!("0c0001000100{count:02x}00{rows}00")
 }
 
-/// Returns a hex `symbols` message with `count` all-zero set-reconciliation symbols for the full
-/// key range, numbered from `start`.
+/// Returns, in hexadecimal, a `symbols` sync message with `count` all-zero set-reconciliation
+/// symbols that cover all authors, numbered from `start`.
 fn symbols(start: u16, count: usize) -> String {
     let [low, high] = start.to_le_bytes();
     format!("0600{low:02x}{high:02x}{}", "00".repeat(12 * count))
 }
 
-/// Returns a hex `more` message (a request for more set-reconciliation symbols) with an all-zero
-/// difference sketch of `bytes` bytes, and `own` key-space prefixes.
+/// Returns, in hexadecimal, a `more` sync message, which requests more set-reconciliation symbols.
+/// It carries `bytes` zero bytes as the data for estimating the set difference, then `own` dummy
+/// 2-byte hashes of the sender's own author IDs.
 fn more(bytes: usize, own: usize) -> String {
     format!("07001900{}{}", "00".repeat(bytes), "beef".repeat(own))
 }
@@ -38,10 +40,11 @@ fn rows(rows: &[(&str, String)]) -> Value {
     rows.iter().map(row).collect()
 }
 
-/// Returns sync messages that decode. A new session rejects all but the openings as out of order.
+/// Returns well-formed sync messages. A new session accepts only the opening messages among them,
+/// and rejects the rest as out of order.
 pub(crate) fn taken() -> Value {
-    // A bitmap of sequence numbers with three separate set bits, including bit 63, and an entry
-    // hash for each.
+    // Encodes three non-adjacent log entries that the sender holds: base sequence number 7, a
+    // bitmap with bits 0, 7 and 63 set, and a short hash of each entry.
     let run = "07000000 08 8100000000000080 aaaaaaaa bbbbbbbb cccccccc";
     let records = "aaaa 2c01 0105 0100 70110100 bbbb cccc";
     rows(&[

@@ -41,12 +41,13 @@ impl TestAuthor {
         AuthorId { bank: BankNumber(7), key: self.key.public() }
     }
 
-    /// Returns the author's enrolment grant.
+    /// Returns the grant that registers this author with its bank but allows no spending.
     fn grant(&self, network: &NetworkId) -> Item {
         enrolment(network, self.author())
     }
 
-    /// Signs an entry that follows `previous`. Different `body` bytes give conflicting entries.
+    /// Signs an entry whose predecessor has the hash `previous`. Calls that differ only in `body`
+    /// give conflicting entries.
     fn entry(&self, network: &NetworkId, sequence: u32, previous: Hash, body: u8) -> Entry {
         let header = Header {
             author: self.author(),
@@ -67,7 +68,7 @@ impl TestAuthor {
     }
 }
 
-/// Returns bank 7's enrolment grant for `author`, which allows no spending.
+/// Returns the grant by which bank 7 registers `author`. It allows no spending.
 fn enrolment(network: &NetworkId, author: AuthorId) -> Item {
     let nothing = amount(0);
     let grant = Grant {
@@ -98,12 +99,14 @@ fn entry(network: &NetworkId, at: usize) -> Item {
     Item::Entry(world::entries(network)[at].entry.clone().into_inner())
 }
 
-/// Returns the bank's first checkpoint for the payer, which lists no settlement outcomes.
+/// Returns the bank's first settlement statement (checkpoint) for the sample payer, with nothing
+/// settled yet.
 fn first_checkpoint(network: &NetworkId) -> Item {
     Item::Checkpoint(world::checkpoints(network)[0].1.clone().into_inner())
 }
 
-/// Returns a checkpoint that settles the payer's first two entries.
+/// Returns a bank statement (checkpoint) that reports the sample payer's first two entries as
+/// settled.
 pub(crate) fn checkpoint(network: &NetworkId) -> Item {
     checkpoint_salted(network, 0x2f)
 }
@@ -144,15 +147,16 @@ fn small(network: &NetworkId) -> Sides {
     sides(&initiator, &responder)
 }
 
-/// Scenario: both sides hold the initiator's items from [`small`], without the cached receipt.
+/// Scenario: two identical replicas, which both hold the initiator's items from [`small`] except
+/// the receipt.
 fn equal(network: &NetworkId) -> Sides {
     let [mut items, _] = small(network);
     items.pop();
     [items.clone(), items]
 }
 
-/// Scenario: the initiator has a newer bank checkpoint. The responder has two entries that this
-/// checkpoint settles and one that it does not.
+/// Scenario: the initiator has a newer bank settlement statement (checkpoint). The responder still
+/// holds two entries that it reports as settled, and one unsettled entry.
 fn newer_checkpoint(network: &NetworkId) -> Sides {
     let common = [
         certificate(network, 0),
@@ -190,8 +194,8 @@ fn branches(network: &NetworkId) -> Sides {
     sides(&log(3), &log(4))
 }
 
-/// Scenario: the initiator has a double-spend proof and a freeze; the responder has entries by the
-/// same two authors.
+/// Scenario: the initiator has a double-spend proof against one author and a freeze of another. The
+/// responder has entries by both authors.
 fn evidence(network: &NetworkId) -> Sides {
     let (liar, thief) = (TestAuthor::new(1), TestAuthor::new(2));
     let [mine, other] = [3, 4].map(|last| liar.log(network, &[1, last]).swap_remove(1));
@@ -211,7 +215,8 @@ fn evidence(network: &NetworkId) -> Sides {
     sides(&[&common[..], &[proof, freeze]].concat(), &[&common[..], &entries[..]].concat())
 }
 
-/// Scenario: the sides hold only bank records (certificates and bulletins), and differ in both.
+/// Scenario: the two replicas hold only bank certificates and signed time updates, and differ in
+/// both.
 fn banks(network: &NetworkId) -> Sides {
     let newer = Bulletin { epoch: 5, time: world::bulletin().time + 60, ..world::bulletin() };
     let newer = Item::Bulletin(world::by_bank(network, newer).into_inner());
@@ -221,7 +226,8 @@ fn banks(network: &NetworkId) -> Sides {
     sides(&initiator, &responder)
 }
 
-/// Scenario: only the initiator caches a double spender's entries, and it also has one more author.
+/// Scenario: only the initiator has a double spender's entries in its cache. It also holds a second
+/// author that the responder lacks.
 fn cache(network: &NetworkId) -> Sides {
     let (one, other) = (TestAuthor::new(1), TestAuthor::new(2));
     let [a, b] = [3, 4].map(|last| one.log(network, &[1, last]));
@@ -233,8 +239,8 @@ fn cache(network: &NetworkId) -> Sides {
     sides(&initiator, &[&common[..], &[proof]].concat())
 }
 
-/// Scenario: a faulty bank signed two grants with the same serial number and two checkpoints with
-/// the same number.
+/// Scenario: the two replicas hold conflicting records from a faulty bank, which reused one grant
+/// number and one checkpoint (settlement statement) number.
 fn ties(network: &NetworkId) -> Sides {
     let twice = Grant { cap: amount(200_000), ..world::grant() };
     let twice = Item::Grant(world::by_bank(network, twice).into_inner());
@@ -246,8 +252,8 @@ fn ties(network: &NetworkId) -> Sides {
     )
 }
 
-/// Scenario: `common` authors are on both sides and `each` more are on each side alone. The first
-/// of a side's own authors also has an entry.
+/// Scenario: the two replicas share `common` authors, and each holds `each` more that the other
+/// lacks. On each side, the first unshared author also has a log entry.
 fn many(network: &NetworkId, common: u8, each: u8) -> Sides {
     let with = |more: std::ops::Range<u8>| {
         let mut items = vec![certificate(network, 3)];
@@ -270,7 +276,8 @@ pub(crate) fn meetings(network: &NetworkId) -> Vec<(&'static str, Meeting)> {
     let mut large = Meeting::new(0xbc, many(network, 4, 40));
     large.own = [4, 44].map(|at| vec![TestAuthor::new(at).author()]);
     let mut failed = Meeting::new(0xbd, many(network, 20, 17));
-    // Drop the set-reconciliation symbols that answer the first `more` request.
+    // Drop message 5, the reply to the first request for more set-reconciliation symbols, so that
+    // reconciliation fails.
     failed.lost = vec![5];
     let mut unheard = Meeting::new(0xbe, many(network, 2, 1));
     unheard.lost = vec![1];

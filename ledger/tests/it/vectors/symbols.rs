@@ -1,25 +1,29 @@
-//! An independent implementation of the set reconciliation primitives in
-//! `docs/protocol/protocol.md`: short ids (author tags), short state hashes (state tags), coded
-//! symbols and difference sketches. Also builds `symbols.json`.
+//! An independent implementation of the set reconciliation in `docs/protocol/protocol.md`, by which
+//! two peers find the records that differ between them. Covers short ids, short state hashes, coded
+//! symbols and the estimate of the difference's size. Also builds `symbols.json`.
 
 use super::json::hex;
 use serde_json::{Value, json};
 
 /// The prime modulus of set-reconciliation arithmetic, 2^40 - 87.
 pub(crate) const P: u64 = 1_099_511_627_689;
-/// Number of levels in a set-difference sketch, each of [`CELLS`] one-byte cells.
+/// Number of rows in the table (sketch) that peers compare to estimate how much their sets differ.
+/// Each row has [`CELLS`] one-byte checksums.
 const LEVELS: usize = 14;
 const CELLS: usize = 32;
 
-/// A set element, as the short id of a bank or author and the short hash of its state.
+/// One element of the set that peers reconcile: a bank's or author's short id, and a short hash of
+/// its stored records.
 pub(crate) type Element = (u64, u32);
 
-/// Computes the short id of an encoded bank or author, under the session key `K_short`.
+/// Hashes an encoded bank number or author ID (`subject`) to the non-zero 40-bit id used in sync.
+/// `short` is the session key `K_short`.
 pub(crate) fn author_tag(short: &[u8; 32], subject: &[u8]) -> u64 {
     1 + wide(short, subject) % (P - 1)
 }
 
-/// Shortens a state hash to a non-zero 32-bit value, under the session key `K_tag`.
+/// Shortens the hash of a bank's or author's records to a non-zero 32-bit value. `tag` is the
+/// session key `K_tag`.
 pub(crate) fn state(tag: &[u8; 32], element: &[u8; 32]) -> u32 {
     u32::try_from(wide(tag, element) >> 32).unwrap().max(1)
 }
@@ -35,8 +39,8 @@ fn mix(value: u64) -> u64 {
     value ^ value >> 31
 }
 
-/// Returns the indexes below `end` of the set-reconciliation symbols to which the element with this
-/// short id contributes.
+/// Returns the indexes, below `end`, of the set-reconciliation symbols (coded sums of set elements)
+/// that include the element with the short id `author`.
 pub(crate) fn places(author: u64, end: u64) -> Vec<u64> {
     let draw = |k: u64| mix(author.wrapping_add(k.wrapping_mul(0x9e37_79b9_7f4a_7c15)));
     let near = |n: &u64| (draw(n / 4 + 1) >> (16 * (n % 4)) & 0xffff) * (n + 2) < 1 << 17;
@@ -80,7 +84,8 @@ pub(crate) fn symbols(of: &[Element], count: usize) -> Vec<[u8; 12]> {
     sums.iter().map(bytes).collect()
 }
 
-/// Computes a set's sketch, from which a peer estimates the size of the set difference.
+/// Hashes a set into a fixed-size table of checksums (a sketch). Comparing two such tables gives an
+/// estimate of how many elements differ.
 pub(crate) fn sketch(of: &[Element]) -> Vec<u8> {
     let mut cells = vec![0u8; LEVELS * CELLS];
     for (author, state) in of {
@@ -92,13 +97,16 @@ pub(crate) fn sketch(of: &[Element]) -> Vec<u8> {
     cells
 }
 
-/// Estimated differences in a sketch level with 8, 9, … 32 equal cells, in sixteenths.
+/// Lookup table for estimating how much two sets differ. If `n` of the 32 checksums in one row of
+/// their hash tables match, `COUNTS[n - 8] / 16` estimates the number of differing elements hashed
+/// to that row.
 const COUNTS: [u64; 25] = [
     710, 649, 596, 547, 502, 461, 423, 388, 355, 324, 295, 267, 241, 216, 192, 169, 147, 126, 106,
     87, 68, 50, 33, 16, 0,
 ];
 
-/// Estimates the number of differing elements from the sketches of two sets.
+/// Estimates how many elements differ between two sets, from the checksum tables that [`sketch`]
+/// computed for them.
 pub(crate) fn estimate(a: &[u8], b: &[u8]) -> u64 {
     let mut sixteenths = 0;
     for level in (0..LEVELS).rev() {
@@ -129,8 +137,8 @@ fn elements(of: &[Element]) -> Value {
     of.iter().map(|(author, state)| json!({ "author": tag(*author), "state": state })).collect()
 }
 
-/// Builds a test vector row: two sets, their symbols and sketches, and their difference (`theirs`
-/// minus `ours`).
+/// Builds one set-reconciliation test vector: two sets, their coded symbols and checksum tables,
+/// and their difference (`theirs` minus `ours`).
 fn row(name: &str, ours: &[Element], theirs: &[Element], count: usize) -> Value {
     let all: std::collections::BTreeMap<u64, i64> =
         ours.iter().chain(theirs).map(|(author, _)| (*author, 0)).collect();
@@ -158,8 +166,8 @@ fn row(name: &str, ours: &[Element], theirs: &[Element], count: usize) -> Value 
 
 /// Returns the content of `symbols.json`.
 pub(crate) fn build() -> Value {
-    // The last short id makes the random value `u` in `places` reach its maximum, 2^32, on the
-    // first iteration.
+    // The last id is an edge case: it makes the pseudo-random value `u` in `places` reach its
+    // maximum, 2^32, on the first iteration.
     let authors = [1, 2, 86, 0x12_3456_789a, P - 1, 710_337_961_327];
     let places = authors.map(|author| {
         json!({ "author": tag(author), "check": check(author), "places": places(author, 1024) })

@@ -200,7 +200,8 @@ fn grants() -> Vec<(&'static str, Grant)> {
     ]
 }
 
-/// Returns the log position for `sequence`. `previous` is ignored at sequence 0.
+/// Returns an entry's place in its log: the sequence number and the previous entry's hash, which is
+/// ignored at sequence 0.
 pub(crate) fn position(sequence: u32, previous: Hash) -> Position {
     match sequence {
         0 => Position::First,
@@ -262,11 +263,12 @@ pub(crate) struct NamedEntry {
     pub(crate) plaintext: Option<Plaintext>,
 }
 
-/// An entry to build: name, kind, grant serial number, amount, spending total, plaintext, and the
-/// raw body for unencrypted kinds.
+/// The specification of one sample entry: name, kind, grant number, amount, running total spent,
+/// plaintext to encrypt, and the raw body for unencrypted kinds.
 type Step<'a> = (&'static str, Kind, u16, u64, u64, Option<Plaintext>, &'a [u8]);
 
-/// Returns the payer's money log and then its document log, covering every entry kind.
+/// Returns sample entries of every kind: those of the payer's payment log, then those of its
+/// separate log for shared documents.
 pub(crate) fn entries(network: &NetworkId) -> Vec<NamedEntry> {
     let long = "क".repeat(85);
     let everything = Plaintext::Payment(Payment {
@@ -324,7 +326,8 @@ pub(crate) fn entries(network: &NetworkId) -> Vec<NamedEntry> {
     entries
 }
 
-/// Returns one double-spend proof for each form of contradiction.
+/// Returns one sample double-spend proof for each way in which two entries can contradict each
+/// other.
 pub(crate) fn proofs(network: &NetworkId) -> Vec<(&'static str, Verified<Proof>)> {
     let pay = Kind::PAYMENT;
     let elsewhere = Hash([0x77; 32]);
@@ -370,7 +373,8 @@ fn checkpoint() -> Checkpoint {
     }
 }
 
-/// Returns two checkpoints of the payer: an empty one, and one that uses every field and outcome.
+/// Returns two bank settlement statements (checkpoints) for the sample payer: an empty one, and one
+/// that uses every field and payment outcome.
 pub(crate) fn checkpoints(
     network: &NetworkId,
 ) -> Vec<(&'static str, Verified<Signed<Checkpoint>>)> {
@@ -434,7 +438,8 @@ pub(crate) fn freezes(network: &NetworkId) -> Vec<(&'static str, Verified<Signed
     .into()
 }
 
-/// Returns a bank bulletin (periodic signed status) with the latest time that its number allows.
+/// Returns a sample bulletin, a bank's periodic signed time update. Bank time may advance at most
+/// one hour per bulletin, and this one, number 4, is exactly four hours after the network's start.
 pub(crate) fn bulletin() -> Bulletin {
     Bulletin {
         version: VERSION,
@@ -451,7 +456,8 @@ pub(crate) fn bulletin() -> Bulletin {
     }
 }
 
-/// Returns one receipt statement about `entry` for each payee verdict.
+/// Returns the plaintext of a receipt for `entry`, once for each way in which a payee can accept or
+/// refuse a payment.
 pub(crate) fn statements(entry: Hash) -> Vec<Statement> {
     [
         PayeeVerdict::Accepted,
@@ -467,7 +473,8 @@ pub(crate) fn statements(entry: Hash) -> Vec<Statement> {
     .into()
 }
 
-/// Signs a record with bank 1's issuing or settlement key, as the record type requires.
+/// Signs a record with whichever of bank 1's two keys (issuing or settlement) is authorised for its
+/// type.
 pub(crate) fn by_bank<T: BankRecord + Record>(
     network: &NetworkId,
     record: T,

@@ -1,5 +1,5 @@
-//! Tests of payment acceptance when the payee holds other entries of the payer, or lacks the
-//! preceding ones.
+//! Tests of whether a payee accepts a payment when it holds other entries from the payer's log, or
+//! lacks the entries just before the payment.
 
 use super::{Fixture, not_now, payee, refuse};
 use crate::world::{
@@ -26,7 +26,8 @@ fn live(serial: u16, total: u64, settled: u64) -> List<LiveGrant, 17> {
     List::new(vec![LiveGrant { serial: Serial(serial), total, settled }]).unwrap()
 }
 
-/// Makes a checkpoint settle all entries up to `last`, and allow 40 more to be relayed.
+/// Edits a bank checkpoint to report all entries up to `last` as processed, and to let relays
+/// forward the next 40.
 fn set_frontier(record: &mut Checkpoint, last: &Claim) {
     record.frontier = Some(Frontier { sequence: last.sequence(), hash: last.id });
     record.carry_to = last.sequence() + 40;
@@ -47,7 +48,7 @@ fn judge_with(scene: &Fixture, held: &[Claim]) -> Judgement {
 }
 
 #[test]
-fn omitting_previous_header_requires_complete_bank_checkpoint() {
+fn omitting_previous_header_requires_exhaustive_settlement_report() {
     for (is_complete, expected) in
         [(false, not_now(DeferReason::MissingPrevious)), (true, accept(1))]
     {
@@ -63,13 +64,14 @@ fn omitting_previous_header_requires_complete_bank_checkpoint() {
         scene.previous = None;
         assert_eq!(scene.judge(), expected, "complete: {is_complete}");
     }
-    // An incomplete checkpoint's salt must never end in the `full` or `lost` marker by chance.
+    // The last four bytes of a checkpoint's salt double as a flag (`full` or `lost`). An unflagged
+    // salt must never end in either, even if its random input does.
     assert!(!marked(marked([7; 16], true), false).ends_with(b"full"));
     assert!(!marked(marked_lacking([7; 16]), false).ends_with(b"lost"));
 }
 
 #[test]
-fn new_grant_needs_checkpoint_covering_all_earlier_entries() {
+fn payment_under_new_grant_waits_until_earlier_entries_settle() {
     let mut payer = Writer::new(A, 1);
     let written: Vec<_> = (0..3).map(|_| payer.pay(10)).collect();
     let later = |grant: &mut hundi_ledger::record::grant::Grant| grant.first_sequence = 3;
@@ -89,10 +91,11 @@ fn new_grant_needs_checkpoint_covering_all_earlier_entries() {
     }
 }
 
-/// The payee holds a payment at sequence 0, but the bank's checkpoint has passed that number
-/// without listing it, or lists a different entry.
+/// The payee holds an old payment from the payer that the bank does not list, although the bank has
+/// processed that part of the payer's log. This suggests a double spend, so the payee defers new
+/// payments from that payer.
 #[test]
-fn earlier_payment_unknown_to_bank_defers_new_payments() {
+fn payee_defers_payment_if_bank_never_saw_earlier_one() {
     let mut payer = Writer::new(A, 1);
     let mut clone = payer.clone();
     let held = clone.pay(5);
@@ -119,18 +122,19 @@ fn earlier_payment_unknown_to_bank_defers_new_payments() {
     assert_eq!(judge_with(&other, &[held.claim]), not_now(DeferReason::TooManyUnsettled));
     let known = scene(&[(&held.claim, Outcome::Settled)]);
     assert_eq!(judge_with(&known, &[held.claim]), accept(1));
-    // Checkpoints list zero-amount entries only briefly, so an unlisted one does not defer the
-    // payment.
+    // The bank lists zero-amount entries only briefly, so holding one that it does not list is no
+    // reason to defer the new payment.
     let free = Claim { spent_total: held.claim.start, ..held.claim };
     assert_eq!(judge_with(&silent, &[free]), accept(1));
-    // The unlisted payment stops counting once its grant has expired.
+    // Once the payer's grant has expired, the old payment that the bank never listed is no longer
+    // the reason for deferring.
     let mut expired = silent;
     expired.now += 2 * 86_400;
     assert_ne!(judge_with(&expired, &[held.claim]), not_now(DeferReason::TooManyUnsettled));
 }
 
-/// Invariant I3 (solvency) at the payee: settled payments, unsettled ones that the payee holds, and
-/// the new payment together must fit the grant's limit.
+/// A payee must check that the new payment, the payer's settled payments and the unsettled ones
+/// that the payee holds together fit the grant's limit (invariant I3, solvency).
 #[test]
 fn settled_and_pending_payments_count_against_grant_limit() {
     let scene = |settled| {
@@ -147,7 +151,7 @@ fn settled_and_pending_payments_count_against_grant_limit() {
 }
 
 #[test]
-fn conflict_with_checkpointed_entry_is_refused() {
+fn payment_conflicting_with_settled_entry_is_refused() {
     let writer = Fixture::new().payer;
     let named = |header: Header| {
         let claim = writer.sign(header, b"").claim;
@@ -161,11 +165,11 @@ fn conflict_with_checkpointed_entry_is_refused() {
     assert_eq!(before.judge(), refuse(RefusedContradiction));
 }
 
-/// A relay receives a payment whose sequence number the bank has already processed, but that the
-/// checkpoint does not list. It caches the payment as double-spend evidence if the checkpoint is
-/// marked complete.
+/// A relay receives a payment whose sequence number the bank has already processed, but which the
+/// bank's settlement statement (checkpoint) omits. If the statement is marked as exhaustive, the
+/// relay caches the payment as evidence of a double spend.
 #[test]
-fn payment_omitted_from_complete_checkpoint_is_cached() {
+fn relay_caches_payment_missing_from_exhaustive_settlement_report() {
     let mut payer = Writer::new(A, 1);
     let payment = payer.clone().pay(30);
     let chain: Vec<_> = (0..70).map(|_| payer.pay(1)).collect();
@@ -173,8 +177,8 @@ fn payment_omitted_from_complete_checkpoint_is_cached() {
     for (total, is_complete, expected) in [
         (70, false, Status::Decided),
         (70, true, Status::Cached),
-        // Also evidence of a double spend: the payment's running total (30) exceeds the
-        // checkpoint's.
+        // The payment brings the payer's running total to 30, but the bank reports only 29, which
+        // is also evidence of a double spend.
         (29, false, Status::Cached),
     ] {
         let checkpoint = checkpoint_with(payer.id, 1, |record| {
@@ -188,8 +192,8 @@ fn payment_omitted_from_complete_checkpoint_is_cached() {
     }
 }
 
-/// An author that renews its limit often has many grants that can no longer be spent, but under
-/// which the bank still settles payments.
+/// An author that often renews its offline limit accumulates many grants. A node must keep an
+/// unsettled payment made under the oldest one, because the bank can still settle it.
 #[test]
 fn payment_under_oldest_grant_survives_many_newer_grants() {
     let mut payer = Writer::new(A, 1);

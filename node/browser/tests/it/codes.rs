@@ -65,7 +65,7 @@ fn qr_payment_and_receipt_round_trip() {
 }
 
 #[test]
-fn scanning_unrelated_codes_records_no_payment() {
+fn scanning_qr_code_meant_for_others_records_no_payment() {
     let mut gateway = Gateway::new();
     let mut asha = gateway.join("AAAAAAAAAAAAAAAAAAAAAAAAAA", 100_000, "Asha");
     let mut ravi = gateway.join("ABAAAAAAAAAAAAAAAAAAAAAAAA", 100_000, "Ravi");
@@ -85,7 +85,7 @@ fn scanning_unrelated_codes_records_no_payment() {
 }
 
 #[test]
-fn payment_route_query_returns_route_or_descriptive_error() {
+fn asking_how_to_pay_returns_method_or_descriptive_error() {
     let mut gateway = Gateway::new();
     let mut asha = gateway.join("AAAAAAAAAAAAAAAAAAAAAAAAAA", 100_000, "Asha");
     let mut ravi = gateway.join("ABAAAAAAAAAAAAAAAAAAAAAAAA", 100_000, "Ravi's Tea");

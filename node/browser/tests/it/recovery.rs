@@ -9,7 +9,7 @@ const ASHA: &str = "AAAAAAAAAAAAAAAAAAAAAAAAAA";
 const RAVI: &str = "ABAAAAAAAAAAAAAAAAAAAAAAAA";
 
 #[test]
-fn crash_at_any_log_byte_pays_exactly_once() {
+fn payment_retried_after_crash_mid_write_is_charged_once() {
     let mut gateway = Gateway::new();
     let (mut asha, mut ravi) = (gateway.join(ASHA, 100_000, "Asha"), gateway.join(RAVI, 1, "Ravi"));
     let request: Request = ravi.post("/v1/requests", json!({ "amount_minor": 900 }));
@@ -50,7 +50,7 @@ fn log_compaction_bounds_size_and_survives_crash() {
 }
 
 #[test]
-fn wallet_restored_from_stale_backup_stops_signing_after_sync() {
+fn wallet_restored_from_stale_backup_refuses_payments_after_sync() {
     let mut gateway = Gateway::new();
     let (mut asha, mut ravi) = (gateway.join(ASHA, 100_000, "Asha"), gateway.join(RAVI, 1, "Ravi"));
     let requests: Vec<Request> =
@@ -76,7 +76,7 @@ fn corrupt_log_disables_wallet() {
 }
 
 #[test]
-fn clock_offset_persists_and_is_applied() {
+fn correction_for_wrong_phone_clock_survives_restart() {
     use hundi_api::phone_wallet::Phone;
     use hundi_browser::call::CallKind;
     let mut gateway = Gateway::new();

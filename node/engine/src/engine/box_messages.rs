@@ -29,8 +29,8 @@ impl Engine {
         }
     }
 
-    /// Sends the messages queued between a web wallet and a hub, once their first sync session has
-    /// ended.
+    /// Sends the pending payments and acknowledgements on a link between a web wallet and a village
+    /// hub. Called once the link's first sync session has ended.
     pub(super) fn flush_box_messages(&mut self, step: &mut Step<'_>, link: LinkId) {
         if self.links.boxes().contains(&link)
             && let Some(wallet) = &self.wallet
@@ -91,8 +91,9 @@ impl Engine {
         }
     }
 
-    /// Handles a payment offer that names no payee. A village hub stores it until the payee
-    /// connects. An offer from a hub or gateway is ignored unless it pays this device.
+    /// Handles a payment message that does not say who the payee is. If this node is a village hub,
+    /// it stores the payment until the payee connects. A payment sent by a hub or gateway is
+    /// ignored unless it pays this device.
     pub(super) fn handle_offer(&mut self, step: &mut Step<'_>, link: LinkId, offer: Offer) {
         if self.links.is_box(link) {
             if let Some(id) =
@@ -102,8 +103,8 @@ impl Engine {
                 self.acknowledge_to_boxes(step, &id);
             }
         } else if self.links.is_scoped_to_self(link) {
-            // Gateways forward payments from other banks. The next sync session fetches the
-            // outcome.
+            // The sender is a gateway, which forwards payments from other banks' customers. If this
+            // device is the payee, sync soon to fetch the bank's decision.
             if self.wallet.as_mut().and_then(|wallet| wallet.incoming_entry_id(&offer)).is_some() {
                 self.ingest_offer(step, link, &offer);
                 self.links.sync_soon(step.now_ms, link);
@@ -118,9 +119,9 @@ impl Engine {
         }
     }
 
-    /// Stores an offered payment in the hub's mailbox. Only the payer may name the payee. A payment
-    /// without a named payee is stored only while the replica holds it as awaiting the bank's
-    /// decision.
+    /// Stores a payment in this hub's mailbox until its payee collects it. If `payee` is given, the
+    /// sender must be the payer. Otherwise the payment must be one that this node holds and the
+    /// bank has not processed yet.
     fn store_in_mailbox(
         &mut self,
         step: &mut Step<'_>,

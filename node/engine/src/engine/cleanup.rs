@@ -68,8 +68,9 @@ impl Engine {
         self.retention.evicting = excess.map(|(_, author)| author).collect();
     }
 
-    /// Evicts the next batch of authors. During a sync session a node may hold twice its limit of
-    /// authors, so that the result does not depend on arrival order.
+    /// Deletes the records of the next batch of authors selected for eviction. While syncing, the
+    /// node may hold up to twice its limit of authors, so that which ones are evicted does not
+    /// depend on arrival order.
     pub(super) fn evict(&mut self, step: &mut Step<'_>) {
         self.plan_evictions(step, 2 * VILLAGE_AUTHORS_MAX);
         let page = take_page(&mut self.retention.evicting);

@@ -77,7 +77,8 @@ impl Engine {
         keys
     }
 
-    /// Returns the value of the last [`Control::BankCursor`], which survives a restart.
+    /// Returns how far the gateway has got in publishing its bank's records, as last saved with
+    /// [`Control::BankCursor`]. The value survives a restart.
     pub fn bank_cursor(&self) -> Option<&[u8]> {
         self.outbox.cursor()
     }
@@ -96,8 +97,8 @@ impl Engine {
         self.links.is_foreign(link)
     }
 
-    /// Returns the digest to advertise to neighbours. A neighbour with the same digest has no
-    /// replicated records that this node lacks.
+    /// Returns a hash of this node's replicated records, to advertise to nearby nodes. A node with
+    /// the same hash has nothing new to sync.
     pub fn advertised_digest(&self) -> Hash {
         if self.links.has_village() { self.replica().village_digest() } else { self.digest() }
     }
@@ -126,8 +127,8 @@ impl Engine {
         self.links.uplink_idle_since_ms()
     }
 
-    /// Returns the status of freeze and double-spend proof sync, the mobile data budget and gateway
-    /// filtering at `now` (Unix seconds).
+    /// Returns diagnostics at `now` (Unix seconds): the freezes and double-spend proofs held,
+    /// mobile data usage and, on a gateway, which peers receive all records.
     pub fn mesh_status(&self, now: u32) -> MeshStatus {
         let replica = self.replica();
         let mut status = MeshStatus {

@@ -39,7 +39,8 @@ impl Engine {
             step.send(id, Payload::Message(Message::Prove(prove).encode()));
         }
         self.start_session(step, id);
-        // A village hub is sent these payments later, once it has authenticated.
+        // If the peer is a village hub, wait until it has authenticated before resending the
+        // payments that have no receipt.
         let Some(wallet) = self.wallet.as_ref().filter(|_| !self.links.is_box(id)) else { return };
         for offer in wallet.unanswered_offers(self.relay.replica(), step) {
             step.send(id, Payload::Message(offer));
@@ -87,8 +88,9 @@ impl Engine {
                 self.watch_neighbours(step);
             }
             Some(PeerMessage::Village) => {
-                // Send the grant that certifies this device's key directly. Sync sessions omit it
-                // if the device has no spending grant or pending entry, or is from another village.
+                // Send the bank's certification of this device's key (its enrolment grant) now. A
+                // sync session would omit it if this device is from another village, or has neither
+                // a spending grant nor a pending payment.
                 if let Some(own) = self.own_author().filter(|_| self.config.prove_links) {
                     step.send(id, Payload::Item(Key::Grant(own, Serial::ENROLMENT)));
                 }
@@ -116,8 +118,8 @@ impl Engine {
         self.choose_offers(step, id);
     }
 
-    /// Selects the records that a sync session offers, as soon as its peer is known to be a gateway
-    /// or a node of another village (replication group).
+    /// Selects which records the running sync session offers to the peer. This applies only if the
+    /// peer is a gateway or belongs to another village (local replication group).
     fn choose_offers(&mut self, step: &mut Step<'_>, id: LinkId) {
         if self.links.needs_offers(id) {
             self.links.select_offers(step, self.relay.replica(), id, &self.own_keys());
@@ -148,8 +150,9 @@ impl Engine {
         }
     }
 
-    /// Finishes a sync session: records which payments the peer has a copy of, pushes items that
-    /// sessions omit, and renews the offline limit if due.
+    /// Finishes a sync session: notes which of this device's payments the peer has a copy of, sends
+    /// the peer any of this device's entries and receipts that syncing does not cover, and renews
+    /// the offline limit if due.
     fn session_done(&mut self, step: &mut Step<'_>, id: LinkId, in_sync: bool) {
         let (replica, was_met) = (self.relay.replica(), self.links.has_synced(id));
         let own_bank = self.own_author().filter(|_| in_sync).map(|own| own.bank);
@@ -181,9 +184,9 @@ impl Engine {
         self.with_wallet(step, |wallet, step, replica| wallet.renew(step, replica, is_gateway));
     }
 
-    /// Pushes this device's undelivered items to a gateway. After the bank is restored from a
-    /// backup, these include every retained payment, one batch per sync session. The session after
-    /// the last batch confirms delivery.
+    /// Sends a gateway the entries and receipts that this device still has to deliver to the bank.
+    /// If the bank was restored from a backup, it also resends all stored payments, one batch per
+    /// sync session, and records completion once no batch is left.
     fn push_to_bank(&mut self, step: &mut Step<'_>, id: LinkId) {
         let (replica, Some(wallet)) = (self.relay.replica(), &self.wallet) else { return };
         let mut own: BTreeSet<Key> = wallet.keys_for_bank(replica, step).into_iter().collect();

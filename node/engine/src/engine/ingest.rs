@@ -17,8 +17,8 @@ use hundi_ledger::replica::{Change, Key, Status};
 use hundi_ledger::seal::DecryptedBody;
 use hundi_ledger::trust::VerifiedItem;
 
-/// Extra information about a log entry that arrived in a payment offer (a payer's direct message to
-/// the payee).
+/// Extra data that accompanies a log entry when its payer sends it directly to the payee, as a
+/// payment offer.
 #[derive(Default)]
 pub(super) struct OfferContext {
     /// Whether the entry came in a payment offer, so that its payer expects a reply on the link.
@@ -176,8 +176,8 @@ impl Engine {
         Ok(status)
     }
 
-    /// Passes an incoming payment to the wallet, after applying any double-spend proof that it
-    /// reveals.
+    /// Passes an incoming payment to the wallet. If the payment conflicts with another entry by its
+    /// payer, the resulting double-spend proof is stored first.
     fn receive(
         &mut self,
         step: &mut Step<'_>,
@@ -199,8 +199,9 @@ impl Engine {
         });
     }
 
-    /// Applies a verified item, persists the changes and forwards new items. The flag says whether
-    /// anything is new: even an entry that is not stored can yield a double-spend proof.
+    /// Adds a verified item to the replica, persists the changes and forwards new items. The
+    /// returned `bool` says whether anything new was stored, which may be only a double-spend proof
+    /// derived from the item.
     pub(super) fn apply(
         &mut self,
         step: &mut Step<'_>,
@@ -223,12 +224,13 @@ impl Engine {
                 self.links.reset_pushed(author);
             }
             self.retention.note_new(step, self.relay.replica_mut(), &key);
-            // Skip items that the replica dropped again in the same update.
+            // Do not announce an item that was stored and then deleted within the same update.
             if step.has_put(&key) {
                 step.event(Event::ItemNew { key });
                 self.outbox.note_new(step, key, source);
-                // Forward a double-spend proof created here as a local item. Gossip spreads only
-                // the entry that arrived, and its sender may lack the conflicting one.
+                // If this node has just built a double-spend proof from the received entry, send
+                // the proof to all peers. Even the entry's sender may not have seen the conflicting
+                // entry.
                 let made_here = matches!(key, Key::Proof(_)) && !proof_arrived;
                 self.forward(step, key, if made_here { Source::Local } else { source });
             }

@@ -1,4 +1,4 @@
-//! Read-only queries of device state. `shelf` has the same meaning as in [`Engine::handle`].
+//! Read-only queries of device state. Their `shelf` argument is the driver's item store.
 
 use super::Engine;
 use crate::input::LinkId;
@@ -27,13 +27,15 @@ pub struct Status {
     pub failed: bool,
     /// The numbers of the last write batch issued and of the last one acknowledged as durable.
     pub persists: (u64, u64),
-    /// The digest of the records that peers keep in sync. See [`Engine::digest`].
+    /// A hash of all records that this node replicates with its peers. See [`Engine::digest`].
     pub digest: Hash,
     /// Number of known authors.
     pub authors: usize,
-    /// Number of log entries that peers keep in sync, excluding those in the best-effort cache.
+    /// Number of log entries that this node replicates with its peers, excluding those that it only
+    /// caches.
     pub entries: usize,
-    /// Number of entries and receipts in the best-effort cache.
+    /// Number of log entries and receipts that this node caches, without a guarantee that they are
+    /// replicated.
     pub cached: usize,
     /// The authors against whom a double-spend proof is held.
     pub proven: Vec<AuthorId>,
@@ -60,10 +62,11 @@ impl Engine {
         self.replica().author(author, &self.view(shelf))
     }
 
-    /// Returns the item store as the engine sees it, for use with [`Engine::replica`].
+    /// Returns the driver's item store (`shelf`) overlaid with the writes that are not durable yet.
+    /// Pass it to the methods of [`Engine::replica`].
     ///
-    /// The view adds writes that are not durable yet to `shelf`. When listing an author's items, it
-    /// omits the entries that only the wallet retains.
+    /// Listing an author's items omits the entries that the replica has dropped and that are stored
+    /// only for the wallet.
     pub fn view<'a>(&'a self, shelf: &'a dyn Shelf) -> impl Shelf + 'a {
         View { network: self.network(), shelf, stored: &self.stored }
     }
@@ -204,9 +207,9 @@ impl Engine {
         }
     }
 
-    /// Returns the keys of the sent and received payments whose outcome the bank has already
-    /// decided. The wallet retains them until the deadline for claiming them, in case the bank
-    /// loses them.
+    /// Returns the keys of sent and received payments that the bank has already processed but the
+    /// wallet still stores. They are stored until their settlement deadline, so that they can be
+    /// resubmitted if the bank loses them.
     pub fn kept_keys(&self) -> impl Iterator<Item = Key> {
         self.wallet.iter().flat_map(Wallet::kept_keys)
     }
@@ -224,12 +227,13 @@ impl Engine {
         self.wallet.as_ref()?.offer_of(self.replica(), shelf, id)
     }
 
-    /// Returns the messages that hand a payment to the other party without a network link, for
-    /// example by QR code. The least often needed come last.
+    /// Returns the messages that complete a payment without a network link, for example as QR
+    /// codes. Those that the other party is least likely to need come last.
     ///
-    /// - For an outgoing payment without a receipt: the bare offer, then its supporting records.
-    /// - For an incoming payment: this device's receipt, then the bank's checkpoint if the payment
-    ///   is decided.
+    /// - For an outgoing payment without a receipt: the payment, then the records needed to verify
+    ///   it.
+    /// - For an incoming payment: this device's receipt, then the bank's signed outcome
+    ///   (checkpoint) if there is one.
     ///
     /// Returns `None` if there is nothing to hand over.
     ///

@@ -28,7 +28,8 @@ impl Engine {
         Some(done)
     }
 
-    /// Like `with_wallet`, for user commands: fails with `NoKeys` if there is no wallet.
+    /// Runs a user command on the wallet, then executes the effects that it queued. Fails with
+    /// `NoKeys` if there is no wallet.
     pub(super) fn try_with_wallet<T, E: From<WalletUnavailable>>(
         &mut self,
         step: &mut Step<'_>,
@@ -87,7 +88,8 @@ impl Engine {
             }
             WalletEffect::Answered(id) => {
                 self.acknowledge_to_boxes(step, &id);
-                // The payer may have scanned a request that did not include this device's name.
+                // Send the payer this device's bank-verified name, because the payment request that
+                // it scanned may not have included it.
                 if let Some(payer) = self.wallet.as_ref().and_then(|it| it.accepted_from(&id)) {
                     self.send_card(step, payer);
                 }

@@ -3,8 +3,8 @@
 //! Any peer gets certificates, bank heartbeats (bulletins), unexpired freezes and double-spend
 //! proofs, and the records of its own authenticated key. A peer can also *follow* (subscribe to)
 //! other authors: for a day by submitting one of their entries or, if it is a customer or a village
-//! hub, by naming their keys. The range of authors that a peer asks to sync is not trusted, so
-//! every outgoing item is checked here.
+//! hub, by naming their keys. A peer may ask to sync any range of author ids, so every outgoing
+//! item is checked here.
 
 use super::{Link, Links};
 use crate::control::{FullSync, LinkRole, MeshStatus};
@@ -30,8 +30,8 @@ pub(super) enum Follow {
     Grants,
     /// Subscribed to the author's grants and future checkpoints (signed payment outcomes).
     Outcomes,
-    /// Like `Outcomes`, but the author's current checkpoint (signed payment outcomes) has already
-    /// been sent.
+    /// Subscribed to the author's grants and checkpoints (signed payment outcomes), and the current
+    /// checkpoint has already been sent.
     Answered,
 }
 
@@ -172,8 +172,9 @@ impl Links {
         expired.into_iter().for_each(|author| _ = self.links.followers.remove(&(author, id)));
     }
 
-    /// Replies to a peer that submitted a valid entry with the author's newer grants and, if the
-    /// bank has processed the entry, the author's checkpoint (signed payment outcomes).
+    /// Replies to a peer that has uploaded another author's log entry. Sends that author's newer
+    /// grants and, if the bank has processed the entry, the bank's signed outcomes (checkpoint) for
+    /// that author.
     pub(crate) fn answer_submitted_entry(
         &mut self,
         step: &mut Step<'_>,
@@ -203,7 +204,8 @@ impl Links {
         keys.into_iter().for_each(|key| step.send(id, Payload::Item(key)));
     }
 
-    /// Handles a subscription to other authors' grants. It is queued until the peer is authorised.
+    /// Subscribes a peer to the grants of the `watched` authors. The request is queued until the
+    /// peer is authorised.
     pub(super) fn watch(
         &mut self,
         step: &mut Step<'_>,
@@ -245,8 +247,8 @@ impl Links {
                 true => status.earlier_peers_filtered += usize::from(link.is_earlier_full_node()),
                 false => status.full_sync_peers += 1,
             }
-            // A hub of an earlier release cannot subscribe to grants, so it looks like any other
-            // full node.
+            // Hubs are recognised by their grant subscriptions. A hub on an earlier release sends
+            // none, so any such peer that syncs all records may be one.
             let may_be_box = !link.watches.is_empty() || link.is_earlier_full_node();
             let is_unknown =
                 |key: &AuthorId| may_be_box && link.role.is_none() && !replica.is_certified(key);
@@ -255,9 +257,9 @@ impl Links {
     }
 }
 
-/// Returns whether submitting an entry entitles a peer to its author's payment outcomes. An
-/// enrolment grant never expires, so an entry under it must also be pending at the bank, recent, or
-/// still listed in the bank's checkpoint.
+/// Returns whether a peer that uploads this entry may read its author's payment outcomes. The
+/// entry's grant must still be valid. If that is an enrolment grant, which never expires, the entry
+/// must also be recent, unprocessed, or listed in the bank's latest outcomes.
 pub(crate) fn entitles(
     replica: &Replica,
     known: &Author,

@@ -47,8 +47,8 @@ pub(super) struct PeerVillage {
     id: Option<[u8; 8]>,
     /// Whether this node's current village id has been sent to the peer.
     is_announced: bool,
-    /// Records sent since the last sync session ended, for authors that sessions omit because they
-    /// have no spending grant or pending entry.
+    /// Keys of the records sent outside syncing since the last sync session ended, so that each is
+    /// sent only once. They belong to authors that syncing does not cover.
     sent: BTreeSet<Key>,
 }
 
@@ -112,8 +112,9 @@ impl Links {
         }
     }
 
-    /// Asks the peer for its village (replication group) id if the sync session depends on it.
-    /// Returns whether the session's opening message must be ignored.
+    /// Asks the peer for its village (local replication group) id, if that is needed before
+    /// syncing. Returns whether to ignore the peer's request to sync (`opening`), which the peer
+    /// then repeats.
     pub(super) fn defers_opening(
         &mut self,
         step: &mut Step<'_>,
@@ -145,8 +146,8 @@ impl Links {
         let applies = self.links.get(&id).is_some_and(|link| self.has_boundary(link));
         let Some(link) = self.links.get_mut(&id).filter(|_| applies) else { return false };
         link.end_session();
-        // Charge the restart to the peer's rate limit, because opening a sync session scans all
-        // replicated records.
+        // A village announcement restarts the sync session, which scans all replicated records, so
+        // charge one scan to the peer's rate limit.
         link.scan_budget.spend(replica.core_len() as u64);
         (link.village.is_supported, link.village.id) = (true, Some(village));
         self.announce_village(step, id);
@@ -199,8 +200,8 @@ impl Links {
         if undecided.next().is_some() {
             step.limit_reached(Cap::ForeignPayers);
         }
-        // Offer the peer's records only if it is already a member of this village. Otherwise its
-        // grants would be fetched, and every passer-by would become a member.
+        // Include the peer's own records only if this village already replicates them. Otherwise
+        // every visitor's records would end up replicated throughout the village.
         let peer = link.proven.filter(|peer| replica.is_member(peer));
         let authors = chosen.iter().map(|(author, _)| *author).chain(peer).collect();
         let cached =
@@ -212,8 +213,8 @@ impl Links {
         link.carrying.chosen = Some(chosen);
     }
 
-    /// Resets a link's village state after a sync session. Returns the ranges of the authors that
-    /// are now in sync with a peer from another village.
+    /// Cleans up after a sync session. If the peer is from another village (local replication
+    /// group), returns the id ranges of the payers whose pending payments it now holds too.
     pub(super) fn finish_crossing(
         &mut self,
         now: u32,
@@ -223,8 +224,9 @@ impl Links {
         let (is_foreign, has_village) = (self.is_foreign(id), self.has_village());
         let Some(link) = self.links.get_mut(&id) else { return Vec::new() };
         link.village.sent.clear();
-        // Do not record a peer from another village as a neighbour, because fetching its grants
-        // would keep its records replicated here.
+        // Remember the peer as a nearby device only if it is from this village. This node fetches
+        // nearby devices' grants from the bank, which would keep a visitor's records replicated
+        // here.
         if let Some(peer) = link.proven.filter(|_| has_village && !is_foreign && !link.is_box()) {
             self.neighbours.record_contact(now, peer);
         }
@@ -252,9 +254,9 @@ impl Links {
         }
     }
 
-    /// Replies to an entry whose author is inactive here (no spending grant or pending entry) with
-    /// the bank checkpoint and double-spend proof that resolve it. Otherwise the sender would keep
-    /// replicating the author while this node does not.
+    /// Replies to a peer that sent an outdated entry: one whose author has no spending grant or
+    /// pending entry on this node. Sends the bank's signed outcomes and any double-spend proof for
+    /// that author, so that the peer stops replicating the entry too.
     pub(crate) fn answer_guest_entry(
         &mut self,
         step: &mut Step<'_>,

@@ -52,9 +52,8 @@ impl Links {
         self.links.get(&id).is_some_and(|link| link.in_sync.is_some())
     }
 
-    /// Returns the links to village hubs that may learn this device's payees: those that have
-    /// finished a sync session and authenticated with a key, which the driver has had a chance to
-    /// check.
+    /// Returns the links to village hubs that may be told who this device pays. Such a hub has
+    /// authenticated and finished a sync session, so the driver has had time to check its key.
     pub(crate) fn boxes(&self) -> Vec<LinkId> {
         let is_known =
             |link: &Link| link.is_box() && link.proven.is_some() && link.in_sync.is_some();
@@ -78,8 +77,8 @@ impl Links {
             .filter_map(|link| link.proven)
     }
 
-    /// Relays another author's payment offer to authenticated peers other than web wallets. For an
-    /// uncertified peer it counts against the rate limit.
+    /// Forwards another author's payment to all authenticated peers except web wallets. Sending to
+    /// a peer without a bank-certified key is rate-limited.
     pub(crate) fn relay_offer(
         &mut self,
         step: &mut Step<'_>,

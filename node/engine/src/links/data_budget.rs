@@ -32,7 +32,8 @@ pub(crate) struct Usage {
 struct Pending {
     /// When this device first considered the author for upload, in Unix seconds.
     since: u32,
-    /// The author's state hash when it was last offered to the bank, and the time of that offer.
+    /// A hash of the author's records when they were last offered to the bank, and the time of that
+    /// offer in Unix seconds.
     offered: Option<(Hash, u32)>,
 }
 
@@ -55,7 +56,7 @@ pub(crate) struct Carrier {
     /// Bytes spent on each author on the day of `usage`.
     spent: BTreeMap<AuthorId, u32>,
     pending: BTreeMap<AuthorId, Pending>,
-    /// Other people's receipts and entries from the best-effort cache that were already offered to
+    /// Keys of other people's cached receipts and entries that this device has already offered to
     /// the bank.
     pub(super) reported: BTreeSet<Key>,
 }
@@ -98,8 +99,8 @@ impl Carrier {
         self.budget.map_or(u32::MAX, |budget| budget.saturating_sub(self.used(now)))
     }
 
-    /// Returns how many of other people's items from the best-effort cache to offer to the bank.
-    /// Most are receipts of long-settled payments, so they may use only the first half of the data
+    /// Returns how many of other people's cached items may be offered to the bank now. Most are
+    /// receipts of long-settled payments, so they may use only the first half of the daily data
     /// budget.
     pub(super) fn cached_items_max(&self, now: u32) -> usize {
         let room = self.remaining_bytes(now).saturating_sub(self.budget.unwrap_or(0) / 2);
@@ -139,8 +140,8 @@ impl Carrier {
         true
     }
 
-    /// Charges the budget for requesting a neighbour's grants, and marks the response as
-    /// chargeable. Returns false if the budget has no room.
+    /// Charges the data budget for requesting a nearby device's grants from the bank, and notes
+    /// that the response must be charged too. Returns false if too little budget is left.
     pub(super) fn charge_watch(&mut self, now: u32, neighbour: AuthorId, bytes: u32) -> bool {
         let has_room = self.remaining_bytes(now) >= CARRY_ESTIMATE_BYTES;
         if has_room {
@@ -150,8 +151,8 @@ impl Carrier {
         has_room
     }
 
-    /// Charges the budget for a record, if its author's entries were uploaded or its grants
-    /// requested today.
+    /// Charges the data budget for a downloaded record about `author`, but only if this device
+    /// uploaded that author's entries or requested its grants today.
     pub(super) fn charge_for(&mut self, now: u32, author: &AuthorId, bytes: u32) {
         if self.spent_on(now, author).is_some() {
             self.charge(now, bytes);
@@ -172,9 +173,9 @@ impl Carrier {
         demands.min()
     }
 
-    /// Selects up to `count` of the `undecided` authors, whose entries await the bank's decision,
-    /// to offer to the bank. Returns them with their state hashes. `is_on_link` says whether this
-    /// link has already offered a state.
+    /// Selects up to `count` authors from `undecided` whose pending payments to upload to the bank.
+    /// Returns each with a hash of its records. `is_on_link` says whether those records were
+    /// already offered on this link.
     pub(super) fn choose(
         &mut self,
         step: &mut Step<'_>,
@@ -190,7 +191,8 @@ impl Carrier {
             let mut pending =
                 before.remove(&author).unwrap_or(Pending { since: now, offered: None });
             if is_on_link(&author, &state) {
-                // The link is subscribed to this author, so the gateway will push the outcome.
+                // These entries were already offered on this link, so the gateway will push their
+                // outcome without another upload.
                 pending.offered = Some((state, now));
             } else if own.contains(&author) {
                 chosen.push((author, state));

@@ -21,9 +21,9 @@ struct EvictionCandidate {
     link: LinkId,
     /// The peer's identity, if it is authenticated and certified.
     author: Option<AuthorId>,
-    /// Whether this node opened the link, or it is a payment link.
+    /// Whether this node opened the link, or it is a direct link for one payment.
     chosen: bool,
-    /// The logical clock's value when the link opened or last delivered a new item.
+    /// When the link opened or last delivered a new item, as a logical timestamp.
     useful: u64,
 }
 
@@ -45,9 +45,9 @@ impl Links {
     }
 }
 
-/// Returns the least recently useful link without a protected slot. Each certified key has one
-/// protected slot, and links that this node chose have some. Both quotas are capped to leave room
-/// for new peers.
+/// Returns the link to evict: the unprotected one that has gone longest without delivering a new
+/// item. One link per bank-certified key is protected, as are outgoing and payment links, up to
+/// quotas that leave room for new peers.
 fn least_useful(mut places: Vec<EvictionCandidate>) -> Option<LinkId> {
     places.order_by(|place| Reverse(place.useful));
     let [certified_max, chosen_max] =
@@ -83,7 +83,7 @@ mod tests {
     }
 
     #[test]
-    fn least_recently_useful_uncertified_peer_is_evicted() {
+    fn longest_idle_uncertified_peer_is_evicted() {
         let strangers = [candidate(1, None, false, 50), candidate(2, None, false, 20)];
         let chosen = candidate(3, None, true, 1);
         let certified = (4..9).map(|link| candidate(link, Some(link as u8), false, 5));

@@ -1,11 +1,11 @@
 //! Fan-out limiting for gateways with many connected phones.
 //!
-//! The phones that most recently connected or delivered new items are *fully served*, like any link
-//! (`front`). The rest are *background* links (`crowd`): they stay connected and continue their
-//! sync sessions, but are pushed only items that concern them. Their bank notifies them of incoming
-//! payments. A phone that syncs only its own records needs nothing else, and moves to the
-//! background after its first session. The cost of a payment is therefore independent of the number
-//! of phones.
+//! The phones that most recently connected or delivered new items are pushed every new item, like
+//! any link (`front`). The rest are *low-priority* links (`crowd`): they stay connected and
+//! continue their sync sessions, but are pushed only items that concern them. Their bank notifies
+//! them of incoming payments. A phone that syncs only its own records needs nothing else, and
+//! becomes low-priority after its first session. The cost of a payment is therefore independent of
+//! the number of phones.
 
 use super::{Link, Links};
 use crate::input::{LinkId, LinkKind};
@@ -19,17 +19,17 @@ use core::cmp::Reverse;
 use hundi_ledger::id::AuthorId;
 use hundi_ledger::replica::{Key, Replica};
 
-/// All open links, split into fully served links (`front`) and background links (`crowd`), which
-/// are pushed only the items that concern them.
+/// All open links. Those in `front` are pushed every new item, and the low-priority ones in `crowd`
+/// only the items that concern them.
 #[derive(Default)]
 pub(super) struct LinkTable {
     /// The links that are pushed every new item. Only a gateway has any others.
     pub(super) front: BTreeMap<LinkId, Link>,
     crowd: BTreeMap<LinkId, Link>,
-    /// Index of the background links (`crowd`) by authenticated key.
+    /// Index of the low-priority links (`crowd`) by the peer's authenticated key.
     keys: BTreeSet<(AuthorId, LinkId)>,
-    /// Background links to evict first: those without a bank-certified key, or whose key has a
-    /// newer link.
+    /// The low-priority links to evict first: those whose peer has no bank-certified key, or has
+    /// opened a newer link.
     strangers: BTreeSet<LinkId>,
     /// Index of links by the authors that they subscribe to.
     pub(super) followers: BTreeSet<(AuthorId, LinkId)>,
@@ -74,8 +74,8 @@ impl LinkTable {
         front.map(|(id, _)| *id).chain(self.crowd_links(author)).collect()
     }
 
-    /// Returns the background links that a new item concerns, and to which it must therefore be
-    /// pushed.
+    /// Returns the low-priority links, which are not pushed every item, that must still be sent the
+    /// item `key` because it concerns them.
     pub(super) fn concerned(&self, key: &Key) -> Vec<LinkId> {
         match key {
             Key::Certificate(..) | Key::Bulletin(_) | Key::Freeze(_) | Key::Proof(_) => {
@@ -91,8 +91,8 @@ impl LinkTable {
         }
     }
 
-    /// Returns all fully served links, and the `count` background links that most recently
-    /// connected or delivered a new item.
+    /// Returns all normal links, and the `count` low-priority links that most recently connected or
+    /// delivered a new item.
     pub(super) fn recent(&self, count: usize) -> Vec<LinkId> {
         let mut crowd: Vec<_> =
             self.crowd.iter().map(|(id, link)| (Reverse(link.last_useful), *id)).collect();
@@ -115,8 +115,9 @@ fn links_of(
 }
 
 impl Links {
-    /// Moves the least recently useful phone to the background links, which get fewer pushes, and
-    /// evicts one of those if necessary. Returns false if no phone can be moved.
+    /// Frees a link slot by making the longest-idle phone low-priority, so that it is pushed only
+    /// the items that concern it. This may close another low-priority link. Returns false if no
+    /// phone can be moved.
     pub(super) fn demote_least_useful(&mut self, step: &mut Step<'_>, replica: &Replica) -> bool {
         let phones = self.links.front.iter().filter(|(_, link)| link.kind == LinkKind::Bank);
         let last = phones.min_by_key(|(_, link)| link.last_useful).map(|(id, _)| *id);
@@ -133,8 +134,8 @@ impl Links {
             && self.honest_peer(replica, id).is_some()
     }
 
-    /// Moves a phone that syncs only its own records to the background links, which get fewer
-    /// pushes, if there is room.
+    /// Makes a phone's link low-priority (pushed only the items that concern it), if the phone
+    /// syncs only its own records and there is room.
     pub(super) fn demote_if_passive(&mut self, step: &mut Step<'_>, replica: &Replica, id: LinkId) {
         if self.links.front.contains_key(&id)
             && self.links.crowd.len() < self.crowd_max
@@ -160,14 +161,14 @@ impl Links {
         true
     }
 
-    /// Closes background links until their number is within the limits.
+    /// Closes low-priority phone links until their number is within the limits.
     fn trim_crowd(&mut self, step: &mut Step<'_>, replica: &Replica) {
         while self.links.crowd.len() > self.crowd_max
             || self.links.strangers.len() > CROWD_STRANGERS_MAX
         {
             let stranger = self.links.strangers.pop_first();
-            // The peer may have been certified since it was marked for eviction, or its duplicate
-            // link may have closed.
+            // Keep a link that was marked for eviction if its peer has since been certified, or has
+            // closed its duplicate link.
             let is_only = |author| self.links.crowd_links(author).nth(1).is_none();
             if stranger.is_some_and(|id| self.honest_peer(replica, id).is_some_and(is_only)) {
                 continue;
@@ -181,8 +182,8 @@ impl Links {
         }
     }
 
-    /// Reinserts a removed link among the fully served links. If there are then too many, the least
-    /// recently useful phone moves to the background links.
+    /// Reinserts a removed link at normal priority, so that it is pushed every new item. If there
+    /// are then too many such links, the longest-idle phone becomes low-priority.
     pub(super) fn promote(
         &mut self,
         step: &mut Step<'_>,

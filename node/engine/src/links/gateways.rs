@@ -22,8 +22,8 @@ use hundi_ledger::sign;
 
 impl Links {
     pub(crate) fn gateway_challenges(&self) -> Vec<(LinkId, Hash)> {
-        // Wait for the first sync session, which gives the peer the certificate of this gateway's
-        // settlement key.
+        // Authenticate to another gateway only after the first sync session, which gives it the
+        // certificate that it needs to verify the signature.
         let is_due = |link: &Link| {
             link.peer.is_some_and(|peer| peer.is_gateway)
                 && link.kind != LinkKind::Bank
@@ -111,7 +111,8 @@ impl Links {
     pub(super) fn deliver_queued(&mut self, step: &mut Step<'_>, replica: &Replica, id: LinkId) {
         let Some(link) = self.links.get(&id) else { return };
         let payees = match (link.role, link.proven) {
-            // The other gateway accepts payments only after this one has authenticated.
+            // The peer is another bank's gateway, which accepts payments only once this gateway has
+            // authenticated.
             (Some(LinkRole::Gateway(bank)), _) if link.is_gateway_proved => {
                 let bound = |byte| AuthorId { bank, key: PublicKey([byte; 32]) };
                 bound(0)..=bound(u8::MAX)
@@ -124,23 +125,25 @@ impl Links {
         }
     }
 
-    /// Offers a payment on its payee's links, and subscribes them to the payer's outcomes. Returns
-    /// whether the payee is connected.
+    /// Sends a payment to its payee, and subscribes the payee to the bank's decisions on that
+    /// payer's payments. Returns whether the payee is connected.
     pub(super) fn deliver(&mut self, step: &mut Step<'_>, payee: AuthorId, offer: &Offer) -> bool {
         let Ok(Item::Entry(entry)) = Item::decode(&self.network, &offer.entry) else {
             return false;
         };
         let links = self.links.proved_by(payee);
         for &id in &links {
-            // At the subscription limit, the payee learns the outcome when it submits the entry.
+            // Ignore a failure to subscribe: the payee still learns the outcome when it uploads the
+            // payment itself.
             let _ = self.follow(step, id, entry.header().author, Follow::Outcomes);
             self.send_message(step, id, &Message::Offer(offer.clone()));
         }
         !links.is_empty()
     }
 
-    /// Offers another bank's payment to the connected customers if it came from a gateway of an
-    /// earlier release, which does not name the payee.
+    /// Sends a payment from another bank to the connected customers, so that its payee can
+    /// recognise it. This applies only if it came from a gateway on an earlier release, which does
+    /// not name the payee.
     pub(crate) fn deliver_unaddressed(
         &mut self,
         step: &mut Step<'_>,

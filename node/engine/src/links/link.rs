@@ -19,7 +19,8 @@ pub(crate) struct Link {
     pub(super) handshake_hash: [u8; 32],
     pub(super) initiator: bool,
     pub(super) kind: LinkKind,
-    /// The logical clock's value when this link opened or last delivered a new item, for eviction.
+    /// When this link opened or last delivered a new item, as a logical timestamp. Links with older
+    /// values are evicted first.
     pub(super) last_useful: u64,
     pub(super) session: Option<Session>,
     /// Whether the current sync session has transferred any item.
@@ -29,11 +30,12 @@ pub(crate) struct Link {
     /// Consecutive sync sessions that transferred nothing, for backoff.
     pub(super) idle_sessions: u32,
     pub(super) in_sync: Option<bool>,
-    /// The fingerprint of the replicated records when the last session ended in sync.
+    /// A short hash of this node's replicated records, taken when the last sync session left both
+    /// peers with the same records.
     pub(super) synced_value: Option<[u8; 8]>,
     pub(super) scan_budget: ComparisonBudget,
-    /// Items from the best-effort cache already offered on this link. The running sync session owns
-    /// the set while there is one.
+    /// Keys of the cached items already offered to this peer. During a sync session, the set is
+    /// moved into the session.
     pub(super) offered: BTreeSet<Key>,
     /// This device's own items already pushed on this link.
     pub(super) pushed: BTreeSet<Key>,
@@ -47,16 +49,16 @@ pub(crate) struct Link {
     pub(super) role: Option<LinkRole>,
     /// The capabilities that the peer announced in its last session.
     pub(super) peer: Option<PeerTraits>,
-    /// The version of this node's set of freezes and double-spend proofs when the last sync session
-    /// ended.
+    /// The version of this node's freezes and double-spend proofs when the last sync session ended.
+    /// While it is unchanged, they need not be sent again.
     pub(super) alerts_sent: Option<u64>,
-    /// Whether the peer is a gateway of an earlier release that can send its freezes only in a full
-    /// sync.
+    /// Whether this device must sync all records with the peer, because it is a gateway on an
+    /// earlier release that cannot send freezes separately.
     pub(super) needs_whole_core: bool,
     pub(super) carrying: UploadState,
     pub(super) follows: BTreeMap<AuthorId, Follow>,
-    /// The subscriptions that exist only because the peer submitted one of the author's entries,
-    /// with the time of the last submission.
+    /// When the peer last uploaded an entry of each author, in Unix seconds. Lists only the authors
+    /// that it is subscribed to because of such an upload.
     pub(super) submitted_at: BTreeMap<AuthorId, u32>,
     pub(super) village: PeerVillage,
     /// Grant subscriptions that are queued until the peer is authorised.
@@ -68,8 +70,8 @@ pub(crate) struct Link {
     pub(super) session_began_ms: u64,
     /// Items received in sync sessions since `session_began_ms`.
     pub(super) backlog_items: u64,
-    /// The earliest time for the next sync session, in Unix milliseconds, if the peer runs an
-    /// earlier release and is sent only its own records.
+    /// The earliest time for the next sync session, in Unix milliseconds. It throttles peers on an
+    /// earlier release, which resend everything in each session.
     pub(super) paused_until_ms: u64,
 }
 
@@ -117,8 +119,8 @@ impl Link {
         }
     }
 
-    /// Ends the running sync session, if any, and remembers which items from the best-effort cache
-    /// it offered.
+    /// Ends the running sync session, if any, and remembers which cached items it offered to the
+    /// peer.
     pub(super) fn end_session(&mut self) {
         if let Some(session) = self.session.take() {
             self.scan_budget.spend(session.looks());

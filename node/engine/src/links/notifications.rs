@@ -1,8 +1,8 @@
 //! Delivery of settlement notifications to a payee.
 //!
-//! Items are sent between sync sessions, because during a session a peer examines only a few
-//! entries that are no longer replicated. Delivery is confirmed once the peer replies to a sync
-//! message that was sent after them.
+//! Notifications are sent between sync sessions, because during a session the payee would skip most
+//! entries that are already settled. Delivery is confirmed once the payee replies to a sync message
+//! that was sent after them.
 
 use super::Links;
 use crate::input::{LinkId, LinkKind};
@@ -18,8 +18,8 @@ use hundi_ledger::sync::{Out, TAG_ITEM};
 #[derive(Clone, Copy, Debug, Default)]
 pub(super) struct NotificationProgress {
     sent: u64,
-    /// Number of notification batches sent before this side's latest message in the running sync
-    /// session.
+    /// Number of notification batches sent before this node's latest sync message. The peer's reply
+    /// to that message confirms them.
     before_turn: u64,
     /// Number of notification batches confirmed, because the peer has replied to a sync message
     /// sent after them.
@@ -31,14 +31,15 @@ impl NotificationProgress {
         self.answered < self.sent
     }
 
-    /// Resets the count of notification batches that the next reply confirms, for a new sync
-    /// session.
+    /// Prepares for a new sync session, in which the peer's replies confirm no further
+    /// notifications until this node has sent a message.
     pub(super) fn start_session(&mut self) {
         self.before_turn = self.answered;
     }
 
-    /// Handles a sync session message from the peer. Any message but an item is a reply to this
-    /// side's last message, and so confirms the notification batches sent before that.
+    /// Updates the count of confirmed notifications when a sync message arrives. Any message except
+    /// an item is a reply to this node's last one, so the peer has received everything sent before
+    /// that.
     pub(super) fn handle_message(&mut self, message: &[u8]) {
         if message.first() != Some(&TAG_ITEM) {
             self.answered = self.before_turn;
@@ -47,8 +48,8 @@ impl NotificationProgress {
 }
 
 impl Links {
-    /// Sends a batch of items between sync sessions. Returns the batch's number and the outputs of
-    /// any session opened to confirm it, or `None` if the link is not ready.
+    /// Sends a peer a batch of items, between sync sessions. Returns the batch's number and the
+    /// outputs of any sync session started to confirm delivery, or `None` if the link is not ready.
     pub(crate) fn send_notification(
         &mut self,
         step: &mut Step<'_>,
@@ -79,9 +80,9 @@ impl Links {
         step.send(id, Payload::Message(message));
     }
 
-    /// Schedules the confirmation of a gateway's notification, even for a known payment. A phone on
-    /// mobile data disconnects before the next regular session, and would be notified again on
-    /// every connection.
+    /// Schedules an early sync session to acknowledge a payment that a gateway has pushed, even if
+    /// it is already known. Otherwise a phone on mobile data would disconnect first, and be sent
+    /// the payment again on every connection.
     pub(super) fn confirm_notification(&mut self, now_ms: u64, id: LinkId, message: &[u8]) {
         let is_idle = self.links.get(&id).is_some_and(|link| link.session.is_none());
         let item =

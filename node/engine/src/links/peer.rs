@@ -25,7 +25,8 @@ pub struct Peer {
 }
 
 impl Links {
-    /// Returns all peers: the fully served links by id, then a gateway's background links.
+    /// Returns all peers: those on normal links by id, then those on a gateway's low-priority phone
+    /// links.
     pub(crate) fn peers(&self, replica: &Replica) -> Vec<Peer> {
         self.links.all().map(|(id, link)| self.describe(replica, *id, link)).collect()
     }

@@ -1,4 +1,5 @@
-//! Unsolicited pushes of new items, and of this device's own items that sync sessions do not carry.
+//! Pushing of items to peers outside sync sessions: newly stored items, and this device's own
+//! entries and receipts that syncing would not deliver.
 
 use super::boundary::Relation;
 use super::{Link, Links};
@@ -38,7 +39,8 @@ impl Links {
         let targets = self.links.front.iter().filter(|(_, link)| hears(link)).map(|(id, _)| *id);
         let targets =
             targets.chain(self.links.concerned(&key)).filter(|id| source.link() != Some(*id));
-        // Do not send bank records back to a gateway, except this device's own.
+        // Do not send bank-signed records to a gateway, where they came from, unless they are about
+        // this device.
         let is_news = is_own || matches!(key, Key::Entry(..) | Key::Receipt(..) | Key::Proof(_));
         let targets = targets.filter(|id| is_news || !self.is_scoped_to_self(*id));
         let grant = alert_grant(replica, &key);
@@ -56,9 +58,9 @@ impl Links {
         }
     }
 
-    /// Sends an item, unless the peer may not read it or it is a third-party item that exceeds a
-    /// rate limit or the data budget. An item over budget is not marked as offered, so it can be
-    /// sent later.
+    /// Sends an item, unless the peer may not read it. Other people's items are also subject to the
+    /// peer's rate limit and the mobile data budget, and can be sent later if the budget is used
+    /// up.
     pub(crate) fn send_item(
         &mut self,
         step: &mut Step<'_>,
@@ -97,9 +99,9 @@ impl Links {
         step.send(id, Payload::Item(key));
     }
 
-    /// Pushes this device's own items that sync sessions may omit, because they are not among the
-    /// records that peers reconcile. Each is pushed once per link until its author's records
-    /// change. Returns whether there were any.
+    /// Sends the peer those of this device's entries and receipts (`own`) that a sync session might
+    /// not deliver. Each is sent once per link, and again if its author gets new bank records.
+    /// Returns whether any was sent.
     pub(crate) fn push(
         &mut self,
         step: &mut Step<'_>,
@@ -111,8 +113,8 @@ impl Links {
             return false;
         }
         let carried = |key: &Key| match key {
-            // Per sync session, a peer verifies only a few entries outside the reconciled set, so
-            // even a cached payment to this device may be skipped.
+            // Rely on syncing only for fully replicated entries. A peer verifies only a few cached
+            // entries per session, and might skip this one.
             Key::Entry(author, id) => {
                 let known = replica.author(author, step).filter(|it| it.proof().is_none());
                 known.is_some_and(|it| it.carried().iter().any(|claim| claim.id == *id))
@@ -129,8 +131,8 @@ impl Links {
         !keys.is_empty()
     }
 
-    /// Allows an author's items to be pushed again, because new bank records can change which of
-    /// them peers accept for replication.
+    /// Forgets which of an author's items were pushed to peers, so that they are pushed again. A
+    /// peer that ignored them may accept them after the author's new grant or checkpoint.
     pub(crate) fn reset_pushed(&mut self, author: &AuthorId) {
         for link in self.links.front.values_mut() {
             link.pushed.retain(|key| key.author() != Some(*author));
@@ -138,8 +140,8 @@ impl Links {
     }
 }
 
-/// Returns the grant to send ahead of a freeze or double-spend proof, for a peer that may not know
-/// its author.
+/// Returns the key of the grant that a peer needs in order to accept a freeze or double-spend proof
+/// about an author that it does not know. Returns `None` for other items.
 pub(crate) fn alert_grant(replica: &Replica, key: &Key) -> Option<Key> {
     match key {
         Key::Freeze(author) | Key::Proof(author) => replica.alert(author).next(),

@@ -6,8 +6,8 @@ use crate::limits::{
     STRANGER_ITEMS_MAX,
 };
 
-/// Rate limit on the authors that a peer makes this node scan. Every sync comparison iterates over
-/// part of the replica, at the peer's request.
+/// Rate limit on the sync work that a peer can cause, measured in authors scanned. Each comparison
+/// that the peer requests iterates over part of this node's records.
 #[derive(Clone, Copy, Debug)]
 pub(crate) struct ComparisonBudget {
     spent: u64,
@@ -23,8 +23,8 @@ impl ComparisonBudget {
         self.spent = self.spent.saturating_add(scanned);
     }
 
-    /// Returns how many more authors the peer may make this node scan, given an allowance of
-    /// `scans` full scans per minute and `core` replicated authors.
+    /// Returns how many more authors' records this node will scan for the peer now. The peer is
+    /// allowed `scans` passes per minute over all `core` authors that this node replicates.
     pub(crate) fn left(&mut self, now_ms: u64, scans: u64, core: u64) -> u64 {
         let per_minute = scans.saturating_mul(core.max(SCAN_AUTHORS_MIN));
         let earned = now_ms.saturating_sub(self.since_ms).saturating_mul(per_minute) / 60_000;

@@ -1,6 +1,6 @@
-//! Resubmission after a bank is restored from a backup. The bank asks for lost payments in payers'
-//! checkpoints, which a gateway does not send to payees. The gateway therefore announces the
-//! restore, and each wallet resubmits its retained payments once.
+//! Resubmission of payments after a bank is restored from a backup. The bank lists the payments
+//! that it needs again only in records sent to payers, so payees would not find out. The gateway
+//! therefore announces the restore, and each wallet resubmits its stored payments once.
 
 use super::Links;
 use crate::input::LinkId;
@@ -22,9 +22,9 @@ impl Links {
         }
     }
 
-    /// Records an announcement that the bank was restored from a backup, and returns whether it is
-    /// accepted. Only a link with a driver-assigned role may send one, or any neighbour could learn
-    /// who has paid this device.
+    /// Records a peer's announcement that the bank was restored from a backup. Returns false unless
+    /// the driver has assigned the peer a role, because the wallet responds by uploading its
+    /// payments, which reveals who has paid it.
     pub(super) fn handle_restore(&mut self, id: LinkId, at: u32) -> bool {
         let link = self.links.get_mut(&id).filter(|link| link.role.is_some());
         link.map(|link| link.restored_at = Some(at)).is_some()

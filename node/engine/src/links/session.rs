@@ -70,26 +70,27 @@ impl Links {
         let looks_max = link.scan_budget.left(step.now_ms, scans, core);
         if looks_max < core {
             step.limit_reached(Cap::SessionWork);
-            self.schedule(step, id); // The peer's scan budget is exhausted.
+            self.schedule(step, id); // The peer has used up its rate limit on sync work, so retry later.
             return Vec::new();
         }
-        // Do not offer the best-effort cache to phones if it is large: a hub holds a whole
-        // village's receipts, and a large bank more than a phone can process.
+        // Do not offer cached items to phones if there are many: a hub caches a whole village's
+        // receipts, and a large bank more than a phone can process.
         let is_much = !is_in_front || replica.cached_len() > CACHE_OFFERED_MAX;
         let offers = !(link.is_web_wallet() || link.kind == LinkKind::Bank && is_much);
         link.offered.retain(|key| offers && replica.is_cached(key));
-        // Equal fingerprints do not cover the best-effort cache, so force a full session if any
-        // cached item has not been offered on this link.
+        // A sync session ends early if both peers' record hashes match, but those hashes exclude
+        // cached items. Force a full session if any cached item has not been offered to this peer.
         let force = force
             || offers && !is_carrying && !is_filtered && link.offered.len() < replica.cached_len();
         let force = force || link.notifications.is_unanswered();
         let config = SyncConfig {
             own: self.own.into_iter().collect(),
-            // `send_item` applies the rate limit for uncertified peers, so that it covers pushes
-            // too.
+            // No limit here: `send_item` rate-limits other people's items, both in sync sessions
+            // and in pushes.
             others_items_max: usize::MAX,
             force,
-            // On a gossip link, the peer has received the same changes as this node.
+            // Predict whether the peer's records differ. Local changes do not imply that on a
+            // gossip link, because the peer has received them too.
             differs: match link.in_sync {
                 None => false,
                 Some(true) => !is_gossiped && link.synced_value != Some(value),
@@ -122,16 +123,16 @@ impl Links {
         self.apply_boundary(replica, link, &mut terms);
         terms.filter = self.session_filter(replica, id);
         terms.is_gateway = self.filters();
-        // Two devices that replicate all authors stop announcing their capabilities once they know
-        // each other's.
+        // Announce this node's sync capabilities, unless both ends are ordinary nodes that
+        // replicate everything and have already exchanged them.
         terms.announces =
             self.filters() || link.peer.is_none_or(|peer| peer.is_scoped || peer.is_gateway);
         terms.has_sent_alerts = link.alerts_sent == Some(replica.alerts_version());
         terms
     }
 
-    /// Returns whether the session that has just ended in sync leaves this node with all of the
-    /// peer's freezes and double-spend proofs.
+    /// Returns whether this node holds all of the peer's freezes and double-spend proofs. Call it
+    /// when a sync session has just succeeded.
     pub(crate) fn has_all_alerts(&self, replica: &Replica, id: LinkId) -> bool {
         let session = self.links.get(&id).and_then(|link| link.session.as_ref());
         session.is_some_and(|session| session.has_all_alerts(replica))
@@ -197,8 +198,8 @@ impl Links {
         }
     }
 
-    /// Finishes a sync session. Returns the ranges of authors for which both sides hold the same
-    /// records, or none if they did not end in sync.
+    /// Finishes a sync session. Returns the ranges of author ids for which this node and the peer
+    /// hold the same records. The list is empty if the two did not end in sync.
     pub(crate) fn session_done(
         &mut self,
         step: &mut Step<'_>,
@@ -263,7 +264,7 @@ impl Links {
         self.links.front.values().filter(|link| link.opens_sessions()).map(Link::due_ms).min()
     }
 
-    /// Aborts the running sync sessions, except on a gateway's background links.
+    /// Aborts the running sync sessions, except on a gateway's low-priority phone links.
     pub(crate) fn end_sessions(&mut self) {
         self.links.front.values_mut().for_each(Link::end_session);
     }

@@ -66,8 +66,8 @@ mod tests {
 
     const PAYEE: AuthorId = AuthorId { bank: BankNumber(2), key: PublicKey([1; 32]) };
 
-    /// Queues entries, given by arrival time and size. Returns the positions of those that remain,
-    /// and the number of evictions that were counted.
+    /// Queues one entry for each `(arrival time, size)` pair. Returns the indices of those still
+    /// queued, and how many evictions were reported.
     fn queue(entries: &[(u32, usize)]) -> (Vec<u8>, usize) {
         let (mut queue, shelf, mut evictions) = (Undelivered::default(), BTreeMap::new(), 0);
         for (position, (at, bytes)) in (0..).zip(entries) {
@@ -89,7 +89,7 @@ mod tests {
     }
 
     #[test]
-    fn expiry_is_not_counted_as_eviction() {
+    fn expired_payment_is_dropped_without_counting_as_eviction() {
         assert_eq!(queue(&[(0, 1), (1, 1), (UNDELIVERED_KEPT_S + 1, 1)]), (vec![1, 2], 0));
     }
 }

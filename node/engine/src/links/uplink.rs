@@ -31,16 +31,18 @@ const WATCHED_BYTES: u32 = 37;
 pub(super) struct UploadState {
     /// The authors whose entries the running sync session offers, once selected.
     pub(super) chosen: Option<Vec<(AuthorId, Hash)>>,
-    /// For each author with pending entries, the state hash that was last offered to the gateway,
-    /// and when.
+    /// For each author with pending entries, a hash of its records when they were last offered to
+    /// the gateway, and the time of that offer.
     offered: BTreeMap<AuthorId, (Hash, u32)>,
-    /// Signers of receipts whose key-certifying (enrolment) grant has been sent to the gateway.
+    /// Receipt signers whose enrolment grant has been sent to the gateway, which needs it to verify
+    /// their receipts.
     introduced: BTreeSet<AuthorId>,
     watched: BTreeSet<AuthorId>,
 }
 
 impl UploadState {
-    /// Unmarks the author of an entry that was not sent, so that a later session offers it again.
+    /// Removes an unsent entry's author from the current upload, so that a later sync session
+    /// offers the entry again.
     pub(super) fn postpone(&mut self, key: &Key) {
         if let (Key::Entry(author, _), Some(chosen)) = (key, &mut self.chosen) {
             chosen.retain(|(chosen, _)| chosen != author);
@@ -86,8 +88,9 @@ impl Links {
         (link.session.is_none() && link.in_sync.is_some()).then_some(link.last_received_ms)
     }
 
-    /// Returns whether the records to offer are still to be selected, for a sync session with a
-    /// gateway or a node of another village (replication group).
+    /// Returns whether the running sync session is still waiting for a list of records to offer.
+    /// Only sessions with a gateway or a node of another village (local replication group) need
+    /// one.
     pub(crate) fn needs_offers(&self, id: LinkId) -> bool {
         let Some(link) = self.links.get(&id).filter(|_| !self.filters()) else { return false };
         link.session.as_ref().is_some_and(|session| {
@@ -96,8 +99,8 @@ impl Links {
         })
     }
 
-    /// Selects the log entries and best-effort cache items that a sync session offers to a gateway
-    /// or a node of another village (replication group).
+    /// Selects the log entries and cached items that a sync session offers to a gateway or a node
+    /// of another village (local replication group).
     pub(crate) fn select_offers(
         &mut self,
         step: &mut Step<'_>,
@@ -135,7 +138,7 @@ impl Links {
         }
         cached.append(&mut others);
         cached.truncate(CACHE_OFFERS_MAX);
-        // The session reconciles this device's own entries anyway.
+        // Leave out this device's own entries, which the sync session always covers.
         let others = authors.iter().map(|(author, _)| *author).filter(|it| Some(*it) != self.own);
         if let Some(session) = &mut link.session {
             session.offer_only(others.collect(), cached);
@@ -143,8 +146,8 @@ impl Links {
         link.carrying.chosen = Some(authors);
     }
 
-    /// Records what a finished sync session has offered. After a full batch, schedules the next
-    /// session early.
+    /// Records which authors' entries a finished sync session offered to the gateway. If it offered
+    /// the maximum number, schedules the next session early.
     pub(super) fn finish_upload(&mut self, step: &Step<'_>, id: LinkId) {
         let (now, Some(link)) = (step.now(), self.links.front.get_mut(&id)) else { return };
         let Some(chosen) = link.carrying.chosen.take() else { return };
@@ -179,8 +182,8 @@ impl Links {
                 return false;
             }
         }
-        // A gateway accepts receipts only from known signers, and may not know other banks'
-        // customers.
+        // Send the enrolment grant of the receipt's signer first. A gateway accepts receipts only
+        // from known signers, and may not know other banks' customers.
         if let Key::Receipt(signer, _) = key
             && replica.trust().network().definition().banks.len() > 1
             && Some(signer) != self.own
@@ -202,9 +205,9 @@ impl Links {
         }
     }
 
-    /// Subscribes at the connected gateways to the grants of `villagers` and recent neighbours. On
-    /// an unmetered network, a device without a village also subscribes to the other authors that
-    /// it knows.
+    /// Asks the connected gateways for new grants of this hub's users (`villagers`) and of recently
+    /// connected peers. On an unmetered network, a device outside any village also asks for those
+    /// of the other authors that it knows.
     pub(crate) fn watch_neighbours(
         &mut self,
         step: &mut Step<'_>,
@@ -220,7 +223,8 @@ impl Links {
             let (now, is_metered) = (step.now(), link.is_uplink() && self.carrier.is_metered());
             let neighbours = &mut self.neighbours.0;
             let asks_for_all = !is_metered && !replica.is_scoped() && self.village == UNASSIGNED;
-            // Reserve half of the subscription slots for hub users and neighbours who appear later.
+            // Leave half of the link's subscription limit free for hub users and nearby devices
+            // that connect later.
             let room = (WATCHED_MAX / 2).saturating_sub(link.carrying.watched.len());
             let known = replica.authors().filter(|_| asks_for_all && room > 0);
             let known = known.filter(|it| !replica.is_frozen(it) && !replica.is_proven(it));

@@ -17,7 +17,7 @@ type Pair = (AuthorId, AuthorId);
 pub(super) struct SealedCards(BTreeMap<Pair, [u8; SEALED_BYTES]>);
 
 impl SealedCards {
-    /// Removes the cards' rows from `state` and decodes them.
+    /// Removes the rows that hold payers' encrypted names from `state`, and decodes them.
     pub(super) fn take(state: &mut Vec<(Vec<u8>, Vec<u8>)>) -> Result<Self, LoadError> {
         take_rows(state, PREFIX).map(Self)
     }

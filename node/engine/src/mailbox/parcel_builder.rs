@@ -22,7 +22,7 @@ struct ParcelBuilder {
     packed: BTreeSet<[u8; 32]>,
     /// Remaining capacity, in bytes.
     room: usize,
-    /// Number of packed payments whose receipt is not in the mailbox.
+    /// Number of payments in the bundle for which the hub's mailbox holds no receipt.
     unanswered: usize,
     /// Whether an item was left out for lack of room.
     is_full: bool,
@@ -75,8 +75,8 @@ impl Mailbox {
             let Some(author) = replica.author(id, shelf) else { continue };
             let before = packing.parcel.items.len();
             self.pack_payer(&mut packing, id, author, shelf);
-            // The bank responds only about authors in the bundle, so add the enrolment grant of an
-            // idle user who is due a new offline limit.
+            // If a user needs a new offline limit but has no payments in the bundle, add the user's
+            // enrolment grant. The bank replies only about authors that appear in the bundle.
             let is_due = |at: u32| at.saturating_add(HALF_AGE_AWAY_SECONDS) < context.now();
             let newest = author.grants().next_back();
             let waits =
@@ -89,8 +89,8 @@ impl Mailbox {
         for key in own.filter(|key| matches!(key, Key::Receipt(..))) {
             packing.add(shelf.item(&key));
         }
-        // Payees that do not use this mailbox do not say which payment a receipt is for, so include
-        // their newest receipts.
+        // For payees that are not users of this hub, the hub cannot tell which receipt belongs to
+        // which payment. Include their newest receipts instead.
         let waiting = || self.letters.iter().filter(|(_, letter)| letter.payment.is_some());
         let silent = waiting().filter_map(|(address, _)| address.payee).chain(devices);
         for payee in silent.filter(|it| !self.villagers.contains(it)).collect::<BTreeSet<_>>() {

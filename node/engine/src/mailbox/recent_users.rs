@@ -11,7 +11,7 @@ use hundi_ledger::codec;
 use hundi_ledger::id::AuthorId;
 
 const PREFIX: &[u8] = b"villager/";
-/// Minimum interval between persisted visits of one user, in seconds.
+/// Minimum interval between updates of a user's stored last-visit time, in seconds.
 const REFRESH_INTERVAL_S: u32 = 24 * 3600;
 
 /// The time of each user's last recorded visit, in Unix seconds.

@@ -102,8 +102,8 @@ impl Letters {
             .any(|(it, letter)| it.payee == Some(*payee) && letter.payment.is_some())
     }
 
-    /// Stores a mailbox slot. If its quota is full, it replaces the quota's oldest payment that the
-    /// bank has processed, or is dropped if there is none.
+    /// Stores a payment or receipt in the mailbox. If its quota is full, it replaces the oldest
+    /// payment in that quota that the bank has processed, or is dropped if there is none.
     pub(super) fn put(
         &mut self,
         context: &mut MailboxContext<'_, '_>,

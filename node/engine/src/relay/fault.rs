@@ -16,7 +16,7 @@ const PREFIX: &[u8] = b"fault/";
 pub(crate) struct Faults(BTreeSet<Hash>);
 
 impl Faults {
-    /// Removes the faults' rows from `state` and reads their ids.
+    /// Removes the rows that record conflicting bank records from `state`, and reads their ids.
     pub(crate) fn take(state: &mut Vec<(Vec<u8>, Vec<u8>)>) -> Result<Self, LoadError> {
         let faults = state.extract_if(.., |(key, _)| key.starts_with(PREFIX));
         let held = |(key, _): (Vec<u8>, Vec<u8>)| {

@@ -14,9 +14,9 @@ use hundi_ledger::record::{BankRecord, Record, Signed};
 use hundi_ledger::replica::{Key, Shelf};
 
 impl Relay {
-    /// Returns the signatures to batch-verify for these encoded items. It includes only those that
-    /// normal handling would verify, so a flood costs no extra work. Entries must fit their grants
-    /// and contradict neither held entries nor each other.
+    /// Returns the signatures of these encoded items, for batch verification. It omits those that
+    /// normal handling would not verify, such as entries that exceed their grant or conflict with
+    /// another, so a flood costs no extra work.
     pub(crate) fn upcoming_signatures<'a>(
         &self,
         items: impl IntoIterator<Item = &'a [u8]>,

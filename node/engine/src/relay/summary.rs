@@ -11,17 +11,19 @@ use hundi_ledger::replica::Replica;
 use hundi_ledger::replica::key::{subject_bytes, subject_from_bytes};
 
 const PREFIX: &[u8] = b"author/";
-/// Key prefix of non-summary rows that must be discarded after a downgrade. Earlier releases delete
-/// them as damaged summaries, whereas an unknown prefix would stop a wallet from opening.
+/// Key prefix of state rows that an earlier release should discard after a downgrade. It looks like
+/// a summary key, so such a release deletes the rows as damaged. An unknown prefix would stop its
+/// wallet from opening.
 const DISPOSABLE_PREFIX: &[u8] = b"author/~";
-/// Key of the completion marker, which is stored while every author has a valid summary.
+/// Key of the marker row that is present only while every author has a valid stored summary.
 const MARKER_KEY: &[u8] = b"authors";
 /// Version of the summary format. A store with another version is loaded in full.
 const FORMAT_VERSION: u8 = 2;
 
 impl Relay {
-    /// Writes the summaries of changed authors in the same batch as their items. After a full load,
-    /// the backlog is spread over several calls, and the last one writes the completion marker.
+    /// Writes the start-up summaries of authors whose records changed, in the same batch as those
+    /// records. If all summaries are being rebuilt, the work is spread over several calls, and the
+    /// last one marks the set as complete.
     pub(crate) fn write_summaries(&mut self, step: &mut Step<'_>) {
         let count = if self.summarised { usize::MAX } else { SUMMARIES_PER_CALL_MAX };
         for (author, summary) in self.replica.take_summaries(count) {
@@ -34,14 +36,14 @@ impl Relay {
         }
     }
 
-    /// Returns whether summaries from a full load remain to be written.
+    /// Returns whether the per-author summaries are being rebuilt, and some remain to be written.
     pub(crate) fn has_summary_backlog(&self) -> bool {
         !self.summarised && self.replica.has_summaries()
     }
 }
 
-/// Returns the completion marker's value: the summary format version and the range of authors that
-/// the replica covers.
+/// Returns the value of the row that marks the summaries as complete: their format version, and the
+/// range of author ids that the replica covers.
 fn marker_value(replica: &Replica) -> (u8, u8, u64) {
     (FORMAT_VERSION, replica.scope().bits(), replica.scope().first())
 }
@@ -50,15 +52,15 @@ pub(crate) fn is_marker_key(key: &[u8]) -> bool {
     key == MARKER_KEY
 }
 
-/// Returns whether a stored completion marker matches the current summary format and the range of
-/// authors that `replica` covers.
+/// Returns whether the stored marker row (`bytes`) was written for the current summary format and
+/// for the range of author ids that `replica` covers.
 pub(crate) fn marker_matches(replica: &Replica, bytes: &[u8]) -> bool {
     bytes == codec::encode(&marker_value(replica))
 }
 
 pub(crate) fn is_summary(key: &[u8]) -> bool {
-    // A bank number may also begin with `~`, but no key under `DISPOSABLE_PREFIX` has the length of
-    // an author id.
+    // A summary's key also matches `DISPOSABLE_PREFIX` if its bank number starts with the byte `~`.
+    // The length tells them apart: only a summary's key parses as an author id.
     key.starts_with(PREFIX) && (!key.starts_with(DISPOSABLE_PREFIX) || author_of(key).is_some())
 }
 

@@ -37,7 +37,8 @@ impl Wallet {
         Some(PaymentAck { payer: record.author(), entry: *id, sequence, receipt, is_refusal })
     }
 
-    /// Returns all outstanding submissions and acknowledgements, for a newly connected hub.
+    /// Returns the messages to send to a newly connected village hub: outgoing payments without a
+    /// receipt, and acknowledgements of incoming ones.
     pub(crate) fn pending_box_messages(
         &self,
         replica: &Replica,
@@ -49,8 +50,8 @@ impl Wallet {
         posts.chain(taken.map(Message::Answered)).collect()
     }
 
-    /// Returns the id of an offer's entry if this device can decrypt it as payee, using the grant
-    /// in the offer. No signature is verified.
+    /// Returns the id of an offered payment if this device is its payee, which it tests by
+    /// decrypting the payment. No signature is verified.
     pub(crate) fn incoming_entry_id(&mut self, offer: &Offer) -> Option<Hash> {
         let Ok(Item::Entry(entry)) = Item::decode(&self.network, &offer.entry) else { return None };
         let payer = offer.records.iter().find_map(|it| match Item::decode(&self.network, it) {

@@ -63,7 +63,8 @@ impl Wallet {
         frontier || !checkpoint.names.iter().all(own)
     }
 
-    /// Stops signing if a header bears this device's key but is missing from its log.
+    /// Permanently stops signing if an entry header was signed with this device's key but is not in
+    /// its log, which means that the key was cloned.
     pub(super) fn check_header(&mut self, step: &mut Step<'_>, signed: &Verified<SignedHeader>) {
         if self.is_signed_elsewhere(&signed.header.author, &claim(&self.network, signed)) {
             self.stop(step);

@@ -16,8 +16,9 @@ use hundi_ledger::record::item::Item;
 use hundi_ledger::replica::{Key, Replica, Shelf};
 
 impl Wallet {
-    /// Caches a bank checkpoint (signed payment outcomes) received on a link. The payments sent
-    /// after it may be too old to be listed in the newer checkpoint that the replica holds.
+    /// Caches a bank checkpoint (signed payment outcomes) received on a link, even an outdated one.
+    /// It may list the outcomes of old payments that arrive next and that the newest checkpoint
+    /// omits.
     pub(crate) fn cache_checkpoint(&mut self, checkpoint: Signed<Checkpoint>) {
         self.recent_checkpoints.push_front(checkpoint);
         self.recent_checkpoints.truncate(TOLD_CHECKPOINTS_MAX);

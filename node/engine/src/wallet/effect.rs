@@ -10,11 +10,11 @@ use hundi_ledger::trust::VerifiedItem;
 
 #[allow(clippy::large_enum_variant)] // Short-lived.
 pub(crate) enum WalletEffect {
-    /// Applies and forwards an item that this device signed. `bytes` is stored even if the replica
-    /// does not hold the item.
+    /// Adds an item that this device has signed to the replica, and forwards it. Its encoding
+    /// (`bytes`) is stored even if the replica rejects it.
     Carry { key: Key, item: VerifiedItem, bytes: Vec<u8>, source: Source },
-    /// Forwards an incoming payment that this device has accepted or refused, and that sync
-    /// sessions do not replicate.
+    /// Pushes an incoming payment to peers once this device has accepted or refused it, because
+    /// syncing would not spread this one.
     Forward(Key),
     /// Removes a receipt that is no longer needed from the replica.
     Forget { signer: AuthorId, receipt: Hash },
@@ -25,6 +25,7 @@ pub(crate) enum WalletEffect {
     /// Acknowledges an accepted or refused payment to connected hubs and, if it was accepted, sends
     /// the payer this device's bank-signed name.
     Answered(Hash),
-    /// Schedules an early sync session, which confirms a notification from the peer.
+    /// Schedules an early sync session on a link, to acknowledge a payment that the peer has
+    /// pushed.
     SyncSoon(LinkId),
 }

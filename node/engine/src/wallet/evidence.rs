@@ -11,8 +11,9 @@ use hundi_ledger::record::proof::{Claim, Proof};
 use hundi_ledger::replica::{Replica, Shelf};
 
 impl Wallet {
-    /// Returns a double-spend proof if an incoming entry or its `previous` header contradicts the
-    /// other, or a header that this device holds.
+    /// Looks for a double spend by the payer of `entry`, and returns the proof. It compares the
+    /// entry with the payer's preceding header (`previous`), and both with that payer's headers
+    /// already on this device.
     pub(crate) fn find_proof(
         &self,
         replica: &Replica,
@@ -32,8 +33,8 @@ impl Wallet {
             })
     }
 
-    /// Returns a double-spend proof if `header` contradicts a header in the wallet's retained
-    /// records.
+    /// Returns a double-spend proof if `header` conflicts with a header by the same payer in the
+    /// wallet's stored payments.
     fn find_proof_in_history(&self, header: &Verified<SignedHeader>) -> Option<Verified<Proof>> {
         let claim = claim(&self.network, header);
         let mut kept = self.open.iter().chain(&self.kept).filter_map(|id| {
@@ -45,8 +46,8 @@ impl Wallet {
         Proof::new(&self.network, &held.verify(&self.network).ok()?, header)
     }
 
-    /// Returns the header summaries (`Claim`s) of an author's payments to this device that await
-    /// the bank's decision, and of the preceding entries sent with them.
+    /// Returns summaries of `author`'s log entries that the wallet knows of: its unsettled payments
+    /// to this device, and the preceding entry that came with each.
     pub(super) fn undecided_of(&self, author: &AuthorId) -> Vec<Claim> {
         let undecided =
             self.open_records().filter(|it| it.author() == *author && it.is_undecided());

@@ -103,7 +103,8 @@ impl Wallet {
         }
     }
 
-    /// Reads, decrypts and verifies the stored entry of a record, to make it pending again.
+    /// Reloads an incoming payment from the store, and decrypts and verifies it, so that it can be
+    /// accepted or refused.
     pub(super) fn reopen(
         &mut self,
         replica: &Replica,

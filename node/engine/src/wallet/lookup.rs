@@ -24,7 +24,7 @@ pub(super) fn is_core(replica: &Replica, shelf: &dyn Shelf, key: &Key) -> bool {
     known.is_some_and(|known| known.entries().any(|claim| claim.id == *id))
 }
 
-/// Returns the bank's current valid checkpoint for an author.
+/// Returns the bank's latest valid checkpoint (signed payment outcomes) for an author.
 pub(super) fn checkpoint<'a>(
     replica: &'a Replica,
     shelf: &dyn Shelf,

@@ -136,8 +136,8 @@ impl Wallet {
         Some(record.party.filter(|_| record.verdict == Some(PayeeVerdict::Accepted))?.author)
     }
 
-    /// Returns whether an outgoing payment to `payee` must still be delivered to the bank or the
-    /// payee.
+    /// Returns whether this device has an unfinished payment to `payee`: one that the bank or the
+    /// payee has yet to receive.
     pub(crate) fn is_paying(&self, payee: &AuthorId) -> bool {
         self.open.iter().any(|id| self.payee_of(id) == Some(*payee))
     }

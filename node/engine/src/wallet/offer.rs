@@ -26,9 +26,9 @@ impl Wallet {
         Some(Message::Offer(self.draft_offer(replica, shelf, id)?).encode())
     }
 
-    /// Returns the payment offer for a link that only the payee reads. It includes this device's
-    /// bank-signed name (card). The card goes last, so that an earlier release first gets the
-    /// bank's time and then discards the card as expired.
+    /// Returns the message that sends a payment directly to its payee, including the payer's
+    /// bank-signed name. The name goes last, so that a payee on an earlier release reads the bank's
+    /// time first and discards the name record as expired.
     pub(crate) fn private_offer_of(
         &self,
         replica: &Replica,
@@ -49,8 +49,8 @@ impl Wallet {
         self.offers_where(replica, shelf, |record| !record.awaits_only_payee())
     }
 
-    /// Returns the offer messages of settled payments for which `payee` has sent no receipt. Other
-    /// peers would not relay them.
+    /// Returns the messages that resend payments to `payee` that the bank has settled but `payee`
+    /// has not acknowledged. They must go directly, because peers do not relay settled payments.
     pub(crate) fn settled_offers(
         &self,
         replica: &Replica,
@@ -87,7 +87,8 @@ impl Wallet {
         offer::compose(replica, shelf, &record.signed.header, previous, entry)
     }
 
-    /// See [`crate::Engine::handover_of`].
+    /// Returns the messages that hand a payment or its receipt to the other party without a network
+    /// link, for example as QR codes. See [`crate::Engine::handover_of`].
     pub(crate) fn handover_of(
         &self,
         replica: &Replica,
@@ -103,8 +104,8 @@ impl Wallet {
                 records.extend(fresh.cloned().collect::<Vec<_>>());
                 messages.push(Message::Offer(Offer { records: List::default(), ..offer }).encode());
             }
-            // A payee that knows the payer usually lacks only its newest grant and checkpoint, so
-            // the bank's certificates and heartbeats (bulletins) go last.
+            // Put the bank's certificates and signed timestamps (bulletins) last. A payee that has
+            // seen this payer before usually needs only the payer's own latest records.
             let is_certificate = |item: &&List<u8, _>| {
                 matches!(
                     Item::decode(&self.network, item),

@@ -32,8 +32,9 @@ pub(super) struct Sale {
 pub(super) const PART_PREFIX: &[u8] = b"part/";
 
 impl Wallet {
-    /// Splits as much of `sum` as possible into the entries of a multi-part payment, using the
-    /// older grant first. The bank's per-payment cap applies to their total.
+    /// Splits `sum` into parts, each with the grant that pays it, using the older grant first. The
+    /// parts may total less than `sum`, because the grants' balances and the per-payment cap limit
+    /// them.
     pub(super) fn parts_for(
         &self,
         replica: &Replica,
@@ -138,8 +139,8 @@ impl Wallet {
         total(&self.parts_of(sale)) < sale.whole
     }
 
-    /// Returns a record and those signed with it, in log order: all parts of a payment, or of its
-    /// refund.
+    /// Returns all parts of the payment or refund that `record` belongs to, in log order. For a
+    /// single-part payment, that is only `record`.
     pub(super) fn related_parts<'a>(&'a self, record: &'a Record) -> Vec<&'a Record> {
         let (paid, is_refund) = match &record.purpose {
             Purpose::Refund { original } => (original, true),

@@ -92,8 +92,8 @@ impl Wallet {
         self.offer_all(&made)
     }
 
-    /// Splits an amount that failed with `error` as a single entry. If splitting fails too, the
-    /// error reports the most that can be paid in parts.
+    /// Splits a payment into several entries, after paying it as one entry failed with `error`. If
+    /// that fails too, the returned error gives the largest amount that can be paid in parts.
     fn split_payment(
         &self,
         step: &Step<'_>,
@@ -113,8 +113,8 @@ impl Wallet {
         }
     }
 
-    /// Queues an offer for each part of a payment. Returns the first part's id, which identifies
-    /// the payment.
+    /// Queues each part of a payment for sending to the payee. Returns the first part's id, which
+    /// identifies the payment.
     fn offer_all(&mut self, entries: &[Hash]) -> Result<Hash, PayError> {
         self.effects.extend(entries.iter().copied().map(WalletEffect::Offer));
         entries.first().copied().ok_or(PayError::ZeroAmount)

@@ -13,8 +13,8 @@ use hundi_ledger::replica::{Key, Replica, Shelf};
 use hundi_ledger::sort::OrderBy;
 
 impl Wallet {
-    /// Checks an author's newest bank checkpoint for already processed payments that the bank has
-    /// since lost, and marks them for resubmission.
+    /// Marks `author`'s payments for resubmission if the bank once processed them, but its newest
+    /// checkpoint (signed payment outcomes) shows that it has lost them.
     pub(super) fn detect_lost(&mut self, replica: &Replica, shelf: &dyn Shelf, author: &AuthorId) {
         let kept = self.kept.iter().filter_map(|id| self.records.get(id));
         let kept: Vec<&Record> = kept.filter(|record| record.author() == *author).collect();
@@ -41,8 +41,8 @@ impl Wallet {
         key.author() == Some(self.keys.author) || self.keeps(key)
     }
 
-    /// Returns the keys of the items to push until the bank processes them: entries, oldest first,
-    /// then receipts.
+    /// Returns the keys of the items that this device keeps sending to peers until the bank
+    /// processes them: entries, oldest first, then receipts.
     pub(crate) fn own_keys(&self) -> Vec<Key> {
         let me = self.keys.author;
         let open = self.open.iter().chain(&self.lost);
@@ -58,9 +58,9 @@ impl Wallet {
         keys
     }
 
-    /// Returns the part of [`Wallet::own_keys`] that a gateway needs. A payment made online never
-    /// gets a receipt, and would otherwise be uploaded on every connection until its claim period
-    /// ends.
+    /// Returns the keys of the entries and receipts to upload to a gateway. It omits settled
+    /// payments that only lack the payee's receipt. A payment made online never gets one, and would
+    /// otherwise be uploaded on every connection.
     pub(crate) fn keys_for_bank(&self, replica: &Replica, shelf: &dyn Shelf) -> Vec<Key> {
         let held = checkpoint(replica, shelf, &self.keys.author);
         let is_with_bank = |record: &Record| {
@@ -75,16 +75,16 @@ impl Wallet {
         keys
     }
 
-    /// Returns the keys of the payments that the bank has processed, which are retained until their
-    /// claim deadline.
+    /// Returns the keys of the payments that the bank has processed, which stay stored until their
+    /// settlement deadline.
     pub(crate) fn kept_keys(&self) -> impl Iterator<Item = Key> {
         let kept = self.kept.iter().filter_map(|id| self.records.get(id));
         kept.map(|record| Key::entry(record.author(), record.id))
     }
 
-    /// Records that a certified peer holds a copy of every pending payment whose author is in the
-    /// `compared` ranges, which a sync session found equal on both sides. Merely sending an entry
-    /// does not count, as it may not have arrived.
+    /// Records that `peer` holds a copy of each pending payment whose payer's id is in `compared`,
+    /// the id ranges in which syncing found no difference. Sending a payment is not enough, as it
+    /// may not have arrived.
     pub(crate) fn record_carrier(
         &mut self,
         step: &mut Step<'_>,

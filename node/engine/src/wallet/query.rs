@@ -20,13 +20,13 @@ use hundi_ledger::verdict::payer;
 pub enum PaymentAssurance {
     /// The payment has not been accepted, or has failed.
     None,
-    /// The payment was accepted but is at risk. Either it is under a bearer grant (a voucher),
-    /// which another payee may claim first, or its payer has since been frozen or proven to
-    /// double-spend.
+    /// The payment was accepted but is at risk. Either it spends a voucher, which another payee may
+    /// redeem first, or its payer has since been frozen or caught double-spending.
     Unsure,
     /// The payment passed every check that is possible offline.
     Verified,
-    /// The payment is verified, and this many other certified peers hold a copy for the bank.
+    /// The payment is verified, and this many bank-certified peers also hold a copy that they can
+    /// deliver to the bank.
     Carried(usize),
     /// The bank has settled the payment.
     Settled,
@@ -59,8 +59,8 @@ pub struct PaymentView {
     pub sequence: u32,
     /// The serial number of the grant under which the entry was signed.
     pub serial: Serial,
-    /// Whether this is a refund that spends no offline limit. It is paid from its author's account,
-    /// once that has enough funds.
+    /// Whether this is a refund that is paid from the refunder's bank account instead of its
+    /// offline limit. The bank pays it once the account has enough funds.
     pub is_unpromised: bool,
     /// Whether this is a recall: a payment to this device itself, which moves money from the
     /// offline limit back to the account.
@@ -99,8 +99,8 @@ pub struct GrantView {
     pub limit: Amount,
     /// The unspent part of `limit`.
     pub left: Amount,
-    /// The most that one entry can pay now, allowing for earlier unsettled entries. Zero if none
-    /// can be paid.
+    /// The largest amount that a single payment under this grant can have now, which is lower while
+    /// earlier payments are unsettled. Zero if nothing can be paid.
     pub cap: Amount,
     /// The number of further entries that can be signed before the bank must process earlier ones.
     pub payments_left: u32,
@@ -118,8 +118,8 @@ pub struct Balance {
     pub currency: Option<Currency>,
     /// The newest spending grant in force, if any.
     pub grant: Option<GrantView>,
-    /// All spending grants in force, oldest first. Their limits add up, but their per-payment caps
-    /// do not.
+    /// All spending grants in force, oldest first. A payment may use their combined balance, but
+    /// not the sum of their per-payment caps.
     pub grants: Vec<GrantView>,
     /// The most that can be paid now to a payee that accepts multi-part payments.
     pub in_parts: Amount,
@@ -146,19 +146,22 @@ pub struct Balance {
 }
 
 impl Wallet {
-    /// See [`crate::Engine::awaits_payment`].
+    /// Returns whether a payment request can still be paid at `now` (Unix seconds): it is not
+    /// expired or withdrawn, and is either reusable or unpaid.
     pub(crate) fn awaits_payment(&self, request: &RequestId, now: u32) -> bool {
         let held = self.requests.get(request);
         held.is_some_and(|request| request.answered.is_none() && now <= request.expires)
     }
 
-    /// See [`crate::Engine::unpaid_amount`].
+    /// Returns the amount of an unpaid payment request, or zero if the payer chooses it. Returns
+    /// `None` if the request is unknown, paid or withdrawn.
     pub(crate) fn unpaid_amount(&self, request: &RequestId) -> Option<Amount> {
         let open = self.requests.get(request).filter(|request| request.answered.is_none())?;
         Some(open.amount.unwrap_or_default())
     }
 
-    /// See [`crate::Engine::awaits_answer`].
+    /// Returns the sequence number of the newest outgoing payment that is still waiting for its
+    /// payee's receipt, if any.
     pub(crate) fn awaits_answer(&self) -> Option<u32> {
         self.unanswered.last_key_value().map(|(sequence, _)| *sequence)
     }

@@ -25,9 +25,9 @@ use hundi_ledger::verdict::payer::{self, SpendError};
 const NO_REQUEST: RequestId = RequestId([0; 8]);
 
 impl Wallet {
-    /// Ensures that pending returns of offline funds to the account add up to at least `amount`,
-    /// and returns their entry ids, oldest first. Existing ones count, so a retry is idempotent.
-    /// Nothing is signed unless the whole amount is available.
+    /// Moves `amount` of offline funds back to the bank account, and returns the ids of the entries
+    /// that do so, oldest first. Earlier entries that the bank has not processed count towards
+    /// `amount`, so a retry is idempotent. Signs nothing unless the whole amount is available.
     pub(crate) fn recall(
         &mut self,
         step: &mut Step<'_>,
@@ -45,8 +45,8 @@ impl Wallet {
         Ok(entries)
     }
 
-    /// Splits the amount to return to the account across grants, oldest first, because the first
-    /// entry under a newer grant ends the older ones.
+    /// Decides how much of `amount` to move back to the account from each spending grant. Older
+    /// grants are used first, because signing under a newer grant ends them.
     fn parts_to_recall(
         &self,
         step: &Step<'_>,
@@ -68,8 +68,8 @@ impl Wallet {
             if part.is_zero() || grant.is_bearer() || grant.policy.is_some() {
                 continue;
             }
-            // Only `Barred` matters here: the bank accepts amounts that payees would refuse, but a
-            // key known to be cloned must not sign.
+            // Ignore every error except `Barred` (a frozen or cloned key). The others are limits
+            // that payees enforce, and this payment goes only to the bank.
             if payer::may_promise(replica, step, &self.log, grant, part) == Err(SpendError::Barred)
             {
                 return Err(PayError::Barred);

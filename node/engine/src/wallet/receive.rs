@@ -36,8 +36,9 @@ pub(crate) enum EntryRelevance {
 }
 
 impl Wallet {
-    /// Classifies an entry, and resends its receipt if it is offered again. A held entry that is
-    /// not being offered was classified before, so it is not decrypted again.
+    /// Determines whether an entry concerns this wallet, and resends the receipt if its payer has
+    /// sent it again. An entry that is already stored (`is_held`) is decrypted again only if it was
+    /// sent as a payment offer.
     pub(crate) fn classify_entry(
         &mut self,
         replica: &Replica,
@@ -75,8 +76,9 @@ impl Wallet {
         let (trust, bank_time) = (replica.trust(), replica.bank_time(header.author.bank));
         let author = replica.author(&header.author, shelf)?;
         let grant = author.grant_in_effect(trust, bank_time, header.serial).or_else(|| {
-            // An entry that the bank has processed may outlive its spending grant. The payer's
-            // enrolment grant, which never expires, has the same encryption key.
+            // The payer's spending grant may have expired since the bank processed this entry.
+            // Decrypt with the key in the payer's enrolment grant, which is the same and never
+            // expires.
             self.known_outcome(replica, shelf, entry)?;
             author.grant_in_effect(trust, bank_time, Serial::ENROLMENT)
         })?;
@@ -115,8 +117,9 @@ impl Wallet {
             }
             return self.validate_payment(step, replica, &id, link);
         }
-        // A payment that the bank has processed needs no receipt, unless it is settled but unwanted
-        // and must be refused.
+        // If the bank has already processed the payment, record its outcome without signing a
+        // receipt. The exception is a settled payment that must be refused, such as one for a
+        // cancelled request.
         let decided = self.known_outcome(replica, step, &arrived.entry);
         let is_unwanted = decided == Some(Outcome::Settled) && self.is_unwanted(&arrived);
         if let Some(outcome) = decided.filter(|_| !is_unwanted) {
@@ -147,8 +150,8 @@ impl Wallet {
         self.validate_payment(step, replica, &id, link);
     }
 
-    /// Evicts the oldest pending payment of the payer with the most. It is validated again if it is
-    /// offered again.
+    /// Frees a slot in the queue of payments awaiting validation, by dropping the oldest one of the
+    /// payer that has the most. That payment is validated if it is sent again.
     fn drop_waiting(&mut self, step: &mut Step<'_>, replica: &Replica) {
         let mut by_author: BTreeMap<AuthorId, (usize, Reverse<(u32, Hash)>)> = BTreeMap::new();
         for (id, waiting) in &self.waiting {

@@ -35,7 +35,7 @@ pub(super) struct Record {
     /// The bank's encryption key for this entry.
     pub(super) bank_sealing: SealingKey,
     pub(super) currency: Currency,
-    /// The amount transferred, even if the entry does not spend its grant.
+    /// The amount transferred. It is set even for a refund that uses none of the offline limit.
     pub(super) sum: Amount,
     pub(super) purpose: Purpose,
     pub(super) memo: Text<MEMO_BYTES_MAX>,
@@ -124,11 +124,11 @@ impl Record {
             && self.state != PaymentState::Lapsed
     }
 
-    /// Returns whether this device still has something to deliver for the entry. Until then its
-    /// receipt stays in the store too.
+    /// Returns whether this device still has to deliver the entry or its receipt to someone. Until
+    /// then, both stay stored.
     ///
-    /// The bank needs an entry that it has not processed yet, and the refusal of a settled one,
-    /// since a refusal applies whenever it arrives. A payee that was offline needs the settled
+    /// That is the case if the bank has not processed the entry. It is also the case for a settled
+    /// payment if the bank has yet to see the payee's refusal, or the payee has yet to see the
     /// payment.
     pub(super) fn is_open(&self) -> bool {
         let unheard = self.outgoing && self.party.is_some() && self.verdict.is_none();
@@ -136,8 +136,8 @@ impl Record {
         self.is_undecided() || settled && !self.ended && (self.is_refused() || unheard)
     }
 
-    /// Returns whether the entry must stay in the store. Payments stay until their claim period
-    /// ends, so that a bank can rebuild a lost journal from its customers' copies.
+    /// Returns whether the entry must stay in the store. Payments stay until their settlement
+    /// deadline, so that a bank can rebuild a lost journal from its customers' copies.
     pub(super) fn is_kept(&self) -> bool {
         self.is_open() || !self.ended && self.party.is_some()
     }
@@ -183,8 +183,8 @@ impl Record {
         step.put_state(self.state_key(), self);
     }
 
-    /// Derives the state from the bank's outcome, the payee's verdict and expiry. The outcome takes
-    /// precedence.
+    /// Derives the payment's state from the bank's decision, the payee's acceptance or refusal, and
+    /// whether it has expired. The bank's decision takes precedence.
     fn derive_state(&self, lapsed: bool) -> PaymentState {
         match self.outcome {
             Some(Outcome::Settled) => return PaymentState::Settled,
@@ -208,12 +208,14 @@ impl Record {
         core::mem::replace(&mut self.state, state) != state
     }
 
-    /// Returns this entry's outcome according to the bank's `checkpoint`, if it has one.
+    /// Returns this entry's outcome according to the bank's signed statement (`checkpoint`), if it
+    /// gives one.
     ///
-    /// The checkpoint's frontier is the last entry that the bank has processed along with all its
-    /// predecessors. An unlisted entry before it is not necessarily settled: the bank may have seen
-    /// only a conflicting entry with the same sequence number. It counts as settled only if it is
-    /// the frontier itself, or if this device's own log links it to the frontier (`chained`).
+    /// A checkpoint lists some outcomes, and a *frontier*: the position up to which the bank has
+    /// processed the payer's whole log. An unlisted entry up to that position may still be
+    /// unsettled, because the bank may have seen a conflicting entry instead. It therefore counts
+    /// as settled only if it is the frontier entry, or if this device signed both it and the
+    /// frontier entry (`chained`).
     pub(super) fn outcome_in(&self, checkpoint: &Checkpoint, chained: bool) -> Option<Outcome> {
         let sequence = self.sequence();
         let named = checkpoint.outcome(sequence, &self.id);
@@ -222,8 +224,8 @@ impl Record {
         let at_place = checkpoint.names.iter().any(|name| name.sequence == sequence);
         named
             .or((linked && !at_place).then_some(Outcome::Settled))
-            // The bank processed another entry with this sequence number, and has yet to see this
-            // one.
+            // The bank processed a different entry with the same sequence number in this payer's
+            // log, so this one is contested.
             .or((frontier.is_some() && at_place).then_some(Outcome::Contested))
     }
 }

@@ -1,8 +1,8 @@
 //! Full and partial refunds, up to the amount received.
 //!
-//! Under a grant with a limit, a refund spends that limit like a payment. Otherwise the amount is
-//! stated in the body and funded from the original payment alone, which requires a payer at the
-//! same bank.
+//! If the refunder has an offline limit, a refund spends it like a payment. Otherwise the amount is
+//! stated only in the entry's encrypted body, and the bank funds it from the original payment. That
+//! works only if both parties use the same bank.
 
 use super::parts::{self, total};
 use super::record::{Party, Record};
@@ -97,7 +97,8 @@ impl Wallet {
         Ok(id)
     }
 
-    /// Returns the grant to sign a refund under, and the amount of it that the refund spends.
+    /// Returns the grant to sign a refund under, and how much of that grant's offline limit the
+    /// refund uses.
     fn grant_for_refund(
         &self,
         step: &Step<'_>,
@@ -113,8 +114,8 @@ impl Wallet {
                 Ok(((***grant).clone(), sum))
             }
             Err(SpendError::Barred) => Err(RefundError::Barred),
-            // This device's bank does not hold the original payment, so it would reject a refund
-            // that spends no grant.
+            // The payer uses another bank, so the refund must come from the offline limit. This
+            // device's bank has no record of the original payment to fund it from.
             spent if original.author().bank != self.keys.author.bank => {
                 Err(RefundError::OtherBank(spent.err().unwrap_or(SpendError::NoGrant)))
             }

@@ -1,9 +1,9 @@
-//! Automatic renewal of a self-renewing offline limit, which the bank issues as two overlapping
-//! grants (*halves*).
+//! Automatic renewal of the offline limit, which the bank issues as two overlapping spending grants
+//! (*halves*).
 //!
-//! When connected, the device requests the next grant in an entry signed under its newest one. The
-//! first entry under that grant ends the older one. The request therefore waits until the newest
-//! grant is several hours old, and until then payments use that grant only if they must.
+//! When connected, the device requests the next grant by signing an entry under its newest one. Any
+//! entry under the newest grant ends the older one. The device therefore delays the request until
+//! the newest grant is several hours old, and until then pays from that grant only if it must.
 
 use super::record::Record;
 use super::sign::Draft;
@@ -21,17 +21,17 @@ use hundi_ledger::verdict::payer::{left, open_grants};
 
 /// The entries to sign in order to renew the offline limit.
 enum Renewal {
-    /// A request for the next grant, signed under the newer of the two current grants, which ends
-    /// the older one.
+    /// Request the next spending grant. The request is signed under the newer of the two current
+    /// grants, and thereby ends the older.
     Next(Grant),
-    /// No grant is usable: a request for the next grant, then an entry that ends all current grants
-    /// and releases their unspent funds.
+    /// No spending grant is usable. Request the next one, then close all current grants so that the
+    /// bank releases their unspent funds.
     Restart(Grant),
 }
 
 impl Wallet {
-    /// Requests the next of the offline limit's two overlapping grants, if it is due. Called after
-    /// syncing with the gateway, or with a peer that may relay the request there.
+    /// Asks the bank for the next spending grant, if the offline limit is due for renewal. Called
+    /// after syncing with the gateway, or with a peer that may relay the request there.
     pub(crate) fn renew(&mut self, step: &mut Step<'_>, replica: &Replica, is_gateway: bool) {
         let Some(renewal) = self.renewal(step, replica, is_gateway) else { return };
         let (Renewal::Next(grant) | Renewal::Restart(grant)) = &renewal;
@@ -51,8 +51,8 @@ impl Wallet {
             matches!(record.purpose, Purpose::GrantRequest { .. } | Purpose::Close)
                 && record.is_undecided()
         };
-        // Also wait while offline funds are being returned to the account, because a new grant
-        // would reserve money that was released to pay an order.
+        // Do not renew while offline funds are being moved back to the account. A new grant would
+        // reserve that money again before it could pay the order that it was released for.
         let waits = |record: &Record| asks(record) || record.is_pending_recall();
         if barred || self.log.is_stopped() || self.open_records().any(waits) {
             return None;
@@ -89,8 +89,8 @@ impl Wallet {
         let grants = open_grants(replica, shelf, &self.log);
         let halves = grants.last().map_or(0, |newest| 2 * newest.limit.minor());
         let granted = halves.max(grants.iter().map(|grant| grant.limit.minor()).sum());
-        // The first grants after an increase cover only most of the new limit, so three quarters
-        // counts as granted.
+        // After the owner raises the limit, the bank's first grants may total slightly less than
+        // requested, so treat three quarters of it as success.
         let is_met = granted >= limit.minor() / 4 * 3;
         let open = !refused && record.state != PaymentState::Lapsed && !is_met;
         open.then_some(limit)
@@ -116,12 +116,12 @@ impl Wallet {
         self.sign(step, Draft::unpaid(Kind::GRANT_REQUEST, grant, purpose, plaintext))
     }
 
-    /// Returns the sequence number of the entry with which the owner ended the offline limit, if
-    /// nothing was signed since.
+    /// Returns the sequence number of the entry with which the owner closed the offline limit, if
+    /// that is the last entry in this device's log.
     ///
-    /// A grant issued before that entry is not renewed, whereas a later one means that the bank has
-    /// set a limit again. A `Close` entry signed at the same time as a grant request is part of a
-    /// renewal, and does not count.
+    /// Grants issued before that entry are not renewed, whereas a later grant means that the bank
+    /// has set a new limit. A `Close` entry signed together with a grant request is part of an
+    /// automatic renewal, and does not count.
     pub(super) fn ended_by_owner(&self) -> Option<u32> {
         let mut own = self.own_records();
         let close = own.next().filter(|it| matches!(it.purpose, Purpose::Close))?;
@@ -132,8 +132,9 @@ impl Wallet {
         (!asked).then(|| close.sequence())
     }
 
-    /// Returns whether a grant request was signed in the last 12 hours. A clock that is days ahead
-    /// sees every new grant as expired, and requesting one on every contact would exhaust the log.
+    /// Returns whether this device requested a grant in the last 12 hours. This throttles a device
+    /// whose clock is days ahead: it sees every new grant as expired, and would fill its log with
+    /// requests.
     fn has_recent_request(&self, clock: u32) -> bool {
         let own = self.own_records();
         let mut asked = own.filter(|it| matches!(it.purpose, Purpose::GrantRequest { .. }));

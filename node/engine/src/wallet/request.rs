@@ -96,7 +96,8 @@ impl Wallet {
         held.answered = Some(WITHDRAWN);
         step.put_state(held.state_key(), held);
         self.revalidate_waiting(step, replica, None);
-        // Refuse incomplete multi-part payments too, since the bank may have settled some parts.
+        // Also refuse any multi-part payment of this request that has only partly arrived, so that
+        // the bank returns the parts that it has settled.
         let begun = self.sales.keys().filter(|it| it.request == *request && self.lacks_part(it));
         for sale in begun.copied().collect::<Vec<_>>() {
             self.refuse_sale(step, replica, &sale, PayeeVerdict::RefusedRequest);
@@ -110,9 +111,9 @@ impl Wallet {
         id == other || sale.is_some() && sale.as_ref() == self.parts.get(other)
     }
 
-    /// Returns whether to refuse a payment although the bank has settled it: its request was
-    /// withdrawn, or another of its parts was refused. A second payment of a request is kept,
-    /// because its payer was told that it succeeded. Only the owner can refund it.
+    /// Returns whether to refuse a payment that the bank has already settled, because its request
+    /// was cancelled or another part of it was refused. A duplicate payment of a request is not
+    /// refused, since its payer was told that it succeeded. The owner can refund it.
     pub(super) fn is_unwanted(&self, arrived: &PendingPayment) -> bool {
         let Plaintext::Payment(body) = &arrived.plaintext else { return false };
         let parts = self.sale_of(arrived).map(|sale| self.parts_of(&sale)).unwrap_or_default();

@@ -12,8 +12,8 @@ use hundi_ledger::verdict::payee::DeferReason;
 use hundi_ledger::verdict::payer;
 
 impl Wallet {
-    /// Returns whether `signer` is the payee of an outgoing payment that must still be delivered to
-    /// the bank or the payee.
+    /// Returns whether a receipt from `signer` is expected, because this device has an unfinished
+    /// payment to that author.
     pub(crate) fn awaits_receipt(&self, signer: &AuthorId) -> bool {
         self.open_payments_to(signer).next().is_some()
     }

@@ -23,9 +23,10 @@ use hundi_ledger::trust::VerifiedItem;
 pub(super) struct Draft<'a> {
     pub(super) kind: Kind,
     pub(super) grant: &'a Grant,
-    /// The amount that the entry spends of its grant.
+    /// How much of the grant's offline limit the entry uses.
     pub(super) amount: Amount,
-    /// The amount transferred. It differs from `amount` for a refund that spends no grant.
+    /// The amount transferred. It differs from `amount` for a refund that uses none of the offline
+    /// limit.
     pub(super) sum: Amount,
     pub(super) party: Option<Party>,
     /// The body to encrypt, or `None` for an empty body.
@@ -92,8 +93,8 @@ impl Wallet {
         self.content.extend(content.map(|key| (id, key)));
         self.index(record);
         step.event(Event::PaymentChanged { id, state: PaymentState::Signed });
-        // A payment is sent as an offer, with the records needed to validate it, instead of being
-        // pushed.
+        // Do not push a payment on its own. It is sent later, together with the records that its
+        // payee needs to validate it.
         let source = if draft.party.is_some() { Source::Offered } else { Source::Local };
         let (key, bytes) =
             (Key::entry(self.keys.author, id), Item::Entry((*entry).clone()).encode());
@@ -106,8 +107,8 @@ impl Wallet {
         Ok(id)
     }
 
-    /// Returns the grant for an entry that spends nothing. It picks the usable grant with the
-    /// lowest serial number, because the first entry under a newer grant ends the older ones.
+    /// Returns the grant under which to sign an entry that uses none of the offline limit. It picks
+    /// the oldest usable grant, because signing under a newer grant ends the older ones.
     pub(super) fn zero_spend_grant(
         &self,
         step: &Step<'_>,

@@ -12,8 +12,8 @@ use hundi_ledger::record::checkpoint::{Checkpoint, Outcome};
 use hundi_ledger::record::item::Subject;
 use hundi_ledger::replica::{Key, Replica, Shelf};
 
-/// Grace period after a grant's claim deadline in which an outcome may still arrive, in seconds.
-/// Within it, the bank processes entries that it could not decrypt in time.
+/// How long after a payment's settlement deadline the wallet still waits for its outcome, in
+/// seconds. The bank may need this time for entries that it could not decrypt earlier.
 const OUTCOME_WITHIN_S: u32 = 7 * 24 * 3600;
 
 impl Wallet {
@@ -32,18 +32,20 @@ impl Wallet {
         self.revalidate_waiting(step, replica, Some(subject));
     }
 
-    /// Updates the outcome and expiry of the history records that concern `subject`.
+    /// Updates the outcome and expiry of the history records that belong to one author, or to all
+    /// authors of one bank (`subject`).
     pub(super) fn update(&mut self, step: &mut Step<'_>, replica: &Replica, subject: Subject) {
         let concerned = |record: &&Record| match subject {
             Subject::Author(author) => record.author() == author,
             Subject::Bank(bank) => record.author().bank == bank,
         };
-        // Expired records are rechecked too, because the bank's time update may arrive before an
-        // outcome. Settled ones are rechecked only if the checkpoint lists a returned payment.
+        // Recheck expired payments too, because their outcome may arrive after the bank timestamp
+        // that expired them. Recheck settled ones only if the bank reports that it has returned a
+        // payment.
         let returns = lists_returned_payment(replica, step, subject);
         let settled = returns.then(|| self.records.values()).into_iter().flatten();
         let settled = settled.filter(|record| record.state == PaymentState::Settled);
-        // Records with a known outcome are revisited at their claim deadline, to delete their
+        // Also revisit finished payments whose settlement deadline has passed, to delete their
         // stored entries.
         let ending = self.kept.iter().filter(|id| {
             let record = self.records.get(*id);
@@ -70,8 +72,8 @@ impl Wallet {
         }
     }
 
-    /// Returns whether this device signed the checkpoint's frontier: the last entry that the bank
-    /// has processed along with all its predecessors.
+    /// Returns whether the bank's `checkpoint` follows this device's log, and not a clone's: this
+    /// device signed the entry up to which the bank has processed everything.
     fn is_own_chain(&self, checkpoint: &Checkpoint) -> bool {
         checkpoint
             .frontier
@@ -136,7 +138,8 @@ impl Wallet {
     }
 }
 
-/// Returns whether the bank's clock has passed the record's claim deadline and grace period.
+/// Returns whether the payment's deadline for reaching the bank, plus a grace period, has passed by
+/// the bank's clock.
 fn has_lapsed(replica: &Replica, record: &Record) -> bool {
     let bank_time = replica.bank_time(record.author().bank);
     bank_time > record.claim_until.saturating_add(OUTCOME_WITHIN_S)

@@ -71,8 +71,8 @@ impl Wallet {
         }
     }
 
-    /// Validates a pending payment. Signs a final acceptance or refusal, or sends an unsigned
-    /// deferral on the `reply` link.
+    /// Validates an incoming payment. Either signs a receipt that accepts or refuses it, or sends
+    /// an unsigned "not yet" on the `reply` link.
     pub(super) fn validate_payment(
         &mut self,
         step: &mut Step<'_>,
@@ -88,9 +88,9 @@ impl Wallet {
         }
     }
 
-    /// Validates all parts of a multi-part payment before signing any receipt. If one is refused
-    /// all are, and if one must wait all do. `reply` is the part that was just offered, and its
-    /// link.
+    /// Validates all parts of a multi-part payment before signing any receipt. If one part is
+    /// refused or deferred, all are. `reply` is the id of the part that has just arrived, and the
+    /// link to respond on.
     pub(super) fn validate_sale(
         &mut self,
         step: &mut Step<'_>,
@@ -107,8 +107,8 @@ impl Wallet {
                 PaymentState::Refused | PaymentState::Rejected | PaymentState::Lapsed
             ) || part.is_refused()
         };
-        // If the first part arrived after the request expired, leave the decision to the bank, as
-        // for a single-part payment.
+        // Missing parts time out only if some part arrived before the request expired. A payment
+        // that was late from the start is left for the bank to decide.
         let ends = self.requests.get(&sale.request).map_or(u32::MAX, |request| request.expires);
         let has_timed_out = step.now() > ends && parts.iter().any(|part| part.first_at <= ends);
         let (mut refusal, mut waits) = (None, None);
@@ -130,8 +130,9 @@ impl Wallet {
             refusal = refusal.or(has_timed_out.then_some(PayeeVerdict::RefusedMismatch));
         }
         let spoilt = parts.iter().any(has_failed).then_some(PayeeVerdict::RefusedMismatch);
-        // If the bank has already processed every part held here, the payee was offline and keeps
-        // the settled parts.
+        // Refuse the whole payment if any part has failed, unless no part still awaits validation.
+        // In that case the bank processed them while this device was offline, and the settled parts
+        // are kept.
         if let Some(verdict) = refusal.or(spoilt).filter(|_| !judged.is_empty()) {
             return self.refuse_sale(step, replica, sale, verdict);
         }
@@ -195,8 +196,8 @@ impl Wallet {
         Some(payee::judge_beside(&case, &self.undecided_of(&author)))
     }
 
-    /// Signs a receipt if the validation result is final, or sends an unsigned deferral on the
-    /// `reply` link.
+    /// Signs a receipt if the payment is accepted or refused, or otherwise sends an unsigned "not
+    /// yet" on the `reply` link.
     fn apply_judgement(
         &mut self,
         step: &mut Step<'_>,
@@ -335,8 +336,8 @@ impl Wallet {
     }
 }
 
-/// Builds the contents of a refusal receipt, which records how up to date this device's freeze list
-/// (its epoch) and the payer's checkpoint (its number) are.
+/// Builds the contents of a receipt that refuses a payment. It records which versions of the bank's
+/// freeze list and of the payer's checkpoint (signed payment outcomes) this device held.
 fn refusal(
     replica: &Replica,
     shelf: &dyn Shelf,

@@ -1,11 +1,11 @@
-//! Tests that freezes reach every shop, however many there are.
+//! Tests that a shop receives the bank's whole list of frozen keys, however long the list is.
 
 use crate::bank::{START, author};
 use crate::world::{Over, World};
 use hundi_engine::control::FullSync;
 use hundi_engine::{Config, Control};
 
-/// More freezes than an earlier release's sync protocol can decode.
+/// Number of frozen keys in these tests: more than an older release can decode in a sync session.
 const FROZEN: u32 = 1_100;
 
 fn add_web_wallet(world: &mut World, seed: u8) -> usize {
@@ -42,7 +42,7 @@ fn freeze_list_syncs_fully_once_then_incrementally() {
 }
 
 #[test]
-fn earlier_release_wallet_gets_every_freeze() {
+fn wallet_on_older_release_receives_every_freeze() {
     let (mut world, gateway) = bank_with_freezes(FROZEN);
     let shop = add_web_wallet(&mut world, 1);
     world.control(shop, Control::EarlierRelease);
@@ -65,7 +65,7 @@ fn freeze_relayed_by_neighbour_blocks_stolen_phone() {
 }
 
 #[test]
-fn freeze_is_pushed_and_expires_with_grant() {
+fn freeze_reaches_connected_shop_and_expires_with_grant() {
     let (mut world, gateway) = bank_with_freezes(0);
     let shop = add_web_wallet(&mut world, 1);
     let link = world.connect_uplink(shop, gateway);

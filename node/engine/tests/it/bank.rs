@@ -5,7 +5,7 @@ use hundi_ledger::seal::SealingSecret;
 use hundi_ledger::sign::SecretKey;
 pub use hundi_people::{Issuer, START, amount};
 
-/// The seed of the only author whose home is the network's second bank.
+/// Key seed of the only test author that banks with bank 2. All others bank with bank 1.
 pub const ELSEWHERE: u8 = 255;
 
 pub fn author(seed: u8) -> AuthorId {

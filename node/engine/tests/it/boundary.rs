@@ -12,8 +12,8 @@ use std::collections::BTreeSet;
 pub const RAMPUR: u8 = 1;
 pub const SITAPUR: u8 = 2;
 
-/// Returns an author's certificate and grants, with an enrolment grant that never expires, like a
-/// real bank's.
+/// Returns the bank's certificate and the grants of the author `seed`. As at a real bank, the grant
+/// that enrols the device never expires.
 pub fn records(world: &World, seed: u8, limit: u64) -> Vec<Vec<u8>> {
     let enrolment = world.bank.grant(author(seed), sealing(seed), 0, 0);
     let mut records = world.records(seed, limit);
@@ -25,8 +25,8 @@ pub fn join(world: &mut World, device: usize, village: u8) {
     world.control(device, Control::Village { id: (village > 0).then_some([village; 8]) });
 }
 
-/// Adds a phone in `village`, or in none if that is 0. With a zero `limit` it has no spending
-/// grant, so no village counts it as a member.
+/// Adds a phone to the group of nearby nodes numbered `village`, or to no group if that is 0. If
+/// `limit` is 0, the phone has no spending grant, so its peers keep its records only temporarily.
 pub fn phone(world: &mut World, seed: u8, limit: u64, village: u8) -> usize {
     let device = world.add_with(Some(seed), Config::default(), Default::default());
     world.publish(device, records(world, seed, limit));
@@ -69,7 +69,7 @@ fn local_peers_converge_without_leaking_records_to_outsider() {
 }
 
 #[test]
-fn visitor_payment_settles_through_phones_near_shop() {
+fn nearby_phone_relays_visitors_payment_to_bank() {
     let mut world = World::new();
     let gateway = world.add_filtering_gateway(1, FullSync::Listed);
     world.publish(gateway, [records(&world, 1, 1_000), records(&world, 2, 0)].concat());
@@ -138,7 +138,7 @@ fn older_release_syncs_all_records_regardless_of_village() {
 }
 
 #[test]
-fn changing_village_takes_effect_on_open_links() {
+fn changing_sync_group_takes_effect_without_reconnecting() {
     for mover in 0..2 {
         let mut world = World::new();
         let phones = [phone(&mut world, 1, 1_000, RAMPUR), phone(&mut world, 2, 1_000, SITAPUR)];

@@ -1,6 +1,6 @@
 //! Seeded fault-injection test with cut links, crashes, lost writes, mixed transports and advancing
-//! clocks. No honest device may be accused of double spending, both parties must agree on every
-//! verdict, and all replicas must converge.
+//! clocks. No honest device may be accused of double spending, payer and payee must agree on
+//! whether each payment was accepted, and all replicas must converge.
 
 use crate::bank::{amount, author};
 use crate::world::{Over, World, pay};
@@ -47,7 +47,8 @@ fn run(seed: u64, reached: &mut Coverage) {
             }
             3 | 4 if a != b => {
                 let asked = 1 + rng.below(300);
-                // A request is shown only once it is durable, so acknowledge the payee's writes.
+                // The engine returns a payment request only once it is on disk, so let the payee's
+                // writes complete.
                 let acknowledges = std::mem::replace(&mut world.devices[b].acknowledges, true);
                 world.acknowledge(b);
                 let request = world.try_request(b, Some(asked), false);
@@ -62,8 +63,8 @@ fn run(seed: u64, reached: &mut Coverage) {
                 let paid: Vec<Hash> = paid.map(|view| view.id).collect();
                 if !paid.is_empty() && rng.index(3) == 0 {
                     let payment = paid[rng.index(paid.len())];
-                    // Refund only once: repeated partial refunds would exceed the unsettled entries
-                    // that payees accept.
+                    // Refund each payment only once. Repeated partial refunds would exceed the
+                    // number of unsettled entries that a payee accepts from one device.
                     let returned = Amount::ZERO;
                     let memo = hundi_ledger::codec::Text::default();
                     let command = Command::Refund(ask::Refund {

@@ -14,14 +14,15 @@ use hundi_ledger::replica::Key;
 
 const CHEAT: u8 = 1;
 
-/// Signs the next entry of a log: a grant request that spends nothing and has an undecryptable
-/// body.
+/// Signs the next entry of the double spender's log: a grant request that spends nothing. Its body
+/// is filled with `mark` and cannot be decrypted.
 pub(crate) fn zero_spend_entry(world: &World, log: &mut Log, mark: u8) -> (Hash, Vec<u8>) {
     world.write(CHEAT, log, (Kind::GRANT_REQUEST, 1, 0), |_| vec![mark; 80])
 }
 
-/// Returns how many of `payments` a courier delivers to the bank in one visit, after the payer's
-/// key has signed `forks` conflicting entries at the next sequence number.
+/// Returns how many payments a relaying phone delivers to the bank in one connection. The payer
+/// first makes `payments` honest payments, then signs `forks` conflicting entries that share the
+/// next sequence number.
 fn count_delivered(payments: usize, forks: u8, courier_knows_first: bool) -> usize {
     let mut world = World::new();
     let payer = world.add(CHEAT, 10_000);
@@ -48,8 +49,8 @@ fn count_delivered(payments: usize, forks: u8, courier_knows_first: bool) -> usi
     ids.iter().filter(|id| reported.contains(id)).count()
 }
 
-/// Payments before the conflict are paid in full, so they take priority however many conflicting
-/// entries fill the courier's cache.
+/// The bank pays in full the payments made before a double spend. A relaying phone must therefore
+/// keep them, however many conflicting entries fill its cache.
 #[test]
 fn relaying_phone_delivers_payments_made_before_double_spend() {
     for (payments, forks, first) in
@@ -60,7 +61,8 @@ fn relaying_phone_delivers_payments_made_before_double_spend() {
     }
 }
 
-/// 150 customers pay at one stall, and then a courier visits once.
+/// 150 customers pay one shop. A relaying phone then syncs once with the shop and once with the
+/// bank's gateway.
 #[test]
 fn relaying_phone_delivers_all_payments_of_busy_shop() {
     let mut world = World::new();
@@ -77,8 +79,8 @@ fn relaying_phone_delivers_all_payments_of_busy_shop() {
     assert_eq!((receipts, world.reported_to_bank(gateway).len()), (150, 150));
 }
 
-/// A relay stays connected to a gateway and neither authenticates. Receipts beyond the rate limit
-/// follow as it refills.
+/// A relay stays connected to a gateway, and neither authenticates, so the link is rate-limited.
+/// The receipts that exceed the limit must still arrive later.
 #[test]
 fn rate_limited_link_eventually_delivers_all_receipts() {
     use hundi_ledger::id::{BankNumber, SealingKey};
@@ -111,10 +113,10 @@ fn rate_limited_link_eventually_delivers_all_receipts() {
     assert_eq!(held(&world, gateway), 1_500);
 }
 
-/// An entry that is only in the best-effort cache is delivered, whichever end opens the sync
-/// session.
+/// A payment that conflicts with the bank's checkpoint is only cached, so the sync digest does not
+/// cover it. It must still reach the gateway, whichever side starts the sync session.
 #[test]
-fn cached_disputed_payment_syncs_despite_equal_digests() {
+fn disputed_payment_reaches_gateway_even_if_sync_digests_match() {
     for gateway_opens in [false, true] {
         let mut world = World::new();
         let clone = world.add(CHEAT, 10_000);
@@ -138,8 +140,9 @@ fn cached_disputed_payment_syncs_despite_equal_digests() {
     }
 }
 
-/// Gives `payee` `count` payments whose sequence numbers the bank has already processed for
-/// conflicting entries. Returns a gateway that lacks the payments, and their ids.
+/// Makes `count` payments to `payee`, then publishes a bank checkpoint showing that the payer used
+/// the same sequence numbers for other entries. Returns a gateway that lacks the payments, and the
+/// payments' ids.
 fn setup_disputed_payments(
     world: &mut World,
     payee: usize,
@@ -160,8 +163,8 @@ fn setup_disputed_payments(
     (gateway, ids)
 }
 
-/// Whatever range of authors it replicates, a payee delivers all payments that it received in one
-/// short connection.
+/// One short connection is enough for a payee to upload every payment that it received, even if the
+/// payer is outside the range of author IDs that the payee replicates.
 #[test]
 fn payee_uploads_all_disputed_payments_in_one_connection() {
     for scope_bits in [0, 2] {
@@ -178,8 +181,8 @@ fn payee_uploads_all_disputed_payments_in_one_connection() {
     }
 }
 
-/// A gateway that sends a notification starts the next session at once, so the payee's earlier
-/// pushes arrive during that session.
+/// A gateway starts a new sync session as soon as it sends a notification. Payments that the payee
+/// pushed just before then arrive mid-session, and must not be dropped.
 #[test]
 fn payments_pushed_just_before_sync_session_are_accepted() {
     let mut world = World::new();
@@ -201,7 +204,8 @@ fn payments_pushed_just_before_sync_session_are_accepted() {
     assert_eq!(ids.iter().filter(|id| reported.contains(id)).count(), ids.len());
 }
 
-/// The relaying phone holds a signed bank time (bulletin) that is a week later than the payment.
+/// The relaying phone already holds a bank-signed timestamp (bulletin) from a week after the
+/// payment.
 #[test]
 fn relaying_phone_delivers_week_old_payment() {
     let mut world = World::new();

@@ -1,5 +1,6 @@
-//! A device under test: an engine, an in-memory store, and a driver that follows the output
-//! contract and asserts that the engine does too.
+//! A device under test: an engine, an in-memory store and a driver. The driver holds back each
+//! engine output until the write that it depends on is durable, and asserts that the engine orders
+//! its outputs correctly.
 
 use crate::bank::{Issuer, author, keys};
 use hundi_engine::ask;
@@ -33,8 +34,9 @@ impl Shelf for Store {
 }
 
 impl Store {
-    /// Opens the engine from its summaries if they are complete, and asserts that a full load gives
-    /// the same state.
+    /// Starts an engine from the store's per-author summaries, and asserts that loading every
+    /// stored record gives the same state. Falls back to that full load if the summaries are
+    /// incomplete.
     pub fn open(&self, bank: &Issuer, seed: Option<u8>, config: &Config) -> Engine {
         let loaded = self.load(bank, seed, config);
         let Some(opening) = self.opening(bank, seed, config) else { return loaded };
@@ -49,7 +51,7 @@ impl Store {
         opened
     }
 
-    /// Loads the engine in full, ignoring any summaries.
+    /// Starts an engine by loading every stored record, without using the per-author summaries.
     pub fn load(&self, bank: &Issuer, seed: Option<u8>, config: &Config) -> Engine {
         let items = self.items.values().cloned().collect();
         let state = self.state.clone().into_iter().collect();
@@ -65,7 +67,8 @@ impl Store {
         .unwrap()
     }
 
-    /// Returns the fast-start loader, if the store's summaries are complete.
+    /// Returns a loader that starts the engine quickly from the stored per-author summaries, or
+    /// `None` if they are incomplete.
     pub fn opening(
         &self,
         bank: &Issuer,
@@ -126,13 +129,15 @@ pub struct Device {
     pub events: Vec<Event>,
     pub verdicts: Vec<Acceptance>,
     pub wake_ms: Option<u64>,
-    /// Whether write batches are acknowledged immediately.
+    /// Whether the engine's writes become durable at once. If false, they stay pending until the
+    /// test calls `acknowledge`.
     pub acknowledges: bool,
     pub recording: Option<Vec<Call>>,
     pub calls: u64,
-    /// Number of sends that the engine has output, including those still waiting for a write.
+    /// Number of messages that the engine has asked to send, including those held back until a
+    /// write is durable.
     pub sends: usize,
-    /// Whether the device is a gateway that sends each peer only the records that concern it.
+    /// Whether the device is a gateway that sends each peer only the records relevant to that peer.
     pub filters: bool,
     pub is_earlier_release: bool,
 }
@@ -169,8 +174,8 @@ impl Device {
         entropy[..8].copy_from_slice(&self.calls.to_le_bytes());
         let bytes = borsh::to_vec(&input).unwrap();
         let before = self.recording.is_some().then(|| self.store.clone());
-        // Prefetch on every second call. Replays never do, which checks that prefetching changes no
-        // output.
+        // Prefetch the input's items on every second engine call. Replays of recorded calls never
+        // prefetch, so comparing their outputs shows that prefetching changes nothing.
         if self.calls.is_multiple_of(2) {
             self.engine.foresee(entropy, items(&input), &self.store);
         }
@@ -207,8 +212,9 @@ impl Device {
         }
     }
 
-    /// Asserts the engine's side of the contract: at most one write batch, first and consecutively
-    /// numbered, and other outputs waiting for the latest batch.
+    /// Asserts that the outputs of one engine call are well ordered. A write batch, if any, comes
+    /// first and has the next batch number. Every message, response and event waits for the latest
+    /// batch.
     fn assert_contract(&mut self, outputs: &[Output]) {
         assert!(outputs.len() <= OUTPUTS_MAX);
         for (at, output) in outputs.iter().enumerate() {
@@ -231,12 +237,13 @@ impl Device {
         }
     }
 
-    /// Returns the number of unacknowledged write batches.
+    /// Returns the number of write batches that are not durable yet.
     pub fn unacknowledged(&self) -> usize {
         self.persists.len()
     }
 
-    /// Makes all pending write batches durable, and acknowledges them.
+    /// Applies all pending write batches to the store, and reports each one to the engine as
+    /// durable.
     pub fn acknowledge(&mut self, now_ms: u64) {
         while let Some((number, writes)) = self.persists.pop_front() {
             self.store.write(writes);
@@ -260,7 +267,7 @@ impl Device {
         self.handle(now_ms, Input::PersistFailed);
     }
 
-    /// Executes the held outputs whose write batch is durable.
+    /// Executes the engine outputs that were waiting for a write that is now durable.
     fn release(&mut self) {
         let durable = self.durable;
         let (ready, held) = self.held.drain(..).partition(|output| match output {
@@ -311,7 +318,7 @@ impl Device {
     }
 }
 
-/// Returns the encoded items in an input.
+/// Returns the encoded records that an engine input carries, for prefetching.
 fn items(input: &Input) -> Vec<&[u8]> {
     match input {
         Input::Message { bytes, .. } => bytes.strip_prefix(&[TAG_ITEM]).into_iter().collect(),

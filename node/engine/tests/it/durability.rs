@@ -24,7 +24,7 @@ fn outputs_wait_for_durable_write() {
     assert!(world.history(payee).is_empty());
     world.acknowledge(payer);
     let Some(Answer::Pay(Ok(id))) = world.devices[payer].answers.remove(&command) else { panic!() };
-    // The payee's receipt also waits for its write.
+    // The payee does not send its receipt until the receipt is on disk.
     world.devices[payee].acknowledges = false;
     world.run();
     assert_eq!(world.word(payee, &id), "received");
@@ -54,7 +54,8 @@ fn failed_write_stops_signing_and_sending() {
     world.run();
     assert_eq!(world.devices[payer].sends, sends);
     assert!(world.history(payee).is_empty());
-    // The lost entry was never sent, so signing again after the restart is not a double spend.
+    // The payment whose write failed was never sent, so signing it again after the restart is not a
+    // double spend.
     world.crash(payer);
     assert!(world.history(payer).is_empty());
     let id = world.pay(payer, &request);
@@ -193,8 +194,9 @@ fn full_load_rebuilds_missing_author_summaries() {
     let store = &mut world.devices[relay].store;
     let with = store.state.clone();
     assert_eq!(with.len(), 40 + 1, "one for each author, and the mark");
-    // States that force a full load: no summaries, a summary of an unknown author, no completion
-    // marker, and corrupt rows.
+    // Each of these stored states must force the engine to load every record: no per-author
+    // summaries, a summary of an unknown author, no marker that the summaries are complete, and
+    // corrupt rows.
     let left = world.devices[relay].store.clone();
     let unknown = [&b"author/"[..], &author(77).to_bytes()].concat();
     let states = [
@@ -217,7 +219,8 @@ fn full_load_rebuilds_missing_author_summaries() {
     }
 }
 
-/// The completion marker is deleted before the first new summary, and written again after the last.
+/// A stored marker says that the per-author summaries are complete. A rebuild deletes the marker
+/// before it writes the first summary, and restores it after the last.
 #[test]
 fn author_summary_rebuild_writes_completion_marker_last() {
     let (world, relay) = relay_with_authors();

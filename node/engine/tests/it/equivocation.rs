@@ -1,4 +1,4 @@
-//! Tests of how payees and couriers handle a payer whose cloned key signs conflicting logs.
+//! Tests of how payees and relaying phones handle a payer whose cloned key signs conflicting logs.
 
 use crate::bank::author;
 use crate::couriers::zero_spend_entry;
@@ -11,8 +11,8 @@ use hundi_ledger::record::receipt::PayeeVerdict;
 
 const CHEAT: u8 = 1;
 
-/// Gives a device the cloned payer's grants, and a checkpoint that lists the `named` entries as
-/// settled.
+/// Gives `payee` the double spender's grants, and a bank checkpoint that lists the `named` entries
+/// as settled.
 fn publish_checkpoint(
     world: &mut World,
     payee: usize,
@@ -31,9 +31,10 @@ fn verdict(world: &mut World, payer: usize, payee: usize) -> Option<PayeeVerdict
     world.view(payee, &id).verdict
 }
 
-/// The previous entry's header, sent with a payment, contradicts an entry that the payee holds.
+/// Each payment carries the header of the payer's previous log entry. Here that header contradicts
+/// an entry of the same payer that the payee already holds.
 #[test]
-fn previous_header_sent_with_payment_proves_double_spend() {
+fn payee_detects_double_spend_from_header_attached_to_payment() {
     let mut world = World::new();
     let first = world.add(CHEAT, 10_000);
     let second = world.add_copy(first);
@@ -50,10 +51,10 @@ fn previous_header_sent_with_payment_proves_double_spend() {
     assert_eq!((verdict, proven), (Some(PayeeVerdict::RefusedContradiction), true));
 }
 
-/// The payee received entry 2 with the header of entry 1. That header links to a different entry 0
-/// from the one that the clone now offers.
+/// The payee stored a header from the payer's log that came with an earlier payment. A clone of the
+/// payer then offers a payment that contradicts that header's hash chain.
 #[test]
-fn header_stored_with_earlier_payment_proves_double_spend() {
+fn payee_detects_double_spend_from_previously_stored_header() {
     for settled in [false, true] {
         let mut world = World::new();
         let first = world.add(CHEAT, 10_000);
@@ -72,10 +73,10 @@ fn header_stored_with_earlier_payment_proves_double_spend() {
     }
 }
 
-/// The bank has processed a different entry 0 from the one that the payee's stored header 1 links
-/// to.
+/// The bank has settled one version of the payer's first log entry, but the payments that the payee
+/// has seen descend from another version.
 #[test]
-fn payment_following_header_contradicted_by_bank_is_not_accepted() {
+fn payment_from_log_that_bank_contradicts_is_not_accepted() {
     let mut world = World::new();
     let first = world.add(CHEAT, 10_000);
     let [friend, payee] = [2, 3].map(|seed| world.add(seed, 0));
@@ -87,7 +88,8 @@ fn payment_following_header_contradicted_by_bank_is_not_accepted() {
     assert_ne!(verdict(&mut world, first, payee), Some(PayeeVerdict::Accepted));
 }
 
-/// The newest checkpoint lists another entry with the same sequence number as settled.
+/// A clone of the payer offers a payment whose sequence number the bank's checkpoint already lists
+/// as settled for a different entry.
 #[test]
 fn settled_sequence_number_cannot_be_reused() {
     let mut world = World::new();
@@ -96,14 +98,14 @@ fn settled_sequence_number_cannot_be_reused() {
     world.pay_at_stall(first, shop, 1_000);
     let second = world.add_copy(first);
     let one = world.pay_at_stall(first, shop, 1_000);
-    // Entry 0 is withheld from the bank.
+    // The payer's first entry never reaches the bank, so the checkpoint lists only the second.
     publish_checkpoint(&mut world, payee, None, &[(1, one)]);
     assert_ne!(verdict(&mut world, second, payee), Some(PayeeVerdict::Accepted));
 }
 
-/// A cloned device pays with entry 0, and the bank then processes `decided` conflicting entries
-/// that spend nothing. Returns whether a relaying phone that holds the resulting checkpoint still
-/// delivers the payment.
+/// Returns whether a relaying phone still delivers a payment that the bank's checkpoint
+/// contradicts. A cloned payer makes the payment, while the bank processes a different log of
+/// `decided` entries under the same key.
 fn disputed_payment_arrives(decided: u32) -> bool {
     let mut world = World::new();
     let clone = world.add(CHEAT, 10_000);
@@ -126,8 +128,8 @@ fn disputed_payment_is_relayed_despite_conflicting_bank_checkpoint() {
     assert_eq!([64, 65].map(disputed_payment_arrives), [true; 2]);
 }
 
-/// Like [`settled_sequence_number_cannot_be_reused`], one entry later: the checkpoint lists another
-/// entry in place of the payment's predecessor.
+/// A clone of the payer offers a payment that follows its own version of entry 1. The bank's
+/// checkpoint lists a different entry 1 as settled.
 #[test]
 fn payment_whose_predecessor_contradicts_checkpoint_is_not_accepted() {
     let mut world = World::new();
@@ -141,8 +143,8 @@ fn payment_whose_predecessor_contradicts_checkpoint_is_not_accepted() {
     assert_ne!(verdict(&mut world, second, payee), Some(PayeeVerdict::Accepted));
 }
 
-/// The payment's predecessor directly follows the last entry that the bank's checkpoint covers, but
-/// links to a different hash.
+/// The bank's checkpoint gives the hash of the last entry that it processed in the payer's log. A
+/// clone of the payer offers a later payment whose hash chain does not lead back to that entry.
 #[test]
 fn payment_must_chain_to_last_entry_processed_by_bank() {
     let mut world = World::new();

@@ -13,8 +13,8 @@ use hundi_ledger::record::item::Item;
 use hundi_ledger::record::receipt::PayeeVerdict;
 use hundi_ledger::replica::Key;
 
-/// Signs `count` consecutive entries that each spend 1, bypassing the wallet. Chains with different
-/// `mark` values conflict.
+/// Signs `count` consecutive log entries that each spend one minor unit, bypassing the wallet. Two
+/// calls with the same `seed` and different `mark` values produce conflicting logs.
 pub fn chain(world: &World, seed: u8, count: u32, mark: u8) -> Vec<Vec<u8>> {
     let mut log = Log::new(author(seed), Class::Money);
     let entry = |_| world.write(seed, &mut log, (Kind::PAYMENT, 1, 1), |_| vec![mark; 80]).1;
@@ -57,7 +57,7 @@ fn double_spend_proof_spreads_and_stops_clones() {
             assert_eq!(world.try_pay(clone, &request), stopped, "for ever");
         }
         world.pass(60);
-        // Each payee keeps its own payment for the bank.
+        // Each payee keeps the payment that it received, so that it can submit it to the bank.
         for (payee, id) in payees.iter().zip(&ids) {
             let key = Key::entry(author(1), *id);
             assert!(world.devices[*payee].store.items.contains_key(&key));
@@ -73,7 +73,7 @@ fn double_spend_proof_spreads_and_stops_clones() {
 }
 
 #[test]
-fn double_spend_proof_derived_from_gossip_is_gossiped() {
+fn node_detecting_double_spend_in_gossip_broadcasts_proof() {
     let mut world = World::new();
     let (cheat, middle, witness) = (world.add(1, 10_000), world.add(2, 0), world.add(3, 0));
     world.connect(middle, witness, Over::Gossip);
@@ -109,7 +109,8 @@ fn payee_refuses_conflicting_second_payment() {
 
 #[test]
 fn restored_backup_stops_signing_on_seeing_newer_own_entry() {
-    // The backup learns of the newer entry either directly or from a checkpoint.
+    // The restored device learns that its key signed a newer entry, either from the payee or from a
+    // bank checkpoint.
     for by_checkpoint in [false, true] {
         let mut world = World::new();
         let device = world.add(1, 10_000);
@@ -137,7 +138,7 @@ fn restored_backup_stops_signing_on_seeing_newer_own_entry() {
 }
 
 #[test]
-fn unknown_entry_under_own_key_stops_signing_even_if_unrelayed() {
+fn device_stops_signing_when_its_key_is_used_elsewhere() {
     let mut world = World::new();
     let device = world.add(1, 10_000);
     let beyond = chain(&world, 1, 60, 7).remove(59);
@@ -147,14 +148,14 @@ fn unknown_entry_under_own_key_stops_signing_even_if_unrelayed() {
     assert!(!world.is_stopped(device), "nobody else can stop it");
     world.publish(device, vec![beyond.clone()]);
     assert!(world.is_stopped(device));
-    // Detection works even on a device that holds no grant.
+    // A device detects that its key was used elsewhere even if it holds no grant.
     let bare = world.add_with(Some(1), Default::default(), Default::default());
     world.input(bare, Input::Gossip { handle: 1, bytes: beyond });
     assert!(world.is_stopped(bare));
 }
 
 #[test]
-fn stored_entry_missing_from_log_stops_signing() {
+fn device_stops_signing_if_store_contains_unrecognised_own_entry() {
     let mut world = World::new();
     let device = world.add(1, 10_000);
     let mut store = world.devices[device].store.clone();
@@ -255,8 +256,8 @@ fn gateway_passes_entries_beyond_relay_limit_to_bank() {
     assert_eq!(heard, items[41..].iter().collect::<Vec<_>>());
 }
 
-/// A sync session verifies only a few entries of a proven double spender and may skip the rest, so
-/// each payee must push its own payment.
+/// A sync session verifies only a few entries of a proven double spender and may skip the rest.
+/// Each payee must therefore push the payment that it received to the gateway.
 #[test]
 fn all_double_spent_payments_reach_gateway() {
     let mut world = World::new();

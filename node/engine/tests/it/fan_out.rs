@@ -1,5 +1,5 @@
-//! Tests of a gateway with more connected phones than it serves fully. The rest are background
-//! links, which are pushed only the items that concern them.
+//! Tests of a gateway with more connected phones than it can fully sync with. The extra phones stay
+//! connected in the background, and each receives only the records relevant to it.
 
 use crate::bank::author;
 use crate::world::{Over, World};
@@ -47,8 +47,8 @@ fn payment_cost_is_independent_of_phone_count() {
 fn idle_phone_still_receives_records_that_concern_it() {
     let (mut world, gateway, phones) = gateway_with_phones(8, 100);
     let id = world.pay_at_stall(phones[0], phones[1], 100);
-    // Later payments by other phones move the first payer back to the background links, which get
-    // fewer pushes.
+    // Payments by other phones take the gateway's two full-sync slots, so the first payer's link
+    // moves to the background.
     world.pay_at_stall(phones[4], phones[5], 100);
     world.pay_at_stall(phones[6], phones[7], 100);
     world.decide(gateway, 1, id, Outcome::Settled);

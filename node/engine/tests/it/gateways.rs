@@ -1,4 +1,5 @@
-//! Tests of a gateway's per-peer record filter, and of payment routing between banks.
+//! Tests of how a gateway restricts the records that each peer receives, and routes payments
+//! between banks.
 
 use crate::bank::{ELSEWHERE, author};
 use crate::world::{Over, World};
@@ -9,10 +10,11 @@ use hundi_ledger::replica::Key;
 use hundi_ledger::sign::SecretKey;
 
 const OTHERS: usize = 20;
-/// The seed of the mock bank's settlement key.
+/// Seed of the key with which the mock bank signs checkpoints and authenticates its gateways.
 const SETTLE_SEED: u8 = 201;
 
-/// Creates a gateway that knows the customer with seed 1 and `OTHERS` more, one of them frozen.
+/// Creates a gateway that holds the records of the customer with key seed 1 and of `OTHERS` further
+/// customers, one of whom is frozen.
 fn gateway_with_customers(full_sync: FullSync) -> (World, usize) {
     let mut world = World::new();
     let gateway = world.add_filtering_gateway(1, full_sync);
@@ -23,7 +25,7 @@ fn gateway_with_customers(full_sync: FullSync) -> (World, usize) {
 }
 
 #[test]
-fn only_exempt_peers_get_other_customers_records() {
+fn gateway_sends_other_customers_records_only_to_permitted_peers() {
     use FullSync::{Anybody, Customers, Listed};
     for (full_sync, is_customer, is_earlier, gets_all) in [
         (Customers, false, false, false),
@@ -76,7 +78,7 @@ fn configured_archive_node_receives_all_records() {
 }
 
 #[test]
-fn gateway_full_sync_requires_settlement_key_proof() {
+fn second_gateway_must_authenticate_to_receive_all_records() {
     for is_genuine in [true, false] {
         let (mut world, gateway) = gateway_with_customers(FullSync::Listed);
         let second = world.add_filtering_gateway(1, FullSync::Listed);
@@ -147,7 +149,7 @@ fn interbank_payment_is_queued_until_recipient_connects() {
 }
 
 #[test]
-fn hub_receives_its_users_grants_once_registered() {
+fn gateway_sends_customer_grants_only_to_registered_hub() {
     let (mut world, gateway) = gateway_with_customers(FullSync::Listed);
     let config = Config { is_box: true, ..Config::default() };
     let village_box = world.add_with(Some(200), config, Default::default());
@@ -166,7 +168,7 @@ fn hub_receives_its_users_grants_once_registered() {
 }
 
 #[test]
-fn hub_on_older_release_receives_all_records_once_registered() {
+fn gateway_fully_syncs_with_registered_hub_running_older_version() {
     let (mut world, gateway) = gateway_with_customers(FullSync::Customers);
     let config = Config { is_box: true, ..Config::default() };
     let village_box = world.add_with(Some(200), config, Default::default());

@@ -1,5 +1,5 @@
-//! Tests of link authentication, session restarts, protocol violations, rate limits and payment
-//! links.
+//! Tests of link authentication, sync session restarts, protocol violations, rate limits, and
+//! direct links that carry only a payment and its receipt.
 
 use crate::bank::author;
 use crate::device::Leaves;
@@ -11,7 +11,8 @@ use hundi_engine::limits::{
 };
 use hundi_engine::{Command, Config, Event, Input, LinkId, LinkKind};
 
-/// Returns the input for an incoming link whose peer the test plays itself.
+/// Returns the engine input that reports a new incoming link. The test itself acts as the remote
+/// peer.
 fn link_up(link: LinkId) -> Input {
     Input::LinkUp { link, handshake_hash: [1; 32], initiator: false, kind: LinkKind::Mesh }
 }
@@ -74,7 +75,7 @@ fn lost_gossip_is_repaired_by_later_sync() {
 }
 
 #[test]
-fn protocol_violations_decay_and_close_link_at_limit() {
+fn too_many_recent_protocol_violations_close_link() {
     let mut world = World::new();
     let device = world.add(1, 0);
     let link = LinkId(1_000);
@@ -107,7 +108,8 @@ fn link_count_is_capped() {
     assert_eq!(world.devices[device].engine.peers().len(), LINKS_MAX);
 }
 
-/// Opens unauthenticated links that each send only an already known item.
+/// Opens an unauthenticated link to `device` for each of `numbers`. Each link sends only the bank's
+/// certificate, which the device already holds.
 fn connect_strangers(world: &mut World, device: usize, numbers: core::ops::Range<u64>) {
     for number in numbers {
         let link = LinkId(number);
@@ -127,7 +129,7 @@ fn connection_flood_does_not_lock_out_payee() {
     let gateway = world.add_gateway();
     connect_strangers(&mut world, gateway, 1_000_000..1_000_000 + LINKS_MAX as u64);
     let link = world.connect(payee, gateway, Over::Link);
-    // More unauthenticated peers connect before the payee's key proof arrives.
+    // More unauthenticated peers connect before the payee has finished authenticating.
     connect_strangers(&mut world, gateway, 2_000_000..2_000_100);
     world.run();
     connect_strangers(&mut world, gateway, 3_000_000..3_000_000 + 2 * LINKS_MAX as u64);
@@ -162,8 +164,8 @@ fn entries_sent_to_unauthenticated_peer_are_rate_limited() {
     world.run();
     let got = |world: &World, device: usize| world.devices[device].engine.status().entries;
     assert_eq!(got(&world, stranger), STRANGER_ITEMS_MAX as usize);
-    // The authenticated peer's key is certified by now, so it gets the remaining entries without a
-    // rate limit.
+    // By now the device holds the bank's grant for the authenticated peer, so it sends that peer
+    // the remaining entries without a rate limit.
     world.pass(40);
     assert_eq!(got(&world, prover), held);
     let earned = 40_000 / STRANGER_ITEM_MS as usize;
@@ -172,8 +174,8 @@ fn entries_sent_to_unauthenticated_peer_are_rate_limited() {
     assert_eq!(got(&world, stranger), held, "the rest in time");
 }
 
-/// Sends `openings` session openings with a mismatching fingerprint, and returns how many are
-/// answered.
+/// Sends `openings` requests to start a sync session, each with a fingerprint that differs from the
+/// device's. Returns how many of them start a session.
 fn count_answered_openings(world: &mut World, device: usize, link: LinkId, openings: u64) -> u64 {
     let open = [&[1][..], &[9; 8]].concat();
     let answered = (0..openings).filter(|_| {
@@ -184,15 +186,17 @@ fn count_answered_openings(world: &mut World, device: usize, link: LinkId, openi
     answered.count() as u64
 }
 
-/// Each comparison scans part of the replica at the peer's request, so it must be rate-limited.
+/// A peer's request to sync makes the device scan its stored records, which is costly, so such
+/// requests must be rate-limited.
 #[test]
-fn sync_comparisons_are_rate_limited_per_peer() {
+fn sync_requests_are_rate_limited_per_peer() {
     let mut world = World::new();
     let device = world.add(1, 0);
     world.publish(device, (50..250).map(|seed| world.grant(seed, 0, 0)).collect());
     let core = world.devices[device].engine.replica().core_len() as u64;
-    // Each response scans every author and bank record, and produces 28 set-reconciliation symbols
-    // for the authors and 8 for the bank records.
+    // Compute how many sync requests the rate limit allows. Each response costs one unit per
+    // author, per bank record and per set-reconciliation symbol (28 for authors, 8 for bank
+    // records).
     let banks = world.devices[device].engine.replica().head_elements().count() as u64;
     let share = |scans| scans * SCAN_AUTHORS_MIN / (core + 28 + banks + 8);
     let about = |share: u64, count: u64| (share - 2..=share + 2).contains(&count);
@@ -208,7 +212,8 @@ fn sync_comparisons_are_rate_limited_per_peer() {
     assert!(about(strangers / 2, later), "{later} half a minute later");
     assert_eq!(world.devices[device].engine.peers().len(), 1, "it is nobody's fault");
 
-    // A certified peer gets a larger budget, which is still finite.
+    // A peer that authenticates with a bank-certified key gets a higher rate limit, but is still
+    // limited.
     let prover = world.add(2, 0);
     let records: Vec<Vec<u8>> = world.devices[prover].store.items.values().cloned().collect();
     world.command(device, Command::Publish(ask::Publish { items: records }));
@@ -225,8 +230,8 @@ fn sync_comparisons_are_rate_limited_per_peer() {
     assert!(about(certified, count), "{count} of about {certified}");
 }
 
-/// Creates an unconnected payer and payee with one signed payment. Also returns the payment's id
-/// and offer.
+/// Creates a payer that has signed one payment, and a payee that is not connected to it. Also
+/// returns the payment's id and the encoded message (offer) that would deliver it.
 fn unsent_payment() -> (World, [usize; 2], hundi_ledger::id::Hash, Vec<u8>) {
     let mut world = World::new();
     let payer = world.add(1, 10_000);
@@ -239,7 +244,7 @@ fn unsent_payment() -> (World, [usize; 2], hundi_ledger::id::Hash, Vec<u8>) {
 }
 
 #[test]
-fn payment_link_carries_only_offer_and_receipt() {
+fn direct_payment_link_carries_only_payment_and_receipt() {
     let (mut world, [payer, payee], id, offer) = unsent_payment();
     let link = world.connect(payer, payee, Over::Payment);
     assert_eq!(world.frames_in_flight(), 0, "nobody says anything by itself");
@@ -252,11 +257,12 @@ fn payment_link_carries_only_offer_and_receipt() {
     }
     let device = &world.devices[payer];
     assert_eq!(device.engine.offer_of(&id, &device.store), None, "it is answered");
-    // A repeated offer, as after a link was cut before the reply, gets the receipt again.
+    // If the payer sends the payment again, as it would after losing the reply, the payee resends
+    // the receipt.
     let link = world.connect(payer, payee, Over::Payment);
     world.input(payee, Input::Message { link, bytes: offer });
     assert_eq!(world.frames_in_flight(), 1);
-    // Neither new items nor timers cause traffic on a payment link.
+    // Neither new records nor timers cause traffic on a link that was opened only for a payment.
     world.run();
     world.publish(payer, vec![world.grant(11, 0, 0)]);
     world.pass(200);
@@ -279,7 +285,8 @@ fn unexpected_messages_close_payment_link() {
     assert!(world.devices[payee].engine.peers().is_empty());
 }
 
-/// Drivers use `awaits_payment` to decide how long a payee advertises itself to its payer.
+/// The code that embeds the engine calls `awaits_payment` to decide how long a payee keeps
+/// advertising itself to the payer.
 #[test]
 fn request_awaits_payment_until_paid_or_expired() {
     let (mut world, payer, payee) = pair(Over::Link);
@@ -295,10 +302,10 @@ fn request_awaits_payment_until_paid_or_expired() {
     assert!(!awaits(&world, payee, request.expires), "accepted");
 }
 
-/// Receipts are not covered by the sync digest, so drivers use `awaits_answer` to decide whether to
-/// connect to peers with an equal digest.
+/// Two peers can have equal sync digests while one lacks a receipt, because the digest omits
+/// receipts. `awaits_answer` signals that the payer should connect anyway.
 #[test]
-fn lost_receipt_is_fetched_despite_equal_digests() {
+fn payer_fetches_lost_receipt_even_if_sync_digests_match() {
     let (mut world, payer, payee) = pair(Over::Link);
     let awaits = |world: &World, of: usize| world.devices[of].engine.awaits_answer().is_some();
     assert!(!awaits(&world, payer));

@@ -1,6 +1,6 @@
-//! Tests of web wallets and couriers at a village hub (box). The hub knows every author and the
-//! wallets know only themselves, because a fresh network would hide that a wallet cannot find its
-//! payments unaided.
+//! Tests of a village hub (box), which stores and forwards payments for web wallets and for phones
+//! that carry data to the bank. The hub starts with every author's records and each wallet with
+//! only its own, so a wallet depends on the hub to find its payments.
 
 use crate::bank::author;
 use crate::device::Store;
@@ -16,7 +16,8 @@ use std::ops::RangeInclusive;
 use std::path::Path;
 
 const LIMIT: u64 = 100_000;
-/// The hub is device 0, so each wallet's device index equals its seed.
+/// Device index of the village hub. The wallets follow it, so each wallet's index equals its key
+/// seed.
 const BOX: usize = 0;
 const PAYER: usize = 1;
 const PAYEE: usize = 2;
@@ -63,8 +64,8 @@ fn letters(world: &World) -> usize {
     world.devices[BOX].store.state.keys().filter(|key| key.starts_with(b"letter/")).count()
 }
 
-/// Has a phone deliver the bank's `answers` to the hub, and returns the bundle (parcel) that it
-/// collects for the bank.
+/// Connects the phone `courier` to the hub and delivers the bank's `answers`. Returns the bundle of
+/// records that the hub gives the phone to carry to the bank.
 fn exchange_parcel(world: &mut World, courier: usize, answers: Vec<Vec<u8>>) -> Parcel {
     let link = connect_to_box(world, courier);
     parcel::leave(answers).for_each(|bytes| world.input(BOX, Input::Message { link, bytes }));
@@ -73,7 +74,7 @@ fn exchange_parcel(world: &mut World, courier: usize, answers: Vec<Vec<u8>>) -> 
     world.parcel.take().unwrap()
 }
 
-/// Counts the entries, receipts and other items.
+/// Returns how many of `items` are log entries, receipts and other records, in that order.
 fn count_kinds(world: &World, items: &[Vec<u8>]) -> [usize; 3] {
     items.iter().fold([0; 3], |mut counts, item| {
         counts[match Item::decode(&world.bank.id(), item).unwrap() {
@@ -134,7 +135,7 @@ fn offline_payee_gets_settled_payment_from_hub() {
 }
 
 #[test]
-fn wallet_catch_up_traffic_is_independent_of_others_payments() {
+fn other_users_payments_do_not_increase_wallet_sync_traffic() {
     let cost = |others: usize| {
         let mut world = village(22);
         let links: Vec<LinkId> = (3..=12).map(|page| connect_to_box(&mut world, page)).collect();
@@ -237,7 +238,7 @@ fn freeze_of_unknown_author_reaches_web_wallet() {
 }
 
 #[test]
-fn unauthorised_wallets_get_no_payments_or_upload_bundles() {
+fn hub_withholds_payments_from_unauthorised_wallets() {
     let mut world = village(3);
     let stranger =
         world.add_with(Some(77), Config { scope_bits: 64, ..Config::default() }, <_>::default());
@@ -273,8 +274,8 @@ fn one_trip_between_hub_and_bank_settles_100_payments() {
     assert!(parcel.items.iter().map(Vec::len).sum::<usize>() < 55_000);
     assert_eq!(world.entries_stored(courier), 0, "it merges nothing");
 
-    // Neither a lost bundle (parcel) for the bank nor a forged response changes the hub's next
-    // bundle.
+    // The hub must hand out the same bundle for the bank again, although the first copy was lost
+    // and the phone returns a forged bank response.
     world.crash(BOX);
     let mut forged = world.bank.checkpoint(author(1), 9, Some((0, paid[0].2)), &[]);
     *forged.last_mut().unwrap() ^= 1;
@@ -320,7 +321,7 @@ fn bundle_for_bank_includes_direct_payment_and_receipt() {
 }
 
 #[test]
-fn bundle_for_bank_includes_refusal_until_payment_is_returned() {
+fn hub_resends_payees_refusal_until_bank_returns_payment() {
     for is_before_outcome in [true, false] {
         let mut world = village(3);
         let request = world.request(PAYEE, 300);
@@ -343,7 +344,7 @@ fn bundle_for_bank_includes_refusal_until_payment_is_returned() {
 }
 
 #[test]
-fn bundle_for_bank_requests_idle_users_grants_after_restart() {
+fn restarted_hub_asks_bank_for_idle_users_grants() {
     let mut world = village(3);
     visit_box(&mut world, PAYER);
     let asks = |world: &mut World| {
@@ -374,7 +375,7 @@ fn acknowledgement_of_unknown_payment_is_ignored() {
     let bytes = [&[20][..], &author(1).to_bytes(), &[7; 32], &[0; 6]].concat();
     world.input(BOX, Input::Message { link, bytes: bytes.clone() });
     assert_eq!(letters(&world), 0);
-    // The same message is stored if the payment exists.
+    // The hub does store an acknowledgement that refers to a real payment.
     let id = world.pay_at_stall(PAYER, THIRD, 300);
     world.run();
     let paid = letters(&world);
@@ -384,7 +385,8 @@ fn acknowledgement_of_unknown_payment_is_ignored() {
     assert_eq!((paid, letters(&world)), (1, 2));
 }
 
-/// Set `KEEP` to a directory to save the current release's hub store there as a fixture.
+/// Loads a hub's store that an earlier release saved. To save this release's store as a new
+/// fixture, set the environment variable `KEEP` to a directory.
 #[test]
 fn earlier_release_mailbox_still_loads() {
     let mut world = village(3);

@@ -1,5 +1,5 @@
-//! Integration tests of the engine's public API, with simulated devices, a mock bank, manually
-//! acknowledged stores and links that can be cut.
+//! Integration tests of the engine's public API. They use simulated devices, a mock bank, links
+//! that can be cut, and stores whose writes complete only when the test allows.
 #![allow(clippy::unwrap_used, missing_docs, unreachable_pub)]
 
 mod alerts;

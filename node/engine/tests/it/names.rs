@@ -76,7 +76,7 @@ fn hub_forwards_payer_name_encrypted() {
 }
 
 #[test]
-fn data_erasure_deletes_legacy_grant_containing_name() {
+fn erasing_customer_data_deletes_grant_containing_their_name() {
     let mut world = World::new();
     let gateway = world.add_gateway();
     let mut grant = world.bank.grant(author(1), sealing(1), 1, 100);

@@ -10,8 +10,8 @@ use hundi_ledger::record::checkpoint::Outcome;
 use hundi_ledger::record::receipt::PayeeVerdict;
 use hundi_ledger::replica::Key;
 
-/// Fixture with a payer, an offline payee, and a relay that plays the gateway to which the payee
-/// later connects.
+/// Fixture with a payer, an offline payee, and a relay that acts as the bank's gateway when the
+/// payee later connects.
 struct OfflinePayee {
     world: World,
     payer: usize,
@@ -32,13 +32,14 @@ impl OfflinePayee {
         (1..=count).map(|n| self.world.paid(self.payer, self.payee, n)).collect()
     }
 
-    /// Builds the bank's notification for these payments: grants, a checkpoint with `outcome`, and
-    /// the entries.
+    /// Builds the records with which the bank notifies the payee of the payments `ids`: the payer's
+    /// grants, a checkpoint that reports `outcome`, and the payments themselves.
     fn notification(&self, ids: &[Hash], outcome: Outcome, serials: &[u16]) -> Vec<Vec<u8>> {
         self.notification_for(self.payer, 1, ids, outcome, serials)
     }
 
-    /// Like `notification`, for any payer.
+    /// Builds the records with which the bank notifies the payee of the payments `ids`, made by the
+    /// device `payer` whose key seed is `key`.
     fn notification_for(
         &self,
         payer: usize,
@@ -74,7 +75,7 @@ impl OfflinePayee {
 }
 
 #[test]
-fn notified_payee_records_bank_outcomes_without_signing_receipts() {
+fn payee_learns_outcome_of_missed_payments_from_gateway() {
     for (outcome, word) in [
         (Outcome::Settled, "settled"),
         (Outcome::Contested, "contested"),
@@ -129,7 +130,7 @@ fn notification_arriving_during_sync_is_accepted() {
 }
 
 #[test]
-fn notification_requires_idle_synced_link() {
+fn gateway_sends_notifications_only_after_initial_sync() {
     let mut away = OfflinePayee::new();
     let link = away.world.connect(away.payee, away.gateway, Over::Gossip);
     let tell = || Command::Tell(ask::Tell { link, items: Vec::new() });
@@ -156,7 +157,7 @@ fn settlement_notification_marks_request_as_paid() {
 }
 
 #[test]
-fn settlement_notification_applies_despite_newer_bank_checkpoint() {
+fn payee_accepts_settlement_notification_older_than_its_latest_checkpoint() {
     let mut away = OfflinePayee::new();
     let ids = away.pay(2);
     let items = away.notification(&ids, Outcome::Settled, &[0]);
@@ -171,7 +172,7 @@ fn settlement_notification_applies_despite_newer_bank_checkpoint() {
 }
 
 #[test]
-fn settled_payment_of_withdrawn_request_is_refused() {
+fn payee_refuses_settled_payment_for_cancelled_request() {
     let mut away = OfflinePayee::new();
     let request = away.world.request(away.payee, 40);
     let id = away.world.pay(away.payer, &request);
@@ -183,7 +184,8 @@ fn settled_payment_of_withdrawn_request_is_refused() {
     away.notify(items);
     let view = away.world.view(away.payee, &id);
     assert_eq!(view.verdict, Some(PayeeVerdict::RefusedRequest));
-    // The refusal reaches the gateway, and withdrawing again changes nothing.
+    // The payee's refusal reaches the gateway, and cancelling the payment request again changes
+    // nothing.
     let receipts = away.world.devices[away.gateway].engine.replica().receipts().count();
     assert_eq!(receipts, 1);
     assert_eq!(away.world.command(away.payee, withdraw), Answer::Withdraw(None));

@@ -33,7 +33,8 @@ fn late_bank_outcome_overrides_payment_expiry() {
     assert_eq!(world.word(payee, &id), "lapsed");
     world.decide(payee, 1, id, Outcome::Settled);
     assert_eq!(world.word(payee, &id), "settled");
-    // A later checkpoint can still return a settled payment.
+    // A later bank checkpoint can still reverse a settled payment and return the money to the
+    // payer.
     world.decide(payee, 1, id, Outcome::Returned);
     assert_eq!(world.word(payee, &id), "refused");
     assert_eq!(world.view(payee, &id).outcome, Some(Outcome::Returned));
@@ -44,8 +45,8 @@ fn payment_missing_from_checkpoint_is_not_assumed_settled() {
     let (mut world, payer, payee) = pair(Over::Link);
     let id = world.paid(payer, payee, 1_000);
     world.cut_all();
-    // The checkpoint covers the log up to a later entry, but the payee cannot tell whether its
-    // payment is on that hash chain.
+    // The bank has processed the payer's log up to a later sequence number, but the payee cannot
+    // tell whether its payment is part of that hash chain.
     let elsewhere = Hash([9; 32]);
     world.publish(payee, vec![world.bank.checkpoint(author(1), 1, Some((5, elsewhere)), &[])]);
     assert_eq!(world.word(payee, &id), "received");
@@ -54,9 +55,10 @@ fn payment_missing_from_checkpoint_is_not_assumed_settled() {
     assert!(world.devices[payee].store.items.contains_key(&key), "kept and pushed as evidence");
 }
 
-/// A bank restored from a backup signs newer checkpoints that cover fewer entries.
+/// After the bank is restored from a backup, its new checkpoint covers less of the payer's log than
+/// the previous one. The payee must then resend the payment that is no longer covered.
 #[test]
-fn entry_is_pushed_again_after_checkpoint_rollback() {
+fn payee_resends_payment_after_bank_rolls_back() {
     let (mut world, payer, payee) = pair(Over::Link);
     let id = world.paid(payer, payee, 1_000);
     world.cut_all();
@@ -101,7 +103,7 @@ fn too_many_unsettled_payments_block_paying() {
 }
 
 #[test]
-fn closed_grant_blocks_paying_until_next_grant() {
+fn device_that_ends_its_grant_needs_another_to_pay() {
     let (mut world, payer, payee) = pair(Over::Link);
     let request = world.request(payee, 100);
     world.pay(payer, &request);
@@ -167,7 +169,7 @@ fn refusal_is_kept_until_bank_returns_payment() {
     world.run();
     assert_eq!(world.word(payee, &id), "refused", "one request, one payment");
     world.cut_all();
-    // The payment reached the bank before its refusal did.
+    // The bank settles the payment before the payee's refusal reaches it.
     world.decide(payee, 3, id, Outcome::Settled);
     world.run();
     let receipts = |world: &World| {
@@ -186,9 +188,9 @@ fn refusal_is_kept_until_bank_returns_payment() {
     assert!(!receipts(&world).0, "the entry goes when claims have ended");
 }
 
-/// A bank restored from a backup has the checkpoint that settled a payment, but not the payment.
-/// Relays drop entries that the bank has processed, so the payee resubmits it until a checkpoint
-/// lists it.
+/// After a restore from backup, the bank still has the checkpoint that settled a payment but has
+/// lost the payment itself. Relays drop settled payments, so the payee must resubmit it until a new
+/// checkpoint lists it.
 #[test]
 fn payee_resubmits_payment_that_bank_reports_missing() {
     let (mut world, payer, payee) = pair(Over::Link);

@@ -1,5 +1,5 @@
-//! Tests of multi-part payments. An amount that spans both grants of an offline limit is split, and
-//! the payee accepts all parts or none.
+//! Tests of payments that are split into several log entries (parts). An offline limit consists of
+//! two grants, so an amount that needs both is split. The payee accepts all parts or none.
 
 use crate::bank::{amount, author};
 use crate::renewal::{PHONE, remaining_limits, renewal_world};
@@ -14,7 +14,8 @@ use hundi_ledger::record::receipt::PayeeVerdict;
 use hundi_ledger::replica::{Key, Shelf};
 use hundi_ledger::request::PaymentRequest;
 
-/// Returns the amount and state of a device's incoming entries, in log order.
+/// Returns the amount and state of each payment entry that `device` has received, in the order in
+/// which the payer signed them.
 fn incoming(world: &World, device: usize) -> Vec<(u64, &'static str)> {
     let mut all: Vec<_> = world.history(device).into_iter().filter(|it| !it.outgoing).collect();
     all.sort_by_key(|it| it.sequence);
@@ -30,7 +31,7 @@ fn undelivered_payment() -> (World, PaymentRequest, [Hash; 2]) {
     (world, request, parts)
 }
 
-/// Delivers exactly one part to the payee.
+/// Delivers one entry of a split payment to the payee, without the others.
 fn deliver_part(world: &mut World, part: &Hash) {
     let payer = &world.devices[0];
     let bytes = payer.engine.offer_of(part, &payer.store).unwrap();
@@ -39,7 +40,8 @@ fn deliver_part(world: &mut World, part: &Hash) {
     world.cut(link);
 }
 
-/// Gives the payee a checkpoint that settles both parts, then the parts listed in `brought`.
+/// Gives the payee a bank checkpoint that settles both entries of a split payment, then delivers
+/// only the entries in `brought`.
 fn settle(world: &mut World, [first, second]: [Hash; 2], brought: &[Hash]) {
     let named = [(0, first, Outcome::Settled), (1, second, Outcome::Settled)];
     let checkpoint =
@@ -84,7 +86,7 @@ fn payment_is_split_across_grants() {
 }
 
 #[test]
-fn reported_maximum_payment_is_exact() {
+fn wallet_can_pay_exactly_its_reported_maximum() {
     for (before, most) in [(0, 1_000), (3, 920), (5, 750), (7, 430)] {
         let mut world = renewal_world();
         for _ in 0..before {
@@ -115,7 +117,7 @@ fn split_payment_is_not_accepted_until_both_parts_arrive() {
 }
 
 #[test]
-fn already_settled_split_payment_pays_request_without_receipt() {
+fn split_payment_settled_before_delivery_marks_request_as_paid() {
     let (mut world, request, parts) = undelivered_payment();
     world.pass(2 * 3_600);
     settle(&mut world, parts, &parts);
@@ -132,7 +134,8 @@ fn cancelling_request_during_split_payment_refuses_all_parts() {
     world.meet(0, 1, 60);
     assert!(are_refused(&world, &parts));
 
-    // Parts that the bank has already settled are refused too.
+    // Cancelling the request also refuses the parts of a split payment that the bank has already
+    // settled.
     let (mut world, request, parts) = undelivered_payment();
     settle(&mut world, parts, &parts[..1]);
     assert_eq!(withdraw(&mut world, &request), None);
@@ -174,7 +177,8 @@ fn incomplete_split_payment_is_refused_once_another_payer_pays() {
     assert!(are_refused(&world, &parts));
 }
 
-/// A clone of the payer's phone has spent the second grant, and the payee has seen that payment.
+/// A clone of the payer's phone spends the grant that funds the second part of a split payment, and
+/// the payee sees the clone's payment first.
 #[test]
 fn split_payment_with_double_spent_part_is_refused_entirely() {
     let mut world = renewal_world();

@@ -91,7 +91,7 @@ fn payment_reaches_payee_through_relaying_phone() {
 }
 
 #[test]
-fn receipt_syncs_despite_equal_digests() {
+fn receipt_reaches_payer_even_if_sync_digests_match() {
     let mut world = World::new();
     let payer = world.add(1, 10_000);
     let payee = world.add(2, 0);
@@ -247,7 +247,7 @@ fn interbank_refund_requires_offline_limit() {
 }
 
 #[test]
-fn payment_before_grant_start_waits_and_frozen_payer_is_refused() {
+fn payee_defers_premature_payment_and_refuses_frozen_payer() {
     let mut world = World::new();
     let payer = world.add(1, 10_000);
     let payee = world.add(2, 0);
@@ -304,7 +304,7 @@ fn pending_payment_survives_restart() {
 }
 
 #[test]
-fn full_pending_queue_admits_new_payment() {
+fn payee_accepts_valid_payment_while_pending_queue_is_full() {
     let mut world = World::new();
     let payee = world.add(2, 0);
     let request = world.try_request(payee, None, true).unwrap();
@@ -344,7 +344,7 @@ fn full_pending_queue_admits_new_payment() {
 /// A busy shop issues more payment requests in a week than the table holds, so paid and expired
 /// ones are evicted.
 #[test]
-fn full_request_table_evicts_paid_and_expired() {
+fn full_request_table_evicts_paid_and_expired_requests() {
     let (mut world, payer, payee) = pair(Over::Link);
     let id = world.paid(payer, payee, 10);
     assert_eq!(world.word(payee, &id), "received");

@@ -7,8 +7,8 @@ use hundi_engine::ask;
 use hundi_engine::output::Published;
 use hundi_engine::{Answer, Command, Event, Input};
 
-/// Prefetches `foreseen` on a relay that knows the author, then publishes `items`. Returns the
-/// results and events.
+/// Creates a relay that holds the payer's grants, has it prefetch the records in `foreseen`, then
+/// imports `items`. Returns the result for each item and the relay's events.
 fn publish(items: &[Vec<u8>], foreseen: &[&[u8]]) -> (Vec<Published>, Vec<Event>) {
     let mut world = World::new();
     let payer = world.add(1, 10_000);

@@ -10,8 +10,8 @@ use hundi_ledger::money::Amount;
 use hundi_ledger::record::checkpoint::Outcome;
 use hundi_ledger::record::receipt::PayeeVerdict;
 
-/// The original payer refuses a refund, before or after the bank settles it. The refund then does
-/// not count, the shop's history shows why, and the shop may sign another.
+/// A customer refuses a shop's refund, before or after the bank settles it. The amount then does
+/// not count as refunded, the shop's history shows the reason, and the shop may refund again.
 #[test]
 fn refused_refund_can_be_reissued() {
     for settled_first in [false, true] {
@@ -46,7 +46,8 @@ fn refused_refund_can_be_reissued() {
     }
 }
 
-/// Both phones track the refunded total, and a retry with an outdated total does not refund twice.
+/// Payer and shop both track the amount refunded so far. A retried refund command that states an
+/// outdated amount must not refund twice.
 #[test]
 fn partial_refunds_accumulate_and_retry_cannot_refund_twice() {
     for limit in [0, 5_000] {

@@ -18,8 +18,8 @@ pub(crate) const PHONE: u8 = 1;
 const HALF: u64 = 500;
 const HOUR: u32 = 3_600;
 
-/// Builds a grant for half of the limit, valid from time `at` and from log position
-/// `first_sequence`.
+/// Builds one of the two grants that make up the phone's offline limit. It is valid from time `at`,
+/// for log entries from sequence number `first_sequence`.
 fn half(world: &World, serial: u16, at: u32, first_sequence: u32) -> Vec<u8> {
     let mut grant = world.bank.grant(author(PHONE), sealing(PHONE), serial, HALF);
     (grant.not_before, grant.expiry) = (at, at + HALF_SECONDS);
@@ -28,8 +28,8 @@ fn half(world: &World, serial: u16, at: u32, first_sequence: u32) -> Vec<u8> {
     world.bank.granted(grant)
 }
 
-/// Creates a phone with both grants of its offline limit (device 0), a payee that holds them too
-/// (1), and an empty relay (2).
+/// Creates three devices: a phone with the two grants that make up its offline limit (index 0), a
+/// payee that also holds those grants (1), and an empty relay (2).
 pub(crate) fn renewal_world() -> World {
     let mut world = World::new();
     let (phone, payee) = (world.add(PHONE, 0), world.add(2, 0));
@@ -73,7 +73,7 @@ fn older_grant_is_spent_first() {
 }
 
 #[test]
-fn pending_limit_renewal_is_not_repeated_and_allows_paying() {
+fn phone_requests_limit_renewal_once_and_can_still_pay() {
     let mut world = renewal_world();
     world.meet(0, 2, 60);
     assert_eq!(grant_requests(&world), [], "the newer half is young");
@@ -110,15 +110,16 @@ fn renewed_grant_arrives_later_through_relay() {
     world.meet(0, 2, 60);
     assert_eq!(remaining_limits(&world), [(2, HALF), (3, HALF)]);
     assert_eq!(grant_requests(&world).len(), 1);
-    // Once both grants have expired, the phone signs another request and closes the old grants.
+    // Once both grants have expired, the phone signs a request for new ones, which also ends the
+    // old ones.
     world.pass(u64::from(HALF_SECONDS));
     assert_eq!(remaining_limits(&world), []);
     world.meet(0, 2, 60);
     assert!(matches!(grant_requests(&world)[..], [_, (1, 3, _)]));
 }
 
-/// Builds a bank checkpoint that covers the log up to `last`, with the total spent under each
-/// grant.
+/// Builds a bank checkpoint stating that the phone's log is processed up to the entry `last`.
+/// `totals` holds each grant's serial number and the amount spent under it.
 fn checkpoint_up_to(
     world: &World,
     number: u32,
@@ -143,8 +144,8 @@ fn last_entry(world: &World) -> (u32, Hash) {
     history.iter().map(|it| (it.sequence, it.id)).max_by_key(|(sequence, _)| *sequence).unwrap()
 }
 
-/// The phone's clock makes every new grant look expired. It must request one only occasionally, not
-/// on every contact.
+/// The phone's clock is so far ahead that every new grant looks expired. The phone must request
+/// another only occasionally, not on every connection.
 #[test]
 fn fast_clock_does_not_flood_grant_requests() {
     let mut world = renewal_world();
@@ -167,8 +168,8 @@ fn fast_clock_does_not_flood_grant_requests() {
     assert_eq!(grant_requests(&world).len(), 2);
 }
 
-/// The next grant was already in transit when the owner closed the limit. The phone must not renew
-/// under it.
+/// The owner cancels the phone's offline limit while the bank's next grant is already in transit.
+/// That grant's arrival must not restart automatic renewal.
 #[test]
 fn offline_limit_ended_by_owner_is_not_renewed() {
     let mut world = renewal_world();
@@ -195,8 +196,8 @@ fn offline_limit_ended_by_owner_is_not_renewed() {
     assert_eq!(grant_requests(&world).len(), 2);
 }
 
-/// The bank issued a grant manually, and then set a slightly higher self-renewing limit. The manual
-/// grant stays spendable.
+/// The bank issued a one-off spending grant, and then set a slightly higher offline limit that
+/// renews automatically. The one-off grant must stay spendable.
 #[test]
 fn manual_grant_stays_usable_beside_self_renewing_limit() {
     let mut world = World::new();
@@ -224,7 +225,7 @@ fn recall(world: &mut World, minor: u64) -> Result<Vec<Hash>, PayError> {
 }
 
 #[test]
-fn returning_offline_funds_is_idempotent_and_uses_older_grant() {
+fn returning_offline_funds_to_account_is_idempotent() {
     let mut world = renewal_world();
     let first = recall(&mut world, 300).unwrap();
     assert_eq!((first.len(), remaining_limits(&world)), (1, vec![(1, 200), (2, 500)]));
@@ -279,7 +280,8 @@ fn cloned_device_cannot_return_offline_funds() {
     assert!(world.history(0).iter().all(|it| !it.is_recall));
 }
 
-/// While the payee is offline, the bank settles a payment of 1 for its request of 400.
+/// The payee requests 400 minor units. While it is offline, the bank settles a payment of only 1
+/// against that request.
 #[test]
 fn settled_underpayment_leaves_request_open() {
     let mut world = renewal_world();

@@ -18,8 +18,8 @@ fn receipts(world: &World, device: usize) -> usize {
     world.devices[device].store.items.keys().filter(|it| matches!(it, Key::Receipt(..))).count()
 }
 
-/// Advances time by `days`. After each day the device gets the bank's signed time (a bulletin) and,
-/// if `is_connected`, a checkpoint.
+/// Advances time by `days`. After each day, `device` receives a bank-signed timestamp (bulletin)
+/// and, if `is_connected`, a new bank checkpoint.
 fn pass_days(world: &mut World, days: u64, device: usize, is_connected: bool) {
     for _ in 0..days {
         world.pass(DAY);
@@ -32,7 +32,7 @@ fn pass_days(world: &mut World, days: u64, device: usize, is_connected: bool) {
 }
 
 /// Creates two relaying phones that hold a shop's receipt for a settled payment. The shop has no
-/// offline limit, so its records are retained only temporarily.
+/// spending grant, so the phones keep its records only temporarily.
 fn market(village: u8) -> (World, [usize; 2]) {
     let mut world = World::new();
     let [payer, shop, one, other] = [(1, 1_000), (SHOP, 0), (3, 1_000), (4, 1_000)]
@@ -88,7 +88,7 @@ fn stored_retention_state_is_safe_for_older_releases() {
 }
 
 #[test]
-fn receipts_expire_only_within_village_and_by_bank_clock() {
+fn only_village_members_expire_receipts_using_bank_time() {
     let (mut world, [carrier, _]) = market(0);
     pass_days(&mut world, 5, carrier, true);
     assert_eq!(receipts(&world, carrier), 1);
@@ -117,7 +117,7 @@ fn clock_of_another_bank_does_not_expire_receipts() {
 }
 
 #[test]
-fn old_receipt_is_kept_until_bank_checkpoints_arrive() {
+fn phone_keeps_old_receipt_while_cut_off_from_bank() {
     let (mut world, [carrier, _]) = market(RAMPUR);
     pass_days(&mut world, 3, carrier, false);
     world.crash(carrier);
@@ -160,7 +160,7 @@ fn gateway_queues_receipt_for_bank_then_expires_it() {
 }
 
 #[test]
-fn subscription_to_visitors_grants_expires_after_one_day() {
+fn shop_stops_receiving_visiting_payers_grants_after_one_day() {
     let mut world = World::new();
     let gateway = world.add_filtering_gateway(1, FullSync::Listed);
     world.publish(gateway, [records(&world, 1, 1_000), records(&world, SHOP, 0)].concat());
@@ -179,7 +179,7 @@ fn subscription_to_visitors_grants_expires_after_one_day() {
 }
 
 #[test]
-fn batched_grant_expiry_resumes_after_restart() {
+fn deletion_of_expired_grants_resumes_after_restart() {
     const CUSTOMERS: usize = 600;
     let mut world = World::new();
     let gateway = world.add_filtering_gateway(1, FullSync::Listed);

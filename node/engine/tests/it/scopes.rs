@@ -1,5 +1,5 @@
-//! Tests of devices with little storage, which replicate only a range of authors (their scope) but
-//! pay and are paid normally.
+//! Tests of devices with little storage, which replicate only the authors in one range of IDs (a
+//! shard, or scope) but can still pay and be paid by anyone.
 
 use crate::bank::{amount, author, sealing};
 use crate::world::{Over, World};
@@ -65,8 +65,8 @@ fn devices_with_sharded_replicas_can_pay_each_other() {
     assert!(paid >= 2, "some payers lie outside the scope of their payee");
 }
 
-/// A device verifies, caches and cross-checks entries of authors outside the range that it
-/// replicates, and accepts them for gossip only after verification.
+/// Entries of authors outside the range of IDs that a device replicates are still verified, cached
+/// and checked for double spending. The device forwards them by gossip only after verification.
 #[test]
 fn entries_outside_own_shard_are_verified_and_cached() {
     let mut world = World::new();
@@ -87,10 +87,10 @@ fn entries_outside_own_shard_are_verified_and_cached() {
     assert!(world.holds_proof(phone, &author(outside)));
 }
 
-/// A peer that replicates only a range of authors can be in sync without holding payments from
-/// outside that range.
+/// A peer that replicates only a range of author IDs can finish syncing without storing a payment
+/// from outside that range. The payee must not count it as holding a copy.
 #[test]
-fn peer_counts_as_holding_payment_only_within_its_shard() {
+fn payee_counts_only_peers_whose_shard_includes_payment() {
     let mut world = World::new();
     let phone = world.add_as(2, 0, scoped_config());
     let payee = world.add(3, 0);
@@ -106,8 +106,8 @@ fn peer_counts_as_holding_payment_only_within_its_shard() {
     }
 }
 
-/// Payers and frozen authors outside the replicated range survive a restart, including a full load
-/// in any item order.
+/// A restart keeps the records of payers and frozen authors outside the range of IDs that the
+/// device replicates, in whatever order the records are loaded.
 #[test]
 fn reload_keeps_payers_and_freezes_outside_own_shard() {
     let mut world = World::new();
@@ -142,7 +142,8 @@ fn reload_keeps_payers_and_freezes_outside_own_shard() {
     assert_eq!(carried(&world), before, "without them");
 }
 
-/// Starting with a different range of replicated authors rebuilds the author summaries.
+/// Restarting with a different range of author IDs to replicate rebuilds the stored per-author
+/// summaries.
 #[test]
 fn shard_size_can_change_between_restarts() {
     let mut world = World::new();
@@ -159,8 +160,8 @@ fn shard_size_can_change_between_restarts() {
         assert_eq!(replica.scope() == Range::ALL, bits == 0);
         assert!((least..=most).contains(&replica.core_len()), "{bits}: {}", replica.core_len());
         assert_eq!(of.engine.digest() == all, bits == 0);
-        // The authors outside the replicated range fit in the cache, so narrowing the range loses
-        // none.
+        // Narrowing the replicated range of author IDs loses no author here, because those outside
+        // it all fit in the cache.
         assert_eq!(replica.authors().len(), 71);
         world.crash(device);
         assert_eq!(world.devices[device].engine.replica().scope().bits(), bits);

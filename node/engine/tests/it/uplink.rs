@@ -80,7 +80,7 @@ fn relaying_phone_uploads_payments_and_brings_back_outcomes() {
 }
 
 #[test]
-fn notification_of_known_payment_is_confirmed_promptly() {
+fn shop_promptly_acknowledges_notification_of_payment_it_already_holds() {
     let (mut world, [gateway, _, shop], payments) = market();
     let key = Key::Entry(author(PAYERS.start), payments[0]);
     let items = vec![world.devices[shop].store.items[&key].clone()];
@@ -91,7 +91,8 @@ fn notification_of_known_payment_is_confirmed_promptly() {
     assert_eq!(world.devices[gateway].engine.peers()[0].told, 1);
 }
 
-/// Creates a phone whose payment was settled online, and so has no receipt.
+/// Creates a gateway, a payer and a shop. The payer's payment went straight to the bank and was
+/// settled, so the shop has not seen it or signed a receipt.
 fn settled_online() -> (World, [usize; 3], Hash) {
     let mut world = World::new();
     let gateway = world.add_filtering_gateway(1, FullSync::Listed);
@@ -115,7 +116,7 @@ fn settled_payment_is_not_uploaded_again() {
 }
 
 #[test]
-fn settled_payment_is_still_offered_to_its_payee() {
+fn payer_delivers_payment_to_payee_even_after_settlement() {
     let (mut world, [_, payer, shop], id) = settled_online();
     world.meet(payer, shop, 1);
     assert_eq!(world.word(shop, &id), "settled");
@@ -188,7 +189,7 @@ fn already_uploaded_entries_do_not_consume_payer_quota() {
 }
 
 #[test]
-fn data_budget_defers_third_party_payments() {
+fn mobile_data_limit_delays_uploading_other_peoples_payments() {
     const BUDGET: u32 = 6_000;
     let (mut world, [gateway, carrier, _], payments) = market();
     set_budget(&mut world, carrier, Some(BUDGET));
@@ -248,15 +249,16 @@ fn holds_grant(world: &World, device: usize, seed: u8, serial: u16) -> bool {
 }
 
 #[test]
-fn neighbours_are_revealed_only_to_own_bank() {
+fn phone_reveals_nearby_peers_only_to_its_own_bank() {
     for is_uplink in [true, false] {
         let mut world = World::new();
         let gateway = world.add_filtering_gateway(1, FullSync::Listed);
         world
             .publish(gateway, [world.records(CARRIER, 1_000), world.records(SHOP, 1_000)].concat());
         let (phone, neighbour) = (world.add(CARRIER, 1_000), world.add(SHOP, 0));
-        // Without a restricted author range or a data budget, the phone would also subscribe to
-        // every author that it knows.
+        // Set a mobile data budget and narrow the range of replicated author IDs. Otherwise the
+        // phone would request updates from the gateway for every author that it knows, not only for
+        // nearby peers.
         set_budget(&mut world, phone, Some(700_000));
         world.devices[phone].config.scope_bits = 1;
         world.crash(phone);
@@ -270,7 +272,7 @@ fn neighbours_are_revealed_only_to_own_bank() {
 }
 
 #[test]
-fn subscription_slots_are_reserved_for_later_neighbours() {
+fn phone_tracking_many_authors_still_fetches_new_neighbours_grant() {
     let mut world = World::new();
     let gateway = world.add_filtering_gateway(1, FullSync::Listed);
     world.publish(gateway, [world.records(CARRIER, 1_000), world.records(SHOP, 1_000)].concat());
@@ -299,7 +301,7 @@ fn pending_payments_are_offered_to_bank_again_hourly() {
 }
 
 #[test]
-fn replayed_old_entry_reveals_only_checkpoint_that_lists_it() {
+fn replaying_old_entry_does_not_leak_unrelated_bank_checkpoint() {
     for is_named in [true, false] {
         let mut world = World::new();
         let (gateway, carrier) =

@@ -101,8 +101,8 @@ impl World {
         self.devices.len() - 1
     }
 
-    /// Adds an enrolled device with a spending grant of `limit`, or none if that is 0. It holds
-    /// only its own records.
+    /// Adds a device that is enrolled with the bank and holds only its own records. It gets a
+    /// spending grant of `limit` minor units, unless `limit` is 0.
     pub fn add(&mut self, seed: u8, limit: u64) -> usize {
         // Devices with even seeds cache no authors between calls, which must not change their
         // behaviour.
@@ -111,7 +111,8 @@ impl World {
         self.add_as(seed, limit, config)
     }
 
-    /// Like [`World::add`], with an explicit configuration.
+    /// Adds a device that is enrolled with the bank and uses `config`. It gets a spending grant of
+    /// `limit` minor units, unless `limit` is 0.
     pub fn add_as(&mut self, seed: u8, limit: u64, config: Config) -> usize {
         let device = self.add_with(Some(seed), config, Store::default());
         self.publish(device, self.records(seed, limit));
@@ -123,8 +124,9 @@ impl World {
         self.bank.granted(self.bank.grant(author(seed), sealing(seed), serial, limit))
     }
 
-    /// Returns the records that peers need to relay an author's entries: the bank's certificate,
-    /// the enrolment grant and, unless `limit` is 0, a spending grant.
+    /// Returns the records that a peer needs before it relays the entries of the author `seed`: the
+    /// bank's certificate, the grant that enrols the device and, unless `limit` is 0, a spending
+    /// grant.
     pub fn records(&self, seed: u8, limit: u64) -> Vec<Vec<u8>> {
         let certificate = self.bank.certificate_of(author(seed).bank);
         let mut items = vec![certificate, self.grant(seed, 0, 0)];
@@ -148,7 +150,8 @@ impl World {
         self.add_relay_with(Config { intake: true, ..Config::default() })
     }
 
-    /// Adds a gateway that sends each peer only the records that concern it.
+    /// Adds a gateway that sends each peer only the records relevant to that peer. `full_sync`
+    /// selects which peers still get every record.
     pub fn add_filtering_gateway(&mut self, bank: u16, full_sync: FullSync) -> usize {
         let gateway = self.add_gateway();
         self.control(gateway, Control::Filter { bank: BankNumber(bank), full_sync });
@@ -177,7 +180,7 @@ impl World {
         self.bytes - before
     }
 
-    /// Returns the authors of which a device stores any record.
+    /// Returns every author for which `device` stores at least one record.
     pub fn known(&self, device: usize) -> BTreeSet<AuthorId> {
         let subjects = self.devices[device].store.items.keys().map(Key::subject);
         let author = |subject| if let Subject::Author(it) = subject { Some(it) } else { None };
@@ -188,8 +191,8 @@ impl World {
         self.devices[device].engine.mesh_status(self.now())
     }
 
-    /// Gives a device the records of generated customers, each with an enrolment grant and a
-    /// spending grant.
+    /// Gives `device` the grants of one generated customer for each of `numbers`, and a freeze for
+    /// each if `is_frozen`.
     pub fn add_customers(&mut self, device: usize, numbers: Range<u32>, is_frozen: bool) {
         let records = |number: u32| {
             let key = SecretKey::from_seed(blake3::hash(&number.to_le_bytes()).as_bytes());
@@ -446,7 +449,8 @@ impl World {
         self.try_pay(device, request).unwrap()
     }
 
-    /// Requests and pays `minor` units, then delivers all messages. Returns the payment's id.
+    /// Has `payee` request the amount `minor` and `payer` pay it, then delivers all messages.
+    /// Returns the payment's id.
     pub fn paid(&mut self, payer: usize, payee: usize, minor: u64) -> Hash {
         let request = self.request(payee, minor);
         let id = self.pay(payer, &request);
@@ -454,14 +458,16 @@ impl World {
         id
     }
 
-    /// Like [`World::offer_at_stall`], and asserts that the payee accepts.
+    /// Pays the amount `minor` over a direct link, asserts that the payee accepts, and returns the
+    /// payment's id.
     pub fn pay_at_stall(&mut self, payer: usize, payee: usize, minor: u64) -> Hash {
         let id = self.offer_at_stall(payer, payee, minor);
         assert_eq!(self.word(payee, &id), "received");
         id
     }
 
-    /// Pays over a direct payment link, which carries only the offer and its reply.
+    /// Sends a payment over a direct link that carries only the payment and the payee's reply.
+    /// Returns the payment's id, whether or not the payee accepts.
     pub fn offer_at_stall(&mut self, payer: usize, payee: usize, minor: u64) -> Hash {
         let request = self.request(payee, minor);
         let id = self.pay(payer, &request);
@@ -474,7 +480,8 @@ impl World {
         id
     }
 
-    /// Gives a device a bank checkpoint with the outcome of only an author's first entry.
+    /// Gives `device` a bank checkpoint that reports `outcome` for the entry `id`, as the first
+    /// entry in the log of the author `seed`.
     pub fn decide(&mut self, device: usize, seed: u8, id: Hash, outcome: Outcome) {
         self.checkpoints += 1;
         let (number, named) = (self.checkpoints, [(0, id, outcome)]);
@@ -567,7 +574,8 @@ pub fn pay(request: &PaymentRequest) -> Command {
     pay_with(request, None, false)
 }
 
-/// Like [`pay`], with an explicit amount or the `again` flag.
+/// Builds a command to pay `request`, with `minor` as the amount if given. If `again`, the device
+/// pays even if it has paid this request before.
 pub fn pay_with(request: &PaymentRequest, minor: Option<u64>, again: bool) -> Command {
     let (request, amount) = (request.clone(), minor.map(amount));
     Command::Pay(ask::Pay { request, amount, memo: None, category: 0, again })

@@ -16,7 +16,7 @@ fn cash(from: &str, to: &str, minor: u64) -> Value {
 }
 
 #[test]
-fn mixed_bills_settle_to_exactly_zero() {
+fn settling_differently_split_bills_leaves_all_balances_zero() {
     let (mut all, mut board) = phones(["Asha", "Ravi", "Meena", "Kiran", "Dev"]);
     let [a, r, m, k, d] = &ids(&all);
     for (payer, minor) in [(0, 100_001), (1, 33_333), (2, 7), (3, 250_000)] {
@@ -74,7 +74,7 @@ fn payment_recorded_by_both_parties_counts_once() {
 }
 
 #[test]
-fn balances_count_cash_and_only_completed_bank_collections() {
+fn only_cash_and_completed_bank_payments_reduce_debt() {
     let (mut all, _) = phones(["Asha", "Ravi", "Meena"]);
     let [a, r, m] = &ids(&all);
     let asha = &mut all[0];
@@ -95,7 +95,7 @@ fn balances_count_cash_and_only_completed_bank_collections() {
 }
 
 #[test]
-fn edits_record_author_and_are_undoable() {
+fn bill_edits_record_their_editor_and_can_be_undone() {
     let (mut all, mut board) = phones(["Asha", "Ravi"]);
     let bill = all[0].add(1_000);
     sync(&mut all, &mut board);
@@ -141,7 +141,7 @@ fn former_member_sees_and_settles_only_own_debt() {
 /// The fixture holds Asha's stored group, in which she paid 900 for three, and three updates from
 /// Ravi's older wallet: he removes Meena, changes the amount to 600 and deletes the bill.
 #[test]
-fn legacy_wallet_edits_are_logged_and_preserve_shares() {
+fn bill_edits_from_older_wallet_version_appear_in_history() {
     let file = concat!(env!("CARGO_MANIFEST_DIR"), "/tests/older-wallet.bin");
     let (stored, questions): (Vec<u8>, [hundi_engine::board::Question; 3]) =
         borsh::from_slice(&std::fs::read(file).unwrap()).unwrap();

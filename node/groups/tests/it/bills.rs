@@ -12,7 +12,7 @@ fn parts(bill: &Bill) -> Vec<u64> {
 }
 
 #[test]
-fn bill_splits_equally_by_shares_or_items() {
+fn bill_can_be_split_equally_by_weight_or_itemised() {
     let ([mut asha, ravi, meena], mut board) = synced_group(["Asha", "Ravi", "Meena"]);
     let [first, second, third] = [&asha, &ravi, &meena].map(|it| it.view().me);
     let id = add(&mut asha, " Dinner\nat Ravi's ", 100_000);
@@ -76,7 +76,7 @@ fn invalid_edit_is_rejected_without_changes() {
 }
 
 #[test]
-fn partitioned_bill_edits_merge_without_loss() {
+fn bill_edits_made_during_network_partition_merge_without_loss() {
     for edits in [0, 100] {
         let ([mut asha, mut ravi, mut meena], mut bank) = synced_group(["Asha", "Ravi", "Meena"]);
         let id = add(&mut asha, "Dinner", 124_000);
@@ -117,7 +117,7 @@ fn partitioned_bill_edits_merge_without_loss() {
 }
 
 #[test]
-fn full_group_rejects_edits_until_bills_removed() {
+fn group_at_size_limit_rejects_edits_until_bills_removed() {
     let ([mut asha, mut ravi], mut board) = synced_group(["Asha", "Ravi"]);
     let id = add(&mut asha, "Notes", 100);
     // Random characters, which do not compress.

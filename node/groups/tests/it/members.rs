@@ -49,7 +49,7 @@ fn removed_member_cannot_read_write_or_invite() {
 }
 
 #[test]
-fn leaving_member_syncs_departure_and_cannot_edit() {
+fn member_who_leaves_notifies_group_and_cannot_edit() {
     let ([mut asha, mut ravi], mut board) = synced_group(["Asha", "Ravi"]);
     add(&mut ravi, "Last round", 100);
     ravi.edit(Edit::Remove(ravi.view().me), &entropy()).unwrap();
@@ -130,7 +130,7 @@ fn truncated_invitation_is_rejected() {
 }
 
 #[test]
-fn rejoining_device_replaces_member_unless_removed() {
+fn member_can_rejoin_without_duplicate_unless_removed_from_group() {
     for is_removed in [false, true] {
         let ([mut asha, mut ravi, meena], mut board) = synced_group(["Asha", "Ravi", "Meena"]);
         if is_removed {
@@ -150,7 +150,7 @@ fn rejoining_device_replaces_member_unless_removed() {
 /// If `KEEP` names a directory, the test also writes a new fixture there: one member's stored
 /// group, the relay's updates and an invitation.
 #[test]
-fn earlier_release_group_loads_and_syncs() {
+fn group_saved_by_earlier_release_loads_and_syncs() {
     if let Some(folder) = std::env::var_os("KEEP") {
         let ([mut asha, mut ravi], mut board) = synced_group(["Asha", "Ravi"]);
         add(&mut asha, "Dinner", 124_000);

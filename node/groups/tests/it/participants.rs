@@ -23,7 +23,7 @@ fn guest_shares_bills_and_settles_in_cash() {
 }
 
 #[test]
-fn guest_merges_only_into_member_without_bill_shares() {
+fn merging_guest_into_member_fails_if_both_share_bill() {
     let (mut all, mut board) = phones(["Asha", "Ravi"]);
     let (guest, ravi) = (add_guest(&mut all[0], "R."), all[1].id.clone());
     let merge = json!({ "participate": { "merge_guest": { "guest": guest, "member": ravi } } });
@@ -38,7 +38,7 @@ fn guest_merges_only_into_member_without_bill_shares() {
 }
 
 #[test]
-fn late_joiner_is_offered_earlier_bills_once() {
+fn new_member_is_asked_once_to_share_earlier_bills() {
     for (takes_part, balances) in [(true, [600, -600]), (false, [0, 0])] {
         let ([mut asha], mut board) = synced_group(["Asha"]);
         for minor in [1_000, 200] {
@@ -69,7 +69,7 @@ fn refund_is_split_among_beneficiaries() {
 }
 
 #[test]
-fn late_joiner_shares_an_earlier_refund() {
+fn newcomer_who_shares_earlier_bills_also_shares_earlier_refunds() {
     let ([mut asha], _) = phones(["Asha"]);
     asha.add(1_200);
     let me = asha.id.clone();
@@ -82,7 +82,7 @@ fn late_joiner_shares_an_earlier_refund() {
 }
 
 #[test]
-fn bill_date_is_changed_and_undone() {
+fn changing_bill_date_can_be_undone() {
     let ([mut asha], _) = phones(["Asha"]);
     let bill = asha.add(900);
     asha.act(json!({ "date": { "bill": bill, "at": 86_400 } }));

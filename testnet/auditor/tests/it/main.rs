@@ -85,7 +85,7 @@ fn name_of(refused: Refused) -> &'static str {
 }
 
 #[test]
-fn invalid_vectors_fail_with_expected_error() {
+fn invalid_test_vectors_are_rejected_with_expected_error() {
     let network = network();
     let certificates = certificates(&network);
     let file = file("invalid.json");
@@ -136,7 +136,7 @@ fn signature_checks_match_vectors() {
 }
 
 #[test]
-fn invalid_body_vectors_fail_to_decrypt() {
+fn invalid_encrypted_bodies_in_test_vectors_fail_to_decrypt() {
     let network = network();
     let file = file("sealing.json");
     for row in rows(&file["refused_bodies"]) {

@@ -73,7 +73,7 @@ fn sync_digests_and_keyed_hashes_match_test_vectors() {
 }
 
 #[test]
-fn reconciliation_symbols_decode_to_expected_set_differences() {
+fn set_reconciliation_recovers_differences_listed_in_test_vectors() {
     let file = file("symbols.json");
     for row in rows(&file["places"]) {
         let author = little_endian(&row["author"]);
@@ -117,7 +117,7 @@ fn reconciliation_symbols_decode_to_expected_set_differences() {
 /// Checks the first sync session's fingerprints, set-reconciliation symbols and decoded differences
 /// against the replica contents in `digests.json`.
 #[test]
-fn first_sync_session_matches_replica_contents_in_test_vectors() {
+fn sync_and_digest_test_vectors_agree_with_each_other() {
     let (sync, digests) = (file("sync.json"), file("digests.json"));
     let (session, replicas) = (&sync["sessions"][0], rows(&digests["replicas"]));
     let link = array(&session["handshake_hash"]);
@@ -300,7 +300,7 @@ fn check_values(
 
 /// Each per-author summary in a `have` message must match the items that its sender holds.
 #[test]
-fn per_author_summaries_match_items_held_by_sender() {
+fn sync_summaries_describe_records_that_sender_holds() {
     let (mut known, mut unknown, mut tags) = (0, 0, 0);
     for session in rows(&file("sync.json")["sessions"]) {
         let link = array(&session["handshake_hash"]);
@@ -363,7 +363,7 @@ fn check_vector(link: &[u8; 32], held: &ReplicaModel, author: Author, vector: &V
 /// Every requested item must appear in the peer's summary of its records, and arrive in the peer's
 /// next turn.
 #[test]
-fn requested_items_arrive_in_next_turn() {
+fn sync_peer_sends_requested_items_in_its_next_turn() {
     let mut wanted = 0;
     for session in rows(&file("sync.json")["sessions"]) {
         let link = array(&session["handshake_hash"]);

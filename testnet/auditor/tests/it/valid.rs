@@ -34,7 +34,7 @@ fn record_vectors_decode_and_verify() {
 }
 
 #[test]
-fn contradiction_check_is_symmetric_for_proof_headers() {
+fn conflicting_entry_headers_are_detected_in_either_order() {
     let network = network();
     let file = file("records.json");
     let mut proofs = 0;
@@ -67,7 +67,7 @@ fn hashes_match_vectors() {
 }
 
 #[test]
-fn checkpoint_lists_expected_entry_outcomes() {
+fn bank_checkpoint_test_vector_lists_expected_settlement_outcomes() {
     let network = network();
     let file = file("records.json");
     let items: Vec<Item> = rows(&file)
@@ -94,7 +94,7 @@ fn checkpoint_lists_expected_entry_outcomes() {
 }
 
 #[test]
-fn body_and_receipt_vectors_decrypt() {
+fn encrypted_payment_and_receipt_test_vectors_decrypt() {
     let (network, file) = (network(), file("sealing.json"));
     let agree = |secret: &str, public: &str| {
         sealing::agree(&sealing_secret(secret), &sealing_public(public)).unwrap()

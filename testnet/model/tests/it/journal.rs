@@ -209,7 +209,7 @@ fn real_journal_matches_model_in_every_state() {
 /// written.
 #[test]
 #[ignore = "long: many books"]
-fn buggy_model_differs_from_real_journal() {
+fn comparison_with_real_journal_detects_bugs_injected_into_model() {
     for bug in [
         Bug::ForgetsVerdicts,
         Bug::DrawsBeforeClaimsEnd,

@@ -36,12 +36,12 @@ where
 
 #[test]
 #[ignore = "long: every reachable state"]
-fn renewal_invariants_hold_in_every_state() {
+fn offline_limit_renewal_invariants_hold_in_every_state() {
     assert_all_properties(Limits::default());
 }
 
 #[test]
-fn every_renewal_bug_violates_its_invariant() {
+fn model_checker_catches_every_injected_limit_renewal_bug() {
     assert_violates(Limits { bug: Some(limits::Bug::EndsEarly) }, limits::COVERED);
     assert_violates(Limits { bug: Some(limits::Bug::WritesWhatWasOvertaken) }, limits::BOUNDED);
     assert_violates(Limits { bug: Some(limits::Bug::NeverEnds) }, limits::GOES_ON);
@@ -49,7 +49,7 @@ fn every_renewal_bug_violates_its_invariant() {
 
 #[test]
 #[ignore = "long: weeks of renewals"]
-fn offline_payee_accepts_at_most_spending_limit_despite_renewals() {
+fn renewing_grants_never_lets_offline_payee_accept_above_payers_limit() {
     assert_all_properties(Market::default());
     for bug in
         [market::Bug::HidesTheEnd, market::Bug::ForgetsWhatItHolds, market::Bug::TakesOldNews]
@@ -60,7 +60,7 @@ fn offline_payee_accepts_at_most_spending_limit_despite_renewals() {
 
 #[test]
 #[ignore = "long: every reachable state"]
-fn escrowed_shares_are_paid_or_returned_once() {
+fn money_in_escrow_is_paid_out_or_returned_exactly_once() {
     assert_all_properties(Holds::default());
     for (bug, law) in [
         (holds::Bug::OnePotForAll, holds::WHOLE),
@@ -92,7 +92,7 @@ fn escrow_invariants_survive_journal_format_upgrade() {
 
 #[test]
 #[ignore = "long: every reachable state"]
-fn village_replicas_converge_and_freezes_reach_all_nodes() {
+fn local_replicas_converge_and_freezes_reach_all_nodes() {
     assert_all_properties(Villages::default());
     for (bug, law) in [
         (villages::Bug::ReconcilesGuests, villages::EXPIRES),

@@ -199,7 +199,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn hardware_limits_use_median_rates_and_fastest_batch_size() {
+    fn hardware_throughput_ceiling_uses_median_of_fastest_batch_size() {
         let rate = |per_s| Rate { per_s, cpu_ns: 1_000_000 / per_s };
         let round = |per_s: u64| Round {
             single: rate(per_s),

@@ -318,7 +318,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn median_result_is_marked_overloaded_if_any_run_was() {
+    fn load_test_summary_reports_overload_if_any_run_fell_behind() {
         let round = |p99, kept_up| {
             let latency_us = Spread { p99, ..Spread::default() };
             let row = Row {

@@ -80,7 +80,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn histogram_counts_each_kill_in_exactly_one_bucket() {
+    fn histogram_counts_each_process_kill_in_exactly_one_bucket() {
         let mut histogram = Histogram::default();
         for us in [0, 249, 250, 63_999, 64_000, 10_000_000] {
             histogram.count(KillPhase::BeforePersist, Duration::from_micros(us));

@@ -93,7 +93,7 @@ fn exchange_until(window: &Window<'_>, text: &str) {
 
 #[test]
 #[ignore = "browser: needs chromium, page"]
-fn currency_exchange_retries_safely_and_admins_resolve_unconfirmed_payout() {
+fn customer_exchanges_currency_and_admins_resolve_unconfirmed_payout() {
     let (bank, driver) = (Sandbox::start(), Driver::start().unwrap());
     let amina = driver.open(PHONE, false).unwrap();
     amina.go(&format!("{}/counter", bank.ready["url"].as_str().unwrap())).unwrap();

@@ -47,7 +47,7 @@ fn shop_wallet_shows_freeze_list_age_and_warns_when_stale() {
 
 #[test]
 #[ignore = "browser: needs chromium, page"]
-fn refund_from_unfunded_shop_is_pending_until_settled() {
+fn refund_by_shop_without_funds_shows_as_pending_until_settled() {
     let (mut bank, driver) = (Counter::open().unwrap(), Driver::start().unwrap());
     // Without money, the shop gets no spending grant.
     let invitation = json!({ "name": "Ravi's Tea", "limit_minor": 100_000 });

@@ -5,7 +5,7 @@ use hundi_testnet::harness::test_bank::Counter;
 
 #[test]
 #[ignore = "browser: needs chromium, page"]
-fn replaced_alias_is_rejected_but_saved_contact_still_works() {
+fn changing_payment_alias_invalidates_old_one_but_keeps_saved_contacts() {
     let (bank, driver) = (Counter::open().unwrap(), Driver::start().unwrap());
     let [ravi, asha] = ["Ravi", "Asha"].map(|name| bank.welcome(&driver, name, false).unwrap());
     let code = bank.dir().join("code.png");

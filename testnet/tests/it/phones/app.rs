@@ -160,7 +160,7 @@ fn background_app_is_notified_once_per_payment() {
 
 #[test]
 #[ignore = "quick: needs page"]
-fn sale_link_offers_bluetooth_but_printed_code_does_not() {
+fn only_single_use_payment_requests_offer_bluetooth() {
     let mut bank = Counter::open().unwrap();
     let [asha, ravi] = ["Asha", "Ravi"].map(|name| Phone::joined(&bank, name));
     bank.close().unwrap();
@@ -260,7 +260,7 @@ fn phones_discover_peers_and_relay_payments_on_offline_wifi() {
 
 #[test]
 #[ignore = "quick: needs page, netns"]
-fn phones_pay_through_village_hub_and_reject_wrong_key() {
+fn phones_pay_through_local_hub_only_if_its_key_matches() {
     Namespaces::run("app-box", |street| {
         let mut bank = Counter::open().unwrap();
         let [asha, ravi] = ["Asha", "Ravi"].map(|name| Phone::joined(&bank, name));
@@ -283,7 +283,7 @@ fn phones_pay_through_village_hub_and_reject_wrong_key() {
 
 #[test]
 #[ignore = "quick: needs page"]
-fn laptop_joins_by_pasted_link_and_pays_app() {
+fn cli_enrols_with_invitation_link_and_pays_mobile_app() {
     let bank = Counter::open().unwrap();
     let ravi = Phone::joined(&bank, "Ravi");
     let (hundi, dir) = (Binaries::find().unwrap().hundi, bank.dir().join("laptop"));
@@ -302,7 +302,7 @@ fn laptop_joins_by_pasted_link_and_pays_app() {
 
 #[test]
 #[ignore = "quick: needs page"]
-fn signed_voucher_cannot_pay_second_shop_after_crash() {
+fn app_refuses_to_spend_voucher_twice_even_after_crash() {
     let bank = Counter::open().unwrap();
     let [asha, ravi, lata] = ["Asha", "Ravi", "Lata"].map(|name| Phone::joined(&bank, name));
     let (from, author) = (&asha.account()["account"], &asha.get("/v1/status")["author"]);
@@ -326,7 +326,7 @@ fn signed_voucher_cannot_pay_second_shop_after_crash() {
 
 #[test]
 #[ignore = "quick: needs page"]
-fn audit_runs_when_public_listener_is_set_by_flag() {
+fn audit_command_accepts_config_without_public_listen_address() {
     let bank = Counter::open().unwrap();
     let dir = bank.dir().join("bank");
     let settings = "android_app = \"apk\"\npublic_url = \"https://pay.example.org\"\n";

@@ -39,7 +39,7 @@ fn type_pin(phone: &Window<'_>, prompt: &str, pin: &str) {
 
 #[test]
 #[ignore = "browser: needs chromium, page"]
-fn approved_delegated_payment_shows_account_owner_and_spender() {
+fn payment_from_shared_account_names_both_owner_and_spender() {
     let (bank, driver) = (Counter::open().unwrap(), Driver::start().unwrap());
     let [asha, ravi, shop] =
         ["Asha", "Ravi", "Tea"].map(|name| bank.welcome(&driver, name, false).unwrap());
@@ -64,7 +64,7 @@ fn approved_delegated_payment_shows_account_owner_and_spender() {
 
 #[test]
 #[ignore = "browser: needs chromium, page"]
-fn child_needs_approval_above_limit_and_cannot_disable_lock() {
+fn child_needs_approval_above_limit_and_cannot_disable_pin() {
     let (mut bank, driver) = (Counter::open().unwrap(), Driver::start().unwrap());
     let [asha, ravi, shop] =
         ["Asha", "Ravi", "Tea"].map(|name| bank.welcome(&driver, name, false).unwrap());

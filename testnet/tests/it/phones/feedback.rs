@@ -37,7 +37,7 @@ const MOCK_SPEECH: &str = "
 
 #[test]
 #[ignore = "browser: needs chromium, page"]
-fn payment_is_announced_once_on_any_screen() {
+fn wallet_speaks_each_incoming_payment_once_on_any_screen() {
     let (bank, driver) = (Counter::open().unwrap(), Driver::start().unwrap());
     let [shop, asha] =
         ["Ravi's Tea", "Asha"].map(|name| bank.welcome(&driver, name, false).unwrap());

@@ -212,7 +212,7 @@ fn shared_bill_survives_conflicting_edits_and_declined_share() {
 
 #[test]
 #[ignore = "browser: needs chromium, page, netns"]
-fn travelling_group_member_syncs_bill_between_village_hubs() {
+fn travelling_phone_carries_shared_bill_between_offline_hubs() {
     Namespaces::run("groups", |street| {
         let (bank, driver) = (Counter::open().unwrap(), Driver::alone().unwrap());
         let [mut east, west] =
@@ -256,7 +256,7 @@ fn travelling_group_member_syncs_bill_between_village_hubs() {
 /// deploys a new wallet version.
 #[test]
 #[ignore = "browser: needs chromium, page"]
-fn offline_member_catches_up_but_removed_member_cannot() {
+fn group_updates_reach_reconnecting_member_but_not_removed_member() {
     let (mut bank, driver) = (Counter::open().unwrap(), Driver::start().unwrap());
     let all = enrol_phones(&bank, &driver, ["Asha", "Ravi", "Meena"]);
     let [(asha, _), (ravi, ravis), (meena, _)] = &all;
@@ -392,7 +392,7 @@ fn group_debt_settles_offline_online_and_in_cash() {
 
 #[test]
 #[ignore = "browser: needs chromium, page"]
-fn new_group_member_replaces_placeholder_and_is_charged_once() {
+fn joining_group_member_takes_over_debt_recorded_for_guest() {
     let (bank, driver) = (Counter::open().unwrap(), Driver::start().unwrap());
     let [(asha, _), (ravi, _)] = &enrol_phones(&bank, &driver, ["Asha", "Ravi"]);
     open_groups(asha);

@@ -206,7 +206,7 @@ impl Till<'_> {
 
 #[test]
 #[ignore = "browser: needs chromium, page"]
-fn sale_screens_match_settlement_with_either_phone_offline() {
+fn payer_and_shop_screens_agree_with_actual_payment_outcome() {
     let seed = std::env::var("HUNDI_TILL_SEED").unwrap_or_default();
     let (bank, driver) = (Counter::open().unwrap(), Driver::start().unwrap());
     let roads = [0, 1].map(|_| Road::new(bank.people().unwrap()).unwrap());

@@ -20,7 +20,7 @@ fn button_places(phone: &Window<'_>) -> Value {
 
 #[test]
 #[ignore = "browser: needs chromium, page"]
-fn payer_keeps_navigation_state_and_pays_again_offline() {
+fn wallet_keeps_typed_amount_and_can_repeat_payment_offline() {
     let (mut bank, driver) = (Counter::open().unwrap(), Driver::start().unwrap());
     let [ravi, asha] = ["Ravi's Tea", "Asha"].map(|it| bank.welcome(&driver, it, false).unwrap());
     use_payer_home(&asha);
@@ -80,7 +80,7 @@ fn payer_keeps_navigation_state_and_pays_again_offline() {
 
 #[test]
 #[ignore = "browser: needs chromium, page"]
-fn naira_wallet_offers_lock_on_enrolment_and_formats_amounts() {
+fn wallet_offers_payment_lock_at_enrolment_and_formats_naira() {
     let (bank, driver) = (Counter::open().unwrap(), Driver::start().unwrap());
     let invitation = json!({ "name": "Ngozi", "currency": "NGN", "limit_minor": 10_000, "fund_minor": 25_000_000 });
     let invited: Value = bank.client().post("/v1/invitations", &invitation).unwrap();

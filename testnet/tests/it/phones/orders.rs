@@ -8,7 +8,7 @@ use serde_json::{Value, json};
 
 #[test]
 #[ignore = "browser: needs chromium, page"]
-fn orders_are_paid_by_checkout_qr_and_offline() {
+fn wallet_pays_merchant_orders_online_and_offline() {
     let (bank, driver) = (Counter::open().unwrap(), Driver::start().unwrap());
     let shop = bank.welcome(&driver, "Ravi's Tea", false).unwrap();
     let road = Road::new(bank.people().unwrap()).unwrap();

@@ -9,7 +9,7 @@ use serde_json::json;
 
 #[test]
 #[ignore = "browser: needs chromium, page"]
-fn offline_shop_counts_online_payment_once() {
+fn offline_shop_counts_payment_from_online_customer_only_once() {
     let (bank, driver) = (Counter::open().unwrap(), Driver::start().unwrap());
     let roads = [0, 1].map(|_| Road::new(bank.people().unwrap()).unwrap());
     let [ravi, asha] = [0, 1].map(|at| {

@@ -37,7 +37,7 @@ fn reload(phone: &Window<'_>) {
 /// Both wallets are reloaded between steps, to check that their state persists.
 #[test]
 #[ignore = "browser: needs chromium, page"]
-fn multi_part_offline_payment_is_partly_refunded() {
+fn shop_partly_refunds_payment_split_across_several_qr_codes() {
     let (mut bank, driver) = (Counter::open().unwrap(), Driver::start().unwrap());
     let ravi = bank.welcome(&driver, "Ravi's Tea", false).unwrap();
     crate::set_midday_zone(&ravi);
@@ -108,7 +108,7 @@ fn request_money(phone: &Window<'_>, account: &Value, minor: u64) {
 
 #[test]
 #[ignore = "browser: needs chromium, page"]
-fn money_request_is_declined_paid_and_refunded() {
+fn money_requests_can_be_declined_or_paid_then_refunded() {
     let (bank, driver) = (Counter::open().unwrap(), Driver::start().unwrap());
     let ravi = bank.welcome(&driver, "Ravi", false).unwrap();
     crate::set_midday_zone(&ravi);

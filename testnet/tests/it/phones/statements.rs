@@ -7,7 +7,7 @@ use hundi_testnet::harness::test_bank::Counter;
 
 #[test]
 #[ignore = "browser: needs chromium, page, axe"]
-fn tagged_statement_line_is_exported() {
+fn exported_statement_includes_tag_added_by_customer() {
     let (bank, driver) = (Counter::open().unwrap(), Driver::start().unwrap());
     let phone = bank.welcome(&driver, "Asha", false).unwrap();
     phone.press("You have").unwrap();

@@ -80,7 +80,7 @@ fn wallet_update_keeps_scanned_payment_link_on_screen() {
 
 #[test]
 #[ignore = "browser: needs chromium, page"]
-fn rolling_upgrade_never_caches_mixed_versions() {
+fn wallet_never_caches_files_from_different_releases_together() {
     let (mut bank, driver) = (Counter::open().unwrap(), Driver::start().unwrap());
     let ravi = bank.welcome(&driver, "Ravi's Tea", false).unwrap();
     wait_until_cached(&ravi);

@@ -87,7 +87,7 @@ fn open_box_screen(phone: &Window<'_>) {
 
 #[test]
 #[ignore = "browser: needs chromium, page, axe, netns"]
-fn phones_pay_through_village_hub_and_courier_delivers_settlements() {
+fn payments_made_through_offline_hub_settle_via_travelling_phone() {
     Namespaces::run("box", |street| {
         let (bank, driver, axe) =
             (Counter::open().unwrap(), Driver::alone().unwrap(), AxeChecker::new());

@@ -41,7 +41,7 @@ pub(super) fn commit_initial_events(address: &Address) {
 /// YugabyteDB reports every unclassified error as SQLSTATE `XX000`, and most of them are transient.
 #[test]
 #[ignore = "postgres: needs postgres"]
-fn internal_error_is_retried_but_corruption_is_not() {
+fn database_internal_error_is_retried_but_corruption_is_not() {
     let (server, address) = server();
     run(&server, REFUSE);
     let decide = |options, times: i64, state: &str| {

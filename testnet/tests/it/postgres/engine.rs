@@ -237,7 +237,7 @@ fn gateways_stay_consistent_under_connection_failures() {
 
 #[test]
 #[ignore = "postgres: needs postgres"]
-fn duplicate_payment_event_is_rejected_even_if_written_early() {
+fn journal_refuses_to_record_same_payment_twice() {
     let (_server, address) = server();
     let mut gateway = TestGateway::load(open(&address)).unwrap();
     let (mut payer, payee) = (Person::new(1), Person::new(2));
@@ -275,7 +275,7 @@ fn abandoned_transaction_does_not_block_other_gateway() {
 
 #[test]
 #[ignore = "postgres: needs postgres"]
-fn migrations_run_once_and_tie_database_to_network() {
+fn migrations_run_once_and_database_rejects_other_network_id() {
     let server = Server::start(None).unwrap();
     let address = address(server.dir());
     let open = |network| Postgres::open(&address, options(), network).map(drop);
@@ -293,7 +293,7 @@ fn migrations_run_once_and_tie_database_to_network() {
 
 #[test]
 #[ignore = "postgres: needs postgres"]
-fn undecodable_offline_limit_is_skipped_and_not_overwritten() {
+fn corrupt_offline_limit_row_is_skipped_and_not_overwritten() {
     let (server, address) = server();
     let journal = open(&address);
     let device = PublicKey([1; 32]);

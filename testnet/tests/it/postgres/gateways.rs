@@ -365,7 +365,7 @@ fn concurrent_offline_limit_requests_issue_grants_once() {
 
 #[test]
 #[ignore = "postgres: needs postgres"]
-fn signed_records_reach_peers_of_other_gateway() {
+fn records_signed_by_one_gateway_reach_devices_connected_to_another() {
     let bank = Bank::create();
     let a = bank.start("a");
     let lost = [1, 2, 3].map(|seed| enrol(a.client(), seed).0.author.to_string());
@@ -438,7 +438,7 @@ fn status(gateway: &Process) -> Value {
 
 #[test]
 #[ignore = "postgres: needs postgres"]
-fn losing_unreplicated_commit_does_not_stop_bank() {
+fn bank_keeps_running_after_failover_loses_unacknowledged_commit() {
     let mut bank = Bank::create();
     let [data, standby] = [bank.server.dir().join("data"), bank.dir("standby")];
     let [a, b] = NAMES.map(|name| bank.start(name));
@@ -479,7 +479,7 @@ fn losing_unreplicated_commit_does_not_stop_bank() {
 
 #[test]
 #[ignore = "postgres: needs postgres"]
-fn lost_journal_events_stop_bank_until_operator_resumes() {
+fn bank_halts_after_database_rollback_until_operator_resumes_it() {
     let mut bank = Bank::create();
     let [data, old] = [bank.server.dir().join("data"), bank.dir("old")];
     let [mut a, mut b] = NAMES.map(|name| bank.start(name));

@@ -140,7 +140,7 @@ fn open(gateway: &Process, seed: u8) -> (Person, String) {
 
 #[test]
 #[ignore = "postgres: needs postgres, pgbackrest"]
-fn lost_database_is_restored_exactly_or_needs_rebuild() {
+fn lost_database_is_recovered_from_backup_without_losing_money() {
     let mut drill = Drill::new();
     let [a, b] = drill.start();
     let protection = get(&a, "/v1/status")["protection"].take();

@@ -13,7 +13,7 @@ use serde_json::{Value, json};
 
 #[test]
 #[ignore = "postgres: needs postgres, xz"]
-fn released_postgres_journal_opens_and_accepts_payments() {
+fn postgres_journal_from_earlier_release_opens_and_accepts_payments() {
     for release in releases("postgres.tar.xz") {
         let server = Server::start(None).unwrap();
         let dir = tempfile::tempdir().unwrap();

@@ -25,7 +25,7 @@ fn number(store: &Postgres, query: &'static str) -> u64 {
 
 #[test]
 #[ignore = "postgres: needs postgres"]
-fn raising_journal_format_locks_out_only_older_releases() {
+fn upgrading_journal_format_locks_out_only_older_gateways() {
     let (server, address) = server();
     let store = open(&address).unwrap();
     assert_eq!((store.outdated_gateways().unwrap(), number(&store, SERVES)), (0, 1));

@@ -69,7 +69,7 @@ fn source_files_follow_layout_and_length_rules() {
 }
 
 #[test]
-fn no_unfinished_markers_or_unlimited_queues() {
+fn repository_has_no_unfinished_work_markers_or_unlimited_queues() {
     assert_no_findings(words::check_unfinished);
 }
 

@@ -67,7 +67,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn adapted_config_has_no_production_values() {
+    fn test_cluster_config_contains_no_production_hosts_or_paths() {
         let (dir, postgres) = (Path::new("/test/db2"), Path::new("/test/bin"));
         let deployment = Deployment::new(&Network::loopback(), Host::Database(1), dir, postgres);
         let text = deployment.patroni() + &deployment.adapt(ETCD);

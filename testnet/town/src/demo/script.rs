@@ -326,7 +326,7 @@ mod tests {
     }
 
     #[test]
-    fn scripts_cover_all_actions_within_spending_limits() {
+    fn demo_scripts_cover_all_actions_within_spending_limits() {
         for seed in 0..200 {
             for villagers in [12, 13, 20] {
                 assert_script_is_valid(&Script::new(seed, villagers));

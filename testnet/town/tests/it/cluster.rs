@@ -19,7 +19,7 @@ fn missing_packages_are_listed_in_error() {
 
 #[test]
 #[ignore = "failover: needs patroni, shell-tools"]
-fn example_commands_work_and_interrupt_cleans_up() {
+fn cluster_prints_working_example_commands_and_cleans_up_on_sigint() {
     let temporary = tempfile::tempdir().unwrap();
     // Under root, the databases run as another user.
     std::fs::set_permissions(temporary.path(), Permissions::from_mode(0o711)).unwrap();

@@ -33,7 +33,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn commented_out_interval_is_ignored() {
+    fn commented_out_interval_in_bluez_config_is_ignored() {
         assert!(!sets_interval("[LE]\n#MinAdvertisementInterval=\n#MaxAdvertisementInterval=\n"));
         assert!(sets_interval(
             "[LE]\nMinAdvertisementInterval=160\nMaxAdvertisementInterval = 160"

@@ -136,7 +136,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn framed_fragment_fits_peer_sdu() {
+    fn fragment_with_length_prefix_fits_peer_l2cap_size_limit() {
         assert_eq!(channel_bytes_max(672), 670);
         assert_eq!(channel_bytes_max(65_535), FRAGMENT_BYTES_MAX);
         assert_eq!(channel_bytes_max(1), 0, "the radio takes the shortest that there is");
@@ -144,7 +144,7 @@ mod tests {
     }
 
     #[test]
-    fn invalid_sdu_closes_connection() {
+    fn empty_or_malformed_l2cap_data_is_rejected() {
         let fresh = || Decoder::new(FRAGMENT_BYTES_MAX);
         assert_eq!(split(&mut fresh(), &[]), None);
         assert_eq!(split(&mut fresh(), &[0, 0]), None);
@@ -155,7 +155,7 @@ mod tests {
     proptest! {
         /// The decoded fragments do not depend on how the stack splits the stream into SDUs.
         #[test]
-        fn fragments_survive_any_sdu_split(
+        fn fragments_are_reassembled_however_l2cap_splits_stream(
             fragments in proptest::collection::vec(
                 proptest::collection::vec(any::<u8>(), 1..300), 1..8),
             unit_bytes in 1_usize..700,

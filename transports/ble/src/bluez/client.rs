@@ -199,7 +199,7 @@ mod tests {
     use hundi_transports::frame::Decoder;
 
     #[test]
-    fn link_ignores_l2cap_kernel_bug_workaround_message() {
+    fn dummy_message_sent_to_avoid_kernel_bug_is_ignored() {
         let mut input = &PRIMING_SDU[..];
         let fragment = Decoder::new(64).next(&mut input).unwrap().unwrap();
         assert!(input.is_empty());

@@ -202,7 +202,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn bluez_fields_match_decoded_advertisement() {
+    fn bluez_scan_result_decodes_same_as_raw_advertisement() {
         let beacon = Beacon { fingerprint: [1; 6], id: [2; 4] };
         let data = HashMap::from([(uuid(SERVICE), beacon.encode().to_vec())]);
         let mesh = decode(&Advertisement::Mesh(beacon).encode());

@@ -150,7 +150,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn notification_fits_mtu_and_attribute_limit() {
+    fn gatt_notification_fits_mtu_and_attribute_size_limit() {
         assert_eq!([23, 185, 247, 517, 0].map(bytes_max), [18, 180, 242, 512, 0]);
     }
 

@@ -63,7 +63,7 @@ fn with_hanging_attempt() -> Pair {
 }
 
 #[test]
-fn repeated_payments_stay_fast_within_scan_limit() {
+fn repeated_payments_stay_fast_without_exceeding_scan_rate_limit() {
     for pause_ms in [0, 1_100, 5_000, 23_000] {
         let (mut pair, _) = linked(0);
         for number in 1..=50 {
@@ -80,14 +80,14 @@ fn repeated_payments_stay_fast_within_scan_limit() {
 }
 
 #[test]
-fn payment_cancels_mesh_connection_attempt() {
+fn starting_payment_cancels_pending_connection_to_mesh_peer() {
     let mut pair = with_hanging_attempt();
     assert!(pay(&mut pair, 1) <= 300);
     assert_eq!(pair.phones[0].times(b'X'), [40]);
 }
 
 #[test]
-fn connection_after_attempt_timeout_is_closed() {
+fn connection_that_completes_after_connect_timeout_is_closed() {
     let mut pair = with_hanging_attempt();
     pair.run(11_000);
     assert_eq!(pair.phones[0].times(b'X'), [10_020]);
@@ -98,7 +98,7 @@ fn connection_after_attempt_timeout_is_closed() {
 }
 
 #[test]
-fn silent_l2cap_falls_back_to_gatt_temporarily() {
+fn unresponsive_l2cap_channel_causes_temporary_fallback_to_gatt() {
     let mut pair = Pair::new();
     pair.channels_are_silent = true;
     assert!((2_000..3_200).contains(&pay(&mut pair, 1)));
@@ -124,7 +124,7 @@ fn unread_events_apply_back_pressure_without_loss() {
 }
 
 #[test]
-fn power_cycle_ends_links_then_recovers() {
+fn bluetooth_power_cycle_drops_links_but_later_payment_works() {
     let (mut pair, _) = linked(0);
     pair.run(5_000);
     pair.phones[0].host.report(&encode(b'0', 0, 0, 1, &[]));
@@ -140,7 +140,7 @@ fn power_cycle_ends_links_then_recovers() {
 }
 
 #[test]
-fn wake_up_scans_leave_scan_quota_for_payment() {
+fn background_scans_leave_enough_scan_quota_for_payment() {
     let mut pair = Pair::new();
     pair.tick();
     for _ in 0..5 {
@@ -175,7 +175,7 @@ fn failed_and_long_running_scans_are_restarted() {
 }
 
 #[test]
-fn nearby_count_deduplicates_rotating_addresses() {
+fn nearby_device_is_counted_once_despite_changing_address() {
     let (mut pair, _) = linked(0);
     pay(&mut pair, 1);
     pair.run(30_000);
@@ -193,7 +193,7 @@ fn nearby_count_deduplicates_rotating_addresses() {
 }
 
 #[test]
-fn host_event_flood_is_bounded_without_leaking_connections() {
+fn flood_of_platform_events_is_bounded_without_losing_disconnects() {
     for kind in *b"srt" {
         let (mut pair, _) = linked(0);
         let host = pair.phones[0].host.clone();
@@ -233,7 +233,7 @@ async fn stop_releases_radio_and_allows_restart() {
 
 proptest! {
     #[test]
-    fn arbitrary_reports_do_not_panic(
+    fn arbitrary_platform_bluetooth_events_do_not_panic(
         reports in prop::collection::vec((0..12_usize, 0..3_u64, any::<u32>(), 0..60_usize), 0..80),
     ) {
         let [mut phone, _] = Pair::new().phones;
@@ -251,7 +251,7 @@ proptest! {
 }
 
 #[test]
-fn on_demand_scan_links_with_sleeping_peer() {
+fn on_demand_scan_connects_to_peer_that_only_advertises() {
     for seed in 0..8 {
         let mut pair = Pair::seeded(seed);
         pair.phones.iter().for_each(|phone| phone.host.set_scans_on_demand(true));
@@ -273,7 +273,7 @@ fn on_demand_scan_links_with_sleeping_peer() {
 }
 
 #[test]
-fn repeated_radio_failures_are_reported_until_success() {
+fn repeated_scan_and_advertising_failures_are_flagged_until_recovery() {
     let mut pair = Pair::new();
     pair.run(100);
     let host = pair.phones[0].host.clone();

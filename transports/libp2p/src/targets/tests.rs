@@ -32,7 +32,7 @@ fn redial_backoff_grows_to_maximum() {
 }
 
 #[test]
-fn dialling_pauses_while_linked() {
+fn connected_peer_is_not_redialled_until_link_drops() {
     let mut targets = Targets::default();
     targets.set_list(Duration::ZERO, list(&[1]));
     assert_eq!(targets.take_due(Duration::ZERO), [address(1)]);
@@ -61,7 +61,7 @@ fn short_lived_links_increase_backoff() {
 }
 
 #[test]
-fn address_stays_until_all_announcements_expire() {
+fn address_is_kept_until_all_its_mdns_announcements_expire() {
     let (mut targets, now) = (Targets::default(), Duration::ZERO);
     let [before, after] = [PeerId::random(), PeerId::random()];
     // The node restarts at the same address with a new peer id.
@@ -92,7 +92,7 @@ fn allowlist_prevents_dialling_mdns_addresses() {
 }
 
 #[test]
-fn configured_peers_are_dialled_without_excluding_others() {
+fn configuring_peers_to_dial_does_not_block_other_peers() {
     let mut targets = Targets::default();
     targets.set_peers(Duration::ZERO, list(&[3]).unwrap());
     assert!(targets.is_reachable([address(9)].iter()));
@@ -149,7 +149,7 @@ fn at_most_twelve_mdns_peers_are_dialled_at_once() {
 }
 
 #[test]
-fn configured_and_inbound_links_do_not_limit_mdns_dials() {
+fn mdns_dial_limit_excludes_configured_and_inbound_connections() {
     let mut targets = with_neighbours(72);
     (1..=20).for_each(|port| targets.linked(START, address(port)));
     assert_eq!(connect_due(&mut targets, START).len(), NEIGHBOURS_DIALLED_MAX);
@@ -178,7 +178,7 @@ fn rotating_links_eventually_connects_every_mdns_peer() {
 }
 
 #[test]
-fn links_are_never_replaced_in_small_network() {
+fn links_are_not_rotated_when_all_peers_are_connected() {
     let mut targets = with_neighbours(NEIGHBOURS_DIALLED_MAX);
     connect_due(&mut targets, START);
     assert_eq!(targets.next_due(), None);
@@ -186,7 +186,7 @@ fn links_are_never_replaced_in_small_network() {
 }
 
 #[test]
-fn explicitly_dialled_link_is_never_replaced() {
+fn peer_rotation_never_drops_explicitly_dialled_link() {
     let mut targets = with_neighbours(72);
     let oldest = connect_due(&mut targets, START)[0];
     targets.pin(oldest);
@@ -219,7 +219,7 @@ fn restarted_mdns_peer_is_redialled_without_waiting() {
 }
 
 #[test]
-fn configured_peer_that_dropped_link_is_only_probed() {
+fn reconnecting_is_delayed_after_configured_peer_deliberately_disconnects() {
     let peer = PeerId::random();
     let mut targets = evicted_by_listed(peer);
     let mut probes_s = Vec::new();
@@ -236,7 +236,7 @@ fn configured_peer_that_dropped_link_is_only_probed() {
 }
 
 #[test]
-fn stopped_configured_peer_is_redialled_promptly() {
+fn configured_peer_that_shut_down_is_redialled_promptly() {
     let (mut targets, mut now) = (evicted_by_listed(PeerId::random()), START);
     for _ in 0..5 {
         let due = targets.next_due().unwrap();
@@ -249,7 +249,7 @@ fn stopped_configured_peer_is_redialled_promptly() {
 }
 
 #[test]
-fn full_mdns_table_admits_new_addresses_and_keeps_links() {
+fn full_mdns_table_accepts_new_addresses_without_evicting_connected_peers() {
     let mut targets = with_neighbours(DISCOVERED_MAX);
     let linked = connect_due(&mut targets, START);
     for port in 1_000..2_000 {

@@ -138,7 +138,7 @@ async fn stalled_handshake_times_out() {
 }
 
 #[tokio::test(start_paused = true)]
-async fn peer_refusal_is_reported() {
+async fn handshake_refused_by_peer_reports_reason() {
     for (byte, admission) in
         [(1, Admission::Duplicate), (2, Admission::NotReachable), (3, Admission::Full)]
     {
@@ -169,7 +169,7 @@ async fn protocol_violation_closes_link_and_notifies_peer() {
 }
 
 #[tokio::test(start_paused = true)]
-async fn abrupt_end_discards_partial_frame() {
+async fn abrupt_disconnect_discards_partial_frame() {
     let whole = framed(&signal::encode_message(&[7; 50]));
     for part in 0..whole.len() {
         let mut rig = rig(false, Limits::default());
@@ -226,7 +226,7 @@ async fn inbound_bytes_are_rate_limited() {
 }
 
 #[tokio::test(start_paused = true)]
-async fn close_flushes_queue_and_sends_goodbye() {
+async fn closing_link_sends_queued_messages_then_goodbye_frame() {
     let mut rig = rig(true, Limits::default());
     rig.open().await;
     rig.window.send(vec![5; 3]).await.unwrap();
@@ -241,7 +241,7 @@ async fn close_flushes_queue_and_sends_goodbye() {
 }
 
 #[tokio::test(start_paused = true)]
-async fn stalled_reader_cannot_block_close() {
+async fn link_closes_even_if_peer_stops_reading() {
     for reason in [CloseReason::ClosedHere, CloseReason::NotReachable] {
         let mut rig = rig(true, Limits::default());
         rig.open().await;

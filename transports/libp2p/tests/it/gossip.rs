@@ -52,7 +52,7 @@ async fn expect_gossip(node: &mut Node, wanted: &[u8], verdict: Option<Acceptanc
 }
 
 #[tokio::test]
-async fn only_accepted_gossip_is_forwarded() {
+async fn gossip_is_forwarded_only_after_application_accepts_it() {
     // Three nodes in a line: A and C are linked only to B.
     let (mut a, mut b) = (Node::start(loopback()).await, Node::start(loopback()).await);
     let mut c = Node::start(loopback()).await;
@@ -180,7 +180,7 @@ async fn gossip_above_rate_limit_is_dropped() {
 }
 
 #[tokio::test]
-async fn repeated_rejected_gossip_closes_link() {
+async fn peer_that_keeps_sending_invalid_gossip_is_disconnected() {
     let (mut a, mut b) = (Node::start(loopback()).await, Node::start(loopback()).await);
     let (at_a, at_b) = link(&mut a, &mut b).await;
     let publishing = async {

@@ -32,7 +32,7 @@ fn eavesdropper() -> Swarm<gossipsub::Behaviour> {
 }
 
 #[tokio::test]
-async fn peer_without_link_gets_no_gossip() {
+async fn peer_that_skips_link_handshake_receives_no_gossip() {
     let (mut one, mut two) = (Node::start(loopback()).await, Node::start(loopback()).await);
     link(&mut one, &mut two).await;
     let mut stranger = eavesdropper();

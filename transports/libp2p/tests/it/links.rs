@@ -128,7 +128,7 @@ async fn failed_dial_is_reported() {
 }
 
 #[tokio::test]
-async fn start_rejects_used_port_and_invalid_tag() {
+async fn start_fails_on_occupied_port_or_invalid_network_name() {
     let taken = std::net::TcpListener::bind("127.0.0.1:0").unwrap();
     let address = taken.local_addr().unwrap();
     match start(Config::new("test", vec![address])).await {
@@ -204,7 +204,7 @@ async fn connections_per_address_are_rate_limited() {
 }
 
 #[tokio::test]
-async fn link_limit_refuses_extra_peer() {
+async fn node_at_connection_limit_refuses_another_peer() {
     let limits = Limits { links: 2, ..Limits::default() };
     let mut hub = Node::start(Config { limits, ..loopback() }).await;
     let mut spokes = Vec::new();

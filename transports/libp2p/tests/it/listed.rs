@@ -8,7 +8,7 @@ use hundi_transport_libp2p::Config;
 use crate::kit::{Node, link, loopback, with_timeout};
 
 #[tokio::test]
-async fn link_to_configured_peer_is_still_recognised_after_closing() {
+async fn node_remembers_that_closed_connection_was_to_configured_peer() {
     let (mut here, there) = (Node::start(loopback()).await, Node::start(loopback()).await);
     here.handle.set_peers([there.address].into()).await.unwrap();
     let link = here.up().await.link;
@@ -19,7 +19,7 @@ async fn link_to_configured_peer_is_still_recognised_after_closing() {
 }
 
 #[tokio::test]
-async fn allowlist_does_not_mark_inbound_peer_as_configured() {
+async fn allowlisting_peer_does_not_add_it_to_configured_peers() {
     let (mut here, mut there) = (Node::start(loopback()).await, Node::start(loopback()).await);
     let link = link(&mut there, &mut here).await.1.link;
     here.handle.set_reach(Some([there.address].into())).await.unwrap();
@@ -31,7 +31,7 @@ async fn allowlist_does_not_mark_inbound_peer_as_configured() {
 }
 
 #[tokio::test]
-async fn announced_address_counts_as_configured_only_after_dial() {
+async fn address_claimed_by_peer_is_trusted_only_after_dialling() {
     // The peer listens on 127.0.0.2, but its connections come from 127.0.0.1.
     let listen = vec![SocketAddr::from(([127, 0, 0, 2], 0))];
     let mut there = Node::start(Config { listen, ..loopback() }).await;

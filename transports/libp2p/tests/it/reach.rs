@@ -19,7 +19,7 @@ async fn isolated_node() -> Node {
 }
 
 #[tokio::test]
-async fn changing_allowlist_moves_node_between_peer_groups() {
+async fn changing_allowlist_disconnects_old_peer_and_connects_new_one() {
     let (mut one, mut two, mut courier) =
         (isolated_node().await, isolated_node().await, isolated_node().await);
     let nodes = [one.address, two.address, courier.address];
@@ -77,7 +77,7 @@ async fn peer_outside_allowlist_gets_no_link_or_gossip() {
 }
 
 #[tokio::test]
-async fn shared_allowlist_links_each_node_pair_once() {
+async fn nodes_sharing_allowlist_open_one_connection_per_pair() {
     let mut nodes = Vec::new();
     for _ in 0..6 {
         nodes.push(isolated_node().await);

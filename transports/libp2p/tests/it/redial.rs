@@ -29,7 +29,7 @@ async fn neither_peer_redials_after_deliberate_close() {
 }
 
 #[tokio::test]
-async fn explicit_dial_or_peer_restart_ends_redial_wait() {
+async fn explicit_dial_or_peer_restart_skips_reconnect_delay() {
     let (mut shop, mut phone) = (Node::start(loopback()).await, Node::start(loopback()).await);
     let address = shop.address;
     phone.handle.set_peers([address].into()).await.unwrap();

@@ -215,7 +215,7 @@ fn payment_takes_one_round_trip() {
 
 /// If the receipt is late, the handshake completes without it and the receipt follows.
 #[test]
-fn late_receipt_is_sent_after_handshake() {
+fn receipt_too_late_for_handshake_is_sent_afterwards() {
     let callee = Callee::Payee { session: session().0, first: vec![16; 300] };
     let mut world = World::new(1, LOSSLESS, 182, callee);
     world.run_until(|world| is_up(world, 0));
@@ -228,7 +228,7 @@ fn late_receipt_is_sent_after_handshake() {
 
 /// A payment that is too long for the handshake is sent after it.
 #[test]
-fn oversized_payment_is_sent_after_handshake() {
+fn payment_too_large_for_handshake_is_sent_afterwards() {
     let callee = Callee::Payee { session: session().0, first: vec![16; 32_769] };
     let mut world = World::new(1, LOSSLESS, 182, callee);
     world.run(5_000);
@@ -282,7 +282,7 @@ fn replaying_payment_message_cannot_establish_live_link() {
 
 /// A peer that could be a replay stays subject to the handshake's frame limit.
 #[test]
-fn peer_cannot_send_large_frames_before_proving_liveness() {
+fn large_frame_before_handshake_is_confirmed_closes_link() {
     let callee = Callee::Payee { session: session().0, first: vec![16; 300] };
     let mut payer = Link::initiate(0, &setting(1), callee);
     let mut payee = Link::respond(0, &setting(9), Some(session()));
@@ -334,7 +334,7 @@ fn new_handshake_on_same_connection_replaces_link() {
 }
 
 #[test]
-fn network_mismatch_fails_handshake() {
+fn handshake_between_different_networks_fails() {
     let mut world = World::strangers(1, LOSSLESS, 182);
     let elsewhere = Setting { network: b"elsewhere", ..setting(2) };
     world.links[1] = Link::respond(0, &elsewhere, None);
@@ -497,7 +497,7 @@ proptest! {
     }
 
     #[test]
-    fn hostile_central_uses_bounded_memory(
+    fn hostile_ble_central_cannot_exhaust_peripheral_memory(
         seed in any::<u64>(),
         fragments in proptest::collection::vec(
             (0_u16..60, any::<bool>(), 1_usize..600, 0_u64..400), 0..200),

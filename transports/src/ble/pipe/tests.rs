@@ -122,7 +122,7 @@ proptest! {
     }
 
     #[test]
-    fn unauthenticated_peer_uses_bounded_memory(
+    fn unauthenticated_peer_cannot_exhaust_receiver_memory(
         fragments in proptest::collection::vec(
             (0_u16..80, any::<bool>(), proptest::option::of((0_u16..4096, 0_u8..=32, any::<u32>())),
                 1_usize..FRAGMENT_BYTES_MAX), 0..300),
@@ -240,7 +240,7 @@ fn retransmissions_to_silent_peer_back_off() {
 /// A wrapped fragment 0 from an earlier stream must not start a new stream, and a first fragment
 /// must not be accepted mid-stream.
 #[test]
-fn first_fragment_flag_distinguishes_stream_start_from_wrap_around() {
+fn wrapped_fragment_number_is_not_mistaken_for_stream_start() {
     let mut pipe = Pipe::default();
     let receive = |pipe: &mut Pipe, first| {
         let data = Some(Data { number: 0, first, bytes: b"x" });

@@ -7,7 +7,7 @@ use hundi_auditor::facts::{Account, Draw};
 use hundi_auditor::run::Invariant::{BankRecords, Conservation, ExactlyOnce, Solvency};
 
 #[test]
-fn settling_above_limit_violates_solvency() {
+fn settling_more_than_grant_limit_is_reported() {
     let (mut world, mut people) = three_customers();
     let [payer, first, second] = &mut people;
     world.facts.honest.remove(&payer.author());
@@ -27,7 +27,7 @@ fn settling_above_limit_violates_solvency() {
 /// The bank's double-spend guarantee is per customer: two keys of one customer share it, whichever
 /// of them double-spends.
 #[test]
-fn paying_double_spend_guarantee_twice_per_customer_violates_solvency() {
+fn exceeding_per_customer_cap_on_double_spend_compensation_is_reported() {
     let (mut world, people) = three_customers();
     let mut other = world.person(14);
     world.bank().holders.last_mut().unwrap().customer = people[0].customer;
@@ -128,7 +128,7 @@ fn entry_paid_twice_is_reported() {
 }
 
 #[test]
-fn payment_without_valid_entry_is_reported() {
+fn settling_payment_without_validly_signed_entry_is_reported() {
     let (mut world, mut people, _) = settled_scenario();
     let [payer, first, _] = &mut people;
     let made = world.pay(payer, first, 100);
@@ -176,7 +176,7 @@ fn reversing_settled_payment_without_payee_refusal_is_reported() {
 }
 
 #[test]
-fn conflicting_checkpoints_are_reported() {
+fn bank_signing_two_checkpoints_with_same_number_is_reported() {
     let (mut world, people, _) = settled_scenario();
     let said = CheckpointFields { number: 1, frontier: None, live: &[(1, 0, 150)], names: &[] };
     world.checkpoint(&people[0], &said);
@@ -196,7 +196,7 @@ fn wrongly_signed_bank_record_is_reported() {
 }
 
 #[test]
-fn checkpoint_contradicting_journal_is_reported() {
+fn bank_signing_outcomes_that_contradict_its_journal_is_reported() {
     let (mut world, mut people, made) = settled_scenario();
     let [payer, first, _] = &mut people;
     let ids = made.each_ref().map(|made| made.id);

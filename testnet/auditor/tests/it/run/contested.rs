@@ -71,7 +71,7 @@ impl Contested {
 }
 
 #[test]
-fn correctly_handled_double_spend_passes() {
+fn correctly_handled_double_spend_passes_audit() {
     let mut of = Contested::new(500);
     assert_passes(&of.world.facts());
     of.settle_undisputed();
@@ -83,14 +83,14 @@ fn correctly_handled_double_spend_passes() {
 }
 
 #[test]
-fn unpaid_payment_preceding_double_spend_is_reported() {
+fn bank_must_settle_payment_made_before_double_spend() {
     let mut of = Contested::new(500);
     of.world.arrive(&of.undisputed.bytes);
     assert_violates(&of.world.facts(), LossRule, "100, below them, was never paid");
 }
 
 #[test]
-fn payment_preceding_double_spend_must_not_be_paid_provisionally() {
+fn payment_made_before_double_spend_must_not_stay_pending() {
     let mut of = Contested::new(500);
     of.world.arrive(&of.undisputed.bytes);
     of.end_of_claims();
@@ -138,7 +138,7 @@ fn double_spend_exceeding_reserved_funds_must_not_be_paid_yet() {
 
 /// Where the specification allows a choice, the audit passes whether or not the bank pays.
 #[test]
-fn bank_may_pay_or_not_where_specification_is_silent() {
+fn audit_accepts_either_payment_outcome_where_specification_is_silent() {
     // The payee refused the undisputed payment of 100, so the bank may or may not keep that amount
     // set aside.
     for paid in [false, true] {
@@ -220,7 +220,7 @@ fn bank_may_pay_or_not_where_specification_is_silent() {
 /// Reserved funds that were released when the payer closed its grant, before the double spend was
 /// detected, are not available to payees.
 #[test]
-fn funds_released_before_double_spend_detection_are_not_owed() {
+fn bank_may_release_reserved_funds_before_detecting_double_spend() {
     let (mut world, mut people, _) = settled_scenario();
     let [payer, first, _] = &mut people;
     world.facts.honest.remove(&payer.author());
@@ -241,7 +241,7 @@ fn funds_released_before_double_spend_detection_are_not_owed() {
 /// Releasing reserved funds after the claim deadline does not reduce what was available when a
 /// payment arrived.
 #[test]
-fn payment_stays_owed_when_reserved_funds_are_released_later() {
+fn releasing_reserved_funds_does_not_excuse_unpaid_payment() {
     let mut of = Contested::new(500);
     let [payer, _, second] = &of.people;
     (of.draft.amount, of.draft.spent_total) = (300, 400);
@@ -261,7 +261,7 @@ fn payment_stays_owed_when_reserved_funds_are_released_later() {
 /// Contradicting entries in an author's document log get it frozen, but its payments must still be
 /// paid as usual.
 #[test]
-fn payments_stay_owed_despite_conflict_in_document_log() {
+fn bank_must_pay_despite_payers_conflicting_non_payment_entries() {
     let (mut world, mut people) = three_customers();
     let [payer, first, _] = &mut people;
     world.facts.honest.remove(&payer.author());
@@ -280,7 +280,7 @@ fn payments_stay_owed_despite_conflict_in_document_log() {
 
 /// A second double spend earlier in the log reduces the amount that is set aside as undisputed.
 #[test]
-fn earliest_double_spend_sets_undisputed_amount() {
+fn only_payments_before_earliest_double_spend_get_priority() {
     let mut of = Contested::new(500);
     let [payer, first, second] = &of.people;
     // A payment of 60 conflicts with the first payment of 100, so nothing is set aside as
@@ -310,7 +310,7 @@ fn earliest_double_spend_sets_undisputed_amount() {
 /// A double-spent payment that the bank's guarantee can cover must be paid, unless one of the
 /// exclusions below applies.
 #[test]
-fn bank_guarantee_must_cover_eligible_double_spend_victim() {
+fn bank_must_compensate_eligible_double_spend_victim() {
     let waiting = |guarantee: u64, amount: u64| {
         let mut of = Contested::new(guarantee);
         of.settle_undisputed();
@@ -386,7 +386,7 @@ fn paying_double_spends_out_of_arrival_order_is_reported() {
 }
 
 #[test]
-fn partial_payment_is_reported() {
+fn paying_double_spend_victim_only_partly_is_reported() {
     let mut of = Contested::new(500);
     of.end_of_claims();
     of.draw();
@@ -395,7 +395,7 @@ fn partial_payment_is_reported() {
 }
 
 #[test]
-fn guarantee_payout_before_claim_deadline_is_reported() {
+fn compensating_double_spend_victim_before_claim_deadline_is_reported() {
     let mut of = Contested::new(500);
     of.draw();
     of.pay_waiting(300, 200);
@@ -403,7 +403,7 @@ fn guarantee_payout_before_claim_deadline_is_reported() {
 }
 
 #[test]
-fn random_payout_order_must_be_chosen_after_claim_deadline() {
+fn double_spend_victims_must_be_shuffled_after_claim_deadline() {
     let mut of = Contested::new(500);
     of.draw();
     of.end_of_claims();
@@ -430,7 +430,7 @@ fn leftover_reserved_funds_must_pay_double_spend_victim() {
 }
 
 #[test]
-fn paying_one_payee_over_half_of_bank_guarantee_is_reported() {
+fn giving_one_victim_over_half_of_compensation_cap_is_reported() {
     let mut of = Contested::new(399);
     of.end_of_claims();
     of.draw();
@@ -439,7 +439,7 @@ fn paying_one_payee_over_half_of_bank_guarantee_is_reported() {
 }
 
 #[test]
-fn payout_exceeding_bank_guarantee_fund_is_reported() {
+fn double_spend_compensation_exceeding_available_fund_is_reported() {
     let mut of = Contested::new(500);
     of.end_of_claims();
     of.draw();
@@ -449,7 +449,7 @@ fn payout_exceeding_bank_guarantee_fund_is_reported() {
 }
 
 #[test]
-fn compensating_related_or_complicit_payee_is_reported() {
+fn compensating_double_spenders_own_account_or_accomplice_is_reported() {
     let mut of = Contested::new(500);
     let link = [of.people[2].customer, of.people[0].customer];
     of.end_of_claims();
@@ -474,7 +474,7 @@ fn compensating_related_or_complicit_payee_is_reported() {
 }
 
 #[test]
-fn guarantee_payout_without_double_spend_is_reported() {
+fn compensating_payee_when_nobody_double_spent_is_reported() {
     let (mut world, mut people) = three_customers();
     let [payer, first, _] = &mut people;
     let made = world.pay(payer, first, 100);
@@ -502,7 +502,7 @@ fn rejecting_double_spent_payment_before_claim_deadline_is_reported() {
 }
 
 #[test]
-fn rejection_with_false_reason_is_reported() {
+fn bank_rejecting_payment_for_false_reason_is_reported() {
     for outcome in [17, 18, 19, 20, 21, 22] {
         // Use a double spender's payment, so that the rejection does not also count as a loss
         // between honest parties.

@@ -88,7 +88,7 @@ fn entries_expire_after_claim_deadline() {
 }
 
 #[test]
-fn entries_covered_by_bank_checkpoint_are_no_longer_replicated() {
+fn entries_already_processed_by_bank_are_no_longer_replicated() {
     let mut of = NodeFixture::new(&terms(1, 300, 0));
     let ids: Vec<[u8; 32]> = of.made.iter().map(|made| made.id).collect();
     let said = CheckpointFields { number: 1, frontier: None, live: &[], names: &[(2, ids[2], 0)] };
@@ -107,7 +107,7 @@ fn entries_covered_by_bank_checkpoint_are_no_longer_replicated() {
 }
 
 #[test]
-fn later_certificate_revokes_earlier_records() {
+fn new_bank_certificate_can_revoke_records_signed_under_old_one() {
     for (epoch_last, expected) in [(1, 3), (0, 0)] {
         let mut of = NodeFixture::new(&terms(1, 300, 0));
         let online = of.world.online.clone();
@@ -122,7 +122,7 @@ fn later_certificate_revokes_earlier_records() {
 }
 
 #[test]
-fn oldest_certificates_and_grants_are_evicted() {
+fn oldest_certificates_and_grants_are_evicted_at_capacity() {
     let mut of = NodeFixture::new(&terms(1, 300, 0));
     let online = of.world.online.clone();
     for number in 2..=16 {
@@ -170,7 +170,7 @@ fn replacing_certificate_drops_records_signed_under_it() {
 }
 
 #[test]
-fn only_first_64_document_entries_are_replicated() {
+fn only_authors_first_64_non_payment_entries_are_replicated() {
     let mut of = NodeFixture::new(&terms(1, 300, 0));
     for (sequence, expected) in [(0, 4), (63, 5), (64, 5)] {
         let previous = [u8::from(sequence > 0); 32];

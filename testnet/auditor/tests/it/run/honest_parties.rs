@@ -9,7 +9,7 @@ use hundi_auditor::run::Invariant::{ExactlyOnce, NoFraming, NoHonestLoss};
 use hundi_auditor::run::judge;
 
 #[test]
-fn unsettled_accepted_payment_is_reported() {
+fn bank_not_settling_payment_accepted_by_payee_is_reported() {
     let (mut world, mut people) = three_customers();
     let [payer, first, _] = &mut people;
     let made = world.pay(payer, first, 100);
@@ -28,7 +28,7 @@ fn unsettled_accepted_payment_is_reported() {
 
 /// A payment that an honest payee accepted is owed, even if it exceeds the grant's limit.
 #[test]
-fn bank_must_pay_accepted_payment_even_above_limit() {
+fn bank_owes_honest_payee_even_if_payer_exceeded_limit() {
     let (mut world, mut people) = three_customers();
     let [payer, first, _] = &mut people;
     let made = world.pay(payer, first, 1_001);
@@ -74,14 +74,14 @@ fn undecryptable_payment_must_be_paid_once_receipt_discloses_key() {
 }
 
 #[test]
-fn wrong_displayed_amount_is_reported() {
+fn payee_accepting_amount_other_than_signed_is_reported() {
     let (mut world, _, _) = settled_scenario();
     world.facts.acceptances[0].amount = 101;
     assert_violates(&world.facts(), NoHonestLoss, "accepted as 101");
 }
 
 #[test]
-fn contradiction_by_honest_author_is_reported() {
+fn honest_device_signing_conflicting_entries_is_reported() {
     let (mut world, people, _) = settled_scenario();
     let [payer, first, second] = &people;
     let draft = payer.next(1, 10);
@@ -126,7 +126,7 @@ fn double_spend_proof_against_honest_author_is_reported() {
 }
 
 #[test]
-fn sending_before_persisting_is_reported() {
+fn sending_entry_before_persisting_it_is_reported() {
     let (mut world, _, _) = settled_scenario();
     world.facts.departures[0].step = world.facts.signings[0].durable.unwrap();
     assert_violates(&world.facts(), NoFraming, "was not durable before");

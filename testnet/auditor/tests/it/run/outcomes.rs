@@ -27,7 +27,7 @@ fn paying_wrong_payee_is_reported() {
 }
 
 #[test]
-fn settling_payment_refused_or_accepted_despite_freeze_is_reported() {
+fn paying_payee_who_knew_payer_was_frozen_is_reported() {
     let (mut world, mut people) = three_customers();
     let [payer, first, _] = &mut people;
     let made = world.pay(payer, first, 100);
@@ -71,7 +71,7 @@ fn settling_payment_refused_or_accepted_despite_freeze_is_reported() {
 /// An undecryptable entry may be rejected only a week after the claim deadline, because a receipt
 /// could still disclose its key. A malformed plaintext may be rejected immediately.
 #[test]
-fn undecryptable_entry_may_be_rejected_only_week_after_deadline() {
+fn bank_must_wait_one_week_before_rejecting_undecryptable_payment() {
     let (mut world, people) = three_customers();
     let [payer, first, _] = &people;
     let (network, sealing) = (world.network, world.bank_sealing);
@@ -139,7 +139,7 @@ fn settle_refund(
 }
 
 #[test]
-fn refused_refund_may_be_reversed() {
+fn bank_may_reverse_refund_that_recipient_refused() {
     let (mut world, mut people, made) = settled_scenario();
     let [payer, first, _] = &mut people;
     let refund = settle_refund(&mut world, first, payer, &made[0], 60);
@@ -155,7 +155,7 @@ fn refused_refund_may_be_reversed() {
 }
 
 #[test]
-fn refund_exceeding_or_mismatching_original_is_reported() {
+fn refund_not_matching_original_payment_is_reported() {
     let (mut world, mut people, made) = settled_scenario();
     let [payer, first, _] = &mut people;
     settle_refund(&mut world, first, payer, &made[0], 60);
@@ -186,7 +186,7 @@ fn refund_exceeding_or_mismatching_original_is_reported() {
 }
 
 #[test]
-fn releasing_reserved_funds_early_requires_payer_to_close_grant() {
+fn releasing_reserved_funds_while_payer_can_still_spend_is_reported() {
     let release = |world: &mut World, payer: &Person, amount: i64| {
         let reserve = Account::Reserve { author: payer.author(), serial: 1 };
         world.post(None, &[(reserve, -amount), (Account::Customer(payer.customer), amount)]);
@@ -228,7 +228,7 @@ fn releasing_reserved_funds_early_requires_payer_to_close_grant() {
 }
 
 #[test]
-fn using_later_grant_allows_releasing_earlier_grants_reserved_funds() {
+fn bank_may_release_old_grants_funds_once_payer_switches_grant() {
     let (mut world, mut people, _) = settled_scenario();
     let payer = &mut people[0];
     let draft = Draft { kind: 4, amount: 0, ..payer.next(1, 0) };
@@ -245,7 +245,7 @@ fn using_later_grant_allows_releasing_earlier_grants_reserved_funds() {
 }
 
 #[test]
-fn bearer_grant_allows_neither_compensation_nor_early_fund_release() {
+fn bank_must_not_compensate_victims_of_double_spent_bearer_grant() {
     let mut world = World::new();
     let people = [11, 12, 13].map(|number| world.person(number));
     let [payer, first, second] = &people;

@@ -16,7 +16,7 @@ use std::collections::BTreeMap;
 /// The auditor must reproduce both sides' digests before and after every session in the test
 /// vectors, which include conflicting records, freezes, proofs and gaps.
 #[test]
-fn computed_digests_match_session_vectors() {
+fn auditors_replica_digests_match_sync_test_vectors() {
     let mut sides = 0;
     for session in rows(&file("sync.json")["sessions"]) {
         let lost: Vec<usize> = serde_json::from_value(session["lost"].clone()).unwrap();
@@ -74,7 +74,7 @@ fn node(items: &[ItemNumber], digest: [u8; 32]) -> NodeFacts {
 }
 
 #[test]
-fn wrong_node_digest_is_reported() {
+fn node_digest_not_matching_its_records_is_reported() {
     let (mut world, _, _) = settled_scenario();
     assert_passes(&world.facts());
     world.facts.moments[0].quiet = false;
@@ -83,7 +83,7 @@ fn wrong_node_digest_is_reported() {
 }
 
 #[test]
-fn diverged_idle_nodes_are_reported() {
+fn nodes_holding_different_records_after_sync_are_reported() {
     let (mut world, people, made) = settled_scenario();
     let less = world.node(1, &[&made[0]]);
     world.facts.moments[0].nodes[1] = less.clone();
@@ -104,7 +104,7 @@ fn diverged_idle_nodes_are_reported() {
 }
 
 #[test]
-fn sharded_nodes_need_agree_only_on_shared_authors() {
+fn sharded_nodes_are_compared_only_on_authors_both_store() {
     let (mut world, people, made) = settled_scenario();
     let place =
         hundi_auditor::sync::position(&world.network, &people[0].author().to_bytes()) >> 63 << 63;
@@ -125,7 +125,7 @@ fn double_spend(world: &mut World, people: &[Person; 3]) -> [SignedEntry; 2] {
 }
 
 #[test]
-fn missing_double_spend_proof_is_reported() {
+fn node_holding_conflicting_entries_without_double_spend_proof_is_reported() {
     let (mut world, people) = three_customers();
     let made = double_spend(&mut world, &people);
     let both = [&made[0], &made[1]];
@@ -147,7 +147,7 @@ fn missing_double_spend_proof_is_reported() {
 }
 
 #[test]
-fn double_spend_split_across_network_partitions_needs_no_proof() {
+fn partitioned_nodes_are_not_expected_to_detect_double_spend() {
     let (mut world, people) = three_customers();
     let made = double_spend(&mut world, &people);
     let mut nodes = [world.node(0, &[&made[0]]), world.node(1, &[&made[1]])];
@@ -158,7 +158,7 @@ fn double_spend_split_across_network_partitions_needs_no_proof() {
 
 /// Nodes need not hold a double-spend proof against an author that has no valid grant.
 #[test]
-fn double_spend_by_author_without_grant_needs_no_proof() {
+fn nodes_may_ignore_double_spend_by_author_without_grant() {
     let (mut world, people) = three_customers();
     let made = double_spend(&mut world, &people);
     let mut node = world.node(0, &[&made[0], &made[1]]);
@@ -171,7 +171,7 @@ fn double_spend_by_author_without_grant_needs_no_proof() {
 }
 
 #[test]
-fn diverged_bank_records_are_reported() {
+fn nodes_holding_different_bank_signed_records_are_reported() {
     let (mut world, _, _) = settled_scenario();
     let bulletin = builders::bulletin(&world.network, &world.online, 1, 5);
     let bulletin = world.facts.items.note(&bulletin);
@@ -182,7 +182,7 @@ fn diverged_bank_records_are_reported() {
 }
 
 #[test]
-fn missing_freeze_after_double_spend_is_reported() {
+fn bank_not_freezing_proven_double_spender_is_reported() {
     let (mut world, people) = three_customers();
     let made = double_spend(&mut world, &people);
     let [payer, first, _] = &people;

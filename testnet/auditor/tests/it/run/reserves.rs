@@ -54,7 +54,7 @@ impl TwoGrants {
 }
 
 #[test]
-fn double_spend_is_paid_from_reserves_of_all_grants() {
+fn funds_from_all_payers_grants_must_cover_double_spend() {
     let mut of = TwoGrants::new();
     assert_passes(&of.world.facts());
     of.draw_at(2 * CLAIM_UNTIL + 1);
@@ -64,7 +64,7 @@ fn double_spend_is_paid_from_reserves_of_all_grants() {
 }
 
 #[test]
-fn payout_before_last_claim_deadline_is_reported() {
+fn compensating_victims_before_all_claim_deadlines_pass_is_reported() {
     let mut of = TwoGrants::new();
     of.draw_at(CLAIM_UNTIL + 1);
     of.pay();
@@ -87,7 +87,7 @@ fn releasing_reserved_funds_before_last_claim_deadline_is_reported() {
 /// A double spender's payment to a related customer must wait until other payees are paid, even
 /// under a grant that was not double-spent.
 #[test]
-fn double_spenders_payment_to_related_customer_is_deferred() {
+fn double_spenders_linked_accounts_must_be_paid_last() {
     let mut of = TwoGrants::new();
     let [payer, first, _] = &of.people;
     let link = [payer.customer, first.customer];
@@ -105,7 +105,7 @@ fn double_spenders_payment_to_related_customer_is_deferred() {
 /// Money from a reversed payment may fund a double-spent payment that the reserved funds did not
 /// cover on arrival.
 #[test]
-fn reversed_payment_may_fund_unpaid_double_spend() {
+fn money_from_reversed_payment_may_pay_double_spend_victim() {
     let mut of = TwoGrants::new();
     let back = [(of.reserve(1), 900), (Account::Customer(of.people[1].customer), -900)];
     let paid = of.world.bank().transactions.iter().rev().find_map(|it| it.entry).unwrap();

@@ -121,7 +121,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn interval_is_parsed_only_from_hci_commands() {
+    fn advertising_interval_is_parsed_only_from_hci_commands() {
         let text = "@ MGMT Command: Add Extended Adver.. (0x0054) plen 18  {0x0001} [hci0] 2.394\n\
                     \x20       Max advertising interval: 0.000 msec (0x0000)\n\
                     < HCI Command: LE Set Extended Adve.. (0x08|0x0036) plen 25  #1 [hci0] 2.397287\n\

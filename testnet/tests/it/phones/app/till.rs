@@ -132,7 +132,7 @@ fn outcome(mut response: Value) -> Value {
 
 #[test]
 #[ignore = "browser: needs page, netns"]
-fn shop_verifies_every_payment_method_with_any_connectivity() {
+fn shop_verifies_every_payment_method_online_offline_and_via_hub() {
     Namespaces::run("till", |street| {
         let bank = Counter::open().unwrap();
         let village = street.at_box(|| VillageBox::start(&bank, BOXES[0], &[]));
@@ -242,7 +242,7 @@ fn pay_from_limit(payer: &Phone, shop: &Phone, order: Value, row: &str) -> Value
 
 #[test]
 #[ignore = "quick: needs page"]
-fn receipt_verifies_only_for_credited_payee() {
+fn only_shop_that_was_paid_can_verify_receipt() {
     let mut bank = Counter::open().unwrap();
     let [asha, ravi, lata] = ["Asha", "Ravi", "Lata"].map(|name| Party::join(&bank, name));
     let paid = asha.pay(&ravi.phone.request(PRICE), "sale");

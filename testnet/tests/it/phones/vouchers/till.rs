@@ -65,7 +65,7 @@ fn issue(bank: &Counter, kind: Kind, [maker, shop]: [&Window<'_>; 2], key: &str)
 
 #[test]
 #[ignore = "browser: needs chromium, page, netns"]
-fn vouchers_pay_sale_and_reused_voucher_pays_first_shop() {
+fn voucher_spent_twice_pays_only_first_shop() {
     Namespaces::run("voucher-till", |street| {
         let (bank, driver) = (Counter::open().unwrap(), Driver::alone().unwrap());
         let mut home = street.at_box(|| VillageBox::start(&bank, BOXES[0], &[]));
