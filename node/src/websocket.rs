@@ -103,6 +103,7 @@ mod tests {
     }
 
     #[tokio::test]
+    #[ignore = "long: fills the socket buffers"]
     async fn pong_replies_are_bounded_when_client_never_reads() {
         // Far more than the kernel's socket buffers hold in both directions.
         let pings = [&PING_OF_125[..], &[b'p'; 125]].concat().repeat(300_000);

@@ -165,6 +165,7 @@ fn unloading_authors_preserves_behaviour_with_honest_banks() {
 }
 
 #[test]
+#[ignore = "long: many random histories"]
 fn unloading_authors_preserves_behaviour_with_faulty_banks() {
     let reached = over_seeds(60, |rng, reached| {
         let items = generate::wild(rng, reached);

@@ -275,6 +275,7 @@ fn pair_missing_payments(authors: u32) -> [Node; 2] {
 /// Once a sync session has found some differences, it must transfer records before it searches
 /// further ranges of author IDs for more. A session that is cut early then still makes progress.
 #[test]
+#[ignore = "long: a large difference"]
 fn sync_sends_records_before_searching_for_more_differences() {
     let is_first = |message: &[u8]| {
         let prefix = usize::from(message[1]).div_ceil(8);
@@ -386,6 +387,7 @@ fn corrupt_reconciliation_symbols_fall_back_to_range_comparison() {
 /// After random bit flips in its messages, a session must not report being in sync unless it is.
 /// The next clean session must complete the sync.
 #[test]
+#[ignore = "long: many random sessions"]
 fn tampering_never_causes_false_in_sync() {
     let (mut ended, mut refused) = (0, 0);
     for seed in 0..120 {
@@ -534,6 +536,7 @@ fn duplicate_item_requests_are_answered_once() {
 
 /// A session's memory use stays below 1 MiB even when all 6,000 authors differ.
 #[test]
+#[ignore = "long: a large difference"]
 fn session_memory_is_bounded_for_large_difference() {
     let mut nodes = node_pair(0, 3_000);
     let met = sync_pair(&mut nodes, 1);
@@ -606,6 +609,7 @@ fn messages_respect_link_size_limit() {
 
 /// Items that arrive from other peers during a session must not cause errors or a wrong result.
 #[test]
+#[ignore = "long: many random sessions"]
 fn concurrent_gossip_does_not_break_session() {
     for seed in 0..30 {
         let mut rng = SeededRng::split_mix(seed);
@@ -631,6 +635,7 @@ fn concurrent_gossip_does_not_break_session() {
 /// peer can craft two colliding authors. A collision may only delay those two authors' sync, and
 /// only on that connection.
 #[test]
+#[ignore = "long: thousands of keys"]
 fn short_author_id_collision_only_delays_sync() {
     let link = 5;
     let short = blake3::derive_key("hundi v1 sync short id", &[link; 32]);

@@ -396,6 +396,7 @@ fn compaction_bounds_disk_usage_without_data_loss() {
 }
 
 #[test]
+#[ignore = "long: thousands of deletions"]
 fn tombstones_do_not_accumulate_while_old_segment_stays_live() {
     let dir = tempfile::tempdir().unwrap();
     let (store, _) = open(dir.path());

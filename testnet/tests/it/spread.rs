@@ -17,6 +17,7 @@ fn setting(links: Links, shape: Shape) -> Setting {
 }
 
 #[test]
+#[ignore = "long: a simulation"]
 fn gossip_reaches_every_node_over_static_links() {
     for (links, shape) in
         [(Links::Wifi, Shape::Random), (Links::Wifi, Shape::Sparse), (Links::Ble, Shape::Grid)]

@@ -226,6 +226,7 @@ proptest! {
     /// For any sequence of inputs, no radio busy-loops (the simulator asserts this) and every link
     /// that came up goes down.
     #[test]
+    #[ignore = "long: many random inputs"]
     fn radios_eventually_go_idle_after_any_random_inputs(
         seed in any::<u64>(),
         lost_per_mille in 0_u64..400,

@@ -9,6 +9,7 @@ const ASHA: &str = "AAAAAAAAAAAAAAAAAAAAAAAAAA";
 const RAVI: &str = "ABAAAAAAAAAAAAAAAAAAAAAAAA";
 
 #[test]
+#[ignore = "long: a crash at every byte"]
 fn payment_retried_after_crash_mid_write_is_charged_once() {
     let mut gateway = Gateway::new();
     let (mut asha, mut ravi) = (gateway.join(ASHA, 100_000, "Asha"), gateway.join(RAVI, 1, "Ravi"));

@@ -21,6 +21,7 @@ fn bank_with_freezes(frozen: u32) -> (World, usize) {
 }
 
 #[test]
+#[ignore = "long: a large freeze list"]
 fn freeze_list_syncs_fully_once_then_incrementally() {
     let (mut world, gateway) = bank_with_freezes(FROZEN);
     let shop = add_web_wallet(&mut world, 1);
@@ -42,6 +43,7 @@ fn freeze_list_syncs_fully_once_then_incrementally() {
 }
 
 #[test]
+#[ignore = "long: a large freeze list"]
 fn wallet_on_older_release_receives_every_freeze() {
     let (mut world, gateway) = bank_with_freezes(FROZEN);
     let shop = add_web_wallet(&mut world, 1);

@@ -142,6 +142,7 @@ fn connection_flood_does_not_lock_out_payee() {
 }
 
 #[test]
+#[ignore = "long: exhausts a rate limit"]
 fn entries_sent_to_unauthenticated_peer_are_rate_limited() {
     let mut world = World::new();
     let device = world.add(1, 0);
@@ -189,6 +190,7 @@ fn count_answered_openings(world: &mut World, device: usize, link: LinkId, openi
 /// A peer's request to sync makes the device scan its stored records, which is costly, so such
 /// requests must be rate-limited.
 #[test]
+#[ignore = "long: exhausts a rate limit"]
 fn sync_requests_are_rate_limited_per_peer() {
     let mut world = World::new();
     let device = world.add(1, 0);

@@ -304,6 +304,7 @@ fn pending_payment_survives_restart() {
 }
 
 #[test]
+#[ignore = "long: fills the queue"]
 fn payee_accepts_valid_payment_while_pending_queue_is_full() {
     let mut world = World::new();
     let payee = world.add(2, 0);

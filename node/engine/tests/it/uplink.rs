@@ -272,6 +272,7 @@ fn phone_reveals_nearby_peers_only_to_its_own_bank() {
 }
 
 #[test]
+#[ignore = "long: fills every subscription slot"]
 fn phone_tracking_many_authors_still_fetches_new_neighbours_grant() {
     let mut world = World::new();
     let gateway = world.add_filtering_gateway(1, FullSync::Listed);

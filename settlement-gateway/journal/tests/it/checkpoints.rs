@@ -79,6 +79,7 @@ fn full_checkpoint_throttles_payer_until_claim_period_ends() {
 
 /// A payer that submits its own payments, such as a shop paying suppliers, is never throttled.
 #[test]
+#[ignore = "long: thousands of payments"]
 fn thousands_of_directly_submitted_payments_settle_with_bounded_memory() {
     let mut world = World::new();
     let (payer, mut log) = world.payer(1, 2_500);

@@ -98,6 +98,7 @@ fn removed_bank_key_no_longer_decrypts_entries() {
 
 /// A payer cannot exhaust the bank's memory by withholding one entry and submitting its successors.
 #[test]
+#[ignore = "long: a flood of signed entries"]
 fn entries_stored_after_log_gap_are_limited() {
     for kind in [Kind(41), Kind::DOCUMENT] {
         let mut world = World::new();

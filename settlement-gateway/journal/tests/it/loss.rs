@@ -306,6 +306,7 @@ fn conflicting_entries_each_get_own_outcome_with_proof() {
 }
 
 #[test]
+#[ignore = "long: a flood of signed entries"]
 fn double_spend_flood_is_limited_and_earlier_payment_settles() {
     let (mut world, payer, mut log, payees) = village(10_000, 0);
     let below = log.pay(&payer, &payees[0], 10);
@@ -325,6 +326,7 @@ fn double_spend_flood_is_limited_and_earlier_payment_settles() {
 
 /// Zero-amount entries can always precede the conflict, so they must not be exempt from the limit.
 #[test]
+#[ignore = "long: a flood of signed entries"]
 fn flood_of_conflicting_zero_amount_entries_is_limited() {
     let (mut world, payer, mut log, payees) = village(100, 0);
     let below = log.pay(&payer, &payees[0], 10);

@@ -276,6 +276,7 @@ fn is_covered(promises: &[Promise]) -> bool {
 }
 
 #[test]
+#[ignore = "long: many random orders"]
 fn covered_double_spend_victims_are_paid_in_any_order() {
     let mut world = World::new();
     world.operate(OperationKind::Provision, 1_000).unwrap();

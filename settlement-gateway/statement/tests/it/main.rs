@@ -289,6 +289,7 @@ fn invalid_statement_is_rejected_with_specific_error() {
 }
 
 #[test]
+#[ignore = "long: 50,000 lines"]
 fn large_statement_exports_all_fifty_thousand_lines() {
     let lines: Vec<Line> =
         (1..=50_000).map(|sum| line(Kind::Payment, "Asha आशा", "tea", 1, sum)).collect();

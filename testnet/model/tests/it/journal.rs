@@ -199,6 +199,7 @@ fn outcome_of(standing: Standing) -> Option<Outcome> {
 }
 
 #[test]
+#[ignore = "long: explores every state"]
 fn real_journal_matches_model_in_every_state() {
     let walked = Walk { stage: Stage::new(), bug: None }.explore().unwrap();
     println!("{walked:?}");

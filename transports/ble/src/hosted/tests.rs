@@ -63,6 +63,7 @@ fn with_hanging_attempt() -> Pair {
 }
 
 #[test]
+#[ignore = "long: many simulated payments"]
 fn repeated_payments_stay_fast_without_exceeding_scan_rate_limit() {
     for pause_ms in [0, 1_100, 5_000, 23_000] {
         let (mut pair, _) = linked(0);

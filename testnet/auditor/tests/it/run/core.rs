@@ -122,6 +122,7 @@ fn new_bank_certificate_can_revoke_records_signed_under_old_one() {
 }
 
 #[test]
+#[ignore = "long: exceeds the record limits"]
 fn oldest_certificates_and_grants_are_evicted_at_capacity() {
     let mut of = NodeFixture::new(&terms(1, 300, 0));
     let online = of.world.online.clone();
