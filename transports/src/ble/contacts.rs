@@ -76,7 +76,6 @@ pub enum Choice {
 
 /// The local state that affects peer selection.
 #[derive(Clone, Copy, Debug)]
-#[doc(hidden)]
 pub struct LocalNodeState {
     /// The short-lived id that this node advertises.
     pub id: [u8; 4],
@@ -92,7 +91,6 @@ pub struct LocalNodeState {
 /// Table of recently seen devices and their backoff state. Holds at most
 /// [`crate::ble::limits::CONTACTS_MAX`], evicting the least recently seen.
 #[derive(Debug)]
-#[doc(hidden)]
 pub struct Contacts {
     timings: ContactTimings,
     known: BTreeMap<Address, Contact>,

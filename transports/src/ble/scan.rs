@@ -45,7 +45,6 @@ impl ScanConfig {
 
 /// The kind of scan that the radio currently needs.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-#[doc(hidden)]
 pub enum Want {
     /// No scan, for example because all connection slots are in use.
     Nothing,
@@ -57,7 +56,6 @@ pub enum Want {
 
 /// A scan command for the driver.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-#[doc(hidden)]
 pub enum Step {
     /// Start scanning.
     Start {
@@ -70,7 +68,6 @@ pub enum Step {
 
 /// Scan scheduler, which applies the duty cycle and rate limit of a [`ScanConfig`].
 #[derive(Clone, Debug)]
-#[doc(hidden)]
 pub struct ScanPlan {
     config: ScanConfig,
     /// Purpose and start time of the running scan.
