@@ -489,3 +489,26 @@ pub use self::{
     DescribeFn as Told, DescribeHandler as Described, DescribeRequest as Taken,
     DescribeResponse as Answered, describe_operation as told, optional_json_body as may_take,
 };
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn told_describes_at_once_and_keeps_earlier_routes() {
+        let description = String::from("borrowed");
+        let respond = |_, ()| ready(Response::default());
+        let routes = Routes::<()>::open().raw(false, "/first", "First", |it, _| it, respond);
+        let routes = routes.told(
+            true,
+            "/second",
+            "Second",
+            |it, _| it.description(Some(&description)),
+            respond,
+        );
+        let json = Document::build(routes.edits).into_json::<hundi_api::Problem>(Info::default());
+        let paths = &serde_json::from_str::<serde_json::Value>(&json).unwrap()["paths"];
+        assert_eq!(paths["/first"]["get"]["summary"], "First");
+        assert_eq!(paths["/second"]["post"]["description"], "borrowed");
+    }
+}

@@ -120,3 +120,18 @@ impl SeededRng {
         bytes
     }
 }
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    /// The expected values come from independent implementations of the algorithms.
+    #[test]
+    fn streams_never_change() {
+        assert_eq!(SeededRng::from_key([0; 32]).next_u64(), 0xd640_5f89_2fef_003e);
+        assert_eq!(SeededRng::new(1).next_u64(), 0x6709_4cea_8ca4_0db1);
+        assert_eq!(SeededRng::with_stream(1, 2).next_u64(), 0xe05b_5d7e_9132_7536);
+        assert_eq!(SeededRng::split_mix(0).next_u64(), 0xe220_a839_7b1d_cdaf);
+        assert_eq!(SeededRng::new(1).between(10, 19), 11);
+    }
+}
