@@ -56,7 +56,8 @@ impl Source {
 /// An event for [`crate::Engine::handle`] to process.
 #[derive(Clone, Debug, PartialEq, Eq, BorshSerialize, BorshDeserialize)]
 pub enum Input {
-    /// An authenticated, encrypted link was established.
+    /// An encrypted link was established. The transport must protect its integrity, but need not
+    /// identify the peer: the engine does that where it matters.
     LinkUp {
         /// The new link's id.
         link: LinkId,

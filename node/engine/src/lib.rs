@@ -190,6 +190,18 @@
 //! The payment becomes [`Settled`](wallet::PaymentState::Settled) once any node has carried it to
 //! the bank, and the bank's checkpoint has come back.
 //!
+//! # Beyond the example
+//!
+//! - **Enrolment.** Decode the bank's genesis file with `Network::decode`. `hundi_service::enrolment`
+//!   redeems an invitation, after which grants arrive over a link to the bank.
+//! - **Storage.** Keys implement Borsh, and any store that implements
+//!   [`Shelf`](hundi_ledger::replica::Shelf) can replace the map. To restart, pass the stored items
+//!   and state rows to [`Engine::load`]. [`EngineLoader`] needs only the state rows, and the items
+//!   under `Key::Certificate` and `Key::Bulletin`.
+//! - **QR codes.** Without a link, encode [`Engine::handover_of`] with `hundi_transports::code`, for
+//!   the payment and then for the payee's receipt. `hundi_service::codes` does this, and turns
+//!   scanned codes into inputs.
+//!
 //! # Relays and gossip
 //!
 //! In this example a relay receives a bank certificate by gossip, and approves forwarding it once
