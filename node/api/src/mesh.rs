@@ -56,6 +56,15 @@ pub struct Alerts {
     pub as_of: Option<u64>,
 }
 
+/// The device's clock (`GET /v1/time`).
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[cfg_attr(feature = "describe", derive(utoipa::ToSchema))]
+#[non_exhaustive]
+pub struct DeviceTime {
+    /// The current time, corrected to the bank's clock, in Unix seconds.
+    pub time: u64,
+}
+
 /// [`Status`], plus the state of the freeze list and the resource limits that the node has reached.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[non_exhaustive]

@@ -6,7 +6,7 @@ use crate::bank::BankLink;
 use axum::Json;
 use axum::extract::State;
 use axum::http::Uri;
-use hundi_api::mesh::{DataPlanChange, DataUse};
+use hundi_api::mesh::{DataPlanChange, DataUse, DeviceTime};
 use serde_json::Value;
 use std::sync::Arc;
 
@@ -14,6 +14,7 @@ pub(super) fn routes(routes: Routes<Arc<ApiState>>) -> Routes<Arc<ApiState>> {
     routes
         .get("/v1/phone", "Get the enrolment and link status; null before joining", get)
         .get("/v1/bank", "Get the bank's name, network and time", get)
+        .get("/v1/time", "Get the device's time, corrected to the bank's", time)
         .post("/v1/join", "Redeem an invitation", post)
         .post("/v1/account", "Get the bank account", post)
         .post("/v1/account/{query}", "Send a signed query to the bank", post)
@@ -32,6 +33,12 @@ pub(super) fn routes(routes: Routes<Arc<ApiState>>) -> Routes<Arc<ApiState>> {
 fn require_bank_link(app: &ApiState) -> Result<&BankLink, ApiError> {
     let bank = app.bank.as_deref();
     bank.ok_or_else(|| ApiError::conflict("this device has not joined a bank: run `hundi join`"))
+}
+
+async fn time(State(app): App) -> Json<DeviceTime> {
+    let mut now = DeviceTime::default();
+    now.time = app.daemon.clock().now_s().into();
+    Json(now)
 }
 
 async fn data_use(State(app): App) -> Result<Json<DataUse>, ApiError> {

@@ -1,13 +1,13 @@
 //! The `limit` command: shows the offline limit and its expiry, or requests a new limit.
 
-use super::wallet::{currency_of, parse};
+use super::wallet::{currency_of, daemon_time, parse};
 use hundi_api::wallet::{Balance, History, Limit, Payment, Signed};
 use hundi_ledger::money::Currency;
 use hundi_node::client::Client;
 use hundi_node::command_line::{EXIT_REFUSED, Failure, Report};
 use hundi_node::duration::in_words;
 use hundi_node::money::show;
-use std::time::{Duration, Instant, SystemTime, UNIX_EPOCH};
+use std::time::{Duration, Instant};
 
 /// How long to wait for the bank's decision. A reachable bank responds immediately.
 const WAIT: Duration = Duration::from_secs(3);
@@ -27,13 +27,13 @@ pub(super) fn limit(client: &Client, amount: Option<&str>) -> Result<Report, Fai
         let last = last.filter(|it| it.asked_minor > Some(balance.granted_minor));
         let refused = last.and_then(|it| it.reason.as_ref()).filter(|_| !balance.ended);
         let refused = refused.map(|why| format!("your bank's last answer: {why}\n"));
-        let shown = render(&balance, currency) + &refused.unwrap_or_default();
+        let shown = render(client, &balance, currency) + &refused.unwrap_or_default();
         return Ok(Report::answered(shown, &balance));
     };
     if balance.ended {
         return Ok(Report {
             exit: EXIT_REFUSED,
-            ..Report::answered(describe_expiry(&balance), &balance)
+            ..Report::answered(describe_expiry(client, &balance), &balance)
         });
     }
     let limit_minor = parse(amount, currency)?;
@@ -48,10 +48,10 @@ pub(super) fn limit(client: &Client, amount: Option<&str>) -> Result<Report, Fai
             continue;
         }
         if let Some(reason) = &request.reason {
-            let shown = format!("declined: {reason}\n{}", render(&balance, currency));
+            let shown = format!("declined: {reason}\n{}", render(client, &balance, currency));
             return Ok(Report { exit: EXIT_REFUSED, ..Report::answered(shown, &request) });
         }
-        let mut shown = render(&balance, currency);
+        let mut shown = render(client, &balance, currency);
         if limit_minor < balance.granted_minor {
             shown += "the lower limit applies from the next renewal. `hundi close` ends your limit now\n";
         }
@@ -59,7 +59,7 @@ pub(super) fn limit(client: &Client, amount: Option<&str>) -> Result<Report, Fai
     }
 }
 
-fn render(balance: &Balance, currency: Currency) -> String {
+fn render(client: &Client, balance: &Balance, currency: Currency) -> String {
     let mut shown = if balance.granted_minor == 0 {
         "you cannot pay offline now\n".to_owned()
     } else {
@@ -67,7 +67,7 @@ fn render(balance: &Balance, currency: Currency) -> String {
         let left = show(balance.left_minor, currency);
         format!("you can pay {left} in total, and up to {one} in one payment\n")
     };
-    shown += &describe_expiry(balance);
+    shown += &describe_expiry(client, balance);
     if let Some(asked) = balance.asked_minor {
         let asked = show(asked, currency);
         shown += &format!(
@@ -79,9 +79,8 @@ fn render(balance: &Balance, currency: Currency) -> String {
 }
 
 /// Describes when the offline limit expires, or what to do if there is none.
-pub(super) fn describe_expiry(balance: &Balance) -> String {
-    let now = SystemTime::now().duration_since(UNIX_EPOCH).unwrap_or_default().as_secs();
-    match balance.expiry.map(|expiry| expiry.saturating_sub(now)) {
+pub(super) fn describe_expiry(client: &Client, balance: &Balance) -> String {
+    match balance.expiry.map(|expiry| expiry.saturating_sub(daemon_time(client))) {
         None if balance.barred => {
             "this device is stopped: it was reported lost, or your bank has stopped it. Ask the \
              bank's staff\n"

@@ -2,6 +2,7 @@
 
 use super::limit::describe_expiry;
 use hundi_api::Done;
+use hundi_api::mesh::DeviceTime;
 use hundi_api::wallet::{
     self, Balance, History, Link, NewPaymentRequest, Paid, Pay, Payment, Refund, Request, Signed,
 };
@@ -9,9 +10,10 @@ use hundi_ledger::money::Currency;
 use hundi_ledger::request::PaymentRequest;
 use hundi_node::client::Client;
 use hundi_node::command_line::{EXIT_REFUSED, Failure, Report, tell};
+use hundi_node::daemon::Clock;
 use hundi_node::duration;
 use hundi_node::money::{self, ParseMoneyError};
-use std::time::{Duration, Instant, SystemTime, UNIX_EPOCH};
+use std::time::{Duration, Instant};
 
 /// Default wait for the payee's receipt, when there is no `--wait` and no Bluetooth search.
 const WAIT: Duration = Duration::from_secs(2);
@@ -155,8 +157,7 @@ pub(super) fn refund(
     if before > 0 && !again {
         // A user who saw no response may repeat the command, so reject a recent identical refund.
         let history: History = client.get("/v1/history")?;
-        let now = SystemTime::now().duration_since(UNIX_EPOCH).unwrap_or_default();
-        let since = now.saturating_sub(DUPLICATE_REFUND_WINDOW).as_secs();
+        let since = daemon_time(client).saturating_sub(DUPLICATE_REFUND_WINDOW.as_secs());
         let is_same = |it: &Payment| {
             (it.kind == "refund" && it.direction == "out" && it.time >= since)
                 && it.counterparty == original.counterparty
@@ -214,13 +215,13 @@ pub(super) fn balance(client: &Client) -> Result<Report, Failure> {
     let shown = rows.map(|(name, minor)| {
         format!("{name:<24}{:>16} {currency}\n", money::show_number(minor, currency))
     });
-    Ok(Report::answered(shown.concat() + &describe_expiry(&balance), &balance))
+    Ok(Report::answered(shown.concat() + &describe_expiry(client, &balance), &balance))
 }
 
 pub(super) fn history(client: &Client) -> Result<Report, Failure> {
     let history: History = client.get("/v1/history")?;
     let mut shown = String::new();
-    let now = SystemTime::now().duration_since(UNIX_EPOCH).unwrap_or_default().as_secs();
+    let now = daemon_time(client);
     // Hide the entries that the device signs automatically to renew its offline limit.
     for row in history.payments.iter().filter(|row| row.asked_minor != Some(0)) {
         let currency = money::parse_currency(&row.currency).map_err(Failure::usage)?;
@@ -250,6 +251,12 @@ pub(super) fn history(client: &Client) -> Result<Report, Failure> {
         shown.push_str("no payments yet\n");
     }
     Ok(Report::answered(shown, &history))
+}
+
+/// Returns the daemon's corrected time, in Unix seconds. Falls back to the system clock, because a
+/// daemon of an earlier release does not report its time.
+pub(super) fn daemon_time(client: &Client) -> u64 {
+    client.get::<DeviceTime>("/v1/time").map_or_else(|_| Clock::system_ms() / 1_000, |it| it.time)
 }
 
 fn own_currency(client: &Client) -> Result<Currency, Failure> {
