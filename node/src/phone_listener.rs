@@ -21,7 +21,7 @@ use hundi_engine::board::{Board, MESSAGE_BYTES_MAX, Question};
 use hundi_ledger::codec;
 pub use hundi_service::village_box::{BoxName, BoxNameError, PORT, is_near};
 use hundi_transport_websocket::SOCKET_BYTES_MAX;
-use std::future::ready;
+use std::future::{pending, ready};
 use std::net::{IpAddr, SocketAddr};
 use std::path::PathBuf;
 use std::sync::{Arc, Mutex, PoisonError};
@@ -72,12 +72,21 @@ impl PhoneListener {
     /// Upgrades the request to a mesh link, or returns `None` if no connection slot is free. The
     /// `Origin` header is not checked, because the link's messages are self-authenticating.
     pub fn carry(&self, upgrade: WebSocketUpgrade) -> Option<Response> {
+        self.carry_until(upgrade, Box::pin(pending()))
+    }
+
+    /// Like [`Self::carry`], but closes the link when `end` completes.
+    pub fn carry_until(
+        &self,
+        upgrade: WebSocketUpgrade,
+        end: BoxFuture<'static, ()>,
+    ) -> Option<Response> {
         let place = (Arc::clone(&self.slots).try_acquire_owned().ok()?, serve::socket_place()?);
         let sockets = self.daemon.sockets().clone();
         Some(websocket::accept(upgrade, LINK_LIMITS, move |socket| {
             Box::pin(async move {
                 let _place = place;
-                sockets.carry(frames(socket), false).await;
+                sockets.carry(frames_until(socket, end), false).await;
             })
         }))
     }
@@ -98,6 +107,14 @@ fn frames(socket: &mut WebSocket) -> impl Stream<Item = Vec<u8>> + Sink<Vec<u8>>
     Box::pin(
         frames.with(|bytes: Vec<u8>| ready(Ok::<_, axum::Error>(Message::Binary(bytes.into())))),
     )
+}
+
+/// Like [`frames`], but the stream also ends when `end` completes.
+fn frames_until(
+    socket: &mut WebSocket,
+    end: BoxFuture<'static, ()>,
+) -> impl Stream<Item = Vec<u8>> + Sink<Vec<u8>> + Unpin + Send {
+    frames(socket).take_until(end)
 }
 
 /// Serves one wallet's requests to sync its bill-splitting groups, until one is malformed or a disk

@@ -79,8 +79,6 @@ pub struct Application {
     http: TcpListener,
     public_listener: Option<(TcpListener, Arc<PublicListener>)>,
     compat_listeners: Vec<(CompatApi, SocketAddr, TcpListener)>,
-    /// Cancelled once a sandbox's demo customers exist. Emulated third-party APIs wait for it.
-    sandbox_ready: CancellationToken,
     shared: Arc<Service>,
     intake: (Intake, Listener),
     tasks: CoreTasks,
@@ -154,12 +152,13 @@ async fn initialise(
     clock: Clock,
     options: Options,
 ) -> Result<Application, BuildError> {
-    let Options { android, penalty, webhooks, rails, full_sync, mirror } = options;
+    let Options { android, penalty, webhooks, rails, full_sync, mirror, unthrottled } = options;
     let clock = clock.guarded();
     let Config {
         home, access, store, listen, api, monitoring, mdns, reach, peers, bluetooth, ..
     } = config;
     let (people, back_office) = (config.people, config.desk);
+    let is_throttled = !(unthrottled && back_office.is_sandbox);
     let (tick, rescan, drain) = (config.tick, config.rescan, config.drain);
     let own_journal = (store == JournalLocation::Directory).then(|| journal_dir(&home));
     let mirror = mirror.filter(|_| own_journal.is_some());
@@ -294,7 +293,7 @@ async fn initialise(
     let name = network.bank(number).map(|bank| bank.name.to_string()).unwrap_or_default();
     let people_url = people.as_ref().map(|(_, url, _)| url.clone());
     let shared = Arc::new(Service {
-        cache: CustomerCache::new(journal.is_shared(), &clock),
+        cache: CustomerCache::new(journal.is_shared(), is_throttled, &clock),
         clock,
         bank,
         daemon,
@@ -311,7 +310,7 @@ async fn initialise(
         outbound: Outbound::new(&back_office.programs.webhook_networks, &webhooks),
         external: external::rails::ExternalState::new(&rails),
         rails,
-        state: ServiceState::new(back_office, name, address),
+        state: ServiceState::new(back_office, name, address, is_throttled),
         dir: home.dir().to_path_buf(),
         mirror,
         projection: projection::Projection::default(),
@@ -349,7 +348,6 @@ async fn initialise(
         shared,
         public_listener: people,
         compat_listeners: earlier,
-        sandbox_ready: CancellationToken::new(),
         intake: (intake, listener),
         tasks: CoreTasks { bank: bank_task, publisher, node },
         tick,
@@ -436,10 +434,11 @@ impl Application {
         self.compat_listeners.iter().map(|(system, address, _)| (*system, *address))
     }
 
-    /// Returns the token that holds back requests to a sandbox's emulated third-party APIs. Cancel
-    /// it once the demo customers exist.
+    /// Closes a sandbox's public listener and emulated third-party APIs: they respond with 503
+    /// until the returned token is cancelled. Cancel it once the demo customers exist. Requests
+    /// that create them must carry [`crate::dto::sandbox::SEEDING_HEADER`].
     pub fn opening(&self) -> CancellationToken {
-        self.sandbox_ready.clone()
+        self.shared.state.sandbox.opening.get_or_init(CancellationToken::new).clone()
     }
 
     /// Returns the admin API's bearer token, which changes at every start.
@@ -477,16 +476,8 @@ impl Application {
     async fn serve_until(self, shutdown: BoxFuture<'static, ()>) -> Result<(), RunError> {
         let Self { home, http, public_listener: people, shared, intake, tasks: mut parts, .. } =
             self;
-        let Self {
-            tick,
-            epoch,
-            drain,
-            monitoring,
-            operations,
-            compat_listeners: earlier,
-            sandbox_ready: opening,
-            ..
-        } = self;
+        let Self { tick, epoch, drain, monitoring, operations, compat_listeners: earlier, .. } =
+            self;
         let bank = shared.bank.clone();
         let (stop, stopping) = watch::channel(false);
         let graceful = wait_for(stopping);
@@ -498,12 +489,11 @@ impl Application {
         let mut pages = JoinSet::new();
         let mut people = people.map(|(listener, people)| (listener, public::router(people)));
         for (index, (system, _, listener)) in earlier.into_iter().enumerate() {
-            let mut routes = compat::router(system, &shared);
-            if shared.state.config.is_sandbox {
-                routes = compat::delay_until_ready(routes, opening.clone());
-                if let (0, Some((_, own))) = (index, &mut people) {
-                    *own = compat::share_public_listener(own.clone(), routes.clone());
-                }
+            let routes = compat::router(system, &shared);
+            if shared.state.config.is_sandbox
+                && let (0, Some((_, own))) = (index, &mut people)
+            {
+                *own = compat::share_public_listener(own.clone(), routes.clone());
             }
             pages.spawn(serve(listener, routes, pending()));
         }

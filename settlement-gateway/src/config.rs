@@ -86,6 +86,9 @@ pub struct Options {
     pub full_sync: FullSync,
     /// Synchronous copy of the embedded stores, on another disk.
     pub mirror: Option<PathBuf>,
+    /// Lifts the fixed rate limits and lockouts, which would stop a test suite. Ignored outside
+    /// sandbox mode. The quotas in [`ApiClientPolicy`] still apply.
+    pub unthrottled: bool,
 }
 
 /// Configuration of the public listener, which serves the web wallet and customer API.

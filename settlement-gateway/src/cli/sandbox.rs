@@ -11,7 +11,7 @@ use hundi_gateway::app;
 use hundi_gateway::base::clock::Clock;
 use hundi_gateway::config::compat::CompatApi;
 use hundi_gateway::config::settings::Settings;
-use hundi_gateway::dto::sandbox::{PASSWORD, TestOutcome};
+use hundi_gateway::dto::sandbox::{PASSWORD, SEEDING_HEADER, TestOutcome};
 use hundi_gateway::keys::{self, Membership};
 use hundi_ledger::id::BankNumber;
 use hundi_node::command_line::{Failure, Report, tell};
@@ -41,6 +41,12 @@ const HISTORY: [(usize, &str, u64, u64, &str); 5] = [
     (1, "pharmacy", 180, 1, "Tablets"),
     (2, "shopkeeper", 95, 1, "Soap"),
 ];
+/// API key quotas that no test suite can exhaust. Responses keep their `RateLimit-*` headers.
+const AMPLE_QUOTAS: [(&str, &str); 3] = [
+    ("payments_per_minute", "1000000"),
+    ("requests_per_minute", "1000000"),
+    ("requests_per_hour", "60000000"),
+];
 pub(super) const DIR_IGNORED: &str =
     "The sandbox ignores --dir and HUNDI_GATEWAY_DIR: its data is always temporary.";
 const NO_WALLET: &str = "For wallets, run `cargo run --bin hundi-testnet -- page` in the source tree,\n   \
@@ -61,6 +67,9 @@ pub(crate) struct SandboxArgs {
     /// SYSTEM=IP:PORT. Can be repeated.
     #[arg(long = "compat", alias = "earlier", value_name = "SYSTEM", value_parser = parse_compat)]
     earlier: Vec<(CompatApi, SocketAddr)>,
+    /// Apply a real bank's default rate limits and login lockout.
+    #[arg(long)]
+    rate_limits: bool,
 }
 
 /// Parses `--compat NAME` or `NAME=IP:PORT`. An emulated API whose default port clashes with the
@@ -113,23 +122,21 @@ async fn serve(args: &SandboxArgs, is_json: bool, dir: PathBuf) -> Result<(), Fa
         ("public", args.people.to_string()),
         ("listen", "127.0.0.1:0".to_owned()),
         ("customer_webhook_networks", "127.0.0.0/8, ::1".to_owned()),
-        // A merchant's test suite sends requests much faster than a shop.
-        ("payments_per_minute", "6000".to_owned()),
-        ("requests_per_minute", "6000".to_owned()),
-        ("requests_per_hour", "360000".to_owned()),
         ("mdns", "false".to_owned()),
         ("profile", "demo".to_owned()),
     ];
     let given =
         fixed.into_iter().chain(page.as_ref().map(|it| ("public_page", it.display().to_string())));
     let given = given.chain(args.android_app.clone().map(|it| ("android_app", it)));
+    let quotas = AMPLE_QUOTAS.into_iter().filter(|_| !args.rate_limits);
+    let given = given.chain(quotas.map(|(key, text)| (key, text.to_owned())));
     let settings = Settings::gather(
         given.map(|(key, text)| flag_setting("sandbox", key, text)).collect::<Vec<_>>(),
     )
     .map_err(Failure::usage)?;
     let (mut options, clock) = (settings.options().map_err(Failure::usage)?, Clock::movable());
     let (simulators, rails) = rails::Simulators::start(&dir, &clock).map_err(Failure::lacks)?;
-    options.rails = rails;
+    (options.rails, options.unthrottled) = (rails, !args.rate_limits);
     let mut config = settings.config(home);
     (config.earlier, config.desk.is_sandbox) = (args.earlier.clone(), true);
     let no_page = config.people.as_mut().filter(|it| page.is_none() && !it.page.exists());
@@ -168,10 +175,11 @@ async fn serve(args: &SandboxArgs, is_json: bool, dir: PathBuf) -> Result<(), Fa
         ));
         if is_json {
             let payers: Vec<_> = TestOutcome::ALL.iter().map(|it| it.payer()).collect();
+            let offline: Vec<_> = TestOutcome::OFFLINE.iter().map(|it| it.payer()).collect();
             let ready = json!({
                 "url": public, "admin_url": bank.url, "docs_url": docs_url, "dir": dir.to_string_lossy(),
                 "api_key": api_key, "first_request": first_request, "test_payers": payers,
-                "simulators": providers,
+                "offline_test_payers": offline, "simulators": providers,
                 "compat": compat.iter().map(|(system, at)| (system.to_string(), format!("http://{at}"))).collect::<Value>(),
             });
             // The sandbox keeps running if nobody reads its output.
@@ -226,6 +234,7 @@ impl DemoClient {
             .http_status_as_error(false)
             .build();
         let request = request.header("authorization", format!("Bearer {}", self.token));
+        let request = request.header(SEEDING_HEADER, "true");
         let request = if key.is_empty() { request } else { request.header("idempotency-key", key) };
         let mut answer = request.content_type("application/json").send(body.to_string())?;
         let payload: Value = serde_json::from_slice(&answer.body_mut().read_to_vec()?)?;

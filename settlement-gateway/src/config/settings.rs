@@ -275,6 +275,7 @@ impl Settings {
             rails: Rails::default(),
             full_sync: self.full_sync,
             mirror: self.mirror.clone(),
+            unthrottled: false,
         })
     }
 

@@ -6,6 +6,10 @@ use utoipa::ToSchema;
 /// The password of every sandbox user.
 pub const PASSWORD: &str = "password123";
 
+/// The request header that lets the sandbox create its demo data before it is open. It grants no
+/// other access.
+pub const SEEDING_HEADER: &str = "hundi-seeding";
+
 /// The result of a test payer's payments.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
 #[serde(rename_all = "snake_case")]
@@ -19,6 +23,12 @@ pub enum TestOutcome {
     Refused,
     /// A fraud rule holds the payment for review.
     Review,
+    /// An offline payment that settles when it is delivered.
+    Offline,
+    /// An offline payment that is delivered after its deadline: `offline-rejected`.
+    OfflineLate,
+    /// An offline payment of money that was already spent. The bank opens a double-spend case.
+    OfflineDoubleSpend,
 }
 
 /// A sandbox customer whose account produces a known outcome under the ordinary rules.
@@ -38,8 +48,10 @@ pub struct TestPayer {
 }
 
 impl TestOutcome {
-    /// Every outcome.
+    /// Every outcome of an online payment.
     pub const ALL: &[Self] = &[Self::Success, Self::InsufficientFunds, Self::Refused, Self::Review];
+    /// Every outcome of an offline payment.
+    pub const OFFLINE: &[Self] = &[Self::Offline, Self::OfflineLate, Self::OfflineDoubleSpend];
 
     /// Returns the test payer with this outcome.
     pub fn payer(self) -> TestPayer {
@@ -48,6 +60,9 @@ impl TestOutcome {
             Self::InsufficientFunds => ("Test Empty", "empty@demo.com", "+91 99999 00012"),
             Self::Refused => ("Test Refused", "refused@demo.com", "+91 99999 00013"),
             Self::Review => ("Test Review", "review@demo.com", "+91 99999 00014"),
+            Self::Offline => ("Test Offline", "offline@demo.com", "+91 99999 00015"),
+            Self::OfflineLate => ("Test Late", "late@demo.com", "+91 99999 00016"),
+            Self::OfflineDoubleSpend => ("Test Twice", "twice@demo.com", "+91 99999 00017"),
         };
         TestPayer { outcome: self, name, login, phone, password: PASSWORD }
     }
@@ -56,8 +71,10 @@ impl TestOutcome {
 /// The sandbox's test payers.
 #[derive(Debug, Serialize, ToSchema)]
 pub(crate) struct TestPayers {
-    /// One payer for each outcome.
+    /// One payer for each outcome of an online payment.
     pub(crate) payers: Vec<TestPayer>,
+    /// One payer for each outcome of an offline payment.
+    pub(crate) offline_payers: Vec<TestPayer>,
 }
 
 /// A request to pay an order as a test payer.

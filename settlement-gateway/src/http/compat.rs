@@ -15,16 +15,18 @@ mod switch;
 mod vendor;
 mod wallet;
 
+use super::admin::health;
 use super::middleware::{admit, measured, reject_if_store_stalled};
 use crate::config::compat::CompatApi;
 use crate::service::Service;
 use crate::service::error::Problem;
+use crate::service::system::sandbox;
 use axum::Router;
 use axum::extract::{Request, State};
 use axum::middleware::{self, Next};
 use axum::response::Response;
+use axum::routing::get;
 use std::sync::Arc;
-use tokio_util::sync::CancellationToken;
 use tower::ServiceExt;
 
 /// Builds the router that emulates a legacy system's API, with the same body limit, shutdown
@@ -33,12 +35,19 @@ pub(crate) fn router(system: CompatApi, app: &Arc<Service>) -> Router {
     // The payapp API does not use this idempotency middleware, because its requests carry their own
     // nonces.
     let retries = middleware::from_fn_with_state(Arc::clone(app), retries::serve);
-    let (routes, render_error): (_, errors::Render) = match system {
+    let (mut routes, render_error): (_, errors::Render) = match system {
         CompatApi::Payapp => (payapp::routes(), fastapi::render_error),
         CompatApi::Switch => (switch::routes().layer(retries), switch::render_error),
         CompatApi::Wallet => (wallet::routes().layer(retries), wallet::render_error),
         CompatApi::Vendor => (vendor::routes().layer(retries), vendor::render_error),
     };
+    if app.state.config.is_sandbox {
+        routes = routes.route("/ready", get(health::ready));
+        // The other APIs have a `/health` in their own format.
+        if system == CompatApi::Vendor {
+            routes = routes.route("/health", get(health::alive));
+        }
+    }
     let routes = routes
         .layer(middleware::from_fn_with_state(Arc::clone(&app.monitor), reject_if_store_stalled))
         .layer(middleware::from_fn_with_state(Arc::clone(app), serve));
@@ -46,24 +55,13 @@ pub(crate) fn router(system: CompatApi, app: &Arc<Service>) -> Router {
 }
 
 fn check_ready(app: &Service) -> Result<(), Problem> {
+    sandbox::check_open(app)?;
     let is_ready = app.monitor.snapshot().failing_checks.is_empty();
     is_ready.then_some(()).ok_or_else(|| Problem::unavailable("the bank is not ready"))
 }
 
 async fn serve(State(app): State<Arc<Service>>, request: Request, next: Next) -> Response {
     measured(&app.monitor, request, |request| admit(&app, request, next)).await
-}
-
-/// Delays requests until the gateway has finished starting, which is signalled by cancelling the
-/// `opening` token.
-pub(crate) fn delay_until_ready(routes: Router, opening: CancellationToken) -> Router {
-    routes.layer(middleware::from_fn(move |request: Request, next: Next| {
-        let opening = opening.clone();
-        async move {
-            opening.cancelled().await;
-            next.run(request).await
-        }
-    }))
 }
 
 /// Adds a legacy API to the port of the gateway's own customer routes. The sandbox (demo bank) does

@@ -1,8 +1,10 @@
 //! Middleware shared by the customer-facing routes and the APIs for legacy clients.
 
 use crate::base::drain;
+use crate::dto::sandbox::SEEDING_HEADER;
 use crate::service::Service;
 use crate::service::error::Problem;
+use crate::service::system::sandbox;
 use crate::telemetry::health::Monitor;
 use axum::extract::{DefaultBodyLimit, MatchedPath, Request, State};
 use axum::middleware::Next;
@@ -33,12 +35,18 @@ pub(crate) async fn measured<F: Future<Output = Response>>(
 }
 
 /// Runs a request with the default body limit, and tracks it for graceful shutdown. Responds with
-/// 503 once shutdown has begun.
+/// 503 once shutdown has begun, and while a sandbox creates its demo data.
 pub(crate) async fn admit(app: &Service, mut request: Request, next: Next) -> Response {
     let Some(_inside) = drain::admit(&app.admission.in_flight) else {
         let detail = "the bank's server is restarting: try again in a minute";
         return Problem::unavailable(detail).into_response();
     };
+    if let Err(closed) = sandbox::check_open(app)
+        && request.uri().path() != "/health"
+        && !request.headers().contains_key(SEEDING_HEADER)
+    {
+        return closed.into_response();
+    }
     DefaultBodyLimit::max(BODY_BYTES_MAX).apply(&mut request);
     next.run(request).await
 }

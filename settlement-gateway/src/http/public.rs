@@ -18,6 +18,7 @@ mod wallet_files;
 pub(crate) use group_board::purge_group_board;
 pub use wallet_files::{Page, PageError};
 
+use super::admin::health;
 use super::middleware::{admit, measured, reject_if_store_stalled};
 use crate::service::Service;
 use crate::service::auth::passkeys::Passkeys;
@@ -151,6 +152,7 @@ pub(crate) fn router(public: Arc<PublicListener>) -> Router {
         .route("/.well-known/assetlinks.json", get(android_app::asset_links))
         .route("/v1/link", get(open_link))
         .merge(phones)
+        .merge(sandbox_probes(&public.app))
         .merge(checkout::pages())
         .merge(super::event_stream::routes(&public.app, super::event_stream::ListenerKind::Public))
         .merge(customer_api::router(&public))
@@ -167,6 +169,17 @@ pub(crate) fn router(public: Arc<PublicListener>) -> Router {
         })
         .layer(middleware::from_fn_with_state(Arc::clone(&public), serve))
         .with_state(public)
+}
+
+/// Builds a sandbox's health probes. A real bank serves them only on its private listeners.
+fn sandbox_probes(app: &Arc<Service>) -> Router<Arc<PublicListener>> {
+    if !app.state.config.is_sandbox {
+        return Router::new();
+    }
+    Router::new()
+        .route("/health", get(health::alive))
+        .route("/ready", get(health::ready))
+        .with_state(Arc::clone(app))
 }
 
 /// The middleware of every route: metrics, body limits, shutdown, CORS and security headers.
@@ -209,7 +222,13 @@ async fn open_link(
     upgrade: WebSocketUpgrade,
 ) -> Result<Response, Problem> {
     let full = || Problem::unavailable("too many phones are connected: yours will retry soon");
-    public.wallet_sockets.carry(upgrade).ok_or_else(full)
+    if !public.app.state.config.is_sandbox {
+        return public.wallet_sockets.carry(upgrade).ok_or_else(full);
+    }
+    // Every wallet reads the bank's time when it connects, so ending its link corrects its clock.
+    let mut advances = public.app.state.sandbox.clock_advances.subscribe();
+    let advanced = async move { _ = advances.changed().await };
+    public.wallet_sockets.carry_until(upgrade, Box::pin(advanced)).ok_or_else(full)
 }
 
 #[cfg(test)]

@@ -103,6 +103,8 @@ pub(crate) struct CustomerCache {
     /// Running payment totals per account, with the position in the ledger's event log up to which
     /// they were summed.
     pub(crate) totals: TtlCache<CustomerId, Totals>,
+    /// Whether the rate limiters below apply.
+    is_throttled: bool,
     sign_ups: Limiter,
     link_orders: Limiter,
     refusals: Limiter,
@@ -116,7 +118,7 @@ pub(crate) type TokenHash = [u8; 32];
 
 impl CustomerCache {
     /// Creates empty caches. `is_shared` is true if other gateways use the same database.
-    pub(crate) fn new(is_shared: bool, clock: &Clock) -> Self {
+    pub(crate) fn new(is_shared: bool, is_throttled: bool, clock: &Clock) -> Self {
         let limiter = |quota| Limiter::new(quota, Default::default(), clock.clone());
         let ttl = if is_shared { SESSION_TTL_SHARED } else { SESSION_TTL };
         let lookups = limiter(Quota::per_minute(LOOKUPS_PER_MINUTE));
@@ -134,6 +136,7 @@ impl CustomerCache {
             account_locks: Default::default(),
             contact_lock: tokio::sync::Mutex::default(),
             totals: TtlCache::new(TOTALS_TTL, clock),
+            is_throttled,
             link_orders: limiter(Quota::per_minute(LINK_ORDERS_PER_MINUTE)),
             sign_ups: limiter(Quota::per_hour(SIGN_UPS_PER_HOUR)),
             refusals,
@@ -145,12 +148,12 @@ impl CustomerCache {
 
     /// Counts a declined payment and returns whether the rate limit allows recording it.
     pub(crate) fn may_record_refusal(&self, who: &str) -> bool {
-        check_rate(&self.refusals, who, "").is_ok()
+        self.check_rate(&self.refusals, who, "").is_ok()
     }
 
     /// Fails if the customer has exceeded the rate limit on signed payment receipts.
     pub(crate) fn check_receipt_rate(&self, who: &str) -> Result<(), Problem> {
-        check_rate(
+        self.check_rate(
             &self.receipts,
             who,
             "you have requested too many receipts: try again in a minute",
@@ -159,31 +162,38 @@ impl CustomerCache {
 
     /// Fails if the payment link has exceeded the rate limit on new orders.
     pub(crate) fn check_link_order_rate(&self, link: &str) -> Result<(), Problem> {
-        check_rate(&self.link_orders, link, "this payment link is busy: try again in a moment")
+        self.check_rate(&self.link_orders, link, "this payment link is busy: try again in a moment")
     }
 
     /// Fails if the sign-up rate limit is exceeded.
     pub(crate) fn check_signup_rate(&self) -> Result<(), Problem> {
-        check_rate(&self.sign_ups, "", "too many sign-ups right now: try again in a minute")
+        self.check_rate(&self.sign_ups, "", "too many sign-ups right now: try again in a minute")
     }
 
     /// Fails if the customer has exceeded the rate limit on payee lookups.
     pub(crate) fn check_lookup_rate(&self, who: &str) -> Result<(), Problem> {
-        check_rate(&self.lookups, who, "you have looked up too many people: try again in a minute")
+        self.check_rate(
+            &self.lookups,
+            who,
+            "you have looked up too many people: try again in a minute",
+        )
     }
 
     /// Fails if the customer has exceeded the rate limit on minor updates, such as device labels.
     pub(crate) fn check_update_rate(&self, who: &str) -> Result<(), Problem> {
-        check_rate(&self.updates, who, "you have made too many changes: try again in a minute")
+        self.check_rate(&self.updates, who, "you have made too many changes: try again in a minute")
     }
-}
 
-/// Counts one request against the quota of `who`, and fails with 429 if it is exhausted.
-fn check_rate(limiter: &Limiter, who: &str, detail: &str) -> Result<(), Problem> {
-    if limiter.len() >= ENTRIES_MAX {
-        limiter.retain_recent();
+    /// Counts one request against the quota of `who`, and fails with 429 if it is exhausted.
+    fn check_rate(&self, limiter: &Limiter, who: &str, detail: &str) -> Result<(), Problem> {
+        if !self.is_throttled {
+            return Ok(());
+        }
+        if limiter.len() >= ENTRIES_MAX {
+            limiter.retain_recent();
+        }
+        limiter.check_key(&who.to_owned()).map_err(|early| {
+            Problem::too_many(detail, early.wait_time_from(limiter.clock().instant()))
+        })
     }
-    limiter
-        .check_key(&who.to_owned())
-        .map_err(|early| Problem::too_many(detail, early.wait_time_from(limiter.clock().instant())))
 }

@@ -6,7 +6,7 @@ use super::auth::passkeys::Passkeys;
 use super::auth::passwords::Passwords;
 use super::offline::uploads;
 use super::reports::later_events::LaterEventsCache;
-use super::system::crashes;
+use super::system::{crashes, sandbox};
 use crate::base::rescan::DirtyRows;
 use crate::config;
 use std::net::SocketAddr;
@@ -17,6 +17,9 @@ use std::sync::atomic::{AtomicBool, AtomicU64, Ordering};
 #[derive(Debug)]
 pub(crate) struct ServiceState {
     pub(crate) config: config::BackOffice,
+    /// Whether the fixed rate limits and lockouts apply. Only a sandbox can lift them.
+    pub(crate) is_throttled: bool,
+    pub(crate) sandbox: sandbox::SandboxState,
     /// The bank's display name.
     pub(crate) bank_name: String,
     /// The back office's URL.
@@ -46,10 +49,17 @@ pub(crate) struct ServiceState {
 }
 
 impl ServiceState {
-    pub(crate) fn new(rules: config::BackOffice, bank: String, api: SocketAddr) -> Self {
+    pub(crate) fn new(
+        rules: config::BackOffice,
+        bank: String,
+        api: SocketAddr,
+        is_throttled: bool,
+    ) -> Self {
         let origin = rules.url.clone().unwrap_or_else(|| format!("http://{api}"));
         Self {
             config: rules,
+            is_throttled,
+            sandbox: sandbox::SandboxState::default(),
             bank_name: bank,
             url: format!("{origin}/desk"),
             passkeys: Passkeys::new(&origin, "backoffice_url"),

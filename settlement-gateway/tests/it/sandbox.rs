@@ -3,11 +3,12 @@
 use crate::client::Api;
 use crate::command_line::{connect, fails, json as run};
 use crate::events::text;
-use crate::gateway::{DAY, Running, audited, init};
+use crate::gateway::{DAY, Running, advance, audited, init, until, wait_for};
 use crate::payapp::App;
 use rustix::process::{Pid, Signal, kill_process};
 use serde_json::{Value, json};
 use std::io::{BufRead, BufReader};
+use std::net::TcpListener;
 use std::path::Path;
 use std::process::{Child, Command, Stdio};
 
@@ -160,7 +161,92 @@ fn sandbox_test_payers_give_documented_outcomes_with_printed_api_key() {
     assert_eq!(pay(&other, "success"), paid);
     let bank = connect(Path::new(text(&ready["dir"])));
     assert_eq!(bank.read("/v1/reviews")["reviews"], json!([]));
+    assert_eq!(shop.read("/ready")["ready"], true);
+    assert_eq!(shop.read("/v1/sandbox/payers")["offline_payers"], ready["offline_test_payers"]);
+    assert_eq!(pay(&id, "offline")["code"], "payment-method");
+    check_unthrottled(&shop);
+    check_offline_payers(&bank, &shop);
     audited(&bank);
+}
+
+/// Exceeds a real bank's limits on wrong passwords and on payee lookups.
+fn check_unthrottled(public: &Api) {
+    let log_in = |password: &str| {
+        public.post("/v1/logins", &json!({ "phone": "alice@demo.com", "password": password }))
+    };
+    for _ in 0..5 {
+        assert_eq!(log_in("not the password").0, 401);
+    }
+    let alice = public.with_token(text(&log_in("password123").1["token"]));
+    let payment = json!({ "to": "+91 99999 00005", "amount_minor": 100 });
+    for key in 0..40 {
+        let (status, body) = alice.move_by(&key.to_string(), "/v1/payments", &payment);
+        assert!(status < 300, "{body}");
+    }
+}
+
+fn check_offline_payers(bank: &Api, shop: &Api) {
+    let act = |id: &str, action: &str| {
+        shop.post(&format!("/v1/sandbox/orders/{id}/{action}"), &json!({})).1
+    };
+    let pay = |id: &str, payer: &str| {
+        let order = shop.ok(&format!("/v1/sandbox/orders/{id}/pay"), &json!({ "payer": payer }));
+        assert_eq!(order["status"], "open");
+    };
+    let expect_events = |id: &str, expected: &[&str]| {
+        until(shop, "/v1/events?type=order", |page| {
+            let own = page["events"].as_array().unwrap().iter().filter(|it| it["id"] == id);
+            own.map(|it| text(&it["type"])).eq(expected.iter().copied())
+        });
+    };
+    let body = json!({ "amount_minor": 4_000, "payment_methods": ["offline"], "expires_s": DAY });
+    let [late, twice, slow] = ["late", "twice", "slow"]
+        .map(|key| text(&shop.move_by(key, "/v1/orders", &body).1["id"]).to_owned());
+    assert_eq!(act(&late, "deliver")["code"], "no-test-payment");
+
+    pay(&late, "offline_late");
+    assert_eq!(act(&late, "deliver")["last_payment_error"]["code"], "offline-rejected");
+    expect_events(&late, &["order.created", "order.payment_failed"]);
+
+    // The second round shows that the first one's freeze does not affect the test payer.
+    for _ in 0..2 {
+        pay(&twice, "offline_double_spend");
+        assert_eq!(act(&twice, "deliver")["status"], "processing");
+        assert_eq!(act(&twice, "decline")["last_payment_error"]["code"], "offline-rejected");
+    }
+    assert_eq!(bank.read("/v1/cases")["cases"].as_array().unwrap().len(), 2);
+    pay(&twice, "offline");
+    let paid = act(&twice, "deliver");
+    assert_eq!([&paid["status"], &paid["payment_method"]], ["paid", "offline"]);
+    assert_eq!(act(&twice, "deliver"), paid);
+
+    pay(&slow, "offline");
+    advance(bank, DAY);
+    expect_events(&slow, &["order.created", "order.expired"]);
+    assert_eq!(act(&slow, "deliver")["status"], "paid");
+}
+
+#[test]
+fn sandbox_responds_503_until_open_and_throttles_on_request() {
+    let temporary = tempfile::tempdir().unwrap();
+    let address = TcpListener::bind("127.0.0.1:0").unwrap().local_addr().unwrap().to_string();
+    let mut command = Command::new(env!("CARGO_BIN_EXE_hundi-gateway"));
+    command
+        .args(["sandbox", "--rate-limits", "--public", &address])
+        .env("TMPDIR", temporary.path());
+    let _sandbox = Sandbox(command.stdout(Stdio::null()).stderr(Stdio::null()).spawn().unwrap());
+    let shop = Api::new(format!("http://{address}"), API_KEY.to_owned());
+    wait_for("the sandbox to open", || {
+        let (status, body) = shop.try_post("/v1/sandbox/key", &json!({}))?;
+        assert!(matches!(status, 200 | 503), "{body}");
+        assert_eq!(shop.read("/health")["alive"], true);
+        (status == 200).then_some(())
+    });
+    assert_eq!(shop.read("/ready")["ready"], true);
+    shop.read("/v1/orders");
+    let wrong = json!({ "phone": "alice@demo.com", "password": "not the password" });
+    let codes = [0; 6].map(|_| shop.post("/v1/logins", &wrong).1["code"].take());
+    assert_eq!(codes[5], "locked");
 }
 
 #[tokio::test(flavor = "multi_thread")]
@@ -169,6 +255,7 @@ async fn a_real_gateway_has_docs_but_no_sandbox_routes() {
     let (gateway, public) = Running::start_for_people(&init(&dir.path().join("bank"))).await;
     let checked = gateway.with(move |admin| {
         assert_eq!(public.get("/v1/sandbox/payers").0, 404);
+        assert_eq!(public.get("/ready").0, 404);
         assert_eq!(public.post("/v1/sandbox/key", &json!({})).0, 404);
         assert!(!public.read("/v1/openapi.json").to_string().contains("/v1/sandbox"));
         assert_eq!(public.with_token(API_KEY).get("/v1/orders").0, 401);

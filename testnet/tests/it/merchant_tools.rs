@@ -1,8 +1,9 @@
 //! Tests the merchant tooling against a sandbox: the guide's commands, the API explorer at `/docs`
-//! and the example shops.
+//! and the example shops. Also tests that a device follows the sandbox's clock.
 
 use crate::phones::save_screenshot;
 use hundi_testnet::harness::browser::Driver;
+use hundi_testnet::town::expect::wait_until;
 use hundi_testnet::town::paths::{self, Binaries};
 use rustix::process::{Pid, Signal, kill_process_group};
 use serde_json::{Value, json};
@@ -126,8 +127,8 @@ fn commands_in_merchant_guide_run_through_to_refund() {
     assert!(shell.child.wait().unwrap().success());
     shell.line("finished");
     let orders = sandbox.api("/v1/orders", None);
-    let statuses = [0, 1, 2].map(|at| &orders["orders"][at]["status"]);
-    assert_eq!(statuses, ["open", "paid", "refunded"], "{:#?}", shell.output);
+    let statuses = [0, 1, 2, 3].map(|at| &orders["orders"][at]["status"]);
+    assert_eq!(statuses, ["open", "paid", "paid", "refunded"], "{:#?}", shell.output);
     shell.line("verified order.paid");
     shell.line("verified order.refunded");
 }
@@ -219,4 +220,49 @@ fn python_example_shop_ships_order_once_and_refunds() {
 #[ignore = "clients: needs typescript-client, script-linters"]
 fn typescript_example_shop_ships_order_once_and_refunds() {
     buy_and_refund_in_the_example_shop("typescript");
+}
+
+#[test]
+fn connected_device_follows_advanced_sandbox_clock() {
+    let (sandbox, binaries) = (Sandbox::start(), Binaries::find().unwrap());
+    let output = |command: &mut Command| {
+        String::from_utf8(command.env("no_proxy", "127.0.0.1").output().unwrap().stdout).unwrap()
+    };
+    let bank = |words: &[&str]| -> Value {
+        let mut command = Command::new(&binaries.gateway);
+        command.args(["--json", "--dir", sandbox.field("dir")]).args(words);
+        serde_json::from_str(&output(&mut command)).unwrap()
+    };
+    let device = |words: &[&str]| {
+        let mut command = Command::new(&binaries.hundi);
+        command.arg("--dir").arg(sandbox.dir.path().join("asha")).args(words);
+        command
+    };
+    let await_limit = |after: u64| {
+        let look = || Ok(output(&mut device(&["--json", "balance"])));
+        let (took, seen) = wait_until(look, |text: &String| {
+            let balance: Value = serde_json::from_str(text).unwrap_or_default();
+            balance["expiry"].as_u64() > Some(after)
+                && balance["can_pay_now_minor"].as_u64() > Some(0)
+        })
+        .unwrap();
+        assert!(took.is_some(), "{seen}");
+    };
+    let invited =
+        bank(&["invite", "Asha", "--limit", "500", "--fund", "2000", "--currency", "INR"]);
+    let joined = output(&mut device(&["join", invited["url"].as_str().unwrap()]));
+    let digits = joined.lines().find_map(|it| it.split_once("your bank: ")).unwrap().1;
+    let (first, second) = digits.split_once(' ').unwrap();
+    bank(&["confirm", first, second]);
+    let _daemon = Program::start(
+        device(&["run", "--listen", "127.0.0.1:0", "--no-mdns"]).stderr(Stdio::null()),
+    );
+    await_limit(0);
+
+    await_limit(bank(&["advance-clock", "4d"])["time"].as_u64().unwrap());
+    // A grant lasts three days. By the system clock, this one has seven left.
+    let look = || Ok(output(&mut device(&["balance"])));
+    let is_corrected = |it: &String| it.contains("another 2 days") || it.contains("another 3 days");
+    let (took, seen) = wait_until(look, is_corrected).unwrap();
+    assert!(took.is_some(), "{seen}");
 }

@@ -10,7 +10,7 @@ const BALANCE_MINOR: u64 = 1_000_000_000;
 /// Creates the test payers and returns the merchant's API key.
 pub(super) fn seed(bank: &DemoClient, public: &str) -> anyhow::Result<String> {
     let post = |path: &str, body: Value| bank.post(path, "", &body);
-    for outcome in TestOutcome::ALL {
+    for outcome in TestOutcome::ALL.iter().chain(TestOutcome::OFFLINE) {
         let TestPayer { name, login, phone, .. } = outcome.payer();
         let opened = post("/v1/accounts", json!({ "name": name, "currency": "INR" }))?;
         let account = text(&opened["account"]);
@@ -56,6 +56,7 @@ pub(super) fn instructions(first_request: &str, docs_url: &str) -> String {
         "Take a payment by API, with the key of shopkeeper's General Store:\n{first_request}\n\
          Open the order's checkout_url, and pay as a test payer:\n\
          success, insufficient_funds, refused, or review (held by the bank).\n\
+         Offline, by API: offline, offline_late or offline_double_spend.\n\
          Try every request at {docs_url}"
     )
     .replace('\n', "\n   ")

@@ -32,11 +32,11 @@ pub(crate) fn monitoring_router(monitor: Arc<Monitor>) -> Router {
 }
 
 /// Liveness probe: succeeds whenever the process can serve a request.
-pub(super) async fn alive() -> Json<Alive> {
+pub(crate) async fn alive() -> Json<Alive> {
     Json(Alive { alive: true })
 }
 
-pub(super) async fn ready(State(app): App) -> Result<Json<Ready>, Problem> {
+pub(crate) async fn ready(State(app): App) -> Result<Json<Ready>, Problem> {
     readiness(&app.monitor)
 }
 

@@ -28,6 +28,9 @@ const LOCKED_SECONDS: u64 = 15 * 60;
 /// Records a login attempt and fails if `name` is locked out. Unknown names are locked out too, so
 /// that a lockout does not reveal which users exist.
 pub(crate) async fn record_attempt(app: &Service, name: &str, now: u64) -> Result<(), Problem> {
+    if !app.state.is_throttled {
+        return Ok(());
+    }
     // Store only a hash, because users sometimes type their password into the name field.
     let name = blake3::hash(name.as_bytes());
     let when = (now, now.saturating_sub(LOCKED_SECONDS));

@@ -112,13 +112,13 @@ async fn send(Call { app, by: me, .. }: Call) -> Result<PhoneVerification, Probl
     })?;
     let (holder, code) =
         (holder(&me)?, format!("{:06}", u128::from_be_bytes(random()?) % 1_000_000));
-    let hash = digest(holder, &code);
+    let (hash, is_throttled) = (digest(holder, &code), app.state.is_throttled);
     let wait = update(&app, &me, move |it, now| {
         it.sent_at.retain(|at| now.abs_diff(*at) < SEND_LIMITS[1].1);
         let wait = SEND_LIMITS.iter().filter_map(|(count, period)| {
             period.checked_sub(now.abs_diff(*it.sent_at.iter().rev().nth(count - 1)?))
         });
-        let wait = wait.max().filter(|it| *it > 0);
+        let wait = wait.max().filter(|it| is_throttled && *it > 0);
         if wait.is_none() {
             (it.code, it.guesses) = (Some(hash.clone()), 0);
             it.sent_at.push(now);

@@ -141,7 +141,8 @@ async fn invite(
     }
     let mut received = load_all(&app, vec![spender]).await?;
     received.retain(|(it, role)| *role == Role::Spender && it.is_open(now));
-    if given.len().max(received.len()) >= OPEN_MAX || recent >= DAILY_INVITATIONS_MAX {
+    let is_too_fast = app.state.is_throttled && recent >= DAILY_INVITATIONS_MAX;
+    if given.len().max(received.len()) >= OPEN_MAX || is_too_fast {
         let detail =
             "too many invitations are open or were sent today: revoke one, or try tomorrow";
         return Err(Problem::conflict(detail).with_code("many-mandates"));

@@ -48,7 +48,7 @@ pub(super) async fn open(
     if paid.recalled.is_empty() && balance < amount.minor() {
         return Err(insufficient_funds());
     }
-    if uncleared(app, waiting).await?.len() >= HELD_PER_ACCOUNT_MAX {
+    if app.state.is_throttled && uncleared(app, waiting).await?.len() >= HELD_PER_ACCOUNT_MAX {
         let detail = format!(
             "{HELD_PER_ACCOUNT_MAX} of your payments are already under review. Nothing was paid: contact your bank"
         );

@@ -2,6 +2,7 @@
 
 use crate::dto::clock::{AdvanceClock, ClockTime};
 use crate::dto::staff::Role::Admin;
+use crate::service::Service;
 use crate::service::command::{Call, Command, change};
 use crate::service::error::Problem;
 use hundi_journal::input::Input;
@@ -23,11 +24,17 @@ const ADVANCE_DAYS_MAX: u32 = 400;
 const STEP_SECONDS: u32 = 3 * 3_600 - 1_800;
 
 async fn advance(Call { app, .. }: Call, body: AdvanceClock) -> Result<ClockTime, Problem> {
+    advance_by(&app, body.seconds).await?;
+    Ok(ClockTime { time: app.clock.now() })
+}
+
+/// Advances the sandbox clock, then makes connected wallets read the new time.
+pub(super) async fn advance_by(app: &Service, seconds: u64) -> Result<(), Problem> {
     let Some(offset) = app.clock.offset() else {
         let detail = "this gateway uses the system clock: only the clock of `hundi-gateway sandbox` can be advanced";
         return Err(Problem::conflict(detail).with_code("not-a-sandbox"));
     };
-    let seconds = u32::try_from(body.seconds).ok().filter(|it| *it <= ADVANCE_DAYS_MAX * 86_400);
+    let seconds = u32::try_from(seconds).ok().filter(|it| *it <= ADVANCE_DAYS_MAX * 86_400);
     let mut left = seconds.ok_or_else(|| {
         Problem::input(format!("the clock advances by at most {ADVANCE_DAYS_MAX} days at a time"))
     })?;
@@ -37,5 +44,6 @@ async fn advance(Call { app, .. }: Call, body: AdvanceClock) -> Result<ClockTime
         left -= step;
         app.bank.handle(vec![Input::Bulletin, Input::Tick]).await?;
     }
-    Ok(ClockTime { time: app.clock.now() })
+    app.state.sandbox.clock_advances.send_replace(());
+    Ok(())
 }

@@ -1,6 +1,8 @@
 //! Sandbox test helpers for merchants. They act as a test payer or a fraud reviewer through the
 //! ordinary handlers and check no credentials, so they must be reachable only in sandbox mode.
 
+pub(crate) mod offline;
+
 use crate::base::payment_id::PaymentId;
 use crate::dto::orders::{OrderResponse, OrderStatus, PayOrder};
 use crate::dto::risk::State;
@@ -14,9 +16,41 @@ use crate::service::risk::reviews;
 use crate::service::{Service, orders, random};
 use crate::storage::db::customer_details;
 use crate::storage::db::orders::Source;
-use std::sync::Arc;
+use std::sync::{Arc, OnceLock};
+use tokio::sync::watch;
+use tokio_util::sync::CancellationToken;
 
 const MERCHANT: &str = "shopkeeper@demo.com";
+
+/// The sandbox's in-memory state.
+#[derive(Debug)]
+pub(crate) struct SandboxState {
+    /// Set if the sandbox starts closed, and cancelled once its demo data exists.
+    pub(crate) opening: OnceLock<CancellationToken>,
+    /// Signalled after each advance of the clock.
+    pub(crate) clock_advances: watch::Sender<()>,
+    offline: offline::Payments,
+}
+
+impl Default for SandboxState {
+    fn default() -> Self {
+        Self {
+            opening: OnceLock::new(),
+            clock_advances: watch::channel(()).0,
+            offline: offline::Payments::default(),
+        }
+    }
+}
+
+/// Fails with 503 while a sandbox creates its demo data.
+pub(crate) fn check_open(app: &Service) -> Result<(), Problem> {
+    let is_seeding = app.state.sandbox.opening.get().is_some_and(|it| !it.is_cancelled());
+    if is_seeding && app.state.config.is_sandbox {
+        let detail = "the sandbox is creating its demo data: retry, or wait for /ready";
+        return Err(Problem::unavailable(detail));
+    }
+    Ok(())
+}
 
 /// Returns the demo merchant's API key, creating it on first use.
 pub(crate) async fn merchant_key(app: &Service) -> Result<String, Problem> {
@@ -29,6 +63,9 @@ pub(crate) async fn pay(
     id: &str,
     outcome: TestOutcome,
 ) -> Result<OrderResponse, Problem> {
+    if TestOutcome::OFFLINE.contains(&outcome) {
+        return offline::pay(app, id, outcome).await;
+    }
     let by = Arc::new(demo_customer(app, outcome.payer().login).await?);
     // An order is paid at most once, so a retry is safe under a new idempotency key.
     let call = Call { app: Arc::clone(app), by, at: id.to_owned(), number: Some(random()?) };
@@ -36,13 +73,18 @@ pub(crate) async fn pay(
     Ok(orders::render(app, &orders::find(app, id).await?))
 }
 
-/// Approves or declines an order's payment that is held for fraud review.
+/// Approves or declines an order's payment that is held for fraud review. Also declines a test
+/// payer's double spend.
 pub(crate) async fn close_review(
     app: &Arc<Service>,
     id: &str,
     decision: State,
 ) -> Result<OrderResponse, Problem> {
     let state = orders::find(app, id).await?.state;
+    let is_contested = state.status == OrderStatus::Processing && state.offline_payer().is_some();
+    if is_contested && matches!(decision, State::Confirmed) {
+        return offline::decline(app, id).await;
+    }
     let (OrderStatus::Processing, Some(Source::Hold { reference, .. })) =
         (state.status, state.live_payment().map(|it| it.source))
     else {

@@ -350,9 +350,9 @@ async fn resolve_short_code(
         let who = who.clone();
         app.with_db(move |db| vouchers::count_failed_attempt(db, &who, hour, mark, change)).await
     };
-    if count(&who[0], 1).await? > FAILED_ATTEMPTS_MAX.1
-        || count(&who[1], 1).await? > FAILED_ATTEMPTS_MAX.2
-    {
+    let is_too_fast = count(&who[0], 1).await? > FAILED_ATTEMPTS_MAX.1
+        || count(&who[1], 1).await? > FAILED_ATTEMPTS_MAX.2;
+    if is_too_fast && app.state.is_throttled {
         let detail =
             "too many wrong short codes: try again in an hour, or have the QR code scanned";
         return Err(Problem::too_many(

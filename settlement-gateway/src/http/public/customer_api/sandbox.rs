@@ -21,6 +21,7 @@ pub(super) fn routes() -> Routes<Arc<PublicListener>> {
         .post("/v1/sandbox/key", "Get the demo shop's API key", key)
         .get("/v1/sandbox/payers", "List test payers", payers)
         .post("/v1/sandbox/orders/{id}/pay", "Pay an order as a test payer", pay)
+        .post("/v1/sandbox/orders/{id}/deliver", "Deliver a test payer's offline payment", deliver)
         .post("/v1/sandbox/orders/{id}/release", "Release a payment under review", release)
         .post("/v1/sandbox/orders/{id}/decline", "Decline a payment under review", decline)
 }
@@ -30,7 +31,10 @@ async fn key(State(public): PublicState) -> Result<Json<SandboxKey>, Problem> {
 }
 
 async fn payers() -> Json<TestPayers> {
-    Json(TestPayers { payers: TestOutcome::ALL.iter().map(|it| it.payer()).collect() })
+    Json(TestPayers {
+        payers: TestOutcome::ALL.iter().map(|it| it.payer()).collect(),
+        offline_payers: TestOutcome::OFFLINE.iter().map(|it| it.payer()).collect(),
+    })
 }
 
 async fn pay(
@@ -39,6 +43,10 @@ async fn pay(
     Body(body): Body<TestPayment>,
 ) -> OrderResult {
     sandbox::pay(&public.app, &id, body.payer).await.map(Json)
+}
+
+async fn deliver(State(public): PublicState, Path(id): Path<String>) -> OrderResult {
+    sandbox::offline::deliver(&public.app, &id).await.map(Json)
 }
 
 async fn release(State(public): PublicState, Path(id): Path<String>) -> OrderResult {

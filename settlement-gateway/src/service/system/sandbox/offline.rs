@@ -1,0 +1,218 @@
+//! The sandbox's offline test payers. Each payment is a signed entry under a real grant, submitted
+//! like one that a payer shows to the checkout page.
+//!
+//! Every payment gets a new simulated phone, so a phone that is frozen for a double spend affects
+//! no later test. The phone gets its grant and signs only on delivery, so the outcome does not
+//! depend on how long the test waits.
+
+use super::demo_customer;
+use crate::dto::offline_orders::OfflineCodes;
+use crate::dto::orders::{OrderResponse, OrderStatus};
+use crate::dto::sandbox::TestOutcome;
+use crate::service::error::Problem;
+use crate::service::orders::offline::{submit, wallet_url};
+use crate::service::posting::order_log::status_error;
+use crate::service::system::clock;
+use crate::service::{Service, orders, random};
+use crate::storage::db::orders::Id;
+use hundi_journal::account::CustomerId;
+use hundi_journal::input::{GrantTerms, Input};
+use hundi_journal::prepare::Submission;
+use hundi_ledger::body::{Payment, Plaintext};
+use hundi_ledger::codec::List;
+use hundi_ledger::id::{AuthorId, PublicKey, Serial};
+use hundi_ledger::log::Log;
+use hundi_ledger::money::{Amount, Currency};
+use hundi_ledger::offer::Offer;
+use hundi_ledger::record::entry::{Class, Entry, Kind, body_hash};
+use hundi_ledger::record::item::Item;
+use hundi_ledger::request::PaymentRequest;
+use hundi_ledger::seal::{self, SealingSecret};
+use hundi_ledger::sign::SecretKey;
+use hundi_node::{code, link};
+use std::collections::BTreeMap;
+use tokio::sync::Mutex;
+
+/// Lifetime of a double spender's grant, in seconds. A case can close only after it, so it is
+/// short: [`decline`] advances the clock by at most this much.
+const DOUBLE_SPEND_SECONDS: u32 = 60;
+/// The first byte of a wallet's message that carries a payment.
+const TAG_OFFER: u8 = 16;
+
+/// The latest offline test payment of each order. The lock is held throughout a request, so that
+/// [`decline`] cannot advance the clock during another test's delivery.
+pub(super) type Payments = Mutex<BTreeMap<Id, TestPayment>>;
+
+#[derive(Debug)]
+pub(super) struct TestPayment {
+    outcome: TestOutcome,
+    account: CustomerId,
+    /// The order's code, as the payer scanned it.
+    request: PaymentRequest,
+    /// Stored so that a repeated delivery submits the same entry.
+    signed: Option<SignedPayment>,
+}
+
+#[derive(Clone, Debug)]
+struct SignedPayment {
+    author: PublicKey,
+    /// A time by which the grant's claim period has ended, in Unix seconds.
+    claim_until: u64,
+    codes: Vec<String>,
+}
+
+/// Scans an order's offline code as a test payer. The bank learns nothing until [`deliver`].
+pub(super) async fn pay(
+    app: &Service,
+    id: &str,
+    outcome: TestOutcome,
+) -> Result<OrderResponse, Problem> {
+    let mut payments = app.state.sandbox.offline.lock().await;
+    let order = orders::find(app, id).await?;
+    if !order.state.accepts_offline() {
+        let detail = "this order cannot be paid offline: add `offline` to its `payment_methods`";
+        return Err(Problem::conflict(detail).with_code("payment-method"));
+    }
+    if order.state.status != OrderStatus::Open {
+        return Err(status_error(order.status(), "create another order"));
+    }
+    let request = link::read(&wallet_url(app, &order).await, &app.network)
+        .map_err(|_| Problem::unavailable("the order has no offline code yet: try again"))?
+        .request;
+    let payer = demo_customer(app, outcome.payer().login).await?;
+    let (account, row) = payer.account(None)?;
+    if row.currency != request.currency {
+        let detail = format!("test payers have only {}: create the order in that", row.currency);
+        return Err(Problem::conflict(detail).with_code("currency"));
+    }
+    let payment = TestPayment { outcome, account: *account, request, signed: None };
+    payments.insert(order.state.id, payment);
+    Ok(orders::render(app, &order))
+}
+
+/// Submits an order's offline test payment to the bank. Idempotent.
+pub(crate) async fn deliver(app: &Service, id: &str) -> Result<OrderResponse, Problem> {
+    let mut payments = app.state.sandbox.offline.lock().await;
+    let state = orders::find(app, id).await?.state;
+    let payment = payments.get_mut(&state.id).ok_or_else(no_test_payment)?;
+    let signed = match payment.signed.clone() {
+        Some(signed) => signed,
+        None => sign(app, payment, Amount::new(state.amount_minor)?).await?,
+    };
+    let codes = signed.codes.clone();
+    payment.signed = Some(signed);
+    submit_codes(app, id, codes).await
+}
+
+/// Closes the double-spend case of an order's test payment, which rejects the payment.
+pub(super) async fn decline(app: &Service, id: &str) -> Result<OrderResponse, Problem> {
+    let payments = app.state.sandbox.offline.lock().await;
+    let order = orders::find(app, id).await?.state.id;
+    let payment = payments.get(&order).filter(|it| it.outcome == TestOutcome::OfflineDoubleSpend);
+    let SignedPayment { author, claim_until, codes } =
+        payment.and_then(|it| it.signed.clone()).ok_or_else(no_test_payment)?;
+    let left = claim_until.saturating_sub(app.clock.now());
+    if left > 0 {
+        clock::advance_by(app, left).await?;
+    }
+    app.bank.handle(vec![Input::Tick, Input::CloseCase { author, denied: Vec::new() }]).await?;
+    // Submitting the payment again records its outcome at once, ahead of the background scan.
+    submit_codes(app, id, codes).await
+}
+
+async fn submit_codes(
+    app: &Service,
+    id: &str,
+    codes: Vec<String>,
+) -> Result<OrderResponse, Problem> {
+    submit::at_checkout(app, id, OfflineCodes { codes }).await?;
+    Ok(orders::render(app, &orders::find(app, id).await?))
+}
+
+fn no_test_payment() -> Problem {
+    let detail = "this order has no such payment: first pay it as an offline test payer";
+    Problem::conflict(detail).with_code("no-test-payment")
+}
+
+/// Issues a new phone a grant of exactly `amount`, and signs the payment with it.
+async fn sign(
+    app: &Service,
+    payment: &TestPayment,
+    amount: Amount,
+) -> Result<SignedPayment, Problem> {
+    let TestPayment { outcome, account, request, .. } = payment;
+    let failed = || Problem::internal("cannot sign the test payment");
+    let mut terms = GrantTerms::prefunded(amount);
+    (terms.expiry_seconds, terms.claim_seconds) = match outcome {
+        TestOutcome::OfflineLate => (0, 0),
+        TestOutcome::OfflineDoubleSpend => (DOUBLE_SPEND_SECONDS, 0),
+        _ => (terms.expiry_seconds, terms.claim_seconds),
+    };
+    let lifetime = u64::from(terms.expiry_seconds + terms.claim_seconds);
+    let phone = Phone::enrol(app, *account, request.currency).await?;
+    let author = phone.author.key;
+    app.bank.handle(vec![Input::IssueGrant { author, terms }]).await?;
+    let claim_until = app.clock.now() + lifetime;
+    if *outcome == TestOutcome::OfflineDoubleSpend {
+        // Spend the whole grant first, on another phone of the same payer.
+        let other = Phone::enrol(app, *account, request.currency).await?;
+        let (payee, payee_sealing) = (other.author, other.sealing.public());
+        let elsewhere = PaymentRequest { payee, payee_sealing, ..request.clone() };
+        let entry = phone.first_entry(app, &elsewhere, amount).ok_or_else(failed)?;
+        let submission = Submission::decode(&app.network, &[entry]);
+        drop(app.bank.submit(submission).await?);
+    }
+    let codes = phone.first_entry(app, request, amount).and_then(qr_codes).ok_or_else(failed)?;
+    Ok(SignedPayment { author, claim_until, codes })
+}
+
+/// Encodes an entry as the QR codes that a wallet shows after paying.
+fn qr_codes(entry: Vec<u8>) -> Option<Vec<String>> {
+    let offer = Offer { records: List::default(), previous: None, entry: List::new(entry).ok()? };
+    code::write(&[[vec![TAG_OFFER], offer.encode()].concat()])
+}
+
+/// The keys of a simulated phone.
+struct Phone {
+    author: AuthorId,
+    signing: SecretKey,
+    sealing: SealingSecret,
+}
+
+impl Phone {
+    async fn enrol(
+        app: &Service,
+        customer: CustomerId,
+        currency: Currency,
+    ) -> Result<Self, Problem> {
+        let signing = SecretKey::from_seed(blake3::hash(&random()?).as_bytes());
+        let secret = SealingSecret::from_bytes(blake3::hash(&random()?).as_bytes());
+        let (key, sealing) = (signing.public(), secret.public());
+        let enrolment = Input::Enrol { customer, key, sealing, currency, display_name: None };
+        app.bank.handle(vec![enrolment]).await?;
+        Ok(Self { author: AuthorId { bank: app.number, key }, signing, sealing: secret })
+    }
+
+    /// Signs a payment as the first entry of the phone's log, under its first grant. Signing two is
+    /// a double spend.
+    fn first_entry(&self, app: &Service, to: &PaymentRequest, amount: Amount) -> Option<Vec<u8>> {
+        let (network, now) = (&app.network, u32::try_from(app.clock.now()).ok()?);
+        let log = Log::new(self.author, Class::Money);
+        let mut header = log.draft(Kind::PAYMENT, Serial(1), amount, now).ok()?;
+        let plaintext = Plaintext::Payment(Payment {
+            payee: to.payee,
+            request: to.request,
+            memo: to.memo.clone(),
+            category: 0,
+            place: None,
+            group: None,
+        });
+        let head = header.head();
+        let key = seal::content_key(network, &self.sealing.agree(&app.sealing).ok()?, &head);
+        let payee = self.sealing.agree(&to.payee_sealing).ok()?;
+        let body = seal::seal(network, &head, &key, Some(&payee), &plaintext);
+        header.body_hash = body_hash(network, &body);
+        let entry = Entry::sign(network, header, body, &self.signing).ok()?;
+        Some(Item::Entry(entry.into_inner()).encode())
+    }
+}
