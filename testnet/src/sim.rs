@@ -9,6 +9,7 @@
 //! - [`fault`] and [`adversary`] inject failures and attacks.
 //! - `check` asserts safety at every step, and bounded liveness once faults have stopped.
 //! - `recorder` collects the trace that the independent auditor checks at the end.
+//! - `payments` follows each payment from signing to its outcome, for reports.
 
 pub mod adversary;
 mod bank;
@@ -32,6 +33,7 @@ mod movement;
 mod parallel;
 pub mod partitions;
 mod payee_notices;
+mod payments;
 mod people;
 mod radio;
 mod random;
@@ -151,6 +153,18 @@ pub fn witnessed(seed: u64, scenario: &Scenario, canary: Option<Bug>) -> Result<
     let mut world = World::new(seed, scenario.clone(), canary)?;
     let facts = run_all_phases(&mut world);
     Ok((finish(world), facts))
+}
+
+/// Like [`run`], but also returns a row for each payment.
+fn run_with_payments(
+    seed: u64,
+    scenario: &Scenario,
+    canary: Option<Bug>,
+) -> Result<(Run, Vec<payments::Row>)> {
+    let mut world = World::new(seed, scenario.clone(), canary)?;
+    let _facts = run_all_phases(&mut world);
+    let rows = world.payment_rows();
+    Ok((finish(world), rows))
 }
 
 /// CPU time of each phase of a run, in nanoseconds on the calling thread.

@@ -11,6 +11,7 @@ mod step;
 
 pub(super) use inspect::INSPECT_MS;
 
+use super::payments::PaymentLog;
 use super::world::World;
 use contact::{BankEvidence, Contacts};
 use hundi_journal::audit::Auditor;
@@ -79,6 +80,8 @@ impl ObservedJournal {
 #[derive(Default)]
 pub(super) struct GroundTruth {
     pub(super) payments: BTreeMap<Hash, ObservedPayment>,
+    /// The life of every payment, including adversaries'. Only reports use it.
+    pub(super) log: PaymentLog,
     pub(super) books: Vec<ObservedJournal>,
     /// The node that owns each key. A cloned key maps to its original node.
     pub(super) owners: BTreeMap<AuthorId, u32>,

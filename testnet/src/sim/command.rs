@@ -4,11 +4,12 @@
 use super::canary::Bug;
 use super::coverage::{Case, Coverage};
 use super::parallel::{run_seeds_in_order, seed_of};
-use super::replay::{record, replay};
+use super::payments::{COLUMNS, Row, count_settled};
+use super::replay::{record_with_payments, replay};
 use super::report::Counters;
 use super::scenario::{Fixed, Scenario};
 use super::shrink::shrink;
-use super::{Run, run};
+use super::{Run, run_with_payments};
 use crate::bench::measure::thread_ns;
 use crate::town::process::check_interrupted;
 use anyhow::{Context, Result};
@@ -16,7 +17,8 @@ use clap::Args;
 use data_encoding::HEXLOWER;
 use serde_json::{Value, json};
 use std::fmt;
-use std::path::PathBuf;
+use std::fs::File;
+use std::path::{Path, PathBuf};
 use std::time::Duration;
 
 /// Options of the simulator.
@@ -49,6 +51,9 @@ pub struct SimArgs {
     /// Print exactly one JSON object on standard output instead of a summary.
     #[arg(long)]
     pub json: bool,
+    /// Write one row for each payment of every seed to this CSV file.
+    #[arg(long, value_name = "FILE", conflicts_with = "replay")]
+    csv: Option<PathBuf>,
     /// Report a failing seed without shrinking its scenario.
     #[arg(long)]
     no_shrink: bool,
@@ -100,12 +105,41 @@ fn read_scenario_json(text: &str) -> Result<Value> {
     serde_json::from_str(&file).with_context(|| format!("{text} is not JSON"))
 }
 
+/// The file that `--csv` names.
+struct PaymentsFile<'a> {
+    path: &'a Path,
+    writer: csv::Writer<File>,
+}
+
+impl<'a> PaymentsFile<'a> {
+    /// Creates the file with its header, which a run without payments also needs.
+    fn create(path: &'a Path) -> Result<Self> {
+        let failed = || format!("cannot write {}", path.display());
+        let file = File::create(path).with_context(failed)?;
+        let mut writer = csv::WriterBuilder::new().has_headers(false).from_writer(file);
+        writer.write_record(COLUMNS).with_context(failed)?;
+        Ok(Self { path, writer })
+    }
+
+    /// Appends one run and flushes it, so that an interrupted command leaves whole runs.
+    fn append(&mut self, rows: &[Row]) -> Result<()> {
+        let path = self.path;
+        let failed = || format!("cannot write {}", path.display());
+        for row in rows {
+            self.writer.serialize(row).with_context(failed)?;
+        }
+        self.writer.flush().with_context(failed)
+    }
+}
+
 /// Aggregated results of a set of runs.
 #[derive(Debug, Default)]
 pub struct Outcome {
     runs: u64,
     failed: Vec<Run>,
     counters: Counters,
+    /// The number of `counters.payments` that settled in full.
+    payments_settled: u64,
     coverage: Coverage,
     digest: blake3::Hasher,
     minutes: u64,
@@ -132,6 +166,8 @@ pub enum SimError {
 /// See [`SimError`]. Invariant violations are reported in the [`Outcome`] instead.
 pub fn sim(args: &SimArgs) -> Result<Outcome, SimError> {
     let fixed = args.overrides().map_err(SimError::Usage)?;
+    let file = args.csv.as_deref().map(PaymentsFile::create).transpose();
+    let mut file = file.map_err(SimError::Usage)?;
     let mut outcome = Outcome::default();
     let first = args.first_seed();
     let run_seed = |seed| {
@@ -142,10 +178,14 @@ pub fn sim(args: &SimArgs) -> Result<Outcome, SimError> {
     };
     run_seeds_in_order(first..first.saturating_add(args.runs), args.jobs, run_seed, |lived| {
         check_interrupted().map_err(|_| SimError::Interrupted)?;
-        let (made, cpu_ns) = lived?;
-        print_progress(&made, cpu_ns);
+        let ((made, rows), cpu_ns): ((Run, Vec<Row>), u64) = lived?;
+        if let Some(file) = &mut file {
+            file.append(&rows).map_err(SimError::Failed)?;
+        }
+        let settled = count_settled(&rows);
+        print_progress(&made, settled, cpu_ns);
         let failed = made.violation.is_some().then(|| made.clone());
-        outcome.add(&made, cpu_ns);
+        outcome.add(&made, settled, cpu_ns);
         if let Some(failed) = failed {
             let least = match args.no_shrink {
                 true => failed,
@@ -159,11 +199,11 @@ pub fn sim(args: &SimArgs) -> Result<Outcome, SimError> {
     Ok(outcome)
 }
 
-fn run_or_record(args: &SimArgs, seed: u64, scenario: &Scenario) -> Result<Run> {
-    let Some(file) = &args.record else { return run(seed, scenario, args.canary()) };
-    let (run, text) = record(seed, scenario, args.canary())?;
+fn run_or_record(args: &SimArgs, seed: u64, scenario: &Scenario) -> Result<(Run, Vec<Row>)> {
+    let Some(file) = &args.record else { return run_with_payments(seed, scenario, args.canary()) };
+    let (run, text, rows) = record_with_payments(seed, scenario, args.canary())?;
     std::fs::write(file, text).with_context(|| format!("cannot write {}", file.display()))?;
-    Ok(run)
+    Ok((run, rows))
 }
 
 /// Replays the recording given by `--replay`, if any. Returns a JSON report, and whether the run
@@ -186,7 +226,7 @@ pub fn follow(args: &SimArgs) -> Option<Result<(Value, bool), SimError>> {
     }))
 }
 
-fn print_progress(run: &Run, cpu_ns: u64) {
+fn print_progress(run: &Run, settled: u64, cpu_ns: u64) {
     let Run { seed, scenario, counters, .. } = run;
     let verdict = run.violation.as_ref().map_or("ok".into(), |violation| violation.to_string());
     eprintln!(
@@ -196,7 +236,7 @@ fn print_progress(run: &Run, cpu_ns: u64) {
         scenario.adversaries.len(),
         scenario.minutes,
         counters.payments,
-        counters.settled,
+        settled,
         counters.contacts,
         counters.faults,
         counters.crashes,
@@ -213,8 +253,9 @@ fn reproduce(run: &Run) -> String {
 }
 
 impl Outcome {
-    fn add(&mut self, run: &Run, cpu_ns: u64) {
+    fn add(&mut self, run: &Run, payments_settled: u64, cpu_ns: u64) {
         self.runs += 1;
+        self.payments_settled += payments_settled;
         self.counters.add(&run.counters);
         self.coverage.add(&run.coverage);
         self.digest.update(&run.trace_digest);
@@ -250,6 +291,7 @@ impl Outcome {
             "failures": failures,
             "trace_digest": self.digest(),
             "payments": self.counters.payments,
+            "payments_settled": self.payments_settled,
             "faults": self.counters.faults,
             "village_hours": self.village_hours(),
             "cpu_s": Duration::from_nanos(self.cpu_ns).as_secs_f64(),
@@ -262,8 +304,8 @@ impl Outcome {
 /// A human-readable summary.
 impl fmt::Display for Outcome {
     fn fmt(&self, out: &mut fmt::Formatter<'_>) -> fmt::Result {
-        let Counters { payments, settled, faults, crashes, contacts, .. } = self.counters;
-        let missing = self.coverage.missing();
+        let Counters { payments, faults, crashes, contacts, .. } = self.counters;
+        let (settled, missing) = (self.payments_settled, self.coverage.missing());
         write!(
             out,
             "{} runs, {} failed: {payments} payments, {settled} settled, {faults} faults, \
@@ -285,4 +327,75 @@ fn case_name((fault, adversary, state): &Case) -> String {
     let word = |value: Value| value.as_str().unwrap_or_default().to_owned();
     let adversary = adversary.map_or("honest".into(), |it| word(json!(it)));
     format!("{} x {adversary} x {}", word(json!(fault)), word(json!(state)))
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use clap::Parser;
+    use std::collections::{BTreeMap, BTreeSet};
+
+    /// Two payments on seed 1. On seed 2, eight payments and a double spend.
+    const SCENARIO: &str = r#"{
+        "nodes": 5, "gateways": 1, "banks": 1, "minutes": 6, "payments_per_hour": 30, "faults": {},
+        "adversaries": ["double-spender"], "ways": {}, "visits": false, "radio": { "villages": 1 }
+    }"#;
+
+    #[derive(Parser)]
+    struct CommandLine {
+        #[command(flatten)]
+        args: SimArgs,
+    }
+
+    fn sim_to_csv(file: &Path) -> Result<Outcome, SimError> {
+        let words = ["sim", "--runs", "2", "--scenario", SCENARIO, "--csv", file.to_str().unwrap()];
+        sim(&CommandLine::try_parse_from(words).unwrap().args)
+    }
+
+    #[test]
+    fn csv_has_a_row_per_payment_and_agrees_with_the_summary() {
+        let dir = tempfile::tempdir().unwrap();
+        let file = dir.path().join("payments.csv");
+        let outcome = sim_to_csv(&file).unwrap();
+        let mut reader = csv::Reader::from_path(&file).unwrap();
+        let rows: Vec<BTreeMap<String, String>> =
+            reader.deserialize().map(|row| row.unwrap()).collect();
+        let seeds: BTreeSet<&str> = rows.iter().map(|it| it["seed"].as_str()).collect();
+        assert_eq!(seeds, BTreeSet::from(["1", "2"]));
+
+        let reported: Vec<_> = rows.iter().filter(|it| it["reported"] == "true").collect();
+        let settled: Vec<_> = reported.iter().filter(|it| it["outcome"] == "settled").collect();
+        assert_eq!(reported.len() as u64, outcome.counters.payments);
+        assert!(!settled.is_empty() && (settled.len() as u64) < outcome.counters.settled);
+        let summary = format!("{} payments, {} settled", reported.len(), settled.len());
+        assert!(outcome.to_string().contains(&summary), "{outcome}");
+        for row in settled {
+            let times = ["signed_ms", "at_bank_ms", "decided_ms"];
+            assert!(times.map(|it| row[it].parse::<u64>().unwrap()).is_sorted(), "{row:?}");
+            assert_eq!(row["amount_minor"], row["paid_minor"]);
+            assert!(row["payer_honest"] == "true" && row["payer"] != row["payee"], "{row:?}");
+        }
+
+        let forged: Vec<_> = rows.iter().filter(|it| it["reported"] == "false").collect();
+        assert!(!forged.is_empty());
+        for row in forged {
+            let payer = (&*row["payer_honest"], &*row["payer_adversary"]);
+            assert_eq!(payer, ("false", "double-spender"));
+        }
+    }
+
+    #[test]
+    fn unwritable_csv_file_is_a_usage_error() {
+        let dir = tempfile::tempdir().unwrap();
+        let outcome = sim_to_csv(&dir.path().join("missing/payments.csv"));
+        assert!(matches!(outcome, Err(SimError::Usage(_))));
+    }
+
+    #[test]
+    fn every_csv_column_is_documented() {
+        let page = include_str!("../../../docs/internals/simulator.md");
+        for column in COLUMNS {
+            assert!(page.contains(&format!("`{column}`")), "{column}");
+        }
+    }
 }

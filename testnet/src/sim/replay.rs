@@ -4,6 +4,7 @@
 
 use super::canary::Bug;
 use super::event::Event;
+use super::payments::Row;
 use super::scenario::Scenario;
 use super::world::World;
 use super::{Run, Violation, finish, run_all_phases};
@@ -58,6 +59,15 @@ pub struct Followed {
 /// # Errors
 /// As for [`super::run`].
 pub fn record(seed: u64, scenario: &Scenario, canary: Option<Bug>) -> Result<(Run, String)> {
+    record_with_payments(seed, scenario, canary).map(|(run, text, _)| (run, text))
+}
+
+/// Like [`record`], but also returns a row for each payment.
+pub(super) fn record_with_payments(
+    seed: u64,
+    scenario: &Scenario,
+    canary: Option<Bug>,
+) -> Result<(Run, String, Vec<Row>)> {
     let mut world = World::new(seed, scenario.clone(), canary)?;
     world.replay_mode = Some(ReplayMode::Record(Vec::new()));
     let _facts = run_all_phases(&mut world);
@@ -68,7 +78,8 @@ pub fn record(seed: u64, scenario: &Scenario, canary: Option<Bug>) -> Result<(Ru
         }
     }
     text.push('\n');
-    Ok((finish(world), text))
+    let rows = world.payment_rows();
+    Ok((finish(world), text, rows))
 }
 
 /// Replays a recording up to event `until`, and returns the state of `node`, or of all nodes if it

@@ -11,9 +11,11 @@ pub struct Counters {
     pub in_parts: u64,
     /// Requests in which a phone returned its whole offline balance to its account.
     pub recalls: u64,
-    /// Payments from honest payers that honest payees accepted.
+    /// Entries of payments from honest payers that honest payees accepted. Each part of a split
+    /// payment counts.
     pub accepted: u64,
-    /// Entries settled by a bank.
+    /// Entries settled by a bank. This is not a share of `payments`: it includes each part of a
+    /// split payment, refunds, recalls and entries that adversaries forged.
     pub settled: u64,
     /// Payments that the payer's own device refused to sign.
     pub held_back: u64,

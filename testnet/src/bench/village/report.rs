@@ -28,7 +28,7 @@ const COLUMNS: [&str; 16] = [
     "minutes as min",
     "scope_bits as scope",
     "payments",
-    "settled",
+    "settled as entries settled",
     "contacts",
     "transmissions",
     "faults",
@@ -53,7 +53,7 @@ pub struct Row {
     pub scope_bits: u8,
     /// Number of payments signed.
     pub payments: u64,
-    /// Number of payments settled.
+    /// Number of entries settled, including parts of payments, refunds and forged entries.
     pub settled: u64,
     /// Number of links established.
     pub contacts: u64,

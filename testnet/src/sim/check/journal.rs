@@ -56,6 +56,11 @@ impl World {
         let network = self.network.id();
         let canary = self.canary;
         self.recorder.record_committed(bank, &network, told, canary);
+        if let Some(host) = self.hosts.get(bank as usize) {
+            for event in &told.events {
+                self.truth.log.committed(self.schedule.now_ms(), &network, host.number, event);
+            }
+        }
         let Some(books) = self.truth.books.get_mut(bank as usize) else { return };
         let settled = books.settled.len();
         for event in &told.events {

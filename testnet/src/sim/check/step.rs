@@ -50,6 +50,8 @@ impl World {
     /// Records that a wallet reported a payment as signed.
     pub(in super::super) fn record_signed_payment(&mut self, node: u32, payee: u32, id: Hash) {
         self.counters.payments += 1;
+        let author = self.nodes[node as usize].device.identity.map(|it| it.author());
+        self.truth.log.signed(self.schedule.now_ms(), id, author, payee);
         if !self.nodes[node as usize].is_honest() {
             return;
         }
@@ -115,6 +117,7 @@ impl World {
         };
         let Some(me) = device.identity.map(|it| it.author()) else { return };
         let Some(author) = (if view.outgoing { Some(me) } else { view.party }) else { return };
+        self.truth.log.shown(self.schedule.now_ms(), &view, author, me);
         let owner = self.truth.owners.get(&author).copied();
         let payer = owner.filter(|_| self.is_honest_key(&author));
         let pays = match view.purpose {
