@@ -16,7 +16,7 @@ use hundi_testnet::faults::power_cut::{self, StoreKind};
 use hundi_testnet::heap::PeakAlloc;
 use hundi_testnet::sim::command::{SimArgs, SimError, follow, sim};
 use hundi_testnet::sim::limits::weeks;
-use hundi_testnet::sim::risk;
+use hundi_testnet::sim::{fraud, risk};
 use hundi_testnet::sync_peer;
 use hundi_testnet::town::report::Report;
 use hundi_town::command::{
@@ -75,9 +75,10 @@ enum Command {
     /// Runs devices and a bank for three weeks of virtual time, and compares ways of reaching the
     /// bank.
     Limits(LimitsArgs),
-    /// Simulate the costs and savings of risk-based limits.
+    /// Measure risk-based limits and fraud rules on synthetic customers.
     ///
-    /// Compares several policies over six months, with synthetic customers and a real bank.
+    /// Compares several limit policies over six months with a real bank, which takes minutes. Then
+    /// reports how much labelled fraud the recommended rules detect, and their false positives.
     Risk(RiskArgs),
     /// Run a reference sync peer on standard input and output.
     ///
@@ -131,6 +132,12 @@ struct RiskArgs {
     /// Write the training data for the risk scorecard to this CSV file.
     #[arg(long, value_name = "FILE")]
     cases: Option<PathBuf>,
+    /// Measure only the fraud rules. Their population and seeds are fixed.
+    #[arg(long, conflicts_with_all = ["people", "seed", "cases"])]
+    fraud_only: bool,
+    /// Only search for fraud rules, within false-positive budgets of 1, 2, 5 and 10%.
+    #[arg(long, conflicts_with_all = ["people", "seed", "cases"])]
+    tune: bool,
 }
 
 #[derive(Debug, Subcommand)]
@@ -296,11 +303,19 @@ fn main() -> ExitCode {
         Command::StoreWriter(args) => store_writer(args),
         Command::Sim(args) => simulate(&args),
         Command::Limits(args) => finish(args.json, weeks(args.seeds)),
-        Command::Risk(args) => {
-            finish(args.json, risk::compare(args.people, args.seed, args.cases.as_deref()))
-        }
+        Command::Risk(args) => finish(args.json, measure_risk(&args)),
         Command::SyncPeer => sync_peer(),
     }
+}
+
+fn measure_risk(args: &RiskArgs) -> anyhow::Result<Report> {
+    if args.tune {
+        return fraud::tune();
+    }
+    if args.fraud_only {
+        return fraud::measure(Report::default());
+    }
+    fraud::measure(risk::compare(args.people, args.seed, args.cases.as_deref())?)
 }
 
 fn chaos(args: &ChaosArgs) -> ExitCode {

@@ -23,6 +23,7 @@ mod disk;
 pub(crate) mod district;
 mod event;
 pub mod fault;
+pub mod fraud;
 mod gateway;
 pub mod graph;
 pub mod groups;
