@@ -58,8 +58,8 @@ pub fn measure(mut report: Report) -> Result<Report> {
                 "kind",
                 "episodes",
                 "detected_percent as % detected",
-                "matched_percent as % of payments matched",
-                "money_percent as % of money from the first match on",
+                "matched_percent as % of payments",
+                "money_percent as % of money from match on",
             ],
         ),
         Table::of_list(
