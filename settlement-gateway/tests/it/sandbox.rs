@@ -200,11 +200,14 @@ fn check_offline_payers(bank: &Api, shop: &Api) {
         });
     };
     let body = json!({ "amount_minor": 4_000, "payment_methods": ["offline"], "expires_s": DAY });
-    let [late, twice, slow] = ["late", "twice", "slow"]
+    let [late, twice, slow, cancelled] = ["late", "twice", "slow", "cancelled"]
         .map(|key| text(&shop.move_by(key, "/v1/orders", &body).1["id"]).to_owned());
     assert_eq!(act(&late, "deliver")["code"], "no-test-payment");
 
     pay(&late, "offline_late");
+    let second =
+        shop.post(&format!("/v1/sandbox/orders/{late}/pay"), &json!({ "payer": "offline" }));
+    assert_eq!(second.1["code"], "undelivered-test-payment");
     assert_eq!(act(&late, "deliver")["last_payment_error"]["code"], "offline-rejected");
     expect_events(&late, &["order.created", "order.payment_failed"]);
 
@@ -219,6 +222,13 @@ fn check_offline_payers(bank: &Api, shop: &Api) {
     let paid = act(&twice, "deliver");
     assert_eq!([&paid["status"], &paid["payment_method"]], ["paid", "offline"]);
     assert_eq!(act(&twice, "deliver"), paid);
+
+    pay(&cancelled, "offline_double_spend");
+    shop.ok(&format!("/v1/orders/{cancelled}/cancel"), &json!({}));
+    act(&cancelled, "deliver");
+    for _ in 0..2 {
+        assert_eq!(act(&cancelled, "decline")["offline_payments"][0]["status"], "failed");
+    }
 
     pay(&slow, "offline");
     advance(bank, DAY);

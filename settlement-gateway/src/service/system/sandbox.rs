@@ -81,13 +81,14 @@ pub(crate) async fn close_review(
     decision: State,
 ) -> Result<OrderResponse, Problem> {
     let state = orders::find(app, id).await?.state;
-    let is_contested = state.status == OrderStatus::Processing && state.offline_payer().is_some();
-    if is_contested && matches!(decision, State::Confirmed) {
-        return offline::decline(app, id).await;
-    }
     let (OrderStatus::Processing, Some(Source::Hold { reference, .. })) =
         (state.status, state.live_payment().map(|it| it.source))
     else {
+        if matches!(decision, State::Confirmed)
+            && let Some(order) = offline::decline(app, id).await?
+        {
+            return Ok(order);
+        }
         let detail = "this order is not under review: first pay it as the test payer `review`";
         return Err(Problem::conflict(detail).with_code("no-review"));
     };

@@ -59,6 +59,7 @@ struct SignedPayment {
     /// A time by which the grant's claim period has ended, in Unix seconds.
     claim_until: u64,
     codes: Vec<String>,
+    is_declined: bool,
 }
 
 /// Scans an order's offline code as a test payer. The bank learns nothing until [`deliver`].
@@ -75,6 +76,11 @@ pub(super) async fn pay(
     }
     if order.state.status != OrderStatus::Open {
         return Err(status_error(order.status(), "create another order"));
+    }
+    if payments.get(&order.state.id).is_some_and(|it| it.signed.is_none() && it.outcome != outcome)
+    {
+        let detail = "another test payer has paid this order offline: `deliver` that payment first";
+        return Err(Problem::conflict(detail).with_code("undelivered-test-payment"));
     }
     let request = link::read(&wallet_url(app, &order).await, &app.network)
         .map_err(|_| Problem::unavailable("the order has no offline code yet: try again"))?
@@ -104,20 +110,25 @@ pub(crate) async fn deliver(app: &Service, id: &str) -> Result<OrderResponse, Pr
     submit_codes(app, id, codes).await
 }
 
-/// Closes the double-spend case of an order's test payment, which rejects the payment.
-pub(super) async fn decline(app: &Service, id: &str) -> Result<OrderResponse, Problem> {
-    let payments = app.state.sandbox.offline.lock().await;
+/// Closes the double-spend case of an order's test payment, which rejects the payment. Idempotent.
+/// Returns `None` if no double spend was delivered for the order.
+pub(super) async fn decline(app: &Service, id: &str) -> Result<Option<OrderResponse>, Problem> {
+    let mut payments = app.state.sandbox.offline.lock().await;
     let order = orders::find(app, id).await?.state.id;
-    let payment = payments.get(&order).filter(|it| it.outcome == TestOutcome::OfflineDoubleSpend);
-    let SignedPayment { author, claim_until, codes } =
-        payment.and_then(|it| it.signed.clone()).ok_or_else(no_test_payment)?;
-    let left = claim_until.saturating_sub(app.clock.now());
-    if left > 0 {
-        clock::advance_by(app, left).await?;
+    let payment =
+        payments.get_mut(&order).filter(|it| it.outcome == TestOutcome::OfflineDoubleSpend);
+    let Some(signed) = payment.and_then(|it| it.signed.as_mut()) else { return Ok(None) };
+    if !signed.is_declined {
+        let left = signed.claim_until.saturating_sub(app.clock.now());
+        if left > 0 {
+            clock::advance_by(app, left).await?;
+        }
+        let close = Input::CloseCase { author: signed.author, denied: Vec::new() };
+        app.bank.handle(vec![Input::Tick, close]).await?;
+        signed.is_declined = true;
     }
-    app.bank.handle(vec![Input::Tick, Input::CloseCase { author, denied: Vec::new() }]).await?;
     // Submitting the payment again records its outcome at once, ahead of the background scan.
-    submit_codes(app, id, codes).await
+    submit_codes(app, id, signed.codes.clone()).await.map(Some)
 }
 
 async fn submit_codes(
@@ -163,7 +174,7 @@ async fn sign(
         drop(app.bank.submit(submission).await?);
     }
     let codes = phone.first_entry(app, request, amount).and_then(qr_codes).ok_or_else(failed)?;
-    Ok(SignedPayment { author, claim_until, codes })
+    Ok(SignedPayment { author, claim_until, codes, is_declined: false })
 }
 
 /// Encodes an entry as the QR codes that a wallet shows after paying.
