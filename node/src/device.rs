@@ -17,7 +17,20 @@ const FILE: &str = "author";
 /// # Errors
 /// Fails if the directory is already initialised or cannot be written.
 pub fn make(home: &Home, network: &Network, bank: BankNumber) -> Result<Keys, HomeError> {
-    let (signing, sealing) = (random_secret(home)?, random_secret(home)?);
+    make_from(home, network, bank, [random_secret(home)?, random_secret(home)?])
+}
+
+/// Like [`make`], with the given signing and sealing secrets. For reproducible test networks only.
+///
+/// # Errors
+/// See [`make`].
+#[doc(hidden)]
+pub fn make_from(
+    home: &Home,
+    network: &Network,
+    bank: BankNumber,
+    [signing, sealing]: [[u8; 32]; 2],
+) -> Result<Keys, HomeError> {
     let mut number = [0; 32];
     number[..2].copy_from_slice(&bank.0.to_le_bytes());
     home.write_secrets(FILE, &[("bank", number), ("signing", signing), ("sealing", sealing)])?;

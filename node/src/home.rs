@@ -15,6 +15,9 @@ use std::os::unix::fs::{DirBuilderExt, OpenOptionsExt, PermissionsExt};
 use std::path::{Path, PathBuf};
 use thiserror::Error;
 
+/// The file of a bearer token that outlives restarts.
+const PINNED_TOKEN: &str = "api.token.pinned";
+
 /// Error accessing a data directory.
 #[derive(Debug, Error)]
 pub enum HomeError {
@@ -235,16 +238,29 @@ impl Home {
         read_private(&path)
     }
 
-    /// Publishes the daemon's address in `api.json`, and writes and returns a new bearer token.
+    /// Publishes the daemon's address in `api.json`, and writes and returns a bearer token: a new
+    /// one, unless [`Home::pin_api_token`] was called.
     ///
     /// # Errors
     /// Fails if the files cannot be written.
     pub fn announce_api(&self, address: SocketAddr) -> Result<String, HomeError> {
-        let token = fresh_token()?;
+        let pinned = self.dir.join(PINNED_TOKEN);
+        let token = if path_exists(&pinned)? { read_private(&pinned)? } else { fresh_token()? };
         self.replace("api.token", token.as_bytes())?;
         let file = ApiFile { address, pid: std::process::id() };
         let json = serde_json::to_vec(&file).map_err(|_| HomeError::Damaged(self.dir.clone()))?;
         self.replace("api.json", &json)?;
+        Ok(token)
+    }
+
+    /// Generates and returns a bearer token that the daemon keeps across restarts, for test
+    /// networks.
+    ///
+    /// # Errors
+    /// Fails if the token cannot be generated or written.
+    pub fn pin_api_token(&self) -> Result<String, HomeError> {
+        let token = fresh_token()?;
+        self.replace(PINNED_TOKEN, token.as_bytes())?;
         Ok(token)
     }
 

@@ -2,6 +2,7 @@
 
 use include_dir::{Dir, include_dir};
 use std::collections::BTreeMap;
+use std::path::Path;
 
 /// The wallet page's files. Every device serves them, and other phone pages build on them.
 pub static WALLET: Page = Page(include_dir!("$CARGO_MANIFEST_DIR/page"));
@@ -12,6 +13,27 @@ pub static GROUPS: Page = Page(include_dir!("$CARGO_MANIFEST_DIR/groups/page"));
 /// Returns a file of [`WALLET`] or [`GROUPS`], by its path below `/page/`.
 pub fn wallet_file(name: &str) -> Option<&'static [u8]> {
     name.strip_prefix("groups/").map_or_else(|| WALLET.file(name), |name| GROUPS.file(name))
+}
+
+/// Writes a stand-in for the built web wallet to `dir`, which shows the HTML `message`. A gateway
+/// needs it to serve the customer portal and the checkout page, which import the wallet's scripts.
+///
+/// # Errors
+/// Fails if a file cannot be written.
+#[doc(hidden)]
+pub fn write_placeholder(dir: &Path, message: &str) -> std::io::Result<()> {
+    let index =
+        format!("<!doctype html><title>hundi</title><p>{message}<p><a href=/counter>Log in</a>");
+    let own = [("index.html", &*index), ("hundi.wasm", ""), ("keeper.js", "\"THE SET\"")];
+    let own = own.map(|(name, text)| (name, text.as_bytes()));
+    let mut files: BTreeMap<&str, &[u8]> = WALLET.files();
+    files.extend(own);
+    for (name, bytes) in files {
+        let path = dir.join(name);
+        std::fs::create_dir_all(path.parent().unwrap_or(dir))?;
+        std::fs::write(path, bytes)?;
+    }
+    Ok(())
 }
 
 /// The embedded files of one web page.

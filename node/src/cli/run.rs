@@ -5,7 +5,7 @@ use hundi_engine::limits::LINKS_MAX;
 use hundi_node::api;
 use hundi_node::bank::{BankClient, BankLink, Membership};
 use hundi_node::command_line::{EVERYBODY, Failure, NetworkArgs, Report, tell};
-use hundi_node::daemon::{Config, Daemon, Platform, StartError};
+use hundi_node::daemon::{Clock, Config, Daemon, Platform, StartError};
 use hundi_node::device;
 use hundi_node::home::Home;
 use hundi_node::phone_listener;
@@ -37,6 +37,9 @@ pub(super) struct RunArgs {
     /// Origin allowed to embed the wallet page in a frame.
     #[arg(long, value_name = "ORIGIN", hide = true)]
     framed_by: Option<String>,
+    /// Run this far ahead of the system clock, as a phone of `hundi-testnet up`.
+    #[arg(long, value_name = "SECONDS", default_value_t = 0, hide = true)]
+    test_clock: u32,
 }
 
 /// Maximum simultaneous peer links of an ordinary device, enough for a few dozen nearby phones. A
@@ -45,13 +48,14 @@ const LINKS: usize = 64;
 
 pub(super) fn run(home: &Home, args: RunArgs) -> Result<Report, Failure> {
     hundi_node::telemetry::start();
+    Clock::set_test_offset(args.test_clock);
     let runtime = hundi_node::runtime::start();
     let runtime = runtime.context("cannot start the runtime").map_err(Failure::lacks)?;
     runtime.block_on(serve(home, args))
 }
 
 async fn serve(home: &Home, args: RunArgs) -> Result<Report, Failure> {
-    let RunArgs { network: args, scope_bits, village, near, near_anybody, framed_by } = args;
+    let RunArgs { network: args, scope_bits, village, near, near_anybody, framed_by, .. } = args;
     let keys = device::keys(home)?;
     let identity = api::Identity { author: keys.author, sealing: keys.sealing.public(), near };
     let network = home.network()?;

@@ -1,8 +1,11 @@
 //! The device's clock, corrected by its measured offset from the bank's clock.
 
 use std::sync::Arc;
-use std::sync::atomic::{AtomicI64, Ordering};
-use std::time::{SystemTime, UNIX_EPOCH};
+use std::sync::atomic::{AtomicI64, AtomicU32, Ordering};
+use std::time::{Duration, SystemTime, UNIX_EPOCH};
+
+/// Seconds by which a test network runs ahead of the system clock.
+static TEST_OFFSET_S: AtomicU32 = AtomicU32::new(0);
 
 /// System time minus an offset that all clones share.
 #[derive(Clone, Debug, Default)]
@@ -12,7 +15,14 @@ impl Clock {
     /// Uncorrected system time, in Unix milliseconds.
     pub fn system_ms() -> u64 {
         let since = SystemTime::now().duration_since(UNIX_EPOCH).unwrap_or_default();
+        let since = since + Duration::from_secs(TEST_OFFSET_S.load(Ordering::Relaxed).into());
         u64::try_from(since.as_millis()).unwrap_or(u64::MAX)
+    }
+
+    /// Adds `seconds` to the system time that this process sees. For test networks only.
+    #[doc(hidden)]
+    pub fn set_test_offset(seconds: u32) {
+        TEST_OFFSET_S.store(seconds, Ordering::Relaxed);
     }
 
     /// Sets how far system time is ahead of the bank's.

@@ -2,6 +2,7 @@
 //! in order, deferring those that depend on a write until it is durable.
 
 mod bluetooth;
+mod route_log;
 mod verify;
 
 use super::bluetooth::{AdvertisedSession, BleChannels, BleCommand};
@@ -131,6 +132,8 @@ pub(super) struct Driver {
     unreadable: Option<ReadError>,
     /// Set by a stop request. Dropping it tells the caller that the driver has exited.
     ended: Option<oneshot::Sender<Infallible>>,
+    /// The link of the message that the engine is handling.
+    source: Option<LinkId>,
 }
 
 impl Driver {
@@ -174,6 +177,7 @@ impl Driver {
             ble_state: ble_channels.map(BluetoothState::new),
             unreadable: None,
             ended: None,
+            source: None,
         }
     }
 
@@ -381,7 +385,7 @@ impl Driver {
                     self.input(Input::Message { link, bytes }).await;
                 }
             }
-            libp2p::Event::Gossip { message, bytes, .. } => {
+            libp2p::Event::Gossip { message, bytes, link } => {
                 if self.waiting.len() >= GOSSIP_WAITING_MAX {
                     self.counters.gossip.fetch_add(1, Ordering::Relaxed);
                     return; // Not validated, so not forwarded; a later sync fetches it.
@@ -389,6 +393,7 @@ impl Driver {
                 self.gossip_handles += 1;
                 let handle = self.gossip_handles;
                 self.waiting.insert(handle, message);
+                self.source = link.map(|link| Carrier::Libp2p.engine_link_id(link));
                 self.input(Input::Gossip { handle, bytes }).await;
             }
             libp2p::Event::OtherNetwork { address } => {
@@ -442,6 +447,7 @@ impl Driver {
     }
 
     async fn link_up(&mut self, link: LinkId, address: String, info: LinkInfo, kind: LinkKind) {
+        route_log::link_up(link, &address, &info);
         self.links.up(link, address);
         let (handshake_hash, initiator) = (info.handshake_hash.0, info.initiator);
         self.input(Input::LinkUp { link, handshake_hash, initiator, kind }).await;
@@ -464,8 +470,12 @@ impl Driver {
 
     /// Passes one input to the engine and executes the resulting outputs.
     async fn input(&mut self, input: Input) {
+        if let Input::Message { link, .. } = input {
+            self.source = Some(link);
+        }
         self.step(|engine, now_ms, entropy, shelf| engine.handle(now_ms, entropy, input, shelf))
             .await;
+        self.source = None;
     }
 
     async fn control(&mut self, control: Control) {
@@ -521,6 +531,7 @@ impl Driver {
                 self.defer(after, Some(Action::Answer(id, answer)));
             }
             Output::Event { after, event } => {
+                route_log::entry(&self.engine, &event, self.source);
                 let item = match &event {
                     Event::ItemNew { key } => self.overlay.item(key),
                     Event::Intake { bytes } => Some(bytes.clone()),

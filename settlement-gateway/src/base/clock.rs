@@ -54,8 +54,8 @@ impl Clock {
         Self::default()
     }
 
-    /// Creates an adjustable clock for tests and the sandbox. The `run` command cannot be
-    /// configured to use it.
+    /// Creates an adjustable clock for tests, the sandbox and test networks. The `run` command
+    /// refuses it outside the demo profile.
     pub fn movable() -> Self {
         Self { offset: Some(Arc::default()), guard: None }
     }

@@ -68,6 +68,10 @@ pub(crate) struct RunArgs {
     /// Export traces to this OTLP/HTTP collector (http://IP:PORT).
     #[arg(long, value_name = "URL")]
     traces: Option<String>,
+    /// Run this far ahead of the system clock, and allow `advance-clock`, as a bank of
+    /// `hundi-testnet up`. Only for a demo bank.
+    #[arg(long, value_name = "SECONDS", hide = true)]
+    test_clock: Option<u32>,
 }
 
 /// Settings flags shared by all commands that open the bank's keys or journal.
@@ -141,9 +145,11 @@ impl RunArgs {
 }
 
 pub(super) fn run(home: Home, args: RunArgs) -> Result<Report, Failure> {
+    let test_clock = args.test_clock;
     let (sources, typed) = args.into_raw_settings();
     let (settings, unknown) = sources.load_settings(&home, typed)?;
     settings.check_listeners().map_err(Failure::usage)?;
+    let clock = choose_clock(&settings, test_clock)?;
     let traces = Traces::start(&settings, &home).map_err(Failure::usage)?;
     for name in unknown {
         tracing::warn!(
@@ -153,7 +159,7 @@ pub(super) fn run(home: Home, args: RunArgs) -> Result<Report, Failure> {
     }
     let runtime = hundi_node::runtime::start();
     let runtime = runtime.context("cannot start the runtime").map_err(Failure::lacks)?;
-    let report = runtime.block_on(run_until_signal(home, settings));
+    let report = runtime.block_on(run_until_signal(home, settings, clock));
     if report.is_err() {
         // Wait briefly for threads to end: one that ends during process exit races with the exit
         // handlers of the HSM's library (OpenSSL). Threads still hung after the timeout can be
@@ -165,8 +171,21 @@ pub(super) fn run(home: Home, args: RunArgs) -> Result<Report, Failure> {
     report
 }
 
+/// Returns the system clock, or an adjustable one that starts `ahead_s` seconds ahead of it.
+fn choose_clock(settings: &Settings, ahead_s: Option<u32>) -> Result<Clock, Failure> {
+    let Some(ahead_s) = ahead_s else { return Ok(Clock::system()) };
+    if !settings.access.demo {
+        return Err(Failure::usage(anyhow!("--test-clock is only for the demo profile: omit it")));
+    }
+    let clock = Clock::movable();
+    if let Some(offset) = clock.offset() {
+        offset.advance(ahead_s);
+    }
+    Ok(clock)
+}
+
 /// Runs the gateway. The first signal starts a graceful shutdown, and a second one aborts it.
-async fn run_until_signal(home: Home, settings: Settings) -> Result<Report, Failure> {
+async fn run_until_signal(home: Home, settings: Settings, clock: Clock) -> Result<Report, Failure> {
     let signals = Signals::new().context("cannot wait for signals").map_err(Failure::lacks);
     let mut signals = signals?;
     let shutdown = Arc::new(Notify::new());
@@ -176,19 +195,24 @@ async fn run_until_signal(home: Home, settings: Settings) -> Result<Report, Fail
         signals.next().await;
     };
     tokio::select! {
-        report = serve(home, settings, Arc::clone(&shutdown)) => report,
+        report = serve(home, settings, clock, Arc::clone(&shutdown)) => report,
         () = two_signals => Err(Failure::refused(anyhow!(
             "shutdown aborted by a second signal: unanswered requests must be retried"
         ))),
     }
 }
 
-async fn serve(home: Home, settings: Settings, shutdown: Arc<Notify>) -> Result<Report, Failure> {
+async fn serve(
+    home: Home,
+    settings: Settings,
+    clock: Clock,
+    shutdown: Arc<Notify>,
+) -> Result<Report, Failure> {
     let is_text_log = settings.log_format == LogFormat::Text;
     let mut options = settings.options().map_err(Failure::usage)?;
     options.rails = settings.rails().map_err(Failure::usage)?;
     options.webhooks.authorities().map_err(Failure::usage)?;
-    let application = app::build_with_options(settings.config(home), Clock::system(), options);
+    let application = app::build_with_options(settings.config(home), clock, options);
     let application = application.await.map_err(build_failure)?;
     if is_text_log {
         tell(format_args!("hundi-gateway: the API is at http://{}", application.address()));

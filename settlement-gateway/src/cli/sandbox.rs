@@ -142,7 +142,8 @@ async fn serve(args: &SandboxArgs, is_json: bool, dir: PathBuf) -> Result<(), Fa
     let no_page = config.people.as_mut().filter(|it| page.is_none() && !it.page.exists());
     let has_wallet = no_page.is_none();
     if let Some(public) = no_page {
-        public.page = write_placeholder_page(&dir).map_err(Failure::lacks)?;
+        public.page = dir.join("page");
+        hundi_node::pages::write_placeholder(&public.page, NO_WALLET).map_err(Failure::lacks)?;
     }
     let application =
         app::build_with_options(config, clock, options).await.map_err(build_failure)?;
@@ -198,26 +199,6 @@ async fn serve(args: &SandboxArgs, is_json: bool, dir: PathBuf) -> Result<(), Fa
     application.run(until).await.map_err(run_failure)?;
     why.await
         .map_or(Ok(()), |error| Err(Failure::lacks(error.context("cannot create the demo data"))))
-}
-
-/// Writes a placeholder page that explains how to build the web wallet. The rest of the sandbox
-/// works without it.
-fn write_placeholder_page(dir: &Path) -> std::io::Result<PathBuf> {
-    let page = dir.join("page");
-    // Write the wallet's files too, because the customer portal and the checkout page import its
-    // scripts.
-    for (name, bytes) in hundi_node::pages::WALLET.files() {
-        let path = page.join(name);
-        std::fs::create_dir_all(path.parent().unwrap_or(&page))?;
-        std::fs::write(path, bytes)?;
-    }
-    let index =
-        format!("<!doctype html><title>hundi</title><p>{NO_WALLET}<p><a href=/counter>Log in</a>");
-    for (name, text) in [("index.html", &*index), ("hundi.wasm", ""), ("keeper.js", "\"THE SET\"")]
-    {
-        std::fs::write(page.join(name), text)?;
-    }
-    Ok(page)
 }
 
 /// A minimal HTTP client that seeds demo data through the gateway's admin or customer API.

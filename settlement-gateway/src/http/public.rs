@@ -222,7 +222,7 @@ async fn open_link(
     upgrade: WebSocketUpgrade,
 ) -> Result<Response, Problem> {
     let full = || Problem::unavailable("too many phones are connected: yours will retry soon");
-    if !public.app.state.config.is_sandbox {
+    if public.app.clock.offset().is_none() {
         return public.wallet_sockets.carry(upgrade).ok_or_else(full);
     }
     // Every wallet reads the bank's time when it connects, so ending its link corrects its clock.
