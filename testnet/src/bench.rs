@@ -33,6 +33,7 @@ pub mod settle;
 pub mod short_contacts;
 pub mod signer;
 pub mod spread;
+pub mod up;
 pub mod village;
 pub mod world;
 

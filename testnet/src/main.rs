@@ -46,6 +46,8 @@ struct Arguments {
 enum Command {
     #[command(flatten)]
     Watched(watched::Command),
+    #[command(flatten)]
+    Network(hundi_town::network::Command),
     /// Run benchmarks and check their targets.
     Bench {
         #[command(subcommand)]
@@ -178,6 +180,8 @@ enum Bench {
     ///
     /// Uses real browsers. Run `page` first.
     Phone(PhoneArgs),
+    /// Measure how long a test network takes to start and to revert.
+    Up(bench::up::UpArgs),
 }
 
 #[derive(Debug, Args)]
@@ -248,7 +252,8 @@ struct StoreWriterArgs {
 
 /// Headings of the command list in `--help`.
 const GROUPS: &help::Groups = &[
-    ("Local networks", &["try", "demo", "page", "postgres"]),
+    ("Local networks", &["up", "try", "demo", "page", "postgres"]),
+    ("Control a network started by `up`", &hundi_town::town::paths::CONTROLS),
     ("Fault injection and conformance", &["sim", "chaos", "power-cut", "ble", "sync-peer"]),
     ("Measurements", &["bench", "limits", "risk"]),
 ];
@@ -256,16 +261,20 @@ const GROUPS: &help::Groups = &[
 fn main() -> ExitCode {
     let matches = help::grouped(Arguments::command(), GROUPS).get_matches();
     let command = Arguments::from_arg_matches(&matches).unwrap_or_else(|it| it.exit()).command;
-    // `Watched` commands install their own signal handler. `SyncPeer` and `StoreWriter` have
+    // `Watched` and `Network` commands handle signals themselves. `SyncPeer` and `StoreWriter` have
     // nothing to clean up on an interrupt.
-    if !matches!(command, Command::Watched(_) | Command::SyncPeer | Command::StoreWriter(_))
-        && let Err(error) = listen_for_interrupts()
+    if !matches!(
+        command,
+        Command::Watched(_) | Command::Network(_) | Command::SyncPeer | Command::StoreWriter(_)
+    ) && let Err(error) = listen_for_interrupts()
     {
         eprintln!("hundi-testnet: cannot wait for signals: {error}");
         return ExitCode::from(EXIT_LACKS);
     }
     match command {
         Command::Watched(command) => command.run(),
+        Command::Network(command) => command.run(),
+        Command::Bench { bench: Bench::Up(args) } => finish(args.json, bench::up::run(&args)),
         Command::Bench { bench: Bench::Sync(args) } => bench_sync(args),
         Command::Bench { bench: Bench::Village(args) } => {
             finish_bench(bench::village::run(&args), &args.output)

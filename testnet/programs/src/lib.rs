@@ -16,6 +16,14 @@ const TOWN: &str = "hundi-town";
 /// Name of the binary that implements every `hundi-testnet` command.
 const JUDGES: &str = "hundi-judges";
 
+/// The commands that control a network started by `up`.
+#[rustfmt::skip]
+pub const CONTROLS: [&str; 21] = [
+    "status", "pay", "payments", "wait", "partition", "heal", "offline", "online", "stop", "kill",
+    "start", "clone", "courier", "advance", "snapshot", "revert", "logs", "wallet", "invite",
+    "confirm", "down",
+];
+
 /// Error returned when a binary cannot be located or built.
 #[derive(Debug)]
 pub enum FindError {
@@ -72,8 +80,10 @@ impl Binaries {
 /// other binaries that the command needs at startup.
 pub fn known_by(command: &OsStr) -> (&'static str, &'static [&'static str]) {
     match command.to_str() {
-        Some("try" | "demo" | "cluster") => (TOWN, &[HUNDI, GATEWAY]),
-        Some("page" | "postgres") => (TOWN, &[]),
+        Some("try" | "demo" | "cluster" | "up") => (TOWN, &[HUNDI, GATEWAY]),
+        Some(name) if ["page", "postgres"].contains(&name) || CONTROLS.contains(&name) => {
+            (TOWN, &[])
+        }
         _ => (JUDGES, &[]),
     }
 }

@@ -70,6 +70,7 @@ impl DriverProcess {
         for _ in 0..START_ATTEMPTS {
             let mut command = Command::new("chromedriver");
             command.arg("--port=0").stdin(Stdio::null()).stdout(Stdio::piped());
+            crate::town::watchdog::adopt(&mut command)?;
             let mut child =
                 command.stderr(Stdio::null()).spawn().context("cannot start chromedriver")?;
             let output = child.stdout.take().context("chromedriver says nothing")?;

@@ -336,3 +336,46 @@ async fn demo_pays_offline_and_detects_double_spend() {
     played.await.unwrap();
     serving.abort();
 }
+
+#[test]
+#[ignore = "browser: needs chromium"]
+fn network_page_shows_route_of_payment_and_opens_wallet() {
+    let (dir, _built) = (tempfile::tempdir().unwrap(), Binaries::find().unwrap());
+    let mut up = std::process::Command::new(env!("CARGO_BIN_EXE_hundi-judges"));
+    up.args([
+        "up",
+        "--json",
+        "--exit-with-parent",
+        "--phones",
+        "5",
+        "--villages",
+        "2",
+        "--boxes",
+        "1",
+    ]);
+    let mut up = up.env("TMPDIR", dir.path()).stdout(std::process::Stdio::piped()).spawn().unwrap();
+    let mut lines = serde_json::Deserializer::from_reader(up.stdout.take().unwrap()).into_iter();
+    let ready: Value = lines.next().unwrap().unwrap();
+    let control = |args: &[&str]| {
+        let mut command = std::process::Command::new(env!("CARGO_BIN_EXE_hundi-judges"));
+        assert!(command.args(args).env("TMPDIR", dir.path()).output().unwrap().status.success());
+    };
+    control(&["offline", "village-1"]);
+
+    let driver = Driver::start().unwrap();
+    let window = driver.open((1_280, 720), false).unwrap();
+    window.go(ready["page"].as_str().unwrap()).unwrap();
+    window.sees("box-1").unwrap();
+    window.write("#pay [name=amount]", "12.50").unwrap();
+    window.run("document.getElementById('pay').requestSubmit()").unwrap();
+    window.sees("asha → ravi → bank-1").unwrap();
+    window.sees("settled").unwrap();
+    window.run("document.querySelector('[data-node=ravi]').click()").unwrap();
+    save_screenshot(&window, "network");
+    window.press("Open wallet").unwrap();
+    window.until(|| Ok(window.run("return frames.length")? == 1), "a wallet").unwrap();
+    window.enter(Some(0)).unwrap();
+    window.sees("₹1,000 until").unwrap();
+    control(&["down"]);
+    assert!(up.wait().unwrap().success());
+}

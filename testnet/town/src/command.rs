@@ -125,7 +125,7 @@ fn run_playground(in_browser: bool) -> ExitCode {
 }
 
 /// Completes after SIGINT or SIGTERM, including one received during start-up.
-async fn interrupted() {
+pub(crate) async fn interrupted() {
     while check_interrupted().is_ok() {
         tokio::time::sleep(LOOK_EVERY).await;
     }
@@ -224,6 +224,8 @@ mod tests {
     #[test]
     fn launcher_routes_every_subcommand_to_this_binary() {
         let all = Command::augment_subcommands(clap::Command::new("hundi-testnet"));
+        let all = crate::network::Command::augment_subcommands(all);
+        all.clone().debug_assert();
         let names: Vec<_> = all.get_subcommands().map(clap::Command::get_name).collect();
         assert!(names.contains(&"try"), "{names:?}");
         for name in names {

@@ -1,8 +1,8 @@
 //! The `hundi-town` binary: the `hundi-testnet` commands that build without the simulator and
 //! benchmarks.
 
-use clap::Parser;
-use hundi_town::command::Command;
+use clap::{Parser, Subcommand};
+use hundi_town::{command, network};
 use std::process::ExitCode;
 
 /// Run and test local networks of hundi devices and gateways.
@@ -13,6 +13,17 @@ struct Arguments {
     command: Command,
 }
 
+#[derive(Debug, Subcommand)]
+enum Command {
+    #[command(flatten)]
+    Fixed(command::Command),
+    #[command(flatten)]
+    Network(network::Command),
+}
+
 fn main() -> ExitCode {
-    Arguments::parse().command.run()
+    match Arguments::parse().command {
+        Command::Fixed(command) => command.run(),
+        Command::Network(command) => command.run(),
+    }
 }

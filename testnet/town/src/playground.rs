@@ -35,7 +35,7 @@ const HILL: Place = Place::At("hill");
 
 /// Content security policy: same-origin resources only, plus wallet frames from the loopback
 /// address.
-const CONTENT_SECURITY_POLICY: &str = "default-src 'none'; script-src 'self'; style-src 'self'; connect-src 'self'; \
+pub(crate) const CONTENT_SECURITY_POLICY: &str = "default-src 'none'; script-src 'self'; style-src 'self'; connect-src 'self'; \
     frame-src http://127.0.0.1:*; base-uri 'none'; form-action 'none'; frame-ancestors 'none'";
 
 /// A running playground.

@@ -10,6 +10,7 @@ pub mod process;
 pub mod progress;
 pub mod report;
 pub mod responses;
+pub mod watchdog;
 pub mod world;
 
 pub use hundi_programs as paths;

@@ -6,9 +6,10 @@ use super::network::{Host, Network, children};
 use super::prerequisites::Programs;
 use crate::town::postgres::{User, check_traversable, unprivileged_user};
 use crate::town::process::{LOOK_EVERY, check_interrupted, tail};
+use crate::town::watchdog::{self, Watchdog};
 use anyhow::{Context, Result, bail, ensure};
 use hundi_transports::conformance::PATIENCE;
-use rustix::process::{Pid, Signal, kill_process, kill_process_group};
+use rustix::process::{Pid, Signal, kill_process};
 use serde_json::Value;
 use std::fmt;
 use std::fs::{DirBuilder, File, OpenOptions};
@@ -48,7 +49,7 @@ pub(super) struct Database<'n> {
     /// The password of every database role.
     password: String,
     etcd: Vec<Child>,
-    patroni: [Option<Child>; 3],
+    patroni: [Option<(Child, Watchdog)>; 3],
     runtime: Runtime,
 }
 
@@ -96,6 +97,7 @@ impl<'n> Database<'n> {
             database.write(&settings.join("testnet.yml"), PATRONI_OVERRIDES)?;
             let mut etcd = database.command(&database.programs.etcd, &dir);
             etcd.envs(deployment.etcd());
+            watchdog::adopt(&mut etcd)?;
             database.etcd.push(database.spawn(at, etcd, "etcd.log")?);
         }
         (0..3).try_for_each(|at| database.start_patroni(at))?;
@@ -106,13 +108,15 @@ impl<'n> Database<'n> {
         let mut patroni = self.command(&self.programs.patroni, &self.host_dir(at));
         patroni.arg("patroni").env("PATRONI_SUPERUSER_PASSWORD", &self.password);
         patroni.env("PATRONI_REPLICATION_PASSWORD", &self.password);
-        self.patroni[at] = Some(self.spawn(at, patroni, "patroni.log")?);
+        let watchdog = Watchdog::start(Some(&self.host_dir(at).join("hundi/postmaster.pid")))?;
+        watchdog.adopt(&mut patroni);
+        self.patroni[at] = Some((self.spawn(at, patroni, "patroni.log")?, watchdog));
         Ok(())
     }
 
     /// Returns Patroni's process id on a host.
     pub(super) fn pid(&self, at: usize) -> Result<u32> {
-        Ok(self.patroni[at].as_ref().context("Patroni is not running")?.id())
+        Ok(self.patroni[at].as_ref().context("Patroni is not running")?.0.id())
     }
 
     /// Sends SIGKILL to Patroni and to every PostgreSQL process on a host.
@@ -194,9 +198,10 @@ impl<'n> Database<'n> {
     fn check_running(&mut self) -> Result<()> {
         for at in 0..3 {
             let dir = self.host_dir(at);
-            for (name, child) in
-                [("etcd", self.etcd.get_mut(at)), ("patroni", self.patroni[at].as_mut())]
-            {
+            for (name, child) in [
+                ("etcd", self.etcd.get_mut(at)),
+                ("patroni", self.patroni[at].as_mut().map(|it| &mut it.0)),
+            ] {
                 if let Some(status) = child.map(Child::try_wait).transpose()?.flatten() {
                     bail!("{name} ended with {status}: {}", tail(&dir.join(format!("{name}.log"))));
                 }
@@ -266,9 +271,8 @@ impl<'n> Database<'n> {
     /// Kills Patroni and any `initdb` or `pg_basebackup` that it runs. PostgreSQL survives, because
     /// it runs in its own session.
     fn kill_patroni(&mut self, at: usize) {
-        let Some(mut patroni) = self.patroni[at].take() else { return };
-        if matches!(patroni.try_wait(), Ok(None)) {
-            kill_process_group(Pid::from_child(&patroni), Signal::KILL).ok();
+        if let Some((mut patroni, watchdog)) = self.patroni[at].take() {
+            drop(watchdog);
             patroni.wait().ok();
         }
     }

@@ -229,7 +229,8 @@ fn command(program: &Path, user: Option<User>, dir: &Path) -> Result<Command> {
     let errors = output.try_clone().context("cannot write PostgreSQL's log")?;
     let mut command = Command::new(program);
     // Do not inherit the caller's environment or the terminal's signals.
-    command.env_clear().current_dir(dir).process_group(0);
+    command.env_clear().current_dir(dir);
+    super::watchdog::adopt(&mut command)?;
     command.stdin(Stdio::null()).stdout(output).stderr(errors);
     if let Some(User { uid, gid }) = user {
         command.uid(uid).gid(gid);

@@ -1,7 +1,8 @@
 //! Child process management. Each process has a log file and a local API client, and is killed on
-//! drop, even after a panic.
+//! drop or when this program dies.
 
 use crate::town::responses::Status;
+use crate::town::watchdog;
 use anyhow::{Context, Result, bail};
 use hundi_node::client::Client;
 use hundi_node::home::Home;
@@ -10,7 +11,6 @@ use rustix::process::{Pid, Signal, kill_process};
 use serde::de::DeserializeOwned;
 use std::fs::{File, OpenOptions};
 use std::net::SocketAddr;
-use std::os::unix::process::CommandExt;
 use std::path::{Path, PathBuf};
 use std::process::{Child, Command, ExitStatus, Stdio};
 use std::sync::atomic::{AtomicBool, Ordering};
@@ -170,6 +170,7 @@ impl Process {
     /// Detaches the process so that it keeps running, and returns its id.
     pub fn release(self) -> u32 {
         let pid = self.child.id();
+        watchdog::dismiss();
         // Dropping the handle would kill the process. The leak is harmless, as this program exits
         // soon.
         std::mem::forget(self);
@@ -205,16 +206,21 @@ impl Starting {
     /// # Errors
     /// Fails if the log cannot be opened or the process cannot be spawned.
     pub fn begin(program: &Path, dir: &Path, log: &Path, args: &[String]) -> Result<Self> {
+        let mut command = Command::new(program);
+        command.arg("--dir").arg(dir).arg("run").args(args);
+        Self::spawn(command, dir, log)
+    }
+
+    /// Spawns `command`, which runs a daemon on the data directory `dir`.
+    pub(crate) fn spawn(mut command: Command, dir: &Path, log: &Path) -> Result<Self> {
         let open = || OpenOptions::new().create(true).append(true).open(log);
         let file: File = open().with_context(|| format!("cannot write {}", log.display()))?;
         let errors = file.try_clone().context("cannot write a log")?;
-        let mut command = Command::new(program);
-        command.arg("--dir").arg(dir).arg("run").args(args);
-        // Use a separate process group, so that Ctrl-C reaches only this program, which then stops
-        // its children in order or leaves them running.
-        command.stdin(Stdio::null()).stdout(file).stderr(errors).process_group(0);
+        command.stdin(Stdio::null()).stdout(file).stderr(errors);
+        watchdog::adopt(&mut command)?;
         let child = command.spawn();
-        let child = child.with_context(|| format!("cannot start {}", program.display()))?;
+        let program = command.get_program().display();
+        let child = child.with_context(|| format!("cannot start {program}"))?;
         let deadline = Instant::now() + PATIENCE;
         Ok(Self { child: Some(child), dir: dir.to_owned(), log: log.to_owned(), deadline })
     }

@@ -404,7 +404,8 @@ fn label(at: usize, name: &str) -> String {
     format!("{:02}-{word}", at + 1)
 }
 
-fn make_dir(dir: &Path) -> Result<()> {
+/// Creates a directory and its parents, accessible only to their owner.
+pub(crate) fn make_dir(dir: &Path) -> Result<()> {
     let made = fs::DirBuilder::new().recursive(true).mode(0o700).create(dir);
     made.with_context(|| format!("cannot create {}", dir.display()))
 }

@@ -1,5 +1,6 @@
 //! End-to-end tests of the `cluster` command. The `failover` suite runs the drill separately.
 
+use crate::{assert_no_process_remains, processes_in};
 use rustix::process::{Pid, Signal, kill_process};
 use serde_json::Value;
 use std::fs::Permissions;
@@ -41,10 +42,19 @@ fn cluster_prints_working_example_commands_and_cleans_up_on_sigint() {
     assert_eq!(serde_json::from_str::<Value>(&payment).unwrap()["status"], "succeeded");
     assert!(books.contains("INR") && members.contains("Sync Standby"), "{books}{members}");
     assert_eq!(temporary.path().read_dir().unwrap().count(), 0);
-    let dir = temporary.path().to_str().unwrap();
-    for process in std::fs::read_dir("/proc").unwrap().flatten().map(|entry| entry.path()) {
-        let arguments = std::fs::read_to_string(process.join("cmdline")).unwrap_or_default();
-        let working_dir = std::fs::read_link(process.join("cwd")).unwrap_or_default();
-        assert!(!arguments.contains(dir) && !working_dir.starts_with(dir), "{arguments}");
-    }
+    assert_eq!(processes_in(temporary.path()), [""; 0]);
+}
+
+#[test]
+#[ignore = "failover: needs patroni"]
+fn cluster_leaves_no_process_after_sigkill() {
+    let temporary = tempfile::tempdir().unwrap();
+    std::fs::set_permissions(temporary.path(), Permissions::from_mode(0o711)).unwrap();
+    let mut command = Command::new(PROGRAM);
+    command.arg("cluster").env("TMPDIR", temporary.path()).stdout(Stdio::piped());
+    let mut cluster = command.spawn().unwrap();
+    let mut lines = BufReader::new(cluster.stdout.take().unwrap()).lines();
+    assert!(lines.any(|line| line.unwrap().contains("Ctrl-C")));
+    cluster.kill().and_then(|()| cluster.wait()).unwrap();
+    assert_no_process_remains(temporary.path());
 }

@@ -1,0 +1,431 @@
+//! The actions on a running network. Each is a subcommand of `hundi-testnet`, and the route
+//! `POST /v1/ACTION` with its fields as the body.
+
+use super::nodes::Network;
+use super::topology::{Kind, Node};
+use super::{conflict, in_parallel, invalid, payments, status};
+use crate::town::expect::wait_until;
+use crate::town::process::{interrupt, pause};
+use crate::town::responses::{Balance, Intake, Status};
+use anyhow::{Context, Result, ensure};
+use clap::Subcommand;
+use hundi_api::mesh::Peers;
+use hundi_node::money;
+use serde::{Deserialize, Serialize};
+use serde_json::{Value, json};
+use std::convert::Infallible;
+use std::sync::{Mutex, MutexGuard, PoisonError};
+use std::time::{Duration, Instant};
+
+const WAIT_S: u32 = 60;
+const LOG_LINES: usize = 20;
+/// The furthest that a gateway advances its clock in one request.
+const ADVANCE_DAYS_MAX: u32 = 400;
+/// How long to wait for records that may never come, such as the new limit of a frozen phone.
+const PATIENCE: Duration = Duration::from_secs(5);
+
+#[derive(Debug, Subcommand, Serialize, Deserialize)]
+#[serde(rename_all = "lowercase", deny_unknown_fields)]
+pub(super) enum Action {
+    /// Show the nodes and their balances.
+    Status {},
+    /// Make an offline payment, face to face.
+    Pay {
+        /// The payer's phone.
+        from: String,
+        /// The payee's phone.
+        to: String,
+        /// Amount, such as 12.50.
+        #[arg(required = true)]
+        amount: Option<String>,
+        #[arg(skip)]
+        amount_minor: Option<u64>,
+        /// Note to the payee.
+        #[arg(long)]
+        memo: Option<String>,
+    },
+    /// List payments with their states and routes.
+    Payments {},
+    /// Wait until every payment is decided, and list them.
+    Wait {
+        /// Fail after this many seconds [default: 60].
+        #[arg(long = "timeout", value_name = "SECONDS")]
+        timeout_s: Option<u32>,
+    },
+    /// Cut groups of nodes off from each other and from the rest.
+    Partition {
+        /// Nodes or villages, separated by commas: asha,ravi village-2.
+        #[arg(required = true, value_name = "GROUP", value_parser = parse_group)]
+        groups: Vec<Group>,
+    },
+    /// End the partition.
+    Heal {},
+    /// Disconnect nodes from the internet, but not their village.
+    Offline(Names),
+    /// Connect nodes to the internet.
+    Online(Names),
+    /// Stop nodes gracefully.
+    Stop(Names),
+    /// Stop nodes with SIGKILL.
+    Kill(Names),
+    /// Start stopped nodes.
+    Start(Names),
+    /// Copy a phone with its keys, to spend the same money twice.
+    Clone {
+        /// The phone to copy.
+        phone: String,
+        /// The copy's name [default: PHONE-copy].
+        #[arg(long)]
+        name: Option<String>,
+        /// Put the copy in this village [default: none, so that it has no links].
+        #[arg(long)]
+        village: Option<String>,
+    },
+    /// Send a phone to its bank and back with its village's payments.
+    Courier {
+        /// The phone that travels.
+        phone: String,
+    },
+    /// Advance every clock together.
+    Advance {
+        /// Duration, such as 90s, 12h or 30d.
+        by: String,
+    },
+    /// Save the whole network.
+    Snapshot {
+        /// The snapshot's name [default: the next number].
+        name: Option<String>,
+    },
+    /// Restore a snapshot.
+    Revert {
+        /// The snapshot's name [default: the newest].
+        name: Option<String>,
+    },
+    /// Print the end of nodes' logs.
+    Logs {
+        /// Nodes or villages [default: all].
+        #[serde(default)]
+        names: Vec<String>,
+        /// Lines per node [default: 20].
+        #[arg(long, value_name = "N")]
+        lines: Option<usize>,
+    },
+    /// Print a single-use link to a phone's wallet.
+    Wallet {
+        /// The phone to open.
+        phone: String,
+    },
+    /// Invite a real phone or a container, with a funded account.
+    Invite {
+        /// The customer's name.
+        name: String,
+        /// The customer's bank [default: the first].
+        #[arg(long)]
+        bank: Option<String>,
+    },
+    /// Confirm an invited phone with the six digits that it shows.
+    Confirm {
+        /// The six digits.
+        digits: String,
+        /// The bank that invited the phone [default: the first].
+        #[arg(long)]
+        bank: Option<String>,
+    },
+    /// Stop the network.
+    Down {},
+}
+
+#[derive(Debug, clap::Args, Serialize, Deserialize)]
+#[serde(deny_unknown_fields)]
+pub(super) struct Names {
+    /// Nodes or villages.
+    #[arg(required = true)]
+    names: Vec<String>,
+}
+
+/// The names on one side of a partition.
+type Group = Vec<String>;
+
+fn parse_group(text: &str) -> Result<Group, Infallible> {
+    Ok(text.split(',').filter(|it| !it.trim().is_empty()).map(str::to_owned).collect())
+}
+
+/// A network that several requests use. Actions that wait release it between their steps.
+#[derive(Debug)]
+pub(super) struct Shared(pub(super) Mutex<Network>);
+
+impl Shared {
+    pub(super) fn lock(&self) -> MutexGuard<'_, Network> {
+        let mut network = self.0.lock().unwrap_or_else(PoisonError::into_inner);
+        network.notice_exits();
+        network
+    }
+
+    /// Changes the topology or the files, and makes the processes match. That also restarts nodes
+    /// which a failed change has shut down.
+    fn change<T>(&self, change: impl FnOnce(&mut Network) -> Result<T>) -> Result<T> {
+        let mut network = self.lock();
+        crate::town::process::check_interrupted()?;
+        let changed = change(&mut network);
+        let applied = network.apply().and(network.save());
+        changed.and_then(|value| applied.map(|()| value))
+    }
+
+    fn change_nodes(&self, Names { names }: &Names, change: fn(&mut Node)) -> Result<()> {
+        self.change(|network| {
+            let selected = network.topology.select(names)?;
+            selected.into_iter().for_each(|at| change(&mut network.topology.nodes[at]));
+            Ok(())
+        })
+    }
+
+    /// Performs an action. Those without a result of their own return the status.
+    pub(super) fn perform(&self, action: Action) -> Result<Value> {
+        if matches!(action, Action::Stop(_) | Action::Kill(_)) {
+            // Remember the phones' payments. A failing phone can still be stopped.
+            drop(payments::list(&mut self.lock()));
+        }
+        match action {
+            Action::Status {} => {}
+            Action::Pay { from, to, amount, amount_minor, memo } => {
+                let memo = memo.unwrap_or_default();
+                return pay(&mut self.lock(), [&from, &to], (amount, amount_minor), &memo);
+            }
+            Action::Payments {} => {
+                return Ok(json!({ "payments": payments::list(&mut self.lock())? }));
+            }
+            Action::Wait { timeout_s } => return self.wait(timeout_s.unwrap_or(WAIT_S)),
+            Action::Partition { groups } => self.change(|it| it.topology.set_partition(&groups))?,
+            Action::Heal {} => self.change(|network| {
+                network.topology.partition.clear();
+                Ok(())
+            })?,
+            Action::Offline(names) => self.change_nodes(&names, |node| node.online = false)?,
+            Action::Online(names) => self.change_nodes(&names, |node| node.online = true)?,
+            Action::Stop(names) => self.change_nodes(&names, |node| node.stopped = true)?,
+            Action::Start(names) => self.change_nodes(&names, |node| node.stopped = false)?,
+            Action::Kill(Names { names }) => self.change(|network| {
+                network.topology.select(&names)?.into_iter().try_for_each(|at| network.kill(at))
+            })?,
+            Action::Clone { phone, name, village } => {
+                self.change(|network| clone(network, &phone, name, village.as_deref()))?;
+            }
+            Action::Courier { phone } => self.send_courier(&phone)?,
+            Action::Advance { by } => self.advance(&by)?,
+            Action::Snapshot { name } => {
+                return Ok(json!({ "snapshot": self.change(|it| it.snapshot(name))? }));
+            }
+            Action::Revert { name } => {
+                return Ok(json!({ "snapshot": self.change(|it| it.revert(name))? }));
+            }
+            Action::Logs { names, lines } => {
+                return logs(&self.lock(), &names, lines.unwrap_or(LOG_LINES));
+            }
+            Action::Wallet { phone } => {
+                let network = self.lock();
+                let phone = network.client(network.topology.find_phone(&phone)?)?;
+                return phone.post("/v1/page", &json!({})).map_err(conflict);
+            }
+            Action::Invite { name, bank } => {
+                let network = self.lock();
+                let currency = &network.topology.currency;
+                let [fund_minor, limit_minor] =
+                    super::scenario::defaults(money::parse_currency(currency)?);
+                let terms = json!({
+                    "name": name, "currency": currency, "fund_minor": fund_minor, "limit_minor": limit_minor,
+                });
+                return ask_bank(&network, bank.as_deref(), "/v1/invitations", &terms);
+            }
+            Action::Confirm { digits, bank } => {
+                let digits = json!({ "digits": digits });
+                return ask_bank(&self.lock(), bank.as_deref(), "/v1/invitations/confirm", &digits);
+            }
+            Action::Down {} => {
+                interrupt();
+                self.lock().shut_down_all()?;
+                return Ok(json!({ "stopped": true }));
+            }
+        }
+        status::of(&self.lock())
+    }
+
+    fn wait(&self, timeout_s: u32) -> Result<Value> {
+        let started = Instant::now();
+        loop {
+            let payments = payments::list(&mut self.lock())?;
+            let pending = Vec::from_iter(payments.iter().filter(|it| it.is_pending));
+            let Some(first) = pending.first() else { return Ok(json!({ "payments": payments })) };
+            if started.elapsed().as_secs() >= timeout_s.into() {
+                return Err(conflict(format!(
+                    "after {timeout_s} s, {}'s payment to {} is undecided ({} in all): connect a \
+                     phone that holds it to the bank, or send a courier",
+                    first.from,
+                    first.to,
+                    pending.len()
+                )));
+            }
+            pause()?;
+        }
+    }
+
+    /// Advances the clocks, and lets the phones that reach their banks renew expired limits.
+    fn advance(&self, by: &str) -> Result<()> {
+        let limits = || {
+            let network = self.lock();
+            let all = 0..network.topology.nodes.len();
+            let connected = all.filter(|at| network.topology.reaches_bank(*at));
+            let phones = connected.filter(|at| network.topology.nodes[*at].kind == Kind::Phone);
+            in_parallel(phones, |at| {
+                Ok(network.client(at)?.get::<Balance>("/v1/balance")?.granted_minor)
+            })
+        };
+        let before = limits()?;
+        self.change(|network| advance(network, by))?;
+        let started = Instant::now();
+        let is_renewed =
+            |now: &Vec<u64>| now.iter().zip(&before).all(|(now, before)| now >= before);
+        wait_until(limits, |now| is_renewed(now) || started.elapsed() > PATIENCE).map(drop)
+    }
+
+    fn send_courier(&self, phone: &str) -> Result<()> {
+        let travel = |is_away| {
+            self.change(|network| {
+                let at = network.topology.find_phone(phone)?;
+                network.topology.nodes[at].travelling = is_away;
+                Ok(())
+            })
+        };
+        {
+            let network = self.lock();
+            let at = network.topology.find_phone(phone)?;
+            network.client(network.topology.nodes[at].bank)?;
+        }
+        self.exchange(phone)?;
+        let visited = travel(true).and_then(|()| self.exchange(phone));
+        travel(false).and(visited)?;
+        self.exchange(phone)
+    }
+
+    /// Waits until a courier has synchronised with all its neighbours.
+    fn exchange(&self, phone: &str) -> Result<()> {
+        let mut last = (String::new(), Instant::now());
+        let look = || {
+            let network = self.lock();
+            let at = network.topology.find_phone(phone)?;
+            let (courier, neighbours) = (network.client(at)?, network.topology.neighbours(at));
+            let peers = courier.get::<Peers>("/v1/peers")?.peers;
+            let own: Status = courier.get("/v1/status")?;
+            let is_linked =
+                peers.iter().filter(|it| it.in_sync.is_some()).count() >= neighbours.len();
+            if own.digest != last.0 || !is_linked {
+                last = (own.digest.clone(), Instant::now());
+            }
+            let done = in_parallel(neighbours, |at| {
+                let peer = network.client(at)?;
+                Ok(match network.topology.nodes[at].kind {
+                    // A node drops an entry once it holds the bank's answer.
+                    Kind::Bank => {
+                        own.entries == 0
+                            && peer.get::<Intake>("/v1/status")?.checkpoint_due.is_none()
+                    }
+                    _ => peer.get::<Status>("/v1/status")?.digest == own.digest,
+                })
+            })?;
+            Ok(is_linked && (!done.contains(&false) || last.1.elapsed() > PATIENCE))
+        };
+        ensure!(
+            wait_until(look, |is_done| *is_done)?.1,
+            "{phone} cannot synchronise: read its log"
+        );
+        Ok(())
+    }
+}
+
+fn pay(
+    network: &mut Network,
+    [from, to]: [&str; 2],
+    amount: (Option<String>, Option<u64>),
+    memo: &str,
+) -> Result<Value> {
+    let phones = [network.topology.find_phone(from)?, network.topology.find_phone(to)?];
+    let currency = money::parse_currency(&network.topology.currency)?;
+    let amount_minor = match amount {
+        (Some(text), None) => money::parse_amount(&text, currency).map_err(invalid)?.minor(),
+        (None, Some(minor)) => minor,
+        _ => return Err(invalid(r#"give either amount_minor, or an amount such as "12.50""#)),
+    };
+    if amount_minor == 0 || phones[0] == phones[1] {
+        return Err(invalid("a payment needs two different phones and an amount above 0"));
+    }
+    let id = payments::pay(network, phones, amount_minor, memo)?;
+    let payment = payments::list(network)?.into_iter().find(|it| it.id == id);
+    Ok(json!(payment.context("the payer does not list the payment")?))
+}
+
+fn clone(
+    network: &mut Network,
+    phone: &str,
+    name: Option<String>,
+    village: Option<&str>,
+) -> Result<()> {
+    let topology = &network.topology;
+    let at = topology.find_phone(phone)?;
+    let original = topology.nodes[at].clone();
+    let mut numbered = (1..).map(|number| match number {
+        1 => format!("{}-copy", original.name),
+        _ => format!("{}-copy-{number}", original.name),
+    });
+    let name = name.or_else(|| numbered.find(|it| topology.find(it).is_err())).unwrap_or_default();
+    topology.check_new_node(&name)?;
+    let village = village.map(|it| topology.find_village(it).map(str::to_owned)).transpose()?;
+    let (clone_of, online, stopped, travelling) =
+        (Some(original.name.clone()), false, false, false);
+    network.add_copy(at, Node { name, village, clone_of, online, stopped, travelling, ..original })
+}
+
+/// Advances the banks' clocks while the other nodes are off. Those restart with the new offset.
+fn advance(network: &mut Network, by: &str) -> Result<()> {
+    let seconds = humantime::parse_duration(by).ok().and_then(|it| it.as_secs().try_into().ok());
+    let seconds: u32 = seconds.filter(|it| *it <= ADVANCE_DAYS_MAX * 86_400).ok_or_else(|| {
+        invalid(format!("expected a duration such as 90s, 12h or 30d, up to {ADVANCE_DAYS_MAX}d"))
+    })?;
+    let offset = network.topology.clock_offset_s.checked_add(seconds);
+    let offset = offset.ok_or_else(|| invalid("the clock is at its end: start a new network"))?;
+    // A stopped bank runs meanwhile, or it would distrust its clock at the next start.
+    let before = network.topology.nodes.clone();
+    for node in &mut network.topology.nodes {
+        (node.stopped, node.online) = (node.kind != Kind::Bank, false);
+    }
+    let advanced = network.apply().and_then(|()| {
+        network.topology.clock_offset_s = offset;
+        in_parallel(network.topology.banks(), |at| {
+            let bank = network.client(at)?.patient();
+            Ok(bank.post::<Value>("/v1/clock/advance", &json!({ "seconds": seconds }))?)
+        })
+    });
+    network.topology.nodes = before;
+    advanced.map(drop)
+}
+
+fn logs(network: &Network, names: &[String], lines: usize) -> Result<Value> {
+    let nodes = &network.topology.nodes;
+    let all = || Vec::from_iter(0..nodes.len());
+    let selected = if names.is_empty() { all() } else { network.topology.select(names)? };
+    let logs = selected.into_iter().map(|at| {
+        let path = network.log_path(at);
+        let bytes = std::fs::read(&path).unwrap_or_default();
+        let text = String::from_utf8_lossy(&bytes);
+        let mut last = Vec::from_iter(text.lines().rev().take(lines));
+        last.reverse();
+        json!({ "name": nodes[at].name, "file": path.to_string_lossy(), "lines": last })
+    });
+    Ok(json!({ "logs": Vec::from_iter(logs) }))
+}
+
+fn ask_bank(network: &Network, bank: Option<&str>, path: &str, body: &Value) -> Result<Value> {
+    let at = bank.map_or(Ok(0), |name| network.topology.find(name))?;
+    if network.topology.nodes[at].kind != Kind::Bank {
+        return Err(invalid(format!("{} is not a bank", network.topology.nodes[at].name)));
+    }
+    network.client(at)?.post(path, body).map_err(conflict)
+}

@@ -1,0 +1,142 @@
+//! Payments in a test network: makes them as two people would, and lists them as the phones see
+//! them.
+
+use super::conflict;
+use super::nodes::Network;
+use super::routes::{Via, route};
+use super::topology::Kind;
+use crate::town::responses::{History, Request, Row, Signed};
+use anyhow::{Context, Result};
+use hundi_api::codes::Codes;
+use serde::Serialize;
+use serde_json::{Value, json};
+use std::cmp::Reverse;
+use std::collections::BTreeMap;
+
+/// States that only the passing of time or a review can change.
+const DECIDED: [&str; 5] = ["settled", "refused", "rejected", "contested", "lapsed"];
+
+#[derive(Debug, Serialize)]
+pub(super) struct Payment {
+    pub(super) id: String,
+    pub(super) from: String,
+    pub(super) to: String,
+    amount_minor: u64,
+    memo: String,
+    time: u64,
+    state: String,
+    reason: Option<String>,
+    /// The nodes through which the payment first reached the payer's bank.
+    route: Vec<String>,
+    hops: Vec<NamedHop>,
+    /// Whether a party that can hear from its bank has yet to, or no party knows the outcome.
+    #[serde(skip)]
+    pub(super) is_pending: bool,
+}
+
+#[derive(Debug, Serialize)]
+struct NamedHop {
+    from: String,
+    to: String,
+    via: Via,
+}
+
+/// Makes a payment face to face: the payer scans the payee's request, and each scans the other's
+/// answer. Linked phones also exchange it by themselves. Returns its id.
+pub(super) fn pay(
+    network: &Network,
+    [from, to]: [usize; 2],
+    amount_minor: u64,
+    memo: &str,
+) -> Result<String> {
+    network.check_space()?;
+    let (payer, payee) = (network.client(from)?, network.client(to)?);
+    let request = json!({ "amount_minor": amount_minor, "memo": memo });
+    let request: Request = payee.post("/v1/requests", &request).map_err(conflict)?;
+    let paid = payer.post::<Signed>("/v1/payments", &json!({ "uri": request.uri }));
+    let name = &network.topology.nodes[from].name;
+    let Signed { id, .. } =
+        paid.map_err(|error| conflict(format!("{name} cannot pay: {error}")))?;
+    for (screen, camera) in [(payer, payee), (payee, payer)] {
+        // A payee has nothing to show if it ignored the payment.
+        let shown = screen.get::<Codes>(&format!("/v1/payments/{id}/codes")).unwrap_or_default();
+        for text in shown.codes {
+            camera.post::<Value>("/v1/codes", &json!({ "text": text }))?;
+        }
+    }
+    Ok(id)
+}
+
+/// Lists the payments and refunds in the phones' histories, newest first. A stopped phone counts
+/// with its history as last read.
+pub(super) fn list(network: &mut Network) -> Result<Vec<Payment>> {
+    let mut connected = Vec::new();
+    for at in 0..network.topology.nodes.len() {
+        let log = network.log_path(at);
+        if log.exists() {
+            network
+                .routes
+                .read(at, &log)
+                .with_context(|| format!("cannot read {}", log.display()))?;
+        }
+        let is_phone = network.topology.nodes[at].kind == Kind::Phone;
+        let Some(phone) = network.client(at).ok().filter(|_| is_phone) else { continue };
+        connected.extend(network.topology.reaches_bank(at).then_some(at));
+        let mut rows = phone.get::<History>("/v1/history")?.payments;
+        rows.retain(|row| matches!(&*row.kind, "payment" | "refund"));
+        network.histories.insert(at, rows);
+    }
+    // Group the rows by payment, in the order of the histories, because times are whole seconds.
+    let (mut sightings, mut positions) = (Vec::<Vec<_>>::new(), BTreeMap::new());
+    for (at, rows) in &network.histories {
+        for row in rows {
+            let position = *positions.entry(&row.id).or_insert_with(|| {
+                sightings.push(Vec::new());
+                sightings.len() - 1
+            });
+            sightings[position].push((*at, row));
+        }
+    }
+    let payments = sightings.iter().filter_map(|rows| describe(network, rows, &connected));
+    let mut payments = Vec::from_iter(payments);
+    payments.sort_by_key(|payment| Reverse(payment.time));
+    Ok(payments)
+}
+
+/// Combines the rows that the phones hold of one payment.
+fn describe(network: &Network, rows: &[(usize, &Row)], connected: &[usize]) -> Option<Payment> {
+    let nodes = &network.topology.nodes;
+    let is_decided = |row: &Row| DECIDED.contains(&&*row.state);
+    let (_, row) = rows.iter().max_by_key(|(_, row)| (is_decided(row), row.direction == "in"))?;
+    let party = |direction: &str| {
+        let own = rows.iter().find(|(_, row)| row.direction == direction).map(|(at, _)| *at);
+        own.or_else(|| {
+            nodes.iter().position(|it| it.author.is_some() && it.author == row.counterparty)
+        })
+    };
+    let name = |at: usize| nodes[at].name.clone();
+    let name_or_stranger = |party: Option<usize>| {
+        party.map(name).or_else(|| row.name.clone()).or_else(|| row.counterparty.clone())
+    };
+    let payer = party("out");
+    let hops = payer.map(|payer| network.routes.hops(&row.id, payer)).unwrap_or_default();
+    let route = payer.map(|payer| route(&hops, nodes[payer].bank)).unwrap_or_default();
+    let is_waiting = |(at, row): &(usize, &Row)| !is_decided(row) && connected.contains(at);
+    Some(Payment {
+        id: row.id.clone(),
+        from: name_or_stranger(payer).unwrap_or_default(),
+        to: name_or_stranger(party("in")).unwrap_or_default(),
+        amount_minor: row.amount_minor,
+        memo: row.memo.clone(),
+        time: row.time,
+        state: row.state.clone(),
+        reason: row.reason.clone(),
+        route: route.into_iter().map(name).collect(),
+        hops: Vec::from_iter(hops.iter().map(|it| NamedHop {
+            from: name(it.from),
+            to: name(it.to),
+            via: it.via,
+        })),
+        is_pending: !is_decided(row) || rows.iter().any(is_waiting),
+    })
+}

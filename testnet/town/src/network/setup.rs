@@ -1,0 +1,139 @@
+//! Creates a network: its genesis file, keys and accounts, all derived from a seed. Only the banks'
+//! online keys and the API tokens are random.
+
+use super::in_parallel;
+use super::nodes::Network;
+use super::topology::{Kind, Node};
+use crate::town::expect::wait_until;
+use crate::town::process::run_json;
+use crate::town::responses::Balance;
+use anyhow::{Context, Result, ensure};
+use hundi_ledger::codec::{List, Text};
+use hundi_ledger::id::{BankNumber, Hash};
+use hundi_ledger::record::VERSION;
+use hundi_ledger::record::network::{self as genesis, Definition};
+use hundi_ledger::sign::SecretKey;
+use hundi_node::device;
+use hundi_node::home::Home;
+use serde_json::{Value, json};
+
+/// The start of every test network, 1 January 2026. It is part of the network's id.
+const START: u32 = 1_767_225_600;
+const EPOCH_SECONDS: u32 = 60;
+
+/// The secret from which a network's keys and ids are derived.
+pub(super) struct Seed([u8; 32]);
+
+impl Seed {
+    pub(super) fn new(seed: u64) -> Self {
+        Self(blake3::derive_key("hundi-testnet up", &seed.to_le_bytes()))
+    }
+
+    pub(super) fn random() -> Result<Self> {
+        let mut secret = [0; 32];
+        getrandom::fill(&mut secret)?;
+        Ok(Self(secret))
+    }
+
+    /// Derives a secret from the node's name, so that adding other nodes does not change it.
+    fn derive(&self, node: &Node, purpose: &str) -> [u8; 32] {
+        blake3::keyed_hash(&self.0, format!("{purpose} {}", node.name).as_bytes()).into()
+    }
+
+    pub(super) fn token(&self) -> String {
+        Hash(self.0).to_string()
+    }
+}
+
+/// Initialises and starts all nodes, and waits until every phone has its offline limit.
+pub(super) fn create(network: &mut Network, seed: &Seed) -> Result<()> {
+    network.check_space()?;
+    let genesis = define(&network.topology.nodes, seed)?;
+    let genesis_path = network.genesis_path();
+    std::fs::write(&genesis_path, genesis.encode())
+        .with_context(|| format!("cannot write {}", genesis_path.display()))?;
+    let all = 0..network.topology.nodes.len();
+    network.topology.nodes =
+        in_parallel(all.clone(), |at| initialise(network, at, &genesis, seed))?;
+    // Phones that start without internet need it once, to fetch their limits.
+    let online = Vec::from_iter(
+        network.topology.nodes.iter_mut().map(|node| std::mem::replace(&mut node.online, true)),
+    );
+    network.apply()?;
+    let phones = all.filter(|at| network.topology.nodes[*at].kind == Kind::Phone);
+    in_parallel(phones, |at| {
+        let name = &network.topology.nodes[at].name;
+        enrol(network, at).with_context(|| format!("cannot enrol {name}"))
+    })?;
+    network.topology.nodes.iter_mut().zip(online).for_each(|(node, online)| node.online = online);
+    network.apply()
+}
+
+fn bank_number(node: &Node) -> Result<BankNumber> {
+    Ok(BankNumber(u16::try_from(node.bank + 1)?))
+}
+
+fn define(nodes: &[Node], seed: &Seed) -> Result<genesis::Network> {
+    let banks = nodes.iter().filter(|node| node.kind == Kind::Bank).map(|node| {
+        let root = SecretKey::from_seed(&seed.derive(node, "root")).public();
+        Ok(genesis::Bank { number: bank_number(node)?, root, name: Text::new(node.name.clone())? })
+    });
+    Ok(genesis::Network::new(Definition {
+        version: VERSION,
+        name: Text::new("testnet".to_owned())?,
+        start: START,
+        epoch_seconds: EPOCH_SECONDS,
+        banks: List::new(banks.collect::<Result<_>>()?)?,
+    })?)
+}
+
+/// Creates a node's data directory, and returns the node with its ids and token.
+fn initialise(
+    network: &Network,
+    at: usize,
+    genesis: &genesis::Network,
+    seed: &Seed,
+) -> Result<Node> {
+    let mut node = network.topology.nodes[at].clone();
+    let (home, bank) = (Home::create(&network.node_dir(at))?, bank_number(&node)?);
+    if node.kind == Kind::Bank {
+        home.write_secrets("root", &[("signing", seed.derive(&node, "root"))])?;
+        let (path, bank) = (network.genesis_path(), bank.to_string());
+        let args = ["init", "--genesis", &path.to_string_lossy(), "--bank", &bank];
+        run_json::<Value>(&network.binaries.gateway, home.dir(), &args)?;
+    } else {
+        let secrets = ["signing", "sealing"].map(|purpose| seed.derive(&node, purpose));
+        node.author = Some(device::make_from(&home, genesis, bank, secrets)?.author.to_string());
+    }
+    if node.kind == Kind::Phone {
+        node.account = Some(Hash(seed.derive(&node, "account")).to_string()[..32].to_owned());
+    }
+    node.token = home.pin_api_token()?;
+    Ok(node)
+}
+
+fn enrol(network: &Network, at: usize) -> Result<()> {
+    let node = &network.topology.nodes[at];
+    let (bank, phone) = (network.client(node.bank)?, network.client(at)?);
+    let (account, currency) =
+        (node.account.as_deref().unwrap_or_default(), &network.topology.currency);
+    let open = json!({ "name": node.name, "currency": currency, "reference": account });
+    bank.post::<Value>("/v1/accounts", &open)?;
+    if node.opening_balance_minor > 0 {
+        let deposit = json!({ "amount_minor": node.opening_balance_minor });
+        bank.post::<Value>(&format!("/v1/accounts/{account}/fund"), &deposit)?;
+    }
+    let sealing_key = device::keys(&Home::open(&network.node_dir(at))?)?.sealing.public();
+    let limit = json!({
+        "author": node.author, "sealing_key": sealing_key.to_string(), "account": account,
+        "limit_minor": node.limit_minor, "show_name": true,
+    });
+    bank.post::<Value>("/v1/limits", &limit)?;
+    let granted =
+        bank.get::<crate::town::responses::Account>(&format!("/v1/accounts/{account}"))?;
+    let has_limit =
+        |it: &Balance| it.currency.is_some() && it.granted_minor >= granted.reserved_minor;
+    let (_, balance) = wait_until(|| Ok(phone.get("/v1/balance")?), has_limit)?;
+    ensure!(has_limit(&balance), "its limit did not arrive");
+    Ok(())
+}
