@@ -434,8 +434,8 @@ impl Application {
         self.compat_listeners.iter().map(|(system, address, _)| (*system, *address))
     }
 
-    /// Closes a sandbox's public listener and emulated third-party APIs: they respond with 503
-    /// until the returned token is cancelled. Cancel it once the demo customers exist. Requests
+    /// Closes a sandbox until the returned token is cancelled: the public listener responds with
+    /// 503, and emulated third-party APIs wait. Cancel it once the demo customers exist. Requests
     /// that create them must carry [`crate::dto::sandbox::SEEDING_HEADER`].
     pub fn opening(&self) -> CancellationToken {
         self.shared.state.sandbox.opening.get_or_init(CancellationToken::new).clone()

@@ -20,7 +20,6 @@ use super::middleware::{admit, measured, reject_if_store_stalled};
 use crate::config::compat::CompatApi;
 use crate::service::Service;
 use crate::service::error::Problem;
-use crate::service::system::sandbox;
 use axum::Router;
 use axum::extract::{Request, State};
 use axum::middleware::{self, Next};
@@ -55,12 +54,17 @@ pub(crate) fn router(system: CompatApi, app: &Arc<Service>) -> Router {
 }
 
 fn check_ready(app: &Service) -> Result<(), Problem> {
-    sandbox::check_open(app)?;
     let is_ready = app.monitor.snapshot().failing_checks.is_empty();
     is_ready.then_some(()).ok_or_else(|| Problem::unavailable("the bank is not ready"))
 }
 
 async fn serve(State(app): State<Arc<Service>>, request: Request, next: Next) -> Response {
+    // Legacy clients may not retry, so their requests wait until a sandbox has its demo data.
+    if let Some(opening) = app.state.sandbox.opening.get().filter(|_| app.state.config.is_sandbox)
+        && request.uri().path() != "/ready"
+    {
+        opening.cancelled().await;
+    }
     measured(&app.monitor, request, |request| admit(&app, request, next)).await
 }
 
