@@ -167,7 +167,8 @@ impl Shared {
         let mut network = self.lock();
         crate::town::process::check_interrupted()?;
         let changed = change(&mut network);
-        let applied = network.apply().and(network.save());
+        // Save before the slow part too, in case this program is killed.
+        let applied = network.save().and(network.apply()).and(network.save());
         changed.and_then(|value| applied.map(|()| value))
     }
 

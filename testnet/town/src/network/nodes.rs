@@ -6,8 +6,7 @@ use super::tls::Exposure;
 use super::topology::{Addresses, Kind, Node, Topology, unknown};
 use super::{conflict, in_parallel, invalid};
 use crate::town::paths::Binaries;
-use crate::town::process::{Process, Starting, first_listening};
-use crate::town::responses::Row;
+use crate::town::process::{Process, Starting, check_interrupted, first_listening};
 use crate::town::world::{copy_dir, own_address};
 use anyhow::{Context, Result};
 use hundi_node::client::Client;
@@ -51,8 +50,6 @@ pub(super) struct Network {
     pub(super) binaries: Binaries,
     pub(super) topology: Topology,
     pub(super) routes: Routes,
-    /// The last payment history read from each phone, which outlasts its process.
-    pub(super) histories: BTreeMap<usize, Vec<Row>>,
     /// The running processes, by node index.
     processes: BTreeMap<usize, Process>,
 }
@@ -64,14 +61,7 @@ impl Network {
             node.addresses = Some(free_addresses(node.addresses));
         }
         let (binaries, routes) = (Binaries::find()?, Routes::default());
-        Ok(Self {
-            settings,
-            binaries,
-            topology,
-            routes,
-            histories: BTreeMap::new(),
-            processes: BTreeMap::new(),
-        })
+        Ok(Self { settings, binaries, topology, routes, processes: BTreeMap::new() })
     }
 
     pub(super) fn genesis_path(&self) -> PathBuf {
@@ -139,7 +129,11 @@ impl Network {
         for (at, started) in in_parallel(missing, |at| Ok((at, self.start(at))))? {
             match started {
                 Ok(process) => drop(self.processes.insert(at, process)),
-                Err(error) => (self.topology.nodes[at].stopped, failure) = (true, Err(error)),
+                Err(error) => {
+                    // An interrupted node starts again when the network is reopened.
+                    self.topology.nodes[at].stopped = check_interrupted().is_ok();
+                    failure = Err(error);
+                }
             }
         }
         in_parallel(&self.processes, |(at, process)| {
@@ -270,7 +264,7 @@ impl Network {
         let mut topology = load(&dir)?;
         self.check_space()?;
         self.processes.clear();
-        self.histories.clear();
+
         // The phones go back in time too, so the banks have no reason to halt.
         let banks = self.topology.banks().map(|at| self.node_dir(at).join(JOURNAL_MARKER));
         replace_dir(&dir.join(NODES), &self.settings.dir.join(NODES), &Vec::from_iter(banks))?;
@@ -301,10 +295,16 @@ fn replace_dir(from: &Path, to: &Path, keep: &[PathBuf]) -> Result<()> {
         return Err(error);
     }
     for file in keep {
-        fs::rename(file, fresh.join(file.strip_prefix(to)?))?;
+        let link = fresh.join(file.strip_prefix(to)?);
+        fs::remove_file(&link).and_then(|()| fs::hard_link(file, &link))?;
     }
-    remove_dir(to)?;
-    fs::rename(&fresh, to).with_context(|| format!("cannot write {}", to.display()))
+    let old = to.with_extension("old");
+    remove_dir(&old)?;
+    if to.exists() {
+        fs::rename(to, &old)?;
+    }
+    fs::rename(&fresh, to).with_context(|| format!("cannot write {}", to.display()))?;
+    remove_dir(&old)
 }
 
 pub(super) fn remove_dir(dir: &Path) -> Result<()> {

@@ -84,17 +84,17 @@ pub(super) fn list(network: &mut Network) -> Result<Vec<Payment>> {
         connected.extend(network.topology.reaches_bank(at).then_some(at));
         let mut rows = phone.get::<History>("/v1/history")?.payments;
         rows.retain(|row| matches!(&*row.kind, "payment" | "refund"));
-        network.histories.insert(at, rows);
+        network.topology.nodes[at].history = rows;
     }
     // Group the rows by payment, in the order of the histories, because times are whole seconds.
     let (mut sightings, mut positions) = (Vec::<Vec<_>>::new(), BTreeMap::new());
-    for (at, rows) in &network.histories {
-        for row in rows {
+    for (at, node) in network.topology.nodes.iter().enumerate() {
+        for row in &node.history {
             let position = *positions.entry(&row.id).or_insert_with(|| {
                 sightings.push(Vec::new());
                 sightings.len() - 1
             });
-            sightings[position].push((*at, row));
+            sightings[position].push((at, row));
         }
     }
     let payments = sightings.iter().filter_map(|rows| describe(network, rows, &connected));

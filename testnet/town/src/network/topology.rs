@@ -2,6 +2,7 @@
 //! `network.json`, and starts no process.
 
 use super::invalid;
+use crate::town::responses::Row;
 use anyhow::Result;
 use serde::{Deserialize, Serialize};
 use std::net::SocketAddr;
@@ -42,6 +43,8 @@ pub(super) struct Node {
     /// The bearer token of the node's API.
     pub(super) token: String,
     pub(super) addresses: Option<Addresses>,
+    /// The phone's payments as last read, for when it is stopped.
+    pub(super) history: Vec<Row>,
 }
 
 /// A node's listeners, which it keeps across restarts.

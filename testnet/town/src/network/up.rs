@@ -49,7 +49,7 @@ pub struct UpArgs {
     #[arg(long, value_name = "N", conflicts_with = "bind")]
     seed: Option<u64>,
     /// Keep the network in this directory, or reopen it [default: a temporary one].
-    #[arg(long, value_name = "DIR", env = "HUNDI_TESTNET_DIR")]
+    #[arg(long, value_name = "DIR")]
     dir: Option<PathBuf>,
     /// Print one line of JSON when ready.
     #[arg(long)]

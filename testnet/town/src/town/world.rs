@@ -8,11 +8,15 @@ use anyhow::{Context, Result};
 use hundi_node::client::Client;
 use serde::Deserialize;
 use serde_json::{Value, json};
+use std::collections::BTreeMap;
 use std::fs;
 use std::net::{SocketAddr, TcpListener};
+use std::os::linux::net::SocketAddrExt;
 use std::os::unix::fs::DirBuilderExt;
+use std::os::unix::net::{self, UnixListener};
 use std::path::{Path, PathBuf};
 use std::sync::atomic::{AtomicU32, Ordering};
+use std::sync::{Mutex, PoisonError};
 
 /// The currency of all accounts in the cluster.
 pub const CURRENCY: &str = "INR";
@@ -390,8 +394,19 @@ pub fn own_address() -> SocketAddr {
         let port = 20_000 + u16::try_from(next % PORTS).unwrap_or_default();
         SocketAddr::from(([127, 0, 0, 1], port))
     });
-    let free = addresses.find(|address| TcpListener::bind(address).is_ok());
+    let free =
+        addresses.find(|address| claim_ports(address.port()) && TcpListener::bind(address).is_ok());
     free.unwrap_or(SocketAddr::from(([127, 0, 0, 1], 0)))
+}
+
+/// Claims the block of 32 ports around `port` until this program exits, so that parallel networks do
+/// not pick a port that is free only while its node starts. Returns `false` if another has it.
+fn claim_ports(port: u16) -> bool {
+    static CLAIMS: Mutex<BTreeMap<u16, UnixListener>> = Mutex::new(BTreeMap::new());
+    let (block, mut claims) = (port / 32, CLAIMS.lock().unwrap_or_else(PoisonError::into_inner));
+    let name = net::SocketAddr::from_abstract_name(format!("hundi-testnet-ports-{block}"));
+    claims.extend(name.and_then(|it| UnixListener::bind_addr(&it)).map(|claim| (block, claim)));
+    claims.contains_key(&block)
 }
 
 fn log_path(dir: &Path, label: &str) -> PathBuf {

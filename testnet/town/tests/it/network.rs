@@ -38,7 +38,10 @@ impl User {
     fn command(&self, program: &str, args: &str) -> Command {
         let mut command = Command::new(program);
         command.args(args.split(' ')).current_dir(&self.0).env("TMPDIR", self.0.path());
-        command.env("HUNDI_PROGRAMS_BUILT", "1").env("no_proxy", "*");
+        command
+            .env("HUNDI_PROGRAMS_BUILT", "1")
+            .env("no_proxy", "*")
+            .env_remove("HUNDI_TESTNET_DIR");
         command
     }
 
@@ -122,6 +125,8 @@ fn courier_carries_payment_and_revert_undoes_it() {
     assert_eq!(user.run("pay asha meena 12.50")["route"], json!([]));
     user.fails("wait --timeout 0", 1, "asha's payment to meena is undecided");
     user.run("kill asha meena");
+    user.run("snapshot");
+    user.run("revert");
     user.fails("wait --timeout 0", 1, "is undecided");
     user.run("start meena");
     user.fails("pay asha meena 1", 1, "asha is stopped");
@@ -134,7 +139,7 @@ fn courier_carries_payment_and_revert_undoes_it() {
 
     user.run("clone ravi");
     user.run("advance 1h");
-    user.run("revert");
+    user.run("revert 1");
     assert_eq!(user.column("balance_minor"), json!(vec![500_000; 4]));
     assert_eq!(user.column("online"), json!([false, true, false, true]));
     assert_eq!((user.wait(), &user.run("status")["clock_offset_s"]), (json!([]), &json!(0)));
@@ -356,4 +361,16 @@ fn full_disk_is_named_and_network_recovers() {
     user.run("pay asha ravi 1");
     assert_eq!(user.wait()[0]["state"], "settled");
     user.run("down");
+}
+
+#[test]
+fn test_clock_is_refused_outside_demo_profile() {
+    let (user, gateway) = (User::new(), Binaries::find().unwrap().gateway);
+    let command =
+        |args: &str| user.command(gateway.to_str().unwrap(), &format!("--dir bank {args}"));
+    succeed(command("init --network n --bank 1 --name Bank"));
+    let output =
+        command("run --test-clock 1").env("HUNDI_GATEWAY_PROFILE", "bank").output().unwrap();
+    let message = String::from_utf8_lossy(&output.stderr);
+    assert!(output.status.code() == Some(2) && message.contains("--test-clock"), "{message}");
 }
