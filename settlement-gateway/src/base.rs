@@ -9,6 +9,7 @@ pub mod decimal;
 pub(crate) mod delegate_mark;
 pub(crate) mod display_name;
 pub(crate) mod drain;
+pub(crate) mod error_code;
 pub mod format;
 pub(crate) mod house;
 pub(crate) mod merchant_category;

@@ -3,6 +3,7 @@
 //! Each domain module declares its endpoints as commands ([`command`]) at the top of its file. The
 //! logic is independent of the API that calls it.
 
+pub(crate) mod access;
 mod account_ref;
 pub(crate) mod accounts;
 pub(crate) mod admission;

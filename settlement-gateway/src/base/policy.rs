@@ -4,6 +4,7 @@
 //! Policies are stored in the journal, so their fields must not be changed or reordered.
 
 use super::merchant_category::{Category, Group};
+use crate::base::error_code::ErrorCode;
 use borsh::{BorshDeserialize, BorshSerialize};
 use hundi_risk::place::Place;
 use serde::{Deserialize, Serialize};
@@ -92,20 +93,20 @@ pub(crate) enum Refusal {
 
 impl Refusal {
     /// Returns the stable error code.
-    pub(crate) fn code(self) -> &'static str {
+    pub(crate) fn code(self) -> ErrorCode {
         match self {
-            Self::Inactive => "policy-inactive",
-            Self::Suspended => "policy-suspended",
-            Self::Currency => "policy-currency",
-            Self::Bearer => "policy-bearer",
-            Self::AgeRestricted => "policy-age-restricted",
-            Self::PayeeDenied => "policy-payee-denied",
-            Self::CategoryDenied(_) => "policy-category-denied",
-            Self::PayeeNotAllowed => "policy-payee-not-allowed",
-            Self::Area { .. } => "policy-area",
-            Self::Hours => "policy-hours",
-            Self::PaymentCap { .. } => "policy-payment-cap",
-            Self::DayCap { .. } => "policy-day-cap",
+            Self::Inactive => ErrorCode::PolicyInactive,
+            Self::Suspended => ErrorCode::PolicySuspended,
+            Self::Currency => ErrorCode::PolicyCurrency,
+            Self::Bearer => ErrorCode::PolicyBearer,
+            Self::AgeRestricted => ErrorCode::PolicyAgeRestricted,
+            Self::PayeeDenied => ErrorCode::PolicyPayeeDenied,
+            Self::CategoryDenied(_) => ErrorCode::PolicyCategoryDenied,
+            Self::PayeeNotAllowed => ErrorCode::PolicyPayeeNotAllowed,
+            Self::Area { .. } => ErrorCode::PolicyArea,
+            Self::Hours => ErrorCode::PolicyHours,
+            Self::PaymentCap { .. } => ErrorCode::PolicyPaymentCap,
+            Self::DayCap { .. } => ErrorCode::PolicyDayCap,
         }
     }
 }

@@ -5,6 +5,7 @@ use super::extract::read_json_body;
 use super::statuses::Statuses;
 use crate::dto::change_requests::REASON_HEADER;
 use crate::dto::integrations::Key;
+use crate::service::access::Access;
 use crate::service::command::{Call, Caller, Command, InputKind};
 use crate::service::current_customer::CurrentCustomer;
 use crate::service::error::Problem;
@@ -16,10 +17,11 @@ use crate::service::rbac::Principal;
 use crate::service::routes::{ADMIN_COMMANDS, CUSTOMER_COMMANDS};
 use crate::service::{Service, audit_log, idempotency};
 use axum::RequestExt;
-use axum::extract::{DefaultBodyLimit, FromRequest, Path, Request};
+use axum::extract::{DefaultBodyLimit, FromRequest, MatchedPath, Path, Request};
 use axum::http::{StatusCode, header};
 use axum::response::{IntoResponse, Response};
 use hundi_node::api::openapi::{File, Routes, Schemas};
+use std::collections::HashMap;
 use std::sync::{Arc, OnceLock};
 use utoipa::openapi::Deprecated;
 
@@ -35,10 +37,35 @@ pub(crate) fn customer_routes<S: Clone + Send + Sync + 'static>(app: &Arc<Servic
     routes(&CUSTOMER_COMMANDS, app, run_customer_command)
 }
 
-/// Returns whether the request is a write, and the route pattern that it matched.
-pub(crate) fn route(request: &Request) -> crate::service::auth::api_keys::Route<'_> {
-    let path = request.extensions().get::<axum::extract::MatchedPath>();
-    (!request.method().is_safe(), path.map_or("", |it| it.as_str()))
+/// The access policies of one API's routes, for its authentication middleware.
+pub(crate) struct AccessTable {
+    reads: HashMap<&'static str, Access>,
+    writes: HashMap<&'static str, Access>,
+}
+
+impl AccessTable {
+    /// Collects the policies of `commands`, and of `others`: GET routes that are not commands.
+    pub(crate) fn new<By: Caller>(
+        commands: &[Command<By>],
+        others: &[(&'static str, Access)],
+    ) -> Self {
+        let of = |is_change| {
+            let matching = commands.iter().filter(move |it| it.is_change == is_change);
+            matching.map(|it| (it.path, it.access))
+        };
+        Self {
+            reads: of(false).chain(others.iter().copied()).collect(),
+            writes: of(true).collect(),
+        }
+    }
+
+    /// Returns the policy of the route that the request matched. An unlisted route, such as a
+    /// deprecated alias, refuses API keys.
+    pub(crate) fn of(&self, request: &Request) -> Access {
+        let routes = if request.method().is_safe() { &self.reads } else { &self.writes };
+        let path = request.extensions().get::<MatchedPath>();
+        path.and_then(|it| routes.get(it.as_str())).copied().unwrap_or_default()
+    }
 }
 
 async fn run_admin_command(
@@ -51,30 +78,14 @@ async fn run_admin_command(
     let is_auditable = command.is_change && !command.is_direct && !call.by.is_staff();
     let reason = request.headers().get(REASON_HEADER).filter(|_| is_auditable);
     let reason = reason.map(|text| String::from_utf8_lossy(text.as_bytes()).trim().to_owned());
-    // Writes by API keys, and writes to these sensitive routes, are audit-logged even without a
-    // reason: no other record shows which client acted, stopped payments or issued a key.
-    let is_sensitive = [
-        "/v1/switches",
-        "/v1/keys",
-        "/v1/webhooks",
-        "/v1/risk",
-        "/v1/reviews",
-        "/v1/vouchers",
-        "/v1/holds",
-        "/v1/rails",
-        "/v1/rates",
-        "/v1/plugins",
-        "/v1/external-payments",
-    ]
-    .iter()
-    .any(|it| command.path.starts_with(it));
+    // Writes by API keys are always audit-logged: no other record shows which client acted.
     let reason = match request.extensions().get::<Key>().filter(|_| is_auditable) {
         Some(key) => Some(
             reason
                 .into_iter()
                 .fold(format!("Key {}", key.name), |key, text| format!("{key}: {text}")),
         ),
-        None => reason.or((is_auditable && is_sensitive).then(String::new)),
+        None => reason.or((is_auditable && command.is_audited).then(String::new)),
     };
     let caller = match request.extensions().get::<Key>() {
         Some(key) => format!("key:{}", key.id),
@@ -196,8 +207,7 @@ where
     })
 }
 
-/// Returns a route's deprecated alias path, if any. The `api_keys` module must require the same
-/// scopes for the alias as for the route, or the alias would bypass the scope check.
+/// Returns a route's deprecated alias path, if any.
 fn deprecated_path(path: &str) -> Option<String> {
     path.strip_prefix("/v1/change-requests").map(|rest| format!("/v1/deeds{rest}"))
 }

@@ -1,7 +1,8 @@
 //! WebSocket event stream on the admin and public listeners. Each event is one JSON text message.
 
+use crate::dto::integrations::ApiScope::Read;
 use crate::service::Service;
-use crate::service::auth::api_keys;
+use crate::service::access::Access;
 use crate::service::auth::{bearer, customer_login};
 use crate::service::error::Problem;
 use crate::service::events::feed::live::Subscriber;
@@ -22,6 +23,7 @@ use std::time::Duration;
 use tokio::time::{Instant, interval_at, timeout};
 
 const PATH: &str = "/v1/events/socket";
+const ACCESS: Access = Access::scoped(&[Read]);
 /// WebSocket subprotocol. Browsers cannot set an `Authorization` header on a WebSocket, so they
 /// offer this subprotocol and pass their token as a second one.
 const PROTOCOL: &str = "hundi";
@@ -59,12 +61,10 @@ async fn visible_accounts(
     token: Option<&str>,
 ) -> Result<AccountScope, Problem> {
     match side {
-        ListenerKind::Admin => {
-            bearer::authenticate_bearer(app, token, (false, PATH)).await.map(|_| None)
-        }
+        ListenerKind::Admin => bearer::authenticate_bearer(app, token, ACCESS).await.map(|_| None),
         ListenerKind::Public => {
             let me = customer_login::authenticate_token(app, token).await?;
-            api_keys::check_customer(&me, (false, PATH)).map(|()| Some(me.all_accounts()))
+            me.check_access(ACCESS).map(|()| Some(me.all_accounts()))
         }
     }
 }

@@ -1,6 +1,7 @@
 //! Middleware shared by the customer-facing routes and the APIs for legacy clients.
 
 use crate::base::drain;
+use crate::base::error_code::ErrorCode;
 use crate::dto::sandbox::SEEDING_HEADER;
 use crate::service::Service;
 use crate::service::error::Problem;
@@ -66,7 +67,7 @@ pub(crate) async fn reject_if_store_stalled(
 pub(crate) fn check_store(monitor: &Monitor) -> Result<(), Problem> {
     if monitor.is_commit_stalled() {
         let detail = "the bank's server is not responding: try again in a minute";
-        return Err(Problem::unavailable(detail).with_code("away"));
+        return Err(Problem::unavailable(detail).with_code(ErrorCode::Away));
     }
     Ok(())
 }

@@ -2,6 +2,7 @@
 //!
 //! Each web app has its own origin, and a passkey is valid only where it was registered.
 
+use crate::base::error_code::ErrorCode;
 use crate::dto::passkeys::{
     AddPasskey, Passkey, PasskeyChallenge, PasskeyLogin, PasskeySite, Passkeys as PasskeyList,
 };
@@ -46,7 +47,7 @@ fn require_owner(me: Option<PasskeyUser>) -> Result<PasskeyUser, Problem> {
     me.ok_or_else(|| {
         let detail =
             "passkeys require a password: log in with yours, or ask the bank for a link to set one";
-        Problem::conflict(detail).with_code("no-password")
+        Problem::conflict(detail).with_code(ErrorCode::NoPassword)
     })
 }
 
@@ -86,7 +87,7 @@ pub(crate) async fn log_in(
     let refused = || {
         let detail =
             "this passkey is unknown or was rejected: log in with your password and add it again";
-        Problem::new(StatusCode::UNAUTHORIZED, detail).with_code("no-login")
+        Problem::new(StatusCode::UNAUTHORIZED, detail).with_code(ErrorCode::NoLogin)
     };
     let expected: DiscoverableAuthentication = take_challenge(app, &login.challenge, "").await?;
     let (claimed_handle, id) =
@@ -144,7 +145,7 @@ pub(crate) async fn start_registration<D: ListenerState>(
     let stored = load_passkeys(listener.app(), me.user_key.clone()).await?;
     if stored.len() >= PASSKEYS_MAX {
         let detail = format!("you have {PASSKEYS_MAX} passkeys: remove one first");
-        return Err(Problem::conflict(detail).with_code("too-many"));
+        return Err(Problem::conflict(detail).with_code(ErrorCode::TooMany));
     }
     // Exclude existing credentials, so that an authenticator cannot register twice.
     let keys =
@@ -180,7 +181,7 @@ pub(crate) async fn add<D: ListenerState>(
             "this passkey was not created for {}: open that page",
             listener.passkeys().origin
         );
-        Problem::input(detail).with_code("no-passkey")
+        Problem::input(detail).with_code(ErrorCode::NoPasskey)
     };
     let made = verifier.finish_passkey_registration(&body.credential, &expected);
     let made = made.map_err(|error| {
@@ -253,7 +254,7 @@ async fn take_challenge<T: DeserializeOwned>(
         app.with_db_at(move |db, now| passkeys::take_challenge(db, hash, &user_key, now));
     let expected = expected.await?.ok_or_else(|| {
         Problem::conflict("this passkey request has expired or was already used: try again")
-            .with_code("no-challenge")
+            .with_code(ErrorCode::NoChallenge)
     })?;
     serde_json::from_str(&expected).map_err(internal_error)
 }

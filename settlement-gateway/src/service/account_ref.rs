@@ -3,6 +3,7 @@
 use super::error::Problem;
 use super::{Service, parse};
 use crate::base::account_number::AccountNumber;
+use crate::base::error_code::ErrorCode;
 use hundi_journal::account::CustomerId;
 use hundi_node::pasted::{self, quoted};
 use serde_json::Value;
@@ -73,7 +74,7 @@ fn parse_id(text: &str) -> Result<CustomerId, Problem> {
     if AccountNumber::resembles(text) {
         let detail =
             format!("{} is not a valid account number: check all twelve digits", quoted(text));
-        return Err(Problem::input(detail).with_code("bad-account-number"));
+        return Err(Problem::input(detail).with_code(ErrorCode::BadAccountNumber));
     }
     parse(text, "account")
 }
@@ -82,11 +83,11 @@ fn sole(number: AccountNumber, found: &[CustomerId]) -> Result<CustomerId, Probl
     match found {
         [account] => Ok(*account),
         [] => Err(Problem::not_found(format!("no account {number}: check the number"))
-            .with_code("no-account")),
+            .with_code(ErrorCode::NoAccount)),
         _ => {
             let ids = Vec::from_iter(found.iter().map(CustomerId::to_string)).join(" or ");
             let detail = format!("several accounts have the number {number}: use the ID {ids}");
-            Err(Problem::conflict(detail).with_code("ambiguous-account"))
+            Err(Problem::conflict(detail).with_code(ErrorCode::AmbiguousAccount))
         }
     }
 }

@@ -1,8 +1,9 @@
 //! Commands: declarative endpoint definitions for the admin API and the customer API.
 //!
-//! A command combines a path, an OpenAPI summary, a required role and a handler. Direct HTTP
+//! A command combines a path, an OpenAPI summary, an access policy and a handler. Direct HTTP
 //! requests and approved change requests both execute through it.
 
+use super::access::{Access, RateClass};
 use super::current_customer::{CurrentCustomer, Customer};
 use super::error::Problem;
 use super::idempotency::IdempotencyScope;
@@ -11,6 +12,7 @@ use super::rbac::Principal;
 use super::routes::ADMIN_COMMANDS;
 use super::{Service, reference};
 use crate::dto::change_requests::ApprovalReason;
+use crate::dto::integrations::ApiScope;
 use crate::dto::staff::Role;
 use futures::FutureExt;
 use futures::future::BoxFuture;
@@ -91,6 +93,9 @@ pub(crate) struct Command<By: Caller = Principal> {
     /// The role required to call a read endpoint, or to call a write endpoint without a second
     /// person's approval.
     pub(crate) role: By::Role,
+    pub(crate) access: Access,
+    /// Whether the operator's writes are audit-logged even without a reason.
+    pub(crate) is_audited: bool,
     /// Whether the command modifies state. Staff normally submit these as change requests.
     pub(crate) is_change: bool,
     /// The idempotency key's namespace, if the command takes an `Idempotency-Key` header.
@@ -261,6 +266,8 @@ impl<By: Caller> Command<By> {
             input: InputKind::Query,
             returns_file: false,
             role: By::READER,
+            access: Access::default(),
+            is_audited: false,
             is_change: false,
             idempotency: None,
             is_payment: false,
@@ -285,6 +292,22 @@ impl<By: Caller> Command<By> {
     /// Sets the required role.
     pub(super) fn requires_role(self, role: By::Role) -> Self {
         Self { role, ..self }
+    }
+
+    /// Admits API keys that have all of `scopes`. Without this, the command refuses API keys.
+    pub(super) fn scopes(self, scopes: &'static [ApiScope]) -> Self {
+        Self { access: Access { scopes: Some(scopes), ..self.access }, ..self }
+    }
+
+    /// Sets the customer API's rate limit for the command.
+    pub(super) fn rate(self, rate: RateClass) -> Self {
+        Self { access: Access { rate, ..self.access }, ..self }
+    }
+
+    /// Audit-logs the operator's writes even without a reason. Use it where no other record shows
+    /// who acted, for example who stopped payments or issued a key.
+    pub(super) fn audited(self) -> Self {
+        Self { is_audited: true, ..self }
     }
 
     /// Marks the command as a write and sets the role required to run it without approval.

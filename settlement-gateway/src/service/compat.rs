@@ -25,6 +25,7 @@ use super::posting::transfer::{insufficient_funds, key_used};
 use super::posting::{kill_switches, lookup};
 use super::vouchers::cover::Cover;
 use super::{Service, random, risk};
+use crate::base::error_code::ErrorCode;
 use crate::dto::kill_switches::PaymentFeature;
 use crate::dto::risk::Risk;
 use crate::storage::db::compat::{self, ExpiringAmount, Profile, TOKENS, Token};
@@ -201,10 +202,12 @@ pub(crate) async fn pay_online(
     // successful response, even if the payee has not been paid.
     let pay = || pay_with(app, me, reference, (account, to), minor, false);
     match pay().await {
-        Err(refused) if minor > balance && refused.has_code("tier") => Err(insufficient_funds()),
+        Err(refused) if minor > balance && refused.has_code(ErrorCode::Tier) => {
+            Err(insufficient_funds())
+        }
         // Use the funds reserved for offline tokens only if insufficient balance is the sole reason
         // for the rejection.
-        Err(refused) if minor <= balance && refused.has_code("funds") => {
+        Err(refused) if minor <= balance && refused.has_code(ErrorCode::Funds) => {
             let lacking = minor.saturating_sub(cover.free);
             cover.release(app, random()?, (lacking, app_account.owed()), None).await?;
             pay().await
@@ -223,7 +226,7 @@ fn derive_id(context: &str, material: &[u8]) -> [u8; 16] {
 async fn check_not_halted(app: &Service) -> Result<(), Problem> {
     if app.bank.ask(|bank| bank.fault().is_some()).await? {
         let detail = "payments are temporarily unavailable: try again later";
-        return Err(Problem::conflict(detail).with_code("stopped"));
+        return Err(Problem::conflict(detail).with_code(ErrorCode::Stopped));
     }
     Ok(())
 }
@@ -266,10 +269,10 @@ pub(crate) fn check_credited(paid: &Payment) -> Result<(), Problem> {
         Some(review) if review.state == PaymentReviewState::Held => Err(Problem::conflict(
             format!("this payment is held for review ({})", review.reasons.join("; ")),
         )
-        .with_code("held")),
+        .with_code(ErrorCode::Held)),
         Some(review) if review.state != PaymentReviewState::Released => {
             Err(Problem::conflict("this payment was not approved, and the money was returned")
-                .with_code("declined"))
+                .with_code(ErrorCode::Declined))
         }
         _ => Ok(()),
     }
@@ -277,34 +280,47 @@ pub(crate) fn check_credited(paid: &Payment) -> Result<(), Problem> {
 
 /// Whether a rejection is temporary, so that the app should retry the same request.
 pub(crate) fn is_retryable(refused: &Problem) -> bool {
-    let of_bank = ["not-yet", "stopped", "bank-stopped", "switched-off", "too-many"];
-    let of_payer = [
-        "paused",
-        "new-customer",
-        "guardian-day",
-        "guardian-stopped",
-        "policy-day-cap",
-        "policy-hours",
-        "policy-suspended",
+    let of_bank = [
+        ErrorCode::NotYet,
+        ErrorCode::Stopped,
+        ErrorCode::BankStopped,
+        ErrorCode::SwitchedOff,
+        ErrorCode::TooMany,
     ];
-    refused.is_server_error() || of_bank.iter().chain(&of_payer).any(|it| refused.has_code(it))
+    let of_payer = [
+        ErrorCode::Paused,
+        ErrorCode::NewCustomer,
+        ErrorCode::GuardianDay,
+        ErrorCode::GuardianStopped,
+        ErrorCode::PolicyDayCap,
+        ErrorCode::PolicyHours,
+        ErrorCode::PolicySuspended,
+    ];
+    refused.is_server_error() || refused.has_any_code(&of_bank) || refused.has_any_code(&of_payer)
 }
 
 /// Converts the rejection of an uploaded offline payment to a retryable error, unless its cause is
 /// permanent. The checks run at upload time, not payment time, and the legacy app never resends a
 /// rejected payment.
 fn defer(refused: Problem) -> Problem {
-    let lasting = ["funds", "no-payee", "closed", "same-account", "other-currency", "key-used"];
-    if is_retryable(&refused) || lasting.iter().any(|it| refused.has_code(it)) {
+    let lasting = [
+        ErrorCode::Funds,
+        ErrorCode::NoPayee,
+        ErrorCode::Closed,
+        ErrorCode::SameAccount,
+        ErrorCode::OtherCurrency,
+        ErrorCode::KeyUsed,
+    ];
+    if is_retryable(&refused) || refused.has_any_code(&lasting) {
         return refused;
     }
-    refused.with_code("not-yet")
+    refused.with_code(ErrorCode::NotYet)
 }
 
 /// Returns a retryable error for another user's payment. The legacy app has one upload queue for
 /// all users of a phone, so the payment must stay queued until its payer or payee logs in.
 fn not_yours() -> Problem {
-    Problem::forbidden("waiting for the payer or payee to log in").with_code("not-yet")
+    Problem::forbidden("waiting for the payer or payee to log in").with_code(ErrorCode::NotYet)
 }
 
 /// Loads the owner of an open account, to settle a signed payment or token on their behalf.

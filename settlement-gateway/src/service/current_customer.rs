@@ -1,10 +1,12 @@
 //! Authenticated customers: their access level, accounts, KYC tier and payment restrictions.
 
+use super::access::Access;
 use super::cache::TokenHash;
 use super::command::{self, Caller};
 use super::error::Problem;
 use super::rbac::PasskeyUser;
 use super::{Service, account_ref};
+use crate::base::error_code::ErrorCode;
 use crate::dto::guardians::Guardian;
 use crate::dto::integrations::Key;
 use crate::storage::db::holders::{self, Holder};
@@ -65,7 +67,7 @@ impl Caller for CurrentCustomer {
             return Ok(());
         }
         let detail = "log in with your password or a passkey to do this. To report an older phone lost, open \"Your account\" in the wallet on your newer phone, or contact your bank";
-        Err(Problem::forbidden(detail).with_code("no-password"))
+        Err(Problem::forbidden(detail).with_code(ErrorCode::NoPassword))
     }
 }
 
@@ -107,6 +109,11 @@ impl Customer {
         let login = Some(phone.as_str()).filter(|it| !it.is_empty()).unwrap_or(name);
         let (who, login) = (self.key.clone(), login.to_owned());
         Some(PasskeyUser { user_key: who, login, name: name.clone() })
+    }
+
+    /// Checks the scopes of the API key, if the customer has authenticated with one.
+    pub(crate) fn check_access(&self, access: Access) -> Result<(), Problem> {
+        self.api_key.as_ref().map_or(Ok(()), |(key, _)| access.check(key))
     }
 
     /// Returns the person making the payment: this customer, or a delegate authorised to pay from
@@ -162,12 +169,14 @@ impl Customer {
     /// Resolves the account named in a request, which must belong to the customer. Defaults to the
     /// primary account, so opening another account does not affect existing API clients.
     pub(super) fn account(&self, text: Option<&str>) -> Result<&(CustomerId, AccountRow), Problem> {
-        let none = || Problem::conflict("you have no account yet").with_code("no-account");
+        let none = || Problem::conflict("you have no account yet").with_code(ErrorCode::NoAccount);
         let Some(text) = text else { return self.accounts.first().ok_or_else(none) };
         let wanted = account_ref::resolve_among(self.all_accounts(), text)?;
         let own = self.accounts.iter().find(|(customer, _)| *customer == wanted);
         // Do not reveal whether the account exists under another customer.
-        own.ok_or_else(|| Problem::not_found("you have no such account").with_code("no-account"))
+        own.ok_or_else(|| {
+            Problem::not_found("you have no such account").with_code(ErrorCode::NoAccount)
+        })
     }
 }
 

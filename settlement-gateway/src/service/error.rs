@@ -1,6 +1,7 @@
 //! API errors as problem details (RFC 9457), and their conversion from domain errors.
 
 use crate::bank::handle::AskBankError;
+use crate::base::error_code::ErrorCode;
 use crate::base::format::show_moment;
 use crate::dto;
 use crate::storage::journal::StoreError;
@@ -24,7 +25,7 @@ use std::time::Duration;
 pub(crate) struct Problem {
     pub(crate) status: StatusCode,
     detail: String,
-    code: Option<&'static str>,
+    code: Option<ErrorCode>,
     missing: Vec<&'static str>,
     rules: Box<[&'static str]>,
     /// Values from which a client can build its own message for `code`.
@@ -47,7 +48,7 @@ impl Problem {
     }
 
     /// Sets the machine-readable error code.
-    pub(crate) fn with_code(self, code: &'static str) -> Self {
+    pub(crate) fn with_code(self, code: ErrorCode) -> Self {
         Self { code: Some(code), ..self }
     }
 
@@ -90,8 +91,12 @@ impl Problem {
         Self::new(StatusCode::NOT_FOUND, detail)
     }
 
-    pub(crate) fn has_code(&self, code: &str) -> bool {
+    pub(crate) fn has_code(&self, code: ErrorCode) -> bool {
         self.code == Some(code)
+    }
+
+    pub(crate) fn has_any_code(&self, codes: &[ErrorCode]) -> bool {
+        self.code.is_some_and(|code| codes.contains(&code))
     }
 
     pub(crate) fn is_not_found(&self) -> bool {
@@ -127,7 +132,7 @@ impl Problem {
     /// 429: a rate limit was exceeded. The client may retry after `wait`.
     pub(crate) fn too_many(detail: impl ToString, wait: Duration) -> Self {
         Self::new(StatusCode::TOO_MANY_REQUESTS, detail)
-            .with_code("too-many")
+            .with_code(ErrorCode::TooMany)
             .with_retry_after(wait)
     }
 
@@ -151,27 +156,27 @@ impl Problem {
     /// Builds the problem+json response body, which always has a code.
     pub(crate) fn to_response(&self) -> dto::Problem {
         let code = self.code.unwrap_or(match self.status.as_u16() {
-            401 => "unauthenticated",
-            403 => "forbidden",
-            404 => "not-found",
-            405 => "method-not-allowed",
-            408 => "request-timeout",
-            409 => "conflict",
-            413 => "request-too-large",
-            415 => "unsupported-media-type",
-            429 => "too-many",
-            503 => "service-unavailable",
-            500.. => "internal-error",
-            _ => "invalid-request",
+            401 => ErrorCode::Unauthenticated,
+            403 => ErrorCode::Forbidden,
+            404 => ErrorCode::NotFound,
+            405 => ErrorCode::MethodNotAllowed,
+            408 => ErrorCode::RequestTimeout,
+            409 => ErrorCode::Conflict,
+            413 => ErrorCode::RequestTooLarge,
+            415 => ErrorCode::UnsupportedMediaType,
+            429 => ErrorCode::TooMany,
+            503 => ErrorCode::ServiceUnavailable,
+            500.. => ErrorCode::InternalError,
+            _ => ErrorCode::InvalidRequest,
         });
-        dto::Problem { code: Some(code.to_owned()), ..self.to_dto() }
+        dto::Problem { code: Some(code.to_string()), ..self.to_dto() }
     }
 
     /// Returns whether the same request may succeed later without anything changing on the client.
     pub(crate) fn is_retryable(&self) -> bool {
         matches!(self.status.as_u16(), 408 | 429 | 500..)
             || self.retry_after.is_some()
-            || matches!(self.code, Some("stopped" | "bank-stopped"))
+            || self.has_any_code(&[ErrorCode::Stopped, ErrorCode::BankStopped])
     }
 
     /// Like [`Self::to_response`], without the default code.
@@ -181,7 +186,7 @@ impl Problem {
             title: self.status.canonical_reason().unwrap_or("refused").to_owned(),
             status: self.status.as_u16(),
             detail: self.detail.clone(),
-            code: self.code.map(str::to_owned),
+            code: self.code.map(|code| code.to_string()),
             missing: self.missing.iter().map(|name| (*name).to_owned()).collect(),
             rules: self.rules.iter().map(|name| (*name).to_owned()).collect(),
             request_id: current_request_id(),
@@ -206,7 +211,7 @@ impl From<StoreError> for Problem {
             }
             StoreError::Refused { .. } => {
                 Self::unavailable("the bank's storage rejected the operation: try again later")
-                    .with_code("storage-unavailable")
+                    .with_code(ErrorCode::StorageUnavailable)
             }
             StoreError::NoTables { .. } => {
                 internal("the bank's database schema is out of date: run `hundi-gateway migrate`")
@@ -220,7 +225,7 @@ impl From<AmountError> for Problem {
     fn from(_: AmountError) -> Self {
         // The currency is unknown here, so the message cannot state the maximum.
         Self::input("this amount exceeds the supported maximum: use a smaller amount")
-            .with_code("amount-too-large")
+            .with_code(ErrorCode::AmountTooLarge)
     }
 }
 
@@ -244,12 +249,12 @@ impl From<HandleError> for Problem {
         let advised = |advice: &str| format!("{error}: {advice}");
         let code = match &error {
             // Avoid the code `stopped`, which wallets display as "this phone is frozen".
-            HandleError::Stopped => Some("bank-stopped"),
-            HandleError::UnknownCustomer(_) => Some("no-account"),
-            HandleError::UnknownAuthor(_) => Some("no-device"),
+            HandleError::Stopped => Some(ErrorCode::BankStopped),
+            HandleError::UnknownCustomer(_) => Some(ErrorCode::NoAccount),
+            HandleError::UnknownAuthor(_) => Some(ErrorCode::NoDevice),
             HandleError::Operate(OperateError::Funds(_))
-            | HandleError::IssueGrant(IssueGrantError::Funds) => Some("funds"),
-            HandleError::Operate(OperateError::Reference) => Some("reference-used"),
+            | HandleError::IssueGrant(IssueGrantError::Funds) => Some(ErrorCode::Funds),
+            HandleError::Operate(OperateError::Reference) => Some(ErrorCode::ReferenceUsed),
             _ => None,
         };
         let problem = match &error {
@@ -322,11 +327,14 @@ impl From<HandleError> for Problem {
             HandleError::Clearing(ClearingError::Bank(_)) => Self::not_found(error),
             HandleError::Clearing(ClearingError::Decode(_)) => Self::input(error),
             HandleError::FormatInactive => Self::unavailable(
-"the bank is being upgraded, and holds cannot change until it finishes: try again later").with_code("upgrade-pending"),
-HandleError::Unsupported => Self::internal(error),
-HandleError::Hold(_) | HandleError::Operate(_) | HandleError::CloseCase(_) | HandleError::Clearing(_) => {
-                Self::conflict(error)
-            }
+                "the bank is being upgraded, and holds cannot change until it finishes: try again later",
+            )
+            .with_code(ErrorCode::UpgradePending),
+            HandleError::Unsupported => Self::internal(error),
+            HandleError::Hold(_)
+            | HandleError::Operate(_)
+            | HandleError::CloseCase(_)
+            | HandleError::Clearing(_) => Self::conflict(error),
         };
         Self { code: problem.code.or(code), ..problem }
     }

@@ -24,11 +24,14 @@ use super::idempotency::IdempotencyScope;
 use super::plugins::parse_cursor;
 use super::safety::projection;
 use super::{Service, account_ref, parse};
+use crate::base::error_code::ErrorCode;
 use crate::base::payment_id::PaymentId;
 use crate::dto::external::{
     Attempt, ExternalPayment, ExternalPaymentFilter, ExternalPayments, Resolution, Status, Terms,
 };
+use crate::dto::integrations::ApiScope::{PayOut, Read};
 use crate::dto::staff::Role::{Admin, Support};
+use crate::service::access::{MANAGE_FUNDS, RateClass};
 use crate::storage::db::external::{self, DETAILS, Details, INDEX, PAYMENTS, REVIEWS, State};
 use data_encoding::HEXLOWER;
 use hundi_journal::account::CustomerId;
@@ -38,14 +41,18 @@ use std::sync::Arc;
 
 pub(crate) fn commands() -> Vec<Command<CurrentCustomer>> {
     let mut all = vec![
-        change(Authenticated, "/v1/quotes", "Get the price of an external payment", quotes::create),
+        change(Authenticated, "/v1/quotes", "Get the price of an external payment", quotes::create)
+            .scopes(&[PayOut]),
         change(Authenticated, "/v1/external-payments", "Execute a quote", create::create)
+            .scopes(&[PayOut])
+            .rate(RateClass::Payment)
             .idempotent(IdempotencyScope::External)
             .payment_attempt()
             .pending_if(is_open),
-        act(Authenticated, REFRESH, "Ask the rail for a payment's status", refresh),
-        read("/v1/rails", "List rails with their limits, fees and health", rails::list),
-        read("/v1/rates", "List exchange rates", rates::list),
+        act(Authenticated, REFRESH, "Ask the rail for a payment's status", refresh).scopes(&[Read]),
+        read("/v1/rails", "List rails with their limits, fees and health", rails::list)
+            .scopes(&[Read]),
+        read("/v1/rates", "List exchange rates", rates::list).scopes(&[Read]),
     ];
     all.extend(readers().into_iter().chain(catalogue::commands()).chain(codes::commands()));
     all
@@ -54,8 +61,11 @@ pub(crate) fn commands() -> Vec<Command<CurrentCustomer>> {
 pub(crate) fn admin_commands() -> Vec<Command> {
     let mut all = vec![
         act(Support, REFRESH, "Ask the rail for a payment's status", refresh)
+            .scopes(MANAGE_FUNDS)
             .without_change_request(),
         change(Admin, "/v1/external-payments/{id}/resolve", "Decide an unknown outcome", resolve)
+            .scopes(MANAGE_FUNDS)
+            .audited()
             .requires_approval(),
     ];
     all.extend(readers().into_iter().chain(rails::commands()).chain(rates::commands()));
@@ -76,8 +86,8 @@ pub(crate) async fn run(app: Arc<Service>) {
 
 fn readers<By: Caller>() -> Vec<Command<By>> {
     vec![
-        search("/v1/external-payments", "List external payments", list),
-        read("/v1/external-payments/{id}", "Get an external payment", show),
+        search("/v1/external-payments", "List external payments", list).scopes(&[Read]),
+        read("/v1/external-payments/{id}", "Get an external payment", show).scopes(&[Read]),
     ]
 }
 
@@ -109,7 +119,7 @@ async fn find_for<By: Caller>(app: &Service, by: &By, id: &str) -> Result<State,
     };
     found.filter(may_read).ok_or_else(|| {
         Problem::not_found("there is no such external payment: check its ID")
-            .with_code("no-payment")
+            .with_code(ErrorCode::NoPayment)
     })
 }
 
@@ -152,7 +162,7 @@ async fn resolve(call: Call, body: Resolution) -> Result<ExternalPayment, Proble
         Status::Failed | Status::Expired => "this payment has ended unpaid, so it cannot succeed",
         _ => "this payment is still in progress: it can be resolved once it is under review",
     };
-    Err(Problem::conflict(detail).with_code("not-under-review"))
+    Err(Problem::conflict(detail).with_code(ErrorCode::NotUnderReview))
 }
 
 async fn list<By: Caller>(
@@ -162,7 +172,7 @@ async fn list<By: Caller>(
     let limit = filter.limit.unwrap_or(PAGE);
     if !(1..=PAGE_MAX).contains(&limit) {
         let detail = format!("`limit` must be from 1 to {PAGE_MAX}: use `after` for further pages");
-        return Err(Problem::input(detail).with_code("limit"));
+        return Err(Problem::input(detail).with_code(ErrorCode::Limit));
     }
     let own = by.customer().map(|me| me.all_accounts());
     let (is_staff, before, status) = (own.is_none(), parse_cursor(&filter.after)?, filter.status);

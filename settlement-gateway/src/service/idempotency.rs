@@ -5,6 +5,7 @@ pub(crate) mod replay;
 use super::command::{Command, InputKind};
 use super::current_customer::Customer;
 use super::error::Problem;
+use crate::base::error_code::ErrorCode;
 use crate::base::payment_id::PaymentId;
 use replay::KeyedRequest;
 use serde_json::Value;
@@ -44,7 +45,7 @@ impl IdempotencyScope {
                 "send an {HEADER} header of up to {BYTES_MAX} bytes, unique to each payment, \
                  so that a retry cannot move money twice"
             );
-            Problem::input(detail).with_code("no-key")
+            Problem::input(detail).with_code(ErrorCode::NoKey)
         })?;
         let mut hasher = blake3::Hasher::new_derive_key(match self {
             IdempotencyScope::Alias => "hundi 2026 payment alias",

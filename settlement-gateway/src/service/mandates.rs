@@ -15,6 +15,7 @@ use super::current_customer::{Command, Customer};
 use super::error::Problem;
 use super::policy::enforce;
 use super::policy::offline_funds::OfflineFunds;
+use crate::base::error_code::ErrorCode;
 use crate::dto::mandates::{MandateResponse, Role};
 use crate::storage::db::mandates::{self, Id, Kind, Mandate, party};
 use hundi_journal::account::CustomerId;
@@ -46,15 +47,15 @@ fn role_in(mandate: &Mandate, accounts: &[CustomerId]) -> Option<Role> {
 fn require_role(role: Role, required: Role) -> Result<(), Problem> {
     let (code, who) = match required {
         _ if role == required => return Ok(()),
-        Role::Supervisor => ("not-supervisor", "the account's owner or the guardian"),
-        Role::Spender => ("not-spender", "the delegate or the minor"),
+        Role::Supervisor => (ErrorCode::NotSupervisor, "the account's owner or the guardian"),
+        Role::Spender => (ErrorCode::NotSpender, "the delegate or the minor"),
     };
     Err(Problem::forbidden(format!("only {who} can do this: ask them")).with_code(code))
 }
 
 fn not_found() -> Problem {
     Problem::not_found("you have no such delegation or guardianship: check its ID")
-        .with_code("no-mandate")
+        .with_code(ErrorCode::NoMandate)
 }
 
 async fn load(app: &Service, id: Id) -> Result<Mandate, Problem> {

@@ -11,11 +11,14 @@ pub(crate) mod pay;
 mod refunds;
 pub(crate) mod tills;
 
+use crate::base::error_code::ErrorCode;
 use crate::base::payment_id::PaymentId;
+use crate::dto::integrations::ApiScope::{Read, TakePayments};
 use crate::dto::orders::{
     CaptureMethod, CaptureOrder, Failure, OrderResponse, OrderStatus, PaymentError,
 };
 use crate::service::Service;
+use crate::service::access::RateClass;
 use crate::service::command::{self, act, change, read};
 use crate::service::current_customer::AccessLevel::Authenticated;
 use crate::service::current_customer::{Call, Command, Customer};
@@ -34,10 +37,14 @@ pub(crate) fn commands() -> Vec<Command> {
     let mut all = vec![
         create::command(),
         list::command(),
-        read("/v1/orders/{id}", "Get an order", show),
+        read("/v1/orders/{id}", "Get an order", show).scopes(&[Read]).rate(RateClass::Merchant),
         change(Authenticated, "/v1/orders/{id}/capture", "Capture an order", capture)
+            .scopes(&[TakePayments])
+            .rate(RateClass::Merchant)
             .optional_body(describe_operation::<OptionalBody<CaptureOrder>, Body<OrderResponse>>),
-        act(Authenticated, "/v1/orders/{id}/cancel", "Cancel an order", cancel_own),
+        act(Authenticated, "/v1/orders/{id}/cancel", "Cancel an order", cancel_own)
+            .scopes(&[TakePayments])
+            .rate(RateClass::Merchant),
         pay::command(),
     ];
     all.extend(refunds::commands());
@@ -47,7 +54,7 @@ pub(crate) fn commands() -> Vec<Command> {
 }
 
 pub(crate) fn admin_commands() -> Vec<command::Command> {
-    vec![read("/v1/orders/{id}", "Get an order", show_to_staff)]
+    vec![read("/v1/orders/{id}", "Get an order", show_to_staff).scopes(&[Read])]
 }
 
 /// Loads any merchant's order.
@@ -90,7 +97,7 @@ async fn capture(
             let detail = format!(
                 "`amount_minor` must be from 1 to {total}. To take nothing, cancel the order"
             );
-            return Err(Problem::input(detail).with_code("amount"));
+            return Err(Problem::input(detail).with_code(ErrorCode::Amount));
         }
         let pot = match (state.status, state.escrow()) {
             (OrderStatus::Authorized, Some(pot)) => pot,
@@ -114,7 +121,7 @@ async fn capture(
         {
             let detail =
                 "the payer's account cannot pay just now: capture later, or cancel the order";
-            return Err(if problem.has_code("paused") {
+            return Err(if problem.has_code(ErrorCode::Paused) {
                 problem.redacted(detail)
             } else {
                 problem

@@ -8,13 +8,16 @@ use super::error::Problem;
 use super::posting::toggles;
 use super::posting::transfer::Transfer;
 use super::{parse, run_on_thread};
+use crate::base::error_code::ErrorCode;
 use crate::base::payment_id::PaymentId;
 use crate::config::rails::{HttpPlugin, Plugin, Step};
+use crate::dto::integrations::ApiScope::Read;
 use crate::dto::rails::{
     Decision, Plugin as PluginResponse, PluginResult, PluginRun, PluginRunFilter, PluginRuns,
     Plugins,
 };
 use crate::dto::staff::Role::Admin;
+use crate::service::access::MANAGE_FUNDS;
 use crate::storage::db::rails::{Component, PLUGIN_LOG};
 use data_encoding::HEXLOWER;
 use serde::Deserialize;
@@ -25,11 +28,16 @@ pub(crate) fn commands() -> Vec<Command> {
     vec![
         read("/v1/plugins", "List the plugins in order", |call: Call| async move {
             list(&call.app).await
-        }),
-        act(Admin, "/v1/plugins/{name}/on", "Switch a plugin on", |call| toggle(call, true)),
+        })
+        .scopes(&[Read]),
+        act(Admin, "/v1/plugins/{name}/on", "Switch a plugin on", |call| toggle(call, true))
+            .scopes(MANAGE_FUNDS)
+            .audited(),
         act(Admin, "/v1/plugins/{name}/off", "Switch a plugin off", |call| toggle(call, false))
+            .scopes(MANAGE_FUNDS)
+            .audited()
             .requires_approval(),
-        find("/v1/plugin-runs", "Read the plugin log", runs),
+        find("/v1/plugin-runs", "Read the plugin log", runs).scopes(&[Read]),
     ]
 }
 
@@ -82,7 +90,7 @@ impl<'a> Pipeline<'a> {
             detail,
         });
         let Err(mut why) = done else { return Ok(()) };
-        if why.has_code("plugin-unavailable") {
+        if why.has_code(ErrorCode::PluginUnavailable) {
             why.params = None;
         }
         self.save().await.and(Err(why))
@@ -168,7 +176,7 @@ pub(crate) async fn ask(plugin: &HttpPlugin, request: &Value) -> StepResult {
             let detail =
                 "the bank cannot check payments just now. Nothing was paid: try again later";
             return Err(Problem::conflict(detail)
-                .with_code("plugin-unavailable")
+                .with_code(ErrorCode::PluginUnavailable)
                 .with_retry_after(Duration::from_secs(5))
                 .with_params(json!({ "cause": cause })));
         }
@@ -182,7 +190,7 @@ pub(crate) async fn ask(plugin: &HttpPlugin, request: &Value) -> StepResult {
     let reason = if reason.is_empty() { reason } else { format!(" ({reason})") };
     let detail =
         format!("the bank declined this payment{reason}. Nothing was paid: contact your bank");
-    Err(Problem::forbidden(detail).with_code("refused-by-plugin"))
+    Err(Problem::forbidden(detail).with_code(ErrorCode::RefusedByPlugin))
 }
 
 async fn fetch(plugin: &HttpPlugin, request: &Value) -> Result<Reply, String> {
@@ -220,7 +228,7 @@ async fn list(app: &Service) -> Result<Plugins, Problem> {
 async fn toggle(Call { app, at: name, .. }: Call, is_on: bool) -> Result<Plugins, Problem> {
     if !app.rails.plugins.iter().any(|it| it.name == name) {
         let detail = "there is no such plugin: `plugin list` shows their names";
-        return Err(Problem::not_found(detail).with_code("no-plugin"));
+        return Err(Problem::not_found(detail).with_code(ErrorCode::NoPlugin));
     }
     toggles::set(&app, Component::Plugin(name), is_on).await?;
     list(&app).await
@@ -243,7 +251,8 @@ async fn runs(Call { app, .. }: Call, filter: PluginRunFilter) -> Result<PluginR
 pub(crate) fn parse_cursor(after: &Option<String>) -> Result<Vec<u8>, Problem> {
     after.as_ref().map_or(Ok(vec![u8::MAX]), |it| {
         HEXLOWER.decode(it.as_bytes()).map_err(|_| {
-            Problem::input("`after` must be the `next` of an earlier page").with_code("cursor")
+            Problem::input("`after` must be the `next` of an earlier page")
+                .with_code(ErrorCode::Cursor)
         })
     })
 }

@@ -4,6 +4,7 @@ use super::Service;
 use super::command::{Caller, Command};
 use super::error::Problem;
 use super::idempotency::IdempotencyScope;
+use crate::base::error_code::ErrorCode;
 use crate::dto::staff::Role;
 use crate::storage::db::staff::Member;
 use hundi_ledger::money::Currency;
@@ -64,7 +65,8 @@ impl Caller for Principal {
     }
 
     fn authorise(&self, command: &Command) -> Result<(), Problem> {
-        let refused = |detail: &str| Err(Problem::forbidden(detail).with_code("not-allowed"));
+        let refused =
+            |detail: &str| Err(Problem::forbidden(detail).with_code(ErrorCode::NotAllowed));
         if self.role() == Role::Auditor && command.is_change {
             return refused("auditors have read-only access");
         }

@@ -17,6 +17,7 @@ use super::Service;
 use super::accounts::manage;
 use super::command::{Call, Command, change, read};
 use super::error::Problem;
+use crate::dto::integrations::ApiScope::{Manage, Read};
 use crate::dto::risk::{DeviceLimit, LimitExplanation, NextLimit, Points, Reason, Risk, SetPlace};
 use crate::dto::staff::Role::Reviewer;
 use crate::storage::db::risk::{self, StoredRule};
@@ -36,8 +37,10 @@ use tokio::sync::{Mutex, Notify};
 
 pub(super) fn commands() -> Vec<Command> {
     let own = [
-        read("/v1/accounts/{id}/risk", "Get an account's risk score and limit", show),
-        change(Reviewer, "/v1/accounts/{id}/place", "Set a shop's location", set_location),
+        read("/v1/accounts/{id}/risk", "Get an account's risk score and limit", show)
+            .scopes(&[Read]),
+        change(Reviewer, "/v1/accounts/{id}/place", "Set a shop's location", set_location)
+            .scopes(&[Manage]),
     ];
     own.into_iter()
         .chain(rules::commands())

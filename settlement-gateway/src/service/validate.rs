@@ -2,6 +2,7 @@
 
 use super::error::Problem;
 use crate::base::bounds::ACCOUNT_NAME_BYTES_MAX;
+use crate::base::error_code::ErrorCode;
 use crate::dto::refunds::Metadata;
 use hundi_node::pasted::pasted;
 use std::net::IpAddr;
@@ -43,7 +44,7 @@ const RETURN_URL_BYTES_MAX: usize = 2_000;
 /// would. `field` names it in errors.
 pub(crate) fn return_url(text: &str, field: &str) -> Result<String, Problem> {
     let invalid =
-        |rule: &str| Problem::input(format!("{field} must {rule}")).with_code("return-url");
+        |rule: &str| Problem::input(format!("{field} must {rule}")).with_code(ErrorCode::ReturnUrl);
     // Browsers drop or rewrite these, so the URL would not lead where it appears to.
     if text.contains(|it: char| {
         it.is_whitespace() || it.is_control() || is_bidi_control(it) || it == '\\'
@@ -85,7 +86,7 @@ pub(crate) fn metadata(metadata: &Metadata) -> Result<(), Problem> {
         "`metadata` takes up to {METADATA_KEYS_MAX} keys of 1 to {METADATA_KEY_BYTES_MAX} bytes, \
          with values of up to {METADATA_VALUE_BYTES_MAX} bytes"
     );
-    Err(Problem::input(detail).with_code("metadata"))
+    Err(Problem::input(detail).with_code(ErrorCode::Metadata))
 }
 
 const NOTES_BYTES_MAX: usize = 6_000;

@@ -20,10 +20,13 @@ use super::posting::{holds, lookup};
 use super::safety::durability::check_writable;
 use super::safety::projection;
 use super::{Service, amount};
+use crate::base::error_code::ErrorCode;
+use crate::dto::integrations::ApiScope::Read;
 use crate::dto::staff::Role::{Reviewer, Support};
 use crate::dto::vouchers::{
     IssueSheet, PrintSheet, RedemptionAttempt, Sheet as SheetResponse, Sheets, State, Voucher,
 };
+use crate::service::access::MANAGE_FUNDS;
 use crate::storage::db::vouchers::{self, REDEMPTIONS, Sheet};
 use crate::storage::db::{Database, customer_details};
 use crate::storage::journal::StoreError;
@@ -41,21 +44,27 @@ use utoipa::IntoParams;
 
 pub(super) fn commands() -> Vec<Command> {
     vec![
-        find("/v1/vouchers", "List voucher sheets", list),
-        read("/v1/vouchers/{id}", "Get a voucher sheet and its redemptions", show),
-        change(Reviewer, "/v1/vouchers", "Issue a sheet of vouchers", issue),
+        find("/v1/vouchers", "List voucher sheets", list).scopes(&[Read]),
+        read("/v1/vouchers/{id}", "Get a voucher sheet and its redemptions", show).scopes(&[Read]),
+        change(Reviewer, "/v1/vouchers", "Issue a sheet of vouchers", issue)
+            .scopes(MANAGE_FUNDS)
+            .audited(),
         act(
             Support,
             "/v1/vouchers/{id}/cancel",
             "Cancel a sheet, still paying shops that accept its vouchers offline",
             cancel::cancel_by_staff,
-        ),
+        )
+        .scopes(MANAGE_FUNDS)
+        .audited(),
         act(
             Support,
             "/v1/vouchers/{id}/stop",
             "Stop a sheet and return unredeemed funds at once",
             cancel::void_by_staff,
-        ),
+        )
+        .scopes(MANAGE_FUNDS)
+        .audited(),
         // Printing and redeeming carry secret voucher codes, so they skip the change-request
         // workflow, which would copy the codes into the audit log.
         change(
@@ -64,8 +73,10 @@ pub(super) fn commands() -> Vec<Command> {
             "Print a sheet's voucher codes (issuer only)",
             print,
         )
+        .scopes(MANAGE_FUNDS)
         .without_change_request(),
         change(Support, "/v1/vouchers/take", "Redeem a voucher into an account", redeem::by_staff)
+            .scopes(MANAGE_FUNDS)
             .without_change_request(),
     ]
 }
@@ -90,7 +101,7 @@ async fn draft(app: &Service, new: &Sheet) -> Result<Option<Box<HoldTerms>>, Pro
     let number = app.with_db(move |db| vouchers::free_number(db, &reference)).await?;
     let sheet = number.ok_or_else(|| {
         Problem::conflict("the bank has run out of sheet numbers, and cannot issue vouchers")
-            .with_code("no-sheet-number")
+            .with_code(ErrorCode::NoSheetNumber)
     })?;
     Ok(Sheet { sheet, ..new.clone() }.terms().map(Box::new))
 }
@@ -164,7 +175,7 @@ fn missing() -> Problem {
     Problem::not_found(
         "there is no such sheet: its number is the first eight digits on each voucher",
     )
-    .with_code("no-sheet")
+    .with_code(ErrorCode::NoSheet)
 }
 
 /// Finds a voucher batch (sheet) by its eight-digit number, or by a voucher number, which starts
@@ -384,9 +395,8 @@ async fn print(
     let sheet = find_sheet(&app, &number).await?;
     let mut response = sheet_response(&app, sheet.clone()).await?;
     if sheet.by.as_deref().is_none_or(|login| login != by.login()) {
-        return Err(
-            Problem::forbidden("only the issuer of a sheet can print it").with_code("not-allowed")
-        );
+        return Err(Problem::forbidden("only the issuer of a sheet can print it")
+            .with_code(ErrorCode::NotAllowed));
     }
     if response.state != State::Open
         || sheet.printed.is_some_and(|at| app.clock.now() > at + REPRINT_WINDOW)

@@ -6,15 +6,25 @@
 //! approval.
 
 use super::App;
+use crate::dto::integrations::ApiScope::Read;
+use crate::http::dispatch::AccessTable;
 use crate::http::passkeys::ListenerState;
 use crate::service::Service;
+use crate::service::access::Access;
 use crate::service::auth::bearer::authenticate_bearer;
 use crate::service::auth::passkeys::Passkeys;
 use crate::service::error::Problem;
+use crate::service::routes::ADMIN_COMMANDS;
 use axum::extract::{Request, State};
 use axum::middleware::Next;
 use axum::response::Response;
 use hundi_node::api::guard;
+use std::sync::LazyLock;
+
+static ACCESS: LazyLock<AccessTable> = LazyLock::new(|| {
+    let others = ["/v1/accounts/{id}/statements/{file}", "/health/detailed", "/metrics"];
+    AccessTable::new(&ADMIN_COMMANDS, &others.map(|path| (path, Access::scoped(&[Read]))))
+});
 
 impl ListenerState for Service {
     fn app(&self) -> &Service {
@@ -33,8 +43,8 @@ pub(super) async fn authorise(
     mut request: Request,
     next: Next,
 ) -> Result<Response, Problem> {
-    let (token, route) = (guard::bearer(request.headers()), crate::http::dispatch::route(&request));
-    let (principal, key) = authenticate_bearer(&app, token, route).await?;
+    let (token, access) = (guard::bearer(request.headers()), ACCESS.of(&request));
+    let (principal, key) = authenticate_bearer(&app, token, access).await?;
     request.extensions_mut().insert(principal.passkey_user());
     request.extensions_mut().insert(principal);
     if let Some(key) = key {

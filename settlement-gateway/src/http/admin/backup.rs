@@ -1,6 +1,7 @@
 //! Online backup: serves the journal and customer database as one file while the gateway runs.
 
 use super::App;
+use crate::base::error_code::ErrorCode;
 use crate::recovery::backup::Backup;
 use crate::service::Service;
 use crate::service::error::Problem;
@@ -65,7 +66,7 @@ pub(super) async fn backup(
     if principal.is_staff() {
         let detail =
             "a backup contains all customer names and credentials: create it on the gateway host";
-        return Err(Problem::forbidden(detail).with_code("not-allowed"));
+        return Err(Problem::forbidden(detail).with_code(ErrorCode::NotAllowed));
     }
     let Ok(_turn) = app.backups.try_lock() else {
         let detail = "another backup is in progress: retry when it has finished";

@@ -1,6 +1,7 @@
 //! Staff login, logout and password endpoints.
 
 use super::App;
+use crate::base::error_code::ErrorCode;
 use crate::dto::passkeys::PasskeyLogin;
 use crate::dto::staff::{ChangePassword, ChoosePassword, LogIn, LogOut, LoggedIn};
 use crate::http::passkeys;
@@ -36,7 +37,7 @@ pub(crate) async fn log_in(
     let is_valid = app.state.passwords.verify(body.password, hash).await?;
     let wrong = || {
         let detail = "the login or the password is wrong";
-        Problem::unauthorised(detail).with_code("no-login")
+        Problem::unauthorised(detail).with_code(ErrorCode::NoLogin)
     };
     let member = member.filter(|_| is_valid).ok_or_else(wrong)?;
     passwords::reset_attempts(&app, &key).await?;
@@ -54,7 +55,8 @@ pub(crate) async fn by_passkey(
 /// Looks up a staff member by login name. Fails if the login is unknown or revoked.
 async fn active_member(app: &Service, login: String) -> Result<Member, Problem> {
     let member = app.with_db(move |db| staff::find(db, &login)).await?;
-    let ended = || Problem::not_found("this login was revoked: ask an admin").with_code("no-link");
+    let ended =
+        || Problem::not_found("this login was revoked: ask an admin").with_code(ErrorCode::NoLink);
     member.filter(|member| member.ended == 0).ok_or_else(ended)
 }
 
@@ -95,7 +97,7 @@ pub(crate) async fn change_password(
         if why.is_server_error() {
             why
         } else {
-            Problem::forbidden(why.to_dto().detail).with_code("locked")
+            Problem::forbidden(why.to_dto().detail).with_code(ErrorCode::Locked)
         }
     };
     passwords::record_attempt(&app, &key, app.clock.now()).await.map_err(locked)?;
@@ -103,7 +105,7 @@ pub(crate) async fn change_password(
     let old = hash.as_deref().map(|hash| revocations::password(&key, hash));
     if !app.state.passwords.verify(body.old, hash).await? {
         return Err(Problem::forbidden("your old password is wrong: type it again")
-            .with_code("no-password"));
+            .with_code(ErrorCode::NoPassword));
     }
     passwords::reset_attempts(&app, &key).await?;
     // Spawn a task so that a disconnect cannot cancel the change after the old password is revoked

@@ -1,6 +1,7 @@
 //! Request fields of the compatibility APIs: their types, validation and extraction.
 
 use super::json;
+use crate::base::error_code::ErrorCode;
 use crate::service::error::Problem;
 use crate::service::validate;
 use axum::body::Bytes;
@@ -151,7 +152,7 @@ impl Fields {
             ),
             _ => "Amount must be greater than 0.".to_owned(),
         };
-        Err(Problem::input(detail).with_code("amount"))
+        Err(Problem::input(detail).with_code(ErrorCode::Amount))
     }
 
     /// Returns the elements of an array field, or none if the field is not an array.
@@ -204,6 +205,6 @@ impl<S: Send + Sync> FromRequest<S> for Input {
             Some("missing") => format!("Missing required field: {name}"),
             _ => format!("Invalid field {name}: {message}"),
         };
-        Err(Problem::input(detail).with_code("validation").with_params(errors.into()))
+        Err(Problem::input(detail).with_code(ErrorCode::Validation).with_params(errors.into()))
     }
 }

@@ -12,6 +12,7 @@ use super::fastapi::{self, ApiError};
 use super::fields::{Fields, Type};
 use super::json::{bytes, canonical, id, major, time, uuid};
 use crate::base::decimal;
+use crate::base::error_code::ErrorCode;
 use crate::dto::payments::Payment;
 use crate::dto::risk::Risk;
 use crate::http::compat;
@@ -298,7 +299,9 @@ async fn sync_tokens(State(app): App, User(me): User, body: Fields) -> Reply {
             // Leave a temporarily failed transaction out of the response, so that the app retries
             // it. The app would treat any reported status as final.
             Err(problem) if service::compat::is_retryable(&problem) => continue,
-            Err(problem) if problem.has_code("held") || problem.has_code("disputed") => {
+            Err(problem)
+                if problem.has_code(ErrorCode::Held) || problem.has_code(ErrorCode::Disputed) =>
+            {
                 ("fraud_flagged", format!("Transaction flagged: {}", problem.to_dto().detail))
             }
             Err(problem) => ("failed", map_error(&problem).1),
@@ -322,7 +325,7 @@ async fn redeem(
     let minor = amount_of(item, currency)?;
     let payee = Some(item.text("receiver_id"))
         .filter(|it| !it.is_empty())
-        .map(|it| account(it, "no-payee"))
+        .map(|it| account(it, ErrorCode::NoPayee))
         .transpose()?;
     let spent = SpendReport {
         token: id(item.text("token_id")),
@@ -350,14 +353,18 @@ async fn sync_blobs(State(app): App, User(me): User, body: Fields) -> Reply {
     let blobs = body.list("blobs");
     let mut blobs = Vec::from_iter(blobs.iter().take(ITEMS_MAX).enumerate());
     // Settle incoming payments first, because the outgoing ones may depend on that money.
-    blobs.sort_by_key(|(_, it)| account(it.text("sender_id"), "").is_ok_and(|it| me.owns(&it)));
+    blobs.sort_by_key(|(_, it)| {
+        account(it.text("sender_id"), ErrorCode::NoPayer).is_ok_and(|it| me.owns(&it))
+    });
     for (place, blob) in blobs {
         let (status, message) = match settle(&app, &me, blob, &mut batch).await {
             Ok(true) => ("accepted", "Settled".to_owned()),
             Ok(false) => ("duplicate", "Already processed".to_owned()),
             // Report `pending` to make the app resend this payment later: it retries any status
             // that it does not recognise.
-            Err(problem) if service::compat::is_retryable(&problem) || problem.has_code("held") => {
+            Err(problem)
+                if service::compat::is_retryable(&problem) || problem.has_code(ErrorCode::Held) =>
+            {
                 ("pending", map_error(&problem).1)
             }
             Err(problem) => ("rejected", map_error(&problem).1),
@@ -383,8 +390,8 @@ async fn settle(
     let currency = service::compat::currency(me)?;
     let minor = amount_of(blob, currency)?;
     let (payer, payee) = (
-        account(blob.text("sender_id"), "no-payer")?,
-        account(blob.text("receiver_id"), "no-payee")?,
+        account(blob.text("sender_id"), ErrorCode::NoPayer)?,
+        account(blob.text("receiver_id"), ErrorCode::NoPayee)?,
     );
     let key = Some(blob.text("nonce"))
         .filter(|it| !it.is_empty())
@@ -428,7 +435,7 @@ async fn pay_online(State(app): App, User(me): User, body: Fields) -> Reply {
         &app,
         &me,
         &key,
-        account(body.text("receiver_id"), "no-payee")?,
+        account(body.text("receiver_id"), ErrorCode::NoPayee)?,
         minor,
     )
     .await?;
@@ -537,29 +544,29 @@ impl UserView {
 }
 
 /// Maps service error codes to payapp's HTTP status and message. Other errors keep their message.
-const ERROR_MAP: [(&str, u16, &str); 18] = [
+const ERROR_MAP: [(ErrorCode, u16, &str); 18] = [
     (
-        "needs-review",
+        ErrorCode::NeedsReview,
         403,
         "The bank has to review such a payment first. Nothing was paid: ask your bank",
     ),
-    ("email-taken", 400, "Email already registered"),
-    ("phone-taken", 400, "Phone number already registered"),
-    ("no-login", 401, "Invalid email or password"),
-    ("no-account", 403, "Account is deactivated"),
-    ("no-limit", 403, "Offline payments denied due to high risk score"),
-    ("cannot-wait", 403, "The bank's rules allow no tokens just now: ask your bank"),
-    ("paused", 403, "The account is paused: ask your bank"),
-    ("amount", 400, "Invalid amount"),
-    ("funds", 400, "Insufficient balance"),
-    ("key-used", 409, "Nonce already used for another payment"),
-    ("no-payer", 404, "Sender not found"),
-    ("no-payee", 404, "Receiver not found"),
-    ("no-token", 404, "Original token not found"),
-    ("token-forged", 400, "Token signature verification failed"),
-    ("token-used", 400, "Token already consumed"),
-    ("token-revoked", 400, "Token has been revoked"),
-    ("token-late", 400, "Token has expired"),
+    (ErrorCode::EmailTaken, 400, "Email already registered"),
+    (ErrorCode::PhoneTaken, 400, "Phone number already registered"),
+    (ErrorCode::NoLogin, 401, "Invalid email or password"),
+    (ErrorCode::NoAccount, 403, "Account is deactivated"),
+    (ErrorCode::NoLimit, 403, "Offline payments denied due to high risk score"),
+    (ErrorCode::CannotWait, 403, "The bank's rules allow no tokens just now: ask your bank"),
+    (ErrorCode::Paused, 403, "The account is paused: ask your bank"),
+    (ErrorCode::Amount, 400, "Invalid amount"),
+    (ErrorCode::Funds, 400, "Insufficient balance"),
+    (ErrorCode::KeyUsed, 409, "Nonce already used for another payment"),
+    (ErrorCode::NoPayer, 404, "Sender not found"),
+    (ErrorCode::NoPayee, 404, "Receiver not found"),
+    (ErrorCode::NoToken, 404, "Original token not found"),
+    (ErrorCode::TokenForged, 400, "Token signature verification failed"),
+    (ErrorCode::TokenUsed, 400, "Token already consumed"),
+    (ErrorCode::TokenRevoked, 400, "Token has been revoked"),
+    (ErrorCode::TokenLate, 400, "Token has expired"),
 ];
 
 fn map_error(problem: &Problem) -> (u16, String) {
@@ -588,7 +595,7 @@ impl From<Problem> for ApiError {
 }
 
 fn bad_amount() -> Problem {
-    Problem::input("this is no amount").with_code("amount")
+    Problem::input("this is no amount").with_code(ErrorCode::Amount)
 }
 
 /// Reads an offline payment's amount. Excess decimals are rounded rather than rejected, because the
@@ -602,7 +609,7 @@ fn amount_of(item: &Fields, currency: Currency) -> Result<u64, Problem> {
 }
 
 /// Parses a payapp user ID as an account ID. `or` is the error code if it is malformed.
-fn account(text: &str, or: &'static str) -> Result<CustomerId, Problem> {
+fn account(text: &str, or: ErrorCode) -> Result<CustomerId, Problem> {
     id(text).map(CustomerId).ok_or_else(|| Problem::not_found("nobody has this id").with_code(or))
 }
 

@@ -9,6 +9,7 @@ use super::errors::Error;
 use super::fields::Type::{Decimal, Email, Null, Text};
 use super::fields::{Fields, Input, Spec};
 use super::json::{major, time};
+use crate::base::error_code::ErrorCode;
 use crate::dto::customer_details::Person;
 use crate::dto::external::{ExternalPayment, Status};
 use crate::dto::integrations::ApiScope;
@@ -203,7 +204,7 @@ fn provider_reference(payment: &ExternalPayment) -> &str {
     payment.attempts.first().map_or(&payment.id, |it| &it.reference)
 }
 
-fn check_not_failed(payment: &ExternalPayment, code: &'static str) -> Result<(), Problem> {
+fn check_not_failed(payment: &ExternalPayment, code: ErrorCode) -> Result<(), Problem> {
     if payment.status != Status::Failed {
         return Ok(());
     }
@@ -227,13 +228,13 @@ async fn fund(client: Client, headers: HeaderMap, Input(body): Input) -> Reply {
         "return_url": origin(&headers).map(|it| format!("{it}{PREFIX}/wallet/flutterwave/callback")),
     });
     let deposit = pay(&client, &body, quote).await?;
-    check_not_failed(&deposit, "payment-failed")?;
+    check_not_failed(&deposit, ErrorCode::PaymentFailed)?;
     let link = deposit.checkout_url.as_ref().ok_or_else(|| {
         if deposit.status == Status::Pending {
             return Problem::unavailable("the checkout is being opened: retry with the same key");
         }
         let detail = "this deposit has no open checkout: check the balance, then use a new key";
-        Problem::conflict(detail).with_code("payment-failed")
+        Problem::conflict(detail).with_code(ErrorCode::PaymentFailed)
     })?;
     let message = "Pay at the link to fund the wallet.";
     Ok(Json(json!({ "message": message, "link": link, "tx_ref": provider_reference(&deposit) })))
@@ -245,7 +246,7 @@ async fn withdraw(client: Client, Input(body): Input) -> Result<Redirect, Proble
         "account_number": body.text("account_number"),
     });
     let payout = pay(&client, &body, quote).await?;
-    check_not_failed(&payout, "transfer-failed")?;
+    check_not_failed(&payout, ErrorCode::TransferFailed)?;
     Ok(Redirect::to(&format!("{PREFIX}/wallet/withdraw/success/{}", provider_reference(&payout))))
 }
 
@@ -254,7 +255,7 @@ async fn buy_airtime(client: Client, Input(body): Input) -> Reply {
         "type": "airtime", "service": body.text("service_id"), "phone": body.text("phone_number"),
     });
     let paid = pay(&client, &body, quote).await?;
-    check_not_failed(&paid, "payment-failed")?;
+    check_not_failed(&paid, ErrorCode::PaymentFailed)?;
     let terms = &paid.terms;
     Ok(Json(json!({
         "_id": paid.id, "user_id": terms.account, "wallet_id": terms.account,

@@ -6,6 +6,7 @@
 
 use super::{PublicListener, PublicState};
 use crate::base::delegate_mark;
+use crate::base::error_code::ErrorCode;
 use crate::dto::kill_switches::Switch;
 use crate::dto::risk::LimitResponse;
 use crate::dto::vouchers::ClaimResponses;
@@ -61,7 +62,7 @@ pub(super) async fn authenticate_device(
     let is_guest = move |db: &dyn Database| invitations::is_unconfirmed_device(db, &author.key);
     if public.app.with_db(is_guest).await? {
         let detail = "first read the six digits on this phone to your bank";
-        return Err(Problem::new(StatusCode::FORBIDDEN, detail).with_code("digits"));
+        return Err(Problem::new(StatusCode::FORBIDDEN, detail).with_code(ErrorCode::Digits));
     }
     Ok((author, customer))
 }

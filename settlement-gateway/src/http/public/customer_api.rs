@@ -7,16 +7,20 @@ mod sandbox;
 
 use super::{PublicListener, PublicState};
 use crate::dto::ProblemBody;
+use crate::dto::integrations::ApiScope::Read;
 use crate::dto::settlements::AccountQuery;
+use crate::http::dispatch::AccessTable;
 use crate::http::passkeys::{self, ListenerState};
 use crate::http::{dispatch, pages};
+use crate::service::access::{Access, RateClass};
+use crate::service::auth::customer_login;
 use crate::service::auth::passkeys::Passkeys;
-use crate::service::auth::{api_keys, customer_login};
 use crate::service::customers::{accounts, guardians};
 use crate::service::error::Problem;
 use crate::service::input::{QueryResult, query_params};
 use crate::service::reports::settlements;
 use crate::service::reports::statements::{self, StatementFile, StatementOptions};
+use crate::service::routes::CUSTOMER_COMMANDS;
 use crate::service::{Service, current_customer};
 use axum::extract::{Path, Request, State};
 use axum::http::{HeaderValue, header};
@@ -25,12 +29,23 @@ use axum::response::{IntoResponse, Response};
 use axum::{Extension, Router};
 use hundi_node::api::guard;
 use hundi_node::api::openapi::Routes;
-use std::sync::Arc;
+use std::sync::{Arc, LazyLock};
 
 /// Introduction to the OpenAPI document.
 const API_DESCRIPTION: &str = "The API for a bank's customers and merchants. Send an API key, or the token from a login, with every \
     request as `Authorization: Bearer TOKEN`. Amounts are integers in minor currency units; times are Unix seconds. Requests that move \
     money take an `Idempotency-Key` header: repeating a request with the same key moves the money only once.";
+
+static ACCESS: LazyLock<AccessTable> = LazyLock::new(|| {
+    let read = Access::scoped(&[Read]);
+    let others = [
+        ("/v1/me", read),
+        ("/v1/accounts/{id}/statements/{file}", read),
+        ("/v1/settlements/{day}/export", Access { rate: RateClass::Merchant, ..read }),
+        ("/v1/wards/{id}/statements/{file}", read),
+    ];
+    AccessTable::new(&CUSTOMER_COMMANDS, &others)
+});
 
 /// Builds the routes of the customer API and the customer portal.
 pub(super) fn router(public: &Arc<PublicListener>) -> Router<Arc<PublicListener>> {
@@ -98,14 +113,14 @@ async fn authorise(
     crate::http::middleware::check_store(&public.app.monitor)?;
     let customer =
         customer_login::authenticate_token(&public.app, guard::bearer(request.headers())).await?;
-    let route = dispatch::route(&request);
-    api_keys::check_customer(&customer, route)?;
+    let access = ACCESS.of(&request);
+    customer.check_access(access)?;
     let caller = match &customer.api_key {
         Some((key, _)) => Some(&key.id),
         None => Some(&customer.key).filter(|_| public.app.state.config.programs.limit_logins),
     };
     let (left, rate_check) =
-        caller.map_or((None, Ok(())), |caller| public.rate_limits.check(caller, route));
+        caller.map_or((None, Ok(())), |caller| public.rate_limits.check(caller, access.rate));
     request.extensions_mut().insert(customer.passkey_user());
     request.extensions_mut().insert(customer);
     let mut response = match rate_check {

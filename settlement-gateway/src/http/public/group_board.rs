@@ -3,6 +3,7 @@
 
 use super::PublicState;
 use super::account::authenticate_upload;
+use crate::base::error_code::ErrorCode;
 use crate::service::Service;
 use crate::service::error::Problem;
 use crate::storage::db::group_board::{self, AccountBoard, GROUPS_MAX};
@@ -34,7 +35,7 @@ pub(super) async fn exchange_parcels(
         let detail = format!(
             "you can store at most {GROUPS_MAX} groups at the bank: each expires after 90 days without activity"
         );
-        Problem::conflict(detail).with_code("groups")
+        Problem::conflict(detail).with_code(ErrorCode::Groups)
     };
     Ok(codec::encode(&answer.await?.ok_or_else(full)?))
 }

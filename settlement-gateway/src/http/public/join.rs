@@ -5,6 +5,7 @@
 //! that it displays ([`crate::http::admin`]).
 
 use super::PublicState;
+use crate::base::error_code::ErrorCode;
 use crate::service::error::Problem;
 use crate::service::input::Body;
 use crate::service::mandates::offline;
@@ -32,7 +33,7 @@ pub(super) async fn join(
     let secret: Option<[u8; INVITATION_BYTES]> = secret.ok().and_then(|it| it.try_into().ok());
     let unknown = || {
         let detail = "this invitation is not valid at this bank: ask the bank for a new one";
-        Problem::not_found(detail).with_code("no-invitation")
+        Problem::not_found(detail).with_code(ErrorCode::NoInvitation)
     };
     let invitation = secret.ok_or_else(unknown)?;
     let author: AuthorId = parse(&body.author, "author")?;
@@ -59,14 +60,14 @@ pub(super) async fn join(
                 "another phone joined with this invitation {} ago. If that was not you, tell the bank at once",
                 in_words(joined.saturating_sub(guest.joined))
             ))
-            .with_code("invitation-taken"));
+            .with_code(ErrorCode::InvitationTaken));
         }
         None => {
             return Err(Problem::conflict(format!(
                 "this invitation expired {} ago: ask the bank for a new one",
                 in_words(joined.saturating_sub(stored.expires))
             ))
-            .with_code("invitation-over"));
+            .with_code(ErrorCode::InvitationOver));
         }
     }
     let customer = stored.customer();

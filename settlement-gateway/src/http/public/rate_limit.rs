@@ -2,7 +2,7 @@
 
 use crate::base::clock::Clock;
 use crate::config::ApiClientPolicy;
-use crate::service::auth::api_keys::Route;
+use crate::service::access::RateClass;
 use crate::service::error::Problem;
 use axum::http::{HeaderName, HeaderValue};
 use axum::response::Response;
@@ -13,16 +13,6 @@ use std::num::NonZeroU32;
 
 /// Number of tracked callers at which idle ones are evicted from a rate limiter.
 const CALLERS_MAX: usize = 100_000;
-const PAYMENT_ROUTES: [&str; 5] = [
-    "/v1/external-payments",
-    "/v1/payments",
-    "/v1/payments/{id}/refunds",
-    "/v1/requests/{id}/accept",
-    "/v1/orders/{id}/pay",
-];
-/// Prefixes of the routes that a shop calls for its sales. They have their own, larger quotas.
-const MERCHANT_ROUTES: [&str; 5] =
-    ["/v1/orders", "/v1/refunds", "/v1/payment-links", "/v1/tills", "/v1/settlements"];
 const MERCHANT_FACTOR: NonZeroU32 = NonZeroU32::new(50).unwrap();
 
 type Limiter =
@@ -91,16 +81,13 @@ impl RateLimits {
     pub(super) fn check(
         &self,
         caller: &String,
-        (is_change, path): Route,
+        class: RateClass,
     ) -> (Option<RemainingQuota>, Result<(), Problem>) {
-        let is_payment = is_change && PAYMENT_ROUTES.contains(&path);
         let mut nearest: Option<RemainingQuota> = None;
-        let limits = if is_payment {
-            &self.payments[..]
-        } else if MERCHANT_ROUTES.iter().any(|it| path.starts_with(it)) {
-            &self.merchant
-        } else {
-            &self.others
+        let (limits, what) = match class {
+            RateClass::General => (&self.others[..], "requests"),
+            RateClass::Merchant => (&self.merchant[..], "requests"),
+            RateClass::Payment => (&self.payments[..], "payments"),
         };
         for (limiter, quota) in limits {
             if limiter.len() >= CALLERS_MAX {
@@ -112,7 +99,6 @@ impl RateLimits {
                     nearest = nearest.into_iter().chain([left]).min_by_key(|it| it.remaining);
                 }
                 Err(early) => {
-                    let what = if is_payment { "payments" } else { "requests" };
                     let detail =
                         format!("too many {what}: wait a moment, then retry the same request");
                     let wait = early.wait_time_from(limiter.clock().instant());

@@ -10,6 +10,7 @@ use crate::dto::accounts::{
     ExportSummary, PastBalance, Statement as StatementResponse, StatementLine,
 };
 use crate::dto::books::Books as BooksResponse;
+use crate::dto::integrations::ApiScope::Read;
 use crate::dto::staff::Role::Admin;
 use crate::recovery::rebuild::accounts::AccountsFile;
 use crate::service::Service;
@@ -33,7 +34,8 @@ pub(crate) fn commands() -> Vec<Command> {
         read("/v1/accounts/export", "Export the account data that `rebuild` needs", export)
             .requires_role(Admin),
         act(Admin, "/v1/accounts/export", "Record the reason for an accounts export", log_export),
-        search("/v1/accounts/{id}/statement", "Get an account statement", statement),
+        search("/v1/accounts/{id}/statement", "Get an account statement", statement)
+            .scopes(&[Read]),
     ]
 }
 

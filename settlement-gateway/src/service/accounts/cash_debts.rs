@@ -6,6 +6,7 @@
 
 use super::receipts::{self, CashState};
 use super::trial_balance::available_balance;
+use crate::base::error_code::ErrorCode;
 use crate::dto::cash::CashReceipt;
 use crate::service::command::Call;
 use crate::service::error::Problem;
@@ -87,7 +88,7 @@ pub(super) async fn defer(
     let state = receipts::load(app, correction.of).await?;
     if !state.is_corrected_by(correction.request) {
         let detail = "someone else has just corrected this transaction: check its amount again";
-        return Err(Problem::conflict(detail).with_code("corrected-meanwhile"));
+        return Err(Problem::conflict(detail).with_code(ErrorCode::CorrectedMeanwhile));
     }
     collect(app, &state, memo).await;
     Ok(())

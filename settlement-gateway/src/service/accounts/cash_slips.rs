@@ -2,6 +2,7 @@
 //! the reference format that identifies corrections in the books.
 
 use crate::base::bounds::MEMO_CHARS_MAX;
+use crate::base::error_code::ErrorCode;
 use crate::service::error::Problem;
 use crate::service::validate;
 use hundi_node::money::plain_digit;
@@ -36,10 +37,10 @@ pub(crate) fn parse_memo(text: Option<String>) -> Result<Option<String>, Problem
     match text {
         Some(text) if text.chars().count() > MEMO_CHARS_MAX => {
             let detail = format!("a note can have at most {MEMO_CHARS_MAX} characters");
-            Err(Problem::input(detail).with_code("memo"))
+            Err(Problem::input(detail).with_code(ErrorCode::Memo))
         }
         Some(text) if text.contains(char::is_control) => {
-            Err(Problem::input("a note must be one line of text").with_code("memo"))
+            Err(Problem::input("a note must be one line of text").with_code(ErrorCode::Memo))
         }
         text => Ok(text),
     }
@@ -54,7 +55,7 @@ pub(crate) fn parse_slip(text: &str) -> Result<String, Problem> {
         let detail = format!(
             "{text:?} is not a valid slip number: use only letters, digits, - / and . (at most {SLIP_CHARS_MAX} characters)"
         );
-        return Err(Problem::input(detail).with_code("slip"));
+        return Err(Problem::input(detail).with_code(ErrorCode::Slip));
     }
     Ok(slip)
 }

@@ -6,6 +6,7 @@ use super::device_owners::DeviceOwners;
 use super::recovered::RecoveryHistory;
 use crate::base::time_zone::{self, Zone};
 use crate::dto::days::{Day, Days};
+use crate::dto::integrations::ApiScope::{Manage, Read};
 use crate::dto::staff::Role::Reviewer;
 use crate::service::Service;
 use crate::service::command::{Call, Command, act, find, read as read_command};
@@ -25,9 +26,10 @@ use utoipa::IntoParams;
 
 pub(crate) fn commands() -> Vec<Command> {
     vec![
-        find("/v1/days", "List daily totals", list),
-        read_command("/v1/days/{date}", "Get a day's totals by hour", show),
-        act(Reviewer, "/v1/days/{date}/close", "Close a day and all earlier days", close),
+        find("/v1/days", "List daily totals", list).scopes(&[Read]),
+        read_command("/v1/days/{date}", "Get a day's totals by hour", show).scopes(&[Read]),
+        act(Reviewer, "/v1/days/{date}/close", "Close a day and all earlier days", close)
+            .scopes(&[Manage]),
     ]
 }
 

@@ -5,6 +5,7 @@ use super::{cash_slips, tills};
 use crate::dto::accounts::{
     Account, Fund, OperationKind as Kind, OperationRequest, OperationResponse,
 };
+use crate::dto::integrations::ApiScope::{PayOut, TakePayments};
 use crate::dto::staff::Role::Teller;
 use crate::service::command::{Call, Command, change};
 use crate::service::error::Problem;
@@ -20,8 +21,10 @@ use hundi_node::money::parse_currency;
 
 pub(crate) fn commands() -> Vec<Command> {
     vec![
-        change(Teller, "/v1/accounts/{id}/fund", "Deposit money into an account", fund),
+        change(Teller, "/v1/accounts/{id}/fund", "Deposit money into an account", fund)
+            .scopes(&[TakePayments]),
         change(Teller, "/v1/operations", "Move money between accounts", operate)
+            .scopes(&[PayOut])
             .for_reviewers_if(|body| body["kind"] != "withdraw"),
     ]
 }

@@ -10,6 +10,7 @@ use crate::base::terminal_key;
 use crate::dto::accounts::{
     Account, AccountView, Accounts, LinkAccounts, LinkedAccounts, OpenAccount, OpenedAccount,
 };
+use crate::dto::integrations::ApiScope::{Manage, Read};
 use crate::dto::staff::Role::{Reviewer, Support};
 use crate::service::command::{Call, Command, change, find as search, read};
 use crate::service::error::Problem;
@@ -28,10 +29,12 @@ use std::collections::BTreeMap;
 
 pub(crate) fn commands() -> Vec<Command> {
     vec![
-        change(Support, "/v1/accounts", "Open an account", open),
-        read("/v1/closed-accounts", "List closed accounts with a balance", closed_with_money),
-        search("/v1/accounts/{id}", "Get an account", show),
-        change(Reviewer, "/v1/accounts/{id}/links", "Mark two customers as linked", link),
+        change(Support, "/v1/accounts", "Open an account", open).scopes(&[Manage]),
+        read("/v1/closed-accounts", "List closed accounts with a balance", closed_with_money)
+            .scopes(&[Read]),
+        search("/v1/accounts/{id}", "Get an account", show).scopes(&[Read]),
+        change(Reviewer, "/v1/accounts/{id}/links", "Mark two customers as linked", link)
+            .scopes(&[Manage]),
     ]
 }
 

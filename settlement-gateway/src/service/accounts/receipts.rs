@@ -9,6 +9,7 @@ use crate::base::house::is_settlement;
 use crate::base::payment_id::PaymentId;
 use crate::dto::cash::{Cash, CashReceipt, CorrectCash, Correction};
 use crate::dto::change_requests::ApprovalReason;
+use crate::dto::integrations::ApiScope::{PayOut, Read, Refund, TakePayments};
 use crate::dto::staff::Role::{Reviewer, Teller};
 use crate::service::command::{Call, Command, change, find as search, read};
 use crate::service::error::Problem;
@@ -30,14 +31,17 @@ use serde_json::Value;
 
 pub(crate) fn commands() -> Vec<Command> {
     vec![
-        read("/v1/cash/{id}", "Get a cash transaction and its corrections", show_one),
-        search("/v1/cash-debts", "List debts left by cash corrections", cash_debts::list),
+        read("/v1/cash/{id}", "Get a cash transaction and its corrections", show_one)
+            .scopes(&[Read]),
+        search("/v1/cash-debts", "List debts left by cash corrections", cash_debts::list)
+            .scopes(&[Read]),
         change(
             Teller,
             "/v1/accounts/{id}/correct",
             "Correct the amount of a cash transaction",
             correct,
         )
+        .scopes(&[Refund, TakePayments, PayOut])
         .with_approval_policy(|app, principal, _, body| {
             approval_policy(app, principal, body).boxed()
         }),

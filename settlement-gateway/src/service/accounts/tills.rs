@@ -6,11 +6,14 @@
 
 use super::receipts;
 use super::trial_balance::saturating_i64;
+use crate::base::error_code::ErrorCode;
 use crate::dto::cash::{
     BlindCount, CloseTill, Count, NewBlindCount, OpenTill, Till, TillReport, TillSheet, Tills,
 };
 use crate::dto::change_requests::{ApprovalReason, State};
+use crate::dto::integrations::ApiScope::Read;
 use crate::dto::staff::Role::{Reviewer, Teller};
+use crate::service::access::MANAGE_FUNDS;
 use crate::service::command::{Call, Command, change, find, read};
 use crate::service::error::Problem;
 use crate::service::period::DateRange;
@@ -30,12 +33,14 @@ use utoipa::IntoParams;
 
 pub(crate) fn commands() -> Vec<Command> {
     vec![
-        find("/v1/tills", "List open and closed tills", list),
-        change(Teller, "/v1/tills", "Open your till with a float", open),
-        read("/v1/tills/{id}", "Get a till and its cash transactions", show_one),
+        find("/v1/tills", "List open and closed tills", list).scopes(&[Read]),
+        change(Teller, "/v1/tills", "Open your till with a float", open).scopes(MANAGE_FUNDS),
+        read("/v1/tills/{id}", "Get a till and its cash transactions", show_one).scopes(&[Read]),
         change(Teller, "/v1/tills/{id}/count", "Record a blind count of a till", count_blind)
+            .scopes(MANAGE_FUNDS)
             .without_change_request(),
         change(Teller, "/v1/tills/{id}/close", "Close a till and record any difference", close)
+            .scopes(MANAGE_FUNDS)
             .with_approval_policy(|app, principal, at, body| {
                 approval_policy(app, principal, at, body).boxed()
             }),
@@ -126,7 +131,7 @@ async fn count_blind(
     let TillSheet { till, cash } = load_sheet(&app, find_till(&app, &id).await?).await?;
     if till.teller != by.login() && by.role() < Reviewer {
         return Err(Problem::forbidden("this is a colleague's till: ask a reviewer to count it")
-            .with_code("role"));
+            .with_code(ErrorCode::Role));
     }
     if till.count.is_some() {
         return Err(Problem::conflict("this till is already closed"));
@@ -252,7 +257,7 @@ async fn check_no_pending_cash(app: &Service, till: &Till) -> Result<(), Problem
     };
     if waiting.iter().any(is_cash) {
         let detail = "a cash transaction of this till is awaiting approval: have it reviewed, or withdraw it, under Approvals";
-        return Err(Problem::conflict(detail).with_code("cash-waits"));
+        return Err(Problem::conflict(detail).with_code(ErrorCode::CashWaits));
     }
     Ok(())
 }
@@ -278,7 +283,7 @@ pub(crate) async fn assign_to_till(
                 "{} has no open till for {currency}: open it first, under Tills",
                 member.name
             );
-            return Err(Problem::conflict(detail).with_code("no-till"));
+            return Err(Problem::conflict(detail).with_code(ErrorCode::NoTill));
         }
         (None, _) => return Ok(()),
     };
@@ -304,5 +309,5 @@ pub(crate) async fn check_sufficient_cash(
     }
     // Do not reveal the till's balance: the teller must count the cash without knowing it.
     let detail = "the till holds too little cash: pay out less, or close it and reopen it with a larger float";
-    Err(Problem::conflict(detail).with_code("till-empty"))
+    Err(Problem::conflict(detail).with_code(ErrorCode::TillEmpty))
 }

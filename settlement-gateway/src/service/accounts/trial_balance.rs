@@ -4,6 +4,7 @@
 use super::balance_history::{AsOfQuery, books_at};
 use crate::base::house::is_house;
 use crate::dto::books::{Books, BooksReport, TrialBalance};
+use crate::dto::integrations::ApiScope::Read;
 use crate::dto::staff::Role::Admin;
 use crate::service::command::{Call, Command, NoParams, file, find};
 use crate::service::error::Problem;
@@ -17,8 +18,10 @@ use std::collections::BTreeMap;
 
 pub(crate) fn commands() -> Vec<Command> {
     vec![
-        find("/v1/books", "Get the trial balance", books),
-        file("/v1/records", "Export the bank's records for devices", records).requires_role(Admin),
+        find("/v1/books", "Get the trial balance", books).scopes(&[Read]),
+        file("/v1/records", "Export the bank's records for devices", records)
+            .scopes(&[Read])
+            .requires_role(Admin),
     ]
 }
 

@@ -8,6 +8,7 @@
 
 use super::maker_checker::{approval_reason, exceeds_daily_total, explain_approval};
 use super::outcomes;
+use crate::base::error_code::ErrorCode;
 use crate::dto;
 use crate::dto::change_requests::{
     ApprovalCheck, ApprovalCheckResponse, ApprovalDecision, ApprovalReason,
@@ -157,7 +158,9 @@ async fn submit(
 ) -> Result<ChangeRequestResponse, Problem> {
     submission.reason = submission.reason.trim().to_owned();
     if submission.reason.is_empty() {
-        return Err(Problem::input("give a short reason for the audit log").with_code("no-reason"));
+        return Err(
+            Problem::input("give a short reason for the audit log").with_code(ErrorCode::NoReason)
+        );
     }
     check_reason_length(&submission.reason)?;
     let (request, minute, waits) = draft(&app, &principal, &mut submission).await?;
@@ -262,7 +265,7 @@ fn check_role(
         return Ok(());
     }
     let detail = "your role does not allow this: ask a colleague with a higher role";
-    Err(Problem::forbidden(detail).with_code("role"))
+    Err(Problem::forbidden(detail).with_code(ErrorCode::Role))
 }
 
 async fn decide(
@@ -273,14 +276,14 @@ async fn decide(
     let forbidden = |detail: &str, code| Problem::forbidden(detail).with_code(code);
     let is_own = request.who == principal.login();
     if is_own && body.agree {
-        return Err(forbidden("you cannot approve your own change request", "own-deed"));
+        return Err(forbidden("you cannot approve your own change request", ErrorCode::OwnDeed));
     }
     if !is_own {
         check_role(&principal, &request)?;
     }
     let reason = body.reason.trim().to_owned();
     if !body.agree && reason.is_empty() {
-        return Err(Problem::input("give a reason for declining").with_code("no-reason"));
+        return Err(Problem::input("give a reason for declining").with_code(ErrorCode::NoReason));
     }
     let (state, login) = match body.agree {
         true => (RequestState::Unclear, principal.login().to_owned()),

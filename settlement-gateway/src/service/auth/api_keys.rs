@@ -1,7 +1,8 @@
 //! API keys for the bank and its customers: scopes, expiry, rotation and revocation. Only hashes of
 //! the secrets are stored.
 
-use crate::dto::integrations::ApiScope::{self, Manage, PayOut, Read, Refund, TakePayments};
+use crate::base::error_code::ErrorCode;
+use crate::dto::integrations::ApiScope::{Manage, Read, Refund, TakePayments};
 use crate::dto::integrations::{AddKey, Key, Keys, RotateKey};
 use crate::service::command::{Call, Caller, Command, act, change, read};
 use crate::service::current_customer::Customer;
@@ -19,10 +20,13 @@ use hundi_journal::account::CustomerId;
 pub(crate) fn commands<By: Caller>(role: By::Role) -> Vec<Command<By>> {
     vec![
         read("/v1/keys", "List API keys", list).requires_role(role),
-        change(role, "/v1/keys", "Create an API key", add).idempotent(IdempotencyScope::Creation),
-        change(role, "/v1/keys/{id}/rotate", "Rotate an API key's secret", rotate)
+        change(role, "/v1/keys", "Create an API key", add)
+            .audited()
             .idempotent(IdempotencyScope::Creation),
-        act(role, "/v1/keys/{id}/end", "Revoke an API key", revoke),
+        change(role, "/v1/keys/{id}/rotate", "Rotate an API key's secret", rotate)
+            .audited()
+            .idempotent(IdempotencyScope::Creation),
+        act(role, "/v1/keys/{id}/end", "Revoke an API key", revoke).audited(),
     ]
 }
 
@@ -39,86 +43,10 @@ const NAME_BYTES_MAX: usize = 200;
 /// Minimum interval between updates of a key's last-used timestamp.
 const LAST_USED_INTERVAL_SECONDS: u64 = 60;
 
-/// A route for scope checks: whether the request is a write, and its path template.
-pub(crate) type Route<'r> = (bool, &'r str);
-
-/// The scopes that a route requires, or `None` if API keys cannot access it.
-type RequiredScopes = Option<&'static [ApiScope]>;
-
-/// Returns the scopes required for a customer API route.
-pub(crate) fn customer_scopes((is_change, path): Route) -> RequiredScopes {
-    let of = path.split('/').nth(2).unwrap_or_default();
-    match (is_change, of, path) {
-        (_, "webhooks", _) => Some(&[Manage, Read]),
-        (false, "keys" | "passkeys", _) => None,
-        (false, ..) | (true, "payees", _) => Some(&[Read]),
-        (true, _, "/v1/merchant-codes/read" | "/v1/external-payments/{id}/refresh") => {
-            Some(&[Read])
-        }
-        (true, "merchant-codes", _) => Some(&[TakePayments]),
-        (true, "quotes" | "external-payments", _) => Some(&[PayOut]),
-        (true, "aliases" | "tills", _) => Some(&[TakePayments]),
-        (true, _, "/v1/requests" | "/v1/requests/{id}/withdraw" | "/v1/vouchers/take") => {
-            Some(&[TakePayments])
-        }
-        (true, _, "/v1/payments/{id}/refunds" | "/v1/orders/{id}/refunds") => Some(&[Refund]),
-        (true, _, "/v1/orders/{id}/return-surplus") => Some(&[Refund]),
-        (true, _, "/v1/payments/{id}/problems") => None,
-        (true, "offline-payments", _) => Some(&[TakePayments]),
-        (true, _, "/v1/orders/{id}/pay") => Some(&[PayOut]),
-        (true, "orders" | "payment-links", _) => Some(&[TakePayments]),
-        (true, "payments" | "requests" | "holds" | "vouchers", _) => Some(&[PayOut]),
-        (true, ..) => None,
-    }
-}
-
-/// Returns the scopes required for an admin API route.
-pub(crate) fn admin_scopes((is_change, path): Route) -> RequiredScopes {
-    let of = path.split('/').nth(2).unwrap_or_default();
-    match (is_change, of, path) {
-        (_, "change-requests" | "deeds", _)
-        | (_, "keys" | "passkeys" | "backup" | "staff" | "logins" | "me" | "resume", _)
-        | (_, "imports", _)
-        | (
-            _,
-            _,
-            "/v1/audit/{file}"
-            | "/v1/accounts/export"
-            | "/v1/accounts/{id}/merge"
-            | "/v1/accounts/{id}/erase",
-        ) => None,
-        (_, "webhooks", _) => Some(&[Manage, Read]),
-        (false, ..) => Some(&[Read]),
-        (true, _, "/v1/accounts/{id}/fund") => Some(&[TakePayments]),
-        (true, "operations", _) => Some(&[PayOut]),
-        // Correcting a cash deposit or withdrawal can move any amount in either direction, so it
-        // needs all the payment scopes.
-        (true, _, "/v1/accounts/{id}/correct") => Some(&[Refund, TakePayments, PayOut]),
-        (true, "accounts" | "calls" | "days" | "devices" | "freezes" | "switches", _)
-            if path != "/v1/accounts/{id}/details" =>
-        {
-            Some(&[Manage])
-        }
-        // Control over logins, phone numbers, limits or invitations gives access to customers'
-        // funds, so the remaining writes also need the payment scopes.
-        (true, ..) => Some(&[Manage, TakePayments, PayOut]),
-    }
-}
-
-/// Fails with 403 unless the API key has all the required scopes.
-pub(crate) fn check_scopes(key: &Key, needs: RequiredScopes) -> Result<(), Problem> {
-    let detail = match needs {
-        Some(all) if all.iter().all(|it| key.rights.contains(it)) => return Ok(()),
-        Some(all) => format!("this requires an API key with the scopes {}", serde_json::json!(all)),
-        None => "API keys cannot access this endpoint: log in instead".to_owned(),
-    };
-    Err(Problem::forbidden(detail).with_code("no-right"))
-}
-
 /// Returns the 401 error for an unknown, expired or revoked API key.
 pub(crate) fn invalid_key() -> Problem {
     Problem::unauthorised("this API key is expired, revoked or not valid here: create a new one")
-        .with_code("no-login")
+        .with_code(ErrorCode::NoLogin)
 }
 
 fn hash(token: &str) -> String {
@@ -301,9 +229,4 @@ async fn revoke<By: Caller>(Call { app, by, at, .. }: Call<By>) -> Result<Key, P
     recovery_records::record_all(&app, Fact::for_revocations(&[Credential::Key { id: id.0 }]))
         .await?;
     Ok(Key { ends: app.clock.now(), old_ends: None, ..stored.key })
-}
-
-/// Checks the scopes of the API key, if the customer has authenticated with one.
-pub(crate) fn check_customer(customer: &Customer, route: Route) -> Result<(), Problem> {
-    customer.api_key.as_ref().map_or(Ok(()), |(key, _)| check_scopes(key, customer_scopes(route)))
 }

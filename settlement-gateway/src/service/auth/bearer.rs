@@ -1,9 +1,10 @@
 //! Bearer authentication on the admin listener: operator token, staff session or API key.
 
-use super::api_keys::{self, Route};
+use super::api_keys;
 use super::staff_login::find_staff_session;
 use crate::dto::integrations::Key;
 use crate::service::Service;
+use crate::service::access::Access;
 use crate::service::error::Problem;
 use crate::service::rbac::Principal;
 
@@ -12,14 +13,13 @@ use crate::service::rbac::Principal;
 pub(crate) async fn authenticate_bearer(
     app: &Service,
     token: Option<&str>,
-    route: Route<'_>,
+    access: Access,
 ) -> Result<(Principal, Option<Key>), Problem> {
     if let Some(token) = token.filter(|it| it.starts_with(api_keys::PREFIX)).map(str::to_owned) {
         let found = app.with_db_at(move |db, now| api_keys::authenticate(db, &token, now)).await?;
         let (stored, _) =
             found.filter(|(it, _)| it.who.is_empty()).ok_or_else(api_keys::invalid_key)?;
-        return api_keys::check_scopes(&stored.key, api_keys::admin_scopes(route))
-            .map(|()| (Principal::Operator, Some(stored.key)));
+        return access.check(&stored.key).map(|()| (Principal::Operator, Some(stored.key)));
     }
     let token = token.map(|it| blake3::hash(it.as_bytes()));
     if token.is_some_and(|token| token == app.admission.token) {

@@ -1,6 +1,7 @@
 //! Customer authentication: password login and token lookup for all customer-facing APIs.
 
 use super::{api_keys, passwords};
+use crate::base::error_code::ErrorCode;
 use crate::service::Service;
 use crate::service::cache::TokenHash;
 use crate::service::current_customer::{
@@ -50,7 +51,7 @@ pub(crate) async fn authenticate_password(
         } else {
             "the phone number or the password is wrong"
         };
-        Problem::unauthorised(detail).with_code("no-login")
+        Problem::unauthorised(detail).with_code(ErrorCode::NoLogin)
     };
     let holder = holder.filter(|_| is_valid).ok_or_else(wrong)?;
     passwords::reset_attempts(app, &name).await?;
@@ -82,7 +83,7 @@ pub(crate) async fn authenticate_token(
     token: Option<&str>,
 ) -> Result<CurrentCustomer, Problem> {
     const ADVICE: &str = "log in again, or send an API key as `Authorization: Bearer KEY`";
-    let unknown = || Problem::unauthorised(ADVICE).with_code("no-login");
+    let unknown = || Problem::unauthorised(ADVICE).with_code(ErrorCode::NoLogin);
     let token = token.ok_or_else(unknown)?;
     let is_owner = token.starts_with(OWNER_PREFIX);
     let of_key = token.starts_with(api_keys::PREFIX).then(|| token.to_owned());

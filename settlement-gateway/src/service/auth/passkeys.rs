@@ -1,5 +1,6 @@
 //! WebAuthn relying-party configuration for one origin.
 
+use crate::base::error_code::ErrorCode;
 use crate::service::error::Problem;
 use webauthn_rs::prelude::Url;
 use webauthn_rs::{Webauthn, WebauthnBuilder};
@@ -35,7 +36,7 @@ impl Passkeys {
                 "passkeys are unavailable at {origin}: {unfit}. Log in with your password; the bank's operator can set \
                  `{setting}` to an HTTPS URL with a domain name, such as https://pay.example.org"
             );
-            Problem::conflict(detail).with_code("no-passkeys")
+            Problem::conflict(detail).with_code(ErrorCode::NoPasskeys)
         })
     }
 }

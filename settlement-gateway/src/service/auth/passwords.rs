@@ -1,5 +1,6 @@
 //! Password hashing (Argon2, with bounded concurrency) and lockout after failed logins.
 
+use crate::base::error_code::ErrorCode;
 use crate::service::error::Problem;
 use crate::service::{Service, blocking};
 use crate::storage::db::{Database, login_attempts};
@@ -39,7 +40,7 @@ pub(crate) async fn record_attempt(app: &Service, name: &str, now: u64) -> Resul
     let wait = (last + LOCKED_SECONDS).saturating_sub(now).max(1);
     let detail =
         format!("too many wrong passwords: try again in {}, or ask for a new link", in_words(wait));
-    let locked = Problem::new(StatusCode::UNAUTHORIZED, detail).with_code("locked");
+    let locked = Problem::new(StatusCode::UNAUTHORIZED, detail).with_code(ErrorCode::Locked);
     Err(locked.with_retry_after(Duration::from_secs(wait)))
 }
 
@@ -141,7 +142,7 @@ impl Passwords {
             let detail = format!(
                 "this password is too short: use {least} characters or more, for example four words"
             );
-            return Err(Problem::input(detail).with_code("short-password"));
+            return Err(Problem::input(detail).with_code(ErrorCode::ShortPassword));
         }
         if password.len() > PASSWORD_BYTES_MAX {
             return Err(Problem::input(format!(

@@ -1,6 +1,7 @@
 //! Staff sessions, plus session revocation and password resets for both staff and customers.
 
 use super::passwords;
+use crate::base::error_code::ErrorCode;
 use crate::dto::staff::CurrentStaff;
 use crate::service::Service;
 use crate::service::command::{Call, Command, read};
@@ -103,7 +104,7 @@ pub(crate) async fn reset_password(
     let secret = blake3::hash(secret.trim().as_bytes());
     let gone = || {
         let detail = "this link was already used, is older than two days, or has been replaced: ask for a new one";
-        Problem::not_found(detail).with_code("no-link")
+        Problem::not_found(detail).with_code(ErrorCode::NoLink)
     };
     let who = app.with_db_at(move |db, now| logins::reset_link_user(db, secret, now)).await?;
     let who = who.filter(|who| who.starts_with(of)).ok_or_else(gone)?;

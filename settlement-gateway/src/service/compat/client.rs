@@ -4,8 +4,10 @@
 //! API key can name anybody within its scopes, which the audit log records.
 
 use super::{load_owner, native};
+use crate::base::error_code::ErrorCode;
 use crate::base::house::is_house;
 use crate::dto::integrations::{ApiScope, Key};
+use crate::service::access::Access;
 use crate::service::auth::api_keys;
 use crate::service::command::{Call, InputKind};
 use crate::service::current_customer::{self, CurrentCustomer, Customer};
@@ -48,7 +50,7 @@ pub(crate) async fn authenticate_key(app: &Service, token: &str) -> Result<Key, 
 
 fn not_yours() -> Problem {
     Problem::forbidden("a customer can only use their own account: this needs the bank's API key")
-        .with_code("no-right")
+        .with_code(ErrorCode::NoRight)
 }
 
 impl Client {
@@ -66,12 +68,12 @@ impl Client {
 
     /// Fails unless the client acts for the bank and its API key has all these scopes.
     pub(crate) fn require(&self, scopes: &'static [ApiScope]) -> Result<(), Problem> {
-        self.check_scopes(Some(scopes))
+        self.check_access(Access::scoped(scopes))
     }
 
-    fn check_scopes(&self, scopes: Option<&'static [ApiScope]>) -> Result<(), Problem> {
+    fn check_access(&self, access: Access) -> Result<(), Problem> {
         match &self.identity {
-            Identity::Bank(Some(key)) => api_keys::check_scopes(key, scopes),
+            Identity::Bank(Some(key)) => access.check(key),
             Identity::Bank(None) => Ok(()),
             Identity::Customer(_) => Err(not_yours()),
         }
@@ -118,8 +120,8 @@ impl Client {
         (is_change, path, at): (bool, &str, &str),
         input: String,
     ) -> Result<T, Problem> {
-        self.check_scopes(api_keys::admin_scopes((is_change, path)))?;
         let command = native::find(&ADMIN_COMMANDS, is_change, path)?;
+        self.check_access(command.access)?;
         let (app, at) = (Arc::clone(&self.app), at.to_owned());
         let call = Call { app, by: Principal::Operator, at, number: None };
         let is_bodiless = is_change && command.input == InputKind::Query;

@@ -5,6 +5,7 @@
 //! is posted once however often an import runs.
 
 use super::{CONFIRMATION_TIMEOUT, GRACE, OFFLINE_LIFETIME, derive_id, legacy_sessions, profile};
+use crate::base::error_code::ErrorCode;
 use crate::dto::customer_details::{Details, Pause, PausedBy};
 use crate::dto::imports::{
     ImportBatch, ImportOutcome, ImportStatus, ImportedNonce, ImportedToken, ImportedUser,
@@ -37,7 +38,6 @@ const PATH: &str = "/v1/imports/payapp";
 /// Number of users imported concurrently, so that their writes share commits.
 const CONCURRENT_USERS: usize = 16;
 const TIER_MAX: u8 = 3;
-const BALANCE_CHANGED: &str = "balance-changed";
 
 /// Payments already made on the legacy server before the import, keyed by payer and nonce.
 const NONCES: Collection<UsedNonce> = Collection::of("imported nonce");
@@ -199,7 +199,7 @@ async fn user_outcome(
     dry_run: bool,
 ) -> Result<UserOutcome, Problem> {
     let outcome = import_user(app, &user, dry_run).await;
-    let balance_changed = outcome.as_ref().is_err_and(|it| it.has_code(BALANCE_CHANGED));
+    let balance_changed = outcome.as_ref().is_err_and(|it| it.has_code(ErrorCode::BalanceChanged));
     let (status, booked_minor, detail) = match outcome {
         Ok(outcome) => outcome,
         Err(problem) if problem.is_retryable() => return Err(problem),
@@ -261,7 +261,7 @@ async fn import_user(
                  --skip-bad-rows, which records the new nonces, then book the difference by hand, \
                  once. Later imports repeat this message"
             ))
-            .with_code(BALANCE_CHANGED));
+            .with_code(ErrorCode::BalanceChanged));
         }
         Some(minor) if found.is_complete => return Ok((ImportStatus::Existing, minor, None)),
         _ if found.is_email_taken => {

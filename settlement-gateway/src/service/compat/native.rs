@@ -2,7 +2,6 @@
 //! the native API.
 
 use crate::dto::external::ExternalPayment;
-use crate::service::auth::api_keys;
 use crate::service::command::{Caller, Command};
 use crate::service::current_customer::{Call, CurrentCustomer};
 use crate::service::error::Problem;
@@ -36,7 +35,7 @@ pub(crate) fn call(app: &Arc<Service>, me: &CurrentCustomer, reference: Option<[
 pub(super) async fn run(call: Call, path: &str, body: Option<Value>) -> Result<Vec<u8>, Problem> {
     let command = find(&CUSTOMER_COMMANDS, body.is_some(), path)?;
     call.by.authorise(command)?;
-    api_keys::check_customer(&call.by, (command.is_change, path))?;
+    call.by.check_access(command.access)?;
     let input = body.map(|it| it.to_string().into_bytes()).unwrap_or_default();
     if command.is_payment {
         complaints::run_recording_rejection(command, call, input).await

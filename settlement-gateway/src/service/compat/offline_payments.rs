@@ -7,6 +7,7 @@ use super::{
     defer, derive_id, import, is_retryable, load_owner, lock_account, not_yours, pay, reference,
     score,
 };
+use crate::base::error_code::ErrorCode;
 use crate::base::payment_id::PaymentId;
 use crate::service::accounts::manage;
 use crate::service::current_customer::{CurrentCustomer, Customer, find_open_account};
@@ -114,7 +115,7 @@ pub(crate) async fn settle(
     let is_own = me.owns(&from);
     let payer = if is_own { Some(Arc::clone(me)) } else { load_owner(app, from).await? };
     let payer = payer.ok_or_else(|| {
-        Problem::not_found("the payer's account was not found").with_code("no-payer")
+        Problem::not_found("the payer's account was not found").with_code(ErrorCode::NoPayer)
     })?;
     let is_authorised = match payment.signed.clone() {
         Some(signed) => {
@@ -180,7 +181,7 @@ pub(crate) async fn settle(
             let is_repeat = reference != stored.reference;
             let paid = if is_repeat && app.clock.now() >= deadline {
                 Err(Problem::conflict("the bank did not review this payment within 30 days")
-                    .with_code("overdue"))
+                    .with_code(ErrorCode::Overdue))
             } else {
                 pay_within_limit(app, &payer, payment, reference, total).await
             };
@@ -197,8 +198,11 @@ pub(crate) async fn settle(
                     Err(refused)
                 }
                 Err(refused) => {
-                    let refused =
-                        if is_retryable(&refused) { refused.with_code("overdue") } else { refused };
+                    let refused = if is_retryable(&refused) {
+                        refused.with_code(ErrorCode::Overdue)
+                    } else {
+                        refused
+                    };
                     record_outcome(app, id, stored, Some(refused.to_dto().code.unwrap_or_default()))
                         .await
                         .and(Err(refused))
@@ -207,7 +211,7 @@ pub(crate) async fn settle(
         }
         (None, _) => return Err(record_claim(app, payee, id, minor).await?),
     };
-    if !done.as_ref().is_err_and(|it| is_retryable(it) || it.has_code("held")) {
+    if !done.as_ref().is_err_and(|it| is_retryable(it) || it.has_code(ErrorCode::Held)) {
         app.with_db(move |db| CLAIMS.get(db, &id)?.map_or(Ok(()), |_| CLAIMS.forget(db, &id)))
             .await?;
     }
@@ -215,7 +219,8 @@ pub(crate) async fn settle(
 }
 
 fn nonce_used() -> Problem {
-    Problem::conflict("this nonce was already used for another payment").with_code("key-used")
+    Problem::conflict("this nonce was already used for another payment")
+        .with_code(ErrorCode::KeyUsed)
 }
 
 /// Returns the idempotency reference to use for a payment, and the payment if it is already posted.
@@ -279,20 +284,26 @@ async fn pay_within_limit(
     let app_account = AppAccount::load_account(app, payer, from).await?;
     if minor > app_account.balance() {
         let may_arrive = minor - app_account.balance() <= funds_expected(app, from).await?;
-        return Err(insufficient_funds().with_code(if may_arrive { "not-yet" } else { "funds" }));
+        return Err(insufficient_funds().with_code(if may_arrive {
+            ErrorCode::NotYet
+        } else {
+            ErrorCode::Funds
+        }));
     }
     let advertised_limit = app_account.profile.advertised_limit(app.clock.now());
     if *batch_total + minor > advertised_limit {
         let limit = score(app, payer).await?.allowed_minor.max(advertised_limit);
         let above = format!("more than the offline limit of {}", show(limit, app_account.currency));
         if minor > limit {
-            return Err(Problem::forbidden(format!("the amount is {above}")).with_code("limit"));
+            return Err(
+                Problem::forbidden(format!("the amount is {above}")).with_code(ErrorCode::Limit)
+            );
         }
         if *batch_total + minor > limit {
             return Err(Problem::conflict(format!(
                 "these payments total {above}: submit this one again"
             ))
-            .with_code("not-yet"));
+            .with_code(ErrorCode::NotYet));
         }
     }
     // If the available balance is too low, take the rest from the funds reserved for the payer's
@@ -336,7 +347,8 @@ async fn record_claim(
         Some(stored) => Ok(stored.sum.until),
     });
     Ok(if app.clock.now() < until.await? {
-        Problem::conflict("waiting for the payer's phone to come online").with_code("not-yet")
+        Problem::conflict("waiting for the payer's phone to come online")
+            .with_code(ErrorCode::NotYet)
     } else {
         Problem::conflict("the payer did not confirm this payment within 30 days: contact them")
     })

@@ -2,6 +2,7 @@
 //! verified, and the phone number cannot be used to log in or receive payments.
 
 use super::AppAccount;
+use crate::base::error_code::ErrorCode;
 use crate::dto::customer_details::Details;
 use crate::service::current_customer::Customer;
 use crate::service::error::Problem;
@@ -55,16 +56,17 @@ pub(super) fn phone(app: &Service, text: &str) -> Result<String, Problem> {
         .map(|it| it.as_str().to_owned());
     phone.ok_or_else(|| {
         let example = Phone::example(app.state.config.phone_country);
-        Problem::input(format!("enter the full phone number, such as {example}")).with_code("phone")
+        Problem::input(format!("enter the full phone number, such as {example}"))
+            .with_code(ErrorCode::Phone)
     })
 }
 
 fn phone_taken() -> Problem {
-    Problem::conflict("this phone number is already registered").with_code("phone-taken")
+    Problem::conflict("this phone number is already registered").with_code(ErrorCode::PhoneTaken)
 }
 
 pub(super) fn email_taken() -> Problem {
-    Problem::conflict("this e-mail address is already registered").with_code("email-taken")
+    Problem::conflict("this e-mail address is already registered").with_code(ErrorCode::EmailTaken)
 }
 
 /// Creates a customer and an account, ready for login. Outside a sandbox, the KYC tier is 0.

@@ -13,6 +13,7 @@ use super::{
     check_credited, check_not_halted, check_offline_eligible, defer, import, load_owner,
     lock_account, not_yours, pay,
 };
+use crate::base::error_code::ErrorCode;
 use crate::base::payment_id::PaymentId;
 use crate::dto::risk::Risk;
 use crate::service::current_customer::{CurrentCustomer, Customer, find_open_account};
@@ -119,7 +120,7 @@ pub(crate) async fn issue(
         return Err(Problem::forbidden(
             "your risk score does not allow offline payments: ask your bank",
         )
-        .with_code("no-limit"));
+        .with_code(ErrorCode::NoLimit));
     }
     let account = me.account(None)?.0;
     check_offline_eligible(app, me, account).await?;
@@ -267,12 +268,12 @@ pub(crate) enum TokenOutcome {
     ExceedsValue(u64),
 }
 
-fn refused(code: &'static str, detail: impl ToString) -> Problem {
+fn refused(code: ErrorCode, detail: impl ToString) -> Problem {
     Problem::conflict(detail).with_code(code)
 }
 
 fn token_used_error() -> Problem {
-    refused("token-used", "this token was already used for another payment")
+    refused(ErrorCode::TokenUsed, "this token was already used for another payment")
 }
 
 /// Processes a payer's or payee's report that a bank-signed offline token was spent. The payee gets
@@ -285,7 +286,7 @@ pub(crate) async fn redeem(
     is_signed: impl Fn(&Token) -> bool,
 ) -> Result<TokenOutcome, Problem> {
     check_not_halted(app).await?;
-    let unknown = || refused("no-token", "this token is unknown or no longer on record");
+    let unknown = || refused(ErrorCode::NoToken, "this token is unknown or no longer on record");
     let id = spent.token.ok_or_else(unknown)?;
     // Check imported payments first: the legacy server may have paid this token after it was
     // imported as unspent.
@@ -301,7 +302,10 @@ pub(crate) async fn redeem(
     let is_paid = lookup::find_posted(app, id).await?.is_some();
     let is_own = spent.nonce == Some(token.nonce) && spent.payer == Some(account);
     if !is_signed(token) || !is_own && !is_paid && token.reported.is_none() {
-        return Err(refused("token-forged", "this token does not match the one the bank signed"));
+        return Err(refused(
+            ErrorCode::TokenForged,
+            "this token does not match the one the bank signed",
+        ));
     }
     if !me.owns(&account) && spent.payee.is_none_or(|it| !me.owns(&it)) {
         return Err(not_yours());
@@ -316,10 +320,13 @@ pub(crate) async fn redeem(
         return check_duplicate(app, &app_account, token, spent, me.owns(&account)).await;
     }
     if token.reported.is_none() && token.made <= app_account.profile.revoked {
-        return Err(refused("token-revoked", "this token was revoked"));
+        return Err(refused(ErrorCode::TokenRevoked, "this token was revoked"));
     }
     if app_account.cover.now >= redemption_deadline(token) {
-        return Err(refused("token-late", "this token has expired, and its funds were returned"));
+        return Err(refused(
+            ErrorCode::TokenLate,
+            "this token has expired, and its funds were returned",
+        ));
     }
     match (spent.payee, token.reported) {
         (Some(_), Some(reported)) if me.owns(&account) && reported != spent.minor => {
@@ -399,7 +406,7 @@ async fn pay_token(
     );
     if to == from || find_open_account(app, to).await?.is_none_or(|it| it.currency != currency) {
         return Err(refused(
-            "no-payee",
+            ErrorCode::NoPayee,
             "the payee needs an open account of its own, in the token's currency",
         ));
     }
@@ -415,14 +422,15 @@ async fn pay_token(
         // they were reserved, so those checks are not repeated.
         app_account.cover.release(app, token.id, (minor, keep), Some(to)).await?;
     } else {
-        let short = || refused("not-yet", "the payer has insufficient funds: try again later");
+        let short =
+            || refused(ErrorCode::NotYet, "the payer has insufficient funds: try again later");
         if minor > covered + app_account.cover.free {
             return Err(short());
         }
         app_account.cover.release(app, token.id, (minor, keep), None).await?;
         let paid = pay(app, payer, token.id, (from, to), minor).await;
         has_arrived = check_credited(
-            &paid.map_err(|it| if it.has_code("funds") { short() } else { defer(it) })?,
+            &paid.map_err(|it| if it.has_code(ErrorCode::Funds) { short() } else { defer(it) })?,
         );
     }
     record_spent(app, token, is_by_payer.then_some(minor), true).await?;
@@ -508,7 +516,7 @@ async fn open_dispute(
         ),
     )
     .await?;
-    Ok(refused("disputed", detail))
+    Ok(refused(ErrorCode::Disputed, detail))
 }
 
 #[cfg(test)]

@@ -6,6 +6,7 @@
 
 use super::client::Client;
 use super::{derive_id, native, profile};
+use crate::base::error_code::ErrorCode;
 use crate::base::payment_id::PaymentId;
 use crate::dto::customer_details::Details;
 use crate::dto::integrations::ApiScope;
@@ -173,7 +174,7 @@ pub(crate) async fn approve(client: &Client, id: CustomerId) -> Result<(), Probl
     // Check the ledger too: an interrupted approval can leave an active login without an account.
     let is_open = client.app.bank.ask(move |bank| bank.customers().get(&id).is_some()).await?;
     if find_user(client, id).await?.is_approved && is_open {
-        return Err(Problem::conflict("User is already approved").with_code("approved"));
+        return Err(Problem::conflict("User is already approved").with_code(ErrorCode::Approved));
     }
     let body = json!({ "tier": APPROVED_TIER });
     client.post("/v1/holders/{id}/approve", &id.to_string(), body).await.map(drop)
@@ -244,7 +245,7 @@ async fn pay_from(
         "may_wait": true,
     });
     match native::post(client.call(me, reference), "/v1/payments", body).await {
-        Err(refused) if refused.has_code("funds") => {
+        Err(refused) if refused.has_code(ErrorCode::Funds) => {
             let [available] = balances(&client.app, [from]).await?;
             Err(refused.with_params(json!({ "available_minor": available })))
         }
@@ -441,7 +442,7 @@ pub(crate) async fn transfer_to_personal(
     let moved = client.post("/v1/operations", "", body).await;
     let after = balances(&client.app, ends).await?;
     match moved {
-        Err(refused) if refused.has_code("funds") => {
+        Err(refused) if refused.has_code(ErrorCode::Funds) => {
             Err(refused.with_params(json!({ "available_minor": after[0] })))
         }
         moved => moved.map(|_| after),

@@ -1,6 +1,7 @@
 //! Account balances and payment history in the customer API.
 
 use crate::dto::extended::Extended;
+use crate::dto::integrations::ApiScope::Read;
 use crate::service::Service;
 use crate::service::account_ref;
 use crate::service::command::{find, read};
@@ -18,10 +19,12 @@ use utoipa::ToSchema;
 
 pub(crate) fn commands() -> Vec<Command> {
     vec![
-        read("/v1/accounts", "List your accounts with online and offline balances", list),
+        read("/v1/accounts", "List your accounts with online and offline balances", list)
+            .scopes(&[Read]),
         read("/v1/accounts/{id}", "Get an account", show)
+            .scopes(&[Read])
             .described_by(describe_operation::<(), Body<Account>>),
-        find("/v1/accounts/{id}/payments", "List an account's payments", payments),
+        find("/v1/accounts/{id}/payments", "List an account's payments", payments).scopes(&[Read]),
     ]
 }
 

@@ -1,7 +1,9 @@
 //! Account maintenance by staff: renaming customers, labelling devices and closing accounts.
 
+use crate::base::error_code::ErrorCode;
 use crate::base::house::is_house;
 use crate::dto::accounts::{Account, Label, Rename};
+use crate::dto::integrations::ApiScope::Manage;
 use crate::dto::staff::Role::{Reviewer, Support};
 use crate::service::accounts::manage::{find, show_account};
 use crate::service::command::{Call, Command, act, change};
@@ -21,9 +23,9 @@ use hundi_node::money::{parse_currency, show};
 pub(crate) fn commands() -> Vec<Command> {
     vec![
         // Needs a reviewer, because payers identify the payee by this name.
-        change(Reviewer, "/v1/accounts/{id}/name", "Rename a customer", rename),
-        act(Reviewer, "/v1/accounts/{id}/close", "Close an empty account", close),
-        change(Support, "/v1/devices/{author}/label", "Label a device", label),
+        change(Reviewer, "/v1/accounts/{id}/name", "Rename a customer", rename).scopes(&[Manage]),
+        act(Reviewer, "/v1/accounts/{id}/close", "Close an empty account", close).scopes(&[Manage]),
+        change(Support, "/v1/devices/{author}/label", "Label a device", label).scopes(&[Manage]),
     ]
 }
 
@@ -48,7 +50,7 @@ async fn close(Call { app, at: account, .. }: Call) -> Result<Account, Problem> 
     let (customer, row) = find(&app, &account).await?;
     if is_house(&customer) {
         let detail = "this is the bank's own account for fees or exchange: it stays open";
-        return Err(Problem::conflict(detail).with_code("house-account"));
+        return Err(Problem::conflict(detail).with_code(ErrorCode::HouseAccount));
     }
     let view = show_account(&app, customer, row.clone()).await?;
     let currency = parse_currency(&view.currency).map_err(Problem::conflict)?;

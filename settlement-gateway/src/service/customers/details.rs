@@ -1,9 +1,12 @@
 //! Customer details: validating and updating personal data, and pausing a customer's outgoing
 //! payments.
 
+use crate::base::error_code::ErrorCode;
 use crate::dto::change_requests::ApprovalReason;
 use crate::dto::customer_details::{Details, Pause, PausedBy, Person, SetDetails};
+use crate::dto::integrations::ApiScope::{Manage, Read};
 use crate::dto::staff::Role::{Reviewer, Support};
+use crate::service::access::MANAGE_FUNDS;
 use crate::service::accounts::manage::find;
 use crate::service::command::{Call, Command, act, change, read};
 use crate::service::error::Problem;
@@ -26,22 +29,27 @@ pub(crate) fn commands() -> Vec<Command> {
     vec![
         read(path, "Get a customer's details", |Call { app, at, .. }: Call| async move {
             show(&app, find(&app, &at).await?.0).await
-        }),
-        change(Support, path, "Update a customer's details", update_details).with_approval_policy(
-            |app, principal, at, body| approval_policy(app, principal, at, body).boxed(),
-        ),
+        })
+        .scopes(&[Read]),
+        change(Support, path, "Update a customer's details", update_details)
+            .scopes(MANAGE_FUNDS)
+            .with_approval_policy(|app, principal, at, body| {
+                approval_policy(app, principal, at, body).boxed()
+            }),
         act(
             Support,
             "/v1/accounts/{id}/pause",
             "Pause payments from a customer's accounts",
             |call| pause_by_staff(call, true),
-        ),
+        )
+        .scopes(&[Manage]),
         act(
             Reviewer,
             "/v1/accounts/{id}/resume",
             "Resume payments from a customer's accounts",
             |call| pause_by_staff(call, false),
-        ),
+        )
+        .scopes(&[Manage]),
     ]
 }
 
@@ -149,19 +157,23 @@ fn normalise_details(app: &Service, typed: SetDetails) -> Result<SetDetails, Pro
                 Phone::parse_in_country(text, rules.phone_country).map(|it| it.as_str().to_owned());
             phone.ok_or_else(|| {
                 let example = Phone::example(rules.phone_country);
-                wrong(text, "phone", &format!("phone number: enter it in full, such as {example}"))
+                wrong(
+                    text,
+                    ErrorCode::Phone,
+                    &format!("phone number: enter it in full, such as {example}"),
+                )
             })
         })?,
         email: each(typed.email, &|text| {
             email(text).ok_or_else(|| {
-                wrong(text, "email", "e-mail address: use the form asha@example.org")
+                wrong(text, ErrorCode::Email, "e-mail address: use the form asha@example.org")
             })
         })?,
         born: each(typed.born, &|text| {
             let advice =
                 "date of birth: enter day, month and year, such as 12.03.1980, or just the year";
             parse_birth_date(text, rules.zone.day(app.clock.now()))
-                .ok_or_else(|| wrong(text, "born", advice))
+                .ok_or_else(|| wrong(text, ErrorCode::Born, advice))
         })?,
         address: each(typed.address, &|text| line(text, "postal address"))?,
         document: each(typed.document, &|text| line(text, "document"))?,
@@ -210,11 +222,11 @@ fn store_details(
     };
     if login.is_some() && phone.is_empty() && email.is_empty() {
         let detail = "a phone number or e-mail address is needed to log in: keep at least one";
-        return Ok(Err(Problem::conflict(detail).with_code("last-login")));
+        return Ok(Err(Problem::conflict(detail).with_code(ErrorCode::LastLogin)));
     }
     if !email.is_empty() && !customer_details::claim_email(db, &person, &email)? {
         let detail = "this e-mail address belongs to another customer: use a different one";
-        return Ok(Err(Problem::conflict(detail).with_code("email-taken")));
+        return Ok(Err(Problem::conflict(detail).with_code(ErrorCode::EmailTaken)));
     }
     if let Some(login) = login.filter(|it| it.phone.as_str() != phone)
         && !holders::change_phone(
@@ -263,11 +275,11 @@ pub(crate) async fn pause(
             return Err(Problem::forbidden(
                 "your bank has paused your payments: contact your bank",
             )
-            .with_code("paused-by-bank"));
+            .with_code(ErrorCode::PausedByBank));
         }
         Some(_) => {
             return Err(Problem::forbidden("log in with your password or a passkey to resume")
-                .with_code("no-password"));
+                .with_code(ErrorCode::NoPassword));
         }
         None => {
             let pause = is_paused.then_some(Pause { since: app.clock.now(), by });

@@ -3,7 +3,9 @@
 
 use super::corrections;
 use crate::base::delegate_mark;
+use crate::base::error_code::ErrorCode;
 use crate::base::terminal_key;
+use crate::dto::integrations::ApiScope::Read;
 use crate::service::accounts::trial_balance::available_balance;
 use crate::service::command::{act, change, read};
 use crate::service::current_customer::AccessLevel::Owner;
@@ -22,7 +24,7 @@ use hundi_ledger::money::Currency;
 
 pub(crate) fn commands() -> Vec<Command> {
     vec![
-        read("/v1/devices", "List your devices", list),
+        read("/v1/devices", "List your devices", list).scopes(&[Read]),
         change(Owner, "/v1/devices/{author}/label", "Label a device", label),
         act(Owner, "/v1/devices/{author}/freeze", "Freeze a lost device permanently", freeze),
     ]
@@ -86,7 +88,7 @@ async fn find_own_device(app: &Service, me: &Customer, author: &str) -> Result<P
         held.is_some_and(|held| own.contains(&held.customer))
     });
     // Do not reveal whether the device belongs to another customer.
-    let missing = || Problem::not_found("you have no such device").with_code("no-device");
+    let missing = || Problem::not_found("you have no such device").with_code(ErrorCode::NoDevice);
     is_own.await?.then_some(author.key).ok_or_else(missing)
 }
 
@@ -109,7 +111,7 @@ async fn freeze(Call { app, by: me, at: author, .. }: Call) -> Result<Devices, P
     if app.bank.ask(|bank| bank.fault().is_some()).await? {
         let detail =
             "the bank cannot block a device right now: call or visit your bank immediately";
-        return Err(Problem::conflict(detail).with_code("bank-stopped"));
+        return Err(Problem::conflict(detail).with_code(ErrorCode::BankStopped));
     }
     let login = Hash::from_bytes(me.login);
     freeze_lost(&app, author, Some(login)).await?;

@@ -4,8 +4,10 @@
 use super::kyc_onboarding::{find as find_holder, render, unlink_records};
 use crate::dto::accounts::Account;
 use crate::dto::holders::{AssignGuardian, Holder as HolderResponse};
+use crate::dto::integrations::ApiScope::Manage;
 use crate::dto::staff::Role::Reviewer;
 use crate::service::Service;
+use crate::service::access::MANAGE_FUNDS;
 use crate::service::accounts::manage::{find, find_open, show_account};
 use crate::service::command::{self, Call, Command, act};
 use crate::service::error::Problem;
@@ -17,22 +19,27 @@ use crate::storage::journal::StoreError;
 pub(crate) fn commands() -> Vec<Command> {
     vec![
         // Needs a reviewer, because payers trust a verified shop.
-        act(Reviewer, "/v1/accounts/{id}/check", "Mark a shop as verified", verify_shop),
-        act(Reviewer, "/v1/accounts/{id}/uncheck", "Remove a shop's verification", unverify_shop),
+        act(Reviewer, "/v1/accounts/{id}/check", "Mark a shop as verified", verify_shop)
+            .scopes(&[Manage]),
+        act(Reviewer, "/v1/accounts/{id}/uncheck", "Remove a shop's verification", unverify_shop)
+            .scopes(&[Manage]),
         act(
             Reviewer,
             "/v1/holders/{id}/admit",
             "Waive a new customer's waiting period",
             waive_waiting_period,
-        ),
+        )
+        .scopes(MANAGE_FUNDS),
         // Needs a reviewer, because a guardian can read another customer's accounts.
         command::change(
             Reviewer,
             "/v1/holders/{id}/guard",
             "Assign a guardian to a customer",
             assign_guardian,
-        ),
-        act(Reviewer, "/v1/holders/{id}/unguard", "Remove a customer's guardian", remove_guardian),
+        )
+        .scopes(MANAGE_FUNDS),
+        act(Reviewer, "/v1/holders/{id}/unguard", "Remove a customer's guardian", remove_guardian)
+            .scopes(MANAGE_FUNDS),
     ]
 }
 

@@ -2,7 +2,9 @@
 //! Guardianship is checked on every request, so removing it revokes access immediately.
 
 use super::accounts;
+use crate::base::error_code::ErrorCode;
 use crate::dto::guardians::{Allowance, GuardianResponse, Ward, Wards};
+use crate::dto::integrations::ApiScope::Read;
 use crate::service::auth::customer_login::load_open_accounts;
 use crate::service::command::{change, read};
 use crate::service::current_customer::AccessLevel::Authenticated;
@@ -21,8 +23,8 @@ use utoipa::ToSchema;
 
 pub(crate) fn commands() -> Vec<Command> {
     vec![
-        read("/v1/guardian", "Get your guardian and remaining allowance", guardian),
-        read("/v1/wards", "List your wards", wards),
+        read("/v1/guardian", "Get your guardian and remaining allowance", guardian).scopes(&[Read]),
+        read("/v1/wards", "List your wards", wards).scopes(&[Read]),
         change(
             Authenticated,
             "/v1/wards/{id}/allowance",
@@ -101,7 +103,7 @@ async fn find_ward(app: &Service, me: &Customer, id: &str) -> Result<WardRecord,
 
 /// Builds a not-found error that does not reveal whether the customer exists.
 fn ward_not_found() -> Problem {
-    Problem::not_found("you are not the guardian of this customer").with_code("no-ward")
+    Problem::not_found("you are not the guardian of this customer").with_code(ErrorCode::NoWard)
 }
 
 /// Returns the accounts to include in a ward's statement: all open ones.

@@ -2,11 +2,13 @@
 //! confirm the six-digit code that the phone shows.
 
 use super::kyc_onboarding::account_from_body;
+use crate::dto::integrations::ApiScope::Read;
 use crate::dto::invitations::{
     Confirm, Invitation as InvitationResponse, InvitationLink, Invitations, Invite,
     WithdrawInvitation,
 };
 use crate::dto::staff::Role::Support;
+use crate::service::access::MANAGE_FUNDS;
 use crate::service::accounts::manage;
 use crate::service::command::{Call, Command, change, find};
 use crate::service::error::Problem;
@@ -28,18 +30,21 @@ use std::collections::BTreeSet;
 
 pub(crate) fn commands() -> Vec<Command> {
     vec![
-        find("/v1/invitations", "List invitations and their status", list),
+        find("/v1/invitations", "List invitations and their status", list).scopes(&[Read]),
         change(Support, "/v1/invitations", "Invite a customer to enrol a phone", invite)
+            .scopes(MANAGE_FUNDS)
             .for_reviewers_if(gives_access_to_funds)
             .not_retryable()
             .grants_access(account_from_body),
-        change(Support, "/v1/invitations/withdraw", "Withdraw unused invitations", withdraw),
+        change(Support, "/v1/invitations/withdraw", "Withdraw unused invitations", withdraw)
+            .scopes(MANAGE_FUNDS),
         change(
             Support,
             "/v1/invitations/confirm",
             "Confirm an invitation with its six-digit code",
             confirm,
-        ),
+        )
+        .scopes(MANAGE_FUNDS),
     ]
 }
 

@@ -4,12 +4,15 @@
 //! of database changes in the journal, which let those changes survive a database restore.
 
 use super::details;
+use crate::base::error_code::ErrorCode;
 use crate::dto::customer_details::{Details, SetDetails};
 use crate::dto::guardians::Allowance;
 use crate::dto::holders::{
     AddHolder, Holder as HolderResponse, HolderLink, Holders, Person, Release, Tier,
 };
+use crate::dto::integrations::ApiScope::Read;
 use crate::dto::staff::Role::{Reviewer, Support};
+use crate::service::access::MANAGE_FUNDS;
 use crate::service::account_ref;
 use crate::service::accounts::manage::find_open;
 use crate::service::auth::staff_login::{LINK_SECONDS, revoke_links};
@@ -34,22 +37,29 @@ use utoipa::IntoParams;
 
 pub(crate) fn commands() -> Vec<Command> {
     vec![
-        search("/v1/holders", "List applicants or find an account holder", list),
+        search("/v1/holders", "List applicants or find an account holder", list).scopes(&[Read]),
         change(Reviewer, "/v1/holders", "Create a login for an account holder", add)
+            .scopes(MANAGE_FUNDS)
             .not_retryable()
             .grants_access(account_from_body),
         // Not safe to retry: each approval can issue a new link for setting the password.
         change(Reviewer, "/v1/holders/{id}/approve", "Approve an account application", approve)
+            .scopes(MANAGE_FUNDS)
             .not_retryable()
             .grants_access(holder_from_path),
-        act(Support, "/v1/holders/{id}/decline", "Decline an account application", decline),
+        act(Support, "/v1/holders/{id}/decline", "Decline an account application", decline)
+            .scopes(MANAGE_FUNDS),
         // Needs a reviewer, because a password reset link gives access to the account's funds.
         act(Reviewer, "/v1/holders/{id}/link", "Issue a password reset link", link)
+            .scopes(MANAGE_FUNDS)
             .not_retryable()
             .grants_access(holder_from_path),
-        change(Reviewer, "/v1/holders/{id}/tier", "Set a customer's KYC tier", set_tier),
-        change(Support, "/v1/holders/{id}/release", "Detach an account from a login", release),
-        act(Support, "/v1/holders/{id}/end", "Revoke a customer's login", revoke),
+        change(Reviewer, "/v1/holders/{id}/tier", "Set a customer's KYC tier", set_tier)
+            .scopes(MANAGE_FUNDS),
+        change(Support, "/v1/holders/{id}/release", "Detach an account from a login", release)
+            .scopes(MANAGE_FUNDS),
+        act(Support, "/v1/holders/{id}/end", "Revoke a customer's login", revoke)
+            .scopes(MANAGE_FUNDS),
     ]
 }
 
@@ -272,7 +282,7 @@ async fn approve(Call { app, at: id, .. }: Call, body: Tier) -> Result<HolderLin
             "{} is already approved and has a password link: issue a new one only if it is lost",
             holder.name
         );
-        return Err(Problem::conflict(detail).with_code("approved"));
+        return Err(Problem::conflict(detail).with_code(ErrorCode::Approved));
     }
     // The account reuses the application's ID, so approving twice opens only one account.
     let customer = CustomerId(holder.id);

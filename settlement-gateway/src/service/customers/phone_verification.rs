@@ -1,5 +1,7 @@
 //! Phone verification: a customer proves by a text message that their number is theirs.
 
+use crate::base::error_code::ErrorCode;
+use crate::dto::integrations::ApiScope::Read;
 use crate::dto::rails::{PhoneCode, PhoneVerification};
 use crate::service::command::{self, act, change, read};
 use crate::service::current_customer::AccessLevel::Authenticated;
@@ -18,7 +20,8 @@ pub(crate) fn commands() -> Vec<Command> {
     vec![
         read(PATH, "Get your phone number's verification", |call: Call| async move {
             show(&call.app, call.by.holder.as_ref()).await
-        }),
+        })
+        .scopes(&[Read]),
         act(Authenticated, PATH, "Send a code to your phone number", send),
         change(Authenticated, "/v1/phone-verification/confirm", "Confirm the code", confirm),
     ]
@@ -26,7 +29,7 @@ pub(crate) fn commands() -> Vec<Command> {
 
 pub(crate) fn admin_commands() -> Vec<command::Command> {
     let path = "/v1/accounts/{id}/phone-verification";
-    vec![read(path, "Get a customer's phone verification", for_staff)]
+    vec![read(path, "Get a customer's phone verification", for_staff).scopes(&[Read])]
 }
 
 const PATH: &str = "/v1/phone-verification";
@@ -65,7 +68,7 @@ fn digest(holder: &Holder, code: &str) -> String {
 fn holder(me: &Customer) -> Result<&Holder, Problem> {
     me.holder.as_ref().filter(|it| !it.phone.as_str().is_empty()).ok_or_else(|| {
         Problem::conflict("the bank has no phone number for you: ask it to add one")
-            .with_code("no-phone")
+            .with_code(ErrorCode::NoPhone)
     })
 }
 
@@ -108,7 +111,7 @@ async fn update<T: Send + 'static>(
 async fn send(Call { app, by: me, .. }: Call) -> Result<PhoneVerification, Problem> {
     let sms = app.rails.sms.as_ref().map(Arc::clone).ok_or_else(|| {
         Problem::conflict("this bank does not verify numbers by text message: visit a branch")
-            .with_code("no-sms")
+            .with_code(ErrorCode::NoSms)
     })?;
     let (holder, code) =
         (holder(&me)?, format!("{:06}", u128::from_be_bytes(random()?) % 1_000_000));
@@ -141,7 +144,7 @@ async fn send(Call { app, by: me, .. }: Call) -> Result<PhoneVerification, Probl
         update(&app, &me, |it, _| it.code = None).await?;
         let detail =
             "the text message could not be sent: check your number, and try again in a minute";
-        return Err(Problem::unavailable(detail).with_code("sms-failed"));
+        return Err(Problem::unavailable(detail).with_code(ErrorCode::SmsFailed));
     }
     show(&app, Some(holder)).await
 }
@@ -167,11 +170,9 @@ async fn confirm(
     });
     match is_right.await? {
         Some(true) => show(&app, Some(holder)).await,
-        Some(false) => {
-            Err(Problem::input("this code is wrong: check the text message")
-                .with_code("wrong-code"))
-        }
+        Some(false) => Err(Problem::input("this code is wrong: check the text message")
+            .with_code(ErrorCode::WrongCode)),
         None => Err(Problem::conflict("this code is no longer valid: ask for a new one")
-            .with_code("code-expired")),
+            .with_code(ErrorCode::CodeExpired)),
     }
 }

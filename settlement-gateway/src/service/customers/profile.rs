@@ -2,9 +2,11 @@
 //! payment kill switches that affect the customer.
 
 use super::details;
+use crate::base::error_code::ErrorCode;
 use crate::dto::customer_details::{
     Details, OwnChange, PausedBy, Person, SetDetails, SetOwnDetails,
 };
+use crate::dto::integrations::ApiScope::Read;
 use crate::dto::kill_switches::Switches;
 use crate::service::command::{act, change, read};
 use crate::service::current_customer::AccessLevel::Authenticated;
@@ -15,7 +17,7 @@ use crate::storage::db::customer_details::record_own_change;
 
 pub(crate) fn commands() -> Vec<Command> {
     vec![
-        read("/v1/me/details", "Get your contact details", show),
+        read("/v1/me/details", "Get your contact details", show).scopes(&[Read]),
         change(Authenticated, "/v1/me/details", "Update your e-mail or postal address", set),
         act(Authenticated, "/v1/me/pause", "Pause payments from your accounts", |call| {
             pause(call, true)
@@ -23,7 +25,8 @@ pub(crate) fn commands() -> Vec<Command> {
         act(Authenticated, "/v1/me/resume", "Resume payments from your accounts", |call| {
             pause(call, false)
         }),
-        read("/v1/switches", "List payment features disabled by the bank", list_switches),
+        read("/v1/switches", "List payment features disabled by the bank", list_switches)
+            .scopes(&[Read]),
     ]
 }
 
@@ -46,7 +49,7 @@ async fn set(
     let Call { app, by: me, .. } = &call;
     if email.is_some() && me.holder.is_some() && !me.is_owner {
         let detail = "log in with your password or a passkey to change your e-mail address";
-        return Err(Problem::forbidden(detail).with_code("no-password"));
+        return Err(Problem::forbidden(detail).with_code(ErrorCode::NoPassword));
     }
     // Rate-limit this request to prevent account enumeration: an "address taken" error reveals that
     // an e-mail address belongs to a customer.

@@ -5,6 +5,7 @@ use crate::base::account_number::AccountNumber;
 use crate::base::name_search::NameQuery;
 use crate::dto::accounts::{Account, Accounts};
 use crate::dto::customer_details::Details;
+use crate::dto::integrations::ApiScope::Read;
 use crate::service::Service;
 use crate::service::account_ref;
 use crate::service::accounts::cash_debts;
@@ -23,7 +24,7 @@ use std::collections::BTreeSet;
 use utoipa::IntoParams;
 
 pub(crate) fn commands() -> Vec<Command> {
-    vec![find("/v1/accounts", "List or search accounts", list)]
+    vec![find("/v1/accounts", "List or search accounts", list).scopes(&[Read])]
 }
 
 /// Search and pagination parameters for the list of accounts.

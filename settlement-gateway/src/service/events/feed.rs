@@ -11,8 +11,10 @@ pub(crate) mod live;
 mod sequence;
 
 use crate::base::bounds::DB_PAGE_ROWS;
+use crate::base::error_code::ErrorCode;
 use crate::base::payment_id::PaymentId;
 use crate::dto::events::{Event, Events};
+use crate::dto::integrations::ApiScope::Read;
 use crate::service::command::{Call, Caller, Command, find};
 use crate::service::error::Problem;
 use crate::service::{Service, blocking, current_customer};
@@ -28,7 +30,7 @@ use std::sync::Arc;
 use utoipa::IntoParams;
 
 pub(crate) fn commands<By: Caller>() -> Vec<Command<By>> {
-    vec![find("/v1/events", "List events", list)]
+    vec![find("/v1/events", "List events", list).scopes(&[Read])]
 }
 
 /// Default number of events per page.
@@ -80,7 +82,7 @@ pub(super) fn validate_type(named: &str) -> Result<(), Problem> {
     }
     let detail =
         format!("unknown event type {}: see docs/reference/integrations.md", quoted(named));
-    Err(Problem::input(detail).with_code("event-type"))
+    Err(Problem::input(detail).with_code(ErrorCode::EventType))
 }
 
 /// The event feed's in-memory state: its latest known position and the live subscribers.
@@ -205,7 +207,7 @@ pub(crate) async fn resolve_cursor(app: &Service, after: StartPosition) -> Resul
     let head = head(app).await?;
     let found = app.with_journal(move |journal| after.resolve(journal, head)).await?.ok();
     let detail = "unknown cursor: use an event's `cursor`, 0 or now";
-    found.ok_or_else(|| Problem::input(detail).with_code("cursor"))
+    found.ok_or_else(|| Problem::input(detail).with_code(ErrorCode::Cursor))
 }
 
 /// Finds the feed event with this ID that moved money, including its postings. Only payment

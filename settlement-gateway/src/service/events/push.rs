@@ -3,6 +3,7 @@
 
 use super::feed::cursor::Cursor;
 use super::{feed, webhook_client};
+use crate::base::error_code::ErrorCode;
 use crate::dto::events::Event;
 use crate::service::current_customer::find_open_account;
 use crate::service::error::Problem;
@@ -64,7 +65,7 @@ pub(crate) async fn update_subscription(
     action: SubscriptionAction,
 ) -> Result<PushStatus, Problem> {
     if let SubscriptionAction::Subscribe(at) = &action {
-        let refused = |why| Problem::input(why).with_code("push");
+        let refused = |why| Problem::input(why).with_code(ErrorCode::Push);
         webhook_client::validate_url(&at.endpoint, &app.outbound.customer_networks)
             .map_err(refused)?;
         if encryption_keys(at).is_none() || at.language.len() > LANGUAGE_BYTES_MAX {

@@ -4,8 +4,10 @@
 
 use super::family::digest;
 use super::feed;
+use crate::base::error_code::ErrorCode;
 use crate::base::payment_id::PaymentId;
 use crate::dto::events::Posting;
+use crate::dto::integrations::ApiScope::Read;
 use crate::dto::refunds::PaymentStatus;
 use crate::service::accounts::trial_balance::available_balance;
 use crate::service::command::{Call, Caller, Command, find, read};
@@ -22,10 +24,11 @@ use utoipa::{IntoParams, ToSchema};
 
 pub(crate) fn commands<By: Caller>() -> Vec<Command<By>> {
     vec![
-        find("/v1/transactions/{id}", "Get a transaction", transaction),
-        read("/v1/devices/{author}", "Get a device's status", device),
-        read("/v1/redemptions/{id}", "Get a voucher's redemption", redemption),
-        read("/v1/family/digests/{id}", "Get a weekly digest", digest::show_announced),
+        find("/v1/transactions/{id}", "Get a transaction", transaction).scopes(&[Read]),
+        read("/v1/devices/{author}", "Get a device's status", device).scopes(&[Read]),
+        read("/v1/redemptions/{id}", "Get a voucher's redemption", redemption).scopes(&[Read]),
+        read("/v1/family/digests/{id}", "Get a weekly digest", digest::show_announced)
+            .scopes(&[Read]),
     ]
 }
 
@@ -60,7 +63,7 @@ async fn transaction<By: Caller>(
 ) -> Result<PostedTransaction, Problem> {
     let missing = || {
         Problem::not_found("there is no such transaction: use its event's `url`")
-            .with_code("no-transaction")
+            .with_code(ErrorCode::NoTransaction)
     };
     let mut event = feed::find_posting(&app, at, query.sequence).await?.ok_or_else(missing)?;
     if by.customer().is_some() {
@@ -111,7 +114,9 @@ async fn device<By: Caller>(Call { app, by, at, .. }: Call<By>) -> Result<Device
             review: bank.cases().get(&id.key).map(|it| it.closed.map_or("open", |_| "closed")),
         })
     });
-    found.await?.ok_or_else(|| Problem::not_found("there is no such device").with_code("no-device"))
+    found
+        .await?
+        .ok_or_else(|| Problem::not_found("there is no such device").with_code(ErrorCode::NoDevice))
 }
 
 /// The one payment of a voucher or an offline token.
@@ -131,7 +136,8 @@ struct VoucherRedemption {
 async fn redemption<By: Caller>(
     Call { app, by, at: id, .. }: Call<By>,
 ) -> Result<VoucherRedemption, Problem> {
-    let missing = || Problem::not_found("there is no such redemption").with_code("no-redemption");
+    let missing =
+        || Problem::not_found("there is no such redemption").with_code(ErrorCode::NoRedemption);
     let (reference, is_holder) = match id.split_once('-') {
         Some((sheet, place)) => {
             let (number, place) = sheet.parse().ok().zip(place.parse().ok()).ok_or_else(missing)?;

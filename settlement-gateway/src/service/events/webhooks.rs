@@ -2,6 +2,8 @@
 //! [`crate::jobs::webhook_delivery`] delivers the events.
 
 use super::{feed, webhook_client};
+use crate::base::error_code::ErrorCode;
+use crate::dto::integrations::ApiScope::{Manage, Read};
 use crate::dto::integrations::{AddWebhook, Replay, Webhook, Webhooks};
 use crate::service::accounts::manage;
 use crate::service::auth::api_keys::{caller_key, forbid_staff};
@@ -19,12 +21,20 @@ use hundi_node::pasted::pasted;
 /// Returns the webhook endpoints, all of which require `role`.
 pub(crate) fn commands<By: Caller>(role: By::Role) -> Vec<Command<By>> {
     vec![
-        read("/v1/webhooks", "List webhooks", list).requires_role(role),
+        read("/v1/webhooks", "List webhooks", list).scopes(&[Manage, Read]).requires_role(role),
         change(role, "/v1/webhooks", "Create a webhook", add)
+            .scopes(&[Manage, Read])
+            .audited()
             .idempotent(IdempotencyScope::Creation),
-        read("/v1/webhooks/{id}", "Get a webhook", show).requires_role(role),
-        change(role, "/v1/webhooks/{id}/replay", "Resume a webhook or replay its events", replay),
-        act(role, "/v1/webhooks/{id}/remove", "Remove a webhook", remove),
+        read("/v1/webhooks/{id}", "Get a webhook", show)
+            .scopes(&[Manage, Read])
+            .requires_role(role),
+        change(role, "/v1/webhooks/{id}/replay", "Resume a webhook or replay its events", replay)
+            .scopes(&[Manage, Read])
+            .audited(),
+        act(role, "/v1/webhooks/{id}/remove", "Remove a webhook", remove)
+            .scopes(&[Manage, Read])
+            .audited(),
     ]
 }
 
@@ -57,7 +67,7 @@ async fn add<By: Caller>(
 ) -> Result<Webhook, Problem> {
     forbid_staff(&by, "webhook add")?;
     let (who, id, url) = (caller_key(&by), CustomerId(random()?), pasted(&body.url).to_owned());
-    let refused = |why| Problem::input(why).with_code("url");
+    let refused = |why| Problem::input(why).with_code(ErrorCode::Url);
     webhook_client::validate_url(&url, app.outbound.networks(&who)).map_err(refused)?;
     body.types.iter().try_for_each(|it| feed::validate_type(it))?;
     let account = match (by.customer(), &body.account) {
@@ -80,7 +90,7 @@ async fn add<By: Caller>(
     let stored = app.with_db(move |db| integrations::add_webhook(db, id.0, new, WEBHOOKS_MAX));
     let mut stored = stored.await?.ok_or_else(|| {
         Problem::conflict(format!("you have {WEBHOOKS_MAX} webhooks: remove one first"))
-            .with_code("many-webhooks")
+            .with_code(ErrorCode::ManyWebhooks)
     })?;
     // A leaked API key must not reveal the secret of a webhook that it did not create.
     let secret =
@@ -105,7 +115,7 @@ async fn find_webhook(
     Ok((
         id,
         stored.ok_or_else(|| {
-            Problem::not_found("there is no such webhook").with_code("no-webhook")
+            Problem::not_found("there is no such webhook").with_code(ErrorCode::NoWebhook)
         })?,
     ))
 }

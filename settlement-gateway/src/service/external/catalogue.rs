@@ -2,7 +2,9 @@
 //! and the name on a bank account.
 
 use super::{quotes, rails};
+use crate::base::error_code::ErrorCode;
 use crate::config::rails::Rail;
+use crate::dto::integrations::ApiScope::Read;
 use crate::dto::rails::{
     AirtimeService, AirtimeServices, CatalogueQuery, DataPlan, PayoutBank, PayoutBanks,
 };
@@ -18,8 +20,9 @@ use std::sync::{Arc, Mutex, PoisonError};
 
 pub(super) fn commands() -> Vec<Command> {
     vec![
-        find("/v1/payout-banks", "List the banks for withdrawals", list_banks),
-        find("/v1/airtime-services", "List airtime and data services", list_services),
+        find("/v1/payout-banks", "List the banks for withdrawals", list_banks).scopes(&[Read]),
+        find("/v1/airtime-services", "List airtime and data services", list_services)
+            .scopes(&[Read]),
     ]
 }
 
@@ -138,7 +141,7 @@ pub(super) fn parse_account_number(text: &str) -> Result<String, Problem> {
         || !account.bytes().all(|it| it.is_ascii_alphanumeric())
     {
         let detail = "the account number must have only digits and letters: check it";
-        return Err(Problem::input(detail).with_code("no-bank-account"));
+        return Err(Problem::input(detail).with_code(ErrorCode::NoBankAccount));
     }
     Ok(account)
 }
@@ -153,7 +156,7 @@ pub(super) async fn find_owner(
     let banks = banks(app, rail, currency).await?;
     let bank = banks.iter().find(|it| it.code == code).ok_or_else(|| {
         Problem::input("there is no bank with this code: choose one from the list")
-            .with_code("no-bank")
+            .with_code(ErrorCode::NoBank)
     })?;
     let (code, account) = (code.to_owned(), account.to_owned());
     let owner = rails::look_up(app, &rail.name, move |it| it.account_name(&code, &account)).await;
@@ -163,7 +166,7 @@ pub(super) async fn find_owner(
     })?;
     let owner = owner.ok_or_else(|| {
         Problem::not_found(format!("{} has no account with this number: check it", bank.name))
-            .with_code("no-bank-account")
+            .with_code(ErrorCode::NoBankAccount)
     })?;
     Ok((owner, bank.name.clone()))
 }

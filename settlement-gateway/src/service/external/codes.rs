@@ -2,7 +2,9 @@
 //! merchants.
 
 use crate::base::account_number::AccountNumber;
+use crate::base::error_code::ErrorCode;
 use crate::config::rails::Rail;
+use crate::dto::integrations::ApiScope::{Read, TakePayments};
 use crate::dto::rails::{
     MerchantCodeImages, NewMerchantCode, ReadMerchantCode, ScannedMerchantCode,
 };
@@ -19,16 +21,19 @@ use hundi_qr::{MerchantAccount, MerchantCode, Scheme};
 
 pub(super) fn commands() -> Vec<Command> {
     vec![
-        change(Authenticated, "/v1/merchant-codes", "Create an EMVCo code or UPI link", write),
-        change(Authenticated, "/v1/merchant-codes/read", "Read an EMVCo code or UPI link", read),
+        change(Authenticated, "/v1/merchant-codes", "Create an EMVCo code or UPI link", write)
+            .scopes(&[TakePayments]),
+        change(Authenticated, "/v1/merchant-codes/read", "Read an EMVCo code or UPI link", read)
+            .scopes(&[Read]),
     ]
 }
 
 pub(super) fn parse(app: &Service, text: &str) -> Result<MerchantCode, Problem> {
-    let code = hundi_qr::parse(text).map_err(|why| Problem::input(why).with_code("bad-code"))?;
+    let code =
+        hundi_qr::parse(text).map_err(|why| Problem::input(why).with_code(ErrorCode::BadCode))?;
     if code.expires_at.is_some_and(|at| at < app.clock.now()) {
         let detail = "this code has expired: ask the merchant for a new one";
-        return Err(Problem::conflict(detail).with_code("code-expired"));
+        return Err(Problem::conflict(detail).with_code(ErrorCode::CodeExpired));
     }
     Ok(code)
 }
@@ -113,7 +118,7 @@ async fn write(
     let (account, row) = me.account(body.account.as_deref())?.clone();
     let scheme = Scheme::from_id(&body.scheme.trim().to_lowercase()).ok_or_else(|| {
         Problem::input("`scheme` must be duitnow, paynow, bharatqr, upi, tng or boost")
-            .with_code("scheme")
+            .with_code(ErrorCode::Scheme)
     })?;
     let mut rails = app.rails.rails.iter().filter(|it| serves(it, scheme));
     let found = rails.find_map(|it| Some((it, it.merchant_id.as_ref()?)));
@@ -122,12 +127,12 @@ async fn write(
             "the bank does not issue {} codes: ask it which it offers",
             scheme.name()
         ))
-        .with_code("no-rail")
+        .with_code(ErrorCode::NoRail)
     })?;
     let id = format!("{before}{}{after}", AccountNumber::from_account(&account).digits());
     if account_of(&app, rail, &id).await? != Some(account) {
         let detail = "another account has the same number: ask your bank for a new account";
-        return Err(Problem::conflict(detail).with_code("ambiguous-account"));
+        return Err(Problem::conflict(detail).with_code(ErrorCode::AmbiguousAccount));
     }
     let amount_minor = body.amount_minor.map(Amount::new).transpose()?.map(Amount::minor);
     let code = MerchantCode {
@@ -140,7 +145,8 @@ async fn write(
         reference: body.reference,
         ..MerchantCode::default()
     };
-    let code = hundi_qr::write(&code).map_err(|why| Problem::input(why).with_code("bad-code"))?;
+    let code =
+        hundi_qr::write(&code).map_err(|why| Problem::input(why).with_code(ErrorCode::BadCode))?;
     blocking(move || {
         let (svg, png) = (hundi_qr::svg(&code), hundi_qr::png(&code));
         let (svg, png) = (svg.map_err(Problem::input)?, png.map_err(Problem::input)?);

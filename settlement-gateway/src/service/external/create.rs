@@ -2,6 +2,7 @@
 //! funds into escrow and submits it to the provider.
 
 use super::{driver, quotes, rails, rates, render};
+use crate::base::error_code::ErrorCode;
 use crate::base::house::House;
 use crate::base::payment_id::PaymentId;
 use crate::config::rails::{Plugin, Step};
@@ -93,7 +94,10 @@ async fn record(
     durability::check_writable(app)?;
     let quote = set_user(app, me, quote_id, id, Some(id)).await?;
     let posted = post(app, me, (id, quote_id), quote, body).await;
-    if posted.as_ref().is_err_and(|it| !it.is_server_error() || it.has_code("rail-unavailable")) {
+    if posted
+        .as_ref()
+        .is_err_and(|it| !it.is_server_error() || it.has_code(ErrorCode::RailUnavailable))
+    {
         match driver::load(app, id).await? {
             // The payment exists despite the error: the ledger refused to escrow its funds, or a
             // concurrent request with this idempotency key created it. Bring its state up to date.
@@ -131,11 +135,11 @@ async fn set_user(
         Some(_) => Err(Problem::conflict(
             "this quote has been used: check your payments, or get a new one",
         )
-        .with_code("quote-used")),
+        .with_code(ErrorCode::QuoteUsed)),
         None => Err(Problem::conflict(
             "this quote has expired: check that you have not paid it, then get a new one",
         )
-        .with_code("quote-expired")),
+        .with_code(ErrorCode::QuoteExpired)),
     }
 }
 
@@ -311,7 +315,7 @@ async fn token_step(
     let Some(code) = token else { return skipped("no token") };
     if !is_on {
         let detail = "the bank has switched off paying with a voucher: redeem it first, then pay";
-        return Err(Problem::forbidden(detail).with_code("token-off"));
+        return Err(Problem::forbidden(detail).with_code(ErrorCode::TokenOff));
     }
     let request = RedeemVoucher { code: code.to_owned(), account: Some(paid.from.to_string()) };
     let voucher = redeem::for_customer(app, me, request).await?;

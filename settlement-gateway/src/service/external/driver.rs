@@ -8,6 +8,7 @@
 use super::machine::{self, Context, Observation, Step};
 use super::rails;
 use crate::bank::handle::AskBankError;
+use crate::base::error_code::ErrorCode;
 use crate::base::house::House;
 use crate::dto::external::{Reason, Status};
 use crate::service::Service;
@@ -108,7 +109,7 @@ pub(super) async fn resolve(
     {
         let detail =
             "the account is closed: refund the payer at the provider, then fail this payment";
-        return Err(Problem::conflict(detail).with_code("closed"));
+        return Err(Problem::conflict(detail).with_code(ErrorCode::Closed));
     }
     let step = if is_paid { Step::Succeed } else { Step::Fail(Reason::ResolvedByStaff) };
     let next = machine::apply(state.next(app.clock.micros()), step);

@@ -4,6 +4,7 @@
 mod destinations;
 
 use super::{driver, rails, rates, render_terms};
+use crate::base::error_code::ErrorCode;
 use crate::base::house::House;
 use crate::base::payment_id::PaymentId;
 use crate::config::rails::{BOOKS, Rail};
@@ -80,7 +81,7 @@ pub(crate) async fn create_on_books(
     let sell_minor = (plan.receive.0 != currency).then_some(minor);
     if sell_minor.is_some() && query.currency != currency {
         let detail = format!("neither the payer nor the payee has an account in {currency}");
-        return Err(Problem::conflict(detail).with_code("other-currency"));
+        return Err(Problem::conflict(detail).with_code(ErrorCode::OtherCurrency));
     }
     store(&query, Plan { sell_minor, ..plan }).await
 }
@@ -153,7 +154,7 @@ async fn price(query: &Query<'_>, plan: Plan<'_>) -> Result<Quote, Problem> {
     }
     if Amount::new(receive_minor)?.is_zero() {
         let detail = format!("this amount is worth less than {}: enter more", show(1, theirs));
-        return Err(Problem::input(detail).with_code("amount"));
+        return Err(Problem::input(detail).with_code(ErrorCode::Amount));
     }
     let convert = |minor: u64, is_marked_up: bool| {
         let rate = rates.as_ref().map(|it| &it[usize::from(is_marked_up)]);
@@ -214,11 +215,11 @@ async fn check_books(
     let Query { app, body, account, currency, .. } = *query;
     if to == account {
         let detail = "an account cannot pay itself: choose another payee";
-        return Err(Problem::input(detail).with_code("same-account"));
+        return Err(Problem::input(detail).with_code(ErrorCode::SameAccount));
     }
     if body.rail.as_deref().is_some_and(|it| it != BOOKS) {
         let detail = "this payment stays inside the bank: omit `rail`";
-        return Err(Problem::conflict(detail).with_code("no-rail"));
+        return Err(Problem::conflict(detail).with_code(ErrorCode::NoRail));
     }
     if !toggles::is_rail_on(app, BOOKS).await? {
         return Err(rails::unavailable());
@@ -240,7 +241,7 @@ pub(super) async fn check_liquidity(
     }
     let detail =
         format!("the bank cannot sell so much {currency} just now: enter less, or try again later");
-    Err(Problem::conflict(detail).with_code("no-liquidity"))
+    Err(Problem::conflict(detail).with_code(ErrorCode::NoLiquidity))
 }
 
 /// Lists the providers that offer a service and currently accept payments, in order of preference.
@@ -271,7 +272,7 @@ fn not_offered(service: &str, currency: Currency) -> Problem {
         scheme => &format!("payments of {scheme} codes"),
     };
     Problem::conflict(format!("the bank does not offer {what} in {currency}: pay another way"))
-        .with_code("no-rail")
+        .with_code(ErrorCode::NoRail)
 }
 
 impl<'a> Query<'a> {
@@ -331,7 +332,7 @@ impl<'a> Query<'a> {
     ) -> Result<Plan<'a>, Problem> {
         let row = find_open_account(self.app, to).await?.ok_or_else(|| {
             Problem::conflict("the payee's account was closed: ask its owner how to pay them now")
-                .with_code("closed")
+                .with_code(ErrorCode::Closed)
         })?;
         let (receive, way) = ((row.currency, minor), Way::Books(to));
         Ok(Plan { receive, sell_minor: None, way, to_name: row.name, to_detail })
@@ -340,8 +341,8 @@ impl<'a> Query<'a> {
 
 fn check_range(minor: u64, currency: Currency, min: u64, max: Option<u64>) -> Result<(), Problem> {
     let (code, word, limit) = match max {
-        _ if minor < min => ("below-minimum", "least", min),
-        Some(max) if minor > max => ("above-maximum", "most", max),
+        _ if minor < min => (ErrorCode::BelowMinimum, "least", min),
+        Some(max) if minor > max => (ErrorCode::AboveMaximum, "most", max),
         _ => return Ok(()),
     };
     Err(Problem::input(format!("the amount must be at {word} {}", show(limit, currency)))

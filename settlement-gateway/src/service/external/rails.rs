@@ -4,9 +4,12 @@
 use super::catalogue::Catalogue;
 use super::rates::RateCache;
 use crate::base::breaker::Breaker;
+use crate::base::error_code::ErrorCode;
 use crate::config::rails::{BOOKS, CLEARING, Rail, Rails};
+use crate::dto::integrations::ApiScope::Read;
 use crate::dto::rails::{Rail as RailResponse, RailStatus, Rails as RailList, Tariff};
 use crate::dto::staff::Role::Reviewer;
+use crate::service::access::MANAGE_FUNDS;
 use crate::service::command::{Call, Caller, Command, act, read};
 use crate::service::error::Problem;
 use crate::service::posting::toggles;
@@ -21,11 +24,15 @@ use tokio::sync::{Notify, Semaphore};
 
 pub(super) fn commands() -> Vec<Command> {
     vec![
-        read("/v1/rails", "List rails with their limits, fees and health", list),
-        act(Reviewer, "/v1/rails/{name}/on", "Switch a rail on", |call| toggle(call, true)),
+        read("/v1/rails", "List rails with their limits, fees and health", list).scopes(&[Read]),
+        act(Reviewer, "/v1/rails/{name}/on", "Switch a rail on", |call| toggle(call, true))
+            .scopes(MANAGE_FUNDS)
+            .audited(),
         act(Reviewer, "/v1/rails/{name}/off", "Stop new payments on a rail", |call| {
             toggle(call, false)
-        }),
+        })
+        .scopes(MANAGE_FUNDS)
+        .audited(),
     ]
 }
 
@@ -115,7 +122,7 @@ pub(super) async fn look_up<T: Send + 'static>(
 
 pub(super) fn unavailable() -> Problem {
     Problem::unavailable("this service is unavailable just now. Nothing was paid: try again later")
-        .with_code("rail-unavailable")
+        .with_code(ErrorCode::RailUnavailable)
         .with_retry_after(Duration::from_secs(30))
 }
 
@@ -169,7 +176,7 @@ pub(crate) async fn describe(app: &Service, is_staff: bool) -> Result<RailList, 
 }
 
 pub(super) fn missing() -> Problem {
-    Problem::not_found("there is no such rail: check its name").with_code("no-rail")
+    Problem::not_found("there is no such rail: check its name").with_code(ErrorCode::NoRail)
 }
 
 async fn toggle(Call { app, at: name, .. }: Call, is_on: bool) -> Result<RailList, Problem> {

@@ -1,10 +1,13 @@
 //! Exchange rates: loads them from a file or URL, and keeps the last good table.
 
 use super::driver;
+use crate::base::error_code::ErrorCode;
 use crate::base::house::House;
 use crate::config::rails::{Exchange, RateSource};
+use crate::dto::integrations::ApiScope::Read;
 use crate::dto::rails::{ExchangeAccount, ExchangeRate, ExchangeRates};
 use crate::dto::staff::Role::Admin;
+use crate::service::access::MANAGE_FUNDS;
 use crate::service::accounts::trial_balance::available_balance;
 use crate::service::command::{Call, Caller, Command, act, read};
 use crate::service::error::Problem;
@@ -16,14 +19,17 @@ use hundi_exchange::{FILE_BYTES_MAX, Rate, Rates};
 use hundi_journal::account::Account;
 use hundi_ledger::money::Currency;
 use std::collections::BTreeMap;
-use std::io::Read;
+use std::io::Read as _;
 use std::sync::{Arc, Mutex, PoisonError};
 use std::time::Duration;
 
 pub(super) fn commands() -> Vec<Command> {
     vec![
-        read("/v1/rates", "List exchange rates and the bank's exchange accounts", list),
-        act(Admin, "/v1/rates/refresh", "Load the exchange rates now", refresh),
+        read("/v1/rates", "List exchange rates and the bank's exchange accounts", list)
+            .scopes(&[Read]),
+        act(Admin, "/v1/rates/refresh", "Load the exchange rates now", refresh)
+            .scopes(MANAGE_FUNDS)
+            .audited(),
     ]
 }
 
@@ -159,7 +165,7 @@ pub(crate) async fn run(app: Arc<Service>) {
 
 pub(super) fn switched_off() -> Problem {
     Problem::forbidden("the bank has switched off currency exchange for now: try again later")
-        .with_code("exchange-off")
+        .with_code(ErrorCode::ExchangeOff)
 }
 
 async fn is_off(app: &Service) -> Result<bool, Problem> {
@@ -176,7 +182,7 @@ pub(super) async fn quote(
         Problem::conflict(format!(
             "the bank does not exchange {from} for {to}: use an account in {to}"
         ))
-        .with_code("no-exchange")
+        .with_code(ErrorCode::NoExchange)
     };
     let config = app.rails.exchange.as_ref();
     let config = config.filter(|it| [from, to].iter().all(|each| it.currencies.contains(each)));
@@ -188,7 +194,7 @@ pub(super) async fn quote(
     let rates = rates.filter(|it| it.check_fresh(app.clock.now(), config.max_age_seconds).is_ok());
     let rates = rates.ok_or_else(|| {
         Problem::unavailable("the bank has no current exchange rates: try again later")
-            .with_code("stale-rates")
+            .with_code(ErrorCode::StaleRates)
             .with_retry_after(Duration::from_secs(RETRY_SECONDS))
     })?;
     pair(&rates, config, from, to).ok_or_else(unsupported)
@@ -208,10 +214,10 @@ pub(super) async fn liquidity(app: &Service, currency: Currency) -> Result<u64, 
 
 async fn refresh(call: Call) -> Result<ExchangeRates, Problem> {
     let detail = "exchange is not configured: add [exchange] to the rails file";
-    let missing = || Problem::conflict(detail).with_code("no-exchange");
+    let missing = || Problem::conflict(detail).with_code(ErrorCode::NoExchange);
     let config = call.app.rails.exchange.as_ref().ok_or_else(missing)?;
     if let Some(error) = load(&call.app, config, true).await?.error {
-        return Err(Problem::conflict(error).with_code("bad-rates"));
+        return Err(Problem::conflict(error).with_code(ErrorCode::BadRates));
     }
     list(call).await
 }

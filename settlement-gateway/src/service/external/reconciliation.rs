@@ -5,10 +5,12 @@ use super::{driver, quotes, rails, rates, worker};
 use crate::base::payment_id::PaymentId;
 use crate::base::time_zone::day_after;
 use crate::dto::external::Status;
+use crate::dto::integrations::ApiScope::Read;
 use crate::dto::rails::{
     Difference, DifferenceKind, Reconciliation, ReconciliationDay, Reconciliations,
 };
 use crate::dto::staff::Role::Support;
+use crate::service::access::MANAGE_FUNDS;
 use crate::service::command::{Call, Command, change, find};
 use crate::service::error::Problem;
 use crate::service::period::parse_day;
@@ -25,8 +27,10 @@ use std::time::Duration;
 
 pub(super) fn commands() -> Vec<Command> {
     vec![
-        find("/v1/rail-reconciliations", "List reconciliations with the rails", list),
+        find("/v1/rail-reconciliations", "List reconciliations with the rails", list)
+            .scopes(&[Read]),
         change(Support, "/v1/rail-reconciliations", "Reconcile a day with the rails now", run_now)
+            .scopes(MANAGE_FUNDS)
             .without_change_request(),
     ]
 }

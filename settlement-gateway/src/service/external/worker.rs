@@ -2,6 +2,7 @@
 //! status of queued payments.
 
 use super::{codes, driver, machine, rails, reconciliation};
+use crate::base::error_code::ErrorCode;
 use crate::dto::external::{Kind, Status};
 use crate::service::Service;
 use crate::service::error::Problem;
@@ -36,7 +37,9 @@ pub(crate) async fn receive_webhook(
 ) -> Result<&'static str, Problem> {
     let adapter = &rails::find(app, name).ok_or_else(rails::missing)?.adapter;
     let reference = adapter.verify_webhook(header, body).map_err(|why| match why {
-        WebhookError::Unauthenticated => Problem::unauthorised(why).with_code("bad-signature"),
+        WebhookError::Unauthenticated => {
+            Problem::unauthorised(why).with_code(ErrorCode::BadSignature)
+        }
         WebhookError::Malformed => Problem::input(why),
     })?;
     if let Some(reference) = reference.filter(|it| it.len() <= REFERENCE_BYTES_MAX) {

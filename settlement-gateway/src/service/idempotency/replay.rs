@@ -4,6 +4,7 @@
 //! Responses contain secrets, so they are encrypted under the bank's encryption (sealing) key,
 //! which is in neither the database nor its backups.
 
+use crate::base::error_code::ErrorCode;
 use crate::service::error::Problem;
 use crate::service::signing::with_keys;
 use crate::service::{Service, random};
@@ -144,14 +145,14 @@ async fn claim(
             Some(it) if it.fingerprint != fingerprint => {
                 let detail =
                     "this Idempotency-Key was already used with another body: use a new key";
-                return Err(Problem::unprocessable(detail).with_code("key-used"));
+                return Err(Problem::unprocessable(detail).with_code(ErrorCode::KeyUsed));
             }
             Some(it) if it.salt == salt || it.response.is_some() => return Ok(it),
             _ => tokio::time::sleep(WAITS.1).await,
         }
     }
     let detail = "a request with this Idempotency-Key is still running: retry with the same key";
-    Err(Problem::conflict(detail).with_code("in-progress").with_retry_after(WAITS.1))
+    Err(Problem::conflict(detail).with_code(ErrorCode::InProgress).with_retry_after(WAITS.1))
 }
 
 /// Derives a single-use cipher from `salt` and the bank's private key that matches the public

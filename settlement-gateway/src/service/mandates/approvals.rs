@@ -5,6 +5,8 @@
 //! under its idempotency key, with every other check, so the payment is made at most once.
 
 use super::{LISTED_MAX, load, load_all, pay, require_role, role_in};
+use crate::base::error_code::ErrorCode;
+use crate::dto::integrations::ApiScope::Read;
 use crate::dto::mandates::{ApprovalResponse, Role};
 use crate::service::Service;
 use crate::service::accounts::cash_slips::parse_memo;
@@ -36,8 +38,8 @@ pub(super) fn commands() -> Vec<Command> {
         act(Authenticated, path, summary, move |call| decide(call, decision))
     };
     vec![
-        read("/v1/approvals", "List payment approvals", list_own),
-        read("/v1/approvals/{id}", "Get a payment approval", show),
+        read("/v1/approvals", "List payment approvals", list_own).scopes(&[Read]),
+        read("/v1/approvals/{id}", "Get a payment approval", show).scopes(&[Read]),
         step(Decision::Approved, "/v1/approvals/{id}/approve", "Approve and make a payment"),
         step(Decision::Declined, "/v1/approvals/{id}/decline", "Decline a payment"),
         step(Decision::Cancelled, "/v1/approvals/{id}/cancel", "Cancel a request for approval"),
@@ -111,7 +113,7 @@ pub(super) async fn request(
         Problem::conflict(format!(
             "{PENDING_MAX} payments already await approval: cancel one, or wait"
         ))
-        .with_code("many-approvals")
+        .with_code(ErrorCode::ManyApprovals)
     })?;
     if is_new {
         changes::record(app, mandate, Change::Requested(approval.spend(), approval.reason.clone()))
@@ -170,15 +172,21 @@ fn is_abandoned(approval: &Approval, now: u64) -> bool {
 /// Returns the error for an approval request that has already ended, such as by being declined.
 pub(super) fn closed(state: &str) -> Problem {
     let (code, detail) = match state {
-        "declined" => ("approval-declined", "the request was declined, and nothing was paid"),
-        "cancelled" => ("approval-cancelled", "the request was cancelled, and nothing was paid"),
-        "expired" => ("approval-expired", "the request has expired, and nothing was paid"),
-        "failed" => ("approval-failed", "the approved payment failed, and nothing was paid"),
+        "declined" => {
+            (ErrorCode::ApprovalDeclined, "the request was declined, and nothing was paid")
+        }
+        "cancelled" => {
+            (ErrorCode::ApprovalCancelled, "the request was cancelled, and nothing was paid")
+        }
+        "expired" => (ErrorCode::ApprovalExpired, "the request has expired, and nothing was paid"),
+        "failed" => {
+            (ErrorCode::ApprovalFailed, "the approved payment failed, and nothing was paid")
+        }
         _ => {
             return Problem::conflict(
                 "the payment is already approved: ask the payee for a refund",
             )
-            .with_code("approval-approved");
+            .with_code(ErrorCode::ApprovalApproved);
         }
     };
     Problem::conflict(format!("{detail}: start a new payment if it is still needed"))
@@ -186,7 +194,7 @@ pub(super) fn closed(state: &str) -> Problem {
 }
 
 fn missing() -> Problem {
-    Problem::not_found("you have no such approval: check its ID").with_code("no-approval")
+    Problem::not_found("you have no such approval: check its ID").with_code(ErrorCode::NoApproval)
 }
 
 async fn find(app: &Service, id: &str) -> Result<(Approval, Mandate), Problem> {

@@ -3,7 +3,9 @@
 
 use super::policies::{self, PolicyChoice};
 use super::{find_own, list, load, load_all, render, require_role};
+use crate::base::error_code::ErrorCode;
 use crate::base::policy::Policy;
+use crate::dto::integrations::ApiScope::Read;
 use crate::dto::mandates::{MandateResponse, Role, SpendingPolicy, Suspension};
 use crate::service::command::{act, change, read};
 use crate::service::current_customer::AccessLevel::Authenticated;
@@ -30,7 +32,9 @@ use utoipa::ToSchema;
 pub(super) fn commands() -> Vec<Command> {
     use Change::{Accepted, Declined, Resumed, Revoked};
     const SUSPENDED: Change = Change::Suspended(Suspension::Supervisor);
-    let get = |kind: Kind, path, summary| read(path, summary, move |call| show(call, kind));
+    let get = |kind: Kind, path, summary| {
+        read(path, summary, move |call| show(call, kind)).scopes(&[Read])
+    };
     let create = |kind: Kind, path, summary| {
         change(Authenticated, path, summary, move |call, body| invite(call, kind, body))
             .idempotent(IdempotencyScope::Creation)
@@ -42,7 +46,8 @@ pub(super) fn commands() -> Vec<Command> {
         act(Authenticated, path, summary, move |call| transition(call, kind, to.clone()))
     };
     vec![
-        read("/v1/delegations", "List delegations, as owner or delegate", delegations),
+        read("/v1/delegations", "List delegations, as owner or delegate", delegations)
+            .scopes(&[Read]),
         create(Delegation, "/v1/delegations", "Invite a delegate"),
         get(Delegation, "/v1/delegations/{id}", "Get a delegation"),
         step(Delegation, Accepted, "/v1/delegations/{id}/accept", "Accept a delegation"),
@@ -51,7 +56,7 @@ pub(super) fn commands() -> Vec<Command> {
         step(Delegation, Resumed, "/v1/delegations/{id}/resume", "Resume a delegation"),
         step(Delegation, Revoked, "/v1/delegations/{id}/revoke", "Revoke a delegation"),
         edit(Delegation, "/v1/delegations/{id}/policy", "Replace a delegate's policy"),
-        read("/v1/minors", "List guardianships, as guardian or minor", minors),
+        read("/v1/minors", "List guardianships, as guardian or minor", minors).scopes(&[Read]),
         create(Minor, "/v1/minors", "Offer to be a minor's guardian"),
         get(Minor, "/v1/minors/{id}", "Get a guardianship"),
         step(Minor, Accepted, "/v1/minors/{id}/accept", "Accept a guardian"),
@@ -137,7 +142,7 @@ async fn invite(
         }
         let detail =
             format!("you have already invited {}: change that policy instead", theirs.name);
-        return Err(Problem::conflict(detail).with_code("mandate-exists"));
+        return Err(Problem::conflict(detail).with_code(ErrorCode::MandateExists));
     }
     let mut received = load_all(&app, vec![spender]).await?;
     received.retain(|(it, role)| *role == Role::Spender && it.is_open(now));
@@ -145,7 +150,7 @@ async fn invite(
     if given.len().max(received.len()) >= OPEN_MAX || is_too_fast {
         let detail =
             "too many invitations are open or were sent today: revoke one, or try tomorrow";
-        return Err(Problem::conflict(detail).with_code("many-mandates"));
+        return Err(Problem::conflict(detail).with_code(ErrorCode::ManyMandates));
     }
     let at = new.created_at.saturating_add(mandates::INVITATION_SECONDS);
     let deadline = Deadline { at, subject: Subject::Mandate, id: new.id };
@@ -166,7 +171,7 @@ pub(super) async fn draft(
     require_format(app, 3).await?;
     if app.with_db(move |db| mandates::person_accounts(db, &supervisor)).await?.contains(&spender) {
         return Err(Problem::input("both accounts belong to one person: choose somebody else")
-            .with_code("own-account"));
+            .with_code(ErrorCode::OwnAccount));
     }
     if kind == Minor && !guardians_of(app, supervisor).await?.is_empty() {
         return Err(guardian_chain());
@@ -205,7 +210,7 @@ fn guardian_chain() -> Problem {
     Problem::conflict(
         "nobody can both have a guardian and be one: end the other guardianship first",
     )
-    .with_code("guardian-chain")
+    .with_code(ErrorCode::GuardianChain)
 }
 
 /// Fails if the owner of `ward` is a minor's guardian.
@@ -223,7 +228,7 @@ async fn check_can_be_ward(app: &Service, me: &Customer, mandate: &Mandate) -> R
     if me.restrictions.guardianship.is_some() || !current.is_empty() && !current.contains(&guardian)
     {
         return Err(Problem::conflict("you already have a guardian: ask them or your bank")
-            .with_code("has-guardian"));
+            .with_code(ErrorCode::HasGuardian));
     }
     if !guardians_of(app, guardian).await?.is_empty() {
         return Err(guardian_chain());
@@ -247,7 +252,7 @@ async fn set_policy(
     require_role(role, Role::Supervisor)?;
     if choice.policy.is_none() && choice.template.is_none() {
         return Err(Problem::input("nothing to change: send a policy or a template")
-            .with_code("bad-policy"));
+            .with_code(ErrorCode::BadPolicy));
     }
     let currency = parse_currency(&mandate.currency).map_err(Problem::internal)?;
     let policy = policies::parse(&call.app, &call.by, (kind, currency), choice).await?;
@@ -278,7 +283,7 @@ async fn transition(
     match change {
         Change::Revoked if mandate.is_mandatory => {
             let detail = "a minor must have a guardian: ask your bank to replace or remove you";
-            return Err(Problem::conflict(detail).with_code("guardian-required"));
+            return Err(Problem::conflict(detail).with_code(ErrorCode::GuardianRequired));
         }
         // Allow revoking an invitation that appears expired, in case the clock is wrong.
         Change::Revoked => {}
@@ -287,7 +292,7 @@ async fn transition(
                 "its state is now {}, which does not allow this: reload it",
                 mandate.state(now)
             );
-            return Err(Problem::conflict(detail).with_code("mandate-state"));
+            return Err(Problem::conflict(detail).with_code(ErrorCode::MandateState));
         }
         Change::Accepted if kind == Minor => check_can_be_ward(&app, &me, &mandate).await?,
         Change::Resumed | Change::Policy(_) => check_may_grant(&app, &me)?,

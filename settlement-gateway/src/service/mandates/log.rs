@@ -2,6 +2,7 @@
 
 use super::find_own;
 use crate::base::merchant_category::Group;
+use crate::dto::integrations::ApiScope::Read;
 use crate::dto::mandates::{Party, SpendingPolicy};
 use crate::service::command::find;
 use crate::service::current_customer::{Call, Command};
@@ -16,7 +17,7 @@ use utoipa::{IntoParams, ToSchema};
 
 pub(super) fn commands() -> Vec<Command> {
     let log = |kind: Kind, path, summary| {
-        find(path, summary, move |call, filter| page(call, kind, filter))
+        find(path, summary, move |call, filter| page(call, kind, filter)).scopes(&[Read])
     };
     vec![
         log(Kind::Delegation, "/v1/delegations/{id}/log", "Read a delegation's log"),

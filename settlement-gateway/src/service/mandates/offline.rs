@@ -3,6 +3,7 @@
 
 use super::{find_own, load, require_role};
 use crate::base::delegate_mark;
+use crate::base::error_code::ErrorCode;
 use crate::base::terminal_key;
 use crate::dto::mandates::{KeyInvitationResponse, OfflineStatus, Role};
 use crate::service::command::act;
@@ -59,13 +60,13 @@ async fn check_may_enrol(app: &Service, mandate: &Mandate) -> Result<(), Problem
     if supervised::limit(app, mandate, &funds).await? == 0 {
         let detail =
             "this delegation has no offline limit now: pay online, or ask the account's owner";
-        return Err(Problem::conflict(detail).with_code("no-offline-limit"));
+        return Err(Problem::conflict(detail).with_code(ErrorCode::NoOfflineLimit));
     }
     if app.with_db(move |db| KEYS.ids(db, &id)).await?.len() >= KEYS_MAX {
         let detail = format!(
             "this delegation has used all {KEYS_MAX} offline keys: ask the owner for a new delegation"
         );
-        return Err(Problem::conflict(detail).with_code("many-keys"));
+        return Err(Problem::conflict(detail).with_code(ErrorCode::ManyKeys));
     }
     Ok(())
 }
@@ -103,7 +104,7 @@ pub(crate) async fn redeem(
     }
     if stored().await? != Some(marker) || is_sealing_taken && !is_enrolled {
         return Err(Problem::conflict("this key is already in use: create a new one")
-            .with_code("key-in-use"));
+            .with_code(ErrorCode::KeyInUse));
     }
     if !is_enrolled {
         let (customer, currency) = (

@@ -2,7 +2,10 @@
 //! delegate's payment runs as the account's owner, so that all of the owner's limits apply.
 
 use super::{approvals, find_own, load, require_role};
+use crate::base::error_code::ErrorCode;
+use crate::dto::integrations::ApiScope::PayOut;
 use crate::dto::mandates::{ApprovalResponse, Role};
+use crate::service::access::RateClass;
 use crate::service::auth::customer_login::load_customer;
 use crate::service::command::change;
 use crate::service::current_customer::AccessLevel::Authenticated;
@@ -39,6 +42,8 @@ use utoipa::openapi::path::OperationBuilder;
 pub(crate) fn commands() -> Vec<Command> {
     vec![
         change(Authenticated, "/v1/payments", "Make a payment", create)
+            .scopes(&[PayOut])
+            .rate(RateClass::Payment)
             .idempotent(IdempotencyScope::Payment)
             .payment_attempt()
             .described_by(describe_create)
@@ -103,9 +108,8 @@ async fn create(call: Call, new: NewPayment) -> Result<PaymentOutcome, Problem> 
     let NewPayment { from, to, amount_minor, memo, entries, place, may_wait, wait_s, .. } = new;
     let body = Pay { from, to, amount_minor, memo, entries, place, may_wait, wait_s };
     if OrderPayee::of(&body).is_some() {
-        return Err(
-            Problem::input("pay an order with POST /v1/orders/{id}/pay").with_code("no-payee")
-        );
+        return Err(Problem::input("pay an order with POST /v1/orders/{id}/pay")
+            .with_code(ErrorCode::NoPayee));
     }
     submit(&app, &me, key, body, (new.delegation, new.ask_guardian)).await
 }
@@ -130,7 +134,7 @@ pub(crate) async fn submit(
             if body.from.is_some() || !body.entries.is_empty() {
                 let detail =
                     "a delegation pays from its owner's account: omit `from` and `entries`";
-                return Err(Problem::input(detail).with_code("delegated-account"));
+                return Err(Problem::input(detail).with_code(ErrorCode::DelegatedAccount));
             }
             body.from = Some(CustomerId(mandate.supervisor).to_string());
             mandate
@@ -192,7 +196,8 @@ async fn pay_or_ask(
 }
 
 pub(super) fn already_paid() -> Problem {
-    Problem::conflict("this was already paid: ask the payee for a new code").with_code("code-paid")
+    Problem::conflict("this was already paid: ask the payee for a new code")
+        .with_code(ErrorCode::CodePaid)
 }
 
 /// Responds to a payment request with the state of its approval.
@@ -310,7 +315,7 @@ async fn load_owner(app: &Service, account: Id) -> Result<(Customer, bool), Prob
 
 fn blocked() -> Problem {
     Problem::forbidden("this account cannot pay online now: its owner must ask the bank")
-        .with_code("account-blocked")
+        .with_code(ErrorCode::AccountBlocked)
 }
 
 /// Redacts an error message that would reveal the account owner's limits or payment history to a
@@ -326,7 +331,7 @@ async fn hide_owner(
         it["of"] == "delegate" || own.any(|id| it["mandate"] == CustomerId(id).to_string())
     });
     let is_private = refused.status == StatusCode::FORBIDDEN
-        || ["funds", "many-wait", "no-account"].iter().any(|it| refused.has_code(it));
+        || refused.has_any_code(&[ErrorCode::Funds, ErrorCode::ManyWait, ErrorCode::NoAccount]);
     if mandate.kind == Kind::Minor || is_own || !is_private {
         return Ok(refused);
     }

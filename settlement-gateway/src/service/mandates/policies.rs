@@ -1,8 +1,10 @@
 //! Spending policies for delegates and minors: templates, and validation of the policies that
 //! customers submit.
 
+use crate::base::error_code::ErrorCode;
 use crate::base::merchant_category::{Category, GROUPS, Group};
 use crate::base::policy::{Area, Policy, Window};
+use crate::dto::integrations::ApiScope::Read;
 use crate::dto::mandates::{Kind, PolicyArea, PolicyHours, SpendingPolicy};
 use crate::service::Service;
 use crate::service::command::read;
@@ -19,7 +21,10 @@ use serde::{Deserialize, Serialize};
 use utoipa::ToSchema;
 
 pub(super) fn commands() -> Vec<Command> {
-    vec![read("/v1/policy-templates", "List policy templates and merchant categories", list)]
+    vec![
+        read("/v1/policy-templates", "List policy templates and merchant categories", list)
+            .scopes(&[Read]),
+    ]
 }
 
 // These limits on a spending policy's lists ensure that it fits in one journal record.
@@ -112,7 +117,7 @@ pub(super) fn template_of(policy: &Policy) -> Option<&'static str> {
 }
 
 fn invalid(detail: impl ToString) -> Problem {
-    Problem::input(detail).with_code("bad-policy")
+    Problem::input(detail).with_code(ErrorCode::BadPolicy)
 }
 
 /// Validates a policy and resolves its payees to accounts.

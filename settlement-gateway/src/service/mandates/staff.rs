@@ -3,7 +3,9 @@
 use super::lifecycle::{check_not_guardian, draft};
 use super::{approvals, list, load, load_all, not_found, policies, render};
 use crate::base::account_number::AccountNumber;
+use crate::base::error_code::ErrorCode;
 use crate::base::merchant_category::{Category, Group};
+use crate::dto::integrations::ApiScope::{Manage, Read};
 use crate::dto::mandates::{ApprovalResponse, MandateResponse, Role};
 use crate::dto::staff::Role::Reviewer;
 use crate::service::Service;
@@ -21,27 +23,33 @@ use utoipa::ToSchema;
 
 pub(crate) fn commands() -> Vec<Command> {
     vec![
-        read("/v1/delegations/{id}", "Get a delegation", |call| show(call, Kind::Delegation)),
-        read("/v1/minors/{id}", "Get a guardianship", |call| show(call, Kind::Minor)),
-        read("/v1/approvals/{id}", "Get a payment approval", show_approval),
-        read("/v1/accounts/{id}/category", "Get a shop's merchant category", category),
+        read("/v1/delegations/{id}", "Get a delegation", |call| show(call, Kind::Delegation))
+            .scopes(&[Read]),
+        read("/v1/minors/{id}", "Get a guardianship", |call| show(call, Kind::Minor))
+            .scopes(&[Read]),
+        read("/v1/approvals/{id}", "Get a payment approval", show_approval).scopes(&[Read]),
+        read("/v1/accounts/{id}/category", "Get a shop's merchant category", category)
+            .scopes(&[Read]),
         change(
             Reviewer,
             "/v1/accounts/{id}/category",
             "Set a shop's merchant category",
             set_category,
-        ),
+        )
+        .scopes(&[Manage]),
         read(
             "/v1/accounts/{id}/mandates",
             "List a customer's delegations and guardianships",
             list_mandates,
-        ),
+        )
+        .scopes(&[Read]),
         change(
             Reviewer,
             "/v1/accounts/{id}/guardian",
             "Set or remove a minor's guardian",
             set_guardian,
-        ),
+        )
+        .scopes(&[Manage]),
     ]
 }
 
@@ -110,8 +118,9 @@ async fn category(Call { app, at, .. }: Call) -> Result<MerchantCategory, Proble
 
 async fn set_category(call: Call, body: SetMerchantCategory) -> Result<MerchantCategory, Problem> {
     let given = non_blank(body.mcc).map(|it| it.parse::<Category>()).transpose();
-    let mcc =
-        given.map_err(|why| Problem::input(why).with_code("category"))?.and_then(Category::mcc);
+    let mcc = given
+        .map_err(|why| Problem::input(why).with_code(ErrorCode::Category))?
+        .and_then(Category::mcc);
     let (account, _) = manage::find_open(&call.app, &call.at).await?;
     recovery_records::require_format(&call.app, 3).await?;
     recovery_records::record(&call.app, Fact::Category { account, mcc }).await?;

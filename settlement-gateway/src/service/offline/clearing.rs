@@ -2,12 +2,15 @@
 //! in a file is a signed, numbered batch of payments from one bank's customers to the other's.
 
 use crate::base::bounds::SUBMIT_BYTES_MAX;
+use crate::base::error_code::ErrorCode;
 use crate::config::rails::CLEARING;
 use crate::dto::clearings::{
     Clearing as ClearingResponse, Clearings, ClearingsPreview, Due, ImportClearings, OtherBank,
     OtherBanks,
 };
+use crate::dto::integrations::ApiScope::Read;
 use crate::dto::staff::Role::Admin;
+use crate::service::access::MANAGE_FUNDS;
 use crate::service::accounts::trial_balance::{render as render_books, saturating_i64};
 use crate::service::command::{
     Call, Command, change, file as read_file, file_upload as upload_command, find, read as show,
@@ -30,7 +33,7 @@ use utoipa::IntoParams;
 
 pub(crate) fn commands() -> Vec<Command> {
     vec![
-        show("/v1/clearings", "List balances due to and from other banks", list),
+        show("/v1/clearings", "List balances due to and from other banks", list).scopes(&[Read]),
         // Imports a clearing file in one step, without a preview at `/v1/clearings/read`.
         upload_command(
             Admin,
@@ -39,6 +42,7 @@ pub(crate) fn commands() -> Vec<Command> {
             SUBMIT_BYTES_MAX,
             import,
         )
+        .scopes(MANAGE_FUNDS)
         .not_retryable(),
         upload_command(
             Admin,
@@ -47,16 +51,21 @@ pub(crate) fn commands() -> Vec<Command> {
             SUBMIT_BYTES_MAX,
             preview,
         )
+        .scopes(MANAGE_FUNDS)
         .without_change_request(),
         change(
             Admin,
             "/v1/clearings/take",
             "Import a previously uploaded clearing file",
             import_upload,
-        ),
+        )
+        .scopes(MANAGE_FUNDS),
         read_file("/v1/clearings/{bank}", "Export the clearing file for another bank", export)
+            .scopes(&[Read])
             .requires_role(Admin),
-        find("/v1/clearings/{bank}", "Sign new clearings for another bank", issue).changes(Admin),
+        find("/v1/clearings/{bank}", "Sign new clearings for another bank", issue)
+            .scopes(MANAGE_FUNDS)
+            .changes(Admin),
     ]
 }
 
@@ -106,7 +115,7 @@ async fn issue(
     let to = BankNumber(parse(&bank, "bank")?);
     if !toggles::is_rail_on(&app, CLEARING).await? {
         let detail = "clearing is switched off: run `rail on clearing` first";
-        return Err(Problem::conflict(detail).with_code("switched-off"));
+        return Err(Problem::conflict(detail).with_code(ErrorCode::SwitchedOff));
     }
     loop {
         let given = app.bank.handle(vec![Input::GiveClearings { to }]).await?;

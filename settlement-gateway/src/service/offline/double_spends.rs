@@ -8,7 +8,9 @@ use crate::bank::handle::AskBankError;
 use crate::base::bounds::CLOCK_DRIFT_SECONDS_MAX;
 use crate::base::format;
 use crate::dto::cases::{Case, CaseDetails, CaseExplanations, Cases, CloseCase, Evidence, Payee};
+use crate::dto::integrations::ApiScope::Read;
 use crate::dto::staff::Role::Reviewer;
+use crate::service::access::MANAGE_FUNDS;
 use crate::service::command::{Call, Command, change, find, read};
 use crate::service::error::Problem;
 use crate::service::{Service, parse, parse_author};
@@ -26,9 +28,10 @@ use hundi_node::api::pagination::Pagination;
 
 pub(crate) fn commands() -> Vec<Command> {
     vec![
-        find("/v1/cases", "List double-spend cases", list),
-        read("/v1/cases/{id}", "Get a double-spend case with its payees", show),
+        find("/v1/cases", "List double-spend cases", list).scopes(&[Read]),
+        read("/v1/cases/{id}", "Get a double-spend case with its payees", show).scopes(&[Read]),
         change(Reviewer, "/v1/cases/{id}/close", "Close a case after its claim deadline", close)
+            .scopes(MANAGE_FUNDS)
             .requires_approval(),
     ]
 }

@@ -2,13 +2,14 @@
 
 use crate::base::bounds::RENEWAL_BATCH_SIZE;
 use crate::dto::grants::OfflineExposure;
+use crate::dto::integrations::ApiScope::Read;
 use crate::service::accounts::trial_balance::saturating_i64;
 use crate::service::command::{Call, Command, read};
 use crate::service::error::Problem;
 use std::collections::BTreeMap;
 
 pub(crate) fn commands() -> Vec<Command> {
-    vec![read("/v1/promises", "Get total offline exposure by currency", show)]
+    vec![read("/v1/promises", "Get total offline exposure by currency", show).scopes(&[Read])]
 }
 
 /// Sums the exposure in batches of devices, so that other requests are not blocked.

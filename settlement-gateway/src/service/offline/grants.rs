@@ -4,11 +4,14 @@
 //! An author is a device, identified by its signing key. Its sealing key is its public encryption
 //! key.
 
+use crate::base::error_code::ErrorCode;
 use crate::dto::grants::{
     Device, DeviceLimit, Freeze, FreezeReason as Reason, FrozenDevice, Grant, IssueGrant,
     IssuedGrant,
 };
+use crate::dto::integrations::ApiScope::{Manage, Read};
 use crate::dto::staff::Role::{Reviewer, Support};
+use crate::service::access::MANAGE_FUNDS;
 use crate::service::accounts::manage;
 use crate::service::accounts::trial_balance::available_balance;
 use crate::service::auth::staff_login::revoke_owner_sessions;
@@ -36,10 +39,11 @@ use std::num::NonZeroU8;
 pub(crate) fn commands() -> Vec<Command> {
     vec![
         change(Reviewer, "/v1/grants", "Issue a one-off offline spending grant", issue)
+            .scopes(MANAGE_FUNDS)
             .not_retryable()
             .grants_access(enrolment_account),
-        read("/v1/grants/{author}", "Get a device with its limit and grants", show),
-        change(Support, "/v1/freezes", "Freeze a device", freeze),
+        read("/v1/grants/{author}", "Get a device with its limit and grants", show).scopes(&[Read]),
+        change(Support, "/v1/freezes", "Freeze a device", freeze).scopes(&[Manage]),
     ]
 }
 
@@ -57,7 +61,7 @@ async fn issue(Call { app, .. }: Call, body: IssueGrant) -> Result<IssuedGrant, 
         if app.clock.is_doubted() {
             let detail = "the gateway's clock has jumped, so no grant can be dated: correct it, or \
                           try again in ten minutes";
-            return Err(Problem::unavailable(detail).with_code("clock-doubted"));
+            return Err(Problem::unavailable(detail).with_code(ErrorCode::ClockDoubted));
         }
         integrity::check_unrestricted(&app, author.key).await?;
         supervised::check_no_guardian(&app, customer).await?;

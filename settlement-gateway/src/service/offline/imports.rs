@@ -5,6 +5,7 @@ use super::settlement_status::render_verdict;
 use super::uploads::FILE_BYTES_MAX;
 use crate::dto::entries::{ImportItems, ImportedItems, ItemsPreview};
 use crate::dto::staff::Role::Support;
+use crate::service::access::MANAGE_FUNDS;
 use crate::service::command::{Call, Command, change, file_upload as upload_command};
 use crate::service::error::Problem;
 use hundi_journal::prepare::Submission;
@@ -21,10 +22,12 @@ pub(crate) fn commands() -> Vec<Command> {
             FILE_BYTES_MAX,
             preview,
         )
+        .scopes(MANAGE_FUNDS)
         .without_change_request(),
         // The support role is enough: every record in the file is signed, so staff cannot forge or
         // alter a payment.
-        change(Support, "/v1/entries/take", "Import a previously uploaded export file", import),
+        change(Support, "/v1/entries/take", "Import a previously uploaded export file", import)
+            .scopes(MANAGE_FUNDS),
     ]
 }
 

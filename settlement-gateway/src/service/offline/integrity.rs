@@ -4,8 +4,10 @@
 //! A restriction is never stored. It is computed from the latest report and the current policy, so
 //! a change to either can lift it.
 
+use crate::base::error_code::ErrorCode;
 use crate::config::android::IntegrityPolicy;
 use crate::dto::change_requests::State;
+use crate::dto::integrations::ApiScope::Read;
 use crate::dto::integrity::{DeviceIntegrity, IntegrityDecision, IntegrityReport};
 use crate::service::audit_log::DEVICE_ACTOR;
 use crate::service::command::{Call, Command, read};
@@ -35,7 +37,10 @@ const AHEAD_SECONDS_MAX: u64 = 3 * ASKING_SECONDS_MAX;
 const MICROS_PER_SECOND: u64 = 1_000_000;
 
 pub(crate) fn commands() -> Vec<Command> {
-    vec![read("/v1/devices/{author}/integrity", "Get a device's integrity report", show)]
+    vec![
+        read("/v1/devices/{author}/integrity", "Get a device's integrity report", show)
+            .scopes(&[Read]),
+    ]
 }
 
 async fn show(Call { app, at: author, .. }: Call) -> Result<DeviceIntegrity, Problem> {
@@ -76,7 +81,7 @@ pub(super) async fn check_unrestricted(app: &Service, device: PublicKey) -> Resu
          ask the customer to fix that and open the app, or invite another phone",
         signals.join(", ")
     );
-    Err(Problem::conflict(detail).with_code("device-restricted"))
+    Err(Problem::conflict(detail).with_code(ErrorCode::DeviceRestricted))
 }
 
 /// Stores a device's integrity report, unless a newer one is stored. Returns the policy's resulting

@@ -4,9 +4,11 @@ use super::renewal::{build_renewal, guardian_cap};
 use super::{cards, grants, integrity, supervised};
 use crate::dto::grants::{Device, StandingLimit};
 use crate::dto::guardians::Allowance;
+use crate::dto::integrations::ApiScope::Read;
 use crate::dto::limits::{Limit, Limits, SetLimit};
 use crate::dto::risk::LimitResponse;
 use crate::dto::staff::Role::Reviewer;
+use crate::service::access::MANAGE_FUNDS;
 use crate::service::accounts::manage;
 use crate::service::command::{Call, Command, change, find};
 use crate::service::error::Problem;
@@ -26,8 +28,9 @@ use std::collections::BTreeMap;
 
 pub(crate) fn commands() -> Vec<Command> {
     vec![
-        find("/v1/limits", "List devices with an offline limit", list),
+        find("/v1/limits", "List devices with an offline limit", list).scopes(&[Read]),
         change(Reviewer, "/v1/limits", "Set a device's offline limit", set)
+            .scopes(MANAGE_FUNDS)
             .grants_access(grants::enrolment_account),
     ]
 }

@@ -3,6 +3,7 @@
 
 use crate::base::format;
 use crate::dto::entries::{Entry, ItemVerdict};
+use crate::dto::integrations::ApiScope::Read;
 use crate::service::command::{Call, Command, read};
 use crate::service::error::Problem;
 use crate::service::parse;
@@ -17,7 +18,10 @@ use hundi_ledger::id::Hash;
 use std::sync::Arc;
 
 pub(crate) fn commands() -> Vec<Command> {
-    vec![read("/v1/entries/{id}", "Get an offline payment's settlement status", show)]
+    vec![
+        read("/v1/entries/{id}", "Get an offline payment's settlement status", show)
+            .scopes(&[Read]),
+    ]
 }
 
 /// Converts the bank's decision on one submitted record, such as an offline payment, to its API

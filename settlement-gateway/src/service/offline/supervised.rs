@@ -6,6 +6,7 @@ use super::renewal::build_renewal;
 use super::{cards, integrity};
 use crate::base::delegate_mark;
 use crate::base::display_name::via_name;
+use crate::base::error_code::ErrorCode;
 use crate::service::auth::customer_login::load_customer;
 use crate::service::error::Problem;
 use crate::service::policy::enforce;
@@ -232,7 +233,7 @@ pub(super) async fn check_no_guardian(app: &Service, account: CustomerId) -> Res
     }
     let detail =
         "a guardian's policy bounds this customer's offline payments: set a standing limit instead";
-    Err(Problem::conflict(detail).with_code("has-guardian"))
+    Err(Problem::conflict(detail).with_code(ErrorCode::HasGuardian))
 }
 
 /// Fails if the key belongs to a delegate rather than to one of the account owner's own devices.
@@ -241,7 +242,7 @@ pub(crate) async fn check_not_delegate_key(app: &Service, key: PublicKey) -> Res
         || app.with_db(move |db| KEYS.get(db, &key.0)).await?.is_some()
     {
         let detail = "a delegate's key can only pay offline, within the limit of its delegation: use another device";
-        return Err(Problem::forbidden(detail).with_code("delegate-key"));
+        return Err(Problem::forbidden(detail).with_code(ErrorCode::DelegateKey));
     }
     Ok(())
 }

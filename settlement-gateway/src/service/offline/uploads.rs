@@ -3,6 +3,7 @@
 //! Staff first upload a file to check its contents. A second request then imports it, identifying
 //! it by hash.
 
+use crate::base::error_code::ErrorCode;
 use crate::service::error::Problem;
 use std::collections::VecDeque;
 use std::sync::{Arc, Mutex, PoisonError};
@@ -35,7 +36,7 @@ impl PendingUploads {
         let found = uploads.iter().find(|(hash, _)| hash == name).map(|(_, file)| Arc::clone(file));
         found.ok_or_else(|| {
             let detail = "this upload is no longer available: upload the file again";
-            Problem::not_found(detail).with_code("no-file")
+            Problem::not_found(detail).with_code(ErrorCode::NoFile)
         })
     }
 }

@@ -5,6 +5,7 @@
 mod overview;
 
 use crate::dto::extended::Extended;
+use crate::dto::integrations::ApiScope::{Manage, Read};
 use crate::dto::staff::Role::Reviewer;
 use crate::dto::villages::{Residence, SetVillageWithName, Village};
 use crate::service::accounts::manage::{find, find_open};
@@ -19,12 +20,14 @@ use std::ops::RangeInclusive;
 pub(crate) fn commands() -> Vec<Command> {
     let path = "/v1/accounts/{id}/village";
     vec![
-        command::find("/v1/villages", "List villages with their last contact", overview::list),
-        read("/v1/villages/{name}", "Get a village and its phones", overview::show),
-        read(path, "Get an account's village, box and offline allowance", show),
+        command::find("/v1/villages", "List villages with their last contact", overview::list)
+            .scopes(&[Read]),
+        read("/v1/villages/{name}", "Get a village and its phones", overview::show).scopes(&[Read]),
+        read(path, "Get an account's village, box and offline allowance", show).scopes(&[Read]),
         // Needs a reviewer, because allowing more offline payments or days also lets a thief use a
         // stolen phone for longer.
-        change(Reviewer, path, "Set an account's village, box and offline allowance", set),
+        change(Reviewer, path, "Set an account's village, box and offline allowance", set)
+            .scopes(&[Manage]),
     ]
 }
 

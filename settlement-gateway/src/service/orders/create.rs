@@ -1,10 +1,13 @@
 //! Validates and creates orders.
 
 use super::{reload, render};
+use crate::base::error_code::ErrorCode;
 use crate::base::payment_id::PaymentId;
+use crate::dto::integrations::ApiScope::TakePayments;
 use crate::dto::orders::{
     CaptureMethod, NewOrder, OrderItem, OrderResponse, OrderStatus, PaymentMethod,
 };
+use crate::service::access::RateClass;
 use crate::service::command::change;
 use crate::service::current_customer::AccessLevel::Authenticated;
 use crate::service::current_customer::{Call, Command};
@@ -24,6 +27,8 @@ use std::collections::BTreeSet;
 
 pub(super) fn command() -> Command {
     change(Authenticated, "/v1/orders", "Create an order", create_own)
+        .scopes(&[TakePayments])
+        .rate(RateClass::Merchant)
         .idempotent(IdempotencyScope::Creation)
         .repeatable()
 }
@@ -153,9 +158,9 @@ pub(super) async fn secret_id(app: &Service, key: Id) -> Result<Id, Problem> {
 pub(crate) fn check(body: &NewOrder) -> Result<(u64, Details), Problem> {
     validate::metadata(&body.metadata)?;
     payment_methods(body)?;
-    let line = |text: &Option<String>, field, bytes_max| {
+    let line = |text: &Option<String>, code: ErrorCode, bytes_max| {
         let text = text.as_deref().filter(|it| !it.trim().is_empty());
-        text.map(|it| validate::line(it, field, bytes_max).map_err(|it| it.with_code(field)))
+        text.map(|it| validate::line(it, code.as_str(), bytes_max).map_err(|it| it.with_code(code)))
             .transpose()
     };
     let url = |text: &Option<String>, field| {
@@ -163,21 +168,21 @@ pub(crate) fn check(body: &NewOrder) -> Result<(u64, Details), Problem> {
     };
     let details = Details {
         fingerprint: Some(fingerprint(json!(body))),
-        reference: line(&body.reference, "reference", REFERENCE_BYTES_MAX)?,
-        description: line(&body.description, "description", DESCRIPTION_BYTES_MAX)?,
-        items: items(&body.items).map_err(|it| it.with_code("items"))?,
+        reference: line(&body.reference, ErrorCode::Reference, REFERENCE_BYTES_MAX)?,
+        description: line(&body.description, ErrorCode::Description, DESCRIPTION_BYTES_MAX)?,
+        items: items(&body.items).map_err(|it| it.with_code(ErrorCode::Items))?,
         metadata: body.metadata.clone(),
         success_url: url(&body.success_url, "success_url")?,
         cancel_url: url(&body.cancel_url, "cancel_url")?,
     };
-    Ok((total(body).map_err(|it| it.with_code("amount"))?, details))
+    Ok((total(body).map_err(|it| it.with_code(ErrorCode::Amount))?, details))
 }
 
 pub(super) fn check_currency(body: &NewOrder, currency: Currency) -> Result<(), Problem> {
     if body.currency.as_ref().is_some_and(|it| !it.eq_ignore_ascii_case(&currency.code())) {
         let detail =
             format!("this account is in {currency}: omit `currency`, or name another `account`");
-        return Err(Problem::conflict(detail).with_code("other-currency"));
+        return Err(Problem::conflict(detail).with_code(ErrorCode::OtherCurrency));
     }
     Ok(())
 }
@@ -227,7 +232,7 @@ pub(super) fn payment_methods(body: &NewOrder) -> Result<Vec<PaymentMethod>, Pro
     } else {
         return Ok(BTreeSet::from_iter(methods).into_iter().copied().collect());
     };
-    Err(Problem::input(detail).with_code("payment-method"))
+    Err(Problem::input(detail).with_code(ErrorCode::PaymentMethod))
 }
 
 async fn expiry(app: &Service, body: &NewOrder, created_at: u64) -> Result<u64, Problem> {
@@ -242,6 +247,6 @@ async fn expiry(app: &Service, body: &NewOrder, created_at: u64) -> Result<u64, 
         let detail = format!(
             "an order must expire within the next {LIFETIME_DAYS_MAX} days: give either `expires_s`, or `expires_at` in Unix seconds (now {now})"
         );
-        Problem::input(detail).with_code("expiry")
+        Problem::input(detail).with_code(ErrorCode::Expiry)
     })
 }

@@ -3,10 +3,13 @@
 pub(crate) mod redeem;
 
 use super::{create, list};
+use crate::base::error_code::ErrorCode;
 use crate::base::payment_id::PaymentId;
+use crate::dto::integrations::ApiScope::{Read, TakePayments};
 use crate::dto::orders::{NewOrder, OrderFilter, OrderStatus, PaymentMethod};
 use crate::dto::payment_links::{NewPaymentLink, PaymentLink, PaymentLinks};
 use crate::service::Service;
+use crate::service::access::RateClass;
 use crate::service::command::{self, act, change, read};
 use crate::service::current_customer::AccessLevel::Authenticated;
 use crate::service::current_customer::{Call, Command, Customer};
@@ -27,15 +30,23 @@ use utoipa::IntoParams;
 pub(crate) fn commands() -> Vec<Command> {
     vec![
         change(Authenticated, "/v1/payment-links", "Create a payment link", create_link)
+            .scopes(&[TakePayments])
+            .rate(RateClass::Merchant)
             .idempotent(IdempotencyScope::Creation),
-        command::find("/v1/payment-links", "List payment links", list_links),
-        read("/v1/payment-links/{id}", "Get a payment link", show),
+        command::find("/v1/payment-links", "List payment links", list_links)
+            .scopes(&[Read])
+            .rate(RateClass::Merchant),
+        read("/v1/payment-links/{id}", "Get a payment link", show)
+            .scopes(&[Read])
+            .rate(RateClass::Merchant),
         act(
             Authenticated,
             "/v1/payment-links/{id}/deactivate",
             "Deactivate a payment link",
             deactivate,
-        ),
+        )
+        .scopes(&[TakePayments])
+        .rate(RateClass::Merchant),
     ]
 }
 
@@ -57,7 +68,8 @@ async fn find_own(app: &Service, me: &Customer, id: &str) -> Result<Link, Proble
 }
 
 fn missing() -> Problem {
-    Problem::not_found("there is no such payment link: check its ID").with_code("no-payment-link")
+    Problem::not_found("there is no such payment link: check its ID")
+        .with_code(ErrorCode::NoPaymentLink)
 }
 
 async fn create_link(call: Call, body: NewPaymentLink) -> Result<PaymentLink, Problem> {
@@ -107,7 +119,7 @@ async fn build(
     let payment_methods = create::payment_methods(&order)?;
     if body.single_use && payment_methods.contains(&PaymentMethod::Offline) {
         let detail = "a second offline payment cannot be prevented: omit `offline` or `single_use`";
-        return Err(Problem::input(detail).with_code("payment-method"));
+        return Err(Problem::input(detail).with_code(ErrorCode::PaymentMethod));
     }
     if let Some(till) = &body.till {
         super::tills::require_active(app, *account, till).await?;
@@ -140,7 +152,7 @@ fn check_range(body: &NewPaymentLink, is_fixed: bool) -> Result<(), Problem> {
         return Ok(());
     };
     Err(Problem::input(format!("`amount_min_minor` and `amount_max_minor` {rule}"))
-        .with_code("amount"))
+        .with_code(ErrorCode::Amount))
 }
 
 fn expiry(body: &NewPaymentLink, now: u64) -> Result<Option<u64>, Problem> {
@@ -156,7 +168,7 @@ fn expiry(body: &NewPaymentLink, now: u64) -> Result<Option<u64>, Problem> {
     let detail = format!(
         "the expiry must be within the next {LIFETIME_DAYS_MAX} days: give either `expires_s`, or `expires_at` in Unix seconds (now {now})"
     );
-    Err(Problem::input(detail).with_code("expiry"))
+    Err(Problem::input(detail).with_code(ErrorCode::Expiry))
 }
 
 #[derive(Deserialize, IntoParams)]
@@ -179,7 +191,7 @@ async fn list_links(
         let detail = format!(
             "`limit` must be from 1 to {PAGE_LINKS_MAX}: use `after` to fetch further pages"
         );
-        return Err(Problem::input(detail).with_code("limit"));
+        return Err(Problem::input(detail).with_code(ErrorCode::Limit));
     }
     let after = match &page.after {
         Some(id) => Some(find_own(&app, &me, id).await?),

@@ -1,8 +1,11 @@
 //! Lists a merchant's orders from the narrowest index that the filters allow.
 
 use super::{expiry, render};
+use crate::base::error_code::ErrorCode;
 use crate::base::payment_id::PaymentId;
+use crate::dto::integrations::ApiScope::Read;
 use crate::dto::orders::{OrderFilter, Orders};
+use crate::service::access::RateClass;
 use crate::service::command::find;
 use crate::service::current_customer::{Call, Command};
 use crate::service::error::Problem;
@@ -13,7 +16,7 @@ use crate::storage::db::orders::{self, Id, Order, index};
 use hundi_journal::account::CustomerId;
 
 pub(super) fn command() -> Command {
-    find("/v1/orders", "List orders", list)
+    find("/v1/orders", "List orders", list).scopes(&[Read]).rate(RateClass::Merchant)
 }
 
 const PAGE_ORDERS: usize = 20;
@@ -37,13 +40,15 @@ pub(crate) async fn page(
         let detail = format!(
             "`limit` must be from 1 to {PAGE_ORDERS_MAX}: use `after` to fetch further pages"
         );
-        return Err(Problem::input(detail).with_code("limit"));
+        return Err(Problem::input(detail).with_code(ErrorCode::Limit));
     }
     if let Some(account) = &filter.account {
         let account = account_ref::resolve_among(accounts.clone(), account)?;
         accounts.retain(|it| *it == account);
         if accounts.is_empty() {
-            return Err(Problem::not_found("you have no such account").with_code("no-account"));
+            return Err(
+                Problem::not_found("you have no such account").with_code(ErrorCode::NoAccount)
+            );
         }
     }
     let id = |text: &Option<String>, what| -> Result<Option<Id>, Problem> {
@@ -90,7 +95,7 @@ pub(crate) async fn page(
 async fn resolve_cursor(app: &Service, cursor: &str) -> Result<index::Position, Problem> {
     let unknown = || {
         Problem::input("unknown cursor: pass the previous page's `next` as `after`")
-            .with_code("cursor")
+            .with_code(ErrorCode::Cursor)
     };
     let PaymentId(id) = cursor.parse().map_err(|_| unknown())?;
     let order = app.with_db(move |db| orders::find(db, &id)).await?.ok_or_else(unknown)?;

@@ -1,7 +1,9 @@
 //! The endpoint by which a customer pays a merchant's order.
 
 use super::{find, offline, reload, render};
+use crate::dto::integrations::ApiScope::PayOut;
 use crate::dto::orders::{OrderResponse, PayOrder, PaymentMethod};
+use crate::service::access::RateClass;
 use crate::service::command::change;
 use crate::service::current_customer::AccessLevel::Authenticated;
 use crate::service::current_customer::{Call, Command};
@@ -21,6 +23,8 @@ use utoipa::openapi::path::OperationBuilder;
 
 pub(super) fn command() -> Command {
     change(Authenticated, "/v1/orders/{id}/pay", "Pay an order", pay)
+        .scopes(&[PayOut])
+        .rate(RateClass::Payment)
         .optional_body(describe)
         .idempotent(IdempotencyScope::Payment)
         .payment_attempt()

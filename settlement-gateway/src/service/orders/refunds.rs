@@ -2,8 +2,10 @@
 
 use super::{find_own, offline};
 use crate::base::payment_id::PaymentId;
+use crate::dto::integrations::ApiScope;
 use crate::dto::orders::{NewOrderRefund, OrderStatus};
 use crate::dto::refunds::{NewRefund, Refund, Refunds};
+use crate::service::access::RateClass;
 use crate::service::command::{change, read};
 use crate::service::current_customer::AccessLevel::Authenticated;
 use crate::service::current_customer::{Call, Command};
@@ -17,10 +19,14 @@ use hundi_node::api::openapi::describe_operation;
 pub(super) fn commands() -> Vec<Command> {
     vec![
         change(Authenticated, "/v1/orders/{id}/refunds", "Refund an order", create)
+            .scopes(&[ApiScope::Refund])
+            .rate(RateClass::Merchant)
             .optional_body(describe_operation::<OptionalBody<NewOrderRefund>, Body<Refund>>)
             .idempotent(IdempotencyScope::Refund)
             .payment_attempt(),
-        read("/v1/orders/{id}/refunds", "List an order's refunds", list),
+        read("/v1/orders/{id}/refunds", "List an order's refunds", list)
+            .scopes(&[ApiScope::Read])
+            .rate(RateClass::Merchant),
     ]
 }
 

@@ -1,8 +1,11 @@
 //! A shop's points of sale (tills): those that it creates by name, and its phones. Their sales
 //! totals are in `reports::settlements`.
 
+use crate::base::error_code::ErrorCode;
 use crate::base::payment_id::PaymentId;
+use crate::dto::integrations::ApiScope::{Read, TakePayments};
 use crate::dto::settlements::{NewTill, Till, TillKind, TillQuery, TillStatus, TillUpdate, Tills};
+use crate::service::access::RateClass;
 use crate::service::command::{change, find, read};
 use crate::service::current_customer::AccessLevel::Authenticated;
 use crate::service::current_customer::{Call, Command, Customer};
@@ -39,11 +42,15 @@ struct StoredTill {
 
 pub(crate) fn commands() -> Vec<Command> {
     vec![
-        find("/v1/tills", "List your shop's tills", list),
+        find("/v1/tills", "List your shop's tills", list).scopes(&[Read]).rate(RateClass::Merchant),
         change(Authenticated, "/v1/tills", "Create a till", create)
+            .scopes(&[TakePayments])
+            .rate(RateClass::Merchant)
             .idempotent(IdempotencyScope::Creation),
-        read("/v1/tills/{id}", "Get a till", show),
-        change(Authenticated, "/v1/tills/{id}", "Rename, archive or restore a till", update),
+        read("/v1/tills/{id}", "Get a till", show).scopes(&[Read]).rate(RateClass::Merchant),
+        change(Authenticated, "/v1/tills/{id}", "Rename, archive or restore a till", update)
+            .scopes(&[TakePayments])
+            .rate(RateClass::Merchant),
     ]
 }
 
@@ -60,7 +67,7 @@ pub(crate) async fn require_active(
 ) -> Result<(), Problem> {
     if load_one(app, account, id).await?.ok_or_else(no_till)?.status == TillStatus::Archived {
         let detail = "this till is archived: name another one, or restore it";
-        return Err(Problem::conflict(detail).with_code("till-archived"));
+        return Err(Problem::conflict(detail).with_code(ErrorCode::TillArchived));
     }
     Ok(())
 }
@@ -113,19 +120,19 @@ async fn find_own(app: &Service, me: &Customer, id: &str) -> Result<(CustomerId,
 
 pub(crate) fn no_till() -> Problem {
     Problem::not_found("this account has no such till: use an ID from /v1/tills")
-        .with_code("no-till")
+        .with_code(ErrorCode::NoTill)
 }
 
 async fn list(Call { app, by: me, .. }: Call, query: TillQuery) -> Result<Tills, Problem> {
     if query.limit.is_some_and(|it| !(1..=TILLS_MAX).contains(&it)) {
         let detail = format!("`limit` must be from 1 to {TILLS_MAX}: omit it to list all tills");
-        return Err(Problem::input(detail).with_code("limit"));
+        return Err(Problem::input(detail).with_code(ErrorCode::Limit));
     }
     let mut rest = load(&app, me.account(query.account.as_deref())?.0).await?.into_iter();
     // `any` advances `rest` past the cursor, which skips the earlier pages.
     if query.after.is_some_and(|after| !rest.any(|it| it.id == after)) {
         let detail = "unknown cursor: pass the previous page's `next` as `after`";
-        return Err(Problem::input(detail).with_code("cursor"));
+        return Err(Problem::input(detail).with_code(ErrorCode::Cursor));
     }
     let tills: Vec<_> = rest.by_ref().take(query.limit.unwrap_or(usize::MAX)).collect();
     let next = rest.next().and(tills.last()).map(|it| it.id.clone());
@@ -149,7 +156,7 @@ async fn create(call: Call, body: NewTill) -> Result<Till, Problem> {
             let detail = format!(
                 "an account has at most {TILLS_MAX} tills: rename one that you no longer use"
             );
-            Err(Problem::conflict(detail).with_code("too-many-tills"))
+            Err(Problem::conflict(detail).with_code(ErrorCode::TooManyTills))
         }
         None => Ok(StoredTill { name: name.clone(), created_as: name.clone(), is_archived: false }),
     })
@@ -162,7 +169,7 @@ async fn update(Call { app, by: me, at: id, .. }: Call, body: TillUpdate) -> Res
     let status = body.status.filter(|it| *it != till.status);
     if status.is_some() && till.device.is_some() {
         let detail = "a phone is a till until it is frozen: change only its name";
-        return Err(Problem::conflict(detail).with_code("till-is-device"));
+        return Err(Problem::conflict(detail).with_code(ErrorCode::TillIsDevice));
     }
     if name.is_none() && status.is_none() {
         return Ok(till);
@@ -179,7 +186,7 @@ async fn update(Call { app, by: me, at: id, .. }: Call, body: TillUpdate) -> Res
 }
 
 fn parse_name(text: &str) -> Result<String, Problem> {
-    validate::line(text, "name", NAME_BYTES_MAX).map_err(|it| it.with_code("till-name"))
+    validate::line(text, "name", NAME_BYTES_MAX).map_err(|it| it.with_code(ErrorCode::TillName))
 }
 
 /// Stores the till that the callback `decide` returns, calling it again if a concurrent update
@@ -202,7 +209,7 @@ async fn store(
             .any(|(other, it)| other != id && it.name.to_lowercase() == till.name.to_lowercase())
         {
             let detail = "another till already has this name: choose a different one";
-            return Err(Problem::conflict(detail).with_code("till-name-taken"));
+            return Err(Problem::conflict(detail).with_code(ErrorCode::TillNameTaken));
         }
         next.insert(id.to_owned(), till);
         if next == tills {

@@ -10,10 +10,12 @@ pub(crate) mod single_use;
 use super::pay::is_shop;
 use super::payees;
 use crate::base::alias_handle::Handle;
+use crate::base::error_code::ErrorCode;
 use crate::base::payment_id::PaymentId;
 use crate::dto::aliases::{
     AliasScope, AliasState, NewAlias, PaymentAlias, PaymentAliases, RotateAlias,
 };
+use crate::dto::integrations::ApiScope::{Read, TakePayments};
 use crate::service::command::{act, change, read};
 use crate::service::current_customer::AccessLevel::Authenticated;
 use crate::service::current_customer::{Call, Command, Customer};
@@ -32,14 +34,17 @@ use hundi_node::api::openapi::describe_operation;
 
 pub(crate) fn commands() -> Vec<Command> {
     vec![
-        read("/v1/aliases", "List your aliases", list),
+        read("/v1/aliases", "List your aliases", list).scopes(&[Read]),
         change(Authenticated, "/v1/aliases", "Create an alias", create)
+            .scopes(&[TakePayments])
             .idempotent(IdempotencyScope::Alias),
-        read("/v1/aliases/{id}", "Get an alias", show),
+        read("/v1/aliases/{id}", "Get an alias", show).scopes(&[Read]),
         change(Authenticated, "/v1/aliases/{id}/rotate", "Replace an alias's handle", rotate)
+            .scopes(&[TakePayments])
             .optional_body(describe_operation::<OptionalBody<RotateAlias>, Body<PaymentAlias>>)
             .idempotent(IdempotencyScope::Alias),
-        act(Authenticated, "/v1/aliases/{id}/revoke", "Revoke an alias", revoke),
+        act(Authenticated, "/v1/aliases/{id}/revoke", "Revoke an alias", revoke)
+            .scopes(&[TakePayments]),
     ]
 }
 
@@ -85,7 +90,7 @@ async fn create(call: Call, body: NewAlias) -> Result<PaymentAlias, Problem> {
                 .is_some_and(|at| at <= created_at || at - created_at > LIFETIME_SECONDS_MAX)
             {
                 let detail = "this end date is not possible: choose one within the next ten years";
-                return Err(Problem::input(detail).with_code("alias-date"));
+                return Err(Problem::input(detail).with_code(ErrorCode::AliasDate));
             }
             let terms = Terms { id, account, scope, payer: payer?, expires_at, created_at };
             app.cache.check_update_rate(&me.key)?;
@@ -113,7 +118,7 @@ async fn rotate(call: Call, body: RotateAlias) -> Result<PaymentAlias, Problem> 
     }
     if generation >= ROTATIONS_MAX || resolve::state(&app, &alias).await? != AliasState::Active {
         let detail = "this alias has ended, or was rotated too often: create a new one";
-        return Err(Problem::conflict(detail).with_code("alias-final"));
+        return Err(Problem::conflict(detail).with_code(ErrorCode::AliasFinal));
     }
     app.cache.check_update_rate(&me.key)?;
     let claim = claim_handle(&app, &me, (request, generation + 1), terms, chosen.as_ref()).await?;
@@ -131,7 +136,7 @@ async fn revoke(Call { app, by: me, at: id, .. }: Call) -> Result<PaymentAlias, 
 async fn load_own(app: &Service, me: &Customer, id: &str) -> Result<Alias, Problem> {
     let missing = || {
         Problem::not_found("you have no such alias: use an `id` from your list")
-            .with_code("no-alias")
+            .with_code(ErrorCode::NoAlias)
     };
     let PaymentId(id) = parse(id, "alias").map_err(|_| missing())?;
     let found = app.with_db(move |db| aliases::find(db, &id)).await?;
@@ -142,7 +147,7 @@ fn parse_chosen(text: Option<&str>) -> Result<Option<Handle>, Problem> {
     let invalid = || {
         let detail = "this handle is not valid: use 3 to 30 letters from a to z, dots, hyphens or \
             underscores, with at most 4 digits, and begin with a letter";
-        Problem::input(detail).with_code("alias-handle")
+        Problem::input(detail).with_code(ErrorCode::AliasHandle)
     };
     text.filter(|it| !it.trim().is_empty())
         .map(|it| Handle::parse(it).ok_or_else(invalid))
@@ -161,7 +166,7 @@ async fn find_payer(
         (AliasScope::General, Some(_)) | (_, None) => {
             let detail =
                 "send a `payer` with the scopes `person` and `shop`, and none with `general`";
-            return Err(Problem::input(detail).with_code("alias-scope"));
+            return Err(Problem::input(detail).with_code(ErrorCode::AliasScope));
         }
         (_, Some(text)) => text,
     };
@@ -169,11 +174,11 @@ async fn find_payer(
     let (payer, _) = payees::resolve_payee(app, me, text, &[]).await?.account;
     if me.owns(&payer) {
         let detail = "this is your own account: name the customer who will pay you";
-        return Err(Problem::input(detail).with_code("same-account"));
+        return Err(Problem::input(detail).with_code(ErrorCode::SameAccount));
     }
     if scope == AliasScope::Shop && !is_shop(app, payer).await? {
         let detail = "the bank has not verified this customer as a shop: use the scope `person`";
-        return Err(Problem::conflict(detail).with_code("alias-not-shop"));
+        return Err(Problem::conflict(detail).with_code(ErrorCode::AliasNotShop));
     }
     Ok(Some(payer.0))
 }
@@ -193,7 +198,7 @@ async fn make_room(app: &Service, account: Id) -> Result<(), Problem> {
     }
     if used.is_empty() {
         let detail = format!("an account can have at most {ALIASES_MAX} aliases: revoke one first");
-        return Err(Problem::conflict(detail).with_code("many-aliases"));
+        return Err(Problem::conflict(detail).with_code(ErrorCode::ManyAliases));
     }
     recovery_records::record_all(app, used).await
 }
@@ -255,14 +260,14 @@ async fn check_choice(
     }
     if app.with_db(move |db| CHOSEN.ids(db, &account)).await?.len() >= CHOSEN_MAX {
         let detail = format!("you have already chosen {CHOSEN_MAX} handles: use a generated one");
-        return Err(Problem::conflict(detail).with_code("many-handles"));
+        return Err(Problem::conflict(detail).with_code(ErrorCode::ManyHandles));
     }
     Ok(())
 }
 
 fn taken() -> Problem {
     Problem::conflict("this handle is taken, or was used before: choose another")
-        .with_code("alias-taken")
+        .with_code(ErrorCode::AliasTaken)
 }
 
 /// Builds the response to a request that registered a handle (`claim`). Retries get the same

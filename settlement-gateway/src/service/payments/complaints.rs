@@ -4,6 +4,7 @@
 use crate::dto::complaints::{
     AnswerCall, Call as ComplaintRecord, Calls, LogSupportCall, Refusal, Refusals, StaffNote,
 };
+use crate::dto::integrations::ApiScope::{Manage, Read};
 use crate::dto::staff::Role::Support;
 use crate::service::accounts::manage;
 use crate::service::command::{Call, Command, change, find, read};
@@ -22,8 +23,9 @@ use utoipa::IntoParams;
 
 pub(crate) fn commands() -> Vec<Command> {
     vec![
-        read("/v1/accounts/{id}/refusals", "List a customer's rejected online payments", refusals),
-        find("/v1/calls", "List support calls and complaints", list),
+        read("/v1/accounts/{id}/refusals", "List a customer's rejected online payments", refusals)
+            .scopes(&[Read]),
+        find("/v1/calls", "List support calls and complaints", list).scopes(&[Read]),
         // These commands skip the audit log, because a complaint records its own author and time.
         change(
             Support,
@@ -31,6 +33,7 @@ pub(crate) fn commands() -> Vec<Command> {
             "Record a support call or complaint",
             record_complaint,
         )
+        .scopes(&[Manage])
         .without_change_request(),
         change(
             Support,
@@ -38,6 +41,7 @@ pub(crate) fn commands() -> Vec<Command> {
             "Record the answer to a call or complaint",
             record_answer,
         )
+        .scopes(&[Manage])
         .without_change_request(),
     ]
 }

@@ -3,7 +3,9 @@
 
 use super::aliases::single_use;
 use super::payees::{self, ResolvedPayee};
+use crate::base::error_code::ErrorCode;
 use crate::base::name_search::normalise_name;
+use crate::dto::integrations::ApiScope::Read;
 use crate::service::account_ref;
 use crate::service::command::{change, read};
 use crate::service::current_customer::AccessLevel::Authenticated;
@@ -21,7 +23,7 @@ use std::str::FromStr;
 
 pub(crate) fn commands() -> Vec<Command> {
     vec![
-        read("/v1/contacts", "List contacts", list),
+        read("/v1/contacts", "List contacts", list).scopes(&[Read]),
         change(Authenticated, "/v1/contacts", "Save or rename a contact", save_contact),
         change(Authenticated, "/v1/contacts/remove", "Remove a contact", remove_contact),
     ]
@@ -129,7 +131,7 @@ pub(crate) async fn find(
     if found.len() > 1 {
         let detail =
             "several contacts have this name: choose one from the list, or enter a phone number";
-        return Err(Problem::conflict(detail).with_code("many-of-name"));
+        return Err(Problem::conflict(detail).with_code(ErrorCode::ManyOfName));
     }
     Ok(found.first().copied())
 }
@@ -166,19 +168,19 @@ async fn save_contact(
     let payee = ContactPayee::of(&resolved);
     if me.owns(&resolved.account.0) {
         let detail = "you cannot save your own account as a contact";
-        return Err(Problem::input(detail).with_code("same-account"));
+        return Err(Problem::input(detail).with_code(ErrorCode::SameAccount));
     }
     let before = load_contacts(&app, &me).await?;
     let same = |it: &&ResolvedContact| normalise_name(&it.stored.name) == normalise_name(&name);
     if let Some(other) = before.iter().find(|it| same(it) && it.payee != payee) {
         let detail =
             format!("you already have a contact named {}: choose another name", other.stored.name);
-        return Err(Problem::conflict(detail).with_code("name-taken"));
+        return Err(Problem::conflict(detail).with_code(ErrorCode::NameTaken));
     }
     let is_new = before.iter().all(|it| it.payee != payee);
     if is_new && before.len() >= CONTACTS_MAX {
         let detail = format!("you can save at most {CONTACTS_MAX} contacts: remove one first");
-        return Err(Problem::conflict(detail).with_code("many-contacts"));
+        return Err(Problem::conflict(detail).with_code(ErrorCode::ManyContacts));
     }
     let new = StoredContact { author: payee.to_string(), name: name.clone(), link: String::new() };
     let new = is_new.then_some((own, new));

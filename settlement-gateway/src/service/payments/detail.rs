@@ -3,6 +3,7 @@
 use super::pay;
 use crate::base::payment_id::PaymentId;
 use crate::dto::extended::Extended;
+use crate::dto::integrations::ApiScope::Read;
 use crate::dto::mandates::Via;
 use crate::dto::refunds::PaymentStatus;
 use crate::service::command::{Call, Caller, Command, read};
@@ -23,11 +24,11 @@ use serde::Serialize;
 use utoipa::ToSchema;
 
 pub(crate) fn commands<By: Caller>() -> Vec<Command<By>> {
-    vec![read("/v1/payments/{id}", "Get a payment", show)]
+    vec![read("/v1/payments/{id}", "Get a payment", show).scopes(&[Read])]
 }
 
 pub(crate) fn admin_commands() -> Vec<Command> {
-    vec![read("/v1/operations/{id}", "Get an online payment", show)]
+    vec![read("/v1/operations/{id}", "Get an online payment", show).scopes(&[Read])]
 }
 
 pub(crate) type PaymentDetail = Extended<Payment, Details>;

@@ -6,6 +6,7 @@
 
 use super::kyc_limits;
 use crate::bank::handle::AskBankError;
+use crate::base::error_code::ErrorCode;
 use crate::base::payment_id::PaymentId;
 use crate::service::Service;
 use crate::service::current_customer::{Customer, find_open_account};
@@ -117,7 +118,7 @@ async fn screen_and_post<'a>(
         AskBankError::Refused(HandleError::Operate(OperateError::Funds(_))) => insufficient_funds(),
         AskBankError::Refused(HandleError::Operate(OperateError::Itself)) => {
             let detail = "an account cannot pay itself: choose another payee";
-            Problem::input(detail).with_code("same-account")
+            Problem::input(detail).with_code(ErrorCode::SameAccount)
         }
         AskBankError::Refused(HandleError::Hold(HoldError::Exists)) => key_used("a shared bill"),
         error => posting_error(error, currency),

@@ -3,6 +3,7 @@
 //! care (the ward).
 
 use super::online_history;
+use crate::base::error_code::ErrorCode;
 use crate::base::payment_id::PaymentId;
 use crate::base::policy::{Policy, Refusal};
 use crate::dto::guardians::{Allowance, Guardian};
@@ -85,7 +86,7 @@ pub(crate) async fn remaining_today(
     Ok(left)
 }
 
-fn limit_error(code: &'static str, detail: impl ToString) -> Problem {
+fn limit_error(code: ErrorCode, detail: impl ToString) -> Problem {
     Problem::forbidden(detail).with_code(code)
 }
 
@@ -102,7 +103,7 @@ pub(crate) async fn check(app: &Service, me: &Customer, paid: &Transfer) -> Resu
     let Some((_, delegate)) = &me.restrictions.delegate else { return Ok(()) };
     let Err(refused) = apply_guardian_limits(app, delegate, paid).await else { return Ok(()) };
     release_daily_limit(app, me, paid).await?;
-    let is_own_limit = refused.has_code("guardian-day");
+    let is_own_limit = refused.has_code(ErrorCode::GuardianDay);
     Err(if is_own_limit { refused.with_params(json!({ "of": "delegate" })) } else { refused })
 }
 
@@ -154,7 +155,7 @@ pub(crate) fn check_allowance(
         Refusal::PaymentCap { limit_minor } => {
             let limit = show(limit_minor, currency);
             let detail = format!("your limit is {limit} per payment: ask your guardian, {name}");
-            limit_error("guardian-payment", detail)
+            limit_error(ErrorCode::GuardianPayment, detail)
         }
         _ => daily_limit_error(name, policy.day_max_minor.unwrap_or_default(), currency),
     })
@@ -163,7 +164,7 @@ pub(crate) fn check_allowance(
 fn check_guardian_allows(Guardian { name, allowance }: &Guardian) -> Result<(), Problem> {
     if allowance.is_stopped {
         let detail = format!("your guardian {name} has stopped your payments: contact them");
-        return Err(limit_error("guardian-stopped", detail));
+        return Err(limit_error(ErrorCode::GuardianStopped, detail));
     }
     Ok(())
 }
@@ -173,7 +174,7 @@ fn check_tier(me: &Customer, paid: &Transfer) -> Result<(), Problem> {
     let Some(limit) = limit.filter(|limit| paid.amount.minor() > *limit) else { return Ok(()) };
     let limit = show(limit, paid.currency);
     Err(limit_error(
-        "tier",
+        ErrorCode::Tier,
         format!("your limit is {limit} per payment: verify your identity to raise it"),
     ))
 }
@@ -187,7 +188,7 @@ fn check_waiting_period(app: &Service, me: &Customer) -> Result<(), Problem> {
     let detail = format!(
         "your account is new: you can receive money now, and pay online from {day}, {time}. Ask your bank if you need to pay sooner"
     );
-    Err(limit_error("new-customer", detail))
+    Err(limit_error(ErrorCode::NewCustomer, detail))
 }
 
 async fn apply_guardian_limits(
@@ -242,7 +243,7 @@ fn daily_limit_error(name: &str, limit: u64, currency: Currency) -> Problem {
     let limit = show(limit, currency);
     let detail =
         format!("this payment would exceed your daily limit of {limit}: ask your guardian, {name}");
-    limit_error("guardian-day", detail)
+    limit_error(ErrorCode::GuardianDay, detail)
 }
 
 /// Removes a rejected payment from the daily spending totals that guardians limit, for both the

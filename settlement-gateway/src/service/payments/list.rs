@@ -4,6 +4,7 @@
 use super::online_history::{OnlineHistory, OnlinePayment};
 use crate::base::bounds::STATEMENT_LINES_MAX;
 use crate::base::terminal_key;
+use crate::dto::integrations::ApiScope::Read;
 use crate::dto::payments::{Payment as PaymentResponse, Payments};
 use crate::service::Service;
 use crate::service::accounts::manage::find;
@@ -22,7 +23,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use utoipa::IntoParams;
 
 pub(crate) fn commands() -> Vec<Command> {
-    vec![search("/v1/accounts/{id}/payments", "List an account's payments", list)]
+    vec![search("/v1/accounts/{id}/payments", "List an account's payments", list).scopes(&[Read])]
 }
 
 /// How many of an account's newest payments are searched for a payment ID. One is not enough: other

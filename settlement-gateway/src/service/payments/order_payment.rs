@@ -3,6 +3,7 @@
 
 use super::execute::transfer;
 use super::pay::{check_review_state, decode_entries, owns_account};
+use crate::base::error_code::ErrorCode;
 use crate::base::payment_id::PaymentId;
 use crate::dto::orders::{CaptureMethod, Failure, OrderStatus, PaymentMethod};
 use crate::service::Service;
@@ -154,18 +155,18 @@ async fn draft(
             json!(method),
             json!(state.payment_methods)
         );
-        return Err(Problem::conflict(detail).with_code("payment-method"));
+        return Err(Problem::conflict(detail).with_code(ErrorCode::PaymentMethod));
     }
     let default = me.account_in(&state.currency).map(|it| it.to_string());
     let (from, row) = me.account(body.from.as_deref().or(default.as_deref()))?;
     if row.currency.code() != state.currency {
         let detail =
             format!("this order is in {}: pay from an account in that currency", state.currency);
-        return Err(Problem::conflict(detail).with_code("other-currency"));
+        return Err(Problem::conflict(detail).with_code(ErrorCode::OtherCurrency));
     }
     if from.0 == state.account {
         let detail = "an account cannot pay its own order: pay as another customer";
-        return Err(Problem::input(detail).with_code("same-account"));
+        return Err(Problem::input(detail).with_code(ErrorCode::SameAccount));
     }
     let wait = match state.capture_method {
         CaptureMethod::Automatic => HOLD_SECONDS_MAX,
@@ -204,8 +205,8 @@ async fn record_refusal(
     let awaits_approval = me.restrictions.requests_approval
         && problem.params.as_ref().is_some_and(|it| it["can_ask"] == true);
     let failure = match problem.status {
-        _ if awaits_approval || problem.has_code("needs-review") => return Ok(()),
-        _ if problem.has_code("funds") => Failure::Funds,
+        _ if awaits_approval || problem.has_code(ErrorCode::NeedsReview) => return Ok(()),
+        _ if problem.has_code(ErrorCode::Funds) => Failure::Funds,
         StatusCode::FORBIDDEN => Failure::Refused,
         _ => return Ok(()),
     };

@@ -6,8 +6,10 @@ use super::execute::{self, transfer};
 use super::payees::Identified;
 use super::{contacts, payees, payment_codes, phone_sales};
 use crate::base::alias_handle::Form;
+use crate::base::error_code::ErrorCode;
 use crate::base::payment_id::PaymentId;
 use crate::dto::aliases::{FindPayee, PayeePreview};
+use crate::dto::integrations::ApiScope::Read;
 use crate::service::account_ref;
 use crate::service::accounts::cash_slips;
 use crate::service::command::{change, read};
@@ -28,8 +30,9 @@ use hundi_node::money::parse_currency;
 
 pub(crate) fn commands() -> Vec<Command> {
     vec![
-        read("/v1/payees/{who}", "Look up a payee", look_up_payee),
-        change(Authenticated, "/v1/payees", "Look up a payee, keeping it out of the URL", preview),
+        read("/v1/payees/{who}", "Look up a payee", look_up_payee).scopes(&[Read]),
+        change(Authenticated, "/v1/payees", "Look up a payee, keeping it out of the URL", preview)
+            .scopes(&[Read]),
     ]
 }
 
@@ -51,7 +54,7 @@ async fn preview(Call { app, by: me, .. }: Call, body: FindPayee) -> Result<Paye
             Ok(paid) if owns_account(&me, &paid.from) => {
                 let (zone, at) = (&app.state.config.zone, paid.at);
                 let detail = format!("you already paid this at {}", zone.time(at));
-                return Err(Problem::conflict(detail).with_code("paid-before"));
+                return Err(Problem::conflict(detail).with_code(ErrorCode::PaidBefore));
             }
             Ok(_) => return Err(payment_codes::already_paid_error(asked, app.clock.now())),
             Err(none) if none.is_not_found() => payment_codes::check(&app, asked).await?,
@@ -95,7 +98,7 @@ pub(crate) async fn pay(
         return check_review_state(before, body);
     }
     let reveals_payee = |why: &Problem| {
-        ["funds", "no-payee", "other-currency"].iter().any(|code| why.has_code(code))
+        why.has_any_code(&[ErrorCode::Funds, ErrorCode::NoPayee, ErrorCode::OtherCurrency])
             || !why.is_server_error() && payees::find_handle(&body.to).is_some()
     };
     if paid.as_ref().is_err_and(reveals_payee) {
@@ -113,14 +116,14 @@ pub(crate) fn check_review_state(paid: Payment, asked: &Pay) -> Result<Payment, 
         None | Some(PaymentReviewState::Released) => return Ok(paid),
         Some(PaymentReviewState::Held) if asked.may_wait => return Ok(paid),
         Some(PaymentReviewState::Held) => {
-            ("held", "this payment is under review: the payee has not received it yet")
+            (ErrorCode::Held, "this payment is under review: the payee has not received it yet")
         }
         Some(PaymentReviewState::Declined) => (
-            "declined",
+            ErrorCode::Declined,
             "this payment was declined, and the money is being returned: ask your bank",
         ),
         Some(PaymentReviewState::Withdrawn | PaymentReviewState::Expired) => (
-            "not-released",
+            ErrorCode::NotReleased,
             "this payment expired or was withdrawn, and the money is being returned: pay again with a new Idempotency-Key",
         ),
     };
@@ -205,7 +208,9 @@ async fn submit_payment(
     let resolved_payee = payees::resolve_payee(app, me.actor(), &body.to, &[row.currency]).await?;
     let amount = Amount::new(body.amount_minor)?;
     if amount.is_zero() {
-        return Err(Problem::input("the amount must be greater than zero").with_code("amount"));
+        return Err(
+            Problem::input("the amount must be greater than zero").with_code(ErrorCode::Amount)
+        );
     }
     resolved_payee.check_amount(amount)?;
     let memo = cash_slips::parse_memo(body.memo.clone())?.or_else(|| resolved_payee.memo());
@@ -257,7 +262,7 @@ async fn submit_payment(
             "{} has an account in {theirs}, and yours is in {ours}",
             to_row.name
         ))
-        .with_code("other-currency"));
+        .with_code(ErrorCode::OtherCurrency));
     }
     if once.is_some() {
         return Box::pin(single_use::pay(app, me, key, &paid)).await;
@@ -267,7 +272,7 @@ async fn submit_payment(
         phone_sales::record_code(app, (to, code.payee.key), reference, done.review.is_some()).await;
     }
     done.map_err(|refused| match &resolved_payee.request {
-        Some(asked) if sale.is_some() && refused.has_code("key-used") => {
+        Some(asked) if sale.is_some() && refused.has_code(ErrorCode::KeyUsed) => {
             payment_codes::already_paid_error(asked, app.clock.now())
         }
         _ => refused,
@@ -281,7 +286,7 @@ pub(crate) fn decode_entries(texts: &[String]) -> Result<Vec<Vec<u8>>, Problem> 
     let read = texts.iter().map(|text| HEXLOWER_PERMISSIVE.decode(text.as_bytes()));
     read.collect::<Result<_, _>>().map_err(|_| {
         let detail = "invalid entries: send them hex-encoded, as the device returned them";
-        Problem::input(detail).with_code("entries")
+        Problem::input(detail).with_code(ErrorCode::Entries)
     })
 }
 

@@ -5,6 +5,7 @@ use super::aliases::resolve::{self, FoundAlias};
 use super::contacts::{self, ContactPayee};
 use crate::base::account_number::AccountNumber;
 use crate::base::alias_handle::{Form, Handle};
+use crate::base::error_code::ErrorCode;
 use crate::base::terminal_key;
 use crate::service::Service;
 use crate::service::account_ref;
@@ -44,7 +45,7 @@ impl ResolvedPayee {
         }
         let detail =
             format!("this code is for {}: pay that amount", show(amount.minor(), asked.currency));
-        Err(Problem::conflict(detail).with_code("other-amount"))
+        Err(Problem::conflict(detail).with_code(ErrorCode::OtherAmount))
     }
 
     /// Returns the payment code's memo, which is used if the payer gives none.
@@ -118,14 +119,14 @@ pub(crate) async fn identify(
     };
     if hundi_qr::is_foreign(text) {
         let detail = "this code is from another payment system: scan it with an up-to-date wallet";
-        return Err(Problem::conflict(detail).with_code("foreign-code"));
+        return Err(Problem::conflict(detail).with_code(ErrorCode::ForeignCode));
     }
     let unknown = if text.len() >= CODE_BYTES_MIN {
         match decode_payment_code(app, text) {
             Ok(asked) => {
                 return Ok(direct(find(app, &asked.payee.to_string(), wanted).await?, Some(asked)));
             }
-            Err(unknown) if unknown.has_code("no-code") => unknown,
+            Err(unknown) if unknown.has_code(ErrorCode::NoCode) => unknown,
             Err(error) => return Err(error),
         }
     } else {
@@ -155,17 +156,17 @@ pub(crate) async fn identify(
 pub(crate) fn decode_payment_code(app: &Service, text: &str) -> Result<PaymentRequest, Problem> {
     let network = app.network;
     let read = link::read(text, &network);
-    let asked = read.map_err(|error| Problem::input(error).with_code("no-code"))?.request;
+    let asked = read.map_err(|error| Problem::input(error).with_code(ErrorCode::NoCode))?.request;
     if asked.network != network || asked.payee.bank != app.number {
         let detail = "this code is from another bank: pay it with your phone's wallet";
-        return Err(Problem::conflict(detail).with_code("other-bank"));
+        return Err(Problem::conflict(detail).with_code(ErrorCode::OtherBank));
     }
     if terminal_key::is_pair(&asked.payee.key, &asked.payee_sealing) {
         // Reject an order's QR code: paid this way, the merchant would get the money but the order
         // would stay unpaid.
         let detail =
             "this code belongs to an order: pay on its checkout page, or update your wallet";
-        return Err(Problem::conflict(detail).with_code("order-code"));
+        return Err(Problem::conflict(detail).with_code(ErrorCode::OrderCode));
     }
     Ok(asked)
 }
@@ -214,7 +215,7 @@ pub(crate) async fn find(
 fn no_payee() -> Problem {
     let detail = "no payee found with this phone number, account number or name: check it, and enter \
         the full number, or an alias with its @";
-    Problem::not_found(detail).with_code("no-payee")
+    Problem::not_found(detail).with_code(ErrorCode::NoPayee)
 }
 
 /// Finds the account with this short account number. Returns nothing if the number is ambiguous.

@@ -4,6 +4,7 @@
 //! payee's phone can match the payment to its request. A code that was paid offline is rejected
 //! too.
 
+use crate::base::error_code::ErrorCode;
 use crate::service::Service;
 use crate::service::error::Problem;
 use crate::storage::db::{Database, sales};
@@ -91,7 +92,7 @@ pub(crate) async fn check(app: &Service, payment_request: &PaymentRequest) -> Re
     let sale = withdrawal_key(&payment_request.payee.key, &payment_request.request);
     if app.with_db(move |db| sales::is_withdrawn(db, &sale)).await? {
         let detail = "this code was cancelled: ask for a new one";
-        return Err(Problem::conflict(detail).with_code("request-over"));
+        return Err(Problem::conflict(detail).with_code(ErrorCode::RequestOver));
     }
     let (payee, request, sum) = (
         payment_request.payee,
@@ -123,13 +124,16 @@ pub(crate) fn check_not_expired(payment_request: &PaymentRequest, now: u64) -> R
     if u64::from(payment_request.expires) >= now {
         return Ok(());
     }
-    Err(Problem::conflict("this code has expired: ask for a new one").with_code("request-over"))
+    Err(Problem::conflict("this code has expired: ask for a new one")
+        .with_code(ErrorCode::RequestOver))
 }
 
 /// Returns the error for a single-use code that is already paid. An expiry error takes precedence.
 pub(crate) fn already_paid_error(payment_request: &PaymentRequest, now: u64) -> Problem {
     let paid = || Problem::conflict("this code was already paid: ask for a new one");
-    check_not_expired(payment_request, now).err().unwrap_or_else(|| paid().with_code("code-paid"))
+    check_not_expired(payment_request, now)
+        .err()
+        .unwrap_or_else(|| paid().with_code(ErrorCode::CodePaid))
 }
 
 /// Records that the payee has withdrawn a payment code, so that it can no longer be paid online.

@@ -1,5 +1,6 @@
 //! Problems that customers report about a payment. Each becomes a complaint for support staff.
 
+use crate::base::error_code::ErrorCode;
 use crate::dto::complaints::{Call as Complaint, StaffNote};
 use crate::service::command::change;
 use crate::service::current_customer::AccessLevel::Authenticated;
@@ -77,7 +78,7 @@ async fn report(
     });
     let Complaint { id, answer_by, answer, .. } = stored.await?.ok_or_else(|| {
         Problem::conflict(format!("you have {OPEN_MAX} unanswered reports: call your bank"))
-            .with_code("many-reports")
+            .with_code(ErrorCode::ManyReports)
     })?;
     Ok(ProblemReport { id, status: answer.map_or("open", |_| "answered"), answer_by })
 }

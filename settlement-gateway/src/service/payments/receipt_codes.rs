@@ -3,8 +3,10 @@
 
 use super::pay::read_own_payment;
 use super::payment_codes;
+use crate::base::error_code::ErrorCode;
 use crate::base::payment_id::PaymentId;
 use crate::base::terminal_key;
+use crate::dto::integrations::ApiScope::Read;
 use crate::service::Service;
 use crate::service::command::read;
 use crate::service::current_customer::{Call, Command};
@@ -28,7 +30,10 @@ use hundi_ledger::record::{Signed, VERSION, sign};
 use std::cmp::Reverse;
 
 pub(crate) fn commands() -> Vec<Command> {
-    vec![read("/v1/payments/{id}/receipt", "Get a receipt code for an offline payee", receipt)]
+    vec![
+        read("/v1/payments/{id}/receipt", "Get a receipt code for an offline payee", receipt)
+            .scopes(&[Read]),
+    ]
 }
 
 /// A posted transfer, with the number and time of its journal event.
@@ -45,7 +50,7 @@ async fn receipt(Call { app, by: me, at: id, .. }: Call) -> Result<ReceiptCode, 
     let credit = final_credit(&app, reference).await?;
     if !lookup::refunds(&app, credit.operation.reference).await?.is_empty() {
         let detail = "this payment was refunded, in full or in part: see your statement";
-        return Err(Problem::conflict(detail).with_code("returned"));
+        return Err(Problem::conflict(detail).with_code(ErrorCode::Returned));
     }
     app.cache.check_receipt_rate(&me.key)?;
     // Wait until the payment is in the disaster-recovery log before signing: the payee hands over
@@ -56,7 +61,7 @@ async fn receipt(Call { app, by: me, at: id, .. }: Call) -> Result<ReceiptCode, 
 
 fn no_receipt() -> Problem {
     Problem::conflict("refunds and vouchers have no receipt code: see your statement")
-        .with_code("no-receipt")
+        .with_code(ErrorCode::NoReceipt)
 }
 
 /// Finds the transfer that credited the payee. For a share of a split bill or a payment held for
@@ -72,12 +77,14 @@ async fn final_credit(app: &Service, reference: [u8; 16]) -> Result<Posting, Pro
     let hold = holds::find(app, escrow).await?.filter(|it| it.terms.number().is_none());
     let (code, detail) = match hold.ok_or_else(no_receipt)?.end {
         Some((Ending::Captured, _)) => return find_posting(app, escrow.sum()).await,
-        Some(_) => {
-            ("not-released", "this payment was returned before it reached the payee: pay again")
-        }
-        None => {
-            ("held", "the bank is holding this payment: try again when the payee has been paid")
-        }
+        Some(_) => (
+            ErrorCode::NotReleased,
+            "this payment was returned before it reached the payee: pay again",
+        ),
+        None => (
+            ErrorCode::Held,
+            "the bank is holding this payment: try again when the payee has been paid",
+        ),
     };
     Err(Problem::conflict(detail).with_code(code))
 }
@@ -111,7 +118,7 @@ async fn sign_receipt(app: &Service, credit: Posting) -> Result<ReceiptCode, Pro
     if devices.is_empty() {
         let detail =
             "this payee has no wallet to scan a receipt: the payment is on their statement";
-        return Err(Problem::conflict(detail).with_code("no-wallet"));
+        return Err(Problem::conflict(detail).with_code(ErrorCode::NoWallet));
     }
     let mut payer =
         app.with_db(move |db| counterparty_name(db, &from, &to)).await?.unwrap_or_default();

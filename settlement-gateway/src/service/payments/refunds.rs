@@ -11,8 +11,11 @@ pub(crate) use read::{find, of_payment};
 use super::detail::{self, PaymentDetail};
 use super::pay::{decode_entries, read_own_payment};
 use crate::bank::handle::AskBankError;
+use crate::base::error_code::ErrorCode;
 use crate::base::payment_id::PaymentId;
+use crate::dto::integrations::ApiScope;
 use crate::dto::refunds::{self as dto, Metadata, NewRefund};
+use crate::service::access::RateClass;
 use crate::service::command::{self, change};
 use crate::service::current_customer::AccessLevel::Authenticated;
 use crate::service::current_customer::{Call, Command, Customer};
@@ -37,20 +40,27 @@ use serde::{Deserialize, Serialize};
 pub(crate) fn commands() -> Vec<Command> {
     vec![
         change(Authenticated, "/v1/payments/{id}/refunds", "Refund a payment", refund_payment)
+            .scopes(&[ApiScope::Refund])
+            .rate(RateClass::Payment)
             .idempotent(IdempotencyScope::Refund)
             .payment_attempt(),
         command::read(
             "/v1/payments/{id}/refunds",
             "List a payment's refunds",
             read::list_for_payment,
-        ),
-        command::find("/v1/refunds", "List refunds", read::list),
-        command::read("/v1/refunds/{id}", "Get a refund", read::show),
+        )
+        .scopes(&[ApiScope::Read]),
+        command::find("/v1/refunds", "List refunds", read::list)
+            .scopes(&[ApiScope::Read])
+            .rate(RateClass::Merchant),
+        command::read("/v1/refunds/{id}", "Get a refund", read::show)
+            .scopes(&[ApiScope::Read])
+            .rate(RateClass::Merchant),
     ]
 }
 
 pub(crate) fn admin_commands() -> Vec<command::Command> {
-    vec![command::read("/v1/refunds/{id}", "Get a refund", read::show)]
+    vec![command::read("/v1/refunds/{id}", "Get a refund", read::show).scopes(&[ApiScope::Read])]
 }
 
 const REASON_BYTES_MAX: usize = 500;
@@ -101,7 +111,7 @@ async fn refund_payment(call: Call, body: NewRefund) -> Result<PaymentDetail, Pr
         detail::find(&app, Some(&me), &id).await?;
         let detail =
             "this payment was made offline: refund its order, or use the device that received it";
-        return Err(Problem::conflict(detail).with_code("offline-payment"));
+        return Err(Problem::conflict(detail).with_code(ErrorCode::OfflinePayment));
     }
     let refund = create(&app, &me, key, parse(&id, "payment")?, body, None).await?;
     let mut paid = detail::find(&app, Some(&me), &refund.refund_of.unwrap_or(id)).await?;
@@ -123,11 +133,11 @@ pub(crate) async fn create(
     if is_part(&transfer) {
         // Refunds skip KYC limits and risk rules, so refunding a refund would move money unchecked.
         let detail = "a refund cannot be refunded: make a new payment";
-        return Err(Problem::conflict(detail).with_code("returned"));
+        return Err(Problem::conflict(detail).with_code(ErrorCode::Returned));
     }
     if paid.is_shared {
         let detail = "a shared bill or voucher cannot be refunded: make a new payment";
-        return Err(Problem::conflict(detail).with_code("together"));
+        return Err(Problem::conflict(detail).with_code(ErrorCode::Together));
     }
 
     let mut own = me.accounts.iter().chain(&me.closed);
@@ -137,7 +147,9 @@ pub(crate) async fn create(
     let amount = Amount::new(body.amount_minor.unwrap_or(left))?;
     let requested_minor = body.amount_minor.unwrap_or(0);
     if body.amount_minor == Some(0) {
-        return Err(Problem::input("the refund must be greater than zero").with_code("amount"));
+        return Err(
+            Problem::input("the refund must be greater than zero").with_code(ErrorCode::Amount)
+        );
     }
     // A payment that was held has two legs: payer to escrow (`funding`) and escrow to payee
     // (`transfer`). The refund must reverse both.
@@ -147,7 +159,7 @@ pub(crate) async fn create(
         }
         Some(_) => {
             let detail = "this payment was not captured: cancel its order instead";
-            return Err(Problem::conflict(detail).with_code("not-captured"));
+            return Err(Problem::conflict(detail).with_code(ErrorCode::NotCaptured));
         }
         None => (transfer, None),
     };
@@ -168,7 +180,7 @@ pub(crate) async fn create(
     {
         // This request reserved an index among the payment's refunds. Free it only if nothing was
         // posted. A server error leaves that uncertain, so a retry must get the same index.
-        if (!problem.is_server_error() || problem.has_code("upgrade-pending"))
+        if (!problem.is_server_error() || problem.has_code(ErrorCode::UpgradePending))
             && lookup::find_posted(app, reference).await?.is_none()
         {
             app.with_db(move |db| {
@@ -210,12 +222,12 @@ async fn reserve_part(
         RefundSlot::Exhausted => Err(Problem::conflict(format!(
             "this payment already has the maximum of {PARTS_MAX} refunds"
         ))
-        .with_code("returned")),
+        .with_code(ErrorCode::Returned)),
     }
 }
 
 fn not_payee() -> Problem {
-    Problem::forbidden("only the payee can refund a payment").with_code("not-payee")
+    Problem::forbidden("only the payee can refund a payment").with_code(ErrorCode::NotPayee)
 }
 
 async fn post(
@@ -228,9 +240,8 @@ async fn post(
     let ends =
         [me.account(Some(&paid.to)).map_err(|_| not_payee())?.0, parse(&paid.from, "account")?];
     if paid.returned_minor >= paid.amount_minor {
-        return Err(
-            Problem::conflict("this payment is already fully refunded").with_code("returned")
-        );
+        return Err(Problem::conflict("this payment is already fully refunded")
+            .with_code(ErrorCode::Returned));
     }
     enforce::check_refund(app, me, refund.key, (ends[1], refund.amount.minor())).await?;
     let error = loop {
@@ -251,10 +262,10 @@ async fn post(
         AskBankError::Refused(HandleError::Operate(OperateError::Funds(_))) => {
             let detail =
                 "there is not enough money in the account: refund less, or add money first";
-            Problem::conflict(detail).with_code("funds")
+            Problem::conflict(detail).with_code(ErrorCode::Funds)
         }
         AskBankError::Refused(HandleError::Operate(OperateError::Returned(_))) => {
-            posting_error(error, refund.currency).with_code("returned")
+            posting_error(error, refund.currency).with_code(ErrorCode::Returned)
         }
         _ => posting_error(error, refund.currency),
     })

@@ -6,8 +6,11 @@ use super::detail::{self, PaymentDetail};
 use super::execute::transfer;
 use super::pay::{decode_entries, is_shop, owns_account};
 use super::{payees, split_bills};
+use crate::base::error_code::ErrorCode;
 use crate::base::payment_id::PaymentId;
+use crate::dto::integrations::ApiScope::{PayOut, Read, TakePayments};
 use crate::dto::kill_switches::PaymentFeature;
+use crate::service::access::RateClass;
 use crate::service::accounts::cash_slips::parse_memo;
 use crate::service::command::{self, act, change, find, read};
 use crate::service::current_customer::AccessLevel::Authenticated;
@@ -33,9 +36,10 @@ use std::cmp::Reverse;
 
 pub(crate) fn commands() -> Vec<Command> {
     vec![
-        find("/v1/requests", "List payment requests", list),
-        read("/v1/requests/{id}", "Get a payment request", show),
+        find("/v1/requests", "List payment requests", list).scopes(&[Read]),
+        read("/v1/requests/{id}", "Get a payment request", show).scopes(&[Read]),
         change(Authenticated, "/v1/requests", "Create a payment request", create_request)
+            .scopes(&[TakePayments])
             .idempotent(IdempotencyScope::Request),
         change(
             Authenticated,
@@ -43,15 +47,22 @@ pub(crate) fn commands() -> Vec<Command> {
             "Accept and pay a payment request",
             accept,
         )
+        .scopes(&[PayOut])
+        .rate(RateClass::Payment)
         .optional_body(describe_operation::<OptionalBody<Accept>, Body<PaymentDetail>>)
         .payment_attempt(),
-        act(Authenticated, "/v1/requests/{id}/decline", "Decline a payment request", decline),
-        act(Authenticated, "/v1/requests/{id}/withdraw", "Withdraw a payment request", withdraw),
+        act(Authenticated, "/v1/requests/{id}/decline", "Decline a payment request", decline)
+            .scopes(&[PayOut]),
+        act(Authenticated, "/v1/requests/{id}/withdraw", "Withdraw a payment request", withdraw)
+            .scopes(&[TakePayments]),
     ]
 }
 
 pub(crate) fn admin_commands() -> Vec<command::Command> {
-    vec![read("/v1/requests/{id}", "Get a payment request as its payer sees it", show_to_staff)]
+    vec![
+        read("/v1/requests/{id}", "Get a payment request as its payer sees it", show_to_staff)
+            .scopes(&[Read]),
+    ]
 }
 
 /// Default and maximum lifetime of a payment request, in seconds.
@@ -96,15 +107,17 @@ async fn validate_and_store(
     let (payer, asked) = named.account;
     let amount = Amount::new(body.amount_minor)?;
     if amount.is_zero() {
-        return Err(Problem::input("the amount must be greater than zero").with_code("amount"));
+        return Err(
+            Problem::input("the amount must be greater than zero").with_code(ErrorCode::Amount)
+        );
     }
     if asked.currency != row.currency {
         let detail = format!("{} has an account in {}", asked.name, asked.currency);
-        return Err(Problem::conflict(detail).with_code("other-currency"));
+        return Err(Problem::conflict(detail).with_code(ErrorCode::OtherCurrency));
     }
     if payer == *payee {
         let detail = "an account cannot request money from itself: choose another payer";
-        return Err(Problem::input(detail).with_code("same-account"));
+        return Err(Problem::input(detail).with_code(ErrorCode::SameAccount));
     }
     let made = app.clock.now();
     let request = StoredRequest {
@@ -196,7 +209,7 @@ async fn show_to_staff(
 }
 
 pub(super) fn no_request() -> Problem {
-    Problem::not_found("there is no such request").with_code("no-request")
+    Problem::not_found("there is no such request").with_code(ErrorCode::NoRequest)
 }
 
 /// Lists the incoming requests that an account can still pay, newest first.
@@ -280,7 +293,7 @@ pub(crate) fn request_state_error(state: MoneyRequestState) -> Problem {
         MoneyRequestState::Expired => "this request has expired: ask for a new one",
         MoneyRequestState::Open => "this request is still open",
     };
-    Problem::conflict(detail).with_code("request-over")
+    Problem::conflict(detail).with_code(ErrorCode::RequestOver)
 }
 
 /// Returns the escrow account and share index if the request ID refers to a share of a split bill.

@@ -7,9 +7,11 @@ use super::pay::{decode_entries, is_shop, owns_account};
 use super::requests::{expiry_time, no_request, notice, request_state_error};
 use super::{payees, payment_codes};
 use crate::bank::handle::AskBankError;
+use crate::base::error_code::ErrorCode;
 use crate::base::payment_id::PaymentId;
 use crate::dto::aliases::AliasScope;
 use crate::dto::holds::{Hold as HoldResponse, OpenHold, RequestedShare};
+use crate::dto::integrations::ApiScope::{PayOut, Read};
 use crate::service::command::{act, change, read};
 use crate::service::current_customer::AccessLevel::Authenticated;
 use crate::service::current_customer::{Call, Command, Customer};
@@ -36,14 +38,15 @@ use std::collections::BTreeSet;
 
 pub(crate) fn commands() -> Vec<Command> {
     vec![
-        change(Authenticated, "/v1/holds", "Create a split bill", open),
-        read("/v1/holds/{id}", "Get a split bill", show),
+        change(Authenticated, "/v1/holds", "Create a split bill", open).scopes(&[PayOut]),
+        read("/v1/holds/{id}", "Get a split bill", show).scopes(&[Read]),
         act(
             Authenticated,
             "/v1/holds/{id}/cancel",
             "Cancel a split bill and return its shares",
             cancel,
-        ),
+        )
+        .scopes(&[PayOut]),
     ]
 }
 
@@ -52,7 +55,7 @@ pub(crate) fn commands() -> Vec<Command> {
 const LISTED_MAX: usize = 100;
 
 fn missing() -> Problem {
-    Problem::not_found("there is no such bill").with_code("no-hold")
+    Problem::not_found("there is no such bill").with_code(ErrorCode::NoHold)
 }
 
 fn is_bill(hold: &Hold) -> bool {
@@ -159,11 +162,11 @@ async fn draft(
         // Reject a QR code for a single sale. A split bill would not mark it as paid, so the
         // merchant would not be notified and the code could be paid again.
         let detail = "this code is for one payment by one person: use the shop's reusable code";
-        return Err(Problem::conflict(detail).with_code("sale"));
+        return Err(Problem::conflict(detail).with_code(ErrorCode::Sale));
     }
     if named.alias.as_ref().is_some_and(|it| it.terms().scope != AliasScope::General) {
         let detail = "this alias is for one payer or one payment: ask for a general alias";
-        return Err(Problem::conflict(detail).with_code("alias-scope"));
+        return Err(Problem::conflict(detail).with_code(ErrorCode::AliasScope));
     }
     let (to, row) = named.account;
     let (mut shares, mut sum) = (Vec::with_capacity(body.shares.len()), Amount::ZERO);
@@ -175,7 +178,7 @@ async fn draft(
         shares.into_iter().partition(|it| it.account == to);
     if payers.is_empty() {
         let detail = "only the payee has a share: there is nothing to collect";
-        return Err(Problem::input(detail).with_code("no-shares"));
+        return Err(Problem::input(detail).with_code(ErrorCode::NoShares));
     }
     let opened_at = holds::start_time(app).await?;
     let payee_device = pasted_whole(&body.to).parse::<AuthorId>().ok().map(|it| it.key);
@@ -202,7 +205,7 @@ async fn resolve_share(
 ) -> Result<Payer, Problem> {
     if requested_share.amount_minor == 0 {
         return Err(Problem::input("a share must be greater than zero: omit empty shares")
-            .with_code("amount"));
+            .with_code(ErrorCode::Amount));
     }
     let named = pasted_whole(&requested_share.from);
     let nobody = || {
@@ -210,7 +213,7 @@ async fn resolve_share(
             "{} is not an open {currency} account at this bank, or a device of one",
             quoted(&requested_share.from)
         );
-        Problem::conflict(detail).with_code("no-payer")
+        Problem::conflict(detail).with_code(ErrorCode::NoPayer)
     };
     let device = named.parse::<AuthorId>().ok().map(|it| it.key);
     if crate::base::format::is_account_number(&named) {
@@ -239,7 +242,7 @@ async fn cancel(Call { app, by: me, at: id, .. }: Call) -> Result<HoldResponse, 
     let by =
         hold.terms.parties().chain([hold.terms.owner]).find(|it| me.owns(it)).ok_or_else(|| {
             Problem::forbidden("only a payer, the payee or the creator can cancel this")
-                .with_code("no-party")
+                .with_code(ErrorCode::NoParty)
         })?;
     let found = match order_log::is_order(&hold) {
         true => withdraw_from_order(&app, &hold, by).await?,
@@ -261,7 +264,7 @@ async fn withdraw_from_order(app: &Service, hold: &Hold, by: CustomerId) -> Resu
         MoneyRequestState::Open => {
             let detail =
                 "this money is reserved for an order: it returns when the shop cancels the order";
-            Err(Problem::conflict(detail).with_code("order-authorized"))
+            Err(Problem::conflict(detail).with_code(ErrorCode::OrderAuthorized))
         }
         _ => Ok(hold),
     }

@@ -1,6 +1,8 @@
 //! Sweep rule endpoints: customers set up automatic transfers between their own accounts.
 
 use super::sweeps::{RuleCycle, find_cycle};
+use crate::base::error_code::ErrorCode;
+use crate::dto::integrations::ApiScope::Read;
 use crate::dto::sweep_rules::{RemoveRule, Rule, Rules, SetRule, SweepTrigger};
 use crate::service::Service;
 use crate::service::command::{change, read};
@@ -13,7 +15,7 @@ use std::collections::BTreeSet;
 
 pub(crate) fn commands() -> Vec<Command> {
     vec![
-        read("/v1/rules", "List sweep rules", list),
+        read("/v1/rules", "List sweep rules", list).scopes(&[Read]),
         change(Authenticated, "/v1/rules", "Create or replace a sweep rule", set),
         change(Authenticated, "/v1/rules/remove", "Remove a sweep rule", remove),
     ]
@@ -24,7 +26,7 @@ pub(crate) fn commands() -> Vec<Command> {
 fn holder(me: &Customer) -> Result<[u8; 16], Problem> {
     let single_account_error = || {
         let detail = "a rule moves money between your own accounts: ask your bank for a second one";
-        Problem::conflict(detail).with_code("one-account")
+        Problem::conflict(detail).with_code(ErrorCode::OneAccount)
     };
     me.holder.as_ref().map(|holder| holder.id).ok_or_else(single_account_error)
 }
@@ -54,7 +56,7 @@ async fn set(Call { app, by: me, .. }: Call, body: SetRule) -> Result<Rules, Pro
     if row.currency != other_row.currency {
         let (ours, theirs) = (row.currency, other_row.currency);
         let detail = format!("the accounts have different currencies: {ours} and {theirs}");
-        return Err(Problem::conflict(detail).with_code("other-currency"));
+        return Err(Problem::conflict(detail).with_code(ErrorCode::OtherCurrency));
     }
     let limit_minor = Amount::new(body.limit_minor)?.minor();
     if limit_minor == 0 && body.when == SweepTrigger::Below {
@@ -76,7 +78,7 @@ async fn set(Call { app, by: me, .. }: Call, body: SetRule) -> Result<Rules, Pro
                 "your rules would move the same money in a circle: first remove the rule that leads back"
             }
         };
-        Err(Problem::conflict(why).with_code("circle"))
+        Err(Problem::conflict(why).with_code(ErrorCode::Circle))
     })
     .await
 }

@@ -4,6 +4,7 @@
 
 use super::offline_funds::OfflineFunds;
 use super::{changes, refusal};
+use crate::base::error_code::ErrorCode;
 use crate::base::policy::{Attempt, Payee, Refusal};
 use crate::base::time_zone::day_after;
 use crate::service::current_customer::Customer;
@@ -53,7 +54,7 @@ pub(crate) async fn admit(
         return Err(Problem::conflict(
             "the payee has changed since approval was requested: pay again",
         )
-        .with_code("payee-changed"));
+        .with_code(ErrorCode::PayeeChanged));
     }
     if !paid.recalled.is_empty() {
         // First return the unspent offline funds to the account, so that they no longer count

@@ -58,7 +58,7 @@ pub(super) async fn review(
         // voucher.
         let payee = entry.opened.map(|_| payee.unwrap_or(UNKNOWN_PAYEE));
         if let Err(refusal) = judge(app, mandate, (spend, payee), [granted, signed]).await? {
-            changes::record(app, mandate, Change::Violated(spend, refusal.code().to_owned()))
+            changes::record(app, mandate, Change::Violated(spend, refusal.code().to_string()))
                 .await?;
         }
         // Log the payment last, because that marks it as checked.

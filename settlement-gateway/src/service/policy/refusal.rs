@@ -35,7 +35,7 @@ pub(crate) async fn log(
     if !mandate.is_in_force() || !app.cache.may_record_refusal(&limiter_key) {
         return Ok(());
     }
-    changes::record(app, mandate, Change::Refused(spend, refusal.code().to_owned())).await
+    changes::record(app, mandate, Change::Refused(spend, refusal.code().to_string())).await
 }
 
 /// Builds the API error for a spending policy violation. `can_ask` says whether the payer can

@@ -7,11 +7,14 @@
 use super::instruction::Instruction;
 use super::order_log::is_order;
 use super::transfer;
+use crate::base::error_code::ErrorCode;
 use crate::base::payment_id::PaymentId;
 use crate::dto::holds::{
     Deposit, EscrowBalance, EscrowBalances, Hold as HoldResponse, Share, VoidedHold,
 };
+use crate::dto::integrations::ApiScope::Read;
 use crate::dto::staff::Role::Admin;
+use crate::service::access::MANAGE_FUNDS;
 use crate::service::command::{Call, Command, act, read};
 use crate::service::error::Problem;
 use crate::service::{Service, parse};
@@ -27,8 +30,11 @@ use std::time::Duration;
 
 pub(crate) fn commands() -> Vec<Command> {
     vec![
-        read("/v1/holds", "List holds for vouchers, tokens, bills and payments", list),
+        read("/v1/holds", "List holds for vouchers, tokens, bills and payments", list)
+            .scopes(&[Read]),
         act(Admin, "/v1/holds/{account}/void", "Return a frozen hold's funds to its payers", void)
+            .scopes(MANAGE_FUNDS)
+            .audited()
             .requires_approval(),
     ]
 }
@@ -106,7 +112,7 @@ pub(crate) async fn cancel(app: &Service, hold: Hold, actor: Actor) -> Result<Ho
     if hold.terms.purpose == convert::EXTERNAL {
         let detail =
             "this payment has been sent, and cannot be cancelled: the money returns if it fails";
-        return Err(Problem::conflict(detail).with_code("external-payment"));
+        return Err(Problem::conflict(detail).with_code(ErrorCode::ExternalPayment));
     }
     let pot = hold.terms.pot();
     Instruction::void(pot, actor)
@@ -297,7 +303,7 @@ async fn void(Call { app, at: account, number, .. }: Call) -> Result<VoidedHold,
     if find(&app, pot).await?.is_some() {
         let detail =
             "this hold is not frozen: stop its sheet, reject its payment, or let it expire";
-        return Err(Problem::conflict(detail).with_code("not-frozen"));
+        return Err(Problem::conflict(detail).with_code(ErrorCode::NotFrozen));
     }
     let history =
         Some(history(&app, pot).await?).filter(|it| !it.is_empty()).ok_or_else(missing)?;

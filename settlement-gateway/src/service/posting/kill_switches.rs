@@ -1,6 +1,8 @@
 //! Kill switches: disable and re-enable payment types. They are stored in the database, and other
 //! gateways see a change within a second.
 
+use crate::base::error_code::ErrorCode;
+use crate::dto::integrations::ApiScope::{Manage, Read};
 use crate::dto::kill_switches::{Group, PaymentFeature, Switch, SwitchOff, SwitchOn, Switches};
 use crate::dto::staff::Role::Reviewer;
 use crate::service::command::{Call, Command, change, read};
@@ -14,9 +16,14 @@ pub(crate) fn commands() -> Vec<Command> {
     vec![
         read("/v1/switches", "List disabled payment types", |call: Call| async move {
             list(&call.app).await
-        }),
-        change(Reviewer, "/v1/switches/off", "Disable a payment type", switch_off),
-        change(Reviewer, "/v1/switches/on", "Re-enable a payment type", switch_on),
+        })
+        .scopes(&[Read]),
+        change(Reviewer, "/v1/switches/off", "Disable a payment type", switch_off)
+            .scopes(&[Manage])
+            .audited(),
+        change(Reviewer, "/v1/switches/on", "Re-enable a payment type", switch_on)
+            .scopes(&[Manage])
+            .audited(),
     ]
 }
 
@@ -96,5 +103,5 @@ pub(crate) async fn check(
         PaymentFeature::Transfers => "transfers by staff",
     };
     Err(Problem::forbidden(format!("the bank has switched off {what} for now: {notice}"))
-        .with_code("switched-off"))
+        .with_code(ErrorCode::SwitchedOff))
 }

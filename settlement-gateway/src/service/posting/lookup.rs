@@ -1,6 +1,7 @@
 //! Payment look-up: reads online payments from the journal by reference, for the customer API and
 //! the back office.
 
+use crate::base::error_code::ErrorCode;
 use crate::base::payment_id::PaymentId;
 use crate::dto::sweep_rules::SweepTrigger;
 use crate::service::Service;
@@ -18,7 +19,7 @@ use hundi_journal::past::{EventHistory, Topic};
 use hundi_ledger::id::NetworkId;
 
 pub(crate) fn no_payment() -> Problem {
-    Problem::not_found("there is no such payment").with_code("no-payment")
+    Problem::not_found("there is no such payment").with_code(ErrorCode::NoPayment)
 }
 
 /// Finds the operation posted under a reference, with its posting time.

@@ -8,6 +8,7 @@ use super::instruction::{Instruction, PauseCheck};
 use super::transfer::{insufficient_funds, posting_error};
 use super::{holds, lookup};
 use crate::bank::handle::AskBankError;
+use crate::base::error_code::ErrorCode;
 use crate::dto::orders::{CaptureMethod, Failure, OrderStatus, PaymentMethod};
 use crate::service::Service;
 use crate::service::error::Problem;
@@ -255,28 +256,28 @@ pub(crate) const RETRIES_MAX: usize = 32;
 
 pub(crate) fn contended() -> Problem {
     Problem::unavailable("other requests are changing this order: try again")
-        .with_code("order-busy")
+        .with_code(ErrorCode::OrderBusy)
 }
 
 /// Returns the error for a request that the order's status does not allow.
 pub(crate) fn status_error(status: OrderStatus, advice: &str) -> Problem {
     let (code, cause) = match status {
-        OrderStatus::Open => ("order-unpaid", "has not been paid"),
+        OrderStatus::Open => (ErrorCode::OrderUnpaid, "has not been paid"),
         OrderStatus::Processing => {
-            ("order-processing", "has a payment that the bank is still processing")
+            (ErrorCode::OrderProcessing, "has a payment that the bank is still processing")
         }
-        OrderStatus::Authorized => ("order-authorized", "is authorized, but not captured"),
+        OrderStatus::Authorized => (ErrorCode::OrderAuthorized, "is authorized, but not captured"),
         OrderStatus::Paid | OrderStatus::PartiallyRefunded | OrderStatus::Refunded => {
-            ("order-paid", "is already paid")
+            (ErrorCode::OrderPaid, "is already paid")
         }
-        OrderStatus::Cancelled => ("order-cancelled", "was cancelled"),
-        OrderStatus::Expired => ("order-expired", "has expired"),
+        OrderStatus::Cancelled => (ErrorCode::OrderCancelled, "was cancelled"),
+        OrderStatus::Expired => (ErrorCode::OrderExpired, "has expired"),
     };
     Problem::conflict(format!("this order {cause}: {advice}")).with_code(code)
 }
 
 pub(crate) fn missing() -> Problem {
-    Problem::not_found("there is no such order: check its ID").with_code("no-order")
+    Problem::not_found("there is no such order: check its ID").with_code(ErrorCode::NoOrder)
 }
 
 fn authorized(next: State) -> State {

@@ -3,6 +3,7 @@
 use super::instruction::{Instruction, PauseCheck};
 use super::{kill_switches, lookup};
 use crate::bank::handle::AskBankError;
+use crate::base::error_code::ErrorCode;
 use crate::base::house::is_house;
 use crate::dto::customer_details::PausedBy;
 use crate::service::Service;
@@ -22,7 +23,7 @@ pub(crate) type PostResult = Result<Option<u64>, AskBankError>;
 
 pub(crate) fn paused() -> Problem {
     Problem::forbidden("your account is paused: resume it under \"Your details\", or ask your bank")
-        .with_code("paused")
+        .with_code(ErrorCode::Paused)
 }
 
 impl Instruction {
@@ -53,7 +54,7 @@ impl Instruction {
                 if app.with_db(move |it| customer_details::paused(it, &payer)).await?.is_some() =>
             {
                 return Err(Problem::conflict("the payer's account is paused: resume it first")
-                    .with_code("paused"));
+                    .with_code(ErrorCode::Paused));
             }
             PauseCheck::ByBank(payer) => {
                 let pause = app.with_db(move |it| customer_details::paused(it, &payer)).await?;
@@ -61,7 +62,7 @@ impl Instruction {
                     return Err(Problem::conflict(
                         "the bank has paused the payer's account: try again later",
                     )
-                    .with_code("paused"));
+                    .with_code(ErrorCode::Paused));
                 }
             }
             _ => {}
@@ -77,13 +78,13 @@ impl Instruction {
             Some(payee) if is_house(&payee) && matches!(self.pause, PauseCheck::Session(_)) => {
                 let detail =
                     "this money would go to the bank's own account: pay the person directly";
-                Err(Problem::conflict(detail).with_code("house-account"))
+                Err(Problem::conflict(detail).with_code(ErrorCode::HouseAccount))
             }
             Some(payee) if find_open_account(app, payee).await?.is_none() => {
                 Err(Problem::conflict(
                     "the payee's account was closed: ask its owner how to pay them now",
                 )
-                .with_code("closed"))
+                .with_code(ErrorCode::Closed))
             }
             _ => Ok(()),
         }

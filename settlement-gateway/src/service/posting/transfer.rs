@@ -2,6 +2,7 @@
 
 use super::order_log::Funding;
 use crate::bank::handle::AskBankError;
+use crate::base::error_code::ErrorCode;
 use crate::base::payment_id::PaymentId;
 use crate::service::error::Problem;
 use hundi_api::customer::Place as RequestLocation;
@@ -106,14 +107,14 @@ impl Transfer {
 
 pub(crate) fn insufficient_funds() -> Problem {
     let detail = "there is not enough money in the account: pay less, or add money first";
-    Problem::conflict(detail).with_code("funds")
+    Problem::conflict(detail).with_code(ErrorCode::Funds)
 }
 
 /// Converts a posting error to a customer-facing one, without instructions meant for the operator.
 pub(crate) fn posting_error(error: AskBankError, currency: Currency) -> Problem {
     if matches!(error, AskBankError::Refused(HandleError::Stopped)) {
         let detail = "payments are temporarily unavailable: nothing was paid. Try again later";
-        return Problem::conflict(detail).with_code("stopped");
+        return Problem::conflict(detail).with_code(ErrorCode::Stopped);
     }
     Problem::from(error).in_currency(currency)
 }
@@ -122,7 +123,7 @@ pub(crate) fn posting_error(error: AskBankError, currency: Currency) -> Problem 
 /// first use.
 pub(crate) fn key_used(before: &str) -> Problem {
     let detail = format!("this Idempotency-Key was already used for {before}: use a new key");
-    Problem::unprocessable(detail).with_code("key-used")
+    Problem::unprocessable(detail).with_code(ErrorCode::KeyUsed)
 }
 
 /// Inputs to risk screening: the payer's location, and whether the payment may be held for review.
@@ -144,7 +145,7 @@ impl ScreeningOptions {
             place.map(|RequestLocation { latitude, longitude }| Place { latitude, longitude });
         if place.is_some_and(|it| !it.is_on_earth()) {
             let detail = "latitude must be from -90 to 90 degrees, and longitude from -180 to 180";
-            return Err(Problem::input(detail).with_code("place"));
+            return Err(Problem::input(detail).with_code(ErrorCode::Place));
         }
         Ok(Self { place, ..Self::default() })
     }

@@ -2,6 +2,7 @@
 //! time, and it is cancelled if the client disconnects.
 
 use crate::dto::books::Audit;
+use crate::dto::integrations::ApiScope::Read;
 use crate::recovery::verify;
 use crate::service::command::{Call, Command, read};
 use crate::service::error::Problem;
@@ -10,7 +11,7 @@ use std::sync::Arc;
 use tokio::sync::Mutex;
 
 pub(crate) fn commands() -> Vec<Command> {
-    vec![read("/v1/audit", "Audit the books (can take minutes)", audit)]
+    vec![read("/v1/audit", "Audit the books (can take minutes)", audit).scopes(&[Read])]
 }
 
 /// Lock that prevents concurrent audits. An audit uses all cores, and memory in proportion to the

@@ -3,6 +3,8 @@
 //! Only the end of a consent is recorded in the journal, so a restore from backup can lose a
 //! consent but never revive one. Consents are not cached: every gateway reads them on each request.
 
+use crate::base::error_code::ErrorCode;
+use crate::dto::integrations::ApiScope::Read;
 use crate::service::command::{act, change, read};
 use crate::service::current_customer::AccessLevel::Authenticated;
 use crate::service::current_customer::{Call, Command, Customer};
@@ -32,7 +34,7 @@ const OPEN_MAX: usize = 20;
 
 pub(crate) fn commands() -> Vec<Command> {
     vec![
-        read("/v1/consents", "List consents to share statements", list),
+        read("/v1/consents", "List consents to share statements", list).scopes(&[Read]),
         change(
             Authenticated,
             "/v1/consents",
@@ -117,7 +119,7 @@ pub(super) async fn open(app: &Service, me: &Customer) -> Result<Vec<Consent>, P
 async fn load(app: &Service, me: &Customer) -> Result<Vec<Consent>, Problem> {
     if me.api_key.is_some() {
         let detail = "API keys cannot read shared statements: log in as the customer";
-        return Err(Problem::forbidden(detail).with_code("customer-only"));
+        return Err(Problem::forbidden(detail).with_code(ErrorCode::CustomerOnly));
     }
     // Apply pending journal records first: another gateway may have crashed after recording a
     // withdrawn consent but before updating the database.
@@ -165,12 +167,12 @@ async fn create(
     body: NewConsent,
 ) -> Result<ConsentResponse, Problem> {
     let purpose = validate::line(&body.purpose, "purpose", PURPOSE_BYTES_MAX)
-        .map_err(|it| it.with_code("bad-purpose"))?;
+        .map_err(|it| it.with_code(ErrorCode::BadPurpose))?;
     if !(1..=DAYS_MAX).contains(&body.days) || body.history_months > HISTORY_MONTHS_MAX {
         let detail = format!(
             "choose 1 to {DAYS_MAX} `days`, and at most {HISTORY_MONTHS_MAX} `history_months`"
         );
-        return Err(Problem::input(detail).with_code("bad-terms"));
+        return Err(Problem::input(detail).with_code(ErrorCode::BadTerms));
     }
     // Require journal format 3: an older gateway would ignore the record that withdraws this
     // consent.
@@ -181,7 +183,7 @@ async fn create(
     let (own, other) = (me.account(None)?.0, named.account.0);
     if me.owns(&other) {
         return Err(Problem::input("this is your own account: name another customer")
-            .with_code("own-account"));
+            .with_code(ErrorCode::OwnAccount));
     }
     let (now, was_requested) = (holds::start_time(&app).await?, body.role == ConsentRole::Viewer);
     let (owner, viewer) = if was_requested { (other.0, own.0) } else { (own.0, other.0) };
@@ -224,14 +226,14 @@ async fn create(
         }
         let detail =
             "a consent or request with this customer is already open: answer or withdraw it first";
-        return Err(Problem::conflict(detail).with_code("consent-exists"));
+        return Err(Problem::conflict(detail).with_code(ErrorCode::ConsentExists));
     }
     let initiator = |it: &Consent| CustomerId(if it.was_requested { it.viewer } else { it.owner });
     let theirs = app.with_db(move |db| consents::involving(db, &[other])).await?;
     let received = theirs.iter().filter(|it| initiator(it) != other && now < it.expires_at).count();
     if existing.iter().filter(|it| me.owns(&initiator(it))).count().max(received) >= OPEN_MAX {
         let detail = format!("one of you already has {OPEN_MAX} open consents: withdraw one first");
-        return Err(Problem::conflict(detail).with_code("too-many-consents"));
+        return Err(Problem::conflict(detail).with_code(ErrorCode::TooManyConsents));
     }
     let added = app.with_db(move |db| consents::add(db, &new).map(|()| new)).await?;
     render(&app, &me, added).await
@@ -244,7 +246,7 @@ async fn grant(
     let Consent { id, owner, .. } = *find(&open(&app, &me).await?, &at)?;
     if !me.owns(&CustomerId(owner)) {
         let detail = "only the owner of the statements can grant this: wait for their answer";
-        return Err(Problem::forbidden(detail).with_code("not-owner"));
+        return Err(Problem::forbidden(detail).with_code(ErrorCode::NotOwner));
     }
     let accounts = shared_accounts(&app, &me, body.accounts).await?;
     let granted = app.with_db_at(move |db, now| {
@@ -296,7 +298,7 @@ async fn shared_accounts(
     if guardianship.is_some() || me.restrictions.guardian.is_some() {
         let detail =
             "a customer with a guardian cannot share statements: ask your guardian for a copy";
-        return Err(Problem::forbidden(detail).with_code("has-guardian"));
+        return Err(Problem::forbidden(detail).with_code(ErrorCode::HasGuardian));
     }
     choose_accounts(me, chosen)
 }
@@ -313,7 +315,7 @@ pub(super) fn choose_accounts(
         None => me.accounts.iter().map(|(id, _)| id.0).collect(),
     };
     if accounts.is_empty() {
-        return Err(Problem::input("choose at least one account").with_code("no-account"));
+        return Err(Problem::input("choose at least one account").with_code(ErrorCode::NoAccount));
     }
     accounts.sort_unstable();
     accounts.dedup();
@@ -326,7 +328,7 @@ fn find<'a>(all: &'a [Consent], id: &str) -> Result<&'a Consent, Problem> {
 
 fn not_found() -> Problem {
     Problem::not_found("this consent has ended or does not exist: reload to see the open ones")
-        .with_code("no-consent")
+        .with_code(ErrorCode::NoConsent)
 }
 
 async fn render(

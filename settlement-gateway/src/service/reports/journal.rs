@@ -6,6 +6,7 @@ pub(crate) mod files;
 mod row;
 
 use crate::base::account_number::AccountNumber;
+use crate::dto::integrations::ApiScope::Read;
 use crate::dto::journal::{Journal, Kind, Line, Party, Total};
 use crate::dto::staff::Role::Reviewer;
 use crate::service::accounts::device_owners::DeviceOwners;
@@ -27,18 +28,20 @@ use utoipa::IntoParams;
 
 pub(crate) fn commands() -> Vec<Command> {
     vec![
-        find("/v1/journal", "List journal transactions", list),
+        find("/v1/journal", "List journal transactions", list).scopes(&[Read]),
         file(
             "/v1/journal/{file}",
             "Export the journal as `2026-12.csv` or `.xlsx`",
             files::journal,
         )
+        .scopes(&[Read])
         .requires_role(Reviewer),
         file(
             "/v1/postings/{file}",
             "Export postings for accounting software as `2026-12.csv`",
             files::postings,
         )
+        .scopes(&[Read])
         .requires_role(Reviewer),
     ]
 }

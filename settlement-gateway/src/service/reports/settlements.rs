@@ -8,12 +8,15 @@ pub(crate) mod lines;
 mod sales;
 
 use super::statements::classify;
+use crate::base::error_code::ErrorCode;
 use crate::base::payment_id::PaymentId;
 use crate::base::time_zone;
+use crate::dto::integrations::ApiScope::Read;
 use crate::dto::settlements::{
     AccountQuery, MethodTakings, Settlement, SettlementStatus, Settlements, Takings, Till,
     TillStatus, TillTakings,
 };
+use crate::service::access::RateClass;
 use crate::service::accounts::recovered::RecoveryHistory;
 use crate::service::accounts::trial_balance::saturating_i64;
 use crate::service::command::find;
@@ -40,9 +43,15 @@ type Account = (CustomerId, AccountRow);
 
 pub(crate) fn commands() -> Vec<Command> {
     vec![
-        find("/v1/settlements", "List daily settlement reports", list),
-        find("/v1/settlements/{day}", "Get the settlement report of a date, or of `today`", show),
-        find("/v1/settlements/{day}/lines", "List a settlement report's lines", lines::list),
+        find("/v1/settlements", "List daily settlement reports", list)
+            .scopes(&[Read])
+            .rate(RateClass::Merchant),
+        find("/v1/settlements/{day}", "Get the settlement report of a date, or of `today`", show)
+            .scopes(&[Read])
+            .rate(RateClass::Merchant),
+        find("/v1/settlements/{day}/lines", "List a settlement report's lines", lines::list)
+            .scopes(&[Read])
+            .rate(RateClass::Merchant),
     ]
 }
 
@@ -192,7 +201,7 @@ async fn one_day(app: &Service, text: &str) -> Result<DateRange, Problem> {
     let (day, recovered) = (parse_day(app, text)?, RecoveryHistory::load(app).await?);
     recovered
         .check_no_gap(last_second(app, day), &app.state.config.zone)
-        .map_err(|it| it.with_code("day-lost"))?;
+        .map_err(|it| it.with_code(ErrorCode::DayLost))?;
     Ok(DateRange { from: day, to: day })
 }
 
@@ -203,7 +212,7 @@ fn parse_day(app: &Service, text: &str) -> Result<Date, Problem> {
         Problem::input(format!(
             "there is no report for this day: choose {today} or an earlier date"
         ))
-        .with_code("bad-day")
+        .with_code(ErrorCode::BadDay)
     })
 }
 
@@ -223,5 +232,5 @@ fn bad_page(max: u16) -> Problem {
     Problem::input(format!(
         "use a `limit` of 1 to {max}, and the previous page's `next` as `after`"
     ))
-    .with_code("bad-page")
+    .with_code(ErrorCode::BadPage)
 }

@@ -15,7 +15,9 @@ mod summary;
 use super::consents;
 use super::statements::build_statement;
 use super::statements::classify::{self, Class, Flow};
+use crate::base::error_code::ErrorCode;
 use crate::base::merchant_category::Group;
+use crate::dto::integrations::ApiScope::Read;
 use crate::service::Service;
 use crate::service::accounts::trial_balance::saturating_i64;
 use crate::service::command::{change, find, read};
@@ -47,23 +49,27 @@ pub(crate) fn commands() -> Vec<Command> {
             "/v1/statements/{view}",
             "Get the totals of a view: combined, family, business or an account",
             summary::show,
-        ),
-        find("/v1/statements/{view}/lines", "List a view's lines", lines::list),
-        find("/v1/statements/{view}/export", "Export a view as CSV, XLSX or PDF", export::download),
+        )
+        .scopes(&[Read]),
+        find("/v1/statements/{view}/lines", "List a view's lines", lines::list).scopes(&[Read]),
+        find("/v1/statements/{view}/export", "Export a view as CSV, XLSX or PDF", export::download)
+            .scopes(&[Read]),
         change(
             Authenticated,
             "/v1/statements/{view}/labels",
             "Tag a line, or all payments with its counterparty",
             labels::set,
         ),
-        read("/v1/business", "Get your business accounts and GST details", business::show),
+        read("/v1/business", "Get your business accounts and GST details", business::show)
+            .scopes(&[Read]),
         change(
             Authenticated,
             "/v1/business",
             "Set your business accounts and GST details",
             business::set,
         ),
-        find("/v1/business/gstr1", "Export consumer sales as GSTR-1 JSON", gstr1::download),
+        find("/v1/business/gstr1", "Export consumer sales as GSTR-1 JSON", gstr1::download)
+            .scopes(&[Read]),
     ]
 }
 
@@ -239,7 +245,7 @@ fn parse_period(text: Option<&str>, today: Date) -> Result<DateRange, Problem> {
         let from = today.first_of_month().saturating_sub((MONTHS_DEFAULT - 1).months());
         return Ok(DateRange { from, to: today.last_of_month() });
     };
-    let days = DateRange::parse(text).map_err(|it| it.with_code("bad-period"))?;
+    let days = DateRange::parse(text).map_err(|it| it.with_code(ErrorCode::BadPeriod))?;
     if days.from > today
         || days.from.year() < 1970
         || days.to >= days.from.saturating_add(MONTHS_MAX.months())
@@ -256,5 +262,5 @@ fn is_whole_months(days: DateRange) -> bool {
 }
 
 fn bad_period(detail: impl ToString) -> Problem {
-    Problem::input(detail).with_code("bad-period")
+    Problem::input(detail).with_code(ErrorCode::BadPeriod)
 }

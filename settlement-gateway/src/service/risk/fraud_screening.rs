@@ -1,6 +1,7 @@
 //! Fraud screening of online payments: allow, hold for review, or reject.
 
 use super::{Policy, held_payments, history, to_minor_units};
+use crate::base::error_code::ErrorCode;
 use crate::base::payment_id::PaymentId;
 use crate::service::Service;
 use crate::service::current_customer::Customer;
@@ -79,16 +80,16 @@ pub(crate) async fn screen<'a>(
             });
         }
         (Action::Hold, None) if terms.can_wait => (
-            "needs-review",
+            ErrorCode::NeedsReview,
             "must review this payment first",
             "resend it with `may_wait`, or contact your bank",
         ),
         (Action::Hold, None) => (
-            "cannot-wait",
+            ErrorCode::CannotWait,
             "must review this payment, but this payment type cannot be held for review",
             "pay the account directly and wait for the review, or contact your bank",
         ),
-        _ => ("refused-by-rule", "declined this payment", "contact your bank"),
+        _ => (ErrorCode::RefusedByRule, "declined this payment", "contact your bank"),
     };
     let reasons: Vec<&str> = met.iter().map(|it| &*it.text).collect();
     let detail = format!("the bank {what} ({}). Nothing was paid: {next}", reasons.join("; "));

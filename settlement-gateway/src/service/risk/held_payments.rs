@@ -3,6 +3,7 @@
 //! The amount waits in escrow, in a hold identified by the payment's ID. A reviewer releases it to
 //! the payee or declines it; otherwise it expires and returns to the payer.
 
+use crate::base::error_code::ErrorCode;
 use crate::base::payment_id::PaymentId;
 use crate::dto::risk::{Review, ReviewCause, ReviewedPayment, State};
 use crate::service::accounts::trial_balance::available_balance;
@@ -52,7 +53,7 @@ pub(super) async fn open(
         let detail = format!(
             "{HELD_PER_ACCOUNT_MAX} of your payments are already under review. Nothing was paid: contact your bank"
         );
-        return Err(Problem::conflict(detail).with_code("many-wait"));
+        return Err(Problem::conflict(detail).with_code(ErrorCode::ManyWait));
     }
     let now = holds::start_time(app).await?;
     let purpose =

@@ -3,8 +3,11 @@
 //! Training runs in the CLI, never in the gateway process that settles payments.
 
 use super::{Policy, history, rules};
+use crate::base::error_code::ErrorCode;
+use crate::dto::integrations::ApiScope::Read;
 use crate::dto::risk::{Comparison, Model, RiskSettings, TierComparison, UseModel};
 use crate::dto::staff::Role::Reviewer;
+use crate::service::access::MANAGE_FUNDS;
 use crate::service::command::{Call, Command, NoParams, change, file, read};
 use crate::service::error::Problem;
 use crate::service::{Service, blocking, parse};
@@ -18,6 +21,7 @@ use hundi_risk::train::TrainedScorecard;
 pub(super) fn commands() -> Vec<Command> {
     vec![
         file("/v1/risk/cases", "Export training data as CSV", export_training_data)
+            .scopes(&[Read])
             .requires_role(Reviewer),
         change(
             Reviewer,
@@ -25,10 +29,15 @@ pub(super) fn commands() -> Vec<Command> {
             "Store a trained model without activating it",
             store_model,
         )
+        .scopes(MANAGE_FUNDS)
         .without_change_request(),
         read("/v1/risk/models/{id}", "Preview a model's effect on current limits", compare)
+            .scopes(&[Read])
             .requires_role(Reviewer),
-        change(Reviewer, "/v1/risk/use", "Activate a scoring model", activate).requires_approval(),
+        change(Reviewer, "/v1/risk/use", "Activate a scoring model", activate)
+            .scopes(MANAGE_FUNDS)
+            .audited()
+            .requires_approval(),
     ]
 }
 
@@ -49,7 +58,7 @@ async fn store_model(
 ) -> Result<Model, Problem> {
     if by.role() < Reviewer {
         return Err(Problem::forbidden("storing a model requires the reviewer role")
-            .with_code("not-allowed"));
+            .with_code(ErrorCode::NotAllowed));
     }
     learned.card.check().map_err(Problem::input)?;
     app.with_db_at(move |db, now| risk::save_model(db, Model { model: 0, at: now, learned })).await

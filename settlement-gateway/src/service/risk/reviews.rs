@@ -3,8 +3,10 @@
 
 use super::{auto_limits, held_payments};
 use crate::dto::change_requests::ApprovalReason;
+use crate::dto::integrations::ApiScope::{Manage, Read};
 use crate::dto::risk::{FlagRequest, Review, ReviewCause, ReviewedPayment, Reviews, State};
 use crate::dto::staff::Role::{Reviewer, Support};
+use crate::service::access::MANAGE_FUNDS;
 use crate::service::accounts::manage;
 use crate::service::command::{Call, Command, act, change, find, read};
 use crate::service::error::Problem;
@@ -24,23 +26,27 @@ use utoipa::IntoParams;
 
 pub(super) fn commands() -> Vec<Command> {
     vec![
-        find("/v1/reviews", "List held payments, disputes and fraud flags", list),
-        read("/v1/reviews/{id}", "Get a review", show),
+        find("/v1/reviews", "List held payments, disputes and fraud flags", list).scopes(&[Read]),
+        read("/v1/reviews/{id}", "Get a review", show).scopes(&[Read]),
         change(Support, "/v1/accounts/{id}/dispute", "Record a dispute", |call, body| {
             open_review(call, body, ReviewCause::Dispute)
-        }),
+        })
+        .scopes(&[Manage]),
         change(
             Support,
             "/v1/accounts/{id}/flag",
             "Flag an account for suspected fraud",
             |call, body| open_review(call, body, ReviewCause::Flag),
-        ),
+        )
+        .scopes(&[Manage]),
         act(
             Reviewer,
             "/v1/reviews/{id}/clear",
             "Clear a review, releasing any held payment",
             |call| close(call, State::Cleared),
         )
+        .scopes(MANAGE_FUNDS)
+        .audited()
         .with_approval_policy(|app, principal, id, _| {
             Box::pin(release_approval_policy(app, principal, id))
         }),
@@ -49,7 +55,9 @@ pub(super) fn commands() -> Vec<Command> {
             "/v1/reviews/{id}/confirm",
             "Confirm a review, returning any held payment",
             |call| close(call, State::Confirmed),
-        ),
+        )
+        .scopes(MANAGE_FUNDS)
+        .audited(),
     ]
 }
 

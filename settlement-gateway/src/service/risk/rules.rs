@@ -1,11 +1,13 @@
 //! Fraud rules: configuration, and backtesting against the last 30 days of payments.
 
 use super::{Policy, history};
+use crate::dto::integrations::ApiScope::Read;
 use crate::dto::risk::{
     ChangeLargeRule, ChangeRule, Policy as PolicyResponse, ReviewCause, RiskSettings, SetRule,
     State, Trial, TrialCount,
 };
 use crate::dto::staff::Role::Reviewer;
+use crate::service::access::MANAGE_FUNDS;
 use crate::service::command::{Call, Command, change, find, read};
 use crate::service::error::Problem;
 use crate::service::safety::recovery_records::require_format;
@@ -20,10 +22,14 @@ pub(super) fn commands() -> Vec<Command> {
     vec![
         read("/v1/risk", "Get the scorecard, fraud rules and models", |call: Call| async move {
             show(&call.app).await
-        }),
-        change(Reviewer, "/v1/risk/rule", "Set a fraud rule", set),
-        change(Reviewer, "/v1/risk/large", "Hold or refuse payments above an amount", set_large),
+        })
+        .scopes(&[Read]),
+        change(Reviewer, "/v1/risk/rule", "Set a fraud rule", set).scopes(MANAGE_FUNDS).audited(),
+        change(Reviewer, "/v1/risk/large", "Hold or refuse payments above an amount", set_large)
+            .scopes(MANAGE_FUNDS)
+            .audited(),
         find("/v1/risk/trial", "Backtest a rule on the last 30 days", backtest)
+            .scopes(&[Read])
             .requires_role(Reviewer),
     ]
 }

@@ -1,6 +1,7 @@
 //! Durability barrier: lets a request wait until its journal events are copied to the operations
 //! file, a separate log used for disaster recovery.
 
+use crate::base::error_code::ErrorCode;
 use crate::service::Service;
 use crate::service::error::Problem;
 use std::time::Duration;
@@ -32,5 +33,5 @@ pub(crate) fn check_writable(app: &Service) -> Result<(), Problem> {
 
 fn not_saved() -> Problem {
     Problem::unavailable("the bank cannot save its recovery copy just now: try again later")
-        .with_code("not-saved")
+        .with_code(ErrorCode::NotSaved)
 }

@@ -9,6 +9,7 @@ pub(crate) mod tills;
 pub(crate) use import::import;
 
 use super::projection::catch_up;
+use crate::base::error_code::ErrorCode;
 use crate::dto::customer_details::Pause;
 use crate::dto::guardians::Allowance;
 use crate::dto::kill_switches::{Group, PaymentFeature};
@@ -327,7 +328,7 @@ pub(crate) async fn require_format(app: &Service, format: u16) -> Result<(), Pro
         return Ok(());
     }
     let detail = "this feature is unavailable until the bank finishes its upgrade: try again later";
-    Err(Problem::unavailable(detail).with_code("upgrade-pending"))
+    Err(Problem::unavailable(detail).with_code(ErrorCode::UpgradePending))
 }
 
 /// Revokes the credentials returned by `find`, which receives the current time.

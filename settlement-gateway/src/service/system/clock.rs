@@ -1,8 +1,10 @@
 //! Sandbox clock control, so that demos and tests need not wait in real time for an expiry.
 
+use crate::base::error_code::ErrorCode;
 use crate::dto::clock::{AdvanceClock, ClockTime};
 use crate::dto::staff::Role::Admin;
 use crate::service::Service;
+use crate::service::access::MANAGE_FUNDS;
 use crate::service::command::{Call, Command, change};
 use crate::service::error::Problem;
 use hundi_journal::input::Input;
@@ -10,6 +12,7 @@ use hundi_journal::input::Input;
 pub(crate) fn commands() -> Vec<Command> {
     vec![
         change(Admin, "/v1/clock/advance", "Advance the sandbox clock", advance)
+            .scopes(MANAGE_FUNDS)
             .without_change_request(),
     ]
 }
@@ -32,7 +35,7 @@ async fn advance(Call { app, .. }: Call, body: AdvanceClock) -> Result<ClockTime
 pub(super) async fn advance_by(app: &Service, seconds: u64) -> Result<(), Problem> {
     let Some(offset) = app.clock.offset() else {
         let detail = "this gateway uses the system clock: only the clock of `hundi-gateway sandbox` can be advanced";
-        return Err(Problem::conflict(detail).with_code("not-a-sandbox"));
+        return Err(Problem::conflict(detail).with_code(ErrorCode::NotASandbox));
     };
     let seconds = u32::try_from(seconds).ok().filter(|it| *it <= ADVANCE_DAYS_MAX * 86_400);
     let mut left = seconds.ok_or_else(|| {

@@ -2,6 +2,7 @@
 //! a flood of database writes they are aggregated in memory and persisted once a minute.
 
 use crate::dto::crashes::{AndroidReport, Crashes, Report, Tally};
+use crate::dto::integrations::ApiScope::Read;
 use crate::service::Service;
 use crate::service::command::{Call, Command, read};
 use crate::service::error::Problem;
@@ -13,8 +14,9 @@ use std::time::Duration;
 
 pub(crate) fn commands() -> Vec<Command> {
     vec![
-        read("/v1/crashes", "Show the past week's web app crashes", show),
-        read("/v1/crashes/android", "Show the past week's Android app failures", show_android),
+        read("/v1/crashes", "Show the past week's web app crashes", show).scopes(&[Read]),
+        read("/v1/crashes/android", "Show the past week's Android app failures", show_android)
+            .scopes(&[Read]),
     ]
 }
 

@@ -2,9 +2,11 @@
 //! no manual action.
 
 use crate::base::payment_id::PaymentId;
+use crate::dto::integrations::ApiScope::Read;
 use crate::dto::restores::{RestoreTask, RestoreTasks};
 use crate::dto::staff::Role::Admin;
 use crate::recovery::tasks::{TASKS, Task, Trigger};
+use crate::service::access::MANAGE_FUNDS;
 use crate::service::command::{Call, Command, act, read};
 use crate::service::error::Problem;
 use crate::service::posting::instruction::Instruction;
@@ -27,8 +29,10 @@ pub(crate) fn commands() -> Vec<Command> {
             "/v1/restore-tasks",
             "List what remains to do after a rebuild",
             |call: Call| async move { list(&call.app).await },
-        ),
-        act(Admin, "/v1/restore-tasks/{task}/close", "Close a task from a rebuild", close),
+        )
+        .scopes(&[Read]),
+        act(Admin, "/v1/restore-tasks/{task}/close", "Close a task from a rebuild", close)
+            .scopes(MANAGE_FUNDS),
     ]
 }
 

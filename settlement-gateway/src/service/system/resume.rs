@@ -2,6 +2,7 @@
 //! example after a restore from backup. This module reports the cause and lets an operator resume.
 
 use super::upgrade;
+use crate::base::error_code::ErrorCode;
 use crate::dto::staff::Role::Admin;
 use crate::dto::status::{self, Resume};
 use crate::recovery::stale_journal::{self, known_until};
@@ -81,7 +82,7 @@ pub(crate) async fn resume(
     if let Some(stale) = stale.as_ref().filter(|stale| lost != Some(stale.number)) {
         let wrong = lost.map(|number| format!("{number} is the wrong confirmation number: "));
         let detail = wrong.unwrap_or_default() + &stale.detail;
-        return Err(Problem::conflict(detail).with_code("newer-books"));
+        return Err(Problem::conflict(detail).with_code(ErrorCode::NewerBooks));
     }
     // Record a data loss only if there is evidence that the journal is stale.
     if stale.is_some() {

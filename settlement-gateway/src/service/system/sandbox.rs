@@ -3,6 +3,7 @@
 
 pub(crate) mod offline;
 
+use crate::base::error_code::ErrorCode;
 use crate::base::payment_id::PaymentId;
 use crate::dto::orders::{OrderResponse, OrderStatus, PayOrder};
 use crate::dto::risk::State;
@@ -90,7 +91,7 @@ pub(crate) async fn close_review(
             return Ok(order);
         }
         let detail = "this order is not under review: first pay it as the test payer `review`";
-        return Err(Problem::conflict(detail).with_code("no-review"));
+        return Err(Problem::conflict(detail).with_code(ErrorCode::NoReview));
     };
     let at = PaymentId(reference).to_string();
     reviews::close(
@@ -109,6 +110,6 @@ async fn demo_customer(app: &Service, email: &'static str) -> Result<Customer, P
     found.await?.ok_or_else(|| {
         let detail =
             format!("{email} does not exist: wait until the sandbox is open, or restart it");
-        Problem::conflict(detail).with_code("no-test-user")
+        Problem::conflict(detail).with_code(ErrorCode::NoTestUser)
     })
 }

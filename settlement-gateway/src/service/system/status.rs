@@ -2,9 +2,11 @@
 
 use super::{protection, resume};
 use crate::base::clock::is_suspect;
+use crate::dto::integrations::ApiScope::Read;
 use crate::dto::staff::Role::Admin;
 use crate::dto::status::{Fault, FaultRecord, FullStatus, Mesh, Peers, Status};
 use crate::service::Service;
+use crate::service::access::MANAGE_FUNDS;
 use crate::service::command::{Call, Command, change, read};
 use crate::service::error::Problem;
 use crate::service::posting::holds;
@@ -19,10 +21,10 @@ use std::time::UNIX_EPOCH;
 
 pub(crate) fn commands() -> Vec<Command> {
     vec![
-        read("/v1/status", "Show gateway status", status),
-        read("/v1/peers", "List connected peers", peers),
-        change(Admin, "/v1/reach", "Set the peer allowlist", reach),
-        change(Admin, "/v1/dial", "Connect to a peer", dial),
+        read("/v1/status", "Show gateway status", status).scopes(&[Read]),
+        read("/v1/peers", "List connected peers", peers).scopes(&[Read]),
+        change(Admin, "/v1/reach", "Set the peer allowlist", reach).scopes(MANAGE_FUNDS),
+        change(Admin, "/v1/dial", "Connect to a peer", dial).scopes(MANAGE_FUNDS),
     ]
 }
 

@@ -1,9 +1,12 @@
 //! Journal format upgrade: activates the newest format, and copies escrow holds and other state that must
 //! survive a restore from the customer database into the journal. Every step is idempotent.
 
+use crate::base::error_code::ErrorCode;
+use crate::dto::integrations::ApiScope::Read;
 use crate::dto::staff::Role::Admin;
 use crate::dto::upgrade::Upgrade;
 use crate::service::Service;
+use crate::service::access::MANAGE_FUNDS;
 use crate::service::command::{Call, Command, act, read};
 use crate::service::error::Problem;
 use crate::service::posting::holds;
@@ -19,8 +22,10 @@ pub(crate) fn commands() -> Vec<Command> {
     vec![
         read("/v1/upgrade", "Show the journal format", |call: Call| async move {
             state(&call.app).await
-        }),
+        })
+        .scopes(&[Read]),
         act(Admin, "/v1/upgrade", "Upgrade the journal format irreversibly", upgrade)
+            .scopes(MANAGE_FUNDS)
             .requires_approval(),
     ]
 }
@@ -74,7 +79,7 @@ async fn activate(app: &Service) -> Result<(), Problem> {
     if state(app).await?.format < FORMAT {
         if app.with_journal(|journal| journal.outdated_gateways()).await? > 0 {
             let detail = "a gateway of an older release is connected to this database: stop or replace it, then upgrade again";
-            return Err(Problem::conflict(detail).with_code("outdated-gateways"));
+            return Err(Problem::conflict(detail).with_code(ErrorCode::OutdatedGateways));
         }
         app.with_journal(|journal| journal.require_format(FORMAT)).await?;
         app.bank.handle(vec![Input::RaiseFormat { version: FORMAT }]).await?;

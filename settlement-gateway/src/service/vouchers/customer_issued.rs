@@ -6,6 +6,8 @@ use super::{
     sheet_responses, sheets_of_owner,
 };
 use crate::base::delegate_mark;
+use crate::base::error_code::ErrorCode;
+use crate::dto::integrations::ApiScope::{PayOut, Read, TakePayments};
 use crate::dto::vouchers::{MakeVoucher, Sheet as SheetResponse, Sheets, State};
 use crate::service::command::{self, act, change, read};
 use crate::service::current_customer::AccessLevel::Authenticated;
@@ -27,17 +29,20 @@ type Call = command::Call<CurrentCustomer>;
 
 pub(crate) fn commands() -> Vec<command::Command<CurrentCustomer>> {
     vec![
-        read("/v1/vouchers", "List the customer's vouchers", list),
+        read("/v1/vouchers", "List the customer's vouchers", list).scopes(&[Read]),
         change(Authenticated, "/v1/vouchers", "Create a voucher", create_voucher)
+            .scopes(&[PayOut])
             .idempotent(IdempotencyScope::Voucher)
             .payment_attempt(),
-        act(Authenticated, "/v1/vouchers/{id}/stop", "Stop a lost or unwanted voucher", withdraw),
+        act(Authenticated, "/v1/vouchers/{id}/stop", "Stop a lost or unwanted voucher", withdraw)
+            .scopes(&[PayOut]),
         change(
             Authenticated,
             "/v1/vouchers/take",
             "Redeem a voucher into the customer's account",
             redeem::by_customer,
         )
+        .scopes(&[TakePayments])
         .idempotent(IdempotencyScope::Creation),
     ]
 }
@@ -65,12 +70,13 @@ async fn create_voucher(call: Call, body: MakeVoucher) -> Result<SheetResponse, 
             show(least, row.currency),
             show(most, row.currency)
         );
-        return Err(Problem::input(detail).with_code("voucher-sum"));
+        return Err(Problem::input(detail).with_code(ErrorCode::VoucherSum));
     }
     let life = Some(body.expires_s.unwrap_or(VALIDITY_SECONDS.0))
         .filter(|it| (1..=VALIDITY_SECONDS.1).contains(it));
     let life = life.ok_or_else(|| {
-        Problem::input("a voucher can be valid for 31 days at most").with_code("voucher-life")
+        Problem::input("a voucher can be valid for 31 days at most")
+            .with_code(ErrorCode::VoucherLife)
     })?;
     let bound_to =
         body.bound_to.as_deref().map(|it| parse_author(&app, it)).transpose()?.map(|it| it.key);
@@ -84,7 +90,7 @@ async fn create_voucher(call: Call, body: MakeVoucher) -> Result<SheetResponse, 
         return Err(Problem::conflict(
             "a voucher can only be bound to an active phone of the paying account",
         )
-        .with_code("no-device"));
+        .with_code(ErrorCode::NoDevice));
     }
     // The lock stops concurrent requests from exceeding the limit on open vouchers.
     let guard = app.cache.voucher_lock.lock().await;
@@ -94,10 +100,10 @@ async fn create_voucher(call: Call, body: MakeVoucher) -> Result<SheetResponse, 
     {
         if unexpired >= UNEXPIRED_MAX {
             let detail = "you have cancelled too many vouchers: wait until one of them expires";
-            return Err(Problem::conflict(detail).with_code("many-cancelled"));
+            return Err(Problem::conflict(detail).with_code(ErrorCode::ManyCancelled));
         }
         let detail = format!("you have {OPEN_MAX} open vouchers: use or cancel one first");
-        return Err(Problem::conflict(detail).with_code("many-vouchers"));
+        return Err(Problem::conflict(detail).with_code(ErrorCode::ManyVouchers));
     }
     let new = Sheet {
         sheet: 0,
@@ -185,7 +191,7 @@ async fn withdraw(Call { app, by: me, at: number, .. }: Call) -> Result<SheetRes
     // cancel one bound to their phone, which is useless to a finder.
     if sheet.bound_to.is_some() || sheet.by.is_some() {
         let detail = "only the bank can stop a printed sheet or a bound voucher. Unused money returns automatically a week after its last day";
-        return Err(Problem::forbidden(detail).with_code("voucher-stays"));
+        return Err(Problem::forbidden(detail).with_code(ErrorCode::VoucherStays));
     }
     // An expired voucher cannot be cancelled: a merchant who accepted it offline in time may still
     // redeem it during the grace period.

@@ -6,6 +6,7 @@
 use super::codes::{self, ShortCode};
 use super::{by_number, cancel};
 use crate::bank::handle::AskBankError;
+use crate::base::error_code::ErrorCode;
 use crate::dto::vouchers::{ClaimResponses, RedeemVoucher, RedeemedVoucher, RedemptionAttempt};
 use crate::service::accounts::manage;
 use crate::service::command::Call;
@@ -71,7 +72,7 @@ async fn is_withheld(
                 return Err(refusal(Outcome::Late));
             }
             let detail = "a voucher cannot be redeemed by the customer who paid for it: unused money returns a week after it expires";
-            return Err(Problem::conflict(detail).with_code("voucher-own"));
+            return Err(Problem::conflict(detail).with_code(ErrorCode::VoucherOwn));
         }
         if app.bank.ask(|bank| bank.format() >= 3).await? {
             cancel::cancel(app, sheet.clone(), Actor::Account(to)).await?;
@@ -307,7 +308,7 @@ pub(crate) async fn redeem_claims(
                 let channel = if payee == phone { channel } else { Channel::Offline };
                 let outcome =
                     match redeem(app, &sheet, number.place, to, (device, by), channel).await {
-                        Err(refused) if refused.has_code("voucher-frozen") => continue,
+                        Err(refused) if refused.has_code(ErrorCode::VoucherFrozen) => continue,
                         outcome => outcome?,
                     };
                 // If the voucher was already redeemed, add a double-spend warning for the merchant
@@ -359,7 +360,7 @@ async fn resolve_short_code(
             detail,
             Duration::from_secs((hour + 1) * 3_600 - app.clock.now().min((hour + 1) * 3_600)),
         )
-        .with_code("many-codes"));
+        .with_code(ErrorCode::ManyCodes));
     }
     codes::index_pending(app).await?;
     for short in app.with_db(move |db| SHORT_CODES.about(db, &typed.lookup_key())).await? {
@@ -374,7 +375,7 @@ async fn resolve_short_code(
         if against(1).await? > FAILED_ATTEMPTS_MAX.0 {
             let detail =
                 "this short code is locked after too many wrong attempts: have the QR code scanned";
-            return Err(Problem::conflict(detail).with_code("voucher-locked"));
+            return Err(Problem::conflict(detail).with_code(ErrorCode::VoucherLocked));
         }
         if codes::verify_short_code(app, &sheet, number, typed).await? {
             against(-1).await?;
@@ -387,7 +388,7 @@ async fn resolve_short_code(
         return Err(frozen());
     }
     Err(Problem::not_found("no voucher of this bank has that short code: check each character")
-        .with_code("no-voucher"))
+        .with_code(ErrorCode::NoVoucher))
 }
 
 /// Resolves a scanned or typed voucher code to the voucher's batch (sheet) and position in it.
@@ -400,12 +401,12 @@ async fn resolve_code(
     if !Code::is_in(text) {
         let none = || {
             Problem::input("a short code has twelve letters and digits, as in K7Q0-2XP1-9ABC")
-                .with_code("no-voucher")
+                .with_code(ErrorCode::NoVoucher)
         };
         return resolve_short_code(app, ShortCode::parse(text).ok_or_else(none)?, who).await;
     }
     let (trust, unfit) =
-        (trust(app).await?, |why| Problem::conflict(why).with_code("voucher-unfit"));
+        (trust(app).await?, |why| Problem::conflict(why).with_code(ErrorCode::VoucherUnfit));
     let code = Code::read(&app.network, text)
         .and_then(|it| it.verify(&trust, app.number).map(|()| it))
         .map_err(unfit)?;
@@ -420,25 +421,25 @@ async fn resolve_code(
 fn frozen() -> Problem {
     let detail =
         "the bank is restoring its records of vouchers: keep this one, and try again later";
-    Problem::conflict(detail).with_code("voucher-frozen")
+    Problem::conflict(detail).with_code(ErrorCode::VoucherFrozen)
 }
 
 fn refusal(outcome: Outcome) -> Problem {
     let (code, detail) = match outcome {
         Outcome::Taken => {
-            ("voucher-taken", "this voucher was already redeemed into another account")
+            (ErrorCode::VoucherTaken, "this voucher was already redeemed into another account")
         }
         Outcome::Paid | Outcome::Again | Outcome::Had => {
-            ("voucher-had", "this voucher was already redeemed into this account")
+            (ErrorCode::VoucherHad, "this voucher was already redeemed into this account")
         }
         Outcome::Late => {
-            ("voucher-late", "this voucher has expired: its money returns to the payer")
+            (ErrorCode::VoucherLate, "this voucher has expired: its money returns to the payer")
         }
         Outcome::Stopped => {
-            ("voucher-stopped", "this voucher was stopped: its money returns to the payer")
+            (ErrorCode::VoucherStopped, "this voucher was stopped: its money returns to the payer")
         }
         Outcome::NoAccount => {
-            ("voucher-no-account", "this voucher needs an open account in its currency")
+            (ErrorCode::VoucherNoAccount, "this voucher needs an open account in its currency")
         }
     };
     Problem::conflict(detail).with_code(code)

@@ -276,7 +276,7 @@ pub(crate) fn apply_stmts(
         Change::Policy(_) => statements.push(OFFLINE_STOPS.forgetting(&id)),
         // Block offline renewals after a policy violation, except for paying while suspended, which
         // an offline phone cannot know about.
-        Change::Violated(_, code) if code != Refusal::Suspended.code() => {
+        Change::Violated(_, code) if code != Refusal::Suspended.code().as_str() => {
             statements.push(OFFLINE_STOPS.adding(&id, None, code)?)
         }
         Change::Paid(spend) => {

@@ -1,6 +1,7 @@
 //! Customer sign-up, login and logout endpoints.
 
 use super::Authenticated;
+use crate::base::error_code::ErrorCode;
 use crate::dto::passkeys::PasskeyLogin;
 use crate::http::passkeys;
 use crate::http::public::account::authenticate_device;
@@ -51,7 +52,7 @@ pub(super) async fn apply(
     let country = public.app.state.config.phone_country;
     let phone = Phone::parse_in_country(&body.phone, country).ok_or_else(|| {
         let detail = format!("enter the full phone number, such as {}", Phone::example(country));
-        Problem::input(detail).with_code("phone")
+        Problem::input(detail).with_code(ErrorCode::Phone)
     })?;
     let id = secret()?;
     let id = blake3::hash(id.as_bytes());
@@ -116,7 +117,7 @@ async fn device_owner_key(
     let (holder, is_revoked) = stored.await?;
     if is_revoked {
         let detail = "your bank has disabled your login: visit the bank";
-        return Err(Problem::new(StatusCode::FORBIDDEN, detail).with_code("no-login"));
+        return Err(Problem::new(StatusCode::FORBIDDEN, detail).with_code(ErrorCode::NoLogin));
     }
     let holder = holder.filter(|holder| holder.state == HolderState::Active);
     Ok(holder.map_or_else(|| format!("account:{customer}"), |it| it.key()))
@@ -146,7 +147,7 @@ pub(crate) async fn by_code(
     });
     if !is_own.await? {
         let detail = "this code was already used: reload the page and scan the new one";
-        return Err(Problem::conflict(detail).with_code("code-used"));
+        return Err(Problem::conflict(detail).with_code(ErrorCode::CodeUsed));
     }
     // Authenticate the device again. Reporting a phone lost revokes sessions, but a report made
     // during this login may have missed the new session, so it must be deleted here.

@@ -3,6 +3,7 @@
 
 use super::transactions::{self, Kind, Labels, Merchant, Transaction};
 use super::{DASHBOARD_ROWS, Party, currency};
+use crate::base::error_code::ErrorCode;
 use crate::dto::integrations::ApiScope;
 use crate::dto::vouchers::{RedeemedVoucher, Sheet as SheetResponse};
 use crate::service::compat::client::Client;
@@ -80,7 +81,7 @@ async fn find_sheet(app: &Service, number: u32) -> Result<vouchers::Sheet, Probl
 }
 
 fn no_token() -> Problem {
-    Problem::not_found("there is no such token").with_code("no-voucher")
+    Problem::not_found("there is no such token").with_code(ErrorCode::NoVoucher)
 }
 
 /// Cancels a user's offline token and refunds its amount.
@@ -92,7 +93,7 @@ pub(crate) async fn cancel(client: &Client, number: u32, user: &str) -> Result<(
         return Err(no_token());
     }
     if lookup::find_posted(&client.app, sheet.escrow().voucher(1)).await?.is_some() {
-        return Err(Problem::conflict("this token was redeemed").with_code("voucher-taken"));
+        return Err(Problem::conflict("this token was redeemed").with_code(ErrorCode::VoucherTaken));
     }
     client.post("/v1/vouchers/{id}/stop", &number.to_string(), Value::Null).await.map(drop)
 }

@@ -2,6 +2,7 @@
 //! ledger; the database adds only client-supplied labels and an index for the dashboards.
 
 use super::{CURRENCY, DASHBOARD_ROWS, Party, currency, find_account, validate_id};
+use crate::base::error_code::ErrorCode;
 use crate::base::payment_id::PaymentId;
 use crate::config::rails::BOOKS;
 use crate::dto::external::{ExternalPayment, Status as ExternalStatus};
@@ -321,7 +322,7 @@ pub(crate) async fn refund(
         } else {
             "Cannot refund non-completed transaction"
         };
-        return Err(Problem::conflict(detail).with_code("not-refundable"));
+        return Err(Problem::conflict(detail).with_code(ErrorCode::NotRefundable));
     };
     let payee: CustomerId = parse(payee, "account")?;
     let merchant = client.act_for(payee).await?;
@@ -329,7 +330,9 @@ pub(crate) async fn refund(
     let call = Call { at: PaymentId(original.id).to_string(), ..client.call(&merchant, key) };
     let body = json!({ "amount_minor": minor, "reason": reason });
     let refunded: Value = match native::post(call, "/v1/payments/{id}/refunds", body).await {
-        Err(refused) if refused.has_code("returned") && minor.is_some_and(|it| it > *left) => {
+        Err(refused)
+            if refused.has_code(ErrorCode::Returned) && minor.is_some_and(|it| it > *left) =>
+        {
             let left = show(*left, currency(&original.amount.0)?);
             let detail = format!("Refund amount cannot exceed original amount: {left} is left");
             return Err(Problem::conflict(detail));

@@ -2,6 +2,8 @@
 //! on Monday in the bank's time zone.
 
 use crate::base::clock::is_suspect;
+use crate::base::error_code::ErrorCode;
+use crate::dto::integrations::ApiScope::Read;
 use crate::service::command::{self, Caller, find};
 use crate::service::current_customer::{Call, Command};
 use crate::service::error::Problem;
@@ -24,7 +26,10 @@ use std::time::Duration;
 use utoipa::{IntoParams, ToSchema};
 
 pub(crate) fn commands() -> Vec<Command> {
-    vec![find("/v1/family/digest", "Summarise a week of your delegates and minors", show)]
+    vec![
+        find("/v1/family/digest", "Summarise a week of your delegates and minors", show)
+            .scopes(&[Read]),
+    ]
 }
 
 pub(super) const EVENT: &str = "digest.ready";
@@ -113,7 +118,7 @@ async fn show(Call { app, by: me, .. }: Call, query: DigestQuery) -> Result<Fami
         let detail = format!(
             "`weeks_ago` must be from 0 to {WEEKS_AGO_MAX}: read the log for earlier weeks"
         );
-        return Err(Problem::input(detail).with_code("period"));
+        return Err(Problem::input(detail).with_code(ErrorCode::Period));
     }
     let from = monday(&app, app.clock.now(), query.weeks_ago);
     render(&app, me.all_accounts(), from).await
@@ -128,7 +133,7 @@ pub(crate) async fn show_announced<By: Caller>(
     let is_valid = |(account, day): &(CustomerId, Date)| {
         may_read(&call.by, account) && day.weekday() == Weekday::Monday
     };
-    let missing = || Problem::not_found("there is no such digest").with_code("no-digest");
+    let missing = || Problem::not_found("there is no such digest").with_code(ErrorCode::NoDigest);
     let (account, from) = named.filter(is_valid).ok_or_else(missing)?;
     render(&call.app, vec![account], from).await
 }

@@ -1,5 +1,6 @@
 //! Feed cursors: positions in the event feed, and their validation after a restore from backup.
 
+use crate::base::error_code::ErrorCode;
 use crate::dto::events::Event;
 use crate::service::error::Problem;
 use crate::storage::journal::{JournalStore, StoreError};
@@ -129,7 +130,7 @@ impl FromStr for StartPosition {
         after.ok_or_else(|| {
             let advice = "use a response's `next`, an event's `cursor`, 0 or now";
             Problem::input(format!("{} is not a valid cursor: {advice}", quoted(text)))
-                .with_code("cursor")
+                .with_code(ErrorCode::Cursor)
         })
     }
 }

@@ -2,6 +2,7 @@
 
 use super::{Plan, Query, Way, check_range};
 use crate::base::account_number::AccountNumber;
+use crate::base::error_code::ErrorCode;
 use crate::dto::external::Kind;
 use crate::service::error::Problem;
 use crate::service::external::{catalogue, codes, driver, rails};
@@ -36,7 +37,7 @@ fn required<'a>(field: &'a Option<String>, name: &str) -> Result<&'a str, Proble
 
 fn amount(minor: Option<u64>) -> Result<u64, Problem> {
     let minor = minor.filter(|it| *it > 0).ok_or_else(|| {
-        Problem::input("enter an amount that is greater than zero").with_code("amount")
+        Problem::input("enter an amount that is greater than zero").with_code(ErrorCode::Amount)
     })?;
     Ok(Amount::new(minor)?.minor())
 }
@@ -46,7 +47,7 @@ fn amount(minor: Option<u64>) -> Result<u64, Problem> {
 fn fixed(query: &Query<'_>, minor: u64, currency: Currency) -> Result<u64, Problem> {
     if query.body.amount_minor.is_some_and(|it| it != minor) {
         let detail = format!("the amount is fixed at {}: omit yours", show(minor, currency));
-        return Err(Problem::input(detail).with_code("other-amount"));
+        return Err(Problem::input(detail).with_code(ErrorCode::OtherAmount));
     }
     amount(Some(minor))
 }
@@ -117,7 +118,7 @@ async fn airtime<'a>(query: &Query<'a>) -> Result<Plan<'a>, Problem> {
     let id = required(&body.service, "service")?;
     let unknown = |what: &str| {
         Problem::input(format!("there is no such {what}: choose one from the list"))
-            .with_code("no-service")
+            .with_code(ErrorCode::NoService)
     };
     let service = services
         .iter()
@@ -130,7 +131,7 @@ async fn airtime<'a>(query: &Query<'a>) -> Result<Plan<'a>, Problem> {
         .filter(|it| it.len() == length && it.starts_with(&format!("+{country}")))
         .ok_or_else(|| {
             Problem::input("enter a Nigerian mobile number, such as 0803 123 4567")
-                .with_code("bad-phone")
+                .with_code(ErrorCode::BadPhone)
         })?;
     let (minor, to_name) = if service.products.is_empty() && body.product.is_none() {
         let minor = amount(body.amount_minor)?;
@@ -167,7 +168,7 @@ async fn merchant<'a>(query: &Query<'a>) -> Result<Plan<'a>, Problem> {
         if plan.receive.0 != currency {
             let detail =
                 "this code is not in its account's currency: ask the merchant for a new one";
-            return Err(Problem::input(detail).with_code("bad-code"));
+            return Err(Problem::input(detail).with_code(ErrorCode::BadCode));
         }
         return Ok(plan);
     }
@@ -201,7 +202,7 @@ async fn exchange<'a>(query: &Query<'a>) -> Result<Plan<'a>, Problem> {
     if row.currency == currency {
         let detail =
             format!("both accounts are in {currency}: make an ordinary payment between them");
-        return Err(Problem::input(detail).with_code("same-currency"));
+        return Err(Problem::input(detail).with_code(ErrorCode::SameCurrency));
     }
     if body.amount_minor.is_some() && body.receive_minor.is_some() {
         return Err(Problem::input("give `amount_minor` or `receive_minor`, not both"));

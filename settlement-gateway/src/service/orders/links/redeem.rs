@@ -4,6 +4,7 @@
 //! was cancelled or has expired, which is final. The journal accepts each number once, so at most
 //! one order is ever paid, also across gateways and restores.
 
+use crate::base::error_code::ErrorCode;
 use crate::dto::orders::{NewOrder, OrderStatus};
 use crate::dto::payment_links::PaymentLinkStatus as Status;
 use crate::service::Service;
@@ -66,7 +67,7 @@ pub(crate) async fn start(
             // this new order.
             Ok(order) if is_inactive(app, link).await? => return cancel_if_open(app, order).await,
             Ok(order) if order.state.amount_minor == amount => return Ok(order),
-            Err(problem) if !problem.has_code("key-used") => return Err(problem),
+            Err(problem) if !problem.has_code(ErrorCode::KeyUsed) => return Err(problem),
             _ => {}
         }
     }
@@ -90,7 +91,8 @@ fn amount(link: &Link, chosen: Option<u64>) -> Result<u64, Problem> {
     let max = link.amount_minor.or(link.amount_max_minor).unwrap_or(Amount::MAX.minor());
     chosen.or(link.amount_minor).filter(|it| (min..=max).contains(it)).ok_or_else(|| {
         let range = if min == max { min.to_string() } else { format!("from {min} to {max}") };
-        Problem::input(format!("for this link, `amount_minor` must be {range}")).with_code("amount")
+        Problem::input(format!("for this link, `amount_minor` must be {range}"))
+            .with_code(ErrorCode::Amount)
     })
 }
 
@@ -137,12 +139,16 @@ async fn is_inactive(app: &Service, link: &Link) -> Result<bool, Problem> {
 fn require_active(status: Status) -> Result<(), Problem> {
     let (code, detail) = match status {
         Status::Active => return Ok(()),
-        Status::Processing => ("link-processing", "has a payment in progress: do not pay again"),
-        Status::Completed => {
-            ("link-completed", "has had its one payment: ask the shop for a new link")
+        Status::Processing => {
+            (ErrorCode::LinkProcessing, "has a payment in progress: do not pay again")
         }
-        Status::Inactive => ("link-inactive", "was deactivated: ask the shop for a new one"),
-        Status::Expired => ("link-expired", "has expired: ask the shop for a new one"),
+        Status::Completed => {
+            (ErrorCode::LinkCompleted, "has had its one payment: ask the shop for a new link")
+        }
+        Status::Inactive => {
+            (ErrorCode::LinkInactive, "was deactivated: ask the shop for a new one")
+        }
+        Status::Expired => (ErrorCode::LinkExpired, "has expired: ask the shop for a new one"),
     };
     Err(Problem::conflict(format!("this payment link {detail}")).with_code(code))
 }

@@ -2,10 +2,13 @@
 //! each is an online transfer to the payer's account. It is committed with the order's next
 //! version, so concurrent refunds cannot exceed what was paid.
 
+use crate::base::error_code::ErrorCode;
 use crate::base::payment_id::PaymentId;
+use crate::dto::integrations::ApiScope;
 use crate::dto::orders::OrderResponse;
 use crate::dto::refunds::{self as dto, NewRefund};
 use crate::service::Service;
+use crate::service::access::RateClass;
 use crate::service::command::act;
 use crate::service::current_customer::AccessLevel::Authenticated;
 use crate::service::current_customer::{Call, Command, Customer};
@@ -30,6 +33,8 @@ pub(super) fn command() -> Command {
         "Return an order's surplus to its payers",
         return_surplus,
     )
+    .scopes(&[ApiScope::Refund])
+    .rate(RateClass::Merchant)
     .payment_attempt()
 }
 
@@ -81,7 +86,9 @@ fn plan(order: &Order, key: Id, requested_minor: Option<u64>) -> Result<Refund, 
     let left = order.state.captured_minor.saturating_sub(order.refunded_minor());
     let detail = match requested_minor {
         Some(0) => {
-            return Err(Problem::input("the refund must be greater than zero").with_code("amount"));
+            return Err(
+                Problem::input("the refund must be greater than zero").with_code(ErrorCode::Amount)
+            );
         }
         _ if left == 0 => "this order is already fully refunded".to_owned(),
         _ if of_order(order).count() >= PARTS_MAX.into() => {
@@ -93,7 +100,7 @@ fn plan(order: &Order, key: Id, requested_minor: Option<u64>) -> Result<Refund, 
         Some(minor) => return Ok(Refund { key, entry, payer, minor, kind: RefundKind::Amount }),
         None => return Ok(Refund { key, entry, payer, minor: left, kind: RefundKind::Remainder }),
     };
-    Err(Problem::conflict(detail).with_code("returned"))
+    Err(Problem::conflict(detail).with_code(ErrorCode::Returned))
 }
 
 /// Lists the refunds that count towards `refunded_minor`, newest first.

@@ -2,8 +2,10 @@
 
 use super::{record, watch};
 use crate::bank::handle::SubmissionPermits;
+use crate::base::error_code::ErrorCode;
 use crate::base::payment_id::PaymentId;
 use crate::base::terminal_key;
+use crate::dto::integrations::ApiScope::TakePayments;
 use crate::dto::offline_orders::{
     OfflineCodes, OfflineOutcome, OfflinePaymentStatus as Status, OfflineSubmission,
 };
@@ -33,6 +35,7 @@ pub(super) fn command() -> Command {
         "Submit an offline payment for one of your orders",
         at_till,
     )
+    .scopes(&[TakePayments])
 }
 
 async fn at_till(
@@ -61,7 +64,7 @@ pub(crate) async fn at_checkout(
     let order = orders::find(app, id).await?;
     if !order.state.accepts_offline() {
         let detail = "this order cannot be paid offline: choose another way to pay";
-        return Err(Problem::conflict(detail).with_code("payment-method"));
+        return Err(Problem::conflict(detail).with_code(ErrorCode::PaymentMethod));
     }
     watch::refresh(app, &order).await?;
     submit(app, &body.codes, &|state| state.id == order.state.id).await
@@ -97,7 +100,7 @@ async fn submit(
 fn read_codes(codes: &[String]) -> Result<Progress, Problem> {
     if codes.len() > CODES_MAX {
         let detail = format!("a payment has at most {CODES_MAX} codes: send each one once");
-        return Err(Problem::input(detail).with_code("no-payment"));
+        return Err(Problem::input(detail).with_code(ErrorCode::NoPayment));
     }
     let mut reader = Reader::default();
     let last = codes.iter().try_fold(None, |_, code| reader.take(code).map(Some));
@@ -115,7 +118,7 @@ async fn settle(app: &Service, messages: &[Vec<u8>]) -> Result<Vec<Hash>, Proble
         };
         if entry.header().author.bank != app.number {
             let detail = "a payment from another bank cannot pay an order: the shop gets it on its statement when the banks clear";
-            return Err(Problem::conflict(detail).with_code("other-bank"));
+            return Err(Problem::conflict(detail).with_code(ErrorCode::OtherBank));
         }
         ids.push(entry.id());
         items.push(offer.entry.to_vec());
@@ -159,13 +162,13 @@ fn outcome(order: &Order, entries: &[Entry]) -> OfflineOutcome {
 fn no_payment() -> Problem {
     let detail =
         "this is not a valid payment: scan or copy all codes that the wallet shows after paying";
-    Problem::input(detail).with_code("no-payment")
+    Problem::input(detail).with_code(ErrorCode::NoPayment)
 }
 
 fn other_order() -> Problem {
     let detail =
         "this payment is for something else: have the payer scan the order's code and pay that";
-    Problem::conflict(detail).with_code("other-order")
+    Problem::conflict(detail).with_code(ErrorCode::OtherOrder)
 }
 
 fn try_later() -> Problem {

@@ -3,6 +3,7 @@
 
 use super::single_use;
 use crate::base::alias_handle::{Form, Handle, host};
+use crate::base::error_code::ErrorCode;
 use crate::dto::aliases::AliasState;
 use crate::service::Service;
 use crate::service::current_customer::Customer;
@@ -36,7 +37,7 @@ impl FoundAlias {
             AliasState::Used => Err(single_use::used()),
             AliasState::Expired => {
                 let detail = "this alias has expired: ask its owner for a new one";
-                Err(Problem::conflict(detail).with_code("alias-expired"))
+                Err(Problem::conflict(detail).with_code(ErrorCode::AliasExpired))
             }
         }
     }
@@ -44,7 +45,7 @@ impl FoundAlias {
 
 pub(crate) fn ended() -> Problem {
     Problem::conflict("this alias is no longer in use: ask its owner for a new one")
-        .with_code("alias-ended")
+        .with_code(ErrorCode::AliasEnded)
 }
 
 pub(super) async fn state(app: &Service, alias: &Alias) -> Result<AliasState, Problem> {
@@ -75,7 +76,7 @@ pub(crate) async fn by_handle(
     // Reject a link to another bank's host: the same handle may belong to somebody else here.
     if matches!(form, Form::Link(at @ Some(_)) if *at != app.public_url.as_deref().and_then(host)) {
         let detail = "this alias is from another bank: ask its owner for a payment code";
-        return Err(Problem::conflict(detail).with_code("alias-other-bank"));
+        return Err(Problem::conflict(detail).with_code(ErrorCode::AliasOtherBank));
     }
     let digest = handle.digest(&app.network);
     let found = app.with_db(move |db| aliases::find_by_handle(db, &digest)).await?;

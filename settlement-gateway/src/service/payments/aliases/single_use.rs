@@ -1,6 +1,7 @@
 //! Single-use aliases. The payment's reference is derived from the alias, and the journal posts each
 //! reference once. Paying the alias and using it up are therefore one atomic step.
 
+use crate::base::error_code::ErrorCode;
 use crate::dto::aliases::AliasScope;
 use crate::service::Service;
 use crate::service::current_customer::Customer;
@@ -24,7 +25,7 @@ pub(super) async fn is_used(app: &Service, terms: &Terms) -> Result<bool, Proble
 
 pub(super) fn used() -> Problem {
     Problem::conflict("this alias was for one payment, which has been made: ask for a new one")
-        .with_code("alias-used")
+        .with_code(ErrorCode::AliasUsed)
 }
 
 /// Fails for a single-use alias. Call it in flows that would not mark the alias as used.
@@ -33,7 +34,7 @@ pub(crate) fn require_reusable(terms: &Terms) -> Result<(), Problem> {
         return Ok(());
     }
     let detail = "this alias is for one direct payment: pay it, or ask for a reusable alias";
-    Err(Problem::conflict(detail).with_code("alias-once"))
+    Err(Problem::conflict(detail).with_code(ErrorCode::AliasOnce))
 }
 
 /// Pays a single-use alias. First stores the idempotency key with the payment's reference, so that
@@ -52,7 +53,7 @@ pub(crate) async fn pay(
     match transfer(app, me, paid).await {
         Err(refused) if !refused.is_server_error() => {
             app.with_db(move |db| PAYMENT_KEYS.forget(db, &key)).await?;
-            Err(if refused.has_code("key-used") { used() } else { refused })
+            Err(if refused.has_code(ErrorCode::KeyUsed) { used() } else { refused })
         }
         done => done,
     }

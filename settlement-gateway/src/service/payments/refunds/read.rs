@@ -1,6 +1,7 @@
 //! Reads and lists refunds. Amounts come from the journal; reasons and metadata from the database.
 
 use super::{NOTES, Notes};
+use crate::base::error_code::ErrorCode;
 use crate::base::payment_id::PaymentId;
 use crate::dto::extended::Extended;
 use crate::dto::refunds::{Metadata, Refund, Refunds};
@@ -40,7 +41,8 @@ pub(super) async fn list(call: Call, query: RefundQuery) -> Result<Refunds, Prob
         return Err(Problem::input(format!("`limit` must be from 1 to {PAGE_MAX}")));
     }
     let before = query.after.map(|it| it.parse()).transpose().map_err(|_| {
-        Problem::input("unknown cursor: use the `next` of the previous page").with_code("cursor")
+        Problem::input("unknown cursor: use the `next` of the previous page")
+            .with_code(ErrorCode::Cursor)
     })?;
     let filter = PaymentFilter::refunds(before, limit);
     let page = list::list_for_owner(&call.app, (*account, row.currency), filter).await?;
@@ -96,7 +98,7 @@ pub(crate) async fn find(
     reader: Option<&Customer>,
     id: &str,
 ) -> Result<Refund, Problem> {
-    let missing = || Problem::not_found("there is no such refund").with_code("no-refund");
+    let missing = || Problem::not_found("there is no such refund").with_code(ErrorCode::NoRefund);
     let found = detail::find(app, reader, id).await;
     let Extended { base, extra } =
         found.map_err(|error| if error.is_not_found() { missing() } else { error })?;

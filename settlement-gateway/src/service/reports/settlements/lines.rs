@@ -2,6 +2,7 @@
 
 use super::sales::{self, Row};
 use super::{Account, bad_page, classify, find_account, one_day, page_size};
+use crate::base::error_code::ErrorCode;
 use crate::base::payment_id::PaymentId;
 use crate::dto::settlements::{AccountQuery, SettlementLine, SettlementLines, Till};
 use crate::service::accounts::trial_balance::saturating_i64;
@@ -100,7 +101,7 @@ pub(crate) async fn export(
         rows.iter_mut().for_each(|row| row.resize(COLUMNS.len(), "".into()));
         Table { name: "Settlement", columns: COLUMNS.to_vec(), rows }.csv()
     });
-    let csv = csv.await?.map_err(|it| Problem::conflict(it).with_code("export-failed"))?;
+    let csv = csv.await?.map_err(|it| Problem::conflict(it).with_code(ErrorCode::ExportFailed))?;
     let name = format!("settlement-{}-{}.csv", &account.0.to_string()[..8], days.from);
     Ok(StatementFile { name, format: Format::Csv, bytes: format!("\u{feff}{csv}").into_bytes() })
 }

@@ -3,6 +3,7 @@
 
 use super::summary::{FlowTotals, summarise};
 use super::{Flow, Row, View, ViewKind, classify};
+use crate::base::error_code::ErrorCode;
 use crate::service::blocking;
 use crate::service::current_customer::Call;
 use crate::service::error::Problem;
@@ -52,9 +53,8 @@ pub(super) async fn download(
         Some(format @ (Format::Csv | Format::Xlsx)) => (format, TABLE_LINES_MAX),
         Some(Format::Pdf) => (Format::Pdf, PDF_LINES_MAX),
         _ => {
-            return Err(
-                Problem::input("unknown format: use csv, xlsx or pdf").with_code("bad-format")
-            );
+            return Err(Problem::input("unknown format: use csv, xlsx or pdf")
+                .with_code(ErrorCode::BadFormat));
         }
     };
     let view = Arc::new(View::load(&app, &me, &at, query.period.as_deref()).await?);
@@ -62,7 +62,7 @@ pub(super) async fn download(
         let detail = format!(
             "a PDF holds {PDF_LINES_MAX} lines and a spreadsheet {TABLE_LINES_MAX}: choose a shorter period"
         );
-        return Err(Problem::conflict(detail).with_code("too-many-lines"));
+        return Err(Problem::conflict(detail).with_code(ErrorCode::TooManyLines));
     }
     let language = query.language.as_deref().map(Language::of).unwrap_or_default();
     let mut statement = Statement { language, ..view.header.clone() };
@@ -77,7 +77,8 @@ pub(super) async fn download(
     let file = blocking(move || {
         write(&shared, statement, format).map(|bytes| ExportedFile::new(&stem, format, &bytes))
     });
-    let file = file.await?.map_err(|it| Problem::conflict(it).with_code("export-failed"))?;
+    let file =
+        file.await?.map_err(|it| Problem::conflict(it).with_code(ErrorCode::ExportFailed))?;
     view.release(&app, file).await
 }
 

@@ -5,6 +5,7 @@
 
 use super::export::ExportedFile;
 use super::{Flow, PeriodQuery, View, bad_period, business, is_whole_months};
+use crate::base::error_code::ErrorCode;
 use crate::service::accounts::trial_balance::saturating_i64;
 use crate::service::current_customer::Call;
 use crate::service::error::Problem;
@@ -50,7 +51,7 @@ pub(super) async fn download(
         Problem::conflict(
             "GSTR-1 needs your GSTIN and GST rate: save them in your business profile",
         )
-        .with_code("no-gstin")
+        .with_code(ErrorCode::NoGstin)
     })?;
     let view = View::load(&app, &me, "business", query.period.as_deref()).await?;
     let (home, mut sales, mut invoiced) = (&gstin[..2], Sales::new(), 0);
@@ -67,7 +68,7 @@ pub(super) async fn download(
                 "an inter-state sale on {} exceeds 100,000 INR: label it as invoiced, and report it in table B2CL",
                 row.day
             );
-            return Err(Problem::conflict(detail).with_code("needs-invoice"));
+            return Err(Problem::conflict(detail).with_code(ErrorCode::NeedsInvoice));
         } else {
             *sales.entry((place, rate)).or_default() += i128::from(row.change_minor);
         }
@@ -167,7 +168,7 @@ pub(super) fn validate_gstin(text: &str) -> Result<String, Problem> {
         && weighted.map(|it| it / 36 + it % 36).sum::<u32>().is_multiple_of(36);
     let detail =
         "this GSTIN is not valid: compare its 15 characters with your registration certificate";
-    is_valid.then_some(gstin).ok_or_else(|| Problem::input(detail).with_code("bad-gstin"))
+    is_valid.then_some(gstin).ok_or_else(|| Problem::input(detail).with_code(ErrorCode::BadGstin))
 }
 
 /// Validates an Indian state code for tax (GST) purposes. Codes 25 and 28 are retired.
@@ -175,7 +176,7 @@ pub(super) fn validate_state(code: &str) -> Result<String, Problem> {
     match code.parse::<u8>() {
         Ok(number @ (1..=24 | 26 | 27 | 29..=38 | 97)) => Ok(format!("{number:02}")),
         _ => Err(Problem::input("unknown place of supply: use a GST state code, such as 27")
-            .with_code("bad-state")),
+            .with_code(ErrorCode::BadState)),
     }
 }
 
@@ -184,7 +185,7 @@ pub(super) fn validate_rate(rate_bp: u16) -> Result<u16, Problem> {
         Problem::input(format!(
             "unknown GST rate: use one of {RATES_BP:?}, in hundredths of a percent"
         ))
-        .with_code("bad-rate")
+        .with_code(ErrorCode::BadRate)
     };
     RATES_BP.contains(&rate_bp).then_some(rate_bp).ok_or_else(unknown)
 }

@@ -3,6 +3,7 @@
 
 use super::sources::{self, Source};
 use super::{Class, classify, gstr1};
+use crate::base::error_code::ErrorCode;
 use crate::service::account_ref;
 use crate::service::current_customer::Call;
 use crate::service::error::Problem;
@@ -71,7 +72,7 @@ pub(super) async fn set(
         Problem::not_found(
             "this view has no such line: copy `account`, `date` and `id` from its lines",
         )
-        .with_code("no-line")
+        .with_code(ErrorCode::NoLine)
     };
     let day = parse_day(&body.date).map_err(|_| no_line())?;
     let sources = sources::resolve(&app, &me, &at).await?;
@@ -95,8 +96,9 @@ pub(super) async fn set(
     if body.remember {
         let detail =
             "this line has no single counterparty at this bank: label it without `remember`";
-        let party =
-            class.party.ok_or_else(|| Problem::conflict(detail).with_code("no-counterparty"))?;
+        let party = class
+            .party
+            .ok_or_else(|| Problem::conflict(detail).with_code(ErrorCode::NoCounterparty))?;
         let siblings =
             sources.iter().filter(|it| it.shows_lines && source.siblings.contains(&it.account));
         targets = siblings.map(|it| (key(it, &party.0), it.label_scope)).collect();
@@ -124,12 +126,12 @@ pub(super) fn normalise_tag(tag: &str) -> String {
 
 fn validate_label(body: &LabelRequest) -> Result<LineLabel, Problem> {
     if body.tags.len() > TAGS_MAX {
-        return Err(
-            Problem::input(format!("use at most {TAGS_MAX} tags on a line")).with_code("bad-tag")
-        );
+        return Err(Problem::input(format!("use at most {TAGS_MAX} tags on a line"))
+            .with_code(ErrorCode::BadTag));
     }
     let tags = body.tags.iter().map(|it| validate::line(&normalise_tag(it), "tag", TAG_BYTES_MAX));
-    let tags = tags.collect::<Result<BTreeSet<_>, _>>().map_err(|it| it.with_code("bad-tag"))?;
+    let tags =
+        tags.collect::<Result<BTreeSet<_>, _>>().map_err(|it| it.with_code(ErrorCode::BadTag))?;
     Ok(LineLabel {
         tags: tags.into_iter().collect(),
         treatment: body.treatment,

@@ -1,6 +1,7 @@
 //! Lists the lines of a combined statement, filtered and paginated, newest first.
 
 use super::{Flow, View, classify};
+use crate::base::error_code::ErrorCode;
 use crate::service::account_ref;
 use crate::service::current_customer::Call;
 use crate::service::error::Problem;
@@ -63,7 +64,7 @@ pub(super) async fn list(
         Problem::input(format!(
             "use a `limit` of 1 to {PAGE_MAX}, and the previous page's `next` as `before`"
         ))
-        .with_code("bad-page")
+        .with_code(ErrorCode::BadPage)
     };
     let limit = Some(query.limit.unwrap_or(PAGE_DEFAULT))
         .filter(|it| (1..=PAGE_MAX).contains(it))

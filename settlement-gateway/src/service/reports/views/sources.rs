@@ -2,6 +2,7 @@
 //! in what detail.
 
 use super::{ViewKind, business};
+use crate::base::error_code::ErrorCode;
 use crate::service::Service;
 use crate::service::auth::customer_login::load_open_accounts;
 use crate::service::current_customer::Customer;
@@ -60,7 +61,7 @@ pub(super) async fn resolve(
             Problem::not_found(
                 "no such view: use combined, family, business or one of your account IDs",
             )
-            .with_code("no-view")
+            .with_code(ErrorCode::NoView)
         })?;
     let mut sources: Vec<_> =
         accounts.into_iter().map(|it| Source::unrestricted(it, &own)).collect();

@@ -6,6 +6,7 @@
 //! depend on how long the test waits.
 
 use super::demo_customer;
+use crate::base::error_code::ErrorCode;
 use crate::dto::offline_orders::OfflineCodes;
 use crate::dto::orders::{OrderResponse, OrderStatus};
 use crate::dto::sandbox::TestOutcome;
@@ -72,7 +73,7 @@ pub(super) async fn pay(
     let order = orders::find(app, id).await?;
     if !order.state.accepts_offline() {
         let detail = "this order cannot be paid offline: add `offline` to its `payment_methods`";
-        return Err(Problem::conflict(detail).with_code("payment-method"));
+        return Err(Problem::conflict(detail).with_code(ErrorCode::PaymentMethod));
     }
     if order.state.status != OrderStatus::Open {
         return Err(status_error(order.status(), "create another order"));
@@ -80,7 +81,7 @@ pub(super) async fn pay(
     if payments.get(&order.state.id).is_some_and(|it| it.signed.is_none() && it.outcome != outcome)
     {
         let detail = "another test payer has paid this order offline: `deliver` that payment first";
-        return Err(Problem::conflict(detail).with_code("undelivered-test-payment"));
+        return Err(Problem::conflict(detail).with_code(ErrorCode::UndeliveredTestPayment));
     }
     let request = link::read(&wallet_url(app, &order).await, &app.network)
         .map_err(|_| Problem::unavailable("the order has no offline code yet: try again"))?
@@ -89,7 +90,7 @@ pub(super) async fn pay(
     let (account, row) = payer.account(None)?;
     if row.currency != request.currency {
         let detail = format!("test payers have only {}: create the order in that", row.currency);
-        return Err(Problem::conflict(detail).with_code("currency"));
+        return Err(Problem::conflict(detail).with_code(ErrorCode::Currency));
     }
     let payment = TestPayment { outcome, account: *account, request, signed: None };
     payments.insert(order.state.id, payment);
@@ -142,7 +143,7 @@ async fn submit_codes(
 
 fn no_test_payment() -> Problem {
     let detail = "this order has no such payment: first pay it as an offline test payer";
-    Problem::conflict(detail).with_code("no-test-payment")
+    Problem::conflict(detail).with_code(ErrorCode::NoTestPayment)
 }
 
 /// Issues a new phone a grant of exactly `amount`, and signs the payment with it.
