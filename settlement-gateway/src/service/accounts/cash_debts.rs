@@ -11,7 +11,7 @@ use crate::dto::cash::CashReceipt;
 use crate::service::command::Call;
 use crate::service::error::Problem;
 use crate::service::posting::instruction::Instruction;
-use crate::service::safety::recovery_records::{self, Fact};
+use crate::service::safety::recovery_records::{self, Fact, Feature};
 use crate::service::{Service, account_ref, amount};
 use crate::storage::db::cash_debts::{DEFERRED, DeferredCorrection};
 use hundi_journal::account::{Account, CustomerId};
@@ -83,7 +83,7 @@ pub(super) async fn defer(
     correction: DeferredCorrection,
     memo: Option<String>,
 ) -> Result<(), Problem> {
-    recovery_records::require_format(app, 4).await?;
+    recovery_records::require_format(app, Feature::CashDebts).await?;
     recovery_records::record(app, Fact::CashCorrected(correction)).await?;
     let state = receipts::load(app, correction.of).await?;
     if !state.is_corrected_by(correction.request) {

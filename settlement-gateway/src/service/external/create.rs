@@ -23,7 +23,7 @@ use crate::service::posting::transfer::{
 };
 use crate::service::risk::fraud_screening::{ScreenedPayment, screen};
 use crate::service::safety::durability;
-use crate::service::safety::recovery_records::require_format;
+use crate::service::safety::recovery_records::{Feature, require_format};
 use crate::service::vouchers::redeem;
 use crate::service::{Service, parse};
 use crate::storage::db::external::{DETAILS, Details, Id, QUOTES, Quote, State};
@@ -90,7 +90,7 @@ async fn record(
         let lacks_link = is_checkout && driver::details(app, &state).await?.checkout_url.is_none();
         return Ok(Some(state).filter(|_| lacks_link));
     }
-    require_format(app, toggles::FORMAT).await?;
+    require_format(app, Feature::ExternalPayments).await?;
     durability::check_writable(app)?;
     let quote = set_user(app, me, quote_id, id, Some(id)).await?;
     let posted = post(app, me, (id, quote_id), quote, body).await;

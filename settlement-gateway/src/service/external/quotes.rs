@@ -13,7 +13,7 @@ use crate::dto::rails::Tariff;
 use crate::service::current_customer::{Call, Customer, find_open_account};
 use crate::service::error::Problem;
 use crate::service::posting::toggles;
-use crate::service::safety::recovery_records::require_format;
+use crate::service::safety::recovery_records::{Feature, require_format};
 use crate::service::{Service, random};
 use crate::storage::db::external::{Details, QUOTES, Quote, Route, Terms};
 use crate::storage::db::rails::Component;
@@ -277,7 +277,7 @@ fn not_offered(service: &str, currency: Currency) -> Problem {
 
 impl<'a> Query<'a> {
     async fn new(Call { app, by: me, .. }: &'a Call, body: &'a NewQuote) -> Result<Self, Problem> {
-        require_format(app, toggles::FORMAT).await?;
+        require_format(app, Feature::ExternalPayments).await?;
         app.cache.check_lookup_rate(&me.key)?;
         let (account, row) = me.account(body.account.as_deref())?;
         Ok(Self { app, me, body, account: *account, currency: row.currency })

@@ -12,6 +12,7 @@ use crate::service::accounts::trial_balance::available_balance;
 use crate::service::command::{Call, Caller, Command, act, read};
 use crate::service::error::Problem;
 use crate::service::posting::toggles;
+use crate::service::safety::recovery_records::Feature;
 use crate::service::{Service, run_on_thread};
 use crate::storage::db::collections::Collection;
 use crate::storage::db::rails::Component;
@@ -268,7 +269,8 @@ pub(crate) async fn describe(app: &Service, is_staff: bool) -> Result<ExchangeRa
 /// Opens the bank's own currency exchange accounts, so that staff can fund them before the first
 /// quote.
 pub(crate) async fn open_accounts(app: &Service) -> Result<(), Problem> {
-    if app.bank.ask(|bank| bank.format() >= toggles::FORMAT && bank.fault().is_none()).await? {
+    let format = Feature::ExternalPayments.min_format();
+    if app.bank.ask(move |bank| bank.format() >= format && bank.fault().is_none()).await? {
         for currency in app.rails.exchange.iter().flat_map(|it| &it.currencies) {
             driver::open_house(app, House::Exchange, *currency).await?;
         }

@@ -7,8 +7,7 @@ use crate::dto::external::{Kind, Status};
 use crate::service::Service;
 use crate::service::error::Problem;
 use crate::service::posting::order_log::writable_time;
-use crate::service::posting::toggles;
-use crate::service::safety::recovery_records::require_format;
+use crate::service::safety::recovery_records::{Feature, require_format};
 use crate::storage::db::external::queue::{self, Task, Webhook};
 use crate::storage::db::external::{DETAILS, Details, Id, Route, State, Terms};
 use hundi_journal::hold::Actor;
@@ -108,7 +107,7 @@ pub(super) async fn collect(app: &Service, name: &str, report: &Report) -> Resul
     if !is_valid || row.is_none_or(|it| it.currency.code() != amount.currency) {
         return Ok(());
     }
-    require_format(app, toggles::FORMAT).await?;
+    require_format(app, Feature::ExternalPayments).await?;
     let ((earlier, id), now_micros) = (collections(app, reference).await?, app.clock.micros());
     // Skip a payment that is already credited. It can be reported again under another rail name, if
     // the rail was renamed or shares a provider account.

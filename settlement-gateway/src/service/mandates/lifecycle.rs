@@ -16,7 +16,7 @@ use crate::service::offline::supervised;
 use crate::service::payments::payees::resolve_payee;
 use crate::service::policy::changes;
 use crate::service::posting::post::paused;
-use crate::service::safety::recovery_records::require_format;
+use crate::service::safety::recovery_records::{Feature, require_format};
 use crate::service::{Service, random};
 use crate::storage::db::deadlines::{self, Deadline, Subject};
 use crate::storage::db::mandate_log::Change;
@@ -168,7 +168,7 @@ pub(super) async fn draft(
     currency: Currency,
     policy: Policy,
 ) -> Result<Mandate, Problem> {
-    require_format(app, 3).await?;
+    require_format(app, Feature::Mandates).await?;
     if app.with_db(move |db| mandates::person_accounts(db, &supervisor)).await?.contains(&spender) {
         return Err(Problem::input("both accounts belong to one person: choose somebody else")
             .with_code(ErrorCode::OwnAccount));

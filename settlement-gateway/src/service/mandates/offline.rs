@@ -14,7 +14,7 @@ use crate::service::idempotency::IdempotencyScope;
 use crate::service::offline::supervised;
 use crate::service::policy::offline_funds::{OfflineFunds, own_devices};
 use crate::service::risk::auto_limits::load_limits;
-use crate::service::safety::recovery_records::{self, Fact};
+use crate::service::safety::recovery_records::{self, Fact, Feature};
 use crate::service::{Service, random};
 use crate::storage::db::InvitationId;
 use crate::storage::db::delegate_keys::{DelegateKey, INVITATIONS, KEYS, KeyInvitation};
@@ -99,7 +99,7 @@ pub(crate) async fn redeem(
     let stored = || app.with_db(move |db| KEYS.get(db, &key.0));
     if !is_enrolled && !is_sealing_taken && stored().await?.is_none() {
         check_may_enrol(app, &mandate).await?;
-        recovery_records::require_format(app, 3).await?;
+        recovery_records::require_format(app, Feature::Mandates).await?;
         recovery_records::record(app, Fact::DelegateKey(marker)).await?;
     }
     if stored().await? != Some(marker) || is_sealing_taken && !is_enrolled {

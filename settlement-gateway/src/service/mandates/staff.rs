@@ -14,7 +14,7 @@ use crate::service::command::{Call, Command, change, read};
 use crate::service::error::Problem;
 use crate::service::payments::payees;
 use crate::service::policy::changes;
-use crate::service::safety::recovery_records::{self, Fact};
+use crate::service::safety::recovery_records::{self, Fact, Feature};
 use crate::storage::db::mandate_log::Change;
 use crate::storage::db::mandates::{self, Kind, Mandate};
 use hundi_journal::account::CustomerId;
@@ -122,7 +122,7 @@ async fn set_category(call: Call, body: SetMerchantCategory) -> Result<MerchantC
         .map_err(|why| Problem::input(why).with_code(ErrorCode::Category))?
         .and_then(Category::mcc);
     let (account, _) = manage::find_open(&call.app, &call.at).await?;
-    recovery_records::require_format(&call.app, 3).await?;
+    recovery_records::require_format(&call.app, Feature::Mandates).await?;
     recovery_records::record(&call.app, Fact::Category { account, mcc }).await?;
     category(call).await
 }

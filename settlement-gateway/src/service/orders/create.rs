@@ -15,7 +15,8 @@ use crate::service::error::Problem;
 use crate::service::idempotency::IdempotencyScope;
 use crate::service::posting::transfer::key_used;
 use crate::service::posting::{holds, order_log};
-use crate::service::safety::{projection, recovery_records};
+use crate::service::safety::projection;
+use crate::service::safety::recovery_records::{self, Feature};
 use crate::service::signing::with_keys;
 use crate::service::{Service, parse, validate};
 use crate::storage::db::orders::{DETAILS, Details, Id, KEYS, Order, State, derive_id, index};
@@ -67,7 +68,7 @@ pub(crate) async fn create(
     }
     let (amount_minor, details) = check(&body)?;
     check_currency(&body, currency)?;
-    recovery_records::require_format(app, 4).await?;
+    recovery_records::require_format(app, Feature::Orders).await?;
     // Skip this check for an order from a payment link, whose till (point of sale) was checked when
     // the link was created.
     if let (Some(till), None) = (&body.till, payment_link) {

@@ -16,7 +16,7 @@ use crate::service::current_customer::{Call, Command, Customer};
 use crate::service::error::Problem;
 use crate::service::idempotency::IdempotencyScope;
 use crate::service::posting::transfer::key_used;
-use crate::service::safety::recovery_records::{self, Fact};
+use crate::service::safety::recovery_records::{self, Fact, Feature};
 use crate::storage::db::orders::{Details, Id, derive_id};
 use crate::storage::db::payment_links::{self, DEACTIVATED, LINKS, Link};
 use futures::future::try_join_all;
@@ -124,7 +124,7 @@ async fn build(
     if let Some(till) = &body.till {
         super::tills::require_active(app, *account, till).await?;
     }
-    recovery_records::require_format(app, 4).await?;
+    recovery_records::require_format(app, Feature::Orders).await?;
     Ok(Link {
         id,
         account: account.0,

@@ -25,7 +25,7 @@ use crate::service::input::{Body, OptionalBody};
 use crate::service::posting::holds;
 use crate::service::posting::transfer::key_used;
 use crate::service::safety::projection;
-use crate::service::safety::recovery_records::{self, Fact};
+use crate::service::safety::recovery_records::{self, Fact, Feature};
 use crate::service::{Service, parse, random};
 use crate::storage::db::aliases::{self, Alias, CHOSEN, CLAIMS, Claim, Id, SPELLINGS, Terms};
 use hundi_journal::account::CustomerId;
@@ -217,7 +217,7 @@ async fn claim_handle(
     terms: Terms,
     chosen: Option<&Handle>,
 ) -> Result<Claim, Problem> {
-    recovery_records::require_format(app, 3).await?;
+    recovery_records::require_format(app, Feature::Aliases).await?;
     let owner = Some(terms.account);
     let text = match chosen {
         Some(handle) => {

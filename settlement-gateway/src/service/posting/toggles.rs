@@ -3,11 +3,8 @@
 
 use crate::service::Service;
 use crate::service::error::Problem;
-use crate::service::safety::recovery_records::{self, Fact};
+use crate::service::safety::recovery_records::{self, Fact, Feature};
 use crate::storage::db::rails::{Component, DISABLED};
-
-/// The first journal format with external payments and these switches.
-pub(crate) const FORMAT: u16 = 5;
 
 pub(crate) async fn disabled(app: &Service) -> Result<Vec<Component>, Problem> {
     app.with_db(|db| DISABLED.all(db)).await
@@ -18,6 +15,6 @@ pub(crate) async fn is_rail_on(app: &Service, name: &str) -> Result<bool, Proble
 }
 
 pub(crate) async fn set(app: &Service, component: Component, is_on: bool) -> Result<(), Problem> {
-    recovery_records::require_format(app, FORMAT).await?;
+    recovery_records::require_format(app, Feature::ExternalPayments).await?;
     recovery_records::record(app, Fact::Toggled { component, is_on }).await
 }

@@ -14,7 +14,7 @@ use crate::service::payments::aliases::single_use;
 use crate::service::payments::payees;
 use crate::service::posting::holds;
 use crate::service::safety::projection::catch_up;
-use crate::service::safety::recovery_records::{self, Fact};
+use crate::service::safety::recovery_records::{self, Fact, Feature};
 use crate::service::{Service, random, validate};
 use crate::storage::db::consents::{self, Consent, ConsentScope};
 use crate::storage::db::{Database, holders, mandates};
@@ -176,7 +176,7 @@ async fn create(
     }
     // Require journal format 3: an older gateway would ignore the record that withdraws this
     // consent.
-    recovery_records::require_format(&app, 3).await?;
+    recovery_records::require_format(&app, Feature::Consents).await?;
     app.cache.check_lookup_rate(&me.key)?;
     let named = payees::resolve_payee(&app, &me, &body.with, &[]).await?;
     named.alias.iter().try_for_each(|it| single_use::require_reusable(it.terms()))?;

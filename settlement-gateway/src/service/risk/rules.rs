@@ -10,7 +10,7 @@ use crate::dto::staff::Role::Reviewer;
 use crate::service::access::MANAGE_FUNDS;
 use crate::service::command::{Call, Command, change, find, read};
 use crate::service::error::Problem;
-use crate::service::safety::recovery_records::require_format;
+use crate::service::safety::recovery_records::{Feature, require_format};
 use crate::service::{Service, blocking};
 use crate::storage::db::risk::{self, StoredRule};
 use data_encoding::HEXLOWER;
@@ -70,9 +70,8 @@ async fn set(Call { app, .. }: Call, body: ChangeRule) -> Result<RiskSettings, P
     let policy = Policy::current(&app).await?;
     let (rule, last) = (apply_change(&policy, body)?, app.bank.ask(|bank| bank.events()).await?);
     if rule.is_large() {
-        // Require journal format 4: an older gateway would misread this rule as the `amount` rule,
-        // which exempts new payers.
-        require_format(&app, 4).await?;
+        // An older gateway would misread this rule as the `amount` rule, which exempts new payers.
+        require_format(&app, Feature::LargeRule).await?;
     }
     let was_on = policy
         .enabled_rules()

@@ -3,9 +3,11 @@
 //! contain no names, logins, free text or secrets, because the journal cannot be erased.
 
 mod apply;
+mod features;
 pub(crate) mod import;
 pub(crate) mod tills;
 
+pub(crate) use features::Feature;
 pub(crate) use import::import;
 
 use super::projection::catch_up;
@@ -34,8 +36,6 @@ use hundi_journal::fact::Fact as StoredFact;
 use hundi_journal::input::Input;
 use hundi_ledger::codec;
 
-/// The first journal format that supports recovery records.
-const FORMAT: u16 = 2;
 /// The maximum number of credentials per record. Each takes up to 41 of the record's 1,024 bytes.
 const REVOKED_MAX: usize = 24;
 /// The maximum number of offline tokens per recovery record. Each takes up to 106 of the record's
@@ -255,25 +255,41 @@ impl Fact {
     /// Returns whether the record changes permissions. Such records invalidate cached logins, and
     /// take effect even if the journal is full.
     pub(crate) fn changes_access(&self) -> bool {
-        if let Self::Mandate(entry) = self {
-            return entry.change.spend().is_none();
-        }
-        !matches!(
-            self,
+        match self {
+            Self::Mandate(entry) => entry.change.spend().is_none(),
+            Self::Pause { .. }
+            | Self::Closed { .. }
+            | Self::Erased { .. }
+            | Self::Switch { .. }
+            | Self::Revoked { .. }
+            | Self::SecretRetired { .. }
+            | Self::Staff { .. }
+            | Self::Login { .. }
+            | Self::Access { .. }
+            | Self::Tier { .. }
+            | Self::Shop { .. }
+            | Self::Guardian { .. }
+            | Self::Allowance { .. }
+            | Self::TokensRevoked { .. }
+            | Self::SheetCancelled { .. }
+            | Self::Category { .. }
+            | Self::AliasRevoked { .. }
+            | Self::ConsentEnded { .. }
+            | Self::Toggled { .. } => true,
             Self::Till(_)
-                | Self::External(_)
-                | Self::DelegateKey(_)
-                | Self::Terminal(_)
-                | Self::TillExplained { .. }
-                | Self::Order(_)
-                | Self::AliasClaimed(_)
-                | Self::TillCash { .. }
-                | Self::LinkDeactivated { .. }
-                | Self::CashCorrected(_)
-                | Self::TokensIssued { .. }
-                | Self::TokenSpent { .. }
-                | Self::RefundKey(_)
-        )
+            | Self::TillExplained { .. }
+            | Self::TillCash { .. }
+            | Self::TokensIssued { .. }
+            | Self::TokenSpent { .. }
+            | Self::RefundKey(_)
+            | Self::DelegateKey(_)
+            | Self::AliasClaimed(_)
+            | Self::CashCorrected(_)
+            | Self::Order(_)
+            | Self::LinkDeactivated { .. }
+            | Self::Terminal(_)
+            | Self::External(_) => false,
+        }
     }
 
     pub(crate) fn encode(&self, id: Id, at_micros: u64) -> StoredFact {
@@ -300,16 +316,17 @@ pub(crate) async fn record_all(app: &Service, facts: Vec<Fact>) -> Result<(), Pr
         return Ok(());
     }
     let changes_access = facts.iter().any(Fact::changes_access);
-    if app.bank.ask(|bank| bank.format() < FORMAT).await? {
+    let format = app.bank.ask(|bank| bank.format()).await?;
+    if format < Feature::RecoveryRecords.min_format() {
         let apply = move |db: &dyn Database| {
             facts.iter().try_for_each(|it| db.change(&it.statements(db)?).map(drop))
         };
         app.with_db(apply).await?;
     } else if !app.monitor.writes.is_journal_writable() && facts.iter().all(Fact::changes_access) {
-        let dated = assign_timestamps(app, facts).await?;
+        let dated = encode_all(app, facts, format).await?;
         app.with_db(move |db| dated.iter().try_for_each(|it| defer(db, it))).await?;
     } else {
-        let dated = assign_timestamps(app, facts).await?;
+        let dated = encode_all(app, facts, format).await?;
         app.bank.handle(dated.into_iter().map(|(_, stored)| Input::Note(stored)).collect()).await?;
         catch_up(app).await?;
     }
@@ -321,10 +338,10 @@ pub(crate) async fn record_all(app: &Service, facts: Vec<Fact>) -> Result<(), Pr
     Ok(())
 }
 
-/// Fails until this journal format is active. Call it before creating state that older gateways
-/// would ignore or misread, such as a spending policy (3), an order (4) or an external payment (5).
-pub(crate) async fn require_format(app: &Service, format: u16) -> Result<(), Problem> {
-    if app.bank.ask(move |bank| bank.format() >= format).await? {
+/// Fails until the journal format of `feature` is active. Call it before creating state that older
+/// gateways would ignore or misread.
+pub(crate) async fn require_format(app: &Service, feature: Feature) -> Result<(), Problem> {
+    if app.bank.ask(move |bank| bank.format() >= feature.min_format()).await? {
         return Ok(());
     }
     let detail = "this feature is unavailable until the bank finishes its upgrade: try again later";
@@ -339,10 +356,12 @@ pub(crate) async fn revoke(
     record_all(app, Fact::for_revocations(&app.with_db_at(find).await?)).await
 }
 
-/// Timestamps each record later than the one that it supersedes, even if the clock was set back.
-async fn assign_timestamps(
+/// Encodes records for a journal in `format`. Timestamps each later than the one that it supersedes,
+/// even if the clock was set back.
+async fn encode_all(
     app: &Service,
     facts: Vec<Fact>,
+    format: u16,
 ) -> Result<Vec<(Fact, StoredFact)>, Problem> {
     if facts.iter().any(|fact| fact.subject().is_some()) {
         catch_up(app).await?;
@@ -353,6 +372,7 @@ async fn assign_timestamps(
             let current = app.with_db(move |db| VERSIONS.get(db, &subject)).await?;
             at = at.max(current.map_or(0, |(current, _)| current.saturating_add(1)));
         }
+        debug_assert!(fact.min_format() <= format, "call `require_format` before {fact:?}");
         let stored = fact.encode(random()?, at);
         dated.push((fact, stored));
         at = at.saturating_add(1);

@@ -11,7 +11,7 @@ use crate::service::command::Call;
 use crate::service::error::Problem;
 use crate::service::posting::holds;
 use crate::service::risk::reviews::flag;
-use crate::service::safety::recovery_records::{self, Fact};
+use crate::service::safety::recovery_records::{self, Fact, Feature};
 use crate::storage::db::customer_details;
 use crate::storage::db::vouchers::{self, REDEMPTIONS, RedemptionLog, Sheet, id};
 use hundi_journal::account::CustomerId;
@@ -47,7 +47,7 @@ pub(super) async fn cancel(
     let is_funded = holds::find(app, sheet.escrow()).await?.is_some_and(|it| it.end.is_none());
     if is_funded && holds::bank_time(app).await? < sheet.until && !is_cancelled(app, &sheet).await?
     {
-        recovery_records::require_format(app, 3).await?;
+        recovery_records::require_format(app, Feature::SheetCancellation).await?;
         recovery_records::record(app, Fact::SheetCancelled { reference: sheet.reference }).await?;
     }
     sheet_response(app, sheet).await

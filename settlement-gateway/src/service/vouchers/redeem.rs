@@ -17,6 +17,7 @@ use crate::service::posting::instruction::Instruction;
 use crate::service::posting::transfer::posting_error;
 use crate::service::posting::{holds, lookup};
 use crate::service::risk::reviews::flag;
+use crate::service::safety::recovery_records::Feature;
 use crate::service::{Service, audit_log, random};
 use crate::storage::db::feed::Notice;
 use crate::storage::db::vouchers::{
@@ -74,7 +75,7 @@ async fn is_withheld(
             let detail = "a voucher cannot be redeemed by the customer who paid for it: unused money returns a week after it expires";
             return Err(Problem::conflict(detail).with_code(ErrorCode::VoucherOwn));
         }
-        if app.bank.ask(|bank| bank.format() >= 3).await? {
+        if app.bank.ask(|bank| bank.format() >= Feature::SheetCancellation.min_format()).await? {
             cancel::cancel(app, sheet.clone(), Actor::Account(to)).await?;
         }
         return Ok(true);

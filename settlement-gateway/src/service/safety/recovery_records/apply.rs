@@ -20,19 +20,41 @@ impl Fact {
     /// Whether building this record's SQL reads rows that earlier recovery records may change. If
     /// so, their pending statements must be committed first.
     pub(crate) fn reads_projection(&self) -> bool {
-        matches!(
-            self,
+        match self {
             Self::SecretRetired { .. }
-                | Self::Login { .. }
-                | Self::Access { .. }
-                | Self::Mandate(_)
-                | Self::Order(_)
-                | Self::External(_)
-                | Self::Till(_)
-                | Self::TillExplained { .. }
-                | Self::TokenSpent { .. }
-                | Self::TokensRevoked { .. }
-        )
+            | Self::Login { .. }
+            | Self::Access { .. }
+            | Self::Till(_)
+            | Self::TillExplained { .. }
+            | Self::TokenSpent { .. }
+            | Self::TokensRevoked { .. }
+            | Self::Mandate(_)
+            | Self::Order(_)
+            | Self::External(_) => true,
+            Self::Pause { .. }
+            | Self::Closed { .. }
+            | Self::Erased { .. }
+            | Self::Switch { .. }
+            | Self::Revoked { .. }
+            | Self::Staff { .. }
+            | Self::Tier { .. }
+            | Self::Shop { .. }
+            | Self::Guardian { .. }
+            | Self::Allowance { .. }
+            | Self::TillCash { .. }
+            | Self::TokensIssued { .. }
+            | Self::RefundKey(_)
+            | Self::SheetCancelled { .. }
+            | Self::Category { .. }
+            | Self::DelegateKey(_)
+            | Self::AliasClaimed(_)
+            | Self::AliasRevoked { .. }
+            | Self::ConsentEnded { .. }
+            | Self::CashCorrected(_)
+            | Self::LinkDeactivated { .. }
+            | Self::Terminal(_)
+            | Self::Toggled { .. } => false,
+        }
     }
 
     pub(crate) fn statements(&self, db: &dyn Database) -> Result<Vec<SqlStatement>, StoreError> {

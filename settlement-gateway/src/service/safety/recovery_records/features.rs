@@ -1,0 +1,71 @@
+//! The journal format that each feature and each kind of recovery record needs. Activating a format
+//! locks out the older gateways that would ignore or misread them.
+
+use super::Fact;
+
+/// A feature whose state older gateways do not understand.
+#[derive(Clone, Copy, Debug)]
+pub(crate) enum Feature {
+    RecoveryRecords,
+    /// Delegations and guardianships, and the merchant categories that their policies name.
+    Mandates,
+    Aliases,
+    Consents,
+    /// Cancelling a voucher sheet so that it still pays the shops that accepted it offline.
+    SheetCancellation,
+    /// Orders, payment links and checkout terminals.
+    Orders,
+    CashDebts,
+    /// The fraud rule `large`.
+    LargeRule,
+    /// External payments, and the switches of rails and plugins.
+    ExternalPayments,
+}
+
+impl Feature {
+    /// Returns the first journal format that supports the feature.
+    pub(crate) fn min_format(self) -> u16 {
+        match self {
+            Self::RecoveryRecords => 2,
+            Self::Mandates | Self::Aliases | Self::Consents | Self::SheetCancellation => 3,
+            Self::Orders | Self::CashDebts | Self::LargeRule => 4,
+            Self::ExternalPayments => 5,
+        }
+    }
+}
+
+impl Fact {
+    /// Returns the first journal format in which every gateway understands this record.
+    pub(crate) fn min_format(&self) -> u16 {
+        let feature = match self {
+            Self::Pause { .. }
+            | Self::Closed { .. }
+            | Self::Erased { .. }
+            | Self::Switch { .. }
+            | Self::Revoked { .. }
+            | Self::SecretRetired { .. }
+            | Self::Staff { .. }
+            | Self::Login { .. }
+            | Self::Access { .. }
+            | Self::Tier { .. }
+            | Self::Shop { .. }
+            | Self::Guardian { .. }
+            | Self::Allowance { .. }
+            | Self::Till(_)
+            | Self::TillExplained { .. }
+            | Self::TillCash { .. }
+            | Self::TokensIssued { .. }
+            | Self::TokenSpent { .. }
+            | Self::TokensRevoked { .. }
+            | Self::RefundKey(_) => Feature::RecoveryRecords,
+            Self::SheetCancelled { .. } => Feature::SheetCancellation,
+            Self::Mandate(_) | Self::Category { .. } | Self::DelegateKey(_) => Feature::Mandates,
+            Self::AliasClaimed(_) | Self::AliasRevoked { .. } => Feature::Aliases,
+            Self::ConsentEnded { .. } => Feature::Consents,
+            Self::CashCorrected(_) => Feature::CashDebts,
+            Self::Order(_) | Self::LinkDeactivated { .. } | Self::Terminal(_) => Feature::Orders,
+            Self::External(_) | Self::Toggled { .. } => Feature::ExternalPayments,
+        };
+        feature.min_format()
+    }
+}
