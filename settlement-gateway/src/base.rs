@@ -19,4 +19,5 @@ pub(crate) mod policy;
 pub(crate) mod recv;
 pub(crate) mod rescan;
 pub(crate) mod terminal_key;
+pub(crate) mod text;
 pub mod time_zone;

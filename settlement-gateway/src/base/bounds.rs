@@ -181,8 +181,8 @@ pub(crate) const OPERATIONS_FREE_BYTES_MIN: u64 = 1 << 20;
 /// Maximum statement lines per response, a few hundred kilobytes in total.
 pub(crate) const STATEMENT_LINES_MAX: usize = 1_000;
 
-/// Maximum length of an account name in bytes.
-pub(crate) const ACCOUNT_NAME_BYTES_MAX: usize = 256;
+/// Maximum length of an account name, in characters.
+pub(crate) const ACCOUNT_NAME_CHARS_MAX: usize = 256;
 
 const _: () = assert!(SUBMIT_ITEMS_MAX <= IN_FLIGHT_ITEMS_MAX);
 const _: () = assert!(SUBMIT_BYTES_MAX <= IN_FLIGHT_BYTES_MAX);

@@ -238,7 +238,7 @@ pub(crate) enum ErrorCode {
     ManyWait,
     /// The caller has reached the limit on webhooks. Remove one.
     ManyWebhooks,
-    /// The note is too long, or is not one line of text.
+    /// The note is too long or contains control characters.
     Memo,
     /// `metadata` has too many keys, or a key or value that is too long.
     Metadata,

@@ -246,7 +246,7 @@ pub(crate) struct NewOrderRefund {
     #[serde(default, deserialize_with = "non_null_amount")]
     #[schema(nullable = false)]
     pub(crate) amount_minor: Option<u64>,
-    /// One line that both parties see, such as `requested_by_customer`.
+    /// A text that both parties see, such as `requested_by_customer`.
     pub(crate) reason: Option<String>,
     /// Up to 20 keys and values, which the payer never sees.
     #[serde(default)]

@@ -26,7 +26,7 @@ pub(crate) enum PaymentStatus {
 pub(crate) struct NewRefund {
     /// The amount, in minor units. Defaults to everything not yet refunded.
     pub(crate) amount_minor: Option<u64>,
-    /// One line that both parties see, such as `requested_by_customer`.
+    /// A text that both parties see, such as `requested_by_customer`.
     pub(crate) reason: Option<String>,
     /// Up to 20 keys and values, which the payer never sees.
     #[serde(default)]

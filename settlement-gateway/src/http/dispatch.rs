@@ -222,6 +222,9 @@ async fn authorise_call<By: Caller>(
     let by = request.extensions().get::<By>().cloned();
     let by = by.ok_or_else(|| Problem::internal("the request has no principal").into_response())?;
     by.authorise(command).map_err(IntoResponse::into_response)?;
+    if let Some(bytes_max) = command.body_bytes_max {
+        DefaultBodyLimit::max(bytes_max).apply(request);
+    }
     let ids = request.extract_parts::<Path<Vec<(String, String)>>>().await;
     let Path(ids) = ids.map_err(IntoResponse::into_response)?;
     let at = ids.into_iter().next().map(|(_, id)| id).unwrap_or_default();

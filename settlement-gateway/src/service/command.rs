@@ -88,6 +88,8 @@ pub(crate) struct Command<By: Caller = Principal> {
     /// Adds the request and response schemas to the OpenAPI operation.
     pub(crate) describe: DescribeFn,
     pub(crate) input: InputKind,
+    /// The largest JSON body in bytes, if it differs from the listener's default.
+    pub(crate) body_bytes_max: Option<usize>,
     /// Whether the response is a file download instead of JSON.
     pub(crate) returns_file: bool,
     /// The role required to call a read endpoint, or to call a write endpoint without a second
@@ -264,6 +266,7 @@ impl<By: Caller> Command<By> {
             tag: "",
             describe,
             input: InputKind::Query,
+            body_bytes_max: None,
             returns_file: false,
             role: By::READER,
             access: Access::default(),
@@ -318,6 +321,11 @@ impl<By: Caller> Command<By> {
     /// Deduplicates a customer's requests by `Idempotency-Key`. The admin API does so for all writes.
     pub(super) fn idempotent(self, kind: IdempotencyScope) -> Self {
         Self { idempotency: Some(kind), ..self }
+    }
+
+    /// Raises the size limit of the JSON body.
+    pub(super) fn body_limit(self, bytes_max: usize) -> Self {
+        Self { body_bytes_max: Some(bytes_max), ..self }
     }
 
     /// Makes the JSON body optional and replaces the OpenAPI description to match.

@@ -1,41 +1,50 @@
 //! Input validation for names, notes, e-mail addresses and return URLs.
 
 use super::error::Problem;
-use crate::base::bounds::ACCOUNT_NAME_BYTES_MAX;
+use crate::base::bounds::ACCOUNT_NAME_CHARS_MAX;
 use crate::base::error_code::ErrorCode;
+use crate::base::text::{is_bidi_control, is_bidi_span};
 use crate::dto::refunds::Metadata;
 use hundi_node::pasted::pasted;
 use std::net::IpAddr;
 use webauthn_rs::prelude::Url;
 
-/// Returns whether `letter` is a Unicode bidirectional control character.
-pub(crate) fn is_bidi_control(letter: char) -> bool {
-    matches!(letter, '\u{061c}' | '\u{200e}' | '\u{200f}' | '\u{202a}'..='\u{202e}' | '\u{2066}'..='\u{2069}')
-}
-
 /// Trims and validates the name of a person or account.
 pub(crate) fn name(text: &str) -> Result<String, Problem> {
-    line(text, "name", ACCOUNT_NAME_BYTES_MAX)
+    line(text, "name", ACCOUNT_NAME_CHARS_MAX)
 }
 
-/// Trims and validates a non-empty, single-line field. `what` names the field in errors.
-pub(crate) fn line(text: &str, what: &str, bytes_max: usize) -> Result<String, Problem> {
-    let line = text.trim();
-    if line.is_empty() {
-        return Err(Problem::input(format!("the {what} must not be empty")));
+/// Like [`text`], for a field of one line. Also removes direction marks, because such fields are
+/// compared, and quoted within other text.
+pub(crate) fn line(typed: &str, what: &str, chars_max: usize) -> Result<String, Problem> {
+    let unmarked = typed.replace(|it: char| is_bidi_control(it) && !is_bidi_span(it), "");
+    let line = text(&unmarked, what, chars_max)?;
+    if line.contains('\n') {
+        return Err(Problem::input(format!("the {what} must be one line: remove its line breaks")));
     }
-    if line.len() > bytes_max {
-        let fits = |(at, letter): &(usize, char)| at + letter.len_utf8() <= bytes_max;
-        let fit = line.char_indices().take_while(fits).count();
-        return Err(Problem::input(format!(
-            "this {what} is too long: only the first {fit} characters fit"
-        )));
-    }
-    if line.contains(char::is_control) || line.contains(is_bidi_control) {
-        let detail = format!("the {what} must be one line, without invisible characters");
-        return Err(Problem::input(detail));
-    }
-    Ok(line.to_owned())
+    Ok(line)
+}
+
+/// Trims and validates a non-empty field, which may have several lines. `what` names it in errors.
+///
+/// Tabs become spaces, and the embeddings and isolates that surround pasted text are removed.
+/// Joiners, direction marks and non-breaking spaces stay.
+pub(crate) fn text(typed: &str, what: &str, chars_max: usize) -> Result<String, Problem> {
+    let spaced = typed.replace("\r\n", "\n").replace('\r', "\n").replace('\t', " ");
+    let clean = spaced.replace(is_bidi_span, "");
+    let clean = clean.trim();
+    let is_refused =
+        |it: &char| matches!(it, '\u{202d}' | '\u{202e}') || (it.is_control() && *it != '\n');
+    let detail = if let Some(letter) = spaced.trim().chars().find(is_refused) {
+        format!("the {what} contains the control character U+{:04X}: remove it", u32::from(letter))
+    } else if clean.chars().all(is_bidi_control) {
+        format!("the {what} must not be empty")
+    } else if clean.chars().count() > chars_max {
+        format!("this {what} is too long: only the first {chars_max} characters fit")
+    } else {
+        return Ok(clean.to_owned());
+    };
+    Err(Problem::input(detail))
 }
 
 const RETURN_URL_BYTES_MAX: usize = 2_000;
@@ -71,25 +80,26 @@ pub(crate) fn return_url(text: &str, field: &str) -> Result<String, Problem> {
 }
 
 const METADATA_KEYS_MAX: usize = 20;
-const METADATA_KEY_BYTES_MAX: usize = 40;
-const METADATA_VALUE_BYTES_MAX: usize = 500;
+const METADATA_KEY_CHARS_MAX: usize = 40;
+const METADATA_VALUE_CHARS_MAX: usize = 500;
 
 /// Checks the size of a merchant's metadata.
 pub(crate) fn metadata(metadata: &Metadata) -> Result<(), Problem> {
     let fits = |(key, value): (&String, &String)| {
-        (1..=METADATA_KEY_BYTES_MAX).contains(&key.len()) && value.len() <= METADATA_VALUE_BYTES_MAX
+        (1..=METADATA_KEY_CHARS_MAX).contains(&key.chars().count())
+            && value.chars().count() <= METADATA_VALUE_CHARS_MAX
     };
     if metadata.len() <= METADATA_KEYS_MAX && metadata.iter().all(fits) {
         return Ok(());
     }
     let detail = format!(
-        "`metadata` takes up to {METADATA_KEYS_MAX} keys of 1 to {METADATA_KEY_BYTES_MAX} bytes, \
-         with values of up to {METADATA_VALUE_BYTES_MAX} bytes"
+        "`metadata` takes up to {METADATA_KEYS_MAX} keys of 1 to {METADATA_KEY_CHARS_MAX} characters, \
+         with values of up to {METADATA_VALUE_CHARS_MAX} characters"
     );
     Err(Problem::input(detail).with_code(ErrorCode::Metadata))
 }
 
-const NOTES_BYTES_MAX: usize = 6_000;
+const NOTES_CHARS_MAX: usize = 6_000;
 
 /// Maximum length of an e-mail address (RFC 5321).
 const EMAIL_BYTES_MAX: usize = 254;
@@ -111,7 +121,7 @@ pub(crate) fn email(text: &str) -> Option<String> {
 
 /// Checks the length of multi-line text and strips control characters other than newlines.
 pub(crate) fn lines(text: &str, what: &str) -> Result<String, Problem> {
-    if text.len() > NOTES_BYTES_MAX {
+    if text.chars().count() > NOTES_CHARS_MAX {
         return Err(Problem::input(format!("{what} is too long: keep it to about a page")));
     }
     let is_seen =

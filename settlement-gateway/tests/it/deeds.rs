@@ -59,9 +59,9 @@ async fn operator_commands_are_available_as_change_requests() {
         deed(&clerk, "/v1/freezes", json!({ "author": asha.author.to_string(), "reason": "lost" }), "lost");
         assert_eq!(sita.read("/v1/promises")["currencies"]["INR"], 500);
 
-        let long = json!({ "label": "नीला फ़ोन ".repeat(9) });
+        let long = json!({ "label": "नीला फ़ोन ".repeat(15) });
         let label = deed(&clerk, &format!("/v1/devices/{}/label", ravi.author), long, "two phones");
-        let detail = "this label is too long: only the first 48 characters fit";
+        let detail = "this label is too long: only the first 128 characters fit";
         assert_eq!(label["problem"]["detail"], detail);
         audited(api);
     });

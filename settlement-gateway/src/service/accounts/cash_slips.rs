@@ -3,8 +3,8 @@
 
 use crate::base::bounds::MEMO_CHARS_MAX;
 use crate::base::error_code::ErrorCode;
+use crate::base::text::one_line;
 use crate::service::error::Problem;
-use crate::service::validate;
 use hundi_node::money::plain_digit;
 
 /// Maximum length of a paper slip's number, in characters.
@@ -32,15 +32,15 @@ pub(crate) fn first_correction(reference: &[u8; 16]) -> Option<[u8; 16]> {
 
 /// Normalises and validates a one-line payment memo. A blank memo becomes `None`.
 pub(crate) fn parse_memo(text: Option<String>) -> Result<Option<String>, Problem> {
-    let seen = |text: String| text.trim().replace(validate::is_bidi_control, "");
-    let text = text.map(seen).filter(|text| !text.is_empty());
+    let text = text.map(|it| one_line(it.trim())).filter(|text| !text.is_empty());
     match text {
         Some(text) if text.chars().count() > MEMO_CHARS_MAX => {
             let detail = format!("a note can have at most {MEMO_CHARS_MAX} characters");
             Err(Problem::input(detail).with_code(ErrorCode::Memo))
         }
         Some(text) if text.contains(char::is_control) => {
-            Err(Problem::input("a note must be one line of text").with_code(ErrorCode::Memo))
+            Err(Problem::input("a note must not contain control characters")
+                .with_code(ErrorCode::Memo))
         }
         text => Ok(text),
     }

@@ -39,7 +39,7 @@ const LIFETIME: (u64, u64) = (365 * DAY, 5 * 366 * DAY);
 const OVERLAP: (u64, u64) = (DAY, 30 * DAY);
 /// Maximum API keys per customer.
 const KEYS_MAX: usize = 50;
-const NAME_BYTES_MAX: usize = 200;
+const NAME_CHARS_MAX: usize = 200;
 /// Minimum interval between updates of a key's last-used timestamp.
 const LAST_USED_INTERVAL_SECONDS: u64 = 60;
 
@@ -138,7 +138,7 @@ async fn add<By: Caller>(Call { app, by, .. }: Call<By>, mut body: AddKey) -> Re
     let first = |me: &Customer| me.account(None).map(|(account, _)| account.to_string());
     let key = Key {
         id: id.to_string(),
-        name: validate::line(&body.name, "name", NAME_BYTES_MAX)?,
+        name: validate::line(&body.name, "name", NAME_CHARS_MAX)?,
         account: by.customer().map(first).transpose()?,
         rights: body.rights,
         made,

@@ -25,7 +25,7 @@ use serde_json::json;
 pub(crate) const CURRENCY: &str = "MYR";
 /// Maximum number of recent transactions, tokens or QR codes that a dashboard includes.
 pub(crate) const DASHBOARD_ROWS: usize = 5_000;
-const ID_BYTES_MAX: usize = 100;
+const ID_CHARS_MAX: usize = 100;
 /// Opening balance of a user created automatically in sandbox mode, in major units.
 const DEMO_BALANCE: u32 = 10_000;
 
@@ -34,7 +34,10 @@ pub(crate) fn currency(code: &str) -> Result<Currency, Problem> {
 }
 
 pub(super) fn validate_id(id: &str) -> Result<String, Problem> {
-    validate::line(id, "user or merchant ID", ID_BYTES_MAX)
+    // An ID that validation would change is refused, so that two IDs never name one account.
+    let valid = validate::line(id, "user or merchant ID", ID_CHARS_MAX)?;
+    let detail = "the user or merchant ID must be one line, without invisible characters";
+    (valid == id.trim()).then_some(valid).ok_or_else(|| Problem::input(detail))
 }
 
 /// Derives the bank account ID for a client-supplied user ID. For the default currency, a UUID is

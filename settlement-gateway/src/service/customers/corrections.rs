@@ -92,14 +92,14 @@ async fn close(Call { app, at: account, .. }: Call) -> Result<Account, Problem> 
     show_account(&app, customer, row).await
 }
 
-/// Maximum length of a device label, in bytes.
-const LABEL_BYTES_MAX: usize = 128;
+/// Maximum length of a device label, in characters.
+const LABEL_CHARS_MAX: usize = 128;
 
 /// Validates a device label. An empty label removes the current one.
 pub(crate) fn parse_label(text: &str) -> Result<String, Problem> {
     match text.trim() {
         "" => Ok(String::new()),
-        label => validate::line(label, "label", LABEL_BYTES_MAX),
+        label => validate::line(label, "label", LABEL_CHARS_MAX),
     }
 }
 

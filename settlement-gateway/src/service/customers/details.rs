@@ -53,8 +53,8 @@ pub(crate) fn commands() -> Vec<Command> {
     ]
 }
 
-/// Maximum length of a single-line field such as the postal address, in bytes.
-const LINE_BYTES_MAX: usize = 600;
+/// Maximum length of a single-line field such as the postal address, in characters.
+const LINE_CHARS_MAX: usize = 600;
 const BIRTH_YEAR_MIN: i16 = 1900;
 #[rustfmt::skip]
 const MONTHS: [&str; 12] = [
@@ -145,11 +145,7 @@ fn normalise_details(app: &Service, typed: SetDetails) -> Result<SetDetails, Pro
     let line = |text: &str, what| {
         let parts =
             text.lines().map(|it| it.trim().trim_end_matches(',')).filter(|it| !it.is_empty());
-        validate::line(
-            &parts.collect::<Vec<_>>().join(", ").replace('\t', " "),
-            what,
-            LINE_BYTES_MAX,
-        )
+        validate::line(&parts.collect::<Vec<_>>().join(", "), what, LINE_CHARS_MAX)
     };
     Ok(SetDetails {
         phone: each(typed.phone, &|text| {

@@ -5,6 +5,7 @@
 //! a change to either can lift it.
 
 use crate::base::error_code::ErrorCode;
+use crate::base::text::is_bidi_control;
 use crate::config::android::IntegrityPolicy;
 use crate::dto::change_requests::State;
 use crate::dto::integrations::ApiScope::Read;
@@ -12,7 +13,7 @@ use crate::dto::integrity::{DeviceIntegrity, IntegrityDecision, IntegrityReport}
 use crate::service::audit_log::DEVICE_ACTOR;
 use crate::service::command::{Call, Command, read};
 use crate::service::error::Problem;
-use crate::service::{Service, parse_author, random, validate};
+use crate::service::{Service, parse_author, random};
 use crate::storage::db::change_requests::{self, ChangeRequest};
 use crate::storage::db::integrity::{LastChange, REPORTS, StoredReport};
 use crate::storage::db::{Database, erase};
@@ -118,7 +119,7 @@ fn sanitise(mut report: IntegrityReport) -> Result<IntegrityReport, Problem> {
     }
     let texts = [&mut report.model, &mut report.app_version, &mut report.keystore];
     for text in texts.into_iter().flatten() {
-        let visible = text.chars().filter(|it| !it.is_control() && !validate::is_bidi_control(*it));
+        let visible = text.chars().filter(|it| !it.is_control() && !is_bidi_control(*it));
         *text = visible.take(TEXT_CHARS_MAX).collect();
     }
     Ok(report)

@@ -31,16 +31,18 @@ pub(super) fn command() -> Command {
         .scopes(&[TakePayments])
         .rate(RateClass::Merchant)
         .idempotent(IdempotencyScope::Creation)
+        .body_limit(BODY_BYTES_MAX)
         .repeatable()
 }
 
 const LIFETIME_SECONDS: u64 = 3_600;
 const LIFETIME_DAYS_MAX: u64 = 30;
 const ITEMS_MAX: usize = 100;
-/// Maximum length of the merchant's order reference, short enough to fit in a statement's memo.
-const REFERENCE_BYTES_MAX: usize = 128;
-const DESCRIPTION_BYTES_MAX: usize = 1_000;
-const ITEM_NAME_BYTES_MAX: usize = 250;
+const REFERENCE_CHARS_MAX: usize = 200;
+const DESCRIPTION_CHARS_MAX: usize = 2_048;
+const ITEM_NAME_CHARS_MAX: usize = 250;
+/// Room for the longest order or link, even if every character is sent as a six-byte JSON escape.
+pub(super) const BODY_BYTES_MAX: usize = 256 * 1024;
 
 async fn create_own(call: Call, body: NewOrder) -> Result<OrderResponse, Problem> {
     let (key, Call { app, by: me, .. }) = (call.reference_or(None)?, call);
@@ -159,24 +161,32 @@ pub(super) async fn secret_id(app: &Service, key: Id) -> Result<Id, Problem> {
 pub(crate) fn check(body: &NewOrder) -> Result<(u64, Details), Problem> {
     validate::metadata(&body.metadata)?;
     payment_methods(body)?;
-    let line = |text: &Option<String>, code: ErrorCode, bytes_max| {
-        let text = text.as_deref().filter(|it| !it.trim().is_empty());
-        text.map(|it| validate::line(it, code.as_str(), bytes_max).map_err(|it| it.with_code(code)))
-            .transpose()
-    };
     let url = |text: &Option<String>, field| {
         text.as_deref().map(|it| validate::return_url(it, field)).transpose()
     };
     let details = Details {
         fingerprint: Some(fingerprint(json!(body))),
-        reference: line(&body.reference, ErrorCode::Reference, REFERENCE_BYTES_MAX)?,
-        description: line(&body.description, ErrorCode::Description, DESCRIPTION_BYTES_MAX)?,
+        reference: optional(body.reference.as_deref(), ErrorCode::Reference, |it| {
+            validate::line(it, "reference", REFERENCE_CHARS_MAX)
+        })?,
+        description: optional(body.description.as_deref(), ErrorCode::Description, |it| {
+            validate::text(it, "description", DESCRIPTION_CHARS_MAX)
+        })?,
         items: items(&body.items).map_err(|it| it.with_code(ErrorCode::Items))?,
         metadata: body.metadata.clone(),
         success_url: url(&body.success_url, "success_url")?,
         cancel_url: url(&body.cancel_url, "cancel_url")?,
     };
     Ok((total(body).map_err(|it| it.with_code(ErrorCode::Amount))?, details))
+}
+
+/// Validates a text unless it is missing or blank, and gives a failure the error `code`.
+pub(super) fn optional(
+    text: Option<&str>,
+    code: ErrorCode,
+    check: impl FnOnce(&str) -> Result<String, Problem>,
+) -> Result<Option<String>, Problem> {
+    text.filter(|it| !it.trim().is_empty()).map(check).transpose().map_err(|it| it.with_code(code))
 }
 
 pub(super) fn check_currency(body: &NewOrder, currency: Currency) -> Result<(), Problem> {
@@ -204,7 +214,7 @@ fn items(items: &[OrderItem]) -> Result<Vec<OrderItem>, Problem> {
         )));
     }
     let checked = |it: &OrderItem| {
-        Ok(OrderItem { name: validate::line(&it.name, "item name", ITEM_NAME_BYTES_MAX)?, ..*it })
+        Ok(OrderItem { name: validate::text(&it.name, "item name", ITEM_NAME_CHARS_MAX)?, ..*it })
     };
     items.iter().map(checked).collect()
 }

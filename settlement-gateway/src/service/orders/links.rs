@@ -32,6 +32,7 @@ pub(crate) fn commands() -> Vec<Command> {
         change(Authenticated, "/v1/payment-links", "Create a payment link", create_link)
             .scopes(&[TakePayments])
             .rate(RateClass::Merchant)
+            .body_limit(create::BODY_BYTES_MAX)
             .idempotent(IdempotencyScope::Creation),
         command::find("/v1/payment-links", "List payment links", list_links)
             .scopes(&[Read])

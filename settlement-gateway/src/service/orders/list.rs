@@ -3,6 +3,7 @@
 use super::{expiry, render};
 use crate::base::error_code::ErrorCode;
 use crate::base::payment_id::PaymentId;
+use crate::base::text::one_line;
 use crate::dto::integrations::ApiScope::Read;
 use crate::dto::orders::{OrderFilter, Orders};
 use crate::service::access::RateClass;
@@ -68,7 +69,7 @@ pub(crate) async fn page(
         let mut positions = Vec::new();
         for CustomerId(account) in &accounts {
             let list = match &filter.reference {
-                Some(reference) => index::by_reference(account, reference.trim()),
+                Some(reference) => index::by_reference(account, one_line(reference).trim()),
                 None => index::by_status(account, link.or(till), status),
             };
             positions.extend(index::range(db, list, bounds, SCANNED_MAX + 1)?);

@@ -23,7 +23,7 @@ use std::collections::BTreeMap;
 
 /// Maximum number of named tills (points of sale) per account, including archived ones.
 const TILLS_MAX: usize = 200;
-const NAME_BYTES_MAX: usize = 180;
+const NAME_CHARS_MAX: usize = 180;
 
 /// Each shop's tills, stored as one record per account so that a compare-and-swap can enforce the
 /// maximum count and unique names.
@@ -186,7 +186,7 @@ async fn update(Call { app, by: me, at: id, .. }: Call, body: TillUpdate) -> Res
 }
 
 fn parse_name(text: &str) -> Result<String, Problem> {
-    validate::line(text, "name", NAME_BYTES_MAX).map_err(|it| it.with_code(ErrorCode::TillName))
+    validate::line(text, "name", NAME_CHARS_MAX).map_err(|it| it.with_code(ErrorCode::TillName))
 }
 
 /// Stores the till that the callback `decide` returns, calling it again if a concurrent update

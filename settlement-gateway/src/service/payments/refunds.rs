@@ -63,7 +63,7 @@ pub(crate) fn admin_commands() -> Vec<command::Command> {
     vec![command::read("/v1/refunds/{id}", "Get a refund", read::show).scopes(&[ApiScope::Read])]
 }
 
-const REASON_BYTES_MAX: usize = 500;
+const REASON_CHARS_MAX: usize = 500;
 
 /// Refund reasons and metadata, keyed by the refund's idempotency reference. Erased with the
 /// refunding account.
@@ -82,7 +82,7 @@ impl Notes {
         validate::metadata(&body.metadata)?;
         let reason = body.reason.as_deref().filter(|it| !it.trim().is_empty());
         Ok(Self {
-            reason: reason.map(|it| validate::line(it, "reason", REASON_BYTES_MAX)).transpose()?,
+            reason: reason.map(|it| validate::text(it, "reason", REASON_CHARS_MAX)).transpose()?,
             metadata: body.metadata.clone(),
             order: order.map(|it| PaymentId(it).to_string()),
         })

@@ -28,14 +28,14 @@ pub(crate) fn commands() -> Vec<Command> {
 }
 
 /// Maximum size of the notice shown to customers: enough for two sentences in two languages.
-const NOTICE_BYTES_MAX: usize = 600;
+const NOTICE_CHARS_MAX: usize = 600;
 
 async fn list(app: &Service) -> Result<Switches, Problem> {
     Ok(Switches { off: app.with_db(kill_switches::all).await? })
 }
 
 async fn switch_off(Call { app, .. }: Call, body: SwitchOff) -> Result<Switches, Problem> {
-    let notice = validate::line(&body.notice, "notice", NOTICE_BYTES_MAX)?;
+    let notice = validate::line(&body.notice, "notice", NOTICE_CHARS_MAX)?;
     let (way, group, since) = (body.way, body.group, app.clock.now());
     recovery_records::record(&app, Fact::Switch { way, group, off_since: Some(since) }).await?;
     let switch = Switch { way, group, notice, since };

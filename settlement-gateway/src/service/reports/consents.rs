@@ -25,7 +25,7 @@ use jiff::ToSpan;
 use serde::{Deserialize, Serialize};
 use utoipa::ToSchema;
 
-const PURPOSE_BYTES_MAX: usize = 240;
+const PURPOSE_CHARS_MAX: usize = 240;
 const DAYS_MAX: u16 = 366;
 const HISTORY_MONTHS_MAX: u8 = 24;
 /// Maximum number of open statement-sharing consents per customer, counted separately for those
@@ -166,7 +166,7 @@ async fn create(
     Call { app, by: me, .. }: Call,
     body: NewConsent,
 ) -> Result<ConsentResponse, Problem> {
-    let purpose = validate::line(&body.purpose, "purpose", PURPOSE_BYTES_MAX)
+    let purpose = validate::line(&body.purpose, "purpose", PURPOSE_CHARS_MAX)
         .map_err(|it| it.with_code(ErrorCode::BadPurpose))?;
     if !(1..=DAYS_MAX).contains(&body.days) || body.history_months > HISTORY_MONTHS_MAX {
         let detail = format!(

@@ -61,7 +61,7 @@ pub(super) fn commands() -> Vec<Command> {
     ]
 }
 
-const NOTE_BYTES_MAX: usize = 1_000;
+const NOTE_CHARS_MAX: usize = 1_000;
 
 impl Review {
     /// Creates an open review with no payment, matched rules or note.
@@ -184,7 +184,7 @@ async fn open_review(
 ) -> Result<Review, Problem> {
     let (id, Call { app, at: account, .. }) =
         (CustomerId(call.reference_or(body.reference)?).to_string(), call);
-    let note = Some(validate::line(&body.note, "note", NOTE_BYTES_MAX)?);
+    let note = Some(validate::line(&body.note, "note", NOTE_CHARS_MAX)?);
     let (account, _) = manage::find(&app, &account).await?;
     let payment = match &body.payment {
         Some(id) => Some(find_payment(&app, account, id).await?),

@@ -9,6 +9,7 @@ use super::Database;
 use super::collections::Collection;
 use crate::base::bounds::MEMO_CHARS_MAX;
 use crate::base::payment_id::PaymentId;
+use crate::base::text::one_line;
 use crate::dto::orders::{CaptureMethod, Failure, OrderItem, OrderStatus, PaymentMethod};
 use crate::storage::journal::StoreError;
 use borsh::{BorshDeserialize, BorshSerialize};
@@ -191,7 +192,7 @@ impl Order {
         if parts.is_empty() {
             return format!("Order {}", PaymentId(self.state.id));
         }
-        parts.join(": ").chars().take(MEMO_CHARS_MAX).collect()
+        one_line(&parts.join(": ")).chars().take(MEMO_CHARS_MAX).collect()
     }
 }
 

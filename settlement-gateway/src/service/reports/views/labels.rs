@@ -18,7 +18,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use utoipa::ToSchema;
 
 const TAGS_MAX: usize = 5;
-const TAG_BYTES_MAX: usize = 72;
+const TAG_CHARS_MAX: usize = 72;
 
 /// Replaces the label of the line that `account`, `date` and `id` identify.
 #[derive(Deserialize, ToSchema)]
@@ -129,7 +129,7 @@ fn validate_label(body: &LabelRequest) -> Result<LineLabel, Problem> {
         return Err(Problem::input(format!("use at most {TAGS_MAX} tags on a line"))
             .with_code(ErrorCode::BadTag));
     }
-    let tags = body.tags.iter().map(|it| validate::line(&normalise_tag(it), "tag", TAG_BYTES_MAX));
+    let tags = body.tags.iter().map(|it| validate::line(&normalise_tag(it), "tag", TAG_CHARS_MAX));
     let tags =
         tags.collect::<Result<BTreeSet<_>, _>>().map_err(|it| it.with_code(ErrorCode::BadTag))?;
     Ok(LineLabel {
