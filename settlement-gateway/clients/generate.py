@@ -87,6 +87,23 @@ def generate_python(document: Path, out: Path) -> None:
     # A warning means that a route or schema was left out.
     options = [f"--path={document}", f"--config={config}", f"--output-path={out}", "--overwrite", "--fail-on-warning"]
     subprocess.run([sys.executable, "-m", "openapi_python_client", "generate", *options], env=environment, check=True)
+    accept_dicts(out / "hundi_client/models", document)
+
+
+def accept_dicts(models: Path, document: Path) -> None:
+    """Lets a request take a plain dict for any nested object, such as `metadata`. The generated classes keep working."""
+    operations = [it for path in json.loads(document.read_text())["paths"].values() for it in path.values()]
+    requests = set(re.findall(r"#/components/schemas/(\w+)", json.dumps([it.get("requestBody") for it in operations])))
+    sources = {path: path.read_text(encoding="utf-8") for path in models.glob("*.py")}
+    # A free-form object's class has only a docstring before its additional properties.
+    free_form = r'^class (\w+):\n\s+"""(?:(?!""").)*"""\s+additional_properties: (dict\[[^=]*\]) ='
+    dicts = dict(re.findall(free_form, "".join(sources.values()), re.MULTILINE | re.DOTALL))
+    for path, source in sources.items():
+        source = re.sub(r"= ([\w.]+)\.to_dict\(\)", r"= \1 if isinstance(\1, dict) else \1.to_dict()", source)
+        if requests.intersection(re.findall(r"^class (\w+):", source, re.MULTILINE)):
+            for name, plain in dicts.items():
+                source = re.sub(rf"^    \w+: .*\b{name}\b", rf"\g<0> | {plain}", source, flags=re.MULTILINE)
+        path.write_text(source, encoding="utf-8")
 
 
 def generate_typescript(document: Path, out: Path) -> None:

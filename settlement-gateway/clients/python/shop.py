@@ -60,7 +60,12 @@ def storefront() -> str:
 def buy(cart: str) -> str:
     """Returns the checkout URL. The cart's id is the idempotency key, so a double click creates one order."""
     body = models.NewOrder(
-        amount_minor=PRICE_MINOR, description="Assam tea", reference=cart, success_url=f"{shop_url}/thanks", cancel_url=shop_url
+        amount_minor=PRICE_MINOR,
+        description="Assam tea",
+        reference=cart,
+        metadata={"sku": "assam-250g"},
+        success_url=f"{shop_url}/thanks",
+        cancel_url=shop_url,
     )
     order = checked(create_order.sync(client=client, body=body, idempotency_key=cart))
     orders[order.id] = order
@@ -68,7 +73,7 @@ def buy(cart: str) -> str:
 
 
 def refund(order_id: str) -> None:
-    body = models.NewOrderRefund(reason="requested_by_customer")
+    body = models.NewOrderRefund(reason="requested_by_customer", metadata={"source": "storefront"})
     checked(create_order_refund.sync(order_id, client=client, body=body, idempotency_key=f"refund-{order_id}"))
     refresh(order_id)
 

@@ -39,7 +39,14 @@ async function buy(cart: string): Promise<Reply> {
   const order = checked(await hundi.createOrder({
     client,
     headers: { "Idempotency-Key": cart },
-    body: { amount_minor: PRICE_MINOR, description: "Assam tea", reference: cart, success_url: `${shopUrl}/thanks`, cancel_url: shopUrl },
+    body: {
+      amount_minor: PRICE_MINOR,
+      description: "Assam tea",
+      reference: cart,
+      metadata: { sku: "assam-250g" },
+      success_url: `${shopUrl}/thanks`,
+      cancel_url: shopUrl,
+    },
   }));
   orders.set(order.id, order);
   return { status: 303, location: String(order.checkout_url) };

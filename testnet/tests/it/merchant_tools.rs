@@ -206,7 +206,9 @@ fn buy_and_refund_in_the_example_shop(language: &str) {
 
     assert_eq!([0; 2].map(|_| submit("/refund", id).status().as_u16()), [303; 2]);
     shop.line(&format!("order.refunded {id}"));
-    assert_eq!(sandbox.api(&format!("/v1/orders/{id}"), None)["status"], "refunded");
+    let order = sandbox.api(&format!("/v1/orders/{id}"), None);
+    assert_eq!(order["status"], "refunded");
+    assert_eq!(order["metadata"], json!({ "sku": "assam-250g" }));
     assert_eq!(shop.output.iter().filter(|it| it.starts_with("ship")).count(), 1);
 }
 
