@@ -1,6 +1,10 @@
 //! Webhook delivery: in order and at least once, with one thread per active webhook. There is no
 //! queue; each webhook has a cursor in the event feed. A lease lets one gateway deliver at a time,
 //! and another takes over when it expires.
+//!
+//! A failing webhook is retried on a schedule. A new event also triggers an *early attempt*, so that
+//! it does not wait for hours after the receiver has recovered. A failed attempt keeps its lease for
+//! a while, which limits the rate of early attempts across all gateways.
 
 mod schedule;
 
@@ -29,6 +33,8 @@ const LEASE_SECONDS: u64 = 30;
 const CONCURRENCY_MAX: usize = 500;
 /// Retry delays in seconds. The last one repeats.
 const RETRY_DELAYS: [u64; 9] = [5, 30, 120, 600, 1_800, 3_600, 7_200, 14_400, RETRY_AFTER_MAX];
+/// Minimum number of seconds between a failed attempt and an early attempt.
+const EARLY_PAUSE: u64 = 60;
 /// Seconds of continuous failure after which a webhook is parked (no longer retried).
 const PARKED_AFTER: u64 = 3 * 86_400;
 
@@ -69,9 +75,10 @@ impl Dispatcher {
             return Ok(());
         }
         self.wake(app).await?;
-        for id in self.schedule.start_deliveries(app.clock.now()) {
+        for (id, has_news) in self.schedule.start_deliveries(app.clock.now()) {
             let app = Arc::clone(app);
-            self.deliveries.spawn(async move { (id, deliver(&app, id).await.unwrap_or(false)) });
+            self.deliveries
+                .spawn(async move { (id, deliver(&app, id, has_news).await.unwrap_or(false)) });
         }
         Ok(())
     }
@@ -124,6 +131,37 @@ fn is_due(webhook: &StoredWebhook, now: u64) -> bool {
         && webhook.lease.as_ref().is_none_or(|(until, _)| has_come(*until, LEASE_SECONDS))
 }
 
+/// Returns whether a failing webhook may be tried before its next scheduled retry.
+fn may_try_early(webhook: &StoredWebhook, now: u64) -> bool {
+    webhook.hook.failing.as_ref().is_some_and(|it| it.next_try.is_some())
+        && webhook.lease.as_ref().is_none_or(|(until, _)| *until <= now)
+}
+
+/// Records a failed attempt in a leased webhook. An early attempt neither counts as a try nor
+/// advances the retry schedule.
+fn record_failure(
+    webhook: &mut StoredWebhook,
+    refused: webhook_client::DeliveryError,
+    is_early: bool,
+    now: u64,
+) {
+    let pause_ends = now + EARLY_PAUSE.max(refused.retry_after);
+    let failing = match webhook.hook.failing.take() {
+        Some(before) if is_early && !refused.is_gone => WebhookFailure {
+            problem: refused.problem,
+            next_try: before.next_try.max(Some(now + refused.retry_after)),
+            ..before
+        },
+        before => next_retry_state(before.as_ref(), refused, now),
+    };
+    let until = failing.next_try.map(|at| at.min(pause_ends));
+    webhook.lease = until.zip(webhook.lease.take().map(|(_, holder)| holder));
+    if failing.next_try.is_none() {
+        tracing::warn!(webhook = webhook.hook.id, failing.problem, "a webhook is parked");
+    }
+    webhook.hook.failing = Some(failing);
+}
+
 /// Computes a webhook's retry state after another failed attempt.
 fn next_retry_state(
     before: Option<&WebhookFailure>,
@@ -141,10 +179,14 @@ fn next_retry_state(
     }
 }
 
-/// Posts a webhook's undelivered events. Returns whether it has caught up.
-async fn deliver(app: &Service, id: RowId) -> Result<bool, Problem> {
+/// Posts a webhook's undelivered events. `has_news` allows an early attempt. Returns whether the
+/// webhook has caught up.
+async fn deliver(app: &Service, id: RowId, has_news: bool) -> Result<bool, Problem> {
     let held = app.with_db(move |db| WEBHOOKS.get(db, &id)).await?;
-    let Some(mut held) = held.filter(|it| is_due(it, app.clock.now())) else { return Ok(false) };
+    let now = app.clock.now();
+    let held = held.filter(|it| is_due(it, now) || has_news && may_try_early(it, now));
+    let Some(mut held) = held else { return Ok(false) };
+    let is_early = !is_due(&held, now);
     let account: Option<CustomerId> =
         held.hook.account.as_deref().map(|it| parse(it, "account")).transpose()?;
     loop {
@@ -170,16 +212,13 @@ async fn deliver(app: &Service, id: RowId) -> Result<bool, Problem> {
         let events = ids::identify(app, events).await?;
         let client = app.outbound.client(app.outbound.networks(&leased.who));
         let posted = webhook_client::deliver_batch(leased.hook.clone(), events, client).await?;
-        held = StoredWebhook { lease: None, ..leased.clone() };
+        held = leased.clone();
         if let Some(after) = posted.is_complete.then(|| part.next.to_string()).or(posted.last) {
             (held.hook.after, held.hook.failing) = (after, None);
         }
-        if let Some(refused) = posted.failure {
-            let failing = next_retry_state(held.hook.failing.as_ref(), refused, app.clock.now());
-            if failing.next_try.is_none() {
-                tracing::warn!(webhook = held.hook.id, failing.problem, "a webhook is parked");
-            }
-            held.hook.failing = Some(failing);
+        match posted.failure {
+            Some(refused) => record_failure(&mut held, refused, is_early, app.clock.now()),
+            None => held.lease = None,
         }
         if !compare_and_swap(app, leased, &held).await? || held.hook.failing.is_some() {
             return Ok(false);
@@ -215,6 +254,7 @@ async fn compare_and_swap(
 #[cfg(test)]
 mod tests {
     use super::*;
+    use serde_json::json;
 
     #[test]
     fn retries_back_off_for_three_days_then_stop() {
@@ -233,5 +273,25 @@ mod tests {
         assert!((PARKED_AFTER..PARKED_AFTER + 21_600).contains(&times[times.len() - 1]));
         assert_eq!((failing.since, failing.tries), (0, 20));
         assert_eq!(next_retry_state(None, down(true), 0).next_try, None);
+    }
+
+    #[test]
+    fn early_attempts_are_spaced_and_keep_the_retry_schedule() {
+        for (retry_after, is_gone, early, next_try, tries) in [
+            (0, false, Some(160), Some(7_200), 7),
+            (600, false, Some(700), Some(7_200), 7),
+            (9_000, false, Some(9_100), Some(9_100), 7),
+            (0, true, None, None, 8),
+        ] {
+            let failing = json!({ "since": 0, "tries": 7, "problem": "down", "next_try": 7_200 });
+            let row = json!({ "id": "", "url": "", "types": [], "made": 0, "after": "0", "who": "", "replays": 0, "lease": [130, "l"], "failing": failing });
+            let mut row: StoredWebhook = serde_json::from_value(row).unwrap();
+            let refused =
+                webhook_client::DeliveryError { problem: String::new(), is_gone, retry_after };
+            record_failure(&mut row, refused, true, 100);
+            assert_eq!((100..10_000).find(|now| may_try_early(&row, *now)), early);
+            assert_eq!((100..10_000).find(|now| is_due(&row, *now)), next_try);
+            assert_eq!(row.hook.failing.unwrap().tries, tries);
+        }
     }
 }

@@ -1,7 +1,7 @@
 //! Webhook scheduling: selects the webhooks that are due for delivery, without scanning idle or
 //! parked (no longer retried) ones.
 
-use super::{CONCURRENCY_MAX, is_due};
+use super::{CONCURRENCY_MAX, is_due, may_try_early};
 use crate::base::rescan::RowId;
 use crate::storage::db::integrations::StoredWebhook;
 use std::collections::{BTreeMap, BTreeSet};
@@ -17,8 +17,9 @@ pub(super) struct Schedule {
     /// The bank's own webhooks that failed and are no longer retried, counted for a metric.
     /// Customers' webhooks are excluded.
     parked: BTreeSet<RowId>,
-    /// Webhooks that may have undelivered events.
-    pending: BTreeSet<RowId>,
+    /// Webhooks that may have undelivered events, each with whether any arrived since its last
+    /// attempt began.
+    pending: BTreeMap<RowId, bool>,
     busy: BTreeSet<RowId>,
 }
 
@@ -37,7 +38,7 @@ impl Schedule {
 
     /// Updates the schedule from a webhook's current row; `None` means that it was deleted.
     pub(super) fn set(&mut self, id: RowId, row: Option<StoredWebhook>) {
-        let (was_pending, old) = (self.pending.remove(&id), self.rows.remove(&id));
+        let (pending, old) = (self.pending.remove(&id), self.rows.remove(&id));
         if let Some(old) = &old {
             self.by_account.remove(&(old.hook.account.clone(), id));
             self.parked.remove(&id);
@@ -47,8 +48,10 @@ impl Schedule {
             self.parked.extend(row.who.is_empty().then_some(id));
         } else {
             self.by_account.insert((row.hook.account.clone(), id));
-            if was_pending || old.is_none_or(|old| old.replays != row.replays || is_parked(&old)) {
-                self.pending.insert(id);
+            if pending.is_some()
+                || old.is_none_or(|old| old.replays != row.replays || is_parked(&old))
+            {
+                self.pending.insert(id, pending.unwrap_or(false));
             }
         }
         self.rows.insert(id, row);
@@ -67,25 +70,38 @@ impl Schedule {
 
     pub(super) fn wake(&mut self, account: Option<String>) {
         let own = self.by_account.range((account.clone(), [0; 16])..=(account, [u8::MAX; 16]));
-        self.pending.extend(own.map(|(_, id)| id));
+        self.pending.extend(own.map(|(_, id)| (*id, true)));
     }
 
     pub(super) fn wake_all(&mut self) {
-        self.pending.extend(self.by_account.iter().map(|(_, id)| id));
+        self.pending.extend(self.by_account.iter().map(|(_, id)| (*id, true)));
     }
 
-    pub(super) fn start_deliveries(&mut self, now: u64) -> Vec<RowId> {
-        let is_ready = |id: &RowId| {
-            !self.busy.contains(id) && self.rows.get(id).is_some_and(|it| is_due(it, now))
+    /// Returns the webhooks to deliver now, each with whether it has new events. Early attempts use
+    /// only half of the slots, so that dead receivers cannot crowd out the others.
+    pub(super) fn start_deliveries(&mut self, now: u64) -> Vec<(RowId, bool)> {
+        let mut started = self.start_where(CONCURRENCY_MAX, |row, _| is_due(row, now));
+        let is_early = |row: &StoredWebhook, has_news: bool| has_news && may_try_early(row, now);
+        started.extend(self.start_where(CONCURRENCY_MAX / 2, is_early));
+        started
+    }
+
+    fn start_where(
+        &mut self,
+        busy_max: usize,
+        may_start: impl Fn(&StoredWebhook, bool) -> bool,
+    ) -> Vec<(RowId, bool)> {
+        let is_ready = |(id, has_news): &(RowId, bool)| {
+            !self.busy.contains(id) && self.rows.get(id).is_some_and(|it| may_start(it, *has_news))
         };
-        let ready: Vec<RowId> = self
+        let ready: Vec<(RowId, bool)> = self
             .pending
             .iter()
-            .copied()
+            .map(|(id, has_news)| (*id, *has_news))
             .filter(is_ready)
-            .take(CONCURRENCY_MAX - self.busy.len())
+            .take(busy_max.saturating_sub(self.busy.len()))
             .collect();
-        for id in &ready {
+        for (id, _) in &ready {
             self.pending.remove(id);
             self.busy.insert(*id);
         }
@@ -94,7 +110,9 @@ impl Schedule {
 
     pub(super) fn finish_delivery(&mut self, id: RowId, has_all: bool) {
         self.busy.remove(&id);
-        self.pending.extend((!has_all).then_some(id));
+        if !has_all {
+            self.pending.entry(id).or_insert(false);
+        }
     }
 }
 
@@ -120,7 +138,7 @@ mod tests {
             schedule.set_range(sweep.advance(&page), page);
         }
         while !schedule.pending.is_empty() {
-            for id in schedule.start_deliveries(0) {
+            for (id, _) in schedule.start_deliveries(0) {
                 schedule.finish_delivery(id, true);
                 turns.push(u128::from_be_bytes(id));
             }
@@ -146,10 +164,10 @@ mod tests {
     fn event_during_delivery_schedules_another_delivery() {
         let (mut schedule, (id, row)) = (Schedule::default(), row(1, 0));
         schedule.set(id, Some(row));
-        assert_eq!(schedule.start_deliveries(0), [id]);
+        assert_eq!(schedule.start_deliveries(0), [(id, false)]);
         schedule.wake(Some("1".to_owned()));
         assert!(schedule.start_deliveries(0).is_empty());
         schedule.finish_delivery(id, true);
-        assert_eq!(schedule.start_deliveries(0), [id]);
+        assert_eq!(schedule.start_deliveries(0), [(id, true)]);
     }
 }

@@ -1,13 +1,15 @@
-//! Webhook creation and delivery rules: duplicates, permitted networks, certificate authorities and
-//! `Retry-After`.
+//! Webhook creation and delivery rules: duplicates, permitted networks, certificate authorities,
+//! `Retry-After` and early attempts.
 
 use crate::counter::customer;
-use crate::events::text;
-use crate::gateway::{Running, init, until};
+use crate::events::{all, text};
+use crate::gateway::{Running, advance, init, until};
 use hundi_gateway::base::clock::Clock;
 use hundi_gateway::config::{BackOffice, Options};
+use hundi_transports::conformance::PATIENCE;
 use serde_json::{Value, json};
 use std::sync::Arc;
+use std::sync::atomic::{AtomicU16, Ordering};
 use std::thread;
 use tokio::io::{AsyncReadExt, AsyncWriteExt};
 use tokio::net::TcpListener;
@@ -90,6 +92,51 @@ async fn webhook_delivery_honours_network_allowlist_custom_ca_and_retry_after() 
         tested.await;
         gateway.stop().await;
     }
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn new_event_does_not_wait_for_an_old_retry() {
+    let (dir, status) = (tempfile::tempdir().unwrap(), Arc::new(AtomicU16::new(500)));
+    let (port, received) = super::receiver(Arc::clone(&status)).await;
+    let mut desk = BackOffice::default();
+    desk.programs.webhook_networks = vec!["127.0.0.1/32".parse().unwrap()];
+    let (gateway, _) = Running::start_for_people_by(&init(&dir.path().join("bank")), desk).await;
+    let tested = gateway.with(move |bank| {
+        let opened = bank.ok("/v1/accounts", &json!({ "name": "Asha", "currency": "INR" }));
+        let fund = format!("/v1/accounts/{}/fund", text(&opened["account"]));
+        let deposit = || bank.ok(&fund, &json!({ "amount_minor": 1 }));
+        let url = format!("http://127.0.0.1:{port}/shop");
+        let hook = bank.ok("/v1/webhooks", &json!({ "url": url }));
+        let path = format!("/v1/webhooks/{}", text(&hook["id"]));
+        deposit();
+        // After five tries, the next retry is half an hour away.
+        for (tries, delay) in (1..).zip([5, 30, 120, 600]) {
+            until(bank, &path, |it| it["failing"]["tries"].as_u64() >= Some(tries));
+            advance(bank, delay);
+        }
+        let before = until(bank, &path, |it| it["failing"]["tries"] == 5);
+
+        status.store(502, Ordering::SeqCst);
+        deposit();
+        advance(bank, 60);
+        let after = until(bank, &path, |it| text(&it["failing"]["problem"]).contains("502"));
+        for field in ["since", "tries", "next_try"] {
+            assert_eq!(after["failing"][field], before["failing"][field], "{field}");
+        }
+
+        status.store(200, Ordering::SeqCst);
+        deposit();
+        advance(bank, 60);
+        let events = all(bank, text(&hook["after"]), 100);
+        assert_eq!(events.iter().filter(|it| it["type"] == "cash.in").count(), 3);
+        for event in events {
+            let (_, body) = received.recv_timeout(PATIENCE).unwrap();
+            assert_eq!(serde_json::from_slice::<Value>(&body).unwrap()["cursor"], event["cursor"]);
+        }
+        until(bank, &path, |it| it["failing"].is_null());
+    });
+    tested.await;
+    gateway.stop().await;
 }
 
 #[tokio::test(flavor = "multi_thread")]
