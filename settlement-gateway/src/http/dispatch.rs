@@ -6,7 +6,7 @@ use super::statuses::Statuses;
 use crate::dto::change_requests::REASON_HEADER;
 use crate::dto::integrations::Key;
 use crate::service::access::Access;
-use crate::service::command::{Call, Caller, Command, InputKind};
+use crate::service::command::{Call, Caller, Command, InputKind, Reply};
 use crate::service::current_customer::CurrentCustomer;
 use crate::service::error::Problem;
 use crate::service::idempotency::IdempotencyScope::Creation;
@@ -72,7 +72,7 @@ async fn run_admin_command(
     command: &'static Command,
     call: Call<Principal>,
     request: Request,
-) -> Result<Vec<u8>, Problem> {
+) -> Result<Reply, Problem> {
     // The operator and API clients may justify a write in a request header, for the audit log.
     // Staff do not use the header: their writes go through change requests, which include a reason.
     let is_auditable = command.is_change && !command.is_direct && !call.by.is_staff();
@@ -101,10 +101,10 @@ async fn run_admin_command(
             None => command.execute(call, input).await,
         }
     });
-    match keyed {
-        Some(keyed) => replay::once(app, keyed, work).await,
-        None => work.await,
-    }
+    Ok(Reply::from(match keyed {
+        Some(keyed) => replay::once(app, keyed, work).await?,
+        None => work.await?,
+    }))
 }
 
 /// Runs a customer API request that creates an object. The idempotency key is optional for such
@@ -145,9 +145,9 @@ async fn run_customer_command(
     command: &'static Command<CurrentCustomer>,
     call: Call<CurrentCustomer>,
     request: Request,
-) -> Result<Vec<u8>, Problem> {
+) -> Result<Reply, Problem> {
     if command.idempotency == Some(Creation) {
-        return Box::pin(run_creation(command, call, request)).await;
+        return Box::pin(run_creation(command, call, request)).await.map(Reply::from);
     }
     let key = request.headers().get(idempotency::HEADER).map(|key| key.as_bytes());
     let number = command.idempotency.map(|kind| kind.derive_id(key, &call.by)).transpose()?;
@@ -155,7 +155,7 @@ async fn run_customer_command(
     if command.is_payment {
         complaints::run_recording_rejection(command, call, input).await
     } else {
-        command.execute(call, input).await
+        command.reply(call, input).await
     }
 }
 
@@ -167,7 +167,7 @@ fn routes<S, By, F>(
 where
     S: Clone + Send + Sync + 'static,
     By: Caller,
-    F: Future<Output = Result<Vec<u8>, Problem>> + Send + 'static,
+    F: Future<Output = Result<Reply, Problem>> + Send + 'static,
 {
     let current = commands.iter().map(|it| (it, it.path.to_owned()));
     let former = commands.iter().filter_map(|it| Some((it, deprecated_path(it.path)?)));
@@ -196,7 +196,10 @@ where
                             let done = answer(command, call, request).await;
                             respond(
                                 command,
-                                done.and_then(|it| statuses.add(it, command.path, now)),
+                                done.and_then(|it| {
+                                    let body = statuses.add(it.body, command.path, now)?;
+                                    Ok(Reply { body, ..it })
+                                }),
                             )
                         }
                         Err(error) => error,
@@ -231,12 +234,11 @@ async fn authorise_call<By: Caller>(
     Ok(Call { app, by, at, number: None })
 }
 
-fn respond<By: Caller>(command: &Command<By>, answer: Result<Vec<u8>, Problem>) -> Response {
+fn respond<By: Caller>(command: &Command<By>, answer: Result<Reply, Problem>) -> Response {
     match answer {
-        Ok(file) if command.returns_file => File(file).into_response(),
-        Ok(json) => {
-            let waits = command.is_pending.is_some_and(|waits| waits(&json));
-            let status = if waits { StatusCode::ACCEPTED } else { StatusCode::OK };
+        Ok(file) if command.returns_file => File(file.body).into_response(),
+        Ok(Reply { body: json, is_pending }) => {
+            let status = if is_pending { StatusCode::ACCEPTED } else { StatusCode::OK };
             (status, [(header::CONTENT_TYPE, "application/json")], json).into_response()
         }
         Err(error) => error.into_response(),

@@ -14,8 +14,8 @@ use super::{Service, reference};
 use crate::dto::change_requests::ApprovalReason;
 use crate::dto::integrations::ApiScope;
 use crate::dto::staff::Role;
-use futures::FutureExt;
 use futures::future::BoxFuture;
+use futures::{FutureExt, TryFutureExt};
 use hundi_node::api::openapi::{DescribeFn, File, describe_operation};
 use hundi_node::named;
 use serde::de::DeserializeOwned;
@@ -107,8 +107,6 @@ pub(crate) struct Command<By: Caller = Principal> {
     /// Whether the handler deduplicates by idempotency key itself, so that running it twice is
     /// safe.
     pub(crate) is_repeatable: bool,
-    /// Detects a response body that means "still pending", which is sent as 202 Accepted.
-    pub(crate) is_pending: Option<fn(&[u8]) -> bool>,
     /// Whether staff call this write endpoint directly, outside the change request (audit and
     /// approval) workflow. Examples: approving a request, logging a complaint, previewing a file.
     pub(crate) is_direct: bool,
@@ -140,7 +138,20 @@ type ApprovalPolicy = for<'a> fn(
 
 /// A type-erased handler that decodes the raw input and returns the response future.
 type Handler<By> = Box<dyn Fn(Call<By>, Vec<u8>) -> Result<ResponseFuture, Problem> + Send + Sync>;
-type ResponseFuture = BoxFuture<'static, Result<Vec<u8>, Problem>>;
+type ResponseFuture = BoxFuture<'static, Result<Reply, Problem>>;
+
+/// A handler's serialised response.
+pub(crate) struct Reply {
+    pub(crate) body: Vec<u8>,
+    /// Whether the outcome is still open, which is sent as 202 Accepted.
+    pub(crate) is_pending: bool,
+}
+
+impl From<Vec<u8>> for Reply {
+    fn from(body: Vec<u8>) -> Self {
+        Self { body, is_pending: false }
+    }
+}
 
 /// Defines a read-only command without query parameters.
 pub(super) fn read<By: Caller, A, F>(
@@ -149,7 +160,7 @@ pub(super) fn read<By: Caller, A, F>(
     work: impl Fn(Call<By>) -> F + Send + Sync + 'static,
 ) -> Command<By>
 where
-    A: Serialize + ToSchema,
+    A: Serialize + ToSchema + 'static,
     F: Future<Output = Result<A, Problem>> + Send + 'static,
 {
     let run = move |call: Call<By>, _| Ok(json_response(work(call)));
@@ -164,7 +175,7 @@ pub(super) fn find<By: Caller, Q, A, F>(
 ) -> Command<By>
 where
     Q: DeserializeOwned + IntoParams + 'static,
-    A: Serialize + ToSchema,
+    A: Serialize + ToSchema + 'static,
     F: Future<Output = Result<A, Problem>> + Send + 'static,
 {
     let run =
@@ -186,7 +197,9 @@ where
     Q: DeserializeOwned + IntoParams + 'static,
     F: Future<Output = Result<Vec<u8>, Problem>> + Send + 'static,
 {
-    let run = move |call: Call, query: Vec<u8>| Ok(work(call, input::query(&query)?).boxed());
+    let run = move |call: Call, query: Vec<u8>| {
+        Ok(work(call, input::query(&query)?).map_ok(Reply::from).boxed())
+    };
     let command =
         Command::new(path, summary, describe_operation::<QueryResult<Q>, File>, Box::new(run));
     Command { returns_file: true, ..command }
@@ -200,7 +213,7 @@ pub(super) fn act<By: Caller, A, F>(
     work: impl Fn(Call<By>) -> F + Send + Sync + 'static,
 ) -> Command<By>
 where
-    A: Serialize + ToSchema,
+    A: Serialize + ToSchema + 'static,
     F: Future<Output = Result<A, Problem>> + Send + 'static,
 {
     read(path, summary, work).changes(role)
@@ -215,11 +228,28 @@ pub(super) fn change<By: Caller, B, A, F>(
 ) -> Command<By>
 where
     B: DeserializeOwned + ToSchema + 'static,
-    A: Serialize + ToSchema,
+    A: Serialize + ToSchema + 'static,
     F: Future<Output = Result<A, Problem>> + Send + 'static,
 {
-    let run =
-        move |call: Call<By>, body: Vec<u8>| Ok(json_response(work(call, Body::read(&body)?)));
+    change_or_pend(role, path, summary, work, |_| false)
+}
+
+/// Like [`change`], but responds with 202 Accepted if the outcome `is_pending`.
+pub(super) fn change_or_pend<By: Caller, B, A, F>(
+    role: By::Role,
+    path: &'static str,
+    summary: &'static str,
+    work: impl Fn(Call<By>, B) -> F + Send + Sync + 'static,
+    is_pending: fn(&A) -> bool,
+) -> Command<By>
+where
+    B: DeserializeOwned + ToSchema + 'static,
+    A: Serialize + ToSchema + 'static,
+    F: Future<Output = Result<A, Problem>> + Send + 'static,
+{
+    let run = move |call: Call<By>, body: Vec<u8>| {
+        Ok(json_reply(work(call, Body::read(&body)?), is_pending))
+    };
     let command =
         Command::new(path, summary, describe_operation::<Body<B>, Body<A>>, Box::new(run))
             .changes(role);
@@ -236,7 +266,7 @@ pub(super) fn file_upload<A, F>(
     work: impl Fn(Call, Vec<u8>) -> F + Send + Sync + 'static,
 ) -> Command
 where
-    A: Serialize + ToSchema,
+    A: Serialize + ToSchema + 'static,
     F: Future<Output = Result<A, Problem>> + Send + 'static,
 {
     let run = move |call: Call, file: Vec<u8>| Ok(json_response(work(call, file)));
@@ -246,11 +276,23 @@ where
     Command { input: InputKind::File(bytes_max), ..command }
 }
 
-fn json_response<A: Serialize>(
+fn json_response<A: Serialize + 'static>(
     work: impl Future<Output = Result<A, Problem>> + Send + 'static,
 ) -> ResponseFuture {
+    json_reply(work, |_| false)
+}
+
+fn json_reply<A: Serialize + 'static>(
+    work: impl Future<Output = Result<A, Problem>> + Send + 'static,
+    is_pending: fn(&A) -> bool,
+) -> ResponseFuture {
     // An `async` block would store the future twice.
-    work.map(|answer| serde_json::to_vec(&answer?).map_err(Problem::internal)).boxed()
+    work.map(move |answer| -> Result<Reply, Problem> {
+        let answer = answer?;
+        let body = serde_json::to_vec(&answer).map_err(Problem::internal)?;
+        Ok(Reply { body, is_pending: is_pending(&answer) })
+    })
+    .boxed()
 }
 
 impl<By: Caller> Command<By> {
@@ -275,7 +317,6 @@ impl<By: Caller> Command<By> {
             idempotency: None,
             is_payment: false,
             is_repeatable: false,
-            is_pending: None,
             approval_policy: None,
             is_direct: false,
             requires_approval: false,
@@ -334,15 +375,16 @@ impl<By: Caller> Command<By> {
     }
 
     /// Runs the endpoint's handler. The caller's permissions must already have been checked.
-    pub(crate) async fn execute(
-        &self,
-        call: Call<By>,
-        mut input: Vec<u8>,
-    ) -> Result<Vec<u8>, Problem> {
+    pub(crate) async fn reply(&self, call: Call<By>, mut input: Vec<u8>) -> Result<Reply, Problem> {
         if self.input == InputKind::OptionalJson && input.trim_ascii().is_empty() {
             input = b"{}".to_vec();
         }
         (self.run)(call, input)?.await
+    }
+
+    /// Like [`Self::reply`], but returns only the body.
+    pub(crate) async fn execute(&self, call: Call<By>, input: Vec<u8>) -> Result<Vec<u8>, Problem> {
+        Ok(self.reply(call, input).await?.body)
     }
 }
 
@@ -360,11 +402,6 @@ impl Command<CurrentCustomer> {
     /// Replaces the OpenAPI description that was derived from the handler's types.
     pub(super) fn described_by(self, describe: DescribeFn) -> Self {
         Self { describe, ..self }
-    }
-
-    /// Responds with 202 Accepted when the predicate matches the response body.
-    pub(super) fn pending_if(self, waits: fn(&[u8]) -> bool) -> Self {
-        Self { is_pending: Some(waits), ..self }
     }
 }
 

@@ -16,7 +16,7 @@ pub(crate) mod rates;
 mod reconciliation;
 pub(crate) mod worker;
 
-use super::command::{Call, Caller, Command, act, change, find as search, read};
+use super::command::{Call, Caller, Command, act, change, change_or_pend, find as search, read};
 use super::current_customer::AccessLevel::Authenticated;
 use super::current_customer::CurrentCustomer;
 use super::error::Problem;
@@ -36,19 +36,23 @@ use crate::storage::db::external::{self, DETAILS, Details, INDEX, PAYMENTS, REVI
 use data_encoding::HEXLOWER;
 use hundi_journal::account::CustomerId;
 use hundi_journal::hold::Actor;
-use serde_json::Value;
 use std::sync::Arc;
 
 pub(crate) fn commands() -> Vec<Command<CurrentCustomer>> {
     let mut all = vec![
         change(Authenticated, "/v1/quotes", "Get the price of an external payment", quotes::create)
             .scopes(&[PayOut]),
-        change(Authenticated, "/v1/external-payments", "Execute a quote", create::create)
-            .scopes(&[PayOut])
-            .rate(RateClass::Payment)
-            .idempotent(IdempotencyScope::External)
-            .payment_attempt()
-            .pending_if(is_open),
+        change_or_pend(
+            Authenticated,
+            "/v1/external-payments",
+            "Execute a quote",
+            create::create,
+            is_open,
+        )
+        .scopes(&[PayOut])
+        .rate(RateClass::Payment)
+        .idempotent(IdempotencyScope::External)
+        .payment_attempt(),
         act(Authenticated, REFRESH, "Ask the rail for a payment's status", refresh).scopes(&[Read]),
         read("/v1/rails", "List rails with their limits, fees and health", rails::list)
             .scopes(&[Read]),
@@ -95,9 +99,8 @@ const REFRESH: &str = "/v1/external-payments/{id}/refresh";
 const PAGE: usize = 20;
 const PAGE_MAX: usize = 100;
 
-fn is_open(response: &[u8]) -> bool {
-    serde_json::from_slice(response)
-        .is_ok_and(|it: Value| it["status"] == "pending" || it["status"] == "needs_review")
+fn is_open(payment: &ExternalPayment) -> bool {
+    matches!(payment.status, Status::Pending | Status::NeedsReview)
 }
 
 /// Loads an external payment in its customer-facing form.

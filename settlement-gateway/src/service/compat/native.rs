@@ -38,7 +38,7 @@ pub(super) async fn run(call: Call, path: &str, body: Option<Value>) -> Result<V
     call.by.check_access(command.access)?;
     let input = body.map(|it| it.to_string().into_bytes()).unwrap_or_default();
     if command.is_payment {
-        complaints::run_recording_rejection(command, call, input).await
+        Ok(complaints::run_recording_rejection(command, call, input).await?.body)
     } else {
         command.execute(call, input).await
     }

@@ -7,7 +7,7 @@ use crate::dto::integrations::ApiScope::PayOut;
 use crate::dto::mandates::{ApprovalResponse, Role};
 use crate::service::access::RateClass;
 use crate::service::auth::customer_login::load_customer;
-use crate::service::command::change;
+use crate::service::command::change_or_pend;
 use crate::service::current_customer::AccessLevel::Authenticated;
 use crate::service::current_customer::{Call, Command, Customer};
 use crate::service::error::Problem;
@@ -27,7 +27,7 @@ use crate::storage::db::mandate_log::Spend;
 use crate::storage::db::mandates::{Id, Kind, Mandate, party};
 use crate::storage::db::payment_approvals::{self, Approval};
 use axum::http::StatusCode;
-use hundi_api::customer::{Pay, Payment, Place};
+use hundi_api::customer::{Pay, Payment, PaymentReviewState, Place};
 use hundi_journal::account::CustomerId;
 use hundi_node::api::openapi::{DescribeResponse, Schemas, describe_operation};
 use hundi_node::money::parse_currency;
@@ -41,13 +41,18 @@ use utoipa::openapi::path::OperationBuilder;
 
 pub(crate) fn commands() -> Vec<Command> {
     vec![
-        change(Authenticated, "/v1/payments", "Make a payment", create)
-            .scopes(&[PayOut])
-            .rate(RateClass::Payment)
-            .idempotent(IdempotencyScope::Payment)
-            .payment_attempt()
-            .described_by(describe_create)
-            .pending_if(|json| json.starts_with(br#"{"approval":"#) || pay::is_held(json)),
+        change_or_pend(
+            Authenticated,
+            "/v1/payments",
+            "Make a payment",
+            create,
+            PaymentOutcome::is_pending,
+        )
+        .scopes(&[PayOut])
+        .rate(RateClass::Payment)
+        .idempotent(IdempotencyScope::Payment)
+        .payment_attempt()
+        .described_by(describe_create),
     ]
 }
 
@@ -101,6 +106,14 @@ struct NewPayment {
 pub(crate) enum PaymentOutcome {
     Paid(Box<PaymentDetail>),
     Pending { approval: Box<ApprovalResponse> },
+}
+
+impl PaymentOutcome {
+    /// Whether the payment awaits an approval or a review.
+    pub(crate) fn is_pending(&self) -> bool {
+        let Self::Paid(paid) = self else { return true };
+        paid.base.review.as_ref().is_some_and(|it| it.state == PaymentReviewState::Held)
+    }
 }
 
 async fn create(call: Call, new: NewPayment) -> Result<PaymentOutcome, Problem> {

@@ -2,9 +2,9 @@
 
 use super::{find, offline, reload, render};
 use crate::dto::integrations::ApiScope::PayOut;
-use crate::dto::orders::{OrderResponse, PayOrder, PaymentMethod};
+use crate::dto::orders::{OrderResponse, OrderStatus, PayOrder, PaymentMethod};
 use crate::service::access::RateClass;
-use crate::service::command::change;
+use crate::service::command::change_or_pend;
 use crate::service::current_customer::AccessLevel::Authenticated;
 use crate::service::current_customer::{Call, Command};
 use crate::service::error::Problem;
@@ -15,23 +15,20 @@ use crate::service::payments::order_payment::OrderPayee;
 use crate::service::posting::order_log::status_error;
 use hundi_api::customer::Pay;
 use hundi_node::api::openapi::{DescribeResponse, Schemas, describe_operation};
-use serde_json::Value;
 use std::collections::BTreeMap;
 use utoipa::openapi::ResponseBuilder;
 use utoipa::openapi::content::ContentBuilder;
 use utoipa::openapi::path::OperationBuilder;
 
 pub(super) fn command() -> Command {
-    change(Authenticated, "/v1/orders/{id}/pay", "Pay an order", pay)
+    let is_pending =
+        |it: &OrderResponse| it.status == OrderStatus::Processing || it.approval.is_some();
+    change_or_pend(Authenticated, "/v1/orders/{id}/pay", "Pay an order", pay, is_pending)
         .scopes(&[PayOut])
         .rate(RateClass::Payment)
         .optional_body(describe)
         .idempotent(IdempotencyScope::Payment)
         .payment_attempt()
-        .pending_if(|json| {
-            serde_json::from_slice(json)
-                .is_ok_and(|it: Value| it["status"] == "processing" || it["approval"].is_object())
-        })
 }
 
 fn describe(operation: OperationBuilder, schemas: &mut Schemas) -> OperationBuilder {

@@ -7,7 +7,7 @@ use crate::dto::complaints::{
 use crate::dto::integrations::ApiScope::{Manage, Read};
 use crate::dto::staff::Role::Support;
 use crate::service::accounts::manage;
-use crate::service::command::{Call, Command, change, find, read};
+use crate::service::command::{Call, Command, Reply, change, find, read};
 use crate::service::current_customer::CurrentCustomer;
 use crate::service::error::Problem;
 use crate::service::period::parse_day;
@@ -58,14 +58,14 @@ pub(crate) async fn run_recording_rejection(
     command: &Command<CurrentCustomer>,
     call: Call<CurrentCustomer>,
     request_body: Vec<u8>,
-) -> Result<Vec<u8>, Problem> {
+) -> Result<Reply, Problem> {
     let (app, me) = (Arc::clone(&call.app), Arc::clone(&call.by));
     let attempt = call.number.unwrap_or_else(|| {
         let hash =
             blake3::Hasher::new().update(me.key.as_bytes()).update(call.at.as_bytes()).finalize();
         std::array::from_fn(|at| hash.as_bytes()[at])
     });
-    let done = command.execute(call, request_body.clone()).await;
+    let done = command.reply(call, request_body.clone()).await;
     let stored = match (&done, app.cache.refused.get(&attempt)) {
         (Ok(_), Some(at)) => {
             app.with_db(move |db| complaints::delete_refusal(db, at, &attempt)).await

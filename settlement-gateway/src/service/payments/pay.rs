@@ -130,13 +130,6 @@ pub(crate) fn check_review_state(paid: Payment, asked: &Pay) -> Result<Payment, 
     Err(Problem::conflict(detail).with_code(code))
 }
 
-pub(crate) fn is_held(answer: &[u8]) -> bool {
-    // Search for the substring first, to avoid parsing the JSON of payments that are not held.
-    str::from_utf8(answer).is_ok_and(|it| it.contains("held"))
-        && serde_json::from_slice::<Payment>(answer)
-            .is_ok_and(|it| it.review.is_some_and(|it| it.state == PaymentReviewState::Held))
-}
-
 /// Finds the payment that an earlier attempt of this request posted, so that a retry succeeds even
 /// if accounts or limits have changed since. The payee is compared only if it can still be
 /// resolved.
