@@ -23,6 +23,7 @@ pub(crate) mod input;
 pub(crate) mod mandates;
 pub(crate) mod offline;
 pub(crate) mod orders;
+mod pay;
 pub(crate) mod payments;
 mod period;
 pub(crate) mod plugins;

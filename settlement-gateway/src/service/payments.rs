@@ -8,6 +8,7 @@ pub(crate) mod detail;
 pub(crate) mod execute;
 pub(crate) mod kyc_limits;
 pub(crate) mod list;
+pub(crate) mod new_payment;
 mod online_history;
 pub(crate) mod order_payment;
 pub(crate) mod pay;

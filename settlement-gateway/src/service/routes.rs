@@ -124,7 +124,7 @@ pub(crate) static CUSTOMER_COMMANDS: LazyLock<Vec<Command<CurrentCustomer>>> =
                     contacts::commands(),
                     detail::commands(),
                     pay::commands(),
-                    mandates::pay::commands(),
+                    super::pay::commands(),
                     problem_reports::commands(),
                     receipt_codes::commands(),
                     refunds::commands(),

@@ -10,7 +10,7 @@ const ORDER: &[&str] = &[
     "base", "dto", "keys", "storage", "config", "telemetry", "bank", "recovery",
     "service", "service/safety", "service/audit_log", "service/auth", "service/posting",
     "service/accounts", "service/risk", "service/plugins", "service/policy", "service/offline", "service/payments",
-    "service/mandates", "service/orders", "service/vouchers", "service/external",
+    "service/mandates", "service/pay", "service/orders", "service/vouchers", "service/external",
     "service/compat", "service/customers", "service/approvals", "service/reports",
     "service/events", "service/system",
     "jobs", "http", "http/admin", "http/public", "http/compat",

@@ -14,7 +14,7 @@ use crate::service::command::{act, read};
 use crate::service::current_customer::AccessLevel::Authenticated;
 use crate::service::current_customer::{Call, Command, Customer};
 use crate::service::error::Problem;
-use crate::service::payments::order_payment::OrderPayee;
+use crate::service::payments::new_payment::{NewPayment, Payee};
 use crate::service::payments::payees::resolve_payee;
 use crate::service::policy::changes;
 use crate::service::posting::post::paused;
@@ -25,7 +25,6 @@ use crate::storage::db::mandates::{Id, Mandate, party};
 use crate::storage::db::payment_approvals::{
     self, APPROVALS, Approval, DECISIONS, Decision, PAYMENTS,
 };
-use hundi_api::customer::Pay;
 use hundi_journal::account::CustomerId;
 use hundi_node::money::parse_currency;
 use serde::Serialize;
@@ -65,16 +64,16 @@ pub(super) async fn request(
     app: &Service,
     me: &Customer,
     mandate: &Mandate,
-    (id, body): (Id, &Pay),
+    (id, body): (Id, &NewPayment),
     reason: String,
 ) -> Result<Approval, Problem> {
     app.cache.check_update_rate(&me.key)?;
     let currency = parse_currency(&mandate.currency).map_err(Problem::internal)?;
-    let (payee, memo) = match OrderPayee::of(body) {
-        Some(order) => (order.merchant, None),
-        None => resolve_payee(app, me, &body.to, &[currency])
-            .await
-            .map(|it| (it.account.0.0, it.memo()))?,
+    let (payee, memo) = match &body.to {
+        Payee::Order(order) => (order.merchant, None),
+        Payee::Text(to) => {
+            resolve_payee(app, me, to, &[currency]).await.map(|it| (it.account.0.0, it.memo()))?
+        }
     };
     let now = app.clock.now();
     let new = Approval {

@@ -1,21 +1,15 @@
-//! The payment endpoints: [`pay::pay`] extended with approval requests and payments by delegates. A
-//! delegate's payment runs as the account's owner, so that all of the owner's limits apply.
+//! Payments by delegates and minors, with their approval requests. A delegate's payment runs as the
+//! account's owner, so that all of the owner's limits apply.
 
 use super::{approvals, find_own, load, require_role};
 use crate::base::error_code::ErrorCode;
-use crate::dto::integrations::ApiScope::PayOut;
 use crate::dto::mandates::{ApprovalResponse, Role};
-use crate::service::access::RateClass;
 use crate::service::auth::customer_login::load_customer;
-use crate::service::command::change_or_pend;
-use crate::service::current_customer::AccessLevel::Authenticated;
-use crate::service::current_customer::{Call, Command, Customer};
+use crate::service::current_customer::Customer;
 use crate::service::error::Problem;
-use crate::service::idempotency::IdempotencyScope;
-use crate::service::input::Body;
 use crate::service::payments::detail::{self, PaymentDetail};
-use crate::service::payments::order_payment::{self, OrderPayee};
-use crate::service::payments::{kyc_limits, pay};
+use crate::service::payments::new_payment::{NewPayment, Payee};
+use crate::service::payments::{kyc_limits, order_payment, pay};
 use crate::service::policy::{enforce, refusal};
 use crate::service::posting::lookup;
 use crate::service::posting::post::paused;
@@ -27,78 +21,13 @@ use crate::storage::db::mandate_log::Spend;
 use crate::storage::db::mandates::{Id, Kind, Mandate, party};
 use crate::storage::db::payment_approvals::{self, Approval};
 use axum::http::StatusCode;
-use hundi_api::customer::{Pay, Payment, PaymentReviewState, Place};
+use hundi_api::customer::{Payment, PaymentReviewState};
 use hundi_journal::account::CustomerId;
-use hundi_node::api::openapi::{DescribeResponse, Schemas, describe_operation};
 use hundi_node::money::parse_currency;
-use serde::{Deserialize, Serialize};
+use serde::Serialize;
 use serde_json::json;
 use std::sync::Arc;
 use utoipa::ToSchema;
-use utoipa::openapi::ResponseBuilder;
-use utoipa::openapi::content::ContentBuilder;
-use utoipa::openapi::path::OperationBuilder;
-
-pub(crate) fn commands() -> Vec<Command> {
-    vec![
-        change_or_pend(
-            Authenticated,
-            "/v1/payments",
-            "Make a payment",
-            create,
-            PaymentOutcome::is_pending,
-        )
-        .scopes(&[PayOut])
-        .rate(RateClass::Payment)
-        .idempotent(IdempotencyScope::Payment)
-        .payment_attempt()
-        .described_by(describe_create),
-    ]
-}
-
-/// Describes the payment endpoint for OpenAPI. The 200 response must stay the plain payment schema,
-/// because generated clients depend on it.
-fn describe_create(operation: OperationBuilder, schemas: &mut Schemas) -> OperationBuilder {
-    let (kind, schema) = Body::<PaymentOutcome>::content(schemas);
-    let pending = ResponseBuilder::new()
-        .description(
-            "Held for review or, only with `delegation` or `ask_guardian`, awaiting approval.",
-        )
-        .content(kind, ContentBuilder::new().schema(Some(schema)).build());
-    describe_operation::<Body<NewPayment>, Body<PaymentDetail>>(operation, schemas)
-        .response("202", pending)
-}
-
-/// A request to pay online.
-// Repeats the fields of `Pay`, because flattening it would drop field names from decoding errors.
-#[derive(Deserialize, ToSchema)]
-#[serde(deny_unknown_fields)]
-#[schema(as = Pay)]
-struct NewPayment {
-    /// The paying account. Defaults to the primary one.
-    from: Option<String>,
-    /// The payee: a payment code, phone number, account, alias or contact name.
-    to: String,
-    /// The amount, in minor units.
-    amount_minor: u64,
-    /// A description that both parties see.
-    memo: Option<String>,
-    /// Hex-encoded records by which the payer's phone returns offline funds to the account first.
-    #[serde(default)]
-    entries: Vec<String>,
-    /// The payer's location, for the distance rule.
-    place: Option<Place>,
-    /// Whether the payment may be held for risk review.
-    #[serde(default)]
-    may_wait: bool,
-    /// The longest acceptable review, in seconds.
-    wait_s: Option<u64>,
-    /// Pay from the owner's account under this delegation.
-    delegation: Option<String>,
-    /// For a minor: request the guardian's override if the policy refuses the payment.
-    #[serde(default)]
-    ask_guardian: bool,
-}
 
 /// A payment, or the approval that it waits for.
 #[derive(Serialize, ToSchema)]
@@ -116,58 +45,32 @@ impl PaymentOutcome {
     }
 }
 
-async fn create(call: Call, new: NewPayment) -> Result<PaymentOutcome, Problem> {
-    let (key, Call { app, by: me, .. }) = (call.reference_or(None)?, call);
-    let NewPayment { from, to, amount_minor, memo, entries, place, may_wait, wait_s, .. } = new;
-    let body = Pay { from, to, amount_minor, memo, entries, place, may_wait, wait_s };
-    if OrderPayee::of(&body).is_some() {
-        return Err(Problem::input("pay an order with POST /v1/orders/{id}/pay")
-            .with_code(ErrorCode::NoPayee));
-    }
-    submit(&app, &me, key, body, (new.delegation, new.ask_guardian)).await
-}
-
-/// Pays a payee or an order, under the delegation or the caller's guardianship if there is one.
-pub(crate) async fn submit(
+/// Pays from the owner's account under the caller's delegation `id`.
+pub(crate) async fn as_delegate(
     app: &Service,
     me: &Customer,
-    key: Id,
-    mut body: Pay,
-    (delegation, ask_guardian): (Option<String>, bool),
+    id: &str,
+    (key, mut body): (Id, NewPayment),
 ) -> Result<PaymentOutcome, Problem> {
-    let mandate = match (delegation, me.restrictions.guardianship) {
-        (None, None) => {
-            let payment = pay_directly(app, me, key, &body).await?;
-            return Ok(PaymentOutcome::Paid(detail::of_new(payment).into()));
-        }
-        (None, Some(id)) => load(app, id).await?,
-        (Some(id), _) => {
-            let (mandate, role) = find_own(app, me, Kind::Delegation, &id).await?;
-            require_role(role, Role::Spender)?;
-            if body.from.is_some() || !body.entries.is_empty() {
-                let detail =
-                    "a delegation pays from its owner's account: omit `from` and `entries`";
-                return Err(Problem::input(detail).with_code(ErrorCode::DelegatedAccount));
-            }
-            body.from = Some(CustomerId(mandate.supervisor).to_string());
-            mandate
-        }
-    };
-    let asks = ask_guardian || mandate.kind == Kind::Delegation;
-    // Boxed, so that ordinary payments do not carry this large future.
-    Box::pin(pay_or_ask(app, me, &mandate, (key, &body), asks)).await
+    let (mandate, role) = find_own(app, me, Kind::Delegation, id).await?;
+    require_role(role, Role::Spender)?;
+    if body.from.is_some() || !body.entries.is_empty() {
+        let detail = "a delegation pays from its owner's account: omit `from` and `entries`";
+        return Err(Problem::input(detail).with_code(ErrorCode::DelegatedAccount));
+    }
+    (body.from, body.ask_guardian) = (Some(CustomerId(mandate.supervisor).to_string()), false);
+    pay_or_ask(app, me, &mandate, (key, &body), true).await
 }
 
-async fn pay_directly(
+/// Pays under the caller's guardianship `id`.
+pub(crate) async fn as_minor(
     app: &Service,
     me: &Customer,
-    key: Id,
-    body: &Pay,
-) -> Result<Payment, Problem> {
-    match OrderPayee::of(body) {
-        Some(order) => Box::pin(order_payment::pay(app, me, key, order, body)).await,
-        None => pay::pay(app, me, key, body).await,
-    }
+    id: Id,
+    (key, mut body): (Id, NewPayment),
+) -> Result<PaymentOutcome, Problem> {
+    let (mandate, asks) = (load(app, id).await?, std::mem::take(&mut body.ask_guardian));
+    pay_or_ask(app, me, &mandate, (key, &body), asks).await
 }
 
 /// Pays under a delegation's or guardianship's spending policy. If `asks` is set and the policy
@@ -176,7 +79,7 @@ async fn pay_or_ask(
     app: &Service,
     me: &Customer,
     mandate: &Mandate,
-    (key, body): (Id, &Pay),
+    (key, body): (Id, &NewPayment),
     asks: bool,
 ) -> Result<PaymentOutcome, Problem> {
     let paid = match app.with_db(move |db| payment_approvals::find(db, &key)).await? {
@@ -219,7 +122,7 @@ async fn follow(
     me: &Customer,
     mandate: &Mandate,
     approval: &Approval,
-    body: &Pay,
+    body: &NewPayment,
 ) -> Result<PaymentOutcome, Problem> {
     let request = json!(body);
     let is_same = ["from", "to", "amount_minor", "memo"]
@@ -250,7 +153,8 @@ pub(super) async fn pay_approved(
     mandate: &Mandate,
     approval: &Approval,
 ) -> Result<(), Problem> {
-    let body: Pay = serde_json::from_value(approval.request.clone()).map_err(Problem::internal)?;
+    let body: NewPayment =
+        serde_json::from_value(approval.request.clone()).map_err(Problem::internal)?;
     let (spender, is_blocked) = load_owner(app, approval.requester).await?;
     if is_blocked
         || mandate.kind == Kind::Minor && spender.restrictions.guardianship != Some(mandate.id)
@@ -266,7 +170,7 @@ async fn pay_under(
     app: &Service,
     spender: &Customer,
     mandate: &Mandate,
-    (key, body): (Id, &Pay),
+    (key, body): (Id, &NewPayment),
     asks: bool,
     approved: Option<Spend>,
 ) -> Result<Payment, Problem> {
@@ -277,9 +181,9 @@ async fn pay_under(
         // rate limits apply.
         payer = Customer { key: payer.key, ..owner };
         payer.restrictions.delegate = Some((mandate.id, Arc::new(spender.clone())));
-        let original = match OrderPayee::of(body) {
-            Some(order) => order_payment::find_original(app, key, order).await?,
-            None => pay::find_original(app, &payer, key, body).await?,
+        let original = match &body.to {
+            Payee::Order(order) => order_payment::find_original(app, key, *order).await?,
+            Payee::Text(to) => pay::find_original(app, &payer, key, to, body).await?,
         };
         if let Some(before) = original {
             return pay::check_review_state(before, body);
@@ -294,7 +198,7 @@ async fn pay_under(
     }
     payer.restrictions.requests_approval = asks;
     payer.restrictions.approved = approved;
-    Box::pin(pay_directly(app, &payer, key, body)).await
+    Box::pin(body.pay(app, &payer, key)).await
 }
 
 /// Checks that the delegation is usable, and that the delegate is not barred from making payments.

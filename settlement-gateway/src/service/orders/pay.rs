@@ -10,10 +10,10 @@ use crate::service::current_customer::{Call, Command};
 use crate::service::error::Problem;
 use crate::service::idempotency::IdempotencyScope;
 use crate::service::input::{Body, OptionalBody};
-use crate::service::mandates::pay::{PaymentOutcome, submit};
-use crate::service::payments::order_payment::OrderPayee;
+use crate::service::mandates::pay::PaymentOutcome;
+use crate::service::pay::submit;
+use crate::service::payments::new_payment::{NewPayment, OrderPayee, Payee};
 use crate::service::posting::order_log::status_error;
-use hundi_api::customer::Pay;
 use hundi_node::api::openapi::{DescribeResponse, Schemas, describe_operation};
 use std::collections::BTreeMap;
 use utoipa::openapi::ResponseBuilder;
@@ -45,17 +45,23 @@ pub(crate) async fn pay(call: Call, body: PayOrder) -> Result<OrderResponse, Pro
     let order = find(&app, &id).await?;
     offline::watch::refresh(&app, &order).await?;
     let method = body.payment_method.unwrap_or(PaymentMethod::Account);
-    let request = Pay {
+    let request = NewPayment {
         from: body.from,
-        to: OrderPayee { order: order.state.id, merchant: order.state.account, method }.encode(),
+        to: Payee::Order(OrderPayee {
+            order: order.state.id,
+            merchant: order.state.account,
+            method,
+        }),
         amount_minor: order.state.amount_minor,
         memo: Some(order.memo()),
         entries: body.entries,
         place: body.place,
         may_wait: body.may_wait.unwrap_or(true),
         wait_s: None,
+        delegation: body.delegation,
+        ask_guardian: body.ask_guardian,
     };
-    let outcome = submit(&app, &me, key, request, (body.delegation, body.ask_guardian)).await?;
+    let outcome = submit(&app, &me, key, request).await?;
     let order = reload(&app, order.state.id).await?;
     let (payment, approval) = match outcome {
         PaymentOutcome::Paid(_) if order.state.live_payment().is_none() => {

@@ -1,7 +1,8 @@
 //! Pays an order through the ordinary payment path, so that policies, KYC limits and risk rules
-//! apply. The request is a [`Pay`], which an approval can store and run later.
+//! apply. The request is a [`NewPayment`], which an approval can store and run later.
 
 use super::execute::transfer;
+use super::new_payment::{NewPayment, OrderPayee};
 use super::pay::{check_review_state, decode_entries, owns_account};
 use crate::base::error_code::ErrorCode;
 use crate::base::payment_id::PaymentId;
@@ -18,12 +19,11 @@ use crate::storage::db::holds::convert;
 use crate::storage::db::mandates;
 use crate::storage::db::orders::{self, Id, Order, State};
 use axum::http::StatusCode;
-use hundi_api::customer::{Pay, Payment};
+use hundi_api::customer::Payment;
 use hundi_journal::account::CustomerId;
 use hundi_journal::hold::{EscrowId, HoldTerms};
 use hundi_ledger::money::Amount;
 use hundi_risk::DAY;
-use serde::{Deserialize, Serialize};
 use serde_json::json;
 
 /// The time that a merchant has to capture, including any risk review.
@@ -32,32 +32,13 @@ const AUTHORIZATION_SECONDS: u64 = 7 * DAY;
 /// repeated attempts cannot fill the journal.
 const REFUSALS_MAX: u32 = 20;
 
-/// Identifies an order in the payee field of a [`Pay`]. Internal only: clients cannot send this
-/// form.
-#[derive(Clone, Copy, Serialize, Deserialize)]
-pub(crate) struct OrderPayee {
-    pub(crate) order: Id,
-    pub(crate) merchant: Id,
-    pub(crate) method: PaymentMethod,
-}
-
-impl OrderPayee {
-    pub(crate) fn encode(self) -> String {
-        format!("order:{}", json!(self))
-    }
-
-    pub(crate) fn of(body: &Pay) -> Option<Self> {
-        serde_json::from_str(body.to.strip_prefix("order:")?).ok()
-    }
-}
-
 /// Pays an order, at most once per idempotency `key`.
 pub(crate) async fn pay(
     app: &Service,
     me: &Customer,
     key: Id,
     to: OrderPayee,
-    body: &Pay,
+    body: &NewPayment,
 ) -> Result<Payment, Problem> {
     let mut refusal: Option<(u32, Problem)> = None;
     for _ in 0..order_log::RETRIES_MAX {
@@ -133,7 +114,7 @@ async fn draft(
     me: &Customer,
     key: Id,
     (order, method): (&Order, PaymentMethod),
-    body: &Pay,
+    body: &NewPayment,
 ) -> Result<Transfer, Problem> {
     let (state, now) = (&order.state, holds::start_time(app).await?);
     let status = match state.status {

@@ -1,8 +1,9 @@
 //! Online payments: looking up a payee, paying, and reading a payment. The routes for paying and
-//! reading are in `mandates::pay` and `detail`.
+//! reading are in `service::pay` and `detail`.
 
 use super::aliases::single_use;
 use super::execute::{self, transfer};
+use super::new_payment::NewPayment;
 use super::payees::Identified;
 use super::{contacts, payees, payment_codes, phone_sales};
 use crate::base::alias_handle::Form;
@@ -23,7 +24,7 @@ use crate::service::{Service, parse, risk};
 use crate::storage::db::{mandates, notes};
 use crate::storage::journal::AccountRow;
 use data_encoding::HEXLOWER_PERMISSIVE;
-use hundi_api::customer::{Pay, Payee, Payment, PaymentReviewState};
+use hundi_api::customer::{Payee, Payment, PaymentReviewState};
 use hundi_journal::account::CustomerId;
 use hundi_ledger::money::{Amount, Currency};
 use hundi_node::money::parse_currency;
@@ -89,17 +90,18 @@ pub(crate) async fn pay(
     app: &Service,
     me: &Customer,
     key: [u8; 16],
-    body: &Pay,
+    payee: &str,
+    body: &NewPayment,
 ) -> Result<Payment, Problem> {
-    let paid = submit_payment(app, me, key, body).await;
+    let paid = submit_payment(app, me, key, payee, body).await;
     if paid.is_err()
-        && let Some(before) = Box::pin(find_original(app, me, key, body)).await?
+        && let Some(before) = Box::pin(find_original(app, me, key, payee, body)).await?
     {
         return check_review_state(before, body);
     }
     let reveals_payee = |why: &Problem| {
         why.has_any_code(&[ErrorCode::Funds, ErrorCode::NoPayee, ErrorCode::OtherCurrency])
-            || !why.is_server_error() && payees::find_handle(&body.to).is_some()
+            || !why.is_server_error() && payees::find_handle(payee).is_some()
     };
     if paid.as_ref().is_err_and(reveals_payee) {
         // These failures let a caller test whether an account exists without paying anything, so
@@ -111,7 +113,7 @@ pub(crate) async fn pay(
 
 /// Succeeds only if the payee has the money, or if the payment is held for review and the request
 /// allowed that with `may_wait`.
-pub(crate) fn check_review_state(paid: Payment, asked: &Pay) -> Result<Payment, Problem> {
+pub(crate) fn check_review_state(paid: Payment, asked: &NewPayment) -> Result<Payment, Problem> {
     let (code, detail) = match paid.review.as_ref().map(|it| it.state) {
         None | Some(PaymentReviewState::Released) => return Ok(paid),
         Some(PaymentReviewState::Held) if asked.may_wait => return Ok(paid),
@@ -137,12 +139,13 @@ pub(crate) async fn find_original(
     app: &Service,
     me: &Customer,
     key: [u8; 16],
-    body: &Pay,
+    payee: &str,
+    body: &NewPayment,
 ) -> Result<Option<Payment>, Problem> {
-    let asked = payees::decode_payment_code(app, &body.to).ok();
+    let asked = payees::decode_payment_code(app, payee).ok();
     let sale = asked.as_ref().and_then(|it| payment_codes::single_use_reference(app, it));
     let mut once = None;
-    match payees::identify(app, me.actor(), &body.to, &[]).await {
+    match payees::identify(app, me.actor(), payee, &[]).await {
         Ok(Identified::Alias(alias)) => {
             if let Some(reference) = single_use::reference(alias.terms()) {
                 once = single_use::is_retry(app, key, reference).await?.then_some(reference);
@@ -168,7 +171,7 @@ pub(crate) async fn find_original(
             None => was_first(),
         };
         let currency = parse_currency(&before.currency).map_err(Problem::conflict)?;
-        let is_payee = match payees::identify(app, me.actor(), &body.to, &[currency]).await {
+        let is_payee = match payees::identify(app, me.actor(), payee, &[currency]).await {
             Ok(Identified::Account(found)) => found.account.0.to_string() == before.to,
             Ok(Identified::Alias(alias)) => {
                 CustomerId(alias.terms().account).to_string() == before.to
@@ -176,7 +179,7 @@ pub(crate) async fn find_original(
             // The payee no longer resolves. Alias handles are never deleted, so an unknown handle
             // cannot have been the original payee.
             Err(gone) if gone.is_not_found() => {
-                payees::find_handle(&body.to).is_none_or(|(_, form)| form == Form::Bare)
+                payees::find_handle(payee).is_none_or(|(_, form)| form == Form::Bare)
             }
             Err(error) => return Err(error),
         };
@@ -195,10 +198,11 @@ async fn submit_payment(
     app: &Service,
     me: &Customer,
     key: [u8; 16],
-    body: &Pay,
+    payee: &str,
+    body: &NewPayment,
 ) -> Result<Payment, Problem> {
     let (from, row) = me.account(body.from.as_deref())?;
-    let resolved_payee = payees::resolve_payee(app, me.actor(), &body.to, &[row.currency]).await?;
+    let resolved_payee = payees::resolve_payee(app, me.actor(), payee, &[row.currency]).await?;
     let amount = Amount::new(body.amount_minor)?;
     if amount.is_zero() {
         return Err(
