@@ -22,6 +22,7 @@ x-gateway: &gateway
     - |
       ln -sfn /run/bank/keys keys
       ln -sfn /run/bank/genesis genesis
+      if [ ! -e gateway.toml ] && [ -e /run/bank/gateway.toml ]; then ln -sfn /run/bank/gateway.toml gateway.toml; fi
       cp --update /run/bank/certificates certificates
       PGPASSWORD=$$(cat /run/password/postgres)
       export PGPASSWORD
@@ -48,6 +49,7 @@ services:
         mkdir -p /run/bank/keys
         cp keys/bank /run/bank/keys/
         cp certificates /run/bank/
+        sed -n '/^limit_defaults/p' gateway.toml >/run/bank/gateway.toml
         cp genesis /run/bank/genesis.new
         mv /run/bank/genesis.new /run/bank/genesis
       - init

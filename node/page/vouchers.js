@@ -84,7 +84,10 @@ export function NewVoucher({ balance: { currency }, account, go }) {
       await keep(sheet);
       sheet.vouchers ? go("Voucher", { sheet }) : go("Vouchers");
     } catch (refused) {
-      setState({ problem: refused.status === 0 ? say("voucher-silent") : refusal(refused) });
+      // An older gateway sends no range, and always has the one in "refused-voucher-sum".
+      const range = refused.code === "voucher-sum" && refused.params;
+      const problem = range ? say("voucher-range", { min: money(range.min_minor, range.currency), max: money(range.max_minor, range.currency) }) : refusal(refused);
+      setState({ problem: refused.status === 0 ? say("voucher-silent") : problem });
     }
   };
   const choice = (it) => html`<label class="tick"><input type="radio" name="days" checked=${days === it} onChange=${() => change({ days: it })} />${it === 1 ? say("voucher-day") : span(it)}</label>`;

@@ -85,7 +85,7 @@ export function DeedForm({ kind, query, me }) {
       <${Parts} kind=${kind} parts=${named} owner=${owner} />
       <${Sending} kind=${kind} draft=${draft} asks=${request(kind, parts)} write=${write} done=${setDeed} me=${me} sums=${sums} currency=${currency}>
         <div ref=${fields}>${names.map((name) => html`<${Field} key=${name} name=${name} kind=${kind} rule=${given.rule} value=${typed[name]} wrong=${wrong[name]}
-            currency=${currency} currencies=${currencies} change=${(it) => { setWrong({ ...wrong, [name]: undefined }); type({ [name]: it }); }} />`)}
+            currency=${name === "tier" ? owner?.currency : currency} currencies=${currencies} change=${(it) => { setWrong({ ...wrong, [name]: undefined }); type({ [name]: it }); }} />`)}
           ${doubted && html`<${SecondLook} doubted=${doubted} currency=${currency} looked=${typed.looked} wrong=${wrong.looked} type=${type} />`}
           ${twin && html`<${TwinInForm} deed=${twin} looked=${typed.twin} wrong=${wrong.twin} change=${(it) => type({ twin: it })} />`}
           ${kind === "risk-rule" && html`<${Trial} parts=${parts} />`}${kind === "risk-use" && html`<${Comparison} parts=${parts} />`}

@@ -2,6 +2,7 @@
 
 import { html } from "/page/vendor/preact.js";
 import { at, to } from "/desk/address.js";
+import { Tier } from "/desk/currency-limits.js";
 import { useData } from "/desk/data.js";
 import { isSum } from "/desk/fields.js";
 import { HolderName } from "/desk/holders.js";
@@ -32,6 +33,7 @@ function shown(name, value, { currency, owner }) {
   if (name === "review") return html`<${Reviewed} id=${value} />`;
   if (name === "task") return html`<${RestoreTask} id=${value} />`;
   if (name === "last_event") return withLocalTimes(value);
+  if (name === "tier") return html`<${Tier} tier=${value} currency=${owner?.currency} />`;
   if (name === "model") return modelName(value);
   if (name === "payment") return html`<a href=${to(["payments", value])}>${short(value)}</a>`;
   if (name === "till") return html`<a href=${to(["tills", value])}>${short(value)}</a>`;

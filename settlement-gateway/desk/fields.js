@@ -1,6 +1,7 @@
 // Fields of the forms, by the names that the operator's API has for them.
 
 import { html } from "/page/vendor/preact.js";
+import { Tier } from "/desk/currency-limits.js";
 import { Find, apart } from "/desk/find.js";
 import { Sum } from "/desk/parts.js";
 import { has, readSum, say } from "/desk/words.js";
@@ -14,7 +15,7 @@ export const CHOICES = {
 const TICKS = ["show_name", "same_person", "credit", "bearer"];
 const CUSTOMERS = ["to", "account", "other"];
 /** What may be left empty: without a label a device has none any more, and not all cash has a slip. */
-const OPTIONAL = ["label", "memo", "slip", "cap_minor", "guarantee_minor", "lost", "email", "village", "box", "payments", "days", "payment", "place", "mcc", "guardian", "last_day"];
+const OPTIONAL = ["label", "memo", "slip", "cap_minor", "guarantee_minor", "lost", "email", "village", "box", "payments", "days", "payment", "place", "mcc", "guardian", "last_day", "above"];
 const NUMBERS = ["tier", "lost", "payments", "days", "threshold", "until", "above", "count"];
 /** What is there before somebody types; times are in days. */
 const USUAL = { show_name: true, expires_s: "1", claim_s: "7", group: "everybody" };
@@ -102,10 +103,10 @@ const TextField = ({ value, change, ...given }) => html`<input autocomplete="off
 const LinesField = ({ value, change, ...given }) => html`<textarea rows="3" value=${value} onInput=${(it) => change(it.target.value)} ...${given}></textarea>`;
 
 /** One of a few, each with what it means. */
-function Choice({ name, value, change }) {
+function Choice({ name, value, change, currency }) {
   const why = (it) => has(`${name}-${it}-why`) && html`<span class="soft small">${say(`${name}-${it}-why`)}</span>`;
   return CHOICES[name].map((it) => html`<label class="tick"><input type="radio" name=${name} checked=${value === it} onChange=${() => change(it)} />
-    <span>${say(`${name}-${it}`)} ${why(it)}</span></label>`);
+    <span>${name === "tier" ? html`<${Tier} tier=${it} currency=${currency} />` : say(`${name}-${it}`)} ${why(it)}</span></label>`);
 }
 
 const inputOf = (name) => (isSum(name) ? SumField : CUSTOMERS.includes(name) ? CustomerField : name === "currency" ? CurrencyField : ["notes", "text"].includes(name) ? LinesField : TextField);
@@ -121,7 +122,7 @@ export function Field({ name, value, change, currency, currencies, wrong, kind, 
     return html`<div class="field"><label class="tick"><input id=${id} type="checkbox" checked=${isTicked} onChange=${(it) => change(it.target.checked)} ...${aria} />${label}</label>${more}</div>`;
   }
   if (name in CHOICES) {
-    return html`<fieldset class="field" id=${id} tabindex="-1"><legend>${label}</legend><${Choice} name=${name} value=${value} change=${change} />${more}</fieldset>`;
+    return html`<fieldset class="field" id=${id} tabindex="-1"><legend>${label}</legend><${Choice} name=${name} value=${value} change=${change} currency=${currency} />${more}</fieldset>`;
   }
   const own = { currency: { currencies }, expires_s: { inputmode: "numeric" }, claim_s: { inputmode: "numeric" }, digits: { inputmode: "numeric" }, count: { inputmode: "numeric" }, last_day: { type: "date" }, phone: { inputmode: "tel" } }[name] ?? (isSum(name) ? { currency } : CUSTOMERS.includes(name) ? { label } : {});
   return html`<div class="field"><label for=${id}>${label}</label>${more}<${inputOf(name)} id=${id} value=${value} change=${change} ...${own} ...${aria} /></div>`;

@@ -4,6 +4,7 @@ import { html } from "/page/vendor/preact.js";
 import { at, to } from "/desk/address.js";
 import { Alike } from "/desk/alike.js";
 import { Both } from "/desk/both.js";
+import { Tier } from "/desk/currency-limits.js";
 import { useData } from "/desk/data.js";
 import { useSettled } from "/desk/find.js";
 import { GuardianOf, bounded } from "/desk/guardians.js";
@@ -71,7 +72,7 @@ export function Login({ owner }) {
   const offer = (kind, about) => html`<${Offer} kind=${kind} holder=${holder} ...${about} />`;
   return html`<li class="card"><h2>${say("online")}</h2>
     <p>${say(`online-${state ?? "none"}`)}</p>
-    ${holder && html`<${Facts} of=${[[say("field-phone"), phone || say("phone-unknown")], [say("field-tier"), say(`tier-${tier}`)],
+    ${holder && html`<${Facts} of=${[[say("field-phone"), phone || say("phone-unknown")], [say("field-tier"), html`<${Tier} tier=${tier} currency=${owner.currency} />`],
       [say("pays-from"), paysFrom && html`<${Moment} at=${paysFrom} />`]]} />`}
     ${!holder && !owner.closed && html`<p class="buttons"><${Offer} kind="holders" account=${owner.account} phone=${known?.phone} email=${known?.email} /></p>`}
     ${state === "active" && html`<p class="buttons">${offer("holders-link")}${offer("holders-tier", { tier })}${offer("holders-end")}${login.accounts?.length > 1 && offer("holders-release", { account: owner.account })}

@@ -3,12 +3,13 @@
 import { html, useEffect, useState } from "/page/vendor/preact.js";
 import { at, to } from "/desk/address.js";
 import { ask } from "/desk/api.js";
+import { useLimits } from "/desk/currency-limits.js";
 import { forget } from "/desk/data.js";
 import { Press } from "/desk/filter.js";
 import { Do, Problem } from "/desk/parts.js";
 import { Reason } from "/desk/reason.js";
 import { onlyReads } from "/desk/role.js";
-import { decimals, money, say } from "/desk/words.js";
+import { money, say } from "/desk/words.js";
 import { useSending } from "/login/drafts.js";
 
 /** For how long nobody has typed when the gateway is asked about a form, milliseconds. */
@@ -40,6 +41,7 @@ export function Sending({ kind, reasons = kind, draft, asks, write = () => asks,
   const [wrong, setWrong] = useState("");
   const { send, refused, isBusy, isUnclear } = useSending(draft, (sent) => ask(at(["deeds"]), sent));
   const waits = useWaits(asks);
+  const threshold = useLimits(currency)?.currencies[currency]?.[me.role === "teller" ? "teller_alone_up_to_minor" : "second_person_above_minor"];
   const compose = () => {
     const written = write();
     const reason = typed.why.trim();
@@ -72,6 +74,6 @@ export function Sending({ kind, reasons = kind, draft, asks, write = () => asks,
     <${Problem} text=${[problem, refused?.message, isUnclear && say("no-answer-yet")].filter(Boolean).join(" ")} />
     <p class="buttons"><button class="do">${button}</button>
       ${isUnclear && html`<${Do} href=${to(["deeds"], { by: me.login })}>${say("own-deeds")}</${Do}><${Press} act=${() => type({ sent: undefined })}>${say("change-it")}</${Press}>`}</p>
-    <p class="soft" aria-live="polite">${waits && say(`waits-${waits}`, { sum: money(me.second_person_above * 10 ** decimals(currency), currency) })}</p>
+    <p class="soft" aria-live="polite">${waits && (threshold === undefined ? say("waits-role") : say(`waits-${waits}`, { sum: money(threshold, currency) }))}</p>
   </form>`;
 }

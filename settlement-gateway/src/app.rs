@@ -152,7 +152,8 @@ async fn initialise(
     clock: Clock,
     options: Options,
 ) -> Result<Application, BuildError> {
-    let Options { android, penalty, webhooks, rails, full_sync, mirror, unthrottled } = options;
+    let Options { android, penalty, webhooks, rails, full_sync, mirror, unthrottled, limits } =
+        options;
     let clock = clock.guarded();
     let Config {
         home, access, store, listen, api, monitoring, mdns, reach, peers, bluetooth, ..
@@ -310,7 +311,7 @@ async fn initialise(
         outbound: Outbound::new(&back_office.programs.webhook_networks, &webhooks),
         external: external::rails::ExternalState::new(&rails),
         rails,
-        state: ServiceState::new(back_office, name, address, is_throttled),
+        state: ServiceState::new(back_office, &limits, name, address, is_throttled),
         dir: home.dir().to_path_buf(),
         mirror,
         projection: projection::Projection::default(),
@@ -336,6 +337,7 @@ async fn initialise(
     if let Err(problem) = external::rates::open_accounts(&shared).await {
         tracing::warn!(?problem, "the exchange accounts are not open yet");
     }
+    crate::service::risk::currency_limits::warn_of_rupee_figures(&shared).await;
     if let Ok(Some(why)) = resume::halt_reason(&shared).await {
         tracing::error!("{why}");
     }

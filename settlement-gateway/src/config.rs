@@ -5,6 +5,7 @@ pub mod android;
 pub mod collector;
 pub mod compat;
 pub mod export_columns;
+pub(crate) mod limits;
 pub mod rails;
 pub mod settings;
 pub mod webhooks;
@@ -89,6 +90,8 @@ pub struct Options {
     /// Lifts the fixed rate limits and lockouts, which would stop a test suite. Ignored outside
     /// sandbox mode. The quotas in [`ApiClientPolicy`] still apply.
     pub unthrottled: bool,
+    /// Limits by currency.
+    pub(crate) limits: limits::LimitSettings,
 }
 
 /// Configuration of the public listener, which serves the web wallet and customer API.
@@ -110,7 +113,8 @@ pub struct BackOffice {
     pub url: Option<String>,
     /// Time zone of the business day.
     pub zone: Zone,
-    /// Amounts above this need maker-checker approval, in major units of any currency.
+    /// Amounts above this need maker-checker approval, in major units of any currency without a
+    /// threshold of its own.
     pub second_person_above: u64,
     /// Optional lower amount above which a teller needs a second person's approval, in major units.
     pub teller_alone_up_to: Option<u64>,

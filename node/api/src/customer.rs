@@ -80,7 +80,7 @@ pub struct Holder {
     pub phone: Option<String>,
     /// KYC tier, from 0 to 3. It determines the per-payment limit.
     pub tier: u8,
-    /// Per-payment limit in major units; null if unlimited.
+    /// Per-payment limit in major units of the primary account's currency; null if unlimited.
     pub payment_max: Option<u64>,
     /// Time from which a new customer can pay online; absent if they already can.
     #[serde(default, skip_serializing_if = "Option::is_none")]

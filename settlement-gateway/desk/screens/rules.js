@@ -3,6 +3,7 @@
 import { html, useEffect, useState } from "/page/vendor/preact.js";
 import { at, to } from "/desk/address.js";
 import { patient } from "/desk/api.js";
+import { CurrencyLimits } from "/desk/currency-limits.js";
 import { useData } from "/desk/data.js";
 import { Press } from "/desk/filter.js";
 import { Do, Moment, Problem, Title, given } from "/desk/parts.js";
@@ -39,9 +40,10 @@ export const Comparison = ({ parts: { model } }) => html`<${Slow} path=${at(["ri
   draw=${({ more, less }) => html`<p class="note">${say("compared", { more: number(more), less: number(less) })}</p>`} />`;
 
 export function Rules() {
-  const form = (it) => (it.rule === "large" ? to(["do", "risk-large"], { action: it.action, above: it.above }) : to(["do", "risk-rule"], it));
+  const form = (it) => (it.rule === "large" ? to(["do", "risk-large"], { action: it.action }) : to(["do", "risk-rule"], it));
   const listed = ({ rules, large }) => (large ? [...rules, { ...large, rule: "large" }] : rules);
-  const change = ({ text, ...rule }) => html`<${Do} href=${form(rule)}>${say("change-rule")}</${Do}>`;
+  // The amount is left out: saving it would fix one number for all currencies.
+  const change = ({ text, above, ...rule }) => html`<${Do} href=${form(rule)}>${say("change-rule")}</${Do}>`;
   const rules = [
     { name: say("field-rule"), kind: "main", show: (it) => html`<b>${say(`rule-${it.rule}`)}</b><br /><span class="soft small">${sentence(it.text)}</span>` },
     { name: say("state"), show: ({ action }) => html`<span class=${action === "off" ? "soft" : "sure"}>${say(`action-${action}`)}</span>` },
@@ -55,6 +57,7 @@ export function Rules() {
   ];
   return html`<${Title} text=${say("screen-rules")} /><p class="soft">${say("about-rules")}</p>
     ${given(useData(at(["risk"])), (policy) => html`<${Table} label=${say("screen-rules")} rows=${listed(policy).map((it) => ({ ...it, id: it.rule }))} columns=${rules} plain />
+      <${CurrencyLimits} />
       <h2>${say("models")}</h2><p class="soft">${say("about-models")}</p>
       <${Table} label=${say("models")} rows=${[{ model: 0 }, ...policy.models].map((it) => ({ ...it, id: it.model }))} columns=${models(policy.model)} plain />`)}`;
 }

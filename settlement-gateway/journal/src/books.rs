@@ -108,6 +108,11 @@ impl Books {
         self.balances.iter().filter_map(balance)
     }
 
+    /// The currencies that have postings.
+    pub fn currencies(&self) -> impl Iterator<Item = Currency> + '_ {
+        self.balances.keys().copied()
+    }
+
     /// The account's balance as an `Amount`, clamped to that type's range.
     pub fn held(&self, account: Account, currency: Currency) -> Amount {
         let balance = self.balance(account, currency).clamp(0, i128::from(Amount::MAX.minor()));

@@ -63,6 +63,12 @@ impl Tiers {
         &self.0
     }
 
+    /// Returns the same score bands, with `scale` applied to each limit.
+    #[must_use]
+    pub fn scaled(&self, scale: impl Fn(u32) -> u32) -> Self {
+        Self(self.0.iter().map(|&(below, limit)| (below, scale(limit))).collect())
+    }
+
     /// Returns a customer's offline limit, in major units. With any scorecard, a new customer never
     /// gets the top tier, and a fraud flag lowers the limit by at least one tier.
     pub fn limit(&self, card: &Card, facts: &Facts) -> u32 {

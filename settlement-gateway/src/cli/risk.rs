@@ -1,5 +1,6 @@
 //! Risk commands: scores, score-based offline limits and fraud rules.
 
+mod limits;
 mod models;
 mod reviews;
 
@@ -12,6 +13,7 @@ use hundi_gateway::dto::limits::{Limits, SetLimit};
 use hundi_gateway::dto::risk::{
     ChangeRule, Risk, RiskSettings, SetPlace, SetRule, Trial, TrialCount,
 };
+use hundi_ledger::money::Currency;
 use hundi_node::client::Client;
 use hundi_node::command_line::{Failure, Report, paragraph};
 use hundi_node::money::{parse_currency, show};
@@ -39,6 +41,12 @@ pub(crate) enum RiskCommand {
         all: bool,
         #[command(flatten)]
         why: AuditReason,
+    },
+    /// Show the KYC, voucher, approval and risk limits of each currency.
+    Limits {
+        /// A currency code, such as IDR [default: all that the bank uses].
+        #[arg(value_parser = parse_currency)]
+        currency: Option<Currency>,
     },
     /// List fraud rules.
     Rules,
@@ -142,7 +150,8 @@ pub(crate) struct RuleArgs {
     /// Hour of the day at which the `hour` rule stops matching.
     #[arg(long, value_name = "HOUR")]
     until: Option<u8>,
-    /// Exempt payments up to this amount per payee and day, in whole major units.
+    /// Exempt payments up to this amount per payee and day, in whole major units of any currency
+    /// without a setting of its own.
     #[arg(long, value_name = "AMOUNT", value_parser = |text: &str| text.replace(',', "").parse::<u32>().map_err(|_| "expected a whole number such as 1000"))]
     above: Option<u32>,
 }
@@ -177,6 +186,7 @@ pub(super) fn execute(client: &Client, command: RiskCommand) -> Result<Report, F
             render(&client.get(&format!("/v1/accounts/{account}/risk"))?)
         }
         RiskCommand::Follow { accounts, why, .. } => follow(&why.attach_to(client), &accounts),
+        RiskCommand::Limits { currency } => limits::list(client, currency),
         RiskCommand::Rules => Ok(rules(&client.get("/v1/risk")?)),
         RiskCommand::Rule { rule: args, action, why } => {
             let (RuleArgs { rule: Rule { rule, .. }, until, above, .. }, threshold) =

@@ -124,6 +124,7 @@ async fn serve(args: &SandboxArgs, is_json: bool, dir: PathBuf) -> Result<(), Fa
         ("customer_webhook_networks", "127.0.0.0/8, ::1".to_owned()),
         ("mdns", "false".to_owned()),
         ("profile", "demo".to_owned()),
+        ("limit_defaults", "local".to_owned()),
     ];
     let given =
         fixed.into_iter().chain(page.as_ref().map(|it| ("public_page", it.display().to_string())));

@@ -7,6 +7,7 @@ use hundi_gateway::keys::{self, HSM_FILE, InitError, KeyLocations, Membership, P
 use hundi_ledger::id::{BankNumber, PublicKey};
 use hundi_node::command_line::{EXIT_USAGE, Failure, Report, paragraph};
 use hundi_node::home::{Home, HomeError};
+use hundi_node::pasted::text_of;
 use serde_json::{Value, json};
 use std::fs;
 use std::path::{Path, PathBuf};
@@ -89,12 +90,7 @@ pub(super) fn init(dir: &Path, args: InitArgs) -> Result<Report, Failure> {
         shown += "This is a demo: its secrets are in files. A real bank has them in an HSM (--pkcs11).\n";
     }
     let settings = dir.join(keys::SETTINGS_FILE);
-    if let Some(mirror) = &mirror {
-        let mut text = fs::read_to_string(&settings).unwrap_or_default();
-        // Quote the path as JSON, because a JSON string is also a valid TOML string.
-        text += &format!("mirror = {}\n", json!(mirror));
-        home.replace(keys::SETTINGS_FILE, text.as_bytes())?;
-    }
+    write_settings(&home, mirror.as_deref())?;
     let advice = match &mirror {
         Some(mirror) => format!(
             "The books are mirrored to {mirror}. A restore also needs genesis, certificates, \
@@ -119,6 +115,22 @@ pub(super) fn init(dir: &Path, args: InitArgs) -> Result<Report, Failure> {
         json[field] = requested.as_ref().map_or(Value::Null, |it| it.json[field].clone());
     }
     Ok(Report::new(shown, json))
+}
+
+/// Adds a new bank's settings to its settings file, which the operator may have prepared.
+fn write_settings(home: &Home, mirror: Option<&str>) -> Result<(), HomeError> {
+    let bytes = fs::read(home.dir().join(keys::SETTINGS_FILE)).unwrap_or_default();
+    let old = text_of(&bytes).unwrap_or_else(|| String::from_utf8_lossy(&bytes).into_owned());
+    // New lines go first, because a line after a table header belongs to that table.
+    let mut new = String::new();
+    if !old.lines().any(|line| line.trim_start().starts_with("limit_defaults")) {
+        new += "limit_defaults = \"local\"\n";
+    }
+    if let Some(mirror) = mirror {
+        // Quote the path as JSON, because a JSON string is also a valid TOML string.
+        new += &format!("mirror = {}\n", json!(mirror));
+    }
+    home.replace(keys::SETTINGS_FILE, format!("{new}{old}").as_bytes())
 }
 
 /// Validates the location of a new bank's mirror (a synchronous copy of its data), and returns the

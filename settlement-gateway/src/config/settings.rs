@@ -15,6 +15,7 @@ use super::Options;
 use super::android::{Android, IntegrityPolicy, Release, ReleaseError};
 use super::collector::{self, Collector};
 use super::compat::CompatApi;
+use super::limits::LimitSettings;
 use super::rails::{Rails, RailsError};
 use super::webhooks::Webhooks;
 use super::{BackOffice, Config, PublicListener};
@@ -36,6 +37,9 @@ pub const PREFIX: &str = "HUNDI_GATEWAY_";
 
 /// Name of the journal location setting. Its value may contain a password, so errors redact it.
 const STORE: &str = "store";
+
+/// Name of the only setting that a file may give as a table.
+const CURRENCY_LIMITS: &str = "currency_limits";
 
 /// Environment variables that belong to command-line flags rather than settings.
 const FLAGS: [&str; 2] = ["HUNDI_GATEWAY_DIR", "HUNDI_GATEWAY_CONFIG"];
@@ -73,6 +77,7 @@ pub struct Settings {
     rails_file: Option<PathBuf>,
     compat: Vec<(CompatApi, SocketAddr)>,
     back_office: BackOffice,
+    limits: LimitSettings,
     mdns: bool,
     reach: Option<Vec<SocketAddr>>,
     peers: Vec<SocketAddr>,
@@ -113,6 +118,7 @@ impl Default for Settings {
             integrity: IntegrityPolicy::default(),
             compat: Vec::new(),
             back_office: BackOffice::default(),
+            limits: LimitSettings::default(),
             mdns: true,
             reach: None,
             peers: Vec::new(),
@@ -211,7 +217,8 @@ impl Settings {
     /// Checks that the settings are consistent with each other.
     ///
     /// # Errors
-    /// Fails if a setting requires a disabled listener or a different storage engine.
+    /// Fails if a setting requires a disabled listener or a different storage engine, or if a
+    /// currency's limits are out of order.
     pub fn check_listeners(&self) -> Result<(), SettingsError> {
         let needs_public = "none while public is off";
         let (key, text, allowed) = match (self.public, &self.public_url, &self.android_app) {
@@ -220,6 +227,9 @@ impl Settings {
             }
             _ if let (Some(mirror), Some(_)) = (&self.mirror, &self.database) => {
                 ("mirror", mirror.display().to_string(), "none while store is a database")
+            }
+            _ if let Some(conflict) = self.limits.conflict(&self.back_office) => {
+                (CURRENCY_LIMITS, conflict, "amounts in ascending order: set the others too")
             }
             (None, Some(url), _) => ("public_url", url.clone(), needs_public),
             (None, _, Some(dir)) => ("android_app", dir.display().to_string(), needs_public),
@@ -276,6 +286,7 @@ impl Settings {
             full_sync: self.full_sync,
             mirror: self.mirror.clone(),
             unthrottled: false,
+            limits: self.limits.clone(),
         })
     }
 

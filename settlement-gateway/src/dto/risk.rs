@@ -150,7 +150,8 @@ extend_schema!(RiskSettings, Policy, {
 pub(crate) struct ChangeLargeRule {
     /// The action to take on a matching payment.
     pub(crate) action: Option<Action>,
-    /// The most that one payee may receive from a payer within 24 hours, in major units.
+    /// The most that one payee may receive from a payer within 24 hours, in major units of
+    /// any currency without a setting of its own.
     pub(crate) above: Option<u32>,
 }
 
@@ -184,7 +185,8 @@ pub struct ChangeRule {
     /// For the time-of-day rule (`hour`), the local hour from which payments no longer trigger it.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub until: Option<u8>,
-    /// Payments up to this amount, in major units, are exempt from the rule.
+    /// Payments up to this amount are exempt from the rule, in major units of any currency without
+    /// a setting of its own.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub above: Option<u32>,
 }

@@ -111,7 +111,7 @@ pub struct CurrentStaff {
     /// The bank's time zone, such as `Asia/Kolkata`.
     pub time_zone: String,
     /// The amount above which this user's transactions need a second staff member's approval, in
-    /// major units. The same number applies to every currency.
+    /// major units. A currency may have its own threshold: see `GET /v1/risk/limits`.
     pub second_person_above: u64,
 }
 

@@ -81,8 +81,7 @@ impl AppAccount {
             // policy offline.
             Ok(()) if me.restrictions.guardianship.is_some() => 0,
             Ok(()) => me
-                .payment_max()
-                .map(|it| kyc_limits::to_minor_units(it, currency))
+                .payment_max_minor(app, currency)
                 .into_iter()
                 .chain(kyc_limits::guardian_payment_max(me, currency))
                 .fold(u64::MAX, u64::min),

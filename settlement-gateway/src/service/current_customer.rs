@@ -7,6 +7,7 @@ use super::error::Problem;
 use super::rbac::PasskeyUser;
 use super::{Service, account_ref};
 use crate::base::error_code::ErrorCode;
+use crate::config::limits::to_minor_units;
 use crate::dto::guardians::Guardian;
 use crate::dto::integrations::Key;
 use crate::storage::db::holders::{self, Holder};
@@ -17,6 +18,7 @@ use crate::storage::journal::{AccountRow, StoreError};
 use blake3::Hash;
 use hundi_api::customer::Holder as HolderResponse;
 use hundi_journal::account::CustomerId;
+use hundi_ledger::money::Currency;
 use std::sync::Arc;
 
 /// The authenticated customer making the current request.
@@ -146,13 +148,16 @@ impl Customer {
         self.holder.as_ref().map_or(DEVICE_TIER, |holder| holder.tier)
     }
 
-    /// Returns the per-payment limit of the customer's KYC tier, in major units.
-    pub(crate) fn payment_max(&self) -> Option<u64> {
-        PAYMENT_MAX.get(usize::from(self.tier())).copied().flatten()
+    /// Returns the per-payment limit of the customer's KYC tier, in minor units.
+    pub(crate) fn payment_max_minor(&self, app: &Service, currency: Currency) -> Option<u64> {
+        let major = app.state.limits.of(currency).payment_max(self.tier())?;
+        Some(to_minor_units(major, currency))
     }
 
-    /// Builds the customer's profile for API responses.
-    pub(crate) fn to_response(&self, now: u64) -> HolderResponse {
+    /// Builds the customer's profile for API responses, with the primary account's limit.
+    pub(crate) fn to_response(&self, app: &Service) -> HolderResponse {
+        let (table, now) = (&app.state.limits, app.clock.now());
+        let limits = self.accounts.first().map_or(&table.shared, |(_, row)| table.of(row.currency));
         HolderResponse {
             name: self.name(),
             phone: self
@@ -161,7 +166,7 @@ impl Customer {
                 .map(|holder| holder.phone.as_str().to_owned())
                 .filter(|it| !it.is_empty()),
             tier: self.tier(),
-            payment_max: self.payment_max(),
+            payment_max: limits.payment_max(self.tier()),
             pays_from: self.restrictions.pays_from.filter(|from| *from > now),
         }
     }
@@ -179,9 +184,6 @@ impl Customer {
         })
     }
 }
-
-/// Per-payment limit by KYC tier, in major units. `None` means unlimited.
-const PAYMENT_MAX: [Option<u64>; 4] = [Some(500), Some(10_000), Some(100_000), None];
 
 /// Looks up an account through the cache. Returns `None` if it is unknown or closed.
 pub(super) async fn find_open_account(

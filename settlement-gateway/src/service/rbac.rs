@@ -5,10 +5,10 @@ use super::command::{Caller, Command};
 use super::error::Problem;
 use super::idempotency::IdempotencyScope;
 use crate::base::error_code::ErrorCode;
+use crate::config::limits::{Limits, to_minor_units};
 use crate::dto::staff::Role;
 use crate::storage::db::staff::Member;
 use hundi_ledger::money::Currency;
-use hundi_node::money::decimals;
 
 /// An authenticated caller of the admin API.
 #[derive(Clone, Debug)]
@@ -100,13 +100,12 @@ pub(crate) fn staff_user_key(login: &str) -> String {
 }
 
 /// Returns the largest amount that `role` may move without approval, in major units.
-pub(crate) fn approval_threshold(app: &Service, role: Role) -> u64 {
-    let rules = &app.state.config;
-    let of_teller = rules.teller_alone_up_to.filter(|_| role == Role::Teller);
-    rules.second_person_above.min(of_teller.unwrap_or(u64::MAX))
+pub(crate) fn approval_threshold(limits: &Limits, role: Role) -> u64 {
+    let of_teller = limits.teller_alone_up_to.filter(|_| role == Role::Teller);
+    limits.second_person_above.min(of_teller.unwrap_or(u64::MAX))
 }
 
 /// Returns the largest amount that `role` may move without approval, in minor units.
 pub(crate) fn approval_threshold_minor(app: &Service, role: Role, currency: Currency) -> u64 {
-    approval_threshold(app, role).saturating_mul(10_u64.pow(decimals(currency)))
+    to_minor_units(approval_threshold(app.state.limits.of(currency), role), currency)
 }

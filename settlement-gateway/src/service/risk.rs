@@ -5,6 +5,7 @@
 //! database.
 
 pub(crate) mod auto_limits;
+pub(crate) mod currency_limits;
 pub(crate) mod fraud_screening;
 pub(crate) mod held_payments;
 mod history;
@@ -17,6 +18,7 @@ use super::Service;
 use super::accounts::manage;
 use super::command::{Call, Command, change, read};
 use super::error::Problem;
+use crate::config::limits::Limits;
 use crate::dto::integrations::ApiScope::{Manage, Read};
 use crate::dto::risk::{DeviceLimit, LimitExplanation, NextLimit, Points, Reason, Risk, SetPlace};
 use crate::dto::staff::Role::Reviewer;
@@ -44,6 +46,7 @@ pub(super) fn commands() -> Vec<Command> {
     ];
     own.into_iter()
         .chain(rules::commands())
+        .chain(currency_limits::commands())
         .chain(models::commands())
         .chain(reviews::commands())
         .collect()
@@ -92,12 +95,22 @@ impl Policy {
     }
 
     /// Returns the configured rule of the same name as `default`, or else `default`.
-    fn rule(&self, default: Rule) -> Rule {
-        self.rules
-            .iter()
-            .map(|it| it.rule)
-            .find(|it| it.name() == default.name())
-            .unwrap_or(default)
+    fn rule(&self, default: Rule) -> StoredRule {
+        let stored = self.rules.iter().find(|it| it.rule.name() == default.name());
+        stored.copied().unwrap_or(StoredRule { rule: default, after: 0, has_default_amount: true })
+    }
+
+    /// Returns the active scorecard. Only the default one is scaled to the currency: a trained one
+    /// has learned its amounts from the bank's payments.
+    fn card<'a>(&'a self, limits: &'a Limits) -> &'a Card {
+        if self.model == 0 { &limits.scorecard } else { &self.scorecard }
+    }
+}
+
+impl StoredRule {
+    /// Returns the rule as it applies in the currency of `limits`.
+    fn with_limits(self, limits: &Limits) -> Rule {
+        limits.rule(self.rule, self.has_default_amount)
     }
 }
 
@@ -107,7 +120,8 @@ pub(crate) async fn needs_location(
     app: &Service,
     shop: Option<CustomerId>,
 ) -> Result<bool, Problem> {
-    let is_on = Policy::current(app).await?.rule(Rule::usual(Kind::Distance)).action != Action::Off;
+    let is_on =
+        Policy::current(app).await?.rule(Rule::usual(Kind::Distance)).rule.action != Action::Off;
     let Some(shop) = shop.filter(|_| is_on) else { return Ok(is_on) };
     Ok(app.with_db(move |db| risk::place(db, &shop)).await?.is_some())
 }
@@ -131,8 +145,8 @@ async fn assess(
     let (policy, account_history) =
         (Policy::current(app).await?, history::load(app, account, currency, MONTH).await?);
     let facts = account_history.at(app.clock.now()).facts();
-    let allowed =
-        to_minor_units(app.state.config.limit_tiers.limit(&policy.scorecard, &facts), currency);
+    let limits = app.state.limits.of(currency);
+    let allowed = to_minor_units(limits.tiers.limit(policy.card(limits), &facts), currency);
     Ok(Assessment { policy, facts, allowed })
 }
 
@@ -175,35 +189,29 @@ pub(super) async fn render(
         days,
         limit_minor: limit.minor(),
     };
-    let way =
-        app.state.config.limit_tiers.next(&policy.scorecard, &facts).map(
-            |(way, limit)| match way {
-                LimitImprovement::Cleared => ("cleared", None, to_minor_units(limit, currency)),
-                LimitImprovement::Identity => ("identity", None, to_minor_units(limit, currency)),
-                LimitImprovement::Days(days) => {
-                    ("days", Some(days), to_minor_units(limit, currency))
-                }
-            },
-        );
+    let limits = app.state.limits.of(currency);
+    let card = policy.card(limits);
+    let way = limits.tiers.next(card, &facts).map(|(way, limit)| match way {
+        LimitImprovement::Cleared => ("cleared", None, to_minor_units(limit, currency)),
+        LimitImprovement::Identity => ("identity", None, to_minor_units(limit, currency)),
+        LimitImprovement::Days(days) => ("days", Some(days), to_minor_units(limit, currency)),
+    });
     let why = LimitExplanation {
         currency: currency.code(),
         limit_minor: allowed.minor().min(money),
-        reasons: disclosed_inputs(&policy.scorecard, &facts).map(reason).collect(),
+        reasons: disclosed_inputs(card, &facts).map(reason).collect(),
         next: (money < allowed.minor()).then_some(("money", None, allowed)).or(way).map(next),
     };
-    let points = |input| Points {
-        reason: reason(input),
-        points: policy.scorecard.points(input, facts[input]),
-    };
+    let points = |input| Points { reason: reason(input), points: card.points(input, facts[input]) };
     let place = app.with_db(move |db| risk::place(db, &account)).await?;
     Ok(Risk {
         account: account.to_string(),
-        score: policy.scorecard.score(&facts).number(),
+        score: card.score(&facts).number(),
         model: policy.model,
         allowed_minor: allowed.minor(),
         says: describe_limit(&why, currency),
         why,
-        base: policy.scorecard.base,
+        base: card.base,
         inputs: Input::ALL.map(points).into(),
         devices: devices.collect(),
         place: place.map(|it| it.to_string()),

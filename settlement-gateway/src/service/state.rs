@@ -9,6 +9,7 @@ use super::reports::later_events::LaterEventsCache;
 use super::system::{crashes, sandbox};
 use crate::base::rescan::DirtyRows;
 use crate::config;
+use crate::config::limits::{LimitSettings, LimitTable};
 use std::net::SocketAddr;
 use std::sync::Mutex;
 use std::sync::atomic::{AtomicBool, AtomicU64, Ordering};
@@ -17,6 +18,8 @@ use std::sync::atomic::{AtomicBool, AtomicU64, Ordering};
 #[derive(Debug)]
 pub(crate) struct ServiceState {
     pub(crate) config: config::BackOffice,
+    /// Limits by currency. They include the thresholds and tiers of `config`.
+    pub(crate) limits: LimitTable,
     /// Whether the fixed rate limits and lockouts apply. Only a sandbox can lift them.
     pub(crate) is_throttled: bool,
     pub(crate) sandbox: sandbox::SandboxState,
@@ -51,12 +54,14 @@ pub(crate) struct ServiceState {
 impl ServiceState {
     pub(crate) fn new(
         rules: config::BackOffice,
+        limits: &LimitSettings,
         bank: String,
         api: SocketAddr,
         is_throttled: bool,
     ) -> Self {
         let origin = rules.url.clone().unwrap_or_else(|| format!("http://{api}"));
         Self {
+            limits: limits.resolve(&rules),
             config: rules,
             is_throttled,
             sandbox: sandbox::SandboxState::default(),

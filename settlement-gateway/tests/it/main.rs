@@ -19,6 +19,7 @@ mod containers;
 mod conventions;
 mod counter;
 mod crowd;
+mod currency_limits;
 mod dashboard;
 mod deeds;
 mod deploy;

@@ -1,6 +1,6 @@
 //! Settings sources: TOML files and environment variables.
 
-use super::{FLAGS, PREFIX, RawSetting, aliases};
+use super::{CURRENCY_LIMITS, FLAGS, PREFIX, RawSetting, aliases};
 use hundi_node::pasted;
 use std::io::{Error, ErrorKind};
 use std::path::Path;
@@ -40,12 +40,26 @@ pub fn from_file(path: &Path) -> Result<Vec<RawSetting>, ReadFileError> {
     })?;
     let table: toml::Table =
         text.parse().map_err(|error| ReadFileError::Toml { path: shown.clone(), error })?;
-    let given = table.into_iter().map(|(key, value)| RawSetting {
-        place: shown.clone(),
-        key,
-        text: value_to_string(&value),
+    let mut given = Vec::new();
+    for (key, value) in table {
+        let texts = match &value {
+            toml::Value::Table(table) if key == CURRENCY_LIMITS => entries("", table),
+            _ => vec![value_to_string(&value)],
+        };
+        for text in texts {
+            given.push(RawSetting { place: shown.clone(), key: key.clone(), text });
+        }
+    }
+    Ok(given)
+}
+
+/// Flattens a table into `PATH=VALUE` entries, so that an error names the entry at fault.
+fn entries(prefix: &str, table: &toml::Table) -> Vec<String> {
+    let nested = table.iter().flat_map(|(name, value)| match value {
+        toml::Value::Table(table) => entries(&format!("{prefix}{name}."), table),
+        _ => vec![format!("{prefix}{name}={}", value_to_string(value))],
     });
-    Ok(given.collect())
+    nested.collect()
 }
 
 /// Formats a TOML value like an environment variable. Unsupported types use their debug format.

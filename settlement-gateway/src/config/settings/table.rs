@@ -1,7 +1,8 @@
 //! Every setting's name, valid values and parser.
 
-use super::{STORE, Settings};
+use super::{CURRENCY_LIMITS, STORE, Settings};
 use crate::base::time_zone::Zone;
+use crate::config::BackOffice;
 use crate::config::android::{SIGNALS_ALLOWED, parse_signals};
 use crate::config::compat::CompatApi;
 use crate::config::export_columns::Column;
@@ -10,6 +11,7 @@ use hundi_node::command_line::{parse_loopback, parse_reach};
 use hundi_node::engine::control::FullSync;
 use hundi_node::origin::origin;
 use hundi_node::telemetry::LogFormat;
+use hundi_risk::limit::Tiers;
 use std::ops::RangeInclusive;
 use std::path::PathBuf;
 use std::time::Duration;
@@ -179,8 +181,14 @@ pub const KEYS: [Key; 44] = [
     },
     Key {
         name: "second_person_above",
-        allowed: "a whole number of major units, as in 10000",
-        set: |it, text| text.parse().ok().map(|value| it.back_office.second_person_above = value),
+        allowed: "default, or a whole number of major units, as in 10000",
+        set: |it, text| {
+            let given = if text == "default" { None } else { Some(text.parse::<u64>().ok()?) };
+            it.limits.has_threshold = given.is_some();
+            it.back_office.second_person_above =
+                given.unwrap_or(BackOffice::default().second_person_above);
+            Some(())
+        },
     },
     Key {
         name: "teller_alone_up_to",
@@ -193,8 +201,13 @@ pub const KEYS: [Key; 44] = [
     },
     Key {
         name: "limit_tiers",
-        allowed: "two or more SCORE:LIMIT pairs, with ascending scores up to 1 and descending limits",
-        set: |it, text| text.parse().ok().map(|value| it.back_office.limit_tiers = value),
+        allowed: "default, or two or more SCORE:LIMIT pairs, with ascending scores up to 1 and descending limits",
+        set: |it, text| {
+            let given = if text == "default" { None } else { Some(text.parse::<Tiers>().ok()?) };
+            it.limits.has_tiers = given.is_some();
+            it.back_office.limit_tiers = given.unwrap_or_default();
+            Some(())
+        },
     },
     Key {
         name: "posting_columns",
@@ -387,6 +400,18 @@ pub(super) const MORE_KEYS: &[Key] = &[
         set: |it, text| {
             (!text.is_empty()).then(|| it.webhooks.ca_file = (text != "none").then(|| text.into()))
         },
+    },
+    Key {
+        name: "limit_defaults",
+        allowed: "rupee or local",
+        set: |it, text| {
+            matches!(text, "rupee" | "local").then(|| it.limits.is_local = text == "local")
+        },
+    },
+    Key {
+        name: CURRENCY_LIMITS,
+        allowed: "none, or entries as in IDR.voucher_max = 500000, for per_1000_inr, tier0_max, tier1_max, tier2_max, voucher_min, voucher_max, second_person_above, teller_alone_up_to, limit_tiers or a fraud rule as in large_above; amounts are major units, whole except for vouchers",
+        set: |it, text| it.limits.add(text),
     },
 ];
 

@@ -25,6 +25,8 @@ fn example_file_lists_every_setting_with_its_default() {
             "listen" | "api" | "monitoring" | "public" | "reach" | "peers" => "127.0.0.1:9",
             "webhook_networks" | "customer_webhook_networks" => "10.1.0.0/16, 10.2.0.1",
             "posting_columns" => "date,amount",
+            "limit_defaults" => "local",
+            "currency_limits" => "IDR.voucher_max = 500000",
             "limit_tiers" => "0.5:900, 1:50",
             "public_url" | "backoffice_url" | "origins" => "https://pay.example.org",
             "time_zone" => "Asia/Kolkata",

@@ -129,16 +129,10 @@ async fn exceeds_threshold(
     let Some(currency) = currency(app, path, body).await? else { return Ok(false) };
     // An offline spending limit that follows the customer's risk score can rise later without
     // approval, so compare the highest possible limit with the threshold.
-    let may_become = app
-        .state
-        .config
-        .limit_tiers
-        .all()
-        .first()
-        .filter(|_| by_score)
-        .map_or(0, |(_, limit)| *limit);
+    let limits = app.state.limits.of(currency);
+    let may_become = limits.tiers.all().first().filter(|_| by_score).map_or(0, |(_, limit)| *limit);
     Ok(sum > approval_threshold_minor(app, principal.role(), currency)
-        || u64::from(may_become) > approval_threshold(app, principal.role()))
+        || u64::from(may_become) > approval_threshold(limits, principal.role()))
 }
 
 /// Returns the currency of the request's account, else the one in its body, else the bank's

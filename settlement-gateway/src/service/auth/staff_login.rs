@@ -147,6 +147,6 @@ pub(crate) fn describe_principal(app: &Service, principal: &Principal) -> Curren
         ends,
         bank: app.state.bank_name.clone(),
         time_zone: rules.zone.name().to_owned(),
-        second_person_above: rbac::approval_threshold(app, principal.role()),
+        second_person_above: rbac::approval_threshold(&app.state.limits.shared, principal.role()),
     }
 }

@@ -3,10 +3,10 @@
 
 use super::AppAccount;
 use crate::base::error_code::ErrorCode;
+use crate::config::limits::to_minor_units;
 use crate::dto::customer_details::Details;
 use crate::service::current_customer::Customer;
 use crate::service::error::Problem;
-use crate::service::payments::kyc_limits;
 use crate::service::posting::instruction::Instruction;
 use crate::service::validate::{self, email};
 use crate::service::{Service, amount, random};
@@ -115,7 +115,7 @@ pub(crate) async fn sign_up(app: &Service, new: AppSignUp) -> Result<Holder, Pro
     app.with_db(move |db| db.name(&[(customer, AccountRow { name, currency })])).await?;
     app.bank.handle(vec![Input::OpenCustomer { customer }]).await?;
     if rules.is_sandbox && new.has_demo_balance {
-        let amount = amount(kyc_limits::to_minor_units(SANDBOX_DEFAULTS.1, currency))?;
+        let amount = amount(to_minor_units(SANDBOX_DEFAULTS.1, currency))?;
         let gift = Operation {
             kind: OperationKind::Fund(customer),
             currency,

@@ -11,9 +11,9 @@ pub(crate) mod transactions;
 use super::client::Client;
 use super::derive_id;
 use crate::base::account_number::AccountNumber;
+use crate::config::limits::to_minor_units;
 use crate::service::current_customer::{CurrentCustomer, find_open_account};
 use crate::service::error::Problem;
-use crate::service::payments::kyc_limits::to_minor_units;
 use crate::service::{account_ref, validate};
 use hundi_journal::account::CustomerId;
 use hundi_ledger::money::Currency;
@@ -26,7 +26,8 @@ pub(crate) const CURRENCY: &str = "MYR";
 /// Maximum number of recent transactions, tokens or QR codes that a dashboard includes.
 pub(crate) const DASHBOARD_ROWS: usize = 5_000;
 const ID_CHARS_MAX: usize = 100;
-/// Opening balance of a user created automatically in sandbox mode, in major units.
+/// Opening balance of a user created automatically in sandbox mode: this many major units, or
+/// the worth of this many rupees if that is more.
 const DEMO_BALANCE: u32 = 10_000;
 
 pub(crate) fn currency(code: &str) -> Result<Currency, Problem> {
@@ -114,7 +115,9 @@ impl Party {
         if client.is_sandbox() && found.is_none_or(|(_, currency)| currency != wanted) {
             let account = open(client, id, id, wanted).await?;
             let reference = CustomerId(derive_id("hundi 2026 demo balance", &account.0));
-            let minor = to_minor_units(DEMO_BALANCE, wanted);
+            let local =
+                client.app.state.limits.of(wanted).convert_minor(DEMO_BALANCE.into(), wanted);
+            let minor = to_minor_units(DEMO_BALANCE, wanted).max(local);
             let body = json!({ "amount_minor": minor, "reference": reference.to_string() });
             client.post("/v1/accounts/{id}/fund", &account.to_string(), body).await?;
             found = Some((account, wanted));

@@ -15,10 +15,11 @@ use super::{
 };
 use crate::base::error_code::ErrorCode;
 use crate::base::payment_id::PaymentId;
+use crate::config::limits::Limits;
 use crate::dto::risk::Risk;
 use crate::service::current_customer::{CurrentCustomer, Customer, find_open_account};
 use crate::service::error::Problem;
-use crate::service::payments::kyc_limits::{self, to_minor_units};
+use crate::service::payments::kyc_limits;
 use crate::service::posting::{holds, lookup};
 use crate::service::risk::reviews::flag;
 use crate::service::safety::durability::flush;
@@ -37,8 +38,8 @@ use hundi_risk::DAY;
 use std::sync::Arc;
 
 /// The face values into which an amount is split when issuing offline tokens, and the smallest
-/// leftover amount that still gets a token. Both are in major units.
-const DENOMINATIONS: ([u32; 5], u32) = ([1_000, 500, 200, 100, 50], 10);
+/// leftover amount that still gets a token. Both are rupee figures.
+const DENOMINATIONS: ([u64; 5], u64) = ([1_000, 500, 200, 100, 50], 10);
 /// Maximum number of tokens issued per request, and of unspent tokens per account.
 const TOKENS_MAX: (usize, usize) = (10, 1_000);
 /// Lifetime of the hold that funds tokens, in seconds. It is renewed whenever a new token would
@@ -74,15 +75,12 @@ pub(crate) async fn owed(app: &Service, account: CustomerId) -> Result<u64, Prob
 }
 
 /// Splits an amount into token denominations, largest first.
-fn split_into_denominations(mut left: u64, currency: Currency) -> Vec<u64> {
+fn split_into_denominations(limits: &Limits, mut left: u64, currency: Currency) -> Vec<u64> {
+    let local = |rupees| limits.convert_minor(rupees, currency);
     let mut sums = Vec::new();
-    while sums.len() < TOKENS_MAX.0 && left >= to_minor_units(DENOMINATIONS.1, currency) {
-        let sum = DENOMINATIONS
-            .0
-            .iter()
-            .map(|it| to_minor_units(*it, currency))
-            .find(|it| *it <= left)
-            .unwrap_or(left);
+    while sums.len() < TOKENS_MAX.0 && left >= local(DENOMINATIONS.1) {
+        let sum =
+            DENOMINATIONS.0.iter().map(|it| local(*it)).find(|it| *it <= left).unwrap_or(left);
         sums.push(sum);
         left -= sum;
     }
@@ -136,8 +134,12 @@ pub(crate) async fn issue(
     // get none.
     let gets_more = kyc_limits::guardian_payment_max(me, app_account.currency).is_none()
         && open.iter().filter(is_unspent).count() < TOKENS_MAX.1;
-    let sums =
-        if gets_more { split_into_denominations(most, app_account.currency) } else { Vec::new() };
+    let limits = app.state.limits.of(app_account.currency);
+    let sums = if gets_more {
+        split_into_denominations(limits, most, app_account.currency)
+    } else {
+        Vec::new()
+    };
     if !sums.is_empty() {
         reserve_funds(app, me, &app_account, sums.iter().sum::<u64>() + app_account.owed()).await?;
     }
@@ -522,11 +524,14 @@ async fn open_dispute(
 #[cfg(test)]
 mod tests {
     use super::*;
+    use crate::config::BackOffice;
+    use crate::config::limits::LimitSettings;
     use hundi_people::rupees;
 
     #[test]
     fn split_uses_largest_denominations_and_drops_small_remainder() {
-        let of = |minor| split_into_denominations(minor, rupees());
+        let limits = LimitSettings::default().resolve(&BackOffice::default());
+        let of = |minor| split_into_denominations(limits.of(rupees()), minor, rupees());
         assert_eq!(of(500_000), [100_000; 5]);
         assert_eq!(of(150_000), [100_000, 50_000]);
         assert_eq!(of(49_950), [20_000, 20_000, 5_000, 4_950]);

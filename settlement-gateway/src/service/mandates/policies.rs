@@ -10,7 +10,6 @@ use crate::service::Service;
 use crate::service::command::read;
 use crate::service::current_customer::{Call, Command, Customer};
 use crate::service::error::Problem;
-use crate::service::payments::kyc_limits::to_minor_units;
 use crate::service::payments::payees::resolve_payee;
 use crate::storage::db::mandates::Id;
 use hundi_journal::account::CustomerId;
@@ -36,8 +35,8 @@ const EVERY_DAY: u8 = 0b111_1111;
 const MONDAY_TO_SATURDAY: u8 = 0b011_1111;
 
 /// Spending policy templates: name, allowed merchant category, allowed hours, and caps per payment
-/// and per day in major units.
-const TEMPLATES: [(&str, Group, Window, [u32; 2]); 2] = [
+/// and per day as rupee figures.
+const TEMPLATES: [(&str, Group, Window, [u64; 2]); 2] = [
     (
         "school_only",
         Group::Education,
@@ -81,10 +80,10 @@ struct CategoryGroup {
     codes: Vec<String>,
 }
 
-async fn list(Call { by: me, .. }: Call) -> Result<PolicyTemplates, Problem> {
+async fn list(Call { app, by: me, .. }: Call) -> Result<PolicyTemplates, Problem> {
     let (currency, mut templates) = (me.account(None)?.1.currency, Vec::new());
     for (name, ..) in TEMPLATES {
-        templates.push(PolicyTemplate { name, policy: (&template(name, currency)?).into() });
+        templates.push(PolicyTemplate { name, policy: (&template(&app, name, currency)?).into() });
     }
     let categories = GROUPS.map(|(_, name, codes)| CategoryGroup {
         name,
@@ -93,11 +92,13 @@ async fn list(Call { by: me, .. }: Call) -> Result<PolicyTemplates, Problem> {
     Ok(PolicyTemplates { templates, categories: categories.into() })
 }
 
-pub(super) fn template(name: &str, currency: Currency) -> Result<Policy, Problem> {
+pub(super) fn template(app: &Service, name: &str, currency: Currency) -> Result<Policy, Problem> {
     let found = TEMPLATES.into_iter().find(|it| it.0 == name);
     let (_, group, window, caps) =
         found.ok_or_else(|| invalid("unknown template: use school_only or transit_only"))?;
-    let [payment_max_minor, day_max_minor] = caps.map(|it| Some(to_minor_units(it, currency)));
+    let limits = app.state.limits.of(currency);
+    let [payment_max_minor, day_max_minor] =
+        caps.map(|it| Some(limits.convert_minor(it, currency)));
     Ok(Policy {
         payment_max_minor,
         day_max_minor,
@@ -129,7 +130,7 @@ pub(super) async fn parse(
 ) -> Result<Policy, Problem> {
     let given = match (choice.policy, choice.template) {
         (Some(_), Some(_)) => return Err(invalid("send either a policy or a template, not both")),
-        (None, Some(name)) => return template(&name, currency),
+        (None, Some(name)) => return template(app, &name, currency),
         (policy, None) => policy.unwrap_or_default(),
     };
     let SpendingPolicy { payment_max_minor, day_max_minor, offline_max_minor, .. } = given;

@@ -145,7 +145,7 @@ async fn set_guardian(
     if let Some(guardian) = non_blank(body.guardian) {
         let (guardian, _) = payees::find(&app, &guardian, &[row.currency]).await?;
         let policy = match non_blank(body.template) {
-            Some(name) => policies::template(&name, row.currency)?,
+            Some(name) => policies::template(&app, &name, row.currency)?,
             None => current.as_ref().map(|it| it.policy.clone()).unwrap_or_default(),
         };
         kept = current

@@ -7,6 +7,7 @@ use super::{cards, integrity};
 use crate::base::delegate_mark;
 use crate::base::display_name::via_name;
 use crate::base::error_code::ErrorCode;
+use crate::config::limits::to_minor_units;
 use crate::service::auth::customer_login::load_customer;
 use crate::service::error::Problem;
 use crate::service::policy::enforce;
@@ -24,7 +25,7 @@ use hundi_journal::input::Input;
 use hundi_ledger::id::PublicKey;
 use hundi_ledger::money::Amount;
 use hundi_ledger::record::freeze::FreezeReason;
-use hundi_node::money::{decimals, parse_currency};
+use hundi_node::money::parse_currency;
 use std::cell::Cell;
 
 /// A spending grant this close to expiry may have expired by the time a top-up is applied.
@@ -79,27 +80,30 @@ async fn bank_ceiling(app: &Service, mandate: &Mandate) -> Result<u64, Problem> 
         .into_iter()
         .map(|(_, it)| it.limit.minor())
         .max();
-    let major = app
+    // `None` sorts before every tier, so one barred party bars both.
+    let tier = app
         .with_db_at(move |db, now| {
-            Ok(kyc_ceiling(db, parties[0], now)?.min(kyc_ceiling(db, parties[1], now)?))
+            Ok(usable_tier(db, parties[0], now)?.min(usable_tier(db, parties[1], now)?))
         })
         .await?;
-    Ok(approved.unwrap_or(0).min(major.saturating_mul(10_u64.pow(decimals(currency)))))
+    let major =
+        tier.map_or(0, |it| app.state.limits.of(currency).payment_max(it).unwrap_or(u64::MAX));
+    Ok(approved.unwrap_or(0).min(to_minor_units(major, currency)))
 }
 
-/// Returns a customer's KYC payment limit in major units, or zero if they are paused, in the
-/// new-customer waiting period or have a guardian.
-fn kyc_ceiling(db: &dyn Database, account: CustomerId, now: u64) -> Result<u64, StoreError> {
+/// Returns a customer's KYC tier, or `None` if they are paused, in the new-customer waiting period
+/// or have a guardian.
+fn usable_tier(db: &dyn Database, account: CustomerId, now: u64) -> Result<Option<u8>, StoreError> {
     let key = holders::holder_of(db, &account)?
         .map_or_else(|| format!("account:{account}"), |it| it.key());
-    let Some(customer) = load_customer(db, key, now)? else { return Ok(0) };
+    let Some(customer) = load_customer(db, key, now)? else { return Ok(None) };
     let rules = &customer.restrictions;
     let is_barred = customer.is_paused
         || rules.guardian.is_some()
         || rules.guardianship.is_some()
         || rules.pays_from.is_some_and(|from| from > now)
         || holders::is_login_revoked(db, &account)?;
-    Ok(if is_barred { 0 } else { customer.payment_max().map_or(u64::MAX, Into::into) })
+    Ok((!is_barred).then(|| customer.tier()))
 }
 
 /// Tops up the offline limit of a delegate's or minor's device within its spending policy. For any

@@ -6,6 +6,7 @@ use super::online_history;
 use crate::base::error_code::ErrorCode;
 use crate::base::payment_id::PaymentId;
 use crate::base::policy::{Policy, Refusal};
+use crate::config::limits::to_minor_units;
 use crate::dto::guardians::{Allowance, Guardian};
 use crate::dto::kill_switches::PaymentFeature;
 use crate::service::Service;
@@ -19,7 +20,7 @@ use crate::storage::db::guardians::{self, Payment};
 use hundi_journal::account::{Account, CustomerId};
 use hundi_journal::bank::Bank;
 use hundi_ledger::money::Currency;
-use hundi_node::money::{decimals, show};
+use hundi_node::money::show;
 use jiff::civil::Date;
 use serde::Serialize;
 use serde_json::json;
@@ -58,10 +59,6 @@ fn payment(
     Payment { ward, reference, day: day.to_string(), currency: currency.code(), amount }
 }
 
-pub(crate) fn to_minor_units(major: impl Into<u64>, currency: Currency) -> u64 {
-    major.into().saturating_mul(10_u64.pow(decimals(currency)))
-}
-
 /// Returns the remainder of the guardian's daily limit in each of the customer's currencies. Empty
 /// if there is no daily limit.
 pub(crate) async fn remaining_today(
@@ -94,7 +91,7 @@ fn limit_error(code: ErrorCode, detail: impl ToString) -> Problem {
 /// between a customer's own accounts are exempt.
 pub(crate) async fn check(app: &Service, me: &Customer, paid: &Transfer) -> Result<(), Problem> {
     if !me.owns(&paid.to()) {
-        check_tier(me, paid)?;
+        check_tier(app, me, paid)?;
         check_waiting_period(app, me)?;
         // Guardian limits come last: passing them adds the payment to the daily total, which a
         // later rejection has to undo.
@@ -169,8 +166,8 @@ fn check_guardian_allows(Guardian { name, allowance }: &Guardian) -> Result<(), 
     Ok(())
 }
 
-fn check_tier(me: &Customer, paid: &Transfer) -> Result<(), Problem> {
-    let limit = me.payment_max().map(|limit| to_minor_units(limit, paid.currency));
+fn check_tier(app: &Service, me: &Customer, paid: &Transfer) -> Result<(), Problem> {
+    let limit = me.payment_max_minor(app, paid.currency);
     let Some(limit) = limit.filter(|limit| paid.amount.minor() > *limit) else { return Ok(()) };
     let limit = show(limit, paid.currency);
     Err(limit_error(

@@ -33,7 +33,8 @@ pub(crate) async fn screen<'a>(
 ) -> Result<ScreenedPayment<'a>, Problem> {
     let (policy, Transfer { id: PaymentId(reference), from, currency, amount, terms, .. }) =
         (Policy::current(app).await?, paid.clone());
-    let mut rules: Vec<Rule> = policy.enabled_rules().map(|it| it.rule).collect();
+    let limits = app.state.limits.of(currency);
+    let mut rules: Vec<Rule> = policy.enabled_rules().map(|it| it.with_limits(limits)).collect();
     if rules.is_empty() || me.owns(&paid.to()) {
         return Ok(ScreenedPayment { held: None, _payer_lock: None });
     }
@@ -66,7 +67,7 @@ pub(crate) async fn screen<'a>(
         payment,
         hour: app.state.config.zone.hour(at),
         kilometres,
-        card: &policy.scorecard,
+        card: policy.card(limits),
     };
     let (action, met) = judge(&rules, &attempt);
     if action == Action::Off || lookup::find_posted(app, reference).await?.is_some() {

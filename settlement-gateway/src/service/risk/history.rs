@@ -258,9 +258,12 @@ pub(super) async fn load_from_journal(
     read.await
 }
 
-/// Loads the history of every account that has a device or has paid since `from`. Scans the whole
-/// journal.
-pub(super) async fn load_all(app: &Service, from: u64) -> Result<Vec<AccountHistory>, Problem> {
+/// Loads the history of every account that has a device or has paid since `from`, with its
+/// currency. Scans the whole journal.
+pub(super) async fn load_all(
+    app: &Service,
+    from: u64,
+) -> Result<Vec<(Currency, AccountHistory)>, Problem> {
     let _guard = app.risk.scan_lock.lock().await;
     let books = JournalSnapshot::capture(app).await?;
     let read = app.with_journal(move |journal| {
@@ -330,8 +333,9 @@ pub(super) async fn load_all(app: &Service, from: u64) -> Result<Vec<AccountHist
         };
         let part: Vec<_> = known.await?.into_iter().filter_map(history).collect();
         let whole = app.with_db(move |db| {
-            let whole =
-                |((account, currency), history)| add_customer_data(db, &account, currency, history);
+            let whole = |((account, currency), history)| {
+                add_customer_data(db, &account, currency, history).map(|it| (currency, it))
+            };
             part.into_iter().map(whole).collect::<Result<Vec<_>, _>>()
         });
         all.extend(whole.await?);

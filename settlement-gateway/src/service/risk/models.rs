@@ -2,7 +2,7 @@
 //!
 //! Training runs in the CLI, never in the gateway process that settles payments.
 
-use super::{Policy, history, rules};
+use super::{Policy, currency_limits, history, rules};
 use crate::base::error_code::ErrorCode;
 use crate::dto::integrations::ApiScope::Read;
 use crate::dto::risk::{Comparison, Model, RiskSettings, TierComparison, UseModel};
@@ -14,7 +14,6 @@ use crate::service::{Service, blocking, parse};
 use crate::storage::db::risk;
 use hundi_risk::card::Card;
 use hundi_risk::cases::{self, Case};
-use hundi_risk::facts::Facts;
 use hundi_risk::life::MONTH;
 use hundi_risk::train::TrainedScorecard;
 
@@ -45,7 +44,7 @@ async fn export_training_data(Call { app, .. }: Call, _: NoParams) -> Result<Vec
     let (histories, now) = (history::load_all(&app, 0).await?, app.clock.now());
     blocking(move || {
         let mut all: Vec<Case> =
-            histories.iter().flat_map(|account_history| account_history.cases(now)).collect();
+            histories.iter().flat_map(|(_, account_history)| account_history.cases(now)).collect();
         all.sort_by_key(|it| it.at);
         cases::write(&all).into_bytes()
     })
@@ -72,33 +71,32 @@ async fn load_scorecard(app: &Service, model: u32) -> Result<Card, Problem> {
 }
 
 async fn compare(Call { app, at: model, .. }: Call) -> Result<Comparison, Problem> {
-    let card = load_scorecard(&app, parse(&model, "model number")?).await?;
-    let (policy, now, tiers) =
-        (Policy::current(&app).await?, app.clock.now(), app.state.config.limit_tiers.clone());
+    let model = parse(&model, "model number")?;
+    let scorecard = load_scorecard(&app, model).await?;
+    let candidate = Policy { rules: Vec::new(), model, scorecard };
+    let (policy, now) = (Policy::current(&app).await?, app.clock.now());
+    let in_use = currency_limits::in_use(&app).await?;
     let histories = history::load_all(&app, now.saturating_sub(MONTH)).await?;
     blocking(move || {
-        let with_phones = histories.iter().filter(|account_history| {
-            account_history.devices.iter().any(|it| it.stopped.is_none())
-        });
-        let both =
-            |facts: Facts| (tiers.limit(&policy.scorecard, &facts), tiers.limit(&card, &facts));
-        let limits: Vec<(u32, u32)> =
-            with_phones.map(|account_history| both(account_history.at(now).facts())).collect();
-        let count = |is: &dyn Fn(u32, u32) -> bool| {
-            limits.iter().filter(|(now, then)| is(*now, *then)).count() as u64
-        };
-        let all = tiers.all().iter().map(|(_, limit)| *limit).filter(|it| *it > 0).chain([0]);
-        let at = |limit| TierComparison {
-            limit,
-            now: count(&|now, _| now == limit),
-            then: count(&|_, then| then == limit),
-        };
-        Comparison {
-            more: count(&|now, then| then > now),
-            less: count(&|now, then| then < now),
-            tiers: all.map(at).collect(),
-            card,
+        let shown = currency_limits::representative(&app, &in_use);
+        let (mut more, mut less, mut limits) = (0, 0, Vec::new());
+        for (currency, account_history) in &histories {
+            if account_history.devices.iter().all(|it| it.stopped.is_some()) {
+                continue;
+            }
+            let (own, facts) = (app.state.limits.of(*currency), account_history.at(now).facts());
+            let cards = [policy.card(own), candidate.card(own)];
+            let [before, after] = cards.map(|it| own.tiers.limit(it, &facts));
+            more += u64::from(after > before);
+            less += u64::from(after < before);
+            // The table of tiers counts the accounts of all currencies in one currency's figures.
+            limits.push(cards.map(|it| shown.tiers.limit(it, &facts)));
         }
+        let count =
+            |side: usize, limit: u32| limits.iter().filter(|it| it[side] == limit).count() as u64;
+        let all = shown.tiers.all().iter().map(|(_, limit)| *limit).filter(|it| *it > 0).chain([0]);
+        let at = |limit| TierComparison { limit, now: count(0, limit), then: count(1, limit) };
+        Comparison { more, less, tiers: all.map(at).collect(), card: candidate.card(shown).clone() }
     })
     .await
 }

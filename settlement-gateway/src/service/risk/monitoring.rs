@@ -125,16 +125,18 @@ async fn screen_account(
         return Ok(());
     }
     let account_history = history::load(app, account, row.currency, HORIZON + MONTH).await?;
+    let limits = app.state.limits.of(row.currency);
     let found = account_history.before_each().find_map(|(before, payment)| {
         let PaymentSource::Phone(entry) = payment.by else { return None };
         let event = entries.get(&entry)?;
-        let rules: Vec<_> = on.iter().filter(|it| it.after < *event).map(|it| it.rule).collect();
+        let rules: Vec<_> =
+            on.iter().filter(|it| it.after < *event).map(|it| it.with_limits(limits)).collect();
         let attempt = Attempt {
             before,
             payment,
             hour: app.state.config.zone.hour(payment.at),
             kilometres: None,
-            card: &policy.scorecard,
+            card: policy.card(limits),
         };
         Some((entry, payment.minor, judge(&rules, &attempt).1)).filter(|(.., met)| !met.is_empty())
     });

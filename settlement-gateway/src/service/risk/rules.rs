@@ -1,6 +1,6 @@
 //! Fraud rules: configuration, and backtesting against the last 30 days of payments.
 
-use super::{Policy, history};
+use super::{Policy, currency_limits, history};
 use crate::dto::integrations::ApiScope::Read;
 use crate::dto::risk::{
     ChangeLargeRule, ChangeRule, Policy as PolicyResponse, ReviewCause, RiskSettings, SetRule,
@@ -14,6 +14,7 @@ use crate::service::safety::recovery_records::{Feature, require_format};
 use crate::service::{Service, blocking};
 use crate::storage::db::risk::{self, StoredRule};
 use data_encoding::HEXLOWER;
+use hundi_ledger::money::Currency;
 use hundi_risk::life::{MONTH, PaymentSource};
 use hundi_risk::rules::{Action, Attempt, HORIZON, Kind, Rule};
 use std::collections::BTreeSet;
@@ -34,26 +35,39 @@ pub(super) fn commands() -> Vec<Command> {
     ]
 }
 
-fn render_rule(rule: Rule) -> SetRule {
-    SetRule { text: rule.words(), rule }
+/// Describes a rule. If its amount differs between the bank's currencies, the text lists each.
+fn render_rule(app: &Service, in_use: &[Currency], stored: StoredRule) -> SetRule {
+    let rule = stored.with_limits(currency_limits::representative(app, in_use));
+    let above = |currency: &Currency| stored.with_limits(app.state.limits.of(*currency)).above;
+    if in_use.iter().all(|it| above(it) == rule.above) {
+        return SetRule { text: rule.words(), rule };
+    }
+    let amounts: Vec<String> = in_use.iter().map(|it| format!("{} {it}", above(it))).collect();
+    let condition = Rule { above: 0, ..rule }.words();
+    SetRule { text: format!("{condition}, above {}", amounts.join(", ")), rule }
 }
 
 pub(super) async fn show(app: &Service) -> Result<RiskSettings, Problem> {
     let policy = Policy::current(app).await?;
-    let large = Some(render_rule(policy.rule(Rule::LARGE)));
+    let in_use = currency_limits::in_use(app).await?;
+    let limits = currency_limits::representative(app, &in_use);
+    let large = Some(render_rule(app, &in_use, policy.rule(Rule::LARGE)));
     let policy = PolicyResponse {
         model: policy.model,
-        card: policy.scorecard.clone(),
-        tiers: app.state.config.limit_tiers.to_string(),
-        rules: Kind::ALL.map(|kind| render_rule(policy.rule(Rule::usual(kind)))).into(),
+        card: policy.card(limits).clone(),
+        tiers: limits.tiers.to_string(),
+        rules: Kind::ALL
+            .map(|kind| render_rule(app, &in_use, policy.rule(Rule::usual(kind))))
+            .into(),
         models: app.with_db(risk::models).await?,
     };
     Ok(RiskSettings { policy, large })
 }
 
-fn apply_change(policy: &Policy, update: ChangeRule) -> Result<Rule, Problem> {
+fn apply_change(policy: &Policy, update: ChangeRule) -> Result<StoredRule, Problem> {
     let is_large = update.rule == Kind::Amount && update.threshold == Some(Rule::LARGE.threshold);
-    let was = policy.rule(if is_large { Rule::LARGE } else { Rule::usual(update.rule) });
+    let stored = policy.rule(if is_large { Rule::LARGE } else { Rule::usual(update.rule) });
+    let was = stored.rule;
     let rule = Rule {
         action: update.action.unwrap_or(was.action),
         threshold: update.threshold.unwrap_or(was.threshold),
@@ -61,14 +75,17 @@ fn apply_change(policy: &Policy, update: ChangeRule) -> Result<Rule, Problem> {
         above: update.above.unwrap_or(was.above),
         ..was
     };
-    rule.check().map(|()| rule).map_err(Problem::input)
+    rule.check().map_err(Problem::input)?;
+    let has_default_amount = stored.has_default_amount && update.above.is_none();
+    Ok(StoredRule { rule, has_default_amount, ..stored })
 }
 
 async fn set(Call { app, .. }: Call, body: ChangeRule) -> Result<RiskSettings, Problem> {
     // Invalidate the cached policy first: another gateway may have changed it.
     app.state.invalidate_caches();
     let policy = Policy::current(&app).await?;
-    let (rule, last) = (apply_change(&policy, body)?, app.bank.ask(|bank| bank.events()).await?);
+    let (changed, last) = (apply_change(&policy, body)?, app.bank.ask(|bank| bank.events()).await?);
+    let rule = changed.rule;
     if rule.is_large() {
         // An older gateway would misread this rule as the `amount` rule, which exempts new payers.
         require_format(&app, Feature::LargeRule).await?;
@@ -76,7 +93,7 @@ async fn set(Call { app, .. }: Call, body: ChangeRule) -> Result<RiskSettings, P
     let was_on = policy
         .enabled_rules()
         .find(|it| it.rule.name() == rule.name() && rule.action != Action::Off);
-    let set = StoredRule { rule, after: was_on.map_or(last, |it| it.after) };
+    let set = StoredRule { after: was_on.map_or(last, |it| it.after), ..changed };
     app.with_db(move |db| risk::set_rule(db, &set)).await?;
     app.state.invalidate_caches();
     show(&app).await
@@ -92,8 +109,8 @@ async fn set_large(
 
 async fn backtest(Call { app, .. }: Call, update: ChangeRule) -> Result<Trial, Problem> {
     let policy = Policy::current(&app).await?;
-    let (rule, from) = (apply_change(&policy, update)?, app.clock.now().saturating_sub(MONTH));
-    if rule.rule == Kind::Distance {
+    let (tested, from) = (apply_change(&policy, update)?, app.clock.now().saturating_sub(MONTH));
+    if tested.rule.rule == Kind::Distance {
         let detail = "the distance rule cannot be backtested because payer locations are not stored: enable it with `hold` and watch the reviews";
         return Err(Problem::conflict(detail));
     }
@@ -103,11 +120,13 @@ async fn backtest(Call { app, .. }: Call, update: ChangeRule) -> Result<Trial, P
         marks.filter(|it| it.matter == ReviewCause::Dispute && it.state != State::Cleared);
     let disputed: BTreeSet<Vec<u8>> =
         disputes.filter_map(|it| HEXLOWER.decode(it.payment?.id.as_bytes()).ok()).collect();
-    let zone = app.state.config.zone.clone();
+    let in_use = currency_limits::in_use(&app).await?;
+    let shown = render_rule(&app, &in_use, tested);
     let [online, phones] = blocking(move || {
         let mut all = [TrialCount::default(); 2];
-        for account_history in &histories {
-            let before = all;
+        for (currency, account_history) in &histories {
+            let limits = app.state.limits.of(*currency);
+            let (rule, before) = (tested.with_limits(limits), all);
             for (before, payment) in account_history.before_each().filter(|(_, it)| it.at >= from) {
                 let (counted, id) = match &payment.by {
                     PaymentSource::Account(reference) => (&mut all[0], &reference[..]),
@@ -116,9 +135,9 @@ async fn backtest(Call { app, .. }: Call, update: ChangeRule) -> Result<Trial, P
                 let attempt = Attempt {
                     before,
                     payment,
-                    hour: zone.hour(payment.at),
+                    hour: app.state.config.zone.hour(payment.at),
                     kilometres: None,
-                    card: &policy.scorecard,
+                    card: policy.card(limits),
                 };
                 let (met, disputed) =
                     (u64::from(rule.met(&attempt).is_some()), u64::from(disputed.contains(id)));
@@ -134,9 +153,5 @@ async fn backtest(Call { app, .. }: Call, update: ChangeRule) -> Result<Trial, P
         all
     })
     .await?;
-    Ok(Trial {
-        rule: render_rule(rule),
-        online,
-        phones: rule.rule.is_for_phones().then_some(phones),
-    })
+    Ok(Trial { rule: shown, online, phones: tested.rule.rule.is_for_phones().then_some(phones) })
 }

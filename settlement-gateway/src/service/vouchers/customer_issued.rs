@@ -22,8 +22,8 @@ use crate::service::{Service, parse_author};
 use crate::storage::db::vouchers::{self, Sheet};
 use hundi_journal::account::CustomerId;
 use hundi_journal::hold::{Actor, EscrowId};
-use hundi_node::money::{decimals, show};
-use std::ops::RangeInclusive;
+use hundi_node::money::show;
+use serde_json::json;
 
 type Call = command::Call<CurrentCustomer>;
 
@@ -51,8 +51,6 @@ pub(crate) fn commands() -> Vec<command::Command<CurrentCustomer>> {
 const OPEN_MAX: usize = 5;
 /// Maximum number of unexpired vouchers per customer, including cancelled ones.
 const UNEXPIRED_MAX: usize = 25;
-/// Allowed amount of a voucher, in major units.
-const AMOUNT_RANGE: RangeInclusive<u64> = 5..=1_000;
 /// Default and maximum validity of a voucher, in seconds.
 const VALIDITY_SECONDS: (u64, u64) = (86_400, 31 * 86_400);
 /// Maximum number of voucher batches (sheets) in a list response.
@@ -62,15 +60,19 @@ async fn create_voucher(call: Call, body: MakeVoucher) -> Result<SheetResponse, 
     let (reference, Call { app, by: me, .. }) = (call.reference_or(None)?, call);
     let (&(from, ref row), made) =
         (me.account(body.from.as_deref())?, holds::start_time(&app).await?);
-    let [least, most] = [AMOUNT_RANGE.start(), AMOUNT_RANGE.end()]
-        .map(|major| major * 10_u64.pow(decimals(row.currency)));
-    if !(least..=most).contains(&body.amount_minor) {
+    let [least, most] = app.state.limits.of(row.currency).voucher_range(row.currency);
+    // A retry gets its voucher even if the limits have changed since.
+    if !(least..=most).contains(&body.amount_minor)
+        && holds::find(&app, EscrowId::new(&reference, 0)).await?.is_none()
+    {
         let detail = format!(
             "a voucher's amount must be from {} to {}",
             show(least, row.currency),
             show(most, row.currency)
         );
-        return Err(Problem::input(detail).with_code(ErrorCode::VoucherSum));
+        let params =
+            json!({ "min_minor": least, "max_minor": most, "currency": row.currency.code() });
+        return Err(Problem::input(detail).with_code(ErrorCode::VoucherSum).with_params(params));
     }
     let life = Some(body.expires_s.unwrap_or(VALIDITY_SECONDS.0))
         .filter(|it| (1..=VALIDITY_SECONDS.1).contains(it));

@@ -46,6 +46,9 @@ pub(crate) const OPEN: Collection<OpenReview> = Collection::of("open review");
 pub(crate) struct StoredRule {
     pub(crate) rule: Rule,
     pub(crate) after: u64,
+    /// Whether staff have never chosen the rule's amount, so that each currency's default applies.
+    #[serde(default)]
+    pub(crate) has_default_amount: bool,
 }
 
 /// A device whose offline spending limit follows the customer's risk score. The current limit is

@@ -169,7 +169,7 @@ fn tokens_and_qr_codes_expire_and_pay_once_across_restores() {
     let create = |amount: u32| {
         switch.post("/api/payoffline", &json!({ "token_operation": "create", "user_id": "siti", "amount": amount, "currency": "MYR" }))
     };
-    create(1_001).says(400, "from 5.00 MYR to 1000.00 MYR");
+    create(51).says(400, "from 0.25 MYR to 50.00 MYR");
     let [token, late] = [50, 20].map(|it| create(it).is(201)["token"]["token_id"].take());
     let generate = || {
         let new = json!({ "qr_type": "merchant", "merchant_id": "SHOP", "amount": 30 });

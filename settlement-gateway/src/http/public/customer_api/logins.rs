@@ -28,6 +28,7 @@ use hundi_api::phone_wallet::SignedQuery;
 use hundi_journal::account::CustomerId;
 use hundi_node::money::parse_currency;
 use serde::Serialize;
+use std::collections::BTreeMap;
 use utoipa::ToSchema;
 
 /// Lifetime of a session on the customer's own device, in seconds: 30 days.
@@ -200,7 +201,7 @@ async fn start_session(
     let token = format!("{kind}{}", secret()?);
     let ends = public.app.clock.now() + SESSION_SECONDS;
     let customer = customer_login::start_session(&public.app, key, &token, ends).await?;
-    Ok(Json(Login { token, ends, holder: customer.to_response(public.app.clock.now()) }))
+    Ok(Json(Login { token, ends, holder: customer.to_response(&public.app) }))
 }
 
 /// The logged-in customer and the bank's time zone.
@@ -212,6 +213,19 @@ pub(super) struct LoggedIn {
     customer: String,
     /// The IANA time zone that defines the bank's day, such as `Asia/Kolkata`.
     time_zone: String,
+    /// The bank's limits in the currency of each of the customer's accounts, by currency code.
+    limits: BTreeMap<String, CustomerLimits>,
+}
+
+/// The bank's limits for a customer in one currency.
+#[derive(Debug, Serialize, ToSchema)]
+struct CustomerLimits {
+    /// The per-payment limit of the customer's KYC tier; null if unlimited.
+    payment_max_minor: Option<u64>,
+    /// The smallest voucher that the customer can create.
+    voucher_min_minor: u64,
+    /// The largest voucher that the customer can create.
+    voucher_max_minor: u64,
 }
 
 pub(super) async fn current_customer(
@@ -220,7 +234,15 @@ pub(super) async fn current_customer(
 ) -> Json<LoggedIn> {
     let time_zone = public.app.state.config.zone.name().to_owned();
     let customer = me.key.rsplit(':').next().unwrap_or_default().to_owned();
-    Json(LoggedIn { holder: me.to_response(public.app.clock.now()), customer, time_zone })
+    let mut limits = BTreeMap::new();
+    for currency in me.accounts.iter().map(|(_, row)| row.currency) {
+        let payment_max_minor = me.payment_max_minor(&public.app, currency);
+        let [voucher_min_minor, voucher_max_minor] =
+            public.app.state.limits.of(currency).voucher_range(currency);
+        let own = CustomerLimits { payment_max_minor, voucher_min_minor, voucher_max_minor };
+        limits.insert(currency.code(), own);
+    }
+    Json(LoggedIn { holder: me.to_response(&public.app), customer, time_zone, limits })
 }
 
 pub(super) async fn log_out(
