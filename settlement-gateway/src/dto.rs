@@ -66,7 +66,7 @@ pub struct Problem {
     pub status: u16,
     /// A human-readable message with the cause and the next step.
     pub detail: String,
-    /// A stable error code, which clients can use to translate the message.
+    /// A stable error code. The manual lists them in `docs/reference/errors.md`.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub code: Option<String>,
     /// The readiness checks that failed.

@@ -10,4 +10,5 @@ mod middleware;
 mod pages;
 mod passkeys;
 pub mod public;
+mod request_id;
 mod statuses;

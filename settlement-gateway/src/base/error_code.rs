@@ -180,6 +180,9 @@ pub(crate) enum ErrorCode {
     HouseAccount,
     /// A request with this `Idempotency-Key` is still running. Retry with the same key.
     InProgress,
+    /// The connection ended before the request's body was complete. Retry.
+    #[allow(dead_code, reason = "the body reader in `hundi_node` sends it")]
+    IncompleteRequest,
     /// The gateway failed, and the outcome is unknown. Retry with the same key.
     InternalError,
     /// The request is malformed. `detail` names the field.

@@ -36,7 +36,8 @@ type App = State<Arc<Service>>;
 /// Introduction to the OpenAPI document.
 const API_DESCRIPTION: &str = "The gateway's API for bank staff and their API clients. In the gateway's directory, \
     `api.json` contains the address and `api.token` the operator's token, which changes on every start. API clients use an API key \
-    instead. Amounts are integers in minor currency units; times are Unix seconds.";
+    instead. Amounts are integers in minor currency units; times are Unix seconds. Errors have a `request_id` and a stable \
+    `code`, which the manual lists in `docs/reference/errors.md`.";
 
 /// Builds the router of the admin listener.
 pub(crate) fn router(shared: Arc<Service>) -> Router {

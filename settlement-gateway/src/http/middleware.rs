@@ -1,5 +1,6 @@
 //! Middleware shared by the customer-facing routes and the APIs for legacy clients.
 
+use super::request_id;
 use crate::base::drain;
 use crate::base::error_code::ErrorCode;
 use crate::dto::sandbox::SEEDING_HEADER;
@@ -19,7 +20,8 @@ use std::time::Instant;
 /// authenticators use long credential IDs.
 pub(crate) const BODY_BYTES_MAX: usize = 16 * 1024;
 
-/// Reads the request's body, runs `respond`, and records the status and latency in the metrics.
+/// Reads the request's body, runs `respond`, adds the request's ID to the response, and records the
+/// status and latency in the metrics.
 ///
 /// This is not a layer of its own, because each axum layer clones all layers below it per request.
 pub(crate) async fn measured<F: Future<Output = Response>>(
@@ -28,11 +30,12 @@ pub(crate) async fn measured<F: Future<Output = Response>>(
     respond: impl FnOnce(Request) -> F,
 ) -> Response {
     let (since, route) = (Instant::now(), request.extensions().get::<MatchedPath>().cloned());
+    let (id, method) = (request_id::of(request.headers()), request.method().clone());
     let response = guard::with_whole_body(request, respond).await;
     // Record the route pattern, because the actual path may identify a customer.
     let route = route.as_ref().map_or("none", MatchedPath::as_str);
     monitor.metrics.record_public_request(route, response.status().as_u16(), since.elapsed());
-    response
+    request_id::attach(id, &method, route, response).await
 }
 
 /// Runs a request with the default body limit, and tracks it for graceful shutdown. Responds with

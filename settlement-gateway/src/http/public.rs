@@ -182,7 +182,8 @@ fn sandbox_probes(app: &Arc<Service>) -> Router<Arc<PublicListener>> {
         .with_state(Arc::clone(app))
 }
 
-/// The middleware of every route: metrics, body limits, shutdown, CORS and security headers.
+/// The middleware of every route: request IDs, metrics, body limits, shutdown, CORS and security
+/// headers.
 async fn serve(State(public): PublicState, request: Request, next: Next) -> Response {
     let (app, origin) = (&public.app, cors::allowed_origin(&public.app, &request));
     let is_preflight = origin.is_some() && request.method() == Method::OPTIONS;

@@ -341,7 +341,7 @@ impl From<HandleError> for Problem {
 }
 
 tokio::task_local! {
-    /// The current request's ID, included in error responses.
+    /// The current admin request's ID, for the errors that the audit log stores.
     pub(crate) static REQUEST: HeaderValue;
 }
 

@@ -137,12 +137,16 @@ fn finish(answer: Result<ureq::http::Response<ureq::Body>, ureq::Error>) -> Opti
         return Some((status, Value::Null));
     }
     let problem = kind == "application/problem+json";
-    let body: Value = serde_json::from_slice(&answer.body_mut().read_to_vec().ok()?).ok()?;
+    let id = answer.headers().get("x-request-id").map(|it| it.to_str().unwrap().to_owned());
+    let mut body: Value = serde_json::from_slice(&answer.body_mut().read_to_vec().ok()?).ok()?;
     assert_eq!(problem, status >= 400, "refusals are problems: {status} {body}");
     if problem {
         assert_eq!(body["status"], status);
         assert!(body["type"].is_string() && body["title"].is_string());
         assert!(!body["detail"].as_str().unwrap().is_empty());
+        // Remove the ID once it is checked, so that tests can compare two errors.
+        let in_body = body.as_object_mut().unwrap().remove("request_id");
+        assert_eq!(in_body, id.map(Value::from), "{body}");
     }
     Some((status, body))
 }

@@ -3,6 +3,7 @@
 
 pub mod feed;
 mod refunds;
+mod request_ids;
 
 use crate::counter::customer;
 use crate::events::text;

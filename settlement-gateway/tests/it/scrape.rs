@@ -92,8 +92,9 @@ fn metrics_are_exact_and_contain_no_personal_data() {
     let items: Vec<Vec<u8>> = made.iter().map(|it| it.item.clone()).collect();
     api.submit(&items);
     api.submit(&[items[0].clone(), vec![7, 7, 7]]);
-    let refused = api.get("/v1/entries/nonsense");
-    assert_eq!(refused.0, 400);
+    let request = ureq::get(format!("{}/v1/entries/nonsense", api.base()));
+    let refused = ask(request.header("authorization", format!("Bearer {}", api.token())));
+    assert_eq!(refused.status, 400);
 
     // The monitoring listener serves metrics without a token, unlike the admin API.
     let scrape = || ask(ureq::get(format!("http://{monitoring}/metrics")));
@@ -149,7 +150,7 @@ fn metrics_are_exact_and_contain_no_personal_data() {
     assert_eq!(words.find(is_id), None, "an id is in the metrics");
 
     // An error response has a request ID by which it can be found in the log.
-    assert_eq!(refused.1["request_id"].as_str().unwrap().len(), 32);
+    assert_eq!(refused.id.len(), 32);
     // Double-spend, so that the bank task writes log messages.
     let mut log = payer.log.clone();
     let first = payer.pay(&payee, 500);
@@ -178,7 +179,7 @@ fn metrics_are_exact_and_contain_no_personal_data() {
     let opened = lines.iter().find(|line| says(line, "signed conflicting entries")).unwrap();
     assert_eq!(opened["span"]["id"], "cheat-1", "{opened}");
     assert_eq!(opened["span"]["route"], "/v1/entries");
-    let refused = lines.iter().find(|it| it["span"]["id"] == refused.1["request_id"]).unwrap();
+    let refused = lines.iter().find(|it| it["span"]["id"] == refused.id).unwrap();
     assert_eq!(refused["fields"]["status"], 400, "{refused}");
     tells_nothing(&log);
 }

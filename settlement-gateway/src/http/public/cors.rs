@@ -18,10 +18,13 @@ pub(super) fn allowed_origin(app: &Service, request: &Request) -> Option<HeaderV
 /// Adds the CORS headers that let `origin` read the response.
 pub(super) fn add_headers(headers: &mut HeaderMap, origin: HeaderValue) {
     let extra_headers = [
-        (header::ACCESS_CONTROL_ALLOW_HEADERS, "authorization, content-type, idempotency-key"),
+        (
+            header::ACCESS_CONTROL_ALLOW_HEADERS,
+            "authorization, content-type, idempotency-key, x-request-id",
+        ),
         (
             header::ACCESS_CONTROL_EXPOSE_HEADERS,
-            "ratelimit-limit, ratelimit-remaining, ratelimit-reset, retry-after",
+            "ratelimit-limit, ratelimit-remaining, ratelimit-reset, retry-after, x-request-id",
         ),
         (header::ACCESS_CONTROL_MAX_AGE, "600"),
     ];

@@ -34,7 +34,8 @@ use std::sync::{Arc, LazyLock};
 /// Introduction to the OpenAPI document.
 const API_DESCRIPTION: &str = "The API for a bank's customers and merchants. Send an API key, or the token from a login, with every \
     request as `Authorization: Bearer TOKEN`. Amounts are integers in minor currency units; times are Unix seconds. Requests that move \
-    money take an `Idempotency-Key` header: repeating a request with the same key moves the money only once.";
+    money take an `Idempotency-Key` header: repeating a request with the same key moves the money only once. Errors have a \
+    `request_id` and a stable `code`, which the manual lists in `docs/reference/errors.md`.";
 
 static ACCESS: LazyLock<AccessTable> = LazyLock::new(|| {
     let read = Access::scoped(&[Read]);

@@ -7,12 +7,9 @@ use hundi_people::Person;
 use serde_json::{Value, json};
 use std::time::{SystemTime, UNIX_EPOCH};
 
-/// Asserts that all responses are identical apart from their request IDs, and returns one of them.
+/// Asserts that all responses are identical, and returns one of them.
 fn same(answers: impl IntoIterator<Item = (u16, Value)>) -> (u16, Value) {
     let mut answers: Vec<(u16, Value)> = answers.into_iter().collect();
-    for (_, answer) in &mut answers {
-        answer["request_id"] = Value::Null;
-    }
     answers.dedup();
     assert_eq!(answers.len(), 1, "{answers:?}");
     answers.remove(0)
