@@ -30,6 +30,7 @@ pub(crate) mod plugins;
 pub(crate) mod policy;
 pub(crate) mod posting;
 pub(crate) mod rbac;
+pub(crate) mod reach;
 pub(crate) mod reports;
 pub(crate) mod risk;
 pub(crate) mod routes;

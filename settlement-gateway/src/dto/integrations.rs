@@ -47,6 +47,36 @@ pub struct AddKey {
     pub expires_s: Option<u64>,
 }
 
+/// A request to create an API key.
+// Repeats the fields of `AddKey`, which is public and cannot gain any.
+#[derive(Debug, Deserialize, ToSchema)]
+#[serde(deny_unknown_fields)]
+#[schema(as = AddKey)]
+pub(crate) struct NewKey {
+    /// The name of the API client that will use the key.
+    pub(crate) name: String,
+    /// The key's scopes. At least one is required.
+    pub(crate) rights: Vec<ApiScope>,
+    /// The key's lifetime, in seconds. Defaults to one year; at most five years.
+    pub(crate) expires_s: Option<u64>,
+    /// Limits a customer's key to these accounts, by ID or number. The first is its default.
+    pub(crate) accounts: Option<Vec<String>>,
+    /// Lets a customer's key refund orders, but no other payments.
+    #[serde(default)]
+    pub(crate) refund_orders_only: bool,
+}
+
+/// The limits of a customer's API key within its scopes.
+#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
+pub(crate) struct KeyLimits {
+    /// The IDs of the only accounts that the key can use. Absent if it can use all of its owner's.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub(crate) accounts: Option<Vec<String>>,
+    /// Whether the key can refund orders, but no other payments.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub(crate) refund_orders_only: bool,
+}
+
 /// A request to rotate an API key's secret and restart its original lifetime.
 #[derive(Clone, Debug, Serialize, Deserialize, ToSchema)]
 #[serde(deny_unknown_fields)]

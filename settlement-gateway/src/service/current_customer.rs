@@ -5,6 +5,7 @@ use super::cache::TokenHash;
 use super::command::{self, Caller};
 use super::error::Problem;
 use super::rbac::PasskeyUser;
+use super::reach::Reach;
 use super::{Service, account_ref};
 use crate::base::error_code::ErrorCode;
 use crate::config::limits::to_minor_units;
@@ -85,7 +86,7 @@ pub(crate) struct Customer {
     pub(crate) is_owner: bool,
     /// The account holder's record. `None` for customers who can only log in with a device key.
     pub(crate) holder: Option<Holder>,
-    /// Open accounts, with the primary account first.
+    /// Open accounts, with the primary account first. An API key may be limited to some of them.
     pub(crate) accounts: Vec<(CustomerId, AccountRow)>,
     /// Closed accounts, used only for statements.
     pub(crate) closed: Vec<(CustomerId, AccountRow)>,
@@ -94,6 +95,7 @@ pub(crate) struct Customer {
     pub(super) is_paused: bool,
     /// The API key used to authenticate, if any, and the expiry time of its secret.
     pub(crate) api_key: Option<(Key, u64)>,
+    pub(crate) reach: Reach,
 }
 
 impl Customer {
@@ -164,7 +166,7 @@ impl Customer {
                 .holder
                 .as_ref()
                 .map(|holder| holder.phone.as_str().to_owned())
-                .filter(|it| !it.is_empty()),
+                .filter(|it| !it.is_empty() && !self.reach.hides_personal),
             tier: self.tier(),
             payment_max: limits.payment_max(self.tier()),
             pays_from: self.restrictions.pays_from.filter(|from| *from > now),

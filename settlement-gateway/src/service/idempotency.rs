@@ -62,9 +62,11 @@ impl IdempotencyScope {
 }
 
 /// Returns the customer's ID without its prefix. The prefix changes from `account:` to `holder:`
-/// when a customer gains a password login, and a retry after that must still get the same ID.
+/// when a customer gains a password login, and a retry after that must still get the same ID. An API
+/// key that is limited to accounts has its own namespace.
 pub(crate) fn customer_scope(who: &Customer) -> &str {
-    who.key.split_once(':').map_or(&*who.key, |(_, number)| number)
+    let id = who.key.split_once(':').map_or(&*who.key, |(_, number)| number);
+    who.reach.idempotency_scope.as_deref().unwrap_or(id)
 }
 
 /// Whether an admin request has its own `reference`, which takes precedence over the header.

@@ -44,6 +44,11 @@ fn role_in(mandate: &Mandate, accounts: &[CustomerId]) -> Option<Role> {
     sides.into_iter().find(|(it, _)| accounts.contains(&CustomerId(*it))).map(|(_, role)| role)
 }
 
+/// Returns the caller's role in a delegation or guardianship, unless their API key may not use it.
+fn own_role(mandate: &Mandate, me: &Customer) -> Option<Role> {
+    role_in(mandate, &me.all_accounts()).filter(|role| me.reach.includes(mandate.kind, *role))
+}
+
 fn require_role(role: Role, required: Role) -> Result<(), Problem> {
     let (code, who) = match required {
         _ if role == required => return Ok(()),
@@ -71,7 +76,7 @@ pub(crate) async fn find_own(
 ) -> Result<(Mandate, Role), Problem> {
     let CustomerId(id) = id.parse().map_err(|_| not_found())?;
     let mandate = load(app, id).await?;
-    let role = role_in(&mandate, &me.all_accounts()).filter(|_| mandate.kind == kind);
+    let role = own_role(&mandate, me).filter(|_| mandate.kind == kind);
     Ok((mandate, role.ok_or_else(not_found)?))
 }
 

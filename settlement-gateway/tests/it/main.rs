@@ -5,6 +5,7 @@
 mod aliases;
 mod android_app;
 mod api;
+mod authorisation;
 mod brokers;
 mod cards;
 mod cheats;

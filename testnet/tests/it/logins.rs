@@ -41,6 +41,11 @@ fn create_and_revoke_api_key(asha: &Window<'_>) {
     asha.run("location.hash = '#/me'; window.confirm = () => true").unwrap();
     click_link(asha, "API keys");
     asha.write("#name", "Till <1>").unwrap();
+    let own = "document.querySelector('#account')";
+    let has_account = format!("return {own}.options.length > 1");
+    asha.until(|| Ok(asha.run(&has_account)? == true), "her account").unwrap();
+    asha.run(&format!("{own}.selectedIndex = 1; {own}.dispatchEvent(new Event('change'))"))
+        .unwrap();
     asha.press("Create key").unwrap();
     asha.sees("it is shown only once").unwrap();
     save_screenshot(asha, "key-secret");
@@ -51,6 +56,7 @@ fn create_and_revoke_api_key(asha: &Window<'_>) {
     assert_eq!(asha.run(&asks).unwrap(), 200);
     asha.press("Done").unwrap();
     asha.sees("Works until").unwrap();
+    asha.sees("Only for: ").unwrap();
     save_screenshot(asha, "keys");
     asha.press("Revoke").unwrap();
     asha.until(|| Ok(asha.run(&asks)? == 401), "a key that has ended").unwrap();

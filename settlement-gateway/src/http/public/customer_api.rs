@@ -43,7 +43,6 @@ static ACCESS: LazyLock<AccessTable> = LazyLock::new(|| {
         ("/v1/me", read),
         ("/v1/accounts/{id}/statements/{file}", read),
         ("/v1/settlements/{day}/export", Access { rate: RateClass::Merchant, ..read }),
-        ("/v1/wards/{id}/statements/{file}", read),
     ];
     AccessTable::new(&CUSTOMER_COMMANDS, &others)
 });

@@ -1,9 +1,10 @@
-//! API keys for the bank and its customers: scopes, expiry, rotation and revocation. Only hashes of
-//! the secrets are stored.
+//! API keys for the bank and its customers: scopes, limits, expiry, rotation and revocation. Only
+//! hashes of the secrets are stored.
 
 use crate::base::error_code::ErrorCode;
+use crate::dto::extended::Extended;
 use crate::dto::integrations::ApiScope::{Manage, Read, Refund, TakePayments};
-use crate::dto::integrations::{AddKey, Key, Keys, RotateKey};
+use crate::dto::integrations::{Key, KeyLimits, NewKey, RotateKey};
 use crate::service::command::{Call, Caller, Command, act, change, read};
 use crate::service::current_customer::Customer;
 use crate::service::error::Problem;
@@ -15,6 +16,8 @@ use crate::storage::db::integrations::{self, KEYS, StoredApiKey, parse_holder_id
 use crate::storage::db::revocations::{Credential, fingerprint};
 use crate::storage::journal::StoreError;
 use hundi_journal::account::CustomerId;
+use serde::Serialize;
+use utoipa::ToSchema;
 
 /// Returns the API key endpoints, which all require `role`.
 pub(crate) fn commands<By: Caller>(role: By::Role) -> Vec<Command<By>> {
@@ -43,14 +46,25 @@ const NAME_CHARS_MAX: usize = 200;
 /// Minimum interval between updates of a key's last-used timestamp.
 const LAST_USED_INTERVAL_SECONDS: u64 = 60;
 
+type KeyResponse = Extended<Key, KeyLimits>;
+
+/// A list of API keys.
+#[derive(Serialize, ToSchema)]
+#[schema(as = ProgramKeys)]
+struct KeyList {
+    /// The keys, oldest first.
+    keys: Vec<KeyResponse>,
+}
+
+fn render(stored: StoredApiKey, secret: Option<String>) -> KeyResponse {
+    let (key, extra) = stored.into_parts();
+    Extended { base: Key { secret, ..key }, extra }
+}
+
 /// Returns the 401 error for an unknown, expired or revoked API key.
 pub(crate) fn invalid_key() -> Problem {
     Problem::unauthorised("this API key is expired, revoked or not valid here: create a new one")
         .with_code(ErrorCode::NoLogin)
-}
-
-fn hash(token: &str) -> String {
-    blake3::hash(token.as_bytes()).to_hex().to_string()
 }
 
 /// Resolves a token to its API key and the secret's expiry, and updates the last-used timestamp.
@@ -62,7 +76,7 @@ pub(crate) fn authenticate(
     let id = token.strip_prefix(PREFIX).and_then(|it| it.split_once('-')?.0.parse().ok());
     let Some(CustomerId(id)) = id else { return Ok(None) };
     let Some(stored) = KEYS.get(db, &id)? else { return Ok(None) };
-    let Some(ends) = secret_expiry(&stored, &hash(token)).filter(|ends| now < *ends) else {
+    let Some(ends) = stored.secret_expiry(token).filter(|ends| now < *ends) else {
         return Ok(None);
     };
     if stored.key.used.is_none_or(|used| used + LAST_USED_INTERVAL_SECONDS <= now) {
@@ -73,12 +87,6 @@ pub(crate) fn authenticate(
         let _noted = KEYS.swap(db, &id, &stored, &updated);
     }
     Ok(Some((stored, ends)))
-}
-
-/// Returns the expiry of the current or previous secret, whichever matches `hash`.
-fn secret_expiry(stored: &StoredApiKey, hash: &str) -> Option<u64> {
-    let old = stored.key.old_ends.filter(|_| hash == stored.old_hash);
-    Some(stored.key.ends).filter(|_| hash == stored.hash).or(old)
 }
 
 /// Returns the owner ID for the caller's API keys and webhooks: the customer's user ID, or an empty
@@ -100,14 +108,14 @@ pub(crate) fn forbid_staff(by: &impl Caller, command: &str) -> Result<(), Proble
 }
 
 /// Lists one customer's API keys, or all keys if `who` is empty (the bank).
-async fn visible_keys(app: &Service, who: String) -> Result<Keys, Problem> {
+async fn visible_keys(app: &Service, who: String) -> Result<KeyList, Problem> {
     let stored = app.with_db(move |db| integrations::visible_to(db, &KEYS, &who));
-    let mut keys: Vec<Key> = stored.await?.into_iter().map(|it| it.key).collect();
-    keys.sort_by_key(|it| it.made);
-    Ok(Keys { keys })
+    let mut keys: Vec<_> = stored.await?.into_iter().map(|it| render(it, None)).collect();
+    keys.sort_by_key(|it| it.base.made);
+    Ok(KeyList { keys })
 }
 
-async fn list<By: Caller>(Call { app, by, .. }: Call<By>) -> Result<Keys, Problem> {
+async fn list<By: Caller>(Call { app, by, .. }: Call<By>) -> Result<KeyList, Problem> {
     visible_keys(&app, caller_key(&by)).await
 }
 
@@ -121,7 +129,35 @@ fn bounded_duration(
     Some(wanted.unwrap_or(usual)).filter(|it| *it <= most).ok_or_else(long)
 }
 
-async fn add<By: Caller>(Call { app, by, .. }: Call<By>, mut body: AddKey) -> Result<Key, Problem> {
+/// Validates the limits of a new key. `owner` is `None` for the bank's own key.
+fn parse_limits(owner: Option<&Customer>, body: &NewKey) -> Result<KeyLimits, Problem> {
+    let mut limits = KeyLimits { accounts: None, refund_orders_only: body.refund_orders_only };
+    let Some(owner) = owner else {
+        if body.accounts.is_some() || body.refund_orders_only {
+            return Err(Problem::input(
+                "the bank's keys cover all accounts: omit `accounts` and `refund_orders_only`, or have the customer create the key",
+            ));
+        }
+        return Ok(limits);
+    };
+    let Some(named) = &body.accounts else { return Ok(limits) };
+    if named.is_empty() {
+        return Err(Problem::input("`accounts` is empty: name at least one, or omit it for all"));
+    }
+    let accounts = limits.accounts.insert(Vec::new());
+    for text in named {
+        let id = owner.account(Some(text))?.0.to_string();
+        if !accounts.contains(&id) {
+            accounts.push(id);
+        }
+    }
+    Ok(limits)
+}
+
+async fn add<By: Caller>(
+    Call { app, by, .. }: Call<By>,
+    mut body: NewKey,
+) -> Result<KeyResponse, Problem> {
     forbid_staff(&by, "api-key add")?;
     body.rights.sort();
     body.rights.dedup();
@@ -131,6 +167,7 @@ async fn add<By: Caller>(Call { app, by, .. }: Call<By>, mut body: AddKey) -> Re
     if body.expires_s == Some(0) {
         return Err(Problem::input("this key would expire immediately: set a longer lifetime"));
     }
+    let limits = parse_limits(by.customer(), &body)?;
     let (who, id, made) = (caller_key(&by), CustomerId(random()?), app.clock.now());
     if !who.is_empty() && visible_keys(&app, who.clone()).await?.keys.len() >= KEYS_MAX {
         return Err(Problem::conflict(format!("you have {KEYS_MAX} keys: revoke one first")));
@@ -148,9 +185,9 @@ async fn add<By: Caller>(Call { app, by, .. }: Call<By>, mut body: AddKey) -> Re
         secret: None,
     };
     let token = format!("{PREFIX}{id}-{}", secret()?);
-    let stored = StoredApiKey { key, who, hash: hash(&token), old_hash: String::new() };
+    let stored = StoredApiKey::new(key, who, limits, &token);
     let stored = app.with_db(move |db| KEYS.add(db, &id.0, parse_holder_id(&stored.who), stored));
-    Ok(Key { secret: Some(token), ..stored.await?.key })
+    Ok(render(stored.await?, Some(token)))
 }
 
 /// Creates an API key with a fixed, public secret for the sandbox's demo merchant, so that example
@@ -169,7 +206,7 @@ pub(crate) async fn add_sandbox_key(app: &Service, merchant: &Customer) -> Resul
         secret: None,
     };
     let (token, who) = (format!("{PREFIX}{id}-sandbox"), merchant.key.clone());
-    let stored = StoredApiKey { key, who, hash: hash(&token), old_hash: String::new() };
+    let stored = StoredApiKey::new(key, who, KeyLimits::default(), &token);
     app.with_db(move |db| KEYS.add(db, &id.0, parse_holder_id(&stored.who), stored)).await?;
     Ok(token)
 }
@@ -189,7 +226,7 @@ async fn find_key(
 async fn rotate<By: Caller>(
     Call { app, by, at, .. }: Call<By>,
     body: RotateKey,
-) -> Result<Key, Problem> {
+) -> Result<KeyResponse, Problem> {
     forbid_staff(&by, "api-key rotate")?;
     let overlap = bounded_duration(body.overlap_s, OVERLAP, "overlap_s")?;
     loop {
@@ -205,9 +242,9 @@ async fn rotate<By: Caller>(
         let key = Key { made, ends, old_ends, ..was.clone() };
         let new = StoredApiKey {
             key,
-            who: stored.who.clone(),
-            hash: hash(&token),
+            hash: stored.hash_of(&token),
             old_hash: stored.hash.clone(),
+            ..stored.clone()
         };
         let retired =
             [(&stored.old_hash, made), (&stored.hash, old_ends.unwrap_or(made))].into_iter();
@@ -216,17 +253,18 @@ async fn rotate<By: Caller>(
         });
         let retired = retired.collect();
         let current = app.with_db(move |db| KEYS.swap(db, &id.0, &stored, &new)).await?;
-        if let Some(current) = current.filter(|it| it.hash == hash(&token)) {
+        if let Some(current) = current.filter(|it| it.hash == it.hash_of(&token)) {
             app.state.invalidate_caches();
             recovery_records::record_all(&app, retired).await?;
-            return Ok(Key { secret: Some(token), ..current.key });
+            return Ok(render(current, Some(token)));
         }
     }
 }
 
-async fn revoke<By: Caller>(Call { app, by, at, .. }: Call<By>) -> Result<Key, Problem> {
+async fn revoke<By: Caller>(Call { app, by, at, .. }: Call<By>) -> Result<KeyResponse, Problem> {
     let (id, stored) = find_key(&app, &caller_key(&by), &at).await?;
     recovery_records::record_all(&app, Fact::for_revocations(&[Credential::Key { id: id.0 }]))
         .await?;
-    Ok(Key { ends: app.clock.now(), old_ends: None, ..stored.key })
+    let key = Key { ends: app.clock.now(), old_ends: None, ..stored.key.clone() };
+    Ok(render(StoredApiKey { key, ..stored }, None))
 }

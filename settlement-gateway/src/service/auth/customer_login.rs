@@ -8,6 +8,7 @@ use crate::service::current_customer::{
     CurrentCustomer, Customer, OWNER_PREFIX, PaymentRestrictions, QR_LOGIN_PREFIX, qr_session_hash,
 };
 use crate::service::error::Problem;
+use crate::service::reach::Reach;
 use crate::service::validate::email;
 use crate::storage::db::holders::{self, Holder, Phone, State as HolderState};
 use crate::storage::db::{Database, customer_details, logins, mandates, notes};
@@ -102,10 +103,10 @@ pub(crate) async fn authenticate_token(
         let hash = Hash::from_bytes(token);
         let found = match of_key {
             Some(token) => api_keys::authenticate(db, &token, now)?
-                .map(|(it, ends)| (it.who, Some((it.key, ends)))),
+                .map(|(it, ends)| (it.who.clone(), Some((it, ends)))),
             None => logins::find_session(db, hash, now)?.map(|(who, _)| (who, None)),
         };
-        let Some((key, program)) = found else { return Ok(None) };
+        let Some((key, api_key)) = found else { return Ok(None) };
         if let Some(account) = parse_user_key(&key, "account:")
             && (holders::holder_of(db, &account)?.is_some()
                 || holders::is_login_revoked(db, &account)?)
@@ -115,8 +116,12 @@ pub(crate) async fn authenticate_token(
             // online access was revoked.
             return Ok(None);
         }
-        Ok(load_customer(db, key, now)?
-            .map(|it| Arc::new(Customer { login: token, is_owner, api_key: program, ..it })))
+        let Some(customer) = load_customer(db, key, now)? else { return Ok(None) };
+        let mut customer = Customer { login: token, is_owner, ..customer };
+        if let Some((stored, ends)) = api_key {
+            customer.narrow_to(stored, ends);
+        }
+        Ok(Some(Arc::new(customer)))
     });
     let customer = found.await?.ok_or_else(refused)?;
     app.cache.sessions.insert(token, (generation, Arc::clone(&customer)));
@@ -165,6 +170,7 @@ pub(crate) fn load_customer(
         restrictions: bounds,
         is_paused,
         api_key: None,
+        reach: Reach::default(),
     }))
 }
 

@@ -4,7 +4,6 @@
 use super::accounts;
 use crate::base::error_code::ErrorCode;
 use crate::dto::guardians::{Allowance, GuardianResponse, Ward, Wards};
-use crate::dto::integrations::ApiScope::Read;
 use crate::service::auth::customer_login::load_open_accounts;
 use crate::service::command::{change, read};
 use crate::service::current_customer::AccessLevel::Authenticated;
@@ -23,8 +22,8 @@ use utoipa::ToSchema;
 
 pub(crate) fn commands() -> Vec<Command> {
     vec![
-        read("/v1/guardian", "Get your guardian and remaining allowance", guardian).scopes(&[Read]),
-        read("/v1/wards", "List your wards", wards).scopes(&[Read]),
+        read("/v1/guardian", "Get your guardian and remaining allowance", guardian),
+        read("/v1/wards", "List your wards", wards),
         change(
             Authenticated,
             "/v1/wards/{id}/allowance",

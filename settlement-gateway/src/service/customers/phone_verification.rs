@@ -20,8 +20,7 @@ pub(crate) fn commands() -> Vec<Command> {
     vec![
         read(PATH, "Get your phone number's verification", |call: Call| async move {
             show(&call.app, call.by.holder.as_ref()).await
-        })
-        .scopes(&[Read]),
+        }),
         act(Authenticated, PATH, "Send a code to your phone number", send),
         change(Authenticated, "/v1/phone-verification/confirm", "Confirm the code", confirm),
     ]

@@ -17,7 +17,7 @@ use crate::storage::db::customer_details::record_own_change;
 
 pub(crate) fn commands() -> Vec<Command> {
     vec![
-        read("/v1/me/details", "Get your contact details", show).scopes(&[Read]),
+        read("/v1/me/details", "Get your contact details", show),
         change(Authenticated, "/v1/me/details", "Update your e-mail or postal address", set),
         act(Authenticated, "/v1/me/pause", "Pause payments from your accounts", |call| {
             pause(call, true)

@@ -10,6 +10,7 @@ use crate::service::auth::api_keys::{caller_key, forbid_staff};
 use crate::service::command::{Call, Caller, Command, act, change, read};
 use crate::service::error::Problem;
 use crate::service::idempotency::IdempotencyScope;
+use crate::service::payments::pay::owns_account;
 use crate::service::safety::recovery_records::{self, Fact};
 use crate::service::{Service, parse, random};
 use crate::storage::db::integrations::{self, StoredWebhook, WEBHOOKS};
@@ -45,20 +46,28 @@ fn without_secret(stored: StoredWebhook) -> Webhook {
     Webhook { secret: None, ..stored.hook }
 }
 
-/// Lists the webhooks of customer `who`. An empty `who` means the bank, which sees all webhooks.
-async fn list_for_owner(app: &Service, who: String) -> Result<Webhooks, Problem> {
+/// Whether the caller may use a webhook. The bank may use all, and an API key that is limited to
+/// accounts only those of its accounts.
+fn is_visible(by: &impl Caller, stored: &StoredWebhook) -> bool {
+    by.customer().is_none_or(|me| {
+        let is_own = |account: &str| owns_account(me, account);
+        stored.who == me.key
+            && (!me.reach.is_limited() || stored.hook.account.as_deref().is_some_and(is_own))
+    })
+}
+
+async fn list<By: Caller>(Call { app, by, .. }: Call<By>) -> Result<Webhooks, Problem> {
+    let who = caller_key(&by);
     let stored = app.with_db(move |db| integrations::visible_to(db, &WEBHOOKS, &who));
-    let mut webhooks: Vec<Webhook> = stored.await?.into_iter().map(without_secret).collect();
+    let mut stored = stored.await?;
+    stored.retain(|it| is_visible(&by, it));
+    let mut webhooks: Vec<Webhook> = stored.into_iter().map(without_secret).collect();
     webhooks.sort_by_key(|it| it.made);
     Ok(Webhooks { webhooks })
 }
 
-async fn list<By: Caller>(Call { app, by, .. }: Call<By>) -> Result<Webhooks, Problem> {
-    list_for_owner(&app, caller_key(&by)).await
-}
-
 async fn show<By: Caller>(Call { app, by, at, .. }: Call<By>) -> Result<Webhook, Problem> {
-    Ok(without_secret(find_webhook(&app, &caller_key(&by), &at).await?.1))
+    Ok(without_secret(find_webhook(&app, &by, &at).await?.1))
 }
 
 async fn add<By: Caller>(
@@ -106,12 +115,12 @@ async fn add<By: Caller>(
 /// Looks up a webhook by id. Another customer's webhook is reported as not found.
 async fn find_webhook(
     app: &Service,
-    who: &str,
+    by: &impl Caller,
     id: &str,
 ) -> Result<([u8; 16], StoredWebhook), Problem> {
     let CustomerId(id) = parse(id, "webhook")?;
     let stored = app.with_db(move |db| WEBHOOKS.get(db, &id)).await?;
-    let stored = stored.filter(|it| who.is_empty() || it.who == who);
+    let stored = stored.filter(|it| is_visible(by, it));
     Ok((
         id,
         stored.ok_or_else(|| {
@@ -129,7 +138,7 @@ async fn replay<By: Caller>(
         None => None,
     };
     loop {
-        let (id, stored) = find_webhook(&app, &caller_key(&by), &at).await?;
+        let (id, stored) = find_webhook(&app, &by, &at).await?;
         let mut new = StoredWebhook { replays: stored.replays + 1, lease: None, ..stored.clone() };
         (new.hook.after, new.hook.failing) = (after.clone().unwrap_or(new.hook.after), None);
         let replays = new.replays;
@@ -142,7 +151,7 @@ async fn replay<By: Caller>(
 }
 
 async fn remove<By: Caller>(Call { app, by, at, .. }: Call<By>) -> Result<Webhook, Problem> {
-    let (id, stored) = find_webhook(&app, &caller_key(&by), &at).await?;
+    let (id, stored) = find_webhook(&app, &by, &at).await?;
     recovery_records::record_all(&app, Fact::for_revocations(&[Credential::Webhook { id }]))
         .await?;
     app.state.dirty_webhooks.mark(id);

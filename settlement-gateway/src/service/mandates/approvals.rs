@@ -4,7 +4,7 @@
 //! The first decision in the journal is final. Approving then runs the spender's original request
 //! under its idempotency key, with every other check, so the payment is made at most once.
 
-use super::{LISTED_MAX, load, load_all, pay, require_role, role_in};
+use super::{LISTED_MAX, load, load_all, own_role, pay, require_role};
 use crate::base::error_code::ErrorCode;
 use crate::dto::integrations::ApiScope::Read;
 use crate::dto::mandates::{ApprovalResponse, Role};
@@ -217,7 +217,7 @@ async fn find_own(
     id: &str,
 ) -> Result<(Approval, Mandate, Role), Problem> {
     let (approval, mandate) = find(app, id).await?;
-    let role = role_in(&mandate, &me.all_accounts()).ok_or_else(missing)?;
+    let role = own_role(&mandate, me).ok_or_else(missing)?;
     Ok((approval, mandate, role))
 }
 
@@ -249,7 +249,9 @@ async fn show(Call { app, by: me, at: id, .. }: Call) -> Result<ApprovalResponse
 }
 
 async fn list_own(Call { app, by: me, .. }: Call) -> Result<PaymentApprovals, Problem> {
-    Ok(PaymentApprovals { approvals: list(&app, me.all_accounts(), 0).await? })
+    let mut approvals = list(&app, me.all_accounts(), 0).await?;
+    approvals.retain(|it| me.reach.includes(it.kind, it.role));
+    Ok(PaymentApprovals { approvals })
 }
 
 /// Lists the approvals of `accounts` that were requested at or after `since`, newest first.

@@ -100,11 +100,21 @@ struct NewMandate {
 }
 
 async fn delegations(Call { app, by: me, .. }: Call) -> Result<Delegations, Problem> {
-    Ok(Delegations { delegations: list(&app, me.all_accounts(), Some(Delegation)).await? })
+    Ok(Delegations { delegations: list_own(&app, &me, Delegation).await? })
 }
 
 async fn minors(Call { app, by: me, .. }: Call) -> Result<Minors, Problem> {
-    Ok(Minors { minors: list(&app, me.all_accounts(), Some(Minor)).await? })
+    Ok(Minors { minors: list_own(&app, &me, Minor).await? })
+}
+
+async fn list_own(
+    app: &Service,
+    me: &Customer,
+    kind: Kind,
+) -> Result<Vec<MandateResponse>, Problem> {
+    let mut all = list(app, me.all_accounts(), Some(kind)).await?;
+    all.retain(|it| me.reach.includes(it.kind, it.role));
+    Ok(all)
 }
 
 async fn show(

@@ -70,6 +70,11 @@ pub(crate) async fn as_minor(
     (key, mut body): (Id, NewPayment),
 ) -> Result<PaymentOutcome, Problem> {
     let (mandate, asks) = (load(app, id).await?, std::mem::take(&mut body.ask_guardian));
+    // An approved payment runs later without the API key, so it must name its account.
+    if body.from.is_none() && me.reach.is_limited() {
+        let default = me.account(None)?.0;
+        body.from = Some(me.account_in(&mandate.currency).unwrap_or(default).to_string());
+    }
     pay_or_ask(app, me, &mandate, (key, &body), asks).await
 }
 

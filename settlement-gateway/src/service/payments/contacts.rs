@@ -5,7 +5,6 @@ use super::aliases::single_use;
 use super::payees::{self, ResolvedPayee};
 use crate::base::error_code::ErrorCode;
 use crate::base::name_search::normalise_name;
-use crate::dto::integrations::ApiScope::Read;
 use crate::service::account_ref;
 use crate::service::command::{change, read};
 use crate::service::current_customer::AccessLevel::Authenticated;
@@ -23,7 +22,7 @@ use std::str::FromStr;
 
 pub(crate) fn commands() -> Vec<Command> {
     vec![
-        read("/v1/contacts", "List contacts", list).scopes(&[Read]),
+        read("/v1/contacts", "List contacts", list),
         change(Authenticated, "/v1/contacts", "Save or rename a contact", save_contact),
         change(Authenticated, "/v1/contacts/remove", "Remove a contact", remove_contact),
     ]

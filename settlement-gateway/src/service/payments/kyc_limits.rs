@@ -45,7 +45,7 @@ async fn posted_today(
     ward: [u8; 16],
     (today, currency): (Date, Currency),
 ) -> Result<Vec<Payment>, Problem> {
-    let own = me.accounts.iter().chain(&me.closed).map(|(own, _)| *own).collect();
+    let own = me.person_accounts();
     let since = app.state.config.zone.start_of_day(today);
     let paid = online_history::paid_since(app, own, currency, since).await?;
     Ok(paid.into_iter().map(|paid| payment(ward, paid, (today, currency))).collect())

@@ -11,6 +11,7 @@ use crate::base::error_code::ErrorCode;
 use crate::base::payment_id::PaymentId;
 use crate::dto::aliases::{FindPayee, PayeePreview};
 use crate::dto::integrations::ApiScope::Read;
+use crate::dto::mandates::Role;
 use crate::service::account_ref;
 use crate::service::accounts::cash_slips;
 use crate::service::command::{change, read};
@@ -307,6 +308,7 @@ pub(crate) async fn read_own_payment(
         return Ok((paid, reference));
     }
     let delegation = app.with_db(move |db| mandates::delegation_of(db, &reference.0)).await?;
+    let delegation = delegation.filter(|it| me.reach.includes(it.kind, Role::Spender));
     if delegation.is_some_and(|it| me.all_accounts().contains(&CustomerId(it.spender))) {
         return Ok((paid, reference));
     }

@@ -96,7 +96,7 @@ async fn create_voucher(call: Call, body: MakeVoucher) -> Result<SheetResponse, 
     }
     // The lock stops concurrent requests from exceeding the limit on open vouchers.
     let guard = app.cache.voucher_lock.lock().await;
-    let [open, unexpired] = count_vouchers(&app, me.all_accounts(), made).await?;
+    let [open, unexpired] = count_vouchers(&app, me.person_accounts(), made).await?;
     if (open >= OPEN_MAX || unexpired >= UNEXPIRED_MAX)
         && holds::find(&app, EscrowId::new(&reference, 0)).await?.is_none()
     {

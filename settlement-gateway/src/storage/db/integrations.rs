@@ -2,7 +2,7 @@
 
 use super::collections::Collection;
 use super::{Database, if_migrated};
-use crate::dto::integrations::{Key, Webhook};
+use crate::dto::integrations::{ApiScope, Key, KeyLimits, Webhook};
 use crate::storage::journal::StoreError;
 use hundi_journal::account::CustomerId;
 use serde::de::DeserializeOwned;
@@ -27,6 +27,58 @@ pub(crate) struct StoredApiKey {
     /// Hash of the current secret. `old_hash` is that of the secret before the last rotation.
     pub(crate) hash: String,
     pub(crate) old_hash: String,
+    /// Present if the key has limits. `key.rights` is then empty and the hashes start with
+    /// [`LIMITED`], so a release that ignores or drops this field grants the key nothing.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub(crate) limited: Option<LimitedRights>,
+    /// Whether the key cannot read its owner's phone number and minors. False for the keys of
+    /// earlier releases, which keep that right.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub(crate) hides_personal: bool,
+}
+
+/// The prefix of a limited key's hashes. An earlier release finds that they match no secret.
+const LIMITED: &str = "limited:";
+
+/// The scopes and limits of a limited API key.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub(crate) struct LimitedRights {
+    rights: Vec<ApiScope>,
+    limits: KeyLimits,
+}
+
+impl StoredApiKey {
+    /// Builds the record of a new key whose secret is `token`.
+    pub(crate) fn new(mut key: Key, who: String, limits: KeyLimits, token: &str) -> Self {
+        let limited = (limits != KeyLimits::default())
+            .then(|| LimitedRights { rights: std::mem::take(&mut key.rights), limits });
+        let (hash, old_hash) = (String::new(), String::new());
+        let new = Self { key, who, hash, old_hash, limited, hides_personal: true };
+        Self { hash: new.hash_of(token), ..new }
+    }
+
+    /// Hashes a secret for storing in this record.
+    pub(crate) fn hash_of(&self, token: &str) -> String {
+        let prefix = if self.limited.is_some() { LIMITED } else { "" };
+        format!("{prefix}{}", blake3::hash(token.as_bytes()).to_hex())
+    }
+
+    /// Returns the expiry of the current or previous secret, whichever is `token`.
+    pub(crate) fn secret_expiry(&self, token: &str) -> Option<u64> {
+        // A limited key's hash lacks the prefix if an earlier release has rotated it.
+        let hash = blake3::hash(token.as_bytes()).to_hex();
+        let is_token = |stored: &str| stored.trim_start_matches(LIMITED) == hash.as_str();
+        let old = self.key.old_ends.filter(|_| is_token(&self.old_hash));
+        Some(self.key.ends).filter(|_| is_token(&self.hash)).or(old)
+    }
+
+    /// Returns the key with its scopes, and its limits.
+    pub(crate) fn into_parts(self) -> (Key, KeyLimits) {
+        match self.limited {
+            Some(LimitedRights { rights, limits }) => (Key { rights, ..self.key }, limits),
+            None => (self.key, KeyLimits::default()),
+        }
+    }
 }
 
 /// A stored webhook, including its signing secret.
@@ -108,6 +160,21 @@ mod tests {
 
     fn again<T: Serialize + DeserializeOwned>(stored: &Value) {
         assert_eq!(&json!(serde_json::from_value::<T>(stored.clone()).unwrap()), stored);
+    }
+
+    #[test]
+    fn limited_key_grants_nothing_without_its_limits() {
+        let key = json!({ "id": "1", "name": "till", "rights": ["read"], "made": 1, "ends": 2 });
+        let key: Key = serde_json::from_value(key).unwrap();
+        let limits = KeyLimits { accounts: Some(vec!["a".to_owned()]), ..KeyLimits::default() };
+        let stored = StoredApiKey::new(key.clone(), "w".to_owned(), limits.clone(), "secret");
+        // These are the fields that an earlier release reads.
+        let row = json!(stored);
+        assert_eq!(row["rights"], json!([]));
+        assert_ne!(row["hash"], blake3::hash(b"secret").to_hex().as_str());
+        let stored: StoredApiKey = serde_json::from_value(row).unwrap();
+        assert_eq!(["secret", ""].map(|it| stored.secret_expiry(it)), [Some(2), None]);
+        assert_eq!(stored.into_parts(), (key, limits));
     }
 
     #[test]

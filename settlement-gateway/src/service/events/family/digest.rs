@@ -4,8 +4,9 @@
 use crate::base::clock::is_suspect;
 use crate::base::error_code::ErrorCode;
 use crate::dto::integrations::ApiScope::Read;
+use crate::dto::mandates::Role;
 use crate::service::command::{self, Caller, find};
-use crate::service::current_customer::{Call, Command};
+use crate::service::current_customer::{Call, Command, Customer};
 use crate::service::error::Problem;
 use crate::service::events::subjects::may_read;
 use crate::service::{Service, secret};
@@ -121,7 +122,7 @@ async fn show(Call { app, by: me, .. }: Call, query: DigestQuery) -> Result<Fami
         return Err(Problem::input(detail).with_code(ErrorCode::Period));
     }
     let from = monday(&app, app.clock.now(), query.weeks_ago);
-    render(&app, me.all_accounts(), from).await
+    render(&app, me.customer(), me.all_accounts(), from).await
 }
 
 /// Returns the weekly digest that a feed event refers to. Its ID is `ACCOUNT-MONDAY`: an account ID
@@ -135,15 +136,17 @@ pub(crate) async fn show_announced<By: Caller>(
     };
     let missing = || Problem::not_found("there is no such digest").with_code(ErrorCode::NoDigest);
     let (account, from) = named.filter(is_valid).ok_or_else(missing)?;
-    render(&call.app, vec![account], from).await
+    render(&call.app, call.by.customer(), vec![account], from).await
 }
 
 async fn render(
     app: &Service,
+    reader: Option<&Customer>,
     accounts: Vec<CustomerId>,
     from: Date,
 ) -> Result<FamilyDigest, Problem> {
-    let members = members(app, accounts, from).await?;
+    let mut members = members(app, accounts, from).await?;
+    members.retain(|it| reader.is_none_or(|me| me.reach.includes(it.kind, Role::Supervisor)));
     Ok(FamilyDigest {
         from: from.to_string(),
         to: from.saturating_add(6.days()).to_string(),

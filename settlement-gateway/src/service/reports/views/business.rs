@@ -33,7 +33,7 @@ pub(super) struct BusinessRequest {
 }
 
 pub(super) async fn load(app: &Service, me: &Customer) -> Result<BusinessProfile, Problem> {
-    let own = me.all_accounts();
+    let own = me.person_accounts();
     let found = app.with_db(move |db| {
         own.iter().find_map(|it| PROFILES.get(db, &it.0).transpose()).transpose()
     });
@@ -41,7 +41,11 @@ pub(super) async fn load(app: &Service, me: &Customer) -> Result<BusinessProfile
 }
 
 pub(super) async fn show(Call { app, by: me, .. }: Call) -> Result<BusinessProfile, Problem> {
-    load(&app, &me).await
+    let (mut profile, own) = (load(&app, &me).await?, me.all_accounts());
+    if let Some(accounts) = &mut profile.accounts {
+        accounts.retain(|it| it.parse::<CustomerId>().is_ok_and(|it| own.contains(&it)));
+    }
+    Ok(profile)
 }
 
 pub(super) async fn set(

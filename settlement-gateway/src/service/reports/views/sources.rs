@@ -50,7 +50,7 @@ pub(super) async fn resolve(
     me: &Customer,
     view: &str,
 ) -> Result<Vec<Source>, Problem> {
-    let (kind, mut own) = (ViewKind::of(view), me.all_accounts());
+    let (kind, mut own) = (ViewKind::of(view), me.person_accounts());
     // A session authenticated only by a device key lists just that device's account, so look up the
     // customer's other accounts.
     if let (None, Some(&account)) = (&me.holder, own.first()) {
