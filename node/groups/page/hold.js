@@ -87,7 +87,7 @@ export function useHolds(bills, all, closely) {
   useEffect(() => {
     let [timer, isWanted] = [0, isReached(all)];
     const look = async () => {
-      for (const reference of wanted) if (isWanted && !document.hidden) await atCounter(`/v1/holds/${reference}`).then(() => heard.add(reference), ({ cause }) => cause === "no-hold" && heard.add(reference));
+      for (const reference of wanted) if (isWanted && !document.hidden) await atCounter(`/v1/holds/${reference}`).then(() => heard.add(reference), ({ cause }) => ["no-hold", "no-party"].includes(cause) && heard.add(reference));
       if (isWanted) timer = setTimeout(look, ASK_EVERY);
     };
     watchers.add(setKnown);

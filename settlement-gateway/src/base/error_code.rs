@@ -307,7 +307,7 @@ pub(crate) enum ErrorCode {
     NoOfflineLimit,
     /// The order does not exist, or is not the caller's.
     NoOrder,
-    /// Only a payer, the payee or the creator can cancel a split bill.
+    /// Only a payer, the payee or the creator can read or cancel a split bill.
     NoParty,
     /// The passkey is unknown, or was created for another site.
     NoPasskey,

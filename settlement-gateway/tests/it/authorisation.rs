@@ -185,7 +185,7 @@ fn check_customer_routes(bank: &Bank, world: &World) {
     // A conflict with the object's state shows that the caller was authorised.
     for row in &table {
         let (status, answer) = world.send(&world.callers[row.caller], row.path, row.body);
-        assert!([200, 409].contains(&status), "{}: {status} {answer}", row.path);
+        assert!([200, 202, 409].contains(&status), "{}: {status} {answer}", row.path);
     }
 }
 

@@ -62,16 +62,9 @@ fn is_bill(hold: &Hold) -> bool {
     matches!(hold.terms.purpose, Purpose::Shares { .. })
 }
 
-/// Whether the customer may read an escrow hold. Anyone who knows a split bill's random reference
-/// may, because group members without a share need its state too. Other holds are visible only to
-/// their payer, payee and creator.
-fn can_read(me: &Customer, hold: &Hold) -> bool {
-    is_bill(hold)
-        || hold
-            .terms
-            .parties()
-            .chain([hold.terms.owner])
-            .any(|it| owns_account(me, &it.to_string()))
+/// Whether the customer is a payer, the payee or the creator of a hold.
+fn is_party(me: &Customer, hold: &Hold) -> bool {
+    hold.terms.parties().chain([hold.terms.owner]).any(|it| owns_account(me, &it.to_string()))
 }
 
 async fn render_bill(app: &Service, me: &Customer, hold: Hold) -> Result<HoldResponse, Problem> {
@@ -110,6 +103,10 @@ async fn open(Call { app, by: me, .. }: Call, body: OpenHold) -> Result<HoldResp
                         MoneyRequestState::Open | MoneyRequestState::Paid
                     ) =>
             {
+                if !is_party(&me, &hold) {
+                    let detail = "another customer's bill has this reference: choose a random one";
+                    return Err(Problem::conflict(detail));
+                }
                 return render_bill(&app, &me, hold).await;
             }
             _ => {}
@@ -232,8 +229,15 @@ async fn resolve_share(
 }
 
 async fn show(Call { app, by: me, at: id, .. }: Call) -> Result<HoldResponse, Problem> {
-    let hold = latest(&app, &id).await?.filter(|it| can_read(&me, it)).ok_or_else(missing)?;
-    render_bill(&app, &me, hold).await
+    match latest(&app, &id).await? {
+        Some(hold) if is_party(&me, &hold) => render_bill(&app, &me, hold).await,
+        // Not `no-hold`: a group member's wallet would tell the group that the bill does not exist.
+        Some(hold) if is_bill(&hold) => Err(Problem::forbidden(
+            "only a payer, the payee or the creator can see this bill: ask one of them",
+        )
+        .with_code(ErrorCode::NoParty)),
+        _ => Err(missing()),
+    }
 }
 
 async fn cancel(Call { app, by: me, at: id, .. }: Call) -> Result<HoldResponse, Problem> {

@@ -88,11 +88,8 @@ async fn shared_bill_refunds_on_decline_and_settles_when_fully_paid() {
         assert_eq!(bank.post("/v1/accounts", &as_pot).0, 400);
 
         let (stranger, _) = customer(bank, &people, "Dev", "+91 98765 43214", 0);
-        // A group member who has no share can still look up the bill by its reference.
-        let followed = stranger.read(&path);
-        assert_eq!(followed["state"], "open");
-        assert!(followed["shares"].as_array().unwrap().iter().all(|it| it["request"].is_null()));
-        assert_eq!(stranger.ok("/v1/holds", &bill(&all)), followed);
+        assert_eq!(stranger.get(&path).1["code"], "no-party");
+        assert_eq!(stranger.post("/v1/holds", &bill(&all)).0, 409);
         assert_eq!(stranger.post(&format!("{path}/cancel"), &json!({})).1["code"], "no-party");
         assert_eq!(meena.ok(&request(meena, "decline"), &json!({}))["state"], "declined");
         assert_eq!(balances(bank, &all), [1_000; 3]);
