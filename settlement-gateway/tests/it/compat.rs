@@ -82,6 +82,19 @@ impl Legacy {
     fn form(&self, path: &str, body: &str) -> Reply {
         self.send("POST", path, "application/x-www-form-urlencoded", body)
     }
+
+    /// Sends the fields as a browser's `FormData` does, after a file that no route expects.
+    fn multipart(&self, path: &str, boundary: &str, fields: &[(&str, &str)]) -> Reply {
+        let part = |(name, value): &(&str, &str)| {
+            format!(
+                "--{boundary}\r\nContent-Disposition: form-data; name=\"{name}\"\r\n\r\n{value}\r\n"
+            )
+        };
+        let file = part(&("logo\"; filename=\"logo.png", "PNG"));
+        let body =
+            format!("{file}{}--{boundary}--\r\n", String::from_iter(fields.iter().map(part)));
+        self.send("POST", path, &format!("multipart/form-data; boundary={boundary}"), &body)
+    }
 }
 
 impl Reply {

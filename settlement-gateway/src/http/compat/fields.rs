@@ -6,11 +6,12 @@ use crate::service::error::Problem;
 use crate::service::validate;
 use axum::body::Bytes;
 use axum::extract::{FromRequest, Request};
-use axum::http::{StatusCode, header};
+use axum::http::{HeaderMap, StatusCode, header};
 use hundi_ledger::money::Currency;
 use hundi_node::money::decimals;
 use hundi_node::pasted::quoted;
 use serde_json::{Value, json};
+use std::convert::Infallible;
 
 /// The name and type of each field that a request is expected to have.
 pub(super) type Spec = &'static [(&'static str, Type)];
@@ -164,8 +165,8 @@ impl Fields {
     }
 }
 
-/// The fields of a JSON or URL-encoded body, or else of the query string, validated against the
-/// route's [`Spec`].
+/// The fields of a JSON, URL-encoded or multipart body, or else of the query string, validated
+/// against the route's [`Spec`].
 #[derive(Debug)]
 pub(super) struct Input(pub(super) Fields);
 
@@ -174,24 +175,57 @@ fn read_form(bytes: &[u8]) -> Value {
     pairs.map(|(name, value)| (name, value.replace('\0', "\u{fffd}"))).collect()
 }
 
+fn content_type(headers: &HeaderMap) -> &str {
+    headers.get(header::CONTENT_TYPE).and_then(|it| it.to_str().ok()).unwrap_or_default()
+}
+
+/// Reads the text fields of a multipart form, and skips its files. Returns `None` if the body is
+/// empty or of another type.
+pub(super) async fn read_multipart(
+    headers: &HeaderMap,
+    body: &Bytes,
+) -> Result<Option<Value>, Problem> {
+    let kind = content_type(headers);
+    if body.is_empty() || !kind.to_ascii_lowercase().starts_with("multipart/") {
+        return Ok(None);
+    }
+    let invalid = |error: multer::Error| match error {
+        multer::Error::NoMultipart => Problem::new(
+            StatusCode::UNSUPPORTED_MEDIA_TYPE,
+            "send the fields as multipart/form-data, application/x-www-form-urlencoded or JSON",
+        ),
+        _ => Problem::input(
+            "The multipart form is incomplete, or its boundary is not the one in Content-Type: let your HTTP library set that header",
+        ),
+    };
+    let boundary = multer::parse_boundary(kind).map_err(invalid)?;
+    let stream = futures::stream::iter([Ok::<_, Infallible>(body.clone())]);
+    let (mut form, mut fields) = (multer::Multipart::new(stream, boundary), json!({}));
+    while let Some(part) = form.next_field().await.map_err(invalid)? {
+        let name = part.name().filter(|_| part.file_name().is_none()).map(str::to_owned);
+        let text = part.text().await.map_err(invalid)?;
+        if let Some(name) = name {
+            fields[name] = text.replace('\0', "\u{fffd}").into();
+        }
+    }
+    Ok(Some(fields))
+}
+
 impl<S: Send + Sync> FromRequest<S> for Input {
     type Rejection = Problem;
 
     async fn from_request(request: Request, state: &S) -> Result<Self, Problem> {
         let spec = request.extensions().get::<Spec>().copied().unwrap_or_default();
-        let kind = request.headers().get(header::CONTENT_TYPE).and_then(|it| it.to_str().ok());
-        if kind.is_some_and(|it| it.starts_with("multipart/")) {
-            let detail = "send the fields as application/x-www-form-urlencoded or JSON";
-            return Err(Problem::new(StatusCode::UNSUPPORTED_MEDIA_TYPE, detail));
-        }
-        let is_json = kind.is_some_and(|it| it.contains("json"));
+        let headers = request.headers().clone();
+        let is_json = content_type(&headers).contains("json");
         let mut fields = read_form(request.uri().query().unwrap_or_default().as_bytes());
         let body = Bytes::from_request(request, state).await?;
-        let body = match body.trim_ascii().first() {
-            None => json!({}),
-            Some(first) if is_json || *first == b'{' => json::read(&body)
+        let body = match (read_multipart(&headers, &body).await?, body.trim_ascii().first()) {
+            (Some(form), _) => form,
+            (None, None) => json!({}),
+            (None, Some(first)) if is_json || *first == b'{' => json::read(&body)
                 .map_err(|_| Problem::input("The request body is not valid JSON"))?,
-            Some(_) => read_form(&body),
+            (None, Some(_)) => read_form(&body),
         };
         match (fields.as_object_mut(), body) {
             (Some(all), Value::Object(body)) => all.extend(body),

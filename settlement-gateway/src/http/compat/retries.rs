@@ -4,6 +4,7 @@
 //! and succeeds, retries get the same response for a day, and a different request with that key is
 //! rejected. After that day, a crash or a restore, the journal still deduplicates payments.
 
+use super::fields::read_multipart;
 use super::json;
 use crate::service::Service;
 use crate::service::compat::client::Client;
@@ -66,7 +67,10 @@ pub(super) async fn serve(
     if head.headers.contains_key(idempotency::HEADER)
         && let Ok(client) = Client::from_request_parts(&mut head, &app).await
     {
-        let fields = json::read(&body).unwrap_or_else(|_| String::from_utf8_lossy(&body).into());
+        // Compare a multipart form by its fields, because a retry has a new random boundary.
+        let form = read_multipart(&head.headers, &body).await.ok().flatten();
+        let fields = form.or_else(|| json::read(&body).ok());
+        let fields = fields.unwrap_or_else(|| String::from_utf8_lossy(&body).into());
         keyed = client.response_key(&serde_json::json!([head.uri.query(), fields]))?;
     }
     let run = next.run(Request::from_parts(head, body.into())).in_current_span();

@@ -179,6 +179,34 @@ fn withdrawal_stays_pending_until_paid_once_across_restores() {
 }
 
 #[test]
+fn multipart_form_is_accepted_and_its_retry_pays_once() {
+    let (site, wallet) = start("wallet", "");
+    let credentials = [("email", "ada+1@example.com"), ("password", "pässword & 100%")];
+    let id = wallet.multipart("/auth/register", "a", &credentials).is(200)["_id"].take();
+    let login = "email=ada%2B1%40example.com&password=p%C3%A4ssword+%26+100%25";
+    let user = wallet.bearer(text(&wallet.form("/auth/login", login).is(200)["access_token"]));
+    wallet.multipart("/api/v1/auth/login", "json", &credentials).says(200, "access_token");
+    wallet.multipart("/auth/login", "a", &credentials[..1]).says(422, "Field required");
+    for (kind, status, error) in [
+        ("multipart/form-data", 422, "boundary"),
+        ("multipart/form-data; boundary=a", 422, "incomplete"),
+        ("multipart/mixed; boundary=a", 415, "multipart/form-data"),
+    ] {
+        wallet.send("POST", "/auth/login", kind, "--a\r\n").says(status, error);
+    }
+
+    site.staff()
+        .ok(&format!("/v1/accounts/{}/fund", text(&id)), &json!({ "amount_minor": 50_000 }));
+    let buy = |boundary: &str, amount: &str| {
+        let fields = [("phone_number", "08012345678"), ("service_id", "mtn"), ("amount", amount)];
+        user.with("idempotency-key", "k").multipart("/airtime/purchase", boundary, &fields)
+    };
+    assert_eq!(buy("first", "100").is(200), buy("second", "100").is(200));
+    buy("first", "200").says(422, "another body");
+    assert_eq!(balance(&user), 400.0);
+}
+
+#[test]
 fn using_payapp_api_does_not_extend_wallet_api_session() {
     let ((mut site, wallet), payapp) = (start("wallet", ""), unused());
     site.edit("bank/gateway.toml", |it| it.replacen('[', &format!("['payapp={payapp}', "), 1));
