@@ -10,5 +10,6 @@ mod middleware;
 mod pages;
 mod passkeys;
 pub mod public;
+mod rate_limit;
 mod request_id;
 mod statuses;

@@ -10,6 +10,7 @@ mod fastapi;
 mod fields;
 mod json;
 mod payapp;
+mod quotas;
 mod retries;
 mod switch;
 mod vendor;
@@ -40,6 +41,15 @@ pub(crate) fn router(system: CompatApi, app: &Arc<Service>) -> Router {
         CompatApi::Wallet => (wallet::routes().layer(retries), wallet::render_error),
         CompatApi::Vendor => (vendor::routes().layer(retries), vendor::render_error),
     };
+    let payments = match system {
+        CompatApi::Payapp => payapp::PAYMENT_PATHS,
+        // Only the bank's key can pay here.
+        CompatApi::Switch => &[],
+        CompatApi::Wallet => wallet::PAYMENT_PATHS,
+        CompatApi::Vendor => vendor::PAYMENT_PATHS,
+    };
+    let quotas = Arc::new(quotas::Quotas::new(app, payments));
+    routes = routes.layer(middleware::from_fn_with_state(quotas, quotas::serve));
     if app.state.config.is_sandbox {
         routes = routes.route("/ready", get(health::ready));
         // The other APIs have a `/health` in their own format.

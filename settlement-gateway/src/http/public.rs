@@ -12,7 +12,6 @@ mod customer_api;
 mod group_board;
 mod join;
 mod rail_webhooks;
-mod rate_limit;
 mod wallet_files;
 
 pub(crate) use group_board::purge_group_board;
@@ -20,6 +19,7 @@ pub use wallet_files::{Page, PageError};
 
 use super::admin::health;
 use super::middleware::{admit, measured, reject_if_store_stalled};
+use super::rate_limit;
 use crate::service::Service;
 use crate::service::auth::passkeys::Passkeys;
 use crate::service::error::Problem;

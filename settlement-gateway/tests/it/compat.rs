@@ -2,6 +2,7 @@
 
 mod examples;
 mod races;
+mod rate_limits;
 mod switch;
 mod vendor;
 mod wallet;
@@ -29,6 +30,7 @@ struct Reply {
     /// The parsed response body, or null if it is not JSON.
     json: Value,
     location: String,
+    retry_after: Option<u64>,
 }
 
 impl Legacy {
@@ -62,6 +64,10 @@ impl Legacy {
             status: head.status.as_u16(),
             json: serde_json::from_str(&text).unwrap_or_default(),
             location: location.unwrap_or_default(),
+            retry_after: head
+                .headers
+                .get("retry-after")
+                .and_then(|it| it.to_str().ok()?.parse().ok()),
             text,
         }
     }

@@ -50,14 +50,22 @@ pub(super) async fn identify(app: &Service, token: Option<&str>) -> Result<Ident
     }
 }
 
+/// Authenticates a request, unless the rate limiter already has.
+pub(super) async fn identify_request(app: &Service, head: &Parts) -> Result<Identity, Problem> {
+    if let Some(known) = head.extensions.get::<Identity>() {
+        return Ok(known.clone());
+    }
+    // Prefer the bearer token to the API key: a proxy may add the key to requests that carry a
+    // user's token, which has narrower permissions.
+    let key = || Some(head.headers.get("x-api-key")?.to_str().ok()?.trim());
+    identify(app, guard::bearer(&head.headers).or_else(key)).await
+}
+
 impl FromRequestParts<Arc<Service>> for Client {
     type Rejection = Problem;
 
     async fn from_request_parts(head: &mut Parts, app: &Arc<Service>) -> Result<Self, Problem> {
-        // Prefer the bearer token to the API key: a proxy may add the key to requests that carry a
-        // user's token, which has narrower permissions.
-        let key = || Some(head.headers.get("x-api-key")?.to_str().ok()?.trim());
-        let identity = identify(app, guard::bearer(&head.headers).or_else(key)).await?;
+        let identity = identify_request(app, head).await?;
         let route = head.extensions.get::<MatchedPath>().map(|it| it.as_str().to_owned());
         let idempotency = head.headers.get(idempotency::HEADER);
         Ok(Self {

@@ -44,7 +44,7 @@ pub(super) fn with_middleware(routes: Router, render: Render) -> Router {
             (header::ACCESS_CONTROL_ALLOW_ORIGIN, "*"),
             (header::ACCESS_CONTROL_ALLOW_METHODS, "GET, POST, PUT"),
             (header::ACCESS_CONTROL_ALLOW_HEADERS, "authorization, content-type, *"),
-            (header::ACCESS_CONTROL_EXPOSE_HEADERS, "x-request-id"),
+            (header::ACCESS_CONTROL_EXPOSE_HEADERS, "x-request-id, retry-after, *"),
             (header::CACHE_CONTROL, "no-store"),
             (header::X_CONTENT_TYPE_OPTIONS, "nosniff"),
         ];

@@ -47,6 +47,9 @@ use serde_json::{Value, json};
 use std::collections::BTreeMap;
 use std::sync::{Arc, LazyLock};
 
+/// The routes that count towards `payments_per_minute`.
+pub(super) const PAYMENT_PATHS: &[&str] = &["/api/payments/online"];
+
 pub(super) fn routes() -> Router<Arc<Service>> {
     Router::new()
         .route("/", get(about))

@@ -35,6 +35,9 @@ const SESSION_SECONDS: u64 = 5 * 3_600;
 /// E-mail address and password of the legacy system's built-in admin, accepted only in the sandbox.
 const DEMO_ADMIN: [&str; 2] = ["admin@example.com", "admin123"];
 
+/// The routes that count towards `payments_per_minute`.
+pub(super) const PAYMENT_PATHS: &[&str] = &["/make-payment-online", "/make-payment-offline"];
+
 #[rustfmt::skip]
 pub(super) fn routes() -> Router<Arc<Service>> {
     Api::default()

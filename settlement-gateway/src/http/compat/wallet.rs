@@ -50,6 +50,10 @@ const WITHDRAWAL: Spec = &[
 ];
 const AIRTIME: Spec = &[("phone_number", Text), ("amount", Decimal), ("service_id", Text)];
 
+/// The routes that count towards `payments_per_minute`.
+pub(super) const PAYMENT_PATHS: &[&str] =
+    &["/wallet/fund", "/wallet/withdraw", "/airtime/purchase"];
+
 #[rustfmt::skip]
 pub(super) fn routes() -> Router<Arc<Service>> {
     let routes = Api::default()

@@ -22,7 +22,7 @@ use serde::de::DeserializeOwned;
 use serde_json::{Value, json};
 use std::sync::Arc;
 
-#[derive(Debug)]
+#[derive(Clone, Debug)]
 pub(crate) enum Identity {
     /// The bank's API key, or `None` for an anonymous request to the sandbox.
     Bank(Option<Key>),

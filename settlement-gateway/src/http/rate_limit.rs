@@ -1,4 +1,4 @@
-//! Rate limiting for the customer API.
+//! Rate limiting for the customer API and the compatibility APIs.
 
 use crate::base::clock::Clock;
 use crate::config::ApiClientPolicy;
