@@ -10,13 +10,15 @@ use super::fields::Type::{self, Boolean, Choice, Decimal, Integer, Null, Object,
 use super::fields::{Fields, Input, Spec};
 use super::json::{id, major, plain, time, uuid};
 use crate::base::account_number::AccountNumber;
+use crate::base::error_code::ErrorCode;
 use crate::base::payment_id::PaymentId;
 use crate::dto::integrations::ApiScope;
 use crate::service::Service;
+use crate::service::access::MANAGE_FUNDS;
 use crate::service::compat::client::Client;
 use crate::service::compat::switch::tokens::{self, Token};
 use crate::service::compat::switch::transactions::{
-    self, Kind, Labels, Merchant, NewPayment, Status, Transaction,
+    self, Kind, Labels, Merchant, NewPayment, Status, Transaction, reviews,
 };
 use crate::service::compat::switch::{self, CURRENCY};
 use crate::service::error::Problem;
@@ -35,15 +37,16 @@ const MONEY: Type = Choice(&["MYR", "USD", "SGD", "EUR", "GBP", "THB", "IDR"]);
 const PAYMENT: Spec = &[
     ("amount", Decimal), ("currency", MONEY), ("payment_method", Text), ("merchant_id", Text),
     ("user_id", OPTIONAL), ("payment_rail", Null(&Choice(&["duitnow", "paynow", "tng", "boost"]))),
-    ("merchant_name", OPTIONAL), ("metadata", Null(&Object)),
+    ("merchant_name", OPTIONAL), ("metadata", Null(&Object)), ("may_wait", Null(&Boolean)),
 ];
 #[rustfmt::skip]
 const TOKEN: Spec = &[
-    ("token_operation", Null(&Choice(&["create", "redeem", "cancel"]))), ("user_id", OPTIONAL),
-    ("amount", Null(&Decimal)), ("currency", Null(&MONEY)), ("expiry_hours", Null(&Integer)),
-    ("token_id", OPTIONAL), ("merchant_id", OPTIONAL),
+    ("token_operation", Null(&Choice(&["create", "redeem", "validate", "cancel"]))),
+    ("user_id", OPTIONAL), ("amount", Null(&Decimal)), ("currency", Null(&MONEY)),
+    ("expiry_hours", Null(&Integer)), ("token_id", OPTIONAL), ("merchant_id", OPTIONAL),
 ];
 const REFUND: Spec = &[("txn_id", Text), ("refund_amount", Null(&Decimal)), ("reason", OPTIONAL)];
+const REVIEW: Spec = &[("txn_id", Text), ("action", Choice(&["approve", "reject"]))];
 const ACCOUNT: Spec = &[("id", Text), ("name", Text), ("currency", Null(&MONEY))];
 /// The sandbox's default payer, and below it the default payee, for requests that omit them.
 const DEMO_USER: &str = "demo_user";
@@ -56,9 +59,10 @@ pub(super) fn routes() -> Router<Arc<Service>> {
         .add((Get, &["/health/detailed", "/detailed"]), "Get a health report", &[], detailed_health)
         .add((Post, &["/api/accounts"]), "Open the account for a user or merchant ID", ACCOUNT, open_account)
         .add((Post, &["/api/pay"]), "Pay a merchant", PAYMENT, pay)
-        .add((Post, &["/api/payoffline"]), "Create, redeem or cancel an offline token", TOKEN, pay_offline)
+        .add((Post, &["/api/payoffline"]), "Create, redeem, validate or cancel an offline token", TOKEN, pay_offline)
         .add((Get, &["/api/status/{txn_id}"]), "Get a transaction", &[], status)
         .add((Post, &["/api/refund"]), "Refund a payment", REFUND, refund)
+        .add((Post, &["/api/review"]), "Approve or reject a held payment", REVIEW, review)
         .add((Post, &["/api/qr/generate", "/api/qr/generate-simple"]), "Create a QR code", codes::NEW, codes::generate)
         .add((Post, &["/api/qr/scan"]), "Scan a QR code", codes::SCAN, codes::scan)
         .add((Post, &["/api/qr/route", "/api/qr/route-payment"]), "Pay a QR code from a wallet", codes::ROUTE, codes::route)
@@ -69,7 +73,7 @@ pub(super) fn routes() -> Router<Arc<Service>> {
         .add((Get, &["/api/dashboard/logs", "/api/logs"]), "List plugin runs", dashboard::LOGS, dashboard::logs)
         .add((Get, &["/api/dashboard/plugins", "/api/plugins"]), "List plugins", &[], dashboard::plugins)
         .add((Post, &["/api/dashboard/plugins/{name}/toggle", "/api/plugins/{name}/toggle"]), "Switch a plugin", &[("enable", Null(&Boolean))], dashboard::toggle)
-        .add((Get, &["/api/dashboard/tokens", "/api/tokens"]), "List tokens", &[("status", OPTIONAL), ("user_id", OPTIONAL)], dashboard::tokens)
+        .add((Get, &["/api/dashboard/tokens", "/api/tokens"]), "List tokens", dashboard::TOKENS, dashboard::tokens)
         .add((Query, &["/api/dashboard/tokens/cleanup", "/api/tokens/cleanup"]), "Do nothing: tokens expire automatically", &[], dashboard::cleanup)
         .add((Get, &["/api/dashboard/users", "/api/users"]), "List recent payers", dashboard::PAGE, dashboard::users)
         .finish("SatuPay Payment Switch", "Outside the sandbox, send the bank's API key as X-API-Key.")
@@ -183,7 +187,8 @@ fn check_not_failed(it: &Transaction) -> Result<(), Problem> {
     if it.status != Status::Failed {
         return Ok(());
     }
-    let detail = "the payment rail refused this or is unavailable. Nothing was paid";
+    let detail =
+        "the payment rail or a reviewer refused this, or the rail is unavailable. Nothing was paid";
     Err(Problem::new(StatusCode::PAYMENT_REQUIRED, detail)
         .with_params(json!({ "txn_id": txn_id(it), "status": it.status })))
 }
@@ -198,6 +203,7 @@ async fn pay(client: Client, Input(body): Input) -> Reply {
         wallet: body.0["metadata"]["scanner_wallet"].as_str().map(str::to_lowercase),
         currency,
         minor,
+        may_wait: body.0["may_wait"] == true,
         labels: Labels {
             merchant: Merchant { id: None, name: text("merchant_name") },
             method: text("payment_method"),
@@ -217,10 +223,16 @@ async fn pay(client: Client, Input(body): Input) -> Reply {
         None => transactions::pay(&client, client.reference(&body.0)?, new).await?,
     };
     check_not_failed(&paid)?;
+    let (message, estimate) = match paid.status {
+        Status::Pending => ("Payment initiated successfully", "30-60 seconds"),
+        Status::PendingReview => {
+            ("Payment is under review: the merchant has not been paid", "after the review")
+        }
+        _ => ("Payment completed", "0 seconds"),
+    };
     let response = json!({
         "txn_id": txn_id(&paid), "status": paid.status, "transaction": render_transaction(&paid),
-        "message": if paid.is_open() { "Payment initiated successfully" } else { "Payment completed" },
-        "estimated_completion": if paid.is_open() { "30-60 seconds" } else { "0 seconds" },
+        "message": message, "estimated_completion": estimate,
     });
     respond(&client.app, StatusCode::ACCEPTED, response)
 }
@@ -266,6 +278,18 @@ async fn refund(client: Client, Input(body): Input) -> Reply {
     respond(&client.app, StatusCode::OK, response)
 }
 
+async fn review(client: Client, Input(body): Input) -> Reply {
+    client.require(MANAGE_FUNDS)?;
+    let held = find_transaction(&client, body.text("txn_id"), "Transaction").await?;
+    let is_approved = body.text("action").eq_ignore_ascii_case("approve");
+    let done = reviews::decide(&client, &held, is_approved).await?;
+    let response = json!({
+        "txn_id": txn_id(&done), "status": done.status, "transaction": render_transaction(&done),
+        "message": if is_approved { "Payment approved" } else { "Payment rejected" },
+    });
+    respond(&client.app, StatusCode::OK, response)
+}
+
 /// Renders a payment token as JSON. Its `token_id` can be redeemed only if it includes the
 /// `secret`.
 fn render_token(it: &Token, secret: &str, status: &str, now: u64) -> Value {
@@ -296,6 +320,9 @@ async fn use_token(client: &Client, body: &Fields) -> Reply {
     let text = text.ok_or_else(|| Problem::input("Token ID required for redemption"))?;
     let parts = text.split_once("TOKEN_").and_then(|(_, rest)| rest.split_once('_'));
     let token = parts.and_then(|(sheet, secret)| Some((sheet.parse().ok()?, secret)));
+    if body.text("token_operation").eq_ignore_ascii_case("validate") {
+        return validate_token(client, token).await;
+    }
     let token = token.ok_or_else(|| Problem::not_found("Token not found"))?;
     if body.text("token_operation").eq_ignore_ascii_case("cancel") {
         tokens::cancel(client, token.0, required(body, "user_id")?).await?;
@@ -308,6 +335,37 @@ async fn use_token(client: &Client, body: &Fields) -> Reply {
         "txn_id": txn_id(&paid), "token_redeemed": true, "currency": paid.amount.0,
         "amount": amount(&paid.amount.0, paid.amount.1),
         "message": "Offline token redeemed successfully",
+    });
+    respond(&client.app, StatusCode::OK, response)
+}
+
+/// Reports whether a token can be redeemed. As in the legacy API, an invalid one is not an error.
+async fn validate_token(client: &Client, token: Option<(u32, &str)>) -> Reply {
+    const REASONS: [(ErrorCode, &str); 5] = [
+        (ErrorCode::NoVoucher, "not_found"),
+        (ErrorCode::VoucherTaken, "already_used"),
+        (ErrorCode::VoucherLate, "expired"),
+        (ErrorCode::VoucherStopped, "cancelled"),
+        (ErrorCode::VoucherLocked, "locked"),
+    ];
+    client.require(&[ApiScope::TakePayments])?;
+    let data = match token {
+        None => json!({ "valid": false, "reason": "not_found" }),
+        Some(token) => match tokens::validate(client, token).await {
+            Ok(sheet) => json!({
+                "valid": true, "reason": "Token is valid and active", "currency": sheet.currency,
+                "amount": amount(&sheet.currency, sheet.each_minor), "expires_at": time(sheet.until),
+                "expires_in_hours": sheet.until.saturating_sub(client.app.clock.now()) / 3_600,
+            }),
+            Err(problem) => {
+                let known = REASONS.into_iter().find(|(code, _)| problem.has_code(*code));
+                let (_, reason) = known.ok_or(problem)?;
+                json!({ "valid": false, "reason": reason })
+            }
+        },
+    };
+    let response = json!({
+        "token_operation": "validate", "token_valid": data["valid"], "validation_data": data,
     });
     respond(&client.app, StatusCode::OK, response)
 }

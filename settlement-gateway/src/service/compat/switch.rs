@@ -14,7 +14,7 @@ use crate::base::account_number::AccountNumber;
 use crate::config::limits::to_minor_units;
 use crate::service::current_customer::{CurrentCustomer, find_open_account};
 use crate::service::error::Problem;
-use crate::service::{account_ref, validate};
+use crate::service::{account_ref, parse, validate};
 use hundi_journal::account::CustomerId;
 use hundi_ledger::money::Currency;
 use hundi_node::money::parse_currency;
@@ -87,6 +87,14 @@ async fn find_account(
         }
     }
     Ok(None)
+}
+
+/// Returns the name on an open account.
+pub(crate) async fn account_name(
+    client: &Client,
+    account: &str,
+) -> Result<Option<String>, Problem> {
+    Ok(find_open_account(&client.app, parse(account, "account")?).await?.map(|it| it.name))
 }
 
 /// A user or merchant, with the account that a request uses.

@@ -446,6 +446,24 @@ fn refusal(outcome: Outcome) -> Problem {
     Problem::conflict(detail).with_code(code)
 }
 
+/// Returns the sheet of a voucher that can be redeemed now, without redeeming it. Wrong codes count
+/// against `caller`, as they do in a redemption.
+pub(crate) async fn check(app: &Service, code: &str, caller: String) -> Result<Sheet, Problem> {
+    let (sheet, place) = resolve_code(app, code, [caller, "customers".to_owned()]).await?;
+    let is_paid = lookup::find_posted(app, sheet.escrow().voucher(place)).await?.is_some();
+    let is_late = holds::bank_time(app).await? >= sheet.until;
+    let is_cancelled = cancel::is_cancelled(app, &sheet).await?;
+    let ending = holds::find(app, sheet.escrow()).await?.map(|hold| hold.ending());
+    Err(refusal(match ending {
+        _ if is_paid => Outcome::Taken,
+        None if is_recovering(app).await? => return Err(frozen()),
+        Some(Some(Ending::Expired)) => Outcome::Late,
+        Some(None) if is_late => Outcome::Late,
+        Some(None) if !is_cancelled => return Ok(sheet),
+        _ => Outcome::Stopped,
+    }))
+}
+
 async fn redeem_directly(
     app: &Service,
     (sheet, place): (Sheet, u16),

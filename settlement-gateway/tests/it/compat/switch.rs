@@ -94,7 +94,7 @@ fn payments_need_scoped_api_key_and_are_audit_logged() {
     // Legacy clients display any successful response as paid, so a risky payment is refused instead
     // of held for review.
     staff.ok("/v1/risk/large", &json!({ "action": "hold", "above": 10 }));
-    switch.post("/api/pay", &body).says(403, "Nothing was paid");
+    switch.post("/api/pay", &body).says(403, "Nothing was paid: resend it with `may_wait`");
     let denied = switch.get("/api/dashboard/logs?plugin=risk_checker&status=warning").is(200);
     assert_eq!(denied["pagination"]["total_count"], 1);
     switch.post("/api/dashboard/plugins/risk_checker/toggle", &json!({ "enable": false })).is(200);
@@ -103,7 +103,7 @@ fn payments_need_scoped_api_key_and_are_audit_logged() {
     let summary = reader.get("/api/dashboard/overview").is(200)["summary"].take();
     assert_eq!(
         (&summary["total_transactions"], &summary["total_volume_myr"]),
-        (&json!(4), &json!(51.0))
+        (&json!(9), &json!(51.0))
     );
     audited(&staff);
 }
@@ -147,7 +147,7 @@ fn external_payments_and_currency_conversions_report_actual_outcome() {
         "start_date=2020-01-01",
         "end_date=2020-01-01T10:00:00Z",
     ];
-    assert_eq!(filters.map(listed), [1, 2, 3, 0]);
+    assert_eq!(filters.map(listed), [2, 2, 4, 0]);
     switch.get("/api/dashboard/transactions?start_date=soon").says(400, "start_date");
 
     behave(wallets, Reject, Normal);
@@ -192,9 +192,20 @@ fn tokens_and_qr_codes_expire_and_pay_once_across_restores() {
     switch
         .post("/api/payoffline", &json!({ "token_id": token }))
         .says(400, "Missing required field: merchant_id");
-    switch
-        .post("/api/payoffline", &json!({ "token_id": token, "token_operation": "validate" }))
-        .is(400);
+    let validate = |token: &Value| {
+        let body = json!({ "token_id": token, "token_operation": "validate" });
+        let mut reply = switch.post("/api/payoffline", &body).is(200);
+        assert_eq!(reply["token_valid"], reply["validation_data"]["valid"]);
+        reply["validation_data"].take()
+    };
+    // More often than wrong secrets are tolerated.
+    for _ in 0..11 {
+        let valid = validate(&token);
+        assert_eq!([&valid["valid"], &valid["amount"]], [&json!(true), &json!(50.0)]);
+    }
+    for unknown in ["x".to_owned(), format!("{}000000000000", &text(&token)[..15])] {
+        assert_eq!(validate(&json!(unknown)), json!({ "valid": false, "reason": "not_found" }));
+    }
     redeem(&json!(format!("{}000000000000", &text(&token)[..15]))).says(404, "Token not found");
     let keyed = || {
         switch
@@ -215,6 +226,7 @@ fn tokens_and_qr_codes_expire_and_pay_once_across_restores() {
         site.recover(loss);
         assert_eq!(scan(&code, 30).is(202)["transaction"]["id"], transaction(&switch, &paid)["id"]);
         assert_eq!(redeem(&token).is(400)["reason"], "already_used");
+        assert_eq!(validate(&token)["reason"], "already_used");
         route(&code, "ali").says(400, "Another user has paid this code");
         assert_eq!(route(&code, "siti").is(202)["transaction"]["txn_id"], paid);
         assert_eq!(transaction(&switch, &redeemed)["amount"], 50.0);
@@ -225,6 +237,7 @@ fn tokens_and_qr_codes_expire_and_pay_once_across_restores() {
     }
     advance(&site.staff(), DAY + 1);
     assert_eq!(redeem(&late).is(400)["reason"], "expired");
+    assert_eq!(validate(&late)["reason"], "expired");
     route(&old, "siti").says(400, "expired");
     scan(&old, 30).says(400, "expired");
     assert_eq!(
@@ -249,6 +262,9 @@ fn dashboards_reflect_cancelled_tokens_and_erased_merchants() {
     switch.post("/api/payoffline", &cancel("siti")).is(200);
     assert_eq!(balance(&staff, &siti), 10_000);
     assert_eq!(switch.get("/api/dashboard/tokens").is(200)["tokens"][0]["status"], "cancelled");
+    let validate = json!({ "token_operation": "validate", "token_id": token });
+    switch.post("/api/payoffline", &validate).says(200, r#""reason":"cancelled""#);
+    switch.post("/api/pay", &payment(&json!({ "amount": 101 }))).is(400);
 
     let paid = switch.post("/api/pay", &payment(&json!({}))).is(202)["txn_id"].take();
     switch.post("/api/refund", &json!({ "txn_id": paid })).is(200);
@@ -263,4 +279,109 @@ fn dashboards_reflect_cancelled_tokens_and_erased_merchants() {
     assert_eq!(named(), [false; 2]);
     switch.post("/api/qr/scan", &json!({ "qr_code_id": code })).is(404);
     assert_eq!(transaction(&switch, &paid)["user_id"], "siti");
+}
+
+#[test]
+fn refusals_count_once_and_are_searchable_until_erased() {
+    let (site, anonymous) = start("switch", "");
+    let staff = site.staff();
+    let switch = anonymous.bearer(&api_key(&staff, ALL_SCOPES));
+    let [siti, ali, _] = ["siti", "ali", "SHOP"].map(|id| open(&staff, &switch, id, "MYR", 0));
+    let pay = |key: &str, more: Value| {
+        switch.with("idempotency-key", key).post("/api/pay", &payment(&more)).status
+    };
+    let get = |path: &str| switch.get(&format!("/api/dashboard/{path}")).is(200);
+    let totals = || {
+        let overview = get("overview");
+        ["total_transactions", "failed_transactions", "success_rate"].map(|it| overview[it].clone())
+    };
+    let of_ali = json!({ "user_id": "ali", "metadata": { "note": "Nasi Lemak" } });
+    for _ in 0..2 {
+        assert_eq!([pay("a", json!({})), pay("b", of_ali.clone())], [400; 2]);
+        advance(&staff, 5);
+    }
+    assert_eq!(pay("c", json!({ "user_id": "stranger", "metadata": { "a": "stranger" } })), 404);
+    assert_eq!(pay("d", json!({ "amount": 999 })), 400);
+    assert_eq!(pay("malformed", json!({ "amount": -1 })), 400);
+    assert_eq!(totals(), [json!(4), json!(4), json!(0.0)]);
+    staff.ok(&format!("/v1/accounts/{siti}/fund"), &json!({ "amount_minor": 2_550 }));
+    assert_eq!(pay("a", json!({})), 202);
+    assert_eq!(totals(), [json!(4), json!(3), json!(25.0)]);
+    assert_eq!(
+        get("transactions/stats")["payment_rails"]["duitnow"],
+        json!({ "count": 4, "volume": 25.5 })
+    );
+
+    let refused = get("transactions?search=nasi+LEMAK")["transactions"][0].take();
+    assert_eq!(
+        refused["transaction_metadata"],
+        json!({ "note": "Nasi Lemak", "failure_reason": "funds" })
+    );
+    assert_eq!(transaction(&switch, &refused["txn_id"]), refused);
+    switch.post("/api/refund", &json!({ "txn_id": refused["txn_id"] })).says(400, "non-completed");
+    let count = |path: &str| get(path)["pagination"]["total_count"].take();
+    for (path, expected) in [
+        ("transactions?status=failed", 3),
+        ("transactions?search=shop", 4),
+        ("transactions?search=SITI&status=failed", 1),
+        (&*format!("transactions?search={}", text(&refused["txn_id"])), 1),
+        ("transactions?search=stranger", 0),
+        ("users?search=Ali", 1),
+        ("logs?search=nothing-like-this", 0),
+    ] {
+        assert_eq!(count(path), expected, "{path}");
+    }
+    for step in ["pause", "close", "erase"] {
+        staff.ok(&format!("/v1/accounts/{ali}/{step}"), &json!({}));
+    }
+    assert_eq!(count("transactions?search=nasi"), 0);
+    switch.get(&format!("/api/status/{}", text(&refused["txn_id"]))).is(404);
+}
+
+#[test]
+fn held_payment_waits_for_bank_review_across_restores() {
+    let (mut site, anonymous) = start("switch", "");
+    let switch = anonymous.bearer(&api_key(&site.staff(), ALL_SCOPES));
+    let accounts = [("siti", 100), ("SHOP", 0)]
+        .map(|(id, major)| open(&site.staff(), &switch, id, "MYR", major));
+    let balances = |staff: &Api| accounts.each_ref().map(|it| balance(staff, it));
+    site.staff().ok("/v1/risk/large", &json!({ "action": "hold", "above": 10 }));
+    site.back_up();
+    let pay = |key: &str| {
+        let body = payment(&json!({ "may_wait": true }));
+        let mut held = switch.with("idempotency-key", key).post("/api/pay", &body).is(202);
+        assert_eq!(held["status"], "pending_review");
+        held["txn_id"].take()
+    };
+    let [approved, rejected, lapsed] = ["a", "b", "c"].map(pay);
+    let over_rail = payment(&json!({ "may_wait": true, "payment_rail": "boost" }));
+    switch.post("/api/pay", &over_rail).says(403, "cannot be held");
+    let listed = switch.get("/api/transactions?status=pending_review").is(200);
+    assert_eq!(listed["pagination"]["total_count"], 3);
+    for loss in Loss::ALL {
+        site.recover(loss);
+        assert_eq!(transaction(&switch, &pay("a"))["id"], transaction(&switch, &approved)["id"]);
+        assert_eq!(balances(&site.staff()), [2_350, 0]);
+    }
+
+    let staff = site.staff();
+    assert_eq!(staff.read("/v1/reviews")["reviews"].as_array().unwrap().len(), 3);
+    let review = |by: &Legacy, id: &Value, action: &str| {
+        by.post("/api/review", &json!({ "txn_id": id, "action": action }))
+    };
+    let payer = anonymous.bearer(&api_key(&staff, &["read", "pay_out"]));
+    review(&payer, &approved, "approve").says(403, "manage");
+    switch.post("/api/refund", &json!({ "txn_id": approved })).says(400, "non-completed");
+    assert_eq!(review(&switch, &approved, "approve").is(200)["status"], "completed");
+    assert_eq!(review(&switch, &rejected, "reject").is(200)["status"], "failed");
+    review(&switch, &rejected, "approve").says(400, "already been returned");
+    assert_eq!(balances(&staff), [4_900, 2_550]);
+    let log = staff.read("/v1/change-requests").to_string();
+    assert!(log.contains("Key Old system: /api/review"), "{log}");
+    switch.post("/api/refund", &json!({ "txn_id": approved })).is(200);
+    assert_eq!(transaction(&switch, &approved)["status"], "refunded");
+    advance(&staff, 3 * DAY + 1);
+    assert_eq!(transaction(&switch, &lapsed)["status"], "failed");
+    assert_eq!(balances(&staff), [10_000, 0]);
+    audited(&staff);
 }

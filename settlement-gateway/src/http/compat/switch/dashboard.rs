@@ -10,7 +10,7 @@ use crate::http::compat::fields::{Fields, Input, Spec};
 use crate::http::compat::json::{id, time, uuid};
 use crate::service::compat::client::Client;
 use crate::service::compat::switch::transactions::{self as index, Kind, Status, Transaction};
-use crate::service::compat::switch::{CURRENCY, codes, tokens as token_index};
+use crate::service::compat::switch::{CURRENCY, account_name, codes, tokens as token_index};
 use crate::service::error::Problem;
 use axum::extract::Path;
 use axum::http::StatusCode;
@@ -21,13 +21,24 @@ use jiff::tz::TimeZone;
 use serde_json::{Value, json};
 use std::collections::{BTreeMap, BTreeSet};
 
-pub(super) const PAGE: Spec = &[("page", Null(&Integer)), ("limit", Null(&Integer))];
+pub(super) const PAGE: Spec =
+    &[("page", Null(&Integer)), ("limit", Null(&Integer)), ("search", OPTIONAL)];
 #[rustfmt::skip]
 pub(super) const TRANSACTIONS: Spec = &[
-    PAGE[0], PAGE[1], ("status", OPTIONAL), ("payment_rail", OPTIONAL), ("start_date", OPTIONAL),
-    ("end_date", OPTIONAL),
+    PAGE[0], PAGE[1], PAGE[2], ("status", OPTIONAL), ("payment_rail", OPTIONAL),
+    ("start_date", OPTIONAL), ("end_date", OPTIONAL),
 ];
-pub(super) const LOGS: Spec = &[PAGE[0], PAGE[1], ("plugin", OPTIONAL), ("status", OPTIONAL)];
+pub(super) const LOGS: Spec =
+    &[PAGE[0], PAGE[1], PAGE[2], ("plugin", OPTIONAL), ("status", OPTIONAL)];
+pub(super) const TOKENS: Spec =
+    &[PAGE[0], PAGE[1], PAGE[2], ("status", OPTIONAL), ("user_id", OPTIONAL)];
+/// The fields in which `search` looks, in every list that has them.
+#[rustfmt::skip]
+const SEARCHED: [&str; 14] = [
+    "id", "txn_id", "transaction_id", "token_id", "user_id", "full_name", "merchant_id",
+    "merchant_name", "payment_method", "payment_rail", "transaction_metadata", "plugin_name",
+    "output_data", "status",
+];
 /// The default and maximum number of rows per page.
 const ROWS: (usize, usize) = (50, 100);
 const DAYS_MAX: u64 = 366;
@@ -61,11 +72,28 @@ fn percent(part: usize, whole: usize) -> Value {
     amount(CURRENCY, (part * 10_000).checked_div(whole).unwrap_or(0) as u64)
 }
 
-/// Returns one page of the rows that match the query's `filters`, which pair a parameter with a
-/// field.
+/// Whether a value, or any value inside it, contains the lower-case text `part`.
+fn contains(value: &Value, part: &str) -> bool {
+    match value {
+        Value::String(text) => text.to_lowercase().contains(part),
+        Value::Number(number) => number.to_string().contains(part),
+        Value::Array(all) => all.iter().any(|it| contains(it, part)),
+        Value::Object(all) => all.values().any(|it| contains(it, part)),
+        Value::Null | Value::Bool(_) => false,
+    }
+}
+
+/// Returns one page of the rows that match the query's `search` and its `filters`, which pair a
+/// parameter with a field.
 fn page(name: &str, mut rows: Vec<Value>, query: &Fields, filters: &[(&str, &str)]) -> Value {
     for (parameter, field) in filters {
         rows.retain(|row| query.optional(parameter).is_none_or(|wanted| row[field] == wanted));
+    }
+    let mut applied: Value = filters.iter().map(|(it, _)| (*it, query.optional(it))).collect();
+    if let Some(search) = query.optional("search") {
+        let part = search.to_lowercase();
+        rows.retain(|row| SEARCHED.into_iter().any(|field| contains(&row[field], &part)));
+        applied["search"] = search.into();
     }
     let page = query.parse("page").unwrap_or(1_usize).max(1);
     let limit = query.parse("limit").unwrap_or(ROWS.0).clamp(1, ROWS.1);
@@ -76,7 +104,7 @@ fn page(name: &str, mut rows: Vec<Value>, query: &Fields, filters: &[(&str, &str
             "page": page, "limit": limit, "total_count": count, "total_pages": pages,
             "has_next": page < pages, "has_prev": page > 1,
         },
-        "filters_applied": filters.iter().map(|(it, _)| (*it, query.optional(it))).collect::<Value>(),
+        "filters_applied": applied,
     })
 }
 
@@ -330,7 +358,14 @@ pub(super) async fn users(client: Client, Input(query): Input) -> Reply {
                 "daily_amount": amount(CURRENCY, volume(&of_today)),
             }))
         });
-    let mut response = page("users", rows.collect(), &query, &[]);
+    let mut rows = Vec::from_iter(rows);
+    if query.optional("search").is_some() {
+        for row in &mut rows {
+            let name = account_name(&client, text(&row["account"])).await?;
+            row["full_name"] = name.into();
+        }
+    }
+    let mut response = page("users", rows, &query, &[]);
     for user in response["users"].as_array_mut().into_iter().flatten() {
         let account: Value = client.get_one("/v1/accounts/{id}", text(&user["account"])).await?;
         let (currency, minor) = (text(&account["currency"]), account["balance_minor"].as_u64());

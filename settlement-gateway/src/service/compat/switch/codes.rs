@@ -126,6 +126,7 @@ pub(crate) async fn route(
         wallet: Some(wallet.to_owned()),
         currency: currency(&code.currency)?,
         minor: code.minor,
+        may_wait: false,
         labels,
     };
     pay(client, code, new).await

@@ -11,6 +11,7 @@ use crate::service::compat::native;
 use crate::service::error::Problem;
 use crate::service::idempotency::replay;
 use crate::service::posting::lookup;
+use crate::service::vouchers::redeem as redemption;
 use crate::service::{Service, random};
 use crate::storage::db::collections::Collection;
 use crate::storage::db::vouchers;
@@ -96,6 +97,18 @@ pub(crate) async fn cancel(client: &Client, number: u32, user: &str) -> Result<(
         return Err(Problem::conflict("this token was redeemed").with_code(ErrorCode::VoucherTaken));
     }
     client.post("/v1/vouchers/{id}/stop", &number.to_string(), Value::Null).await.map(drop)
+}
+
+/// Returns the voucher sheet of a token that can be redeemed now, or else the error that redeeming
+/// it would get.
+pub(crate) async fn validate(
+    client: &Client,
+    (number, secret): (u32, &str),
+) -> Result<vouchers::Sheet, Problem> {
+    client.require(&[ApiScope::TakePayments])?;
+    find_sheet(&client.app, number).await?;
+    // Count wrong secrets per token: one API key serves all merchants, and must not be locked out.
+    redemption::check(&client.app, secret, format!("token:{number}")).await
 }
 
 /// Redeems an offline token, paying its amount to a merchant.

@@ -1,6 +1,9 @@
 //! Payments and refunds of the legacy payment switch API. Amounts and outcomes come from the
 //! ledger; the database adds only client-supplied labels and an index for the dashboards.
 
+mod refusals;
+pub(crate) mod reviews;
+
 use super::{CURRENCY, DASHBOARD_ROWS, Party, currency, find_account, validate_id};
 use crate::base::error_code::ErrorCode;
 use crate::base::payment_id::PaymentId;
@@ -15,6 +18,7 @@ use crate::service::external::{self, quotes};
 use crate::service::posting::lookup;
 use crate::service::{Service, parse};
 use crate::storage::db::collections::Collection;
+use hundi_api::customer::PaymentReviewState;
 use hundi_journal::account::CustomerId;
 use hundi_ledger::money::Currency;
 use hundi_node::money::show;
@@ -142,18 +146,20 @@ impl Transaction {
         };
         let paid = match lookup::read(app, PaymentId(id)).await {
             Err(none) if none.is_not_found() => return Ok(None),
-            // This API never makes payments that are held for fraud review, so this one is not its
-            // own.
-            Ok(paid) if paid.review.is_some() => return Ok(None),
             paid => paid?,
         };
         let left = paid.amount_minor.saturating_sub(paid.returned_minor);
+        let review = paid.review.map(|it| it.state);
+        let is_refundable =
+            review.map_or(created.is_some(), |it| it == PaymentReviewState::Released);
         Ok(Some(Self {
             id,
             created: created.unwrap_or(paid.at),
             updated: paid.at,
             recorded_micros: 0,
             status: match paid.returned_minor {
+                _ if review == Some(PaymentReviewState::Held) => Status::PendingReview,
+                _ if review.is_some_and(|it| it != PaymentReviewState::Released) => Status::Failed,
                 0 => Status::Completed,
                 _ if left > 0 => Status::PartiallyRefunded,
                 _ => Status::Refunded,
@@ -163,16 +169,18 @@ impl Transaction {
             converted_from: None,
             fee_minor: 0,
             rate: None,
-            refundable: created.map(|_| (paid.to, left)),
+            refundable: is_refundable.then_some((paid.to, left)),
             labels: Labels::default(),
         }))
     }
 }
 
 /// Reads a transaction's current state from the ledger, and refreshes its row in the dashboard
-/// index.
+/// index. Also finds a recent refusal.
 pub(crate) async fn find(app: &Service, id: [u8; 16]) -> Result<Option<Transaction>, Problem> {
-    let Some(current) = Transaction::read(app, id).await? else { return Ok(None) };
+    let Some(current) = Transaction::read(app, id).await? else {
+        return refusals::find(app, id).await;
+    };
     app.with_db(move |db| {
         let Some(stored) = TRANSACTIONS.get(db, &current.key())? else { return Ok(Some(current)) };
         let Transaction { labels, recorded_micros, account, .. } = stored.clone();
@@ -212,7 +220,7 @@ pub(super) async fn record(
     Ok(new)
 }
 
-/// Lists the newest transactions first.
+/// Lists the newest transactions first, including refused payments.
 pub(crate) async fn recent(client: &Client) -> Result<Vec<Transaction>, Problem> {
     client.require(&[ApiScope::Read])?;
     let app = &client.app;
@@ -226,7 +234,9 @@ pub(crate) async fn recent(client: &Client) -> Result<Vec<Transaction>, Problem>
         stored.labels.merchant = merchants.remove(&key).unwrap_or_default();
         all.extend(if stored.is_open() { find(app, stored.id).await? } else { Some(stored) });
     }
+    refusals::add_recent(app, &mut all).await?;
     all.sort_by_key(|it| std::cmp::Reverse(it.recorded_micros));
+    all.truncate(DASHBOARD_ROWS);
     Ok(all)
 }
 
@@ -242,6 +252,8 @@ pub(crate) struct NewPayment {
     pub(crate) wallet: Option<String>,
     pub(crate) currency: Currency,
     pub(crate) minor: u64,
+    /// Whether the client accepts that a fraud rule holds the payment for review.
+    pub(crate) may_wait: bool,
     pub(crate) labels: Labels,
 }
 
@@ -274,8 +286,51 @@ pub(crate) async fn pay(
             "metadata and names must total less than {LABELS_BYTES_MAX} bytes"
         )));
     }
-    let (app, amount) = (&client.app, (new.currency, new.minor));
+    let paid = Box::pin(pay_or_hold(client, id, &new)).await;
+    if let Err(why) = &paid {
+        refusals::record(client, id, new, why).await;
+    }
+    paid
+}
+
+async fn pay_or_hold(
+    client: &Client,
+    id: [u8; 16],
+    new: &NewPayment,
+) -> Result<Transaction, Problem> {
+    let (app, mut labels) = (&client.app, new.labels.clone());
     let payer = Party::user(client, &new.user, new.currency).await?;
+    let mut name = None;
+    // A held payment is not an external payment, so its retry must not execute a quote.
+    if !reviews::was_held(app, id, new).await? {
+        match pay_by_quote(client, id, &payer, new).await {
+            Err(refused) if refused.has_code(ErrorCode::CannotWait) => {
+                Box::pin(reviews::hold(client, id, &payer, new, refused)).await?;
+            }
+            paid => name = Some(paid?.terms.to_name),
+        }
+    }
+    if name.is_none() {
+        name = Some(lookup::read(app, PaymentId(id)).await?.to_name);
+        labels.metadata["review_reason"] = "risk_assessment_review_required".into();
+    }
+    let payee = match new.scheme {
+        None => find_account(client, &new.merchant, new.currency).await?.map(|it| it.0),
+        Some(_) => None,
+    };
+    let merchant =
+        Merchant { id: Some(new.merchant.clone()), name: labels.merchant.name.take().or(name) };
+    let labels = Labels { user_id: Some(new.user.clone()), merchant, ..labels };
+    record(client, id, (payer.account, payee), labels).await
+}
+
+async fn pay_by_quote(
+    client: &Client,
+    id: [u8; 16],
+    payer: &Party,
+    new: &NewPayment,
+) -> Result<ExternalPayment, Problem> {
+    let (app, amount) = (&client.app, (new.currency, new.minor));
     let quote = async {
         let call = native::call(app, &payer.owner, None);
         let Some(scheme) = new.scheme else {
@@ -297,14 +352,7 @@ pub(crate) async fn pay(
             "another user has paid this code: generate a new one"
         }));
     }
-    let payee = match new.scheme {
-        None => find_account(client, &new.merchant, new.currency).await?.map(|it| it.0),
-        Some(_) => None,
-    };
-    let name = new.labels.merchant.name.or(Some(paid.terms.to_name));
-    let merchant = Merchant { id: Some(new.merchant), name };
-    let labels = Labels { user_id: Some(new.user), merchant, ..new.labels };
-    record(client, id, (payer.account, payee), labels).await
+    Ok(paid)
 }
 
 /// Refunds `minor` minor units of a payment, or by default all that is not yet refunded.
