@@ -129,6 +129,10 @@ async fn serve(args: &SandboxArgs, is_json: bool, dir: PathBuf) -> Result<(), Fa
     let given =
         fixed.into_iter().chain(page.as_ref().map(|it| ("public_page", it.display().to_string())));
     let given = given.chain(args.android_app.clone().map(|it| ("android_app", it)));
+    // SatuPay's clients send tokens and payments above the local defaults for ringgit.
+    let has_switch = args.earlier.iter().any(|(system, _)| *system == CompatApi::Switch);
+    let ringgit = has_switch.then(|| ("currency_limits", "MYR.per_1000_inr=1000".to_owned()));
+    let given = given.chain(ringgit);
     let quotas = AMPLE_QUOTAS.into_iter().filter(|_| !args.rate_limits);
     let given = given.chain(quotas.map(|(key, text)| (key, text.to_owned())));
     let settings = Settings::gather(

@@ -92,6 +92,8 @@ fn switch_examples(switch: &Legacy) {
     switch
         .post("/api/offline-demo/sync-received-payments", &json!({}))
         .says(404, "Endpoint not found");
+    let largest = json!({ "token_operation": "create", "user_id": "user_123", "amount": 1_000 });
+    switch.post("/api/payoffline", &largest).is(201);
 }
 
 fn wallet_examples(api: &Legacy) {
