@@ -16,7 +16,7 @@ use std::pin::Pin;
 use std::sync::{Arc, LazyLock, OnceLock};
 use utoipa::openapi::content::ContentBuilder;
 use utoipa::openapi::path::{
-    HttpMethod, OperationBuilder, Parameter, ParameterBuilder, ParameterIn, Paths,
+    HttpMethod, Operation, OperationBuilder, Parameter, ParameterBuilder, ParameterIn, Paths,
 };
 use utoipa::openapi::request_body::RequestBodyBuilder;
 use utoipa::openapi::schema::{ComponentsBuilder, ObjectBuilder, Schema, Type};
@@ -455,6 +455,21 @@ impl<S: Clone + Send + Sync + 'static> Routes<S> {
     pub fn amend_schemas(self, amend: fn(&str, &mut RefOr<Schema>)) -> Self {
         self.edit(move |document| {
             document.schemas.0.iter_mut().for_each(|(name, schema)| amend(name, schema));
+        })
+    }
+
+    /// Lets `amend` change each operation that requires a token. It receives whether the method is
+    /// `POST`, and the path. Call it after the last merge.
+    #[must_use]
+    pub fn amend_guarded(self, amend: fn(bool, &str, &mut Operation)) -> Self {
+        self.edit(move |document| {
+            for (path, item) in &mut document.paths.paths {
+                for (is_change, operation) in [(false, &mut item.get), (true, &mut item.post)] {
+                    if let Some(operation) = operation.as_mut().filter(|it| it.security.is_none()) {
+                        amend(is_change, path, operation);
+                    }
+                }
+            }
         })
     }
 

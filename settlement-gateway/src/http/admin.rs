@@ -104,6 +104,9 @@ pub(crate) fn router(shared: Arc<Service>) -> Router {
     all.merge(monitored)
         .merge(health)
         .amend_schemas(super::statuses::describe)
+        .amend_guarded(|is_change, path, operation| {
+            auth::ACCESS.describe(is_change, path, operation)
+        })
         .finish::<crate::dto::ProblemBody>("hundi admin API", API_DESCRIPTION)
         .merge(backoffice::routes())
         .merge(super::explorer::routes())

@@ -24,6 +24,7 @@ use hundi_node::api::openapi::{File, Routes, Schemas};
 use std::collections::HashMap;
 use std::sync::{Arc, OnceLock};
 use utoipa::openapi::Deprecated;
+use utoipa::openapi::path::Operation;
 
 /// Builds the routes of the admin API's endpoints. Authentication middleware must run first and add
 /// the caller (`Principal`) to the request extensions.
@@ -65,6 +66,24 @@ impl AccessTable {
         let routes = if request.method().is_safe() { &self.reads } else { &self.writes };
         let path = request.extensions().get::<MatchedPath>();
         path.and_then(|it| routes.get(it.as_str())).copied().unwrap_or_default()
+    }
+
+    /// States in an operation's description which scopes an API key needs, and lists them in
+    /// `x-scopes`. An operation that refuses API keys has no such list.
+    pub(crate) fn describe(&self, is_change: bool, path: &str, operation: &mut Operation) {
+        let routes = if is_change { &self.writes } else { &self.reads };
+        let rule = match routes.get(path).and_then(|it| it.scopes) {
+            Some(scopes) => {
+                let scopes = serde_json::json!(scopes);
+                let names = scopes.as_array().into_iter().flatten().filter_map(|it| it.as_str());
+                let names: Vec<_> = names.map(|name| format!("`{name}`")).collect();
+                operation.extensions.get_or_insert_default().insert("x-scopes".to_owned(), scopes);
+                format!("An API key needs {}.", names.join(" and "))
+            }
+            None => "API keys are refused.".to_owned(),
+        };
+        let before = operation.description.take().map(|it| it + "\n\n");
+        operation.description = Some(before.unwrap_or_default() + &rule);
     }
 }
 

@@ -4,6 +4,7 @@
 pub mod feed;
 mod refunds;
 mod request_ids;
+mod scopes;
 
 use crate::counter::customer;
 use crate::events::text;

@@ -11,22 +11,44 @@ const INTRODUCTION: &str = "# HTTP routes
 
 Each API describes its parameters and schemas at `/v1/openapi.json`. This page is generated from there with
 `REGENERATE=1 cargo test --workspace routes::`. It omits `/v1/deeds`, the deprecated alias of `/v1/change-requests`.
+
+An [API key](integrations.md#api-keys) needs all of a route's scopes. *No keys* marks a route that refuses API keys, and
+*open* one that needs no token.
 ";
 
+/// Renders the cell that says which API keys may call an operation.
+fn scopes(operation: &Value) -> String {
+    match operation["x-scopes"].as_array() {
+        Some(all) => {
+            let names = all.iter().map(|it| format!("`{}`", it.as_str().unwrap()));
+            names.collect::<Vec<_>>().join(", ")
+        }
+        None if operation["security"].is_array() => "open".to_owned(),
+        None => "no keys".to_owned(),
+    }
+}
+
 /// Renders a program's routes as Markdown, with one table for each OpenAPI tag.
-fn section(title: &str, description: &Value) -> String {
+fn section(title: &str, description: &Value, has_scopes: bool) -> String {
     let mut rows = BTreeMap::<&str, String>::new();
     for (path, operations) in description["paths"].as_object().unwrap() {
         for (method, operation) in operations.as_object().unwrap() {
             let tag = operation["tags"][0].as_str().unwrap_or_else(|| panic!("{path} has no tag"));
             let (method, summary) = (method.to_uppercase(), operation["summary"].as_str().unwrap());
             if operation["deprecated"] != true {
-                *rows.entry(tag).or_default() += &format!("|`{method} {path}`|{summary}|\n");
+                let scopes = if has_scopes { scopes(operation) + "|" } else { String::new() };
+                *rows.entry(tag).or_default() +=
+                    &format!("|`{method} {path}`|{summary}|{scopes}\n");
             }
         }
     }
+    let head = if has_scopes {
+        "|Route|Summary|Scopes|\n|---|---|---|"
+    } else {
+        "|Route|Summary|\n|---|---|"
+    };
     rows.iter().fold(format!("\n## {title}\n"), |text, (tag, rows)| {
-        format!("{text}\n### {tag}\n\n|Route|Summary|\n|---|---|\n{rows}")
+        format!("{text}\n### {tag}\n\n{head}\n{rows}")
     })
 }
 
@@ -38,12 +60,13 @@ fn route_reference_matches_openapi() {
     let public = agent.get(format!("http://{}{OPENAPI}", running.public)).call().unwrap();
     let page = [
         INTRODUCTION.to_owned(),
-        section("Admin API", &running.gateway.client().get(OPENAPI).unwrap()),
+        section("Admin API", &running.gateway.client().get(OPENAPI).unwrap(), true),
         section(
             "Customer API",
             &serde_json::from_reader(public.into_body().into_reader()).unwrap(),
+            true,
         ),
-        section("Device API", &running.device.client().get(OPENAPI).unwrap()),
+        section("Device API", &running.device.client().get(OPENAPI).unwrap(), false),
     ]
     .concat();
     if std::env::var_os("REGENERATE").is_some() {

@@ -21,7 +21,7 @@ use axum::response::Response;
 use hundi_node::api::guard;
 use std::sync::LazyLock;
 
-static ACCESS: LazyLock<AccessTable> = LazyLock::new(|| {
+pub(super) static ACCESS: LazyLock<AccessTable> = LazyLock::new(|| {
     let others = ["/v1/accounts/{id}/statements/{file}", "/health/detailed", "/metrics"];
     AccessTable::new(&ADMIN_COMMANDS, &others.map(|path| (path, Access::scoped(&[Read]))))
 });

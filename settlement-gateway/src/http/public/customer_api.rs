@@ -99,6 +99,7 @@ pub(super) fn router(public: &Arc<PublicListener>) -> Router<Arc<PublicListener>
     );
     let all = open.behind(|all| all.route_layer(stall_guard)).merge(guarded);
     all.amend_schemas(crate::http::statuses::describe)
+        .amend_guarded(|is_change, path, operation| ACCESS.describe(is_change, path, operation))
         .finish::<ProblemBody>("hundi customer API", API_DESCRIPTION)
         .merge(crate::http::explorer::routes())
         .merge(pages::routes("/counter", &pages::CUSTOMER_PORTAL))
