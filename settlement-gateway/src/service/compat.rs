@@ -19,9 +19,9 @@ pub(crate) mod vendor;
 use super::auth::customer_login::load_customer;
 use super::current_customer::{CurrentCustomer, Customer};
 use super::error::Problem;
-use super::idempotency::IdempotencyScope;
+use super::idempotency::{IdempotencyScope, keyed};
 use super::payments::kyc_limits;
-use super::posting::transfer::{insufficient_funds, key_used};
+use super::posting::transfer::insufficient_funds;
 use super::posting::{kill_switches, lookup};
 use super::vouchers::cover::Cover;
 use super::{Service, random, risk};
@@ -185,7 +185,7 @@ pub(crate) async fn pay_online(
 ) -> Result<Payment, Problem> {
     let (account, reference) = (me.account(None)?.0, reference(me, key)?);
     if import::used_nonce(app, account, key).await?.is_some() {
-        return Err(key_used("a payment at the old server"));
+        return Err(keyed::used("a payment at the old server"));
     }
     let _guard = lock_account(app, account).await;
     let app_account = AppAccount::load(app, me).await?;

@@ -1,5 +1,6 @@
 //! Idempotency keys: derives a stable operation ID from the `Idempotency-Key` header.
 
+pub(crate) mod keyed;
 pub(crate) mod replay;
 
 use super::command::{Command, InputKind};

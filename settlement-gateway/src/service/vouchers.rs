@@ -13,9 +13,9 @@ use super::accounts::manage;
 use super::command::{Call, Command, act, change, find, read};
 use super::compat::tokens;
 use super::error::Problem;
+use super::idempotency::keyed;
 use super::period::parse_day;
 use super::posting::instruction::Instruction;
-use super::posting::transfer::key_used;
 use super::posting::{holds, lookup};
 use super::safety::durability::check_writable;
 use super::safety::projection;
@@ -32,7 +32,7 @@ use crate::storage::db::{Database, customer_details};
 use crate::storage::journal::StoreError;
 use data_encoding::BASE64;
 use hundi_journal::account::CustomerId;
-use hundi_journal::hold::{Actor, Ending, Hold, HoldTerms, VOUCHERS_MAX};
+use hundi_journal::hold::{Actor, Ending, EscrowId, Hold, HoldTerms, VOUCHERS_MAX};
 use hundi_journal::input::{Operation, OperationKind};
 use hundi_ledger::id::{AuthorId, BankNumber, PublicKey};
 use hundi_node::money::plain_digit;
@@ -106,35 +106,41 @@ async fn draft(app: &Service, new: &Sheet) -> Result<Option<Box<HoldTerms>>, Pro
     Ok(Sheet { sheet, ..new.clone() }.terms().map(Box::new))
 }
 
-/// Loads the voucher batch (sheet) issued for this request, and indexes the short codes that can be
-/// typed instead of scanning a voucher. Fails if the idempotency key was first used for something
-/// else.
-async fn load_issued(app: &Service, requested: &Sheet) -> Result<Sheet, Problem> {
-    let other = || key_used("a different payment or voucher");
-    let number = holds::find(app, requested.escrow())
-        .await?
-        .and_then(|it| it.terms.number())
-        .ok_or_else(other)?;
-    let terms = |it: &Sheet| (it.account, it.count, it.each_minor, it.bound_to);
-    let sheet = by_number(app, number)
-        .await?
-        .filter(|it| terms(it) == terms(requested))
-        .ok_or_else(other)?;
+/// Finds the voucher batch (sheet) issued under an idempotency reference, and indexes the short
+/// codes that can be typed instead of scanning a voucher.
+async fn find_issued(app: &Service, reference: [u8; 16]) -> Result<Option<Sheet>, Problem> {
+    let Some(hold) = holds::find(app, EscrowId::new(&reference, 0)).await? else { return Ok(None) };
+    let other = || keyed::used("a payment");
+    let sheet = by_number(app, hold.terms.number().ok_or_else(other)?).await?.ok_or_else(other)?;
     if sheet.has_short_codes() {
         codes::index(app, sheet.clone()).await?;
     }
-    Ok(sheet)
+    Ok(Some(sheet))
 }
 
 async fn issue(call: Call, body: IssueSheet) -> Result<SheetResponse, Problem> {
-    let (reference, Call { app, by, number, .. }) = (call.reference_or(body.reference)?, call);
-    let (account, row) = manage::find_open(&app, &body.account).await?;
+    let reference = call.reference_or(body.reference.clone())?;
+    let app = &call.app;
+    let sheet =
+        keyed::run(|| find_issued(app, reference), || post_sheet(&call, reference, &body)).await?;
+    let fields = [
+        ("account", manage::find(app, &body.account).await?.0.0 == sheet.account),
+        ("count", body.count == sheet.count),
+        ("each_minor", body.each_minor == sheet.each_minor),
+    ];
+    keyed::compare("voucher sheet", sheet.sheet, &fields)?;
+    sheet_response(app, sheet).await
+}
+
+async fn post_sheet(call: &Call, reference: [u8; 16], body: &IssueSheet) -> Result<Sheet, Problem> {
+    let Call { app, by, number, .. } = call;
+    let (account, row) = manage::find_open(app, &body.account).await?;
     if !(1..=VOUCHERS_MAX).contains(&body.count) || body.each_minor == 0 {
         return Err(Problem::input(format!(
             "a sheet must have 1 to {VOUCHERS_MAX} vouchers, each with an amount above zero"
         )));
     }
-    let (zone, made) = (&app.state.config.zone, holds::start_time(&app).await?);
+    let (zone, made) = (&app.state.config.zone, holds::start_time(app).await?);
     let last = body
         .last_day
         .as_deref()
@@ -162,13 +168,11 @@ async fn issue(call: Call, body: IssueSheet) -> Result<SheetResponse, Problem> {
         printed: None,
         is_cover: false,
     };
-    if let Some(terms) = draft(&app, &new).await?
-        && let Err(error) = Instruction::sheet(terms, Actor::Staff(number)).post(&app).await?
-        && holds::find(&app, new.escrow()).await?.is_none()
-    {
-        return Err(Problem::from(error).in_currency(row.currency));
+    if let Some(terms) = draft(app, &new).await? {
+        let posted = Instruction::sheet(terms, Actor::Staff(*number)).post(app).await?;
+        posted.map_err(|error| Problem::from(error).in_currency(row.currency))?;
     }
-    sheet_response(&app, load_issued(&app, &new).await?).await
+    find_issued(app, reference).await?.ok_or_else(missing)
 }
 
 fn missing() -> Problem {

@@ -13,13 +13,14 @@ use crate::service::accounts::cash_slips;
 use crate::service::accounts::trial_balance::available_balance;
 use crate::service::current_customer::{Call, Customer};
 use crate::service::error::Problem;
+use crate::service::idempotency::keyed;
 use crate::service::payments::execute;
 use crate::service::payments::pay::decode_entries;
 use crate::service::plugins::{self, Pipeline, StepResult, skipped, switched_off};
 use crate::service::posting::order_log::writable_time;
 use crate::service::posting::toggles;
 use crate::service::posting::transfer::{
-    Routed, RoutedPosting, ScreeningOptions, Target, Transfer, insufficient_funds, key_used,
+    Routed, RoutedPosting, ScreeningOptions, Target, Transfer, insufficient_funds,
 };
 use crate::service::risk::fraud_screening::{ScreenedPayment, screen};
 use crate::service::safety::durability;
@@ -65,11 +66,9 @@ pub(super) async fn create(
     });
     let refusal = is_recorded.await.map_err(Problem::internal)?.err();
     drop(tokio::time::timeout(RESPONSE_WAIT, &mut sending).await);
-    let missing = || refusal.unwrap_or_else(|| Problem::internal("a recorded payment is missing"));
-    let state = driver::load(&app, id).await?.ok_or_else(missing)?;
-    if state.quote != quote {
-        return Err(key_used(&format!("the external payment {}", PaymentId(id))));
-    }
+    let failure = refusal.unwrap_or_else(|| Problem::internal("a recorded payment is missing"));
+    let state = keyed::original_or(failure, || driver::load(&app, id)).await?;
+    keyed::compare("external payment", PaymentId(id), &[("quote", state.quote == quote)])?;
     let details = driver::details(&app, &state).await?;
     Ok(render(state, details, false))
 }

@@ -7,13 +7,13 @@ use crate::dto::mandates::{ApprovalResponse, Role};
 use crate::service::auth::customer_login::load_customer;
 use crate::service::current_customer::Customer;
 use crate::service::error::Problem;
+use crate::service::idempotency::keyed;
 use crate::service::payments::detail::{self, PaymentDetail};
 use crate::service::payments::new_payment::{NewPayment, Payee};
 use crate::service::payments::{kyc_limits, order_payment, pay};
 use crate::service::policy::{enforce, refusal};
 use crate::service::posting::lookup;
 use crate::service::posting::post::paused;
-use crate::service::posting::transfer::key_used;
 use crate::service::safety::projection;
 use crate::service::{Service, parse};
 use crate::storage::db::holders;
@@ -130,12 +130,11 @@ async fn follow(
     body: &NewPayment,
 ) -> Result<PaymentOutcome, Problem> {
     let request = json!(body);
-    let is_same = ["from", "to", "amount_minor", "memo"]
-        .into_iter()
-        .all(|it| request[it] == approval.request[it]);
-    if !is_same || approval.mandate != mandate.id {
-        return Err(key_used("a different request for approval"));
-    }
+    let id = CustomerId(approval.id);
+    keyed::compare("approval", id, &[("delegation", approval.mandate == mandate.id)])?;
+    let fields =
+        ["from", "to", "amount_minor", "memo"].map(|it| (it, request[it] == approval.request[it]));
+    keyed::compare("approval", id, &fields)?;
     let completed = approvals::complete(app, mandate, approval).await;
     completed
         .map_err(|why| if why.is_server_error() { why } else { approvals::closed("failed") })?;

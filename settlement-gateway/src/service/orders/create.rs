@@ -12,8 +12,7 @@ use crate::service::command::change;
 use crate::service::current_customer::AccessLevel::Authenticated;
 use crate::service::current_customer::{Call, Command};
 use crate::service::error::Problem;
-use crate::service::idempotency::IdempotencyScope;
-use crate::service::posting::transfer::key_used;
+use crate::service::idempotency::{IdempotencyScope, keyed};
 use crate::service::posting::{holds, order_log};
 use crate::service::safety::projection;
 use crate::service::safety::recovery_records::{self, Feature};
@@ -48,12 +47,15 @@ async fn create_own(call: Call, body: NewOrder) -> Result<OrderResponse, Problem
     let (key, Call { app, by: me, .. }) = (call.reference_or(None)?, call);
     let in_currency = body.currency.as_ref().and_then(|it| me.account_in(&it.to_ascii_uppercase()));
     let named = body.account.clone().or(in_currency.map(|it| it.to_string()));
-    let order = match me.account(named.as_deref()) {
-        Ok((account, row)) => create(&app, (*account, row.currency), key, body, None).await?,
-        // If this is a retry, return the original order: the account may have been closed since the
-        // first request.
-        Err(problem) => replay(&app, find_by_key(&app, key).await?.ok_or(problem)?, &body).await?,
+    let read = || async {
+        let Some(order) = find_by_key(&app, key).await? else { return Ok(None) };
+        replay(&app, order, &body).await.map(Some)
     };
+    let write = || async {
+        let (account, row) = me.account(named.as_deref())?;
+        create(&app, (*account, row.currency), key, body.clone(), None).await
+    };
+    let order = keyed::run(read, write).await?;
     Ok(render(&app, &order))
 }
 
@@ -65,9 +67,6 @@ pub(crate) async fn create(
     body: NewOrder,
     payment_link: Option<Id>,
 ) -> Result<Order, Problem> {
-    if let Some(order) = find_by_key(app, key).await? {
-        return replay(app, order, &body).await;
-    }
     let (amount_minor, details) = check(&body)?;
     check_currency(&body, currency)?;
     recovery_records::require_format(app, Feature::Orders).await?;
@@ -109,7 +108,7 @@ pub(crate) async fn create(
     // Different stored details mean that the idempotency key was reused. Allow that for a payment
     // link, whose orders share their text, so that an interrupted creation does not block the key.
     if stored.fingerprint != fingerprint && payment_link.is_none() {
-        return Err(key_used("a different order"));
+        return Err(keyed::used("a different order"));
     }
     order_log::append(app, state).await?;
     reload(app, id).await
@@ -127,11 +126,13 @@ pub(crate) async fn find_by_key(app: &Service, key: Id) -> Result<Option<Order>,
 /// stores them again.
 async fn replay(app: &Service, order: Order, body: &NewOrder) -> Result<Order, Problem> {
     let ((amount_minor, details), State { id, account, .. }) = (check(body)?, order.state.clone());
-    if amount_minor != order.state.amount_minor
-        || body.capture_method.unwrap_or_default() != order.state.capture_method
-        || order.details.fingerprint.is_some_and(|it| Some(it) != details.fingerprint)
-    {
-        return Err(key_used(&format!("order {}, with other details", PaymentId(id))));
+    let fields = [
+        ("amount_minor", amount_minor == order.state.amount_minor),
+        ("capture_method", body.capture_method.unwrap_or_default() == order.state.capture_method),
+    ];
+    keyed::compare("order", PaymentId(id), &fields)?;
+    if order.details.fingerprint.is_some_and(|it| Some(it) != details.fingerprint) {
+        return Err(keyed::used(&format!("order {}, with other details", PaymentId(id))));
     }
     if order.details.fingerprint.is_some() {
         return Ok(order);

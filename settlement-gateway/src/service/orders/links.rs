@@ -14,8 +14,7 @@ use crate::service::command::{self, act, change, read};
 use crate::service::current_customer::AccessLevel::Authenticated;
 use crate::service::current_customer::{Call, Command, Customer};
 use crate::service::error::Problem;
-use crate::service::idempotency::IdempotencyScope;
-use crate::service::posting::transfer::key_used;
+use crate::service::idempotency::{IdempotencyScope, keyed};
 use crate::service::safety::recovery_records::{self, Fact, Feature};
 use crate::storage::db::orders::{Details, Id, derive_id};
 use crate::storage::db::payment_links::{self, DEACTIVATED, LINKS, Link};
@@ -77,13 +76,11 @@ async fn create_link(call: Call, body: NewPaymentLink) -> Result<PaymentLink, Pr
     let (key, Call { app, by: me, .. }) = (call.reference_or(None)?, call);
     let id = create::secret_id(&app, derive_id(&[b"link", &key])).await?;
     let fingerprint = create::fingerprint(json!(body));
-    let link = match app.with_db(move |db| LINKS.get(db, &id)).await? {
-        Some(link) => link,
-        None => build(&app, &me, (id, fingerprint), body).await?,
-    };
+    let read = || app.with_db(move |db| LINKS.get(db, &id));
+    let link = keyed::run(read, || build(&app, &me, (id, fingerprint), body)).await?;
     let link = app.with_db(move |db| payment_links::add(db, &link)).await?;
     if link.details.fingerprint != Some(fingerprint) {
-        return Err(key_used(&format!("payment link {}, with other details", PaymentId(id))));
+        return Err(keyed::used(&format!("payment link {}, with other details", PaymentId(id))));
     }
     render(&app, link).await
 }

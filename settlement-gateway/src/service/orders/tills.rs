@@ -10,9 +10,8 @@ use crate::service::command::{change, find, read};
 use crate::service::current_customer::AccessLevel::Authenticated;
 use crate::service::current_customer::{Call, Command, Customer};
 use crate::service::error::Problem;
-use crate::service::idempotency::IdempotencyScope;
+use crate::service::idempotency::{IdempotencyScope, keyed};
 use crate::service::payments::phone_sales;
-use crate::service::posting::transfer::key_used;
 use crate::service::{Service, validate};
 use crate::storage::db::collections::Collection;
 use crate::storage::db::devices;
@@ -147,11 +146,11 @@ async fn create(call: Call, body: NewTill) -> Result<Till, Problem> {
     let (id, Call { app, by: me, .. }) = (PaymentId(call.reference_or(None)?).to_string(), call);
     let (account, name) = (me.account(body.account.as_deref())?.0, parse_name(&body.name)?);
     if find_own(&app, &me, &id).await.is_ok_and(|(owner, _)| owner != account) {
-        return Err(key_used("a till of another account"));
+        return Err(keyed::differs("till", &id, "account"));
     }
     store(&app, &me, account, &id, &|tills| match tills.get(&id) {
         Some(first) if first.created_as == name => Ok(first.clone()),
-        Some(_) => Err(key_used("a different till")),
+        Some(_) => Err(keyed::differs("till", &id, "name")),
         None if tills.len() >= TILLS_MAX => {
             let detail = format!(
                 "an account has at most {TILLS_MAX} tills: rename one that you no longer use"

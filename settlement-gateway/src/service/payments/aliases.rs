@@ -20,10 +20,9 @@ use crate::service::command::{act, change, read};
 use crate::service::current_customer::AccessLevel::Authenticated;
 use crate::service::current_customer::{Call, Command, Customer};
 use crate::service::error::Problem;
-use crate::service::idempotency::IdempotencyScope;
+use crate::service::idempotency::{IdempotencyScope, keyed};
 use crate::service::input::{Body, OptionalBody};
 use crate::service::posting::holds;
-use crate::service::posting::transfer::key_used;
 use crate::service::safety::projection;
 use crate::service::safety::recovery_records::{self, Fact, Feature};
 use crate::service::{Service, parse, random};
@@ -82,26 +81,25 @@ async fn create(call: Call, body: NewAlias) -> Result<PaymentAlias, Problem> {
     // Do not fail yet if the alias's permitted payer cannot be resolved: a retry must still
     // succeed, and then skips comparing the payer.
     let known_payer = payer.as_ref().ok().copied();
-    let claim = match find_original(&app, id, id).await? {
-        Some(original) => original,
-        None => {
-            let created_at = holds::start_time(&app).await?;
-            if expires_at
-                .is_some_and(|at| at <= created_at || at - created_at > LIFETIME_SECONDS_MAX)
-            {
-                let detail = "this end date is not possible: choose one within the next ten years";
-                return Err(Problem::input(detail).with_code(ErrorCode::AliasDate));
-            }
-            let terms = Terms { id, account, scope, payer: payer?, expires_at, created_at };
-            app.cache.check_update_rate(&me.key)?;
-            make_room(&app, account).await?;
-            claim_handle(&app, &me, (id, 0), terms, chosen.as_ref()).await?
+    let write = || async {
+        let created_at = holds::start_time(&app).await?;
+        if expires_at.is_some_and(|at| at <= created_at || at - created_at > LIFETIME_SECONDS_MAX) {
+            let detail = "this end date is not possible: choose one within the next ten years";
+            return Err(Problem::input(detail).with_code(ErrorCode::AliasDate));
         }
+        let terms = Terms { id, account, scope, payer: payer?, expires_at, created_at };
+        app.cache.check_update_rate(&me.key)?;
+        make_room(&app, account).await?;
+        claim_handle(&app, &me, (id, 0), terms, chosen.as_ref()).await
     };
-    let payer = known_payer.unwrap_or(claim.terms.payer);
-    if claim.terms != (Terms { account, scope, payer, expires_at, ..claim.terms }) {
-        return Err(key_used("a different alias"));
-    }
+    let claim = keyed::run(|| find_original(&app, id, id), write).await?;
+    let fields = [
+        ("account", account == claim.terms.account),
+        ("payer", known_payer.is_none_or(|it| it == claim.terms.payer)),
+        ("scope", scope == claim.terms.scope),
+        ("expires_at", expires_at == claim.terms.expires_at),
+    ];
+    keyed::compare("alias", PaymentId(id), &fields)?;
     respond(&app, claim, chosen).await
 }
 
@@ -113,15 +111,16 @@ async fn rotate(call: Call, body: RotateAlias) -> Result<PaymentAlias, Problem> 
     // Scope the idempotency key to this alias, so that it can be reused to rotate another one.
     let hash = blake3::derive_key("hundi 2026 alias rotation", &[terms.id, key].concat());
     let request = std::array::from_fn(|at| hash[at]);
-    if let Some(original) = find_original(&app, terms.id, request).await? {
-        return respond(&app, original, chosen).await;
-    }
-    if generation >= ROTATIONS_MAX || resolve::state(&app, &alias).await? != AliasState::Active {
-        let detail = "this alias has ended, or was rotated too often: create a new one";
-        return Err(Problem::conflict(detail).with_code(ErrorCode::AliasFinal));
-    }
-    app.cache.check_update_rate(&me.key)?;
-    let claim = claim_handle(&app, &me, (request, generation + 1), terms, chosen.as_ref()).await?;
+    let write = || async {
+        if generation >= ROTATIONS_MAX || resolve::state(&app, &alias).await? != AliasState::Active
+        {
+            let detail = "this alias has ended, or was rotated too often: create a new one";
+            return Err(Problem::conflict(detail).with_code(ErrorCode::AliasFinal));
+        }
+        app.cache.check_update_rate(&me.key)?;
+        claim_handle(&app, &me, (request, generation + 1), terms, chosen.as_ref()).await
+    };
+    let claim = keyed::run(|| find_original(&app, terms.id, request), write).await?;
     respond(&app, claim, chosen).await
 }
 
@@ -277,9 +276,8 @@ async fn respond(
     claim: Claim,
     chosen: Option<Handle>,
 ) -> Result<PaymentAlias, Problem> {
-    if chosen.is_some_and(|it| it.digest(&app.network) != claim.digest) {
-        return Err(key_used("a different handle"));
-    }
+    let is_same = chosen.is_none_or(|it| it.digest(&app.network) == claim.digest);
+    keyed::compare("alias", PaymentId(claim.terms.id), &[("handle", is_same)])?;
     render(app, claim, AliasState::Active).await
 }
 

@@ -11,14 +11,13 @@ use crate::base::payment_id::PaymentId;
 use crate::service::Service;
 use crate::service::current_customer::{Customer, find_open_account};
 use crate::service::error::Problem;
+use crate::service::idempotency::keyed;
 use crate::service::plugins;
 use crate::service::policy::enforce;
 use crate::service::posting::instruction::Instruction;
 use crate::service::posting::lookup;
 use crate::service::posting::post::CheckedInstruction;
-use crate::service::posting::transfer::{
-    Target, Transfer, insufficient_funds, key_used, posting_error,
-};
+use crate::service::posting::transfer::{Target, Transfer, insufficient_funds, posting_error};
 use crate::service::risk::fraud_screening::{ScreenedPayment, screen};
 use hundi_api::customer::Payment;
 use hundi_journal::bank::HandleError;
@@ -39,11 +38,10 @@ pub(crate) async fn transfer(
     };
     let at = match check_and_post(app, me, paid, screening).await {
         Ok(Some(at)) => at,
-        Err(refused) if refused.is_server_error() => return Err(refused),
-        Err(refused) if lookup::find_posted(app, paid.id.0).await?.is_none() => {
-            return Err(refused);
+        other => {
+            let failure = other.err().unwrap_or_else(lookup::no_payment);
+            return keyed::original_or(failure, || find_original(app, paid)).await;
         }
-        Ok(None) | Err(_) => return Box::pin(replay_original(app, paid)).await,
     };
     Ok(Payment {
         id: paid.id.to_string(),
@@ -120,30 +118,36 @@ async fn screen_and_post<'a>(
             let detail = "an account cannot pay itself: choose another payee";
             Problem::input(detail).with_code(ErrorCode::SameAccount)
         }
-        AskBankError::Refused(HandleError::Hold(HoldError::Exists)) => key_used("a shared bill"),
+        AskBankError::Refused(HandleError::Hold(HoldError::Exists)) => keyed::used("a shared bill"),
         error => posting_error(error, currency),
     })
 }
 
 /// Returns the payment already posted under this reference. Fails if its details differ from
 /// `paid`.
-async fn replay_original(app: &Service, paid: &Transfer) -> Result<Payment, Problem> {
-    let before = lookup::read(app, paid.id).await?;
+async fn find_original(app: &Service, paid: &Transfer) -> Result<Option<Payment>, Problem> {
+    let before = match lookup::read(app, paid.id).await {
+        Err(none) if none.is_not_found() => return Ok(None),
+        before => before?,
+    };
+    // Compare the payer first: the caller may have no right to see another account's payment.
+    keyed::compare("payment", paid.id, &[("from", before.from == paid.from.to_string())])?;
     // For a payment held in escrow, `before.to` may be the final payee instead of the escrow
     // account, so accept either.
     let is_payee =
         paid.payee().into_iter().chain([paid.to()]).any(|it| it.to_string() == before.to);
-    let ends = is_payee && before.from == paid.from.to_string();
-    if ends && matches_original(&before, paid.amount.minor(), paid.memo.as_deref()) {
-        return Ok(before);
-    }
     let sum = show(before.amount_minor, paid.currency);
-    let memo = before.memo.map(|memo| format!(" for \"{memo}\"")).unwrap_or_default();
-    Err(key_used(&format!("a payment of {sum} to {}{memo}", before.to_name)))
+    let fields = [
+        ("to", is_payee),
+        ("amount_minor", before.amount_minor == paid.amount.minor()),
+        ("memo", is_same_memo(before.memo.as_deref(), paid.memo.as_deref())),
+    ];
+    keyed::compare("payment", format!("{} of {sum} to {}", paid.id, before.to_name), &fields)?;
+    Ok(Some(before))
 }
 
-/// Whether a retry has the original payment's amount and memo. If no memo is stored, only the
-/// amount is compared: a database restore may have lost the memo.
-pub(crate) fn matches_original(before: &Payment, minor: u64, memo: Option<&str>) -> bool {
-    before.amount_minor == minor && before.memo.as_deref().is_none_or(|stored| Some(stored) == memo)
+/// Whether a retry has the original's memo. Any memo passes if none is stored, because a database
+/// restore may have lost it.
+pub(crate) fn is_same_memo(stored: Option<&str>, memo: Option<&str>) -> bool {
+    stored.is_none() || stored == memo
 }

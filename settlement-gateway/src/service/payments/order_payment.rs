@@ -10,8 +10,9 @@ use crate::dto::orders::{CaptureMethod, Failure, OrderStatus, PaymentMethod};
 use crate::service::Service;
 use crate::service::current_customer::Customer;
 use crate::service::error::Problem;
+use crate::service::idempotency::keyed;
 use crate::service::posting::order_log::{self, Funding, status_error};
-use crate::service::posting::transfer::{ScreeningOptions, Target, Transfer, key_used};
+use crate::service::posting::transfer::{ScreeningOptions, Target, Transfer};
 use crate::service::posting::{holds, lookup};
 use crate::service::risk::held_payments::HOLD_SECONDS_MAX;
 use crate::service::safety::projection;
@@ -104,7 +105,10 @@ pub(crate) async fn find_original(
     let attempt =
         app.with_db(move |db| orders::attempt(db, &EscrowId::new(&key, 0).account().0)).await?;
     if attempt.is_none_or(|it| it.order != to.order) {
-        return Err(key_used("another payment"));
+        return Err(keyed::used(&format!(
+            "payment {}, which is not for this order",
+            PaymentId(key)
+        )));
     }
     lookup::read(app, PaymentId(key)).await.map(Some)
 }

@@ -12,18 +12,17 @@ use crate::base::payment_id::PaymentId;
 use crate::dto::aliases::{FindPayee, PayeePreview};
 use crate::dto::integrations::ApiScope::Read;
 use crate::dto::mandates::Role;
-use crate::service::account_ref;
 use crate::service::accounts::cash_slips;
 use crate::service::command::{change, read};
 use crate::service::current_customer::AccessLevel::Authenticated;
 use crate::service::current_customer::{Call, Command, Customer};
 use crate::service::error::Problem;
+use crate::service::idempotency::keyed;
 use crate::service::posting::lookup;
 use crate::service::posting::transfer::{ScreeningOptions, Target, Transfer};
 use crate::service::risk::held_payments::HOLD_SECONDS_MAX;
 use crate::service::{Service, parse, risk};
 use crate::storage::db::{mandates, notes};
-use crate::storage::journal::AccountRow;
 use data_encoding::HEXLOWER_PERMISSIVE;
 use hundi_api::customer::{Payee, Payment, PaymentReviewState};
 use hundi_journal::account::CustomerId;
@@ -94,12 +93,10 @@ pub(crate) async fn pay(
     payee: &str,
     body: &NewPayment,
 ) -> Result<Payment, Problem> {
-    let paid = submit_payment(app, me, key, payee, body).await;
-    if paid.is_err()
-        && let Some(before) = Box::pin(find_original(app, me, key, payee, body)).await?
-    {
-        return check_review_state(before, body);
-    }
+    let paid = match submit_payment(app, me, key, payee, body).await {
+        Err(why) => keyed::original_or(why, || find_original(app, me, key, payee, body)).await,
+        paid => paid,
+    };
     let reveals_payee = |why: &Problem| {
         why.has_any_code(&[ErrorCode::Funds, ErrorCode::NoPayee, ErrorCode::OtherCurrency])
             || !why.is_server_error() && payees::find_handle(payee).is_some()
@@ -162,15 +159,7 @@ pub(crate) async fn find_original(
         };
         let memo = cash_slips::parse_memo(body.memo.clone())?
             .or_else(|| asked.as_ref().and_then(payees::memo));
-        let is_from = |own: &(CustomerId, AccountRow)| own.0.to_string() == before.from;
-        let was_first =
-            || me.accounts.first().is_some_and(is_from) || me.closed.iter().any(is_from);
-        let is_payer = match &body.from {
-            Some(from) => {
-                account_ref::resolve_among(me.all_accounts(), from)?.to_string() == before.from
-            }
-            None => was_first(),
-        };
+        let is_payer = keyed::is_account(me, body.from.as_deref(), parse(&before.from, "account")?);
         let currency = parse_currency(&before.currency).map_err(Problem::conflict)?;
         let is_payee = match payees::identify(app, me.actor(), payee, &[currency]).await {
             Ok(Identified::Account(found)) => found.account.0.to_string() == before.to,
@@ -184,10 +173,10 @@ pub(crate) async fn find_original(
             }
             Err(error) => return Err(error),
         };
-        if owns_account(me, &before.from)
-            && is_payer
+        if is_payer
             && is_payee
-            && execute::matches_original(&before, body.amount_minor, memo.as_deref())
+            && before.amount_minor == body.amount_minor
+            && execute::is_same_memo(before.memo.as_deref(), memo.as_deref())
         {
             return Ok(Some(before));
         }

@@ -20,11 +20,11 @@ use crate::service::command::{self, change};
 use crate::service::current_customer::AccessLevel::Authenticated;
 use crate::service::current_customer::{Call, Command, Customer};
 use crate::service::error::Problem;
-use crate::service::idempotency::IdempotencyScope;
+use crate::service::idempotency::{IdempotencyScope, keyed};
 use crate::service::policy::enforce;
 use crate::service::posting::instruction::Instruction;
 use crate::service::posting::lookup;
-use crate::service::posting::transfer::{key_used, posting_error};
+use crate::service::posting::transfer::posting_error;
 use crate::service::safety::projection;
 use crate::service::{Service, parse, validate};
 use crate::storage::db::collections::Collection;
@@ -93,14 +93,19 @@ impl Notes {
     pub(crate) async fn store(
         &self,
         app: &Service,
-        key: [u8; 16],
+        (key, reference): ([u8; 16], [u8; 16]),
         account: [u8; 16],
     ) -> Result<(), Problem> {
         let new = self.clone();
-        if app.with_db(move |db| NOTES.add(db, &key, Some(account), new)).await? != *self {
-            return Err(key_used("a refund with another order, reason or metadata"));
+        let first = app.with_db(move |db| NOTES.add(db, &key, Some(account), new)).await?;
+        if first.order != self.order {
+            return Err(keyed::used("a refund of another order or payment"));
         }
-        Ok(())
+        let fields = [
+            ("reason", first.reason == self.reason),
+            ("metadata", first.metadata == self.metadata),
+        ];
+        keyed::compare("refund", PaymentId(reference), &fields)
     }
 }
 
@@ -170,7 +175,8 @@ pub(crate) async fn create(
         None => (transfer, None),
     };
     let part = reserve_part(app, (transfer, funding), key, requested_minor).await?;
-    notes.store(app, key, account).await?;
+    let reference = part_of(&transfer, part);
+    notes.store(app, (key, reference), account).await?;
     let refund = Refund {
         key,
         transfer,
@@ -180,7 +186,6 @@ pub(crate) async fn create(
         amount,
         is_remainder: requested_minor == 0,
     };
-    let reference = part_of(&transfer, part);
     if lookup::find_posted(app, reference).await?.is_none()
         && let Err(problem) = post(app, me, &paid, refund, recalled).await
     {
@@ -224,7 +229,13 @@ async fn reserve_part(
     });
     match part.await? {
         RefundSlot::Reserved(part) => Ok(part),
-        RefundSlot::KeyUsed => Err(key_used("a different refund")),
+        RefundSlot::KeyUsed(first, part) if first == transfer => {
+            Err(keyed::differs("refund", PaymentId(part_of(&first, part)), "amount_minor"))
+        }
+        RefundSlot::KeyUsed(first, part) => Err(keyed::used(&format!(
+            "refund {} of another payment",
+            PaymentId(part_of(&first, part))
+        ))),
         RefundSlot::Exhausted => Err(Problem::conflict(format!(
             "this payment already has the maximum of {PARTS_MAX} refunds"
         ))

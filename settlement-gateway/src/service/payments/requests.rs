@@ -16,15 +16,16 @@ use crate::service::command::{self, act, change, find, read};
 use crate::service::current_customer::AccessLevel::Authenticated;
 use crate::service::current_customer::{Call, Command, Customer, find_open_account};
 use crate::service::error::Problem;
-use crate::service::idempotency::IdempotencyScope;
+use crate::service::idempotency::{IdempotencyScope, keyed};
 use crate::service::input::{Body, OptionalBody};
-use crate::service::posting::transfer::{ScreeningOptions, Target, Transfer, key_used};
+use crate::service::posting::transfer::{ScreeningOptions, Target, Transfer};
 use crate::service::posting::{kill_switches, lookup};
 use crate::service::{Service, parse};
 use crate::storage::db::Database;
 use crate::storage::db::deadlines::{self, Deadline, Subject};
 use crate::storage::db::feed::Notice;
 use crate::storage::db::payments::{self, Request as StoredRequest};
+use crate::storage::journal::AccountRow;
 use hundi_api::customer::{Accept, MoneyRequestState, NewMoneyRequest, Payment, Request, Requests};
 use hundi_journal::account::CustomerId;
 use hundi_journal::hold::EscrowId;
@@ -79,32 +80,41 @@ pub(crate) fn expiry_time(now: u64, wanted_s: Option<u64>) -> u64 {
 
 async fn create_request(call: Call, body: NewMoneyRequest) -> Result<Request, Problem> {
     let (id, Call { app, by: me, .. }) = (call.reference_or(None)?, call);
-    let (amount, memo) = (body.amount_minor, parse_memo(body.memo.clone())?.unwrap_or_default());
-    let asked = validate_and_store(&app, &me, id, body).await;
-    if asked.is_err() {
-        // A retry returns the stored request, even if it would fail validation now.
-        let existing = app.with_db(move |db| payments::request(db, &id)).await?;
-        let is_same =
-            |existing: &StoredRequest| (existing.amount, &existing.memo) == (amount, &memo);
-        if let Some(existing) = existing.filter(is_same) {
-            return render(&app, &me, existing).await;
-        }
-    }
-    asked
+    let memo = parse_memo(body.memo.clone())?.unwrap_or_default();
+    let payer = find_payer(&app, &me, &body).await;
+    let stored = keyed::run(
+        || app.with_db(move |db| payments::request(db, &id)),
+        || store(&app, &me, (id, &body), memo.clone(), payer),
+    )
+    .await?;
+    let fields =
+        [("amount_minor", stored.amount == body.amount_minor), ("memo", stored.memo == memo)];
+    keyed::compare("payment request", PaymentId(id), &fields)?;
+    render(&app, &me, stored).await
 }
 
-async fn validate_and_store(
+async fn find_payer(
     app: &Service,
     me: &Customer,
-    id: [u8; 16],
-    body: NewMoneyRequest,
-) -> Result<Request, Problem> {
+    body: &NewMoneyRequest,
+) -> Result<(CustomerId, AccountRow), Problem> {
+    let currency = me.account(body.to.as_deref())?.1.currency;
+    app.cache.check_lookup_rate(&me.key)?;
+    let named = payees::resolve_payee(app, me, &body.from, &[currency]).await?;
+    named.alias.iter().try_for_each(|it| single_use::require_reusable(it.terms()))?;
+    Ok(named.account)
+}
+
+async fn store(
+    app: &Service,
+    me: &Customer,
+    (id, body): ([u8; 16], &NewMoneyRequest),
+    memo: String,
+    payer: Result<(CustomerId, AccountRow), Problem>,
+) -> Result<StoredRequest, Problem> {
     let (payee, row) = me.account(body.to.as_deref())?;
     kill_switches::check(app, *payee, PaymentFeature::Requests).await?;
-    app.cache.check_lookup_rate(&me.key)?;
-    let named = payees::resolve_payee(app, me, &body.from, &[row.currency]).await?;
-    named.alias.iter().try_for_each(|it| single_use::require_reusable(it.terms()))?;
-    let (payer, asked) = named.account;
+    let (payer, asked) = payer?;
     let amount = Amount::new(body.amount_minor)?;
     if amount.is_zero() {
         return Err(
@@ -126,12 +136,12 @@ async fn validate_and_store(
         payer,
         amount: amount.minor(),
         currency: row.currency.code(),
-        memo: parse_memo(body.memo)?.unwrap_or_default(),
+        memo,
         made,
         expires: expiry_time(made, body.expires_s),
         state: "open".to_owned(),
     };
-    let (asked, notification) = (request.clone(), notice(app, id, &[payer, *payee], "created"));
+    let notification = notice(app, id, &[payer, *payee], "created");
     let stored = app.with_db(move |db| {
         if payments::request(db, &id)?.is_none() {
             deadlines::add(db, &[Deadline { at: request.expires, subject: Subject::Request, id }])?;
@@ -141,11 +151,7 @@ async fn validate_and_store(
     });
     let stored = stored.await?;
     app.monitor.new_events.notify_one();
-    let what = |it: &StoredRequest| (it.payee, it.payer, it.amount, it.memo.clone());
-    if what(&stored) != what(&asked) {
-        return Err(key_used("a different payment request"));
-    }
-    render(app, me, stored).await
+    Ok(stored)
 }
 
 enum ListedRequest {

@@ -119,13 +119,6 @@ pub(crate) fn posting_error(error: AskBankError, currency: Currency) -> Problem 
     Problem::from(error).in_currency(currency)
 }
 
-/// Returns the error for an idempotency key reused with a different request. `before` describes its
-/// first use.
-pub(crate) fn key_used(before: &str) -> Problem {
-    let detail = format!("this Idempotency-Key was already used for {before}: use a new key");
-    Problem::unprocessable(detail).with_code(ErrorCode::KeyUsed)
-}
-
 /// Inputs to risk screening: the payer's location, and whether the payment may be held for review.
 #[derive(Clone, Copy, Debug, Default)]
 pub(crate) struct ScreeningOptions {

@@ -2,7 +2,7 @@
 //! (sheet) of one, and must pass all the checks of an ordinary payment.
 
 use super::{
-    cancel, codes, draft, find_sheet, load_issued, missing, redeem, sheet_response,
+    cancel, codes, draft, find_issued, find_sheet, missing, redeem, sheet_response,
     sheet_responses, sheets_of_owner,
 };
 use crate::base::delegate_mark;
@@ -13,7 +13,7 @@ use crate::service::command::{self, act, change, read};
 use crate::service::current_customer::AccessLevel::Authenticated;
 use crate::service::current_customer::{CurrentCustomer, Customer};
 use crate::service::error::Problem;
-use crate::service::idempotency::IdempotencyScope;
+use crate::service::idempotency::{IdempotencyScope, keyed};
 use crate::service::payments::execute::transfer;
 use crate::service::payments::pay::decode_entries;
 use crate::service::posting::holds;
@@ -21,7 +21,8 @@ use crate::service::posting::transfer::Transfer;
 use crate::service::{Service, parse_author};
 use crate::storage::db::vouchers::{self, Sheet};
 use hundi_journal::account::CustomerId;
-use hundi_journal::hold::{Actor, EscrowId};
+use hundi_journal::hold::Actor;
+use hundi_ledger::id::PublicKey;
 use hundi_node::money::show;
 use serde_json::json;
 
@@ -58,13 +59,30 @@ const LISTED_MAX: usize = 50;
 
 async fn create_voucher(call: Call, body: MakeVoucher) -> Result<SheetResponse, Problem> {
     let (reference, Call { app, by: me, .. }) = (call.reference_or(None)?, call);
+    let bound_to =
+        body.bound_to.as_deref().map(|it| parse_author(&app, it)).transpose()?.map(|it| it.key);
+    let write = || issue(&app, &me, reference, &body, bound_to);
+    let sheet = keyed::run(|| find_issued(&app, reference), write).await?;
+    let fields = [
+        ("from", keyed::is_account(&me, body.from.as_deref(), CustomerId(sheet.account))),
+        ("amount_minor", body.amount_minor == sheet.each_minor),
+        ("bound_to", bound_to.map(|it| it.0) == sheet.bound_to),
+    ];
+    keyed::compare("voucher", sheet.sheet, &fields)?;
+    with_code(&app, &sheet, sheet_response(&app, sheet.clone()).await?).await
+}
+
+async fn issue(
+    app: &Service,
+    me: &Customer,
+    reference: [u8; 16],
+    body: &MakeVoucher,
+    bound_to: Option<PublicKey>,
+) -> Result<Sheet, Problem> {
     let (&(from, ref row), made) =
-        (me.account(body.from.as_deref())?, holds::start_time(&app).await?);
+        (me.account(body.from.as_deref())?, holds::start_time(app).await?);
     let [least, most] = app.state.limits.of(row.currency).voucher_range(row.currency);
-    // A retry gets its voucher even if the limits have changed since.
-    if !(least..=most).contains(&body.amount_minor)
-        && holds::find(&app, EscrowId::new(&reference, 0)).await?.is_none()
-    {
+    if !(least..=most).contains(&body.amount_minor) {
         let detail = format!(
             "a voucher's amount must be from {} to {}",
             show(least, row.currency),
@@ -80,8 +98,6 @@ async fn create_voucher(call: Call, body: MakeVoucher) -> Result<SheetResponse, 
         Problem::input("a voucher can be valid for 31 days at most")
             .with_code(ErrorCode::VoucherLife)
     })?;
-    let bound_to =
-        body.bound_to.as_deref().map(|it| parse_author(&app, it)).transpose()?.map(|it| it.key);
     let is_own = move |bank: &hundi_journal::bank::Bank| {
         bound_to.is_none_or(|key| {
             bank.authors().get(&key).is_some_and(|it| it.customer == from && it.freeze.is_none())
@@ -96,14 +112,12 @@ async fn create_voucher(call: Call, body: MakeVoucher) -> Result<SheetResponse, 
     }
     // The lock stops concurrent requests from exceeding the limit on open vouchers.
     let guard = app.cache.voucher_lock.lock().await;
-    let [open, unexpired] = count_vouchers(&app, me.person_accounts(), made).await?;
-    if (open >= OPEN_MAX || unexpired >= UNEXPIRED_MAX)
-        && holds::find(&app, EscrowId::new(&reference, 0)).await?.is_none()
-    {
-        if unexpired >= UNEXPIRED_MAX {
-            let detail = "you have cancelled too many vouchers: wait until one of them expires";
-            return Err(Problem::conflict(detail).with_code(ErrorCode::ManyCancelled));
-        }
+    let [open, unexpired] = count_vouchers(app, me.person_accounts(), made).await?;
+    if unexpired >= UNEXPIRED_MAX {
+        let detail = "you have cancelled too many vouchers: wait until one of them expires";
+        return Err(Problem::conflict(detail).with_code(ErrorCode::ManyCancelled));
+    }
+    if open >= OPEN_MAX {
         let detail = format!("you have {OPEN_MAX} open vouchers: use or cancel one first");
         return Err(Problem::conflict(detail).with_code(ErrorCode::ManyVouchers));
     }
@@ -122,12 +136,11 @@ async fn create_voucher(call: Call, body: MakeVoucher) -> Result<SheetResponse, 
         printed: None,
         is_cover: false,
     };
-    if let Some(terms) = draft(&app, &new).await? {
-        transfer(&app, &me, &Transfer::funding_hold(terms, decode_entries(&body.entries)?)).await?;
+    if let Some(terms) = draft(app, &new).await? {
+        transfer(app, me, &Transfer::funding_hold(terms, decode_entries(&body.entries)?)).await?;
     }
     drop(guard);
-    let sheet = load_issued(&app, &new).await?;
-    with_code(&app, &sheet, sheet_response(&app, sheet.clone()).await?).await
+    find_issued(app, reference).await?.ok_or_else(missing)
 }
 
 /// Returns two counts of the vouchers that these accounts created: those still open, and all that

@@ -304,7 +304,10 @@ pub fn check_back_office(open: &(dyn Fn() -> Box<dyn Database> + Sync), other: &
         must(payments::reserve_refund_slot(&*db, &[transfer; 16], [3; 16], asked))
     };
     assert!(parts.contains(&again(9, 1)));
-    assert_eq!([again(9, 2), again(8, 1)], [RefundSlot::KeyUsed; 2]);
+    assert!(matches!(
+        [again(9, 2), again(8, 1)],
+        [RefundSlot::KeyUsed(..), RefundSlot::KeyUsed(..)]
+    ));
 
     check_login_throttling(open);
     check_deduplication(open);

@@ -136,8 +136,9 @@ pub(crate) enum RefundSlot {
     Reserved(u8),
     /// The transfer already has the maximum number of partial refunds.
     Exhausted,
-    /// The idempotency key was already used for a different transfer or amount.
-    KeyUsed,
+    /// The idempotency key was already used for a different transfer or amount. Holds that refund's
+    /// transfer and sequence number.
+    KeyUsed([u8; 16], u8),
 }
 
 /// Reserves the next free sequence number (slot) for a partial refund of `transfer`, under an
@@ -150,13 +151,12 @@ pub(crate) fn reserve_refund_slot(
 ) -> Result<RefundSlot, StoreError> {
     let taken = || -> Result<Option<RefundSlot>, StoreError> {
         let found = db.select(&(PART_OF, vec![key.into()]))?;
-        let read = |mut row: Columns| Some((row.bytes()?, row.number()?, row.number()?));
+        let read = |mut row: Columns| {
+            Some((row.bytes()?, u8::try_from(row.number()?).ok()?, row.number()?))
+        };
         Ok(found.into_iter().next().and_then(read).map(|(of, part, before)| {
             let is_same = of == *transfer && before == asked;
-            u8::try_from(part)
-                .ok()
-                .filter(|_| is_same)
-                .map_or(RefundSlot::KeyUsed, RefundSlot::Reserved)
+            if is_same { RefundSlot::Reserved(part) } else { RefundSlot::KeyUsed(of, part) }
         }))
     };
     for part in 0..PARTS_MAX {

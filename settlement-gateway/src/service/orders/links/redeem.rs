@@ -10,10 +10,10 @@ use crate::dto::payment_links::PaymentLinkStatus as Status;
 use crate::service::Service;
 use crate::service::current_customer::find_open_account;
 use crate::service::error::Problem;
+use crate::service::idempotency::keyed;
 use crate::service::orders::{create, reload};
 use crate::service::posting::holds;
 use crate::service::posting::order_log::{self, RETRIES_MAX, contended};
-use crate::service::posting::transfer::key_used;
 use crate::service::safety::projection;
 use crate::storage::db::Database;
 use crate::storage::db::orders::{Id, KEYS, Order, derive_id};
@@ -43,7 +43,10 @@ pub(crate) async fn start(
     for _ in 0..RETRIES_MAX {
         if let Some(order) = create::find_by_key(app, key).await? {
             let is_same = order.state.amount_minor == amount;
-            return is_same.then_some(order).ok_or_else(|| key_used("an order of another amount"));
+            // Payers are anonymous and may choose the same key, so do not name the order.
+            return is_same
+                .then_some(order)
+                .ok_or_else(|| keyed::used("an order with a different `amount_minor`"));
         }
         let (count, last) = last_order(app, link).await?;
         require_active(status_with(app, link, last.as_ref()).await?)?;

@@ -13,13 +13,13 @@ use crate::service::command::act;
 use crate::service::current_customer::AccessLevel::Authenticated;
 use crate::service::current_customer::{Call, Command, Customer};
 use crate::service::error::Problem;
+use crate::service::idempotency::keyed;
 use crate::service::orders::{find_own, reload, render};
 use crate::service::payments::pay::decode_entries;
 use crate::service::payments::refunds::{self, NOTES, Notes};
 use crate::service::policy::enforce;
 use crate::service::posting::instruction::Instruction;
 use crate::service::posting::order_log::{self, RETRIES_MAX, contended, missing};
-use crate::service::posting::transfer::key_used;
 use crate::storage::db::orders::offline::{REFUNDS, Refund, RefundKind};
 use crate::storage::db::orders::{Id, Order, Payment, Source, State, attempt, derive_id};
 use hundi_journal::account::CustomerId;
@@ -50,10 +50,10 @@ pub(crate) async fn create(
     for _ in 0..RETRIES_MAX {
         let order = reload(app, id).await?;
         if let Some(made) = order.offline.refunds.iter().find(|it| it.key == key) {
-            if (made.kind == RefundKind::Amount).then_some(made.minor) != body.amount_minor {
-                return Err(key_used("a different refund"));
-            }
-            notes.store(app, key, order.state.account).await?;
+            let is_same =
+                (made.kind == RefundKind::Amount).then_some(made.minor) == body.amount_minor;
+            keyed::compare("refund", PaymentId(made.reference()), &[("amount_minor", is_same)])?;
+            notes.store(app, (key, made.reference()), order.state.account).await?;
             return read(app, me, made).await;
         }
         let refund = plan(&order, key, body.amount_minor)?;
@@ -62,9 +62,9 @@ pub(crate) async fn create(
         // normally catch this, but a restore can lose them. The ledger would then treat the
         // transfer as a retry, and this order would record a refund that moved no money.
         if app.with_db(move |db| attempt(db, &reference)).await?.is_some_and(|it| it.order != id) {
-            return Err(key_used("a refund of another order"));
+            return Err(keyed::used("a refund of another order"));
         }
-        notes.store(app, key, order.state.account).await?;
+        notes.store(app, (key, reference), order.state.account).await?;
         if let Err(problem) = post(app, me, &order.state, refund, recalled.clone()).await {
             if !problem.is_server_error()
                 && app.with_db(move |db| REFUNDS.get(db, &reference)).await?.is_none()

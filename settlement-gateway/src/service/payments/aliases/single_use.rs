@@ -6,9 +6,10 @@ use crate::dto::aliases::AliasScope;
 use crate::service::Service;
 use crate::service::current_customer::Customer;
 use crate::service::error::Problem;
+use crate::service::idempotency::keyed;
 use crate::service::payments::execute::transfer;
 use crate::service::posting::lookup;
-use crate::service::posting::transfer::{Transfer, key_used};
+use crate::service::posting::transfer::Transfer;
 use crate::storage::db::aliases::{Id, PAYMENT_KEYS, Terms};
 use hundi_api::customer::Payment;
 
@@ -48,7 +49,7 @@ pub(crate) async fn pay(
     let reference = paid.id.0;
     let bound = app.with_db(move |db| PAYMENT_KEYS.add(db, &key, Some(reference), reference));
     if bound.await? != reference {
-        return Err(key_used("a payment to another alias"));
+        return Err(keyed::used("a payment to another alias"));
     }
     match transfer(app, me, paid).await {
         Err(refused) if !refused.is_server_error() => {
