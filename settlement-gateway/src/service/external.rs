@@ -22,6 +22,7 @@ use super::current_customer::CurrentCustomer;
 use super::error::Problem;
 use super::idempotency::IdempotencyScope;
 use super::plugins::parse_cursor;
+use super::posting::versioned;
 use super::safety::projection;
 use super::{Service, account_ref, parse};
 use crate::base::error_code::ErrorCode;
@@ -190,8 +191,7 @@ async fn list<By: Caller>(
     };
     let index =
         if accounts == [None] && status == Some(Status::NeedsReview) { REVIEWS } else { INDEX };
-    projection::catch_up(&app).await?;
-    let read = app.with_db(move |db| {
+    let read = projection::with_db(&app, move |db| {
         let mut rows = Vec::new();
         for account in accounts {
             rows.extend(index.before(db, account, &before, limit + 1)?);
@@ -205,7 +205,7 @@ async fn list<By: Caller>(
         Ok((states, next))
     });
     let (states, next) = read.await?;
-    let states = driver::retain_journalled(&app, states).await?;
+    let states = versioned::retain_journalled(&app, states, State::record_id).await?;
     app.with_db(move |db| {
         let mut payments = Vec::new();
         for state in states {

@@ -24,8 +24,8 @@ use crate::service::current_customer::AccessLevel::Authenticated;
 use crate::service::current_customer::{Call, Command, Customer};
 use crate::service::error::Problem;
 use crate::service::input::{Body, OptionalBody};
-use crate::service::posting::holds;
-use crate::service::posting::order_log::{self, RETRIES_MAX, contended, missing, status_error};
+use crate::service::posting::order_log::{self, missing, status_error};
+use crate::service::posting::{holds, versioned};
 use crate::storage::db::orders::{Id, Order, Source};
 use hundi_journal::account::CustomerId;
 use hundi_journal::hold::Actor;
@@ -89,7 +89,7 @@ async fn capture(
     Call { app, by: me, at: id, .. }: Call,
     body: CaptureOrder,
 ) -> Result<OrderResponse, Problem> {
-    for _ in 0..RETRIES_MAX {
+    versioned::update(|| async {
         let order = find_own(&app, &me, &id).await?;
         let (state, total) = (&order.state, order.state.amount_minor);
         let minor = body.amount_minor.unwrap_or(total);
@@ -105,7 +105,7 @@ async fn capture(
                 if state.capture_method == CaptureMethod::Manual
                     && state.captured_minor == minor =>
             {
-                return Ok(render(&app, &order));
+                return Ok(Some(render(&app, &order)));
             }
             (status, _) => {
                 return Err(status_error(
@@ -116,19 +116,14 @@ async fn capture(
         };
         let hold = holds::find(&app, pot).await?.ok_or_else(missing)?;
         let actor = Actor::Account(CustomerId(state.account));
-        if let Err(problem) =
-            order_log::capture(&app, state, &hold, Amount::new(minor)?, actor).await
-        {
-            let detail =
-                "the payer's account cannot pay just now: capture later, or cancel the order";
-            return Err(if problem.has_code(ErrorCode::Paused) {
-                problem.redacted(detail)
-            } else {
-                problem
-            });
+        match order_log::capture(&app, state, &hold, Amount::new(minor)?, actor).await {
+            Err(problem) if problem.has_code(ErrorCode::Paused) => Err(problem.redacted(
+                "the payer's account cannot pay just now: capture later, or cancel the order",
+            )),
+            captured => captured.map(|_| None),
         }
-    }
-    Err(contended())
+    })
+    .await
 }
 
 async fn cancel_own(Call { app, by: me, at: id, .. }: Call) -> Result<OrderResponse, Problem> {
@@ -136,24 +131,24 @@ async fn cancel_own(Call { app, by: me, at: id, .. }: Call) -> Result<OrderRespo
 }
 
 /// Cancels an order that has not been captured, and returns any held money. Idempotent.
-pub(crate) async fn cancel(app: &Service, mut order: Order) -> Result<Order, Problem> {
+pub(crate) async fn cancel(app: &Service, order: Order) -> Result<Order, Problem> {
     offline::watch::refresh(app, &order).await?;
-    for _ in 0..RETRIES_MAX {
+    versioned::update(|| async {
+        let order = reload(app, order.state.id).await?;
         let state = &order.state;
         let advice = match state.status {
-            OrderStatus::Cancelled => return Ok(order),
+            OrderStatus::Cancelled => return Ok(Some(order)),
             OrderStatus::Paid => "refund it instead",
             OrderStatus::Expired => "there is nothing to cancel",
             OrderStatus::Processing if state.escrow().is_none() => "refund it once it is paid",
             _ => {
                 order_log::void(app, state, Actor::Account(CustomerId(state.account))).await?;
-                order = reload(app, state.id).await?;
-                continue;
+                return Ok(None);
             }
         };
-        return Err(status_error(state.status, advice));
-    }
-    Err(contended())
+        Err(status_error(state.status, advice))
+    })
+    .await
 }
 
 /// Builds the merchant's view of an order.

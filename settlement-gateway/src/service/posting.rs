@@ -11,3 +11,4 @@ pub(crate) mod review_holds;
 pub(crate) mod status;
 pub(crate) mod toggles;
 pub(crate) mod transfer;
+pub(crate) mod versioned;

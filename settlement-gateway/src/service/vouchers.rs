@@ -192,8 +192,7 @@ async fn find_sheet(app: &Service, text: &str) -> Result<Sheet, Problem> {
 }
 
 async fn by_number(app: &Service, number: u32) -> Result<Option<Sheet>, Problem> {
-    projection::catch_up(app).await?;
-    app.with_db(move |db| vouchers::sheet(db, number)).await
+    projection::with_db(app, move |db| vouchers::sheet(db, number)).await
 }
 
 async fn sheet_response(app: &Service, sheet: Sheet) -> Result<SheetResponse, Problem> {

@@ -7,7 +7,6 @@
 
 use super::machine::{self, Context, Observation, Step};
 use super::rails;
-use crate::bank::handle::AskBankError;
 use crate::base::error_code::ErrorCode;
 use crate::base::house::House;
 use crate::dto::external::{Reason, Status};
@@ -16,17 +15,15 @@ use crate::service::current_customer::find_open_account;
 use crate::service::error::Problem;
 use crate::service::posting::instruction::Instruction;
 use crate::service::posting::order_log::writable_time;
-use crate::service::posting::{holds, lookup, toggles};
+use crate::service::posting::{holds, lookup, toggles, versioned};
 use crate::service::safety::recovery_records::Fact;
 use crate::service::safety::{durability, projection};
 use crate::storage::db::external::{DETAILS, Details, Id, PAYMENTS, Route, State, Terms};
 use crate::storage::db::payments::{memo_key, save_memo};
 use crate::storage::journal::AccountRow;
 use hundi_journal::account::CustomerId;
-use hundi_journal::bank::HandleError;
 use hundi_journal::hold::{Actor, Ending, Hold};
 use hundi_journal::input::{Input, Operation, OperationKind};
-use hundi_journal::operation::OperateError;
 use hundi_ledger::money::{Amount, Currency};
 use hundi_node::money::{parse_currency, show};
 use hundi_rails::{CallError, Direction, Lookup, Report, Request, Submitted};
@@ -35,23 +32,8 @@ const MESSAGE_CHARS_MAX: usize = 300;
 const REJECTED: &str = "rejected a submission: ";
 
 pub(super) async fn load(app: &Service, id: Id) -> Result<Option<State>, Problem> {
-    projection::catch_up(app).await?;
-    let stored = app.with_db(move |db| PAYMENTS.get(db, &id)).await?;
-    Ok(retain_journalled(app, Vec::from_iter(stored)).await?.pop())
-}
-
-/// Filters out payments that are in the database but not in the journal, as after restoring only
-/// the journal from backup.
-pub(super) async fn retain_journalled(
-    app: &Service,
-    mut all: Vec<State>,
-) -> Result<Vec<State>, Problem> {
-    let (past, network) = (app.bank.ask(|bank| bank.past().clone()).await?, app.network);
-    app.with_journal(move |journal| {
-        all.retain(|it| past.record(&network, it.record_id()).is_some());
-        journal.sound().map(|()| all)
-    })
-    .await
+    let stored = projection::with_db(app, move |db| PAYMENTS.get(db, &id)).await?;
+    Ok(versioned::retain_journalled(app, Vec::from_iter(stored), State::record_id).await?.pop())
 }
 
 /// Reads a payment's details from the database. They are empty if the customer's data was erased or
@@ -307,11 +289,7 @@ pub(super) async fn commit(app: &Service, next: &State, actor: Actor) -> Result<
     inputs.push(note(next));
     let done = app.bank.handle_unless_recorded(Some(next.record_id()), inputs).await;
     projection::catch_up(app).await?;
-    match done {
-        Ok(_) => Ok(true),
-        Err(AskBankError::Refused(HandleError::Operate(OperateError::Reference))) => Ok(false),
-        Err(error) => Err(error.into()),
-    }
+    Ok(versioned::is_committed(done)?)
 }
 
 /// Builds the postings for a successful external payment. The fee and the exchange rate mark-up

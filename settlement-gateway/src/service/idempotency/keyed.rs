@@ -7,6 +7,7 @@ use crate::base::error_code::ErrorCode;
 use crate::service::account_ref;
 use crate::service::current_customer::Customer;
 use crate::service::error::Problem;
+use futures::FutureExt;
 use hundi_journal::account::CustomerId;
 use std::fmt::Display;
 
@@ -17,13 +18,13 @@ pub(crate) async fn run<T, R, W>(
     write: impl FnOnce() -> W,
 ) -> Result<T, Problem>
 where
-    R: Future<Output = Result<Option<T>, Problem>>,
-    W: Future<Output = Result<T, Problem>>,
+    R: Future<Output = Result<Option<T>, Problem>> + Send,
+    W: Future<Output = Result<T, Problem>> + Send,
 {
-    if let Some(original) = read().await? {
+    if let Some(original) = read().boxed().await? {
         return Ok(original);
     }
-    let failure = match write().await {
+    let failure = match write().boxed().await {
         Ok(new) => return Ok(new),
         Err(failure) => failure,
     };
@@ -39,9 +40,9 @@ pub(crate) async fn original_or<T, R>(
     read: impl FnOnce() -> R,
 ) -> Result<T, Problem>
 where
-    R: Future<Output = Result<Option<T>, Problem>>,
+    R: Future<Output = Result<Option<T>, Problem>> + Send,
 {
-    Box::pin(read()).await?.ok_or(failure)
+    read().boxed().await?.ok_or(failure)
 }
 
 /// Fails for the first of the request's `fields` that is not the same as in the original object.

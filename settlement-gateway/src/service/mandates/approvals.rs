@@ -135,9 +135,9 @@ pub(super) async fn complete(
     approval: &Approval,
 ) -> Result<(), Problem> {
     let id = approval.id;
-    projection::catch_up(app).await?;
     let stored =
-        app.with_db(move |db| Ok((DECISIONS.get(db, &id)?, PAYMENTS.get(db, &id)?))).await?;
+        projection::with_db(app, move |db| Ok((DECISIONS.get(db, &id)?, PAYMENTS.get(db, &id)?)))
+            .await?;
     if stored != (Some(Decision::Approved), None) || approval.failure.is_some() {
         return Ok(());
     }

@@ -115,8 +115,7 @@ pub(crate) async fn create(
 }
 
 pub(crate) async fn find_by_key(app: &Service, key: Id) -> Result<Option<Order>, Problem> {
-    projection::catch_up(app).await?;
-    match app.with_db(move |db| KEYS.get(db, &key)).await? {
+    match projection::with_db(app, move |db| KEYS.get(db, &key)).await? {
         Some(id) => order_log::load(app, id).await,
         None => Ok(None),
     }

@@ -18,7 +18,7 @@ use crate::dto::orders::{Failure, OrderStatus};
 use crate::service::Service;
 use crate::service::current_customer::Command;
 use crate::service::error::Problem;
-use crate::service::posting::order_log::{self, RETRIES_MAX, contended};
+use crate::service::posting::{order_log, versioned};
 use crate::service::safety::projection;
 use crate::storage::db::orders::offline::{self, Change, Entry};
 use crate::storage::db::orders::{Id, Order, Payment, State};
@@ -70,22 +70,21 @@ fn read_entry(bank: &Bank, id: Hash) -> Option<(Entry, Id, RequestId)> {
 async fn record(app: &Service, id: Hash) -> Result<Option<(Order, Entry)>, Problem> {
     let read = || app.bank.ask(move |bank| read_entry(bank, id));
     let Some((_, account, request)) = read().await? else { return Ok(None) };
-    projection::catch_up(app).await?;
-    let order = app.with_db(move |db| offline::order_of(db, &account, request, &id.0));
+    let order = projection::with_db(app, move |db| offline::order_of(db, &account, request, &id.0));
     let Some(order) = order.await? else { return Ok(None) };
-    for _ in 0..RETRIES_MAX {
+    versioned::update(|| async {
         // Read the payment after the order, so that a stale payment status never overwrites a newer
         // one.
         let (Some(order), Some((entry, ..))) = (order_log::load(app, order).await?, read().await?)
         else {
-            return Ok(None);
+            return Ok(Some(None));
         };
         let Some(next) = decide(&order, entry, app.clock.micros()) else {
-            return Ok(Some((order, entry)));
+            return Ok(Some(Some((order, entry))));
         };
-        order_log::append(app, next).await?;
-    }
-    Err(contended())
+        order_log::append(app, next).await.map(|_| None)
+    })
+    .await
 }
 
 /// Returns the order's next state after this offline payment, or `None` if nothing changes.

@@ -13,7 +13,7 @@ use crate::service::error::Problem;
 use crate::service::idempotency::keyed;
 use crate::service::posting::order_log::{self, Funding, status_error};
 use crate::service::posting::transfer::{ScreeningOptions, Target, Transfer};
-use crate::service::posting::{holds, lookup};
+use crate::service::posting::{holds, lookup, versioned};
 use crate::service::risk::held_payments::HOLD_SECONDS_MAX;
 use crate::service::safety::projection;
 use crate::storage::db::holds::convert;
@@ -41,15 +41,14 @@ pub(crate) async fn pay(
     to: OrderPayee,
     body: &NewPayment,
 ) -> Result<Payment, Problem> {
-    let mut refusal: Option<(u32, Problem)> = None;
-    for _ in 0..order_log::RETRIES_MAX {
+    versioned::update(|| async {
         let order = order_log::load(app, to.order).await?.ok_or_else(order_log::missing)?;
         if let Some(paid) = find_original(app, key, to).await? {
             return match order.state.status {
                 status @ (OrderStatus::Cancelled | OrderStatus::Expired) => {
                     Err(status_error(status, "your money was returned"))
                 }
-                _ => check_review_state(paid, body),
+                _ => check_review_state(paid, body).map(Some),
             };
         }
         // Return this customer's existing payment of the order, if any. Reopening the checkout page
@@ -58,23 +57,26 @@ pub(crate) async fn pay(
             order.state.live_payment().and_then(|it| it.reference().zip(it.payer))
             && is_own_payment(app, me, reference, payer).await?
         {
-            return lookup::read(app, PaymentId(reference)).await;
+            return lookup::read(app, PaymentId(reference)).await.map(Some);
         }
+        let paid = draft(app, me, key, (&order, to.method), body).await?;
+        let problem = match transfer(app, me, &paid).await {
+            Err(problem) if problem.is_server_error() => return Err(problem),
+            Err(problem) => problem,
+            Ok(_) => return Ok(None),
+        };
         // Report the rejection only if the order is unchanged. Otherwise a concurrent update may
         // have caused it, so try again.
-        if let Some((version, problem)) = refusal.take()
-            && version == order.state.version
+        if order_log::load(app, to.order)
+            .await?
+            .is_none_or(|it| it.state.version != order.state.version)
         {
-            record_refusal(app, me, &order.state, key, &problem).await?;
-            return Err(problem);
+            return Ok(None);
         }
-        match transfer(app, me, &draft(app, me, key, (&order, to.method), body).await?).await {
-            Err(problem) if problem.is_server_error() => return Err(problem),
-            Err(problem) => refusal = Some((order.state.version, problem)),
-            Ok(_) => {}
-        }
-    }
-    Err(order_log::contended())
+        record_refusal(app, me, &order.state, key, &problem).await?;
+        Err(problem)
+    })
+    .await
 }
 
 /// Whether the caller made this payment. For a delegate paying from another customer's account,
@@ -101,9 +103,10 @@ pub(crate) async fn find_original(
     if lookup::find_posted(app, key).await?.is_none() {
         return Ok(None);
     }
-    projection::catch_up(app).await?;
-    let attempt =
-        app.with_db(move |db| orders::attempt(db, &EscrowId::new(&key, 0).account().0)).await?;
+    let attempt = projection::with_db(app, move |db| {
+        orders::attempt(db, &EscrowId::new(&key, 0).account().0)
+    })
+    .await?;
     if attempt.is_none_or(|it| it.order != to.order) {
         return Err(keyed::used(&format!(
             "payment {}, which is not for this order",

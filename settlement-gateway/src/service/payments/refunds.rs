@@ -220,8 +220,7 @@ async fn reserve_part(
         // returning the remainder uses one.
         used.extend(lookup::refunds(app, funding).await?);
     }
-    projection::catch_up(app).await?;
-    let part = app.with_db(move |db| {
+    let part = projection::with_db(app, move |db| {
         used.iter().try_for_each(|(part, _)| {
             db.change(&[payments::mark_slot_stmt(&transfer, *part)]).map(drop)
         })?;

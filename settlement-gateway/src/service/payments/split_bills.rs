@@ -75,8 +75,7 @@ async fn render_bill(app: &Service, me: &Customer, hold: Hold) -> Result<HoldRes
 /// same reference, and each attempt has its own hold.
 async fn latest(app: &Service, reference: &str) -> Result<Option<Hold>, Problem> {
     let PaymentId(reference) = parse(reference, "reference")?;
-    projection::catch_up(app).await?;
-    match app.with_db(move |db| db::holds::latest(db, &reference)).await? {
+    match projection::with_db(app, move |db| db::holds::latest(db, &reference)).await? {
         Some(row) => find(app, row.escrow()).await,
         None => Ok(None),
     }

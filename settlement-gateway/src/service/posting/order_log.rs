@@ -1,12 +1,11 @@
 //! The state machine of orders (docs/decisions/0036-keep-orders-in-the-journal.md).
 //!
 //! Each change appends the order's next version to the journal, in the same commit as the change to
-//! its hold. The journal accepts each version once, so of two racing changes one has no effect: the
-//! function returns `false`, and its caller loads the order and decides again.
+//! its hold. A function that loses a race has no effect, so callers run in [`versioned::update`].
 
 use super::instruction::{Instruction, PauseCheck};
 use super::transfer::{insufficient_funds, posting_error};
-use super::{holds, lookup};
+use super::{holds, lookup, versioned};
 use crate::bank::handle::AskBankError;
 use crate::base::error_code::ErrorCode;
 use crate::dto::orders::{CaptureMethod, Failure, OrderStatus, PaymentMethod};
@@ -75,31 +74,22 @@ pub(crate) fn is_order(hold: &Hold) -> bool {
 
 /// Reads an order, after recording any expiry that is due.
 pub(crate) async fn load(app: &Service, id: Id) -> Result<Option<Order>, Problem> {
-    for _ in 0..RETRIES_MAX {
-        projection::catch_up(app).await?;
-        let stored = app.with_db(move |db| orders::find(db, &id)).await?;
+    versioned::update(|| async {
+        let stored = projection::with_db(app, move |db| orders::find(db, &id)).await?;
         let Some(order) = retain_journalled(app, Vec::from_iter(stored)).await?.pop() else {
-            return Ok(None);
+            return Ok(Some(None));
         };
-        if !advance(app, &order.state).await? {
-            return Ok(Some(order));
-        }
-    }
-    Err(contended())
-}
-
-/// Filters out orders that are in the database but not in the journal, as after restoring only the
-/// journal from backup.
-pub(crate) async fn retain_journalled(
-    app: &Service,
-    mut all: Vec<Order>,
-) -> Result<Vec<Order>, Problem> {
-    let (past, network) = (app.bank.ask(|bank| bank.past().clone()).await?, app.network);
-    app.with_journal(move |journal| {
-        all.retain(|it| past.record(&network, it.state.record_id()).is_some());
-        journal.sound().map(|()| all)
+        let is_current = !advance(app, &order.state).await?;
+        Ok(is_current.then_some(Some(order)))
     })
     .await
+}
+
+pub(crate) async fn retain_journalled(
+    app: &Service,
+    all: Vec<Order>,
+) -> Result<Vec<Order>, Problem> {
+    versioned::retain_journalled(app, all, |it| it.state.record_id()).await
 }
 
 /// Applies any automatic state change that is due: expiry, cancellation because the payment link
@@ -145,10 +135,9 @@ async fn is_unrecorded(app: &Service, state: &State, refund: Refund) -> Result<b
     let reference = refund.reference();
     let Some((posted, _)) = lookup::find_posted(app, reference).await? else { return Ok(false) };
     let [from, to] = [state.account, refund.payer].map(CustomerId);
-    projection::catch_up(app).await?;
     Ok(posted.kind == OperationKind::Transfer { from, to }
         && posted.amount.minor() == refund.minor
-        && app.with_db(move |db| REFUNDS.get(db, &reference)).await?.is_none())
+        && projection::with_db(app, move |db| REFUNDS.get(db, &reference)).await?.is_none())
 }
 
 /// Whether an open order's payment link has been deactivated. A failed payment can reopen an order
@@ -230,11 +219,11 @@ pub(crate) async fn end_review(
     actor: Actor,
 ) -> Result<(), Problem> {
     let pot = hold.terms.pot();
-    projection::catch_up(app).await?;
-    let order = match app.with_db(move |db| orders::attempt(db, &pot.account().0)).await? {
-        Some(attempt) => load(app, attempt.order).await?,
-        None => None,
-    };
+    let order =
+        match projection::with_db(app, move |db| orders::attempt(db, &pot.account().0)).await? {
+            Some(attempt) => load(app, attempt.order).await?,
+            None => None,
+        };
     let Some(state) = order.map(|it| it.state).filter(|it| it.escrow() == Some(pot)) else {
         // No order uses this escrow hold: it has ended, or disaster recovery restored it without
         // its order.
@@ -249,14 +238,6 @@ pub(crate) async fn end_review(
         CaptureMethod::Manual => append(app, authorized(state.next(app.clock.micros()))).await?,
     };
     Ok(())
-}
-
-/// Maximum number of retries when a concurrent update to the same order wins.
-pub(crate) const RETRIES_MAX: usize = 32;
-
-pub(crate) fn contended() -> Problem {
-    Problem::unavailable("other requests are changing this order: try again")
-        .with_code(ErrorCode::OrderBusy)
 }
 
 /// Returns the error for a request that the order's status does not allow.
@@ -331,11 +312,9 @@ async fn finish(
     done: Result<(), AskBankError>,
 ) -> Result<bool, Problem> {
     projection::catch_up(app).await?;
-    match done {
-        Ok(()) => Ok(true),
-        Err(AskBankError::Refused(
-            HandleError::Operate(OperateError::Reference) | HandleError::Hold(HoldError::Ended(_)),
-        )) => Ok(false),
+    match versioned::is_committed(done) {
+        Ok(is_committed) => Ok(is_committed),
+        Err(AskBankError::Refused(HandleError::Hold(HoldError::Ended(_)))) => Ok(false),
         Err(AskBankError::Refused(HandleError::Operate(OperateError::Funds(_)))) => {
             Err(insufficient_funds())
         }

@@ -78,6 +78,15 @@ pub(crate) async fn catch_up(app: &Service) -> Result<(), Problem> {
     Ok(())
 }
 
+/// Runs `query` once the database reflects every journal event committed before the call.
+pub(crate) async fn with_db<T: Send + 'static>(
+    app: &Service,
+    query: impl FnOnce(&dyn Database) -> Result<T, StoreError> + Send + 'static,
+) -> Result<T, Problem> {
+    catch_up(app).await?;
+    app.with_db(query).await
+}
+
 /// Brings the database up to date with the journal before the gateway serves its first request.
 pub(crate) async fn start(app: &Service) -> Result<(), StoreError> {
     if let Err(problem) = recovery_records::assign_ids(app).await {

@@ -12,8 +12,7 @@ use crate::service::current_customer::find_open_account;
 use crate::service::error::Problem;
 use crate::service::idempotency::keyed;
 use crate::service::orders::{create, reload};
-use crate::service::posting::holds;
-use crate::service::posting::order_log::{self, RETRIES_MAX, contended};
+use crate::service::posting::{holds, order_log, versioned};
 use crate::service::safety::projection;
 use crate::storage::db::Database;
 use crate::storage::db::orders::{Id, KEYS, Order, derive_id};
@@ -40,12 +39,12 @@ pub(crate) async fn start(
     chosen: Option<u64>,
 ) -> Result<Order, Problem> {
     let (amount, key) = (amount(link, chosen)?, derive_id(&[b"link order", &link.id, key]));
-    for _ in 0..RETRIES_MAX {
+    versioned::update(|| async {
         if let Some(order) = create::find_by_key(app, key).await? {
             let is_same = order.state.amount_minor == amount;
             // Payers are anonymous and may choose the same key, so do not name the order.
             return is_same
-                .then_some(order)
+                .then_some(Some(order))
                 .ok_or_else(|| keyed::used("an order with a different `amount_minor`"));
         }
         let (count, last) = last_order(app, link).await?;
@@ -57,36 +56,38 @@ pub(crate) async fn start(
             && order.state.amount_minor == amount
             && order.state.expires_at > app.clock.now()
         {
-            return Ok(order.clone());
+            return Ok(Some(order.clone()));
         }
         app.cache.check_link_order_rate(&CustomerId(link.id).to_string())?;
         if let Some(order) = open {
-            cancel_if_open(app, order).await?;
-            continue;
+            return cancel_if_open(app, order).await.map(|_| None);
         }
         let key = if link.single_use { numbered_key(&link.id, count) } else { key };
         match create_order(app, link, key, amount).await {
             // Check again whether the link is active: a concurrent deactivation may have missed
             // this new order.
-            Ok(order) if is_inactive(app, link).await? => return cancel_if_open(app, order).await,
-            Ok(order) if order.state.amount_minor == amount => return Ok(order),
-            Err(problem) if !problem.has_code(ErrorCode::KeyUsed) => return Err(problem),
-            _ => {}
+            Ok(order) if is_inactive(app, link).await? => {
+                cancel_if_open(app, order).await.map(Some)
+            }
+            Ok(order) if order.state.amount_minor == amount => Ok(Some(order)),
+            Err(problem) if !problem.has_code(ErrorCode::KeyUsed) => Err(problem),
+            _ => Ok(None),
         }
-    }
-    Err(contended())
+    })
+    .await
 }
 
 /// Cancels an order, unless a payment arrives first.
-pub(super) async fn cancel_if_open(app: &Service, mut order: Order) -> Result<Order, Problem> {
-    for _ in 0..RETRIES_MAX {
+pub(super) async fn cancel_if_open(app: &Service, order: Order) -> Result<Order, Problem> {
+    versioned::update(|| async {
+        let order = reload(app, order.state.id).await?;
         if order.state.status != OrderStatus::Open {
-            return Ok(order);
+            return Ok(Some(order));
         }
         order_log::void(app, &order.state, Actor::Account(CustomerId(order.state.account))).await?;
-        order = reload(app, order.state.id).await?;
-    }
-    Err(contended())
+        Ok(None)
+    })
+    .await
 }
 
 fn amount(link: &Link, chosen: Option<u64>) -> Result<u64, Problem> {
@@ -134,8 +135,7 @@ async fn status_with(app: &Service, link: &Link, last: Option<&Order>) -> Result
 
 async fn is_inactive(app: &Service, link: &Link) -> Result<bool, Problem> {
     let id = link.id;
-    projection::catch_up(app).await?;
-    Ok(app.with_db(move |db| DEACTIVATED.get(db, &id)).await?.is_some()
+    Ok(projection::with_db(app, move |db| DEACTIVATED.get(db, &id)).await?.is_some()
         || find_open_account(app, CustomerId(link.account)).await?.is_none())
 }
 
@@ -164,10 +164,9 @@ fn numbered_key(link: &Id, number: u64) -> Id {
 async fn last_order(app: &Service, link: &Link) -> Result<(u64, Option<Order>), Problem> {
     if link.single_use {
         let id = link.id;
-        projection::catch_up(app).await?;
         // Search backwards for an order that still exists: if only the journal was restored from
         // backup, the database lists orders that were lost.
-        for number in (0..app.with_db(move |db| count_orders(db, &id)).await?).rev() {
+        for number in (0..projection::with_db(app, move |db| count_orders(db, &id)).await?).rev() {
             if let Some(order) = create::find_by_key(app, numbered_key(&id, number)).await? {
                 return Ok((number + 1, Some(order)));
             }

@@ -19,7 +19,8 @@ use crate::service::payments::pay::decode_entries;
 use crate::service::payments::refunds::{self, NOTES, Notes};
 use crate::service::policy::enforce;
 use crate::service::posting::instruction::Instruction;
-use crate::service::posting::order_log::{self, RETRIES_MAX, contended, missing};
+use crate::service::posting::order_log::{self, missing};
+use crate::service::posting::versioned;
 use crate::storage::db::orders::offline::{REFUNDS, Refund, RefundKind};
 use crate::storage::db::orders::{Id, Order, Payment, Source, State, attempt, derive_id};
 use hundi_journal::account::CustomerId;
@@ -47,14 +48,14 @@ pub(crate) async fn create(
     body: NewRefund,
 ) -> Result<dto::Refund, Problem> {
     let (notes, recalled) = (Notes::new(&body, Some(id))?, decode_entries(&body.entries)?);
-    for _ in 0..RETRIES_MAX {
+    versioned::update(|| async {
         let order = reload(app, id).await?;
         if let Some(made) = order.offline.refunds.iter().find(|it| it.key == key) {
             let is_same =
                 (made.kind == RefundKind::Amount).then_some(made.minor) == body.amount_minor;
             keyed::compare("refund", PaymentId(made.reference()), &[("amount_minor", is_same)])?;
             notes.store(app, (key, made.reference()), order.state.account).await?;
-            return read(app, me, made).await;
+            return read(app, me, made).await.map(Some);
         }
         let refund = plan(&order, key, body.amount_minor)?;
         let reference = refund.reference();
@@ -73,8 +74,9 @@ pub(crate) async fn create(
             }
             return Err(problem);
         }
-    }
-    Err(contended())
+        Ok(None)
+    })
+    .await
 }
 
 fn plan(order: &Order, key: Id, requested_minor: Option<u64>) -> Result<Refund, Problem> {
@@ -139,18 +141,18 @@ async fn return_surplus(Call { app, by: me, at: id, .. }: Call) -> Result<OrderR
 }
 
 async fn return_to(app: &Service, me: &Customer, id: Id, payer: Id) -> Result<(), Problem> {
-    for _ in 0..RETRIES_MAX {
+    versioned::update(|| async {
         let order = reload(app, id).await?;
         let Some((entry, minor)) = order.surplus().into_iter().find(|(it, _)| it.payer == payer)
         else {
-            return Ok(());
+            return Ok(Some(()));
         };
         let earlier = order.offline.refunds.iter().filter(|it| it.payer == payer).count() as u64;
         let key = derive_id(&[b"surplus", &entry.id, &earlier.to_be_bytes()]);
         let refund = Refund { key, entry: entry.id, payer, minor, kind: RefundKind::Surplus };
-        post(app, me, &order.state, refund, Vec::new()).await?;
-    }
-    Err(contended())
+        post(app, me, &order.state, refund, Vec::new()).await.map(|()| None)
+    })
+    .await
 }
 
 /// Posts a refund, unless the order has changed since `state`.
