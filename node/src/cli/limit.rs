@@ -63,7 +63,7 @@ fn render(client: &Client, balance: &Balance, currency: Currency) -> String {
     let mut shown = if balance.granted_minor == 0 {
         "you cannot pay offline now\n".to_owned()
     } else {
-        let one = show(balance.can_pay_now_minor, currency);
+        let one = show(balance.can_pay_in_parts_minor.max(balance.can_pay_now_minor), currency);
         let left = show(balance.left_minor, currency);
         format!("you can pay {left} in total, and up to {one} in one payment\n")
     };

@@ -206,7 +206,7 @@ pub(super) fn balance(client: &Client) -> Result<Report, Failure> {
         return Ok(Report::answered(shown, &balance));
     };
     let rows = [
-        ("can pay now", balance.can_pay_now_minor),
+        ("can pay now", balance.can_pay_in_parts_minor.max(balance.can_pay_now_minor)),
         ("left of your limit", balance.left_minor),
         ("sent, not settled", balance.promised_unsettled_minor),
         ("received, verified", balance.received_verified_minor),
