@@ -5,6 +5,7 @@ import { useEffect, useMemo, useState } from "/page/vendor/preact.js";
 import { ask } from "/page/device.js";
 import { billOf } from "/page/groups.js";
 import { answer } from "/page/online.js";
+import { returnRecalled } from "/page/purse.js";
 import { isForOneSale } from "/page/sale.js";
 import { say } from "/page/words.js";
 
@@ -171,7 +172,11 @@ export function useBank({ own, balance, payments = [] }, isWaiting) {
   }, [isThere, isSilent, list.all, balance?.left_minor, balance?.returning_minor, balance?.promised_unsettled_minor, balance?.received_settled_minor]);
   const [requests, setRequests] = useState([]);
   useEffect(() => {
-    if (isThere && !isSilent) return again(ASK_REQUESTS, () => ask("/v1/account/requests", {}), (said) => setRequests(said.requests));
+    const heard = (said) => {
+      setRequests(said.requests);
+      if (said.recall_grants) returnRecalled(said.recall_grants).catch(() => {});
+    };
+    if (isThere && !isSilent) return again(ASK_REQUESTS, () => ask("/v1/account/requests", {}), heard);
     setRequests([]);
   }, [isThere, isSilent]);
   const answered = ({ id }) => setRequests((all) => all.filter((it) => it.id !== id));

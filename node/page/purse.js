@@ -67,6 +67,13 @@ export async function fillAccount(minor) {
   if ((await recall(minor)).length > 0) await byLink(minor);
 }
 
+/** Returns what is left of the grants that the owner has recalled at the bank. The bank asks again until it has all of it. */
+export async function returnRecalled(serials) {
+  const { grants } = await ask("/v1/balance");
+  const minor = grants.filter((it) => serials.includes(it.serial)).reduce((sum, it) => sum + it.left_minor, 0);
+  if (minor > 0) await ask("/v1/recall", { amount_minor: minor });
+}
+
 /** The entries that bring the account to that sum; none where it has so much, or where this phone has too little. */
 async function recall(minor) {
   const lacks = await lacking(minor);

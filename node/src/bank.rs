@@ -7,6 +7,7 @@ mod data_plan;
 mod delegate_keys;
 mod membership;
 mod problem;
+mod recall;
 mod time_jumps;
 mod uplink;
 
@@ -56,6 +57,8 @@ pub struct BankLink {
     delegate_keys: Arc<DelegateKeys>,
     uplinks: Mutex<Vec<(Remote, Uplink)>>,
     time: Mutex<Reading>,
+    /// When the bank was last asked for a recall on the present connection.
+    recall_checked: Mutex<Option<Instant>>,
 }
 
 impl fmt::Debug for BankLink {
@@ -69,7 +72,9 @@ impl BankLink {
     pub fn start(daemon: Daemon, membership: Membership) -> Arc<Self> {
         let connectivity = Connectivity::default();
         connectivity.update(|state| state.plan = membership.stored().data_plan);
-        Self::start_with(daemon, membership, Arc::new(connectivity))
+        let link = Self::start_with(daemon, membership, Arc::new(connectivity));
+        tokio::spawn(recall::poll(Arc::downgrade(&link)));
+        link
     }
 
     fn start_with(
@@ -85,6 +90,7 @@ impl BankLink {
             membership,
             uplinks: Mutex::default(),
             time: Mutex::new(Reading::now()),
+            recall_checked: Mutex::default(),
         });
         link.update_uplinks();
         tokio::spawn(poll(Arc::downgrade(&link)));
@@ -226,6 +232,7 @@ impl BankLink {
             }
             "/v1/bank" => json!(membership.client.bank().await?),
             "/v1/question" => json!(membership.sign(body["about"].as_str().map(str::to_owned))),
+            recall::REQUESTS => recall::fetch_requests(self, &body).await?,
             "/v1/groups" => self.exchange_groups(&body).await?,
             "/v1/delegate-key" => self.delegate_keys.handle(body).await?,
             "/v1/box" => {

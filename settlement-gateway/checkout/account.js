@@ -3,6 +3,7 @@
 import { TOKEN, ask, useAction, useResource } from "/checkout/api.js";
 import { Icon, Problem, Title, plain } from "/checkout/parts.js";
 import { logOut, pay, pendingAttempt } from "/checkout/payment.js";
+import { Recall } from "/checkout/recall.js";
 import { session } from "/checkout/storage.js";
 import { say } from "/checkout/words.js";
 import { passkeys } from "/login/passkeys.js";
@@ -11,6 +12,7 @@ import { where } from "/page/where.js";
 import { money } from "/page/words.js";
 
 /** @typedef {import("./api.js").OrderProps} OrderProps */
+/** @typedef {{ account: string, number: string, name: string, currency: string, balance_minor: number, offline_minor: number }} OwnAccount */
 
 const passkey = passkeys(ask, say);
 
@@ -36,13 +38,16 @@ function Login({ order, redraw }) {
 
 /** @param {OrderProps & { redraw: () => void, action: ReturnType<typeof useAction> }} props */
 function Confirm({ order, refresh, redraw, action: { run, isBusy, error } }) {
-  /** @type {{ data?: { accounts: { account: string, number: string, name: string, currency: string, balance_minor: number }[] } }} */
-  const { data } = useResource("/v1/accounts");
+  /** @type {{ data?: { accounts: OwnAccount[] }, refresh: () => Promise<void> }} */
+  const { data, refresh: reload } = useResource("/v1/accounts");
   const [chosen, choose] = useState("");
   if (!data) return html`<p class="soft" role="status">${say("loading")}</p>`;
   const accounts = data.accounts.filter((it) => it.currency === order.currency);
   const pending = pendingAttempt(order.id);
   const from = pending?.body.from ?? (chosen || accounts[0]?.account);
+  const own = accounts.find((it) => it.account === from);
+  const needsRecall = own && own.balance_minor < order.amount_minor && order.amount_minor <= own.balance_minor + own.offline_minor;
+  const refusal = needsRecall && error?.code === "funds" ? { code: "funds-offline" } : error;
   const isManual = order.capture_method === "manual";
   const confirm = async () => pay(order.id, { from, place: order.asks_place ? await where() : undefined }).finally(refresh);
   const leave = () => run(async () => logOut(order.id))().then(redraw);
@@ -50,10 +55,12 @@ function Confirm({ order, refresh, redraw, action: { run, isBusy, error } }) {
     <fieldset class="methods" disabled=${Boolean(pending)}><legend class="unseen">${say("account")}</legend>
       ${accounts.map((it) => html`<label class="method">
         <input type="radio" name="from" checked=${it.account === from} onChange=${() => choose(it.account)} /><span><b>${plain(it.name)}</b>
-          <small>${say("balance", { digits: it.number.slice(-4), sum: money(it.balance_minor, it.currency) })}</small></span></label>`)}
+          <small>${say("balance", { digits: it.number.slice(-4), sum: money(it.balance_minor + it.offline_minor, it.currency) })}
+            ${it.offline_minor > 0 && ` · ${say("balance-offline", { sum: money(it.offline_minor, it.currency) })}`}</small></span></label>`)}
     </fieldset>
+    ${needsRecall && html`<${Recall} account=${from} minor=${order.amount_minor} reload=${reload} />`}
     ${isManual && html`<p class="soft">${say("manual")}</p>`}
-    ${pending && !isBusy ? html`<p class="note" role="alert">${say("unclear")}</p>` : html`<${Problem} error=${error} />`}
+    ${pending && !isBusy ? html`<p class="note" role="alert">${say("unclear")}</p>` : html`<${Problem} error=${refusal} />`}
     ${from ? html`<button class="do sign" aria-disabled=${isBusy}>
       ${say(isBusy ? "paying" : isManual ? "reserve" : "pay", { sum: money(order.amount_minor, order.currency) })}</button>`
     : html`<p class="note" role="alert">${say("refused-other-currency")}</p>`}

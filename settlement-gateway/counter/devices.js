@@ -1,14 +1,17 @@
 // Own phones and other devices: what each is called, and stopping one that is lost or stolen.
 
-import { html, useState } from "/page/vendor/preact.js";
+import { html, useEffect, useState } from "/page/vendor/preact.js";
 import { ask } from "/counter/api.js";
-import { forget, useData } from "/counter/data.js";
+import { forget, refresh, useData } from "/counter/data.js";
 import { Named } from "/counter/named.js";
 import { Do, given, Problem, Screen } from "/counter/parts.js";
-import { date, money, say, told } from "/counter/words.js";
+import { clock, date, money, say, told } from "/counter/words.js";
+
+/** How often a pending recall is checked, in milliseconds. */
+const RECALL_POLL_MS = 3000;
 
 /** What a device is called; with the end of its key where another one is called the same. */
-function nameOf(device, all) {
+export function nameOf(device, all) {
   const called = ({ label, kind }) => label ?? say(`device-${kind ?? "other"}`);
   const isOne = all.filter((it) => called(it) === called(device)).length === 1;
   return isOne ? called(device) : `${called(device)} · ${device.author.slice(-4)}`;
@@ -19,6 +22,24 @@ function factsOf({ joined, frozen, frozen_at: at, offline_minor: minor, currency
   const sum = money(minor, currency);
   if (!frozen) return [joined && say("device-since", { day: date(joined) }), minor > 0 && say("device-aside", { sum })];
   return [say(`device-${frozen}`), at && date(at), minor > 0 && back && say("device-back", { sum, day: date(back) })];
+}
+
+/** Offers to recall a device's offline money, or shows the state of its recall. */
+function Recall({ device, name }) {
+  const path = `/v1/devices/${device.author}/recall`;
+  const { data: recall } = useData(path);
+  const [problem, setProblem] = useState();
+  const isPending = recall?.status === "pending";
+  useEffect(() => {
+    const timer = isPending && setInterval(() => document.hidden || refresh(), RECALL_POLL_MS);
+    return () => clearInterval(timer);
+  }, [isPending]);
+  const send = (to) => () => ask(to, {}).then(() => setProblem(undefined), (refused) => setProblem(told(refused))).then(refresh);
+  const note = isPending ? say("device-recall-pending", { day: date(recall.back_by) })
+    : recall?.kept_until && say("device-recall-kept", { day: date(recall.kept_until), time: clock(recall.kept_until) });
+  return html`${note && html`<div><small role="status">${note}</small><button onClick=${send(`${path}/cancel`)}>${say("device-recall-cancel")}</button></div>`}
+    ${!isPending && device.offline_minor > 0 && html`<div><button aria-label=${say("device-recall-one", { name })} onClick=${send(path)}>${say("device-recall")}</button></div>`}
+    ${problem && html`<div><${Problem} text=${problem} /></div>`}`;
 }
 
 /** The one question before a device is stopped. */
@@ -59,7 +80,8 @@ export function Devices({ author }) {
   }
   const line = (device) => html`<li key=${device.author}><div><span><a href="#/devices/${device.author}"><b>${nameOf(device, all)}</b></a>
       <small>${factsOf(device).filter(Boolean).join(" · ")}</small></span>
-    ${!device.frozen && html`<button aria-label=${say("device-stop-one", { name: nameOf(device, all) })} onClick=${() => setLost(device)}>${say("device-stop")}</button>`}</div></li>`;
+    ${!device.frozen && html`<button aria-label=${say("device-stop-one", { name: nameOf(device, all) })} onClick=${() => setLost(device)}>${say("device-stop")}</button>`}</div>
+    ${!device.frozen && html`<${Recall} device=${device} name=${nameOf(device, all)} />`}</li>`;
   return html`<${Screen} key="all" title=${say("devices")}>${given(found, () => all.length > 0
     ? html`<p class="soft">${say("devices-why")}</p><ul class="list">${all.map(line)}</ul>`
     : html`<p class="soft">${say("devices-none")}</p>`)}</${Screen}>`;

@@ -5,6 +5,7 @@ import { hasWallet } from "/counter/api.js";
 import { mostOf, Wards } from "/counter/care.js";
 import { useData, useMe } from "/counter/data.js";
 import { Notices, useOff } from "/counter/details.js";
+import { nameOf } from "/counter/devices.js";
 import { beginAnew, sent } from "/counter/draft.js";
 import { exchangeable } from "/counter/exchange.js";
 import { schemesOf } from "/counter/merchant-code.js";
@@ -17,13 +18,19 @@ const ANSWERS = { declined: "request-declined-own", paid: "request-paid" };
 const ANSWERED_MS = 2 * 86_400_000;
 
 /** What is on an account, and what of it can be paid now. Several accounts are told apart by their names. */
-function Account({ name, isOnly, paysNothing, most, currency, balance_minor: balance, offline_minor: offline, pending_minor: pending }) {
+function Account({ account, name, isOnly, paysNothing, most, currency, balance_minor: balance, offline_minor: offline, pending_minor: pending }) {
   const payable = Math.min(balance, most.today);
-  const fact = (name, minor) => html`<div><dt>${say(name)}</dt><dd>${money(minor, currency)}</dd></div>`;
-  return html`<section class="account"><h2>${isOnly ? say(paysNothing && payable === balance ? "held" : "balance") : name}</h2><${Big} minor=${isOnly ? payable : balance} currency=${currency} />
-    <dl>${payable < balance && (isOnly ? fact("held", balance) : fact("balance", payable))}
+  const fact = (name, minor, parts) => html`<div><dt>${say(name, parts)}</dt><dd>${money(minor, currency)}</dd></div>`;
+  const devices = useData(offline > 0 && "/v1/devices").data?.devices ?? [];
+  const phones = devices.filter((it) => it.account === account && it.offline_minor > 0);
+  const elsewhere = phones.reduce((rest, it) => rest - it.offline_minor, offline);
+  const online = paysNothing && payable === balance ? "held" : "balance";
+  return html`<section class="account"><h2>${isOnly ? say(offline > 0 ? "offline-whole" : online) : name}</h2><${Big} minor=${isOnly && offline === 0 ? payable : balance + offline} currency=${currency} />
+    <dl>${offline > 0 ? fact(online, payable) : payable < balance && (isOnly ? fact("held", balance) : fact("balance", payable))}
       ${payable < balance && most.day !== undefined && [fact("day-max", most.day), fact("left-today", most.today)]}${most.once < payable && fact("most", most.once)}
-      ${offline > 0 && fact("offline", offline)}${pending > 0 && fact("pending", pending)}</dl></section>`;
+      ${phones.map((it) => fact("offline-on", it.offline_minor, { name: nameOf(it, devices) }))}
+      ${elsewhere > 0 && fact("offline", elsewhere)}${pending > 0 && fact("pending", pending)}</dl>
+    ${phones.some((it) => !it.frozen) && html`<a class="more" href="#/devices">${say("offline-recall")}</a>`}</section>`;
 }
 
 const Asked = ({ title, requests }) => requests.length > 0 && html`<section><h2>${title}</h2><ul class="list">

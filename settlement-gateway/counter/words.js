@@ -58,7 +58,12 @@ export const has = (name) => name in words;
 export const otherLanguage = () => toNext(language);
 
 /** Why something was refused: in the reader's language where that has words for it. */
-export const told = ({ code, message }) => words[`refused-${code}`] ?? message;
+export function told({ code, message, params }) {
+  const recallable = code === "funds" ? params?.devices?.filter((it) => !it.is_frozen) : undefined;
+  if (!recallable?.length) return words[`refused-${code}`] ?? message;
+  const offline = recallable.reduce((sum, it) => sum + it.offline_minor, 0);
+  return say("offline-refused", { online: money(params.online_minor, params.currency), offline: money(offline, params.currency) });
+}
 
 /** A sum that came or went, with its sign. */
 export const change = (minor, currency) => `${minor < 0 ? "−" : "+"} ${money(Math.abs(minor), currency)}`;

@@ -4,9 +4,9 @@ import { decimals } from "/page/words.js";
 
 /** Why something was not done; `status` is 0 when no answer came. */
 class Refused extends Error {
-  constructor({ status, detail, code }) {
+  constructor({ status, detail, code, params }) {
     super(detail);
-    Object.assign(this, { status, code });
+    Object.assign(this, { status, code, params });
   }
 }
 

@@ -39,6 +39,7 @@ pub mod passkeys;
 pub(crate) mod payment_links;
 pub mod payments;
 pub(crate) mod rails;
+pub(crate) mod recalls;
 pub(crate) mod refunds;
 pub mod restores;
 pub mod risk;

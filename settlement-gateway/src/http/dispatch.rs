@@ -6,6 +6,7 @@ use super::statuses::Statuses;
 use crate::dto::change_requests::REASON_HEADER;
 use crate::dto::integrations::Key;
 use crate::service::access::Access;
+use crate::service::accounts::reserves;
 use crate::service::command::{Call, Caller, Command, InputKind, Reply};
 use crate::service::current_customer::CurrentCustomer;
 use crate::service::error::Problem;
@@ -35,7 +36,7 @@ pub(crate) fn admin_routes<S: Clone + Send + Sync + 'static>(app: &Arc<Service>)
 /// Builds the routes of the customer API's endpoints. Authentication middleware must run first and
 /// add the `CurrentCustomer` to the request extensions.
 pub(crate) fn customer_routes<S: Clone + Send + Sync + 'static>(app: &Arc<Service>) -> Routes<S> {
-    routes(&CUSTOMER_COMMANDS, app, run_customer_command)
+    routes(&CUSTOMER_COMMANDS, app, run_explaining_funds)
 }
 
 /// The access policies of one API's routes, for its authentication middleware.
@@ -158,6 +159,21 @@ async fn read_keyed_input<By: Caller>(
     let input = read_input(command.input, request).await?;
     let keyed = key.map(|key| KeyedRequest::new(caller, uri.path(), key.as_bytes(), &input));
     Ok((keyed.transpose()?, input))
+}
+
+/// Runs a customer's request. If an account has too little money, the error says where the rest is.
+async fn run_explaining_funds(
+    command: &'static Command<CurrentCustomer>,
+    call: Call<CurrentCustomer>,
+    request: Request,
+) -> Result<Reply, Problem> {
+    let (app, me) = (Arc::clone(&call.app), Arc::clone(&call.by));
+    match run_customer_command(command, call, request).await {
+        Err(problem) if problem.short_account.is_some() => {
+            Err(Box::pin(reserves::explain_to_customer(&app, &me, problem)).await)
+        }
+        done => done,
+    }
 }
 
 async fn run_customer_command(

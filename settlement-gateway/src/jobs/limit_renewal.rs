@@ -7,6 +7,7 @@
 use crate::bank::handle::AskBankError;
 use crate::base::bounds::{RENEWAL_BATCH_SIZE, RENEWAL_RECHECKS_MAX};
 use crate::service::Service;
+use crate::service::offline::online_floor::{OnlineFloor, online_balance};
 use crate::service::offline::renewal::build_renewal;
 use crate::service::offline::supervised;
 use crate::service::risk::auto_limits;
@@ -21,6 +22,13 @@ use std::mem;
 use std::sync::{Arc, PoisonError};
 use std::time::Duration;
 use tokio::time::Instant;
+
+/// How long a device that its online floor has blocked is skipped, unless its account's balance or
+/// its settings change. Computing a shop's floor at every check would read its orders each time.
+const BLOCKED_SECONDS: u64 = 600;
+
+/// The devices that their online floor has blocked, with the online balance and the time.
+type Blocked = BTreeMap<PublicKey, (u64, u64)>;
 
 /// Background job that issues devices new offline spending allowances (grants), up to their limits.
 #[derive(Debug)]
@@ -39,6 +47,7 @@ impl Renewer {
         // `later` collects new deferrals and replaces `waiting` once that is empty.
         let (mut waiting, mut later) = (BTreeSet::new(), BTreeSet::new());
         let (mut pending_requests, mut loaded_all) = (BTreeMap::new(), false);
+        let mut blocked = Blocked::new();
         let mut next = Instant::now() + self.interval;
         loop {
             let signals = &self.app.monitor.renewals;
@@ -55,7 +64,10 @@ impl Renewer {
             here.extend(
                 pending_requests.iter().filter(|(_, (is_more, ..))| *is_more).map(|it| *it.0),
             );
+            to_check.iter().for_each(|author| _ = blocked.remove(author));
             if Instant::now() >= next {
+                let now = self.app.clock.now();
+                blocked.retain(|_, (_, at)| now.abs_diff(*at) < BLOCKED_SECONDS);
                 if !loaded_all && let Some(mut all) = self.devices_with_limits().await {
                     // Check every device once after startup: renewals may have become due while the
                     // gateway was down.
@@ -81,7 +93,7 @@ impl Renewer {
             to_check.extend(pending_requests.keys().chain(&here));
             let to_check: Vec<PublicKey> = to_check.into_iter().collect();
             for part in to_check.chunks(RENEWAL_BATCH_SIZE) {
-                match self.check_devices(part, &mut pending_requests, &here).await {
+                match self.check_devices(part, &mut pending_requests, &here, &mut blocked).await {
                     Ok(wait) => later.extend(wait),
                     Err(AskBankError::Stopping) => return,
                     Err(error) => {
@@ -116,6 +128,7 @@ impl Renewer {
         authors: &[PublicKey],
         pending_requests: &mut BTreeMap<PublicKey, RenewalRequest>,
         here: &BTreeSet<PublicKey>,
+        blocked: &mut Blocked,
     ) -> Result<Vec<PublicKey>, AskBankError> {
         let requests = authors.iter().filter_map(|key| Some((*key, *pending_requests.get(key)?)));
         let requests: Vec<(PublicKey, RenewalRequest)> = requests.collect();
@@ -136,7 +149,7 @@ impl Renewer {
                 let is_here = |(author, _): &(PublicKey, RenewalSettings)| here.contains(author);
                 let here = rows.iter().filter(|row| is_here(row)).map(|(author, _)| *author);
                 let here = here.collect();
-                self.renew(rows, here).await
+                self.renew(rows, here, blocked).await
             }
             Ok(Err(error)) => {
                 tracing::warn!(%error, "limits cannot be read");
@@ -150,6 +163,7 @@ impl Renewer {
         &self,
         rows: Vec<(PublicKey, RenewalSettings)>,
         here: BTreeSet<PublicKey>,
+        blocked: &mut Blocked,
     ) -> Result<Vec<PublicKey>, AskBankError> {
         let now = u32::try_from(self.app.clock.now()).unwrap_or(u32::MAX);
         let monitor = Arc::clone(&self.app.monitor);
@@ -166,7 +180,9 @@ impl Renewer {
                             Some(Err(_)) => monitor.limits.count("grants_per_device"),
                             _ => {}
                         }
-                        due.push((author, standing, is_here));
+                        let device = bank.authors().get(&author);
+                        let online = device.map_or(0, |it| online_balance(bank, it));
+                        due.push((author, standing, is_here, online));
                         later.push(author);
                     }
                     Renewal::Later => later.push(author),
@@ -177,13 +193,27 @@ impl Renewer {
         });
         let (due, later) = query.await?;
         let mut inputs = Vec::new();
-        for (author, standing, is_here) in due {
+        for (author, standing, is_here, online) in due {
+            if blocked.get(&author).is_some_and(|(before, _)| *before == online) {
+                continue;
+            }
             let issued = |standing| build_renewal(&self.app, author, standing, is_here);
             let input = issued(standing).await?;
             // Skip risk scoring if the offline limit is forced to zero, as by an account pause or a
             // kill switch. No score can change that, and the device is due again at every check.
             if matches!(&input, Input::Renew { standing, .. } if standing.limit.is_zero()) {
                 inputs.push(input);
+                continue;
+            }
+            let floor = match OnlineFloor::load(&self.app, author).await {
+                Ok(floor) => floor,
+                Err(problem) => {
+                    tracing::warn!(?problem, "a renewal failed and will be retried");
+                    continue;
+                }
+            };
+            if floor.blocks(&self.app, author, standing, is_here).await? {
+                blocked.insert(author, (online, self.app.clock.now()));
                 continue;
             }
             // Postpone the new offline allowance if the risk score that sets its limit is
@@ -193,7 +223,7 @@ impl Renewer {
                 continue;
             };
             let input = if now == standing { input } else { issued(now).await? };
-            match supervised::intercept(&self.app, input).await {
+            match supervised::intercept(&self.app, input, floor).await {
                 Ok(unsupervised) => inputs.extend(unsupervised),
                 Err(problem) => tracing::warn!(?problem, "a renewal failed and will be retried"),
             }

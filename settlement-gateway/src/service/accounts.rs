@@ -10,5 +10,6 @@ pub(crate) mod device_owners;
 pub(crate) mod manage;
 pub(crate) mod receipts;
 pub(crate) mod recovered;
+pub(crate) mod reserves;
 pub(crate) mod tills;
 pub(crate) mod trial_balance;

@@ -6,7 +6,7 @@ use crate::base::format::show_moment;
 use crate::dto;
 use crate::storage::journal::StoreError;
 use axum::http::{HeaderValue, StatusCode};
-use hundi_journal::account::Account;
+use hundi_journal::account::{Account, CustomerId};
 use hundi_journal::bank::HandleError;
 use hundi_journal::clearing::ClearingError;
 use hundi_journal::grant::{EnrolError, IssueGrantError};
@@ -32,6 +32,8 @@ pub(crate) struct Problem {
     pub(crate) params: Option<Box<Value>>,
     /// The delay for the `Retry-After` header.
     pub(crate) retry_after: Option<Duration>,
+    /// For a `funds` error, the account that has too little. Not part of the response.
+    pub(crate) short_account: Option<CustomerId>,
 }
 
 impl Problem {
@@ -44,6 +46,7 @@ impl Problem {
             rules: Box::default(),
             params: None,
             retry_after: None,
+            short_account: None,
         }
     }
 
@@ -69,6 +72,12 @@ impl Problem {
 
     pub(crate) fn with_params(self, params: Value) -> Self {
         Self { params: Some(params.into()), ..self }
+    }
+
+    /// Records which account has too little money, so that the response can say where the rest is.
+    pub(crate) fn short_of(self, account: Account) -> Self {
+        let Account::Customer(account) = account else { return self };
+        Self { short_account: Some(account), ..self }
     }
 
     /// Keeps only the status and code, and replaces the message.
@@ -286,10 +295,9 @@ impl From<HandleError> for Problem {
             HandleError::Operate(OperateError::Funds(Account::GuaranteePool)) => {
                 Self::conflict(advised("run `operate provision` first, or reduce the amount"))
             }
-            HandleError::Operate(OperateError::Funds(Account::Customer(_))) => {
-                Self::conflict(advised(
-                    "reduce the amount, or fund the account first. Funds reserved for its devices are released when they run `hundi close`",
-                ))
+            HandleError::Operate(OperateError::Funds(account @ Account::Customer(_))) => {
+                Self::conflict(advised("reduce the amount, or fund the account first"))
+                    .short_of(*account)
             }
             HandleError::IssueGrant(IssueGrantError::Funds)
             | HandleError::Operate(OperateError::Funds(_)) => {

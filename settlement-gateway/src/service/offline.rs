@@ -8,6 +8,8 @@ pub(crate) mod grants;
 pub(crate) mod imports;
 pub(crate) mod integrity;
 pub(crate) mod limits;
+pub(crate) mod online_floor;
+pub(crate) mod recalls;
 pub(crate) mod renewal;
 pub(crate) mod settlement_status;
 pub(crate) mod supervised;

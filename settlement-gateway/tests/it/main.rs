@@ -56,6 +56,7 @@ mod policy;
 mod programs;
 mod push;
 mod rebuild;
+mod recalls;
 mod register;
 mod released;
 mod restored_holds;

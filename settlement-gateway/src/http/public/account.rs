@@ -17,7 +17,7 @@ use crate::service::events::family::{self, FamilyQuery, FamilyView};
 use crate::service::events::push::{self, SubscriptionAction};
 use crate::service::input::{Body, query};
 use crate::service::offline::grants::freeze_lost;
-use crate::service::offline::{integrity, limits, supervised};
+use crate::service::offline::{integrity, limits, recalls, supervised};
 use crate::service::payments::activity::{MovementSnapshot, list_movements};
 use crate::service::payments::contacts::CONTACTS_MAX;
 use crate::service::payments::{list, payment_codes, phone_sales, requests};
@@ -31,7 +31,6 @@ use axum::Json;
 use axum::extract::State;
 use axum::http::{HeaderMap, StatusCode};
 use hundi_api::Done;
-use hundi_api::customer::Requests;
 use hundi_api::phone_wallet::{Account, Contact, Contacts, PushStatus, SignedQuery};
 use hundi_journal::account::{Account as JournalAccount, CustomerId};
 use hundi_ledger::device_request::DeviceRequest;
@@ -172,13 +171,20 @@ pub(super) async fn payments(
     Ok(Json(PhonePayments { page: via::label(&public.app, page).await?, elsewhere }))
 }
 
-/// Lists the pending payment requests addressed to the account.
+/// Lists the pending payment requests addressed to the account. During a recall, `recall_grants`
+/// lists the grants whose unspent money the device should return.
 pub(super) async fn requests(
     State(public): PublicState,
     Body(signed_query): Body<SignedQuery>,
-) -> Result<Json<Requests>, Problem> {
-    let (_, customer) = authenticate_device(&public, &signed_query).await?;
-    requests::list_payable(&public.app, customer).await.map(Json)
+) -> Result<Json<Value>, Problem> {
+    let (author, customer) = authenticate_device(&public, &signed_query).await?;
+    let payable = requests::list_payable(&public.app, customer).await?;
+    let (mut response, grants) =
+        (json!(payable), recalls::requested_grants(&public.app, author.key).await?);
+    if !grants.is_empty() {
+        response["recall_grants"] = json!(grants);
+    }
+    Ok(Json(response))
 }
 
 /// Returns the customer's spending supervision arrangements (mandates), payment approvals and

@@ -1,7 +1,7 @@
 //! Deposits, withdrawals and transfers that staff or the operator post.
 
 use super::manage::{find, find_open, show_account};
-use super::{cash_slips, tills};
+use super::{cash_slips, reserves, tills};
 use crate::dto::accounts::{
     Account, Fund, OperationKind as Kind, OperationRequest, OperationResponse,
 };
@@ -123,11 +123,9 @@ async fn post_operation(
     {
         tills::assign_to_till(app, by, &operation).await?;
     }
-    checked
-        .post(app)
-        .await?
-        .map(drop)
-        .map_err(|error| Problem::from(error).in_currency(operation.currency))
+    let Err(error) = checked.post(app).await? else { return Ok(()) };
+    let problem = Problem::from(error).in_currency(operation.currency);
+    Err(reserves::explain_to_staff(app, operation.currency, problem).await)
 }
 
 /// Looks up the account to credit. A closed account is accepted only if the operation with

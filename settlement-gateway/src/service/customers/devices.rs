@@ -1,18 +1,21 @@
-//! Device management for customers: listing and labelling their devices, and freezing a lost one
-//! from any browser.
+//! Device management for customers: listing and labelling their devices, recalling their offline
+//! money, and freezing a lost one from any browser.
 
 use super::corrections;
 use crate::base::delegate_mark;
 use crate::base::error_code::ErrorCode;
 use crate::base::terminal_key;
-use crate::dto::integrations::ApiScope::Read;
+use crate::dto::integrations::ApiScope::{Read, Refund};
+use crate::dto::recalls::{DeviceRecall, NewDeviceRecall};
 use crate::service::accounts::trial_balance::available_balance;
 use crate::service::command::{act, change, read};
-use crate::service::current_customer::AccessLevel::Owner;
+use crate::service::current_customer::AccessLevel::{Authenticated, Owner};
 use crate::service::current_customer::{Call, Command, Customer};
 use crate::service::error::Problem;
+use crate::service::input::{Body, OptionalBody};
 use crate::service::offline::grants::{freeze_lost, reason_name};
-use crate::service::{Service, parse};
+use crate::service::offline::recalls;
+use crate::service::{Service, amount, parse};
 use crate::storage::db::devices;
 use blake3::Hash;
 use hundi_api::customer::{Device, Devices, Label};
@@ -21,12 +24,24 @@ use hundi_journal::account::{Account, CustomerId};
 use hundi_journal::bank::Bank;
 use hundi_ledger::id::{AuthorId, PublicKey};
 use hundi_ledger::money::Currency;
+use hundi_node::api::openapi::describe_operation;
 
 pub(crate) fn commands() -> Vec<Command> {
     vec![
         read("/v1/devices", "List your devices", list).scopes(&[Read]),
         change(Owner, "/v1/devices/{author}/label", "Label a device", label),
         act(Owner, "/v1/devices/{author}/freeze", "Freeze a lost device permanently", freeze),
+        change(
+            Authenticated,
+            "/v1/devices/{author}/recall",
+            "Recall a device's offline money",
+            recall,
+        )
+        .scopes(&[Refund])
+        .optional_body(describe_operation::<OptionalBody<NewDeviceRecall>, Body<DeviceRecall>>),
+        read("/v1/devices/{author}/recall", "Get a device's recall", show_recall).scopes(&[Read]),
+        act(Authenticated, "/v1/devices/{author}/recall/cancel", "Cancel a recall", cancel_recall)
+            .scopes(&[Refund]),
     ]
 }
 
@@ -101,6 +116,28 @@ async fn label(
     let label = corrections::parse_label(&body.label)?;
     app.with_db(move |db| devices::set_label(db, &author, &label)).await?;
     render(&app, &me).await
+}
+
+async fn recall(
+    Call { app, by: me, at: author, .. }: Call,
+    body: NewDeviceRecall,
+) -> Result<DeviceRecall, Problem> {
+    let author = find_own_device(&app, &me, &author).await?;
+    body.keep_online_minor.map(amount).transpose()?;
+    app.cache.check_update_rate(&me.key)?;
+    recalls::create(&app, author, body.keep_online_minor).await
+}
+
+async fn show_recall(Call { app, by: me, at: author, .. }: Call) -> Result<DeviceRecall, Problem> {
+    recalls::show(&app, find_own_device(&app, &me, &author).await?).await
+}
+
+async fn cancel_recall(
+    Call { app, by: me, at: author, .. }: Call,
+) -> Result<DeviceRecall, Problem> {
+    let author = find_own_device(&app, &me, &author).await?;
+    app.cache.check_update_rate(&me.key)?;
+    recalls::cancel(&app, author).await
 }
 
 /// Freezes a lost device permanently and revokes the customer's other sessions. Not rate-limited,

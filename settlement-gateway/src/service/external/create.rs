@@ -283,7 +283,7 @@ async fn run_plugins<'a>(
     let (account, currency) = (Account::Customer(paid.from), paid.currency);
     let balance = app.bank.ask(move |bank| available_balance(bank, account, currency)).await?;
     if paid.recalled.is_empty() && balance < paid.amount.minor() {
-        return Err(insufficient_funds());
+        return Err(insufficient_funds().short_of(account));
     }
     save_details(app, state, details).await?;
     Ok(screened)

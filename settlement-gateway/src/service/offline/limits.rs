@@ -1,5 +1,6 @@
 //! Standing offline limits: per-device spending limits that renew automatically until changed.
 
+use super::online_floor::OnlineFloor;
 use super::renewal::{build_renewal, guardian_cap};
 use super::{cards, grants, integrity, supervised};
 use crate::dto::grants::{Device, StandingLimit};
@@ -117,7 +118,8 @@ pub(crate) async fn set_limit(
     // A device's offline funds are topped up only if it has been in contact with the bank. Staff
     // normally set a limit at the customer's request, so count that as contact.
     let renewal = build_renewal(app, key, standing, !keeps_wish).await?;
-    if let Some(renewal) = supervised::intercept(app, renewal).await? {
+    let floor = OnlineFloor::load(app, key).await?;
+    if let Some(renewal) = supervised::intercept(app, renewal, floor).await? {
         app.bank.handle(vec![renewal]).await?;
     }
     app.monitor.renewals.schedule_check(key);

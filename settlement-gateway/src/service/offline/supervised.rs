@@ -2,6 +2,7 @@
 //! revoked once issued, so each is sized to stay within the spending policy's caps however it is
 //! spent.
 
+use super::online_floor::OnlineFloor;
 use super::renewal::build_renewal;
 use super::{cards, integrity};
 use crate::base::delegate_mark;
@@ -29,7 +30,7 @@ use hundi_node::money::parse_currency;
 use std::cell::Cell;
 
 /// A spending grant this close to expiry may have expired by the time a top-up is applied.
-const EXPIRY_MARGIN_SECONDS: u64 = 60;
+pub(super) const EXPIRY_MARGIN_SECONDS: u64 = 60;
 
 /// Returns the offline limit that a delegate's or minor's spending policy allows now, before
 /// deducting today's spending.
@@ -106,9 +107,13 @@ fn usable_tier(db: &dyn Database, account: CustomerId, now: u64) -> Result<Optio
     Ok((!is_barred).then(|| customer.tier()))
 }
 
-/// Tops up the offline limit of a delegate's or minor's device within its spending policy. For any
-/// other device, returns the command for the caller to apply.
-pub(crate) async fn intercept(app: &Service, renewal: Input) -> Result<Option<Input>, Problem> {
+/// Tops up a device's offline limit within `floor` and any delegate's or minor's spending policy.
+/// If neither applies, returns the command for the caller to apply.
+pub(crate) async fn intercept(
+    app: &Service,
+    renewal: Input,
+    floor: OnlineFloor,
+) -> Result<Option<Input>, Problem> {
     let Input::Renew { author: key, standing, .. } = renewal else { return Ok(Some(renewal)) };
     let device = app.bank.ask(move |bank| {
         Some((bank.authors().get(&key)?.customer, delegate_mark::is_marked(bank, &key)))
@@ -122,9 +127,10 @@ pub(crate) async fn intercept(app: &Service, renewal: Input) -> Result<Option<In
         None => Ok((false, mandates::guardianship(db, &account)?)),
     });
     match mandate.await? {
-        (_, Some(mandate)) => renew(app, &mandate, key, renewal).await.map(|()| None),
+        (_, Some(mandate)) => renew(app, &mandate, key, renewal, floor).await.map(|()| None),
         // Never top up a delegate's device if the record of its delegation was lost.
-        (is_delegate_key, None) => Ok(Some(renewal).filter(|_| !is_delegate_key)),
+        (true, None) => Ok(None),
+        (false, None) => floor.enforce(app, renewal).await,
     }
 }
 
@@ -133,6 +139,7 @@ async fn renew(
     mandate: &Mandate,
     key: PublicKey,
     mut renewal: Input,
+    floor: OnlineFloor,
 ) -> Result<(), Problem> {
     if !mandate.is_active() || mandate.policy.offline_bound() == 0 {
         return Ok(());
@@ -170,8 +177,9 @@ async fn renew(
         if let Input::Renew { standing, .. } = &mut renewal {
             // Issue nothing if the device's offline funds have changed since the snapshot: after a
             // settled payment, the same limit would add more than `top_up`.
-            standing.limit =
+            let limit =
                 if funds.is_current(bank) { standing.limit.min(total) } else { Amount::ZERO };
+            standing.limit = floor.cap(bank, &key, limit, now);
         }
         renewal
     });
@@ -222,7 +230,8 @@ pub(crate) async fn reconcile(app: &Service, id: Id, is_requested: bool) -> Resu
     }
     for (key, standing) in load_limits(app, Some(active)).await? {
         if is_requested {
-            renew(app, &mandate, key, build_renewal(app, key, standing, true).await?).await?;
+            let renewal = build_renewal(app, key, standing, true).await?;
+            renew(app, &mandate, key, renewal, OnlineFloor::load(app, key).await?).await?;
         }
         app.monitor.renewals.schedule_check(key);
     }

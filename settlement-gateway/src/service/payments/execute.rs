@@ -113,7 +113,9 @@ async fn screen_and_post<'a>(
         kyc_limits::release_daily_limit(app, me, paid).await?;
     }
     Err(match error {
-        AskBankError::Refused(HandleError::Operate(OperateError::Funds(_))) => insufficient_funds(),
+        AskBankError::Refused(HandleError::Operate(OperateError::Funds(account))) => {
+            insufficient_funds().short_of(account)
+        }
         AskBankError::Refused(HandleError::Operate(OperateError::Itself)) => {
             let detail = "an account cannot pay itself: choose another payee";
             Problem::input(detail).with_code(ErrorCode::SameAccount)

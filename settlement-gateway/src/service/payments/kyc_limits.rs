@@ -208,7 +208,7 @@ async fn apply_guardian_limits(
     let read_balance = move |bank: &Bank| bank.books().balance(Account::Customer(from), currency);
     if paid.recalled.is_empty() && i128::from(amount.minor()) > app.bank.ask(read_balance).await? {
         // Reject early, so that an unfunded payment does not use up the daily limit.
-        return Err(insufficient_funds());
+        return Err(insufficient_funds().short_of(Account::Customer(from)));
     }
     let (limit, today) = (
         allowance_policy(allowance, currency).day_max_minor,

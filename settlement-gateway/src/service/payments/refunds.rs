@@ -275,10 +275,10 @@ async fn post(
         }
     };
     Err(match error {
-        AskBankError::Refused(HandleError::Operate(OperateError::Funds(_))) => {
+        AskBankError::Refused(HandleError::Operate(OperateError::Funds(account))) => {
             let detail =
                 "there is not enough money in the account: refund less, or add money first";
-            Problem::conflict(detail).with_code(ErrorCode::Funds)
+            Problem::conflict(detail).with_code(ErrorCode::Funds).short_of(account)
         }
         AskBankError::Refused(HandleError::Operate(OperateError::Returned(_))) => {
             posting_error(error, refund.currency).with_code(ErrorCode::Returned)

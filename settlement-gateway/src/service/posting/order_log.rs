@@ -315,8 +315,8 @@ async fn finish(
     match versioned::is_committed(done) {
         Ok(is_committed) => Ok(is_committed),
         Err(AskBankError::Refused(HandleError::Hold(HoldError::Ended(_)))) => Ok(false),
-        Err(AskBankError::Refused(HandleError::Operate(OperateError::Funds(_)))) => {
-            Err(insufficient_funds())
+        Err(AskBankError::Refused(HandleError::Operate(OperateError::Funds(account)))) => {
+            Err(insufficient_funds().short_of(account))
         }
         Err(error) => {
             Err(posting_error(error, parse_currency(&next.currency).map_err(Problem::internal)?))

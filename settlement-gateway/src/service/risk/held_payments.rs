@@ -47,7 +47,7 @@ pub(super) async fn open(
     });
     let (balance, waiting) = read.await?;
     if paid.recalled.is_empty() && balance < amount.minor() {
-        return Err(insufficient_funds());
+        return Err(insufficient_funds().short_of(Account::Customer(from)));
     }
     if app.state.is_throttled && uncleared(app, waiting).await?.len() >= HELD_PER_ACCOUNT_MAX {
         let detail = format!(

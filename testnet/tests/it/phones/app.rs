@@ -160,6 +160,35 @@ fn background_app_is_notified_once_per_payment() {
 
 #[test]
 #[ignore = "quick: needs page"]
+fn phone_returns_recalled_money_except_what_it_spent_offline() {
+    let mut bank = Counter::open().unwrap();
+    let [asha, ravi] = ["Asha", "Ravi"].map(|name| Phone::joined(&bank, name));
+    let token = asha.post("/v1/logins/device", json!({}))["token"].take();
+    let author = asha.account()["devices"][0]["author"].take();
+    let path = format!("/v1/devices/{}/recall", author.as_str().unwrap());
+    // Asha uses her login on another device.
+    let as_asha = |path: &str, order: Value| {
+        let call = json!({ "path": path, "token": token, "order": order });
+        ravi.call("/v1/counter", call)["answer"].take()
+    };
+    bank.close().unwrap();
+    let payment = asha.pay(&ravi, 30_000);
+    let settings = asha.kill();
+    bank.reopen().unwrap();
+    until("the recall is requested", || as_asha(&path, json!({}))["status"] == "pending");
+
+    let asha = Phone::start(settings);
+    until("the money is back", || as_asha(&path, Value::Null)["status"] == "completed");
+    ravi.wait_for_state(&payment, "settled");
+    assert_eq!([&asha, &ravi].map(|it| it.account()["balance_minor"].take()), [470_000, 430_000]);
+    assert_eq!(asha.get("/v1/balance")["left_minor"], 0);
+
+    as_asha(&format!("{path}/cancel"), json!({}));
+    until("the limit is renewed", || asha.get("/v1/balance")["left_minor"] == 100_000);
+}
+
+#[test]
+#[ignore = "quick: needs page"]
 fn only_single_use_payment_requests_offer_bluetooth() {
     let mut bank = Counter::open().unwrap();
     let [asha, ravi] = ["Asha", "Ravi"].map(|name| Phone::joined(&bank, name));

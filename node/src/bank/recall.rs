@@ -1,0 +1,64 @@
+//! Recalls that the owner has requested at the bank: the device returns its unspent offline money
+//! by paying itself. The bank announces them in the list of payment requests.
+
+use super::{BankLink, POLL_INTERVAL, RelayedProblem};
+use crate::daemon::{Daemon, Stopped};
+use hundi_engine::ask;
+use hundi_ledger::money::Amount;
+use serde_json::Value;
+use std::sync::{PoisonError, Weak};
+use std::time::{Duration, Instant};
+
+pub(super) const REQUESTS: &str = "/v1/account/requests";
+/// Interval between checks while the link stays up. An open wallet checks more often.
+const CHECK_INTERVAL: Duration = Duration::from_secs(60);
+
+/// Fetches the account's payment requests, and carries out any recall that comes with them.
+pub(super) async fn fetch_requests(link: &BankLink, body: &Value) -> Result<Value, RelayedProblem> {
+    *link.recall_checked.lock().unwrap_or_else(PoisonError::into_inner) = Some(Instant::now());
+    let mut response = link.membership.request(REQUESTS, body).await?;
+    let grants = response.as_object_mut().and_then(|it| it.remove("recall_grants"));
+    if let Some(serials) = grants.and_then(|it| serde_json::from_value(it).ok()) {
+        // If the daemon has stopped, the bank repeats the recall after the next start.
+        _ = return_unspent(&link.daemon, serials).await;
+    }
+    Ok(response)
+}
+
+async fn return_unspent(daemon: &Daemon, serials: Vec<u16>) -> Result<(), Stopped> {
+    let now = daemon.clock().now_s();
+    let unspent = daemon.ask(move |engine, shelf| {
+        let grants = engine.balance(now, shelf).map(|it| it.grants).unwrap_or_default();
+        let recalled = grants.iter().filter(|it| serials.contains(&it.serial.0));
+        Amount::new(recalled.map(|it| it.left.minor()).sum()).unwrap_or_default()
+    });
+    let amount = unspent.await?;
+    if !amount.is_zero()
+        && let Err(error) = daemon.command(ask::Recall { amount }).await?
+    {
+        tracing::warn!(%error, "cannot return the recalled offline money");
+    }
+    Ok(())
+}
+
+/// Background task: checks for a recall on each connection to the bank, and while it lasts.
+pub(super) async fn poll(weak: Weak<BankLink>) {
+    while let Some(link) = weak.upgrade() {
+        if is_due(&link)
+            && let Err(refused) = fetch_requests(&link, &Value::Null).await
+        {
+            tracing::debug!(detail = refused.problem.detail, "cannot check for a recall");
+        }
+        drop(link);
+        tokio::time::sleep(POLL_INTERVAL).await;
+    }
+}
+
+fn is_due(link: &BankLink) -> bool {
+    let is_connected = link.is_online() && link.membership.digits().is_none();
+    let mut checked = link.recall_checked.lock().unwrap_or_else(PoisonError::into_inner);
+    if !is_connected {
+        *checked = None;
+    }
+    is_connected && checked.is_none_or(|at| at.elapsed() >= CHECK_INTERVAL)
+}
