@@ -4,7 +4,6 @@
 //! consent but never revive one. Consents are not cached: every gateway reads them on each request.
 
 use crate::base::error_code::ErrorCode;
-use crate::dto::integrations::ApiScope::Read;
 use crate::service::command::{act, change, read};
 use crate::service::current_customer::AccessLevel::Authenticated;
 use crate::service::current_customer::{Call, Command, Customer};
@@ -34,7 +33,7 @@ const OPEN_MAX: usize = 20;
 
 pub(crate) fn commands() -> Vec<Command> {
     vec![
-        read("/v1/consents", "List consents to share statements", list).scopes(&[Read]),
+        read("/v1/consents", "List consents to share statements", list),
         change(
             Authenticated,
             "/v1/consents",
