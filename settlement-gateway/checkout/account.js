@@ -3,6 +3,7 @@
 import { TOKEN, ask, useAction, useResource } from "/checkout/api.js";
 import { Icon, Problem, Title, plain } from "/checkout/parts.js";
 import { logOut, pay, pendingAttempt } from "/checkout/payment.js";
+import { Questions, readAnswers } from "/checkout/questions.js";
 import { Recall } from "/checkout/recall.js";
 import { session } from "/checkout/storage.js";
 import { say } from "/checkout/words.js";
@@ -41,6 +42,7 @@ function Confirm({ order, refresh, redraw, action: { run, isBusy, error } }) {
   /** @type {{ data?: { accounts: OwnAccount[] }, refresh: () => Promise<void> }} */
   const { data, refresh: reload } = useResource("/v1/accounts");
   const [chosen, choose] = useState("");
+  const form = useRef(null);
   if (!data) return html`<p class="soft" role="status">${say("loading")}</p>`;
   const accounts = data.accounts.filter((it) => it.currency === order.currency);
   const pending = pendingAttempt(order.id);
@@ -49,15 +51,17 @@ function Confirm({ order, refresh, redraw, action: { run, isBusy, error } }) {
   const needsRecall = own && own.balance_minor < order.amount_minor && order.amount_minor <= own.balance_minor + own.offline_minor;
   const refusal = needsRecall && error?.code === "funds" ? { code: "funds-offline" } : error;
   const isManual = order.capture_method === "manual";
-  const confirm = async () => pay(order.id, { from, place: order.asks_place ? await where() : undefined }).finally(refresh);
+  const confirm = async () =>
+    pay(order.id, { from, answers: readAnswers(order, form.current), place: order.asks_place ? await where() : undefined }).finally(refresh);
   const leave = () => run(async () => logOut(order.id))().then(redraw);
-  return html`<${Title} text=${say("confirm")} /><form onSubmit=${run(confirm)}>
+  return html`<${Title} text=${say("confirm")} /><form ref=${form} onSubmit=${run(confirm)}>
     <fieldset class="methods" disabled=${Boolean(pending)}><legend class="unseen">${say("account")}</legend>
       ${accounts.map((it) => html`<label class="method">
         <input type="radio" name="from" checked=${it.account === from} onChange=${() => choose(it.account)} /><span><b>${plain(it.name)}</b>
           <small>${say("balance", { digits: it.number.slice(-4), sum: money(it.balance_minor + it.offline_minor, it.currency) })}
             ${it.offline_minor > 0 && ` · ${say("balance-offline", { sum: money(it.offline_minor, it.currency) })}`}</small></span></label>`)}
     </fieldset>
+    ${order.questions && html`<fieldset class="methods" disabled=${Boolean(pending)}><${Questions} order=${order} /></fieldset>`}
     ${needsRecall && html`<${Recall} account=${from} minor=${order.amount_minor} reload=${reload} />`}
     ${isManual && html`<p class="soft">${say("manual")}</p>`}
     ${pending && !isBusy ? html`<p class="note" role="alert">${say("unclear")}</p>` : html`<${Problem} error=${refusal} />`}
@@ -83,7 +87,8 @@ export function TestPayers(/** @type {OrderProps} */ { order, refresh }) {
   const payAs = (/** @type {string} */ phone, /** @type {string} */ password) => async () => {
     await logIn(order.id, ask("/v1/logins", { phone, password }));
     const method = ["account", "wallet", "qr"].find((it) => order.payment_methods.includes(it));
-    await pay(order.id, { payment_method: method }).finally(() => logOut(order.id)).finally(refresh);
+    const answers = { name: "Test payer", note: "Test note" };
+    await pay(order.id, { payment_method: method, answers }).finally(() => logOut(order.id)).finally(refresh);
   };
   return html`<${Title} text=${say("test")} /><div class="methods">${data?.payers.map((it) => html`
     <button class="method" aria-disabled=${isBusy} onClick=${run(payAs(it.login, it.password))}>

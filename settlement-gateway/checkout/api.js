@@ -10,12 +10,14 @@ import { money } from "/page/words.js";
  * @typedef {Error & { status?: number, code?: string }} Refusal `status` is 0 if no response arrived.
  * @typedef {{ id: string, status: string, bank: string, merchant: { name: string, is_verified: boolean }, currency: string,
  *   description: string | null, reference: string | null, items: { name: string, quantity: number, amount_minor: number }[],
+ *   discount: { name: string | null, amount_minor: number } | null,
+ *   questions: Record<string, { label: string | null, required: boolean } | null> | null,
  *   now_ms: number, is_sandbox: boolean }} Purchase
  * @typedef {Purchase & { amount_minor: number | null, amount_min_minor: number | null, amount_max_minor: number | null }} Link
  * @typedef {Purchase & { amount_minor: number, captured_minor: number, refunded_minor: number, capture_method: string,
  *   payment_methods: string[], payment_method: string | null, payment_prefix: string | null, payment_returned: boolean,
  *   expires_at: number, success_url: string | null, cancel_url: string | null, payment_link: string | null,
- *   wallet_url: string, asks_place: boolean }} Order
+ *   payment_visit: string | null, wallet_url: string, asks_place: boolean }} Order
  * @typedef {{ order: Order, refresh: () => Promise<void> }} OrderProps
  */
 

@@ -2,6 +2,8 @@
 
 import { ask, useAction } from "/checkout/api.js";
 import { Problem, Title } from "/checkout/parts.js";
+import { walletUrl } from "/checkout/payment.js";
+import { saveProgress } from "/checkout/storage.js";
 import { say } from "/checkout/words.js";
 import { look } from "/page/scan.js";
 import { html, useEffect, useRef, useState } from "/page/vendor/preact.js";
@@ -36,8 +38,8 @@ function Copy({ text }) {
 }
 
 /** @param {OrderProps} props */
-export const Qr = ({ order }) => html`<${Title} text=${say("qr")} /><${QrCode} text=${order.wallet_url} />
-  <p class="soft centred">${say("qr-text")}</p><${Copy} text=${order.wallet_url} />`;
+export const Qr = ({ order }) => html`<${Title} text=${say("qr")} /><${QrCode} text=${walletUrl(order)} />
+  <p class="soft centred">${say("qr-text")}</p><${Copy} text=${walletUrl(order)} />`;
 
 /** @param {{ onCode: (text: string) => void, onError: () => void }} props */
 function Camera({ onCode, onError }) {
@@ -65,6 +67,7 @@ export function Offline({ order, refresh, notify }) {
       const result = await ask(`/v1/checkout/${order.id}/offline`, { codes: [...codes].slice(-CODES_MAX) });
       setState({ result });
       if (result.status === "incomplete") return;
+      if (result.status === "paid") saveProgress(order.id, { hasHandedIn: true });
       codes.clear();
       setScanning(false);
       notify(["surplus", "rejected"].includes(result.status) ? `offline-${result.status}` : "");
@@ -79,7 +82,7 @@ export function Offline({ order, refresh, notify }) {
     setState({ error: new Error(say("no-camera")) });
   };
   return html`<${Title} text=${say("offline")} />
-    ${order.status === "open" && html`<p>${say("offline-first")}</p><${QrCode} text=${order.wallet_url} /><${Copy} text=${order.wallet_url} />`}
+    ${order.status === "open" && html`<p>${say("offline-first")}</p><${QrCode} text=${walletUrl(order)} /><${Copy} text=${walletUrl(order)} />`}
     <p>${say("offline-then")}</p>${isScanning && html`<${Camera} onCode=${submit} onError=${onError} />`}
     ${result?.status === "incomplete" && html`<p class="note" role="status">${say("offline-incomplete", result)}</p>`}
     <${Problem} error=${error} />

@@ -4,7 +4,7 @@ import { Account, TestPayers } from "/checkout/account.js";
 import { useResource } from "/checkout/api.js";
 import { Offline, Qr, QrCode } from "/checkout/codes.js";
 import { Icon, Page, Title, isWide } from "/checkout/parts.js";
-import { usePayer } from "/checkout/payment.js";
+import { usePayer, walletUrl } from "/checkout/payment.js";
 import { Result, ReturnLink } from "/checkout/result.js";
 import { say } from "/checkout/words.js";
 import { html, useEffect, useMemo, useState } from "/page/vendor/preact.js";
@@ -31,26 +31,27 @@ function TimeLeft(/** @type {{ order: Order }} */ { order }) {
     ${say(days > 1 ? "days-left" : hours > 1 ? "hours-left" : "time-left", { days, hours, time })}</p>`;
 }
 
-/** @param {{ name: string, icon?: string, href?: string }} props */
-const Method = ({ name, icon = name, href = `#${name}` }) => html`<button class="method" onClick=${() => location.assign(href)}>
+/** @param {{ name: string, icon?: string, href?: () => string }} props */
+const Method = ({ name, icon = name, href = () => `#${name}` }) => html`<button class="method" onClick=${() => location.assign(href())}>
   <${Icon} name=${icon} /><span><b>${say(name)}</b><small>${say(`${name}-hint`)}</small></span><${Icon} name="next" /></button>`;
 
 /** @param {{ order: Order, steps: string[] }} props */
 function Methods({ order, steps }) {
   const hasWallet = order.payment_methods.includes("wallet");
   const hasQr = isWide() && steps.includes("qr");
-  const wallet = order.wallet_url.replace("#order=", "#checkout=");
+  const wallet = () => walletUrl(order).replace("#order=", "#checkout=");
   /** @type {{ data?: { android?: { package?: string } } }} */
   const { data: apps } = useResource(hasWallet && /Android/.test(navigator.userAgent) && "/v1/app");
-  const [app, url] = [apps?.android?.package, encodeURIComponent(wallet)];
+  const app = apps?.android?.package;
+  const intent = (url = encodeURIComponent(wallet())) =>
+    `intent://open?url=${url}#Intent;scheme=hundi-app;package=${app};S.browser_fallback_url=${url};end`;
   return html`<${Title} text=${say("choose")} />
     ${order.capture_method === "manual" && html`<p class="soft">${say("manual")}</p>`}
-    ${hasQr && html`<${QrCode} text=${order.wallet_url} /><p class="soft centred">${say("qr-text")}</p>`}
+    ${hasQr && html`<${QrCode} text=${walletUrl(order)} /><p class="soft centred">${say("qr-text")}</p>`}
     <div class="methods">${steps.includes("test") && html`<${Method} name="test" />`}
       ${hasWallet && html`<${Method} name="wallet" href=${wallet} />`}
       ${steps.filter((it) => it !== "test" && !(hasQr && it === "qr")).map((name) => html`<${Method} name=${name} />`)}
-      ${app && html`<${Method} name="app" icon="wallet"
-        href="intent://open?url=${url}#Intent;scheme=hundi-app;package=${app};S.browser_fallback_url=${url};end" />`}</div>
+      ${app && html`<${Method} name="app" icon="wallet" href=${intent} />`}</div>
     <${ReturnLink} order=${order} url=${order.cancel_url} kind="text" />`;
 }
 

@@ -37,8 +37,9 @@ const Seal = ({ kind, children }) =>
   html`<span class="seal ${kind}" aria-hidden="true"><svg viewBox="0 0 100 100"><path pathLength="18" d=${SEAL_EDGE} /></svg>
     <b>${children}</b></span>`;
 
-/** Renders user-supplied text so that it cannot reorder itself or its neighbours. */
-export const plain = (/** @type {string} */ text) => html`<bdi>${text.replace(/[\p{Bidi_Control}\p{Cc}]/gu, "")}</bdi>`;
+/** Renders user-supplied text so that it cannot reorder itself or its neighbours. Line breaks and direction marks stay. */
+export const plain = (/** @type {string} */ text) =>
+  html`<bdi>${text.replace(/(?![\n\u061c\u200e\u200f])[\p{Bidi_Control}\p{Cc}]/gu, "")}</bdi>`;
 
 /** @param {{ error?: import("./api.js").Refusal }} props */
 export const Problem = ({ error }) => error && html`<p class="note" role="alert">${explain(error)}</p>`;
@@ -61,11 +62,13 @@ export const Outcome = ({ icon, title, text, children }) => html`<div class="out
   <${Seal} key=${icon} kind=${icon}><${Icon} name=${icon} /></${Seal}><${Title} text=${title} /><p>${text}</p></div>${children}`;
 
 /** @param {{ purchase: import("./api.js").Purchase }} props */
-function Items({ purchase: { items, currency } }) {
+function Items({ purchase: { items, discount, currency } }) {
   const list = html`<ul>${items.map((it) => html`<li><span>${it.quantity > 1 && `${it.quantity} × `}${plain(it.name)}</span>
     <b>${money(it.quantity * it.amount_minor, currency)}</b></li>`)}</ul>`;
   const fits = items.length <= (isWide() ? 8 : 3);
-  return fits ? list : html`<details><summary>${say("items", { count: items.length })}</summary>${list}</details>`;
+  return html`${fits ? list : html`<details><summary>${say("items", { count: items.length })}</summary>${list}</details>`}
+    ${discount && html`<ul><li><span>${say("discount")} ${plain(discount.name ?? "")}</span>
+      <b>−${money(discount.amount_minor, currency)}</b></li></ul>`}`;
 }
 
 /** @param {{ purchase: import("./api.js").Order | import("./api.js").Link, children: unknown }} props */

@@ -10,6 +10,7 @@ import { useEffect, useState } from "/page/vendor/preact.js";
 /** The wallet leaves the ID of its payment here before it returns. */
 const WALLET_PAYMENT = "checkout.payment";
 const attemptKey = (/** @type {string} */ id) => `checkout.attempt.${id}`;
+const VISIT_DIGITS = 16;
 let hasLostRace = false;
 
 /** @returns {Attempt | null} The request that was sent without a response, if any. */
@@ -34,10 +35,17 @@ export async function pay(/** @type {string} */ id, body = {}) {
   logOut(id);
 }
 
+/** Returns the order's wallet link, marked so that this browser recognises the payment of a wallet that opens it. */
+export function walletUrl(/** @type {import("./api.js").Order} */ { id, wallet_url }) {
+  if (!progress(id).visit) saveProgress(id, { visit: newKey().slice(0, VISIT_DIGITS) });
+  return wallet_url.replace(`#order=${id}`, `$&&visit=${progress(id).visit}`);
+}
+
 /**
  * Returns who made the order's current payment. A status alone proves nothing, because several people may have the page open.
+ * "possible" means that this browser showed a code, and a wallet paid without saying which: it was offline, or is an older one.
  * @param {import("./api.js").Order} [order]
- * @returns {"self" | "other" | "unknown"}
+ * @returns {"self" | "possible" | "other" | "unknown"}
  */
 export function usePayer(order) {
   const [, redraw] = useState({});
@@ -54,6 +62,9 @@ export function usePayer(order) {
     else logOut(order.id);
   }, [order]);
   if (!order?.payment_prefix) return "unknown";
-  if ([progress(order.id).payment, session.getItem(WALLET_PAYMENT)].some(isCurrent)) return "self";
-  return hasLostRace ? "other" : "unknown";
+  const { payment, visit, hasHandedIn } = progress(order.id);
+  if ([payment, session.getItem(WALLET_PAYMENT)].some(isCurrent)) return "self";
+  if ((visit && visit === order.payment_visit) || (hasHandedIn && order.payment_method === "offline")) return "self";
+  if (hasLostRace) return "other";
+  return visit && !order.payment_visit && order.payment_method !== "account" ? "possible" : "unknown";
 }

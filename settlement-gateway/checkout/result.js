@@ -52,6 +52,7 @@ export function Result({ order, refresh, payer, steps }) {
   const isUnpaid = status === "cancelled" || status === "expired";
   const isOwn = payer === "self" && (status === "paid" || status === "authorized");
   const isOther = payer === "other";
+  const mayHavePaid = !isUnpaid && (payer === "self" || payer === "possible");
   const isSettling = status === "processing" && order.payment_method === "offline";
   const name = isOther ? "other" : isOwn ? `own-${status}` : isSettling ? "settling" : status;
   const [sum, refunded, rest] = [captured || total, order.refunded_minor, total - captured].map((it) => money(it, order.currency));
@@ -61,7 +62,7 @@ export function Result({ order, refresh, payer, steps }) {
     ${order.is_sandbox && name === "processing" && html`<${TestReview} order=${order} refresh=${refresh} />`}
     ${steps.includes("offline") && html`<a class="or" href="#offline">${say("offline-late")}</a>`}
     ${isUnpaid && order.payment_link && html`<a class="or" href="/pay/${order.payment_link}">${say("start-again")}</a>`}
-    <${ReturnLink} order=${order} url=${isUnpaid || isOther ? order.cancel_url : success_url} kind=${status === "processing" ? "or" : "do"} />
+    <${ReturnLink} order=${order} url=${mayHavePaid ? success_url : order.cancel_url} kind=${status === "processing" ? "or" : "do"} />
     ${isOwn && success_url && html`<${AutoReturn} order=${order} url=${success_url} />`}
     <p class="soft centred"><small>${say("order-id", order)}</small></p></${Outcome}>`;
 }

@@ -32,6 +32,8 @@ export const session = withFallback(() => sessionStorage);
 /**
  * @typedef {object} Progress This browser's progress with one order or link.
  * @property {string} [payment] The payment that it made for the order.
+ * @property {string} [visit] The random mark on the order's codes and wallet links that it has shown.
+ * @property {boolean} [hasHandedIn] Whether it handed in the offline payment that paid the order.
  * @property {boolean} [hasReturned] Whether it was already sent back to the shop, or chose to stay.
  * @property {string} [key] The idempotency key of its latest order from the link.
  * @property {number} [amount] That order's amount.

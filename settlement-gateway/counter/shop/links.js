@@ -14,6 +14,8 @@ import { date, money, say } from "/counter/words.js";
  *   account: string, reference?: string, till?: string, single_use: boolean, created_at: number, expires_at?: number }} LinkData
  */
 
+const QUESTIONS = ["name", "note"];
+
 /** @param {LinkData} link */
 const titleOf = (link) => link.description || link.reference || say("shop-link");
 
@@ -34,12 +36,15 @@ export function NewLink({ shop }) {
   const submit = () => {
     const amount = sum.trim() ? sumOf(sum, shop.currency) : undefined;
     if (amount?.wrong) return action.change({ wrong: amount.wrong });
+    const questions = QUESTIONS.filter((it) => action.form[`ask-${it}`]).map((it) =>
+      [it, { label: action.form[`label-${it}`]?.trim() || undefined, required: action.form[`ask-${it}`] === "required" }]);
     return action.send("/v1/payment-links", {
       account: shop.account,
       amount_minor: amount?.minor,
       description: description?.trim() || undefined,
       till: tills.find((it) => it.id === till)?.id,
       single_use: isSingleUse,
+      questions: questions.length > 0 ? Object.fromEntries(questions) : undefined,
     });
   };
   return html`<div class="narrow"><${ActionForm} action=${action} label=${say("shop-link-create")} submit=${submit} canClose=${false}>
@@ -47,6 +52,9 @@ export function NewLink({ shop }) {
     <${Field} ...${action.bind("description")} label=${say("shop-description")} maxlength="140" autocomplete="off" />
     ${tills.length > 0 && html`<${Choice} ...${action.bind("till")} label=${say("shop-till")}
       options=${["", ...tills.map((it) => it.id)].map((id) => [id, tillName(shop, id)])} />`}
+    ${QUESTIONS.map((it) => html`<${Choice} ...${action.bind(`ask-${it}`)} label=${say(`shop-ask-${it}`)}
+      options=${["", "optional", "required"].map((how) => [how, say(`shop-ask-${how || "no"}`)])} />
+      ${action.form[`ask-${it}`] && html`<${Field} ...${action.bind(`label-${it}`)} label=${say("shop-ask-label")} maxlength="100" autocomplete="off" />`}`)}
     <label class="tick"><input type="checkbox" checked=${isSingleUse} onChange=${() => action.change({ isSingleUse: !isSingleUse })} />
       ${say("shop-single-use")}</label><//></div>`;
 }

@@ -12,6 +12,8 @@ import { change, decimals, money, say } from "/counter/words.js";
  * @typedef {{ id: string, status: string, currency: string, amount_minor: number, captured_minor: number, refunded_minor: number,
  *   reference?: string, description?: string, till?: string, payment_method?: string, checkout_url: string, created_at: number,
  *   expires_at: number, paid_at?: number, capture_before?: number, metadata?: Record<string, string>, surplus_minor: number,
+ *   discount?: { name?: string, amount_minor: number }, payer?: { name?: string, delegate_name?: string },
+ *   questions?: Record<string, { label?: string } | null>, answers?: Record<string, string | null>,
  *   items?: { name: string, quantity: number, amount_minor: number }[] }} OrderData
  */
 
@@ -70,8 +72,12 @@ function Refunds({ order }) {
 /** @param {{ shop: import("/counter/shop/parts.js").Shop, id: string }} props */
 export function Order({ shop, id }) {
   return given(useData(`/v1/orders/${id}`), (/** @type {OrderData} */ order) => {
-    const { status, currency, captured_minor: captured, items = [], metadata = {} } = order;
+    const { status, currency, captured_minor: captured, items = [], metadata = {}, discount, payer } = order;
+    const answers = Object.entries(order.answers ?? {}).filter(([, answer]) => answer)
+      .map(([field, answer]) => [order.questions?.[field]?.label ?? say(`shop-answer-${field}`), answer]);
     const facts = {
+      payer: payer?.name,
+      delegate: payer?.delegate_name,
       ordered: captured > 0 && captured !== order.amount_minor && money(order.amount_minor, currency),
       "capture-before": status === "authorized" && order.capture_before && moment(order.capture_before),
       reference: order.reference,
@@ -88,9 +94,11 @@ export function Order({ shop, id }) {
         ${status === "open" && html`<${Share} url=${order.checkout_url} title=${shop.name} />`}<${Operations} order=${order} /></div>
       <div>${order.refunded_minor > 0 && html`<${Refunds} order=${order} />`}
         ${items.length > 0 && html`<section><h2>${say("shop-items")}</h2><ul class="list">${items.map((it) => html`<${Row} title=${it.name}
-          notes=${[`${it.quantity} × ${money(it.amount_minor, currency)}`]} sum=${money(it.quantity * it.amount_minor, currency)} />`)}</ul>
+          notes=${[`${it.quantity} × ${money(it.amount_minor, currency)}`]} sum=${money(it.quantity * it.amount_minor, currency)} />`)}
+          ${discount && html`<${Row} title=${say("shop-discount")} notes=${[discount.name]} sum=${change(-discount.amount_minor, currency)} />`}</ul>
           </section>`}
         <${Facts} facts=${facts} />
-        <dl class="facts">${Object.entries(metadata).map(([key, value]) => html`<div><dt>${key}</dt><dd>${value}</dd></div>`)}</dl></div></div>`;
+        <dl class="facts">${[...answers, ...Object.entries(metadata)].map(([key, value]) =>
+          html`<div><dt>${key}</dt><dd>${value}</dd></div>`)}</dl></div></div>`;
   });
 }

@@ -22,7 +22,7 @@ export function OrderList({ shop, filter, empty }) {
   const row = (/** @type {OrderData} */ it) => html`<${Row} title=${orderTitle(it)} href="#/shop/orders/${it.id}" status=${it.status}
     sum=${money(it.captured_minor || it.amount_minor, it.currency)}
     notes=${[it.surplus_minor > 0 && say("shop-surplus", { sum: money(it.surplus_minor, it.currency) }),
-      it.description && it.reference, it.till && tillName(shop, it.till), moment(it.created_at)]} />`;
+      it.payer?.name, it.description && it.reference, it.till && tillName(shop, it.till), moment(it.created_at)]} />`;
   return html`<${Pages} key=${path} path=${path} field="orders" row=${row} empty=${empty} />`;
 }
 

@@ -38,6 +38,8 @@ pub(crate) enum ErrorCode {
     Amount,
     /// The amount exceeds the largest that the bank can store.
     AmountTooLarge,
+    /// A required answer is missing, or an answer is too long or contains control characters.
+    Answers,
     /// The payment was already approved. Ask the payee for a refund.
     ApprovalApproved,
     /// The request for approval was cancelled. Nothing was paid.
@@ -136,6 +138,8 @@ pub(crate) enum ErrorCode {
     DeviceRestricted,
     /// The bank has not yet confirmed the six digits that the phone shows.
     Digits,
+    /// The discount needs `items`, must be less than their sum, and can have a name of one line.
+    Discount,
     /// The offline token was spent twice, and the bank is reviewing the payment.
     Disputed,
     /// The e-mail address is not valid.
@@ -485,6 +489,8 @@ pub(crate) enum ErrorCode {
     PolicySuspended,
     /// The push subscription is not valid.
     Push,
+    /// A question's label is too long, or is not one line.
+    Questions,
     /// The quote has expired. Get a new one.
     QuoteExpired,
     /// The quote was already executed.

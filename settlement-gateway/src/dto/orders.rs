@@ -78,11 +78,64 @@ fn one() -> u32 {
     1
 }
 
+/// An amount that is taken off the sum of an order's items.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
+#[serde(deny_unknown_fields)]
+pub(crate) struct OrderDiscount {
+    /// The name that the payer sees, such as a coupon code.
+    pub(crate) name: Option<String>,
+    /// The amount taken off, in minor units.
+    pub(crate) amount_minor: u64,
+}
+
+/// What the payer is asked before paying.
+#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
+#[serde(deny_unknown_fields)]
+pub(crate) struct OrderQuestions {
+    /// Asks for a name: one line of up to 255 characters.
+    pub(crate) name: Option<OrderQuestion>,
+    /// Asks for a note of up to 1,000 characters.
+    pub(crate) note: Option<OrderQuestion>,
+}
+
+/// A field that the payer fills in.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
+#[serde(deny_unknown_fields)]
+pub(crate) struct OrderQuestion {
+    /// The field's label, such as `Student's name`. Defaults to one in the payer's language.
+    pub(crate) label: Option<String>,
+    /// Whether a payment without an answer is refused.
+    #[serde(default)]
+    pub(crate) required: bool,
+}
+
+/// A payer's answers to an order's `questions`. The bank does not verify them.
+#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
+#[serde(deny_unknown_fields)]
+pub(crate) struct OrderAnswers {
+    /// The name that the payer typed.
+    pub(crate) name: Option<String>,
+    /// The note that the payer typed.
+    pub(crate) note: Option<String>,
+}
+
+/// The customer who pays an order, as the bank knows them.
+#[derive(Debug, Serialize, ToSchema)]
+pub(crate) struct OrderPayer {
+    /// The name on the paying account. Null for an offline payer who does not show their name.
+    pub(crate) name: Option<String>,
+    /// The delegate who paid from that account, if any.
+    pub(crate) delegate_name: Option<String>,
+    /// The paying account. Null for an offline payment, and during a review.
+    pub(crate) account: Option<String>,
+}
+
 /// A request to create an order.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
 #[serde(deny_unknown_fields)]
 pub(crate) struct NewOrder {
-    /// The total, in minor units. With `items` it is optional, and must equal their sum.
+    /// The total, in minor units. With `items` it is optional, and must equal their sum minus any
+    /// `discount`.
     pub(crate) amount_minor: Option<u64>,
     /// The currency code. Defaults to the account's.
     pub(crate) currency: Option<String>,
@@ -95,6 +148,10 @@ pub(crate) struct NewOrder {
     /// Up to 100 lines that the payer sees.
     #[serde(default)]
     pub(crate) items: Vec<OrderItem>,
+    /// An amount off the sum of `items`.
+    pub(crate) discount: Option<OrderDiscount>,
+    /// Asks the payer for a name or a note.
+    pub(crate) questions: Option<OrderQuestions>,
     /// Your own keys and values. The payer never sees them.
     #[serde(default)]
     pub(crate) metadata: BTreeMap<String, String>,
@@ -137,6 +194,14 @@ pub(crate) struct OrderResponse {
     pub(crate) description: Option<String>,
     /// The order's lines.
     pub(crate) items: Vec<OrderItem>,
+    /// The amount that was taken off the sum of `items`.
+    pub(crate) discount: Option<OrderDiscount>,
+    /// What the payer is asked.
+    pub(crate) questions: Option<OrderQuestions>,
+    /// What the payer answered. Only the merchant sees it.
+    pub(crate) answers: Option<OrderAnswers>,
+    /// Who made the order's current payment. Only the merchant sees it.
+    pub(crate) payer: Option<OrderPayer>,
     /// The merchant's keys and values. Empty for the payer.
     pub(crate) metadata: BTreeMap<String, String>,
     pub(crate) capture_method: CaptureMethod,
@@ -146,6 +211,8 @@ pub(crate) struct OrderResponse {
     pub(crate) payment_method: Option<PaymentMethod>,
     /// The payment's ID on the caller's statement. The merchant has one after capture.
     pub(crate) payment: Option<String>,
+    /// The payment's ID, the same for payer and merchant. The merchant has none during a risk review.
+    pub(crate) payment_id: Option<String>,
     /// The offline payments that name this order, whether or not they pay it. Empty for the payer.
     pub(crate) offline_payments: Vec<OfflinePayment>,
     /// Money from offline payments that is in the merchant's account, but does not pay the order.
@@ -286,4 +353,9 @@ pub(crate) struct PayOrder {
     /// For a minor: request the guardian's override if the policy refuses the payment.
     #[serde(default)]
     pub(crate) ask_guardian: bool,
+    /// The answers to the order's `questions`.
+    pub(crate) answers: Option<OrderAnswers>,
+    /// The `visit` in the scanned code, by which the checkout page that showed it recognises the
+    /// payment.
+    pub(crate) visit: Option<String>,
 }

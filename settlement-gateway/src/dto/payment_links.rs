@@ -1,6 +1,8 @@
 //! Payment links, and the payer's view of links and orders in the hosted checkout.
 
-use super::orders::{CaptureMethod, OrderItem, OrderStatus, PaymentMethod};
+use super::orders::{
+    CaptureMethod, OrderDiscount, OrderItem, OrderQuestions, OrderStatus, PaymentMethod,
+};
 use serde::{Deserialize, Serialize};
 use std::collections::BTreeMap;
 use utoipa::ToSchema;
@@ -26,6 +28,10 @@ pub(crate) struct NewPaymentLink {
     /// Up to 100 lines that the payer sees.
     #[serde(default)]
     pub(crate) items: Vec<OrderItem>,
+    /// An amount off the sum of `items`.
+    pub(crate) discount: Option<OrderDiscount>,
+    /// Asks the payer for a name or a note.
+    pub(crate) questions: Option<OrderQuestions>,
     /// Your own keys and values. The payer never sees them.
     #[serde(default)]
     pub(crate) metadata: BTreeMap<String, String>,
@@ -83,6 +89,10 @@ pub(crate) struct PaymentLink {
     pub(crate) description: Option<String>,
     /// The lines of each order.
     pub(crate) items: Vec<OrderItem>,
+    /// The amount off the sum of `items`.
+    pub(crate) discount: Option<OrderDiscount>,
+    /// What each payer is asked.
+    pub(crate) questions: Option<OrderQuestions>,
     /// The merchant's keys and values.
     pub(crate) metadata: BTreeMap<String, String>,
     /// Whether the link takes only one payment.
@@ -143,6 +153,10 @@ pub(crate) struct Purchase {
     pub(crate) description: Option<String>,
     /// The order's lines.
     pub(crate) items: Vec<OrderItem>,
+    /// The amount off the sum of `items`.
+    pub(crate) discount: Option<OrderDiscount>,
+    /// What the payer is asked. Send the `answers` with the payment.
+    pub(crate) questions: Option<OrderQuestions>,
     /// The gateway's time, in Unix milliseconds.
     pub(crate) now_ms: u64,
     /// Whether the gateway is a sandbox.
@@ -185,6 +199,8 @@ pub(crate) struct Checkout {
     pub(crate) payment_method: Option<PaymentMethod>,
     /// The start of the payer's payment ID, by which they recognise their own payment.
     pub(crate) payment_prefix: Option<String>,
+    /// The `visit` that the payment was made with, by which a page recognises that its code was paid.
+    pub(crate) payment_visit: Option<String>,
     /// Whether the last payment was being processed, and then failed.
     pub(crate) payment_returned: bool,
     /// The ID of the payment link that created the order.

@@ -42,8 +42,12 @@ pub(crate) struct NewRefund {
 pub(crate) struct Refund {
     pub(crate) id: String,
     pub(crate) status: PaymentStatus,
-    /// The ID of the refunded payment.
+    /// The refund's ID, the same for both parties.
+    pub(crate) refund_id: String,
+    /// The ID of the refunded payment on the statement that `id` is from.
     pub(crate) refund_of: Option<String>,
+    /// The ID of the refunded payment, the same for both parties.
+    pub(crate) payment_id: Option<String>,
     /// The ID of the refunded order, if any.
     pub(crate) order: Option<String>,
     /// The amount, in minor units.

@@ -165,6 +165,8 @@ pub(crate) struct SettlementLine {
     pub(crate) memo: String,
     /// The sale's payment, also on its refunds.
     pub(crate) payment: Option<String>,
+    /// That payment's ID, the same for payer and merchant.
+    pub(crate) payment_id: Option<String>,
     pub(crate) order: Option<String>,
     /// The order's reference.
     pub(crate) reference: Option<String>,

@@ -8,7 +8,9 @@ pub(crate) mod links;
 pub(crate) mod list;
 pub(crate) mod offline;
 pub(crate) mod pay;
-mod refunds;
+mod payers;
+mod questions;
+pub(crate) mod refunds;
 pub(crate) mod tills;
 
 use crate::base::error_code::ErrorCode;
@@ -76,11 +78,11 @@ async fn reload(app: &Service, id: Id) -> Result<Order, Problem> {
 }
 
 async fn show(Call { app, by: me, at: id, .. }: Call) -> Result<OrderResponse, Problem> {
-    Ok(render(&app, &find_own(&app, &me, &id).await?))
+    render(&app, &find_own(&app, &me, &id).await?).await
 }
 
 async fn show_to_staff(call: command::Call) -> Result<OrderResponse, Problem> {
-    Ok(render(&call.app, &find(&call.app, &call.at).await?))
+    render(&call.app, &find(&call.app, &call.at).await?).await
 }
 
 /// Captures an order's authorised payment, at most once. Repeating the request with the same amount
@@ -105,7 +107,7 @@ async fn capture(
                 if state.capture_method == CaptureMethod::Manual
                     && state.captured_minor == minor =>
             {
-                return Ok(Some(render(&app, &order)));
+                return render(&app, &order).await.map(Some);
             }
             (status, _) => {
                 return Err(status_error(
@@ -127,7 +129,7 @@ async fn capture(
 }
 
 async fn cancel_own(Call { app, by: me, at: id, .. }: Call) -> Result<OrderResponse, Problem> {
-    Ok(render(&app, &cancel(&app, find_own(&app, &me, &id).await?).await?))
+    render(&app, &cancel(&app, find_own(&app, &me, &id).await?).await?).await
 }
 
 /// Cancels an order that has not been captured, and returns any held money. Idempotent.
@@ -152,7 +154,12 @@ pub(crate) async fn cancel(app: &Service, order: Order) -> Result<Order, Problem
 }
 
 /// Builds the merchant's view of an order.
-pub(crate) fn render(app: &Service, order: &Order) -> OrderResponse {
+pub(crate) async fn render(app: &Service, order: &Order) -> Result<OrderResponse, Problem> {
+    payers::render_all(app, std::slice::from_ref(order)).await?.pop().ok_or_else(missing)
+}
+
+/// Builds an order's response, without its payer and their answers.
+fn outline(app: &Service, order: &Order) -> OrderResponse {
     let (state, details, hex) =
         (&order.state, order.details.clone(), |id| PaymentId(id).to_string());
     let payment = match state.live_payment().map(|it| it.source) {
@@ -171,11 +178,16 @@ pub(crate) fn render(app: &Service, order: &Order) -> OrderResponse {
         reference: details.reference,
         description: details.description,
         items: details.items,
+        discount: details.discount,
+        questions: details.questions,
+        answers: None,
+        payer: None,
         metadata: details.metadata,
         capture_method: state.capture_method,
         payment_methods: state.payment_methods.clone(),
         payment_method: state.live_payment().map(|it| it.method),
         payment,
+        payment_id: state.live_payment().filter(|it| !it.needs_review).map(|it| it.id()),
         offline_payments: offline::render(order),
         surplus_minor: order.surplus_minor(),
         last_payment_error: state.failure.map(|code| PaymentError { code, message: explain(code) }),

@@ -21,7 +21,11 @@ pub struct Sale {
 impl Sale {
     pub fn new(bank: &Api, shop: &Api, reference: &str) -> Self {
         let order = json!({ "amount_minor": 1_000, "reference": reference, "payment_methods": ["account", "offline"], "expires_s": 2 * DAY });
-        let id = shop.move_by(reference, "/v1/orders", &order).1["id"].as_str().unwrap().to_owned();
+        Self::with(bank, shop, reference, &order)
+    }
+
+    pub fn with(bank: &Api, shop: &Api, key: &str, order: &Value) -> Self {
+        let id = shop.move_by(key, "/v1/orders", order).1["id"].as_str().unwrap().to_owned();
         let url =
             shop.read(&format!("/v1/checkout/{id}"))["wallet_url"].as_str().unwrap().to_owned();
         let network = bank.read("/v1/status")["network"].as_str().unwrap().parse().unwrap();

@@ -1,6 +1,8 @@
 //! Orders: creating, paying, capturing, refunding and listing.
 
+mod contents;
 mod limits;
+mod payers;
 mod races;
 mod reviews;
 

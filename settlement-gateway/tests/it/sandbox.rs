@@ -234,6 +234,19 @@ fn check_offline_payers(bank: &Api, shop: &Api) {
     advance(bank, DAY);
     expect_events(&slow, &["order.created", "order.expired"]);
     assert_eq!(act(&slow, "deliver")["status"], "paid");
+
+    // A double spend reopens an expired order, which does not announce its expiry again.
+    let body = json!({ "amount_minor": 100, "payment_methods": ["offline"] });
+    let reopened = text(&shop.ok("/v1/orders", &body)["id"]).to_owned();
+    pay(&reopened, "offline_double_spend");
+    advance(bank, DAY);
+    expect_events(&reopened, &["order.created", "order.expired"]);
+    assert_eq!(act(&reopened, "deliver")["status"], "processing");
+    assert_eq!(act(&reopened, "decline")["status"], "expired");
+    expect_events(
+        &reopened,
+        &["order.created", "order.expired", "order.processing", "order.payment_failed"],
+    );
 }
 
 #[test]

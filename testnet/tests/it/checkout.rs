@@ -85,7 +85,7 @@ fn reopening_checkout_tab_does_not_charge_customer_twice() {
         &asha,
         &shop,
         "/v1/payment-links",
-        &json!({ "description": MARKUP, "success_url": thanks }),
+        &json!({ "description": MARKUP, "success_url": thanks, "questions": { "name": { "label": "Student" } } }),
     );
 
     asha.go(text(&link["url"])).unwrap();
@@ -127,6 +127,7 @@ fn reopening_checkout_tab_does_not_charge_customer_twice() {
 
     // The payment reaches the bank, but the response is lost.
     asha.run("const real = fetch; window.fetch = (...request) => real(...request).then(() => Promise.reject())").unwrap();
+    asha.write("#answer-name", "Tara").unwrap();
     asha.press("Pay ₹70").unwrap();
     check(&asha, "you will not pay twice");
     asha.reload().unwrap();
@@ -138,15 +139,18 @@ fn reopening_checkout_tab_does_not_charge_customer_twice() {
     asha.go(&checkout).unwrap();
     survives("You paid");
 
+    meera.write("#answer-name", "Kabir").unwrap();
     meera.press("Pay ₹70").unwrap();
     check(&meera, "Somebody else paid first");
     reopen(&meera);
     check(&meera, "This order is paid");
+    assert!(!meera.text().unwrap().contains("Return to"), "only the payer gets the success page");
     let orders = call(&asha, &shop, "/v1/orders", &Value::Null);
     assert!(
         orders["orders"][0]["captured_minor"] == 7_000 && orders["orders"][1].is_null(),
         "{orders}"
     );
+    assert_eq!(orders["orders"][0]["answers"]["name"], "Tara");
     call(&asha, &shop, &format!("/v1/orders/{id}/refunds"), &json!({}));
     meera.press("हिन्दी").unwrap();
     check(&meera, "लौटा दिए गए");

@@ -10,9 +10,11 @@ import { has, say } from "/page/words.js";
  * @typedef {{ name: string, quantity: number, amount_minor: number }} Item
  * @typedef {{ id: string, status: string, merchant: { name: string, is_verified: boolean }, amount_minor: number, currency: string,
  *   description?: string, reference?: string, items?: Item[], capture_method: string, payment_methods?: string[], wallet_url?: string,
+ *   discount?: { name?: string, amount_minor: number }, questions?: Record<string, { label?: string, required: boolean } | null>,
  *   amount_min_minor?: number, amount_max_minor?: number, paid_at?: number, asks_place?: boolean }} View
  *   The bank's view of an order or a payment link.
- * @typedef {{ id: string, isLink: boolean, isFromCheckout: boolean, code?: string }} Target `code` pays the order offline.
+ * @typedef {{ id: string, isLink: boolean, isFromCheckout: boolean, code?: string, visit?: string }} Target
+ *   `code` pays the order offline. `visit` tells the checkout page that its own link was paid.
  * @typedef {{ status?: number, code?: string, message: string }} Failure
  * @typedef {{ target: Target, own: any, balance: any, account: any, list: any[], settle: (payment: any) => void,
  *   go: import("../../platform.js").Go }} Props
@@ -28,7 +30,7 @@ const codeIn = (text) => text?.match(/&(pay=[^]+)/)?.[1];
 /** @type {(text: string) => Target} The link's host is ignored: only the wallet's own bank is ever asked. */
 export function readTarget(text) {
   const [, kind, id] = orderIn(text);
-  return { id, isLink: kind === "/pay/", isFromCheckout: kind === "checkout=", code: codeIn(text) };
+  return { id, isLink: kind === "/pay/", isFromCheckout: kind === "checkout=", code: codeIn(text), visit: text.match(/&visit=([\da-f]{16})/)?.[1] };
 }
 
 /** @type {(path: string, order?: object, key?: string) => Promise<View>} The checkout API needs no login. */

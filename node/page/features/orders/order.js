@@ -67,8 +67,18 @@ const onlineMethod = ({ payment_methods: accepted }, { isFromCheckout }) =>
   (isFromCheckout ? ["wallet", "qr"] : ["qr", "wallet"]).find((it) => accepted?.includes(it) ?? true);
 
 /** @param {{ view: View }} props */
-const Items = ({ view: { items = [], currency } }) => html`<ul class="order-items">${items.map(({ name, quantity, amount_minor: price }) =>
-  html`<li><span>${quantity > 1 && `${quantity} × `}<bdi>${name}</bdi></span><b>${money(quantity * price, currency)}</b></li>`)}</ul>`;
+const Items = ({ view: { items = [], discount, currency } }) => html`<ul class="order-items">${items.map(({ name, quantity, amount_minor: price }) =>
+  html`<li><span>${quantity > 1 && `${quantity} × `}<bdi>${name}</bdi></span><b>${money(quantity * price, currency)}</b></li>`)}
+  ${discount && html`<li><span>${say("order-discount")} <bdi>${discount.name}</bdi></span><b>−${money(discount.amount_minor, currency)}</b></li>`}</ul>`;
+
+/** @type {Record<string, number>} The longest answer to each question that a shop can ask. */
+const ANSWER_LENGTHS = { name: 255, note: 1000 };
+
+/** @param {View} view */
+const questionsOf = ({ questions }) => Object.entries(ANSWER_LENGTHS).flatMap(([field, length]) => {
+  const question = questions?.[field];
+  return question ? [{ field, length, label: question.label ?? say(`order-question-${field}`), isRequired: question.required }] : [];
+});
 
 /** @param {Props & { view: View, asked?: any, paid?: any, refusal?: Failure }} props `paid` is this wallet's earlier payment. */
 function ConfirmOnline(props) {
@@ -77,6 +87,7 @@ function ConfirmOnline(props) {
   const [typed, setTyped] = useState("");
   const [problem, setProblem] = useState(refusal ? explain(refusal) : "");
   const [key] = useState(newKey);
+  const [answers, setAnswers] = useState({});
   const { minor, wrong } = readAmount(view, typed);
   const [isOpen, isManual, method] = [["open", "active"].includes(view.status), view.capture_method === "manual", onlineMethod(view, target)];
   if (isOpen && asked && !method) return html`<${ConfirmOffline} ...${props} />`;
@@ -88,12 +99,19 @@ function ConfirmOnline(props) {
     : minor > available && say("above-account", { sum: money(available, currency) }));
   // A link's order is created only now, so that merely looking at a link leaves nothing behind.
   const draft = async () => {
+    const missing = questionsOf(view).find((it) => it.isRequired && !answers[it.field]?.trim());
+    if (missing) throw new Error(say("order-answer-missing", missing));
     const order = !target.isLink ? view
       : await atCheckout(`links/${view.id}/orders`, view.amount_minor ? {} : { amount_minor: minor }, `${key}-${minor}`)
         .catch((failure) => Promise.reject(new Error(explain(failure))));
+    // Others may have a link's order open too, and a visit of its own tells their pages that they did not pay. Older banks take none.
+    const visit = "payment_visit" in order ? target.visit ?? (target.isLink ? key.slice(0, 16) : undefined) : undefined;
     return {
       key, path: `/v1/orders/${order.id}/pay`, target: { ...target, id: order.id, isLink: false }, link: target.isLink && target.id,
-      order: { from: account?.account, payment_method: onlineMethod(order, target), place: order.asks_place ? await where() : undefined },
+      order: {
+        from: account?.account, payment_method: onlineMethod(order, target), place: order.asks_place ? await where() : undefined,
+        answers: view.questions ? answers : undefined, visit,
+      },
       name: merchant.name, memo: [reference, description].filter(Boolean).join(": "), currency, amount_minor: minor, returned_minor: 0,
       request: asked?.request, time: Math.floor(bankNow()), direction: "out", kind: "payment", state: "signed",
     };
@@ -110,7 +128,11 @@ function ConfirmOnline(props) {
         : !closed && html`<label>${say("how-much", { currency: sign(currency) })}<input class="large" inputmode="decimal" value=${typed}
           onInput=${(/** @type {any} */ it) => setTyped(it.target.value)} /></label>`}
       <${Problem} text=${obstacle || problem} />${isManual && !closed && html`<p class="small"><b>${say("order-authorize-why")}</b></p>`}
-      ${description && html`<p>${description}</p>`}<${Items} view=${view} />
+      ${description && html`<p class="order-description">${description}</p>`}<${Items} view=${view} />
+      ${!closed && questionsOf(view).map(({ field, length, label, isRequired }) => html`
+        <label><span><bdi>${label}</bdi>${!isRequired && ` ${say("order-optional")}`}</span>
+          <input dir="auto" maxlength=${length} required=${isRequired} value=${answers[field] ?? ""}
+            onInput=${(/** @type {any} */ it) => setAnswers({ ...answers, [field]: it.target.value })} /></label>`)}
       ${(view.asks_place ?? account?.asks_place) && !closed && html`<p class="soft small">${say("place-why")}</p>`}
       ${familyFeature && method && !closed && !wrong &&
         html`<${familyFeature.PayFrom} minor=${minor} currency=${currency} isOnly=${Boolean(obstacle)} draft=${draft} go=${go} />`}</${Slip}>

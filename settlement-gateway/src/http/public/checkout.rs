@@ -2,6 +2,8 @@
 //!
 //! Nothing here is limited by IP address, because many payers share one behind a carrier's NAT.
 
+mod preview;
+
 use super::{PublicListener, PublicState};
 use crate::dto::offline_orders::{OfflineCodes, OfflineSubmission};
 use crate::dto::payment_links::{Checkout, CheckoutLink, NewLinkOrder};
@@ -13,7 +15,7 @@ use crate::service::{idempotency, secret};
 use axum::extract::{Path, State};
 use axum::handler::Handler;
 use axum::http::{HeaderMap, header};
-use axum::response::IntoResponse;
+use axum::response::{Html, IntoResponse, Response};
 use axum::routing::get;
 use axum::{Json, Router};
 use hundi_node::api::openapi::{Routes, describe_operation};
@@ -51,13 +53,21 @@ pub(super) fn pages() -> Router<Arc<PublicListener>> {
 
 /// Serves a static file of the checkout, or for any other name the checkout page, which reports an
 /// unknown order ID in the payer's language.
-async fn page(Path(name): Path<String>) -> impl IntoResponse {
+async fn page(State(public): PublicState, Path(name): Path<String>) -> Response {
     let is_file = [".js", ".css", ".json"].iter().any(|it| name.ends_with(it));
     let headers = [
         (header::CONTENT_SECURITY_POLICY, CONTENT_SECURITY_POLICY),
         (header::X_FRAME_OPTIONS, "DENY"),
     ];
-    (headers, serve_file(&CHECKOUT, if is_file { &name } else { "index.html" }))
+    if is_file {
+        return (headers, serve_file(&CHECKOUT, &name)).into_response();
+    }
+    let mut page =
+        String::from_utf8_lossy(CHECKOUT.file("index.html").unwrap_or_default()).into_owned();
+    if let Some(tags) = preview::tags(&public.app, &name).await {
+        page = page.replacen("<title>Checkout</title>", &tags, 1);
+    }
+    (headers, Html(page)).into_response()
 }
 
 async fn show_order(

@@ -8,6 +8,7 @@ use crate::dto::payment_links::{Checkout, CheckoutLink, CheckoutMerchant, Purcha
 use crate::service::error::Problem;
 use crate::service::{Service, risk};
 use crate::storage::db::notes;
+use crate::storage::db::orders::payers::INPUTS;
 use crate::storage::db::orders::{Details, Id, Order, Source};
 use data_encoding::HEXLOWER;
 use hundi_journal::account::CustomerId;
@@ -17,6 +18,10 @@ const PAYMENT_PREFIX_BYTES: usize = 6;
 pub(crate) async fn view(app: &Service, order: &Order) -> Result<Checkout, Problem> {
     let (state, details) = (&order.state, &order.details);
     let payment = state.live_payment();
+    let input = match payment.and_then(|it| it.reference()) {
+        Some(reference) => app.with_db(move |db| INPUTS.get(db, &reference)).await?,
+        None => None,
+    };
     Ok(Checkout {
         purchase: purchase(app, state.id, CustomerId(state.account), &state.currency, details)
             .await?,
@@ -31,6 +36,7 @@ pub(crate) async fn view(app: &Service, order: &Order) -> Result<Checkout, Probl
             Source::Hold { reference, .. } => HEXLOWER.encode(&reference[..PAYMENT_PREFIX_BYTES]),
             Source::Offline { entry } => HEXLOWER.encode(&entry[..PAYMENT_PREFIX_BYTES]),
         }),
+        payment_visit: input.filter(|it| it.order == state.id).and_then(|it| it.visit),
         payment_returned: !matches!(state.failure, None | Some(Failure::Funds | Failure::Refused)),
         payment_link: state.payment_link.map(|it| PaymentId(it).to_string()),
         expires_at: state.expires_at,
@@ -75,6 +81,8 @@ async fn purchase(
         reference: details.reference.clone(),
         description: details.description.clone(),
         items: details.items.clone(),
+        discount: details.discount.clone(),
+        questions: details.questions.clone(),
         now_ms: app.clock.millis(),
         is_sandbox: app.state.config.is_sandbox,
     })

@@ -5,7 +5,7 @@ use crate::base::error_code::ErrorCode;
 use crate::base::payment_id::PaymentId;
 use crate::dto::integrations::ApiScope::TakePayments;
 use crate::dto::orders::{
-    CaptureMethod, NewOrder, OrderItem, OrderResponse, OrderStatus, PaymentMethod,
+    CaptureMethod, NewOrder, OrderDiscount, OrderItem, OrderResponse, OrderStatus, PaymentMethod,
 };
 use crate::service::access::RateClass;
 use crate::service::command::change;
@@ -56,7 +56,7 @@ async fn create_own(call: Call, body: NewOrder) -> Result<OrderResponse, Problem
         create(&app, (*account, row.currency), key, body.clone(), None).await
     };
     let order = keyed::run(read, write).await?;
-    Ok(render(&app, &order))
+    render(&app, &order).await
 }
 
 /// Creates an order, at most once per idempotency `key`.
@@ -173,6 +173,8 @@ pub(crate) fn check(body: &NewOrder) -> Result<(u64, Details), Problem> {
             validate::text(it, "description", DESCRIPTION_CHARS_MAX)
         })?,
         items: items(&body.items).map_err(|it| it.with_code(ErrorCode::Items))?,
+        discount: body.discount.as_ref().map(|it| discount(it, &body.items)).transpose()?,
+        questions: super::questions::check(body)?,
         metadata: body.metadata.clone(),
         success_url: url(&body.success_url, "success_url")?,
         cancel_url: url(&body.cancel_url, "cancel_url")?,
@@ -219,11 +221,38 @@ fn items(items: &[OrderItem]) -> Result<Vec<OrderItem>, Problem> {
     items.iter().map(checked).collect()
 }
 
+/// Adds up the items. Returns `None` if there are none.
+fn subtotal(items: &[OrderItem]) -> Result<Option<u64>, Problem> {
+    let lines = items.iter().map(|it| it.amount_minor.saturating_mul(it.quantity.into()));
+    let Some(sum) = lines.reduce(u64::saturating_add) else { return Ok(None) };
+    let sum = Amount::new(sum).map_err(|it| Problem::from(it).with_code(ErrorCode::Amount))?;
+    Ok(Some(sum.minor()))
+}
+
+fn discount(given: &OrderDiscount, items: &[OrderItem]) -> Result<OrderDiscount, Problem> {
+    let detail = match subtotal(items)? {
+        None => "a discount is taken off `items`: list them at their full price".to_owned(),
+        Some(sum) if given.amount_minor >= sum => {
+            format!(
+                "the discount must be less than {sum}, the sum of the items: a free order needs no payment"
+            )
+        }
+        Some(_) => {
+            let name = optional(given.name.as_deref(), ErrorCode::Discount, |it| {
+                validate::line(it, "discount's name", ITEM_NAME_CHARS_MAX)
+            })?;
+            return Ok(OrderDiscount { name, amount_minor: given.amount_minor });
+        }
+    };
+    Err(Problem::input(detail).with_code(ErrorCode::Discount))
+}
+
 fn total(body: &NewOrder) -> Result<u64, Problem> {
-    let lines = body.items.iter().map(|it| it.amount_minor.saturating_mul(it.quantity.into()));
-    match (body.amount_minor, lines.reduce(u64::saturating_add)) {
+    let off = body.discount.as_ref().map_or(0, |it| it.amount_minor);
+    let what = if off > 0 { "the items minus the discount" } else { "the items" };
+    match (body.amount_minor, subtotal(&body.items)?.map(|it| it.saturating_sub(off))) {
         (Some(given), Some(sum)) if given != sum => Err(Problem::input(format!(
-            "the items add up to {sum}, but `amount_minor` is {given}: correct it, or omit it"
+            "{what} add up to {sum}, but `amount_minor` is {given}: correct it, or omit it"
         ))),
         (Some(total @ 1..), _) | (_, Some(total @ 1..)) => Ok(Amount::new(total)?.minor()),
         _ => Err(Problem::input("give `amount_minor` or `items`, with a total greater than zero")),

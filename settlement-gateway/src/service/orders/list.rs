@@ -1,6 +1,6 @@
 //! Lists a merchant's orders from the narrowest index that the filters allow.
 
-use super::{expiry, render};
+use super::{expiry, payers};
 use crate::base::error_code::ErrorCode;
 use crate::base::payment_id::PaymentId;
 use crate::base::text::one_line;
@@ -27,7 +27,7 @@ const SCANNED_MAX: usize = 500;
 
 async fn list(Call { app, by: me, .. }: Call, filter: OrderFilter) -> Result<Orders, Problem> {
     let (orders, next) = page(&app, me.all_accounts(), filter).await?;
-    Ok(Orders { orders: orders.iter().map(|it| render(&app, it)).collect(), next })
+    Ok(Orders { orders: payers::render_all(&app, &orders).await?, next })
 }
 
 /// Returns a page of the orders of `accounts`, newest first, and the cursor of the next page.

@@ -1,6 +1,6 @@
 //! The endpoint by which a customer pays a merchant's order.
 
-use super::{find, offline, reload, render};
+use super::{find, offline, outline, questions, reload};
 use crate::dto::integrations::ApiScope::PayOut;
 use crate::dto::orders::{OrderResponse, OrderStatus, PayOrder, PaymentMethod};
 use crate::service::access::RateClass;
@@ -44,6 +44,7 @@ pub(crate) async fn pay(call: Call, body: PayOrder) -> Result<OrderResponse, Pro
     let (key, Call { app, by: me, at: id, .. }) = (call.reference_or(None)?, call);
     let order = find(&app, &id).await?;
     offline::watch::refresh(&app, &order).await?;
+    questions::store(&app, &me, key, &order, &body).await?;
     let method = body.payment_method.unwrap_or(PaymentMethod::Account);
     let request = NewPayment {
         from: body.from,
@@ -71,6 +72,7 @@ pub(crate) async fn pay(call: Call, body: PayOrder) -> Result<OrderResponse, Pro
         PaymentOutcome::Pending { approval } => (None, Some(approval)),
     };
     Ok(OrderResponse {
+        payment_id: payment.clone(),
         payment,
         approval,
         metadata: BTreeMap::new(),
@@ -78,6 +80,6 @@ pub(crate) async fn pay(call: Call, body: PayOrder) -> Result<OrderResponse, Pro
         offline_payments: Vec::new(),
         surplus_minor: 0,
         last_payment_error: None,
-        ..render(&app, &order)
+        ..outline(&app, &order)
     })
 }

@@ -5,15 +5,21 @@ use crate::base::payment_id::PaymentId;
 use crate::dto::integrations::ApiScope;
 use crate::dto::orders::{NewOrderRefund, OrderStatus};
 use crate::dto::refunds::{NewRefund, Refund, Refunds};
+use crate::service::Service;
 use crate::service::access::RateClass;
 use crate::service::command::{change, read};
 use crate::service::current_customer::AccessLevel::Authenticated;
-use crate::service::current_customer::{Call, Command};
+use crate::service::current_customer::{Call, Command, Customer};
 use crate::service::error::Problem;
 use crate::service::idempotency::IdempotencyScope;
 use crate::service::input::{Body, OptionalBody};
+use crate::service::payments::detail::{self, PaymentDetail};
 use crate::service::payments::refunds;
 use crate::service::posting::order_log::status_error;
+use crate::service::safety::projection;
+use crate::storage::db::orders::{self, Id, Source, State};
+use hundi_journal::account::CustomerId;
+use hundi_ledger::id::Hash;
 use hundi_node::api::openapi::describe_operation;
 
 pub(super) fn commands() -> Vec<Command> {
@@ -28,6 +34,40 @@ pub(super) fn commands() -> Vec<Command> {
             .scopes(&[ApiScope::Read])
             .rate(RateClass::Merchant),
     ]
+}
+
+/// The route that refunds any payment. It is here because the payment may be an order's.
+pub(crate) fn payment_command() -> Command {
+    change(Authenticated, "/v1/payments/{id}/refunds", "Refund a payment", refund_payment)
+        .scopes(&[ApiScope::Refund])
+        .rate(RateClass::Payment)
+        .idempotent(IdempotencyScope::Refund)
+        .payment_attempt()
+}
+
+/// Refunds an offline payment through the order that it paid, and any other payment directly.
+async fn refund_payment(call: Call, body: NewRefund) -> Result<PaymentDetail, Problem> {
+    let Some(order) = paid_offline_by(&call.app, &call.by, &call.at).await? else {
+        return refunds::refund_payment(call, body).await;
+    };
+    let (key, Call { app, by: me, at: id, .. }) = (call.reference_or(None)?, call);
+    let refund = offline::refunds::create(&app, &me, key, order, body).await?;
+    let mut paid = detail::find(&app, Some(&me), &id).await?;
+    paid.base.refund = Some(refund.id);
+    Ok(paid)
+}
+
+/// Finds the merchant's order that the offline payment `id` has paid.
+async fn paid_offline_by(app: &Service, me: &Customer, id: &str) -> Result<Option<Id>, Problem> {
+    let Ok(Hash(entry)) = id.parse::<Hash>() else { return Ok(None) };
+    projection::catch_up(app).await?;
+    let order = app.with_db(move |db| orders::for_payment(db, &entry)).await?;
+    let is_refundable = |state: &State| {
+        state.status == OrderStatus::Paid
+            && state.payment.is_some_and(|it| it.source == Source::Offline { entry })
+            && me.all_accounts().contains(&CustomerId(state.account))
+    };
+    Ok(order.map(|it| it.state).filter(is_refundable).map(|it| it.id))
 }
 
 async fn create(call: Call, body: NewOrderRefund) -> Result<Refund, Problem> {

@@ -11,7 +11,7 @@ use crate::service::current_customer::Customer;
 use crate::service::error::Problem;
 use crate::service::offline::settlement_status::standing_name;
 use crate::service::policy::{offline_review, via};
-use crate::service::posting::{lookup, status};
+use crate::service::posting::{lookup, review_holds, status};
 use crate::service::{Service, parse};
 use crate::storage::db::{holds, orders, payments};
 use hundi_api::customer::Payment;
@@ -36,6 +36,11 @@ pub(crate) type PaymentDetail = Extended<Payment, Details>;
 #[derive(Debug, Serialize, ToSchema)]
 pub(crate) struct Details {
     pub(crate) status: PaymentStatus,
+    /// The payment's ID, the same for payer and payee. For a refund, that of the refunded payment.
+    pub(crate) payment_id: String,
+    /// For a refund, its ID, the same for both parties.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub(crate) refund_id: Option<String>,
     /// For a refund, the ID of the refunded payment.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub(crate) refund_of: Option<String>,
@@ -57,10 +62,13 @@ pub(crate) struct Details {
 /// storage.
 pub(crate) fn of_new(base: Payment) -> PaymentDetail {
     let status = status::of_review(base.review.as_ref().map(|it| it.state));
+    let payment_id = base.id.clone();
     Extended {
         base,
         extra: Details {
             status,
+            payment_id,
+            refund_id: None,
             refund_of: None,
             standing: None,
             via: None,
@@ -111,6 +119,12 @@ pub(crate) async fn online(
         } else if base.review.is_none() {
             extra.status = status::of_transfer(app, &to).await?;
         }
+        let [payment_id, movement] =
+            review_holds::payer_ids(app, reference, [from, to]).await?.unwrap_or_else(|| {
+                [extra.refund_of.as_ref().unwrap_or(&base.id).clone(), base.id.clone()]
+            });
+        extra.payment_id = payment_id;
+        extra.refund_id = is_part(&reference).then_some(movement);
         if let Some(escrow) = [from, to].into_iter().find(|it| EscrowId::of(it).is_some())
             && let Some(attempt) = app.with_db(move |db| orders::attempt(db, &escrow.0)).await?
         {
@@ -123,11 +137,10 @@ pub(crate) async fn online(
     }
     extra.via = via::find(app, vec![Some(reference)]).await?.pop().flatten();
     if let Some(review) = &mut base.review
-        && extra.via.is_some()
         && reader.is_some_and(|me| !pay::owns_account(me, &base.from))
     {
-        // Hide the fraud review's reasons from a delegate: they describe the account owner's other
-        // payments.
+        // Hide the fraud review's reasons from the payee and from a delegate: they describe the
+        // account owner's other payments.
         review.reasons.clear();
     }
     Ok(Extended { base, extra })
@@ -195,6 +208,8 @@ async fn offline(
         base,
         extra: Details {
             status,
+            payment_id: refund_of.clone().unwrap_or_else(|| id.to_string()),
+            refund_id: refund_of.is_some().then(|| id.to_string()),
             refund_of,
             standing: Some(standing),
             via,

@@ -22,10 +22,11 @@ use crate::service::posting::lookup;
 use crate::service::posting::transfer::{ScreeningOptions, Target, Transfer};
 use crate::service::risk::held_payments::HOLD_SECONDS_MAX;
 use crate::service::{Service, parse, risk};
-use crate::storage::db::{mandates, notes};
+use crate::storage::db::{mandates, notes, orders};
 use data_encoding::HEXLOWER_PERMISSIVE;
 use hundi_api::customer::{Payee, Payment, PaymentReviewState};
 use hundi_journal::account::CustomerId;
+use hundi_journal::hold::EscrowId;
 use hundi_ledger::money::{Amount, Currency};
 use hundi_node::money::parse_currency;
 
@@ -295,6 +296,14 @@ pub(crate) async fn read_own_payment(
         paid.review.as_ref().is_none_or(|it| it.state == PaymentReviewState::Released);
     if owns_account(me, &paid.from) || owns_account(me, &paid.to) && has_arrived {
         return Ok((paid, reference));
+    }
+    // A merchant can read an order's authorised payment before capturing it.
+    if owns_account(me, &paid.to) {
+        let escrow = EscrowId::new(&reference.0, 0).account();
+        let attempt = app.with_db(move |db| orders::attempt(db, &escrow.0)).await?;
+        if attempt.is_some_and(|it| !it.payment.needs_review) {
+            return Ok((paid, reference));
+        }
     }
     let delegation = app.with_db(move |db| mandates::delegation_of(db, &reference.0)).await?;
     let delegation = delegation.filter(|it| me.reach.includes(it.kind, Role::Spender));

@@ -16,11 +16,10 @@ use crate::base::payment_id::PaymentId;
 use crate::dto::integrations::ApiScope;
 use crate::dto::refunds::{self as dto, Metadata, NewRefund};
 use crate::service::access::RateClass;
-use crate::service::command::{self, change};
-use crate::service::current_customer::AccessLevel::Authenticated;
+use crate::service::command;
 use crate::service::current_customer::{Call, Command, Customer};
 use crate::service::error::Problem;
-use crate::service::idempotency::{IdempotencyScope, keyed};
+use crate::service::idempotency::keyed;
 use crate::service::policy::enforce;
 use crate::service::posting::instruction::Instruction;
 use crate::service::posting::lookup;
@@ -39,11 +38,6 @@ use serde::{Deserialize, Serialize};
 
 pub(crate) fn commands() -> Vec<Command> {
     vec![
-        change(Authenticated, "/v1/payments/{id}/refunds", "Refund a payment", refund_payment)
-            .scopes(&[ApiScope::Refund])
-            .rate(RateClass::Payment)
-            .idempotent(IdempotencyScope::Refund)
-            .payment_attempt(),
         command::read(
             "/v1/payments/{id}/refunds",
             "List a payment's refunds",
@@ -110,12 +104,11 @@ impl Notes {
 }
 
 /// Responds with the refunded payment, whose `refund` is the new refund's ID.
-async fn refund_payment(call: Call, body: NewRefund) -> Result<PaymentDetail, Problem> {
+pub(crate) async fn refund_payment(call: Call, body: NewRefund) -> Result<PaymentDetail, Problem> {
     let (key, Call { app, by: me, at: id, .. }) = (call.reference_or(None)?, call);
     if id.parse::<Hash>().is_ok() {
         detail::find(&app, Some(&me), &id).await?;
-        let detail =
-            "this payment was made offline: refund its order, or use the device that received it";
+        let detail = "this payment was made offline: refund it on the device that received it, or through its order";
         return Err(Problem::conflict(detail).with_code(ErrorCode::OfflinePayment));
     }
     if me.reach.refund_orders_only

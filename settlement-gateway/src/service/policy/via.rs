@@ -9,7 +9,7 @@ use crate::dto::payments::{Payment, Payments};
 use crate::dto::refunds::PaymentStatus;
 use crate::service::Service;
 use crate::service::error::Problem;
-use crate::service::posting::status;
+use crate::service::posting::{review_holds, status};
 use crate::storage::db::mandates::{self, Id};
 use crate::storage::db::orders;
 use hundi_journal::account::CustomerId;
@@ -32,6 +32,11 @@ type LabelledPayment = Extended<Payment, Labels>;
 #[derive(Debug, Serialize, ToSchema)]
 struct Labels {
     status: PaymentStatus,
+    /// The payment's ID, the same for payer and payee. For a refund, that of the refunded payment.
+    payment_id: String,
+    /// For a refund, its ID, the same for both parties.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    refund_id: Option<String>,
     /// While the payment authorizes an order: the time at which the money returns to the payer.
     #[serde(skip_serializing_if = "Option::is_none")]
     capture_before: Option<u64>,
@@ -67,9 +72,23 @@ pub(crate) async fn label(app: &Service, page: Payments) -> Result<LabelledPayme
             _ => status::of_standing(&base.standing),
         };
         let capture_before = capture_deadline(app, &base).await?;
-        labelled.push(Extended { base, extra: Labels { status, capture_before, via } });
+        let [payment_id, movement] = shared_ids(app, &base, is_transfer).await?;
+        let refund_id = (base.kind == "refund").then_some(movement);
+        let extra = Labels { status, payment_id, refund_id, capture_before, via };
+        labelled.push(Extended { base, extra });
     }
     Ok(LabelledPayments { account, currency, payments: labelled, next })
+}
+
+/// Returns the IDs that both parties use for a line's payment, and for the line itself.
+async fn shared_ids(app: &Service, line: &Payment, is_payer: bool) -> Result<[String; 2], Problem> {
+    let other: Option<CustomerId> = line.other_account.as_ref().and_then(|it| it.parse().ok());
+    let held = match line.id.parse::<PaymentId>().ok().zip(other).filter(|_| !is_payer) {
+        Some((PaymentId(id), other)) => review_holds::payer_ids(app, id, [other; 2]).await?,
+        None => None,
+    };
+    Ok(held
+        .unwrap_or_else(|| [line.refund_of.as_ref().unwrap_or(&line.id).clone(), line.id.clone()]))
 }
 
 async fn capture_deadline(app: &Service, payment: &Payment) -> Result<Option<u64>, Problem> {

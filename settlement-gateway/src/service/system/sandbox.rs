@@ -5,7 +5,7 @@ pub(crate) mod offline;
 
 use crate::base::error_code::ErrorCode;
 use crate::base::payment_id::PaymentId;
-use crate::dto::orders::{OrderResponse, OrderStatus, PayOrder};
+use crate::dto::orders::{OrderAnswers, OrderResponse, OrderStatus, PayOrder};
 use crate::dto::risk::State;
 use crate::dto::sandbox::TestOutcome;
 use crate::service::auth::{api_keys, customer_login};
@@ -70,8 +70,10 @@ pub(crate) async fn pay(
     let by = Arc::new(demo_customer(app, outcome.payer().login).await?);
     // An order is paid at most once, so a retry is safe under a new idempotency key.
     let call = Call { app: Arc::clone(app), by, at: id.to_owned(), number: Some(random()?) };
-    orders::pay::pay(call, PayOrder::default()).await?;
-    Ok(orders::render(app, &orders::find(app, id).await?))
+    let answers =
+        OrderAnswers { name: Some("Test payer".to_owned()), note: Some("Test note".to_owned()) };
+    orders::pay::pay(call, PayOrder { answers: Some(answers), ..PayOrder::default() }).await?;
+    orders::render(app, &orders::find(app, id).await?).await
 }
 
 /// Approves or declines an order's payment that is held for fraud review. Also declines a test
@@ -99,7 +101,7 @@ pub(crate) async fn close_review(
         decision,
     )
     .await?;
-    Ok(orders::render(app, &orders::find(app, id).await?))
+    orders::render(app, &orders::find(app, id).await?).await
 }
 
 async fn demo_customer(app: &Service, email: &'static str) -> Result<Customer, Problem> {

@@ -39,10 +39,8 @@ const ONE: &str = "SELECT body FROM drawer WHERE kind = $1 AND id = $2";
 const ABOUT: &str = "SELECT body FROM drawer WHERE about = $1 AND kind = $2 ORDER BY id";
 /// Selects the records for [`ABOUT_BATCH_SIZE`] secondary keys. `UNION ALL` forces one index
 /// look-up per key; with `IN`, the planner may scan the whole collection.
-static ABOUT_ANY: LazyLock<String> = LazyLock::new(|| {
-    let one = |at| format!("SELECT body FROM drawer WHERE kind = $1 AND about = ${}", at + 2);
-    (0..ABOUT_BATCH_SIZE).map(one).collect::<Vec<_>>().join(" UNION ALL ")
-});
+static ABOUT_ANY: LazyLock<String> = LazyLock::new(|| select_any("about"));
+static ID_ANY: LazyLock<String> = LazyLock::new(|| select_any("id"));
 const ABOUT_BATCH_SIZE: usize = 32;
 const ABOUT_AFTER: &str =
     "SELECT body FROM drawer WHERE about = $1 AND kind = $2 AND id > $3 ORDER BY id LIMIT 1000";
@@ -61,6 +59,11 @@ const DELETE: &str = "DELETE FROM drawer WHERE kind = $1 AND id = $2";
 const DELETE_ABOUT: &str = "DELETE FROM drawer WHERE about = $1 AND kind = $2";
 const DELETE_BEFORE: &str = "DELETE FROM drawer WHERE kind = $1 AND id < $2";
 const ERASE: &str = "DELETE FROM drawer WHERE about = $1";
+
+fn select_any(column: &str) -> String {
+    let one = |at| format!("SELECT body FROM drawer WHERE kind = $1 AND {column} = ${}", at + 2);
+    (0..ABOUT_BATCH_SIZE).map(one).collect::<Vec<_>>().join(" UNION ALL ")
+}
 
 /// A named collection of JSON records, keyed by id. Every database call blocks and may fail with a
 /// [`StoreError`].
@@ -107,12 +110,30 @@ impl<T: Serialize + DeserializeOwned + PartialEq> Collection<T> {
         db: &dyn Database,
         any: &[[u8; 16]],
     ) -> Result<Vec<T>, StoreError> {
+        self.batched(db, ABOUT_ANY.as_str(), any)
+    }
+
+    /// Like [`Collection::get`] for many ids, using batched queries. The result is unordered.
+    pub(crate) fn get_any(
+        &self,
+        db: &dyn Database,
+        any: &[[u8; 16]],
+    ) -> Result<Vec<T>, StoreError> {
+        self.batched(db, ID_ANY.as_str(), any)
+    }
+
+    fn batched(
+        &self,
+        db: &dyn Database,
+        sql: &'static str,
+        any: &[[u8; 16]],
+    ) -> Result<Vec<T>, StoreError> {
         let mut rows = Vec::new();
         for some in any.chunks(ABOUT_BATCH_SIZE) {
             let mut query = vec![self.kind.into()];
             query.extend(some.iter().copied().map(Value::from));
             query.resize(1 + ABOUT_BATCH_SIZE, Value::NoBytes);
-            rows.extend(if_migrated(db.select(&(ABOUT_ANY.as_str(), query)))?);
+            rows.extend(if_migrated(db.select(&(sql, query)))?);
         }
         rows.into_iter().filter_map(|mut row| row.text()).map(|text| self.read(&text)).collect()
     }

@@ -107,7 +107,8 @@ pub(crate) fn erase(db: &dyn Database, all: &[ErasureTarget], now: u64) -> Resul
     Ok(())
 }
 
-/// Erases an account's invitation names, device labels, memos, contacts and shop verification.
+/// Erases an account's invitation names, device labels, memos, contacts, shop verification and
+/// the answers of its orders' payers.
 fn erase_metadata(db: &dyn Database, target: &ErasureTarget) -> Result<(), StoreError> {
     let ErasureTarget { account, devices, references, .. } = target;
     for invitation in db.invitations()?.iter().filter(|it| it.customer() == *account) {
@@ -132,11 +133,13 @@ fn erase_metadata(db: &dyn Database, target: &ErasureTarget) -> Result<(), Store
     // customer's order or payment request.
     let requests = payments::requests(db, account, i64::MAX as u64)?.into_iter();
     let requested = requests.filter(|it| it.payee == *account).map(|it| (it.payer, it.id));
-    for (payer, it) in requested.chain(orders::online_payments(db, account)?) {
+    let sales = orders::online_payments(db, account)?;
+    for (payer, it) in requested.chain(sales.iter().copied()) {
         memos.extend([payments::memo_key(&payer, &it), released(EscrowId::new(&it, 0))]);
     }
     let statements: Vec<_> = (memos.into_iter().map(|it| (payments::DELETE_MEMO, vec![it.into()])))
         .chain(references.iter().map(|it| PLUGIN_LOG.forgetting_about(it)))
+        .chain(sales.iter().map(|(_, it)| orders::payers::INPUTS.forgetting(it)))
         .chain(BY_ACCOUNT.map(|it| (it, vec![account.0.into()])))
         .collect();
     statements.chunks(super::BATCH_SIZE).try_for_each(|part| db.change(part).map(drop))

@@ -3,6 +3,7 @@
 
 pub(crate) mod index;
 pub(crate) mod offline;
+pub(crate) mod payers;
 pub(crate) mod project;
 
 use super::Database;
@@ -10,11 +11,14 @@ use super::collections::Collection;
 use crate::base::bounds::MEMO_CHARS_MAX;
 use crate::base::payment_id::PaymentId;
 use crate::base::text::one_line;
-use crate::dto::orders::{CaptureMethod, Failure, OrderItem, OrderStatus, PaymentMethod};
+use crate::dto::orders::{
+    CaptureMethod, Failure, OrderDiscount, OrderItem, OrderQuestions, OrderStatus, PaymentMethod,
+};
 use crate::storage::journal::StoreError;
 use borsh::{BorshDeserialize, BorshSerialize};
 use hundi_journal::account::CustomerId;
 use hundi_journal::hold::EscrowId;
+use hundi_ledger::id::Hash;
 use serde::{Deserialize, Serialize};
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -90,6 +94,8 @@ pub(crate) struct Details {
     pub(crate) reference: Option<String>,
     pub(crate) description: Option<String>,
     pub(crate) items: Vec<OrderItem>,
+    pub(crate) discount: Option<OrderDiscount>,
+    pub(crate) questions: Option<OrderQuestions>,
     pub(crate) metadata: BTreeMap<String, String>,
     pub(crate) success_url: Option<String>,
     pub(crate) cancel_url: Option<String>,
@@ -101,6 +107,9 @@ pub(crate) struct Order {
     /// The amount of each online refund, by its index.
     pub(crate) refunds: BTreeMap<u8, u64>,
     pub(crate) offline: offline::History,
+    /// Whether any version has been `Expired`. A late offline payment that fails reopens the order.
+    #[serde(default)]
+    pub(crate) has_expired: bool,
     #[serde(skip)]
     pub(crate) details: Details,
 }
@@ -164,6 +173,14 @@ impl Payment {
     pub(crate) fn offline(entry: [u8; 32], payer: Option<Id>) -> Self {
         let source = Source::Offline { entry };
         Self { source, payer, method: PaymentMethod::Offline, needs_review: false }
+    }
+
+    /// Returns the ID by which both parties know the payment.
+    pub(crate) fn id(&self) -> String {
+        match self.source {
+            Source::Hold { reference, .. } => PaymentId(reference).to_string(),
+            Source::Offline { entry } => Hash(entry).to_string(),
+        }
     }
 
     /// Returns the payer's reference for the payment, or `None` if it was made offline.

@@ -108,6 +108,8 @@ async fn create_order(app: &Service, link: &Link, key: Id, amount: u64) -> Resul
         reference: details.reference,
         description: details.description,
         items: details.items,
+        discount: details.discount,
+        questions: details.questions,
         metadata: details.metadata,
         expires_at: Some(link.expires_at.map_or(deadline, |it| it.min(deadline))),
         capture_method: Some(link.capture_method),

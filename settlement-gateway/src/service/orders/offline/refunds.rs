@@ -137,7 +137,7 @@ async fn return_surplus(Call { app, by: me, at: id, .. }: Call) -> Result<OrderR
         result = result.and(return_to(&app, &me, order.state.id, entry.payer).await);
     }
     result?;
-    Ok(render(&app, &reload(&app, order.state.id).await?))
+    render(&app, &reload(&app, order.state.id).await?).await
 }
 
 async fn return_to(app: &Service, me: &Customer, id: Id, payer: Id) -> Result<(), Problem> {

@@ -109,6 +109,8 @@ pub(crate) async fn find(
     };
     let is_maker = reader.is_some_and(|me| pay::owns_account(me, &base.from));
     Ok(Refund {
+        refund_id: extra.refund_id.unwrap_or_else(|| base.id.clone()),
+        payment_id: (extra.payment_id != base.id).then_some(extra.payment_id),
         id: base.id,
         status: extra.status,
         refund_of: extra.refund_of,

@@ -148,6 +148,7 @@ async fn describe(
             counterparty: line.other,
             memo: line.memo,
             payment: sale.map(|it| it.payment.clone()),
+            payment_id: sale.map(|it| it.payment_id.clone()),
             order: sale.and_then(|it| it.order).map(hex),
             reference: sale.and_then(|it| it.reference.clone()),
             till: sale.and_then(|it| it.till).map(hex),

@@ -10,7 +10,7 @@ use crate::service::orders::tills;
 use crate::service::payments::phone_sales::PhoneFinder;
 use crate::service::reports::consents::sibling_accounts;
 use crate::service::reports::statements::classify::{Class, Flow};
-use crate::storage::db::{Database, change_requests, orders};
+use crate::storage::db::{Database, change_requests, holds, orders};
 use crate::storage::journal::StoreError;
 use hundi_journal::account::CustomerId;
 use hundi_journal::hold::EscrowId;
@@ -26,6 +26,8 @@ pub(super) struct Row {
 
 pub(super) struct Sale {
     pub(super) payment: String,
+    /// The payment's ID for both parties. It differs from `payment` if the money was held.
+    pub(super) payment_id: String,
     pub(super) order: Option<[u8; 16]>,
     pub(super) reference: Option<String>,
     pub(super) till: Option<[u8; 16]>,
@@ -77,13 +79,15 @@ fn find_sale(
         _ => None,
     };
     if let Some(orders::Order { state, details, .. }) = order {
-        let method = match escrow.and(state.payment).map(|it| it.method) {
+        let online = escrow.and(state.payment);
+        let method = match online.map(|it| it.method) {
             Some(PaymentMethod::Wallet) => "wallet",
             Some(PaymentMethod::Qr) => "qr",
             Some(PaymentMethod::Account) => "account",
             Some(PaymentMethod::Offline) | None => "offline",
         };
         return Ok(Some(Sale {
+            payment_id: online.map_or_else(|| payment.clone(), |it| it.id()),
             payment,
             order: Some(state.id),
             reference: details.reference,
@@ -106,5 +110,15 @@ fn find_sale(
         }
         Ok(_) => "account",
     };
-    Ok(Some(Sale { payment, order: None, reference: None, till, method, paid_at: None }))
+    let hold = escrow.map_or(Ok(None), |it| holds::find(db, &it))?.filter(|it| it.is_payment);
+    let payment_id = hold.map_or_else(|| payment.clone(), |it| PaymentId(it.reference).to_string());
+    Ok(Some(Sale {
+        payment,
+        payment_id,
+        order: None,
+        reference: None,
+        till,
+        method,
+        paid_at: None,
+    }))
 }

@@ -94,7 +94,7 @@ pub(super) async fn pay(
     }
     let payment = TestPayment { outcome, account: *account, request, signed: None };
     payments.insert(order.state.id, payment);
-    Ok(orders::render(app, &order))
+    orders::render(app, &order).await
 }
 
 /// Submits an order's offline test payment to the bank. Idempotent.
@@ -138,7 +138,7 @@ async fn submit_codes(
     codes: Vec<String>,
 ) -> Result<OrderResponse, Problem> {
     submit::at_checkout(app, id, OfflineCodes { codes }).await?;
-    Ok(orders::render(app, &orders::find(app, id).await?))
+    orders::render(app, &orders::find(app, id).await?).await
 }
 
 fn no_test_payment() -> Problem {

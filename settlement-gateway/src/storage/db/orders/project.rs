@@ -26,10 +26,12 @@ pub(crate) fn version_stmts(db: &dyn Database, event: &Event, state: &State) -> 
     // Ignore a stored row that is not older: a journal replay restarts from version 0, and the row
     // may be ahead of it.
     let before = stored.as_ref().filter(|it| it.state.version < state.version);
+    let had_expired = before.is_some_and(|it| it.has_expired);
     let order = Order {
         state: state.clone(),
         refunds: before.map(|it| it.refunds.clone()).unwrap_or_default(),
         offline: before.map(|it| it.offline.clone()).unwrap_or_default().with(state.offline),
+        has_expired: had_expired || state.status == OrderStatus::Expired,
         details: DETAILS.get(db, &state.id)?.unwrap_or_default(),
     };
     let mut all = store_stmts(stored.as_ref(), &order)?;
@@ -40,7 +42,9 @@ pub(crate) fn version_stmts(db: &dyn Database, event: &Event, state: &State) -> 
     all.extend(offline::index_stmts(state)?);
 
     let (before, mut first_time) = (before.map(|it| &it.state), Vec::new());
-    if let Some((kind, occurrence)) = merchant_event(before, state) {
+    if let Some((kind, occurrence)) = merchant_event(before, state)
+        && (!had_expired || kind != "order.expired")
+    {
         first_time.push(notice(
             event,
             kind,

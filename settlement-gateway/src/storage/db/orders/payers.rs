@@ -1,0 +1,44 @@
+//! What the database knows of the payers of orders: their names, and what they sent with a payment.
+
+use super::Id;
+use crate::dto::orders::OrderAnswers;
+use crate::storage::db::Database;
+use crate::storage::db::collections::Collection;
+use crate::storage::db::rows::{Columns, Value};
+use crate::storage::journal::{AccountRow, StoreError};
+use serde::{Deserialize, Serialize};
+use std::collections::BTreeMap;
+use std::sync::LazyLock;
+
+/// Keyed by the payment's reference. Erased with the customer who sent it, and with the merchant.
+pub(crate) const INPUTS: Collection<PayerInput> = Collection::of("order payer input");
+
+const NAMES_BATCH_SIZE: usize = 32;
+static NAMES: LazyLock<String> = LazyLock::new(|| {
+    let places = Vec::from_iter((1..=NAMES_BATCH_SIZE).map(|at| format!("${at}")));
+    format!("SELECT customer, shown FROM account WHERE customer IN ({})", places.join(", "))
+});
+
+/// What a payer sent with one attempt to pay an order.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub(crate) struct PayerInput {
+    pub(crate) order: Id,
+    pub(crate) reference: Id,
+    pub(crate) answers: Option<OrderAnswers>,
+    pub(crate) visit: Option<String>,
+}
+
+/// Reads the names of `accounts`, using batched queries.
+pub(crate) fn names(
+    db: &dyn Database,
+    accounts: &[Id],
+) -> Result<BTreeMap<Id, String>, StoreError> {
+    let read = |mut row: Columns| Some((row.bytes::<16>()?, AccountRow::read(&row.blob()?)?.name));
+    let mut names = BTreeMap::new();
+    for some in accounts.chunks(NAMES_BATCH_SIZE) {
+        let mut values = Vec::from_iter(some.iter().copied().map(Value::from));
+        values.resize(NAMES_BATCH_SIZE, Value::NoBytes);
+        names.extend(db.select(&(NAMES.as_str(), values))?.into_iter().filter_map(read));
+    }
+    Ok(names)
+}
