@@ -127,9 +127,20 @@ async fn issue(call: Call, body: IssueSheet) -> Result<SheetResponse, Problem> {
         ("account", manage::find(app, &body.account).await?.0.0 == sheet.account),
         ("count", body.count == sheet.count),
         ("each_minor", body.each_minor == sheet.each_minor),
+        ("last_day", valid_until(app, &body, sheet.made)? == sheet.until),
     ];
     keyed::compare("voucher sheet", sheet.sheet, &fields)?;
     sheet_response(app, sheet).await
+}
+
+/// Returns the end of the last day of a sheet that is issued at `made`.
+fn valid_until(app: &Service, body: &IssueSheet, made: u64) -> Result<u64, Problem> {
+    let zone = &app.state.config.zone;
+    let last = body
+        .last_day
+        .as_deref()
+        .map_or_else(|| Ok(zone.day(made).saturating_add(VALIDITY_DAYS.0.days())), parse_day)?;
+    Ok(zone.start_of_day(last.saturating_add(1.day())))
 }
 
 async fn post_sheet(call: &Call, reference: [u8; 16], body: &IssueSheet) -> Result<Sheet, Problem> {
@@ -140,12 +151,8 @@ async fn post_sheet(call: &Call, reference: [u8; 16], body: &IssueSheet) -> Resu
             "a sheet must have 1 to {VOUCHERS_MAX} vouchers, each with an amount above zero"
         )));
     }
-    let (zone, made) = (&app.state.config.zone, holds::start_time(app).await?);
-    let last = body
-        .last_day
-        .as_deref()
-        .map_or_else(|| Ok(zone.day(made).saturating_add(VALIDITY_DAYS.0.days())), parse_day)?;
-    let until = zone.start_of_day(last.saturating_add(1.day()));
+    let made = holds::start_time(app).await?;
+    let until = valid_until(app, body, made)?;
     if !(made + 1..=made + (VALIDITY_DAYS.1 + 1) * 86_400).contains(&until) {
         return Err(Problem::input(format!(
             "the last day must be today or within the next {} days",

@@ -50,6 +50,7 @@ pub(super) async fn create(
 ) -> Result<ExternalPayment, Problem> {
     let (id, Call { app, by: me, .. }) = (call.reference_or(None)?, call);
     let quote = parse::<PaymentId>(&body.quote, "quote")?.0;
+    let (memo, allow_fallback) = (cash_slips::parse_memo(body.memo.clone())?, body.allow_fallback);
     // Spawn a task, so that a client disconnect cannot cancel the call to the provider. The
     // provider's reply may be the only proof that nothing was paid.
     let (recorded, is_recorded) = tokio::sync::oneshot::channel();
@@ -57,19 +58,29 @@ pub(super) async fn create(
     let mut sending = tokio::spawn(async move {
         let done = Box::pin(record(&task, &me, id, quote, &body)).await;
         let new = done.as_ref().ok().cloned().flatten();
-        drop(recorded.send(done.map(drop)));
+        drop(recorded.send(done.map(|it| it.is_some())));
         if let Some(state) = new
             && let Err(problem) = driver::send(&task, state).await
         {
             tracing::warn!(?problem, "an external payment was not sent; will retry");
         }
     });
-    let refusal = is_recorded.await.map_err(Problem::internal)?.err();
+    let outcome = is_recorded.await.map_err(Problem::internal)?;
+    let is_sent_now = matches!(outcome, Ok(true));
     drop(tokio::time::timeout(RESPONSE_WAIT, &mut sending).await);
-    let failure = refusal.unwrap_or_else(|| Problem::internal("a recorded payment is missing"));
+    let failure =
+        outcome.err().unwrap_or_else(|| Problem::internal("a recorded payment is missing"));
     let state = keyed::original_or(failure, || driver::load(&app, id)).await?;
-    keyed::compare("external payment", PaymentId(id), &[("quote", state.quote == quote)])?;
     let details = driver::details(&app, &state).await?;
+    // A restore may have lost the details. They may also be those of an interrupted attempt, which
+    // must not turn this request into an error once it has moved money.
+    let original = details.allow_fallback.filter(|_| !is_sent_now);
+    let fields = [
+        ("quote", state.quote == quote),
+        ("memo", original.is_none() || details.memo == memo),
+        ("allow_fallback", original.is_none_or(|it| it == allow_fallback)),
+    ];
+    keyed::compare("external payment", PaymentId(id), &fields)?;
     Ok(render(state, details, false))
 }
 
@@ -166,7 +177,11 @@ async fn post(
         };
     }
     routes[0].sends = 1;
-    let details = Details { memo: cash_slips::parse_memo(body.memo.clone())?, ..details };
+    let details = Details {
+        memo: cash_slips::parse_memo(body.memo.clone())?,
+        allow_fallback: Some(body.allow_fallback),
+        ..details
+    };
     let expires_at = match details.destinations.first() {
         Some(Destination::Checkout { valid_minutes, .. }) => {
             Some(now_micros / 1_000_000 + 60 * u64::from(*valid_minutes))

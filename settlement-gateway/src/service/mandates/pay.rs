@@ -186,7 +186,9 @@ async fn pay_under(
         payer = Customer { key: payer.key, ..owner };
         payer.restrictions.delegate = Some((mandate.id, Arc::new(spender.clone())));
         let original = match &body.to {
-            Payee::Order(order) => order_payment::find_original(app, key, *order).await?,
+            Payee::Order(order) => {
+                order_payment::find_original(app, &payer, key, *order, body).await?
+            }
             Payee::Text(to) => pay::find_original(app, &payer, key, to, body).await?,
         };
         if let Some(before) = original {

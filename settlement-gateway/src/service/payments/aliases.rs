@@ -74,7 +74,6 @@ async fn show(Call { app, by: me, at: id, .. }: Call) -> Result<PaymentAlias, Pr
 async fn create(call: Call, body: NewAlias) -> Result<PaymentAlias, Problem> {
     let (id, Call { app, by: me, .. }) = (call.reference_or(None)?, call);
     let chosen = parse_chosen(body.handle.as_deref())?;
-    let account = me.account(body.account.as_deref())?.0.0;
     let implied = if body.payer.is_some() { AliasScope::Person } else { AliasScope::General };
     let (scope, expires_at) = (body.scope.unwrap_or(implied), body.expires_at);
     let payer = find_payer(&app, &me, scope, body.payer.as_deref()).await;
@@ -82,6 +81,7 @@ async fn create(call: Call, body: NewAlias) -> Result<PaymentAlias, Problem> {
     // succeed, and then skips comparing the payer.
     let known_payer = payer.as_ref().ok().copied();
     let write = || async {
+        let account = me.account(body.account.as_deref())?.0.0;
         let created_at = holds::start_time(&app).await?;
         if expires_at.is_some_and(|at| at <= created_at || at - created_at > LIFETIME_SECONDS_MAX) {
             let detail = "this end date is not possible: choose one within the next ten years";
@@ -94,7 +94,10 @@ async fn create(call: Call, body: NewAlias) -> Result<PaymentAlias, Problem> {
     };
     let claim = keyed::run(|| find_original(&app, id, id), write).await?;
     let fields = [
-        ("account", account == claim.terms.account),
+        (
+            "account",
+            keyed::is_account(&me, body.account.as_deref(), CustomerId(claim.terms.account)),
+        ),
         ("payer", known_payer.is_none_or(|it| it == claim.terms.payer)),
         ("scope", scope == claim.terms.scope),
         ("expires_at", expires_at == claim.terms.expires_at),
@@ -276,7 +279,10 @@ async fn respond(
     claim: Claim,
     chosen: Option<Handle>,
 ) -> Result<PaymentAlias, Problem> {
-    let is_same = chosen.is_none_or(|it| it.digest(&app.network) == claim.digest);
+    let is_same = match chosen {
+        Some(handle) => handle.digest(&app.network) == claim.digest,
+        None => app.with_db(move |db| CHOSEN.get(db, &claim.request)).await?.is_none(),
+    };
     keyed::compare("alias", PaymentId(claim.terms.id), &[("handle", is_same)])?;
     render(app, claim, AliasState::Active).await
 }

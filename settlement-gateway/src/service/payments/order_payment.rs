@@ -7,7 +7,6 @@ use super::pay::{check_review_state, decode_entries, owns_account};
 use crate::base::error_code::ErrorCode;
 use crate::base::payment_id::PaymentId;
 use crate::dto::orders::{CaptureMethod, Failure, OrderStatus, PaymentMethod};
-use crate::service::Service;
 use crate::service::current_customer::Customer;
 use crate::service::error::Problem;
 use crate::service::idempotency::keyed;
@@ -16,6 +15,7 @@ use crate::service::posting::transfer::{ScreeningOptions, Target, Transfer};
 use crate::service::posting::{holds, lookup, versioned};
 use crate::service::risk::held_payments::HOLD_SECONDS_MAX;
 use crate::service::safety::projection;
+use crate::service::{Service, parse};
 use crate::storage::db::holds::convert;
 use crate::storage::db::mandates;
 use crate::storage::db::orders::{self, Id, Order, State};
@@ -43,7 +43,7 @@ pub(crate) async fn pay(
 ) -> Result<Payment, Problem> {
     versioned::update(|| async {
         let order = order_log::load(app, to.order).await?.ok_or_else(order_log::missing)?;
-        if let Some(paid) = find_original(app, key, to).await? {
+        if let Some(paid) = find_original(app, me, key, to, body).await? {
             return match order.state.status {
                 status @ (OrderStatus::Cancelled | OrderStatus::Expired) => {
                     Err(status_error(status, "your money was returned"))
@@ -97,8 +97,10 @@ async fn is_own_payment(
 /// Finds the payment made by an earlier request with this idempotency key.
 pub(crate) async fn find_original(
     app: &Service,
+    me: &Customer,
     key: Id,
     to: OrderPayee,
+    body: &NewPayment,
 ) -> Result<Option<Payment>, Problem> {
     if lookup::find_posted(app, key).await?.is_none() {
         return Ok(None);
@@ -107,13 +109,19 @@ pub(crate) async fn find_original(
         orders::attempt(db, &EscrowId::new(&key, 0).account().0)
     })
     .await?;
-    if attempt.is_none_or(|it| it.order != to.order) {
-        return Err(keyed::used(&format!(
-            "payment {}, which is not for this order",
-            PaymentId(key)
-        )));
-    }
-    lookup::read(app, PaymentId(key)).await.map(Some)
+    let id = PaymentId(key);
+    let Some(attempt) = attempt.filter(|it| it.order == to.order) else {
+        return Err(keyed::used(&format!("payment {id}, which is not for this order")));
+    };
+    let paid = lookup::read(app, id).await?;
+    let payer: CustomerId = parse(&paid.from, "account")?;
+    let is_default = body.from.is_none() && me.account_in(&paid.currency) == Some(payer);
+    let fields = [
+        ("from", is_default || keyed::is_account(me, body.from.as_deref(), payer)),
+        ("payment_method", attempt.payment.method == to.method),
+    ];
+    keyed::compare("payment", id, &fields)?;
+    Ok(Some(paid))
 }
 
 async fn draft(

@@ -82,13 +82,20 @@ async fn create_request(call: Call, body: NewMoneyRequest) -> Result<Request, Pr
     let (id, Call { app, by: me, .. }) = (call.reference_or(None)?, call);
     let memo = parse_memo(body.memo.clone())?.unwrap_or_default();
     let payer = find_payer(&app, &me, &body).await;
+    // A retry must succeed even if the payer no longer resolves, and then skips comparing them.
+    let known_payer = payer.as_ref().ok().map(|(account, _)| *account);
     let stored = keyed::run(
         || app.with_db(move |db| payments::request(db, &id)),
         || store(&app, &me, (id, &body), memo.clone(), payer),
     )
     .await?;
-    let fields =
-        [("amount_minor", stored.amount == body.amount_minor), ("memo", stored.memo == memo)];
+    let fields = [
+        ("to", keyed::is_account(&me, body.to.as_deref(), stored.payee)),
+        ("from", known_payer.is_none_or(|it| it == stored.payer)),
+        ("amount_minor", stored.amount == body.amount_minor),
+        ("memo", stored.memo == memo),
+        ("expires_s", stored.expires == expiry_time(stored.made, body.expires_s)),
+    ];
     keyed::compare("payment request", PaymentId(id), &fields)?;
     render(&app, &me, stored).await
 }

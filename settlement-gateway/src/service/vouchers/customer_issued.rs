@@ -63,9 +63,11 @@ async fn create_voucher(call: Call, body: MakeVoucher) -> Result<SheetResponse, 
         body.bound_to.as_deref().map(|it| parse_author(&app, it)).transpose()?.map(|it| it.key);
     let write = || issue(&app, &me, reference, &body, bound_to);
     let sheet = keyed::run(|| find_issued(&app, reference), write).await?;
+    let life = body.expires_s.unwrap_or(VALIDITY_SECONDS.0);
     let fields = [
         ("from", keyed::is_account(&me, body.from.as_deref(), CustomerId(sheet.account))),
         ("amount_minor", body.amount_minor == sheet.each_minor),
+        ("expires_s", sheet.made.saturating_add(life) == sheet.until),
         ("bound_to", bound_to.map(|it| it.0) == sheet.bound_to),
     ];
     keyed::compare("voucher", sheet.sheet, &fields)?;

@@ -98,6 +98,9 @@ pub(crate) struct Details {
     pub(crate) to_name: String,
     pub(crate) to_detail: String,
     pub(crate) memo: Option<String>,
+    /// The request's `allow_fallback`, to recognise retries. Earlier releases did not store it.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub(crate) allow_fallback: Option<bool>,
     pub(crate) checkout_url: Option<String>,
     pub(crate) provider_message: Option<String>,
 }
