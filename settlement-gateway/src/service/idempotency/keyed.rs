@@ -74,3 +74,9 @@ pub(crate) fn used(before: &str) -> Problem {
     let detail = format!("this Idempotency-Key was already used for {before}: use a new key");
     Problem::unprocessable(detail).with_code(ErrorCode::KeyUsed)
 }
+
+/// Returns the error for a client-chosen `reference` that already identifies `another` object.
+pub(crate) fn reference_used(another: &str) -> Problem {
+    Problem::conflict(format!("this reference belongs to {another}: choose a random one"))
+        .with_code(ErrorCode::ReferenceUsed)
+}

@@ -10,6 +10,7 @@ use crate::service::accounts::manage;
 use crate::service::command::{Call, Command, Reply, change, find, read};
 use crate::service::current_customer::CurrentCustomer;
 use crate::service::error::Problem;
+use crate::service::idempotency::keyed;
 use crate::service::period::parse_day;
 use crate::service::{Service, parse, reference, validate};
 use crate::storage::db::{self, complaints, customer_details};
@@ -194,13 +195,16 @@ async fn record_complaint(call: Call, body: LogSupportCall) -> Result<ComplaintR
         answer_by: answer_by.map(|day| day.to_string()),
         answer: None,
     };
+    let asked = (new.account.clone(), new.said.text.clone());
     let stored = app.with_db(move |db| match complaints::find(db, &new.id)? {
         None if !is_over => complaints::save(db, &account, &new).map(|()| Some(new)),
         before => Ok(before),
     });
-    stored
-        .await?
-        .ok_or_else(|| Problem::input("the due date is in the past: choose today or later"))
+    match stored.await? {
+        Some(it) if it.account == asked.0 && it.said.text == asked.1 => Ok(it),
+        Some(_) => Err(keyed::reference_used("another call")),
+        None => Err(Problem::input("the due date is in the past: choose today or later")),
+    }
 }
 
 /// Records the bank's answer to a customer's support call or complaint. An existing answer cannot

@@ -16,6 +16,7 @@ use crate::service::command::{act, change, read};
 use crate::service::current_customer::AccessLevel::Authenticated;
 use crate::service::current_customer::{Call, Command, Customer};
 use crate::service::error::Problem;
+use crate::service::idempotency::keyed;
 use crate::service::posting::holds::{self, find, state};
 use crate::service::posting::instruction::Instruction;
 use crate::service::posting::lookup;
@@ -90,11 +91,7 @@ async fn open(Call { app, by: me, .. }: Call, body: OpenHold) -> Result<HoldResp
         let before = latest(&app, &body.reference).await?;
         let last = before.as_ref().map(|it| it.terms.attempt);
         match before {
-            Some(hold) if !is_bill(&hold) => {
-                return Err(Problem::conflict(
-                    "this reference belongs to a payment: choose another reference",
-                ));
-            }
+            Some(hold) if !is_bill(&hold) => return Err(keyed::reference_used("a payment")),
             Some(hold)
                 if Some(body.attempt) <= last
                     || matches!(
@@ -102,11 +99,14 @@ async fn open(Call { app, by: me, .. }: Call, body: OpenHold) -> Result<HoldResp
                         MoneyRequestState::Open | MoneyRequestState::Paid
                     ) =>
             {
-                if !is_party(&me, &hold) {
-                    let detail = "another customer's bill has this reference: choose a random one";
-                    return Err(Problem::conflict(detail));
-                }
-                return render_bill(&app, &me, hold).await;
+                return match draft(&app, &me, (reference, 0), &body).await {
+                    Ok(asked) if !is_same_bill(&me, &hold, &asked) => {
+                        Err(keyed::reference_used("another bill"))
+                    }
+                    // A party's retry succeeds even if the bill could no longer be created.
+                    Err(problem) if !is_party(&me, &hold) => Err(problem),
+                    _ => render_bill(&app, &me, hold).await,
+                };
             }
             _ => {}
         }
@@ -114,6 +114,9 @@ async fn open(Call { app, by: me, .. }: Call, body: OpenHold) -> Result<HoldResp
             || Problem::conflict("this bill was retried too often: start a new bill");
         let attempt = attempts.find(|it| Some(*it) > last).ok_or_else(too_many_attempts)?;
         let terms = draft(&app, &me, (reference, attempt), &body).await?;
+        if before.is_some_and(|it| !is_party(&me, &it) && !has_common_party(&it.terms, &terms)) {
+            return Err(keyed::reference_used("another bill"));
+        }
         match Instruction::bill(terms.clone().into()).post(&app).await? {
             Ok(Some(_)) => {
                 notify_payers(&app, &terms).await?;
@@ -126,6 +129,17 @@ async fn open(Call { app, by: me, .. }: Call, body: OpenHold) -> Result<HoldResp
             Err(error) => return Err(posting_error(error, terms.currency)),
         }
     }
+}
+
+/// Whether a request with the reference of an existing bill means that bill. The members of a group
+/// derive the same reference, and their copies of the shares may differ. A member who is no party
+/// must name exactly the bill's shares.
+fn is_same_bill(me: &Customer, hold: &Hold, asked: &HoldTerms) -> bool {
+    asked.payee == hold.terms.payee && (is_party(me, hold) || asked.payers == hold.terms.payers)
+}
+
+fn has_common_party(one: &HoldTerms, other: &HoldTerms) -> bool {
+    one.parties().any(|party| other.parties().any(|it| it == party))
 }
 
 /// Notifies the payers of a new bill.

@@ -63,7 +63,7 @@ async fn shared_bill_refunds_on_decline_and_settles_when_fully_paid() {
         assert_eq!(asha.get(&path).1["code"], "no-hold");
         let hold = asha.ok("/v1/holds", &bill(&all));
         assert_eq!([&hold["state"], &hold["amount_minor"]], [&json!("open"), &json!(600)]);
-        // A second request with the same reference returns the existing hold, even if its contents
+        // A second request with the same reference returns the existing hold, even if its shares
         // differ.
         let mut other = with(bill(&all), "attempt", 1);
         other["shares"][1]["amount_minor"] = json!(999);
@@ -89,7 +89,16 @@ async fn shared_bill_refunds_on_decline_and_settles_when_fully_paid() {
 
         let (stranger, _) = customer(bank, &people, "Dev", "+91 98765 43214", 0);
         assert_eq!(stranger.get(&path).1["code"], "no-party");
-        assert_eq!(stranger.post("/v1/holds", &bill(&all)).0, 409);
+        // A group member without a share may submit the same bill, but nobody gets it in place of
+        // another one.
+        assert_eq!(stranger.ok("/v1/holds", &bill(&all))["state"], "open");
+        let mut to_other_payee = bill(&all);
+        to_other_payee["to"] = json!(all[2].1);
+        for (caller, body) in
+            [(&stranger, &other), (&stranger, &to_other_payee), (ravi, &to_other_payee)]
+        {
+            assert_eq!(caller.post("/v1/holds", body).1["code"], "reference-used");
+        }
         assert_eq!(stranger.post(&format!("{path}/cancel"), &json!({})).1["code"], "no-party");
         assert_eq!(meena.ok(&request(meena, "decline"), &json!({}))["state"], "declined");
         assert_eq!(balances(bank, &all), [1_000; 3]);

@@ -85,6 +85,8 @@ async fn disabled_features_and_paused_accounts_refuse_with_recorded_reason() {
         assert_eq!([Value::Null, json!("2020-01-01")].map(|day| sita.post(&calls, &complaint(day)).0), [400; 2]);
         let [noted, again] = [0; 2].map(|_| sita.ok(&calls, &complaint(json!("2999-01-01"))));
         assert_eq!((noted, column(&sita.read("/v1/calls")["calls"], &["name"])), (again, json!([["Asha"]])));
+        let another = json!({ "text": "When?", "reference": "22".repeat(16) });
+        assert_eq!(sita.post(&calls, &another).1["code"], "reference-used");
         sita.ok(&format!("/v1/calls/{}/answer", "22".repeat(16)), &json!({ "text": "Said sorry" }));
         assert_eq!(sita.read("/v1/calls")["calls"], json!([]));
         assert_eq!(sita.read("/v1/calls?all=true")["calls"][0]["answer"]["by"], "sita");
