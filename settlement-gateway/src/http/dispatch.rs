@@ -113,7 +113,7 @@ async fn run_admin_command(
     };
     let (keyed, input) = read_keyed_input(command, &caller, request).await?;
     let keyed = keyed.filter(|_| !idempotency::has_reference(&input));
-    let input = keyed.and_then(|it| it.with_reference(command, &input)).unwrap_or(input);
+    let input = keyed.as_ref().and_then(|it| it.with_reference(command, &input)).unwrap_or(input);
     let app = Arc::clone(&call.app);
     let work = Box::pin(async move {
         match reason {
@@ -138,10 +138,11 @@ async fn run_creation(
         read_keyed_input(command, idempotency::customer_scope(&call.by), request).await?;
     let Some(keyed) = keyed else { return command.execute(call, input).await };
     let (app, account) = (Arc::clone(&call.app), call.by.accounts.first().map(|(it, _)| it.0));
+    let credential = idempotency::credential(&call.by);
     let work = command.execute(Call { number: Some(keyed.id), ..call }, input);
     replay::once(
         app,
-        KeyedRequest { account, is_repeatable: command.is_repeatable, ..keyed },
+        KeyedRequest { account, credential, is_repeatable: command.is_repeatable, ..keyed },
         Box::pin(work),
     )
     .await

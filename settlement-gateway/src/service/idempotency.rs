@@ -17,6 +17,8 @@ use utoipa::openapi::{RefOr, Required, Schema};
 /// The request header that carries the idempotency key.
 pub(crate) const HEADER: &str = "Idempotency-Key";
 const BYTES_MAX: usize = 255;
+/// Maximum number of a body's fields that get a checksum.
+const FIELDS_MAX: usize = 64;
 
 /// The kind of operation that an idempotency key identifies. Each kind is a separate namespace.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -70,6 +72,16 @@ pub(crate) fn customer_scope(who: &Customer) -> &str {
     who.reach.idempotency_scope.as_deref().unwrap_or(id)
 }
 
+/// Names the rights with which a customer calls: an API key's ID, `device` for a wallet's login, or
+/// nothing for a login by password or passkey, which has all rights.
+pub(crate) fn credential(who: &Customer) -> String {
+    match &who.api_key {
+        Some((key, _)) => key.id.clone(),
+        None if who.is_owner => String::new(),
+        None => "device".to_owned(),
+    }
+}
+
 /// Whether an admin request has its own `reference`, which takes precedence over the header.
 pub(crate) fn has_reference(body: &[u8]) -> bool {
     serde_json::from_slice(body).is_ok_and(|json: Value| !json["reference"].is_null())
@@ -80,15 +92,24 @@ impl KeyedRequest {
     /// JSON body are ignored.
     pub(crate) fn new(caller: &str, path: &str, key: &[u8], body: &[u8]) -> Result<Self, Problem> {
         let id = IdempotencyScope::Creation.hash(&format!("{caller}\n{path}\n"), Some(key))?;
-        let canonical = serde_json::from_slice(body).map(|mut json: Value| {
+        let json = serde_json::from_slice(body).ok().map(|mut json: Value| {
             json.sort_all_objects();
-            json.to_string().into_bytes()
+            json
         });
+        let fields = json.iter().filter_map(Value::as_object).flatten().take(FIELDS_MAX);
+        let fields = fields.map(|(name, value)| {
+            let hash =
+                blake3::Hasher::new().update(&id).update(value.to_string().as_bytes()).finalize();
+            (name.clone(), u16::from_le_bytes([hash.as_bytes()[0], hash.as_bytes()[1]]))
+        });
+        let canonical = json.as_ref().map(|it| it.to_string().into_bytes());
         let mut hasher = blake3::Hasher::new_derive_key("hundi 2026 request fingerprint");
         let hash = hasher.update(&id).update(canonical.as_deref().unwrap_or(body)).finalize();
         Ok(Self {
             id,
             fingerprint: std::array::from_fn(|at| hash.as_bytes()[at]),
+            fields: fields.collect(),
+            credential: String::new(),
             account: None,
             is_repeatable: false,
         })

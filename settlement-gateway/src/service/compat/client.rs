@@ -12,8 +12,8 @@ use crate::service::auth::api_keys;
 use crate::service::command::{Call, InputKind};
 use crate::service::current_customer::{self, CurrentCustomer, Customer};
 use crate::service::error::Problem;
-use crate::service::idempotency::customer_scope;
 use crate::service::idempotency::replay::KeyedRequest;
+use crate::service::idempotency::{credential, customer_scope};
 use crate::service::rbac::Principal;
 use crate::service::routes::ADMIN_COMMANDS;
 use crate::service::{Service, audit_log, random};
@@ -92,7 +92,8 @@ impl Client {
             Identity::Customer(me) => (customer_scope(me), me.accounts.first().map(|it| it.0.0)),
         };
         let keyed = self.keyed_for(&format!("response to {caller}"), input)?;
-        Ok(keyed.map(|it| KeyedRequest { account, is_repeatable: true, ..it }))
+        let credential = self.customer().map(|me| credential(me)).unwrap_or_default();
+        Ok(keyed.map(|it| KeyedRequest { account, credential, is_repeatable: true, ..it }))
     }
 
     fn keyed_for(&self, caller: &str, input: &Value) -> Result<Option<KeyedRequest>, Problem> {

@@ -1,9 +1,11 @@
 //! Idempotency for requests that the ledger cannot deduplicate, such as creating an API key: the
 //! first successful response is cached for a day and replayed to retries.
 //!
-//! Responses contain secrets, so they are encrypted under the bank's encryption (sealing) key,
+//! Responses contain secrets, so only the credential that got one, or the customer's password login,
+//! gets it again. They are encrypted under the bank's encryption (sealing) key,
 //! which is in neither the database nor its backups.
 
+use super::keyed;
 use crate::base::error_code::ErrorCode;
 use crate::service::error::Problem;
 use crate::service::signing::with_keys;
@@ -18,6 +20,8 @@ use data_encoding::BASE64;
 use futures::future::BoxFuture;
 use hundi_journal::account::CustomerId;
 use serde::{Deserialize, Serialize};
+use serde_json::Value;
+use std::collections::BTreeMap;
 use std::sync::Arc;
 use std::time::Duration;
 
@@ -30,12 +34,15 @@ const ABANDONED_SECONDS: u64 = 60;
 const WAITS: (usize, Duration) = (30, Duration::from_millis(100));
 
 /// A request with an idempotency key.
-#[derive(Clone, Copy)]
 pub(crate) struct KeyedRequest {
     /// A hash of the caller, the path and the idempotency key.
     pub(crate) id: [u8; 16],
     /// A hash of `id` and the body.
     pub(crate) fingerprint: [u8; 16],
+    /// A checksum of each field of the body, to name the one in which a later request differs.
+    pub(crate) fields: BTreeMap<String, u16>,
+    /// The [`credential`](super::credential) that sent it. Empty if it has all of the caller's rights.
+    pub(crate) credential: String,
     /// The account that owns the cached response. Erasing that customer's data deletes it.
     pub(crate) account: Option<[u8; 16]>,
     /// Whether the handler is safe to run twice, so that a retry need not wait for an unfinished
@@ -58,6 +65,35 @@ struct Attempt {
     /// The account or customer that the response describes.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     subject: Option<String>,
+    /// The `id` in the response.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    object: Option<String>,
+    /// The request's credential and field checksums. Earlier releases did not store them.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    origin: Option<(String, BTreeMap<String, u16>)>,
+}
+
+impl Attempt {
+    fn is_visible_to(&self, request: &KeyedRequest) -> bool {
+        request.credential.is_empty()
+            || self.origin.as_ref().is_none_or(|(it, _)| *it == request.credential)
+    }
+
+    /// Returns the error for a request with the same key and another body.
+    fn mismatch(&self, request: &KeyedRequest) -> Problem {
+        let field =
+            self.origin.as_ref().filter(|_| self.is_visible_to(request)).and_then(|(_, first)| {
+                first
+                    .keys()
+                    .chain(request.fields.keys())
+                    .find(|it| first.get(*it) != request.fields.get(*it))
+            });
+        match (field, &self.object) {
+            (Some(field), Some(id)) => keyed::differs("object", id, field),
+            (Some(field), None) => keyed::used(&format!("a request with a different `{field}`")),
+            (None, _) => keyed::used("a request with another body"),
+        }
+    }
 }
 
 type Work = BoxFuture<'static, Result<Vec<u8>, Problem>>;
@@ -75,7 +111,15 @@ pub(crate) async fn once(
 }
 
 async fn run(app: &Service, request: KeyedRequest, work: Work) -> Result<Vec<u8>, Problem> {
-    let (id, attempt) = (request.id, claim(app, request).await?);
+    let (id, attempt) = (request.id, claim(app, &request).await?);
+    if !attempt.is_visible_to(&request) {
+        // A repeatable handler finds the original itself, after checking this caller's rights.
+        return if request.is_repeatable {
+            work.await
+        } else {
+            Err(keyed::used("a request by another login or API key"))
+        };
+    }
     let cipher = cipher(app, attempt.salt, attempt.sealing_key).await?;
     if let Some(stored) = attempt.response {
         if stored.is_empty() {
@@ -88,9 +132,15 @@ async fn run(app: &Service, request: KeyedRequest, work: Work) -> Result<Vec<u8>
     }
     let done = work.await;
     let sealed = done.as_deref().ok().and_then(|it| cipher.encrypt(&Nonce::default(), it).ok());
-    let (response, subject) =
-        (sealed.map(|it| BASE64.encode(&it)), done.as_deref().ok().and_then(subject));
-    let finished = Attempt { response, subject, ..attempt.clone() };
+    let json: Value =
+        done.as_deref().ok().and_then(|it| serde_json::from_slice(it).ok()).unwrap_or_default();
+    let text = |pointer: &str| Some(json.pointer(pointer)?.as_str()?.to_owned());
+    let finished = Attempt {
+        response: sealed.map(|it| BASE64.encode(&it)),
+        subject: ["/account", "/holder", "/accounts/0"].into_iter().find_map(text),
+        object: text("/id"),
+        ..attempt.clone()
+    };
     let stored = app.with_db(move |db| match finished.response {
         Some(_) => ATTEMPTS.swap(db, &id, &attempt, &finished).map(drop),
         None => ATTEMPTS.forget(db, &id),
@@ -100,20 +150,13 @@ async fn run(app: &Service, request: KeyedRequest, work: Work) -> Result<Vec<u8>
     done
 }
 
-fn subject(response: &[u8]) -> Option<String> {
-    let json: serde_json::Value = serde_json::from_slice(response).ok()?;
-    let mut fields = ["/account", "/holder", "/accounts/0"].into_iter();
-    fields.find_map(|it| Some(json.pointer(it)?.as_str()?.to_owned()))
-}
-
 /// Returns the stored result for this idempotency key if the request has finished. Otherwise locks
 /// the key for this request.
-async fn claim(
-    app: &Service,
-    KeyedRequest { id, fingerprint, account, is_repeatable }: KeyedRequest,
-) -> Result<Attempt, Problem> {
+async fn claim(app: &Service, request: &KeyedRequest) -> Result<Attempt, Problem> {
+    let KeyedRequest { id, fingerprint, account, is_repeatable, .. } = *request;
     let (salt, sealing_key) = (random()?, app.sealing.0);
     for _ in 0..WAITS.0 {
+        let origin = Some((request.credential.clone(), request.fields.clone()));
         let current = app.with_db_at(move |db, now| {
             let new = Attempt {
                 fingerprint,
@@ -122,6 +165,8 @@ async fn claim(
                 sealing_key,
                 response: None,
                 subject: None,
+                object: None,
+                origin,
             };
             let purge =
                 Deadline { at: now.saturating_add(KEPT_SECONDS), subject: Subject::Response, id };
@@ -142,11 +187,7 @@ async fn claim(
             }
         });
         match current.await? {
-            Some(it) if it.fingerprint != fingerprint => {
-                let detail =
-                    "this Idempotency-Key was already used with another body: use a new key";
-                return Err(Problem::unprocessable(detail).with_code(ErrorCode::KeyUsed));
-            }
+            Some(it) if it.fingerprint != fingerprint => return Err(it.mismatch(request)),
             Some(it) if it.salt == salt || it.response.is_some() => return Ok(it),
             _ => tokio::time::sleep(WAITS.1).await,
         }

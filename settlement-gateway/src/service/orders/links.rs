@@ -32,7 +32,8 @@ pub(crate) fn commands() -> Vec<Command> {
             .scopes(&[TakePayments])
             .rate(RateClass::Merchant)
             .body_limit(create::BODY_BYTES_MAX)
-            .idempotent(IdempotencyScope::Creation),
+            .idempotent(IdempotencyScope::Creation)
+            .repeatable(),
         command::find("/v1/payment-links", "List payment links", list_links)
             .scopes(&[Read])
             .rate(RateClass::Merchant),

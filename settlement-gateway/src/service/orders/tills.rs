@@ -45,7 +45,8 @@ pub(crate) fn commands() -> Vec<Command> {
         change(Authenticated, "/v1/tills", "Create a till", create)
             .scopes(&[TakePayments])
             .rate(RateClass::Merchant)
-            .idempotent(IdempotencyScope::Creation),
+            .idempotent(IdempotencyScope::Creation)
+            .repeatable(),
         read("/v1/tills/{id}", "Get a till", show).scopes(&[Read]).rate(RateClass::Merchant),
         change(Authenticated, "/v1/tills/{id}", "Rename, archive or restore a till", update)
             .scopes(&[TakePayments])
