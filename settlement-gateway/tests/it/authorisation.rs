@@ -83,7 +83,7 @@ impl World {
             ("author", phone.author.to_string()),
             ("sealing", phone.sealing.public().to_string()),
             // No event is of the webhook's type, so nothing is sent to this address.
-            ("receiver", bank.public.base().replace("http://127.0.0.1", "https://localhost")),
+            ("receiver", bank.public.base().replace("http://", "https://")),
         ];
         let mut world = Self {
             callers: BTreeMap::from([("bank", bank.staff.clone()), ("owner", owner.api)]),

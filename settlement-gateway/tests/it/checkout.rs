@@ -52,8 +52,6 @@ async fn reusable_payment_link_creates_orders_until_deactivated_or_expired() {
     with_shop(|bank, public, shop, payer| {
         let body = json!({ "amount_min_minor": 10, "amount_max_minor": 900, "metadata": { "batch": "private" } });
         let (_, link) = shop.move_by("k", LINKS, &body);
-        assert_eq!(shop.move_by("k", LINKS, &body), (200, link.clone()));
-        assert_eq!(shop.move_by("k", LINKS, &json!({})).1["code"], "key-used");
         assert_eq!(shop.read(&format!("/v1/payment-links/{}", id(&link))), link);
         assert_eq!(deactivate(payer, &link)["code"], "no-payment-link");
 
@@ -65,7 +63,6 @@ async fn reusable_payment_link_creates_orders_until_deactivated_or_expired() {
         assert_eq!(shop.read("/v1/orders")["orders"], json!([]));
 
         let [first, second, unpaid] = ["a", "b", "c"].map(|key| start(public, &link, key, 500));
-        assert_eq!(start(public, &link, "a", 501)["code"], "key-used");
         let account = link["account"].as_str().unwrap();
         bank.ok(&format!("/v1/accounts/{account}/check"), &json!({}));
         for order in [&first, &second] {

@@ -7,10 +7,9 @@ mod request_ids;
 mod scopes;
 
 use crate::counter::customer;
-use crate::events::text;
 use crate::gateway::{DAY, advance, balance};
 use crate::risk::at_a_bank;
-use serde_json::{Value, json};
+use serde_json::json;
 use std::thread;
 
 #[tokio::test(flavor = "multi_thread")]
@@ -46,24 +45,13 @@ async fn every_error_has_a_code_and_says_whether_to_retry() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn retried_create_request_returns_original_response() {
+async fn stored_response_serves_concurrent_retries_and_expires() {
     at_a_bank(|bank, public| {
-        let [(shop, account), (other, to)] =
-            [0, 1].map(|it| customer(bank, &public, "Shop", &format!("98765 4321{it}"), 0));
+        let (shop, account) = customer(bank, &public, "Shop", "98765 43210", 0);
         let key = json!({ "name": "till", "rights": ["read"] });
         let (fund, deposit) =
             (format!("/v1/accounts/{account}/fund"), json!({ "amount_minor": 5 }));
-        let rotate = format!("/v1/keys/{}/rotate", text(&shop.ok("/v1/keys", &key)["id"]));
-        let mut seen: Vec<Value> = Vec::new();
-        for (api, path, body) in [
-            (&shop, "/v1/keys", &key),
-            (&other, "/v1/keys", &key),
-            (bank, "/v1/keys", &key),
-            (&shop, &rotate, &json!({})),
-            (&shop, "/v1/delegations", &json!({ "to": to, "policy": crate::policy::caps(5, 9) })),
-            (bank, "/v1/accounts", &json!({ "name": "Asha", "currency": "INR" })),
-            (bank, &fund, &deposit),
-        ] {
+        for (api, path, body) in [(&shop, "/v1/keys", &key), (bank, &fund, &deposit)] {
             let wrong = || api.move_by("k", path, &json!({ "unknown": 1 })).1["code"].clone();
             assert_eq!(wrong(), "invalid-request");
             let send = || {
@@ -74,10 +62,7 @@ async fn retried_create_request_returns_original_response() {
             let [first, second] =
                 thread::scope(|it| [it.spawn(send), it.spawn(send)].map(|it| it.join().unwrap()));
             assert_eq!((first.0, &first, wrong()), (200, &second, json!("key-used")), "{path}");
-            assert!(!seen.contains(&first.1));
-            seen.push(first.1);
         }
-        assert_eq!(shop.with_token(text(&seen[3]["secret"])).read("/v1/me")["name"], "Shop");
 
         // The stored response expires, but the deposit is still made only once.
         advance(bank, DAY + 1);

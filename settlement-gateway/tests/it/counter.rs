@@ -129,22 +129,15 @@ async fn customers_pay_by_phone_number_refund_and_request_money() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn reused_idempotency_key_and_closed_payee_account_are_rejected() {
+async fn closed_payee_account_is_rejected() {
     let dir = tempfile::tempdir().unwrap();
     let (gateway, people) = Running::start_for_people(&init(&dir.path().join("bank"))).await;
     let asked = gateway.with(move |bank| {
         let (asha, from) = customer(bank, &people, "Asha", "+91 98765 43210", 200);
         let (ravi, to) = customer(bank, &people, "Ravi", "+91 98765 43211", 0);
         let (_, other) = customer(bank, &people, "Meera", "+91 98765 43212", 0);
-        // Reusing one idempotency key for a whole payroll fails, so the payer learns that Meera was
-        // not paid.
-        let pay = |to: &str| {
-            let body = json!({ "to": to, "amount_minor": 100 });
-            asha.move_by("wages of May", "/v1/payments", &body)
-        };
-        let (_, paid) = pay(&to);
-        assert_eq!(pay(&to), (200, paid.clone()));
-        assert_eq!(pay(&other).1["code"], "key-used");
+        let (_, paid) =
+            asha.move_by("a", "/v1/payments", &json!({ "to": to, "amount_minor": 100 }));
 
         let ask = json!({ "from": to, "amount_minor": 10 });
         let (_, request) = asha.move_by("r", "/v1/requests", &ask);

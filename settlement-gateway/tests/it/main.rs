@@ -34,6 +34,7 @@ mod events;
 mod external;
 mod facts;
 mod gateway;
+mod idempotency;
 mod integrity;
 mod keys;
 mod kill;

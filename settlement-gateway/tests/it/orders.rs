@@ -91,11 +91,8 @@ async fn order_is_paid_once_and_allows_partial_refunds() {
     at_bank(|bank| {
         let [shop, asha, ravi] = bank.wallets(["Shop", "Asha", "Ravi"]);
         let items = json!([{ "name": "चाय", "quantity": 3, "amount_minor": 200 }, { "name": "Bun", "amount_minor": 400 }]);
-        let mut body = json!({ "items": items, "reference": "INV-7", "metadata": { "cart": "9" } });
+        let body = json!({ "items": items, "reference": "INV-7", "metadata": { "cart": "9" } });
         let created = shop.api.move_by("cart", "/v1/orders", &body);
-        assert_eq!(shop.api.move_by("cart", "/v1/orders", &body), created);
-        body["metadata"]["cart"] = json!("10");
-        assert_eq!(outcome(shop.api.move_by("cart", "/v1/orders", &body)), "key-used");
         let order = Order { shop: shop.api.clone(), id: text(&created.1["id"]).to_owned() };
         let foreign = Order { shop: asha.api.clone(), id: order.id.clone() };
         assert_eq!([foreign.cancel(), foreign.capture(None), foreign.refund("r", None)], ["no-order"; 3]);

@@ -1,8 +1,8 @@
 //! Idempotency for requests that the ledger cannot deduplicate, such as creating an API key: the
 //! first successful response is cached for a day and replayed to retries.
 //!
-//! Responses contain secrets, so only the credential that got one, or the customer's password login,
-//! gets it again. They are encrypted under the bank's encryption (sealing) key,
+//! Responses contain secrets, so one is replayed only to the credential that got it, or to a login
+//! with all of the customer's rights. They are encrypted under the bank's encryption (sealing) key,
 //! which is in neither the database nor its backups.
 
 use super::keyed;

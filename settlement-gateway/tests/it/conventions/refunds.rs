@@ -14,9 +14,7 @@ async fn refunds_have_ids_reasons_private_metadata_and_pagination() {
         let body = |minor: u64, reason: &str| json!({ "amount_minor": minor, "reason": reason, "metadata": { "ticket": "7" } });
         assert_eq!(refund("a", body(901, "too much"))["code"], "returned");
         assert_eq!(refund("a", json!({ "metadata": { "": "x" } }))["code"], "metadata");
-        let [first, retried] = [(); 2].map(|()| refund("a", body(100, "damaged"))["refund"].clone());
-        assert_eq!(first, retried);
-        assert_eq!(refund("a", body(100, "late"))["code"], "key-used");
+        let first = refund("a", body(100, "damaged"))["refund"].clone();
         // Wallets send `entries` when the account lacks the money.
         let second = refund("b", json!({ "entries": [] }))["refund"].clone();
         for (api, metadata) in [(&shop.api, json!({ "ticket": "7" })), (&asha.api, json!({}))] {

@@ -1,0 +1,219 @@
+//! Retries of every route that takes an `Idempotency-Key`.
+
+use crate::client::Api;
+use crate::events::text;
+use crate::external::{Customer, Providers};
+use crate::gateway::{Running, advance, audited, balance, device, init, midday_zone, wait_for};
+use crate::policy::new_key;
+use hundi_gateway::base::clock::Clock;
+use hundi_gateway::config::rails::Rails;
+use hundi_gateway::config::{BackOffice, Options};
+use hundi_node::home::Home;
+use serde_json::{Value, json};
+use std::collections::{BTreeMap, BTreeSet};
+use std::path::Path;
+
+/// Fields that do not identify a request. They fund it or steer its checks, so a retry may
+/// change them.
+const UNCOMPARED: [&str; 6] = ["entries", "token", "place", "may_wait", "wait_s", "ask_guardian"];
+
+/// A tested request and its first answer.
+struct Sent {
+    api: Api,
+    is_admin: bool,
+    route: String,
+    key: String,
+    path: String,
+    body: Value,
+    answer: Value,
+}
+
+impl Sent {
+    /// Checks that the request is refused if any field of its schema has another value.
+    fn check_changes(&self, document: &Value, changes: &Value) {
+        let operation = &document["paths"][&self.route]["post"];
+        let schema = &operation["requestBody"]["content"]["application/json"]["schema"];
+        let is_stored = changes.as_object().unwrap().is_empty();
+        let mut fields = properties(document, schema);
+        assert_eq!(fields.is_empty(), schema.is_null(), "{}", self.route);
+        // An admin request's `reference` replaces the header.
+        fields.retain(|it| !(self.is_admin && it == "reference"));
+        for field in fields.iter().filter(|it| is_stored || !UNCOMPARED.contains(&it.as_str())) {
+            let value = changes.get(field).cloned().or(is_stored.then(|| json!("other")));
+            let mut body = self.body.clone();
+            body[field] = value.unwrap_or_else(|| panic!("{} needs a `{field}`", self.route));
+            let (status, problem) = self.api.move_by(&self.key, &self.path, &body);
+            assert_eq!((status, &problem["code"]), (422, &json!("key-used")), "{body}: {problem}");
+            let named = if field == "delegation" { "from" } else { field.as_str() };
+            assert!(text(&problem["detail"]).contains(&format!("`{named}`")), "{body}: {problem}");
+        }
+    }
+}
+
+fn properties(document: &Value, schema: &Value) -> Vec<String> {
+    if let Some(target) = schema["$ref"].as_str() {
+        return properties(document, document.pointer(&target[1..]).unwrap());
+    }
+    let own = schema["properties"].as_object().into_iter().flat_map(|it| it.keys().cloned());
+    let parts = schema["allOf"].as_array().into_iter().flatten();
+    own.chain(parts.flat_map(|it| properties(document, it))).collect()
+}
+
+/// Repeats a request until its outcome is known, and returns the answer.
+fn send(api: &Api, key: &str, path: &str, body: &Value) -> Value {
+    let (status, answer) =
+        wait_for(path, || Some(api.move_by(key, path, body)).filter(|it| it.0 != 202));
+    assert_eq!(status, 200, "{path} {body}: {answer}");
+    answer
+}
+
+/// An address for webhooks: the test's own gateway. They are of a type that never occurs here.
+fn receiver(public: &Api) -> String {
+    format!("https://localhost:{}", public.base().rsplit(':').next().unwrap())
+}
+
+/// Runs `routes.txt` for two customers with the same keys. Returns the tested requests, and the
+/// customers' accounts.
+fn run_table(staff: &Api, public: &Api) -> (Vec<Sent>, Vec<String>) {
+    let [friend, shop, child] = [2, 3, 4].map(|it| Customer::open(staff, public, it, &["INR"]));
+    // A delegate gets an offline key only if the owner has an offline limit.
+    let phone = device(staff, 11);
+    let (author, sealing) = (phone.author.to_string(), phone.sealing.public().to_string());
+    let grant = json!({ "account": friend.accounts[0], "author": author, "sealing_key": sealing, "limit_minor": 100 });
+    staff.ok("/v1/grants", &grant);
+    staff.ok("/v1/limits", &json!({ "author": author, "limit_minor": 100 }));
+    let rights = ["read", "take_payments", "refund", "pay_out", "manage"];
+    let program = staff.ok("/v1/keys", &json!({ "name": "Core", "rights": rights }));
+    let banks = [staff.clone(), staff.with_token(text(&program["secret"]))];
+    let documents = [public, staff].map(|it| it.get_unrecorded("/v1/openapi.json").1);
+
+    let (mut all, mut accounts) = (Vec::<Sent>::new(), Vec::new());
+    for (number, bank) in (0..).zip(&banks) {
+        let me = Customer::open(staff, public, number, &["INR", "INR", "NGN"]);
+        let mut values = BTreeMap::from([
+            ("n", number.to_string()),
+            ("me", me.accounts[0].clone()),
+            ("second", me.accounts[1].clone()),
+            ("naira", me.accounts[2].clone()),
+            ("friend", friend.accounts[0].clone()),
+            ("shop", shop.accounts[0].clone()),
+            ("child", child.accounts[0].clone()),
+            ("phone", author.clone()),
+            ("receiver", receiver(public)),
+            ("cash", new_key()),
+        ]);
+        let lines = include_str!("idempotency/routes.txt").lines();
+        for line in lines.filter(|it| !it.is_empty() && !it.starts_with('#')) {
+            let (line, saved) = line.split_once(" => ").unwrap_or((line, ""));
+            let (request, changes) = line.split_once(" | ").unwrap_or((line, ""));
+            let parts = Vec::from_iter(request.splitn(3, ' '));
+            let fill = |text: &str| {
+                values.iter().fold(text.to_owned(), |it, (name, value)| {
+                    it.replace(&format!("<{name}>"), value)
+                })
+            };
+            let api = match parts[0] {
+                "me" => &me.api,
+                "friend" => &friend.api,
+                "shop" => &shop.api,
+                "bank" => bank,
+                _ => public,
+            };
+            let segments =
+                parts[1].split('/').map(|it| if it.starts_with('<') { "{id}" } else { it });
+            let route = Vec::from_iter(segments).join("/");
+            let key = if changes.is_empty() { new_key() } else { route.clone() };
+            let (path, changes) = (fill(parts[1]), fill(changes));
+            let body: Value = serde_json::from_str(&fill(parts[2])).unwrap();
+            let answer = send(api, &key, &path, &body);
+            for (name, pointer) in saved.split(' ').filter_map(|it| it.split_once('=')) {
+                values.insert(name, text(answer.pointer(pointer).unwrap()).to_owned());
+            }
+            if changes.is_empty() {
+                continue;
+            }
+            assert!(all.iter().all(|it| it.answer != answer), "{path} returned another's {answer}");
+            let (api, is_admin) = (api.clone(), parts[0] == "bank");
+            let sent = Sent { api, is_admin, route, key, path, body, answer };
+            let before = balances(staff, &me.accounts);
+            assert_eq!(send(&sent.api, &sent.key, &sent.path, &sent.body), sent.answer, "{line}");
+            sent.check_changes(
+                &documents[usize::from(is_admin)],
+                &serde_json::from_str(&changes).unwrap(),
+            );
+            assert_eq!(balances(staff, &me.accounts), before, "{line}");
+            all.push(sent);
+        }
+        accounts.extend(me.accounts);
+    }
+
+    let has_key = |item: &Value| item["post"]["parameters"].to_string().contains("Idempotency-Key");
+    let paths = documents[0]["paths"].as_object().unwrap();
+    let keyed =
+        BTreeSet::from_iter(paths.iter().filter(|(_, it)| has_key(it)).map(|(path, _)| path));
+    let tested = BTreeSet::from_iter(all.iter().filter(|it| !it.is_admin).map(|it| &it.route));
+    assert_eq!(tested, keyed, "routes.txt needs a line for each keyed route");
+    (all, accounts)
+}
+
+fn balances(staff: &Api, accounts: &[String]) -> Vec<u64> {
+    accounts.iter().map(|it| balance(staff, it)).collect()
+}
+
+/// Checks that an API key gets another credential's order, which it could read, but not its secret.
+fn check_other_credential(staff: &Api, public: &Api) {
+    let owner = Customer::open(staff, public, 5, &["INR"]).api;
+    let rights = json!({ "name": "Shop", "rights": ["read", "take_payments", "manage"] });
+    let [first, second] =
+        [0; 2].map(|_| owner.with_token(text(&owner.ok("/v1/keys", &rights)["secret"])));
+    let hook = json!({ "url": receiver(public), "types": ["clearing"] });
+    let created = send(&first, "k", "/v1/webhooks", &hook);
+    assert!(created["secret"].is_string());
+    assert_eq!(second.move_by("k", "/v1/webhooks", &hook).1["code"], "key-used");
+    assert_eq!(send(&owner, "k", "/v1/webhooks", &hook), created);
+    let order = json!({ "amount_minor": 100 });
+    let ids = [&owner, &first].map(|it| send(it, "k", "/v1/orders", &order)["id"].clone());
+    assert_eq!(ids[0], ids[1]);
+}
+
+async fn start(home: &Home, rails: &Path, clock: &Clock) -> (Running, Api) {
+    let (clock, mut options) = (clock.clone(), Options::default());
+    options.rails = Rails::read(rails).unwrap();
+    let desk = BackOffice { zone: midday_zone(), ..BackOffice::default() };
+    Running::start_public(home, desk, None, clock, options).await
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn every_keyed_route_replays_retries_and_refuses_changed_fields() {
+    let (dir, providers, clock) =
+        (tempfile::tempdir().unwrap(), Providers::start(), Clock::movable());
+    let (home, rails) = (init(&dir.path().join("bank")), providers.write_settings(dir.path(), ""));
+    let (gateway, public) = start(&home, &rails, &clock).await;
+    let (first_url, operator) = (public.base().to_owned(), gateway.api.token().to_owned());
+    let tested = gateway.with(move |staff| {
+        check_other_credential(staff, &public);
+        run_table(staff, &public)
+    });
+    let (all, accounts) = tested.await;
+    gateway.stop().await;
+
+    let (gateway, public) = start(&home, &rails, &clock).await;
+    let retried = gateway.with(move |staff| {
+        advance(staff, 120);
+        let before = balances(staff, &accounts);
+        let without_urls =
+            |it: &Value| it.to_string().replace(&first_url, "").replace(public.base(), "");
+        for Sent { api, is_admin, key, path, body, answer, .. } in &all {
+            let api = if api.token() == operator {
+                staff.clone()
+            } else {
+                api.at(if *is_admin { staff } else { &public })
+            };
+            assert_eq!(without_urls(&send(&api, key, path, body)), without_urls(answer), "{path}");
+        }
+        assert_eq!(balances(staff, &accounts), before);
+        audited(staff);
+    });
+    retried.await;
+    gateway.stop().await;
+}
