@@ -15,7 +15,8 @@ use std::path::Path;
 
 /// Fields that do not identify a request. They fund it or steer its checks, so a retry may
 /// change them.
-const UNCOMPARED: [&str; 6] = ["entries", "token", "place", "may_wait", "wait_s", "ask_guardian"];
+const UNCOMPARED: [&str; 7] =
+    ["entries", "token", "place", "visit", "may_wait", "wait_s", "ask_guardian"];
 
 /// A tested request and its first answer.
 struct Sent {
