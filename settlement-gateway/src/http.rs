@@ -12,4 +12,3 @@ mod passkeys;
 pub mod public;
 mod rate_limit;
 mod request_id;
-mod statuses;

@@ -51,10 +51,30 @@ impl Schemas {
         Ref::from_schema_name(T::name()).into()
     }
 
+    /// Registers a schema. Some routes may add optional properties to a type, such as a list's
+    /// cursor, and the schema that has them is kept.
     fn register(&mut self, name: String, schema: RefOr<Schema>) {
         let before = self.0.get(&name);
-        debug_assert!(before.is_none_or(|it| *it == schema), "two types are called {name}");
-        self.0.insert(name, schema);
+        if !before.is_some_and(|it| extends(it, &schema)) {
+            debug_assert!(
+                before.is_none_or(|it| extends(&schema, it)),
+                "two types are called {name}"
+            );
+            self.0.insert(name, schema);
+        }
+    }
+}
+
+/// Returns whether `schema` equals `base`, apart from further optional properties.
+fn extends(schema: &RefOr<Schema>, base: &RefOr<Schema>) -> bool {
+    match (schema, base) {
+        _ if schema == base => true,
+        (RefOr::T(Schema::Object(object)), RefOr::T(Schema::Object(base))) => {
+            let mut common = object.clone();
+            common.properties.retain(|name, _| base.properties.contains_key(name));
+            common == *base
+        }
+        _ => false,
     }
 }
 

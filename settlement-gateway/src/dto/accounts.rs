@@ -253,7 +253,7 @@ pub struct Statement {
     pub lines: Vec<StatementLine>,
     /// Whether older lines match the query.
     pub more: bool,
-    /// The cursor for older results, if there may be any. Pass it as `before`.
+    /// The cursor for older results, if there may be any. Pass it as `after`.
     pub next: Option<u64>,
 }
 

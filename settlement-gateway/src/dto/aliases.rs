@@ -79,6 +79,7 @@ pub(crate) struct PaymentAlias {
     pub(crate) scope: AliasScope,
     /// The name of the only customer who may use the alias.
     pub(crate) payer_name: Option<String>,
+    pub(crate) status: AliasState,
     pub(crate) state: AliasState,
     /// The time from which the alias can no longer be paid.
     pub(crate) expires_at: Option<u64>,

@@ -179,7 +179,7 @@ pub struct ChangeRequest {
 pub struct ChangeRequests {
     /// The change requests, newest first.
     pub deeds: Vec<ChangeRequest>,
-    /// The cursor for older results, if there may be any. Pass it as `before`.
+    /// The cursor for older results, if there may be any. Pass it as `after`.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub next: Option<u64>,
 }

@@ -40,12 +40,14 @@ pub(crate) struct Link {
     /// The path from which every recipient can `GET` the affected resource. Absent if `id` is empty.
     #[serde(skip_serializing_if = "Option::is_none")]
     url: Option<String>,
+    /// When the event occurred, in Unix seconds.
+    created_at: u64,
 }
 
 impl Event {
     /// Returns a serialisable view of the event that adds the affected resource's `url`.
     pub fn linked(&self) -> impl Serialize {
-        Extended { base: self, extra: Link { url: self.url() } }
+        Extended { base: self, extra: Link { url: self.url(), created_at: self.at } }
     }
 
     fn url(&self) -> Option<String> {

@@ -71,3 +71,21 @@ fn merge(mut base: RefOr<Schema>, extra: RefOr<Schema>) -> RefOr<Schema> {
     }
     base
 }
+
+/// The creation time of an object whose public type has none.
+#[derive(Debug, Serialize, ToSchema)]
+pub(crate) struct Created {
+    /// The time of creation, in Unix seconds.
+    created_at: u64,
+}
+
+pub(crate) fn dated<Base>(base: Base, created_at: u64) -> Extended<Base, Created> {
+    Extended { base, extra: Created { created_at } }
+}
+
+/// The standard name of an expiry that a public type calls something else.
+#[derive(Debug, Serialize, ToSchema)]
+pub(crate) struct Expiry {
+    /// The time of expiry, in Unix seconds.
+    pub(crate) expires_at: u64,
+}

@@ -174,6 +174,10 @@ pub(crate) struct Terms {
 #[derive(Debug, Serialize, ToSchema)]
 pub(crate) struct Quote {
     pub(crate) id: String,
+    /// Always `open`: a quote is returned only when it is made.
+    pub(crate) status: &'static str,
+    pub(crate) created_at: u64,
+    pub(crate) expires_at: u64,
     pub(crate) expires: u64,
     #[serde(flatten)]
     pub(crate) terms: Terms,
@@ -220,6 +224,7 @@ pub(crate) struct ExternalPayment {
     pub(crate) quote: Option<String>,
     pub(crate) status: Status,
     pub(crate) reason: Option<Reason>,
+    pub(crate) created_at: u64,
     pub(crate) created: u64,
     pub(crate) updated: u64,
     #[serde(flatten)]
@@ -234,6 +239,7 @@ pub(crate) struct ExternalPayment {
     /// The page on which to pay a pending deposit.
     pub(crate) checkout_url: Option<String>,
     /// The time until which a deposit can be paid.
+    pub(crate) expires_at: Option<u64>,
     pub(crate) expires: Option<u64>,
     /// The provider's latest explanation. For staff only.
     #[serde(skip_serializing_if = "Option::is_none")]

@@ -3,6 +3,7 @@
 //!
 //! A hold is frozen if its terms (payee, payers and deadline) were lost from the database.
 
+use super::extended::{Created, Extended};
 use hundi_api::customer::MoneyRequestState;
 use serde::{Deserialize, Serialize};
 use utoipa::ToSchema;
@@ -62,6 +63,8 @@ pub struct Hold {
     /// Each payer's share and its status.
     pub shares: Vec<Share>,
 }
+
+pub(crate) type DatedHold = Extended<Hold, Created>;
 
 /// One payer's share of a split payment.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, ToSchema)]

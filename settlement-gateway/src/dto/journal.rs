@@ -112,7 +112,7 @@ pub struct Journal {
     pub lines: Vec<Line>,
     /// The totals of all matching lines, across all pages.
     pub totals: Vec<Total>,
-    /// The cursor for older results, if there may be any. Pass it as `before`.
+    /// The cursor for older results, if there may be any. Pass it as `after`.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub next: Option<u64>,
 }

@@ -146,6 +146,8 @@ pub(crate) struct MandateResponse {
     pub(crate) kind: Kind,
     pub(crate) role: Role,
     /// `invited`, `active`, `suspended`, `declined`, `revoked` or `expired`.
+    pub(crate) status: &'static str,
+    /// The same as `status`.
     pub(crate) state: &'static str,
     pub(crate) suspended_for: Option<Suspension>,
     pub(crate) supervisor: Party,
@@ -178,9 +180,9 @@ pub(crate) struct ApprovalResponse {
     pub(crate) kind: Kind,
     pub(crate) role: Role,
     /// `pending`, `approved`, `declined`, `cancelled`, `expired` or `failed`.
-    pub(crate) state: &'static str,
-    /// The same as `state`.
     pub(crate) status: &'static str,
+    /// The same as `status`.
+    pub(crate) state: &'static str,
     pub(crate) supervisor: Party,
     pub(crate) spender: Party,
     pub(crate) payee: Party,

@@ -169,6 +169,10 @@ pub(crate) struct CheckoutLink {
     #[serde(flatten)]
     pub(crate) purchase: Purchase,
     pub(crate) status: PaymentLinkStatus,
+    /// The time of creation, in Unix seconds.
+    pub(crate) created_at: u64,
+    /// The expiry, if any.
+    pub(crate) expires_at: Option<u64>,
     /// The amount, in minor units. Null if the payer chooses.
     pub(crate) amount_minor: Option<u64>,
     /// The least that the payer may choose.
@@ -186,6 +190,8 @@ pub(crate) struct Checkout {
     #[serde(flatten)]
     pub(crate) purchase: Purchase,
     pub(crate) status: OrderStatus,
+    /// The time of creation, in Unix seconds.
+    pub(crate) created_at: u64,
     /// The total, in minor units.
     pub(crate) amount_minor: u64,
     /// The amount that the merchant received, before refunds.

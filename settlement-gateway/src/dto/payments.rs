@@ -13,7 +13,7 @@ pub struct Payments {
     pub currency: String,
     /// Payments and refunds.
     pub payments: Vec<Payment>,
-    /// The cursor for older results, if there may be any. Pass it as `before`.
+    /// The cursor for older results, if there may be any. Pass it as `after`.
     pub next: Option<u64>,
 }
 

@@ -322,8 +322,6 @@ pub(crate) struct PluginRunFilter {
     pub(crate) plugin: Option<String>,
     #[param(inline)]
     pub(crate) result: Option<PluginResult>,
-    /// The pagination cursor: the `next` value of the previous page.
-    pub(crate) after: Option<String>,
 }
 
 /// The verification of a customer's phone number.

@@ -19,6 +19,15 @@ pub(crate) enum PaymentStatus {
     Expired,
 }
 
+/// Maps an offline payment's settlement state (`standing`) to its API status.
+pub(crate) fn of_standing(standing: &str) -> PaymentStatus {
+    match standing {
+        "settled" => PaymentStatus::Succeeded,
+        "header_only" | "submitted" | "contested" | "provisional" => PaymentStatus::Pending,
+        _ => PaymentStatus::Failed,
+    }
+}
+
 /// A request to refund all or part of a payment.
 #[derive(Clone, Debug, Default, Deserialize, ToSchema)]
 #[serde(deny_unknown_fields)]

@@ -18,6 +18,8 @@ pub(crate) struct Till {
     pub(crate) account: String,
     pub(crate) kind: TillKind,
     pub(crate) status: TillStatus,
+    /// When the till was created or the phone joined, in Unix seconds. Null if that was not recorded.
+    pub(crate) created_at: Option<u64>,
     /// Null for a phone that has neither a name nor a label.
     pub(crate) name: Option<String>,
     /// The phone's `author`, as in `/v1/devices`.
@@ -40,18 +42,6 @@ pub(crate) enum TillKind {
 pub(crate) enum TillStatus {
     Active,
     Archived,
-}
-
-/// Pagination for tills.
-#[derive(Deserialize, IntoParams)]
-#[serde(deny_unknown_fields)]
-pub(crate) struct TillQuery {
-    /// The account ID. Defaults to your first account.
-    pub(crate) account: Option<String>,
-    /// The `next` value of the previous page.
-    pub(crate) after: Option<String>,
-    /// The page size, from 1 to 200. By default, all tills are returned.
-    pub(crate) limit: Option<usize>,
 }
 
 /// A page of an account's tills, active ones first.

@@ -103,7 +103,7 @@ pub(crate) fn router(shared: Arc<Service>) -> Router {
     let all = entries.merge(guarded).merge(logins).behind(|all| all.route_layer(in_flight_layer));
     all.merge(monitored)
         .merge(health)
-        .amend_schemas(super::statuses::describe)
+        .amend_schemas(crate::service::resources::describe)
         .amend_guarded(|is_change, path, operation| {
             auth::ACCESS.describe(is_change, path, operation)
         })

@@ -2,7 +2,6 @@
 //! declares (commands), for both the admin API and the customer API.
 
 use super::extract::read_json_body;
-use super::statuses::Statuses;
 use crate::dto::change_requests::REASON_HEADER;
 use crate::dto::integrations::Key;
 use crate::service::access::Access;
@@ -16,14 +15,14 @@ use crate::service::input::RawBody;
 use crate::service::payments::complaints;
 use crate::service::rbac::Principal;
 use crate::service::routes::{ADMIN_COMMANDS, CUSTOMER_COMMANDS};
-use crate::service::{Service, audit_log, idempotency};
+use crate::service::{Service, audit_log, idempotency, paging, resources};
 use axum::RequestExt;
 use axum::extract::{DefaultBodyLimit, FromRequest, MatchedPath, Path, Request};
 use axum::http::{StatusCode, header};
 use axum::response::{IntoResponse, Response};
 use hundi_node::api::openapi::{File, Routes, Schemas};
 use std::collections::HashMap;
-use std::sync::{Arc, OnceLock};
+use std::sync::Arc;
 use utoipa::openapi::Deprecated;
 use utoipa::openapi::path::Operation;
 
@@ -211,32 +210,30 @@ where
         let deprecated = (path != command.path).then_some(Deprecated::True);
         let describe = move |operation, schemas: &mut Schemas| {
             let operation = (command.describe)(operation, schemas).deprecated(deprecated);
+            let operation = paging::deprecate_before(operation);
             match command.idempotency.or(By::IDEMPOTENCY).filter(|_| command.is_change) {
                 Some(scope) => idempotency::describe(operation, scope != Creation),
                 None => operation,
             }
         };
-        let (app, statuses) = (Arc::clone(app), Arc::new(OnceLock::new()));
+        let app = Arc::clone(app);
         all.tag(command.tag).raw(
             command.is_change,
             &path,
             command.summary,
             describe,
             move |mut request, _| {
-                let (app, statuses, now) =
-                    (Arc::clone(&app), Arc::clone(&statuses), app.clock.now());
+                let app = Arc::clone(&app);
                 async move {
-                    match authorise_call(command, app, &mut request).await {
+                    match authorise_call(command, Arc::clone(&app), &mut request).await {
                         Ok(call) => {
-                            let statuses = statuses.get_or_init(|| Statuses::of(command.describe));
+                            let viewer =
+                                call.by.customer().and_then(|me| Some(me.accounts.first()?.0));
                             let done = answer(command, call, request).await;
-                            respond(
-                                command,
-                                done.and_then(|it| {
-                                    let body = statuses.add(it.body, command.path, now)?;
-                                    Ok(Reply { body, ..it })
-                                }),
-                            )
+                            let is_pending = done.as_ref().is_ok_and(|it| it.is_pending);
+                            let body = done.map(|it| it.body);
+                            let body = resources::complete(&app, command, viewer, body).await;
+                            respond(command, body.map(|body| Reply { body, is_pending }))
                         }
                         Err(error) => error,
                     }

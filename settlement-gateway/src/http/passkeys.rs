@@ -3,13 +3,13 @@
 //! Each web app has its own origin, and a passkey is valid only where it was registered.
 
 use crate::base::error_code::ErrorCode;
-use crate::dto::passkeys::{
-    AddPasskey, Passkey, PasskeyChallenge, PasskeyLogin, PasskeySite, Passkeys as PasskeyList,
-};
+use crate::dto::extended::Extended;
+use crate::dto::passkeys::{AddPasskey, Passkey, PasskeyChallenge, PasskeyLogin, PasskeySite};
 use crate::service::auth::passkeys::Passkeys;
 use crate::service::auth::passwords;
 use crate::service::error::Problem;
-use crate::service::input::Body;
+use crate::service::input::{Body, QueryResult, query_params};
+use crate::service::paging::{Page, Paged, paged};
 use crate::service::rbac::PasskeyUser;
 use crate::service::safety::recovery_records;
 use crate::service::{Service, parse, secret, validate};
@@ -21,6 +21,7 @@ use axum::{Extension, Json};
 use serde::Serialize;
 use serde::de::DeserializeOwned;
 use std::sync::Arc;
+use utoipa::ToSchema;
 use webauthn_rs::prelude::{
     DiscoverableAuthentication, Passkey as Credential, PasskeyRegistration, Uuid,
 };
@@ -116,20 +117,51 @@ pub(crate) async fn log_in(
     Ok(user_key)
 }
 
+/// The caller's passkeys.
+#[derive(Serialize, ToSchema)]
+#[schema(as = Passkeys)]
+pub(crate) struct PasskeyList {
+    /// The passkeys, oldest first.
+    passkeys: Vec<ListedPasskey>,
+}
+
+type ListedPasskey = Extended<Passkey, Registration>;
+
+#[derive(Serialize, ToSchema)]
+struct Registration {
+    /// Always `active`: a removed passkey is not listed.
+    status: &'static str,
+    /// When the passkey was registered, in Unix seconds.
+    created_at: u64,
+}
+
 /// Lists the caller's passkeys.
 pub(crate) async fn list<D: ListenerState>(
     State(listener): State<Arc<D>>,
     Extension(me): CurrentOwner,
-) -> Result<Json<PasskeyList>, Problem> {
+    page: QueryResult<Page>,
+) -> Result<Json<Paged<PasskeyList>>, Problem> {
+    let (page, mut list) = (query_params(page)?, render_all(&*listener, me).await?);
+    let next = page.cut(&mut list.passkeys, |it| it.base.id.clone())?;
+    Ok(Json(paged(list, next)))
+}
+
+async fn render_all(
+    listener: &impl ListenerState,
+    me: Option<PasskeyUser>,
+) -> Result<PasskeyList, Problem> {
     listener.passkeys().verifier()?;
     let stored = load_passkeys(listener.app(), require_owner(me)?.user_key).await?;
-    let render = |stored: StoredPasskey| Passkey {
-        id: stored.id.to_string(),
-        name: stored.name,
-        added: stored.added,
-        used: Some(stored.used).filter(|used| *used > 0),
+    let render = |stored: StoredPasskey| Extended {
+        base: Passkey {
+            id: stored.id.to_string(),
+            name: stored.name,
+            added: stored.added,
+            used: Some(stored.used).filter(|used| *used > 0),
+        },
+        extra: Registration { status: "active", created_at: stored.added },
     };
-    Ok(Json(PasskeyList { passkeys: stored.into_iter().map(render).collect() }))
+    Ok(PasskeyList { passkeys: stored.into_iter().map(render).collect() })
 }
 
 async fn load_passkeys(app: &Service, user_key: String) -> Result<Vec<StoredPasskey>, Problem> {
@@ -199,7 +231,7 @@ pub(crate) async fn add<D: ListenerState>(
     if !app.with_db(move |db| passkeys::add(db, &new)).await? {
         return Err(Problem::conflict("this passkey is already registered: create a new one"));
     }
-    list(State(listener), Extension(me)).await
+    render_all(&*listener, me).await.map(Json)
 }
 
 /// Revokes one of the caller's passkeys and returns the remaining ones.
@@ -214,7 +246,7 @@ pub(crate) async fn remove<D: ListenerState>(
         Ok(own.iter().map(revocations::passkey).collect())
     });
     revoked.await?;
-    list(State(listener), Extension(me)).await
+    render_all(&*listener, me).await.map(Json)
 }
 
 /// Stores a challenge in the database, so that any gateway instance can verify the response.

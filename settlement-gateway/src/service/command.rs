@@ -8,7 +8,9 @@ use super::current_customer::{CurrentCustomer, Customer};
 use super::error::Problem;
 use super::idempotency::IdempotencyScope;
 use super::input::{self, Body, QueryResult, RawBody};
+use super::paging::{Page, Paged, paged};
 use super::rbac::Principal;
+use super::resources::Locations;
 use super::routes::ADMIN_COMMANDS;
 use super::{Service, reference};
 use crate::dto::change_requests::ApprovalReason;
@@ -16,12 +18,13 @@ use crate::dto::integrations::ApiScope;
 use crate::dto::staff::Role;
 use futures::future::BoxFuture;
 use futures::{FutureExt, TryFutureExt};
-use hundi_node::api::openapi::{DescribeFn, File, describe_operation};
+use hundi_node::api::openapi::{DescribeFn, DescribeRequest, File, Schemas, describe_operation};
 use hundi_node::named;
 use serde::de::DeserializeOwned;
 use serde::{Deserialize, Serialize};
 use serde_json::Value;
-use std::sync::Arc;
+use std::sync::{Arc, OnceLock};
+use utoipa::openapi::path::OperationBuilder;
 use utoipa::{IntoParams, ToSchema};
 
 /// An authenticated caller: a customer, or a user of the admin API ([`Principal`]).
@@ -123,6 +126,8 @@ pub(crate) struct Command<By: Caller = Principal> {
     pub(crate) grants_access: fn(&str, &Value) -> Option<String>,
     /// A custom approval policy, for decisions that depend on more than the request body.
     pub(super) approval_policy: Option<ApprovalPolicy>,
+    /// The objects in the response that gain standard fields. Found on first use.
+    pub(super) resources: OnceLock<Locations>,
     accepts_body: fn(&[u8]) -> bool,
     run: Handler<By>,
 }
@@ -181,6 +186,55 @@ where
     let run =
         move |call: Call<By>, query: Vec<u8>| Ok(json_response(work(call, input::query(&query)?)));
     Command::new(path, summary, describe_operation::<QueryResult<Q>, Body<A>>, Box::new(run))
+}
+
+/// Defines a list whose handler reads one page. `Q` has its parameters besides `limit` and `after`.
+pub(super) fn find_page<By: Caller, Q, A, F>(
+    path: &'static str,
+    summary: &'static str,
+    work: impl Fn(Call<By>, Q, Page) -> F + Send + Sync + 'static,
+) -> Command<By>
+where
+    Q: DeserializeOwned + IntoParams + 'static,
+    A: Serialize + ToSchema + 'static,
+    F: Future<Output = Result<A, Problem>> + Send + 'static,
+{
+    let run = move |call: Call<By>, query: Vec<u8>| {
+        let (filter, page) = Page::split::<Q>(&query)?;
+        Ok(json_response(work(call, filter, page)))
+    };
+    Command::new(path, summary, describe_page::<Q, A>, Box::new(run))
+}
+
+fn describe_page<Q: IntoParams, A: ToSchema>(
+    operation: OperationBuilder,
+    schemas: &mut Schemas,
+) -> OperationBuilder {
+    let operation = describe_operation::<QueryResult<Q>, Body<A>>(operation, schemas);
+    <QueryResult<Page> as DescribeRequest>::describe(operation, schemas)
+}
+
+/// Defines a list that is short enough for its handler to read all of it for each page. `key`
+/// identifies one of its `items`.
+pub(super) fn read_page<By: Caller, A, T, F>(
+    path: &'static str,
+    summary: &'static str,
+    work: impl Fn(Call<By>) -> F + Send + Sync + 'static,
+    items: fn(&mut A) -> &mut Vec<T>,
+    key: fn(&T) -> String,
+) -> Command<By>
+where
+    A: Serialize + ToSchema + 'static,
+    T: 'static,
+    F: Future<Output = Result<A, Problem>> + Send + 'static,
+{
+    find_page(path, summary, move |call: Call<By>, _: NoParams, page: Page| {
+        work(call).map(move |list: Result<A, Problem>| -> Result<Paged<A>, Problem> {
+            let mut list = list?;
+            let next = page.cut(items(&mut list), key)?;
+            Ok(paged(list, next))
+        })
+    })
 }
 
 /// An empty set of query parameters.
@@ -323,6 +377,7 @@ impl<By: Caller> Command<By> {
             is_retryable: true,
             is_for_reviewers: |_| false,
             grants_access: |_, _| None,
+            resources: OnceLock::new(),
             accepts_body: |_| true,
             run,
         }

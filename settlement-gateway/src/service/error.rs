@@ -13,7 +13,6 @@ use hundi_journal::grant::{EnrolError, IssueGrantError};
 use hundi_journal::loss::CloseCaseError;
 use hundi_journal::operation::OperateError;
 use hundi_ledger::money::{AmountError, Currency};
-use hundi_node::api::pagination::StaleCursor;
 use hundi_node::daemon::Stopped;
 use hundi_node::money::in_major_units;
 use serde_json::Value;
@@ -235,12 +234,6 @@ impl From<AmountError> for Problem {
         // The currency is unknown here, so the message cannot state the maximum.
         Self::input("this amount exceeds the supported maximum: use a smaller amount")
             .with_code(ErrorCode::AmountTooLarge)
-    }
-}
-
-impl From<StaleCursor> for Problem {
-    fn from(gone: StaleCursor) -> Self {
-        Self::not_found(gone)
     }
 }
 

@@ -16,12 +16,14 @@ pub(crate) mod rates;
 mod reconciliation;
 pub(crate) mod worker;
 
-use super::command::{Call, Caller, Command, act, change, change_or_pend, find as search, read};
+use super::command::{
+    Call, Caller, Command, act, change, change_or_pend, find as search, read, read_page,
+};
 use super::current_customer::AccessLevel::Authenticated;
 use super::current_customer::CurrentCustomer;
 use super::error::Problem;
 use super::idempotency::IdempotencyScope;
-use super::plugins::parse_cursor;
+use super::paging::key_before;
 use super::posting::versioned;
 use super::safety::projection;
 use super::{Service, account_ref, parse};
@@ -55,9 +57,22 @@ pub(crate) fn commands() -> Vec<Command<CurrentCustomer>> {
         .idempotent(IdempotencyScope::External)
         .payment_attempt(),
         act(Authenticated, REFRESH, "Ask the rail for a payment's status", refresh).scopes(&[Read]),
-        read("/v1/rails", "List rails with their limits, fees and health", rails::list)
-            .scopes(&[Read]),
-        read("/v1/rates", "List exchange rates", rates::list).scopes(&[Read]),
+        read_page(
+            "/v1/rails",
+            "List rails with their limits, fees and health",
+            rails::list,
+            |list| &mut list.rails,
+            |it| it.name.clone(),
+        )
+        .scopes(&[Read]),
+        read_page(
+            "/v1/rates",
+            "List exchange rates",
+            rates::list,
+            |list| &mut list.rates,
+            |it| format!("{} {}", it.from, it.to),
+        )
+        .scopes(&[Read]),
     ];
     all.extend(readers().into_iter().chain(catalogue::commands()).chain(codes::commands()));
     all
@@ -179,7 +194,8 @@ async fn list<By: Caller>(
         return Err(Problem::input(detail).with_code(ErrorCode::Limit));
     }
     let own = by.customer().map(|me| me.all_accounts());
-    let (is_staff, before, status) = (own.is_none(), parse_cursor(&filter.after)?, filter.status);
+    let (is_staff, before, status) =
+        (own.is_none(), key_before(filter.after.as_deref())?, filter.status);
     let accounts = match (own, &filter.account) {
         (None, None) => vec![None],
         (None, Some(text)) => vec![Some(account_ref::resolve(&app, text).await?.0)],
@@ -244,6 +260,7 @@ fn render(state: State, details: Details, is_staff: bool) -> ExternalPayment {
         quote: (state.quote != state.id).then(|| PaymentId(state.quote).to_string()),
         status: state.status,
         reason: state.reason,
+        created_at: state.created_micros / 1_000_000,
         created: state.created_micros / 1_000_000,
         updated: state.changed_micros / 1_000_000,
         terms: render_terms(&state.terms, state.route().total_minor, &details),
@@ -252,6 +269,7 @@ fn render(state: State, details: Details, is_staff: bool) -> ExternalPayment {
         actual_rail: state.route().rail.clone(),
         attempts: attempts.collect(),
         checkout_url: details.checkout_url.filter(|_| !is_staff && state.status == Status::Pending),
+        expires_at: state.expires_at,
         expires: state.expires_at,
         provider_message: details.provider_message.filter(|_| is_staff),
     }

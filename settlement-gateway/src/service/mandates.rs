@@ -13,8 +13,10 @@ pub(crate) mod staff;
 use super::Service;
 use super::current_customer::{Command, Customer};
 use super::error::Problem;
+use super::paging::Page;
 use super::policy::enforce;
 use super::policy::offline_funds::OfflineFunds;
+use super::reach::Reach;
 use crate::base::error_code::ErrorCode;
 use crate::dto::mandates::{MandateResponse, Role};
 use crate::storage::db::mandates::{self, Id, Kind, Mandate, party};
@@ -101,13 +103,18 @@ pub(crate) async fn list(
     app: &Service,
     accounts: Vec<CustomerId>,
     kind: Option<Kind>,
-) -> Result<Vec<MandateResponse>, Problem> {
+    reach: &Reach,
+    page: Page,
+) -> Result<(Vec<MandateResponse>, Option<String>), Problem> {
     let (mut all, mut listed) = (load_all(app, accounts).await?, Vec::new());
-    all.retain(|(it, _)| kind.is_none_or(|kind| it.kind == kind));
-    for (mandate, role) in all.into_iter().take(LISTED_MAX) {
+    all.retain(|(it, role)| {
+        kind.is_none_or(|kind| it.kind == kind) && reach.includes(it.kind, *role)
+    });
+    let next = page.at_most(LISTED_MAX)?.cut(&mut all, |(it, _)| CustomerId(it.id).to_string())?;
+    for (mandate, role) in all {
         listed.push(render(app, mandate, role).await?);
     }
-    Ok(listed)
+    Ok((listed, next))
 }
 
 /// Returns the balance of a minor whose guardianship is in force.
@@ -139,6 +146,7 @@ async fn render(app: &Service, mandate: Mandate, role: Role) -> Result<MandateRe
             id: CustomerId(mandate.id).to_string(),
             kind: mandate.kind,
             role,
+            status: mandate.state(now),
             state: mandate.state(now),
             suspended_for: mandate.suspension.filter(|_| mandate.is_open(now)),
             supervisor: party(db, mandate.supervisor)?,

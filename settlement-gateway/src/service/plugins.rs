@@ -2,9 +2,10 @@
 //! disabling them, and their log. The built-in plugins are in `external::create`.
 
 use super::Service;
-use super::command::{Call, Command, act, find, read};
+use super::command::{Call, Command, act, find_page, read_page};
 use super::current_customer::Customer;
 use super::error::Problem;
+use super::paging::{Page, bad_cursor, key_before};
 use super::posting::toggles;
 use super::posting::transfer::Transfer;
 use super::{parse, run_on_thread};
@@ -26,9 +27,13 @@ use std::time::{Duration, Instant};
 
 pub(crate) fn commands() -> Vec<Command> {
     vec![
-        read("/v1/plugins", "List the plugins in order", |call: Call| async move {
-            list(&call.app).await
-        })
+        read_page(
+            "/v1/plugins",
+            "List the plugins in order",
+            |call: Call| async move { list(&call.app).await },
+            |list: &mut Plugins| &mut list.plugins,
+            |it| it.name.clone(),
+        )
         .scopes(&[Read]),
         act(Admin, "/v1/plugins/{name}/on", "Switch a plugin on", |call| toggle(call, true))
             .scopes(MANAGE_FUNDS)
@@ -37,7 +42,7 @@ pub(crate) fn commands() -> Vec<Command> {
             .scopes(MANAGE_FUNDS)
             .audited()
             .requires_approval(),
-        find("/v1/plugin-runs", "Read the plugin log", runs).scopes(&[Read]),
+        find_page("/v1/plugin-runs", "Read the plugin log", runs).scopes(&[Read]),
     ]
 }
 
@@ -234,27 +239,41 @@ async fn toggle(Call { app, at: name, .. }: Call, is_on: bool) -> Result<Plugins
     list(&app).await
 }
 
-async fn runs(Call { app, .. }: Call, filter: PluginRunFilter) -> Result<PluginRuns, Problem> {
+async fn runs(
+    Call { app, .. }: Call,
+    filter: PluginRunFilter,
+    page: Page,
+) -> Result<PluginRuns, Problem> {
     let payment = filter.payment.as_deref().map(|it| parse::<PaymentId>(it, "payment"));
-    let (payment, before) = (payment.transpose()?.map(|it| it.0), parse_cursor(&filter.after)?);
-    let page =
+    let (payment, size) = (payment.transpose()?.map(|it| it.0), page.size()?);
+    // The cursor `KEY.N` points at run N of one payment, so the page includes that key.
+    let (before, mut skip) = match page.after.as_deref().and_then(|it| it.split_once('.')) {
+        Some((key, run)) => (
+            [key_before(Some(key))?, vec![0]].concat(),
+            run.parse::<usize>().map_err(|_| bad_cursor())?,
+        ),
+        None => (page.newest_first()?, 0),
+    };
+    let rows =
         app.with_db(move |db| PLUGIN_LOG.before(db, payment, &before, PAGE_PAYMENTS)).await?;
-    let next = page.get(PAGE_PAYMENTS - 1).map(|(key, _)| HEXLOWER.encode(key));
-    let runs = page.into_iter().flat_map(|(_, runs)| runs).filter(|it| {
-        filter.plugin.as_ref().is_none_or(|name| *name == it.plugin)
-            && filter.result.is_none_or(|result| result == it.result)
-    });
-    Ok(PluginRuns { runs: runs.collect(), next })
-}
-
-/// Decodes the pagination cursor of a newest-first list whose keys begin with a timestamp.
-pub(crate) fn parse_cursor(after: &Option<String>) -> Result<Vec<u8>, Problem> {
-    after.as_ref().map_or(Ok(vec![u8::MAX]), |it| {
-        HEXLOWER.decode(it.as_bytes()).map_err(|_| {
-            Problem::input("`after` must be the `next` of an earlier page")
-                .with_code(ErrorCode::Cursor)
-        })
-    })
+    let next = rows.get(PAGE_PAYMENTS - 1).map(|(key, _)| HEXLOWER.encode(key));
+    let mut runs = Vec::new();
+    for (key, of_payment) in rows {
+        for (index, run) in of_payment.into_iter().enumerate().skip(std::mem::take(&mut skip)) {
+            if filter.plugin.as_ref().is_none_or(|name| *name == run.plugin)
+                && filter.result.is_none_or(|result| result == run.result)
+            {
+                if runs.len() == size {
+                    return Ok(PluginRuns {
+                        runs,
+                        next: Some(format!("{}.{index}", HEXLOWER.encode(&key))),
+                    });
+                }
+                runs.push(run);
+            }
+        }
+    }
+    Ok(PluginRuns { runs, next })
 }
 
 pub(crate) async fn prune_log(app: &Service, now: u64) -> Result<(), Problem> {

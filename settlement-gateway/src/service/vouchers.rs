@@ -10,10 +10,11 @@ pub(crate) mod customer_issued;
 pub(crate) mod redeem;
 
 use super::accounts::manage;
-use super::command::{Call, Command, act, change, find, read};
+use super::command::{Call, Command, act, change, find_page, read};
 use super::compat::tokens;
 use super::error::Problem;
 use super::idempotency::keyed;
+use super::paging::{Page, Paged, paged};
 use super::period::parse_day;
 use super::posting::instruction::Instruction;
 use super::posting::{holds, lookup};
@@ -44,7 +45,7 @@ use utoipa::IntoParams;
 
 pub(super) fn commands() -> Vec<Command> {
     vec![
-        find("/v1/vouchers", "List voucher sheets", list).scopes(&[Read]),
+        find_page("/v1/vouchers", "List voucher sheets", list).scopes(&[Read]),
         read("/v1/vouchers/{id}", "Get a voucher sheet and its redemptions", show).scopes(&[Read]),
         change(Reviewer, "/v1/vouchers", "Issue a sheet of vouchers", issue)
             .scopes(MANAGE_FUNDS)
@@ -246,30 +247,44 @@ fn render(
     })
 }
 
-/// Builds responses for up to `most` voucher batches (sheets): open ones first, then newest first.
+/// Builds responses for one page of voucher batches (sheets): open ones first, then newest first.
 /// Skips batches that were never funded.
 async fn sheet_responses(
     app: &Service,
     mut sheets: Vec<Sheet>,
-    most: usize,
-) -> Result<Vec<(Sheet, SheetResponse)>, Problem> {
+    page: &Page,
+) -> Result<(Vec<SheetWithResponse>, Option<String>), Problem> {
     let now = holds::bank_time(app).await?;
     sheets.sort_by_key(|it| (it.until <= now, Reverse(it.made)));
-    let mut all = Vec::new();
-    for sheet in sheets
-        .into_iter()
-        .enumerate()
-        .take_while(|(at, it)| *at < most || it.until > now)
-        .map(|(_, it)| it)
-    {
-        match sheet_response(app, sheet.clone()).await {
-            Err(none) if none.is_not_found() => {}
-            response => all.push((sheet, response?)),
+    // Only its response shows whether an unexpired sheet is open. Expired ones are rendered later,
+    // if they are on the page.
+    let mut listed: Vec<(Sheet, Option<SheetResponse>)> = Vec::new();
+    for sheet in sheets {
+        if sheet.until <= now {
+            listed.push((sheet, None));
+        } else if let Some(response) = funded_response(app, &sheet).await? {
+            listed.push((sheet, Some(response)));
         }
     }
-    all.sort_by_key(|(_, it)| it.state != State::Open);
-    all.truncate(most);
-    Ok(all)
+    listed.sort_by_key(|(_, it)| it.as_ref().is_none_or(|it| it.state != State::Open));
+    let next = page.cut(&mut listed, |(sheet, _)| sheet.sheet.to_string())?;
+    let mut all = Vec::new();
+    for (sheet, mut response) in listed {
+        if response.is_none() {
+            response = funded_response(app, &sheet).await?;
+        }
+        all.extend(response.map(|response| (sheet, response)));
+    }
+    Ok((all, next))
+}
+
+type SheetWithResponse = (Sheet, SheetResponse);
+
+async fn funded_response(app: &Service, sheet: &Sheet) -> Result<Option<SheetResponse>, Problem> {
+    match sheet_response(app, sheet.clone()).await {
+        Err(none) if none.is_not_found() => Ok(None),
+        response => response.map(Some),
+    }
 }
 
 fn sheets_of_owner(db: &dyn Database, account: &CustomerId) -> Result<Vec<Sheet>, StoreError> {
@@ -287,35 +302,34 @@ struct SheetFilter {
     account: Option<String>,
 }
 
-async fn list(Call { app, .. }: Call, filter: SheetFilter) -> Result<Sheets, Problem> {
-    let Some(account) = &filter.account else { return list_funded(&app).await };
+async fn list(
+    Call { app, .. }: Call,
+    filter: SheetFilter,
+    page: Page,
+) -> Result<Paged<Sheets>, Problem> {
+    let page = page.at_most(LISTED_MAX)?;
+    let Some(account) = &filter.account else { return list_funded(&app, page).await };
     let (account, _) = manage::find(&app, account).await?;
     let sheets = app.with_db(move |db| sheets_of_owner(db, &account)).await?;
-    Ok(Sheets {
-        sheets: sheet_responses(&app, sheets, LISTED_MAX)
-            .await?
-            .into_iter()
-            .map(|(_, response)| response)
-            .collect(),
-    })
+    let (sheets, next) = sheet_responses(&app, sheets, &page).await?;
+    Ok(paged(Sheets { sheets: sheets.into_iter().map(|(_, response)| response).collect() }, next))
 }
 
 /// Lists the newest voucher batches (sheets) that still have funds in escrow. Scans only open
 /// holds, so the cost does not grow with history.
-async fn list_funded(app: &Service) -> Result<Sheets, Problem> {
-    let read = app.bank.ask(|bank| {
-        let mut open: Vec<&Hold> =
-            bank.open_holds().values().filter(|it| it.terms.number().is_some()).collect();
-        open.sort_by_key(|it| Reverse(it.terms.opened_at));
-        (
-            open.into_iter().take(LISTED_MAX).cloned().collect::<Vec<_>>(),
-            bank.unconverted_holds().collect::<Vec<_>>(),
-        )
-    });
-    let (mut open, unconverted) = read.await?;
-    for pot in unconverted {
-        open.extend(holds::find(app, pot).await?);
+async fn list_funded(app: &Service, page: Page) -> Result<Paged<Sheets>, Problem> {
+    let mut unconverted = Vec::new();
+    for pot in app.bank.ask(|bank| bank.unconverted_holds().collect::<Vec<_>>()).await? {
+        unconverted.extend(holds::find(app, pot).await?);
     }
+    let read = app.bank.ask(move |bank| {
+        let all = bank.open_holds().values().chain(&unconverted);
+        let mut open: Vec<&Hold> = all.filter(|it| it.terms.number().is_some()).collect();
+        open.sort_by_key(|it| Reverse(it.terms.opened_at));
+        let next = page.cut(&mut open, |it| format!("{:?}", it.terms.number()))?;
+        Ok::<_, Problem>((open.into_iter().cloned().collect::<Vec<_>>(), next))
+    });
+    let (open, next) = read.await??;
     let (bank, now) = (app.number, holds::bank_time(app).await?);
     app.with_db(move |db| {
         let mut sheets = Vec::new();
@@ -329,8 +343,7 @@ async fn list_funded(app: &Service) -> Result<Sheets, Problem> {
             )?);
         }
         sheets.sort_by_key(|it| (it.state != State::Open, Reverse(it.at)));
-        sheets.truncate(LISTED_MAX);
-        Ok(Sheets { sheets })
+        Ok(paged(Sheets { sheets }, next))
     })
     .await
 }

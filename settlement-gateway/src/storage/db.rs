@@ -16,6 +16,7 @@ pub(crate) mod complaints;
 pub mod conformance;
 pub(crate) mod consents;
 mod copying;
+pub(crate) mod created;
 pub(crate) mod customer_details;
 pub(crate) mod deadlines;
 pub(crate) mod delegate_keys;

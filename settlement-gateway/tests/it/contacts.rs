@@ -6,6 +6,16 @@ use crate::devices::{ask_by, with_password};
 use crate::gateway::{Running, init, open};
 use serde_json::{Value, json};
 
+/// Returns each contact's account and name.
+fn names(list: &Value) -> Value {
+    list["contacts"]
+        .as_array()
+        .unwrap()
+        .iter()
+        .map(|it| json!([it["account"], it["name"]]))
+        .collect()
+}
+
 fn keep(who: &Api, whom: &str, name: &str) -> (u16, Value) {
     who.post("/v1/contacts", &json!({ "who": whom, "name": name }))
 }
@@ -38,7 +48,7 @@ async fn customer_without_device_pays_saved_contacts_by_name() {
         assert_eq!(keep(&asha, "99999 99999", "x").1["code"], "no-payee");
         assert_eq!(keep(&asha, &tea, " ").0, 400);
         let renamed = keep(&asha, "दूध वाला", "Milk").1;
-        assert_eq!(renamed["contacts"], json!([{ "account": milk, "name": "Milk" }]));
+        assert_eq!(names(&renamed), json!([[milk, "Milk"]]));
         assert_eq!(pay("c", "milk")["to"], json!(milk));
         let left = asha.ok("/v1/contacts/remove", &json!({ "account": milk }));
         assert_eq!(left, json!({ "contacts": [] }));
@@ -63,10 +73,7 @@ async fn contacts_sync_between_phone_and_customer_portal() {
         };
         let author = shop.author.to_string();
         saved(Some(&json!({ "author": author, "name": "Chai", "link": "HUNDI:1" })));
-        assert_eq!(
-            asha.read("/v1/contacts"),
-            json!({ "contacts": [{ "account": tea, "name": "Chai" }] })
-        );
+        assert_eq!(names(&asha.read("/v1/contacts")), json!([[tea, "Chai"]]));
 
         // Renaming a contact in the portal also renames it on the phone, and keeps its payment
         // link.
@@ -82,10 +89,7 @@ async fn contacts_sync_between_phone_and_customer_portal() {
         asha.ok("/v1/contacts/remove", &json!({ "account": milk }));
         assert_eq!(keep(&asha, &tea, "Ravi").0, 200);
         saved(Some(&json!({ "author": author, "name": "Chai", "link": "HUNDI:1" })));
-        assert_eq!(
-            asha.read("/v1/contacts"),
-            json!({ "contacts": [{ "account": tea, "name": "Chai" }] })
-        );
+        assert_eq!(names(&asha.read("/v1/contacts")), json!([[tea, "Chai"]]));
     });
     asked.await;
     gateway.stop().await;

@@ -1,7 +1,9 @@
 //! Conventions shared by the admin and public APIs: error codes, idempotency keys, statuses and
 //! fetchable events.
 
+mod document;
 pub mod feed;
+mod paging;
 mod refunds;
 mod request_ids;
 mod scopes;
@@ -77,43 +79,13 @@ async fn stored_response_serves_concurrent_retries_and_expires() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn every_schema_with_an_id_has_a_status() {
-    // These schemas are requests, report lines or parts of other objects, so they have no status.
-    let parts = [
-        "AirtimeService",
-        "DataPlan",
-        "Event",
-        "FaultRecord",
-        "ItemVerdict",
-        "JournalLine",
-        "LabelRequest",
-        "Passkey",
-        "Purchase",
-        "ReviewedPayment",
-        "SettlementLine",
-    ];
-    at_a_bank(move |bank, public| {
-        let mut missing = Vec::new();
-        for api in [bank, &public] {
-            let schemas = &api.read("/v1/openapi.json")["components"]["schemas"];
-            let has = |name: &str, field: &str| schemas[name]["properties"].get(field).is_some();
-            let names =
-                schemas.as_object().unwrap().keys().filter(|it| !parts.contains(&it.as_str()));
-            missing.extend(names.filter(|it| has(it, "id") && !has(it, "status")).cloned());
-            assert!(has("OnlinePayment", "via") && has("Payment", "via"));
-            assert!(has("Event", "url") && has("Problem", "retryable"));
-        }
-        assert!(missing.is_empty(), "{missing:?}");
-    })
-    .await;
-}
-
-#[tokio::test(flavor = "multi_thread")]
 async fn extended_responses_keep_their_schema_names() {
     at_a_bank(|bank, _| {
         let api = bank.read("/v1/openapi.json");
         for (path, name, added) in [
             ("/v1/books", "Books", "columns"),
+            ("/v1/payments/{id}", "OnlinePayment", "via"),
+            ("/v1/switches", "Switches", "next"),
             ("/v1/risk", "RiskPolicy", "large"),
             ("/v1/cash/{id}", "Cash", "owed_minor"),
             ("/v1/tills/{id}", "TillSheet", "blind_counts"),

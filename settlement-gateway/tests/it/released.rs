@@ -10,6 +10,7 @@ use crate::orders::Order;
 use crate::payapp::App;
 use hundi_gateway::base::clock::Clock;
 use hundi_gateway::config::BackOffice;
+use hundi_gateway::dto::holds::EscrowBalances;
 use hundi_node::home::Home;
 use serde_json::{Value, json};
 use std::fs;
@@ -61,12 +62,9 @@ async fn every_hold_pays(release: &Path, dir: &Path) {
     let app = App::at(gateway.earlier.as_ref().unwrap());
     let paid = gateway.with(move |bank| {
         assert_eq!(bank.read("/v1/upgrade")["is_pending"], false);
-        // Holds of earlier releases had no `status` field.
-        let mut holds = stored["holds"].clone();
-        for it in holds["holds"].as_array_mut().unwrap() {
-            it["hold"]["status"] = it["hold"]["state"].clone();
-        }
-        assert_eq!(bank.read("/v1/holds"), holds);
+        // The public type leaves out the fields that earlier releases did not have.
+        let holds: EscrowBalances = serde_json::from_value(bank.read("/v1/holds")).unwrap();
+        assert_eq!(json!(holds), stored["holds"]);
 
         let take = |at: usize, code: &str| {
             let voucher = json!({ "account": stored["accounts"]["shop"], "code": stored["vouchers"][at][code] });

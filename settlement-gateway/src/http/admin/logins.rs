@@ -2,6 +2,7 @@
 
 use super::App;
 use crate::base::error_code::ErrorCode;
+use crate::dto::extended::{Expiry, Extended};
 use crate::dto::passkeys::PasskeyLogin;
 use crate::dto::staff::{ChangePassword, ChoosePassword, LogIn, LogOut, LoggedIn};
 use crate::http::passkeys;
@@ -22,10 +23,13 @@ use hundi_node::api::guard;
 
 /// Lifetime of a staff session, in seconds: one long working day.
 const SESSION_SECONDS: u64 = 12 * 3_600;
+
+type Session = Extended<LoggedIn, Expiry>;
+
 pub(crate) async fn log_in(
     State(app): App,
     Body(body): Body<LogIn>,
-) -> Result<Json<LoggedIn>, Problem> {
+) -> Result<Json<Session>, Problem> {
     let login = body.login.trim().to_lowercase();
     let key = staff_user_key(&login);
     passwords::record_attempt(&app, &key, app.clock.now()).await?;
@@ -47,7 +51,7 @@ pub(crate) async fn log_in(
 pub(crate) async fn by_passkey(
     State(app): App,
     Body(body): Body<PasskeyLogin>,
-) -> Result<Json<LoggedIn>, Problem> {
+) -> Result<Json<Session>, Problem> {
     let user_key = passkeys::log_in(&*app, body, "staff:").await?;
     start_session(&app, active_member(&app, user_key["staff:".len()..].to_owned()).await?).await
 }
@@ -60,20 +64,21 @@ async fn active_member(app: &Service, login: String) -> Result<Member, Problem> 
     member.filter(|member| member.ended == 0).ok_or_else(ended)
 }
 
-async fn start_session(app: &Service, member: Member) -> Result<Json<LoggedIn>, Problem> {
+async fn start_session(app: &Service, member: Member) -> Result<Json<Session>, Problem> {
     let token = secret()?;
     let (user_key, hash, began) =
         (staff_user_key(&member.login), blake3::hash(token.as_bytes()), app.clock.now());
     let ends = began + SESSION_SECONDS;
     let store_session = move |db: &dyn Database| logins::log_in(db, &user_key, hash, (began, ends));
     app.with_db(store_session).await?;
-    Ok(Json(LoggedIn { token, me: describe_principal(app, &Principal::Staff(member, ends)) }))
+    let base = LoggedIn { token, me: describe_principal(app, &Principal::Staff(member, ends)) };
+    Ok(Json(Extended { base, extra: Expiry { expires_at: ends } }))
 }
 
 pub(crate) async fn set_password(
     State(app): App,
     Body(body): Body<ChoosePassword>,
-) -> Result<Json<LoggedIn>, Problem> {
+) -> Result<Json<Session>, Problem> {
     let login = reset_password(&app, &body.secret, body.password, "staff:").await?;
     start_session(&app, active_member(&app, login).await?).await
 }

@@ -98,7 +98,7 @@ pub(super) fn router(public: &Arc<PublicListener>) -> Router<Arc<PublicListener>
         crate::http::middleware::reject_if_store_stalled,
     );
     let all = open.behind(|all| all.route_layer(stall_guard)).merge(guarded);
-    all.amend_schemas(crate::http::statuses::describe)
+    all.amend_schemas(crate::service::resources::describe)
         .amend_guarded(|is_change, path, operation| ACCESS.describe(is_change, path, operation))
         .finish::<ProblemBody>("hundi customer API", API_DESCRIPTION)
         .merge(crate::http::explorer::routes())

@@ -11,6 +11,7 @@ use crate::service::input::Body;
 use crate::service::mandates::offline;
 use crate::service::offline::grants;
 use crate::service::parse;
+use crate::storage::db::created;
 use crate::storage::db::{Device, Guest, InvitationId};
 use crate::storage::journal::AccountRow;
 use axum::Json;
@@ -81,7 +82,7 @@ pub(super) async fn join(
         // Apply the name on the invitation only to a new account: adding a device must not rename
         // an existing one.
         if is_new {
-            db.name(&[(customer, row)])?;
+            created::name_account(db, customer, row, joined)?;
         }
         db.note_device(&author.key, &device)
     });

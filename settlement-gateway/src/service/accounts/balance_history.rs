@@ -16,6 +16,7 @@ use crate::recovery::rebuild::accounts::AccountsFile;
 use crate::service::Service;
 use crate::service::command::{Call, Command, act, find as search, read};
 use crate::service::error::Problem;
+use crate::service::paging::numeric_cursor;
 use crate::storage::db::{Database, notes};
 use crate::storage::journal::JournalStore;
 use hundi_journal::books::Books;
@@ -116,6 +117,7 @@ pub(crate) struct StatementQuery {
     /// Latest time to include, in Unix seconds.
     to: Option<u64>,
     /// Pagination cursor: `next` from the previous page.
+    #[serde(alias = "after", default, deserialize_with = "numeric_cursor")]
     before: Option<u64>,
     /// Page size, in lines.
     limit: Option<usize>,
@@ -147,7 +149,7 @@ async fn statement(
     let limit = limit.unwrap_or(STATEMENT_LINES_MAX);
     if !(1..=STATEMENT_LINES_MAX).contains(&limit) {
         let detail =
-            format!("`limit` must be 1 to {STATEMENT_LINES_MAX} lines: use `before` to get more");
+            format!("`limit` must be 1 to {STATEMENT_LINES_MAX} lines: use `after` to get more");
         return Err(Problem::input(detail));
     }
     if let Some(to) = to {

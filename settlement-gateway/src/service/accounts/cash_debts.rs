@@ -10,6 +10,7 @@ use crate::base::error_code::ErrorCode;
 use crate::dto::cash::CashReceipt;
 use crate::service::command::Call;
 use crate::service::error::Problem;
+use crate::service::paging::{Page, Paged, paged};
 use crate::service::posting::instruction::Instruction;
 use crate::service::safety::recovery_records::{self, Fact, Feature};
 use crate::service::{Service, account_ref, amount};
@@ -45,12 +46,18 @@ pub(super) struct CashDebts {
     debts: Vec<CashReceipt>,
 }
 
-pub(super) async fn list(Call { app, .. }: Call, filter: DebtFilter) -> Result<CashDebts, Problem> {
+pub(super) async fn list(
+    Call { app, .. }: Call,
+    filter: DebtFilter,
+    page: Page,
+) -> Result<Paged<CashDebts>, Problem> {
     let account = match filter.account {
         Some(it) => Some(account_ref::resolve(&app, &it).await?),
         None => None,
     };
-    Ok(CashDebts { debts: outstanding(&app, account).await? })
+    let mut debts = outstanding(&app, account).await?;
+    let next = page.cut(&mut debts, |it| it.cash.id.clone())?;
+    Ok(paged(CashDebts { debts }, next))
 }
 
 /// Returns the outstanding debt per account ID, for one account or for all.

@@ -9,8 +9,9 @@ use crate::dto::days::{Day, Days};
 use crate::dto::integrations::ApiScope::{Manage, Read};
 use crate::dto::staff::Role::Reviewer;
 use crate::service::Service;
-use crate::service::command::{Call, Command, act, find, read as read_command};
+use crate::service::command::{Call, Command, act, find_page, read as read_command};
 use crate::service::error::Problem;
+use crate::service::paging::{Page, Paged, paged};
 use crate::service::period::parse_day;
 use crate::storage::db::notes::{self, ClosedDay};
 use crate::storage::db::{Database, complaints};
@@ -26,7 +27,7 @@ use utoipa::IntoParams;
 
 pub(crate) fn commands() -> Vec<Command> {
     vec![
-        find("/v1/days", "List daily totals", list).scopes(&[Read]),
+        find_page("/v1/days", "List daily totals", list).scopes(&[Read]),
         read_command("/v1/days/{date}", "Get a day's totals by hour", show).scopes(&[Read]),
         act(Reviewer, "/v1/days/{date}/close", "Close a day and all earlier days", close)
             .scopes(&[Manage]),
@@ -232,8 +233,10 @@ pub(crate) struct Period {
     to: Option<String>,
 }
 
-async fn list(Call { app, .. }: Call, period: Period) -> Result<Days, Problem> {
-    show_all(&app, period).await
+async fn list(Call { app, .. }: Call, period: Period, page: Page) -> Result<Paged<Days>, Problem> {
+    let mut list = show_all(&app, period).await?;
+    let next = page.cut(&mut list.days, |it| it.date.clone())?;
+    Ok(paged(list, next))
 }
 
 async fn show_all(app: &Arc<Service>, Period { from, to }: Period) -> Result<Days, Problem> {

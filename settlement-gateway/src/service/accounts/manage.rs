@@ -12,11 +12,12 @@ use crate::dto::accounts::{
 };
 use crate::dto::integrations::ApiScope::{Manage, Read};
 use crate::dto::staff::Role::{Reviewer, Support};
-use crate::service::command::{Call, Command, change, find as search, read};
+use crate::service::command::{Call, Command, NoParams, change, find as search, find_page};
 use crate::service::error::Problem;
+use crate::service::paging::{Page, bad_cursor};
 use crate::service::validate::name;
 use crate::service::{Service, account_ref};
-use crate::storage::db::{holders, if_migrated, notes};
+use crate::storage::db::{created, holders, if_migrated, notes};
 use crate::storage::journal::AccountRow;
 use hundi_journal::account::{Account as LedgerAccount, CustomerId, Party};
 use hundi_journal::bank::Bank;
@@ -30,7 +31,7 @@ use std::collections::BTreeMap;
 pub(crate) fn commands() -> Vec<Command> {
     vec![
         change(Support, "/v1/accounts", "Open an account", open).scopes(&[Manage]),
-        read("/v1/closed-accounts", "List closed accounts with a balance", closed_with_money)
+        find_page("/v1/closed-accounts", "List closed accounts with a balance", closed_with_money)
             .scopes(&[Read]),
         search("/v1/accounts/{id}", "Get an account", show).scopes(&[Read]),
         change(Reviewer, "/v1/accounts/{id}/links", "Mark two customers as linked", link)
@@ -51,14 +52,14 @@ async fn open(call: Call, body: OpenAccount) -> Result<OpenedAccount, Problem> {
     let row = AccountRow { name, currency };
     // Store the name first, so that an open account always has one. If opening then fails, the
     // leftover name is harmless.
-    let named = app.with_db(move |db| match db.account(&customer)? {
+    let named = app.with_db_at(move |db, now| match db.account(&customer)? {
         // The account ID exists already, so accept the request only as an identical retry. Compare
         // with the original name, because the account may have been renamed since.
         Some(held) => {
             let was = notes::opened_as(db, &customer)?.unwrap_or(held.name);
             Ok((was, held.currency) == (row.name, row.currency))
         }
-        None => db.name(&[(customer, row)]).map(|()| true),
+        None => created::name_account(db, customer, row, now).map(|()| true),
     });
     if !named.await? {
         let detail = "this reference was used for another account: choose another reference";
@@ -96,20 +97,35 @@ async fn show(Call { app, at: account, .. }: Call, at: AsOfQuery) -> Result<Acco
 
 /// Lists closed accounts with a balance for staff to pay out. An offline payment can settle after
 /// its payee has closed the account.
-async fn closed_with_money(Call { app, .. }: Call) -> Result<Accounts, Problem> {
-    let closed = app.with_db(|db| notes::all_closed(db)).await?;
-    let holding = app.bank.ask(move |bank| {
-        let holds =
-            |customer| bank.books().balances(LedgerAccount::Customer(customer)).any(|it| it.1 != 0);
-        closed.into_iter().filter(|(customer, _)| holds(*customer)).collect::<Vec<_>>()
-    });
+async fn closed_with_money(
+    Call { app, .. }: Call,
+    _: NoParams,
+    page: Page,
+) -> Result<Accounts, Problem> {
+    let (size, mut holding) = (page.size()?, Vec::new());
+    let mut after =
+        page.after.map(|it| it.parse::<CustomerId>()).transpose().map_err(|_| bad_cursor())?;
+    while holding.len() <= size {
+        let closed = app.with_db(move |db| notes::closed_after(db, after)).await?;
+        let Some(&(last, _)) = closed.last() else { break };
+        after = Some(last);
+        let found = app.bank.ask(move |bank| {
+            let holds = |customer| {
+                bank.books().balances(LedgerAccount::Customer(customer)).any(|it| it.1 != 0)
+            };
+            closed.into_iter().filter(|(customer, _)| holds(*customer)).collect::<Vec<_>>()
+        });
+        let mut found = found.await?;
+        holding.append(&mut found);
+    }
+    let next = (holding.len() > size).then(|| holding[size - 1].0.to_string());
     let mut accounts = Vec::new();
-    for (customer, closed) in holding.await? {
+    for (customer, closed) in holding.into_iter().take(size) {
         let row = app.with_db(move |db| db.account(&customer)).await?;
         let shown = app.bank.ask(move |bank| row.map(|row| render(bank, &customer, &row))).await?;
         accounts.extend(shown.map(|shown| Account { closed: Some(closed), ..shown }));
     }
-    Ok(Accounts { accounts, next: None })
+    Ok(Accounts { accounts, next })
 }
 
 pub(crate) async fn show_account(

@@ -11,7 +11,7 @@ use crate::dto::cash::{Cash, CashReceipt, CorrectCash, Correction};
 use crate::dto::change_requests::ApprovalReason;
 use crate::dto::integrations::ApiScope::{PayOut, Read, Refund, TakePayments};
 use crate::dto::staff::Role::{Reviewer, Teller};
-use crate::service::command::{Call, Command, change, find as search, read};
+use crate::service::command::{Call, Command, change, find_page, read};
 use crate::service::error::Problem;
 use crate::service::posting::instruction::Instruction;
 use crate::service::posting::lookup::find_posted_in;
@@ -33,7 +33,7 @@ pub(crate) fn commands() -> Vec<Command> {
     vec![
         read("/v1/cash/{id}", "Get a cash transaction and its corrections", show_one)
             .scopes(&[Read]),
-        search("/v1/cash-debts", "List debts left by cash corrections", cash_debts::list)
+        find_page("/v1/cash-debts", "List debts left by cash corrections", cash_debts::list)
             .scopes(&[Read]),
         change(
             Teller,

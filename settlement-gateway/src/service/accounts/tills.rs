@@ -14,8 +14,9 @@ use crate::dto::change_requests::{ApprovalReason, State};
 use crate::dto::integrations::ApiScope::Read;
 use crate::dto::staff::Role::{Reviewer, Teller};
 use crate::service::access::MANAGE_FUNDS;
-use crate::service::command::{Call, Command, change, find, read};
+use crate::service::command::{Call, Command, change, find_page, read};
 use crate::service::error::Problem;
+use crate::service::paging::{Page, Paged, paged};
 use crate::service::period::DateRange;
 use crate::service::rbac::{self, Principal};
 use crate::service::safety::recovery_records::{self, Fact};
@@ -33,7 +34,7 @@ use utoipa::IntoParams;
 
 pub(crate) fn commands() -> Vec<Command> {
     vec![
-        find("/v1/tills", "List open and closed tills", list).scopes(&[Read]),
+        find_page("/v1/tills", "List open and closed tills", list).scopes(&[Read]),
         change(Teller, "/v1/tills", "Open your till with a float", open).scopes(MANAGE_FUNDS),
         read("/v1/tills/{id}", "Get a till and its cash transactions", show_one).scopes(&[Read]),
         change(Teller, "/v1/tills/{id}/count", "Record a blind count of a till", count_blind)
@@ -80,7 +81,7 @@ async fn find_till(app: &Service, id: &str) -> Result<Till, Problem> {
 #[serde(deny_unknown_fields)]
 struct TillFilter {
     /// Also include tills closed in this period: `2026-12`, `2026-12-21` or
-    /// `2026-12-01_2026-12-15`.
+    /// `2026-12-01_2026-12-15`. With `limit` or `after`, they come in the order of their IDs.
     days: Option<String>,
     /// Filter by the teller's login.
     by: Option<String>,
@@ -89,18 +90,35 @@ struct TillFilter {
 async fn list(
     Call { app, .. }: Call,
     TillFilter { days, by }: TillFilter,
-) -> Result<Tills, Problem> {
-    let is_wanted = |till: &Till| by.as_ref().is_none_or(|by| *by == till.teller);
+    page: Page,
+) -> Result<Paged<Tills>, Problem> {
+    let is_wanted = move |till: &Till| by.as_ref().is_none_or(|by| *by == till.teller);
+    let key = |till: &Till| till.till.clone();
+    let mut found = app.with_db(tills::all_open).await?;
+    found.retain(&is_wanted);
+    let next = match days.as_deref().map(DateRange::parse).transpose()? {
+        None => page.cut(&mut found, key)?,
+        Some(days) if page.is_default() => {
+            let closed = closed_in_period(&app, days).await?;
+            found.extend(closed.into_iter().filter(is_wanted));
+            None
+        }
+        Some(days) => {
+            let time = days.to_timestamps(&app.state.config.zone);
+            let keep = move |till: &Till| {
+                is_wanted(till) && till.count.as_ref().is_some_and(|it| time.contains(&it.at))
+            };
+            let cut = page.cut_with_stored(&app, &mut found, key, move |db, after, limit| {
+                tills::closed_after(db, after, limit, &keep)
+            });
+            cut.await?
+        }
+    };
     let mut tills = Vec::new();
-    for till in app.with_db(tills::all_open).await?.into_iter().filter(is_wanted) {
-        tills.push(load_sheet(&app, till).await?.till);
+    for till in found {
+        tills.push(if till.count.is_some() { till } else { load_sheet(&app, till).await?.till });
     }
-    if let Some(days) = days {
-        tills.extend(
-            closed_in_period(&app, DateRange::parse(&days)?).await?.into_iter().filter(is_wanted),
-        );
-    }
-    Ok(Tills { tills })
+    Ok(paged(Tills { tills }, next))
 }
 
 /// Returns the tills closed in a period, newest first.

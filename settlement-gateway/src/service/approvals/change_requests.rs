@@ -23,8 +23,10 @@ use crate::service::command::{
 };
 use crate::service::customers::invitations::default_currency;
 use crate::service::error::Problem;
+use crate::service::paging::numeric_cursor;
 use crate::service::period::parse_day;
 use crate::service::rbac::Principal;
+use crate::service::resources;
 use crate::service::{Service, account_ref, parse};
 use crate::storage::db::change_requests::{self, ChangeRequestFilter};
 use crate::storage::db::{Database, staff};
@@ -225,7 +227,8 @@ async fn execute(
             // it empty input instead.
             let is_body = command.input != InputKind::Query;
             let input = if is_body { request.body.clone().into_bytes() } else { Vec::new() };
-            command.execute(call, input).await
+            let done = command.execute(call, input).await;
+            resources::complete(app, command, None, done).await
         }
         None => Err(Problem::not_found("this gateway does not support the requested change")),
     };
@@ -365,6 +368,7 @@ pub(crate) struct ChangeRequestQuery {
     #[serde(default)]
     unseen: bool,
     /// Pagination cursor: the `next` value of the previous page.
+    #[serde(alias = "after", default, deserialize_with = "numeric_cursor")]
     before: Option<u64>,
     /// Maximum number of results, from 1 to 200 (the default).
     limit: Option<u64>,

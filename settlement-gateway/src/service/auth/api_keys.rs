@@ -5,13 +5,15 @@ use crate::base::error_code::ErrorCode;
 use crate::dto::extended::Extended;
 use crate::dto::integrations::ApiScope::{Manage, Read, Refund, TakePayments};
 use crate::dto::integrations::{Key, KeyLimits, NewKey, RotateKey};
-use crate::service::command::{Call, Caller, Command, act, change, read};
+use crate::service::command::{Call, Caller, Command, NoParams, act, change, find_page};
 use crate::service::current_customer::Customer;
 use crate::service::error::Problem;
 use crate::service::idempotency::IdempotencyScope;
+use crate::service::paging::{Page, Paged, paged};
 use crate::service::safety::recovery_records::{self, Fact};
 use crate::service::{Service, parse, random, secret, validate};
 use crate::storage::db::Database;
+use crate::storage::db::created::{self, Subject};
 use crate::storage::db::integrations::{self, KEYS, StoredApiKey, parse_holder_id};
 use crate::storage::db::revocations::{Credential, fingerprint};
 use crate::storage::journal::StoreError;
@@ -22,7 +24,7 @@ use utoipa::ToSchema;
 /// Returns the API key endpoints, which all require `role`.
 pub(crate) fn commands<By: Caller>(role: By::Role) -> Vec<Command<By>> {
     vec![
-        read("/v1/keys", "List API keys", list).requires_role(role),
+        find_page("/v1/keys", "List API keys", list).requires_role(role),
         change(role, "/v1/keys", "Create an API key", add)
             .audited()
             .idempotent(IdempotencyScope::Creation),
@@ -115,8 +117,24 @@ async fn visible_keys(app: &Service, who: String) -> Result<KeyList, Problem> {
     Ok(KeyList { keys })
 }
 
-async fn list<By: Caller>(Call { app, by, .. }: Call<By>) -> Result<KeyList, Problem> {
-    visible_keys(&app, caller_key(&by)).await
+async fn list<By: Caller>(
+    Call { app, by, .. }: Call<By>,
+    _: NoParams,
+    page: Page,
+) -> Result<Paged<KeyList>, Problem> {
+    let (who, id) = (caller_key(&by), |it: &KeyResponse| it.base.id.clone());
+    let mut keys: Vec<KeyResponse> = Vec::new();
+    let next = if who.is_empty() && !page.is_default() {
+        let cut = page.cut_with_stored(&app, &mut keys, id, |db, after, limit| {
+            let stored = integrations::all_after(db, &KEYS, after, limit)?;
+            Ok(stored.into_iter().map(|it| render(it, None)).collect())
+        });
+        cut.await?
+    } else {
+        keys = visible_keys(&app, who).await?.keys;
+        page.cut(&mut keys, id)?
+    };
+    Ok(paged(KeyList { keys }, next))
 }
 
 fn bounded_duration(
@@ -186,7 +204,11 @@ async fn add<By: Caller>(
     };
     let token = format!("{PREFIX}{id}-{}", secret()?);
     let stored = StoredApiKey::new(key, who, limits, &token);
-    let stored = app.with_db(move |db| KEYS.add(db, &id.0, parse_holder_id(&stored.who), stored));
+    let stored = app.with_db(move |db| {
+        let owner = parse_holder_id(&stored.who);
+        created::record(db, &Subject::ApiKey(id.to_string()), owner, made)?;
+        KEYS.add(db, &id.0, owner, stored)
+    });
     Ok(render(stored.await?, Some(token)))
 }
 

@@ -3,7 +3,7 @@
 use super::staff_login::{LINK_SECONDS, revoke_links};
 use crate::dto::staff::Role::Admin;
 use crate::dto::staff::{AddMember, LoginLink, Member as MemberResponse, MemberState, Staff};
-use crate::service::command::{Call, Command, act, change, read};
+use crate::service::command::{Call, Command, act, change, read_page};
 use crate::service::error::Problem;
 use crate::service::rbac::staff_user_key;
 use crate::service::safety::recovery_records::{self, Fact, opaque_staff_id};
@@ -15,7 +15,13 @@ use std::ops::RangeInclusive;
 
 pub(crate) fn commands() -> Vec<Command> {
     vec![
-        read("/v1/staff", "List staff members", list),
+        read_page(
+            "/v1/staff",
+            "List staff members",
+            list,
+            |list| &mut list.staff,
+            |it| it.login.clone(),
+        ),
         // Approval is required, or an admin could create a second login to approve their own
         // changes.
         change(Admin, "/v1/staff", "Add or update a staff member", add)

@@ -11,6 +11,7 @@ use crate::service::posting::instruction::Instruction;
 use crate::service::validate::{self, email};
 use crate::service::{Service, amount, random};
 use crate::storage::db::compat::{self, FieldOverride};
+use crate::storage::db::created;
 use crate::storage::db::holders::{self, Holder, Phone, State};
 use crate::storage::db::{Database, customer_details, notes};
 use crate::storage::journal::{AccountRow, StoreError};
@@ -112,7 +113,8 @@ pub(crate) async fn sign_up(app: &Service, new: AppSignUp) -> Result<Holder, Pro
 
     // These steps are not atomic. Create the account before the login, so that a crash leaves at
     // worst an unused account, never a login without one.
-    app.with_db(move |db| db.name(&[(customer, AccountRow { name, currency })])).await?;
+    let row = AccountRow { name, currency };
+    app.with_db_at(move |db, now| created::name_account(db, customer, row, now)).await?;
     app.bank.handle(vec![Input::OpenCustomer { customer }]).await?;
     if rules.is_sandbox && new.has_demo_balance {
         let amount = amount(to_minor_units(SANDBOX_DEFAULTS.1, currency))?;

@@ -19,6 +19,7 @@ use crate::service::posting::transfer::ScreeningOptions;
 use crate::service::safety::recovery_records::{self, Access, Fact};
 use crate::service::{Service, random, validate};
 use crate::storage::db::collections::Collection;
+use crate::storage::db::created;
 use crate::storage::db::holders::{self, Holder, Phone, State};
 use crate::storage::db::{compat, customer_details, notes, risk};
 use crate::storage::journal::{AccountRow, StoreError};
@@ -215,9 +216,9 @@ pub(crate) async fn deposit(
 async fn open_offline_account(app: &Service, id: CustomerId, name: String) -> Result<(), Problem> {
     let (customer, currency) = (offline_account(id), currency()?);
     let name = validate::name(&format!("{name} (offline)")).unwrap_or(name);
-    let is_closed = app.with_db(move |db| {
+    let is_closed = app.with_db_at(move |db, now| {
         if db.account(&customer)?.is_none() {
-            db.name(&[(customer, AccountRow { name, currency })])?;
+            created::name_account(db, customer, AccountRow { name, currency }, now)?;
         }
         Ok(notes::closed(db, &customer)?.is_some() || holders::holder_of(db, &customer)?.is_some())
     });

@@ -4,7 +4,7 @@ use crate::dto::extended::Extended;
 use crate::dto::integrations::ApiScope::Read;
 use crate::service::Service;
 use crate::service::account_ref;
-use crate::service::command::{find, read};
+use crate::service::command::{find, read, read_page};
 use crate::service::current_customer::{Call, Command, Customer};
 use crate::service::error::Problem;
 use crate::service::input::Body;
@@ -19,8 +19,14 @@ use utoipa::ToSchema;
 
 pub(crate) fn commands() -> Vec<Command> {
     vec![
-        read("/v1/accounts", "List your accounts with online and offline balances", list)
-            .scopes(&[Read]),
+        read_page(
+            "/v1/accounts",
+            "List your accounts with online and offline balances",
+            list,
+            |list| &mut list.accounts,
+            |it| it.account.clone(),
+        )
+        .scopes(&[Read]),
         read("/v1/accounts/{id}", "Get an account", show)
             .scopes(&[Read])
             .described_by(describe_operation::<(), Body<Account>>),

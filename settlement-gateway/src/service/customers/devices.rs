@@ -8,7 +8,7 @@ use crate::base::terminal_key;
 use crate::dto::integrations::ApiScope::{Read, Refund};
 use crate::dto::recalls::{DeviceRecall, NewDeviceRecall};
 use crate::service::accounts::trial_balance::available_balance;
-use crate::service::command::{act, change, read};
+use crate::service::command::{act, change, read, read_page};
 use crate::service::current_customer::AccessLevel::{Authenticated, Owner};
 use crate::service::current_customer::{Call, Command, Customer};
 use crate::service::error::Problem;
@@ -28,7 +28,14 @@ use hundi_node::api::openapi::describe_operation;
 
 pub(crate) fn commands() -> Vec<Command> {
     vec![
-        read("/v1/devices", "List your devices", list).scopes(&[Read]),
+        read_page(
+            "/v1/devices",
+            "List your devices",
+            list,
+            |list| &mut list.devices,
+            |it| it.author.clone(),
+        )
+        .scopes(&[Read]),
         change(Owner, "/v1/devices/{author}/label", "Label a device", label),
         act(Owner, "/v1/devices/{author}/freeze", "Freeze a lost device permanently", freeze),
         change(

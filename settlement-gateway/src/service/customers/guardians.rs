@@ -5,7 +5,7 @@ use super::accounts;
 use crate::base::error_code::ErrorCode;
 use crate::dto::guardians::{Allowance, GuardianResponse, Ward, Wards};
 use crate::service::auth::customer_login::load_open_accounts;
-use crate::service::command::{change, read};
+use crate::service::command::{change, read, read_page};
 use crate::service::current_customer::AccessLevel::Authenticated;
 use crate::service::current_customer::{Call, Command, Customer};
 use crate::service::error::Problem;
@@ -23,7 +23,13 @@ use utoipa::ToSchema;
 pub(crate) fn commands() -> Vec<Command> {
     vec![
         read("/v1/guardian", "Get your guardian and remaining allowance", guardian),
-        read("/v1/wards", "List your wards", wards),
+        read_page(
+            "/v1/wards",
+            "List your wards",
+            wards,
+            |list| &mut list.wards,
+            |it| it.ward.clone(),
+        ),
         change(
             Authenticated,
             "/v1/wards/{id}/allowance",

@@ -2,19 +2,19 @@
 //! confirm the six-digit code that the phone shows.
 
 use super::kyc_onboarding::account_from_body;
+use crate::dto::extended::Extended;
 use crate::dto::integrations::ApiScope::Read;
-use crate::dto::invitations::{
-    Confirm, Invitation as InvitationResponse, InvitationLink, Invitations, Invite,
-    WithdrawInvitation,
-};
+use crate::dto::invitations::{Confirm, Invitation as InvitationTerms, Invite, WithdrawInvitation};
 use crate::dto::staff::Role::Support;
 use crate::service::access::MANAGE_FUNDS;
 use crate::service::accounts::manage;
 use crate::service::command::{Call, Command, change, find};
 use crate::service::error::Problem;
 use crate::service::offline::limits;
+use crate::service::paging::cut_or_not_found;
 use crate::service::posting::instruction::Instruction;
 use crate::service::{Service, amount, validate};
+use crate::storage::db::created::{self, Subject};
 use crate::storage::db::{
     Database, INVITATION_SECONDS, Invitation, InvitationId, currency_bounds, invitations, risk,
 };
@@ -25,8 +25,10 @@ use hundi_ledger::join::INVITATION_BYTES;
 use hundi_ledger::money::Currency;
 use hundi_node::api::pagination::Pagination;
 use hundi_node::money::{parse_currency, plain_digit};
+use serde::Serialize;
 use serde_json::Value;
-use std::collections::BTreeSet;
+use std::collections::{BTreeMap, BTreeSet};
+use utoipa::ToSchema;
 
 pub(crate) fn commands() -> Vec<Command> {
     vec![
@@ -46,6 +48,39 @@ pub(crate) fn commands() -> Vec<Command> {
         )
         .scopes(MANAGE_FUNDS),
     ]
+}
+
+type InvitationResponse = Extended<InvitationTerms, Identity>;
+
+#[derive(Serialize, ToSchema)]
+struct Identity {
+    /// The invitation's ID. It does not reveal the link.
+    id: String,
+    /// When the invitation was issued, in Unix seconds. Null if that was not recorded.
+    created_at: Option<u64>,
+}
+
+/// A new invitation, with the link to give to the invitee.
+#[derive(Serialize, ToSchema)]
+#[schema(as = Invited)]
+struct InvitationLink {
+    /// The invitation's terms and status.
+    #[serde(flatten)]
+    invitation: InvitationResponse,
+    /// The bank's name.
+    bank: Option<String>,
+    /// The link to open on the invitee's phone. It is returned only once.
+    url: String,
+}
+
+/// A page of invitations.
+#[derive(Serialize, ToSchema)]
+struct Invitations {
+    /// The invitations on this page.
+    invitations: Vec<InvitationResponse>,
+    /// The cursor of the next page, if there is one.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    next: Option<String>,
 }
 
 /// Returns whether an invitation gives access to money: it includes a deposit, or adds a phone to
@@ -80,6 +115,7 @@ async fn invite(Call { app, .. }: Call, body: Invite) -> Result<InvitationLink, 
     };
     let mut secret = [0; INVITATION_BYTES];
     getrandom::fill(&mut secret).map_err(Problem::conflict)?;
+    let now = app.clock.now();
     let invitation = Invitation {
         id: InvitationId::of(&secret),
         name,
@@ -87,7 +123,7 @@ async fn invite(Call { app, .. }: Call, body: Invite) -> Result<InvitationLink, 
         limit: limits::parse_limit(body.limit_minor, body.by_score)?.unwrap_or_default(),
         fund: amount(body.fund_minor)?,
         shows_name: body.show_name,
-        expires: app.clock.now() + INVITATION_SECONDS,
+        expires: now + INVITATION_SECONDS,
         account: account.map(|(customer, _)| customer),
         guest: None,
         confirmed: None,
@@ -100,6 +136,7 @@ async fn invite(Call { app, .. }: Call, body: Invite) -> Result<InvitationLink, 
             &invitation,
             &InvitationContext {
                 by_score: Some(invitation.id.0).filter(|_| body.by_score).into_iter().collect(),
+                created: BTreeMap::from([(invitation.id, now)]),
                 ..InvitationContext::default()
             },
         ),
@@ -110,6 +147,7 @@ async fn invite(Call { app, .. }: Call, body: Invite) -> Result<InvitationLink, 
         if body.by_score {
             risk::mark_invitation_scored(db, &invitation.id)?;
         }
+        created::record(db, &Subject::Invitation(invitation.id), None, now)?;
         db.invite(&invitation)
     });
     saved.await?;
@@ -128,14 +166,12 @@ pub(crate) async fn default_currency(app: &Service) -> Result<Currency, Problem>
 }
 
 async fn list(Call { app, .. }: Call, window: Pagination) -> Result<Invitations, Problem> {
-    read(&app, &window).await
+    read(&app, window).await
 }
 
-async fn read(app: &Service, window: &Pagination) -> Result<Invitations, Problem> {
+async fn read(app: &Service, window: Pagination) -> Result<Invitations, Problem> {
     let stored = app.with_db(|db| db.invitations()).await?;
-    let stored = stored.into_iter().map(|it| (HEXLOWER.encode(&it.id.0), it)).collect();
-    let (stored, next) = window.of(stored, |(id, _): &(String, _)| id)?;
-    let stored: Vec<Invitation> = stored.into_iter().map(|(_, invitation)| invitation).collect();
+    let (stored, next) = cut_or_not_found(window, stored, |it| HEXLOWER.encode(&it.id.0))?;
     let context = load_context(app, &stored).await?;
     let invitations = stored.iter().map(|it| render(app, it, &context)).collect();
     Ok(Invitations { invitations, next })
@@ -156,7 +192,7 @@ async fn withdraw(
     }
     let withdrawn = move |db: &dyn Database| open.iter().try_for_each(|id| db.withdraw(id, at));
     app.with_db(withdrawn).await?;
-    read(&app, &Pagination::default()).await
+    read(&app, Pagination::default()).await
 }
 
 /// Confirms an invitation by the six-digit code on the invitee's phone, then posts its initial
@@ -216,6 +252,7 @@ struct InvitationContext {
     frozen: BTreeSet<PublicKey>,
     /// IDs of invitations whose offline limit is set by the risk score.
     by_score: BTreeSet<[u8; 32]>,
+    created: BTreeMap<InvitationId, u64>,
 }
 
 async fn load_context(app: &Service, stored: &[Invitation]) -> Result<InvitationContext, Problem> {
@@ -225,7 +262,11 @@ async fn load_context(app: &Service, stored: &[Invitation]) -> Result<Invitation
         keys.retain(|key| bank.authors().get(key).is_some_and(|stored| stored.freeze.is_some()));
         keys
     });
+    let subjects: Vec<Subject> = stored.iter().map(|it| Subject::Invitation(it.id)).collect();
+    let times = app.with_db(move |db| created::find_all(db, &subjects)).await?;
+    let created = stored.iter().zip(times).filter_map(|(it, time)| Some((it.id, time?))).collect();
     Ok(InvitationContext {
+        created,
         frozen: stopped.await?,
         by_score: app.with_db(risk::scored_invitations).await?,
     })
@@ -239,7 +280,7 @@ fn render(
     let guest = invitation.guest.as_ref();
     let author = guest.map(|guest| AuthorId { bank: app.number, key: guest.author });
     let account = invitation.account.or(guest.map(|_| invitation.customer()));
-    InvitationResponse {
+    let base = InvitationTerms {
         name: invitation.name.clone(),
         currency: invitation.currency.code(),
         limit_minor: invitation.limit.minor(),
@@ -252,5 +293,7 @@ fn render(
         frozen: guest.is_some_and(|guest| context.frozen.contains(&guest.author)),
         joined: guest.map(|guest| guest.joined),
         confirmed: invitation.confirmed,
-    }
+    };
+    let created_at = context.created.get(&invitation.id).copied();
+    Extended { base, extra: Identity { id: HEXLOWER.encode(&invitation.id.0), created_at } }
 }

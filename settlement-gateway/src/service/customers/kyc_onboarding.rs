@@ -18,10 +18,12 @@ use crate::service::accounts::manage::find_open;
 use crate::service::auth::staff_login::{LINK_SECONDS, revoke_links};
 use crate::service::command::{Call, Command, act, change, find as search};
 use crate::service::error::Problem;
+use crate::service::paging::cut_or_not_found;
 use crate::service::policy::changes::suspend_delegations;
 use crate::service::safety::recovery_records::{self, Access, Fact};
 use crate::service::vouchers::cover;
 use crate::service::{Service, parse, random, secret, validate};
+use crate::storage::db::created;
 use crate::storage::db::holders::{self, Holder, Phone, State as HolderState};
 use crate::storage::db::{
     Database, collections, customer_details, guardians, if_migrated, logins, revocations,
@@ -103,17 +105,17 @@ async fn show_all(app: &Service, filter: HolderFilter) -> Result<Holders, Proble
         None => None,
     };
     let found = app.with_db(move |db| {
-        let found = match (phone, account) {
+        let found: Vec<_> = match (phone, account) {
             (Some(phone), _) => holders::by_phone(db, &phone)?.into_iter().collect(),
             (None, Some(account)) => holders::holder_of(db, &account)?.into_iter().collect(),
             (None, None) => holders::in_state(db, HolderState::Applied, i64::MAX as u64)?,
         };
-        Ok(found.into_iter().map(|it| (CustomerId(it.id).to_string(), it)).collect())
+        Ok(found)
     });
     let window = Pagination { after, limit: limit.or(Some(HOLDERS_MAX)) };
-    let (found, next) = window.of(found.await?, |(id, _): &(String, _)| id)?;
+    let (found, next) = cut_or_not_found(window, found.await?, |it| CustomerId(it.id).to_string())?;
     let shown = app.with_db_at(move |db, now| {
-        found.into_iter().map(|(_, holder)| render(db, holder, now)).collect()
+        found.into_iter().map(|holder| render(db, holder, now)).collect()
     });
     Ok(Holders { holders: shown.await?, next })
 }
@@ -295,7 +297,7 @@ async fn approve(Call { app, at: id, .. }: Call, body: Tier) -> Result<HolderLin
             holders::start_waiting_period(db, &number, now + hours * 3_600)?;
         }
         if db.account(&customer)?.is_none() {
-            db.name(&[(customer, row)])?;
+            created::name_account(db, customer, row, now)?;
         }
         holders::link_account(db, &number, &customer)?;
         holders::set_state_and_tier(db, &number, HolderState::Active, tier)

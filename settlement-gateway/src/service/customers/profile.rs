@@ -8,7 +8,7 @@ use crate::dto::customer_details::{
 };
 use crate::dto::integrations::ApiScope::Read;
 use crate::dto::kill_switches::Switches;
-use crate::service::command::{act, change, read};
+use crate::service::command::{act, change, read, read_page};
 use crate::service::current_customer::AccessLevel::Authenticated;
 use crate::service::current_customer::{Call, Command};
 use crate::service::error::Problem;
@@ -25,8 +25,14 @@ pub(crate) fn commands() -> Vec<Command> {
         act(Authenticated, "/v1/me/resume", "Resume payments from your accounts", |call| {
             pause(call, false)
         }),
-        read("/v1/switches", "List payment features disabled by the bank", list_switches)
-            .scopes(&[Read]),
+        read_page(
+            "/v1/switches",
+            "List payment features disabled by the bank",
+            list_switches,
+            |list| &mut list.off,
+            |it| format!("{:?} {:?}", it.way, it.group),
+        )
+        .scopes(&[Read]),
     ]
 }
 

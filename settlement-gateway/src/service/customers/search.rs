@@ -12,12 +12,13 @@ use crate::service::accounts::cash_debts;
 use crate::service::accounts::manage::{devices, render};
 use crate::service::command::{Call, Command, find};
 use crate::service::error::Problem;
+use crate::service::paging::cut_or_not_found;
 use crate::storage::db::customer_details::DetailsIndex;
 use crate::storage::db::holders::{self, Phone};
 use crate::storage::db::{if_migrated, notes};
 use crate::storage::journal::AccountRow;
 use hundi_journal::account::CustomerId;
-use hundi_node::api::pagination::{Pagination, StaleCursor};
+use hundi_node::api::pagination::Pagination;
 use hundi_node::pasted;
 use serde::Deserialize;
 use std::collections::BTreeSet;
@@ -65,12 +66,13 @@ async fn list(Call { app, .. }: Call, filter: AccountFilter) -> Result<Accounts,
     };
     let shown = app.bank.ask(move |bank| {
         found.retain(|(_, _, customer, _)| bank.customers().contains_key(customer));
-        let (found, next) = Pagination { after, limit }.of(found, |(_, number, ..)| number)?;
+        let (found, next) =
+            cut_or_not_found(Pagination { after, limit }, found, |(_, number, ..)| number.clone())?;
         let shown = found.into_iter().map(|(by, _, customer, row)| {
             let similar = by == MatchKind::Similar;
             (customer, Account { similar, ..render(bank, &customer, &row) })
         });
-        Ok::<_, StaleCursor>((shown.collect::<Vec<_>>(), next))
+        Ok::<_, Problem>((shown.collect::<Vec<_>>(), next))
     });
     let (shown, next) = shown.await??;
     let debts = cash_debts::totals(&app, None).await?;

@@ -11,6 +11,8 @@ use crate::dto::events::Event;
 use crate::dto::mandates::{ApprovalResponse, MandateResponse, Role};
 use crate::service::error::Problem;
 use crate::service::mandates::approvals;
+use crate::service::paging::Page;
+use crate::service::reach::Reach;
 use crate::service::safety::projection;
 use crate::service::{Service, mandates};
 use crate::storage::db::consents;
@@ -95,14 +97,16 @@ pub(crate) async fn view(app: &Service, account: CustomerId) -> Result<FamilyVie
     // reads below.
     let cursor = feed::head(app).await?;
     projection::catch_up(app).await?;
-    let mandates = mandates::list(app, accounts.clone(), None).await?;
+    let reach = Reach::default();
+    let (mandates, _) =
+        mandates::list(app, accounts.clone(), None, &reach, Page::default()).await?;
+    let since = now.saturating_sub(APPROVAL_SECONDS);
     Ok(FamilyView {
         cursor: all.iter().any(|it| it.is_open(now)).then(|| cursor.to_string()),
         lock_required: mandates.iter().any(|it| it.lock_required && it.role == Role::Spender),
         mandates,
         consent_requester,
-        approvals: approvals::list(app, accounts.clone(), now.saturating_sub(APPROVAL_SECONDS))
-            .await?,
+        approvals: approvals::list(app, accounts.clone(), since, &reach, Page::default()).await?.0,
         notices: notices::list(app, accounts).await?,
     })
 }

@@ -52,6 +52,7 @@ struct PostedTransaction {
     kind: String,
     status: PaymentStatus,
     /// The posting time, in Unix seconds.
+    created_at: u64,
     at: u64,
     /// Customers see only the postings of their own accounts.
     postings: Vec<Posting>,
@@ -78,6 +79,7 @@ async fn transaction<By: Caller>(
         id: event.id,
         kind: event.kind,
         status,
+        created_at: event.at,
         at: event.at,
         postings: event.postings,
     })
@@ -90,6 +92,8 @@ struct DeviceSummary {
     account: String,
     /// `active` or `frozen`.
     status: &'static str,
+    /// When it joined, in Unix seconds. Null unless it joined by an invitation.
+    created_at: Option<u64>,
     currency: String,
     /// The funds reserved for its offline payments, in minor units.
     offline_minor: u64,
@@ -99,6 +103,7 @@ struct DeviceSummary {
 
 async fn device<By: Caller>(Call { app, by, at, .. }: Call<By>) -> Result<DeviceSummary, Problem> {
     let id: AuthorId = parse(&at, "device")?;
+    let created_at = app.with_db(move |db| db.device(&id.key)).await?.map(|it| it.joined);
     let found = app.bank.ask(move |bank| {
         let device = bank
             .authors()
@@ -109,6 +114,7 @@ async fn device<By: Caller>(Call { app, by, at, .. }: Call<By>) -> Result<Device
             id: id.to_string(),
             account: device.customer.to_string(),
             status: if device.freeze.is_some() { "frozen" } else { "active" },
+            created_at,
             currency: device.currency.code(),
             offline_minor: reserves.map(|it| available_balance(bank, it, device.currency)).sum(),
             review: bank.cases().get(&id.key).map(|it| it.closed.map_or("open", |_| "closed")),
@@ -126,6 +132,7 @@ struct VoucherRedemption {
     id: String,
     status: PaymentStatus,
     /// The payment's time, in Unix seconds.
+    created_at: u64,
     at: u64,
     currency: String,
     amount_minor: u64,
@@ -163,6 +170,7 @@ async fn redemption<By: Caller>(
     Ok(VoucherRedemption {
         id,
         status: PaymentStatus::Succeeded,
+        created_at: at,
         at,
         currency,
         amount_minor,

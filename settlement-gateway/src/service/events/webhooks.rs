@@ -7,9 +7,10 @@ use crate::dto::integrations::ApiScope::{Manage, Read};
 use crate::dto::integrations::{AddWebhook, Replay, Webhook, Webhooks};
 use crate::service::accounts::manage;
 use crate::service::auth::api_keys::{caller_key, forbid_staff};
-use crate::service::command::{Call, Caller, Command, act, change, read};
+use crate::service::command::{Call, Caller, Command, NoParams, act, change, find_page, read};
 use crate::service::error::Problem;
 use crate::service::idempotency::IdempotencyScope;
+use crate::service::paging::{Page, Paged, paged};
 use crate::service::payments::pay::owns_account;
 use crate::service::safety::recovery_records::{self, Fact};
 use crate::service::{Service, parse, random};
@@ -22,7 +23,9 @@ use hundi_node::pasted::pasted;
 /// Returns the webhook endpoints, all of which require `role`.
 pub(crate) fn commands<By: Caller>(role: By::Role) -> Vec<Command<By>> {
     vec![
-        read("/v1/webhooks", "List webhooks", list).scopes(&[Manage, Read]).requires_role(role),
+        find_page("/v1/webhooks", "List webhooks", list)
+            .scopes(&[Manage, Read])
+            .requires_role(role),
         change(role, "/v1/webhooks", "Create a webhook", add)
             .scopes(&[Manage, Read])
             .audited()
@@ -56,14 +59,25 @@ fn is_visible(by: &impl Caller, stored: &StoredWebhook) -> bool {
     })
 }
 
-async fn list<By: Caller>(Call { app, by, .. }: Call<By>) -> Result<Webhooks, Problem> {
-    let who = caller_key(&by);
-    let stored = app.with_db(move |db| integrations::visible_to(db, &WEBHOOKS, &who));
-    let mut stored = stored.await?;
-    stored.retain(|it| is_visible(&by, it));
-    let mut webhooks: Vec<Webhook> = stored.into_iter().map(without_secret).collect();
-    webhooks.sort_by_key(|it| it.made);
-    Ok(Webhooks { webhooks })
+async fn list<By: Caller>(
+    Call { app, by, .. }: Call<By>,
+    _: NoParams,
+    page: Page,
+) -> Result<Paged<Webhooks>, Problem> {
+    let (who, id) = (caller_key(&by), |it: &StoredWebhook| it.hook.id.clone());
+    let mut stored: Vec<StoredWebhook> = Vec::new();
+    let next = if who.is_empty() && !page.is_default() {
+        let cut = page.cut_with_stored(&app, &mut stored, id, |db, after, limit| {
+            integrations::all_after(db, &WEBHOOKS, after, limit)
+        });
+        cut.await?
+    } else {
+        stored = app.with_db(move |db| integrations::visible_to(db, &WEBHOOKS, &who)).await?;
+        stored.retain(|it| is_visible(&by, it));
+        stored.sort_by_key(|it| it.hook.made);
+        page.cut(&mut stored, id)?
+    };
+    Ok(paged(Webhooks { webhooks: stored.into_iter().map(without_secret).collect() }, next))
 }
 
 async fn show<By: Caller>(Call { app, by, at, .. }: Call<By>) -> Result<Webhook, Problem> {

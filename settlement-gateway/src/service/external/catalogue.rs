@@ -9,9 +9,10 @@ use crate::dto::rails::{
     AirtimeService, AirtimeServices, CatalogueQuery, DataPlan, PayoutBank, PayoutBanks,
 };
 use crate::service::Service;
-use crate::service::command::find;
+use crate::service::command::find_page;
 use crate::service::current_customer::{Call, Command};
 use crate::service::error::Problem;
+use crate::service::paging::{Page, Paged, paged};
 use hundi_ledger::money::Currency;
 use hundi_node::money::plain_digit;
 use hundi_rails::{Adapter, Bank, CallError, Service as MobileService};
@@ -20,8 +21,8 @@ use std::sync::{Arc, Mutex, PoisonError};
 
 pub(super) fn commands() -> Vec<Command> {
     vec![
-        find("/v1/payout-banks", "List the banks for withdrawals", list_banks).scopes(&[Read]),
-        find("/v1/airtime-services", "List airtime and data services", list_services)
+        find_page("/v1/payout-banks", "List the banks for withdrawals", list_banks).scopes(&[Read]),
+        find_page("/v1/airtime-services", "List airtime and data services", list_services)
             .scopes(&[Read]),
     ]
 }
@@ -84,8 +85,11 @@ pub(super) async fn services(
 async fn list_banks(
     Call { app, by, .. }: Call,
     query: CatalogueQuery,
-) -> Result<PayoutBanks, Problem> {
-    payout_banks(&app, by.account(query.account.as_deref())?.1.currency).await
+    page: Page,
+) -> Result<Paged<PayoutBanks>, Problem> {
+    let mut list = payout_banks(&app, by.account(query.account.as_deref())?.1.currency).await?;
+    let next = page.cut(&mut list.banks, |it| format!("{} {}", it.code, it.name))?;
+    Ok(paged(list, next))
 }
 
 pub(crate) async fn payout_banks(
@@ -108,8 +112,11 @@ pub(crate) async fn payout_banks(
 async fn list_services(
     Call { app, by, .. }: Call,
     query: CatalogueQuery,
-) -> Result<AirtimeServices, Problem> {
-    airtime_services(&app, by.account(query.account.as_deref())?.1.currency).await
+    page: Page,
+) -> Result<Paged<AirtimeServices>, Problem> {
+    let mut list = airtime_services(&app, by.account(query.account.as_deref())?.1.currency).await?;
+    let next = page.cut(&mut list.services, |it| it.id.clone())?;
+    Ok(paged(list, next))
 }
 
 pub(crate) async fn airtime_services(

@@ -18,6 +18,7 @@ use crate::service::posting::order_log::writable_time;
 use crate::service::posting::{holds, lookup, toggles, versioned};
 use crate::service::safety::recovery_records::Fact;
 use crate::service::safety::{durability, projection};
+use crate::storage::db::created;
 use crate::storage::db::external::{DETAILS, Details, Id, PAYMENTS, Route, State, Terms};
 use crate::storage::db::payments::{memo_key, save_memo};
 use crate::storage::journal::AccountRow;
@@ -349,9 +350,9 @@ pub(super) async fn open_house(
 ) -> Result<CustomerId, Problem> {
     let customer = house.account(currency);
     let row = AccountRow { name: house.name().to_owned(), currency };
-    app.with_db(move |db| match db.account(&customer)? {
+    app.with_db_at(move |db, now| match db.account(&customer)? {
         Some(stored) if stored.name == row.name => Ok(()),
-        _ => db.name(&[(customer, row)]),
+        _ => created::name_account(db, customer, row, now),
     })
     .await?;
     if !app.bank.ask(move |bank| bank.customers().contains_key(&customer)).await? {

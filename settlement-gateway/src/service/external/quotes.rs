@@ -126,6 +126,9 @@ async fn store(query: &Query<'_>, plan: Plan<'_>) -> Result<QuoteResponse, Probl
     let exchange = app.rails.exchange.as_ref().filter(|_| terms.is_converted());
     Ok(QuoteResponse {
         id: PaymentId(id).to_string(),
+        status: "open",
+        created_at: quote.created_at,
+        expires_at: *expires_at,
         expires: *expires_at,
         terms: render_terms(terms, routes[0].total_minor, details),
         rail: routes[0].rail.clone(),

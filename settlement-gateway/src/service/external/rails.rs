@@ -10,7 +10,7 @@ use crate::dto::integrations::ApiScope::Read;
 use crate::dto::rails::{Rail as RailResponse, RailStatus, Rails as RailList, Tariff};
 use crate::dto::staff::Role::Reviewer;
 use crate::service::access::MANAGE_FUNDS;
-use crate::service::command::{Call, Caller, Command, act, read};
+use crate::service::command::{Call, Caller, Command, act, read_page};
 use crate::service::error::Problem;
 use crate::service::posting::toggles;
 use crate::service::{Service, run_on_thread};
@@ -24,7 +24,14 @@ use tokio::sync::{Notify, Semaphore};
 
 pub(super) fn commands() -> Vec<Command> {
     vec![
-        read("/v1/rails", "List rails with their limits, fees and health", list).scopes(&[Read]),
+        read_page(
+            "/v1/rails",
+            "List rails with their limits, fees and health",
+            list,
+            |list| &mut list.rails,
+            |it| it.name.clone(),
+        )
+        .scopes(&[Read]),
         act(Reviewer, "/v1/rails/{name}/on", "Switch a rail on", |call| toggle(call, true))
             .scopes(MANAGE_FUNDS)
             .audited(),

@@ -9,7 +9,7 @@ use crate::dto::rails::{ExchangeAccount, ExchangeRate, ExchangeRates};
 use crate::dto::staff::Role::Admin;
 use crate::service::access::MANAGE_FUNDS;
 use crate::service::accounts::trial_balance::available_balance;
-use crate::service::command::{Call, Caller, Command, act, read};
+use crate::service::command::{Call, Caller, Command, act, read_page};
 use crate::service::error::Problem;
 use crate::service::posting::toggles;
 use crate::service::safety::recovery_records::Feature;
@@ -26,8 +26,14 @@ use std::time::Duration;
 
 pub(super) fn commands() -> Vec<Command> {
     vec![
-        read("/v1/rates", "List exchange rates and the bank's exchange accounts", list)
-            .scopes(&[Read]),
+        read_page(
+            "/v1/rates",
+            "List exchange rates and the bank's exchange accounts",
+            list,
+            |list| &mut list.rates,
+            |it| format!("{} {}", it.from, it.to),
+        )
+        .scopes(&[Read]),
         act(Admin, "/v1/rates/refresh", "Load the exchange rates now", refresh)
             .scopes(MANAGE_FUNDS)
             .audited(),

@@ -11,8 +11,9 @@ use crate::dto::rails::{
 };
 use crate::dto::staff::Role::Support;
 use crate::service::access::MANAGE_FUNDS;
-use crate::service::command::{Call, Command, change, find};
+use crate::service::command::{Call, Command, change, find_page};
 use crate::service::error::Problem;
+use crate::service::paging::{Page, Paged, paged};
 use crate::service::period::parse_day;
 use crate::service::posting::order_log::writable_time;
 use crate::service::safety::projection;
@@ -27,7 +28,7 @@ use std::time::Duration;
 
 pub(super) fn commands() -> Vec<Command> {
     vec![
-        find("/v1/rail-reconciliations", "List reconciliations with the rails", list)
+        find_page("/v1/rail-reconciliations", "List reconciliations with the rails", list)
             .scopes(&[Read]),
         change(Support, "/v1/rail-reconciliations", "Reconcile a day with the rails now", run_now)
             .scopes(MANAGE_FUNDS)
@@ -48,13 +49,24 @@ fn key(day: &str, rail: &str) -> Vec<u8> {
 async fn list(
     Call { app, .. }: Call,
     query: ReconciliationDay,
-) -> Result<Reconciliations, Problem> {
-    let day = query.day.as_deref().map(parse_day).transpose()?.map(|it| it.to_string());
-    let rows = app.with_db(move |db| match day {
-        Some(day) => RECONCILIATIONS.between(db, &key(&day, ""), &key(&day, "~"), LISTED_MAX),
-        None => RECONCILIATIONS.before(db, None, &[u8::MAX], LISTED_MAX),
-    });
-    Ok(Reconciliations { reconciliations: rows.await?.into_iter().map(|(_, it)| it).collect() })
+    page: Page,
+) -> Result<Paged<Reconciliations>, Problem> {
+    let page = page.at_most(LISTED_MAX)?;
+    let (reconciliations, next) = match query.day.as_deref().map(parse_day).transpose()? {
+        Some(day) => {
+            let [from, until] = ["", "~"].map(|rail| key(&day.to_string(), rail));
+            let rows = app.with_db(move |db| RECONCILIATIONS.between(db, &from, &until, PAGE));
+            let mut of_day = Vec::from_iter(rows.await?.into_iter().map(|(_, it)| it));
+            let next = page.cut(&mut of_day, |it| it.rail.clone())?;
+            (of_day, next)
+        }
+        None => {
+            let (size, before) = (page.size()?, page.newest_first()?);
+            let rows = app.with_db(move |db| RECONCILIATIONS.before(db, None, &before, size + 1));
+            page.of_rows(rows.await?)?
+        }
+    };
+    Ok(paged(Reconciliations { reconciliations }, next))
 }
 
 async fn run_now(

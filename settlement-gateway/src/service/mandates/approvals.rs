@@ -10,14 +10,16 @@ use crate::dto::integrations::ApiScope::Read;
 use crate::dto::mandates::{ApprovalResponse, Role};
 use crate::service::Service;
 use crate::service::accounts::cash_slips::parse_memo;
-use crate::service::command::{act, read};
+use crate::service::command::{NoParams, act, find_page, read};
 use crate::service::current_customer::AccessLevel::Authenticated;
 use crate::service::current_customer::{Call, Command, Customer};
 use crate::service::error::Problem;
+use crate::service::paging::{Page, Paged, paged};
 use crate::service::payments::new_payment::{NewPayment, Payee};
 use crate::service::payments::payees::resolve_payee;
 use crate::service::policy::changes;
 use crate::service::posting::post::paused;
+use crate::service::reach::Reach;
 use crate::service::safety::projection;
 use crate::storage::db::deadlines::{self, Deadline, Subject};
 use crate::storage::db::mandate_log::Change;
@@ -37,7 +39,7 @@ pub(super) fn commands() -> Vec<Command> {
         act(Authenticated, path, summary, move |call| decide(call, decision))
     };
     vec![
-        read("/v1/approvals", "List payment approvals", list_own).scopes(&[Read]),
+        find_page("/v1/approvals", "List payment approvals", list_own).scopes(&[Read]),
         read("/v1/approvals/{id}", "Get a payment approval", show).scopes(&[Read]),
         step(Decision::Approved, "/v1/approvals/{id}/approve", "Approve and make a payment"),
         step(Decision::Declined, "/v1/approvals/{id}/decline", "Decline a payment"),
@@ -248,10 +250,13 @@ async fn show(Call { app, by: me, at: id, .. }: Call) -> Result<ApprovalResponse
     render(&app, &approval, &mandate, role).await
 }
 
-async fn list_own(Call { app, by: me, .. }: Call) -> Result<PaymentApprovals, Problem> {
-    let mut approvals = list(&app, me.all_accounts(), 0).await?;
-    approvals.retain(|it| me.reach.includes(it.kind, it.role));
-    Ok(PaymentApprovals { approvals })
+async fn list_own(
+    Call { app, by: me, .. }: Call,
+    _: NoParams,
+    page: Page,
+) -> Result<Paged<PaymentApprovals>, Problem> {
+    let (approvals, next) = list(&app, me.all_accounts(), 0, &me.reach, page).await?;
+    Ok(paged(PaymentApprovals { approvals }, next))
 }
 
 /// Lists the approvals of `accounts` that were requested at or after `since`, newest first.
@@ -259,23 +264,25 @@ pub(crate) async fn list(
     app: &Service,
     accounts: Vec<CustomerId>,
     since: u64,
-) -> Result<Vec<ApprovalResponse>, Problem> {
-    let own = load_all(app, accounts).await?;
-    let mut spenders: Vec<Id> = own.iter().take(LISTED_MAX).map(|(it, _)| it.spender).collect();
+    reach: &Reach,
+    page: Page,
+) -> Result<(Vec<ApprovalResponse>, Option<String>), Problem> {
+    let mut own = load_all(app, accounts).await?;
+    own.retain(|(it, role)| reach.includes(it.kind, *role));
+    let mut spenders: Vec<Id> = own.iter().map(|(it, _)| it.spender).collect();
     spenders.sort_unstable();
     spenders.dedup();
     let mut all = app.with_db(move |db| APPROVALS.about_any(db, &spenders)).await?;
     all.sort_by_key(|it| Reverse((it.created_at, it.id)));
+    all.retain(|it| it.created_at >= since && own.iter().any(|(own, _)| own.id == it.mandate));
+    let next = page.at_most(LISTED_MAX)?.cut(&mut all, |it| CustomerId(it.id).to_string())?;
     let mut listed = Vec::new();
     for approval in all {
-        if approval.created_at < since || listed.len() == LISTED_MAX {
-            break;
-        }
         if let Some((mandate, role)) = own.iter().find(|(it, _)| it.id == approval.mandate) {
             listed.push(render(app, &approval, mandate, *role).await?);
         }
     }
-    Ok(listed)
+    Ok((listed, next))
 }
 
 /// Builds the response for an approval request. First closes the request if it has expired, or its

@@ -7,12 +7,13 @@ use crate::base::error_code::ErrorCode;
 use crate::base::policy::Policy;
 use crate::dto::integrations::ApiScope::Read;
 use crate::dto::mandates::{MandateResponse, Role, SpendingPolicy, Suspension};
-use crate::service::command::{act, change, read};
+use crate::service::command::{NoParams, act, change, find_page, read};
 use crate::service::current_customer::AccessLevel::Authenticated;
 use crate::service::current_customer::{Call, Command, Customer};
 use crate::service::error::Problem;
 use crate::service::idempotency::IdempotencyScope;
 use crate::service::offline::supervised;
+use crate::service::paging::{Page, Paged, paged};
 use crate::service::payments::payees::resolve_payee;
 use crate::service::policy::changes;
 use crate::service::posting::post::paused;
@@ -46,7 +47,7 @@ pub(super) fn commands() -> Vec<Command> {
         act(Authenticated, path, summary, move |call| transition(call, kind, to.clone()))
     };
     vec![
-        read("/v1/delegations", "List delegations, as owner or delegate", delegations)
+        find_page("/v1/delegations", "List delegations, as owner or delegate", delegations)
             .scopes(&[Read]),
         create(Delegation, "/v1/delegations", "Invite a delegate"),
         get(Delegation, "/v1/delegations/{id}", "Get a delegation"),
@@ -56,7 +57,7 @@ pub(super) fn commands() -> Vec<Command> {
         step(Delegation, Resumed, "/v1/delegations/{id}/resume", "Resume a delegation"),
         step(Delegation, Revoked, "/v1/delegations/{id}/revoke", "Revoke a delegation"),
         edit(Delegation, "/v1/delegations/{id}/policy", "Replace a delegate's policy"),
-        read("/v1/minors", "List guardianships, as guardian or minor", minors).scopes(&[Read]),
+        find_page("/v1/minors", "List guardianships, as guardian or minor", minors).scopes(&[Read]),
         create(Minor, "/v1/minors", "Offer to be a minor's guardian"),
         get(Minor, "/v1/minors/{id}", "Get a guardianship"),
         step(Minor, Accepted, "/v1/minors/{id}/accept", "Accept a guardian"),
@@ -99,22 +100,23 @@ struct NewMandate {
     template: Option<String>,
 }
 
-async fn delegations(Call { app, by: me, .. }: Call) -> Result<Delegations, Problem> {
-    Ok(Delegations { delegations: list_own(&app, &me, Delegation).await? })
+async fn delegations(
+    Call { app, by: me, .. }: Call,
+    _: NoParams,
+    page: Page,
+) -> Result<Paged<Delegations>, Problem> {
+    let (delegations, next) =
+        list(&app, me.all_accounts(), Some(Delegation), &me.reach, page).await?;
+    Ok(paged(Delegations { delegations }, next))
 }
 
-async fn minors(Call { app, by: me, .. }: Call) -> Result<Minors, Problem> {
-    Ok(Minors { minors: list_own(&app, &me, Minor).await? })
-}
-
-async fn list_own(
-    app: &Service,
-    me: &Customer,
-    kind: Kind,
-) -> Result<Vec<MandateResponse>, Problem> {
-    let mut all = list(app, me.all_accounts(), Some(kind)).await?;
-    all.retain(|it| me.reach.includes(it.kind, it.role));
-    Ok(all)
+async fn minors(
+    Call { app, by: me, .. }: Call,
+    _: NoParams,
+    page: Page,
+) -> Result<Paged<Minors>, Problem> {
+    let (minors, next) = list(&app, me.all_accounts(), Some(Minor), &me.reach, page).await?;
+    Ok(paged(Minors { minors }, next))
 }
 
 async fn show(

@@ -7,6 +7,7 @@ use crate::dto::mandates::{Party, SpendingPolicy};
 use crate::service::command::find;
 use crate::service::current_customer::{Call, Command};
 use crate::service::error::Problem;
+use crate::service::paging::{self, numeric_cursor};
 use crate::storage::db::Database;
 use crate::storage::db::mandate_log::{self, Change, Entry, PAGE_ENTRIES};
 use crate::storage::db::mandates::{self, Kind};
@@ -29,9 +30,12 @@ pub(super) fn commands() -> Vec<Command> {
 #[serde(deny_unknown_fields)]
 struct LogFilter {
     /// Pagination cursor: the `next` value of the previous page.
+    #[serde(alias = "after", default, deserialize_with = "numeric_cursor")]
     before: Option<u64>,
     /// Only entries at or after this time, in Unix seconds.
     since: Option<u64>,
+    /// The page size, up to 200, which is the default.
+    limit: Option<usize>,
 }
 
 /// A page of a mandate's log, newest first.
@@ -63,11 +67,14 @@ async fn page(
     kind: Kind,
     filter: LogFilter,
 ) -> Result<MandateLog, Problem> {
+    let size = paging::size(filter.limit, PAGE_ENTRIES)?;
     let (mandate, _) = find_own(&app, &me, kind, &id).await?;
     app.with_db(move |db| {
         let mut found = mandate_log::page(db, &mandate, filter.before)?;
         found.retain(|it| Some(it.at()) >= filter.since);
-        let next = found.get(PAGE_ENTRIES - 1).map(|it| it.at_micros);
+        let next = found.get(size - 1).map(|it| it.at_micros);
+        // The cursor is a time, so entries of the same microsecond stay on one page.
+        found.retain(|it| Some(it.at_micros) >= next);
         Ok(MandateLog {
             entries: found.iter().map(|it| render(db, it)).collect::<Result<_, _>>()?,
             next,

@@ -7,7 +7,7 @@ use crate::base::policy::{Area, Policy, Window};
 use crate::dto::integrations::ApiScope::Read;
 use crate::dto::mandates::{Kind, PolicyArea, PolicyHours, SpendingPolicy};
 use crate::service::Service;
-use crate::service::command::read;
+use crate::service::command::read_page;
 use crate::service::current_customer::{Call, Command, Customer};
 use crate::service::error::Problem;
 use crate::service::payments::payees::resolve_payee;
@@ -21,8 +21,14 @@ use utoipa::ToSchema;
 
 pub(super) fn commands() -> Vec<Command> {
     vec![
-        read("/v1/policy-templates", "List policy templates and merchant categories", list)
-            .scopes(&[Read]),
+        read_page(
+            "/v1/policy-templates",
+            "List policy templates and merchant categories",
+            list,
+            |list| &mut list.templates,
+            |it| it.name.to_owned(),
+        )
+        .scopes(&[Read]),
     ]
 }
 

@@ -10,10 +10,12 @@ use crate::dto::mandates::{ApprovalResponse, MandateResponse, Role};
 use crate::dto::staff::Role::Reviewer;
 use crate::service::Service;
 use crate::service::accounts::manage;
-use crate::service::command::{Call, Command, change, read};
+use crate::service::command::{Call, Command, NoParams, change, find_page, read};
 use crate::service::error::Problem;
+use crate::service::paging::{Page, Paged, paged};
 use crate::service::payments::payees;
 use crate::service::policy::changes;
+use crate::service::reach::Reach;
 use crate::service::safety::recovery_records::{self, Fact, Feature};
 use crate::storage::db::mandate_log::Change;
 use crate::storage::db::mandates::{self, Kind, Mandate};
@@ -37,7 +39,7 @@ pub(crate) fn commands() -> Vec<Command> {
             set_category,
         )
         .scopes(&[Manage]),
-        read(
+        find_page(
             "/v1/accounts/{id}/mandates",
             "List a customer's delegations and guardianships",
             list_mandates,
@@ -127,10 +129,15 @@ async fn set_category(call: Call, body: SetMerchantCategory) -> Result<MerchantC
     category(call).await
 }
 
-async fn list_mandates(Call { app, at, .. }: Call) -> Result<Mandates, Problem> {
+async fn list_mandates(
+    Call { app, at, .. }: Call,
+    _: NoParams,
+    page: Page,
+) -> Result<Paged<Mandates>, Problem> {
     let (account, _) = manage::find(&app, &at).await?;
     let accounts = app.with_db(move |db| mandates::person_accounts(db, &account)).await?;
-    Ok(Mandates { mandates: list(&app, accounts, None).await? })
+    let (mandates, next) = list(&app, accounts, None, &Reach::default(), page).await?;
+    Ok(paged(Mandates { mandates }, next))
 }
 
 async fn set_guardian(

@@ -13,7 +13,7 @@ use crate::dto::staff::Role::Admin;
 use crate::service::access::MANAGE_FUNDS;
 use crate::service::accounts::trial_balance::{render as render_books, saturating_i64};
 use crate::service::command::{
-    Call, Command, change, file as read_file, file_upload as upload_command, find, read as show,
+    Call, Command, change, file as read_file, file_upload as upload_command, find, read_page,
 };
 use crate::service::error::Problem;
 use crate::service::posting::toggles;
@@ -33,7 +33,14 @@ use utoipa::IntoParams;
 
 pub(crate) fn commands() -> Vec<Command> {
     vec![
-        show("/v1/clearings", "List balances due to and from other banks", list).scopes(&[Read]),
+        read_page(
+            "/v1/clearings",
+            "List balances due to and from other banks",
+            list,
+            |list| &mut list.banks,
+            |it| it.bank.to_string(),
+        )
+        .scopes(&[Read]),
         // Imports a clearing file in one step, without a preview at `/v1/clearings/read`.
         upload_command(
             Admin,

@@ -13,6 +13,7 @@ use crate::dto::staff::Role::Reviewer;
 use crate::service::access::MANAGE_FUNDS;
 use crate::service::command::{Call, Command, change, find, read};
 use crate::service::error::Problem;
+use crate::service::paging::cut_or_not_found;
 use crate::service::{Service, parse, parse_author};
 use crate::storage::db::Database;
 use crate::storage::journal::StoreError;
@@ -43,7 +44,7 @@ async fn list(Call { app, .. }: Call, window: Pagination) -> Result<Cases, Probl
         };
         bank.cases().iter().map(row).collect::<Vec<_>>()
     });
-    let (rows, next) = window.of(rows.await?, |row| &row.case)?;
+    let (rows, next) = cut_or_not_found(window, rows.await?, |row| row.case.clone())?;
     let named = app.with_db(|db| {
         let name = |mut row: Case| {
             row.name = name_of(db, row.account.as_deref())?;

@@ -13,6 +13,7 @@ use crate::service::access::MANAGE_FUNDS;
 use crate::service::accounts::manage;
 use crate::service::command::{Call, Command, change, find};
 use crate::service::error::Problem;
+use crate::service::paging::cut_or_not_found;
 use crate::service::risk;
 use crate::service::risk::auto_limits::{self, load_limits};
 use crate::service::{Service, amount, parse_author};
@@ -159,7 +160,7 @@ async fn list(Call { app, .. }: Call, window: Pagination) -> Result<Limits, Prob
         limits.sort_by_key(|(answered, _)| *answered);
         limits.into_iter().map(|(_, row)| row).collect()
     });
-    let (limits, next) = window.of(shown.await?, |row: &Limit| &row.author)?;
+    let (limits, next) = cut_or_not_found(window, shown.await?, |row: &Limit| row.author.clone())?;
     Ok(Limits { limits, next })
 }
 

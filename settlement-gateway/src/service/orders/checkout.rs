@@ -26,6 +26,7 @@ pub(crate) async fn view(app: &Service, order: &Order) -> Result<Checkout, Probl
         purchase: purchase(app, state.id, CustomerId(state.account), &state.currency, details)
             .await?,
         status: order.status(),
+        created_at: state.created_micros / 1_000_000,
         amount_minor: state.amount_minor,
         captured_minor: state.captured_minor,
         refunded_minor: order.refunded_minor(),
@@ -54,6 +55,8 @@ pub(crate) async fn view_link(app: &Service, id: &str) -> Result<CheckoutLink, P
         purchase: purchase(app, link.id, CustomerId(link.account), &link.currency, &link.details)
             .await?,
         status: redeem::status(app, &link).await?,
+        created_at: link.created_micros / 1_000_000,
+        expires_at: link.expires_at,
         amount_minor: link.amount_minor,
         capture_method: link.capture_method,
         payment_methods: link.payment_methods.clone(),

@@ -7,12 +7,13 @@ use crate::dto::orders::{NewOrderRefund, OrderStatus};
 use crate::dto::refunds::{NewRefund, Refund, Refunds};
 use crate::service::Service;
 use crate::service::access::RateClass;
-use crate::service::command::{change, read};
+use crate::service::command::{NoParams, change, find_page};
 use crate::service::current_customer::AccessLevel::Authenticated;
 use crate::service::current_customer::{Call, Command, Customer};
 use crate::service::error::Problem;
 use crate::service::idempotency::IdempotencyScope;
 use crate::service::input::{Body, OptionalBody};
+use crate::service::paging::Page;
 use crate::service::payments::detail::{self, PaymentDetail};
 use crate::service::payments::refunds;
 use crate::service::posting::order_log::status_error;
@@ -30,7 +31,7 @@ pub(super) fn commands() -> Vec<Command> {
             .optional_body(describe_operation::<OptionalBody<NewOrderRefund>, Body<Refund>>)
             .idempotent(IdempotencyScope::Refund)
             .payment_attempt(),
-        read("/v1/orders/{id}/refunds", "List an order's refunds", list)
+        find_page("/v1/orders/{id}/refunds", "List an order's refunds", list)
             .scopes(&[ApiScope::Read])
             .rate(RateClass::Merchant),
     ]
@@ -89,12 +90,17 @@ async fn create(call: Call, body: NewOrderRefund) -> Result<Refund, Problem> {
     refunds::create(&app, &me, key, PaymentId(pot.sum()), body, Some(state.id)).await
 }
 
-async fn list(Call { app, by: me, at: id, .. }: Call) -> Result<Refunds, Problem> {
+async fn list(
+    Call { app, by: me, at: id, .. }: Call,
+    _: NoParams,
+    page: Page,
+) -> Result<Refunds, Problem> {
     let order = find_own(&app, &me, &id).await?;
     let state = &order.state;
-    let refunds = match state.escrow().filter(|_| state.status == OrderStatus::Paid) {
+    let mut refunds = match state.escrow().filter(|_| state.status == OrderStatus::Paid) {
         Some(pot) => refunds::of_payment(&app, &me, PaymentId(pot.sum())).await?,
         None => offline::refunds::list(&app, &me, &order).await?,
     };
-    Ok(Refunds { refunds, next: None })
+    let next = page.cut(&mut refunds, |it| it.id.clone())?;
+    Ok(Refunds { refunds, next })
 }

@@ -4,13 +4,16 @@
 use crate::base::error_code::ErrorCode;
 use crate::base::payment_id::PaymentId;
 use crate::dto::integrations::ApiScope::{Read, TakePayments};
-use crate::dto::settlements::{NewTill, Till, TillKind, TillQuery, TillStatus, TillUpdate, Tills};
+use crate::dto::settlements::{
+    AccountQuery, NewTill, Till, TillKind, TillStatus, TillUpdate, Tills,
+};
 use crate::service::access::RateClass;
-use crate::service::command::{change, find, read};
+use crate::service::command::{change, find_page, read};
 use crate::service::current_customer::AccessLevel::Authenticated;
 use crate::service::current_customer::{Call, Command, Customer};
 use crate::service::error::Problem;
 use crate::service::idempotency::{IdempotencyScope, keyed};
+use crate::service::paging::Page;
 use crate::service::payments::phone_sales;
 use crate::service::{Service, validate};
 use crate::storage::db::collections::Collection;
@@ -37,11 +40,15 @@ struct StoredTill {
     /// The till's original name, used to recognise a retried creation request.
     created_as: String,
     is_archived: bool,
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    created_at: Option<u64>,
 }
 
 pub(crate) fn commands() -> Vec<Command> {
     vec![
-        find("/v1/tills", "List your shop's tills", list).scopes(&[Read]).rate(RateClass::Merchant),
+        find_page("/v1/tills", "List your shop's tills", list)
+            .scopes(&[Read])
+            .rate(RateClass::Merchant),
         change(Authenticated, "/v1/tills", "Create a till", create)
             .scopes(&[TakePayments])
             .rate(RateClass::Merchant)
@@ -75,11 +82,12 @@ pub(crate) async fn require_active(
 pub(crate) async fn load(app: &Service, account: CustomerId) -> Result<Vec<Till>, Problem> {
     let (phones, bank) =
         (app.bank.ask(move |bank| phone_sales::phones(bank, account)).await?, app.number);
-    let named = move |id, name, is_archived| Till {
+    let named = move |id, name, is_archived, created_at| Till {
         id,
         account: account.to_string(),
         kind: TillKind::Named,
         status: if is_archived { TillStatus::Archived } else { TillStatus::Active },
+        created_at,
         name,
         device: None,
         device_kind: None,
@@ -89,14 +97,20 @@ pub(crate) async fn load(app: &Service, account: CustomerId) -> Result<Vec<Till>
         for (key, is_frozen) in phones {
             let id = PaymentId(id_of_phone(&key)).to_string();
             let name = stored.remove(&id).map(|it| it.name).or(devices::label_of(db, &key)?);
+            let device = db.device(&key)?;
+            let joined = device.as_ref().map(|it| it.joined);
             tills.push(Till {
                 kind: TillKind::Device,
                 device: Some(AuthorId { bank, key }.to_string()),
-                device_kind: db.device(&key)?.map(|it| it.kind).filter(|it| !it.is_empty()),
-                ..named(id, name, is_frozen)
+                device_kind: device.map(|it| it.kind).filter(|it| !it.is_empty()),
+                ..named(id, name, is_frozen, joined)
             });
         }
-        tills.extend(stored.into_iter().map(|(id, it)| named(id, Some(it.name), it.is_archived)));
+        tills.extend(
+            stored
+                .into_iter()
+                .map(|(id, it)| named(id, Some(it.name), it.is_archived, it.created_at)),
+        );
         tills.sort_by_cached_key(|it| {
             (it.status == TillStatus::Archived, it.name.as_deref().map(str::to_lowercase))
         });
@@ -123,19 +137,14 @@ pub(crate) fn no_till() -> Problem {
         .with_code(ErrorCode::NoTill)
 }
 
-async fn list(Call { app, by: me, .. }: Call, query: TillQuery) -> Result<Tills, Problem> {
-    if query.limit.is_some_and(|it| !(1..=TILLS_MAX).contains(&it)) {
-        let detail = format!("`limit` must be from 1 to {TILLS_MAX}: omit it to list all tills");
-        return Err(Problem::input(detail).with_code(ErrorCode::Limit));
-    }
-    let mut rest = load(&app, me.account(query.account.as_deref())?.0).await?.into_iter();
-    // `any` advances `rest` past the cursor, which skips the earlier pages.
-    if query.after.is_some_and(|after| !rest.any(|it| it.id == after)) {
-        let detail = "unknown cursor: pass the previous page's `next` as `after`";
-        return Err(Problem::input(detail).with_code(ErrorCode::Cursor));
-    }
-    let tills: Vec<_> = rest.by_ref().take(query.limit.unwrap_or(usize::MAX)).collect();
-    let next = rest.next().and(tills.last()).map(|it| it.id.clone());
+async fn list(
+    Call { app, by: me, .. }: Call,
+    query: AccountQuery,
+    page: Page,
+) -> Result<Tills, Problem> {
+    let page = if page.is_default() { page } else { page.at_most(TILLS_MAX)? };
+    let mut tills = load(&app, me.account(query.account.as_deref())?.0).await?;
+    let next = page.cut(&mut tills, |it| it.id.clone())?;
     Ok(Tills { tills, next })
 }
 
@@ -158,7 +167,12 @@ async fn create(call: Call, body: NewTill) -> Result<Till, Problem> {
             );
             Err(Problem::conflict(detail).with_code(ErrorCode::TooManyTills))
         }
-        None => Ok(StoredTill { name: name.clone(), created_as: name.clone(), is_archived: false }),
+        None => Ok(StoredTill {
+            name: name.clone(),
+            created_as: name.clone(),
+            is_archived: false,
+            created_at: Some(app.clock.now()),
+        }),
     })
     .await
 }
@@ -179,6 +193,7 @@ async fn update(Call { app, by: me, at: id, .. }: Call, body: TillUpdate) -> Res
         Ok(StoredTill {
             name: name.clone().unwrap_or(old.name),
             created_as: old.created_as,
+            created_at: old.created_at,
             is_archived: status.map_or(old.is_archived, |it| it == TillStatus::Archived),
         })
     })

@@ -16,7 +16,7 @@ use crate::dto::aliases::{
     AliasScope, AliasState, NewAlias, PaymentAlias, PaymentAliases, RotateAlias,
 };
 use crate::dto::integrations::ApiScope::{Read, TakePayments};
-use crate::service::command::{act, change, read};
+use crate::service::command::{act, change, read, read_page};
 use crate::service::current_customer::AccessLevel::Authenticated;
 use crate::service::current_customer::{Call, Command, Customer};
 use crate::service::error::Problem;
@@ -33,7 +33,14 @@ use hundi_node::api::openapi::describe_operation;
 
 pub(crate) fn commands() -> Vec<Command> {
     vec![
-        read("/v1/aliases", "List your aliases", list).scopes(&[Read]),
+        read_page(
+            "/v1/aliases",
+            "List your aliases",
+            list,
+            |list| &mut list.aliases,
+            |it| it.id.clone(),
+        )
+        .scopes(&[Read]),
         change(Authenticated, "/v1/aliases", "Create an alias", create)
             .scopes(&[TakePayments])
             .idempotent(IdempotencyScope::Alias),
@@ -305,6 +312,7 @@ async fn render(app: &Service, claim: Claim, state: AliasState) -> Result<Paymen
         handle,
         scope,
         payer_name,
+        status: state,
         state,
         expires_at,
         created_at,

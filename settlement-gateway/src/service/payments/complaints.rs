@@ -7,10 +7,11 @@ use crate::dto::complaints::{
 use crate::dto::integrations::ApiScope::{Manage, Read};
 use crate::dto::staff::Role::Support;
 use crate::service::accounts::manage;
-use crate::service::command::{Call, Command, Reply, change, find, read};
+use crate::service::command::{Call, Command, NoParams, Reply, change, find_page};
 use crate::service::current_customer::CurrentCustomer;
 use crate::service::error::Problem;
 use crate::service::idempotency::keyed;
+use crate::service::paging::{Page, Paged, paged};
 use crate::service::period::parse_day;
 use crate::service::{Service, parse, reference, validate};
 use crate::storage::db::{self, complaints, customer_details};
@@ -24,9 +25,13 @@ use utoipa::IntoParams;
 
 pub(crate) fn commands() -> Vec<Command> {
     vec![
-        read("/v1/accounts/{id}/refusals", "List a customer's rejected online payments", refusals)
-            .scopes(&[Read]),
-        find("/v1/calls", "List support calls and complaints", list).scopes(&[Read]),
+        find_page(
+            "/v1/accounts/{id}/refusals",
+            "List a customer's rejected online payments",
+            refusals,
+        )
+        .scopes(&[Read]),
+        find_page("/v1/calls", "List support calls and complaints", list).scopes(&[Read]),
         // These commands skip the audit log, because a complaint records its own author and time.
         change(
             Support,
@@ -116,7 +121,7 @@ async fn record_rejection(
 async fn collect_for_owner<T: Send + 'static>(
     app: &Service,
     account: &str,
-    read: fn(&dyn db::Database, &CustomerId) -> Result<Vec<T>, StoreError>,
+    read: impl Fn(&dyn db::Database, &CustomerId) -> Result<Vec<T>, StoreError> + Send + 'static,
 ) -> Result<Vec<T>, Problem> {
     let (account, _) = manage::find(app, account).await?;
     app.with_db(move |db| {
@@ -129,10 +134,19 @@ async fn collect_for_owner<T: Send + 'static>(
     .await
 }
 
-async fn refusals(Call { app, at: account, .. }: Call) -> Result<Refusals, Problem> {
-    let mut refusals = collect_for_owner(&app, &account, complaints::refusals).await?;
-    refusals.sort_by_key(|it| Reverse(it.at));
-    Ok(Refusals { refusals })
+async fn refusals(
+    Call { app, at: account, .. }: Call,
+    _: NoParams,
+    page: Page,
+) -> Result<Paged<Refusals>, Problem> {
+    let (size, before) = (page.size()?, page.newest_first()?);
+    let found = collect_for_owner(&app, &account, move |db, account| {
+        complaints::refusals(db, account, &before, size + 1)
+    });
+    let mut found = found.await?;
+    found.sort_by_cached_key(|(key, _)| Reverse(key.clone()));
+    let (refusals, next) = page.of_rows(found)?;
+    Ok(paged(Refusals { refusals }, next))
 }
 
 /// Filter for calls and complaints. By default, only those awaiting an answer are listed.
@@ -141,15 +155,21 @@ async fn refusals(Call { app, at: account, .. }: Call) -> Result<Refusals, Probl
 struct ComplaintFilter {
     /// List all calls and complaints of this account's owner.
     account: Option<String>,
-    /// Include answered calls and complaints.
+    /// Include answered calls and complaints. With `limit` or `after`, they come in the order of their
+    /// IDs.
     #[serde(default)]
     all: bool,
 }
 
-async fn list(Call { app, .. }: Call, filter: ComplaintFilter) -> Result<Calls, Problem> {
+async fn list(
+    Call { app, .. }: Call,
+    filter: ComplaintFilter,
+    page: Page,
+) -> Result<Paged<Calls>, Problem> {
+    let pages_history = filter.all && filter.account.is_none() && !page.is_default();
     let mut calls = match filter.account {
         Some(account) => collect_for_owner(&app, &account, complaints::for_account).await?,
-        None if filter.all => {
+        None if filter.all && !pages_history => {
             app.with_db(|it| Ok([complaints::waiting(it)?, complaints::answered(it)?].concat()))
                 .await?
         }
@@ -159,12 +179,18 @@ async fn list(Call { app, .. }: Call, filter: ComplaintFilter) -> Result<Calls, 
         let due = it.answer_by.clone().filter(|_| it.answer.is_none());
         (due.is_none(), due, Reverse(it.said.at))
     });
+    let next = if pages_history {
+        page.cut_with_stored(&app, &mut calls, |it| it.id.clone(), complaints::answered_after)
+            .await?
+    } else {
+        page.cut(&mut calls, |it| it.id.clone())?
+    };
     let named = app.with_db(move |db| {
         for call in &mut calls {
             let row = call.account.parse().ok().map(|it| db.account(&it)).transpose()?;
             call.name = row.flatten().map(|row| row.name).unwrap_or_default();
         }
-        Ok(Calls { calls })
+        Ok(paged(Calls { calls }, next))
     });
     named.await
 }

@@ -6,11 +6,12 @@ use super::payees::{self, ResolvedPayee};
 use crate::base::error_code::ErrorCode;
 use crate::base::name_search::normalise_name;
 use crate::service::account_ref;
-use crate::service::command::{change, read};
+use crate::service::command::{change, read_page};
 use crate::service::current_customer::AccessLevel::Authenticated;
 use crate::service::current_customer::{Call, Command, Customer};
 use crate::service::error::Problem;
 use crate::service::{Service, parse, validate};
+use crate::storage::db::created::{self, Subject};
 use hundi_api::customer::{Contact, Contacts, ForgetContact, SaveContact};
 use hundi_api::phone_wallet::Contact as StoredContact;
 use hundi_journal::account::CustomerId;
@@ -22,7 +23,13 @@ use std::str::FromStr;
 
 pub(crate) fn commands() -> Vec<Command> {
     vec![
-        read("/v1/contacts", "List contacts", list),
+        read_page(
+            "/v1/contacts",
+            "List contacts",
+            list,
+            |list| &mut list.contacts,
+            |it| format!("{} {}", it.account, it.name),
+        ),
         change(Authenticated, "/v1/contacts", "Save or rename a contact", save_contact),
         change(Authenticated, "/v1/contacts/remove", "Remove a contact", remove_contact),
     ]
@@ -182,6 +189,10 @@ async fn save_contact(
         return Err(Problem::conflict(detail).with_code(ErrorCode::ManyContacts));
     }
     let new = StoredContact { author: payee.to_string(), name: name.clone(), link: String::new() };
+    if is_new {
+        let subject = Subject::Contact(own, payee.to_string());
+        app.with_db_at(move |db, now| created::record(db, &subject, Some(own.0), now)).await?;
+    }
     let new = is_new.then_some((own, new));
     let renamed = before.into_iter().filter(|it| it.payee == payee);
     let renamed = renamed.map(|it| (it.own, StoredContact { name: name.clone(), ..it.stored }));
@@ -210,7 +221,12 @@ async fn write(
     changed: Vec<(CustomerId, StoredContact)>,
 ) -> Result<Contacts, Problem> {
     let change = app.with_db(move |db| {
-        changed.iter().try_for_each(|(own, contact)| db.change_contact(own, contact))
+        changed.iter().try_for_each(|(own, contact)| {
+            if contact.name.is_empty() {
+                created::forget(db, &Subject::Contact(*own, contact.author.clone()))?;
+            }
+            db.change_contact(own, contact)
+        })
     });
     change.await?;
     load_contacts(app, me).await.map(render)

@@ -56,11 +56,14 @@ pub(crate) struct Details {
     /// While an order's payment is authorized: the time at which it returns unless captured.
     #[serde(skip_serializing_if = "Option::is_none")]
     capture_before: Option<u64>,
+    /// When the payment reached the bank, in Unix seconds.
+    created_at: u64,
 }
 
 /// Builds the detailed response for an ordinary payment that was just made, without reading
 /// storage.
 pub(crate) fn of_new(base: Payment) -> PaymentDetail {
+    let created_at = base.at;
     let status = status::of_review(base.review.as_ref().map(|it| it.state));
     let payment_id = base.id.clone();
     Extended {
@@ -74,6 +77,7 @@ pub(crate) fn of_new(base: Payment) -> PaymentDetail {
             via: None,
             order: None,
             capture_before: None,
+            created_at,
         },
     }
 }
@@ -202,7 +206,7 @@ async fn offline(
         .with_db(move |db| orders::attempt(db, &id.0))
         .await?
         .map(|it| PaymentId(it.order).to_string());
-    let standing = standing_name(&entry.standing);
+    let (standing, created_at) = (standing_name(&entry.standing), base.at);
     let status = status::of_standing(standing);
     Ok(Extended {
         base,
@@ -215,6 +219,7 @@ async fn offline(
             via,
             order,
             capture_before: None,
+            created_at,
         },
     })
 }

@@ -11,6 +11,7 @@ use crate::service::accounts::manage::find;
 use crate::service::command::{Call, Command, find as search};
 use crate::service::error::Problem;
 use crate::service::offline::settlement_status::standing_name;
+use crate::service::paging::numeric_cursor;
 use crate::service::policy::via::{self, LabelledPayments};
 use hundi_journal::account::CustomerId;
 use hundi_journal::bank::Bank;
@@ -43,6 +44,7 @@ pub(crate) struct PaymentFilter {
     /// Only payments that reached the bank at or before this time, in Unix seconds.
     to: Option<u64>,
     /// Pagination cursor: the `next` value of the previous page.
+    #[serde(alias = "after", default, deserialize_with = "numeric_cursor")]
     before: Option<u64>,
     /// Maximum number of payments to return.
     limit: Option<usize>,

@@ -36,6 +36,8 @@ struct ProblemReport {
     id: String,
     /// `open` or `answered`.
     status: &'static str,
+    /// The time of creation, in Unix seconds.
+    created_at: u64,
     /// The day by which the bank answers, such as `2026-12-28`.
     answer_by: Option<String>,
 }
@@ -76,9 +78,14 @@ async fn report(
             found => Ok(found.cloned()),
         }
     });
-    let Complaint { id, answer_by, answer, .. } = stored.await?.ok_or_else(|| {
+    let Complaint { id, said, answer_by, answer, .. } = stored.await?.ok_or_else(|| {
         Problem::conflict(format!("you have {OPEN_MAX} unanswered reports: call your bank"))
             .with_code(ErrorCode::ManyReports)
     })?;
-    Ok(ProblemReport { id, status: answer.map_or("open", |_| "answered"), answer_by })
+    Ok(ProblemReport {
+        id,
+        status: answer.map_or("open", |_| "answered"),
+        created_at: said.at,
+        answer_by,
+    })
 }

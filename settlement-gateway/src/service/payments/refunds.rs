@@ -38,7 +38,7 @@ use serde::{Deserialize, Serialize};
 
 pub(crate) fn commands() -> Vec<Command> {
     vec![
-        command::read(
+        command::find_page(
             "/v1/payments/{id}/refunds",
             "List a payment's refunds",
             read::list_for_payment,

@@ -18,6 +18,7 @@ use crate::service::current_customer::{Call, Command, Customer, find_open_accoun
 use crate::service::error::Problem;
 use crate::service::idempotency::{IdempotencyScope, keyed};
 use crate::service::input::{Body, OptionalBody};
+use crate::service::paging::cut_or_not_found;
 use crate::service::posting::transfer::{ScreeningOptions, Target, Transfer};
 use crate::service::posting::{kill_switches, lookup};
 use crate::service::{Service, parse};
@@ -188,7 +189,7 @@ async fn list(Call { app, by: me, .. }: Call, window: Pagination) -> Result<Requ
     found.sort_by_cached_key(|(made, id, _)| (Reverse(*made), id.clone()));
     // A request between two of the customer's own accounts was loaded for each account: keep one.
     found.dedup_by(|one, other| one.1 == other.1);
-    let (found, next) = window.of(found, |(_, id, _): &(u64, String, _)| id)?;
+    let (found, next) = cut_or_not_found(window, found, |(_, id, _)| id.clone())?;
     let mut requests = Vec::with_capacity(found.len());
     for (.., listed) in found {
         requests.push(match listed {

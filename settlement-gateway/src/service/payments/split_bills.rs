@@ -10,7 +10,8 @@ use crate::bank::handle::AskBankError;
 use crate::base::error_code::ErrorCode;
 use crate::base::payment_id::PaymentId;
 use crate::dto::aliases::AliasScope;
-use crate::dto::holds::{Hold as HoldResponse, OpenHold, RequestedShare};
+use crate::dto::extended::dated;
+use crate::dto::holds::{DatedHold as HoldResponse, OpenHold, RequestedShare};
 use crate::dto::integrations::ApiScope::{PayOut, Read};
 use crate::service::command::{act, change, read};
 use crate::service::current_customer::AccessLevel::Authenticated;
@@ -69,7 +70,9 @@ fn is_party(me: &Customer, hold: &Hold) -> bool {
 }
 
 async fn render_bill(app: &Service, me: &Customer, hold: Hold) -> Result<HoldResponse, Problem> {
-    holds::render(app, hold, me.accounts.iter().map(|(own, _)| *own).collect()).await
+    let (own, opened_at) =
+        (me.accounts.iter().map(|(own, _)| *own).collect(), hold.terms.opened_at);
+    Ok(dated(holds::render(app, hold, own).await?, opened_at))
 }
 
 /// Finds a split bill's latest escrow hold. A cancelled or expired bill can be reopened under the

@@ -5,17 +5,25 @@ use crate::base::error_code::ErrorCode;
 use crate::dto::integrations::ApiScope::Read;
 use crate::dto::sweep_rules::{RemoveRule, Rule, Rules, SetRule, SweepTrigger};
 use crate::service::Service;
-use crate::service::command::{change, read};
+use crate::service::command::{change, read_page};
 use crate::service::current_customer::AccessLevel::Authenticated;
 use crate::service::current_customer::{Call, Command, Customer};
 use crate::service::error::Problem;
+use crate::storage::db::created::{self, Subject};
 use crate::storage::db::sweep_rules;
 use hundi_ledger::money::Amount;
 use std::collections::BTreeSet;
 
 pub(crate) fn commands() -> Vec<Command> {
     vec![
-        read("/v1/rules", "List sweep rules", list).scopes(&[Read]),
+        read_page(
+            "/v1/rules",
+            "List sweep rules",
+            list,
+            |list| &mut list.rules,
+            |it| format!("{} {:?}", it.account, it.when),
+        )
+        .scopes(&[Read]),
         change(Authenticated, "/v1/rules", "Create or replace a sweep rule", set),
         change(Authenticated, "/v1/rules/remove", "Remove a sweep rule", remove),
     ]
@@ -62,6 +70,19 @@ async fn set(Call { app, by: me, .. }: Call, body: SetRule) -> Result<Rules, Pro
     if limit_minor == 0 && body.when == SweepTrigger::Below {
         return Err(Problem::input("a balance cannot fall below zero: set a limit above zero"));
     }
+    let (holder, watched, when) = (holder(&me)?, *account, body.when);
+    let noted = app.with_db_at(move |db, now| {
+        let account = watched.to_string();
+        // A rule that is replaced keeps its ID and its creation time.
+        if sweep_rules::for_holder(db, &holder)?
+            .iter()
+            .any(|it| it.account == account && it.when == when)
+        {
+            return Ok(());
+        }
+        created::record(db, &Subject::Rule(account, when), Some(watched.0), now)
+    });
+    noted.await?;
     let (account, other) = (account.to_string(), other.to_string());
     let new = Rule { account, when: body.when, currency: row.currency.code(), limit_minor, other };
     write(&app, &me, move |mut rules| {

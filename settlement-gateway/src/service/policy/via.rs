@@ -23,7 +23,7 @@ pub(crate) struct LabelledPayments {
     account: String,
     currency: String,
     payments: Vec<LabelledPayment>,
-    /// The cursor for older results, if there may be any. Pass it as `before`.
+    /// The cursor for older results, if there may be any. Pass it as `after`.
     next: Option<u64>,
 }
 
@@ -42,6 +42,8 @@ struct Labels {
     capture_before: Option<u64>,
     #[serde(skip_serializing_if = "Option::is_none")]
     via: Option<Via>,
+    /// When the payment reached the bank, in Unix seconds.
+    created_at: u64,
 }
 
 /// Returns a label naming the delegate who made each payment, if any, in the order of `references`.
@@ -74,7 +76,8 @@ pub(crate) async fn label(app: &Service, page: Payments) -> Result<LabelledPayme
         let capture_before = capture_deadline(app, &base).await?;
         let [payment_id, movement] = shared_ids(app, &base, is_transfer).await?;
         let refund_id = (base.kind == "refund").then_some(movement);
-        let extra = Labels { status, payment_id, refund_id, capture_before, via };
+        let extra =
+            Labels { status, payment_id, refund_id, capture_before, via, created_at: base.at };
         labelled.push(Extended { base, extra });
     }
     Ok(LabelledPayments { account, currency, payments: labelled, next })

@@ -9,14 +9,16 @@ use super::order_log::is_order;
 use super::transfer;
 use crate::base::error_code::ErrorCode;
 use crate::base::payment_id::PaymentId;
+use crate::dto::extended::dated;
 use crate::dto::holds::{
-    Deposit, EscrowBalance, EscrowBalances, Hold as HoldResponse, Share, VoidedHold,
+    DatedHold, Deposit, EscrowBalance, Hold as HoldResponse, Share, VoidedHold,
 };
 use crate::dto::integrations::ApiScope::Read;
 use crate::dto::staff::Role::Admin;
 use crate::service::access::MANAGE_FUNDS;
-use crate::service::command::{Call, Command, act, read};
+use crate::service::command::{Call, Command, NoParams, act, find_page};
 use crate::service::error::Problem;
+use crate::service::paging::{Page, Paged, bad_cursor, paged};
 use crate::service::{Service, parse};
 use crate::storage::db::Database;
 use crate::storage::db::holds::{self, convert};
@@ -25,12 +27,16 @@ use hundi_api::customer::MoneyRequestState;
 use hundi_journal::account::CustomerId;
 use hundi_journal::hold::{Actor, Ending, EscrowId, History, Hold, Purpose};
 use hundi_journal::input::Input;
+use serde::Serialize;
+use std::collections::BTreeMap;
+use std::ops::Bound;
 use std::sync::Arc;
 use std::time::Duration;
+use utoipa::ToSchema;
 
 pub(crate) fn commands() -> Vec<Command> {
     vec![
-        read("/v1/holds", "List holds for vouchers, tokens, bills and payments", list)
+        find_page("/v1/holds", "List holds for vouchers, tokens, bills and payments", list)
             .scopes(&[Read]),
         act(Admin, "/v1/holds/{account}/void", "Return a frozen hold's funds to its payers", void)
             .scopes(MANAGE_FUNDS)
@@ -209,32 +215,95 @@ pub(crate) async fn frozen(app: &Service) -> Result<Vec<EscrowId>, Problem> {
     app.with_db(move |db| holds::frozen(db, (&past, &network), pots)).await
 }
 
-async fn list(Call { app, .. }: Call) -> Result<EscrowBalances, Problem> {
-    let read = app.bank.ask(|bank| {
-        (
-            bank.open_holds().values().cloned().collect::<Vec<_>>(),
-            bank.unconverted_holds().collect::<Vec<_>>(),
-        )
+/// A page of the funds that the bank holds in escrow.
+#[derive(Serialize, ToSchema)]
+struct Holdings {
+    /// The escrow accounts that have a balance.
+    holds: Vec<Holding>,
+}
+
+/// The escrow account of a hold.
+#[derive(Serialize, ToSchema)]
+struct Holding {
+    /// The escrow account's ID in the ledger.
+    id: String,
+    /// `held`, or `frozen` if the hold's terms were lost.
+    status: &'static str,
+    /// When the hold was opened, in Unix seconds. Null if it is frozen.
+    created_at: Option<u64>,
+    /// The same as `id`.
+    #[schema(deprecated)]
+    account: String,
+    /// The currency code, such as `INR`.
+    currency: String,
+    /// The balance in escrow, in minor units.
+    held_minor: u64,
+    /// The hold's payee, payers and deadline. Null if it is frozen.
+    hold: Option<DatedHold>,
+    /// Each payer's money in escrow. Listed only if the hold is frozen.
+    #[serde(skip_serializing_if = "Vec::is_empty")]
+    deposits: Vec<Deposit>,
+}
+
+impl Holding {
+    fn new(balance: EscrowBalance, created_at: Option<u64>) -> Self {
+        let EscrowBalance { account, currency, held_minor, hold, deposits } = balance;
+        let status = if hold.is_some() { "held" } else { "frozen" };
+        let hold = hold.zip(created_at).map(|(hold, at)| dated(hold, at));
+        Self {
+            id: account.clone(),
+            status,
+            created_at,
+            account,
+            currency,
+            held_minor,
+            hold,
+            deposits,
+        }
+    }
+}
+
+async fn list(Call { app, .. }: Call, _: NoParams, page: Page) -> Result<Paged<Holdings>, Problem> {
+    let size = page.size()?;
+    let pot = |text: &str| text.parse().ok().as_ref().and_then(EscrowId::of).ok_or_else(bad_cursor);
+    let after = page.after.as_deref().map(pot).transpose()?;
+    let read = app.bank.ask(move |bank| {
+        let start = after.map_or(Bound::Unbounded, Bound::Excluded);
+        let open = bank.open_holds().range((start, Bound::Unbounded));
+        let open = open.filter(|(_, it)| !it.progress.balance.is_zero()).take(size + 1);
+        let unconverted = bank.unconverted_holds().filter(|pot| Some(*pot) > after);
+        let open = open.map(|(pot, hold)| (*pot, Some(hold.clone())));
+        unconverted.map(|pot| (pot, None)).chain(open).collect::<BTreeMap<_, _>>()
     });
-    let ((mut open, unconverted), mut holds, bank) = (read.await?, Vec::new(), app.number);
-    for pot in unconverted {
-        match find(&app, pot).await? {
+    let (pots, bank) = (read.await?, app.number);
+    let last = pots.keys().nth(size - 1).filter(|_| pots.len() > size);
+    let next = last.map(|pot| pot.account().to_string());
+    let (mut open, mut holds) = (Vec::<Hold>::new(), Vec::new());
+    for (pot, mut hold) in pots.into_iter().take(size) {
+        if hold.is_none() {
+            hold = find(&app, pot).await?;
+        }
+        match hold {
             Some(hold) => open.push(hold),
-            None => holds.extend(frozen_holding(pot, &history(&app, pot).await?)),
+            None => {
+                let frozen = frozen_holding(pot, &history(&app, pot).await?);
+                holds.extend(frozen.map(|it| Holding::new(it, None)));
+            }
         }
     }
     app.with_db(move |db| {
         for hold in open.iter().filter(|it| !it.progress.balance.is_zero()) {
-            holds.push(EscrowBalance {
+            let balance = EscrowBalance {
                 account: hold.terms.pot().account().to_string(),
                 currency: hold.terms.currency.code(),
                 held_minor: hold.progress.balance.minor(),
                 hold: Some(response(db, hold, &convert::row(hold, bank), &[])?),
                 deposits: Vec::new(),
-            });
+            };
+            holds.push(Holding::new(balance, Some(hold.terms.opened_at)));
         }
-        holds.sort_by(|one, other| one.account.cmp(&other.account));
-        Ok(EscrowBalances { holds })
+        holds.sort_by(|one: &Holding, other| one.id.cmp(&other.id));
+        Ok(paged(Holdings { holds }, next))
     })
     .await
 }

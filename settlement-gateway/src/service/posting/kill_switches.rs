@@ -5,7 +5,7 @@ use crate::base::error_code::ErrorCode;
 use crate::dto::integrations::ApiScope::{Manage, Read};
 use crate::dto::kill_switches::{Group, PaymentFeature, Switch, SwitchOff, SwitchOn, Switches};
 use crate::dto::staff::Role::Reviewer;
-use crate::service::command::{Call, Command, change, read};
+use crate::service::command::{Call, Command, change, read_page};
 use crate::service::error::Problem;
 use crate::service::safety::recovery_records::{self, Fact};
 use crate::service::{Service, validate};
@@ -14,9 +14,13 @@ use hundi_journal::account::CustomerId;
 
 pub(crate) fn commands() -> Vec<Command> {
     vec![
-        read("/v1/switches", "List disabled payment types", |call: Call| async move {
-            list(&call.app).await
-        })
+        read_page(
+            "/v1/switches",
+            "List disabled payment types",
+            |call: Call| async move { list(&call.app).await },
+            |list: &mut Switches| &mut list.off,
+            |it| format!("{:?} {:?}", it.way, it.group),
+        )
         .scopes(&[Read]),
         change(Reviewer, "/v1/switches/off", "Disable a payment type", switch_off)
             .scopes(&[Manage])

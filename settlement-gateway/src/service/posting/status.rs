@@ -4,6 +4,7 @@
 use super::holds;
 use super::review_holds::review_state;
 use crate::dto::refunds::PaymentStatus::{self, Cancelled, Expired, Failed, Pending, Succeeded};
+pub(crate) use crate::dto::refunds::of_standing;
 use crate::service::Service;
 use crate::service::error::Problem;
 use hundi_api::customer::PaymentReviewState;
@@ -17,15 +18,6 @@ pub(crate) fn of_review(state: Option<PaymentReviewState>) -> PaymentStatus {
         Some(PaymentReviewState::Declined) => Failed,
         Some(PaymentReviewState::Withdrawn) => Cancelled,
         Some(PaymentReviewState::Expired) => Expired,
-    }
-}
-
-/// Maps an offline payment's settlement state (`standing`) to its API status.
-pub(crate) fn of_standing(standing: &str) -> PaymentStatus {
-    match standing {
-        "settled" => Succeeded,
-        "header_only" | "submitted" | "contested" | "provisional" => Pending,
-        _ => Failed,
     }
 }
 

@@ -4,7 +4,7 @@
 //! consent but never revive one. Consents are not cached: every gateway reads them on each request.
 
 use crate::base::error_code::ErrorCode;
-use crate::service::command::{act, change, read};
+use crate::service::command::{act, change, read_page};
 use crate::service::current_customer::AccessLevel::Authenticated;
 use crate::service::current_customer::{Call, Command, Customer};
 use crate::service::error::Problem;
@@ -33,7 +33,13 @@ const OPEN_MAX: usize = 20;
 
 pub(crate) fn commands() -> Vec<Command> {
     vec![
-        read("/v1/consents", "List consents to share statements", list),
+        read_page(
+            "/v1/consents",
+            "List consents to share statements",
+            list,
+            |list| &mut list.consents,
+            |it| it.id.clone(),
+        ),
         change(
             Authenticated,
             "/v1/consents",
@@ -87,6 +93,8 @@ struct ConsentGrant {
 #[derive(Serialize, ToSchema)]
 struct ConsentResponse {
     id: String,
+    #[schema(inline)]
+    status: ConsentStatus,
     role: ConsentRole,
     /// The other customer's name.
     name: String,
@@ -95,10 +103,19 @@ struct ConsentResponse {
     accounts: Vec<String>,
     /// The first shared day.
     since: String,
+    created_at: u64,
     expires_at: u64,
     /// Null while the request awaits the owner.
     granted_at: Option<u64>,
     last_used_at: Option<u64>,
+}
+
+#[derive(Serialize, ToSchema)]
+#[serde(rename_all = "snake_case")]
+enum ConsentStatus {
+    Expired,
+    Active,
+    Requested,
 }
 
 #[derive(Serialize, ToSchema)]
@@ -343,6 +360,7 @@ async fn render(
         scope,
         accounts,
         since,
+        created_at,
         expires_at,
         granted_at,
         last_used_at,
@@ -358,14 +376,21 @@ async fn render(
         .unwrap_or_default();
     let accounts = accounts.into_iter().map(|it| CustomerId(it).to_string()).collect();
     let id = CustomerId(id).to_string();
+    let status = match granted_at {
+        _ if expires_at <= app.clock.now() => ConsentStatus::Expired,
+        Some(_) => ConsentStatus::Active,
+        None => ConsentStatus::Requested,
+    };
     Ok(ConsentResponse {
         id,
+        status,
         role,
         name,
         purpose,
         scope,
         accounts,
         since,
+        created_at,
         expires_at,
         granted_at,
         last_used_at,

@@ -13,6 +13,7 @@ use crate::service::accounts::device_owners::DeviceOwners;
 use crate::service::accounts::recovered::RecoveryHistory;
 use crate::service::command::{Call, Command, file, find};
 use crate::service::error::Problem;
+use crate::service::paging::numeric_cursor;
 use crate::service::period::DateRange;
 use crate::service::{Service, account_ref};
 use crate::storage::db::{Database, change_requests, holds, payments, slips, tills};
@@ -76,6 +77,7 @@ pub(crate) struct JournalFilter {
     /// Maximum amount, in minor units.
     max_minor: Option<u64>,
     /// Pagination cursor: `next` from the previous page. Ignored by exports.
+    #[serde(alias = "after", default, deserialize_with = "numeric_cursor")]
     before: Option<u64>,
     /// Maximum number of lines to return. Defaults to 100.
     limit: Option<usize>,
@@ -173,7 +175,7 @@ async fn list(Call { app, .. }: Call, filter: JournalFilter) -> Result<Journal, 
         (filter.before.unwrap_or(u64::MAX), filter.limit.unwrap_or(LINES_DEFAULT), filter.kind);
     if !(1..=LINES_MAX).contains(&limit) {
         return Err(Problem::input(format!(
-            "`limit` must be 1 to {LINES_MAX} lines: use `before` to get more, or export a file"
+            "`limit` must be 1 to {LINES_MAX} lines: use `after` to get more, or export a file"
         )));
     }
     let part = fold_rows(&app, (days, filter), JournalPage::default(), move |part, row| {

@@ -8,8 +8,9 @@ use crate::dto::risk::{FlagRequest, Review, ReviewCause, ReviewedPayment, Review
 use crate::dto::staff::Role::{Reviewer, Support};
 use crate::service::access::MANAGE_FUNDS;
 use crate::service::accounts::manage;
-use crate::service::command::{Call, Command, act, change, find, read};
+use crate::service::command::{Call, Command, act, change, find_page, read};
 use crate::service::error::Problem;
+use crate::service::paging::{Page, Paged, paged};
 use crate::service::posting::lookup;
 use crate::service::rbac::{self, Principal};
 use crate::service::{Service, parse, validate};
@@ -26,7 +27,8 @@ use utoipa::IntoParams;
 
 pub(super) fn commands() -> Vec<Command> {
     vec![
-        find("/v1/reviews", "List held payments, disputes and fraud flags", list).scopes(&[Read]),
+        find_page("/v1/reviews", "List held payments, disputes and fraud flags", list)
+            .scopes(&[Read]),
         read("/v1/reviews/{id}", "Get a review", show).scopes(&[Read]),
         change(Support, "/v1/accounts/{id}/dispute", "Record a dispute", |call, body| {
             open_review(call, body, ReviewCause::Dispute)
@@ -91,16 +93,33 @@ struct ReviewFilter {
     account: Option<String>,
 }
 
-async fn list(Call { app, .. }: Call, filter: ReviewFilter) -> Result<Reviews, Problem> {
+async fn list(
+    Call { app, .. }: Call,
+    filter: ReviewFilter,
+    page: Page,
+) -> Result<Paged<Reviews>, Problem> {
     let account = match &filter.account {
         Some(account) => Some(manage::find(&app, account).await?.0),
         None => None,
     };
-    held_payments::restore_reviews(&app, None).await?;
+    if page.after.is_none() {
+        held_payments::restore_reviews(&app, None).await?;
+    }
+    let (mut open, mut next) = (Vec::<risk::OpenReview>::new(), None);
+    if account.is_none() && page.is_default() {
+        open = app.with_db(|db| risk::OPEN.all(db)).await?;
+    } else if account.is_none() {
+        let cut = page.clone().cut_with_stored(
+            &app,
+            &mut open,
+            |it| it.id.clone(),
+            |db, after, limit| risk::OPEN.matching_after(db, after.as_bytes(), limit, &|_| true),
+        );
+        next = cut.await?;
+    }
     let found = app.with_db(move |db| {
         let Some(account) = account else {
-            let open = risk::OPEN.all(db)?.into_iter();
-            return open.filter_map(|it| risk::review(db, &it.id).transpose()).collect();
+            return open.iter().filter_map(|it| risk::review(db, &it.id).transpose()).collect();
         };
         let mut all = Vec::new();
         for account in customer_details::accounts(db, &account)? {
@@ -123,7 +142,10 @@ async fn list(Call { app, .. }: Call, filter: ReviewFilter) -> Result<Reviews, P
             Reverse(it.at),
         )
     });
-    Ok(Reviews { reviews })
+    if account.is_some() {
+        next = page.cut(&mut reviews, |it| it.id.clone())?;
+    }
+    Ok(paged(Reviews { reviews }, next))
 }
 
 /// Prepares reviews for a response: updates the state of held payments and adds account names.

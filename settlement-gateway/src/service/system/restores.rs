@@ -7,8 +7,9 @@ use crate::dto::restores::{RestoreTask, RestoreTasks};
 use crate::dto::staff::Role::Admin;
 use crate::recovery::tasks::{TASKS, Task, Trigger};
 use crate::service::access::MANAGE_FUNDS;
-use crate::service::command::{Call, Command, act, read};
+use crate::service::command::{Call, Command, NoParams, act, find_page};
 use crate::service::error::Problem;
+use crate::service::paging::{Page, Paged, paged};
 use crate::service::posting::instruction::Instruction;
 use crate::service::{Service, parse};
 use hundi_api::Done;
@@ -25,25 +26,25 @@ const PAUSE_FACTOR: u32 = 20;
 
 pub(crate) fn commands() -> Vec<Command> {
     vec![
-        read(
-            "/v1/restore-tasks",
-            "List what remains to do after a rebuild",
-            |call: Call| async move { list(&call.app).await },
-        )
-        .scopes(&[Read]),
+        find_page("/v1/restore-tasks", "List what remains to do after a rebuild", list)
+            .scopes(&[Read]),
         act(Admin, "/v1/restore-tasks/{task}/close", "Close a task from a rebuild", close)
             .scopes(MANAGE_FUNDS),
     ]
 }
 
-pub(crate) async fn list(app: &Service) -> Result<RestoreTasks, Problem> {
+async fn list(
+    Call { app, .. }: Call,
+    _: NoParams,
+    page: Page,
+) -> Result<Paged<RestoreTasks>, Problem> {
     let mut stored = app.with_db(|db| TASKS.all(db)).await?;
     stored.sort_by_key(|task| task.trigger.is_some());
     let payer = |task: &Task| match task.trigger {
         Some(Trigger::Payments { author, .. }) => Some(PublicKey(author)),
         _ => None,
     };
-    let payers = Vec::from_iter(stored.iter().take(LISTED_MAX).map(payer));
+    let payers = Vec::from_iter(stored.iter().map(payer));
     let found = app.bank.ask(move |bank| {
         let owner = |key: Option<PublicKey>| Some(bank.authors().get(&key?)?.customer);
         (Vec::from_iter(payers.into_iter().map(owner)), bank.rebuild_debts())
@@ -73,7 +74,10 @@ pub(crate) async fn list(app: &Service) -> Result<RestoreTasks, Problem> {
         ),
         account: Some(account.to_string()),
     });
-    Ok(RestoreTasks { tasks: stored.chain(debts).take(LISTED_MAX).collect(), total })
+    let mut tasks: Vec<RestoreTask> = stored.chain(debts).collect();
+    let key = |it: &RestoreTask| it.id.clone().or_else(|| it.account.clone()).unwrap_or_default();
+    let next = page.at_most(LISTED_MAX)?.cut(&mut tasks, key)?;
+    Ok(paged(RestoreTasks { tasks, total }, next))
 }
 
 async fn close(Call { app, at, .. }: Call) -> Result<Done, Problem> {

@@ -7,7 +7,7 @@ use crate::dto::staff::Role::Admin;
 use crate::dto::status::{Fault, FaultRecord, FullStatus, Mesh, Peers, Status};
 use crate::service::Service;
 use crate::service::access::MANAGE_FUNDS;
-use crate::service::command::{Call, Command, change, read};
+use crate::service::command::{Call, Command, change, read, read_page};
 use crate::service::error::Problem;
 use crate::service::posting::holds;
 use crate::telemetry::health::HealthSnapshot;
@@ -22,7 +22,14 @@ use std::time::UNIX_EPOCH;
 pub(crate) fn commands() -> Vec<Command> {
     vec![
         read("/v1/status", "Show gateway status", status).scopes(&[Read]),
-        read("/v1/peers", "List connected peers", peers).scopes(&[Read]),
+        read_page(
+            "/v1/peers",
+            "List connected peers",
+            peers,
+            |list| &mut list.peers,
+            |it| it.link.to_string(),
+        )
+        .scopes(&[Read]),
         change(Admin, "/v1/reach", "Set the peer allowlist", reach).scopes(MANAGE_FUNDS),
         change(Admin, "/v1/dial", "Connect to a peer", dial).scopes(MANAGE_FUNDS),
     ]

@@ -9,11 +9,12 @@ use crate::base::delegate_mark;
 use crate::base::error_code::ErrorCode;
 use crate::dto::integrations::ApiScope::{PayOut, Read, TakePayments};
 use crate::dto::vouchers::{MakeVoucher, Sheet as SheetResponse, Sheets, State};
-use crate::service::command::{self, act, change, read};
+use crate::service::command::{self, NoParams, act, change, find_page};
 use crate::service::current_customer::AccessLevel::Authenticated;
 use crate::service::current_customer::{CurrentCustomer, Customer};
 use crate::service::error::Problem;
 use crate::service::idempotency::{IdempotencyScope, keyed};
+use crate::service::paging::{Page, Paged, paged};
 use crate::service::payments::execute::transfer;
 use crate::service::payments::pay::decode_entries;
 use crate::service::posting::holds;
@@ -30,7 +31,7 @@ type Call = command::Call<CurrentCustomer>;
 
 pub(crate) fn commands() -> Vec<command::Command<CurrentCustomer>> {
     vec![
-        read("/v1/vouchers", "List the customer's vouchers", list).scopes(&[Read]),
+        find_page("/v1/vouchers", "List the customer's vouchers", list).scopes(&[Read]),
         change(Authenticated, "/v1/vouchers", "Create a voucher", create_voucher)
             .scopes(&[PayOut])
             .idempotent(IdempotencyScope::Voucher)
@@ -183,18 +184,23 @@ async fn with_code(
     Ok(SheetResponse { vouchers, ..response })
 }
 
-async fn list(Call { app, by: me, .. }: Call) -> Result<Sheets, Problem> {
+async fn list(
+    Call { app, by: me, .. }: Call,
+    _: NoParams,
+    page: Page,
+) -> Result<Paged<Sheets>, Problem> {
     let (account, mut sheets) = (me.account(None)?.0, Vec::new());
     let mut own = app.with_db(move |db| sheets_of_owner(db, &account)).await?;
     own.retain(|it| is_own(&me, it));
-    for (sheet, response) in sheet_responses(&app, own, LISTED_MAX).await? {
+    let (own, next) = sheet_responses(&app, own, &page.at_most(LISTED_MAX)?).await?;
+    for (sheet, response) in own {
         // Anyone with a voucher's code can spend it, so hide the codes from API keys, which may be
         // read-only.
         let response =
             if me.api_key.is_some() { response } else { with_code(&app, &sheet, response).await? };
         sheets.push(SheetResponse { by: response.by.map(|_| String::new()), ..response });
     }
-    Ok(Sheets { sheets })
+    Ok(paged(Sheets { sheets }, next))
 }
 
 fn is_own(me: &Customer, sheet: &Sheet) -> bool {

@@ -149,6 +149,25 @@ impl<T: Serialize + DeserializeOwned + PartialEq> Collection<T> {
         self.page(db, (AFTER, vec![self.kind.into(), Value::Bytes(id.into())]))
     }
 
+    /// Returns the first `limit` records after `id` that `keep` accepts.
+    pub(crate) fn matching_after(
+        &self,
+        db: &dyn Database,
+        id: &[u8],
+        limit: usize,
+        keep: &dyn Fn(&T) -> bool,
+    ) -> Result<Vec<T>, StoreError> {
+        let (mut found, mut last) = (Vec::new(), id.to_vec());
+        while found.len() < limit {
+            let part = self.after(db, &last)?;
+            let Some((end, _)) = part.last() else { break };
+            last.clone_from(end);
+            found.extend(part.into_iter().map(|(_, record)| record).filter(keep));
+        }
+        found.truncate(limit);
+        Ok(found)
+    }
+
     /// Returns up to `limit` records with ids in `from..until`.
     pub(crate) fn between(
         &self,

@@ -47,11 +47,15 @@ pub(crate) fn prune_refusals(db: &dyn Database, now: u64) -> Result<(), StoreErr
     if_migrated(db.change(&[old])).map(drop)
 }
 
+/// Returns up to `limit` of an account's declined attempts with their keys, newest first, starting
+/// before the key `before`.
 pub(crate) fn refusals(
     db: &dyn Database,
     account: &CustomerId,
-) -> Result<Vec<Refusal>, StoreError> {
-    REFUSALS.about(db, &account.0)
+    before: &[u8],
+    limit: usize,
+) -> Result<Vec<(Vec<u8>, Refusal)>, StoreError> {
+    REFUSALS.before(db, Some(account.0), before, limit)
 }
 
 /// Lists the declined attempts of all accounts from `since` on.
@@ -81,6 +85,15 @@ pub(crate) fn waiting(db: &dyn Database) -> Result<Vec<Call>, StoreError> {
 
 pub(crate) fn answered(db: &dyn Database) -> Result<Vec<Call>, StoreError> {
     ANSWERED.all(db)
+}
+
+/// Returns the first `limit` answered calls after the id `after`.
+pub(crate) fn answered_after(
+    db: &dyn Database,
+    after: &str,
+    limit: usize,
+) -> Result<Vec<Call>, StoreError> {
+    ANSWERED.matching_after(db, after.as_bytes(), limit, &|_| true)
 }
 
 pub(crate) fn for_account(
@@ -121,7 +134,7 @@ mod tests {
         }
         let left = |now| {
             prune_refusals(&db, now).unwrap();
-            refusals(&db, &asha).unwrap().len()
+            refusals(&db, &asha, &[u8::MAX], 10).unwrap().len()
         };
         assert_eq!([1_000, 1_001, 1_002].map(|at| left(at + 90 * 86_400)), [2, 1, 0]);
     }

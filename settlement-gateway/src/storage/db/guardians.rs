@@ -111,6 +111,12 @@ pub(crate) fn find_by_ward(db: &dyn Database, ward: &[u8; 16]) -> Result<Option<
     Ok(db.select(&(OF, vec![(*ward).into()]))?.into_iter().next().and_then(read))
 }
 
+/// Returns the time at which a ward's guardian was assigned.
+pub(crate) fn linked_at(db: &dyn Database, ward: &[u8; 16]) -> Result<Option<u64>, StoreError> {
+    const SINCE: &str = "SELECT since FROM guardian WHERE ward = $1";
+    Ok(db.select(&(SINCE, vec![(*ward).into()]))?.pop().and_then(|mut row| row.number()))
+}
+
 /// Returns the spending allowance of an account whose holder has a guardian.
 pub(crate) fn allowance_for(
     db: &dyn Database,

@@ -131,6 +131,17 @@ pub(crate) fn parse_holder_id(who: &str) -> Option<[u8; 16]> {
     Some(who.strip_prefix("holder:")?.parse::<CustomerId>().ok()?.0)
 }
 
+/// Returns the first `limit` of everybody's API keys or webhooks after the ID `after`.
+pub(crate) fn all_after<T: Serialize + DeserializeOwned + PartialEq>(
+    db: &dyn Database,
+    collection: &Collection<T>,
+    after: &str,
+    limit: usize,
+) -> Result<Vec<T>, StoreError> {
+    let after = after.parse().map(|CustomerId(id)| id.to_vec()).unwrap_or_default();
+    collection.matching_after(db, &after, limit, &|_| true)
+}
+
 /// Lists a customer's API keys or webhooks. An empty `who` means the bank, which sees all of them.
 pub(crate) fn visible_to<T: Serialize + DeserializeOwned + PartialEq>(
     db: &dyn Database,

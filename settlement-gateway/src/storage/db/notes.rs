@@ -1,7 +1,7 @@
 //! Back-office records: device labels, closed accounts, original account names, verified shops and
 //! closed business days.
 
-use super::rows::{Columns, SqlStatement};
+use super::rows::{Columns, SqlStatement, Value};
 use super::sql::{RowTable, Table};
 use super::{Database, if_migrated, payments};
 use crate::storage::journal::StoreError;
@@ -59,6 +59,8 @@ const LABEL: &str = "INSERT INTO device_label (author, label) VALUES ($1, $2) \
 const LABELS: &str = "SELECT author, label FROM device_label WHERE author = $1";
 const CLOSE: &str = "INSERT INTO closed_account (customer, closed) VALUES ($1, $2) ON CONFLICT (customer) DO NOTHING";
 const CLOSED: &str = "SELECT customer, closed FROM closed_account";
+const CLOSED_AFTER: &str =
+    "SELECT customer, closed FROM closed_account WHERE customer > $1 ORDER BY customer LIMIT 1000";
 const CLOSED_ONE: &str = "SELECT closed FROM closed_account WHERE customer = $1";
 const CLOSE_DAY: &str = "INSERT INTO closed_day (day, closed, who, last, figures) VALUES ($1, $2, $3, $4, $5) \
      ON CONFLICT (day) DO NOTHING";
@@ -117,6 +119,16 @@ pub(crate) fn save_original_name(
     name: &str,
 ) -> Result<(), StoreError> {
     if_migrated(payments::save_memo(db, &original_name_key(customer), name))
+}
+
+/// Returns the next batch of closed accounts in ID order, with their closing times.
+pub(crate) fn closed_after(
+    db: &dyn Database,
+    after: Option<CustomerId>,
+) -> Result<Vec<(CustomerId, u64)>, StoreError> {
+    let after = Value::Bytes(after.map(|it| it.0.to_vec()).unwrap_or_default());
+    let read = |mut row: Columns| Some((CustomerId(row.bytes()?), row.number()?));
+    Ok(db.select(&(CLOSED_AFTER, vec![after]))?.into_iter().filter_map(read).collect())
 }
 
 /// Returns the time at which an account was closed, if it was.

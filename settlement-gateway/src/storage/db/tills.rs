@@ -48,6 +48,16 @@ pub(crate) fn all_closed(db: &dyn Database) -> Result<Vec<Till>, StoreError> {
     CLOSED.all(db)
 }
 
+/// Returns the first `limit` closed tills after the id `after` that `keep` accepts.
+pub(crate) fn closed_after(
+    db: &dyn Database,
+    after: &str,
+    limit: usize,
+    keep: &dyn Fn(&Till) -> bool,
+) -> Result<Vec<Till>, StoreError> {
+    CLOSED.matching_after(db, after.as_bytes(), limit, keep)
+}
+
 /// Finds an open or closed till by id.
 pub(crate) fn find(db: &dyn Database, number: &str) -> Result<Option<Till>, StoreError> {
     match CLOSED.get(db, number.as_bytes())? {

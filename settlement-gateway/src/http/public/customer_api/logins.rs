@@ -2,6 +2,7 @@
 
 use super::Authenticated;
 use crate::base::error_code::ErrorCode;
+use crate::dto::extended::{Expiry, Extended};
 use crate::dto::passkeys::PasskeyLogin;
 use crate::http::passkeys;
 use crate::http::public::account::authenticate_device;
@@ -37,6 +38,8 @@ const SESSION_SECONDS: u64 = 30 * 24 * 3_600;
 const QR_SESSION_SECONDS: u64 = 12 * 3_600;
 /// Maximum number of pending account applications. More are rejected until staff catch up.
 const PENDING_APPLICATIONS_MAX: u64 = 1_000;
+
+type Session = Extended<Login, Expiry>;
 
 /// The payload that a device signs to log in, so that signatures for other requests cannot be
 /// reused as logins.
@@ -88,7 +91,7 @@ pub(super) async fn apply(
 pub(super) async fn by_phone(
     State(public): PublicState,
     Body(body): Body<PhoneLogin>,
-) -> Result<Json<Login>, Problem> {
+) -> Result<Json<Session>, Problem> {
     let holder = authenticate_password(&public.app, body.phone, body.password).await?;
     start_session(&public, holder.key(), OWNER_PREFIX).await
 }
@@ -96,7 +99,7 @@ pub(super) async fn by_phone(
 pub(super) async fn by_device(
     State(public): PublicState,
     Body(body): Body<DeviceLogin>,
-) -> Result<Json<Login>, Problem> {
+) -> Result<Json<Session>, Problem> {
     let DeviceLogin { author, at, signature } = body;
     let signed_query = SignedQuery { author, at, about: Some(LOGIN_SUBJECT.to_owned()), signature };
     let login = start_session(&public, device_owner_key(&public, &signed_query).await?, "").await?;
@@ -163,7 +166,7 @@ pub(crate) async fn by_code(
 pub(super) async fn by_passkey(
     State(public): PublicState,
     Body(body): Body<PasskeyLogin>,
-) -> Result<Json<Login>, Problem> {
+) -> Result<Json<Session>, Problem> {
     let key = passkeys::log_in(&*public, body, "holder:").await?;
     start_session(&public, key, OWNER_PREFIX).await
 }
@@ -171,7 +174,7 @@ pub(super) async fn by_passkey(
 pub(super) async fn set_password(
     State(public): PublicState,
     Body(body): Body<NewPassword>,
-) -> Result<Json<Login>, Problem> {
+) -> Result<Json<Session>, Problem> {
     let NewPassword { secret, password } = body;
     // Suspend the customer's payment delegations before the password reset, so that an interrupted
     // reset cannot skip it. Suspend them again afterwards, in case an old session resumed one
@@ -197,11 +200,12 @@ async fn start_session(
     public: &PublicListener,
     key: String,
     kind: &str,
-) -> Result<Json<Login>, Problem> {
+) -> Result<Json<Session>, Problem> {
     let token = format!("{kind}{}", secret()?);
     let ends = public.app.clock.now() + SESSION_SECONDS;
     let customer = customer_login::start_session(&public.app, key, &token, ends).await?;
-    Ok(Json(Login { token, ends, holder: customer.to_response(&public.app) }))
+    let base = Login { token, ends, holder: customer.to_response(&public.app) };
+    Ok(Json(Extended { base, extra: Expiry { expires_at: ends } }))
 }
 
 /// The logged-in customer and the bank's time zone.

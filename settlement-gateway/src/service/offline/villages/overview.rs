@@ -7,6 +7,7 @@ use crate::dto::villages::{VillageDetail, VillagePhone, VillageSummary, Villages
 use crate::service::Service;
 use crate::service::command::Call;
 use crate::service::error::Problem;
+use crate::service::paging;
 use crate::storage::db::villages;
 use hundi_journal::account::CustomerId;
 use hundi_journal::bank::Bank;
@@ -14,10 +15,9 @@ use hundi_journal::past::{EventHistory, Topic};
 use hundi_journal::state::EntryStatus;
 use hundi_ledger::id::{AuthorId, NetworkId, PublicKey, Serial};
 use hundi_ledger::record::entry::Class;
+use hundi_node::api::pagination::Pagination;
 use hundi_node::village::VillageName;
-use serde::Deserialize;
 use std::cmp::Reverse;
-use utoipa::IntoParams;
 
 const VILLAGES_PER_PAGE: usize = 25;
 /// Maximum number of phones listed on a village's page.
@@ -37,14 +37,6 @@ const ANSWER_S: u64 = 3_600;
 /// Number of a phone's newest spending grants to examine. It exceeds the number that the bank
 /// issues while the phone is out of contact.
 const GRANTS_MAX: usize = 16;
-
-/// Selects a page of villages.
-#[derive(Debug, Deserialize, IntoParams)]
-#[serde(deny_unknown_fields)]
-pub(super) struct VillageQuery {
-    /// The `next` of the previous page.
-    after: Option<String>,
-}
 
 /// One phone's offline payment state, as the bank's ledger records it.
 struct Phone {
@@ -103,12 +95,13 @@ impl Phone {
     }
 }
 
-pub(super) async fn list(Call { app, .. }: Call, query: VillageQuery) -> Result<Villages, Problem> {
+pub(super) async fn list(Call { app, .. }: Call, query: Pagination) -> Result<Villages, Problem> {
+    let size = paging::size(query.limit, VILLAGES_PER_PAGE)?;
     let mut last =
         query.after.map(|name| name.parse::<VillageName>()).transpose().map_err(Problem::input)?;
     let mut page = Villages { villages: Vec::new(), next: None };
     while let Some(village) = app.with_db(move |db| villages::next(db, last.as_ref())).await? {
-        if page.villages.len() == VILLAGES_PER_PAGE {
+        if page.villages.len() == size {
             page.next = page.villages.last().map(|it| it.name.clone());
             break;
         }

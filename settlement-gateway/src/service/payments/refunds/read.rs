@@ -5,9 +5,10 @@ use crate::base::error_code::ErrorCode;
 use crate::base::payment_id::PaymentId;
 use crate::dto::extended::Extended;
 use crate::dto::refunds::{Metadata, Refund, Refunds};
-use crate::service::command::{self, Caller};
+use crate::service::command::{self, Caller, NoParams};
 use crate::service::current_customer::{Call, Customer};
 use crate::service::error::Problem;
+use crate::service::paging::Page;
 use crate::service::payments::list::{self, PaymentFilter};
 use crate::service::payments::{detail, pay};
 use crate::service::posting::lookup;
@@ -51,9 +52,13 @@ pub(super) async fn list(call: Call, query: RefundQuery) -> Result<Refunds, Prob
     Ok(Refunds { refunds, next: page.next.map(|it| it.to_string()) })
 }
 
-pub(super) async fn list_for_payment(Call { app, by, at, .. }: Call) -> Result<Refunds, Problem> {
+pub(super) async fn list_for_payment(
+    Call { app, by, at, .. }: Call,
+    _: NoParams,
+    page: Page,
+) -> Result<Refunds, Problem> {
     let id = detail::find(&app, Some(&by), &at).await?.base.id;
-    let refunds = match id.parse::<Hash>() {
+    let mut refunds = match id.parse::<Hash>() {
         Ok(id) => {
             let entry = app.bank.ask(move |bank| bank.entry(&id)).await?;
             let ids = entry.iter().flat_map(|it| it.refunds.standing());
@@ -65,7 +70,8 @@ pub(super) async fn list_for_payment(Call { app, by, at, .. }: Call) -> Result<R
         }
         Err(_) => of_payment(&app, &by, parse(&id, "payment")?).await?,
     };
-    Ok(Refunds { refunds, next: None })
+    let next = page.cut(&mut refunds, |it| it.id.clone())?;
+    Ok(Refunds { refunds, next })
 }
 
 /// Lists the refunds of an online payment, newest first.

@@ -30,6 +30,7 @@ pub(super) struct LinesQuery {
     category: Option<String>,
     tag: Option<String>,
     /// Pagination cursor: `next` from the previous page.
+    #[serde(alias = "after")]
     before: Option<String>,
     /// Page size, up to 500. Defaults to 50.
     limit: Option<usize>,
@@ -62,7 +63,7 @@ pub(super) async fn list(
 ) -> Result<ViewLines, Problem> {
     let bad_page = || {
         Problem::input(format!(
-            "use a `limit` of 1 to {PAGE_MAX}, and the previous page's `next` as `before`"
+            "use a `limit` of 1 to {PAGE_MAX}, and the previous page's `next` as `after`"
         ))
         .with_code(ErrorCode::BadPage)
     };
