@@ -10,8 +10,9 @@ use std::sync::{PoisonError, Weak};
 use std::time::{Duration, Instant};
 
 pub(super) const REQUESTS: &str = "/v1/account/requests";
-/// Interval between checks while the link stays up. An open wallet checks more often.
-const CHECK_INTERVAL: Duration = Duration::from_secs(60);
+/// Interval between checks while the link stays up. Each costs the bank a signed request from every
+/// connected device, so it is long. An open wallet checks more often.
+const CHECK_INTERVAL: Duration = Duration::from_secs(15 * 60);
 
 /// Fetches the account's payment requests, and carries out any recall that comes with them.
 pub(super) async fn fetch_requests(link: &BankLink, body: &Value) -> Result<Value, RelayedProblem> {
@@ -41,7 +42,8 @@ async fn return_unspent(daemon: &Daemon, serials: Vec<u16>) -> Result<(), Stoppe
     Ok(())
 }
 
-/// Background task: checks for a recall on each connection to the bank, and while it lasts.
+/// Background task: checks for a recall on each connection to the bank, and while it lasts. Skips
+/// the brief connections of a device that saves mobile data, whose cost a check would double.
 pub(super) async fn poll(weak: Weak<BankLink>) {
     while let Some(link) = weak.upgrade() {
         if is_due(&link)
@@ -55,7 +57,7 @@ pub(super) async fn poll(weak: Weak<BankLink>) {
 }
 
 fn is_due(link: &BankLink) -> bool {
-    let is_connected = link.is_online() && link.membership.digits().is_none();
+    let is_connected = link.is_online() && !link.saves_data() && link.membership.digits().is_none();
     let mut checked = link.recall_checked.lock().unwrap_or_else(PoisonError::into_inner);
     if !is_connected {
         *checked = None;

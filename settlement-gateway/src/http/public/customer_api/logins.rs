@@ -190,7 +190,7 @@ pub(super) async fn set_password(
     let login = start_session(&public, format!("holder:{holder}"), OWNER_PREFIX).await?;
     let first: CustomerId = holder.parse().map_err(Problem::internal)?;
     let stored = public.app.with_db(move |db| customer_details::for_account(db, &first)).await?;
-    for name in login.holder.phone.iter().chain([&stored.email]).filter(|it| !it.is_empty()) {
+    for name in login.base.holder.phone.iter().chain([&stored.email]).filter(|it| !it.is_empty()) {
         passwords::reset_attempts(&public.app, &lockout_key(name)).await?;
     }
     Ok(login)
