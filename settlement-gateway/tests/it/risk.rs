@@ -281,10 +281,15 @@ async fn confirmed_fraud_flag_leaves_review_queue_but_lowers_limit() {
     at_a_bank(|bank, _| {
         let (phone, account) = open(bank, "Asha", 11, 500_000, 100);
         set(bank, &phone, None);
-        let flag = bank.ok(
-            &format!("/v1/accounts/{account}/flag"),
-            &json!({ "note": "Somebody else has it" }),
-        );
+        let report = |kind: &str, note: &str| {
+            let body = json!({ "note": note, "reference": "0f".repeat(16) });
+            bank.post(&format!("/v1/accounts/{account}/{kind}"), &body).1
+        };
+        let flag = report("flag", "Stolen");
+        assert_eq!(report("flag", "Stolen")["id"], flag["id"]);
+        for (kind, note) in [("flag", "Lost"), ("dispute", "Stolen")] {
+            assert_eq!(report(kind, note)["code"], "reference-used");
+        }
         let id = text(&flag["id"]);
         assert_eq!(bank.ok(&format!("/v1/reviews/{id}/confirm"), &json!({}))["state"], "confirmed");
         assert_eq!((limit(bank, &phone), &bank.read("/v1/reviews")["reviews"]), (100, &json!([])));

@@ -93,7 +93,7 @@ pub(super) async fn defer(
     recovery_records::require_format(app, Feature::CashDebts).await?;
     recovery_records::record(app, Fact::CashCorrected(correction)).await?;
     let state = receipts::load(app, correction.of).await?;
-    if !state.is_corrected_by(correction.request) {
+    if state.amount_set_by(correction.request).is_none() {
         let detail = "someone else has just corrected this transaction: check its amount again";
         return Err(Problem::conflict(detail).with_code(ErrorCode::CorrectedMeanwhile));
     }

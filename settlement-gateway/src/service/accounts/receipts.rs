@@ -13,6 +13,7 @@ use crate::dto::integrations::ApiScope::{PayOut, Read, Refund, TakePayments};
 use crate::dto::staff::Role::{Reviewer, Teller};
 use crate::service::command::{Call, Command, change, find_page, read};
 use crate::service::error::Problem;
+use crate::service::idempotency::keyed;
 use crate::service::posting::instruction::Instruction;
 use crate::service::posting::lookup::find_posted_in;
 use crate::service::posting::post::CheckedInstruction;
@@ -73,9 +74,11 @@ impl CashState {
         CashReceipt { cash: self.cash, owed_minor }
     }
 
-    pub(super) fn is_corrected_by(&self, request: [u8; 16]) -> bool {
-        let request = Some(CustomerId(request).to_string());
-        self.cash.corrections.iter().any(|it| it.deed == request)
+    /// Returns the amount to which `request` corrected the transaction, if it did.
+    pub(super) fn amount_set_by(&self, request: [u8; 16]) -> Option<u64> {
+        let (request, all) = (Some(CustomerId(request).to_string()), &self.cash.corrections);
+        let next = all.get(all.iter().rposition(|it| it.deed == request)? + 1);
+        Some(next.map_or(self.cash.amount_minor, |it| it.was_minor))
     }
 
     /// Builds the correcting posting that brings the transaction's net posted amount to `minor`.
@@ -247,8 +250,10 @@ async fn correct(call: Call, body: CorrectCash) -> Result<CashReceipt, Problem> 
             cash.name, row.name
         )));
     }
-    if state.is_corrected_by(request) {
-        return Ok(state.into_receipt());
+    match state.amount_set_by(request) {
+        Some(minor) if minor == body.corrected_minor => return Ok(state.into_receipt()),
+        Some(_) => return Err(keyed::reference_used("a correction to another amount")),
+        None => {}
     }
     let (was, right) = (cash.amount_minor, amount(body.corrected_minor)?.minor());
     if was == right {

@@ -10,6 +10,7 @@ use crate::service::access::MANAGE_FUNDS;
 use crate::service::accounts::manage;
 use crate::service::command::{Call, Command, act, change, find_page, read};
 use crate::service::error::Problem;
+use crate::service::idempotency::keyed;
 use crate::service::paging::{Page, Paged, paged};
 use crate::service::posting::lookup;
 use crate::service::rbac::{self, Principal};
@@ -223,14 +224,16 @@ async fn open_review(
                     && it.payment == new.payment
         };
         match risk::score_reviews(db, Some(&account))?.into_iter().find(is_same) {
-            Some(before) => Ok(Some(before.id)),
+            Some(before) => {
+                let is_retry = (before.matter, &before.note, &before.payment)
+                    == (matter, &new.note, &new.payment);
+                Ok(Some(before.id).filter(|id| is_retry || *id != new.id))
+            }
             None if risk::review(db, &new.id)?.is_some() => Ok(None),
             None => risk::save_review(db, &new, None).map(|()| Some(new.id)),
         }
     });
-    let used =
-        || Problem::conflict("this reference was used for another review: choose another one");
-    let id = stored.await?.ok_or_else(used)?;
+    let id = stored.await?.ok_or_else(|| keyed::reference_used("another review"))?;
     refresh_limits(&app, account).await?;
     load_review(&app, &id).await
 }

@@ -21,7 +21,9 @@ async fn correcting_spent_deposit_creates_debt_to_collect_or_waive() {
             let body = json!({ "of": of, "corrected_minor": minor, "reference": format!("{minor:032x}") });
             bank.ok(&format!("{account}/correct"), &body)["owed_minor"].clone()
         };
-        assert_eq!([4_000, 500, 500].map(correct), [0, 1_500, 1_500]);
+        assert_eq!([4_000, 500, 500, 4_000].map(correct), [0, 1_500, 1_500, 1_500]);
+        let reused = json!({ "of": of, "corrected_minor": 600, "reference": format!("{:032x}", 500) });
+        assert_eq!(bank.post(&format!("{account}/correct"), &reused).1["code"], "reference-used");
         assert_eq!((balance(bank, &hers), &bank.read(&account)["owes_minor"]), (0, &json!(1_500)));
         assert_eq!(bank.read("/v1/tills")["tills"][0]["expected_minor"], 500);
         assert_eq!(bank.post(&format!("{account}/close"), &json!({})).0, 409);
