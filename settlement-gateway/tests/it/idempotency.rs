@@ -2,21 +2,28 @@
 
 use crate::client::Api;
 use crate::events::text;
-use crate::external::{Customer, Providers};
-use crate::gateway::{Running, advance, audited, balance, device, init, midday_zone, wait_for};
+use crate::external::Customer;
+use crate::external::seeded::site::{Loss, Site};
+use crate::gateway::{audited, balance, device, wait_for};
 use crate::policy::new_key;
 use hundi_gateway::base::clock::Clock;
-use hundi_gateway::config::rails::Rails;
-use hundi_gateway::config::{BackOffice, Options};
-use hundi_node::home::Home;
 use serde_json::{Value, json};
 use std::collections::{BTreeMap, BTreeSet};
-use std::path::Path;
 
 /// Fields that do not identify a request. They fund it or steer its checks, so a retry may
 /// change them.
 const UNCOMPARED: [&str; 7] =
     ["entries", "token", "place", "visit", "may_wait", "wait_s", "ask_guardian"];
+
+/// Customer routes whose retry gets the same object even if a restore has lost its database rows.
+const JOURNALLED: [&str; 6] = [
+    "/v1/payments",
+    "/v1/payments/{id}/refunds",
+    "/v1/orders/{id}/pay",
+    "/v1/orders/{id}/refunds",
+    "/v1/vouchers",
+    "/v1/external-payments",
+];
 
 /// A tested request and its first answer.
 struct Sent {
@@ -73,9 +80,10 @@ fn receiver(public: &Api) -> String {
     format!("https://localhost:{}", public.base().rsplit(':').next().unwrap())
 }
 
-/// Runs `routes.txt` for two customers with the same keys. Returns the tested requests, and the
-/// customers' accounts.
-fn run_table(staff: &Api, public: &Api) -> (Vec<Sent>, Vec<String>) {
+/// Backs the bank up, then runs `routes.txt` for two customers with the same keys. Returns the
+/// tested requests, and the customers' accounts.
+fn run_table(site: &Site) -> (Vec<Sent>, Vec<String>) {
+    let (staff, public) = (&site.staff(), &site.public);
     let [friend, shop, child] = [2, 3, 4].map(|it| Customer::open(staff, public, it, &["INR"]));
     // A delegate gets an offline key only if the owner has an offline limit.
     let phone = device(staff, 11);
@@ -87,10 +95,11 @@ fn run_table(staff: &Api, public: &Api) -> (Vec<Sent>, Vec<String>) {
     let program = staff.ok("/v1/keys", &json!({ "name": "Core", "rights": rights }));
     let banks = [staff.clone(), staff.with_token(text(&program["secret"]))];
     let documents = [public, staff].map(|it| it.get_unrecorded("/v1/openapi.json").1);
+    let customers = [0, 1].map(|it| site.customer(it, &["INR", "INR", "NGN"]));
+    site.back_up();
 
     let (mut all, mut accounts) = (Vec::<Sent>::new(), Vec::new());
-    for (number, bank) in (0..).zip(&banks) {
-        let me = Customer::open(staff, public, number, &["INR", "INR", "NGN"]);
+    for (number, (me, bank)) in customers.into_iter().zip(&banks).enumerate() {
         let mut values = BTreeMap::from([
             ("n", number.to_string()),
             ("me", me.accounts[0].clone()),
@@ -177,44 +186,33 @@ fn check_other_credential(staff: &Api, public: &Api) {
     assert_eq!(ids[0], ids[1]);
 }
 
-async fn start(home: &Home, rails: &Path, clock: &Clock) -> (Running, Api) {
-    let (clock, mut options) = (clock.clone(), Options::default());
-    options.rails = Rails::read(rails).unwrap();
-    let desk = BackOffice { zone: midday_zone(), ..BackOffice::default() };
-    Running::start_public(home, desk, None, clock, options).await
-}
-
-#[tokio::test(flavor = "multi_thread")]
-async fn every_keyed_route_replays_retries_and_refuses_changed_fields() {
-    let (dir, providers, clock) =
-        (tempfile::tempdir().unwrap(), Providers::start(), Clock::movable());
-    let (home, rails) = (init(&dir.path().join("bank")), providers.write_settings(dir.path(), ""));
-    let (gateway, public) = start(&home, &rails, &clock).await;
-    let (first_url, operator) = (public.base().to_owned(), gateway.api.token().to_owned());
-    let tested = gateway.with(move |staff| {
-        check_other_credential(staff, &public);
-        run_table(staff, &public)
-    });
-    let (all, accounts) = tested.await;
-    gateway.stop().await;
-
-    let (gateway, public) = start(&home, &rails, &clock).await;
-    let retried = gateway.with(move |staff| {
-        advance(staff, 120);
-        let before = balances(staff, &accounts);
-        let without_urls =
-            |it: &Value| it.to_string().replace(&first_url, "").replace(public.base(), "");
-        for Sent { api, is_admin, key, path, body, answer, .. } in &all {
+#[test]
+fn every_keyed_route_replays_retries_and_refuses_changed_fields() {
+    let mut site = Site::new(Clock::movable(), "", true);
+    let operator = site.staff().token().to_owned();
+    check_other_credential(&site.staff(), &site.public);
+    let (all, accounts) = run_table(&site);
+    let before = balances(&site.staff(), &accounts);
+    site.clock.offset().unwrap().set_skew(120);
+    for loss in [Loss::Nothing, Loss::CustomerDatabase] {
+        site.recover(loss);
+        let staff = site.staff();
+        for Sent { api, is_admin, route, key, path, body, answer } in &all {
             let api = if api.token() == operator {
                 staff.clone()
             } else {
-                api.at(if *is_admin { staff } else { &public })
+                api.at(if *is_admin { &staff } else { &site.public })
             };
-            assert_eq!(without_urls(&send(&api, key, path, body)), without_urls(answer), "{path}");
+            if loss == Loss::Nothing {
+                assert_eq!(&send(&api, key, path, body), answer, "{path}");
+                continue;
+            }
+            let (status, again) = api.move_by(key, path, body);
+            if !is_admin && JOURNALLED.contains(&route.as_str()) {
+                assert_eq!((status, &again["id"]), (200, &answer["id"]), "{path}: {again}");
+            }
         }
-        assert_eq!(balances(staff, &accounts), before);
-        audited(staff);
-    });
-    retried.await;
-    gateway.stop().await;
+        assert_eq!(balances(&staff, &accounts), before, "{loss:?}");
+    }
+    audited(&site.staff());
 }
