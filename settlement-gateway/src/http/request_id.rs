@@ -41,6 +41,8 @@ fn generate() -> HeaderValue {
 
 #[derive(Default, Deserialize)]
 struct ProblemFields {
+    #[serde(rename = "type")]
+    kind: Option<String>,
     code: Option<String>,
     request_id: Option<String>,
 }
@@ -71,7 +73,8 @@ pub(super) async fn attach(
     response
 }
 
-/// Adds `request_id` to a problem body that lacks it. Also returns the problem's code.
+/// Adds `request_id` to a problem body that lacks it, and `type`, which the errors of `hundi_node`'s
+/// body reader lack. Also returns the problem's code.
 async fn add_to_problem(id: &str, response: Response) -> (Response, Option<String>) {
     let (mut head, body) = response.into_parts();
     if head.headers.get(header::CONTENT_TYPE).is_none_or(|it| it != "application/problem+json") {
@@ -79,11 +82,15 @@ async fn add_to_problem(id: &str, response: Response) -> (Response, Option<Strin
     }
     let mut json = to_bytes(body, usize::MAX).await.unwrap_or_default().to_vec();
     let fields: ProblemFields = serde_json::from_slice(&json).unwrap_or_default();
-    if fields.request_id.is_none() && json.ends_with(b"}") {
-        // Append, to keep the order of the fields. A well-formed ID needs no escaping.
-        json.pop();
-        json.extend_from_slice(format!(r#","request_id":"{id}"}}"#).as_bytes());
-        head.headers.remove(header::CONTENT_LENGTH);
+    for (name, value, present) in
+        [("type", "about:blank", &fields.kind), ("request_id", id, &fields.request_id)]
+    {
+        if present.is_none() && json.ends_with(b"}") {
+            // Append, to keep the order of the fields. A well-formed ID needs no escaping.
+            json.pop();
+            json.extend_from_slice(format!(r#","{name}":"{value}"}}"#).as_bytes());
+            head.headers.remove(header::CONTENT_LENGTH);
+        }
     }
     (Response::from_parts(head, Body::from(json)), fields.code)
 }

@@ -174,16 +174,17 @@ impl From<Pagination> for Page {
     }
 }
 
-/// Like [`Page::cut`], for the lists whose clients expect 404 for an unknown cursor.
+/// Like [`Page::cut`], for the lists whose clients expect 404 for an unknown cursor, and an empty
+/// page for `limit=0`.
 pub(crate) fn cut_or_not_found<T>(
     window: Pagination,
     mut items: Vec<T>,
     key: impl Fn(&T) -> String,
 ) -> Result<(Vec<T>, Option<String>), Problem> {
-    let page = Page::from(window);
-    page.size()?;
+    let mut page = Page::from(window);
+    let wants_none = page.limit.take_if(|it| *it == 0).is_some();
     let next = page.cut(&mut items, key).map_err(|_| Problem::not_found(BAD_CURSOR))?;
-    Ok((items, next))
+    Ok(if wants_none { (Vec::new(), None) } else { (items, next) })
 }
 
 /// Decodes the cursor of a newest-first list whose storage keys begin with a time.

@@ -242,6 +242,7 @@ fn check_lists(world: &World) {
         ] {
             assert!([403, 404].contains(&world.send(&key, path, "").0), "{path}");
         }
+        assert_eq!(key.get_unrecorded("/v1/consents").1["code"], "customer-only");
         let members = key.get_unrecorded("/v1/family/digest").1["members"].take();
         assert!(members.as_array().unwrap().iter().all(|it| it["kind"] == "delegation"));
     }

@@ -67,7 +67,7 @@ async fn page(State(public): PublicState, Path(name): Path<String>) -> Response 
     if let Some(tags) = preview::tags(&public.app, &name).await {
         page = page.replacen("<title>Checkout</title>", &tags, 1);
     }
-    (headers, Html(page)).into_response()
+    (headers, [(header::CACHE_CONTROL, "no-cache")], Html(page)).into_response()
 }
 
 async fn show_order(

@@ -4,6 +4,7 @@
 //! consent but never revive one. Consents are not cached: every gateway reads them on each request.
 
 use crate::base::error_code::ErrorCode;
+use crate::dto::integrations::ApiScope::Read;
 use crate::service::command::{act, change, read_page};
 use crate::service::current_customer::AccessLevel::Authenticated;
 use crate::service::current_customer::{Call, Command, Customer};
@@ -33,13 +34,15 @@ const OPEN_MAX: usize = 20;
 
 pub(crate) fn commands() -> Vec<Command> {
     vec![
+        // API keys with `read` reach the handler, whose refusal has its own code.
         read_page(
             "/v1/consents",
-            "List consents to share statements",
+            "List consents to share statements (refuses API keys)",
             list,
             |list| &mut list.consents,
             |it| it.id.clone(),
-        ),
+        )
+        .scopes(&[Read]),
         change(
             Authenticated,
             "/v1/consents",
@@ -113,6 +116,8 @@ struct ConsentResponse {
 #[derive(Serialize, ToSchema)]
 #[serde(rename_all = "snake_case")]
 enum ConsentStatus {
+    #[allow(dead_code, reason = "generated clients name this value")]
+    Withdrawn,
     Expired,
     Active,
     Requested,

@@ -18,6 +18,10 @@ type Names = BTreeMap<String, String>;
 const IN_STORAGE_ORDER: [&str; 5] =
     ["/v1/calls?all", "/v1/holds", "/v1/keys", "/v1/reviews", "/v1/tills?days"];
 
+/// The admin API's lists that answer `limit=0` with an empty page, as `/v1/requests` does too.
+const ALLOW_ZERO: [&str; 5] =
+    ["/v1/accounts", "/v1/cases", "/v1/holders", "/v1/invitations", "/v1/limits"];
+
 fn expand(template: &str, names: &Names) -> String {
     // In reverse order, so that `$NAIRA` is replaced before `$N`.
     let longest_first = names.iter().rev();
@@ -129,7 +133,13 @@ fn check_lists(api: &Api, is_admin: bool, names: &Names) {
             for item in items.iter().filter(|_| list.holds_objects()) {
                 assert!(STANDARD.iter().all(|it| !item[*it].is_null()), "{request}: {item}");
             }
-            for wrong in ["limit=0", "limit=many", "after=%00"] {
+            let (status, page) = api.get(&format!("{request}limit=0"));
+            if list.path == "/v1/requests" || is_admin && ALLOW_ZERO.contains(&list.path) {
+                assert_eq!([&page[&list.field], &page["next"]], [&json!([]), &Value::Null]);
+            } else {
+                assert!(matches!(status, 400 | 404), "{request}limit=0: {page}");
+            }
+            for wrong in ["limit=many", "after=%00"] {
                 let (status, problem) = api.get(&format!("{request}{wrong}"));
                 assert!(matches!(status, 400 | 404), "{request}{wrong}: {problem}");
             }

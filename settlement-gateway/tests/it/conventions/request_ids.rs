@@ -93,6 +93,7 @@ fn every_error_has_a_documented_code_and_a_logged_request_id() {
     for (id, problem) in &errors {
         let code = text(&problem["code"]);
         assert_eq!(text(&problem["request_id"]), id.as_str());
+        assert_eq!(problem["type"], "about:blank", "{problem}");
         assert!(REFERENCE.contains(&format!("|`{code}`|")), "{code} is undocumented");
         assert!(log.lines().any(|it| it.contains(id.as_str()) && it.contains(code)), "{problem}");
     }
