@@ -12,6 +12,7 @@ pub(crate) mod drain;
 pub(crate) mod error_code;
 pub mod format;
 pub(crate) mod house;
+pub(crate) mod id;
 pub(crate) mod merchant_category;
 pub(crate) mod name_search;
 pub mod payment_id;

@@ -2,6 +2,7 @@
 //! declares (commands), for both the admin API and the customer API.
 
 use super::extract::read_json_body;
+use crate::base::id::OperationId;
 use crate::dto::change_requests::REASON_HEADER;
 use crate::dto::integrations::Key;
 use crate::service::access::Access;
@@ -138,7 +139,7 @@ async fn run_creation(
     let Some(keyed) = keyed else { return command.execute(call, input).await };
     let (app, account) = (Arc::clone(&call.app), call.by.accounts.first().map(|(it, _)| it.0));
     let credential = idempotency::credential(&call.by);
-    let work = command.execute(Call { number: Some(keyed.id), ..call }, input);
+    let work = command.execute(Call { number: Some(OperationId(keyed.id)), ..call }, input);
     replay::once(
         app,
         KeyedRequest { account, credential, is_repeatable: command.is_repeatable, ..keyed },

@@ -1,6 +1,7 @@
 //! Background job that emits `*.expired` feed events for payment requests, split bills, vouchers,
 //! approvals and invitations to supervise spending. The objects themselves expire without this job.
 
+use crate::base::id::MandateId;
 use crate::base::payment_id::PaymentId;
 use crate::service::Service;
 use crate::service::error::Problem;
@@ -98,7 +99,7 @@ async fn expire(
             }
         }
         Subject::Mandate => {
-            if let Some(mandate) = app.with_db(move |db| mandates::find(db, &id)).await?
+            if let Some(mandate) = app.with_db(move |db| mandates::find(db, &MandateId(id))).await?
                 && mandate.state(at) == "expired"
             {
                 let object = if mandate.kind == Kind::Minor { "minor" } else { "delegation" };

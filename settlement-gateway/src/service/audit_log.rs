@@ -6,6 +6,7 @@ pub(crate) mod subject;
 use super::command::{Call, Command};
 use super::error::Problem;
 use super::{Service, account_ref, reference, resources};
+use crate::base::id::OperationId;
 use crate::dto::change_requests::State;
 use crate::storage::db::change_requests::{ChangeRequest, add, find, record_outcome};
 use serde_json::{Value, json};
@@ -35,7 +36,7 @@ pub(crate) async fn execute_logged(
     let (app, mut path) = (Arc::clone(&call.app), command.path_to(&call.at));
     account_ref::normalise(&app, &mut path, &mut fields).await?;
     let should_record = insert_entry(&app, (number, String::new()), path, &fields, reason).await?;
-    let done = command.execute(Call { number: Some(number), ..call }, input).await;
+    let done = command.execute(Call { number: Some(OperationId(number)), ..call }, input).await;
     let done = resources::complete(&app, command, None, done).await;
     if should_record {
         let (state, stored, _) = outcome(&done);

@@ -13,6 +13,7 @@ use super::rbac::Principal;
 use super::resources::Locations;
 use super::routes::ADMIN_COMMANDS;
 use super::{Service, reference};
+use crate::base::id::OperationId;
 use crate::dto::change_requests::ApprovalReason;
 use crate::dto::integrations::ApiScope;
 use crate::dto::staff::Role;
@@ -59,14 +60,14 @@ pub(crate) struct Call<By = Principal> {
     pub(crate) at: String,
     /// The idempotency reference for ledger postings: the ID of the staff change request being
     /// executed, or an ID derived from the `Idempotency-Key` header.
-    pub(crate) number: Option<[u8; 16]>,
+    pub(crate) number: Option<OperationId>,
 }
 
 impl<By> Call<By> {
     /// Returns the ID that stops a retry from posting twice: `self.number` if set, else the
     /// client's reference `given`, else a random ID.
-    pub(super) fn reference_or(&self, given: Option<String>) -> Result<[u8; 16], Problem> {
-        self.number.map_or_else(|| reference(given), Ok)
+    pub(super) fn reference_or(&self, given: Option<String>) -> Result<OperationId, Problem> {
+        self.number.map_or_else(|| reference(given).map(OperationId), Ok)
     }
 }
 

@@ -235,6 +235,7 @@ async fn check_not_halted(app: &Service) -> Result<(), Problem> {
 fn reference(payer: &Customer, key: &str) -> Result<[u8; 16], Problem> {
     IdempotencyScope::Payment
         .derive_id(Some(blake3::hash(key.as_bytes()).to_hex().as_bytes()), payer)
+        .map(|it| it.0)
 }
 
 /// Pays through the customer API's payment command, with all its checks. A risk rule may hold the

@@ -8,6 +8,7 @@ use super::rbac::PasskeyUser;
 use super::reach::Reach;
 use super::{Service, account_ref};
 use crate::base::error_code::ErrorCode;
+use crate::base::id::MandateId;
 use crate::config::limits::to_minor_units;
 use crate::dto::guardians::Guardian;
 use crate::dto::integrations::Key;
@@ -218,10 +219,10 @@ pub(crate) struct PaymentRestrictions {
     pub(crate) pays_from: Option<u64>,
     pub(crate) guardian: Option<Guardian>,
     /// For a minor, the ID of the guardianship whose spending policy applies.
-    pub(crate) guardianship: Option<[u8; 16]>,
+    pub(crate) guardianship: Option<MandateId>,
     /// Set if another customer (a delegate) is paying from this account: the ID of their
     /// authorisation, and that customer.
-    pub(crate) delegate: Option<([u8; 16], CurrentCustomer)>,
+    pub(crate) delegate: Option<(MandateId, CurrentCustomer)>,
     /// Whether a payment that breaks a waivable spending rule becomes an approval request to the
     /// account owner or guardian.
     pub(crate) requests_approval: bool,

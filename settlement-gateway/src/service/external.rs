@@ -28,6 +28,7 @@ use super::posting::versioned;
 use super::safety::projection;
 use super::{Service, account_ref, parse};
 use crate::base::error_code::ErrorCode;
+use crate::base::id::ExternalPaymentId;
 use crate::base::payment_id::PaymentId;
 use crate::dto::external::{
     Attempt, ExternalPayment, ExternalPaymentFilter, ExternalPayments, Resolution, Status, Terms,
@@ -120,19 +121,25 @@ fn is_open(payment: &ExternalPayment) -> bool {
 }
 
 /// Loads an external payment in its customer-facing form.
-pub(crate) async fn find(app: &Service, id: [u8; 16]) -> Result<Option<ExternalPayment>, Problem> {
+pub(crate) async fn find(
+    app: &Service,
+    id: ExternalPaymentId,
+) -> Result<Option<ExternalPayment>, Problem> {
     let Some(state) = driver::load(app, id).await? else { return Ok(None) };
     let details = driver::details(app, &state).await?;
     Ok(Some(render(state, details, false)))
 }
 
 /// Returns the ID of the price quote from which an external payment was created.
-pub(crate) async fn executed_quote(app: &Service, id: [u8; 16]) -> Result<Option<String>, Problem> {
+pub(crate) async fn executed_quote(
+    app: &Service,
+    id: ExternalPaymentId,
+) -> Result<Option<String>, Problem> {
     Ok(driver::load(app, id).await?.map(|it| PaymentId(it.quote).to_string()))
 }
 
 async fn find_for<By: Caller>(app: &Service, by: &By, id: &str) -> Result<State, Problem> {
-    let found = driver::load(app, parse::<PaymentId>(id, "payment")?.0).await?;
+    let found = driver::load(app, parse(id, "payment")?).await?;
     let may_read = |it: &State| {
         by.customer().is_none_or(|me| me.all_accounts().contains(&CustomerId(it.terms.account)))
     };
@@ -172,7 +179,8 @@ async fn resolve(call: Call, body: Resolution) -> Result<ExternalPayment, Proble
     driver::requery(&call.app, find_for(&call.app, &call.by, &call.at).await?).await?;
     let state = find_for(&call.app, &call.by, &call.at).await?;
     if state.status == Status::NeedsReview {
-        driver::resolve(&call.app, &state, is_paid, Actor::Staff(call.number)).await?;
+        driver::resolve(&call.app, &state, is_paid, Actor::Staff(call.number.map(|it| it.0)))
+            .await?;
     }
     let payment = show(call).await?;
     let detail = match payment.status {
@@ -214,7 +222,7 @@ async fn list<By: Caller>(
         }
         rows.sort_unstable_by(|one, other| other.cmp(one));
         let next = rows.get(limit).map(|_| HEXLOWER.encode(&rows[limit - 1].0));
-        let ids = Vec::from_iter(rows.into_iter().take(limit).map(|(_, id)| id));
+        let ids = Vec::from_iter(rows.into_iter().take(limit).map(|(_, id)| id.0));
         let mut states = PAYMENTS.about_any(db, &ids)?;
         states.retain(|it| status.is_none_or(|status| status == it.status));
         states.sort_by_key(|it| std::cmp::Reverse(it.position()));
@@ -256,8 +264,8 @@ fn render(state: State, details: Details, is_staff: bool) -> ExternalPayment {
         failure: it.failure,
     });
     ExternalPayment {
-        id: PaymentId(state.id).to_string(),
-        quote: (state.quote != state.id).then(|| PaymentId(state.quote).to_string()),
+        id: state.id.to_string(),
+        quote: (state.quote != state.id.0).then(|| PaymentId(state.quote).to_string()),
         status: state.status,
         reason: state.reason,
         created_at: state.created_micros / 1_000_000,

@@ -7,6 +7,7 @@ use super::command::{Command, InputKind};
 use super::current_customer::Customer;
 use super::error::Problem;
 use crate::base::error_code::ErrorCode;
+use crate::base::id::OperationId;
 use crate::base::payment_id::PaymentId;
 use replay::KeyedRequest;
 use serde_json::Value;
@@ -37,8 +38,12 @@ pub(crate) enum IdempotencyScope {
 impl IdempotencyScope {
     /// Validates the idempotency key and derives the operation ID from it. Keys are scoped to the
     /// customer, across all their accounts, so different customers cannot collide.
-    pub(crate) fn derive_id(self, key: Option<&[u8]>, who: &Customer) -> Result<[u8; 16], Problem> {
-        self.hash(customer_scope(who), key)
+    pub(crate) fn derive_id(
+        self,
+        key: Option<&[u8]>,
+        who: &Customer,
+    ) -> Result<OperationId, Problem> {
+        self.hash(customer_scope(who), key).map(OperationId)
     }
 
     fn hash(self, scope: &str, key: Option<&[u8]>) -> Result<[u8; 16], Problem> {

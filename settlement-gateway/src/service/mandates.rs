@@ -18,8 +18,9 @@ use super::policy::enforce;
 use super::policy::offline_funds::OfflineFunds;
 use super::reach::Reach;
 use crate::base::error_code::ErrorCode;
+use crate::base::id::MandateId;
 use crate::dto::mandates::{MandateResponse, Role};
-use crate::storage::db::mandates::{self, Id, Kind, Mandate, party};
+use crate::storage::db::mandates::{self, Kind, Mandate, party};
 use hundi_journal::account::CustomerId;
 use std::cmp::Reverse;
 
@@ -65,7 +66,7 @@ fn not_found() -> Problem {
         .with_code(ErrorCode::NoMandate)
 }
 
-async fn load(app: &Service, id: Id) -> Result<Mandate, Problem> {
+async fn load(app: &Service, id: MandateId) -> Result<Mandate, Problem> {
     app.with_db(move |db| mandates::find(db, &id)).await?.ok_or_else(not_found)
 }
 
@@ -76,8 +77,7 @@ pub(crate) async fn find_own(
     kind: Kind,
     id: &str,
 ) -> Result<(Mandate, Role), Problem> {
-    let CustomerId(id) = id.parse().map_err(|_| not_found())?;
-    let mandate = load(app, id).await?;
+    let mandate = load(app, id.parse().map_err(|_| not_found())?).await?;
     let role = own_role(&mandate, me).filter(|_| mandate.kind == kind);
     Ok((mandate, role.ok_or_else(not_found)?))
 }
@@ -110,7 +110,7 @@ pub(crate) async fn list(
     all.retain(|(it, role)| {
         kind.is_none_or(|kind| it.kind == kind) && reach.includes(it.kind, *role)
     });
-    let next = page.at_most(LISTED_MAX)?.cut(&mut all, |(it, _)| CustomerId(it.id).to_string())?;
+    let next = page.at_most(LISTED_MAX)?.cut(&mut all, |(it, _)| it.id.to_string())?;
     for (mandate, role) in all {
         listed.push(render(app, mandate, role).await?);
     }
@@ -143,7 +143,7 @@ async fn render(app: &Service, mandate: Mandate, role: Role) -> Result<MandateRe
         let payees = policy.allow_payees.iter().chain(&policy.deny_payees);
         let names = payees.map(|it| party(db, *it).map(|it| (it.account, it.name)));
         Ok(MandateResponse {
-            id: CustomerId(mandate.id).to_string(),
+            id: mandate.id.to_string(),
             kind: mandate.kind,
             role,
             status: mandate.state(now),

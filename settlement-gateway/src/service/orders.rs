@@ -14,6 +14,7 @@ pub(crate) mod refunds;
 pub(crate) mod tills;
 
 use crate::base::error_code::ErrorCode;
+use crate::base::id::OrderId;
 use crate::base::payment_id::PaymentId;
 use crate::dto::integrations::ApiScope::{Read, TakePayments};
 use crate::dto::orders::{
@@ -28,7 +29,7 @@ use crate::service::error::Problem;
 use crate::service::input::{Body, OptionalBody};
 use crate::service::posting::order_log::{self, missing, status_error};
 use crate::service::posting::{holds, versioned};
-use crate::storage::db::orders::{Id, Order, Source};
+use crate::storage::db::orders::{Order, Source};
 use hundi_journal::account::CustomerId;
 use hundi_journal::hold::Actor;
 use hundi_ledger::id::Hash;
@@ -61,8 +62,7 @@ pub(crate) fn admin_commands() -> Vec<command::Command> {
 
 /// Loads any merchant's order.
 pub(crate) async fn find(app: &Service, id: &str) -> Result<Order, Problem> {
-    let PaymentId(id) = id.parse().map_err(|_| missing())?;
-    reload(app, id).await
+    reload(app, id.parse().map_err(|_| missing())?).await
 }
 
 pub(crate) async fn find_own(app: &Service, me: &Customer, id: &str) -> Result<Order, Problem> {
@@ -73,7 +73,7 @@ pub(crate) async fn find_own(app: &Service, me: &Customer, id: &str) -> Result<O
         .ok_or_else(missing)
 }
 
-async fn reload(app: &Service, id: Id) -> Result<Order, Problem> {
+async fn reload(app: &Service, id: OrderId) -> Result<Order, Problem> {
     order_log::load(app, id).await?.ok_or_else(missing)
 }
 
@@ -168,7 +168,7 @@ fn outline(app: &Service, order: &Order) -> OrderResponse {
     };
     let origin = app.public_url.as_deref().unwrap_or_default().trim_end_matches('/');
     OrderResponse {
-        id: hex(state.id),
+        id: state.id.to_string(),
         status: order.status(),
         account: CustomerId(state.account).to_string(),
         currency: state.currency.clone(),
@@ -191,9 +191,9 @@ fn outline(app: &Service, order: &Order) -> OrderResponse {
         offline_payments: offline::render(order),
         surplus_minor: order.surplus_minor(),
         last_payment_error: state.failure.map(|code| PaymentError { code, message: explain(code) }),
-        payment_link: state.payment_link.map(hex),
+        payment_link: state.payment_link.map(|it| it.to_string()),
         till: state.till.map(hex),
-        checkout_url: format!("{origin}/checkout/{}", hex(state.id)),
+        checkout_url: format!("{origin}/checkout/{}", state.id),
         success_url: details.success_url,
         cancel_url: details.cancel_url,
         created_at: state.created_micros / 1_000_000,

@@ -12,6 +12,7 @@ use super::mandates::pay::{PaymentOutcome, as_delegate, as_minor};
 use super::payments::detail::{self, PaymentDetail};
 use super::payments::new_payment::{NewPayment, Payee};
 use crate::base::error_code::ErrorCode;
+use crate::base::id::OperationId;
 use crate::dto::integrations::ApiScope::PayOut;
 use hundi_node::api::openapi::{DescribeResponse, Schemas, describe_operation};
 use utoipa::openapi::ResponseBuilder;
@@ -61,7 +62,7 @@ async fn create(call: Call, body: NewPayment) -> Result<PaymentOutcome, Problem>
 pub(crate) async fn submit(
     app: &Service,
     me: &Customer,
-    key: [u8; 16],
+    key: OperationId,
     mut body: NewPayment,
 ) -> Result<PaymentOutcome, Problem> {
     // Boxed, so that ordinary payments do not carry these large futures.

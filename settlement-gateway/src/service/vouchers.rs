@@ -22,6 +22,7 @@ use super::safety::durability::check_writable;
 use super::safety::projection;
 use super::{Service, amount};
 use crate::base::error_code::ErrorCode;
+use crate::base::id::OperationId;
 use crate::dto::integrations::ApiScope::Read;
 use crate::dto::staff::Role::{Reviewer, Support};
 use crate::dto::vouchers::{
@@ -120,7 +121,7 @@ async fn find_issued(app: &Service, reference: [u8; 16]) -> Result<Option<Sheet>
 }
 
 async fn issue(call: Call, body: IssueSheet) -> Result<SheetResponse, Problem> {
-    let reference = call.reference_or(body.reference.clone())?;
+    let OperationId(reference) = call.reference_or(body.reference.clone())?;
     let app = &call.app;
     let sheet =
         keyed::run(|| find_issued(app, reference), || post_sheet(&call, reference, &body)).await?;
@@ -177,7 +178,8 @@ async fn post_sheet(call: &Call, reference: [u8; 16], body: &IssueSheet) -> Resu
         is_cover: false,
     };
     if let Some(terms) = draft(app, &new).await? {
-        let posted = Instruction::sheet(terms, Actor::Staff(*number)).post(app).await?;
+        let posted =
+            Instruction::sheet(terms, Actor::Staff(number.map(|it| it.0))).post(app).await?;
         posted.map_err(|error| Problem::from(error).in_currency(row.currency))?;
     }
     find_issued(app, reference).await?.ok_or_else(missing)

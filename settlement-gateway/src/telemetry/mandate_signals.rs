@@ -1,13 +1,12 @@
 //! Work queue of the job that checks offline payments against spending policies: the mandates
 //! (delegations and guardianships) whose devices have made new payments.
 
+use crate::base::id::MandateId;
 use hundi_journal::event::{Change, Event};
 use hundi_ledger::id::PublicKey;
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::{Mutex, MutexGuard, PoisonError};
 use tokio::sync::Notify;
-
-type MandateId = [u8; 16];
 
 #[derive(Debug, Default)]
 pub(crate) struct MandateSignals {

@@ -30,7 +30,7 @@ pub(crate) fn commands() -> Vec<Command> {
 }
 
 async fn fund(call: Call, body: Fund) -> Result<Account, Problem> {
-    let reference = call.reference_or(body.reference)?;
+    let reference = call.reference_or(body.reference)?.0;
     let Call { app, by, at: account, .. } = call;
     let (customer, row) = find_payee(&app, &account, reference).await?;
     let operation = Operation {
@@ -44,7 +44,7 @@ async fn fund(call: Call, body: Fund) -> Result<Account, Problem> {
 }
 
 async fn operate(call: Call, body: OperationRequest) -> Result<OperationResponse, Problem> {
-    let reference = call.reference_or(body.reference)?;
+    let reference = call.reference_or(body.reference)?.0;
     let Call { app, by, .. } = call;
     let owner = match &body.account {
         Some(account) => Some(find(&app, account).await?),

@@ -42,7 +42,7 @@ pub(crate) fn commands() -> Vec<Command> {
 async fn open(call: Call, body: OpenAccount) -> Result<OpenedAccount, Problem> {
     let currency = parse_currency(&body.currency).map_err(Problem::input)?;
     let name = name(&body.name)?;
-    let customer = CustomerId(call.reference_or(body.reference)?);
+    let customer = CustomerId(call.reference_or(body.reference)?.0);
     if EscrowId::of(&customer).is_some() {
         return Err(Problem::input(
             "this reference is reserved for escrow accounts: choose another",

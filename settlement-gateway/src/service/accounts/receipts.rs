@@ -240,7 +240,7 @@ async fn approval_policy(
 }
 
 async fn correct(call: Call, body: CorrectCash) -> Result<CashReceipt, Problem> {
-    let (request, Call { app, at: account, .. }) = (call.reference_or(body.reference)?, call);
+    let (request, Call { app, at: account, .. }) = (call.reference_or(body.reference)?.0, call);
     let (customer, row) = manage::find(&app, &account).await?;
     let state = find_by_id(&app, &body.of).await?;
     let (of, cash) = (state.original.reference, &state.cash);

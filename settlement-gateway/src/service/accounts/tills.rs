@@ -169,8 +169,7 @@ async fn count_blind(
 }
 
 async fn open(call: Call, body: OpenTill) -> Result<Till, Problem> {
-    let (id, Call { app, by, .. }) =
-        (CustomerId(call.reference_or(body.reference)?).to_string(), call);
+    let (id, Call { app, by, .. }) = (call.reference_or(body.reference)?.to_string(), call);
     if by.login().is_empty() {
         return Err(Problem::conflict("a till needs a staff login: open it in the back office"));
     }
@@ -224,8 +223,7 @@ async fn approval_policy(
 }
 
 async fn close(call: Call, body: CloseTill) -> Result<Till, Problem> {
-    let (request, Call { app, by, at: id, .. }) =
-        (CustomerId(call.reference_or(None)?).to_string(), call);
+    let (request, Call { app, by, at: id, .. }) = (call.reference_or(None)?.to_string(), call);
     let till = load_sheet(&app, find_till(&app, &id).await?).await?.till;
     if till.count.is_none() {
         check_no_pending_cash(&app, &till).await?;

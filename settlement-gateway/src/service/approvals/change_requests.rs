@@ -9,6 +9,7 @@
 use super::maker_checker::{approval_reason, exceeds_daily_total, explain_approval};
 use super::outcomes;
 use crate::base::error_code::ErrorCode;
+use crate::base::id::OperationId;
 use crate::dto;
 use crate::dto::change_requests::{
     ApprovalCheck, ApprovalCheckResponse, ApprovalDecision, ApprovalReason,
@@ -222,7 +223,7 @@ async fn execute(
     let done = match find_change(&request.path) {
         Some((command, at)) => {
             let by = Principal::ChangeRequest(request.who.clone());
-            let call = Call { app: Arc::clone(app), by, at, number: Some(request.id) };
+            let call = Call { app: Arc::clone(app), by, at, number: Some(OperationId(request.id)) };
             // An endpoint that takes no body would parse the stored JSON as a query string, so pass
             // it empty input instead.
             let is_body = command.input != InputKind::Query;

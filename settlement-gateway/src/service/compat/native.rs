@@ -1,6 +1,7 @@
 //! Runs the customer API's commands in process, so that the compatibility APIs get every check of
 //! the native API.
 
+use crate::base::id::{ExternalPaymentId, OperationId};
 use crate::dto::external::ExternalPayment;
 use crate::service::command::{Caller, Command};
 use crate::service::current_customer::{Call, CurrentCustomer};
@@ -28,7 +29,8 @@ pub(super) fn decode<T: DeserializeOwned>(response: &[u8]) -> Result<T, Problem>
 /// Builds the request context for calling a handler as this customer. `reference` is the ID of the
 /// payment that the call makes, if any.
 pub(crate) fn call(app: &Arc<Service>, me: &CurrentCustomer, reference: Option<[u8; 16]>) -> Call {
-    Call { app: Arc::clone(app), by: Arc::clone(me), at: String::new(), number: reference }
+    let number = reference.map(OperationId);
+    Call { app: Arc::clone(app), by: Arc::clone(me), at: String::new(), number }
 }
 
 /// Calls the customer API in process: `POST path`, or `GET path` if `body` is `None`.
@@ -66,7 +68,7 @@ pub(crate) async fn pay_quote(
 ) -> Result<ExternalPayment, Problem> {
     // On a retry, resubmit the original quote. That moves no money, but creates a deposit's
     // checkout URL if it is still missing.
-    let quote = match external::executed_quote(app, id).await? {
+    let quote = match external::executed_quote(app, ExternalPaymentId(id)).await? {
         Some(executed) => executed.into(),
         None => quote.await?["id"].take(),
     };
@@ -75,5 +77,5 @@ pub(crate) async fn pay_quote(
     // Look the payment up even after an error: a concurrent retry may have made it with another
     // quote.
     let missing = || refusal.unwrap_or_else(|| Problem::internal("a recorded payment is missing"));
-    external::find(app, id).await?.ok_or_else(missing)
+    external::find(app, ExternalPaymentId(id)).await?.ok_or_else(missing)
 }

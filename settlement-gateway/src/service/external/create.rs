@@ -4,6 +4,7 @@
 use super::{driver, quotes, rails, rates, render};
 use crate::base::error_code::ErrorCode;
 use crate::base::house::House;
+use crate::base::id::ExternalPaymentId;
 use crate::base::payment_id::PaymentId;
 use crate::config::rails::{Plugin, Step};
 use crate::dto::external::{ExternalPayment, NewExternalPayment, Status};
@@ -27,7 +28,7 @@ use crate::service::safety::durability;
 use crate::service::safety::recovery_records::{Feature, require_format};
 use crate::service::vouchers::redeem;
 use crate::service::{Service, parse};
-use crate::storage::db::external::{DETAILS, Details, Id, QUOTES, Quote, State};
+use crate::storage::db::external::{DETAILS, Details, QUOTES, Quote, State};
 use crate::storage::db::holds::convert;
 use hundi_journal::account::{Account, CustomerId};
 use hundi_journal::hold::{Actor, HoldTerms};
@@ -48,7 +49,7 @@ pub(super) async fn create(
     call: Call,
     body: NewExternalPayment,
 ) -> Result<ExternalPayment, Problem> {
-    let (id, Call { app, by: me, .. }) = (call.reference_or(None)?, call);
+    let (id, Call { app, by: me, .. }) = (ExternalPaymentId(call.reference_or(None)?.0), call);
     let quote = parse::<PaymentId>(&body.quote, "quote")?.0;
     let (memo, allow_fallback) = (cash_slips::parse_memo(body.memo.clone())?, body.allow_fallback);
     // Spawn a task, so that a client disconnect cannot cancel the call to the provider. The
@@ -80,7 +81,7 @@ pub(super) async fn create(
         ("memo", original.is_none() || details.memo == memo),
         ("allow_fallback", original.is_none_or(|it| it == allow_fallback)),
     ];
-    keyed::compare("external payment", PaymentId(id), &fields)?;
+    keyed::compare("external payment", id, &fields)?;
     Ok(render(state, details, false))
 }
 
@@ -89,8 +90,8 @@ pub(super) async fn create(
 async fn record(
     app: &Service,
     me: &Customer,
-    id: Id,
-    quote_id: Id,
+    id: ExternalPaymentId,
+    quote_id: [u8; 16],
     body: &NewExternalPayment,
 ) -> Result<Option<State>, Problem> {
     if let Some(state) = driver::load(app, id).await? {
@@ -123,9 +124,9 @@ async fn record(
 async fn set_user(
     app: &Service,
     me: &Customer,
-    quote_id: Id,
-    payment: Id,
-    used_by: Option<Id>,
+    quote_id: [u8; 16],
+    payment: ExternalPaymentId,
+    used_by: Option<ExternalPaymentId>,
 ) -> Result<Quote, Problem> {
     let accounts = Vec::from_iter(me.accounts.iter().map(|(account, _)| account.0));
     let found = app.with_db_at(move |db, now| {
@@ -156,7 +157,7 @@ async fn set_user(
 async fn post(
     app: &Service,
     me: &Customer,
-    (id, quote_id): (Id, Id),
+    (id, quote_id): (ExternalPaymentId, [u8; 16]),
     quote: Quote,
     body: &NewExternalPayment,
 ) -> Result<Option<State>, Problem> {
@@ -170,10 +171,10 @@ async fn post(
     }
     for route in &mut routes {
         let reference = rails::find(app, &route.rail)
-            .map(|it| it.adapter.reference(&id, now_micros / 1_000_000));
+            .map(|it| it.adapter.reference(&id.0, now_micros / 1_000_000));
         route.reference = match reference {
             None if terms.payee.is_none() => return Err(rails::unavailable()),
-            reference => reference.unwrap_or_else(|| PaymentId(id).to_string()),
+            reference => reference.unwrap_or_else(|| id.to_string()),
         };
     }
     routes[0].sends = 1;
@@ -224,7 +225,7 @@ fn transfer(
     details: &Details,
     body: &NewExternalPayment,
 ) -> Result<Transfer, Problem> {
-    let (reference, from) = (state.id, CustomerId(state.terms.account));
+    let (reference, from) = (state.id.0, CustomerId(state.terms.account));
     let (currency, amount) =
         (driver::currency(&state.terms.currency)?, Amount::new(state.held_minor())?);
     let payee = state.terms.payee.map(CustomerId);

@@ -9,6 +9,7 @@ use super::machine::{self, Context, Observation, Step};
 use super::rails;
 use crate::base::error_code::ErrorCode;
 use crate::base::house::House;
+use crate::base::id::ExternalPaymentId;
 use crate::dto::external::{Reason, Status};
 use crate::service::Service;
 use crate::service::current_customer::find_open_account;
@@ -19,7 +20,7 @@ use crate::service::posting::{holds, lookup, toggles, versioned};
 use crate::service::safety::recovery_records::Fact;
 use crate::service::safety::{durability, projection};
 use crate::storage::db::created;
-use crate::storage::db::external::{DETAILS, Details, Id, PAYMENTS, Route, State, Terms};
+use crate::storage::db::external::{DETAILS, Details, PAYMENTS, Route, State, Terms};
 use crate::storage::db::payments::{memo_key, save_memo};
 use crate::storage::journal::AccountRow;
 use hundi_journal::account::CustomerId;
@@ -32,8 +33,8 @@ use hundi_rails::{CallError, Direction, Lookup, Report, Request, Submitted};
 const MESSAGE_CHARS_MAX: usize = 300;
 const REJECTED: &str = "rejected a submission: ";
 
-pub(super) async fn load(app: &Service, id: Id) -> Result<Option<State>, Problem> {
-    let stored = projection::with_db(app, move |db| PAYMENTS.get(db, &id)).await?;
+pub(super) async fn load(app: &Service, id: ExternalPaymentId) -> Result<Option<State>, Problem> {
+    let stored = projection::with_db(app, move |db| PAYMENTS.get(db, &id.0)).await?;
     Ok(versioned::retain_journalled(app, Vec::from_iter(stored), State::record_id).await?.pop())
 }
 
@@ -109,7 +110,7 @@ async fn follow_books(app: &Service, state: &State) -> Result<Option<Step>, Prob
         return Ok(posted.map(|_| Step::Succeed));
     }
     if state.terms.payee.is_some() {
-        let posted = lookup::find_posted(app, state.id).await?;
+        let posted = lookup::find_posted(app, state.id.0).await?;
         return Ok(Some(posted.map_or(unfunded, |_| Step::Succeed)));
     }
     let Some(hold) = find_hold(app, state).await? else { return Ok(Some(unfunded)) };
@@ -123,7 +124,7 @@ async fn follow_books(app: &Service, state: &State) -> Result<Option<Step>, Prob
 /// Finds the escrow hold that funds an external payment. Also compares the hold's reference,
 /// because escrow IDs are short hashes that a client could make collide.
 async fn find_hold(app: &Service, state: &State) -> Result<Option<Hold>, Problem> {
-    Ok(holds::find(app, state.escrow()).await?.filter(|it| it.terms.reference == state.id))
+    Ok(holds::find(app, state.escrow()).await?.filter(|it| it.terms.reference == state.id.0))
 }
 
 /// Calls the payment provider. Returns the payment's next step, and whether the provider responded.
@@ -313,14 +314,14 @@ async fn settlement(app: &Service, state: &State, actor: Actor) -> Result<Vec<In
             operate(OperationKind::Withdraw(transit), cost, state.settlement_reference()),
         ]);
     }
-    let (key, details) = (memo_key(&transit, id), details(app, state).await?);
+    let (key, details) = (memo_key(&transit, &id.0), details(app, state).await?);
     if let Some(memo) = details.memo.or(Some(details.to_name)).filter(|it| !it.is_empty()) {
         app.with_db(move |db| save_memo(db, &key, &memo)).await?;
     }
     let credit = OperationKind::Transfer { from: transit, to: CustomerId(terms.account) };
     Ok(vec![
         operate(OperationKind::Fund(transit), total, state.settlement_reference()),
-        operate(credit, Amount::new(terms.amount_minor)?, *id),
+        operate(credit, Amount::new(terms.amount_minor)?, id.0),
     ])
 }
 
@@ -336,7 +337,7 @@ pub(super) fn exchange_legs(state: &State) -> Result<[Operation; 2], Problem> {
     };
     let (payee, house) = (CustomerId(payee.unwrap_or(account)), |it| House::Exchange.account(it));
     Ok([
-        leg([CustomerId(account), house(sold)], sold, amount_minor, state.id)?,
+        leg([CustomerId(account), house(sold)], sold, amount_minor, state.id.0)?,
         leg([house(bought), payee], bought, receive_minor, state.settlement_reference())?,
     ])
 }

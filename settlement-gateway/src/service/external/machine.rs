@@ -158,7 +158,7 @@ mod tests {
             payee: None,
         };
         State {
-            id: [2; 16],
+            id: crate::base::id::ExternalPaymentId([2; 16]),
             version: 0,
             quote: [3; 16],
             created_micros: 0,

@@ -2,7 +2,6 @@
 //! differences.
 
 use super::{driver, quotes, rails, rates, worker};
-use crate::base::payment_id::PaymentId;
 use crate::base::time_zone::day_after;
 use crate::dto::external::Status;
 use crate::dto::integrations::ApiScope::Read;
@@ -174,7 +173,8 @@ async fn sent_between(
             let page = INDEX.between(db, &from, &until, PAGE)?;
             let Some((last, _)) = page.last() else { return Ok(references) };
             from = [&last[..], &[0]].concat();
-            let states = PAYMENTS.about_any(db, &Vec::from_iter(page.iter().map(|(_, id)| *id)))?;
+            let states =
+                PAYMENTS.about_any(db, &Vec::from_iter(page.iter().map(|(_, id)| id.0)))?;
             let routes = states.into_iter().flat_map(|it| it.routes);
             references
                 .extend(routes.filter(|it| it.rail == rail && it.sends > 0).map(|it| it.reference));
@@ -259,7 +259,7 @@ fn difference(
     Some(Difference {
         kind,
         reference: reference.to_owned(),
-        payment: state.map(|it| PaymentId(it.id).to_string()),
+        payment: state.map(|it| it.id.to_string()),
         status: state.map(|it| it.status),
         bank_minor: ours.as_ref().map(|it| it.minor),
         bank_currency: ours.map(|it| it.currency),

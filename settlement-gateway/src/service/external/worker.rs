@@ -3,13 +3,14 @@
 
 use super::{codes, driver, machine, rails, reconciliation};
 use crate::base::error_code::ErrorCode;
+use crate::base::id::ExternalPaymentId;
 use crate::dto::external::{Kind, Status};
 use crate::service::Service;
 use crate::service::error::Problem;
 use crate::service::posting::order_log::writable_time;
 use crate::service::safety::recovery_records::{Feature, require_format};
 use crate::storage::db::external::queue::{self, Task, Webhook};
-use crate::storage::db::external::{DETAILS, Details, Id, Route, State, Terms};
+use crate::storage::db::external::{DETAILS, Details, Route, State, Terms};
 use hundi_journal::hold::Actor;
 use hundi_rails::{Report, WebhookError};
 use std::collections::HashMap;
@@ -58,7 +59,7 @@ pub(super) async fn find(
     rail: &str,
     reference: &str,
 ) -> Result<Option<State>, Problem> {
-    if let Some(id) = hundi_rails::payment_id(reference)
+    if let Some(id) = hundi_rails::payment_id(reference).map(ExternalPaymentId)
         && let Some(state) = driver::load(app, id).await?
         && state.routes.iter().any(|it| it.reference == reference)
     {
@@ -70,7 +71,10 @@ pub(super) async fn find(
 /// Lists the incoming merchant payments with this provider reference, at most one per provider, and
 /// returns the ID for the next one. IDs omit the provider's name, so that renaming a provider
 /// cannot credit a payment twice.
-async fn collections(app: &Service, reference: &str) -> Result<(Vec<State>, Id), Problem> {
+async fn collections(
+    app: &Service,
+    reference: &str,
+) -> Result<(Vec<State>, ExternalPaymentId), Problem> {
     let mut all = Vec::new();
     loop {
         let id = derive_id("hundi 2026 collection", &format!("{} {reference}", all.len()));
@@ -81,9 +85,9 @@ async fn collections(app: &Service, reference: &str) -> Result<(Vec<State>, Id),
     }
 }
 
-fn derive_id(context: &str, key: &str) -> Id {
+fn derive_id(context: &str, key: &str) -> ExternalPaymentId {
     let hash = blake3::derive_key(context, key.as_bytes());
-    std::array::from_fn(|at| hash[at])
+    ExternalPaymentId(std::array::from_fn(|at| hash[at]))
 }
 
 /// If the provider reports a successful payment to the QR code of one of this bank's merchants,
@@ -118,7 +122,7 @@ pub(super) async fn collect(app: &Service, name: &str, report: &Report) -> Resul
     let state = State {
         id,
         version: 0,
-        quote: id,
+        quote: id.0,
         created_micros: now_micros,
         changed_micros: now_micros,
         status: Status::Pending,
@@ -193,7 +197,7 @@ async fn run_task(app: Arc<Service>, task: Task) -> Result<(), Problem> {
 async fn start_due(
     app: &Arc<Service>,
     tasks: &mut JoinSet<Result<(), Problem>>,
-    running: &mut HashMap<tokio::task::Id, Id>,
+    running: &mut HashMap<tokio::task::Id, ExternalPaymentId>,
 ) -> Result<(), Problem> {
     if writable_time(app).await?.is_none() {
         return Ok(());

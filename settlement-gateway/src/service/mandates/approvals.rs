@@ -6,6 +6,7 @@
 
 use super::{LISTED_MAX, load, load_all, own_role, pay, require_role};
 use crate::base::error_code::ErrorCode;
+use crate::base::id::ApprovalId;
 use crate::dto::integrations::ApiScope::Read;
 use crate::dto::mandates::{ApprovalResponse, Role};
 use crate::service::Service;
@@ -23,7 +24,7 @@ use crate::service::reach::Reach;
 use crate::service::safety::projection;
 use crate::storage::db::deadlines::{self, Deadline, Subject};
 use crate::storage::db::mandate_log::Change;
-use crate::storage::db::mandates::{Id, Mandate, party};
+use crate::storage::db::mandates::{Mandate, party};
 use crate::storage::db::payment_approvals::{
     self, APPROVALS, Approval, DECISIONS, Decision, PAYMENTS,
 };
@@ -66,7 +67,7 @@ pub(super) async fn request(
     app: &Service,
     me: &Customer,
     mandate: &Mandate,
-    (id, body): (Id, &NewPayment),
+    (id, body): (ApprovalId, &NewPayment),
     reason: String,
 ) -> Result<Approval, Problem> {
     app.cache.check_update_rate(&me.key)?;
@@ -97,17 +98,21 @@ pub(super) async fn request(
         all.sort_by_key(|it| Reverse(it.created_at));
         for (index, it) in all.iter().enumerate() {
             if is_current(it, now) {
-                pending +=
-                    usize::from(it.mandate == new.mandate && DECISIONS.get(db, &it.id)?.is_none());
+                pending += usize::from(
+                    it.mandate == new.mandate && DECISIONS.get(db, &it.id.0)?.is_none(),
+                );
             } else if index >= KEPT_MAX {
-                APPROVALS.forget(db, &it.id)?;
+                APPROVALS.forget(db, &it.id.0)?;
             }
         }
         if pending >= PENDING_MAX {
             return Ok(None);
         }
-        deadlines::add(db, &[Deadline { at: new.expires_at, subject: Subject::Approval, id }])?;
-        let is_new = db.change(&[APPROVALS.adding(&id, Some(spender), &new)?])? == [1];
+        deadlines::add(
+            db,
+            &[Deadline { at: new.expires_at, subject: Subject::Approval, id: id.0 }],
+        )?;
+        let is_new = db.change(&[APPROVALS.adding(&id.0, Some(spender), &new)?])? == [1];
         Ok(payment_approvals::find(db, &id)?.map(|it| (it, is_new)))
     });
     let (approval, is_new) = stored.await?.ok_or_else(|| {
@@ -137,9 +142,10 @@ pub(super) async fn complete(
     approval: &Approval,
 ) -> Result<(), Problem> {
     let id = approval.id;
-    let stored =
-        projection::with_db(app, move |db| Ok((DECISIONS.get(db, &id)?, PAYMENTS.get(db, &id)?)))
-            .await?;
+    let stored = projection::with_db(app, move |db| {
+        Ok((DECISIONS.get(db, &id.0)?, PAYMENTS.get(db, &id.0)?))
+    })
+    .await?;
     if stored != (Some(Decision::Approved), None) || approval.failure.is_some() {
         return Ok(());
     }
@@ -150,17 +156,17 @@ pub(super) async fn complete(
     projection::catch_up(app).await?;
     let problem = match paid {
         Err(problem) if problem.is_server_error() => return Err(problem),
-        _ if app.with_db(move |db| PAYMENTS.get(db, &id)).await?.is_some() => return Ok(()),
+        _ if app.with_db(move |db| PAYMENTS.get(db, &id.0)).await?.is_some() => return Ok(()),
         Ok(()) => pay::already_paid(),
         Err(problem) => problem,
     };
     let (before, failure) =
         (approval.clone(), problem.to_dto().code.or_else(|| Some("other".to_owned())));
     app.with_db(move |db| {
-        APPROVALS.swap(db, &id, &before, &Approval { failure, ..before.clone() })
+        APPROVALS.swap(db, &id.0, &before, &Approval { failure, ..before.clone() })
     })
     .await?;
-    changes::publish(app, mandate, "approval.failed", id).await?;
+    changes::publish(app, mandate, "approval.failed", id.0).await?;
     Err(problem)
 }
 
@@ -199,7 +205,7 @@ fn missing() -> Problem {
 }
 
 async fn find(app: &Service, id: &str) -> Result<(Approval, Mandate), Problem> {
-    let CustomerId(id) = id.parse().map_err(|_| missing())?;
+    let id = id.parse().map_err(|_| missing())?;
     let approval =
         app.with_db(move |db| payment_approvals::find(db, &id)).await?.ok_or_else(missing)?;
     let mandate = load(app, approval.mandate).await?;
@@ -269,13 +275,13 @@ pub(crate) async fn list(
 ) -> Result<(Vec<ApprovalResponse>, Option<String>), Problem> {
     let mut own = load_all(app, accounts).await?;
     own.retain(|(it, role)| reach.includes(it.kind, *role));
-    let mut spenders: Vec<Id> = own.iter().map(|(it, _)| it.spender).collect();
+    let mut spenders: Vec<[u8; 16]> = own.iter().map(|(it, _)| it.spender).collect();
     spenders.sort_unstable();
     spenders.dedup();
     let mut all = app.with_db(move |db| APPROVALS.about_any(db, &spenders)).await?;
     all.sort_by_key(|it| Reverse((it.created_at, it.id)));
     all.retain(|it| it.created_at >= since && own.iter().any(|(own, _)| own.id == it.mandate));
-    let next = page.at_most(LISTED_MAX)?.cut(&mut all, |it| CustomerId(it.id).to_string())?;
+    let next = page.at_most(LISTED_MAX)?.cut(&mut all, |it| it.id.to_string())?;
     let mut listed = Vec::new();
     for approval in all {
         if let Some((mandate, role)) = own.iter().find(|(it, _)| it.id == approval.mandate) {
@@ -295,7 +301,7 @@ pub(super) async fn render(
 ) -> Result<ApprovalResponse, Problem> {
     let (id, now) = (approval.id, app.clock.now());
     if (mandate.has_ended() || !is_current(approval, now))
-        && app.with_db(move |db| DECISIONS.get(db, &id)).await?.is_none()
+        && app.with_db(move |db| DECISIONS.get(db, &id.0)).await?.is_none()
     {
         let decision =
             if is_current(approval, now) { Decision::Cancelled } else { Decision::Expired };
@@ -303,8 +309,8 @@ pub(super) async fn render(
     }
     let (approval, mandate) = (approval.clone(), mandate.clone());
     app.with_db(move |db| {
-        let payment = PAYMENTS.get(db, &id)?;
-        let state = match DECISIONS.get(db, &id)? {
+        let payment = PAYMENTS.get(db, &id.0)?;
+        let state = match DECISIONS.get(db, &id.0)? {
             _ if payment.is_some() => "approved",
             Some(Decision::Approved)
                 if approval.failure.is_some() || is_abandoned(&approval, now) =>
@@ -315,8 +321,8 @@ pub(super) async fn render(
             Some(decision) => decision.name(),
         };
         Ok(ApprovalResponse {
-            id: CustomerId(id).to_string(),
-            mandate: CustomerId(mandate.id).to_string(),
+            id: id.to_string(),
+            mandate: mandate.id.to_string(),
             kind: mandate.kind,
             role,
             state,

@@ -4,6 +4,7 @@
 use super::policies::{self, PolicyChoice};
 use super::{find_own, list, load, load_all, render, require_role};
 use crate::base::error_code::ErrorCode;
+use crate::base::id::MandateId;
 use crate::base::policy::Policy;
 use crate::dto::integrations::ApiScope::Read;
 use crate::dto::mandates::{MandateResponse, Role, SpendingPolicy, Suspension};
@@ -165,7 +166,7 @@ async fn invite(
         return Err(Problem::conflict(detail).with_code(ErrorCode::ManyMandates));
     }
     let at = new.created_at.saturating_add(mandates::INVITATION_SECONDS);
-    let deadline = Deadline { at, subject: Subject::Mandate, id: new.id };
+    let deadline = Deadline { at, subject: Subject::Mandate, id: new.id.0 };
     app.with_db(move |db| deadlines::add(db, &[deadline])).await?;
     changes::record(&app, &new, Change::Invited(new.clone().into())).await?;
     render(&app, new, Role::Supervisor).await
@@ -189,7 +190,7 @@ pub(super) async fn draft(
         return Err(guardian_chain());
     }
     Ok(Mandate {
-        id: random()?,
+        id: MandateId(random()?),
         kind,
         supervisor: supervisor.0,
         spender: spender.0,

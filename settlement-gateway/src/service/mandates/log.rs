@@ -106,7 +106,7 @@ fn render(db: &dyn Database, entry: &Entry) -> Result<MandateLogEntry, StoreErro
     }
     let Some(spend) = change.spend() else { return Ok(shown) };
     shown.amount_minor = Some(spend.minor);
-    shown.approval = spend.approval.map(|it| CustomerId(it).to_string());
+    shown.approval = spend.approval.map(|it| it.to_string());
     if let Some(payee) = spend.payee {
         shown.payee = Some(mandates::party(db, payee)?);
         shown.category =

@@ -18,7 +18,7 @@ use crate::service::safety::recovery_records::{self, Fact, Feature};
 use crate::service::{Service, random};
 use crate::storage::db::InvitationId;
 use crate::storage::db::delegate_keys::{DelegateKey, INVITATIONS, KEYS, KeyInvitation};
-use crate::storage::db::mandates::{Id, Kind, Mandate, OFFLINE_STOPS};
+use crate::storage::db::mandates::{Kind, Mandate, OFFLINE_STOPS};
 use data_encoding::BASE32_NOPAD;
 use hundi_journal::account::CustomerId;
 use hundi_journal::input::Input;
@@ -49,9 +49,12 @@ async fn invite(Call { app, by: me, at: id, .. }: Call) -> Result<KeyInvitationR
     check_may_enrol(&app, &mandate).await?;
     let (secret, expires) = (random()?, app.clock.now().saturating_add(INVITATION_SECONDS));
     let invitation = KeyInvitation { mandate: mandate.id, expires, key: None };
-    let insert = INVITATIONS.adding(&InvitationId::of(&secret).0, Some(mandate.id), &invitation)?;
-    app.with_db(move |db| db.change(&[INVITATIONS.forgetting_about(&invitation.mandate), insert]))
-        .await?;
+    let insert =
+        INVITATIONS.adding(&InvitationId::of(&secret).0, Some(mandate.id.0), &invitation)?;
+    app.with_db(move |db| {
+        db.change(&[INVITATIONS.forgetting_about(&invitation.mandate.0), insert])
+    })
+    .await?;
     Ok(KeyInvitationResponse { invitation: BASE32_NOPAD.encode(&secret), expires_at: expires })
 }
 
@@ -62,7 +65,7 @@ async fn check_may_enrol(app: &Service, mandate: &Mandate) -> Result<(), Problem
             "this delegation has no offline limit now: pay online, or ask the account's owner";
         return Err(Problem::conflict(detail).with_code(ErrorCode::NoOfflineLimit));
     }
-    if app.with_db(move |db| KEYS.ids(db, &id)).await?.len() >= KEYS_MAX {
+    if app.with_db(move |db| KEYS.ids(db, &id.0)).await?.len() >= KEYS_MAX {
         let detail = format!(
             "this delegation has used all {KEYS_MAX} offline keys: ask the owner for a new delegation"
         );
@@ -137,7 +140,7 @@ pub(super) async fn status(
     Ok(OfflineStatus {
         limit_minor,
         reserved_minor: funds.unspent(),
-        stopped_for: app.with_db(move |db| OFFLINE_STOPS.get(db, &id)).await?,
+        stopped_for: app.with_db(move |db| OFFLINE_STOPS.get(db, &id.0)).await?,
         key: key.map(|key| AuthorId { bank: app.number, key }.to_string()),
         time_zone: app.state.config.zone.name().to_owned(),
         allow_devices: named_devices(app, allowed).await?,
@@ -146,7 +149,7 @@ pub(super) async fn status(
 }
 
 /// Lists the devices of `accounts` that publish their owner's name. The others stay anonymous.
-async fn named_devices(app: &Service, accounts: &[Id]) -> Result<Vec<String>, Problem> {
+async fn named_devices(app: &Service, accounts: &[[u8; 16]]) -> Result<Vec<String>, Problem> {
     if accounts.is_empty() {
         return Ok(Vec::new());
     }

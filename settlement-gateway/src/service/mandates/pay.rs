@@ -3,6 +3,7 @@
 
 use super::{approvals, find_own, load, require_role};
 use crate::base::error_code::ErrorCode;
+use crate::base::id::{ApprovalId, MandateId, OperationId};
 use crate::dto::mandates::{ApprovalResponse, Role};
 use crate::service::auth::customer_login::load_customer;
 use crate::service::current_customer::Customer;
@@ -18,7 +19,7 @@ use crate::service::safety::projection;
 use crate::service::{Service, parse};
 use crate::storage::db::holders;
 use crate::storage::db::mandate_log::Spend;
-use crate::storage::db::mandates::{Id, Kind, Mandate, party};
+use crate::storage::db::mandates::{Kind, Mandate, party};
 use crate::storage::db::payment_approvals::{self, Approval};
 use axum::http::StatusCode;
 use hundi_api::customer::{Payment, PaymentReviewState};
@@ -50,7 +51,7 @@ pub(crate) async fn as_delegate(
     app: &Service,
     me: &Customer,
     id: &str,
-    (key, mut body): (Id, NewPayment),
+    (key, mut body): (OperationId, NewPayment),
 ) -> Result<PaymentOutcome, Problem> {
     let (mandate, role) = find_own(app, me, Kind::Delegation, id).await?;
     require_role(role, Role::Spender)?;
@@ -66,8 +67,8 @@ pub(crate) async fn as_delegate(
 pub(crate) async fn as_minor(
     app: &Service,
     me: &Customer,
-    id: Id,
-    (key, mut body): (Id, NewPayment),
+    id: MandateId,
+    (key, mut body): (OperationId, NewPayment),
 ) -> Result<PaymentOutcome, Problem> {
     let (mandate, asks) = (load(app, id).await?, std::mem::take(&mut body.ask_guardian));
     // An approved payment runs later without the API key, so it must name its account.
@@ -84,10 +85,11 @@ async fn pay_or_ask(
     app: &Service,
     me: &Customer,
     mandate: &Mandate,
-    (key, body): (Id, &NewPayment),
+    (key, body): (OperationId, &NewPayment),
     asks: bool,
 ) -> Result<PaymentOutcome, Problem> {
-    let paid = match app.with_db(move |db| payment_approvals::find(db, &key)).await? {
+    let id = ApprovalId(key.0);
+    let paid = match app.with_db(move |db| payment_approvals::find(db, &id)).await? {
         Some(approval) => return follow(app, me, mandate, &approval, body).await,
         None => pay_under(app, me, mandate, (key, body), asks, None).await,
     };
@@ -97,11 +99,8 @@ async fn pay_or_ask(
             let paid = detail::online(app, Some(me), payment).await?;
             // Check that this delegate made the payment: the account owner or another delegate may
             // already have paid the same single-use QR code.
-            let is_own = paid
-                .extra
-                .via
-                .as_ref()
-                .is_some_and(|it| it.delegation == CustomerId(mandate.id).to_string());
+            let is_own =
+                paid.extra.via.as_ref().is_some_and(|it| it.delegation == mandate.id.to_string());
             if mandate.kind == Kind::Delegation && !is_own {
                 return Err(already_paid());
             }
@@ -109,7 +108,7 @@ async fn pay_or_ask(
         }
         Err(refused) if asks && refused.params.as_ref().is_some_and(|it| it["can_ask"] == true) => {
             let reason = refused.to_dto().code.unwrap_or_default();
-            let approval = approvals::request(app, me, mandate, (key, body), reason).await?;
+            let approval = approvals::request(app, me, mandate, (id, body), reason).await?;
             follow(app, me, mandate, &approval, body).await
         }
         Err(refused) => Err(hide_owner(app, me, mandate, refused).await?),
@@ -130,11 +129,10 @@ async fn follow(
     body: &NewPayment,
 ) -> Result<PaymentOutcome, Problem> {
     let request = json!(body);
-    let id = CustomerId(approval.id);
-    keyed::compare("approval", id, &[("delegation", approval.mandate == mandate.id)])?;
+    keyed::compare("approval", approval.id, &[("delegation", approval.mandate == mandate.id)])?;
     let fields =
         ["from", "to", "amount_minor", "memo"].map(|it| (it, request[it] == approval.request[it]));
-    keyed::compare("approval", id, &fields)?;
+    keyed::compare("approval", approval.id, &fields)?;
     let completed = approvals::complete(app, mandate, approval).await;
     completed
         .map_err(|why| if why.is_server_error() { why } else { approvals::closed("failed") })?;
@@ -165,16 +163,15 @@ pub(super) async fn pay_approved(
     {
         return Err(blocked());
     }
-    pay_under(app, &spender, mandate, (approval.id, &body), false, Some(approval.spend()))
-        .await
-        .map(drop)
+    let key = OperationId(approval.id.0);
+    pay_under(app, &spender, mandate, (key, &body), false, Some(approval.spend())).await.map(drop)
 }
 
 async fn pay_under(
     app: &Service,
     spender: &Customer,
     mandate: &Mandate,
-    (key, body): (Id, &NewPayment),
+    (key, body): (OperationId, &NewPayment),
     asks: bool,
     approved: Option<Spend>,
 ) -> Result<Payment, Problem> {
@@ -194,7 +191,7 @@ async fn pay_under(
         if let Some(before) = original {
             return pay::check_review_state(before, body);
         }
-        check_delegate(app, spender, mandate, (key, body.amount_minor)).await?;
+        check_delegate(app, spender, mandate, (key.0, body.amount_minor)).await?;
         if is_blocked {
             return Err(blocked());
         }
@@ -212,7 +209,7 @@ async fn check_delegate(
     app: &Service,
     delegate: &Customer,
     mandate: &Mandate,
-    (reference, minor): (Id, u64),
+    (reference, minor): ([u8; 16], u64),
 ) -> Result<(), Problem> {
     if let Err(why) = enforce::check_state(mandate) {
         refusal::log(app, mandate, Spend { reference, minor, payee: None, approval: None }, why)
@@ -226,7 +223,7 @@ async fn check_delegate(
 }
 
 /// Loads the customer who owns an account, and whether the bank has disabled their login.
-async fn load_owner(app: &Service, account: Id) -> Result<(Customer, bool), Problem> {
+async fn load_owner(app: &Service, account: [u8; 16]) -> Result<(Customer, bool), Problem> {
     let account = CustomerId(account);
     let found = app.with_db_at(move |db, now| {
         let key = holders::holder_of(db, &account)?
@@ -251,7 +248,7 @@ async fn hide_owner(
 ) -> Result<Problem, Problem> {
     let is_own = refused.params.as_ref().is_some_and(|it| {
         let mut own = me.restrictions.guardianship.into_iter().chain([mandate.id]);
-        it["of"] == "delegate" || own.any(|id| it["mandate"] == CustomerId(id).to_string())
+        it["of"] == "delegate" || own.any(|id| it["mandate"] == id.to_string())
     });
     let is_private = refused.status == StatusCode::FORBIDDEN
         || refused.has_any_code(&[ErrorCode::Funds, ErrorCode::ManyWait, ErrorCode::NoAccount]);

@@ -11,7 +11,6 @@ use crate::service::command::read_page;
 use crate::service::current_customer::{Call, Command, Customer};
 use crate::service::error::Problem;
 use crate::service::payments::payees::resolve_payee;
-use crate::storage::db::mandates::Id;
 use hundi_journal::account::CustomerId;
 use hundi_ledger::money::{Amount, Currency};
 use hundi_node::money::plain_digit;
@@ -184,7 +183,7 @@ async fn resolve_all(
     me: &Customer,
     payees: &[String],
     currency: Currency,
-) -> Result<Vec<Id>, Problem> {
+) -> Result<Vec<[u8; 16]>, Problem> {
     let mut accounts = Vec::new();
     for text in payees {
         // Accept closed accounts by ID, so that a policy that lists one can still be edited.

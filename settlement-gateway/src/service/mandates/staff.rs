@@ -95,7 +95,7 @@ struct Mandates {
 }
 
 async fn show(Call { app, at, .. }: Call, kind: Kind) -> Result<MandateResponse, Problem> {
-    let CustomerId(id) = at.parse().map_err(|_| not_found())?;
+    let id = at.parse().map_err(|_| not_found())?;
     let mandate = Some(load(&app, id).await?).filter(|it| it.kind == kind).ok_or_else(not_found)?;
     render(&app, mandate, Role::Supervisor).await
 }
@@ -179,10 +179,7 @@ async fn set_guardian(
             changes::record(&app, &other, Change::Revoked).await?;
         }
     }
-    Ok(MinorGuardian {
-        account: ward.to_string(),
-        mandate: kept.map(|it| CustomerId(it).to_string()),
-    })
+    Ok(MinorGuardian { account: ward.to_string(), mandate: kept.map(|it| it.to_string()) })
 }
 
 /// Fails if a minor's guardianship depends on this account. Ending the guardianship implicitly

@@ -120,7 +120,7 @@ fn refundable(
     let (mut total, mut largest) = (0_u64, 0_u64);
     for status in [OrderStatus::Paid, OrderStatus::PartiallyRefunded] {
         let list = index::by_status(&account.0, None, Some(status));
-        for (_, id) in index::range(db, list, (index::Position::default(), u64::MAX), ORDERS_MAX)? {
+        for (_, id) in index::range(db, list, (index::START, u64::MAX), ORDERS_MAX)? {
             let Some(order) = orders::find(db, &id)? else { continue };
             let age = order.state.paid_at.map_or(u64::MAX, |at| now.abs_diff(at));
             let left = order.state.captured_minor.saturating_sub(order.refunded_minor());

@@ -8,6 +8,7 @@ use super::{cards, integrity};
 use crate::base::delegate_mark;
 use crate::base::display_name::via_name;
 use crate::base::error_code::ErrorCode;
+use crate::base::id::MandateId;
 use crate::config::limits::to_minor_units;
 use crate::service::auth::customer_login::load_customer;
 use crate::service::error::Problem;
@@ -18,7 +19,7 @@ use crate::service::safety::projection;
 use crate::service::{Service, amount, random};
 use crate::storage::db::delegate_keys::KEYS;
 use crate::storage::db::mandate_spending::{self, Debit};
-use crate::storage::db::mandates::{self, Id, Kind, Mandate, OFFLINE_STOPS};
+use crate::storage::db::mandates::{self, Kind, Mandate, OFFLINE_STOPS};
 use crate::storage::db::{Database, holders};
 use crate::storage::journal::StoreError;
 use hundi_journal::account::CustomerId;
@@ -42,7 +43,7 @@ pub(crate) async fn limit(
     let (id, bound) = (mandate.id, mandate.policy.offline_bound());
     if bound == 0
         || !mandate.is_active()
-        || app.with_db(move |db| OFFLINE_STOPS.get(db, &id)).await?.is_some()
+        || app.with_db(move |db| OFFLINE_STOPS.get(db, &id.0)).await?.is_some()
     {
         return Ok(0);
     }
@@ -191,7 +192,11 @@ async fn renew(
 /// Updates devices to match their delegation or guardianship: freezes delegates' keys that may no
 /// longer pay, checks new offline payments against the policy, and tops up offline limits. With
 /// `is_requested`, tops up even a device that is not in contact.
-pub(crate) async fn reconcile(app: &Service, id: Id, is_requested: bool) -> Result<(), Problem> {
+pub(crate) async fn reconcile(
+    app: &Service,
+    id: MandateId,
+    is_requested: bool,
+) -> Result<(), Problem> {
     projection::catch_up(app).await?;
     let Some(mandate) = app.with_db(move |db| mandates::find(db, &id)).await? else {
         return Ok(());

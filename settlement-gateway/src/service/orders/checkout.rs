@@ -9,7 +9,7 @@ use crate::service::error::Problem;
 use crate::service::{Service, risk};
 use crate::storage::db::notes;
 use crate::storage::db::orders::payers::INPUTS;
-use crate::storage::db::orders::{Details, Id, Order, Source};
+use crate::storage::db::orders::{Details, Order, Source};
 use data_encoding::HEXLOWER;
 use hundi_journal::account::CustomerId;
 
@@ -23,7 +23,7 @@ pub(crate) async fn view(app: &Service, order: &Order) -> Result<Checkout, Probl
         None => None,
     };
     Ok(Checkout {
-        purchase: purchase(app, state.id, CustomerId(state.account), &state.currency, details)
+        purchase: purchase(app, state.id.0, CustomerId(state.account), &state.currency, details)
             .await?,
         status: order.status(),
         created_at: state.created_micros / 1_000_000,
@@ -39,7 +39,7 @@ pub(crate) async fn view(app: &Service, order: &Order) -> Result<Checkout, Probl
         }),
         payment_visit: input.filter(|it| it.order == state.id).and_then(|it| it.visit),
         payment_returned: !matches!(state.failure, None | Some(Failure::Funds | Failure::Refused)),
-        payment_link: state.payment_link.map(|it| PaymentId(it).to_string()),
+        payment_link: state.payment_link.map(|it| it.to_string()),
         expires_at: state.expires_at,
         paid_at: state.paid_at,
         success_url: details.success_url.clone(),
@@ -52,7 +52,7 @@ pub(crate) async fn view(app: &Service, order: &Order) -> Result<Checkout, Probl
 pub(crate) async fn view_link(app: &Service, id: &str) -> Result<CheckoutLink, Problem> {
     let link = links::find(app, id).await?;
     Ok(CheckoutLink {
-        purchase: purchase(app, link.id, CustomerId(link.account), &link.currency, &link.details)
+        purchase: purchase(app, link.id.0, CustomerId(link.account), &link.currency, &link.details)
             .await?,
         status: redeem::status(app, &link).await?,
         created_at: link.created_micros / 1_000_000,
@@ -67,7 +67,7 @@ pub(crate) async fn view_link(app: &Service, id: &str) -> Result<CheckoutLink, P
 
 async fn purchase(
     app: &Service,
-    id: Id,
+    id: [u8; 16],
     account: CustomerId,
     currency: &str,
     details: &Details,

@@ -2,6 +2,7 @@
 
 use super::{reload, render};
 use crate::base::error_code::ErrorCode;
+use crate::base::id::{OperationId, OrderId, PaymentLinkId};
 use crate::base::payment_id::PaymentId;
 use crate::dto::integrations::ApiScope::TakePayments;
 use crate::dto::orders::{
@@ -18,7 +19,7 @@ use crate::service::safety::projection;
 use crate::service::safety::recovery_records::{self, Feature};
 use crate::service::signing::with_keys;
 use crate::service::{Service, parse, validate};
-use crate::storage::db::orders::{DETAILS, Details, Id, KEYS, Order, State, derive_id, index};
+use crate::storage::db::orders::{DETAILS, Details, KEYS, Order, State, derive_id, index};
 use hundi_journal::account::CustomerId;
 use hundi_ledger::money::{Amount, Currency};
 use hundi_risk::DAY;
@@ -63,9 +64,9 @@ async fn create_own(call: Call, body: NewOrder) -> Result<OrderResponse, Problem
 pub(crate) async fn create(
     app: &Service,
     (account, currency): (CustomerId, Currency),
-    key: Id,
+    key: OperationId,
     body: NewOrder,
-    payment_link: Option<Id>,
+    payment_link: Option<PaymentLinkId>,
 ) -> Result<Order, Problem> {
     let (amount_minor, details) = check(&body)?;
     check_currency(&body, currency)?;
@@ -77,7 +78,7 @@ pub(crate) async fn create(
     }
     let till =
         body.till.as_deref().map(|it| parse::<PaymentId>(it, "till")).transpose()?.map(|it| it.0);
-    let (id, now) = (secret_id(app, key).await?, app.clock.micros());
+    let (id, now) = (OrderId(secret_id(app, key.0).await?), app.clock.micros());
     let state = State {
         id,
         version: 0,
@@ -104,7 +105,7 @@ pub(crate) async fn create(
     // Store the order's details (description, items, metadata) first, so that the order never
     // appears without them.
     let fingerprint = details.fingerprint;
-    let stored = app.with_db(move |db| DETAILS.add(db, &id, Some(account.0), details)).await?;
+    let stored = app.with_db(move |db| DETAILS.add(db, &id.0, Some(account.0), details)).await?;
     // Different stored details mean that the idempotency key was reused. Allow that for a payment
     // link, whose orders share their text, so that an interrupted creation does not block the key.
     if stored.fingerprint != fingerprint && payment_link.is_none() {
@@ -114,8 +115,8 @@ pub(crate) async fn create(
     reload(app, id).await
 }
 
-pub(crate) async fn find_by_key(app: &Service, key: Id) -> Result<Option<Order>, Problem> {
-    match projection::with_db(app, move |db| KEYS.get(db, &key)).await? {
+pub(crate) async fn find_by_key(app: &Service, key: OperationId) -> Result<Option<Order>, Problem> {
+    match projection::with_db(app, move |db| KEYS.get(db, &key.0)).await? {
         Some(id) => order_log::load(app, id).await,
         None => Ok(None),
     }
@@ -129,16 +130,16 @@ async fn replay(app: &Service, order: Order, body: &NewOrder) -> Result<Order, P
         ("amount_minor", amount_minor == order.state.amount_minor),
         ("capture_method", body.capture_method.unwrap_or_default() == order.state.capture_method),
     ];
-    keyed::compare("order", PaymentId(id), &fields)?;
+    keyed::compare("order", id, &fields)?;
     if order.details.fingerprint.is_some_and(|it| Some(it) != details.fingerprint) {
-        return Err(keyed::used(&format!("order {}, with other details", PaymentId(id))));
+        return Err(keyed::used(&format!("order {id}, with other details")));
     }
     if order.details.fingerprint.is_some() {
         return Ok(order);
     }
     let order = Order { details, ..order };
     let mut statements = index::update_stmts(None, &order)?;
-    statements.push(DETAILS.adding(&id, Some(account), &order.details)?);
+    statements.push(DETAILS.adding(&id.0, Some(account), &order.details)?);
     app.with_db(move |db| db.change(&statements)).await?;
     Ok(order)
 }
@@ -146,7 +147,7 @@ async fn replay(app: &Service, order: Order, body: &NewOrder) -> Result<Order, P
 /// Derives the ID of an order or payment link from the idempotency key and a bank secret. The ID is
 /// unguessable even if the key is predictable, and stays the same if a restore from backup loses
 /// the order.
-pub(super) async fn secret_id(app: &Service, key: Id) -> Result<Id, Problem> {
+pub(super) async fn secret_id(app: &Service, key: [u8; 16]) -> Result<[u8; 16], Problem> {
     with_keys(app, move |keys| {
         let sealing =
             keys.sealing.first().ok_or_else(|| Problem::internal("the bank has no sealing key"))?;
@@ -200,7 +201,7 @@ pub(super) fn check_currency(body: &NewOrder, currency: Currency) -> Result<(), 
     Ok(())
 }
 
-pub(super) fn fingerprint(mut request: Value) -> Id {
+pub(super) fn fingerprint(mut request: Value) -> [u8; 16] {
     // Drop null fields before hashing, so that adding an optional API field does not change the
     // fingerprints used to recognise retries.
     if let Value::Object(fields) = &mut request {

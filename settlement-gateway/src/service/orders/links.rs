@@ -4,7 +4,7 @@ pub(crate) mod redeem;
 
 use super::{create, list};
 use crate::base::error_code::ErrorCode;
-use crate::base::payment_id::PaymentId;
+use crate::base::id::PaymentLinkId;
 use crate::dto::integrations::ApiScope::{Read, TakePayments};
 use crate::dto::orders::{NewOrder, OrderFilter, OrderStatus, PaymentMethod};
 use crate::dto::payment_links::{NewPaymentLink, PaymentLink, PaymentLinks};
@@ -16,7 +16,7 @@ use crate::service::current_customer::{Call, Command, Customer};
 use crate::service::error::Problem;
 use crate::service::idempotency::{IdempotencyScope, keyed};
 use crate::service::safety::recovery_records::{self, Fact, Feature};
-use crate::storage::db::orders::{Details, Id, derive_id};
+use crate::storage::db::orders::{Details, derive_id};
 use crate::storage::db::payment_links::{self, DEACTIVATED, LINKS, Link};
 use futures::future::try_join_all;
 use hundi_journal::account::CustomerId;
@@ -59,7 +59,7 @@ const LIFETIME_DAYS_MAX: u64 = 3_660;
 
 /// Loads a payment link by ID, without checking who owns it.
 pub(crate) async fn find(app: &Service, id: &str) -> Result<Link, Problem> {
-    let PaymentId(id) = id.parse().map_err(|_| missing())?;
+    let PaymentLinkId(id) = id.parse().map_err(|_| missing())?;
     app.with_db(move |db| LINKS.get(db, &id)).await?.ok_or_else(missing)
 }
 
@@ -75,13 +75,13 @@ fn missing() -> Problem {
 
 async fn create_link(call: Call, body: NewPaymentLink) -> Result<PaymentLink, Problem> {
     let (key, Call { app, by: me, .. }) = (call.reference_or(None)?, call);
-    let id = create::secret_id(&app, derive_id(&[b"link", &key])).await?;
+    let id = PaymentLinkId(create::secret_id(&app, derive_id(&[b"link", &key.0])).await?);
     let fingerprint = create::fingerprint(json!(body));
-    let read = || app.with_db(move |db| LINKS.get(db, &id));
+    let read = || app.with_db(move |db| LINKS.get(db, &id.0));
     let link = keyed::run(read, || build(&app, &me, (id, fingerprint), body)).await?;
     let link = app.with_db(move |db| payment_links::add(db, &link)).await?;
     if link.details.fingerprint != Some(fingerprint) {
-        return Err(keyed::used(&format!("payment link {}, with other details", PaymentId(id))));
+        return Err(keyed::used(&format!("payment link {id}, with other details")));
     }
     render(&app, link).await
 }
@@ -91,7 +91,7 @@ async fn create_link(call: Call, body: NewPaymentLink) -> Result<PaymentLink, Pr
 async fn build(
     app: &Service,
     me: &Customer,
-    (id, fingerprint): (Id, Id),
+    (id, fingerprint): (PaymentLinkId, [u8; 16]),
     body: NewPaymentLink,
 ) -> Result<Link, Problem> {
     let in_currency = body.currency.as_ref().and_then(|it| me.account_in(&it.to_ascii_uppercase()));
@@ -198,7 +198,7 @@ async fn list_links(
         Some(id) => Some(find_own(&app, &me, id).await?),
         None => None,
     };
-    let accounts: Vec<Id> = match page.account.as_deref() {
+    let accounts: Vec<[u8; 16]> = match page.account.as_deref() {
         None => me.all_accounts().iter().map(|it| it.0).collect(),
         account => vec![me.account(account)?.0.0],
     };
@@ -223,7 +223,7 @@ async fn show(Call { app, by: me, at: id, .. }: Call) -> Result<PaymentLink, Pro
 async fn deactivate(Call { app, by: me, at: id, .. }: Call) -> Result<PaymentLink, Problem> {
     let link = find_own(&app, &me, &id).await?;
     let key = link.id;
-    if app.with_db(move |db| DEACTIVATED.get(db, &key)).await?.is_none() {
+    if app.with_db(move |db| DEACTIVATED.get(db, &key.0)).await?.is_none() {
         recovery_records::record(&app, Fact::LinkDeactivated { link: key }).await?;
     }
     let mut filter = OrderFilter {
@@ -245,9 +245,9 @@ async fn render(app: &Service, link: Link) -> Result<PaymentLink, Problem> {
     let origin = app.public_url.as_deref().unwrap_or_default().trim_end_matches('/');
     let status = redeem::status(app, &link).await?;
     Ok(PaymentLink {
-        id: PaymentId(link.id).to_string(),
+        id: link.id.to_string(),
         status,
-        url: format!("{origin}/pay/{}", PaymentId(link.id)),
+        url: format!("{origin}/pay/{}", link.id),
         account: CustomerId(link.account).to_string(),
         currency: link.currency,
         amount_minor: link.amount_minor,

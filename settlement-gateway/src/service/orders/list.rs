@@ -2,6 +2,7 @@
 
 use super::{expiry, payers};
 use crate::base::error_code::ErrorCode;
+use crate::base::id::{OrderId, PaymentLinkId};
 use crate::base::payment_id::PaymentId;
 use crate::base::text::one_line;
 use crate::dto::integrations::ApiScope::Read;
@@ -13,7 +14,7 @@ use crate::service::error::Problem;
 use crate::service::posting::order_log;
 use crate::service::safety::projection;
 use crate::service::{Service, account_ref, parse};
-use crate::storage::db::orders::{self, Id, Order, index};
+use crate::storage::db::orders::{self, Order, index};
 use hundi_journal::account::CustomerId;
 
 pub(super) fn command() -> Command {
@@ -52,15 +53,14 @@ pub(crate) async fn page(
             );
         }
     }
-    let id = |text: &Option<String>, what| -> Result<Option<Id>, Problem> {
-        text.as_deref().map(|it| Ok(parse::<PaymentId>(it, what)?.0)).transpose()
-    };
-    let (till, link, status) =
-        (id(&filter.till, "till")?, id(&filter.payment_link, "payment link")?, filter.status);
+    let till = filter.till.as_deref().map(|it| parse::<PaymentId>(it, "till")).transpose()?;
+    let link = filter.payment_link.as_deref().map(|it| parse(it, "payment link")).transpose()?;
+    let (till, status) = (till.map(|it| it.0), filter.status);
     projection::catch_up(app).await?;
     expiry::expire_batch(app).await?;
     let micros = |seconds: u64| seconds.saturating_mul(1_000_000);
-    let mut after = (!micros(filter.to.unwrap_or(u64::MAX)).saturating_add(999_999), Id::default());
+    let mut after =
+        (!micros(filter.to.unwrap_or(u64::MAX)).saturating_add(999_999), OrderId([0; 16]));
     if let Some(cursor) = &filter.after {
         after = after.max(resolve_cursor(app, cursor).await?);
     }
@@ -70,7 +70,9 @@ pub(crate) async fn page(
         for CustomerId(account) in &accounts {
             let list = match &filter.reference {
                 Some(reference) => index::by_reference(account, one_line(reference).trim()),
-                None => index::by_status(account, link.or(till), status),
+                None => {
+                    index::by_status(account, link.map(|PaymentLinkId(it)| it).or(till), status)
+                }
             };
             positions.extend(index::range(db, list, bounds, SCANNED_MAX + 1)?);
         }
@@ -90,7 +92,7 @@ pub(crate) async fn page(
         Ok((found, None))
     });
     let (found, next) = read.await?;
-    Ok((order_log::retain_journalled(app, found).await?, next.map(|it| PaymentId(it).to_string())))
+    Ok((order_log::retain_journalled(app, found).await?, next.map(|it| it.to_string())))
 }
 
 async fn resolve_cursor(app: &Service, cursor: &str) -> Result<index::Position, Problem> {
@@ -98,7 +100,7 @@ async fn resolve_cursor(app: &Service, cursor: &str) -> Result<index::Position, 
         Problem::input("unknown cursor: pass the previous page's `next` as `after`")
             .with_code(ErrorCode::Cursor)
     };
-    let PaymentId(id) = cursor.parse().map_err(|_| unknown())?;
+    let id = cursor.parse().map_err(|_| unknown())?;
     let order = app.with_db(move |db| orders::find(db, &id)).await?.ok_or_else(unknown)?;
     Ok(index::position(&order.state))
 }

@@ -21,7 +21,7 @@ use crate::service::error::Problem;
 use crate::service::posting::{order_log, versioned};
 use crate::service::safety::projection;
 use crate::storage::db::orders::offline::{self, Change, Entry};
-use crate::storage::db::orders::{Id, Order, Payment, State};
+use crate::storage::db::orders::{Order, Payment, State};
 use hundi_journal::bank::Bank;
 use hundi_journal::state::EntryContent;
 use hundi_ledger::id::{Hash, RequestId};
@@ -46,7 +46,7 @@ pub(super) fn render(order: &Order) -> Vec<OfflinePayment> {
 
 /// Reads an offline payment to a merchant's virtual checkout terminal. Returns it with the
 /// merchant's account and the payment request's ID.
-fn read_entry(bank: &Bank, id: Hash) -> Option<(Entry, Id, RequestId)> {
+fn read_entry(bank: &Bank, id: Hash) -> Option<(Entry, [u8; 16], RequestId)> {
     let entry = bank.entry(&id)?;
     let EntryContent::Payment { payee, request } = entry.opened? else { return None };
     let header = &entry.header.header;

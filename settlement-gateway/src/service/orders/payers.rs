@@ -7,7 +7,7 @@ use crate::service::error::Problem;
 use crate::service::policy::offline_review;
 use crate::storage::db::mandates;
 use crate::storage::db::orders::payers::{self, INPUTS};
-use crate::storage::db::orders::{Id, Order, Payment, Source};
+use crate::storage::db::orders::{Order, Payment, Source};
 use hundi_journal::account::CustomerId;
 use hundi_ledger::id::{Hash, PublicKey};
 use std::collections::BTreeSet;
@@ -21,9 +21,9 @@ pub(super) async fn render_all(
     if payments.is_empty() {
         return Ok(orders.iter().map(|it| outline(app, it)).collect());
     }
-    let accounts: Vec<Id> = payments.iter().filter_map(|it| it.payer).collect();
-    let references: Vec<Id> = payments.iter().map(reference).collect();
-    let answered: Vec<Id> = orders
+    let accounts: Vec<[u8; 16]> = payments.iter().filter_map(|it| it.payer).collect();
+    let references: Vec<[u8; 16]> = payments.iter().map(reference).collect();
+    let answered: Vec<[u8; 16]> = orders
         .iter()
         .filter(|it| it.details.questions.is_some())
         .filter_map(|it| it.state.live_payment()?.reference())
@@ -57,7 +57,7 @@ pub(super) async fn render_all(
 }
 
 /// Returns the reference under which a delegate's payment is logged.
-fn reference(payment: &Payment) -> Id {
+fn reference(payment: &Payment) -> [u8; 16] {
     match payment.source {
         Source::Hold { reference, .. } => reference,
         Source::Offline { entry } => offline_review::reference(&Hash(entry)),

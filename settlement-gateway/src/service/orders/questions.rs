@@ -4,6 +4,7 @@
 
 use super::create::optional;
 use crate::base::error_code::ErrorCode;
+use crate::base::id::OperationId;
 use crate::base::payment_id::PaymentId;
 use crate::dto::orders::{
     NewOrder, OrderAnswers, OrderQuestion, OrderQuestions, PayOrder, PaymentMethod,
@@ -13,8 +14,8 @@ use crate::service::error::Problem;
 use crate::service::idempotency::keyed;
 use crate::service::posting::lookup;
 use crate::service::{Service, validate};
+use crate::storage::db::orders::Order;
 use crate::storage::db::orders::payers::{INPUTS, PayerInput};
-use crate::storage::db::orders::{Id, Order};
 
 const LABEL_CHARS_MAX: usize = 100;
 const NAME_CHARS_MAX: usize = 255;
@@ -44,7 +45,7 @@ pub(super) fn check(body: &NewOrder) -> Result<Option<OrderQuestions>, Problem> 
 pub(super) async fn store(
     app: &Service,
     me: &Customer,
-    key: Id,
+    OperationId(key): OperationId,
     order: &Order,
     body: &PayOrder,
 ) -> Result<(), Problem> {

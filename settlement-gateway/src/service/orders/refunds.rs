@@ -1,6 +1,7 @@
 //! Order refund endpoints. Refunding an order refunds the payment captured for it.
 
 use super::{find_own, offline};
+use crate::base::id::OrderId;
 use crate::base::payment_id::PaymentId;
 use crate::dto::integrations::ApiScope;
 use crate::dto::orders::{NewOrderRefund, OrderStatus};
@@ -18,7 +19,7 @@ use crate::service::payments::detail::{self, PaymentDetail};
 use crate::service::payments::refunds;
 use crate::service::posting::order_log::status_error;
 use crate::service::safety::projection;
-use crate::storage::db::orders::{self, Id, Source, State};
+use crate::storage::db::orders::{self, Source, State};
 use hundi_journal::account::CustomerId;
 use hundi_ledger::id::Hash;
 use hundi_node::api::openapi::describe_operation;
@@ -59,7 +60,11 @@ async fn refund_payment(call: Call, body: NewRefund) -> Result<PaymentDetail, Pr
 }
 
 /// Finds the merchant's order that the offline payment `id` has paid.
-async fn paid_offline_by(app: &Service, me: &Customer, id: &str) -> Result<Option<Id>, Problem> {
+async fn paid_offline_by(
+    app: &Service,
+    me: &Customer,
+    id: &str,
+) -> Result<Option<OrderId>, Problem> {
     let Ok(Hash(entry)) = id.parse::<Hash>() else { return Ok(None) };
     projection::catch_up(app).await?;
     let order = app.with_db(move |db| orders::for_payment(db, &entry)).await?;

@@ -153,7 +153,7 @@ async fn show(Call { app, by: me, at: id, .. }: Call) -> Result<Till, Problem> {
 }
 
 async fn create(call: Call, body: NewTill) -> Result<Till, Problem> {
-    let (id, Call { app, by: me, .. }) = (PaymentId(call.reference_or(None)?).to_string(), call);
+    let (id, Call { app, by: me, .. }) = (call.reference_or(None)?.to_string(), call);
     let (account, name) = (me.account(body.account.as_deref())?.0, parse_name(&body.name)?);
     if find_own(&app, &me, &id).await.is_ok_and(|(owner, _)| owner != account) {
         return Err(keyed::differs("till", &id, "account"));

@@ -11,7 +11,7 @@ use super::pay::is_shop;
 use super::payees;
 use crate::base::alias_handle::Handle;
 use crate::base::error_code::ErrorCode;
-use crate::base::payment_id::PaymentId;
+use crate::base::id::{AliasId, OperationId};
 use crate::dto::aliases::{
     AliasScope, AliasState, NewAlias, PaymentAlias, PaymentAliases, RotateAlias,
 };
@@ -26,7 +26,7 @@ use crate::service::posting::holds;
 use crate::service::safety::projection;
 use crate::service::safety::recovery_records::{self, Fact, Feature};
 use crate::service::{Service, parse, random};
-use crate::storage::db::aliases::{self, Alias, CHOSEN, CLAIMS, Claim, Id, SPELLINGS, Terms};
+use crate::storage::db::aliases::{self, Alias, CHOSEN, CLAIMS, Claim, SPELLINGS, Terms};
 use hundi_journal::account::CustomerId;
 use hundi_journal::input::Input;
 use hundi_node::api::openapi::describe_operation;
@@ -65,7 +65,7 @@ const ROTATIONS_MAX: u32 = 500;
 const LIFETIME_SECONDS_MAX: u64 = 10 * 366 * 86_400;
 
 async fn list(Call { app, by: me, .. }: Call) -> Result<PaymentAliases, Problem> {
-    let accounts: Vec<Id> = me.accounts.iter().map(|(account, _)| account.0).collect();
+    let accounts: Vec<[u8; 16]> = me.accounts.iter().map(|(account, _)| account.0).collect();
     let mut all = Vec::new();
     for alias in app.with_db(move |db| aliases::list(db, &accounts)).await? {
         all.push(render(&app, alias.current, resolve::state(&app, &alias).await?).await?);
@@ -79,7 +79,8 @@ async fn show(Call { app, by: me, at: id, .. }: Call) -> Result<PaymentAlias, Pr
 }
 
 async fn create(call: Call, body: NewAlias) -> Result<PaymentAlias, Problem> {
-    let (id, Call { app, by: me, .. }) = (call.reference_or(None)?, call);
+    let (key, Call { app, by: me, .. }) = (call.reference_or(None)?, call);
+    let id = AliasId(key.0);
     let chosen = parse_chosen(body.handle.as_deref())?;
     let implied = if body.payer.is_some() { AliasScope::Person } else { AliasScope::General };
     let (scope, expires_at) = (body.scope.unwrap_or(implied), body.expires_at);
@@ -97,9 +98,9 @@ async fn create(call: Call, body: NewAlias) -> Result<PaymentAlias, Problem> {
         let terms = Terms { id, account, scope, payer: payer?, expires_at, created_at };
         app.cache.check_update_rate(&me.key)?;
         make_room(&app, account).await?;
-        claim_handle(&app, &me, (id, 0), terms, chosen.as_ref()).await
+        claim_handle(&app, &me, (key, 0), terms, chosen.as_ref()).await
     };
-    let claim = keyed::run(|| find_original(&app, id, id), write).await?;
+    let claim = keyed::run(|| find_original(&app, id, key), write).await?;
     let fields = [
         (
             "account",
@@ -109,7 +110,7 @@ async fn create(call: Call, body: NewAlias) -> Result<PaymentAlias, Problem> {
         ("scope", scope == claim.terms.scope),
         ("expires_at", expires_at == claim.terms.expires_at),
     ];
-    keyed::compare("alias", PaymentId(id), &fields)?;
+    keyed::compare("alias", id, &fields)?;
     respond(&app, claim, chosen).await
 }
 
@@ -119,8 +120,8 @@ async fn rotate(call: Call, body: RotateAlias) -> Result<PaymentAlias, Problem> 
     let alias = load_own(&app, &me, &id).await?;
     let Claim { generation, terms, .. } = alias.current;
     // Scope the idempotency key to this alias, so that it can be reused to rotate another one.
-    let hash = blake3::derive_key("hundi 2026 alias rotation", &[terms.id, key].concat());
-    let request = std::array::from_fn(|at| hash[at]);
+    let hash = blake3::derive_key("hundi 2026 alias rotation", &[terms.id.0, key.0].concat());
+    let request = OperationId(std::array::from_fn(|at| hash[at]));
     let write = || async {
         if generation >= ROTATIONS_MAX || resolve::state(&app, &alias).await? != AliasState::Active
         {
@@ -147,7 +148,7 @@ async fn load_own(app: &Service, me: &Customer, id: &str) -> Result<Alias, Probl
         Problem::not_found("you have no such alias: use an `id` from your list")
             .with_code(ErrorCode::NoAlias)
     };
-    let PaymentId(id) = parse(id, "alias").map_err(|_| missing())?;
+    let id = parse(id, "alias").map_err(|_| missing())?;
     let found = app.with_db(move |db| aliases::find(db, &id)).await?;
     found.filter(|it| me.owns(&CustomerId(it.current.terms.account))).ok_or_else(missing)
 }
@@ -169,7 +170,7 @@ async fn find_payer(
     me: &Customer,
     scope: AliasScope,
     text: Option<&str>,
-) -> Result<Option<Id>, Problem> {
+) -> Result<Option<[u8; 16]>, Problem> {
     let text = match (scope, text) {
         (AliasScope::General | AliasScope::Once, None) => return Ok(None),
         (AliasScope::General, Some(_)) | (_, None) => {
@@ -194,7 +195,7 @@ async fn find_payer(
 
 /// Enforces [`ALIASES_MAX`], first freeing space by revoking single-use aliases that were paid.
 /// Expired ones are not revoked, because a wrong clock must not end an alias permanently.
-async fn make_room(app: &Service, account: Id) -> Result<(), Problem> {
+async fn make_room(app: &Service, account: [u8; 16]) -> Result<(), Problem> {
     let all = app.with_db(move |db| aliases::list(db, &[account])).await?;
     if all.len() < ALIASES_MAX {
         return Ok(());
@@ -213,8 +214,12 @@ async fn make_room(app: &Service, account: Id) -> Result<(), Problem> {
 }
 
 /// Finds the handle registration made by an earlier attempt of this request, if it is a retry.
-async fn find_original(app: &Service, alias: Id, request: Id) -> Result<Option<Claim>, Problem> {
-    let claims = app.with_db(move |db| CLAIMS.about(db, &alias)).await?;
+async fn find_original(
+    app: &Service,
+    alias: AliasId,
+    request: OperationId,
+) -> Result<Option<Claim>, Problem> {
+    let claims = app.with_db(move |db| CLAIMS.about(db, &alias.0)).await?;
     Ok(claims.into_iter().find(|it| it.request == request))
 }
 
@@ -222,7 +227,7 @@ async fn find_original(app: &Service, alias: Id, request: Id) -> Result<Option<C
 async fn claim_handle(
     app: &Service,
     me: &Customer,
-    (request, generation): (Id, u32),
+    (request, generation): (OperationId, u32),
     terms: Terms,
     chosen: Option<&Handle>,
 ) -> Result<Claim, Problem> {
@@ -236,7 +241,7 @@ async fn claim_handle(
     };
     // Store the handle's text first and use whichever was stored, so that concurrent retries
     // register the same handle.
-    let text = app.with_db(move |db| SPELLINGS.add(db, &request, owner, text)).await?;
+    let text = app.with_db(move |db| SPELLINGS.add(db, &request.0, owner, text)).await?;
     let digest = Handle::parse(&text).ok_or_else(taken)?.digest(&app.network);
     // Use the handle's hash as the record ID. The journal accepts one record per ID, so only one
     // concurrent registration of a handle succeeds, even across gateways.
@@ -247,9 +252,9 @@ async fn claim_handle(
     let won = app.with_db(move |db| {
         let won = CLAIMS.get(db, &digest)?.filter(|it| it.request == request);
         if won.is_none() {
-            SPELLINGS.forget(db, &request)?;
+            SPELLINGS.forget(db, &request.0)?;
         } else if is_chosen {
-            CHOSEN.add(db, &request, owner, true)?;
+            CHOSEN.add(db, &request.0, owner, true)?;
         }
         Ok(won)
     });
@@ -259,7 +264,7 @@ async fn claim_handle(
 async fn check_choice(
     app: &Service,
     me: &Customer,
-    account: Id,
+    account: [u8; 16],
     handle: &Handle,
 ) -> Result<(), Problem> {
     // The response reveals whether the handle is taken, so the payee look-up rate limit applies.
@@ -288,9 +293,9 @@ async fn respond(
 ) -> Result<PaymentAlias, Problem> {
     let is_same = match chosen {
         Some(handle) => handle.digest(&app.network) == claim.digest,
-        None => app.with_db(move |db| CHOSEN.get(db, &claim.request)).await?.is_none(),
+        None => app.with_db(move |db| CHOSEN.get(db, &claim.request.0)).await?.is_none(),
     };
-    keyed::compare("alias", PaymentId(claim.terms.id), &[("handle", is_same)])?;
+    keyed::compare("alias", claim.terms.id, &[("handle", is_same)])?;
     render(app, claim, AliasState::Active).await
 }
 
@@ -298,12 +303,12 @@ async fn render(app: &Service, claim: Claim, state: AliasState) -> Result<Paymen
     let Terms { id, account, scope, payer, expires_at, created_at } = claim.terms;
     let stored = app.with_db(move |db| {
         let payer = payer.map(|it| db.account(&CustomerId(it))).transpose()?.flatten();
-        Ok((SPELLINGS.get(db, &claim.request)?, payer.map(|row| row.name)))
+        Ok((SPELLINGS.get(db, &claim.request.0)?, payer.map(|row| row.name)))
     });
     let (handle, payer_name) = stored.await?;
     let origin = app.public_url.as_deref().unwrap_or_default().trim_end_matches('/');
     Ok(PaymentAlias {
-        id: PaymentId(id).to_string(),
+        id: id.to_string(),
         account: CustomerId(account).to_string(),
         link: handle
             .as_deref()

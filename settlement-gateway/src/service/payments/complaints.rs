@@ -66,7 +66,7 @@ pub(crate) async fn run_recording_rejection(
     request_body: Vec<u8>,
 ) -> Result<Reply, Problem> {
     let (app, me) = (Arc::clone(&call.app), Arc::clone(&call.by));
-    let attempt = call.number.unwrap_or_else(|| {
+    let attempt = call.number.map(|it| it.0).unwrap_or_else(|| {
         let hash =
             blake3::Hasher::new().update(me.key.as_bytes()).update(call.at.as_bytes()).finalize();
         std::array::from_fn(|at| hash.as_bytes()[at])

@@ -4,6 +4,7 @@
 use super::aliases::single_use;
 use super::payees::{self, ResolvedPayee};
 use crate::base::error_code::ErrorCode;
+use crate::base::id::AliasId;
 use crate::base::name_search::normalise_name;
 use crate::service::account_ref;
 use crate::service::command::{change, read_page};
@@ -46,7 +47,7 @@ const ALIAS_PREFIX: &str = "alias-";
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
 pub(crate) enum ContactPayee {
     Account(CustomerId),
-    Alias([u8; 16]),
+    Alias(AliasId),
 }
 
 impl ContactPayee {
@@ -59,7 +60,7 @@ impl fmt::Display for ContactPayee {
     fn fmt(&self, out: &mut fmt::Formatter<'_>) -> fmt::Result {
         match self {
             Self::Account(account) => write!(out, "{account}"),
-            Self::Alias(id) => write!(out, "{ALIAS_PREFIX}{}", CustomerId(*id)),
+            Self::Alias(id) => write!(out, "{ALIAS_PREFIX}{id}"),
         }
     }
 }
@@ -69,7 +70,7 @@ impl FromStr for ContactPayee {
 
     fn from_str(text: &str) -> Result<Self, Self::Err> {
         match text.strip_prefix(ALIAS_PREFIX) {
-            Some(id) => id.parse().map(|CustomerId(id)| Self::Alias(id)),
+            Some(id) => id.parse().map(Self::Alias),
             None => text.parse().map(Self::Account),
         }
     }

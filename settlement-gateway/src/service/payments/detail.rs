@@ -118,7 +118,7 @@ pub(crate) async fn online(
                 && let orders::Source::Offline { entry } = attempt.payment.source
             {
                 extra.refund_of = Some(Hash(entry).to_string());
-                extra.order = Some(PaymentId(attempt.order).to_string());
+                extra.order = Some(attempt.order.to_string());
             }
         } else if base.review.is_none() {
             extra.status = status::of_transfer(app, &to).await?;
@@ -134,7 +134,7 @@ pub(crate) async fn online(
         {
             let is_authorized =
                 matches!(extra.status, PaymentStatus::Pending) && !attempt.payment.needs_review;
-            extra.order = Some(PaymentId(attempt.order).to_string());
+            extra.order = Some(attempt.order.to_string());
             extra.capture_before =
                 base.review.as_ref().filter(|_| is_authorized).map(|it| it.until);
         }
@@ -202,10 +202,8 @@ async fn offline(
         review: None,
     };
     let via = via::find(app, vec![Some(offline_review::reference(&id))]).await?.pop().flatten();
-    let order = app
-        .with_db(move |db| orders::attempt(db, &id.0))
-        .await?
-        .map(|it| PaymentId(it.order).to_string());
+    let order =
+        app.with_db(move |db| orders::attempt(db, &id.0)).await?.map(|it| it.order.to_string());
     let (standing, created_at) = (standing_name(&entry.standing), base.at);
     let status = status::of_standing(standing);
     Ok(Extended {

@@ -1,11 +1,11 @@
 //! The request to pay a customer or an order online.
 
 use super::{order_payment, pay};
+use crate::base::id::{OperationId, OrderId};
 use crate::dto::orders::PaymentMethod;
 use crate::service::Service;
 use crate::service::current_customer::Customer;
 use crate::service::error::Problem;
-use crate::storage::db::orders::Id;
 use hundi_api::customer::{Payment, Place};
 use serde::{Deserialize, Serialize};
 use serde_json::json;
@@ -51,7 +51,7 @@ impl NewPayment {
         &self,
         app: &Service,
         me: &Customer,
-        key: Id,
+        key: OperationId,
     ) -> Result<Payment, Problem> {
         match &self.to {
             Payee::Order(order) => Box::pin(order_payment::pay(app, me, key, *order, self)).await,
@@ -70,8 +70,8 @@ pub(crate) enum Payee {
 
 #[derive(Clone, Copy, Serialize, Deserialize)]
 pub(crate) struct OrderPayee {
-    pub(crate) order: Id,
-    pub(crate) merchant: Id,
+    pub(crate) order: OrderId,
+    pub(crate) merchant: [u8; 16],
     pub(crate) method: PaymentMethod,
 }
 

@@ -5,6 +5,7 @@ use super::execute::transfer;
 use super::new_payment::{NewPayment, OrderPayee};
 use super::pay::{check_review_state, decode_entries, owns_account};
 use crate::base::error_code::ErrorCode;
+use crate::base::id::OperationId;
 use crate::base::payment_id::PaymentId;
 use crate::dto::orders::{CaptureMethod, Failure, OrderStatus, PaymentMethod};
 use crate::service::current_customer::Customer;
@@ -18,7 +19,7 @@ use crate::service::safety::projection;
 use crate::service::{Service, parse};
 use crate::storage::db::holds::convert;
 use crate::storage::db::mandates;
-use crate::storage::db::orders::{self, Id, Order, State};
+use crate::storage::db::orders::{self, Order, State};
 use axum::http::StatusCode;
 use hundi_api::customer::Payment;
 use hundi_journal::account::CustomerId;
@@ -37,7 +38,7 @@ const REFUSALS_MAX: u32 = 20;
 pub(crate) async fn pay(
     app: &Service,
     me: &Customer,
-    key: Id,
+    key: OperationId,
     to: OrderPayee,
     body: &NewPayment,
 ) -> Result<Payment, Problem> {
@@ -84,8 +85,8 @@ pub(crate) async fn pay(
 async fn is_own_payment(
     app: &Service,
     me: &Customer,
-    reference: Id,
-    payer: Id,
+    reference: [u8; 16],
+    payer: [u8; 16],
 ) -> Result<bool, Problem> {
     let Some((delegation, _)) = &me.restrictions.delegate else {
         return Ok(owns_account(me, &CustomerId(payer).to_string()));
@@ -98,18 +99,18 @@ async fn is_own_payment(
 pub(crate) async fn find_original(
     app: &Service,
     me: &Customer,
-    key: Id,
+    key: OperationId,
     to: OrderPayee,
     body: &NewPayment,
 ) -> Result<Option<Payment>, Problem> {
-    if lookup::find_posted(app, key).await?.is_none() {
+    if lookup::find_posted(app, key.0).await?.is_none() {
         return Ok(None);
     }
     let attempt = projection::with_db(app, move |db| {
-        orders::attempt(db, &EscrowId::new(&key, 0).account().0)
+        orders::attempt(db, &EscrowId::new(&key.0, 0).account().0)
     })
     .await?;
-    let id = PaymentId(key);
+    let id = PaymentId(key.0);
     let Some(attempt) = attempt.filter(|it| it.order == to.order) else {
         return Err(keyed::used(&format!("payment {id}, which is not for this order")));
     };
@@ -127,7 +128,7 @@ pub(crate) async fn find_original(
 async fn draft(
     app: &Service,
     me: &Customer,
-    key: Id,
+    key: OperationId,
     (order, method): (&Order, PaymentMethod),
     body: &NewPayment,
 ) -> Result<Transfer, Problem> {
@@ -172,10 +173,10 @@ async fn draft(
     let terms = HoldTerms {
         payee: Some(CustomerId(state.account)),
         deadline: Some(now.saturating_add(wait)),
-        ..HoldTerms::new(key, convert::ORDER, *from, (amount, row.currency), now)
+        ..HoldTerms::new(key.0, convert::ORDER, *from, (amount, row.currency), now)
     };
     Ok(Transfer {
-        id: PaymentId(key),
+        id: PaymentId(key.0),
         from: *from,
         target: Target::Order(
             Funding { next: state.next(app.clock.micros()), terms: terms.into(), method }.into(),
@@ -195,7 +196,7 @@ async fn record_refusal(
     app: &Service,
     me: &Customer,
     state: &State,
-    key: Id,
+    key: OperationId,
     problem: &Problem,
 ) -> Result<(), Problem> {
     let awaits_approval = me.restrictions.requests_approval

@@ -8,6 +8,7 @@ use super::payees::Identified;
 use super::{contacts, payees, payment_codes, phone_sales};
 use crate::base::alias_handle::Form;
 use crate::base::error_code::ErrorCode;
+use crate::base::id::OperationId;
 use crate::base::payment_id::PaymentId;
 use crate::dto::aliases::{FindPayee, PayeePreview};
 use crate::dto::integrations::ApiScope::Read;
@@ -90,7 +91,7 @@ pub(crate) async fn is_shop(app: &Service, customer: CustomerId) -> Result<bool,
 pub(crate) async fn pay(
     app: &Service,
     me: &Customer,
-    key: [u8; 16],
+    key: OperationId,
     payee: &str,
     body: &NewPayment,
 ) -> Result<Payment, Problem> {
@@ -137,7 +138,7 @@ pub(crate) fn check_review_state(paid: Payment, asked: &NewPayment) -> Result<Pa
 pub(crate) async fn find_original(
     app: &Service,
     me: &Customer,
-    key: [u8; 16],
+    key: OperationId,
     payee: &str,
     body: &NewPayment,
 ) -> Result<Option<Payment>, Problem> {
@@ -153,7 +154,7 @@ pub(crate) async fn find_original(
         Err(error) if error.is_server_error() => return Err(error),
         _ => {}
     }
-    for reference in [key].into_iter().chain(sale).chain(once) {
+    for reference in [key.0].into_iter().chain(sale).chain(once) {
         let before = match lookup::read(app, PaymentId(reference)).await {
             Err(none) if none.is_not_found() => continue,
             before => before?,
@@ -188,7 +189,7 @@ pub(crate) async fn find_original(
 async fn submit_payment(
     app: &Service,
     me: &Customer,
-    key: [u8; 16],
+    key: OperationId,
     payee: &str,
     body: &NewPayment,
 ) -> Result<Payment, Problem> {
@@ -207,7 +208,7 @@ async fn submit_payment(
     // keeps the key, or it could pay twice: older wallets' reusable codes are recognised only by a
     // distant expiry, so they look single-use on their last day.
     let sale = match &resolved_payee.request {
-        Some(asked) if lookup::find_posted(app, key).await?.is_none() => {
+        Some(asked) if lookup::find_posted(app, key.0).await?.is_none() => {
             let sale = payment_codes::single_use_reference(app, asked);
             match sale {
                 Some(sale) if lookup::find_posted(app, sale).await?.is_some() => {}
@@ -220,10 +221,10 @@ async fn submit_payment(
     };
     let once = match resolved_payee.alias.as_ref().and_then(|it| single_use::reference(it.terms()))
     {
-        Some(_) if lookup::find_posted(app, key).await?.is_some() => None,
+        Some(_) if lookup::find_posted(app, key.0).await?.is_some() => None,
         once => once,
     };
-    let (reference, recalled) = (sale.or(once).unwrap_or(key), decode_entries(&body.entries)?);
+    let (reference, recalled) = (sale.or(once).unwrap_or(key.0), decode_entries(&body.entries)?);
     let (to, to_row) = resolved_payee.account;
     let mut terms = ScreeningOptions::from_location(body.place)?;
     // A payment of a single-use code cannot be held for review: the waiting merchant would never be

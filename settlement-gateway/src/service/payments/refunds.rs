@@ -12,6 +12,7 @@ use super::detail::{self, PaymentDetail};
 use super::pay::{decode_entries, read_own_payment};
 use crate::bank::handle::AskBankError;
 use crate::base::error_code::ErrorCode;
+use crate::base::id::{OperationId, OrderId};
 use crate::base::payment_id::PaymentId;
 use crate::dto::integrations::ApiScope;
 use crate::dto::refunds::{self as dto, Metadata, NewRefund};
@@ -72,13 +73,13 @@ pub(crate) struct Notes {
 }
 
 impl Notes {
-    pub(crate) fn new(body: &NewRefund, order: Option<[u8; 16]>) -> Result<Self, Problem> {
+    pub(crate) fn new(body: &NewRefund, order: Option<OrderId>) -> Result<Self, Problem> {
         validate::metadata(&body.metadata)?;
         let reason = body.reason.as_deref().filter(|it| !it.trim().is_empty());
         Ok(Self {
             reason: reason.map(|it| validate::text(it, "reason", REASON_CHARS_MAX)).transpose()?,
             metadata: body.metadata.clone(),
-            order: order.map(|it| PaymentId(it).to_string()),
+            order: order.map(|it| it.to_string()),
         })
     }
 
@@ -87,11 +88,11 @@ impl Notes {
     pub(crate) async fn store(
         &self,
         app: &Service,
-        (key, reference): ([u8; 16], [u8; 16]),
+        (key, reference): (OperationId, [u8; 16]),
         account: [u8; 16],
     ) -> Result<(), Problem> {
         let new = self.clone();
-        let first = app.with_db(move |db| NOTES.add(db, &key, Some(account), new)).await?;
+        let first = app.with_db(move |db| NOTES.add(db, &key.0, Some(account), new)).await?;
         if first.order != self.order {
             return Err(keyed::used("a refund of another order or payment"));
         }
@@ -127,10 +128,10 @@ pub(crate) async fn refund_payment(call: Call, body: NewRefund) -> Result<Paymen
 pub(crate) async fn create(
     app: &Service,
     me: &Customer,
-    key: [u8; 16],
+    key: OperationId,
     payment: PaymentId,
     body: NewRefund,
-    order: Option<[u8; 16]>,
+    order: Option<OrderId>,
 ) -> Result<dto::Refund, Problem> {
     let (notes, recalled) = (Notes::new(&body, order)?, decode_entries(&body.entries)?);
     let (paid, PaymentId(transfer)) = read_own_payment(app, me, &payment.to_string()).await?;
@@ -167,11 +168,11 @@ pub(crate) async fn create(
         }
         None => (transfer, None),
     };
-    let part = reserve_part(app, (transfer, funding), key, requested_minor).await?;
+    let part = reserve_part(app, (transfer, funding), key.0, requested_minor).await?;
     let reference = part_of(&transfer, part);
     notes.store(app, (key, reference), account).await?;
     let refund = Refund {
-        key,
+        key: key.0,
         transfer,
         funding,
         part,
@@ -188,8 +189,8 @@ pub(crate) async fn create(
             && lookup::find_posted(app, reference).await?.is_none()
         {
             app.with_db(move |db| {
-                NOTES.forget(db, &key)?;
-                payments::release_refund_slot(db, key)
+                NOTES.forget(db, &key.0)?;
+                payments::release_refund_slot(db, key.0)
             })
             .await?;
         }

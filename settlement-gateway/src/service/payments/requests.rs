@@ -80,7 +80,7 @@ pub(crate) fn expiry_time(now: u64, wanted_s: Option<u64>) -> u64 {
 }
 
 async fn create_request(call: Call, body: NewMoneyRequest) -> Result<Request, Problem> {
-    let (id, Call { app, by: me, .. }) = (call.reference_or(None)?, call);
+    let (id, Call { app, by: me, .. }) = (call.reference_or(None)?.0, call);
     let memo = parse_memo(body.memo.clone())?.unwrap_or_default();
     let payer = find_payer(&app, &me, &body).await;
     // A retry must succeed even if the payer no longer resolves, and then skips comparing them.

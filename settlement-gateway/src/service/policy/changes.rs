@@ -8,7 +8,7 @@ use crate::service::safety::projection;
 use crate::service::safety::recovery_records::{self, Fact};
 use crate::storage::db::feed::Notice;
 use crate::storage::db::mandate_log::{Change, Entry, Spend};
-use crate::storage::db::mandates::{self, Id, Kind, Mandate, derive_id};
+use crate::storage::db::mandates::{self, Kind, Mandate, derive_id};
 use crate::storage::db::payment_approvals::Decision;
 use hundi_journal::account::CustomerId;
 use hundi_journal::input::Input;
@@ -53,7 +53,7 @@ pub(super) fn note_once(entry: Entry, spend: &Spend) -> Input {
         _ => "decided",
     };
     let (id, at_micros) =
-        (derive_id(&[purpose.as_bytes(), &entry.mandate, &spend.reference]), entry.at_micros);
+        (derive_id(&[purpose.as_bytes(), &entry.mandate.0, &spend.reference]), entry.at_micros);
     Input::Note(Fact::Mandate(entry).encode(id, at_micros))
 }
 
@@ -68,11 +68,11 @@ pub(super) async fn announce(
         (Change::Requested(spend, _) | Change::Decided(spend, _), _) => {
             ("approval", spend.reference)
         }
-        (_, Kind::Delegation) => ("delegation", mandate.id),
-        (_, Kind::Minor) => ("minor", mandate.id),
+        (_, Kind::Delegation) => ("delegation", mandate.id.0),
+        (_, Kind::Minor) => ("minor", mandate.id.0),
     };
     if let Change::Paid(Spend { approval: Some(approval), .. }) = change {
-        publish(app, mandate, "approval.approved", *approval).await?;
+        publish(app, mandate, "approval.approved", approval.0).await?;
     }
     publish(app, mandate, &format!("{subject}.{}", change.name()), id).await
 }
@@ -82,7 +82,7 @@ pub(crate) async fn publish(
     app: &Service,
     mandate: &Mandate,
     kind: &str,
-    id: Id,
+    id: [u8; 16],
 ) -> Result<(), Problem> {
     let notice = Notice {
         kind: kind.to_owned(),

@@ -5,6 +5,7 @@
 use super::offline_funds::OfflineFunds;
 use super::{changes, refusal};
 use crate::base::error_code::ErrorCode;
+use crate::base::id::{ApprovalId, MandateId};
 use crate::base::policy::{Attempt, Payee, Refusal};
 use crate::base::time_zone::day_after;
 use crate::service::current_customer::Customer;
@@ -15,7 +16,7 @@ use crate::service::safety::projection;
 use crate::service::{Service, random};
 use crate::storage::db::mandate_log::{Change, Entry, Spend};
 use crate::storage::db::mandate_spending::{self, Debit};
-use crate::storage::db::mandates::{self, Id, Kind, Mandate};
+use crate::storage::db::mandates::{self, Kind, Mandate};
 use crate::storage::db::risk;
 use hundi_journal::account::CustomerId;
 use hundi_journal::input::Input;
@@ -26,7 +27,7 @@ use std::ops::Range;
 #[derive(Default)]
 #[must_use]
 pub(crate) struct Permit {
-    attempt: Id,
+    attempt: [u8; 16],
     at_micros: u64,
     spends: Vec<(Mandate, Spend)>,
 }
@@ -44,7 +45,7 @@ pub(crate) async fn admit(
         limits.delegate.iter().flat_map(|(id, who)| [who.restrictions.guardianship, Some(*id)]);
     // Check last the policy whose owner or guardian can approve an exception, so that they are not
     // asked to approve a payment that another policy rejects.
-    let ids: Vec<Id> = [own].into_iter().chain(delegated).flatten().collect();
+    let ids: Vec<MandateId> = [own].into_iter().chain(delegated).flatten().collect();
     let Some(&primary) = ids.last() else { return Ok(Some(Permit::default())) };
     if lookup::find_posted(app, paid.id.0).await?.is_some() {
         return Ok(None);
@@ -66,7 +67,7 @@ pub(crate) async fn admit(
         Permit { attempt: random()?, at_micros: app.clock.micros(), spends: Vec::new() };
     for id in ids {
         let Some(mandate) = load(app, id).await? else { continue };
-        let approval = limits.approved.filter(|_| id == primary).map(|it| it.reference);
+        let approval = limits.approved.filter(|_| id == primary).map(|it| ApprovalId(it.reference));
         let spend = Spend { reference: paid.id.0, minor: paid.amount.minor(), payee, approval };
         if let Err(why) = permit.reserve(app, &mandate, paid).await? {
             let can_ask = id == primary && refusal::is_waivable(why, mandate.kind);
@@ -152,7 +153,7 @@ pub(crate) async fn reserve_debit(
     app: &Service,
     mandate: &Mandate,
     funds: &OfflineFunds,
-    attempt: (Id, Debit),
+    attempt: ([u8; 16], Debit),
 ) -> Result<Result<(), Refusal>, Problem> {
     let (set_aside, day, mandate) =
         (funds.charge(mandate), day_of(app, attempt.1.at), mandate.clone());
@@ -164,7 +165,7 @@ pub(crate) async fn reserve_debit(
 pub(crate) async fn check_refund(
     app: &Service,
     me: &Customer,
-    reference: Id,
+    reference: [u8; 16],
     (to, minor): (CustomerId, u64),
 ) -> Result<(), Problem> {
     let Some(id) = me.restrictions.guardianship.filter(|_| !me.owns(&to)) else { return Ok(()) };
@@ -219,7 +220,7 @@ pub(crate) fn check_state(mandate: &Mandate) -> Result<(), Refusal> {
 
 /// Loads a delegation or guardianship from the database, because the cached session may be stale.
 /// Returns `None` for an ended guardianship.
-async fn load(app: &Service, id: Id) -> Result<Option<Mandate>, Problem> {
+async fn load(app: &Service, id: MandateId) -> Result<Option<Mandate>, Problem> {
     let found = app.with_db(move |db| mandates::find(db, &id)).await?;
     let mandate = found
         .ok_or_else(|| Problem::unavailable("the spending policy cannot be read: try again"))?;

@@ -27,7 +27,7 @@ impl OfflineFunds {
         let (id, spender, currency) =
             (mandate.id, CustomerId(mandate.spender), mandate.currency.clone());
         let (keys, accounts) = match mandate.kind {
-            Kind::Delegation => (app.with_db(move |db| KEYS.about(db, &id)).await?, Vec::new()),
+            Kind::Delegation => (app.with_db(move |db| KEYS.about(db, &id.0)).await?, Vec::new()),
             Kind::Minor if mandate.is_in_force() => {
                 (Vec::new(), app.with_db(move |db| mandates::person_accounts(db, &spender)).await?)
             }

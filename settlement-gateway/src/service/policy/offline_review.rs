@@ -6,7 +6,7 @@ use crate::base::policy::Refusal;
 use crate::service::Service;
 use crate::service::error::Problem;
 use crate::storage::db::mandate_log::{self, Change, Entry, Spend};
-use crate::storage::db::mandates::{self, Id, Kind, Mandate};
+use crate::storage::db::mandates::{self, Kind, Mandate};
 use crate::storage::db::{Database, mandate_spending};
 use crate::storage::journal::StoreError;
 use hundi_journal::account::CustomerId;
@@ -23,7 +23,7 @@ const PAGE_EVENTS: usize = 16;
 const UNKNOWN_PAYEE: CustomerId = CustomerId([0; 16]);
 
 /// Derives the 16-byte reference under which an offline payment is logged from the payment's hash.
-pub(crate) fn reference(entry: &Hash) -> Id {
+pub(crate) fn reference(entry: &Hash) -> [u8; 16] {
     std::array::from_fn(|at| entry.0[at])
 }
 

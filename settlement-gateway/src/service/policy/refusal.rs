@@ -8,7 +8,6 @@ use crate::service::Service;
 use crate::service::error::Problem;
 use crate::storage::db::mandate_log::{Change, Spend};
 use crate::storage::db::mandates::{self, Kind, Mandate};
-use hundi_journal::account::CustomerId;
 use hundi_node::money::{parse_currency, show};
 use serde_json::json;
 
@@ -31,7 +30,7 @@ pub(crate) async fn log(
     spend: Spend,
     refusal: Refusal,
 ) -> Result<(), Problem> {
-    let limiter_key = format!("{} {}", refusal.code(), CustomerId(mandate.id));
+    let limiter_key = format!("{} {}", refusal.code(), mandate.id);
     if !mandate.is_in_force() || !app.cache.may_record_refusal(&limiter_key) {
         return Ok(());
     }
@@ -82,7 +81,7 @@ pub(crate) async fn explain(
             json!({ "limit_minor": limit_minor, "left_minor": left_minor }),
         ),
     };
-    params["mandate"] = json!(CustomerId(mandate.id).to_string());
+    params["mandate"] = json!(mandate.id.to_string());
     params["kind"] = json!(mandate.kind);
     params["supervisor_name"] = json!(name);
     params["currency"] = json!(mandate.currency);

@@ -10,7 +10,7 @@ use crate::dto::refunds::PaymentStatus;
 use crate::service::Service;
 use crate::service::error::Problem;
 use crate::service::posting::{review_holds, status};
-use crate::storage::db::mandates::{self, Id};
+use crate::storage::db::mandates;
 use crate::storage::db::orders;
 use hundi_journal::account::CustomerId;
 use serde::Serialize;
@@ -49,7 +49,7 @@ struct Labels {
 /// Returns a label naming the delegate who made each payment, if any, in the order of `references`.
 pub(crate) async fn find(
     app: &Service,
-    references: Vec<Option<Id>>,
+    references: Vec<Option<[u8; 16]>>,
 ) -> Result<Vec<Option<Via>>, Problem> {
     app.with_db(move |db| {
         let found = mandates::via(db, &references.iter().flatten().copied().collect::<Vec<_>>())?;

@@ -376,7 +376,8 @@ async fn void(Call { app, at: account, number, .. }: Call) -> Result<VoidedHold,
     }
     let history =
         Some(history(&app, pot).await?).filter(|it| !it.is_empty()).ok_or_else(missing)?;
-    let posted = Instruction::void_frozen(pot, Actor::Staff(number)).post(&app).await??;
+    let posted =
+        Instruction::void_frozen(pot, Actor::Staff(number.map(|it| it.0))).post(&app).await??;
     Ok(VoidedHold {
         returned: posted
             .and(frozen_holding(pot, &history))

@@ -8,6 +8,7 @@ use super::transfer::{insufficient_funds, posting_error};
 use super::{holds, lookup, versioned};
 use crate::bank::handle::AskBankError;
 use crate::base::error_code::ErrorCode;
+use crate::base::id::OrderId;
 use crate::dto::orders::{CaptureMethod, Failure, OrderStatus, PaymentMethod};
 use crate::service::Service;
 use crate::service::error::Problem;
@@ -15,7 +16,7 @@ use crate::service::safety::projection;
 use crate::service::safety::recovery_records::Fact;
 use crate::storage::db::holds::convert;
 use crate::storage::db::orders::offline::{Change, REFUNDS, Refund, RefundKind};
-use crate::storage::db::orders::{self, Id, Order, Payment, Source, State};
+use crate::storage::db::orders::{self, Order, Payment, Source, State};
 use crate::storage::db::payment_links::DEACTIVATED;
 use hundi_journal::account::CustomerId;
 use hundi_journal::bank::HandleError;
@@ -73,7 +74,7 @@ pub(crate) fn is_order(hold: &Hold) -> bool {
 }
 
 /// Reads an order, after recording any expiry that is due.
-pub(crate) async fn load(app: &Service, id: Id) -> Result<Option<Order>, Problem> {
+pub(crate) async fn load(app: &Service, id: OrderId) -> Result<Option<Order>, Problem> {
     versioned::update(|| async {
         let stored = projection::with_db(app, move |db| orders::find(db, &id)).await?;
         let Some(order) = retain_journalled(app, Vec::from_iter(stored)).await?.pop() else {
@@ -146,7 +147,7 @@ async fn is_link_deactivated(app: &Service, state: &State) -> Result<bool, Probl
     let (Some(link), OrderStatus::Open) = (state.payment_link, state.status) else {
         return Ok(false);
     };
-    Ok(app.with_db(move |db| DEACTIVATED.get(db, &link)).await?.is_some())
+    Ok(app.with_db(move |db| DEACTIVATED.get(db, &link.0)).await?.is_some())
 }
 
 /// Returns the ledger's current time, or `None` if the ledger is halted or its disk is full.

@@ -206,7 +206,7 @@ async fn open_review(
     matter: ReviewCause,
 ) -> Result<Review, Problem> {
     let (id, Call { app, at: account, .. }) =
-        (CustomerId(call.reference_or(body.reference)?).to_string(), call);
+        (call.reference_or(body.reference)?.to_string(), call);
     let note = Some(validate::line(&body.note, "note", NOTE_CHARS_MAX)?);
     let (account, _) = manage::find(&app, &account).await?;
     let payment = match &body.payment {
@@ -315,7 +315,13 @@ pub(crate) async fn close(
 ) -> Result<Review, Problem> {
     let review = load_review(&app, &id).await?;
     if review.matter == ReviewCause::Held {
-        held_payments::decide(&app, &review, state == State::Cleared, Actor::Staff(number)).await?;
+        held_payments::decide(
+            &app,
+            &review,
+            state == State::Cleared,
+            Actor::Staff(number.map(|it| it.0)),
+        )
+        .await?;
     } else if review.state != state {
         let account = parse(&review.account, "account")?;
         let closed = Review { state, closed: Some(app.clock.now()), name: String::new(), ..review };

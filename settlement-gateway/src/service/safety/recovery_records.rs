@@ -12,6 +12,7 @@ pub(crate) use import::import;
 
 use super::projection::catch_up;
 use crate::base::error_code::ErrorCode;
+use crate::base::id::{AliasId, PaymentLinkId};
 use crate::dto::customer_details::Pause;
 use crate::dto::guardians::Allowance;
 use crate::dto::kill_switches::{Group, PaymentFeature};
@@ -42,8 +43,6 @@ const REVOKED_MAX: usize = 24;
 /// 1,024 bytes.
 const TOKENS_MAX: usize = 9;
 
-type Id = [u8; 16];
-
 /// A recovery record: a database change that is also stored in the journal, to survive a restore. A
 /// variant's index is stored as its `kind`, so only append variants, here and in every nested enum.
 ///
@@ -73,19 +72,19 @@ pub(crate) enum Fact {
     },
     /// A secret of an API key was rotated out, and is valid until `ends`.
     SecretRetired {
-        key: Id,
-        fingerprint: Id,
+        key: [u8; 16],
+        fingerprint: [u8; 16],
         ends: u64,
     },
     Staff {
-        member: Id,
+        member: [u8; 16],
         role: Role,
         ended: u64,
     },
     /// Identifies a customer's valid login by its creation time, `since`, because a later login can
     /// reuse the `holder` ID. A stored login with any other creation time is revoked.
     Login {
-        holder: Id,
+        holder: [u8; 16],
         since: Option<u64>,
     },
     Access {
@@ -93,7 +92,7 @@ pub(crate) enum Fact {
         access: Access,
     },
     Tier {
-        holder: Id,
+        holder: [u8; 16],
         tier: u8,
     },
     Shop {
@@ -101,13 +100,13 @@ pub(crate) enum Fact {
         checked: Option<u64>,
     },
     Guardian {
-        ward: Id,
-        guardian: Option<Id>,
+        ward: [u8; 16],
+        guardian: Option<[u8; 16]>,
         at: u64,
     },
     Allowance {
-        ward: Id,
-        guardian: Id,
+        ward: [u8; 16],
+        guardian: [u8; 16],
         allowance: Allowance,
     },
     Till(tills::TillFact),
@@ -119,13 +118,13 @@ pub(crate) enum Fact {
     },
     TillCash {
         till: CustomerId,
-        reference: Id,
+        reference: [u8; 16],
     },
     TokensIssued {
         tokens: Vec<Token>,
     },
     TokenSpent {
-        id: Id,
+        id: [u8; 16],
         reported: Option<u64>,
         is_taken: bool,
     },
@@ -139,7 +138,7 @@ pub(crate) enum Fact {
     RefundKey(RefundKey),
     /// A voucher batch was cancelled. It then pays only for vouchers that shops accepted offline.
     SheetCancelled {
-        reference: Id,
+        reference: [u8; 16],
     },
     /// A change to a delegation or a minor's guardianship, or a payment under one.
     Mandate(mandate_log::Entry),
@@ -151,11 +150,11 @@ pub(crate) enum Fact {
     /// Binds a handle, identified by its hash, to a payment alias.
     AliasClaimed(Claim),
     AliasRevoked {
-        alias: Id,
+        alias: AliasId,
     },
     /// A consent to share statements was withdrawn or has expired.
     ConsentEnded {
-        id: Id,
+        id: [u8; 16],
     },
     /// Assigns a device key to a delegate who pays from another customer's account. Written before
     /// the key is enrolled.
@@ -167,7 +166,7 @@ pub(crate) enum Fact {
     Order(Box<orders::State>),
     /// A payment link was deactivated and accepts no more payments.
     LinkDeactivated {
-        link: Id,
+        link: PaymentLinkId,
     },
     /// Assigns a virtual checkout terminal to a merchant's account. Written before the terminal is
     /// enrolled.
@@ -185,11 +184,11 @@ pub(crate) enum Fact {
 #[derive(Clone, Copy, Debug, PartialEq, Eq, BorshSerialize, BorshDeserialize)]
 pub(crate) enum Access {
     Assigned {
-        holder: Id,
+        holder: [u8; 16],
     },
     /// The account was detached from its login and assigned to a new customer record.
     Released {
-        person: Id,
+        person: [u8; 16],
     },
     /// The account's login is revoked, and its devices cannot log in either.
     Blocked,
@@ -223,7 +222,7 @@ impl Fact {
             Self::Tier { holder, .. } => ("tier", holder.to_vec()),
             Self::Shop { account, .. } => ("shop", account.0.to_vec()),
             Self::Category { account, .. } => ("category", account.0.to_vec()),
-            Self::Mandate(entry) => (entry.change.setting()?, entry.mandate.to_vec()),
+            Self::Mandate(entry) => (entry.change.setting()?, entry.mandate.0.to_vec()),
             Self::Guardian { ward, .. } => ("guardian", ward.to_vec()),
             Self::Allowance { ward, guardian, .. } => ("allowance", [*ward, *guardian].concat()),
             Self::Toggled { component, .. } => ("toggle", codec::encode(component)),
@@ -292,7 +291,7 @@ impl Fact {
         }
     }
 
-    pub(crate) fn encode(&self, id: Id, at_micros: u64) -> StoredFact {
+    pub(crate) fn encode(&self, id: [u8; 16], at_micros: u64) -> StoredFact {
         let mut data = codec::encode(self);
         let kind = data.remove(0).into();
         StoredFact { id, at_micros, kind, data }

@@ -4,6 +4,7 @@
 pub(crate) mod offline;
 
 use crate::base::error_code::ErrorCode;
+use crate::base::id::OperationId;
 use crate::base::payment_id::PaymentId;
 use crate::dto::orders::{OrderAnswers, OrderResponse, OrderStatus, PayOrder};
 use crate::dto::risk::State;
@@ -69,7 +70,8 @@ pub(crate) async fn pay(
     }
     let by = Arc::new(demo_customer(app, outcome.payer().login).await?);
     // An order is paid at most once, so a retry is safe under a new idempotency key.
-    let call = Call { app: Arc::clone(app), by, at: id.to_owned(), number: Some(random()?) };
+    let number = Some(OperationId(random()?));
+    let call = Call { app: Arc::clone(app), by, at: id.to_owned(), number };
     let answers =
         OrderAnswers { name: Some("Test payer".to_owned()), note: Some("Test note".to_owned()) };
     orders::pay::pay(call, PayOrder { answers: Some(answers), ..PayOrder::default() }).await?;

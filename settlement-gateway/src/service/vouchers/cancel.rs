@@ -56,13 +56,13 @@ pub(super) async fn cancel(
 pub(super) async fn cancel_by_staff(
     Call { app, at: sheet, number, .. }: Call,
 ) -> Result<SheetResponse, Problem> {
-    cancel(&app, find_sheet(&app, &sheet).await?, Actor::Staff(number)).await
+    cancel(&app, find_sheet(&app, &sheet).await?, Actor::Staff(number.map(|it| it.0))).await
 }
 
 pub(super) async fn void_by_staff(
     Call { app, at: sheet, number, .. }: Call,
 ) -> Result<SheetResponse, Problem> {
-    super::void(&app, find_sheet(&app, &sheet).await?, Actor::Staff(number)).await
+    super::void(&app, find_sheet(&app, &sheet).await?, Actor::Staff(number.map(|it| it.0))).await
 }
 
 /// Records a shop's attempt to redeem a voucher after its funds were refunded, which leaves the

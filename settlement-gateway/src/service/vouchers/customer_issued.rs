@@ -59,7 +59,7 @@ const VALIDITY_SECONDS: (u64, u64) = (86_400, 31 * 86_400);
 const LISTED_MAX: usize = 50;
 
 async fn create_voucher(call: Call, body: MakeVoucher) -> Result<SheetResponse, Problem> {
-    let (reference, Call { app, by: me, .. }) = (call.reference_or(None)?, call);
+    let (reference, Call { app, by: me, .. }) = (call.reference_or(None)?.0, call);
     let bound_to =
         body.bound_to.as_deref().map(|it| parse_author(&app, it)).transpose()?.map(|it| it.key);
     let write = || issue(&app, &me, reference, &body, bound_to);

@@ -5,37 +5,36 @@
 use super::Database;
 use super::collections::Collection;
 use super::rows::SqlStatement;
+use crate::base::id::{AliasId, OperationId};
 use crate::dto::aliases::AliasScope;
 use crate::storage::journal::StoreError;
 use borsh::{BorshDeserialize, BorshSerialize};
 use serde::{Deserialize, Serialize};
-
-pub(crate) type Id = [u8; 16];
 
 /// Every handle ever claimed, by digest, grouped by alias. Claims outlive their customer, so that a
 /// handle is never reassigned.
 pub(crate) const CLAIMS: Collection<Claim> = Collection::of("alias claim");
 const REVOKED: Collection<bool> = Collection::of("alias revoked");
 /// The IDs of the aliases that are not revoked, grouped by account.
-const LISTED: Collection<Id> = Collection::of("alias of account");
+const LISTED: Collection<AliasId> = Collection::of("alias of account");
 /// The text of each handle, keyed by [`Claim::request`] and indexed by account.
 pub(crate) const SPELLINGS: Collection<String> = Collection::of("alias spelling");
 /// One marker for each handle that was chosen rather than generated, grouped by account.
 pub(crate) const CHOSEN: Collection<bool> = Collection::of("alias chosen");
 /// The payment reference of a single-use alias, keyed by the idempotency key of each attempt to pay
 /// it and indexed by that reference.
-pub(crate) const PAYMENT_KEYS: Collection<Id> = Collection::of("alias payment key");
+pub(crate) const PAYMENT_KEYS: Collection<[u8; 16]> = Collection::of("alias payment key");
 
 /// The terms of an alias, which never change. Stored in the journal: keep the field order.
 #[derive(
     Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize, BorshSerialize, BorshDeserialize,
 )]
 pub(crate) struct Terms {
-    pub(crate) id: Id,
-    pub(crate) account: Id,
+    pub(crate) id: AliasId,
+    pub(crate) account: [u8; 16],
     pub(crate) scope: AliasScope,
     /// An account of the only customer who may use the alias.
-    pub(crate) payer: Option<Id>,
+    pub(crate) payer: Option<[u8; 16]>,
     pub(crate) expires_at: Option<u64>,
     pub(crate) created_at: u64,
 }
@@ -45,9 +44,9 @@ pub(crate) struct Terms {
     Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize, BorshSerialize, BorshDeserialize,
 )]
 pub(crate) struct Claim {
-    pub(crate) digest: Id,
+    pub(crate) digest: [u8; 16],
     /// The operation ID of the request that created or rotated the alias.
-    pub(crate) request: Id,
+    pub(crate) request: OperationId,
     /// The number of times that the alias's handle was replaced before this claim. Only the latest
     /// handle can be paid.
     pub(crate) generation: u32,
@@ -63,28 +62,31 @@ pub(crate) struct Alias {
 pub(crate) fn claim_stmts(claim: &Claim) -> Result<Vec<SqlStatement>, StoreError> {
     let Terms { id, account, .. } = claim.terms;
     Ok(vec![
-        CLAIMS.adding(&claim.digest, Some(id), claim)?,
-        LISTED.adding(&id, Some(account), &id)?,
+        CLAIMS.adding(&claim.digest, Some(id.0), claim)?,
+        LISTED.adding(&id.0, Some(account), &id)?,
     ])
 }
 
-pub(crate) fn revoke_stmts(id: &Id) -> Result<Vec<SqlStatement>, StoreError> {
-    Ok(vec![REVOKED.adding(id, None, &true)?, LISTED.forgetting(id)])
+pub(crate) fn revoke_stmts(id: &AliasId) -> Result<Vec<SqlStatement>, StoreError> {
+    Ok(vec![REVOKED.adding(&id.0, None, &true)?, LISTED.forgetting(&id.0)])
 }
 
-pub(crate) fn find(db: &dyn Database, id: &Id) -> Result<Option<Alias>, StoreError> {
-    let latest = CLAIMS.about(db, id)?.into_iter().max_by_key(|it| (it.generation, it.digest));
-    let is_revoked = REVOKED.get(db, id)?.is_some();
+pub(crate) fn find(db: &dyn Database, id: &AliasId) -> Result<Option<Alias>, StoreError> {
+    let latest = CLAIMS.about(db, &id.0)?.into_iter().max_by_key(|it| (it.generation, it.digest));
+    let is_revoked = REVOKED.get(db, &id.0)?.is_some();
     Ok(latest.map(|current| Alias { current, is_revoked }))
 }
 
 /// Finds the alias that has or once had this handle.
-pub(crate) fn find_by_handle(db: &dyn Database, digest: &Id) -> Result<Option<Alias>, StoreError> {
+pub(crate) fn find_by_handle(
+    db: &dyn Database,
+    digest: &[u8; 16],
+) -> Result<Option<Alias>, StoreError> {
     CLAIMS.get(db, digest)?.map_or(Ok(None), |claim| find(db, &claim.terms.id))
 }
 
 /// Lists the accounts' aliases that are not revoked, newest first.
-pub(crate) fn list(db: &dyn Database, accounts: &[Id]) -> Result<Vec<Alias>, StoreError> {
+pub(crate) fn list(db: &dyn Database, accounts: &[[u8; 16]]) -> Result<Vec<Alias>, StoreError> {
     let mut all = Vec::new();
     for id in LISTED.about_any(db, accounts)? {
         all.extend(find(db, &id)?.filter(|it| !it.is_revoked));

@@ -1,7 +1,7 @@
 //! Delegate keys, which pay offline from another customer's account, and invitations to enrol one.
 
 use super::collections::Collection;
-use super::mandates::Id;
+use crate::base::id::MandateId;
 use borsh::{BorshDeserialize, BorshSerialize};
 use serde::{Deserialize, Serialize};
 
@@ -19,12 +19,12 @@ pub(crate) const INVITATIONS: Collection<KeyInvitation> = Collection::of("delega
 )]
 pub(crate) struct DelegateKey {
     pub(crate) key: [u8; 32],
-    pub(crate) mandate: Id,
+    pub(crate) mandate: MandateId,
 }
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub(crate) struct KeyInvitation {
-    pub(crate) mandate: Id,
+    pub(crate) mandate: MandateId,
     pub(crate) expires: u64,
     /// The first device key that redeemed the invitation.
     pub(crate) key: Option<[u8; 32]>,

@@ -57,7 +57,8 @@ pub(crate) fn delegate_keys(
     db: &dyn Database,
     accounts: &BTreeSet<CustomerId>,
 ) -> Result<Vec<PublicKey>, StoreError> {
-    let keys = KEYS.about_any(db, &mandates::of_spenders(db, accounts)?)?;
+    let mandates = Vec::from_iter(mandates::of_spenders(db, accounts)?.iter().map(|it| it.0));
+    let keys = KEYS.about_any(db, &mandates)?;
     Ok(keys.into_iter().map(|it| PublicKey(it.key)).collect())
 }
 

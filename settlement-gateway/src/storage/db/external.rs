@@ -8,6 +8,7 @@ use super::collections::Collection;
 use super::feed::Notice;
 use super::rows::SqlStatement;
 use crate::base::house::settlement_reference;
+use crate::base::id::ExternalPaymentId;
 use crate::base::payment_id::PaymentId;
 use crate::dto::external::{Kind, Reason, Status};
 use crate::storage::journal::StoreError;
@@ -21,8 +22,6 @@ use hundi_rails::{Destination, Money};
 use serde::{Deserialize, Serialize};
 use std::collections::BTreeMap;
 
-pub(crate) type Id = [u8; 16];
-
 /// External payment states, keyed by ID. The ID is also the secondary key, so that several can be
 /// read in one query.
 pub(crate) const PAYMENTS: Collection<State> = Collection::of("external payment");
@@ -30,12 +29,12 @@ pub(crate) const PAYMENTS: Collection<State> = Collection::of("external payment"
 pub(crate) const DETAILS: Collection<Details> = Collection::of("external details");
 /// Index of all external payments, keyed by [`State::position`], with their account as the
 /// secondary key.
-pub(crate) const INDEX: Collection<Id> = Collection::of("external index");
+pub(crate) const INDEX: Collection<ExternalPaymentId> = Collection::of("external index");
 /// Index of the external payments under review, keyed like `INDEX`.
-pub(crate) const REVIEWS: Collection<Id> = Collection::of("external review");
+pub(crate) const REVIEWS: Collection<ExternalPaymentId> = Collection::of("external review");
 /// IDs of currency-converted payments within this bank, keyed by the reference of their second
 /// posting (exchange account to payee).
-const SECOND_LEGS: Collection<Id> = Collection::of("exchange leg");
+const SECOND_LEGS: Collection<ExternalPaymentId> = Collection::of("exchange leg");
 /// Price quotes. A quote's ID begins with its expiry time, so that old ones can be deleted by
 /// range.
 pub(crate) const QUOTES: Collection<Quote> = Collection::of("quote");
@@ -44,9 +43,9 @@ pub(crate) const QUOTES: Collection<Quote> = Collection::of("quote");
 /// personal data.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, BorshSerialize, BorshDeserialize)]
 pub(crate) struct State {
-    pub(crate) id: Id,
+    pub(crate) id: ExternalPaymentId,
     pub(crate) version: u32,
-    pub(crate) quote: Id,
+    pub(crate) quote: [u8; 16],
     pub(crate) created_micros: u64,
     pub(crate) changed_micros: u64,
     pub(crate) status: Status,
@@ -65,7 +64,7 @@ pub(crate) struct State {
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, BorshSerialize, BorshDeserialize)]
 pub(crate) struct Terms {
     pub(crate) kind: Kind,
-    pub(crate) account: Id,
+    pub(crate) account: [u8; 16],
     /// The account's currency.
     pub(crate) currency: String,
     /// The amount without fees, in the account's currency.
@@ -76,7 +75,7 @@ pub(crate) struct Terms {
     pub(crate) receive_minor: u64,
     pub(crate) rate: Option<String>,
     /// The payee's account, if the payee is a customer of this bank.
-    pub(crate) payee: Option<Id>,
+    pub(crate) payee: Option<[u8; 16]>,
 }
 
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, BorshSerialize, BorshDeserialize)]
@@ -113,7 +112,7 @@ pub(crate) struct Quote {
     pub(crate) routes: Vec<Route>,
     pub(crate) details: Details,
     /// The ID of the payment that has used this quote, if any.
-    pub(crate) used_by: Option<Id>,
+    pub(crate) used_by: Option<ExternalPaymentId>,
 }
 
 impl Terms {
@@ -123,7 +122,7 @@ impl Terms {
 }
 
 impl State {
-    pub(crate) fn record_id(&self) -> Id {
+    pub(crate) fn record_id(&self) -> [u8; 16] {
         let key = codec::encode(&(self.id, self.version));
         let hash = blake3::derive_key("hundi 2026 external payment version", &key);
         std::array::from_fn(|at| hash[at])
@@ -160,22 +159,22 @@ impl State {
         Money { currency: receive_currency.clone(), minor }
     }
 
-    pub(crate) fn settlement_reference(&self) -> Id {
-        settlement_reference(&self.id, self.created_micros)
+    pub(crate) fn settlement_reference(&self) -> [u8; 16] {
+        settlement_reference(&self.id.0, self.created_micros)
     }
 
     pub(crate) fn escrow(&self) -> EscrowId {
-        EscrowId::new(&self.id, 0)
+        EscrowId::new(&self.id.0, 0)
     }
 
     /// Returns the key of the payment's details. It includes the quote ID, so that a racing request
     /// with the same idempotency key and another quote cannot redirect the payment.
     pub(crate) fn details_key(&self) -> Vec<u8> {
-        [self.id, self.quote].concat()
+        [self.id.0, self.quote].concat()
     }
 
     pub(crate) fn position(&self) -> Vec<u8> {
-        [&self.created_micros.to_be_bytes()[..], &self.id].concat()
+        [&self.created_micros.to_be_bytes()[..], &self.id.0].concat()
     }
 }
 
@@ -187,8 +186,8 @@ pub(crate) fn version_stmts(
     state: &State,
 ) -> Result<Vec<SqlStatement>, StoreError> {
     let (id, account, position) = (state.id, Some(state.terms.account), state.position());
-    let stored = PAYMENTS.get(db, &id)?;
-    let mut all = vec![PAYMENTS.forgetting(&id), PAYMENTS.adding(&id, Some(id), state)?];
+    let stored = PAYMENTS.get(db, &id.0)?;
+    let mut all = vec![PAYMENTS.forgetting(&id.0), PAYMENTS.adding(&id.0, Some(id.0), state)?];
     if let Some(old) = stored.as_ref().map(State::position) {
         all.extend([INDEX.forgetting(&old), REVIEWS.forgetting(&old)]);
     }
@@ -199,7 +198,7 @@ pub(crate) fn version_stmts(
     if state.status == Status::Succeeded && state.held_minor() > state.route().total_minor {
         // Reserve the payment's last partial refund number, which the journal uses to return an
         // unused fallback fee.
-        all.push(super::payments::mark_slot_stmt(&id, PARTS_MAX - 1));
+        all.push(super::payments::mark_slot_stmt(&id.0, PARTS_MAX - 1));
     }
     if state.terms.payee.is_some() && state.terms.is_converted() {
         all.push(SECOND_LEGS.adding(&state.settlement_reference(), None, &id)?);
@@ -223,7 +222,7 @@ pub(crate) fn version_stmts(
         };
         let notice = Notice {
             kind: kind.to_owned(),
-            id: PaymentId(id).to_string(),
+            id: id.to_string(),
             accounts: vec![CustomerId(state.terms.account).to_string()],
             made: state.changed_micros,
             after: event.number,
@@ -242,29 +241,32 @@ pub(crate) fn version_stmts(
             };
             statements.push(leg.insert_stmt()?);
         }
-        all.extend(super::orders::project::unless_announced(db, event, &id, statements)?);
+        all.extend(super::orders::project::unless_announced(db, event, &id.0, statements)?);
     }
     Ok(all)
 }
 
 /// Returns the type of the external payment to which a posting belongs.
-pub(crate) fn kind_of(db: &dyn Database, reference: &Id) -> Result<Option<Kind>, StoreError> {
-    let id = SECOND_LEGS.get(db, reference)?.unwrap_or(*reference);
-    Ok(PAYMENTS.get(db, &id)?.map(|it| it.terms.kind))
+pub(crate) fn kind_of(db: &dyn Database, reference: &[u8; 16]) -> Result<Option<Kind>, StoreError> {
+    let id = SECOND_LEGS.get(db, reference)?.unwrap_or(ExternalPaymentId(*reference));
+    Ok(PAYMENTS.get(db, &id.0)?.map(|it| it.terms.kind))
 }
 
 /// Returns the name of the real payer or payee for one of the two postings of a currency-converted
 /// payment, which otherwise show the exchange account.
-pub(crate) fn name_behind_leg(db: &dyn Database, leg: &Id) -> Result<Option<String>, StoreError> {
+pub(crate) fn name_behind_leg(
+    db: &dyn Database,
+    leg: &[u8; 16],
+) -> Result<Option<String>, StoreError> {
     let first = SECOND_LEGS.get(db, leg)?;
-    let terms = PAYMENTS.get(db, &first.unwrap_or(*leg))?.map(|it| it.terms);
+    let terms = PAYMENTS.get(db, &first.map_or(*leg, |it| it.0))?.map(|it| it.terms);
     let terms = terms.filter(|it| it.kind != Kind::Exchange);
     let party = terms.and_then(|it| if first.is_some() { Some(it.account) } else { it.payee });
     party.map_or(Ok(None), |it| Ok(db.account(&CustomerId(it))?.map(|row| row.name)))
 }
 
 /// Returns the name of a payment's other party.
-pub(crate) fn party_name(db: &dyn Database, id: &Id) -> Result<Option<String>, StoreError> {
+pub(crate) fn party_name(db: &dyn Database, id: &[u8; 16]) -> Result<Option<String>, StoreError> {
     let Some(state) = PAYMENTS.get(db, id)? else { return Ok(None) };
     Ok(DETAILS.get(db, &state.details_key())?.map(|it| it.to_name))
 }
@@ -273,11 +275,11 @@ pub(crate) fn party_name(db: &dyn Database, id: &Id) -> Result<Option<String>, S
 /// counts against daily limits.
 pub(crate) fn released(
     db: &dyn Database,
-    references: &[Id],
-) -> Result<BTreeMap<Id, u64>, StoreError> {
+    references: &[[u8; 16]],
+) -> Result<BTreeMap<[u8; 16], u64>, StoreError> {
     let released = |it: State| match it.status {
-        Status::Failed => Some((it.id, it.held_minor())),
-        Status::Succeeded => Some((it.id, it.held_minor() - it.route().total_minor)),
+        Status::Failed => Some((it.id.0, it.held_minor())),
+        Status::Succeeded => Some((it.id.0, it.held_minor() - it.route().total_minor)),
         _ => None,
     };
     Ok(PAYMENTS.about_any(db, references)?.into_iter().filter_map(released).collect())

@@ -4,7 +4,6 @@
 use super::Database;
 use super::collections::Collection;
 use super::feed::Notice;
-use super::mandates::Id;
 use super::rows::Value;
 use crate::storage::journal::StoreError;
 use serde::{Deserialize, Serialize};
@@ -37,13 +36,13 @@ pub(crate) struct SentDigest {
     pub(crate) nonce: String,
 }
 
-fn digest_key(account: &Id, week: &str) -> Vec<u8> {
+fn digest_key(account: &[u8; 16], week: &str) -> Vec<u8> {
     [&account[..], week.as_bytes()].concat()
 }
 
 pub(crate) fn find_digest(
     db: &dyn Database,
-    account: &Id,
+    account: &[u8; 16],
     week: &str,
 ) -> Result<Option<SentDigest>, StoreError> {
     DIGESTS.get(db, &digest_key(account, week))
@@ -52,7 +51,7 @@ pub(crate) fn find_digest(
 /// Stores a digest and its feed event in one transaction, unless the week already has a digest.
 pub(crate) fn add_digest(
     db: &dyn Database,
-    account: &Id,
+    account: &[u8; 16],
     week: &str,
     digest: &SentDigest,
     event: &Notice,

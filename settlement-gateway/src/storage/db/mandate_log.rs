@@ -5,9 +5,10 @@
 
 use super::Database;
 use super::collections::Collection;
-use super::mandates::{Id, Mandate, derive_id};
+use super::mandates::{Mandate, derive_id};
 use super::payment_approvals::Decision;
 use super::rows::{SqlStatement, Value};
+use crate::base::id::{ApprovalId, MandateId};
 use crate::base::policy::Policy;
 use crate::dto::mandates::Suspension;
 use crate::storage::journal::StoreError;
@@ -22,7 +23,7 @@ pub(crate) const PAGE_ENTRIES: usize = 200;
 
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, BorshSerialize, BorshDeserialize)]
 pub(crate) struct Entry {
-    pub(crate) mandate: Id,
+    pub(crate) mandate: MandateId,
     pub(crate) at_micros: u64,
     pub(crate) change: Change,
 }
@@ -52,10 +53,10 @@ pub(crate) enum Change {
 )]
 pub(crate) struct Spend {
     /// The ID of the payment, or of the approval that was requested or decided.
-    pub(crate) reference: Id,
+    pub(crate) reference: [u8; 16],
     pub(crate) minor: u64,
-    pub(crate) payee: Option<Id>,
-    pub(crate) approval: Option<Id>,
+    pub(crate) payee: Option<[u8; 16]>,
+    pub(crate) approval: Option<ApprovalId>,
 }
 
 impl Change {
@@ -110,15 +111,15 @@ impl Entry {
     }
 }
 
-fn key(mandate: &Id, at_micros: u64, tie_breaker: Id) -> Vec<u8> {
-    [&mandate[..], &(!at_micros).to_be_bytes(), &tie_breaker].concat()
+fn key(mandate: &MandateId, at_micros: u64, tie_breaker: [u8; 16]) -> Vec<u8> {
+    [&mandate.0[..], &(!at_micros).to_be_bytes(), &tie_breaker].concat()
 }
 
 /// Returns a mandate's newest 40 log entries. It is cheaper than [`page`], because open wallets
 /// poll it.
 pub(crate) fn recent(db: &dyn Database, mandate: &Mandate) -> Result<Vec<Entry>, StoreError> {
     const RECENT: &str = "SELECT body FROM drawer WHERE kind = 'mandate log' AND id > $1 AND id <= $2 ORDER BY id LIMIT 40";
-    let range = vec![mandate.id.into(), Value::Bytes(key(&mandate.id, 0, [u8::MAX; 16]))];
+    let range = vec![mandate.id.0.into(), Value::Bytes(key(&mandate.id, 0, [u8::MAX; 16]))];
     let rows = db.select(&(RECENT, range))?.into_iter();
     rows.filter_map(|mut row| row.text()).map(|text| LOG.read(&text)).collect()
 }

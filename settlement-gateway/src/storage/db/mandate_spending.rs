@@ -5,8 +5,9 @@
 use super::Database;
 use super::collections::Collection;
 use super::mandate_log::Spend;
-use super::mandates::{Id, Mandate, derive_id};
+use super::mandates::{Mandate, derive_id};
 use super::rows::SqlStatement;
+use crate::base::id::MandateId;
 use crate::base::policy::Refusal;
 use crate::storage::journal::StoreError;
 use hundi_risk::DAY;
@@ -20,7 +21,7 @@ const RESERVED: Collection<Reservations> = Collection::of("mandate reservations"
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub(crate) struct Debit {
-    pub(crate) reference: Id,
+    pub(crate) reference: [u8; 16],
     pub(crate) minor: u64,
     pub(crate) at: u64,
 }
@@ -32,20 +33,20 @@ struct Reservations {
     version: u64,
     /// Reserved amounts by payment attempt. Each attempt has a random ID, so that a failed retry
     /// cannot release a concurrent one.
-    attempts: Vec<(Id, Debit)>,
+    attempts: Vec<([u8; 16], Debit)>,
 }
 
-fn bucket(mandate: &Id, utc_day: u64) -> Id {
-    derive_id(&[b"day", mandate, &utc_day.to_be_bytes()])
+fn bucket(mandate: &MandateId, utc_day: u64) -> [u8; 16] {
+    derive_id(&[b"day", &mandate.0, &utc_day.to_be_bytes()])
 }
 
 pub(super) fn insert_stmt(
-    mandate: &Id,
+    mandate: &MandateId,
     at: u64,
     spend: &Spend,
 ) -> Result<SqlStatement, StoreError> {
     let debit = Debit { reference: spend.reference, minor: spend.minor, at };
-    POSTED.adding(&[*mandate, spend.reference].concat(), Some(bucket(mandate, at / DAY)), &debit)
+    POSTED.adding(&[mandate.0, spend.reference].concat(), Some(bucket(mandate, at / DAY)), &debit)
 }
 
 /// Returns the reference and amount of each payment posted or reserved during `day`. The caller
@@ -53,10 +54,10 @@ pub(super) fn insert_stmt(
 /// posted.
 fn debits(
     db: &dyn Database,
-    mandate: &Id,
+    mandate: &MandateId,
     day: &Range<u64>,
     reserved: &Reservations,
-) -> Result<BTreeSet<(Id, u64)>, StoreError> {
+) -> Result<BTreeSet<([u8; 16], u64)>, StoreError> {
     let mut all: Vec<Debit> = reserved.attempts.iter().map(|(_, debit)| *debit).collect();
     for utc_day in day.start / DAY..=day.end / DAY {
         all.extend(POSTED.about(db, &bucket(mandate, utc_day))?);
@@ -68,30 +69,34 @@ fn debits(
     Ok(all.iter().map(|it| (it.reference, net(it))).collect())
 }
 
-fn sum(debits: &BTreeSet<(Id, u64)>) -> u64 {
+fn sum(debits: &BTreeSet<([u8; 16], u64)>) -> u64 {
     debits.iter().map(|(_, minor)| *minor).fold(0, u64::saturating_add)
 }
 
 /// Returns the total posted or reserved during `day`, a range of Unix seconds.
-pub(crate) fn total(db: &dyn Database, mandate: &Id, day: &Range<u64>) -> Result<u64, StoreError> {
-    let reserved = RESERVED.get(db, mandate)?.unwrap_or_default();
+pub(crate) fn total(
+    db: &dyn Database,
+    mandate: &MandateId,
+    day: &Range<u64>,
+) -> Result<u64, StoreError> {
+    let reserved = RESERVED.get(db, &mandate.0)?.unwrap_or_default();
     Ok(sum(&debits(db, mandate, day, &reserved)?))
 }
 
 pub(crate) fn contains(
     db: &dyn Database,
-    mandate: &Id,
-    reference: &Id,
+    mandate: &MandateId,
+    reference: &[u8; 16],
 ) -> Result<bool, StoreError> {
-    Ok(POSTED.get(db, &[*mandate, *reference].concat())?.is_some())
+    Ok(POSTED.get(db, &[mandate.0, *reference].concat())?.is_some())
 }
 
 /// Returns the total posted during `day`, without the payment `reference`.
 pub(crate) fn posted_except(
     db: &dyn Database,
-    mandate: &Id,
+    mandate: &MandateId,
     day: &Range<u64>,
-    reference: &Id,
+    reference: &[u8; 16],
 ) -> Result<u64, StoreError> {
     let mut others = debits(db, mandate, day, &Reservations::default())?;
     others.retain(|(it, _)| it != reference);
@@ -105,11 +110,11 @@ pub(crate) fn reserve(
     mandate: &Mandate,
     day: &Range<u64>,
     set_aside: u64,
-    (attempt, debit): (Id, Debit),
+    (attempt, debit): ([u8; 16], Debit),
 ) -> Result<Result<(), Refusal>, StoreError> {
     loop {
         let current =
-            RESERVED.add(db, &mandate.id, Some(mandate.spender), Reservations::default())?;
+            RESERVED.add(db, &mandate.id.0, Some(mandate.spender), Reservations::default())?;
         let mut others = debits(db, &mandate.id, day, &current)?;
         others.remove(&(debit.reference, debit.minor));
         if let Err(refusal) =
@@ -120,7 +125,7 @@ pub(crate) fn reserve(
         // Drop stale reservations that crashed requests left on earlier days.
         let mut new = current.retaining(|(_, it)| it.at.saturating_add(DAY) >= day.start);
         new.attempts.push((attempt, debit));
-        let stored = RESERVED.swap(db, &mandate.id, &current, &new)?;
+        let stored = RESERVED.swap(db, &mandate.id.0, &current, &new)?;
         if stored.is_some_and(|it| it.attempts.contains(&(attempt, debit))) {
             return Ok(Ok(()));
         }
@@ -128,17 +133,25 @@ pub(crate) fn reserve(
 }
 
 /// Releases a payment attempt's reservation, once the payment is rejected or recorded as posted.
-pub(crate) fn release(db: &dyn Database, mandate: &Id, attempt: Id) -> Result<(), StoreError> {
-    let mut stored = RESERVED.get(db, mandate)?;
+pub(crate) fn release(
+    db: &dyn Database,
+    mandate: &MandateId,
+    attempt: [u8; 16],
+) -> Result<(), StoreError> {
+    let mut stored = RESERVED.get(db, &mandate.0)?;
     while let Some(current) = stored.filter(|it| it.attempts.iter().any(|(id, _)| *id == attempt)) {
-        stored =
-            RESERVED.swap(db, mandate, &current, &current.retaining(|(id, _)| *id != attempt))?;
+        stored = RESERVED.swap(
+            db,
+            &mandate.0,
+            &current,
+            &current.retaining(|(id, _)| *id != attempt),
+        )?;
     }
     Ok(())
 }
 
 impl Reservations {
-    fn retaining(&self, keep: impl Fn(&(Id, Debit)) -> bool) -> Self {
+    fn retaining(&self, keep: impl Fn(&([u8; 16], Debit)) -> bool) -> Self {
         Self {
             version: self.version.wrapping_add(1),
             attempts: self.attempts.iter().copied().filter(keep).collect(),

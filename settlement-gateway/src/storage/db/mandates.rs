@@ -9,6 +9,7 @@ use super::collections::Collection;
 use super::mandate_log::{Change, Entry, Spend};
 use super::rows::SqlStatement;
 use super::{Database, customer_details, erase, mandate_spending, payment_approvals};
+use crate::base::id::MandateId;
 use crate::base::policy::{Policy, Refusal};
 use crate::dto::mandates::{Party, Suspension, Via};
 use crate::storage::journal::StoreError;
@@ -18,13 +19,11 @@ use hundi_journal::hold::EscrowId;
 use serde::{Deserialize, Serialize};
 use std::collections::{BTreeMap, BTreeSet};
 
-pub(crate) type Id = [u8; 16];
-
 const MANDATES: Collection<Mandate> = Collection::of("mandate");
 /// Mandate IDs, indexed by the account of either party.
-const BY_ACCOUNT: Collection<Id> = Collection::of("mandate party");
+const BY_ACCOUNT: Collection<MandateId> = Collection::of("mandate party");
 /// The reference and delegation of each delegated payment, indexed by reference.
-const DELEGATED: Collection<(Id, Id)> = Collection::of("delegated payment");
+const DELEGATED: Collection<([u8; 16], MandateId)> = Collection::of("delegated payment");
 /// Per mandate, the error code of the policy violation that blocks renewal of its offline limit.
 pub(crate) const OFFLINE_STOPS: Collection<String> = Collection::of("mandate offline stop");
 const CATEGORIES: Collection<u16> = Collection::of("merchant category");
@@ -36,10 +35,10 @@ pub(crate) const INVITATION_SECONDS: u64 = 7 * 86_400;
 /// not change or reorder the fields.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, BorshSerialize, BorshDeserialize)]
 pub(crate) struct Mandate {
-    pub(crate) id: Id,
+    pub(crate) id: MandateId,
     pub(crate) kind: Kind,
-    pub(crate) supervisor: Id,
-    pub(crate) spender: Id,
+    pub(crate) supervisor: [u8; 16],
+    pub(crate) spender: [u8; 16],
     pub(crate) currency: String,
     pub(crate) policy: Policy,
     pub(crate) is_mandatory: bool,
@@ -83,13 +82,13 @@ impl Mandate {
 }
 
 /// Derives an ID from `parts`, of which the first names its purpose.
-pub(crate) fn derive_id(parts: &[&[u8]]) -> Id {
+pub(crate) fn derive_id(parts: &[&[u8]]) -> [u8; 16] {
     let hash = blake3::derive_key("hundi 2026 mandate", &parts.concat());
     std::array::from_fn(|at| hash[at])
 }
 
-pub(crate) fn find(db: &dyn Database, id: &Id) -> Result<Option<Mandate>, StoreError> {
-    MANDATES.get(db, id)
+pub(crate) fn find(db: &dyn Database, id: &MandateId) -> Result<Option<Mandate>, StoreError> {
+    MANDATES.get(db, &id.0)
 }
 
 /// Lists the mandates under which these accounts spend, even after their erasure. Reads all
@@ -97,7 +96,7 @@ pub(crate) fn find(db: &dyn Database, id: &Id) -> Result<Option<Mandate>, StoreE
 pub(crate) fn of_spenders(
     db: &dyn Database,
     accounts: &BTreeSet<CustomerId>,
-) -> Result<Vec<Id>, StoreError> {
+) -> Result<Vec<MandateId>, StoreError> {
     let all = MANDATES.all(db)?.into_iter();
     Ok(all.filter(|it| accounts.contains(&CustomerId(it.spender))).map(|it| it.id).collect())
 }
@@ -109,13 +108,13 @@ pub(super) fn erase_areas(db: &dyn Database, accounts: &[CustomerId]) -> Result<
         if old.policy.area.is_some() && accounts.contains(&CustomerId(old.spender)) {
             let new =
                 Mandate { policy: Policy { area: None, ..old.policy.clone() }, ..old.clone() };
-            MANDATES.replace(db, &old.id, &old, &new)?;
+            MANDATES.replace(db, &old.id.0, &old, &new)?;
         }
     }
     Ok(())
 }
 
-pub(crate) fn accepted_ids(db: &dyn Database) -> Result<Vec<Id>, StoreError> {
+pub(crate) fn accepted_ids(db: &dyn Database) -> Result<Vec<MandateId>, StoreError> {
     Ok(MANDATES
         .all(db)?
         .iter()
@@ -131,7 +130,7 @@ pub(crate) fn of_accounts(
 ) -> Result<Vec<Mandate>, StoreError> {
     let mut ids = Vec::new();
     for account in accounts {
-        ids.extend(BY_ACCOUNT.about(db, &account.0)?);
+        ids.extend(BY_ACCOUNT.about(db, &account.0)?.iter().map(|it| it.0));
     }
     ids.sort_unstable();
     ids.dedup();
@@ -139,7 +138,7 @@ pub(crate) fn of_accounts(
 }
 
 /// Lists the accounts that have ever supervised an accepted mandate.
-pub(crate) fn supervisors(db: &dyn Database) -> Result<BTreeSet<Id>, StoreError> {
+pub(crate) fn supervisors(db: &dyn Database) -> Result<BTreeSet<[u8; 16]>, StoreError> {
     let (mut found, mut page) = (BTreeSet::new(), MANDATES.after(db, &[])?);
     while let Some((last, _)) = page.last() {
         found.extend(
@@ -177,7 +176,7 @@ pub(crate) fn person_accounts(
     Ok(all)
 }
 
-pub(crate) fn party(db: &dyn Database, account: Id) -> Result<Party, StoreError> {
+pub(crate) fn party(db: &dyn Database, account: [u8; 16]) -> Result<Party, StoreError> {
     let name = db.account(&CustomerId(account))?.map(|row| row.name).unwrap_or_default();
     Ok(Party { account: CustomerId(account).to_string(), name })
 }
@@ -185,15 +184,18 @@ pub(crate) fn party(db: &dyn Database, account: Id) -> Result<Party, StoreError>
 /// Returns the delegation under which a payment was made, if any.
 pub(crate) fn delegation_of(
     db: &dyn Database,
-    reference: &Id,
+    reference: &[u8; 16],
 ) -> Result<Option<Mandate>, StoreError> {
     DELEGATED.get(db, reference)?.map_or(Ok(None), |(_, id)| find(db, &id))
 }
 
 /// Returns the account owner and the delegate for each of these payments that a delegate made, by
 /// payment reference.
-pub(crate) fn via(db: &dyn Database, references: &[Id]) -> Result<BTreeMap<Id, Via>, StoreError> {
-    let mut by_mandate = BTreeMap::<Id, Vec<Id>>::new();
+pub(crate) fn via(
+    db: &dyn Database,
+    references: &[[u8; 16]],
+) -> Result<BTreeMap<[u8; 16], Via>, StoreError> {
+    let mut by_mandate = BTreeMap::<MandateId, Vec<[u8; 16]>>::new();
     for (reference, id) in DELEGATED.about_any(db, references)? {
         by_mandate.entry(id).or_default().push(reference);
     }
@@ -201,7 +203,7 @@ pub(crate) fn via(db: &dyn Database, references: &[Id]) -> Result<BTreeMap<Id, V
     for (id, references) in by_mandate {
         let Some(mandate) = find(db, &id)? else { continue };
         let via = Via {
-            delegation: CustomerId(id).to_string(),
+            delegation: id.to_string(),
             owner_name: party(db, mandate.supervisor)?.name,
             delegate_name: party(db, mandate.spender)?.name,
         };
@@ -256,9 +258,10 @@ pub(crate) fn apply_stmts(
         policy.area = None;
     }
     if let Change::Invited(new) = &entry.change {
-        let index = |account: Id| BY_ACCOUNT.adding(&[account, id].concat(), Some(account), &id);
+        let index =
+            |account: [u8; 16]| BY_ACCOUNT.adding(&[account, id.0].concat(), Some(account), &id);
         return Ok(vec![
-            MANDATES.adding(&id, Some(id), new)?,
+            MANDATES.adding(&id.0, Some(id.0), new)?,
             index(new.supervisor)?,
             index(new.spender)?,
             entry.insert_stmt(new)?,
@@ -273,17 +276,17 @@ pub(crate) fn apply_stmts(
         {
             return Ok(Vec::new());
         }
-        Change::Policy(_) => statements.push(OFFLINE_STOPS.forgetting(&id)),
+        Change::Policy(_) => statements.push(OFFLINE_STOPS.forgetting(&id.0)),
         // Block offline renewals after a policy violation, except for paying while suspended, which
         // an offline phone cannot know about.
         Change::Violated(_, code) if code != Refusal::Suspended.code().as_str() => {
-            statements.push(OFFLINE_STOPS.adding(&id, None, code)?)
+            statements.push(OFFLINE_STOPS.adding(&id.0, None, code)?)
         }
         Change::Paid(spend) => {
             statements.push(mandate_spending::insert_stmt(&id, entry.at(), spend)?);
             if let Some(approval) = spend.approval {
                 statements.push(payment_approvals::PAYMENTS.adding(
-                    &approval,
+                    &approval.0,
                     None,
                     &spend.reference,
                 )?);
@@ -303,7 +306,8 @@ pub(crate) fn apply_stmts(
     }
     replay(&mut mandate, &entry);
     if mandate != before {
-        statements.extend([MANDATES.forgetting(&id), MANDATES.adding(&id, Some(id), &mandate)?]);
+        statements
+            .extend([MANDATES.forgetting(&id.0), MANDATES.adding(&id.0, Some(id.0), &mandate)?]);
     }
     Ok(statements)
 }

@@ -9,6 +9,7 @@ pub(crate) mod project;
 use super::Database;
 use super::collections::Collection;
 use crate::base::bounds::MEMO_CHARS_MAX;
+use crate::base::id::{OperationId, OrderId, PaymentLinkId};
 use crate::base::payment_id::PaymentId;
 use crate::base::text::one_line;
 use crate::dto::orders::{
@@ -22,12 +23,10 @@ use hundi_ledger::id::Hash;
 use serde::{Deserialize, Serialize};
 use std::collections::{BTreeMap, BTreeSet};
 
-pub(crate) type Id = [u8; 16];
-
 const ORDERS: Collection<Order> = Collection::of("order");
 pub(crate) const DETAILS: Collection<Details> = Collection::of("order details");
 /// Order IDs by idempotency key.
-pub(crate) const KEYS: Collection<Id> = Collection::of("order key");
+pub(crate) const KEYS: Collection<OrderId> = Collection::of("order key");
 /// Payments of orders, keyed by escrow account, offline payment ID or offline refund, and indexed
 /// by the payer's reference.
 const ATTEMPTS: Collection<Attempt> = Collection::of("order attempt");
@@ -35,19 +34,19 @@ const ATTEMPTS: Collection<Attempt> = Collection::of("order attempt");
 /// One version of an order. It is stored in the journal: do not change its fields or their order.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, BorshSerialize, BorshDeserialize)]
 pub(crate) struct State {
-    pub(crate) id: Id,
+    pub(crate) id: OrderId,
     /// Version number, starting at 0. The journal accepts each version of an order once.
     pub(crate) version: u32,
     /// The hash of the idempotency key that created the order.
-    pub(crate) key: Id,
+    pub(crate) key: OperationId,
     /// The merchant's account.
-    pub(crate) account: Id,
+    pub(crate) account: [u8; 16],
     pub(crate) currency: String,
     pub(crate) amount_minor: u64,
     pub(crate) capture_method: CaptureMethod,
     pub(crate) payment_methods: Vec<PaymentMethod>,
-    pub(crate) till: Option<Id>,
-    pub(crate) payment_link: Option<Id>,
+    pub(crate) till: Option<[u8; 16]>,
+    pub(crate) payment_link: Option<PaymentLinkId>,
     pub(crate) created_micros: u64,
     pub(crate) changed_micros: u64,
     pub(crate) expires_at: u64,
@@ -58,7 +57,7 @@ pub(crate) struct State {
     pub(crate) failure: Option<Failure>,
     /// The reference of the last declined payment attempt, so that its retries emit no further feed
     /// events.
-    pub(crate) refused: Option<Id>,
+    pub(crate) refused: Option<OperationId>,
     pub(crate) captured_minor: u64,
     pub(crate) paid_at: Option<u64>,
     pub(crate) refunded_offline_minor: u64,
@@ -72,7 +71,7 @@ pub(crate) struct State {
 pub(crate) struct Payment {
     pub(crate) source: Source,
     /// The payer's account. `None` for an offline payer at another bank.
-    pub(crate) payer: Option<Id>,
+    pub(crate) payer: Option<[u8; 16]>,
     pub(crate) method: PaymentMethod,
     /// Whether the payment was held for risk review, and has not been cleared.
     pub(crate) needs_review: bool,
@@ -82,7 +81,7 @@ pub(crate) struct Payment {
     Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize, BorshSerialize, BorshDeserialize,
 )]
 pub(crate) enum Source {
-    Hold { reference: Id, deadline: u64 },
+    Hold { reference: [u8; 16], deadline: u64 },
     Offline { entry: [u8; 32] },
 }
 
@@ -90,7 +89,7 @@ pub(crate) enum Source {
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub(crate) struct Details {
     /// The hash of the creating request. `None` if the details were lost.
-    pub(crate) fingerprint: Option<Id>,
+    pub(crate) fingerprint: Option<[u8; 16]>,
     pub(crate) reference: Option<String>,
     pub(crate) description: Option<String>,
     pub(crate) items: Vec<OrderItem>,
@@ -117,7 +116,7 @@ pub(crate) struct Order {
 /// A payment towards an order, even if it was later returned to the payer.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub(crate) struct Attempt {
-    pub(crate) order: Id,
+    pub(crate) order: OrderId,
     pub(crate) payment: Payment,
     /// The amount that returned to the payer without being captured.
     released_minor: u64,
@@ -136,8 +135,8 @@ impl State {
     }
 
     /// Returns the ID of this version's journal record.
-    pub(crate) fn record_id(&self) -> Id {
-        derive_id(&[b"version", &self.id, &self.version.to_be_bytes()])
+    pub(crate) fn record_id(&self) -> [u8; 16] {
+        derive_id(&[b"version", &self.id.0, &self.version.to_be_bytes()])
     }
 
     /// Returns the order's payment, unless it was returned to the payer without being captured.
@@ -170,7 +169,7 @@ impl State {
 }
 
 impl Payment {
-    pub(crate) fn offline(entry: [u8; 32], payer: Option<Id>) -> Self {
+    pub(crate) fn offline(entry: [u8; 32], payer: Option<[u8; 16]>) -> Self {
         let source = Source::Offline { entry };
         Self { source, payer, method: PaymentMethod::Offline, needs_review: false }
     }
@@ -184,7 +183,7 @@ impl Payment {
     }
 
     /// Returns the payer's reference for the payment, or `None` if it was made offline.
-    pub(crate) fn reference(&self) -> Option<Id> {
+    pub(crate) fn reference(&self) -> Option<[u8; 16]> {
         if let Source::Hold { reference, .. } = self.source { Some(reference) } else { None }
     }
 }
@@ -207,21 +206,21 @@ impl Order {
         let Details { reference, description, .. } = &self.details;
         let parts: Vec<&str> = reference.iter().chain(description).map(String::as_str).collect();
         if parts.is_empty() {
-            return format!("Order {}", PaymentId(self.state.id));
+            return format!("Order {}", self.state.id);
         }
         one_line(&parts.join(": ")).chars().take(MEMO_CHARS_MAX).collect()
     }
 }
 
-pub(crate) fn derive_id(parts: &[&[u8]]) -> Id {
+pub(crate) fn derive_id(parts: &[&[u8]]) -> [u8; 16] {
     let hash = blake3::derive_key("hundi 2026 order", &parts.concat());
     std::array::from_fn(|at| hash[at])
 }
 
 /// Reads an order, as of the last journal event applied to the database.
-pub(crate) fn find(db: &dyn Database, id: &Id) -> Result<Option<Order>, StoreError> {
-    let Some(order) = ORDERS.get(db, id)? else { return Ok(None) };
-    Ok(Some(Order { details: DETAILS.get(db, id)?.unwrap_or_default(), ..order }))
+pub(crate) fn find(db: &dyn Database, id: &OrderId) -> Result<Option<Order>, StoreError> {
+    let Some(order) = ORDERS.get(db, &id.0)? else { return Ok(None) };
+    Ok(Some(Order { details: DETAILS.get(db, &id.0)?.unwrap_or_default(), ..order }))
 }
 
 /// Finds a payment towards an order by its escrow account or its offline payment ID.
@@ -239,10 +238,10 @@ pub(crate) fn for_payment(db: &dyn Database, key: &[u8]) -> Result<Option<Order>
 pub(super) fn online_payments(
     db: &dyn Database,
     shop: &CustomerId,
-) -> Result<Vec<(CustomerId, Id)>, StoreError> {
+) -> Result<Vec<(CustomerId, [u8; 16])>, StoreError> {
     let orders = BTreeSet::from_iter(DETAILS.ids(db, &shop.0)?);
     let all = if orders.is_empty() { Vec::new() } else { ATTEMPTS.all(db)? };
-    let own = all.into_iter().filter(|it| orders.contains(&it.order[..]));
+    let own = all.into_iter().filter(|it| orders.contains(&it.order.0[..]));
     Ok(own.filter_map(|it| it.payment.payer.map(CustomerId).zip(it.payment.reference())).collect())
 }
 
@@ -250,8 +249,8 @@ pub(super) fn online_payments(
 /// against daily limits.
 pub(crate) fn released(
     db: &dyn Database,
-    references: &[Id],
-) -> Result<BTreeMap<Id, u64>, StoreError> {
+    references: &[[u8; 16]],
+) -> Result<BTreeMap<[u8; 16], u64>, StoreError> {
     let attempts = ATTEMPTS.about_any(db, references)?.into_iter();
     let orders = attempts.filter_map(|it| Some((it.payment.reference()?, it.released_minor)));
     Ok(orders.chain(super::external::released(db, references)?).collect())

@@ -5,7 +5,7 @@
 use super::Database;
 use super::collections::Collection;
 use super::mandate_log::Spend;
-use super::mandates::Id;
+use crate::base::id::{ApprovalId, MandateId};
 use crate::storage::journal::StoreError;
 use borsh::{BorshDeserialize, BorshSerialize};
 use serde::{Deserialize, Serialize};
@@ -15,18 +15,18 @@ use serde_json::Value;
 pub(crate) const APPROVALS: Collection<Approval> = Collection::of("payment approval");
 pub(crate) const DECISIONS: Collection<Decision> = Collection::of("payment approval decision");
 /// The reference of the payment made under each approval.
-pub(crate) const PAYMENTS: Collection<Id> = Collection::of("payment approval payment");
+pub(crate) const PAYMENTS: Collection<[u8; 16]> = Collection::of("payment approval payment");
 
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub(crate) struct Approval {
     /// The ID derived from the spender's idempotency key.
-    pub(crate) id: Id,
-    pub(crate) mandate: Id,
+    pub(crate) id: ApprovalId,
+    pub(crate) mandate: MandateId,
     /// The account with which the delegate or minor was logged in when requesting approval.
-    pub(crate) requester: Id,
+    pub(crate) requester: [u8; 16],
     /// The body of the payment request, which runs again once it is approved.
     pub(crate) request: Value,
-    pub(crate) payee: Id,
+    pub(crate) payee: [u8; 16],
     pub(crate) amount_minor: u64,
     pub(crate) memo: Option<String>,
     pub(crate) reason: String,
@@ -39,7 +39,7 @@ pub(crate) struct Approval {
 impl Approval {
     pub(crate) fn spend(&self) -> Spend {
         Spend {
-            reference: self.id,
+            reference: self.id.0,
             minor: self.amount_minor,
             payee: Some(self.payee),
             approval: Some(self.id),
@@ -69,6 +69,6 @@ impl Decision {
     }
 }
 
-pub(crate) fn find(db: &dyn Database, id: &Id) -> Result<Option<Approval>, StoreError> {
-    APPROVALS.get(db, id)
+pub(crate) fn find(db: &dyn Database, id: &ApprovalId) -> Result<Option<Approval>, StoreError> {
+    APPROVALS.get(db, &id.0)
 }

@@ -2,7 +2,8 @@
 
 use super::Database;
 use super::collections::Collection;
-use super::orders::{Details, Id};
+use super::orders::Details;
+use crate::base::id::PaymentLinkId;
 use crate::dto::orders::{CaptureMethod, PaymentMethod};
 use crate::storage::journal::StoreError;
 use serde::{Deserialize, Serialize};
@@ -11,12 +12,12 @@ pub(crate) const LINKS: Collection<Link> = Collection::of("payment link");
 /// The payment links that have been deactivated, derived from the journal.
 pub(crate) const DEACTIVATED: Collection<bool> = Collection::of("payment link deactivated");
 /// Index of each account's payment links, newest first.
-const INDEX: Collection<(u64, Id)> = Collection::of("payment link index");
+const INDEX: Collection<(u64, PaymentLinkId)> = Collection::of("payment link index");
 
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub(crate) struct Link {
-    pub(crate) id: Id,
-    pub(crate) account: Id,
+    pub(crate) id: PaymentLinkId,
+    pub(crate) account: [u8; 16],
     pub(crate) currency: String,
     /// The fixed amount, in minor units. `None` if the payer chooses it.
     pub(crate) amount_minor: Option<u64>,
@@ -33,13 +34,13 @@ pub(crate) struct Link {
 
 impl Link {
     fn index_key(&self) -> Vec<u8> {
-        [&(!self.created_micros).to_be_bytes()[..], &self.id].concat()
+        [&(!self.created_micros).to_be_bytes()[..], &self.id.0].concat()
     }
 }
 
 /// Stores a link unless its ID exists, and returns the stored one.
 pub(crate) fn add(db: &dyn Database, link: &Link) -> Result<Link, StoreError> {
-    let link = LINKS.add(db, &link.id, Some(link.account), link.clone())?;
+    let link = LINKS.add(db, &link.id.0, Some(link.account), link.clone())?;
     INDEX.add(db, &link.index_key(), Some(link.account), (!link.created_micros, link.id))?;
     Ok(link)
 }
@@ -47,7 +48,7 @@ pub(crate) fn add(db: &dyn Database, link: &Link) -> Result<Link, StoreError> {
 /// Returns up to `limit` links of `accounts`, newest first.
 pub(crate) fn list(
     db: &dyn Database,
-    accounts: &[Id],
+    accounts: &[[u8; 16]],
     after: Option<&Link>,
     limit: usize,
 ) -> Result<Vec<Link>, StoreError> {
@@ -57,5 +58,5 @@ pub(crate) fn list(
         positions.extend(INDEX.about_after(db, account, &after)?);
     }
     positions.sort_unstable();
-    positions.iter().filter_map(|(_, id)| LINKS.get(db, id).transpose()).take(limit).collect()
+    positions.iter().filter_map(|(_, id)| LINKS.get(db, &id.0).transpose()).take(limit).collect()
 }

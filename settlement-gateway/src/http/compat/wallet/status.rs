@@ -4,6 +4,7 @@
 //! and changes nothing.
 
 use super::{App, provider_reference};
+use crate::base::id::ExternalPaymentId;
 use crate::dto::external::{ExternalPayment, Kind, Status};
 use crate::http::compat::api::page;
 use crate::http::compat::auth;
@@ -56,7 +57,7 @@ fn message(payment: &ExternalPayment) -> &'static str {
 
 async fn find(app: &Service, reference: &str) -> Result<Option<ExternalPayment>, Problem> {
     let Some(id) = hundi_rails::payment_id(reference.trim()) else { return Ok(None) };
-    external::find(app, id).await
+    external::find(app, ExternalPaymentId(id)).await
 }
 
 type Page = Result<(StatusCode, Html<String>), Problem>;

@@ -1,10 +1,11 @@
 //! The title and Open Graph tags of a checkout page, from which messengers build a link's preview.
 //! They show only what the merchant wrote, because a messenger keeps them and shows them to a chat.
 
+use crate::base::id::OrderId;
 use crate::base::payment_id::PaymentId;
 use crate::base::text::one_line;
 use crate::service::Service;
-use crate::storage::db::orders::{self, Id};
+use crate::storage::db::orders;
 use crate::storage::db::payment_links::LINKS;
 use hundi_journal::account::CustomerId;
 use hundi_node::money::{parse_currency, show};
@@ -31,11 +32,11 @@ pub(super) async fn tags(app: &Service, name: &str) -> Option<String> {
 }
 
 /// Reads the title, which is the merchant and the amount, and the description.
-async fn read(app: &Service, id: Id) -> Option<(String, String)> {
+async fn read(app: &Service, id: [u8; 16]) -> Option<(String, String)> {
     let found = app.with_db(move |db| {
         let (account, currency, minor, details) = if let Some(link) = LINKS.get(db, &id)? {
             (link.account, link.currency, link.amount_minor, link.details)
-        } else if let Some(orders::Order { state, details, .. }) = orders::find(db, &id)? {
+        } else if let Some(orders::Order { state, details, .. }) = orders::find(db, &OrderId(id))? {
             (state.account, state.currency, Some(state.amount_minor), details)
         } else {
             return Ok(None);

@@ -3,6 +3,7 @@
 
 use super::transactions::{self, Kind, Labels, NewPayment, Status, Transaction, merchant_code};
 use super::{CURRENCY, DASHBOARD_ROWS, Party, currency, validate_id};
+use crate::base::id::ExternalPaymentId;
 use crate::base::payment_id::PaymentId;
 use crate::dto::integrations::ApiScope;
 use crate::service::compat::client::Client;
@@ -140,7 +141,9 @@ pub(crate) async fn pay(
 ) -> Result<(Code, Transaction), Problem> {
     client.require(&[ApiScope::PayOut])?;
     let (app, id) = (&client.app, derive_id("hundi 2026 payment of a switch code", &code.id));
-    if app.clock.now() >= code.expires && external::find(app, id).await?.is_none() {
+    if app.clock.now() >= code.expires
+        && external::find(app, ExternalPaymentId(id)).await?.is_none()
+    {
         return Err(Problem::conflict("QR code is not valid for payment: expired"));
     }
     if (new.merchant.trim(), &new.currency.code(), new.minor)

@@ -6,6 +6,7 @@ pub(crate) mod reviews;
 
 use super::{CURRENCY, DASHBOARD_ROWS, Party, currency, find_account, validate_id};
 use crate::base::error_code::ErrorCode;
+use crate::base::id::ExternalPaymentId;
 use crate::base::payment_id::PaymentId;
 use crate::config::rails::BOOKS;
 use crate::dto::external::{ExternalPayment, Status as ExternalStatus};
@@ -133,7 +134,7 @@ impl Transaction {
 
     /// Reads a transaction from the bank, without labels.
     async fn read(app: &Service, id: [u8; 16]) -> Result<Option<Self>, Problem> {
-        let created = match external::find(app, id).await? {
+        let created = match external::find(app, ExternalPaymentId(id)).await? {
             Some(paid)
                 if paid.actual_rail == BOOKS
                     && paid.terms.rate.is_none()

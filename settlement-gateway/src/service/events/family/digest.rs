@@ -14,7 +14,7 @@ use crate::storage::db::Database;
 use crate::storage::db::family_notices::{self, SentDigest};
 use crate::storage::db::feed::Notice;
 use crate::storage::db::mandate_log::{self, Change, PAGE_ENTRIES};
-use crate::storage::db::mandates::{self, Id, Kind, Mandate, party};
+use crate::storage::db::mandates::{self, Kind, Mandate, party};
 use crate::storage::journal::StoreError;
 use hundi_journal::account::CustomerId;
 use jiff::ToSpan;
@@ -175,9 +175,9 @@ async fn members(
         for mandate in all {
             let totals = total(db, &mandate, &week)?;
             if mandate.is_in_force() || totals.payments > 0 {
-                let (id, name) = (CustomerId(mandate.id), party(db, mandate.spender)?.name);
+                let name = party(db, mandate.spender)?.name;
                 members.push(MemberWeek {
-                    mandate: id.to_string(),
+                    mandate: mandate.id.to_string(),
                     kind: mandate.kind,
                     name,
                     currency: mandate.currency,
@@ -192,7 +192,8 @@ async fn members(
 
 fn total(db: &dyn Database, mandate: &Mandate, week: &Week) -> Result<WeekTotals, StoreError> {
     let add = |sum: &mut u64, minor| *sum = sum.saturating_add(minor);
-    let (mut totals, mut payees) = (WeekTotals::default(), BTreeMap::<Option<Id>, u64>::new());
+    let (mut totals, mut payees) =
+        (WeekTotals::default(), BTreeMap::<Option<[u8; 16]>, u64>::new());
     let mut before = Some(week.end.saturating_mul(1_000_000));
     while before.is_some() {
         let mut page = mandate_log::page(db, mandate, before)?;

@@ -7,7 +7,7 @@ use crate::service::{Service, secret};
 use crate::storage::db::Database;
 use crate::storage::db::family_notices::{self, PUSHED, Pushed};
 use crate::storage::db::mandate_log::{self, Change, Entry};
-use crate::storage::db::mandates::{self, Id, Kind, Mandate, party};
+use crate::storage::db::mandates::{self, Kind, Mandate, party};
 use crate::storage::db::payment_approvals::{DECISIONS, Decision};
 use crate::storage::journal::StoreError;
 use hundi_journal::account::CustomerId;
@@ -98,7 +98,7 @@ pub(super) async fn list(
 }
 
 /// Returns the type and recipient of the notification that an activity log entry triggers, if any.
-fn classify(mandate: &Mandate, entry: &Entry, log: &[Entry]) -> Option<(&'static str, Id)> {
+fn classify(mandate: &Mandate, entry: &Entry, log: &[Entry]) -> Option<(&'static str, [u8; 16])> {
     let is_violation =
         |it: &Entry| it.change.name() == "violated" && it.change.spend() == entry.change.spend();
     Some(match &entry.change {
@@ -127,14 +127,17 @@ fn render(
     db: &dyn Database,
     mandate: &Mandate,
     entry: &Entry,
-    (what, to): (&'static str, Id),
+    (what, to): (&'static str, [u8; 16]),
 ) -> Result<FamilyNotice, StoreError> {
     let other = if to == mandate.spender { mandate.supervisor } else { mandate.spender };
     let spend = entry.change.spend();
-    let id =
-        format!("{}-{}", CustomerId(spend.map_or(mandate.id, |it| it.reference)), entry.at_micros);
+    let id = format!(
+        "{}-{}",
+        CustomerId(spend.map_or(mandate.id.0, |it| it.reference)),
+        entry.at_micros
+    );
     Ok(FamilyNotice {
-        mandate: Some(CustomerId(mandate.id).to_string()),
+        mandate: Some(mandate.id.to_string()),
         name: Some(party(db, other)?.name),
         payee: spend.and_then(|it| it.payee).map(|it| party(db, it)).transpose()?.map(|it| it.name),
         ..FamilyNotice::new(what, id, entry.at(), spend.map_or(0, |it| it.minor), &mandate.currency)

@@ -5,6 +5,7 @@
 //! one order is ever paid, also across gateways and restores.
 
 use crate::base::error_code::ErrorCode;
+use crate::base::id::{OperationId, PaymentLinkId};
 use crate::dto::orders::{NewOrder, OrderStatus};
 use crate::dto::payment_links::PaymentLinkStatus as Status;
 use crate::service::Service;
@@ -15,7 +16,7 @@ use crate::service::orders::{create, reload};
 use crate::service::posting::{holds, order_log, versioned};
 use crate::service::safety::projection;
 use crate::storage::db::Database;
-use crate::storage::db::orders::{Id, KEYS, Order, derive_id};
+use crate::storage::db::orders::{KEYS, Order, derive_id};
 use crate::storage::db::payment_links::{DEACTIVATED, Link};
 use crate::storage::journal::StoreError;
 use hundi_journal::account::CustomerId;
@@ -38,7 +39,8 @@ pub(crate) async fn start(
     key: &[u8],
     chosen: Option<u64>,
 ) -> Result<Order, Problem> {
-    let (amount, key) = (amount(link, chosen)?, derive_id(&[b"link order", &link.id, key]));
+    let amount = amount(link, chosen)?;
+    let key = OperationId(derive_id(&[b"link order", &link.id.0, key]));
     versioned::update(|| async {
         if let Some(order) = create::find_by_key(app, key).await? {
             let is_same = order.state.amount_minor == amount;
@@ -58,7 +60,7 @@ pub(crate) async fn start(
         {
             return Ok(Some(order.clone()));
         }
-        app.cache.check_link_order_rate(&CustomerId(link.id).to_string())?;
+        app.cache.check_link_order_rate(&link.id.to_string())?;
         if let Some(order) = open {
             return cancel_if_open(app, order).await.map(|_| None);
         }
@@ -100,7 +102,12 @@ fn amount(link: &Link, chosen: Option<u64>) -> Result<u64, Problem> {
     })
 }
 
-async fn create_order(app: &Service, link: &Link, key: Id, amount: u64) -> Result<Order, Problem> {
+async fn create_order(
+    app: &Service,
+    link: &Link,
+    key: OperationId,
+    amount: u64,
+) -> Result<Order, Problem> {
     let (details, deadline) =
         (link.details.clone(), holds::start_time(app).await?.saturating_add(ORDER_SECONDS));
     let body = NewOrder {
@@ -137,7 +144,7 @@ async fn status_with(app: &Service, link: &Link, last: Option<&Order>) -> Result
 
 async fn is_inactive(app: &Service, link: &Link) -> Result<bool, Problem> {
     let id = link.id;
-    Ok(projection::with_db(app, move |db| DEACTIVATED.get(db, &id)).await?.is_some()
+    Ok(projection::with_db(app, move |db| DEACTIVATED.get(db, &id.0)).await?.is_some()
         || find_open_account(app, CustomerId(link.account)).await?.is_none())
 }
 
@@ -158,8 +165,8 @@ fn require_active(status: Status) -> Result<(), Problem> {
     Err(Problem::conflict(format!("this payment link {detail}")).with_code(code))
 }
 
-fn numbered_key(link: &Id, number: u64) -> Id {
-    derive_id(&[b"single-use link order", link, &number.to_be_bytes()])
+fn numbered_key(link: &PaymentLinkId, number: u64) -> OperationId {
+    OperationId(derive_id(&[b"single-use link order", &link.0, &number.to_be_bytes()]))
 }
 
 /// Returns how many orders a single-use payment link has created, and the latest one.
@@ -179,10 +186,10 @@ async fn last_order(app: &Service, link: &Link) -> Result<(u64, Option<Order>), 
 
 /// Counts a payment link's consecutively numbered orders, by exponential search for the first
 /// unused number.
-fn count_orders(db: &dyn Database, link: &Id) -> Result<u64, StoreError> {
+fn count_orders(db: &dyn Database, link: &PaymentLinkId) -> Result<u64, StoreError> {
     let (mut count, mut step) = (0, 1);
     while step > 0 {
-        let exists = KEYS.get(db, &numbered_key(link, count + step - 1))?.is_some();
+        let exists = KEYS.get(db, &numbered_key(link, count + step - 1).0)?.is_some();
         (count, step) = if exists { (count + step, step * 2) } else { (count, step / 2) };
     }
     Ok(count)

@@ -3,6 +3,7 @@
 //! version, so concurrent refunds cannot exceed what was paid.
 
 use crate::base::error_code::ErrorCode;
+use crate::base::id::{OperationId, OrderId};
 use crate::base::payment_id::PaymentId;
 use crate::dto::integrations::ApiScope;
 use crate::dto::orders::OrderResponse;
@@ -22,7 +23,7 @@ use crate::service::posting::instruction::Instruction;
 use crate::service::posting::order_log::{self, missing};
 use crate::service::posting::versioned;
 use crate::storage::db::orders::offline::{REFUNDS, Refund, RefundKind};
-use crate::storage::db::orders::{Id, Order, Payment, Source, State, attempt, derive_id};
+use crate::storage::db::orders::{Order, Payment, Source, State, attempt, derive_id};
 use hundi_journal::account::CustomerId;
 use hundi_journal::input::PARTS_MAX;
 use hundi_ledger::money::Amount;
@@ -43,8 +44,8 @@ pub(super) fn command() -> Command {
 pub(crate) async fn create(
     app: &Service,
     me: &Customer,
-    key: Id,
-    id: Id,
+    key: OperationId,
+    id: OrderId,
     body: NewRefund,
 ) -> Result<dto::Refund, Problem> {
     let (notes, recalled) = (Notes::new(&body, Some(id))?, decode_entries(&body.entries)?);
@@ -70,7 +71,7 @@ pub(crate) async fn create(
             if !problem.is_server_error()
                 && app.with_db(move |db| REFUNDS.get(db, &reference)).await?.is_none()
             {
-                app.with_db(move |db| NOTES.forget(db, &key)).await?;
+                app.with_db(move |db| NOTES.forget(db, &key.0)).await?;
             }
             return Err(problem);
         }
@@ -79,7 +80,7 @@ pub(crate) async fn create(
     .await
 }
 
-fn plan(order: &Order, key: Id, requested_minor: Option<u64>) -> Result<Refund, Problem> {
+fn plan(order: &Order, key: OperationId, requested_minor: Option<u64>) -> Result<Refund, Problem> {
     let Some(Payment { source: Source::Offline { entry }, payer: Some(payer), .. }) =
         order.state.payment
     else {
@@ -140,7 +141,12 @@ async fn return_surplus(Call { app, by: me, at: id, .. }: Call) -> Result<OrderR
     render(&app, &reload(&app, order.state.id).await?).await
 }
 
-async fn return_to(app: &Service, me: &Customer, id: Id, payer: Id) -> Result<(), Problem> {
+async fn return_to(
+    app: &Service,
+    me: &Customer,
+    id: OrderId,
+    payer: [u8; 16],
+) -> Result<(), Problem> {
     versioned::update(|| async {
         let order = reload(app, id).await?;
         let Some((entry, minor)) = order.surplus().into_iter().find(|(it, _)| it.payer == payer)
@@ -148,7 +154,7 @@ async fn return_to(app: &Service, me: &Customer, id: Id, payer: Id) -> Result<()
             return Ok(Some(()));
         };
         let earlier = order.offline.refunds.iter().filter(|it| it.payer == payer).count() as u64;
-        let key = derive_id(&[b"surplus", &entry.id, &earlier.to_be_bytes()]);
+        let key = OperationId(derive_id(&[b"surplus", &entry.id, &earlier.to_be_bytes()]));
         let refund = Refund { key, entry: entry.id, payer, minor, kind: RefundKind::Surplus };
         post(app, me, &order.state, refund, Vec::new()).await.map(|()| None)
     })
@@ -165,7 +171,7 @@ async fn post(
 ) -> Result<(), Problem> {
     let ends = [state.account, refund.payer].map(CustomerId);
     let currency = me.account(Some(&ends[0].to_string()))?.1.currency;
-    enforce::check_refund(app, me, refund.key, (ends[1], refund.minor)).await?;
+    enforce::check_refund(app, me, refund.key.0, (ends[1], refund.minor)).await?;
     let instruction = Instruction::offline_refund(
         me,
         refund.reference(),

@@ -3,7 +3,6 @@
 use super::{record, watch};
 use crate::bank::handle::SubmissionPermits;
 use crate::base::error_code::ErrorCode;
-use crate::base::payment_id::PaymentId;
 use crate::base::terminal_key;
 use crate::dto::integrations::ApiScope::TakePayments;
 use crate::dto::offline_orders::{
@@ -91,7 +90,7 @@ async fn submit(
     let order = order.ok_or_else(no_payment)?;
     Ok(OfflineSubmission {
         status: outcome(&order, &entries),
-        order: Some(PaymentId(order.state.id).to_string()),
+        order: Some(order.state.id.to_string()),
         read,
         of,
     })

@@ -9,7 +9,6 @@
 //! changes, so there a new name needs a new terminal too. Such terminals can still be paid.
 
 use crate::bank::handle::AskBankError;
-use crate::base::payment_id::PaymentId;
 use crate::base::terminal_key;
 use crate::dto::orders::OrderStatus;
 use crate::service::current_customer::find_open_account;
@@ -49,7 +48,7 @@ pub(crate) async fn wallet_url(app: &Service, order: &Order) -> String {
         .inspect_err(|problem| tracing::debug!(?problem, "an order has no offline code"));
     let code = code.ok().flatten().map(|it| format!("&{it}")).unwrap_or_default();
     let origin = app.public_url.as_deref().unwrap_or_default().trim_end_matches('/');
-    format!("{origin}/#order={}{code}", PaymentId(order.state.id))
+    format!("{origin}/#order={}{code}", order.state.id)
 }
 
 async fn payment_code(app: &Service, order: &Order) -> Result<Option<String>, Problem> {

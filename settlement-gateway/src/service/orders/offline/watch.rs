@@ -9,7 +9,7 @@ use crate::service::Service;
 use crate::service::error::Problem;
 use crate::storage::db::collections::Collection;
 use crate::storage::db::orders::offline::{PENDING, TERMINALS};
-use crate::storage::db::orders::{Id, Order, derive_id};
+use crate::storage::db::orders::{Order, derive_id};
 use crate::storage::db::{if_migrated, recoveries};
 use hundi_journal::account::CustomerId;
 use hundi_journal::event::{Change, Event};
@@ -34,7 +34,7 @@ const CURSORS: Collection<Cursor> = Collection::of("offline order cursor");
 #[derive(Clone, Copy, Default, PartialEq, Serialize, Deserialize)]
 struct Cursor {
     event: u64,
-    fingerprint: Id,
+    fingerprint: [u8; 16],
 }
 
 /// Scans periodically for offline payments of orders, until shutdown.
@@ -60,7 +60,7 @@ async fn run_pass(app: &Service, checked: u64) -> Result<u64, Problem> {
         return Ok(events);
     }
     let (terminals, pending) = app.with_db(|db| Ok((TERMINALS.all(db)?, PENDING.all(db)?))).await?;
-    let merchants: BTreeSet<Id> = terminals.iter().map(|it| it.account).collect();
+    let merchants: BTreeSet<[u8; 16]> = terminals.iter().map(|it| it.account).collect();
     // One merchant's failure must not delay the others.
     let mut result = terminal::recover(app, terminals).await;
     for account in merchants {
@@ -78,7 +78,7 @@ pub(crate) async fn refresh(app: &Service, order: &Order) -> Result<(), Problem>
     if order.state.accepts_offline() { follow(app, order.state.account, 1).await } else { Ok(()) }
 }
 
-async fn follow(app: &Service, account: Id, pages_max: usize) -> Result<(), Problem> {
+async fn follow(app: &Service, account: [u8; 16], pages_max: usize) -> Result<(), Problem> {
     let snapshot = app.bank.ask(move |bank| {
         (terminal_key::of_account(bank, &CustomerId(account)), bank.past().clone())
     });

@@ -4,13 +4,14 @@
 use super::single_use;
 use crate::base::alias_handle::{Form, Handle, host};
 use crate::base::error_code::ErrorCode;
+use crate::base::id::AliasId;
 use crate::dto::aliases::AliasState;
 use crate::service::Service;
 use crate::service::current_customer::Customer;
 use crate::service::error::Problem;
 use crate::service::payments::contacts::ContactPayee;
 use crate::service::posting::holds;
-use crate::storage::db::aliases::{self, Alias, Id, Terms};
+use crate::storage::db::aliases::{self, Alias, Terms};
 use hundi_journal::account::CustomerId;
 
 /// A payment alias that the payer is allowed to see. It may be expired, revoked or used up.
@@ -91,7 +92,7 @@ pub(crate) async fn by_handle(
 pub(crate) async fn by_contact(
     app: &Service,
     me: &Customer,
-    id: Id,
+    id: AliasId,
 ) -> Result<FoundAlias, Problem> {
     let found = app.with_db(move |db| aliases::find(db, &id)).await?;
     let alias = found.filter(|it| is_visible(it, me)).ok_or_else(ended)?;

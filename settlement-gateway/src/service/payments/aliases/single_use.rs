@@ -2,6 +2,7 @@
 //! reference once. Paying the alias and using it up are therefore one atomic step.
 
 use crate::base::error_code::ErrorCode;
+use crate::base::id::OperationId;
 use crate::dto::aliases::AliasScope;
 use crate::service::Service;
 use crate::service::current_customer::Customer;
@@ -10,12 +11,12 @@ use crate::service::idempotency::keyed;
 use crate::service::payments::execute::transfer;
 use crate::service::posting::lookup;
 use crate::service::posting::transfer::Transfer;
-use crate::storage::db::aliases::{Id, PAYMENT_KEYS, Terms};
+use crate::storage::db::aliases::{PAYMENT_KEYS, Terms};
 use hundi_api::customer::Payment;
 
 /// Returns the reference of the alias's only payment, or `None` if the alias is reusable.
-pub(crate) fn reference(terms: &Terms) -> Option<Id> {
-    let hash = blake3::derive_key("hundi 2026 payment by alias", &terms.id);
+pub(crate) fn reference(terms: &Terms) -> Option<[u8; 16]> {
+    let hash = blake3::derive_key("hundi 2026 payment by alias", &terms.id.0);
     (terms.scope == AliasScope::Once).then(|| std::array::from_fn(|at| hash[at]))
 }
 
@@ -43,17 +44,17 @@ pub(crate) fn require_reusable(terms: &Terms) -> Result<(), Problem> {
 pub(crate) async fn pay(
     app: &Service,
     me: &Customer,
-    key: Id,
+    key: OperationId,
     paid: &Transfer,
 ) -> Result<Payment, Problem> {
     let reference = paid.id.0;
-    let bound = app.with_db(move |db| PAYMENT_KEYS.add(db, &key, Some(reference), reference));
+    let bound = app.with_db(move |db| PAYMENT_KEYS.add(db, &key.0, Some(reference), reference));
     if bound.await? != reference {
         return Err(keyed::used("a payment to another alias"));
     }
     match transfer(app, me, paid).await {
         Err(refused) if !refused.is_server_error() => {
-            app.with_db(move |db| PAYMENT_KEYS.forget(db, &key)).await?;
+            app.with_db(move |db| PAYMENT_KEYS.forget(db, &key.0)).await?;
             Err(if refused.has_code(ErrorCode::KeyUsed) { used() } else { refused })
         }
         done => done,
@@ -62,7 +63,11 @@ pub(crate) async fn pay(
 
 /// Whether the idempotency `key` may be the one that made the payment `reference`. Also true if a
 /// restore from backup has lost the stored keys.
-pub(crate) async fn is_retry(app: &Service, key: Id, reference: Id) -> Result<bool, Problem> {
+pub(crate) async fn is_retry(
+    app: &Service,
+    key: OperationId,
+    reference: [u8; 16],
+) -> Result<bool, Problem> {
     let keys = app.with_db(move |db| PAYMENT_KEYS.ids(db, &reference)).await?;
-    Ok(keys.is_empty() || keys.contains(&key.to_vec()))
+    Ok(keys.is_empty() || keys.contains(&key.0.to_vec()))
 }

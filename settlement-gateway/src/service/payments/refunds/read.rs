@@ -139,7 +139,7 @@ async fn notes(app: &Service, reference: [u8; 16]) -> Result<Notes, Problem> {
     });
     let key = match change.await? {
         Some(Change::RefundPosted { refund }) => Some(refund.key),
-        _ => app.with_db(move |db| offline::REFUNDS.get(db, &reference)).await?.map(|it| it.key),
+        _ => app.with_db(move |db| offline::REFUNDS.get(db, &reference)).await?.map(|it| it.key.0),
     };
     Ok(app
         .with_db(move |db| key.map_or(Ok(None), |key| NOTES.get(db, &key)))

@@ -149,7 +149,7 @@ async fn describe(
             memo: line.memo,
             payment: sale.map(|it| it.payment.clone()),
             payment_id: sale.map(|it| it.payment_id.clone()),
-            order: sale.and_then(|it| it.order).map(hex),
+            order: sale.and_then(|it| it.order).map(|it| it.to_string()),
             reference: sale.and_then(|it| it.reference.clone()),
             till: sale.and_then(|it| it.till).map(hex),
             payment_method: sale.map(|it| it.method),

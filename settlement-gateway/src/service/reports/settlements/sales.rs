@@ -1,6 +1,7 @@
 //! Identifies which of a merchant's debits and credits are sales or refunds, and finds their order,
 //! till (point of sale) and payment method.
 
+use crate::base::id::OrderId;
 use crate::base::payment_id::PaymentId;
 use crate::dto::orders::PaymentMethod;
 use crate::service::Service;
@@ -28,7 +29,7 @@ pub(super) struct Sale {
     pub(super) payment: String,
     /// The payment's ID for both parties. It differs from `payment` if the money was held.
     pub(super) payment_id: String,
-    pub(super) order: Option<[u8; 16]>,
+    pub(super) order: Option<OrderId>,
     pub(super) reference: Option<String>,
     pub(super) till: Option<[u8; 16]>,
     pub(super) method: &'static str,

@@ -63,7 +63,7 @@ impl Fact {
             Self::Closed { account, at } => vec![notes::close_account_stmt(&account, at)],
             Self::ConsentEnded { id } => purge_stmts(&id),
             Self::Erased { account } => Vec::from_iter(erase::schedule_stmt(db, &account)?),
-            Self::LinkDeactivated { link } => vec![DEACTIVATED.adding(&link, None, &true)?],
+            Self::LinkDeactivated { link } => vec![DEACTIVATED.adding(&link.0, None, &true)?],
             Self::AliasClaimed(ref claim) => aliases::claim_stmts(claim)?,
             Self::AliasRevoked { alias } => aliases::revoke_stmts(&alias)?,
             Self::Switch { way, group, off_since } => {
@@ -97,7 +97,7 @@ impl Fact {
             }
             Self::Mandate(ref entry) => mandates::apply_stmts(db, entry)?,
             Self::Terminal(it) => vec![TERMINALS.adding(&it.sealing, Some(it.account), &it)?],
-            Self::DelegateKey(it) => vec![KEYS.adding(&it.key, Some(it.mandate), &it)?],
+            Self::DelegateKey(it) => vec![KEYS.adding(&it.key, Some(it.mandate.0), &it)?],
             Self::Category { account, mcc } => mandates::category_stmts(&account, mcc)?,
             // The `projection` module builds the SQL for these records, because it needs their
             // journal event.

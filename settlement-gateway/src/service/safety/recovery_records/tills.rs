@@ -1,7 +1,7 @@
 //! Recovery records for tills (tellers' cash drawers), which rebuild them from the journal after a
 //! database restore. Opaque IDs replace staff logins, because the journal cannot be erased.
 
-use super::{Fact, Id, opaque_staff_id};
+use super::{Fact, opaque_staff_id};
 use crate::dto::cash::{Count, Till};
 use crate::service::error::Problem;
 use crate::service::{Service, parse};
@@ -15,7 +15,7 @@ use hundi_journal::account::CustomerId;
 #[derive(Clone, Debug, PartialEq, Eq, BorshSerialize, BorshDeserialize)]
 pub(crate) struct TillFact {
     till: CustomerId,
-    teller: Id,
+    teller: [u8; 16],
     currency: String,
     opened: u64,
     float_minor: u64,
@@ -28,7 +28,7 @@ pub(crate) struct TillFact {
 #[derive(Clone, Copy, Debug, PartialEq, Eq, BorshSerialize, BorshDeserialize)]
 struct CountFact {
     at: u64,
-    by: Id,
+    by: [u8; 16],
     change_request: CustomerId,
     counted_minor: u64,
     difference_minor: i64,

@@ -7,6 +7,7 @@
 
 use super::demo_customer;
 use crate::base::error_code::ErrorCode;
+use crate::base::id::OrderId;
 use crate::dto::offline_orders::OfflineCodes;
 use crate::dto::orders::{OrderResponse, OrderStatus};
 use crate::dto::sandbox::TestOutcome;
@@ -15,7 +16,6 @@ use crate::service::orders::offline::{submit, wallet_url};
 use crate::service::posting::order_log::status_error;
 use crate::service::system::clock;
 use crate::service::{Service, orders, random};
-use crate::storage::db::orders::Id;
 use hundi_journal::account::CustomerId;
 use hundi_journal::input::{GrantTerms, Input};
 use hundi_journal::prepare::Submission;
@@ -42,7 +42,7 @@ const TAG_OFFER: u8 = 16;
 
 /// The latest offline test payment of each order. The lock is held throughout a request, so that
 /// [`decline`] cannot advance the clock during another test's delivery.
-pub(super) type Payments = Mutex<BTreeMap<Id, TestPayment>>;
+pub(super) type Payments = Mutex<BTreeMap<OrderId, TestPayment>>;
 
 #[derive(Debug)]
 pub(super) struct TestPayment {

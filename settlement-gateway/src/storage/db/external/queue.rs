@@ -1,7 +1,8 @@
 //! Durable queue of external payments whose status must be confirmed with their provider: open
 //! payments, and those named by a verified webhook.
 
-use super::{Id, State};
+use super::State;
+use crate::base::id::ExternalPaymentId;
 use crate::storage::db::Database;
 use crate::storage::db::collections::Collection;
 use crate::storage::db::rows::SqlStatement;
@@ -16,7 +17,7 @@ const DELAY_SECONDS_MAX: u64 = 1_800;
 
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub(crate) struct Task {
-    pub(crate) payment: Id,
+    pub(crate) payment: ExternalPaymentId,
     pub(crate) due_at: u64,
     pub(crate) tries: u32,
     pub(crate) webhook: Option<Webhook>,
@@ -37,11 +38,12 @@ impl Task {
 
     fn key(&self) -> Vec<u8> {
         let origin = [u8::from(self.webhook.is_some())];
-        [&self.due_at.to_be_bytes()[..], &self.payment, &self.tries.to_be_bytes(), &origin].concat()
+        [&self.due_at.to_be_bytes()[..], &self.payment.0, &self.tries.to_be_bytes(), &origin]
+            .concat()
     }
 
     pub(super) fn insert_stmt(&self) -> Result<SqlStatement, StoreError> {
-        QUEUE.adding(&self.key(), Some(self.payment), self)
+        QUEUE.adding(&self.key(), Some(self.payment.0), self)
     }
 
     pub(crate) fn delete_stmt(&self) -> SqlStatement {
@@ -50,7 +52,7 @@ impl Task {
 
     /// Queues this task in place of any others for its payment.
     pub(crate) fn replace_others(&self, db: &dyn Database) -> Result<(), StoreError> {
-        db.change(&[QUEUE.forgetting_about(&self.payment), self.insert_stmt()?]).map(drop)
+        db.change(&[QUEUE.forgetting_about(&self.payment.0), self.insert_stmt()?]).map(drop)
     }
 
     /// Claims the task by rescheduling it with exponential backoff. Returns `None` if another

@@ -1,7 +1,8 @@
 //! Indexes of orders. A key is a 16-byte list name, a time and the order's ID, so that a page is one
 //! range scan of the primary key.
 
-use super::{Id, Order, State, derive_id};
+use super::{Order, State, derive_id};
+use crate::base::id::OrderId;
 use crate::dto::orders::OrderStatus;
 use crate::storage::db::collections::Collection;
 use crate::storage::db::rows::{SqlStatement, Value};
@@ -14,10 +15,12 @@ const INDEX: Collection<()> = Collection::of(KIND);
 const RANGE: &str =
     "SELECT id FROM drawer WHERE kind = $1 AND id > $2 AND id <= $3 ORDER BY id LIMIT $4";
 /// Name of the index that sorts orders by their next deadline ([`State::due_at`]).
-const DUE: Id = *b"orders due......";
+const DUE: [u8; 16] = *b"orders due......";
 
 /// A position in an order index: a sort time and the order's ID.
-pub(crate) type Position = (u64, Id);
+pub(crate) type Position = (u64, OrderId);
+/// The position before every order.
+pub(crate) const START: Position = (0, OrderId([0; 16]));
 
 /// Returns an order's position in a merchant's order indexes. The time is inverted to put the
 /// newest first.
@@ -27,21 +30,26 @@ pub(crate) fn position(state: &State) -> Position {
 
 /// Returns the name of the index of an account's orders, optionally filtered by till or payment
 /// link (`origin`) and by status.
-pub(crate) fn by_status(account: &Id, origin: Option<Id>, status: Option<OrderStatus>) -> Id {
+pub(crate) fn by_status(
+    account: &[u8; 16],
+    origin: Option<[u8; 16]>,
+    status: Option<OrderStatus>,
+) -> [u8; 16] {
     derive_id(&[b"status", account, &codec::encode(&(origin, status))])
 }
 
-pub(crate) fn by_reference(account: &Id, reference: &str) -> Id {
+pub(crate) fn by_reference(account: &[u8; 16], reference: &str) -> [u8; 16] {
     derive_id(&[b"reference", account, reference.as_bytes()])
 }
 
-fn key(list: Id, (time, order): Position) -> Vec<u8> {
-    [&list[..], &time.to_be_bytes(), &order].concat()
+fn key(list: [u8; 16], (time, order): Position) -> Vec<u8> {
+    [&list[..], &time.to_be_bytes(), &order.0].concat()
 }
 
 fn keys(order: &Order) -> Vec<Vec<u8>> {
     let state @ State { account, .. } = &order.state;
-    let origins = state.till.into_iter().chain(state.payment_link).map(Some).chain([None]);
+    let origins =
+        state.till.into_iter().chain(state.payment_link.map(|it| it.0)).map(Some).chain([None]);
     let lists = origins
         .flat_map(|it| [None, Some(order.status())].map(|status| by_status(account, it, status)));
     let lists = lists.chain(order.details.reference.iter().map(|it| by_reference(account, it)));
@@ -64,20 +72,22 @@ pub(crate) fn update_stmts(
 /// `until`.
 pub(crate) fn range(
     db: &dyn Database,
-    list: Id,
+    list: [u8; 16],
     (after, until): (Position, u64),
     limit: usize,
 ) -> Result<Vec<Position>, StoreError> {
-    let [after, until] = [after, (until, [u8::MAX; 16])].map(|it| Value::Bytes(key(list, it)));
+    let [after, until] =
+        [after, (until, OrderId([u8::MAX; 16]))].map(|it| Value::Bytes(key(list, it)));
     let rows =
         if_migrated(db.select(&(RANGE, vec![KIND.into(), after, until, (limit as u64).into()])))?;
-    let read =
-        |key: [u8; 40]| Some((u64::from_be_bytes(*key[16..].first_chunk()?), *key.last_chunk()?));
+    let read = |key: [u8; 40]| {
+        Some((u64::from_be_bytes(*key[16..].first_chunk()?), OrderId(*key.last_chunk()?)))
+    };
     Ok(rows.into_iter().filter_map(|mut row| read(row.bytes()?)).collect())
 }
 
 pub(crate) fn due(db: &dyn Database, now: u64, limit: usize) -> Result<Vec<Position>, StoreError> {
-    range(db, DUE, (Position::default(), now), limit)
+    range(db, DUE, (START, now), limit)
 }
 
 pub(crate) fn remove_due(db: &dyn Database, position: Position) -> Result<(), StoreError> {

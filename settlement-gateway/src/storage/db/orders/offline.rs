@@ -1,7 +1,8 @@
 //! The offline payments and refunds of an order. Each version of the order carries at most one
 //! [`Change`], and journal replay collects them into its [`History`].
 
-use super::{ATTEMPTS, Attempt, Id, Order, Payment, State, derive_id};
+use super::{ATTEMPTS, Attempt, Order, Payment, State, derive_id};
+use crate::base::id::{OperationId, OrderId};
 use crate::dto::offline_orders::OfflinePaymentStatus as Status;
 use crate::dto::orders::PaymentMethod;
 use crate::storage::db::Database;
@@ -17,7 +18,7 @@ use std::collections::BTreeMap;
 
 /// Order IDs, keyed by account and the 40-bit request ID that offline payments carry. On a
 /// collision, the newer order wins.
-const REQUESTS: Collection<Id> = Collection::of("order request");
+const REQUESTS: Collection<OrderId> = Collection::of("order request");
 /// Shop terminals, keyed by their public encryption (sealing) key.
 pub(crate) const TERMINALS: Collection<Terminal> = Collection::of("terminal");
 /// IDs of offline payments of orders that await a double-spend review.
@@ -44,7 +45,7 @@ pub(crate) enum Change {
 pub(crate) struct Entry {
     pub(crate) id: [u8; 32],
     /// The payer's account.
-    pub(crate) payer: Id,
+    pub(crate) payer: [u8; 16],
     pub(crate) minor: u64,
     pub(crate) status: Status,
 }
@@ -54,9 +55,9 @@ pub(crate) struct Entry {
 )]
 pub(crate) struct Refund {
     /// The idempotency reference of the request.
-    pub(crate) key: Id,
+    pub(crate) key: OperationId,
     pub(crate) entry: [u8; 32],
-    pub(crate) payer: Id,
+    pub(crate) payer: [u8; 16],
     pub(crate) minor: u64,
     pub(crate) kind: RefundKind,
 }
@@ -79,7 +80,7 @@ pub(crate) enum RefundKind {
     Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize, BorshSerialize, BorshDeserialize,
 )]
 pub(crate) struct Terminal {
-    pub(crate) account: Id,
+    pub(crate) account: [u8; 16],
     pub(crate) sealing: [u8; 32],
 }
 
@@ -102,8 +103,8 @@ pub(crate) struct History {
 
 impl Refund {
     /// Returns the transfer's reference, which statements recognise as that of a refund.
-    pub(crate) fn reference(&self) -> Id {
-        part_of(&derive_id(&[b"offline refund", &self.key]), 0)
+    pub(crate) fn reference(&self) -> [u8; 16] {
+        part_of(&derive_id(&[b"offline refund", &self.key.0]), 0)
     }
 }
 
@@ -125,7 +126,7 @@ impl History {
 
     /// Sums a payer's offline payments that have one of `statuses`, minus any surplus already
     /// refunded.
-    pub(crate) fn total(&self, payer: Id, statuses: &[Status]) -> u64 {
+    pub(crate) fn total(&self, payer: [u8; 16], statuses: &[Status]) -> u64 {
         let paid =
             self.entries.iter().filter(|it| it.payer == payer && statuses.contains(&it.status));
         let paid = paid.map(|it| it.minor).fold(0, u64::saturating_add);
@@ -143,12 +144,12 @@ impl State {
     /// Returns the request ID by which offline payments refer to this order. It is flagged to let
     /// wallets pay in several parts.
     pub(crate) fn request_id(&self) -> RequestId {
-        let hash = derive_id(&[b"offline request", &self.id]);
+        let hash = derive_id(&[b"offline request", &self.id.0]);
         RequestId(std::array::from_fn(|at| hash[at])).in_parts()
     }
 
     /// Returns the payer's account, if the order's current payment was made offline.
-    pub(crate) fn offline_payer(&self) -> Option<Id> {
+    pub(crate) fn offline_payer(&self) -> Option<[u8; 16]> {
         self.live_payment().filter(|it| it.reference().is_none())?.payer
     }
 }
@@ -158,7 +159,7 @@ impl Order {
     /// their last payment and the surplus amount.
     pub(crate) fn surplus(&self) -> Vec<(Entry, u64)> {
         let settled = self.offline.entries.iter().filter(|it| it.status == Status::Succeeded);
-        let last: BTreeMap<Id, Entry> = settled.map(|it| (it.payer, *it)).collect();
+        let last: BTreeMap<[u8; 16], Entry> = settled.map(|it| (it.payer, *it)).collect();
         let surplus = |entry: Entry| {
             let used = if self.state.offline_payer() == Some(entry.payer) {
                 self.state.amount_minor
@@ -176,17 +177,17 @@ impl Order {
     }
 }
 
-fn request_key(account: &Id, request: RequestId) -> Vec<u8> {
+fn request_key(account: &[u8; 16], request: RequestId) -> Vec<u8> {
     [&account[..], &request.0].concat()
 }
 
 /// Finds the order that an offline payment refers to.
 pub(crate) fn order_of(
     db: &dyn Database,
-    account: &Id,
+    account: &[u8; 16],
     request: RequestId,
     entry: &[u8; 32],
-) -> Result<Option<Id>, StoreError> {
+) -> Result<Option<OrderId>, StoreError> {
     match ATTEMPTS.get(db, entry)? {
         Some(recorded) => Ok(Some(recorded.order)),
         None => REQUESTS.get(db, &request_key(account, request)),

@@ -1,6 +1,6 @@
 //! What the database knows of the payers of orders: their names, and what they sent with a payment.
 
-use super::Id;
+use crate::base::id::OrderId;
 use crate::dto::orders::OrderAnswers;
 use crate::storage::db::Database;
 use crate::storage::db::collections::Collection;
@@ -22,8 +22,8 @@ static NAMES: LazyLock<String> = LazyLock::new(|| {
 /// What a payer sent with one attempt to pay an order.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub(crate) struct PayerInput {
-    pub(crate) order: Id,
-    pub(crate) reference: Id,
+    pub(crate) order: OrderId,
+    pub(crate) reference: [u8; 16],
     pub(crate) answers: Option<OrderAnswers>,
     pub(crate) visit: Option<String>,
 }
@@ -31,8 +31,8 @@ pub(crate) struct PayerInput {
 /// Reads the names of `accounts`, using batched queries.
 pub(crate) fn names(
     db: &dyn Database,
-    accounts: &[Id],
-) -> Result<BTreeMap<Id, String>, StoreError> {
+    accounts: &[[u8; 16]],
+) -> Result<BTreeMap<[u8; 16], String>, StoreError> {
     let read = |mut row: Columns| Some((row.bytes::<16>()?, AccountRow::read(&row.blob()?)?.name));
     let mut names = BTreeMap::new();
     for some in accounts.chunks(NAMES_BATCH_SIZE) {

@@ -1,7 +1,7 @@
 //! Applies an order's journal events to its database row, its indexes and the event feed. These
 //! writes commit together with the replay cursor, so no event is lost.
 
-use super::{ATTEMPTS, Attempt, DETAILS, Id, KEYS, ORDERS, Order, Source, State, index, offline};
+use super::{ATTEMPTS, Attempt, DETAILS, KEYS, ORDERS, Order, Source, State, index, offline};
 use crate::base::payment_id::PaymentId;
 use crate::dto::orders::{CaptureMethod, Failure, OrderStatus};
 use crate::storage::db::collections::Collection;
@@ -32,11 +32,11 @@ pub(crate) fn version_stmts(db: &dyn Database, event: &Event, state: &State) -> 
         refunds: before.map(|it| it.refunds.clone()).unwrap_or_default(),
         offline: before.map(|it| it.offline.clone()).unwrap_or_default().with(state.offline),
         has_expired: had_expired || state.status == OrderStatus::Expired,
-        details: DETAILS.get(db, &state.id)?.unwrap_or_default(),
+        details: DETAILS.get(db, &state.id.0)?.unwrap_or_default(),
     };
     let mut all = store_stmts(stored.as_ref(), &order)?;
     if before.is_none() {
-        all.extend([KEYS.forgetting(&state.key), KEYS.adding(&state.key, None, &state.id)?]);
+        all.extend([KEYS.forgetting(&state.key.0), KEYS.adding(&state.key.0, None, &state.id)?]);
     }
     all.extend(attempt_stmts(state)?);
     all.extend(offline::index_stmts(state)?);
@@ -48,7 +48,7 @@ pub(crate) fn version_stmts(db: &dyn Database, event: &Event, state: &State) -> 
         first_time.push(notice(
             event,
             kind,
-            (state.id, occurrence),
+            (state.id.0, occurrence),
             state.account,
             state.changed_micros,
         )?);
@@ -63,7 +63,7 @@ pub(crate) fn version_stmts(db: &dyn Database, event: &Event, state: &State) -> 
         let key = payments::memo_key(&pot.account(), &pot.sum());
         first_time.push(payments::save_memo_stmt(&key, &order.memo()));
     }
-    all.extend(unless_announced(db, event, &state.id, first_time)?);
+    all.extend(unless_announced(db, event, &state.id.0, first_time)?);
     Ok(all)
 }
 
@@ -83,14 +83,17 @@ pub(crate) fn refund_stmts(db: &dyn Database, event: &Event, refund: &Refund) ->
         .max(changed_micros)
         .saturating_add(order.refunds.len() as u64);
     let occurrence = u128::from_be_bytes(refund.key);
-    let refunded = notice(event, "order.refunded", (id, Some(occurrence)), account, made)?;
-    Ok([store_stmts(Some(&before), &order)?, unless_announced(db, event, &id, vec![refunded])?]
+    let refunded = notice(event, "order.refunded", (id.0, Some(occurrence)), account, made)?;
+    Ok([store_stmts(Some(&before), &order)?, unless_announced(db, event, &id.0, vec![refunded])?]
         .concat())
 }
 
 fn store_stmts(before: Option<&Order>, order: &Order) -> Statements {
     let mut all = index::update_stmts(before, order)?;
-    all.extend([ORDERS.forgetting(&order.state.id), ORDERS.adding(&order.state.id, None, order)?]);
+    all.extend([
+        ORDERS.forgetting(&order.state.id.0),
+        ORDERS.adding(&order.state.id.0, None, order)?,
+    ]);
     Ok(all)
 }
 
@@ -158,8 +161,8 @@ fn payer_event(state: &State) -> Option<&'static str> {
 fn notice(
     event: &Event,
     kind: &str,
-    (id, occurrence): (Id, Option<u128>),
-    account: Id,
+    (id, occurrence): ([u8; 16], Option<u128>),
+    account: [u8; 16],
     made: u64,
 ) -> Result<SqlStatement, StoreError> {
     let id = occurrence.into_iter().fold(PaymentId(id).to_string(), |id, it| format!("{id}#{it}"));
@@ -172,7 +175,7 @@ fn notice(
 pub(crate) fn unless_announced(
     db: &dyn Database,
     event: &Event,
-    order: &Id,
+    order: &[u8; 16],
     mut statements: Vec<SqlStatement>,
 ) -> Statements {
     let key = [&event.number.to_be_bytes()[..], &event.at.to_be_bytes(), order].concat();
