@@ -390,7 +390,7 @@ async fn staff_find_a_payment_by_customer_and_amount() {
             "id": made[0].id.to_string(), "at": found[0]["at"], "direction": "out", "kind": "payment",
             "amount_minor": 1_250, "standing": "settled", "other": binu.author.to_string(),
             "other_account": to, "other_name": "Binu's \"Tea\"", "request": "0101010101010101",
-            "status": "succeeded",
+            "status": "succeeded", "created_at": found[0]["at"], "payment_id": made[0].id.to_string(),
         });
         assert_eq!(found[0], expected);
         let got = payments(&to, "amount_minor=1250");

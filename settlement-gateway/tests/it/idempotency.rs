@@ -69,9 +69,11 @@ fn properties(document: &Value, schema: &Value) -> Vec<String> {
 
 /// Repeats a request until its outcome is known, and returns the answer.
 fn send(api: &Api, key: &str, path: &str, body: &Value) -> Value {
-    let (status, answer) =
+    let (status, mut answer) =
         wait_for(path, || Some(api.move_by(key, path, body)).filter(|it| it.0 != 202));
     assert_eq!(status, 200, "{path} {body}: {answer}");
+    // Checkout's responses include the present time.
+    answer.as_object_mut().unwrap().remove("now_ms");
     answer
 }
 

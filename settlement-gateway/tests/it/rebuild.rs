@@ -143,7 +143,11 @@ fn lost_journal_is_rebuilt_from_exported_records() {
     let output = command(&dir, &["rebuild", "--from-journal", lost.to_str().unwrap()]).output();
     assert_eq!(output.unwrap().status.code(), Some(2), "books are not copied over others");
     let process = Process::start(&dir);
-    assert_eq!(connect(&dir).read("/v1/accounts").to_string(), names);
+    let mut accounts_copied = connect(&dir).read("/v1/accounts");
+    for account in accounts_copied["accounts"].as_array_mut().unwrap() {
+        assert!(account["created_at"].take().is_u64(), "only a copy keeps creation times");
+    }
+    assert_eq!(accounts_copied.to_string(), names);
     assert_eq!(process.stop(), Some(0));
 
     // If only the journal is restored, without the customer database, every account is still

@@ -110,7 +110,7 @@ impl Whereabouts {
         let mut places: Vec<String> = Vec::new();
         for device in &self.devices {
             let kind = if device.is_frozen { "frozen phone" } else { "phone" };
-            let name = device.label.as_ref().unwrap_or(&device.author);
+            let name = device.label.clone().unwrap_or_else(|| format!("{:.10}…", device.author));
             places.push(format!("{} on the {kind} \"{name}\"", sum(device.offline_minor)));
         }
         if self.delegated_minor > 0 {
@@ -167,7 +167,7 @@ pub(super) async fn explain_to_staff(
     let Some(account) = problem.short_account else { return problem };
     let read = app.bank.ask(move |bank| Whereabouts::read(bank, account, currency));
     let Ok(found) = read.await else { return problem };
-    let recall = "Reduce the amount, or ask the customer to get it back under \"Your phones\" in \
-                  the customer portal";
+    let recall = "Ask the customer to get it back under \"Your phones\" in the customer portal, \
+                  or reduce the amount, or fund the account first";
     found.explain(problem, currency, recall)
 }

@@ -117,7 +117,7 @@ async fn open(Call { app, by: me, .. }: Call, body: OpenHold) -> Result<HoldResp
             || Problem::conflict("this bill was retried too often: start a new bill");
         let attempt = attempts.find(|it| Some(*it) > last).ok_or_else(too_many_attempts)?;
         let terms = draft(&app, &me, (reference, attempt), &body).await?;
-        if before.is_some_and(|it| !is_party(&me, &it) && !has_common_party(&it.terms, &terms)) {
+        if before.is_some_and(|it| !is_party(&me, &it) && !shares_party(&it.terms, &terms)) {
             return Err(keyed::reference_used("another bill"));
         }
         match Instruction::bill(terms.clone().into()).post(&app).await? {
@@ -141,7 +141,7 @@ fn is_same_bill(me: &Customer, hold: &Hold, asked: &HoldTerms) -> bool {
     asked.payee == hold.terms.payee && (is_party(me, hold) || asked.payers == hold.terms.payers)
 }
 
-fn has_common_party(one: &HoldTerms, other: &HoldTerms) -> bool {
+fn shares_party(one: &HoldTerms, other: &HoldTerms) -> bool {
     one.parties().any(|party| other.parties().any(|it| it == party))
 }
 

@@ -179,7 +179,7 @@ fn idempotency_key_replays_response_and_rejects_different_input() {
 
     pay(&keyed, &user, &Value::Null, 801, NEAR).says(400, "Insufficient balance");
     pay(&keyed, &user, &Value::Null, 10, NEAR).says(200, "Payment successful.");
-    pay(&keyed, &user, &Value::Null, 10, NEAR + 0.000_1).says(400, "already used with another");
+    pay(&keyed, &user, &Value::Null, 10, NEAR + 0.000_1).says(400, "a request with another body");
     let reader = keyed.bearer(&api_key(&site.staff(), &["read"]));
     pay(&reader, &user, &Value::Null, 10, NEAR).says(403, "Access Denied");
 
