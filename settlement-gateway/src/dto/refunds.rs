@@ -51,6 +51,9 @@ pub(crate) struct NewRefund {
 pub(crate) struct Refund {
     pub(crate) id: String,
     pub(crate) status: PaymentStatus,
+    /// Whether this is held money that returned without reaching the payee, as after a cancellation
+    /// or a partial capture.
+    pub(crate) is_release: bool,
     /// The refund's ID, the same for both parties.
     pub(crate) refund_id: String,
     /// The ID of the refunded payment on the statement that `id` is from.

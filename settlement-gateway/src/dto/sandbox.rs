@@ -1,5 +1,6 @@
 //! The sandbox's test payers and API key.
 
+use super::orders::OrderAnswers;
 use serde::{Deserialize, Serialize};
 use utoipa::ToSchema;
 
@@ -83,6 +84,8 @@ pub(crate) struct TestPayers {
 pub(crate) struct TestPayment {
     /// The test payer.
     pub(crate) payer: TestOutcome,
+    /// An online payer's answers to the order's `questions`. Defaults to sample answers.
+    pub(crate) answers: Option<OrderAnswers>,
 }
 
 /// The sandbox's merchant API key.

@@ -163,8 +163,12 @@ pub(crate) fn router(public: Arc<PublicListener>) -> Router {
                 "page not found: go to the home page"
             })
         })
-        .method_not_allowed_fallback(|| async {
-            let detail = "method not allowed for this resource: see /docs/";
+        .method_not_allowed_fallback(|uri: Uri| async move {
+            let detail = if uri.path() == "/v1/payments" {
+                "method not allowed: list payments with GET /v1/accounts/{id}/payments"
+            } else {
+                "method not allowed for this resource: see /docs/"
+            };
             Problem::new(StatusCode::METHOD_NOT_ALLOWED, detail)
         })
         .layer(middleware::from_fn_with_state(Arc::clone(&public), serve))

@@ -124,7 +124,9 @@ async fn order_is_paid_once_and_allows_partial_refunds() {
             let lines = statement["accounts"][0]["lines"].as_array().unwrap().iter();
             assert_eq!(lines.filter(|it| it["memo"] == "INV-7" && it.to_string().contains(other)).count(), 2, "{statement}");
         }
-        shop.api.move_by("rest", &format!("/v1/payments/{}/refunds", text(&order.read()["payment"])), &json!({}));
+        let rest = shop.api.move_by("rest", &format!("/v1/payments/{}/refunds", text(&order.read()["payment"])), &json!({})).1;
+        let refund = asha.api.read(&format!("/v1/refunds/{}", text(&rest["refund_id"])));
+        assert_eq!([&refund["amount_minor"], &refund["payment_id"]], [&json!(700), &rest["payment_id"]]);
         let refunds = shop.api.read(&format!("/v1/orders/{}/refunds", order.id));
         assert_eq!([0, 1].map(|it| text(&refunds["refunds"][it]["order"])), [order.id.as_str(); 2]);
         assert_eq!((&*order.status(), balance(&bank.staff, &asha.account)), ("refunded", FUNDS));
@@ -179,6 +181,16 @@ async fn only_merchant_can_capture_or_cancel_authorised_order() {
             [taken.refund("a", Some(601)), taken.refund("b", None), taken.status()],
             ["returned", "succeeded", "refunded"]
         );
+        for (id, expected) in
+            [(&payment, json!([[600, false], [400, true]])), (&returned, json!([[1_000, true]]))]
+        {
+            let page = shop.api.read(&format!("/v1/payments/{id}/refunds"));
+            let refunds = page["refunds"].as_array().unwrap().iter();
+            let mut found: Vec<_> =
+                refunds.map(|it| json!([it["amount_minor"], it["is_release"]])).collect();
+            found.sort_by_key(|it| it[1].as_bool());
+            assert_eq!(json!(found), expected);
+        }
         assert_eq!(dropped.events(), ["created", "authorized", "cancelled"]);
         assert_eq!(
             [&payment, &returned].map(|it| events(&asha.api, it)),
@@ -324,6 +336,14 @@ async fn list_routes_validate_time_and_type_filters_and_paginate() {
             assert_eq!(page["events"].as_array().unwrap().len(), count);
         }
         assert_eq!(outcome(shop.get("/v1/events?type=orders")), "event-type");
+        for (path, advice) in [
+            ("/v1/events?type=order.payed", "order.paid, "),
+            ("/v1/events?type=orders", "order, payment, "),
+            ("/v1/payment-links?after=garbage", "unknown cursor"),
+            ("/v1/payments", "/v1/accounts/{id}/payments"),
+        ] {
+            assert!(text(&shop.get(path).1["detail"]).contains(advice), "{path}");
+        }
 
         for name in ["Back", "Front"] {
             shop.move_by(name, "/v1/tills", &json!({ "name": name }));

@@ -137,8 +137,8 @@ fn sandbox_test_payers_give_documented_outcomes_with_printed_api_key() {
     assert_eq!(shop.read("/v1/sandbox/payers")["payers"], ready["test_payers"]);
     assert!(String::from_utf8(shop.download("/docs/")).unwrap().contains("swagger-ui"));
     let [id, other] = ["a", "b"].map(|key| {
-        text(&shop.move_by(key, "/v1/orders", &json!({ "amount_minor": 25_000 })).1["id"])
-            .to_owned()
+        let body = json!({ "amount_minor": 25_000, "questions": { "name": {} } });
+        text(&shop.move_by(key, "/v1/orders", &body).1["id"]).to_owned()
     });
     let pay = |id: &str, payer: &str| {
         shop.post(&format!("/v1/sandbox/orders/{id}/pay"), &json!({ "payer": payer })).1
@@ -156,7 +156,13 @@ fn sandbox_test_payers_give_documented_outcomes_with_printed_api_key() {
     );
     assert_eq!(pay(&id, "review")["status"], "processing");
     assert_eq!(release()["status"], "paid");
-    let paid = pay(&other, "success");
+    let answer = |payer: &str| {
+        let body = json!({ "payer": payer, "answers": { "name": "Tara" } });
+        shop.post(&format!("/v1/sandbox/orders/{other}/pay"), &body).1
+    };
+    assert_eq!(answer("offline")["code"], "answers");
+    let paid = answer("success");
+    assert_eq!(paid["answers"]["name"], "Tara");
     assert_eq!(paid["status"], "paid");
     assert_eq!(pay(&other, "success"), paid);
     let bank = connect(Path::new(text(&ready["dir"])));

@@ -80,8 +80,15 @@ pub(super) fn validate_type(named: &str) -> Result<(), Problem> {
     if TYPES.iter().any(|kind| matches_type(kind, named)) {
         return Ok(());
     }
-    let detail =
-        format!("unknown event type {}: see docs/reference/integrations.md", quoted(named));
+    let prefix = named.split('.').next().unwrap_or_default();
+    let mut nearest: Vec<&str> =
+        TYPES.iter().copied().filter(|kind| matches_type(kind, prefix)).collect();
+    if nearest.is_empty() {
+        nearest.extend(TYPES.iter().filter_map(|kind| kind.split('.').next()));
+        nearest.sort_unstable();
+        nearest.dedup();
+    }
+    let detail = format!("unknown event type {}: use one of {}", quoted(named), nearest.join(", "));
     Err(Problem::input(detail).with_code(ErrorCode::EventType))
 }
 

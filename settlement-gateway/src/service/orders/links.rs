@@ -195,7 +195,13 @@ async fn list_links(
         return Err(Problem::input(detail).with_code(ErrorCode::Limit));
     }
     let after = match &page.after {
-        Some(id) => Some(find_own(&app, &me, id).await?),
+        Some(id) => Some(find_own(&app, &me, id).await.map_err(|problem| {
+            if !problem.is_not_found() {
+                return problem;
+            }
+            Problem::not_found("unknown cursor in `after`: use the `next` of the previous page")
+                .with_code(ErrorCode::NoPaymentLink)
+        })?),
         None => None,
     };
     let accounts: Vec<[u8; 16]> = match page.account.as_deref() {

@@ -56,6 +56,7 @@ async fn refund_payment(call: Call, body: NewRefund) -> Result<PaymentDetail, Pr
     let refund = offline::refunds::create(&app, &me, key, order, body).await?;
     let mut paid = detail::find(&app, Some(&me), &id).await?;
     paid.base.refund = Some(refund.id);
+    paid.extra.refund_id = Some(refund.refund_id);
     Ok(paid)
 }
 

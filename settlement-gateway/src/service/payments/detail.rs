@@ -38,7 +38,7 @@ pub(crate) struct Details {
     pub(crate) status: PaymentStatus,
     /// The payment's ID, the same for payer and payee. For a refund, that of the refunded payment.
     pub(crate) payment_id: String,
-    /// For a refund, its ID, the same for both parties.
+    /// For a refund, or in the response that creates one, the refund's ID, the same for both parties.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub(crate) refund_id: Option<String>,
     /// For a refund, the ID of the refunded payment.

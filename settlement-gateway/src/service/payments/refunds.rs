@@ -121,6 +121,7 @@ pub(crate) async fn refund_payment(call: Call, body: NewRefund) -> Result<Paymen
     let refund = create(&app, &me, key, parse(&id, "payment")?, body, None).await?;
     let mut paid = detail::find(&app, Some(&me), &refund.refund_of.unwrap_or(id)).await?;
     paid.base.refund = Some(refund.id);
+    paid.extra.refund_id = Some(refund.refund_id);
     Ok(paid)
 }
 

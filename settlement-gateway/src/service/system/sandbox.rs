@@ -64,16 +64,23 @@ pub(crate) async fn pay(
     app: &Arc<Service>,
     id: &str,
     outcome: TestOutcome,
+    answers: Option<OrderAnswers>,
 ) -> Result<OrderResponse, Problem> {
     if TestOutcome::OFFLINE.contains(&outcome) {
+        if answers.is_some() {
+            let detail = "an offline payment carries no answers: omit `answers`";
+            return Err(Problem::input(detail).with_code(ErrorCode::Answers));
+        }
         return offline::pay(app, id, outcome).await;
     }
     let by = Arc::new(demo_customer(app, outcome.payer().login).await?);
     // An order is paid at most once, so a retry is safe under a new idempotency key.
     let number = Some(OperationId(random()?));
     let call = Call { app: Arc::clone(app), by, at: id.to_owned(), number };
-    let answers =
-        OrderAnswers { name: Some("Test payer".to_owned()), note: Some("Test note".to_owned()) };
+    let answers = answers.unwrap_or_else(|| OrderAnswers {
+        name: Some("Test payer".to_owned()),
+        note: Some("Test note".to_owned()),
+    });
     orders::pay::pay(call, PayOrder { answers: Some(answers), ..PayOrder::default() }).await?;
     orders::render(app, &orders::find(app, id).await?).await
 }

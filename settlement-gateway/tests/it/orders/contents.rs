@@ -1,7 +1,7 @@
 //! The text and the discount of orders and payment links, and their previews in messengers.
 
 use super::{Order, outcome};
-use crate::checkout::{id, start};
+use crate::checkout::{deactivate, id, start};
 use crate::gateway::balance;
 use crate::policy::{FUNDS, at_bank};
 use serde_json::json;
@@ -66,6 +66,8 @@ async fn ordinary_text_and_discounts_reach_checkout_previews_and_statements() {
             }
         }
         assert!(page(format!("/pay/{}", "0".repeat(32))).contains("<title>Checkout</title>"));
+        deactivate(&shop.api, &link);
+        assert!(page(format!("/pay/{}", id(&link))).contains("<title>Checkout</title>"));
     })
     .await;
 }

@@ -4,7 +4,9 @@
 use crate::base::id::OrderId;
 use crate::base::payment_id::PaymentId;
 use crate::base::text::one_line;
+use crate::dto::payment_links::PaymentLinkStatus;
 use crate::service::Service;
+use crate::service::orders::links::redeem;
 use crate::storage::db::orders;
 use crate::storage::db::payment_links::LINKS;
 use hundi_journal::account::CustomerId;
@@ -15,7 +17,8 @@ const DESCRIPTION_CHARS_MAX: usize = 300;
 /// How long a page waits for the database before it is served without a preview.
 const TIME_MAX: Duration = Duration::from_secs(2);
 
-/// Returns the tags for the order or payment link whose ID begins `name`, if it exists.
+/// Returns the tags for the order or payment link whose ID begins `name`, if it exists. A link
+/// that can never be paid again has none.
 pub(super) async fn tags(app: &Service, name: &str) -> Option<String> {
     let PaymentId(id) = name.get(..32)?.to_ascii_lowercase().parse().ok()?;
     let (title, description) = tokio::time::timeout(TIME_MAX, read(app, id)).await.ok()??;
@@ -33,8 +36,15 @@ pub(super) async fn tags(app: &Service, name: &str) -> Option<String> {
 
 /// Reads the title, which is the merchant and the amount, and the description.
 async fn read(app: &Service, id: [u8; 16]) -> Option<(String, String)> {
+    let link = app.with_db(move |db| LINKS.get(db, &id)).await.ok()?;
+    if let Some(link) = &link {
+        let status = Box::pin(redeem::status(app, link)).await.ok()?;
+        if !matches!(status, PaymentLinkStatus::Active | PaymentLinkStatus::Processing) {
+            return None;
+        }
+    }
     let found = app.with_db(move |db| {
-        let (account, currency, minor, details) = if let Some(link) = LINKS.get(db, &id)? {
+        let (account, currency, minor, details) = if let Some(link) = link {
             (link.account, link.currency, link.amount_minor, link.details)
         } else if let Some(orders::Order { state, details, .. }) = orders::find(db, &OrderId(id))? {
             (state.account, state.currency, Some(state.amount_minor), details)

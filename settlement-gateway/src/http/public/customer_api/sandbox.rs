@@ -42,7 +42,7 @@ async fn pay(
     Path(id): Path<String>,
     Body(body): Body<TestPayment>,
 ) -> OrderResult {
-    sandbox::pay(&public.app, &id, body.payer).await.map(Json)
+    sandbox::pay(&public.app, &id, body.payer, body.answers).await.map(Json)
 }
 
 async fn deliver(State(public): PublicState, Path(id): Path<String>) -> OrderResult {

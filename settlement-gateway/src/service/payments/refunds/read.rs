@@ -15,7 +15,7 @@ use crate::service::posting::lookup;
 use crate::service::{Service, parse};
 use crate::storage::db::orders::offline;
 use hundi_journal::event::Change;
-use hundi_journal::input::{is_part, part_of};
+use hundi_journal::input::{PARTS_MAX, is_part, part_of};
 use hundi_journal::past::Topic;
 use hundi_ledger::id::Hash;
 use serde::Deserialize;
@@ -108,9 +108,11 @@ pub(crate) async fn find(
     let found = detail::find(app, reader, id).await;
     let Extended { base, extra } =
         found.map_err(|error| if error.is_not_found() { missing() } else { error })?;
-    let notes = match base.id.parse() {
-        Ok(PaymentId(reference)) if is_part(&reference) => notes(app, reference).await?,
-        _ if extra.refund_of.is_some() => Notes::default(),
+    let (notes, is_release) = match base.id.parse() {
+        Ok(PaymentId(reference)) if is_part(&reference) => {
+            (notes(app, reference).await?, is_release(app, reference).await?)
+        }
+        _ if extra.refund_of.is_some() => (Notes::default(), false),
         _ => return Err(missing()),
     };
     let is_maker = reader.is_some_and(|me| pay::owns_account(me, &base.from));
@@ -119,6 +121,7 @@ pub(crate) async fn find(
         payment_id: (extra.payment_id != base.id).then_some(extra.payment_id),
         id: base.id,
         status: extra.status,
+        is_release,
         refund_of: extra.refund_of,
         order: extra.order.or(notes.order),
         amount_minor: base.amount_minor,
@@ -127,6 +130,16 @@ pub(crate) async fn find(
         metadata: if is_maker { notes.metadata } else { Metadata::new() },
         created_at: base.at,
     })
+}
+
+/// Whether a transfer returns a held payment from escrow, with no matching refund by the payee.
+async fn is_release(app: &Service, reference: [u8; 16]) -> Result<bool, Problem> {
+    let Some(hold) = lookup::find_hold(app, reference).await? else { return Ok(false) };
+    let (funding, credit) = (hold.terms.reference, hold.terms.pot().sum());
+    let Some(part) = (0..PARTS_MAX).find(|part| part_of(&funding, *part) == reference) else {
+        return Ok(false);
+    };
+    Ok(lookup::find_posted(app, part_of(&credit, part)).await?.is_none())
 }
 
 /// Loads a refund's reason and metadata. Looks them up through the refund's journal event, so that
