@@ -8,7 +8,7 @@ import { Recall } from "/checkout/recall.js";
 import { session } from "/checkout/storage.js";
 import { say } from "/checkout/words.js";
 import { passkeys } from "/login/passkeys.js";
-import { html, useRef, useState } from "/page/vendor/preact.js";
+import { html, useEffect, useRef, useState } from "/page/vendor/preact.js";
 import { where } from "/page/where.js";
 import { money } from "/page/words.js";
 
@@ -43,12 +43,17 @@ function Confirm({ order, refresh, redraw, action: { run, isBusy, error } }) {
   const { data, refresh: reload } = useResource("/v1/accounts");
   const [chosen, choose] = useState("");
   const form = useRef(null);
-  if (!data) return html`<p class="soft" role="status">${say("loading")}</p>`;
-  const accounts = data.accounts.filter((it) => it.currency === order.currency);
+  const accounts = data?.accounts.filter((it) => it.currency === order.currency) ?? [];
   const pending = pendingAttempt(order.id);
   const from = pending?.body.from ?? (chosen || accounts[0]?.account);
   const own = accounts.find((it) => it.account === from);
   const needsRecall = own && own.balance_minor < order.amount_minor && order.amount_minor <= own.balance_minor + own.offline_minor;
+  useEffect(() => {
+    // The money has come back, so the refusal no longer applies.
+    if (!needsRecall && error?.code === "funds") run(async () => {})();
+  }, [needsRecall]);
+  if (!data) return html`<p class="soft" role="status">${say("loading")}</p>`;
+  const hasWallet = order.payment_methods.some((it) => it !== "account");
   const refusal = needsRecall && error?.code === "funds" ? { code: "funds-offline" } : error;
   const isManual = order.capture_method === "manual";
   const confirm = async () =>
@@ -62,10 +67,12 @@ function Confirm({ order, refresh, redraw, action: { run, isBusy, error } }) {
             ${it.offline_minor > 0 && ` · ${say("balance-offline", { sum: money(it.offline_minor, it.currency) })}`}</small></span></label>`)}
     </fieldset>
     ${order.questions && html`<fieldset class="methods" disabled=${Boolean(pending)}><${Questions} order=${order} /></fieldset>`}
-    ${needsRecall && html`<${Recall} account=${from} minor=${order.amount_minor} reload=${reload} />`}
+    ${needsRecall && html`<p>${say("recall-why", { sum: money(own.balance_minor, own.currency) })}</p>
+      <${Recall} account=${from} minor=${order.amount_minor} reload=${reload} />
+      ${hasWallet && !pending && html`<button type="button" class="or" onClick=${() => location.assign("#")}>${say("recall-wallet")}</button>`}`}
     ${isManual && html`<p class="soft">${say("manual")}</p>`}
     ${pending && !isBusy ? html`<p class="note" role="alert">${say("unclear")}</p>` : html`<${Problem} error=${refusal} />`}
-    ${from ? html`<button class="do sign" aria-disabled=${isBusy}>
+    ${from ? html`<button class=${needsRecall && !pending ? "or" : "do sign"} aria-disabled=${isBusy}>
       ${say(isBusy ? "paying" : isManual ? "reserve" : "pay", { sum: money(order.amount_minor, order.currency) })}</button>`
     : html`<p class="note" role="alert">${say("refused-other-currency")}</p>`}
     <button type="button" class="or" onClick=${leave}>${say("log-out")}</button></form>`;

@@ -67,7 +67,7 @@ function Items({ purchase: { items, discount, currency } }) {
     <b>${money(it.quantity * it.amount_minor, currency)}</b></li>`)}</ul>`;
   const fits = items.length <= (isWide() ? 8 : 3);
   return html`${fits ? list : html`<details><summary>${say("items", { count: items.length })}</summary>${list}</details>`}
-    ${discount && html`<ul><li><span>${say("discount")} ${plain(discount.name ?? "")}</span>
+    ${discount && html`<ul><li><span>${plain(discount.name || say("discount"))}</span>
       <b>−${money(discount.amount_minor, currency)}</b></li></ul>`}`;
 }
 

@@ -37,7 +37,7 @@ function Recall({ device, name }) {
   const send = (to) => () => ask(to, {}).then(() => setProblem(undefined), (refused) => setProblem(told(refused))).then(refresh);
   const note = isPending ? say("device-recall-pending", { day: date(recall.back_by) })
     : recall?.kept_until && say("device-recall-kept", { day: date(recall.kept_until), time: clock(recall.kept_until) });
-  return html`${note && html`<div><small role="status">${note}</small><button onClick=${send(`${path}/cancel`)}>${say("device-recall-cancel")}</button></div>`}
+  return html`${note && html`<div class="stacked"><small role="status">${note}</small><button onClick=${send(`${path}/cancel`)}>${say("device-recall-cancel")}</button></div>`}
     ${!isPending && device.offline_minor > 0 && html`<div><button aria-label=${say("device-recall-one", { name })} onClick=${send(path)}>${say("device-recall")}</button></div>`}
     ${problem && html`<div><${Problem} text=${problem} /></div>`}`;
 }

@@ -10,10 +10,11 @@ const RIGHTS = ["read", "take_payments", "refund", "pay_out", "manage"];
 const BLANK = { name: "", rights: ["read"], account: "", isOrdersOnly: false };
 
 /** It is shown once. */
-function Secret({ made: { name, secret, old_ends: until }, done }) {
+function Secret({ made: { name, secret, old_ends: until }, scope, done }) {
   const [isCopied, setCopied] = useState(false);
   const copy = () => navigator.clipboard?.writeText(secret).then(() => setCopied(true));
   return html`<${Screen} title=${name} back=${null}><p>${say("key-once")}</p><p class="note"><code class="secret">${secret}</code></p>
+    <div><p>${say("key-allows")}</p>${scope}</div>
     ${until && html`<p class="soft">${say("key-old", { day: date(until) })}</p>`}
     <div class="actions"><button onClick=${copy}>${say(isCopied ? "key-copied" : "key-copy")}</button><${Do} onClick=${done}>${say("done")}</${Do}></div></${Screen}>`;
 }
@@ -36,12 +37,13 @@ export function Programs() {
     }
   };
   if (keys.code === "no-password") return html`<${Screen} title=${say("programs")} back="#/me"><p class="soft">${say("programs-why")}</p><p class="note">${say("programs-password")}</p></${Screen}>`;
-  if (made) return html`<${Secret} made=${made} done=${() => setState({})} />`;
   const act = (word, name, path) => html`<button type="button" class="quiet" aria-label="${say(word)}: ${name}" onClick=${() => confirm(say(`${word}-sure`, { name })) && send(path)}>${say(word)}</button>`;
   const numberOf = (id) => own.find((it) => it.account === id)?.number ?? say("key-closed");
-  const key = ({ id, name, rights, accounts, refund_orders_only: isOrdersOnly, used, ends, old_ends: old }) => html`<li key=${id}><div><span><b>${name}</b>
+  const scope = ({ rights, accounts, refund_orders_only: isOrdersOnly }) => html`
     <small>${rights.map((it) => say(it === "refund" && isOrdersOnly ? "key-orders-only" : `right-${it}`)).join(" · ")}</small>
-    ${accounts && html`<small>${say("key-only", { accounts: accounts.map(numberOf).join(", ") })}</small>`}
+    ${accounts && html`<small>${say("key-only", { accounts: accounts.map(numberOf).join(", ") })}</small>`}`;
+  if (made) return html`<${Secret} made=${made} scope=${scope(made)} done=${() => setState({})} />`;
+  const key = ({ id, name, used, ends, old_ends: old, ...rest }) => html`<li key=${id}><div><span><b>${name}</b>${scope(rest)}
     <small>${ends * 1000 <= Date.now() ? say("key-over") : say("key-ends", { day: date(ends) })} ${used ? say("key-used", { day: date(used) }) : say("key-unused")}${old * 1000 > Date.now() && ` ${say("key-old", { day: date(old) })}`}</small>
     <span>${act("key-rotate", name, `/v1/keys/${id}/rotate`)}${act("key-end", name, `/v1/keys/${id}/end`)}</span></span></div></li>`;
   const hook = ({ id, url, failing }) => html`<li key=${id}><div><span><b>${url}</b>
@@ -66,5 +68,5 @@ export function Programs() {
         options=${[["", say("key-all")], ...own.map((it) => [it.account, `${it.name} · ${it.number}`])]} />
       ${RIGHTS.map((right) => html`<label class="tick"><input type="checkbox" checked=${form.rights.includes(right)} onChange=${(it) => may(right, it.target.checked)} />${say(`right-${right}`)}</label>`)}
       ${form.rights.includes("refund") && html`<label class="tick"><input type="checkbox" checked=${form.isOrdersOnly} onChange=${(it) => setForm({ ...form, isOrdersOnly: it.target.checked })} />${say("key-orders-only")}</label>`}
-      <div class="actions"><${Do} isBusy=${isBusy}>${say("key-make")}</${Do}></div></form>`}</${Screen}>`;
+      <div class="actions in-flow"><${Do} isBusy=${isBusy}>${say("key-make")}</${Do}></div></form>`}</${Screen}>`;
 }

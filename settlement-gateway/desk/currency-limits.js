@@ -34,12 +34,12 @@ export function CurrencyLimits() {
   const limits = useLimits();
   if (!limits) return null;
   /** @type {(name: string, of: (row: Row) => number) => object} */
-  const amount = (name, of) => ({ name, kind: "sum", show: (/** @type {Row} */ it) => money(of(it), it.id) });
+  const amount = (name, of) => ({ name, kind: "sum limit", show: (/** @type {Row} */ it) => money(of(it), it.id) });
   const range = (/** @type {Row} */ it) => say("limits-range", { min: money(it.voucher_min_minor, it.id), max: money(it.voucher_max_minor, it.id) });
   const columns = [
     { name: say("field-currency"), kind: "main", show: (/** @type {Row} */ it) => it.id },
     ...[0, 1, 2].map((tier) => amount(say("limits-tier", { tier }), (it) => it.tier_max_minor[tier])),
-    { name: say("limits-vouchers"), kind: "wide", show: range },
+    { name: say("limits-vouchers"), kind: "wide limit", show: range },
     amount(say("limits-approval"), (it) => it.second_person_above_minor),
     amount(say("limits-teller"), (it) => it.teller_alone_up_to_minor),
   ];

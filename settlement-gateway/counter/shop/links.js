@@ -11,7 +11,8 @@ import { date, money, say } from "/counter/words.js";
 /**
  * @typedef {import("/counter/shop/parts.js").Shop} Shop
  * @typedef {{ id: string, url: string, status: string, currency: string, amount_minor?: number, description?: string,
- *   account: string, reference?: string, till?: string, single_use: boolean, created_at: number, expires_at?: number }} LinkData
+ *   account: string, reference?: string, till?: string, single_use: boolean, created_at: number, expires_at?: number,
+ *   questions?: Record<string, { label?: string, required: boolean } | null> }} LinkData
  */
 
 const QUESTIONS = ["name", "note"];
@@ -69,13 +70,18 @@ export function Link({ shop, id }) {
       created: moment(link.created_at),
       expires: link.expires_at && moment(link.expires_at),
     };
+    const questions = QUESTIONS.flatMap((field) => {
+      const it = link.questions?.[field];
+      return it ? html`<${Row} title=${it.label ?? say(`shop-question-${field}`)} notes=${[say(it.required ? "shop-ask-required" : "shop-ask-optional")]} />` : [];
+    });
     const isActive = link.status === "active";
     return html`<div class="columns"><div><div class="deal"><p role="status"><${Status} status=${link.status} /></p>
           <h2 class="name">${titleOf(link)}</h2>
           ${link.amount_minor ? html`<${Big} minor=${link.amount_minor} currency=${link.currency} />` : html`<p>${say("shop-any-sum")}</p>`}
           ${link.single_use && html`<small>${say("shop-single-use")}</small>`}</div>
         ${isActive && html`<${Share} url=${link.url} title=${shop.name} />`}</div>
-      <div><${Facts} facts=${facts} />
+      <div>${questions.length > 0 && html`<section><h2>${say("shop-questions")}</h2><ul class="list">${questions}</ul></section>`}
+        <${Facts} facts=${facts} />
         ${action.form.isConfirming
           ? html`<${ActionForm} action=${action} label=${say("shop-deactivate-do")} submit=${() => action.send(`${path}/deactivate`)}>
             <p class="note">${say("shop-deactivate-why")}</p><//>`

@@ -69,6 +69,10 @@ function Refunds({ order }) {
     ${given(found, () => html`<ul class="list">${found.data.refunds.map(row)}</ul>`)}</section>`;
 }
 
+/** @param {{ entries: string[][] }} props */
+const Entries = ({ entries }) => entries.length > 0
+  && html`<dl class="facts">${entries.map(([key, value]) => html`<div><dt>${key}</dt><dd>${value}</dd></div>`)}</dl>`;
+
 /** @param {{ shop: import("/counter/shop/parts.js").Shop, id: string }} props */
 export function Order({ shop, id }) {
   return given(useData(`/v1/orders/${id}`), (/** @type {OrderData} */ order) => {
@@ -92,13 +96,12 @@ export function Order({ shop, id }) {
           <h2 class="name">${orderTitle(order)}</h2><${Big} minor=${captured || order.amount_minor} currency=${currency} /></div>
         <${Surplus} order=${order} />
         ${status === "open" && html`<${Share} url=${order.checkout_url} title=${shop.name} />`}<${Operations} order=${order} /></div>
-      <div>${order.refunded_minor > 0 && html`<${Refunds} order=${order} />`}
+      <div><${Entries} entries=${answers} />${order.refunded_minor > 0 && html`<${Refunds} order=${order} />`}
         ${items.length > 0 && html`<section><h2>${say("shop-items")}</h2><ul class="list">${items.map((it) => html`<${Row} title=${it.name}
           notes=${[`${it.quantity} × ${money(it.amount_minor, currency)}`]} sum=${money(it.quantity * it.amount_minor, currency)} />`)}
-          ${discount && html`<${Row} title=${say("shop-discount")} notes=${[discount.name]} sum=${change(-discount.amount_minor, currency)} />`}</ul>
+          ${discount && html`<${Row} title=${discount.name || say("shop-discount")} notes=${[]} sum=${change(-discount.amount_minor, currency)} />`}</ul>
           </section>`}
         <${Facts} facts=${facts} />
-        <dl class="facts">${[...answers, ...Object.entries(metadata)].map(([key, value]) =>
-          html`<div><dt>${key}</dt><dd>${value}</dd></div>`)}</dl></div></div>`;
+        <${Entries} entries=${Object.entries(metadata)} /></div></div>`;
   });
 }
