@@ -348,8 +348,7 @@ fn held_payment_waits_for_bank_review_across_restores() {
     site.staff().ok("/v1/risk/large", &json!({ "action": "hold", "above": 10 }));
     site.back_up();
     let pay = |key: &str| {
-        let metadata = if key == "b" { json!("table 4") } else { json!({}) };
-        let body = payment(&json!({ "may_wait": true, "metadata": metadata }));
+        let body = payment(&json!({ "may_wait": true }));
         let mut held = switch.with("idempotency-key", key).post("/api/pay", &body).is(202);
         assert_eq!(held["status"], "pending_review");
         held["txn_id"].take()

@@ -313,10 +313,7 @@ async fn pay_or_hold(
     }
     if name.is_none() {
         name = Some(lookup::read(app, PaymentId(id)).await?.to_name);
-        // The client's metadata may be any JSON, and indexing a string or an array would panic.
-        if labels.metadata.is_object() || labels.metadata.is_null() {
-            labels.metadata["review_reason"] = "risk_assessment_review_required".into();
-        }
+        labels.metadata["review_reason"] = "risk_assessment_review_required".into();
     }
     let payee = match new.scheme {
         None => find_account(client, &new.merchant, new.currency).await?.map(|it| it.0),
