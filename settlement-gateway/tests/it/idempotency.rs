@@ -168,6 +168,12 @@ fn run_table(site: &Site) -> (Vec<Sent>, Vec<String>) {
     (all, accounts)
 }
 
+/// Removes a voucher's QR code, which the bank signs anew for each response.
+fn unsigned(mut answer: Value) -> Value {
+    answer.pointer_mut("/vouchers/0/code").map(Value::take);
+    answer
+}
+
 fn balances(staff: &Api, accounts: &[String]) -> Vec<u64> {
     accounts.iter().map(|it| balance(staff, it)).collect()
 }
@@ -206,7 +212,8 @@ fn every_keyed_route_replays_retries_and_refuses_changed_fields() {
                 api.at(if *is_admin { &staff } else { &site.public })
             };
             if loss == Loss::Nothing {
-                assert_eq!(&send(&api, key, path, body), answer, "{path}");
+                let [again, first] = [send(&api, key, path, body), answer.clone()].map(unsigned);
+                assert_eq!(again, first, "{path}");
                 continue;
             }
             let (status, again) = api.move_by(key, path, body);

@@ -281,14 +281,16 @@ async fn confirmed_fraud_flag_leaves_review_queue_but_lowers_limit() {
     at_a_bank(|bank, _| {
         let (phone, account) = open(bank, "Asha", 11, 500_000, 100);
         set(bank, &phone, None);
-        let report = |kind: &str, note: &str| {
+        let paths =
+            [format!("/v1/accounts/{account}/flag"), format!("/v1/accounts/{account}/dispute")];
+        let report = |path: &str, note: &str| {
             let body = json!({ "note": note, "reference": "0f".repeat(16) });
-            bank.post(&format!("/v1/accounts/{account}/{kind}"), &body).1
+            bank.post(path, &body).1
         };
-        let flag = report("flag", "Stolen");
-        assert_eq!(report("flag", "Stolen")["id"], flag["id"]);
-        for (kind, note) in [("flag", "Lost"), ("dispute", "Stolen")] {
-            assert_eq!(report(kind, note)["code"], "reference-used");
+        let flag = report(&paths[0], "Stolen");
+        assert_eq!(report(&paths[0], "Stolen")["id"], flag["id"]);
+        for (path, note) in paths.iter().zip(["Lost", "Stolen"]) {
+            assert_eq!(report(path, note)["code"], "reference-used");
         }
         let id = text(&flag["id"]);
         assert_eq!(bank.ok(&format!("/v1/reviews/{id}/confirm"), &json!({}))["state"], "confirmed");
