@@ -4,6 +4,8 @@
 //! The node keeps a durable list of the items that the bank has yet to process, so that a start or a
 //! retry need not read its whole store. [`super::publisher`] is the other direction.
 
+mod retries;
+
 use super::cards::CardIssuer;
 use super::handle::{AskBankError, BankHandle};
 use super::payee_notices::{NoticeSignals, PayeeNotifier};
@@ -18,6 +20,7 @@ use hundi_ledger::record::item::{Item, Subject};
 use hundi_ledger::replica::{Key, Shelf as _};
 use hundi_node::daemon::{Daemon, DaemonEvent, Listener};
 use hundi_node::engine::{Control, Event};
+use retries::Retries;
 use std::collections::BTreeMap;
 use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};
@@ -92,6 +95,7 @@ impl Intake {
     /// Also resubmits the unprocessed ones periodically, and whenever arrival events were missed.
     async fn listen(self, mut listener: Listener) {
         let mut rescan_at = Instant::now() + self.rescan;
+        let mut retries = Retries::new(self.rescan);
         loop {
             let has_missed = take_missed_flag(&listener.missed);
             if has_missed || self.comparisons_due.any() || rescan_at <= Instant::now() {
@@ -100,7 +104,8 @@ impl Intake {
                     return;
                 }
             }
-            tokio::select! {
+            let wake_at = retries.next_due().map_or(rescan_at, |due| due.min(rescan_at));
+            let submitted = tokio::select! {
                 daemon_event = listener.events.recv() => {
                     let Some(daemon_event) = daemon_event else { return };
                     let mut batch = Batch::new(&self.network);
@@ -109,13 +114,38 @@ impl Intake {
                         let Ok(daemon_event) = listener.events.try_recv() else { break };
                         self.collect_event(daemon_event, &mut batch);
                     }
-                    if !should_continue(self.submit(batch).await, &listener) {
-                        return;
-                    }
+                    self.submit_with_retries(batch, &BTreeMap::new(), &mut retries).await
                 }
-                () = tokio::time::sleep_until(rescan_at) => {}
+                () = tokio::time::sleep_until(wake_at) => self.retry(&mut retries).await,
+            };
+            if !should_continue(submitted, &listener) {
+                return;
             }
         }
+    }
+
+    /// Resubmits the receipts that are due.
+    async fn retry(&self, retries: &mut Retries) -> Result<(), AskBankError> {
+        let (due, mut batch) = (retries.take_due(Instant::now()), Batch::new(&self.network));
+        let stored = self.read(due.keys().copied().collect()).await?;
+        stored.into_iter().filter_map(|(_, item)| item).for_each(|it| self.add(&it, &mut batch));
+        self.submit_with_retries(batch, &due, retries).await
+    }
+
+    /// Submits a batch, and schedules its early receipts after their previous `delays`.
+    async fn submit_with_retries(
+        &self,
+        batch: Batch,
+        delays: &BTreeMap<Key, Duration>,
+        retries: &mut Retries,
+    ) -> Result<(), AskBankError> {
+        let (early, now) = (self.submit(batch).await?, Instant::now());
+        for key in early {
+            if !retries.schedule(key, delays.get(&key).copied(), now) {
+                self.monitor.limits.count("early_receipts");
+            }
+        }
+        Ok(())
     }
 
     /// Submits the mesh node's unprocessed messages for settlement, one page at a time. Submits all
@@ -141,7 +171,7 @@ impl Intake {
                 }
             }
         }
-        self.submit(batch).await
+        self.submit(batch).await.map(drop)
     }
 
     /// Reads messages from the mesh node's store by key. Deleted messages yield `None`.
@@ -172,7 +202,7 @@ impl Intake {
         for bytes in items {
             self.push(&bytes, &mut batch).await?;
         }
-        self.submit(batch).await
+        self.submit(batch).await.map(drop)
     }
 
     fn collect_event(&self, daemon_event: DaemonEvent, batch: &mut Batch) {
@@ -229,10 +259,11 @@ impl Intake {
         }
     }
 
-    async fn submit(&self, batch: Batch) -> Result<(), AskBankError> {
+    /// Submits a batch. Returns its early receipts: those whose payments the bank does not have yet.
+    async fn submit(&self, batch: Batch) -> Result<Vec<Key>, AskBankError> {
         let Batch { submission, keys, mut entries, skipped: mut done } = batch;
         if submission.is_empty() {
-            return self.report(done, Vec::new()).await;
+            return self.report(done, Vec::new()).await.map(|()| Vec::new());
         }
         let items = submission.len();
         // The span has error level so that no log filter removes its id from the messages inside.
@@ -249,7 +280,7 @@ impl Intake {
         self.monitor.metrics.record_mesh_submission(since.elapsed());
         let later = outputs.verdicts.iter().filter(|verdict| is_deferred(verdict)).count();
         span.in_scope(|| tracing::debug!(items, later, "items from the mesh"));
-        let (mut new, mut deferred) = (Vec::new(), Vec::new());
+        let (mut new, mut deferred, mut early) = (Vec::new(), Vec::new(), Vec::new());
         for (key, verdict) in keys.into_iter().zip(&outputs.verdicts) {
             match verdict {
                 Verdict::Decided { entry, duplicate: false, .. }
@@ -259,12 +290,15 @@ impl Intake {
                 Verdict::Later(RetryReason::Capacity { .. }) => {
                     self.monitor.limits.count("entries_per_device");
                 }
+                Verdict::Later(RetryReason::EntryUnknown) if matches!(key, Key::Receipt(..)) => {
+                    early.push(key);
+                }
                 _ => {}
             }
             if is_deferred(verdict) { deferred.push(key) } else { done.push(key) }
         }
         self.report(done, deferred).await?;
-        self.route(new).await
+        self.route(new).await.map(|()| early)
     }
 
     /// Tells the mesh node which of its stored messages the bank has processed, and which it has
