@@ -260,7 +260,7 @@ pub async fn place(home: &Home) -> JournalLocation {
 }
 
 /// Builds the application, retrying while a previous run in this process is still closing its
-/// store.
+/// store. It uses `DIR.operations` as its operations file if that exists.
 async fn build(
     home: &Home,
     people: Option<PublicListener>,
@@ -276,7 +276,11 @@ async fn build(
             .and_then(|it| CompatApi::at(&format!("{it}=127.0.0.1:0")))
             .into_iter()
             .collect();
-        let config = Config { people, earlier, desk, store, ..Config::new(home.clone()) };
+        let mut config = Config { people, earlier, desk, store, ..Config::new(home.clone()) };
+        config.operations_file =
+            Some(home.dir().with_extension("operations")).filter(|it| it.exists());
+        // A rescan must not rescue a stuck payment while a test waits for it.
+        config.rescan = 2 * PATIENCE;
         match app::build_with_options(config, clock.clone(), options.clone()).await {
             Ok(application) => return application,
             Err(error) if format!("{error}").contains("in use by process") => {

@@ -2,7 +2,6 @@
 
 use super::PublicState;
 use crate::base::error_code::ErrorCode;
-use crate::base::interbank::Refusal;
 use crate::service::error::Problem;
 use crate::service::external::members::incoming;
 use crate::service::interbank::link::Request;
@@ -49,8 +48,8 @@ async fn answer(app: &Service, peer: &Peer, request: Request) -> Result<Value, P
             json!(incoming::pay(app, peer, &payment, (&credit, memo)).await?)
         }
         Request::Status { payment } => json!(incoming::status(app, peer, &payment).await?),
-        Request::Cancel { payment } => {
-            json!(incoming::refuse(app, peer, &payment, Refusal::Cancelled).await?)
+        Request::Cancel { payment, credit } => {
+            json!(incoming::cancel(app, peer, &payment, credit.as_ref()).await?)
         }
         Request::Payments { from, until, after } => {
             json!(incoming::list(app, peer, [from, until], after).await?)

@@ -155,7 +155,7 @@ async fn consult_rail(
     let can_resend = is_on && !details.destinations.is_empty();
     if observation == Observation::NotFound
         && !machine::may_resend(state, can_resend)
-        && members::cancel(app, state).await
+        && members::cancel(app, state, &details).await
     {
         observation = observe(app, state, &mut details).await;
     }

@@ -51,10 +51,11 @@ pub(crate) fn rails(interbank: &Interbank, bank_name: &str) -> Vec<Rail> {
 
 /// Asks a member to refuse a payment that has not reached it, so that no late request can pay it.
 /// Returns whether the payment now has an outcome there.
-pub(super) async fn cancel(app: &Service, state: &State) -> bool {
+pub(super) async fn cancel(app: &Service, state: &State, details: &Details) -> bool {
     let Some(Ok(peer)) = state.member().map(|it| app.interbank.peer(it)) else { return false };
     let payment = state.route().reference.clone();
-    link::call::<Outcome>(app, peer, Request::Cancel { payment }).await.is_ok()
+    let credit = details.destinations.last().and_then(|it| credit(it.clone(), state.rail_amount()));
+    link::call::<Outcome>(app, peer, Request::Cancel { payment, credit }).await.is_ok()
 }
 
 /// Submits a successful payment again if a restore at the member has lost it. Until the member would

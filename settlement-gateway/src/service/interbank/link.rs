@@ -54,6 +54,8 @@ pub(crate) enum Request {
     /// Has a payment refused for good, unless it is already decided.
     Cancel {
         payment: String,
+        /// Lets the member complete a credit that a rebuild has restored only in part.
+        credit: Option<Credit>,
     },
     /// Lists the sender's payments that were credited in a period of Unix seconds.
     Payments {
@@ -334,6 +336,7 @@ mod tests {
     use hundi_ledger::codec::List;
     use hundi_ledger::record::certificate::EpochBound;
     use hundi_people::{Bank, network};
+    use hundi_seeded::SeededRng;
 
     fn banks() -> [Bank; 3] {
         [1, 2, 3].map(|it: u8| Bank::new(BankNumber(it.into()), [0, 1, 2, 3].map(|at| 4 * it + at)))
@@ -373,6 +376,24 @@ mod tests {
         }
         two.clock.offset().unwrap().advance(301);
         assert!(two.receive(&sent).unwrap_err().contains("clocks"));
+    }
+
+    #[test]
+    fn mutated_requests_are_refused_or_unchanged() {
+        let ([one, two, _], mut random) = (links("village"), SeededRng::new(1));
+        let request = Request::Exchange { numbers: [1, 2, 3, 4] };
+        let (id, sent) = one.seal(two.bank, None, &request).unwrap();
+        for _ in 0..2_000 {
+            let mut bytes = sent.clone();
+            // Reusing the message's own characters mostly keeps its JSON and Base64 valid.
+            let [at, from] = [(); 2].map(|()| random.index(sent.len() - 4));
+            let (removed, added) = random.one_of(&[(1, 1), (4, 4), (4, 0), (0, 4)]);
+            bytes.splice(at..at + removed, sent[from..from + added].iter().copied());
+            if let Ok((header, read)) = two.receive(&bytes) {
+                assert_eq!(header.id(), id);
+                assert!(matches!(read, Request::Exchange { numbers: [1, 2, 3, 4] }));
+            }
+        }
     }
 
     #[test]

@@ -1,9 +1,9 @@
-//! Members after a rebuild from a backup alone, with a wrong clock, and with two gateways.
+//! Members after a rebuild from a backup, with a wrong clock, and with two gateways.
 
 use super::{Bank, MEMBER, next_day, start, sync, with_banks};
 use crate::client::Api;
 use crate::events::text;
-use crate::external::reference;
+use crate::external::{path, reference};
 use crate::gateway::{DAY, advance, keep_in_directory, place, set_trusted_skew, wait_for};
 use hundi_gateway::storage::journal::JournalLocation;
 use hundi_node::home::Home;
@@ -21,6 +21,12 @@ impl Bank {
     /// Loses the journal and the customer database, and rebuilds without an operations file.
     fn rebuild(&mut self) {
         self.stop();
+        self.restore_backup();
+        self.command(&["rebuild"]);
+        self.start();
+    }
+
+    fn restore_backup(&self) {
         fs::remove_dir_all(self.dir.join("journal")).unwrap();
         for suffix in ["", "-wal", "-shm"] {
             drop(fs::remove_file(self.dir.join(format!("register.sqlite{suffix}"))));
@@ -31,8 +37,6 @@ impl Bank {
             let done = crate::command_line::command(&self.dir, &restore).output().unwrap();
             (!String::from_utf8_lossy(&done.stderr).contains("in use")).then_some(())
         });
-        self.command(&["rebuild"]);
-        self.start();
     }
 
     fn reconcile(&self) -> Value {
@@ -85,6 +89,42 @@ fn reconciliation_recovers_online_payment_that_either_bank_lost() {
         sync(one, two);
         assert_eq!((one.gain(), one.reconcile()), (-700, json!([])));
     });
+}
+
+/// A credit writes its booking, transfer, state and outcome to the operations file, in this order.
+#[test]
+#[ignore = "long: rebuilds a bank three times"]
+fn cancellation_completes_a_partly_recovered_credit() {
+    keep_in_directory();
+    for lost_lines in 1..=3 {
+        with_banks(MEMBER, |one, two| {
+            let file = two.dir.with_extension("operations");
+            two.back_up();
+            two.stop();
+            fs::write(&file, "").unwrap();
+            two.start();
+            two.wire.lock().unwrap().loses_replies = vec!["pay", "status"];
+            let payment = one.customer.pay(&two.payee(700), false);
+            wait_for("the credit", || (two.gain() == 700).then_some(()));
+            // The payer's bank now cancels instead of resending.
+            one.staff.ok("/v1/rails/bank-2/off", &json!({}));
+            two.stop();
+            let written = fs::read_to_string(&file).unwrap();
+            let lines = Vec::from_iter(written.split_inclusive('\n'));
+            fs::write(&file, lines[..lines.len() - lost_lines].concat()).unwrap();
+            two.restore_backup();
+            two.command(&["rebuild", "--operations", file.to_str().unwrap()]);
+            two.start();
+            two.wire.lock().unwrap().loses_replies.clear();
+            wait_for("the outcome", || {
+                [&*one, &*two].iter().for_each(|it| advance(&it.staff, 5));
+                let seen = one.staff.ok(&format!("{}/refresh", path(&payment)), &json!({}));
+                ["succeeded", "failed"].contains(&text(&seen["status"])).then_some(())
+            });
+            assert_eq!([one.gain(), two.gain()], [-700, 700], "{lost_lines} lines lost");
+            sync(one, two);
+        });
+    }
 }
 
 #[test]

@@ -56,6 +56,13 @@ struct Resolved {
     sale: Option<[u8; 16]>,
 }
 
+impl Resolved {
+    /// Returns the ID of the collection, given that of its outcome's record.
+    fn id(&self, outcome: [u8; 16]) -> ExternalPaymentId {
+        ExternalPaymentId(self.sale.unwrap_or(outcome))
+    }
+}
+
 async fn resolve(app: &Service, credit: &Credit) -> Result<Result<Resolved, Refusal>, Problem> {
     let currency = parse_currency(&credit.currency).map_err(Problem::input)?;
     let amount = Some(Amount::new(credit.minor)?).filter(|it| !it.is_zero());
@@ -155,7 +162,7 @@ fn note(app: &Service, id: [u8; 16], outcome: Outcome) -> Input {
 }
 
 /// Refuses a payment for good, unless it has an outcome. Returns the outcome that stands.
-pub(crate) async fn refuse(
+async fn refuse(
     app: &Service,
     peer: &Peer,
     reference: &str,
@@ -166,6 +173,37 @@ pub(crate) async fn refuse(
     let inputs = vec![note(app, id, Outcome::Refused(why))];
     versioned::is_committed(app.bank.handle_unless_recorded([id], inputs).await)?;
     status(app, peer, reference).await?.ok_or_else(|| AskBankError::Away.into())
+}
+
+/// Refuses a payment that its sender has given up, unless it has an outcome or is partly posted.
+pub(crate) async fn cancel(
+    app: &Service,
+    peer: &Peer,
+    reference: &str,
+    credit: Option<&Credit>,
+) -> Result<Outcome, Problem> {
+    if let Some(credit) = credit
+        && let Ok(found) = resolve(app, credit).await?
+        && is_begun(app, peer, reference, found.id(outcome_id(peer, reference)?)).await?
+    {
+        return pay(app, peer, reference, (credit, None)).await;
+    }
+    refuse(app, peer, reference, Refusal::Cancelled).await
+}
+
+/// Whether a payment is booked. A rebuild from a truncated operations file can restore its postings
+/// without its outcome.
+async fn is_begun(
+    app: &Service,
+    peer: &Peer,
+    reference: &str,
+    id: ExternalPaymentId,
+) -> Result<bool, Problem> {
+    let booking = books::step_id(id, 0).0;
+    Ok(match with_history(app, move |history, _| Ok(history.fact(booking))).await? {
+        Some(Fact::Booked(it)) => it.reference == reference && it.rail == peer.rail(),
+        _ => false,
+    })
 }
 
 /// Decides a payment, or returns its earlier outcome.
@@ -200,11 +238,8 @@ async fn try_credit(
     (credit, memo): (Resolved, Option<String>),
 ) -> Result<Option<Outcome>, Problem> {
     let record = outcome_id(peer, reference)?;
-    let id = ExternalPaymentId(credit.sale.unwrap_or(record));
-    // A rebuild from a truncated operations file can restore the postings without the outcome.
-    let booking = books::step_id(id, 0).0;
-    let booked = with_history(app, move |history, _| Ok(history.fact(booking))).await?;
-    let is_begun = matches!(booked, Some(Fact::Booked(it)) if it.reference == reference && it.rail == peer.rail());
+    let id = credit.id(record);
+    let is_begun = is_begun(app, peer, reference, id).await?;
     let refusal = match is_begun {
         true => None,
         false if is_refused(app, peer).await? => Some(Refusal::Suspended),
