@@ -126,7 +126,7 @@ pub(crate) struct TransferConfirmation {
     pub(crate) amount_minor: u64,
     /// The currency code, which must be the instruction's.
     pub(crate) currency: String,
-    /// The ID of the statement's line. Each line counts once for an instruction.
+    /// The ID of the statement's line. Each line counts once, for one instruction.
     pub(crate) statement_line: String,
 }
 

@@ -12,13 +12,13 @@ use std::time::{SystemTime, UNIX_EPOCH};
 
 const BOX: &str = "192.168.4.1-0123456789abcdef0123";
 
-fn question(people: &Api, device: &Person, about: &str) -> Value {
+pub fn question(people: &Api, device: &Person, about: &str) -> Value {
     let at = SystemTime::now().duration_since(UNIX_EPOCH).unwrap().as_secs();
     let signature = device.inquire(people.base(), about, at).to_string();
     json!({ "author": device.author.to_string(), "at": at, "about": about, "signature": signature })
 }
 
-fn hand_in(people: &Api, question: &Value, parcel: &[u8]) -> (u16, Vec<u8>) {
+pub fn hand_in(people: &Api, question: &Value, parcel: &[u8]) -> (u16, Vec<u8>) {
     let agent: ureq::Agent =
         ureq::Agent::config_builder().http_status_as_error(false).proxy(None).build().into();
     let request = agent.post(format!("{}/v1/parcel", people.base()));

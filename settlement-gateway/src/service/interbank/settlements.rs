@@ -117,6 +117,7 @@ async fn confirm(call: Call, body: TransferConfirmation) -> Result<InterbankSett
             return Ok(Some((windows, settlement)));
         }
         check(peer, &settlement, &new)?;
+        check_line_unused(app, &settlement.id([app.number, peer.member.bank]), &new).await?;
         logs::sign(app, peer, &windows, Content::Confirmation(new)).await.map(|_| None)
     })
     .await?;
@@ -156,6 +157,24 @@ fn check(peer: &Peer, settlement: &Settlement, new: &Confirmation) -> Result<(),
             "this gateway has yet to compare its records with {}: confirm again once the link is up",
             peer.name
         )));
+    }
+    Ok(())
+}
+
+/// Refuses a statement line that has confirmed an instruction other than `id`, with any member.
+async fn check_line_unused(app: &Service, id: &str, new: &Confirmation) -> Result<(), Problem> {
+    let key = |it: &Confirmation| (it.line, it.currency, it.is_receipt);
+    let has_line = |it: &Settlement| it.confirmations[OWN].iter().any(|old| key(old) == key(new));
+    for peer in &app.interbank.peers {
+        let (windows, banks) = (logs::windows(app, peer).await?, [app.number, peer.member.bank]);
+        let mut confirmed = windows.all().filter(has_line).map(|it| it.id(banks));
+        if let Some(other) = confirmed.find(|it| it != id) {
+            let detail = format!(
+                "this statement line has already confirmed {other}: check the statement. If one \
+                 transfer paid both, add /2 to the line's ID"
+            );
+            return Err(Problem::conflict(detail).with_code(ErrorCode::ReferenceUsed));
+        }
     }
     Ok(())
 }

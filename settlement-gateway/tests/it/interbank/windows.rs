@@ -1,9 +1,11 @@
 //! Clearing of offline payments, caps, and settlement windows.
 
-use super::{MEMBER, next_day, sync, with_banks};
+use super::{MEMBER, deliver, next_day, sync, with_banks};
 use crate::events::{all, text};
 use crate::gateway::{advance, wait_for};
-use hundi_ledger::record::receipt::PayeeVerdict::RefusedDeclined;
+use crate::villages::{hand_in, question};
+use hundi_ledger::record::receipt::PayeeVerdict::{Accepted, RefusedDeclined};
+use hundi_transports::container;
 use serde_json::json;
 
 #[test]
@@ -46,6 +48,9 @@ fn payees_are_credited_within_cap_and_window_settles_net() {
         let open =
             one.open_settlements().into_iter().map(|it| json!([it["amount_minor"], it["status"]]));
         assert_eq!(Vec::from_iter(open), [json!([200, "due"]), json!([12_000, "short"])]);
+        let (_, reused) = two.confirm("HUNDI-1-2-3-INR", 200, "in 1");
+        assert_eq!(reused["code"], "reference-used");
+        assert!(text(&reused["detail"]).contains(id), "{reused}");
         assert_eq!(two.confirm(id, 500, "IN 2").1["status"], "settled");
         sync(one, two);
         assert_eq!(one.position("due_to_minor"), 200);
@@ -73,6 +78,30 @@ fn payment_without_acceptance_can_be_refused_for_a_day() {
         one.staff.submit(&[two.phone.receipt(&refused, RefusedDeclined)]);
         next_day(one, two);
         assert_eq!([one.position("uncleared_minor"), two.gain()], [0, 40]);
+    });
+}
+
+#[test]
+fn receipts_that_overtake_their_payments_apply_without_a_rescan() {
+    with_banks(MEMBER, |one, two| {
+        let [accepted, refused] = [300, 40].map(|it| one.phone.pay(&two.phone, it));
+        let public = &one.customer.api;
+        let upload = |parcel: &[u8]| {
+            assert_eq!(hand_in(public, &question(public, &one.phone, "parcel"), parcel).0, 200);
+        };
+        upload(&two.staff.download("/v1/records"));
+        let receipts =
+            [two.phone.receipt(&accepted, Accepted), two.phone.receipt(&refused, RefusedDeclined)];
+        upload(&container::encode(receipts.iter().map(Vec::as_slice)).unwrap());
+        wait_for("the receipts to be deferred", || {
+            let metrics = String::from_utf8(one.staff.download("/metrics")).unwrap();
+            (!metrics.contains("mesh_submission_seconds_count 0")).then_some(())
+        });
+        one.staff.submit(&[accepted.item, refused.item]);
+        wait_for("the clearing and the return", || {
+            sync(one, two);
+            ([two.gain(), one.position("uncleared_minor")] == [300, 0]).then_some(())
+        });
     });
 }
 
@@ -111,6 +140,14 @@ fn member_without_windows_settles_by_hand_beside_files() {
         two.command(&["operate", "receive-window", "5", "--currency", "INR", "--bank", "1"]);
         sync(one, two);
         assert_eq!((two.gain(), one.open_settlements()), (500, vec![]));
+    });
+}
+
+#[test]
+fn oversized_message_is_refused_unread() {
+    with_banks(MEMBER, |one, _| {
+        let status = |bytes| deliver(one.customer.api.base(), &vec![b' '; bytes]).0;
+        assert_eq!([65_536, 65_537].map(status), [401, 413]);
     });
 }
 
