@@ -1,4 +1,4 @@
-//! What the linked gateways of different banks store, with real processes.
+//! Routing between the gateways of different banks, with real processes.
 
 use crate::compatibility::network::Enrolment::Init;
 use crate::compatibility::network::Release::Current;

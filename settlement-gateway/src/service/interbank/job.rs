@@ -27,7 +27,7 @@ const IDLE_SECONDS: u64 = 60;
 /// A disagreement that lasts this long is not explained by messages in flight.
 const GRACE_SECONDS: u64 = 600;
 
-/// What the job remembers between rounds, only to save work.
+/// The job's state between rounds. Losing it only repeats work.
 #[derive(Debug, Default)]
 pub(crate) struct Progress {
     waiting: Waiting,

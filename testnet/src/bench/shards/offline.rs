@@ -51,7 +51,7 @@ impl Wallet {
     fn join(Shard { gateway, public }: &Shard, name: &str) -> Result<Self> {
         let (mut device, staff) = (Device::new(name)?, gateway.client());
         let bank = serde_json::from_slice(&Connection::open(*public)?.get("/v1/bank", "")?)?;
-        // A dummy invitation: staff enrol the keys directly.
+        // The invitation is never redeemed, because staff enrol the keys directly.
         let (origin, invitation) = (format!("http://{public}"), Some("a".repeat(26)));
         let keys = device.call(CallKind::Join { bank, origin, invitation }, &[])?;
         let Account { account, .. } =

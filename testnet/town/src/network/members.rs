@@ -32,7 +32,7 @@ pub(super) enum Mode {
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub(super) struct Clearing {
     pub(super) mode: Mode,
-    /// What each bank advances on behalf of each other, in major units.
+    /// The most that each bank advances on behalf of each other, in major units.
     pub(super) cap: Option<u32>,
 }
 

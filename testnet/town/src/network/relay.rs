@@ -24,7 +24,7 @@ const FAULT_ONE_IN: u64 = 8;
 /// The indices of the calling and the called bank.
 pub(super) type Link = [usize; 2];
 
-/// What happens to a message.
+/// The outcome that the relay gives a message.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub(super) enum Fate {
     Delivered,

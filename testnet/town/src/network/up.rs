@@ -49,7 +49,7 @@ pub struct UpArgs {
     /// How the banks clear with each other [default: members, or the scenario's].
     #[arg(long, value_name = "HOW", env = "HUNDI_TESTNET_CLEARING")]
     clearing: Option<Mode>,
-    /// What a bank advances to payees on behalf of each other bank, in major units [default: 50000].
+    /// The most that a bank advances to payees for each other bank, in major units [default: 50000].
     #[arg(long, value_name = "AMOUNT")]
     cap: Option<u32>,
     /// Play a seeded week of payments between the banks, with faults, check it and exit.

@@ -10,9 +10,9 @@ use anyhow::{Context, Result, ensure};
 pub(super) struct Model {
     /// Each node's bank.
     banks: Vec<usize>,
-    /// What each node's owner has, in minor units.
+    /// The balance of each node's owner, in minor units.
     balances: Vec<i64>,
-    /// What each bank owes each other, net. It is negative for a creditor.
+    /// Each bank's net debt to each other bank. It is negative for a creditor.
     debts: Vec<Vec<i64>>,
 }
 
