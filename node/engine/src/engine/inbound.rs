@@ -4,7 +4,7 @@
 use super::Engine;
 use super::ingest::OfferContext;
 use crate::input::{LinkId, LinkKind, Source};
-use crate::limits::VILLAGE_AUTHORS_MAX;
+use crate::limits::{OWN_PUSHES_MAX, VILLAGE_AUTHORS_MAX};
 use crate::links::{Link, PeerMessage};
 use crate::mailbox::Mailbox;
 use crate::mesh_state::MeshState;
@@ -200,6 +200,12 @@ impl Engine {
         let restore = self.links.announced_restore(id);
         let restore = restore.filter(|at| *at != self.mesh_state.resubmitted_for);
         own.extend(restore.iter().flat_map(|_| wallet.kept_keys()));
+        // The gateway follows another bank's payer for only a minute after it gets a settled entry.
+        // Send these after every session, or a later return would go unnoticed on this link.
+        for key in wallet.awaiting_return(step.now()).take(OWN_PUSHES_MAX) {
+            own.remove(&key);
+            self.links.send_item(step, replica, id, key, true);
+        }
         match (self.links.push(step, replica, id, &own), restore) {
             (true, Some(_)) => self.links.sync_soon(step.now_ms, id),
             (false, Some(resubmitted_for)) => {

@@ -25,6 +25,16 @@ impl Wallet {
             && record.outcome_at.is_some_and(|at| now.abs_diff(at) < CLEARING_WAIT_S)
     }
 
+    /// Returns the keys of the refused payments that another bank has settled and may still return.
+    pub(crate) fn awaiting_return(&self, now: u32) -> impl Iterator<Item = Key> {
+        let refused = self.open_records().filter(move |record| {
+            self.is_settled_by_other_bank(record)
+                && record.is_refused()
+                && record.verdict_at.is_some_and(|at| now.abs_diff(at) < CLEARING_WAIT_S)
+        });
+        refused.map(|record| Key::entry(record.author(), record.id))
+    }
+
     /// Accepts a payment that another bank has settled, once all its parts are settled.
     pub(super) fn accept_settled(&mut self, step: &mut Step<'_>, replica: &Replica, id: &Hash) {
         let parts = match self.parts.get(id) {

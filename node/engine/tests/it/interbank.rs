@@ -77,6 +77,20 @@ fn later_checkpoints_of_a_past_payer_stay_at_its_bank() {
 }
 
 #[test]
+fn declining_payee_learns_of_return_after_subscription_ends() {
+    let mut world = chain();
+    world.control(PAYEE, Control::SuspendedBanks { banks: [BankNumber(1)].into() });
+    world.connect_uplink(PAYEE, SOUTH);
+    let id = world.pay_remotely();
+    world.decide(NORTH, 1, id, Outcome::Settled);
+    world.pass(2 * HOUR_S);
+    assert_eq!(world.word(PAYEE, &id), "settled");
+    world.decide(NORTH, 1, id, Outcome::Returned);
+    world.pass(600);
+    assert_eq!(world.word(PAYEE, &id), "refused");
+}
+
+#[test]
 fn connected_payee_hands_in_unknown_payer_without_a_session() {
     let mut world = chain();
     world.connect_uplink(PAYEE, SOUTH);

@@ -65,6 +65,7 @@ impl Links {
             return self.unlist_receipt(step, (signer, id));
         }
         let Some(hop) = self.next_hop(bank) else { return };
+        // `List::new` cannot fail: its bound is the size limit of every stored item.
         let read = |key| List::new(step.item(&key)?).ok();
         let mut grants = replica.author(&signer, step).into_iter().flat_map(|it| it.grants());
         let grant = grants.find(|grant| replica.trust().honours(&****grant));

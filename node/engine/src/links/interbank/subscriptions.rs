@@ -15,7 +15,7 @@ use hundi_ledger::codec::List;
 use hundi_ledger::id::AuthorId;
 use hundi_ledger::replica::{Key, Replica};
 
-/// What a gateway tracks about another bank's author.
+/// A gateway's subscription and retention state for another bank's author.
 #[derive(Default)]
 pub(super) struct RemoteAuthor {
     subscribed: Option<(LinkId, Interest)>,
