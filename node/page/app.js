@@ -6,7 +6,7 @@ import { Toast, useArrived } from "/page/arrived.js";
 import { Ask, Collect, Poster } from "/page/ask.js";
 import { useClaims } from "/page/claims.js";
 import { isPayment as isPaymentCode } from "/page/codes.js";
-import { useBank } from "/page/credited.js";
+import { markUncredited, useBank } from "/page/credited.js";
 import { Detail, Refund } from "/page/detail.js";
 import { ask, brought, enter, onNews, phone, table, watch } from "/page/device.js";
 import { familyFeature, offlineFeature, useFamily } from "/page/family.js";
@@ -86,8 +86,8 @@ function Wallet() {
   const freshness = useFreshness(known?.alerts, Boolean(known?.own) && !isAway);
   const credits = useMemo(() => withVouchers(bank.credits, claims, known?.balance?.currency), [bank.credits, claims, known?.balance?.currency]);
   /** All payments, whichever way they went, the newest first. */
-  const list = useMemo(() => [...(known?.payments ?? []).filter(isPayment), ...credits, ...(familyFeature?.approvedPayments(credits) ?? [])]
-    .sort((one, other) => other.time - one.time), [known?.payments, credits, familyFeature && family]);
+  const list = useMemo(() => [...markUncredited(known?.payments ?? []).filter(isPayment), ...credits, ...(familyFeature?.approvedPayments(credits) ?? [])]
+    .sort((one, other) => other.time - one.time), [known?.payments, credits, Boolean(bank.account), familyFeature && family]);
   const lastBalance = useLastBalance(bank.account, known ?? {});
   const look = useCallback(async () => {
     try {

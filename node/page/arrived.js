@@ -2,7 +2,7 @@
 
 import { html, useEffect, useRef, useState } from "/page/vendor/preact.js";
 import { Icon, Marks, Seal, Small, Sum, Yet } from "/page/parts.js";
-import { called, isPayment, latest, memoOf, paidVia, spoken, sureness, why } from "/page/payment.js";
+import { called, isCleared, isPayment, latest, memoOf, paidVia, spoken, sureness, why } from "/page/payment.js";
 import { sells } from "/page/role.js";
 import { unexpected } from "/page/sale-cards.js";
 import { close, end, isOtherSale, openSale, pays } from "/page/sale.js";
@@ -107,7 +107,7 @@ export function useArrived({ payments, credits, isHeard, account }, at, go) {
       received(paid);
     }
     // What a phone has promised is told by the device that is paid, when that has judged it. A voucher was told when it was taken.
-    tell(news("bank", credits.filter((it) => !it.counterparty && !it.voucher)));
+    tell(news("bank", credits.filter((it) => !it.counterparty && !isCleared(it) && !it.voucher)));
   }, [credits, isHeard]);
   useEffect(() => { if (account) tell(news("cash", paidIn(account))); }, [account]);
   const seen = () => change((all) => all.slice(1));

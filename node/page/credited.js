@@ -3,14 +3,18 @@
 
 import { useEffect, useMemo, useState } from "/page/vendor/preact.js";
 import { ask } from "/page/device.js";
+import { storage } from "/page/fallback-storage.js";
 import { billOf } from "/page/groups.js";
 import { answer } from "/page/online.js";
+import { bankNow, isCleared } from "/page/payment.js";
 import { returnRecalled } from "/page/purse.js";
 import { isForOneSale } from "/page/sale.js";
 import { language, say } from "/page/words.js";
 
 /** Where the list is kept, and from when on the bank is asked for it the next time. */
 const [LISTED, SINCE] = ["listed", "listed-since"];
+/** Where the number of this phone's bank is stored. */
+const OWN_BANK = "own-bank";
 /** How often the bank is asked for new payments, while somebody waits for one and else; and for all the rest. Milliseconds. */
 const [ASK_OFTEN, ASK_EVERY, ASK_SELDOM] = [2000, 4000, 30_000];
 /** How often it is asked who wants money, milliseconds. */
@@ -30,7 +34,7 @@ const scanned = () => JSON.parse(localStorage.getItem(SCANNED) ?? "[]");
 let rows = JSON.parse(localStorage.getItem(LISTED) ?? "[]");
 let since = Number(localStorage.getItem(SINCE));
 
-export const forgetListed = () => [LISTED, SINCE, SCANNED].forEach((name) => localStorage.removeItem(name));
+export const forgetListed = () => [LISTED, SINCE, SCANNED, OWN_BANK].forEach((name) => localStorage.removeItem(name));
 
 function keep(all) {
   const text = JSON.stringify(all);
@@ -104,14 +108,29 @@ async function hear(here) {
   }
   [since, readAt] = [Math.max(since, told[0]?.time ?? 0), isDue ? Date.now() : readAt];
   answer(told);
-  return keep(merge(rows, told.filter((it) => !here.has(it.ref)), from));
+  return keep(merge(rows, told.filter((it) => isCleared(it) || !here.has(it.ref)), from));
 }
 
 /** The length of the ID of a clearing, with which another bank covers its customers' offline payments. */
 const CLEARING_ID_LENGTH = 12;
 
+/** Only an older gateway or journal lists a clearing as one line. */
+const isClearing = (row) => row.ref?.length === CLEARING_ID_LENGTH && !row.voucher;
+
+const bankOf = (author) => author?.split("-")[0];
+
+/** Marks the device's settled payments from other banks that the account lacks. The list is surely complete only for `AGAIN_S`. */
+export function markUncredited(payments) {
+  const own = storage.getItem(OWN_BANK);
+  const credited = new Set(rows.filter(isCleared).map((it) => it.ref));
+  const from = Math.max(bankNow() - AGAIN_S, ...rows.filter(isClearing).map((it) => it.time));
+  const isUncredited = ({ id, parts = [], direction, state, time, slot, counterparty }) =>
+    own && direction === "in" && state === "settled" && time > from && !slot && bankOf(counterparty) !== own && ![id, ...parts].every((it) => credited.has(it));
+  return payments.map((it) => (isUncredited(it) ? { ...it, isUncredited: true } : it));
+}
+
 /** A clearing is no new sale: its payments were announced and counted when a phone took them. */
-const markClearing = (row) => (row.ref?.length === CLEARING_ID_LENGTH && !row.voucher ? { ...row, kind: "clearing", memo: say("clearing") } : row);
+const markClearing = (row) => (isClearing(row) ? { ...row, kind: "clearing", memo: say("clearing") } : row);
 
 /** Without what the device has, and each with what was given back of it. The parts of another phone's payment are one. */
 function shown(all, here) {
@@ -172,6 +191,7 @@ export function useBank({ own, balance, payments = [] }, isWaiting) {
     const heard = (said) => {
       pace = said.pace || 1;
       setAccount(said);
+      storage.setItem(OWN_BANK, bankOf(said.devices.find((it) => it.is_this)?.author) ?? "");
     };
     if (isThere && !isSilent) return again(ASK_SELDOM, () => ask("/v1/account", {}), heard);
     setAccount(null);

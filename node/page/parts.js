@@ -80,13 +80,13 @@ export const Yet = ({ children }) => html`<p class="yet">${children}</p>`;
 /** One payment in a list. `isDated` says its day, too. */
 export function Row({ payment, go, isDated }) {
   const { time, kind, direction, amount_minor: minor, returned_minor: returned, currency } = payment;
-  const { ended, pending } = sureness(payment);
+  const { ended, pending, label } = sureness(payment);
   // If another line takes the money back, striking this one out would count that twice.
   const isGone = !payment.external?.hasStepLines && (ended || returned >= minor);
   const what = payment.external?.what ? payment.external.what : kind === "refund" ? say(pending ? "not-returned" : "refund") : returned > 0 ? `${say("refund")}: ${money(returned, currency)}` : memoOf(payment);
   return html`<button class="entry" onClick=${() => (payment.claim ? go("Taken", { id: payment.claim }) : payment.external ? go("ExternalReceipt", { id: payment.step?.external_payment ?? payment.ref }) : go("Detail", { payment }))}><b class="initial" aria-hidden="true">${initial(called(payment))}</b>
     <span class="who">${called(payment)}</span><b class="much ${isGone ? "gone" : ""}">${direction === "in" ? "+" : "−"} ${money(minor, currency)}</b>
-    <span class="who soft small">${[isDated ? shortDay(time) : clock(time), paidVia(payment), what].filter(Boolean).join(" · ")}</span><${Marks} payment=${payment} /></button>`;
+    <span class="who soft small">${[isDated ? shortDay(time) : clock(time), payment.isUncredited && label, paidVia(payment), what].filter(Boolean).join(" · ")}</span><${Marks} payment=${payment} /></button>`;
 }
 
 /** Something to read and, where that helps, a command to type. */

@@ -131,7 +131,7 @@ export function Confirm({ own, uri, asked, typed, balance, payments, credits, ac
   const [another, setAnother] = useState(false);
   const [keeps, setKeeps] = useState(false);
   const member = externalFeature && memberRail(`bank-${asked.payee.split("-")[0]}`);
-  const [isMemberDown, setMemberDown] = useState(isOfflineOnly);
+  const [memberRefusal, setMemberRefusal] = useState(isOfflineOnly && "down");
   const isShown = useRef(true);
   useEffect(() => () => { isShown.current = false; }, []);
   const now = bankNow(own);
@@ -154,7 +154,7 @@ export function Confirm({ own, uri, asked, typed, balance, payments, credits, ac
     uri,
     amount_minor: entered,
     is_connected: Boolean(own?.online && !own.digits && !own.frozen && !balance.barred && !isOver && !asked.is_own && !paid),
-    is_member_bank: (member && !isMemberDown) || undefined,
+    is_member_bank: (member && !memberRefusal) || undefined,
     account: account ? { balance_minor: Math.max(0, account.balance_minor), spendable_minor: Math.max(0, spendable(account, balance)) } : null,
     guardian: !isMinor ? null : forbidden ? "online_only" : offlineFeature.needsReserve(entered) ? "offline_first" : "online_first",
   }, balance);
@@ -188,7 +188,7 @@ export function Confirm({ own, uri, asked, typed, balance, payments, credits, ac
       const next = await externalFeature.quoteCode({ uri, asked, typed: { sum, memo: note } }, { minor, memo: memo ?? (asked.memo || undefined), account });
       // A payer who left while the bank was quoting may have paid another way.
       if (!isShown.current) return;
-      if (!next) return setMemberDown(true);
+      if (typeof next === "string") return setMemberRefusal(next);
       go(...next);
     } else if (isOnline) {
       go("Online", { payment: await draftOnline() });
@@ -213,6 +213,9 @@ export function Confirm({ own, uri, asked, typed, balance, payments, credits, ac
   if (minor === 0 && !sum.trim() && known && !own.frozen) hint = "";
   const moment = (at) => (dayOf(asked.expires) === dayOf(now) ? clock(at) : `${date(at)}, ${clock(at)}`);
   if (isOver) hint = `${say("over", { time: moment(asked.expires) })} ${own?.online && !isAway ? "" : say("over-clock", { time: moment(now) })}`;
+  // The payee's phone would decline an offline payment too.
+  const isSuspended = memberRefusal === "suspended";
+  if (isSuspended) hint = say("ext-member-suspended");
   if (asked.is_own) hint = say("refused-own");
   if (paid) hint = say("paid-before");
   // The newer part of the limit ends the older one, until the bank gives the next.
@@ -221,7 +224,7 @@ export function Confirm({ own, uri, asked, typed, balance, payments, credits, ac
   const after = !known && from > 0 && minor <= balance.can_pay_now_minor && say("left-after", { sum: money(halves.slice(from).reduce((sum, left) => sum + left, 0) - minor, currency) });
   const payFrom = familyFeature && account && isOfBank(account, asked.payee) && !(wrong || isOver || paid) &&
     html`<${familyFeature.PayFrom} minor=${minor} currency=${currency} isOnly=${Boolean(hint)} go=${go} draft=${draftOnline} />`;
-  const payOffline = offlineFeature && !(wrong || isOver || paid) &&
+  const payOffline = offlineFeature && !(wrong || isOver || paid || isSuspended) &&
     html`<${offlineFeature.PayOffline} ...${{ asked, order, minor, now, look, go }} isOnline=${Boolean(payFrom)} isOnly=${Boolean(hint)} />`;
   const canPay = !hint && !isAsking && choice.route !== "none" && (!isOnline || account);
   return html`<section class="screen"><${Bar} title=${say("pay-it")}><${Have} account=${account} balance=${balance} /></${Bar}>
@@ -234,7 +237,7 @@ export function Confirm({ own, uri, asked, typed, balance, payments, credits, ac
       ${isPoster && html`<input name="note" aria-label=${say("what-for")} placeholder=${say("what-for")} maxlength="60" value=${note} onInput=${(it) => setNote(it.target.value)} />`}
       ${isPoster && !isKept && !isFull() && html`<label class="tick"><input type="checkbox" checked=${keeps} onChange=${(it) => setKeeps(it.target.checked)} />${say("keep")}</label>`}
       <p class="soft small">${isAsking ? !choice.isPending && say("joining") : isOnline ? !(isMinor && readsReceipts(uri)) && say(readsReceipts(uri) && !(member && isPoster) ? "online-why" : "online-older") : canPay && after} ${isOnline && account?.asks_place && say("place-why")}</p>
-      ${isMemberDown && !paid && html`<p class="note" role="status">${say("ext-member-down")} ${canPay && say("ext-member-fallback")}</p>`}
+      ${memberRefusal && !isSuspended && !paid && html`<p class="note" role="status">${say(`ext-member-${memberRefusal}`)} ${canPay && say(memberRefusal === "down" ? "ext-member-fallback" : "ext-member-fallback-pending")}</p>`}
       <${Problem} text=${problem || hint} />${isOver && html`<${ResetClock} own=${own} look=${look} />`}${payFrom}${payOffline}</${Slip}>
     <${Dock}><${Back} go=${go} text=${say("not-now")} />
       ${paid && html`<button class="do" onClick=${() => (paid.external ? go("ExternalReceipt", { id: paid.ref }) : go("Detail", { payment: paid }))}>${say("see-payment")}</button>`}

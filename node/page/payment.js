@@ -57,6 +57,11 @@ export const latest = (list, payment) =>
 /** Who pays and is paid; what renews a limit is nobody's payment. */
 export const isPayment = ({ kind }) => kind === "payment" || kind === "refund";
 
+const ENTRY_ID_LENGTH = 64;
+
+/** Whether a line of the bank's list is an offline payment from another bank. Its clearing names no payer. */
+export const isCleared = ({ ref, direction, counterparty, voucher }) => direction === "in" && ref?.length === ENTRY_ID_LENGTH && !counterparty && !voucher;
+
 /** How sure a payment is: marks, whether that is good, and the words for it. */
 export function sureness(payment) {
   const { state, direction, carried_by: by, unsure, verdict } = payment;
@@ -66,6 +71,7 @@ export function sureness(payment) {
   if (verdict?.startsWith("Refused")) return { marks: "✕", text: say("nothing"), ended: true };
   if (payment.hold && payment.returned_minor > 0) return { marks: "✕", text: say("share-back"), ended: true };
   if (isBack(payment.review) && side === "out") return { marks: "✕", text: say("review-back"), ended: true };
+  if (payment.isUncredited) return { marks: "●●○", sure: true, label: say("uncredited-short"), text: say("uncredited") };
   if (state === "settled") return { marks: "●●●", sure: true, text: say(`settled-${side}`) };
   if (state === "held") return { marks: "◔", text: say(payment.review ? "review-held" : payment.hold ? "held" : "authorized", { day: date(payment.held_until) }) };
   if (state === "contested" || unsure) return { marks: "!", disputed: true, text: say("contested") };

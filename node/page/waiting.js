@@ -68,6 +68,10 @@ const ofDebts = (account, go) => (account?.debts ?? []).map(({ id, owed_minor: m
   html`<${Card} key="debt-${id}" mark="!" text="${debtText(minor, account)} ${step ? externalFeature?.stepText(step) ?? "" : say("debt-cash", { day: date(at) })}">
     ${step && externalFeature && html`<button class="or" onClick=${() => go("ExternalReceipt", { id })}>${say("look")}</button>`}</${Card}>`);
 
+/** Money from other banks that is not in the balance yet. */
+const ofPending = ({ interbank_pending_minor: minor, currency }) =>
+  (minor ? [html`<${Card} key="pending" mark="◔" text=${say("interbank-pending", { sum: money(minor, currency) })} />`] : []);
+
 /** A connected phone's limit is renewed well before its last day. */
 const LIMIT_WARNING_S = 24 * 3600;
 
@@ -113,5 +117,6 @@ export function cards({ own, account, balance, payments, claims, list, requests,
     ...ofGroups(balance.currency, go),
     ...(own ? ofVillage(own, go) : []),
     ...(isTill ? ofAlerts(freshness) : []),
+    ...(account ? ofPending(account) : []),
   ];
 }

@@ -61,11 +61,11 @@ export const otherLanguage = () => toNext(language);
 
 /**
  * Why something was refused: in the reader's language where that has words for it.
- * @param {{ code?: string, message: string, params?: Funds }} refusal
+ * @param {{ code?: string, message: string, params?: Funds & { reason?: string } }} refusal
  */
 export function told({ code, message, params }) {
   const recallable = code === "funds" ? params?.devices?.filter((it) => !it.is_frozen) : undefined;
-  if (!params || !recallable?.length) return words[`refused-${code}`] ?? message;
+  if (!params || !recallable?.length) return words[`refused-${code}-${params?.reason}`] ?? words[`refused-${code}`] ?? message;
   const offline = recallable.reduce((sum, it) => sum + it.offline_minor, 0);
   return say("offline-refused", { online: money(params.online_minor, params.currency), offline: money(offline, params.currency) });
 }

@@ -13,6 +13,7 @@ use hundi_node::origin::origin;
 use hundi_node::pasted::pasted;
 use hundi_service::enrolment::Enrolment;
 use serde::de::DeserializeOwned;
+use serde::{Deserialize, Serialize};
 use std::time::Duration;
 use ureq::http::Response;
 use ureq::{Agent, Body};
@@ -25,6 +26,15 @@ const COLUMN_WIDTH_MAX: usize = 34;
 pub(super) const TEXT_MAX: usize = 500;
 /// Timeout for a request to the bank.
 const REQUEST_TIMEOUT: Duration = Duration::from_secs(30);
+
+/// The response to `POST /v1/account`.
+#[derive(Serialize, Deserialize)]
+struct AccountResponse {
+    #[serde(flatten)]
+    account: Account,
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    interbank_pending_minor: Option<u64>,
+}
 
 pub(super) fn account(home: &Home, bank: Option<&str>) -> Result<Report, Failure> {
     let unknown =
@@ -45,8 +55,11 @@ pub(super) fn account(home: &Home, bank: Option<&str>) -> Result<Report, Failure
     let at = bank_info.now_ms / 1_000;
     let question = Enrolment::new(origin.clone()).sign_query(network, &keys, at, None);
     let asked = agent.post(format!("{origin}/v1/account")).send_json(&question);
-    let account: Account = parse_response(&origin, asked)?;
-    Ok(Report::answered(render(&account, at)?, &account))
+    let response: AccountResponse = parse_response(&origin, asked)?;
+    Ok(Report::answered(
+        render(&response.account, response.interbank_pending_minor, at)?,
+        &response,
+    ))
 }
 
 /// Extracts the bank's origin from pasted text: an origin, the URL of any of its pages, or a bare
@@ -97,7 +110,7 @@ pub(super) fn sanitise(text: &str, characters_max: usize) -> String {
 }
 
 /// Formats the account as text. `now` is the bank's time, in Unix seconds.
-fn render(account: &Account, now: u64) -> Result<String, Failure> {
+fn render(account: &Account, pending_minor: Option<u64>, now: u64) -> Result<String, Failure> {
     let currency = parse_currency(&account.currency).map_err(Failure::lacks)?;
     let reserved = account.devices.iter().map(|it| it.reserved_minor);
     let reserved = reserved.fold(0, u64::saturating_add);
@@ -108,6 +121,9 @@ fn render(account: &Account, now: u64) -> Result<String, Failure> {
         shown += &format!(", and {} is set aside for your devices", show(reserved, currency));
     }
     shown.push('\n');
+    if let Some(pending) = pending_minor.map(|minor| show(minor, currency)) {
+        shown += &format!("{pending} from other banks is pending and cannot be spent yet\n");
+    }
     for line in account.lines.iter().take(LINES_SHOWN_MAX) {
         let Line { at, what, change_minor, counterparty, name, .. } = line;
         let sign = if *change_minor < 0 { '-' } else { '+' };
@@ -156,14 +172,17 @@ mod tests {
             devices: Vec::new(),
             lines,
         };
-        let text = render(&account(vec![line; 23]), 90_000).unwrap();
+        let text = render(&account(vec![line; 23]), None, 90_000).unwrap();
         assert!(!text.replace('\n', "").contains(char::is_control), "{text:?}");
         assert!(text.lines().all(|line| line.chars().count() <= 80), "{text}");
         assert_eq!(text.lines().count(), 22);
         assert!(text.ends_with("and 3 earlier transactions: see your statement\n"), "{text}");
-        assert_eq!(render(&account(Vec::new()), 0).unwrap().lines().count(), 1);
+        assert_eq!(render(&account(Vec::new()), None, 0).unwrap().lines().count(), 1);
+        let text = render(&account(Vec::new()), Some(500), 0).unwrap();
+        assert!(text.contains("5.00 INR from other banks is pending"), "{text}");
         assert!(
-            render(&Account { currency: "RUPEES".to_owned(), ..account(Vec::new()) }, 0).is_err()
+            render(&Account { currency: "RUPEES".to_owned(), ..account(Vec::new()) }, None, 0)
+                .is_err()
         );
     }
 

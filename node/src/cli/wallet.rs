@@ -2,7 +2,7 @@
 
 use super::limit::describe_expiry;
 use hundi_api::Done;
-use hundi_api::mesh::DeviceTime;
+use hundi_api::mesh::{DeviceTime, Status};
 use hundi_api::wallet::{
     self, Balance, History, Link, NewPaymentRequest, Paid, Pay, Payment, Refund, Request, Signed,
 };
@@ -222,6 +222,7 @@ pub(super) fn history(client: &Client) -> Result<Report, Failure> {
     let history: History = client.get("/v1/history")?;
     let mut shown = String::new();
     let now = daemon_time(client);
+    let own = client.get::<Status>("/v1/status")?.author.unwrap_or_default();
     // Hide the entries that the device signs automatically to renew its offline limit.
     for row in history.payments.iter().filter(|row| row.asked_minor != Some(0)) {
         let currency = money::parse_currency(&row.currency).map_err(Failure::usage)?;
@@ -231,26 +232,38 @@ pub(super) fn history(client: &Client) -> Result<Report, Failure> {
             None if row.asked_minor.is_none() => row.kind.clone(),
             None => "limit request".to_owned(),
         };
+        let (state, note) = describe_state(row, &own);
         shown.push_str(&format!(
-            "{:>14} {currency}  {:<10}{} {about}\n  {}\n  {} ago{}\n",
+            "{:>14} {currency}  {state:<10}{} {about}\n  {}\n  {} ago{}\n",
             money::show_number(row.asked_minor.unwrap_or(row.amount_minor), currency),
-            // For a limit request, "settled" means only that the bank processed it, not that it was
-            // granted.
-            if row.asked_minor.is_some() && row.state == "settled" {
-                "processed"
-            } else {
-                &row.state
-            },
             if row.unsure { " (unsure)" } else { "" },
             row.id,
             duration::in_words(now.saturating_sub(row.time)),
-            row.reason.as_ref().map(|why| format!("\n  {why}")).unwrap_or_default(),
+            note.map(|why| format!("\n  {why}")).unwrap_or_default(),
         ));
     }
     if shown.is_empty() {
         shown.push_str("no payments yet\n");
     }
     Ok(Report::answered(shown, &history))
+}
+
+/// Returns the state to show for a payment of the device `own`, and any explanation.
+fn describe_state<'a>(row: &'a Payment, own: &str) -> (&'a str, Option<&'a str>) {
+    let is_other_bank = |party: &str| party.split('-').next() != own.split('-').next();
+    let reason = row.reason.as_deref();
+    match row.state.as_str() {
+        // The bank has processed the limit request, but may not have granted it.
+        "settled" if row.asked_minor.is_some() => ("processed", reason),
+        // The bank returns the money once it has the refusal.
+        "settled" if row.verdict.as_deref() == Some("RefusedDeclined") => ("refused", reason),
+        "settled"
+            if row.direction == "in" && row.counterparty.as_deref().is_some_and(is_other_bank) =>
+        {
+            ("settled", Some("from another bank: not spendable until `hundi account` lists it"))
+        }
+        state => (state, reason),
+    }
 }
 
 /// Returns the daemon's corrected time, in Unix seconds. Falls back to the system clock, because a
@@ -276,4 +289,25 @@ pub(super) fn currency_of(balance: &Balance) -> Result<Currency, Failure> {
 pub(super) fn parse(amount: &str, currency: Currency) -> Result<u64, Failure> {
     let parsed: Result<_, ParseMoneyError> = money::parse_amount(amount, currency);
     parsed.map(|amount| amount.minor()).map_err(Failure::usage)
+}
+
+#[cfg(test)]
+#[allow(clippy::unwrap_used)]
+mod tests {
+    use super::{Payment, describe_state};
+    use serde_json::json;
+
+    #[test]
+    fn history_qualifies_declined_and_interbank_payments() {
+        let row = json!({
+            "id": "", "direction": "in", "kind": "payment", "state": "settled", "unsure": false,
+            "carried_by": 0, "amount_minor": 1, "returned_minor": 0, "currency": "INR",
+            "counterparty": "1-aa", "memo": "", "time": 0, "claim_until": 0, "sequence": 0,
+        });
+        let mut row: Payment = serde_json::from_value(row).unwrap();
+        assert_eq!(describe_state(&row, "1-bb"), ("settled", None));
+        assert!(describe_state(&row, "12-bb").1.unwrap().contains("not spendable"));
+        row.verdict = Some("RefusedDeclined".to_owned());
+        assert_eq!(describe_state(&row, "12-bb"), ("refused", None));
+    }
 }

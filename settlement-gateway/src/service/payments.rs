@@ -2,6 +2,7 @@
 
 pub(crate) mod activity;
 pub(crate) mod aliases;
+pub(crate) mod cleared;
 pub(crate) mod complaints;
 pub(crate) mod contacts;
 pub(crate) mod detail;

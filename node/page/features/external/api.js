@@ -95,6 +95,7 @@ export function explain({ status, code = "", message, params }) {
     const parties = paid?.to_name && say("ext-code-paid-to", { sum: money(paid.receive_minor, paid.receive_currency), name: paid.to_name });
     return [say(params.status === "succeeded" ? "ext-code-paid" : "ext-code-paying", moment(params.created_at)), parties].filter(Boolean).join(" ");
   }
+  if (code === "rail-unavailable" && has(`ext-member-${params?.reason}`)) return say(`ext-member-${params.reason}`);
   if (code === "not-yet" && params) return say("ext-code-early", moment(params.valid_from));
   const word = [`ext-error-${code}`, `counter-${code}`].find(has);
   return word ? say(word, { sum: params?.limit_minor && money(params.limit_minor, params.currency) }) : message;

@@ -61,20 +61,21 @@ export function PayMember(wallet) {
 }
 
 /**
- * Quotes a member's code, and returns the screen that pays it. Returns nothing if only an offline payment remains.
+ * Quotes a member's code, and returns the screen that pays it, or else why it cannot be paid online.
  * @param {Sale} sale
  * @param {{ minor: number, memo?: string, account: any }} order
- * @returns {Promise<[string, object] | undefined>}
+ * @returns {Promise<[string, object] | string>}
  */
 export async function quoteCode(sale, { minor, memo, account }) {
   const query = { type: "withdrawal", account: account.account, code: sale.uri, amount_minor: sale.asked.amount_minor ? undefined : minor };
-  /** @type {Quote | undefined} */
+  /** @type {Quote | string} */
   const quote = await request("/v1/quotes", query).catch((error) => {
     // The member does not say who paid. It may have been this customer, in the portal.
     if (error.code === "code-paid") throw new Error(say("ext-member-code-paid"));
     if (SALE_ERRORS.includes(error.code)) throw new Error(explain(error));
+    return ["suspended", "cap_reached"].find((it) => it === error.params?.reason) ?? "down";
   });
-  if (!quote) return undefined;
+  if (typeof quote === "string") return quote;
   // The payer has confirmed the code's name and amount. Anything else needs another look.
   if (quote.to_name !== sale.asked.name || quote.total_minor !== minor) return ["ExternalConfirm", { query, quote, memo, sale }];
   const order = { quote: quote.id, allow_fallback: false, memo, place: account.asks_place ? await where() : undefined };

@@ -21,7 +21,7 @@ use crate::service::offline::grants::freeze_lost;
 use crate::service::offline::{integrity, limits, recalls, supervised};
 use crate::service::payments::activity::{MovementSnapshot, list_movements};
 use crate::service::payments::contacts::CONTACTS_MAX;
-use crate::service::payments::{list, payment_codes, phone_sales, requests};
+use crate::service::payments::{cleared, list, payment_codes, phone_sales, requests};
 use crate::service::policy::via::{self, LabelledPayments};
 use crate::service::posting::{kill_switches, toggles};
 use crate::service::vouchers::redeem;
@@ -164,11 +164,16 @@ pub(super) async fn payments(
     Body(signed_query): Body<SignedQuery>,
 ) -> Result<Json<PhonePayments>, Problem> {
     let (phone, customer) = authenticate_device(&public, &signed_query).await?;
-    let wanted = query(signed_query.about.unwrap_or_default().as_bytes())?;
+    let wanted: list::PaymentFilter = query(signed_query.about.unwrap_or_default().as_bytes())?;
+    let only_minor = wanted.amount_minor;
     let currency = load_account(&public, customer).await?.currency;
-    let page = list::list_for_owner(&public.app, (customer, currency), wanted).await?;
+    let mut page = list::list_for_owner(&public.app, (customer, currency), wanted).await?;
+    let (payments, payees) =
+        cleared::itemise(&public.app, customer, page.payments, only_minor).await?;
+    page.payments = payments;
     let elsewhere =
-        phone_sales::taken_elsewhere(&public.app, (customer, phone.key), &page.payments).await?;
+        phone_sales::taken_elsewhere(&public.app, (customer, phone.key), &page.payments, payees)
+            .await?;
     Ok(Json(PhonePayments { page: via::label(&public.app, page).await?, elsewhere }))
 }
 
@@ -380,11 +385,12 @@ async fn account_response(
         let balance = available_balance(bank, JournalAccount::Customer(customer), currency);
         (
             balance,
+            cleared::pending_minor(bank, customer, currency),
             devices::account_devices(bank, Some(author), customer, currency),
             MovementSnapshot::read(bank, customer, currency),
         )
     });
-    let (balance_minor, mut devices, known) = lookup.await?;
+    let (balance_minor, pending_minor, mut devices, known) = lookup.await?;
     let keys: Vec<_> = devices.iter().map(|(key, _)| *key).collect();
     let stored_details =
         app.with_db(move |db| keys.iter().map(|key| db.device(key)).collect::<Result<Vec<_>, _>>());
@@ -436,6 +442,9 @@ async fn account_response(
         if step.is_some() {
             response["lines"][index]["step"] = json!(step);
         }
+    }
+    if pending_minor > 0 {
+        response["interbank_pending_minor"] = json!(pending_minor);
     }
     if !owed.is_empty() {
         response["debts"] = json!(owed);

@@ -246,6 +246,11 @@ async fn price(query: &Query<'_>, plan: Plan<'_>) -> Result<Quote, Problem> {
     })
 }
 
+fn same_account() -> Problem {
+    Problem::input("an account cannot pay itself: choose another payee")
+        .with_code(ErrorCode::SameAccount)
+}
+
 async fn check_books(
     query: &Query<'_>,
     to: CustomerId,
@@ -253,8 +258,7 @@ async fn check_books(
 ) -> Result<(), Problem> {
     let Query { app, body, account, currency, .. } = *query;
     if to == account {
-        let detail = "an account cannot pay itself: choose another payee";
-        return Err(Problem::input(detail).with_code(ErrorCode::SameAccount));
+        return Err(same_account());
     }
     if body.rail.as_deref().is_some_and(|it| it != BOOKS) {
         let detail = "this payment stays inside the bank: omit `rail`";

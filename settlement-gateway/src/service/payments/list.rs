@@ -38,7 +38,7 @@ const REFUND_SEARCH_MAX: usize = 20_000;
 #[serde(deny_unknown_fields)]
 pub(crate) struct PaymentFilter {
     /// Only payments of exactly this amount, in minor units.
-    amount_minor: Option<u64>,
+    pub(crate) amount_minor: Option<u64>,
     /// Only payments that reached the bank at or after this time, in Unix seconds.
     from: Option<u64>,
     /// Only payments that reached the bank at or before this time, in Unix seconds.

@@ -158,7 +158,7 @@ impl OnlinePayment {
                 (reference, payer, own, other)
             }
             PaymentCounterparty::Bank(bank, number, name) => {
-                let id = format!("{:04x}{number:08x}", bank.0);
+                let id = super::cleared::line_id(bank, number);
                 return Ok(Payment { id, other_name: Some(name), ..paid });
             }
         };

@@ -60,6 +60,7 @@ pub(crate) async fn taken_elsewhere(
     app: &Service,
     (account, phone): (CustomerId, PublicKey),
     payments: &[ListedPayment],
+    known_payees: BTreeMap<String, PublicKey>,
 ) -> Result<BTreeMap<String, &'static str>, Problem> {
     let escrow = |it: &ListedPayment| EscrowId::of(&it.other_account.as_ref()?.parse().ok()?);
     let sales = payments.iter().filter(|it| it.direction == "in" && it.kind == "payment");
@@ -75,7 +76,10 @@ pub(crate) async fn taken_elsewhere(
     }
     app.with_journal(move |journal| {
         for (id, escrow) in sales {
-            let taker = finder.find(&*db, &id, escrow)?;
+            let taker = match known_payees.get(&id) {
+                Some(payee) => finder.phones.contains_key(payee).then_some(*payee),
+                None => finder.find(&*db, &id, escrow)?,
+            };
             if taker != Some(phone) {
                 labels.insert(id, if taker.is_some() { "other" } else { "none" });
             }

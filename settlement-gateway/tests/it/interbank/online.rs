@@ -1,11 +1,14 @@
-//! Online payments between member banks.
+//! Online payments between member banks, and their customers' view of offline ones.
 
 use super::{Bank, MEMBER, deliver, sync, with_banks};
 use crate::counter::code;
+use crate::devices::ask_by;
 use crate::events::text;
-use crate::external::path;
-use crate::gateway::{advance, until, wait_for};
+use crate::external::{Customer, FUNDS, path};
+use crate::gateway::{advance, balance, device, until, wait_for};
 use crate::policy::new_key;
+use hundi_ledger::id::BankNumber;
+use hundi_ledger::record::receipt::PayeeVerdict;
 use serde_json::{Value, json};
 
 /// Executes all quotes at once, and returns how many payments succeed.
@@ -92,5 +95,76 @@ fn lost_repeated_and_late_requests_pay_at_most_once() {
         assert!(late.len() > 2 && late.iter().all(|it| deliver(url, it).0 == 200));
         assert_eq!([one.gain(), two.gain()], [-100, 100]);
         assert_eq!(deliver(url, b"{}").0, 401);
+    });
+}
+
+#[test]
+fn quote_distinguishes_cap_suspension_and_outage() {
+    with_banks(MEMBER, |one, two| {
+        let reason = |from: &Bank, quote: Value| {
+            let (status, problem) = from.customer.api.post("/v1/quotes", &quote);
+            assert_eq!((status, text(&problem["code"])), (503, "rail-unavailable"));
+            problem["params"]["reason"].clone()
+        };
+        assert_eq!(reason(one, two.payee(10_001)), "cap_reached");
+        two.staff.ok("/v1/rails/bank-1/off", &json!({}));
+        assert_eq!(reason(one, two.payee(1)), "suspended");
+        assert_eq!(reason(two, one.payee(1)), "suspended");
+        two.wire.lock().unwrap().loses_requests = vec!["payee"];
+        assert_eq!(reason(one, two.payee(1)), Value::Null);
+    });
+}
+
+#[test]
+fn quote_for_own_bank_includes_own_shard() {
+    with_banks("shard = true\ncurrencies = ['INR']", |one, two| {
+        let neighbour = Customer::open(&one.staff, &one.customer.api, 5, &["INR", "USD"]);
+        let mut quote = two.payee(100);
+        one.pay_online(&quote);
+        quote["account_number"] = json!(neighbour.accounts[0]);
+        assert_eq!(one.pay_online(&quote)["actual_rail"], "books");
+        quote["bank"].take();
+        one.pay_online(&quote);
+        assert_eq!([one.gain(), two.gain()], [-300, 100]);
+        assert_eq!(balance(&one.staff, &neighbour.accounts[0]), FUNDS + 200);
+        for (number, code) in [
+            (neighbour.accounts[1].as_str(), "other-currency"),
+            (one.customer.accounts[0].as_str(), "same-account"),
+            ("+234 803 555 0999", "no-bank-account"),
+        ] {
+            quote["account_number"] = json!(number);
+            assert_eq!(one.customer.refusal(&quote), code);
+        }
+    });
+}
+
+#[test]
+fn wallets_get_cleared_payments_by_entry_and_pending_total() {
+    with_banks(MEMBER, |one, two| {
+        let till = device(&two.staff, 9).at_bank(BankNumber(2));
+        let grant = json!({
+            "account": two.customer.accounts[0],
+            "author": till.author.to_string(),
+            "sealing_key": till.sealing.public().to_string(),
+            "limit_minor": 100,
+        });
+        two.staff.ok("/v1/grants", &grant);
+        let (here, there) = (one.phone.pay(&two.phone, 300), one.phone.pay(&till, 400));
+        let receipts = [(&two.phone, &here), (&till, &there)]
+            .map(|(payee, paid)| payee.receipt(paid, PayeeVerdict::Accepted));
+        one.staff.submit(&[[here.item.clone(), there.item.clone()], receipts].concat());
+        sync(one, two);
+        one.pay_offline(two, 10_000);
+        sync(one, two);
+
+        let ask = |path| ask_by(&two.customer.api, &two.phone, path, None).1;
+        assert_eq!(ask("/v1/account")["interbank_pending_minor"], 10_000);
+        let list = ask("/v1/account/payments");
+        let mut lines = list["payments"].as_array().unwrap().clone();
+        lines.sort_by_key(|it| it["amount_minor"].as_u64());
+        let lines = Vec::from_iter(lines.iter().map(|it| [&it["id"], &it["amount_minor"]]));
+        let [here, there] = [here, there].map(|it| it.id.to_string());
+        assert_eq!(json!(lines), json!([[here, 300], [there, 400]]));
+        assert_eq!(list["elsewhere"], json!({ there: "other" }));
     });
 }

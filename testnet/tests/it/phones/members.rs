@@ -16,8 +16,8 @@ fn command(dir: &Path, bank: usize, args: &[&str]) -> Value {
     run_json(&Binaries::find().unwrap().gateway, &dir.join(bank.to_string()), args).unwrap()
 }
 
-/// Starts bank 1, its member bank 2 and its shard 3.
-fn start_banks(dir: &Path) -> [Process; 3] {
+/// Starts bank 1, its member bank 2 and its shard 3. With `is_linked`, 1 and 2 are mesh peers.
+fn start_banks(dir: &Path, cap: u64, is_linked: bool) -> [Process; 3] {
     let [member, shard] = [(2, MEMBER), (3, "Saraswati")].map(|(bank, name)| {
         let root = command(dir, bank, &["root"]);
         format!("--peer-bank={bank}:{}:{name}", root["root"].as_str().unwrap())
@@ -29,18 +29,22 @@ fn start_banks(dir: &Path) -> [Process; 3] {
         command(dir, bank, &["init", "--genesis", genesis, "--bank", &bank.to_string()]);
     }
     let addresses = [1, 2, 3].map(|_| own_address().to_string());
+    let mesh = [1, 2, 3].map(|_| own_address().to_string());
     let entry = |bank: usize, terms| {
         format!("[[members]]\nbank = {bank}\nurl = 'http://{}'\n{terms}\n", addresses[bank - 1])
     };
-    let (capped, shard) = ("cap = { INR = 50000 }", "shard = true\ncurrencies = ['INR']");
+    let (capped, shard) =
+        (&*format!("cap = {{ INR = {cap} }}"), "shard = true\ncurrencies = ['INR']");
     let rails = [entry(2, capped) + &entry(3, shard), entry(1, capped), entry(1, shard)];
     [1, 2, 3].map(|bank| {
         let home = dir.join(bank.to_string());
         let (file, settings) = (home.join("rails.toml"), home.join("gateway.toml"));
         std::fs::write(&file, &rails[bank - 1]).unwrap();
         let before = std::fs::read_to_string(&settings).unwrap();
-        std::fs::write(settings, format!("rails_file = {file:?}\n{before}")).unwrap();
-        let args = ["--listen", "127.0.0.1:0", "--no-mdns", "--people", &addresses[bank - 1]];
+        let peers = if is_linked && bank == 2 { mesh[0].as_str() } else { "none" };
+        std::fs::write(settings, format!("rails_file = {file:?}\npeers = {peers:?}\n{before}"))
+            .unwrap();
+        let args = ["--listen", &mesh[bank - 1], "--no-mdns", "--people", &addresses[bank - 1]];
         let (gateway, log) = (Binaries::find().unwrap().gateway, home.with_extension("log"));
         Process::start(&gateway, &home, &log, &args.map(str::to_owned)).unwrap()
     })
@@ -78,7 +82,7 @@ fn customer(bank: &Process) -> (String, u64) {
 #[ignore = "browser: needs chromium, page"]
 fn customers_pay_across_banks_until_suspension() {
     let dir = tempfile::tempdir().unwrap();
-    let [own, mut member, shard] = start_banks(dir.path());
+    let [own, mut member, shard] = start_banks(dir.path(), 50_000, false);
     post(&shard, "/v1/accounts", &json!({ "name": "Mina", "currency": "INR" }));
     let driver = Driver::start().unwrap();
     let (asha, ravi) = (welcome(&own, &driver, "Asha"), welcome(&member, &driver, "Ravi"));
@@ -142,19 +146,25 @@ fn customers_pay_across_banks_until_suspension() {
     assert_eq!([&own, &member, &shard].map(|it| customer(it).1), [421_500, 574_500, 4_000]);
     asha.go(wallet.as_str().unwrap()).unwrap();
 
-    // Once its bank is suspended, the payer falls back to an offline payment. The shop declines
-    // that, even after a restart without a network.
+    // Once its bank is suspended, the payer is told so and is offered no offline payment.
     command(dir.path(), 2, &["rail", "off", "bank-1"]);
     let account = "return import('/page/device.js').then(({ ask }) => ask('/v1/account', {}))";
     assert_eq!(ravi.run(account).unwrap()["suspended_banks"], json!([1]));
     ravi.reload().unwrap();
     request_payment(&ravi, "600", "oil", &code);
     pay(&asha, &code, "Pay ₹600 from your account");
+    asha.sees("Payments between your bank and theirs are suspended").unwrap();
+    assert!(!asha.text().unwrap().contains("Pay ₹600"));
+    save_screenshot(&asha, "suspended-payer");
+
+    // In an outage it is offered. The shop declines it, even after a restart without a network.
+    wait_until_cached(&ravi);
+    member.stop().unwrap();
+    asha.reload().unwrap();
+    pay(&asha, &code, "Pay ₹600 from your account");
     asha.sees("You can pay from this phone's offline limit").unwrap();
     let is_offline = || Ok(!asha.text()?.contains("from your account"));
     asha.until(is_offline, "the offline route").unwrap();
-    wait_until_cached(&ravi);
-    member.stop().unwrap();
     drop(own);
     ravi.reload().unwrap();
     asha.press("Pay ₹600").unwrap();
@@ -165,4 +175,45 @@ fn customers_pay_across_banks_until_suspension() {
     asha.press("Scan their receipt").unwrap();
     paste(&asha, &copy_codes(&ravi));
     asha.sees("not taking payments from the payer's bank").unwrap();
+}
+
+#[test]
+#[ignore = "browser: needs chromium, page"]
+fn payment_above_cap_is_pending_until_credited_and_counts_once() {
+    let dir = tempfile::tempdir().unwrap();
+    let [own, member, _] = start_banks(dir.path(), 100, true);
+    let driver = Driver::start().unwrap();
+    let (asha, ravi) = (welcome(&own, &driver, "Asha"), welcome(&member, &driver, "Ravi"));
+    for (bank, path) in [(&own, "/v1/members/2/exchange"), (&member, "/v1/members/1/exchange")] {
+        until("a link", || post(bank, path, &json!({}))["link"] == "up");
+    }
+    let code = dir.path().join("code.png");
+    request_payment(&ravi, "600", "oil", &code);
+    pay(&asha, &code, "Pay ₹600 from your account");
+    asha.sees("Their bank cannot take this much").unwrap();
+    asha.sees("they must wait to spend it").unwrap();
+    let is_offline = || Ok(!asha.text()?.contains("from your account"));
+    asha.until(is_offline, "the offline route").unwrap();
+    save_screenshot(&asha, "cap-payer");
+    asha.press("Pay ₹600").unwrap();
+    ravi.sees("You cannot spend it yet").unwrap();
+    save_screenshot(&ravi, "cap-received");
+    let account = format!("/v1/accounts/{}", customer(&member).0);
+    let pending = || member.client().get::<Value>(&account).unwrap()["pending_minor"].clone();
+    until("the clearing", || pending() == 60_000);
+    ravi.reload().unwrap();
+    ravi.sees("₹600 from other banks is pending").unwrap();
+    ravi.sees("Pending · oil").unwrap();
+    save_screenshot(&ravi, "cap-pending");
+
+    for (bank, kind, other) in [(1, "settle-window", "2"), (2, "receive-window", "1")] {
+        command(dir.path(), bank, &["operate", kind, "600", "--currency", "INR", "--bank", other]);
+    }
+    let is_credited = || Ok(!ravi.text()?.to_lowercase().contains("pending"));
+    ravi.until(is_credited, "the credit").unwrap();
+    ravi.press("All payments").unwrap();
+    ravi.sees("oil").unwrap();
+    assert_eq!(ravi.run("return document.querySelectorAll('.entry').length").unwrap(), 1);
+    ravi.press("oil").unwrap();
+    ravi.sees("The bank has paid").unwrap();
 }

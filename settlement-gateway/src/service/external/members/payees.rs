@@ -12,7 +12,9 @@ use crate::service::interbank::link::{self, Credit, Request};
 use crate::service::{Service, validate};
 use futures::future::join_all;
 use hundi_ledger::money::Currency;
+use serde_json::json;
 use std::sync::Arc;
+use std::time::Duration;
 
 /// Whether payers see two members as one bank.
 fn is_same_bank(one: &Peer, other: &Peer) -> bool {
@@ -76,6 +78,9 @@ async fn ask(
     availability: &Availability,
     credit: &Credit,
 ) -> Result<Payee, Problem> {
+    if availability.is_off(&peer.rail()) {
+        return Err(suspended());
+    }
     if peer.has_conflict() || !availability.allows(app, &peer.rail(), false, &credit.currency) {
         return Err(rails::unavailable());
     }
@@ -108,9 +113,31 @@ async fn ask(
         Err(Refusal::CodePaid) => {
             (ErrorCode::CodePaid, "this code was already paid: ask for a new one")
         }
-        Err(why @ (Refusal::Suspended | Refusal::CapReached | Refusal::Cancelled)) => {
-            return Err(unavailable(why.to_string()));
+        Err(Refusal::Suspended) => return Err(suspended()),
+        Err(Refusal::CapReached) => {
+            tracing::warn!(
+                rail = peer.rail(),
+                "a payment would exceed this bank's cap at a member"
+            );
+            let detail = "the payee's bank cannot take this much from your bank until they settle. \
+                Nothing was paid: pay less, or try again later";
+            return Err(unavailable_because("cap_reached", detail));
         }
+        Err(why @ Refusal::Cancelled) => return Err(unavailable(why.to_string())),
     };
     Err(Problem::conflict(detail).with_code(code))
+}
+
+fn suspended() -> Problem {
+    let detail = "payments between your bank and the payee's are suspended. Nothing was paid: pay \
+        another way, such as cash";
+    unavailable_because("suspended", detail)
+}
+
+/// Keeps the status and code of an outage, which clients already handle.
+fn unavailable_because(reason: &str, detail: &str) -> Problem {
+    Problem::unavailable(detail)
+        .with_code(ErrorCode::RailUnavailable)
+        .with_retry_after(Duration::from_secs(30))
+        .with_params(json!({ "reason": reason }))
 }

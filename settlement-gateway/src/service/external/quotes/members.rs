@@ -1,9 +1,10 @@
 //! Plans a withdrawal to a customer of a member bank or shard.
 
 use super::destinations::{amount, fixed, required};
-use super::{Candidate, CodeTerms, Plan, Query, Way, not_offered};
+use super::{Candidate, CodeTerms, Plan, Query, Way, not_offered, same_account};
 use crate::base::account_number::AccountNumber;
 use crate::base::error_code::ErrorCode;
+use crate::base::house::is_house;
 use crate::base::payment_id::PaymentId;
 use crate::base::terminal_key;
 use crate::service::error::Problem;
@@ -11,7 +12,7 @@ use crate::service::external::members::payees;
 use crate::service::external::{bills, rails};
 use crate::service::interbank::Peer;
 use crate::service::interbank::link::Credit;
-use crate::service::payments::payment_codes;
+use crate::service::payments::{self, payment_codes};
 use crate::service::safety::recovery_records::{Feature, require_format};
 use crate::service::{parse, validate};
 use hundi_node::link;
@@ -46,7 +47,18 @@ pub(super) async fn plan<'a>(query: &Query<'a>) -> Result<Option<(Plan<'a>, Code
     if peers.is_empty() {
         return Err(not_offered("withdrawal", currency));
     }
-    let (peer, payee) = payees::find(app, peers, &credit).await?;
+    let is_own_bank = credit.code.is_none() && peers.iter().all(|it| it.member.is_shard);
+    let local = match is_own_bank && body.rail.is_none() {
+        true => on_own_shard(query, &credit).await?,
+        false => None,
+    };
+    let local_refusal = match local {
+        Some(Ok(plan)) => return Ok(Some((plan, terms))),
+        other => other.and_then(Result::err),
+    };
+    let found = payees::find(app, peers, &credit).await;
+    let (peer, payee) =
+        found.map_err(|it| local_refusal.filter(|_| it.is_not_found()).unwrap_or(it))?;
     let rail = rails::find(app, &peer.rail()).ok_or_else(rails::unavailable)?;
     let tariff = rail.tariffs.iter().find(|it| it.currency == credit.currency);
     let number = AccountNumber::from_account(&parse(&payee.account, "account")?);
@@ -66,6 +78,29 @@ pub(super) async fn plan<'a>(query: &Query<'a>) -> Result<Option<(Plan<'a>, Code
         to_detail: format!("{} {}", peer.title(&app.state.bank_name), number.digits()),
     };
     Ok(Some((plan, terms)))
+}
+
+/// Plans a transfer on this shard's books, if the payee is here. The inner error says why that
+/// account cannot be paid, although its owner may have one that can at another shard.
+async fn on_own_shard<'a>(
+    query: &Query<'a>,
+    credit: &Credit,
+) -> Result<Option<Result<Plan<'a>, Problem>>, Problem> {
+    let Query { app, account, currency, .. } = *query;
+    let (to, row) = match payments::payees::find(app, &credit.payee, &[currency]).await {
+        Ok(found) if !is_house(&found.0) => found,
+        Err(problem) if !problem.is_not_found() => return Err(problem),
+        _ => return Ok(None),
+    };
+    Ok(Some(if to == account {
+        Err(same_account())
+    } else if row.currency != currency {
+        let detail = "the payee's account is in another currency: pay from an account in it";
+        Err(Problem::conflict(detail).with_code(ErrorCode::OtherCurrency))
+    } else {
+        let number = AccountNumber::from_account(&to).digits();
+        Ok(query.on_books(to, credit.minor, format!("{} {number}", app.state.bank_name)).await?)
+    }))
 }
 
 async fn by_code(
