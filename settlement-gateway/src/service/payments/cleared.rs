@@ -23,9 +23,7 @@ pub(crate) fn pending_minor(bank: &Bank, account: CustomerId, currency: Currency
 
 /// Lists each clearing's payments to an account under their own IDs, so that no wallet counts a sale
 /// twice. Also returns the device that received each of those, by payment ID.
-///
-/// The lines of a clearing share one cursor, so this adds any that the page's limit has cut off, if
-/// they match its amount filter `only_minor`.
+/// `only_minor` is the amount filter that selected `lines`.
 pub(crate) async fn itemise(
     app: &Service,
     account: CustomerId,

@@ -176,11 +176,14 @@ async fn load_page(
         };
         let (mut found, mut next) = (Vec::new(), None);
         for (searched, item) in in_time.enumerate() {
+            // A clearing's payments share one event, which the cursor cannot split.
             let event = item.event();
+            if next.is_some_and(|last| last != event) {
+                break;
+            }
             found.extend(Some(item).filter(matches_filter));
             if found.len() == limit || only_refunds && searched >= REFUND_SEARCH_MAX {
                 next = Some(event);
-                break;
             }
         }
         journal.sound().map(|()| (found, next))
