@@ -2,7 +2,7 @@
 //! funds into escrow and submits it to the provider.
 
 use super::outages::Availability;
-use super::{bills, books, driver, quotes, rails, rates, render};
+use super::{bills, books, driver, members, quotes, rails, rates, render};
 use crate::base::error_code::ErrorCode;
 use crate::base::house::House;
 use crate::base::id::ExternalPaymentId;
@@ -211,6 +211,7 @@ async fn post(
         save_details(app, &state, details).await?;
         driver::commit(app, &state, Actor::Bank).await?
     } else {
+        Box::pin(members::check_code_unpaid(app, &state, &details)).await?;
         let claim = match bill {
             Some(bill) => Some(Box::pin(bills::claim(app, me, bill, &state)).await?),
             None => None,

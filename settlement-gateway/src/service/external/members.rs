@@ -13,7 +13,9 @@ use crate::service::Service;
 use crate::service::error::Problem;
 use crate::service::interbank::link::{self, Credit, Link, Request};
 use crate::service::interbank::{Interbank, Peer};
+use crate::service::payments::payment_codes;
 use crate::storage::db::external::{Details, State};
+use hundi_journal::account::CustomerId;
 use hundi_ledger::money::Currency;
 use hundi_rails::{
     Adapter, CallError, Destination, Direction, Lookup, Money, Report, Status, Submitted,
@@ -47,6 +49,22 @@ pub(crate) fn rails(interbank: &Interbank, bank_name: &str) -> Vec<Rail> {
         acquirer: None,
     };
     interbank.peers.iter().map(rail).collect()
+}
+
+/// Fails if the payer has paid a member's single-use code offline since the quote. The member cannot
+/// tell, because clearings do not name codes.
+pub(super) async fn check_code_unpaid(
+    app: &Service,
+    state: &State,
+    details: &Details,
+) -> Result<(), Problem> {
+    let destination = state.member().and(details.destinations.first());
+    let Some(Destination::Merchant { code, .. }) = destination else { return Ok(()) };
+    let code = hundi_node::link::read(code, &app.network).map_err(Problem::internal)?.request;
+    if payment_codes::single_use_reference(app, &code).is_none() {
+        return Ok(());
+    }
+    payment_codes::check_not_paid_offline(app, &code, Some(CustomerId(state.terms.account))).await
 }
 
 /// Asks a member to refuse a payment that has not reached it, so that no late request can pay it.

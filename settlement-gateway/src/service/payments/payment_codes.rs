@@ -8,6 +8,7 @@ use crate::base::error_code::ErrorCode;
 use crate::service::Service;
 use crate::service::error::Problem;
 use crate::storage::db::{Database, sales};
+use hundi_journal::account::CustomerId;
 use hundi_journal::payments::Payment;
 use hundi_journal::state::{EntryContent, EntryStatus};
 use hundi_ledger::id::{PublicKey, RequestId};
@@ -94,14 +95,24 @@ pub(crate) async fn check(app: &Service, payment_request: &PaymentRequest) -> Re
         let detail = "this code was cancelled: ask for a new one";
         return Err(Problem::conflict(detail).with_code(ErrorCode::RequestOver));
     }
+    check_not_paid_offline(app, payment_request, None).await
+}
+
+/// Fails if a single-use code was paid offline. Searches the payments of its payee, or those of
+/// `payer` if the payee is at another bank.
+pub(crate) async fn check_not_paid_offline(
+    app: &Service,
+    payment_request: &PaymentRequest,
+    payer: Option<CustomerId>,
+) -> Result<(), Problem> {
     let (payee, request, sum) = (
         payment_request.payee,
         payment_request.request,
         payment_request.amount.unwrap_or_default(),
     );
     let payments = app.bank.ask(move |bank| {
-        let customer = bank.authors().get(&payee.key)?.customer;
-        Some(bank.payments(customer, u64::MAX))
+        let customer = bank.authors().get(&payee.key).map(|it| it.customer);
+        Some(bank.payments(payer.or(customer)?, u64::MAX))
     });
     let (payments, since) = (payments.await?, app.clock.now().saturating_sub(SALE_SECONDS));
     let pays_request = move |paid: &Payment| {

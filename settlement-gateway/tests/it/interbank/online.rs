@@ -69,6 +69,21 @@ fn payee_is_named_and_paid_by_phone_account_number_and_code() {
 }
 
 #[test]
+fn code_paid_offline_is_refused_online() {
+    with_banks(MEMBER, |one, two| {
+        let (status, expires) = (one.staff.read("/v1/status"), one.clock.now() as u32 + 3_600);
+        let sale = code(&two.phone, text(&status["network"]), Some(50), expires);
+        let sale = json!({ "type": "withdrawal", "code": sale });
+        let earlier = json!({ "quote": one.customer.quote(&sale)["id"] });
+        one.pay_offline(two, 50);
+        assert_eq!(one.customer.refusal(&sale), "code-paid");
+        assert_eq!(one.customer.execute(&new_key(), &earlier).1["code"], "code-paid");
+        sync(one, two);
+        assert_eq!(two.gain(), 50);
+    });
+}
+
+#[test]
 fn racing_payments_never_exceed_cap() {
     with_banks(MEMBER, |one, two| {
         assert_eq!(race(one, &[(); 6].map(|()| one.customer.quote(&two.payee(3_000)))), 3);
@@ -166,5 +181,8 @@ fn wallets_get_cleared_payments_by_entry_and_pending_total() {
         let [here, there] = [here, there].map(|it| it.id.to_string());
         assert_eq!(json!(lines), json!([[here, 300], [there, 400]]));
         assert_eq!(list["elsewhere"], json!({ there: "other" }));
+        let page = format!("/v1/accounts/{}/payments?limit=1", two.customer.accounts[0]);
+        let page = two.staff.read(&page);
+        assert_eq!(page["payments"].as_array().unwrap().len(), 2, "a page never splits a clearing");
     });
 }

@@ -128,6 +128,7 @@ async fn by_code(
     // The member pays a sale once, but cannot say so while it is unreachable. A payer whose payment
     // is still open would then pay offline too.
     if let Some(sale) = payment_codes::single_use_reference(app, &code) {
+        payment_codes::check_not_paid_offline(app, &code, Some(query.account)).await?;
         let identity = format!("hundi {} {}", code.payee, PaymentId(sale));
         terms.bill = Some(bills::quote(app, query.me, (&identity, false), body.pay_again).await?);
     }
