@@ -40,6 +40,7 @@ fn position(it: &Value) -> String {
             word("member's figures", "DIFFER")
                 + &amount("  our payable", "member_due_from_minor")
                 + &amount("  our receivable", "member_due_to_minor")
+                + "    This is normal while a payment, clearing or transfer is in transit.\n"
         }
     };
     [
