@@ -103,7 +103,7 @@ fn hsm_bank_stores_no_online_keys_on_disk() {
         names.sort();
         names
     };
-    assert_eq!(files(&scene.dir), ["certificates", "genesis", "hsm.json", "keys"]);
+    assert_eq!(files(&scene.dir), ["certificates", "gateway.toml", "genesis", "hsm.json", "keys"]);
     assert_eq!(files(&scene.dir.join("keys")), ["CACHEDIR.TAG", "root"]);
     std::fs::remove_dir_all(scene.dir.join("keys")).unwrap();
     let process = scene.start();
