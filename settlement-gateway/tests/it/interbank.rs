@@ -2,6 +2,7 @@
 
 mod online;
 mod recovery;
+mod released;
 mod windows;
 
 use crate::client::Api;
@@ -82,11 +83,35 @@ fn start(runtime: &Runtime, dir: &Path, clock: &Clock) -> (Running, Api) {
 
 /// Runs `test` against two banks that list each other with these settings.
 fn with_banks(settings: &str, test: impl FnOnce(&mut Bank, &mut Bank)) {
+    let parent = tempfile::tempdir().unwrap();
+    crate::clearing::init(&parent.path().join("1"), &parent.path().join("2"));
+    with_banks_in(parent.path(), settings, 0, enrol, test);
+}
+
+fn enrol(staff: &Api, public: &Api, phone: &Person) -> Customer {
+    let customer = Customer::open(staff, public, phone.author.bank.0.into(), &["INR"]);
+    let grant = json!({
+        "account": customer.accounts[0],
+        "author": phone.author.to_string(),
+        "sealing_key": phone.sealing.public().to_string(),
+        "limit_minor": LIMIT,
+    });
+    staff.ok("/v1/grants", &grant);
+    customer
+}
+
+/// Runs `test` against the existing banks in the directories `1` and `2` of `parent`.
+fn with_banks_in(
+    parent: &Path,
+    settings: &str,
+    skew_s: i64,
+    customer: impl Fn(&Api, &Api, &Person) -> Customer,
+    test: impl FnOnce(&mut Bank, &mut Bank),
+) {
     // The check's copies have no members.
     crate::gateway::restore_check::bypass_mirror();
-    let (parent, runtime) = (tempfile::tempdir().unwrap(), Arc::new(Runtime::new().unwrap()));
-    let dir = |number: u16| parent.path().join(number.to_string());
-    crate::clearing::init(&dir(1), &dir(2));
+    let runtime = Arc::new(Runtime::new().unwrap());
+    let dir = |number: u16| parent.join(number.to_string());
     let mut rails = String::new();
     let wires = [1_u8, 2].map(|number| {
         let wire = Arc::<Mutex<Wire>>::default();
@@ -100,22 +125,15 @@ fn with_banks(settings: &str, test: impl FnOnce(&mut Bank, &mut Bank)) {
         runtime.spawn(axum::serve(listener, axum::Router::new().fallback(forward)).into_future());
         (number, wire)
     });
-    std::fs::write(parent.path().join("rails.toml"), rails).unwrap();
+    std::fs::write(parent.join("rails.toml"), rails).unwrap();
     let [mut one, mut two] = wires.map(|(seed, wire)| {
         let (number, clock) = (u16::from(seed), Clock::movable());
+        clock.offset().unwrap().set_skew(skew_s);
         let (running, public) = start(&runtime, &dir(number), &clock);
         wire.lock().unwrap().url = public.base().to_owned();
         let staff = running.api.clone();
-        let (customer, phone) =
-            (Customer::open(&staff, &public, seed.into(), &["INR"]), device(&staff, seed));
-        let phone = phone.at_bank(BankNumber(number));
-        let grant = json!({
-            "account": customer.accounts[0],
-            "author": phone.author.to_string(),
-            "sealing_key": phone.sealing.public().to_string(),
-            "limit_minor": LIMIT,
-        });
-        staff.ok("/v1/grants", &grant);
+        let phone = device(&staff, seed).at_bank(BankNumber(number));
+        let customer = customer(&staff, &public, &phone);
         let (dir, runtime, running) = (dir(number), Arc::clone(&runtime), Some(running));
         Bank { number, dir, runtime, running, clock, wire, staff, customer, phone }
     });
