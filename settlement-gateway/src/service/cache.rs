@@ -206,3 +206,20 @@ impl CustomerCache {
         })
     }
 }
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn each_member_gets_its_own_lookups_every_minute() {
+        let clock = Clock::movable();
+        clock.offset().unwrap().freeze();
+        let cache = CustomerCache::new(false, true, &clock);
+        let allowed =
+            |rail| (0..3_100).filter(|_| cache.check_member_lookup_rate(rail).is_ok()).count();
+        assert_eq!(["bank-2", "bank-2", "bank-3"].map(allowed), [3_000, 0, 3_000]);
+        clock.offset().unwrap().advance(60);
+        assert_eq!(allowed("bank-2"), 3_000);
+    }
+}

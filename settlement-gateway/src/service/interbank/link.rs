@@ -379,6 +379,15 @@ mod tests {
     }
 
     #[test]
+    fn cancellations_of_older_and_newer_members_are_understood() {
+        for extra in ["", r#","later_field":1"#] {
+            let sent = format!(r#"{{"type":"cancel","payment":"p"{extra}}}"#);
+            let request = serde_json::from_str(&sent).unwrap();
+            assert!(matches!(request, Request::Cancel { payment, credit: None } if payment == "p"));
+        }
+    }
+
+    #[test]
     fn mutated_requests_are_refused_or_unchanged() {
         let ([one, two, _], mut random) = (links("village"), SeededRng::new(1));
         let request = Request::Exchange { numbers: [1, 2, 3, 4] };
