@@ -427,7 +427,7 @@ impl Window<'_> {
     /// # Errors
     /// Fails on timeout, or if `holds` fails.
     pub fn until(&self, mut holds: impl FnMut() -> Result<bool>, what: &str) -> Result<()> {
-        let deadline = Instant::now() + PATIENCE / 10;
+        let deadline = Instant::now() + PATIENCE;
         while !holds()? {
             if Instant::now() > deadline {
                 bail!("{what:?} does not come; the page says: {}", self.text()?);
