@@ -117,9 +117,9 @@ pub fn run(args: &ShardsArgs) -> Result<Report> {
     let columns = [
         "payments",
         "shards",
-        "per_s_and_shard",
-        "idle_ms_per_s",
-        "cpu_us_per_payment",
+        "per_s_and_shard as per s",
+        "idle_ms_per_s as idle ms/s",
+        "cpu_us_per_payment as CPU us each",
         "ratio",
         "runs",
     ];
