@@ -7,6 +7,7 @@ mod phone;
 use crate::client::Api;
 use crate::command_line::json;
 use crate::counter::customer;
+use crate::desk::newcomers::join;
 use crate::gateway::{Running, audited, balance, device, init, keep_in_directory, open, place};
 use crate::offline_orders::Sale;
 use crate::offline_policy::{Family, caps};
@@ -133,6 +134,32 @@ async fn connected_phone_receives_each_new_name_card_once() {
         let grants = bank.read(&format!("/v1/grants/{}", asha.author));
         assert!(grants["grants"].as_array().unwrap().len() > 2, "it was renewed: {grants}");
         assert!(!is_published(bank, "Asha"));
+    })
+    .await;
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn shop_invited_without_limit_gets_name_card_on_confirmation() {
+    let dir = tempfile::tempdir().unwrap();
+    run(&init(&dir.path().join("bank")), |bank, public, network| {
+        let mut phone = Phone::connect(public, network, ASHA);
+        phone.sync();
+        for (seed, is_shown, limit) in [(ASHA, true, 0), (BINU, false, 0), (CHITRA, true, 700)] {
+            let shop = device(bank, seed);
+            let standing = || bank.read(&format!("/v1/grants/{}", shop.author))["standing"].take();
+            let name = format!("Shop {seed}");
+            let terms = json!({ "name": name, "limit_minor": 0, "show_name": is_shown });
+            let (.., digits) = join(bank, public, &bank.ok("/v1/invitations", &terms), seed);
+            assert_eq!(standing(), Value::Null, "a stranger may have joined");
+            if limit > 0 {
+                show_name(bank, &shop, limit, false);
+            }
+            bank.ok("/v1/invitations/confirm", &json!({ "digits": digits }));
+            assert_eq!(standing()["shows_name"].as_bool().unwrap_or_default(), is_shown);
+            assert_eq!(standing()["limit_minor"].as_u64().unwrap_or_default(), limit);
+        }
+        phone.expect(&["Shop 11"]);
+        assert!(!is_published(bank, "Shop"));
     })
     .await;
 }

@@ -238,6 +238,8 @@ async fn confirm(Call { app, .. }: Call, body: Confirm) -> Result<InvitationResp
     let limit = Some(invitation.limit).filter(|_| !context.by_score.contains(&invitation.id.0));
     if limit.is_none_or(|it| !it.is_zero()) {
         limits::set_limit(&app, author, limit, Some(invitation.shows_name), false).await?;
+    } else if invitation.shows_name {
+        limits::show_name(&app, author, customer).await?;
     }
     let (id, at) = (invitation.id, app.clock.now());
     app.with_db(move |db| db.confirm(&id, at)).await?;

@@ -127,6 +127,18 @@ pub(crate) async fn set_limit(
     Ok(())
 }
 
+/// Shows the account's name to a device's counterparties, without changing its limit.
+pub(crate) async fn show_name(
+    app: &Service,
+    author: AuthorId,
+    account: CustomerId,
+) -> Result<(), Problem> {
+    app.with_journal(move |journal| journal.change_standing(&author.key, |it| it.is_named = true))
+        .await?;
+    cards::announce_change(app, account).await;
+    Ok(())
+}
+
 /// Lists all devices with an offline limit, starting with those that have a pending request for an
 /// increase.
 async fn list(Call { app, .. }: Call, window: Pagination) -> Result<Limits, Problem> {
