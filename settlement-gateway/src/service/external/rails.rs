@@ -233,7 +233,10 @@ pub(crate) async fn describe(app: &Service, is_staff: bool) -> Result<RailList, 
             && (is_staff || !tariffs.iter().any(|it| it.is_available));
         let mut errors = Vec::from_iter(failing.into_iter().map(outages::describe));
         let member = app.interbank.peers.iter().find(|it| it.rail() == name);
-        errors.extend(member.and_then(|it| it.link_error()).or(breaker.last_error.clone()));
+        // A member's link is checked every minute, but its rail's last call may be days old.
+        let call_error =
+            breaker.last_error.clone().filter(|_| member.is_none() || breaker.is_tripped());
+        errors.extend(member.and_then(|it| it.link_error()).or(call_error));
         let status = if availability.is_off(name) {
             RailStatus::Off
         } else if is_stopped || is_down || breaker.is_open(app.clock.now()) {

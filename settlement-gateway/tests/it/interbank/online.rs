@@ -131,6 +131,24 @@ fn quote_distinguishes_cap_suspension_and_outage() {
 }
 
 #[test]
+fn rail_shows_no_old_error_once_link_is_up() {
+    with_banks(MEMBER, |one, two| {
+        let last_error = || {
+            let all = one.staff.read("/v1/rails")["rails"].take();
+            all.as_array().unwrap().iter().find(|it| it["name"] == "bank-2").unwrap()["last_error"]
+                .clone()
+        };
+        two.wire.lock().unwrap().loses_requests = vec!["exchange", "payments"];
+        one.staff.post("/v1/rail-reconciliations", &json!({ "day": "today" }));
+        one.exchange();
+        assert!(text(&last_error()).contains("502"));
+        two.wire.lock().unwrap().loses_requests.clear();
+        sync(one, two);
+        assert_eq!(last_error(), Value::Null);
+    });
+}
+
+#[test]
 fn quote_for_own_bank_includes_own_shard() {
     with_banks("shard = true\ncurrencies = ['INR']", |one, two| {
         let neighbour = Customer::open(&one.staff, &one.customer.api, 5, &["INR", "USD"]);
