@@ -1,7 +1,9 @@
 // What a payment says of itself: who, how sure, and why.
 
 import { ownName } from "/page/people.js";
-import { date, has, say, sentence } from "/page/words.js";
+import { bankNow, date, has, say, sentence } from "/page/words.js";
+
+export { bankNow, noteClock } from "/page/words.js";
 
 /** Money that the bank has not heard of is urgent so long before it is too late, seconds. */
 const URGENT_S = 3 * 86_400;
@@ -38,14 +40,6 @@ export const memoOf = ({ memo }) => (/^Settle-up \w{6}-\w{6}-\w{8}$/.test(memo) 
 
 /** What is said aloud when money has come. */
 export const spoken = (sum, name) => say(name ? "say-received" : "say-received-alone", { sum, name });
-
-let latestAheadS;
-
-/** Records the device's current clock correction for `bankNow`. */
-export const noteClock = (own) => { latestAheadS = own?.clock_ahead_s; };
-
-/** What the bank's clock shows, seconds. The correction in `own` applies only until one has been noted. */
-export const bankNow = (own) => Date.now() / 1000 - (latestAheadS ?? own?.clock_ahead_s ?? 0);
 
 /** When the day of a moment begins, seconds. */
 export const dayOf = (seconds) => new Date(seconds * 1000).setHours(0, 0, 0, 0) / 1000;

@@ -28,9 +28,9 @@ export function Paid({ payment, own, balance, more, go, children }) {
   const { marks, text } = sureness(payment);
   const isSeen = isAccepted(payment);
   const [share, problem] = useShare();
-  const since = now / 1000 - (own?.clock_ahead_s ?? 0) - payment.time;
+  const time = now / 1000 - (own?.clock_ahead_s ?? 0);
   return html`<section class="screen green">
-    <header class="bar"><h1 class="clock">${seconds(now / 1000)}</h1><span class="small">${ago(since)}</span></header>
+    <header class="bar"><h1 class="clock">${seconds(time)}</h1><span class="small">${ago(time - payment.time)}</span></header>
     <div class="middle"><${Seal} kind="live ${payment.state === "settled" ? "solid" : ""}"><${Icon} name="tick" /></${Seal}>
       <div role="status"><${Sum} minor=${payment.amount_minor} currency=${payment.currency} />
         <p class="name">${say("to", { name: called(payment) })}</p><p>${paidVia(payment)}</p><p><b>${!isSeen && `${marks} `}${text}</b> ${more ?? say(isSeen ? "can-go" : "paid-unseen")}</p></div>

@@ -155,9 +155,18 @@ export function typing(text, currency) {
 /** A text with a capital at its beginning. */
 export const sentence = (text) => (text ? text[0].toUpperCase() + text.slice(1) : "");
 
+let latestAheadS;
+
+/** Records the device's current clock correction for `bankNow`. */
+export const noteClock = (own) => { latestAheadS = own?.clock_ahead_s; };
+
+/** What the bank's clock shows, seconds. The correction in `own` applies only until one has been noted. */
+export const bankNow = (own) => Date.now() / 1000 - (latestAheadS ?? own?.clock_ahead_s ?? 0);
+
+const today = () => new Date(bankNow() * 1000);
 const written = (seconds, parts) => format(Intl.DateTimeFormat, parts).format(seconds * 1000);
 export const clock = (seconds) => written(seconds, { hour: "numeric", minute: "2-digit" });
-const year = (seconds) => (new Date(seconds * 1000).getFullYear() === new Date().getFullYear() ? undefined : "numeric");
+const year = (seconds) => (new Date(seconds * 1000).getFullYear() === today().getFullYear() ? undefined : "numeric");
 export const day = (seconds) => written(seconds, { weekday: "long", day: "numeric", month: "long", year: year(seconds) });
 export const date = (seconds) => written(seconds, { dateStyle: "long" });
 export const weekday = (seconds) => written(seconds, { weekday: "long" });
@@ -165,7 +174,7 @@ export const seconds = (seconds) => written(seconds, { hour: "numeric", minute: 
 
 /** The time of something today, else its day. */
 export const shortDay = (seconds) =>
-  (new Date(seconds * 1000).toDateString() === new Date().toDateString() ? clock(seconds) : written(seconds, { day: "numeric", month: "short", year: year(seconds) }));
+  (new Date(seconds * 1000).toDateString() === today().toDateString() ? clock(seconds) : written(seconds, { day: "numeric", month: "short", year: year(seconds) }));
 
 /** How long ago something was, from seconds. */
 export function ago(seconds) {

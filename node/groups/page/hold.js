@@ -8,7 +8,7 @@ import { isGuest, total } from "/page/groups/summary.js";
 import { why } from "/page/online.js";
 import { Gap, Seal, Sum } from "/page/parts.js";
 import { ReceiptLink } from "/page/receipts.js";
-import { clock, day, money, say, shortDay } from "/page/words.js";
+import { bankNow, clock, day, money, say, shortDay } from "/page/words.js";
 
 /** What the bank has said last of each bill, by its reference. */
 const HOLDS = "holds";
@@ -36,7 +36,7 @@ async function atCounter(path, order) {
     const before = holds[hold.reference];
     // An answer that was long on its way takes nothing back.
     if (before?.attempt === hold.attempt && before.state !== "open" && hold.state === "open") return;
-    holds = { ...holds, [hold.reference]: { ...hold, heard: Math.floor(Date.now() / 1000) } };
+    holds = { ...holds, [hold.reference]: { ...hold, heard: Math.floor(bankNow()) } };
     note(HOLDS, holds);
     watchers.forEach((told) => told(holds));
   } catch (refused) {

@@ -310,6 +310,11 @@ fn clock_skew_is_compensated_and_shown() {
     pay(&asha, &code, "Pay ₹40");
     ravi.sees("from Asha").unwrap();
     asha.sees("●●●").unwrap();
+    // `new Date()` is not patched, so it has the right time.
+    let is_right = "return import('/page/words.js').then(({ seconds }) =>
+        Array.from({ length: 240 }, (_, at) => seconds(new Date() / 1000 + at - 120))
+            .includes(document.querySelector('.clock').textContent))";
+    asha.until(|| Ok(asha.run(is_right)? == true), "the bank's time").unwrap();
     asha.press("Done").unwrap();
     asha.press("until").unwrap();
     asha.sees("This phone's clock is 20 minutes ahead of your bank's").unwrap();
