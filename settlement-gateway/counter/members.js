@@ -62,7 +62,7 @@ export async function findPayee({ who, bank, minor, own }) {
 
 /** @param {{ submission: Submission, deal: object }} props */
 function Outcome({ submission, deal }) {
-  const { id, status } = submission.done;
+  const { id, status, reason } = submission.done;
   const isOpen = status === "pending" || status === "needs_review";
   useEffect(() => {
     if (!isOpen) return undefined;
@@ -74,7 +74,8 @@ function Outcome({ submission, deal }) {
     };
   }, [isOpen]);
   const [mark, why] = isOpen ? ["◔", "member-pending"] : status === "succeeded" ? ["✓", "pay-done-why"] : ["✕", "external-out-unpaid"];
-  return html`<${Done} deed=${submission} mark=${mark} title=${say(`external-${status}`)} text=${say(why)} ...${deal} how=${say("pay-done-to")} />`;
+  const text = status === "failed" && reason === "declined" ? `${say("member-declined")} ${say(why)}` : say(why);
+  return html`<${Done} deed=${submission} mark=${mark} title=${say(`external-${status}`)} text=${text} ...${deal} how=${say("pay-done-to")} />`;
 }
 
 /** The confirmation of a quoted payee, and its outcome. @param {{ submission: Submission, deal: { memo: string }, goBack: () => void }} props */

@@ -144,10 +144,23 @@ fn customers_pay_across_banks_until_suspension() {
     asha.press("Pay ₹5 to Ravi").unwrap();
     asha.sees("They have it now").unwrap();
     assert_eq!([&own, &member, &shard].map(|it| customer(it).1), [421_500, 574_500, 4_000]);
+
+    // A suspension between quote and payment is explained.
+    asha.press("Done").unwrap();
+    asha.sees("Ask for money").unwrap();
+    asha.run("location.hash = '#/pay'").unwrap();
+    asha.write("#who", &customer(&member).0).unwrap();
+    asha.write("#bank", "Lakshmi").unwrap();
+    asha.write("#sum", "6").unwrap();
+    asha.press("Continue").unwrap();
+    asha.sees("Pay ₹6 to Ravi").unwrap();
+    command(dir.path(), 2, &["rail", "off", "bank-1"]);
+    asha.press("Pay ₹6 to Ravi").unwrap();
+    asha.sees("Their bank declined it").unwrap();
+    save_screenshot(&asha, "declined-by-member");
     asha.go(wallet.as_str().unwrap()).unwrap();
 
     // Once its bank is suspended, the payer is told so and is offered no offline payment.
-    command(dir.path(), 2, &["rail", "off", "bank-1"]);
     let account = "return import('/page/device.js').then(({ ask }) => ask('/v1/account', {}))";
     assert_eq!(ravi.run(account).unwrap()["suspended_banks"], json!([1]));
     ravi.reload().unwrap();
