@@ -146,7 +146,7 @@ fn customers_pay_across_banks_until_suspension() {
     assert_eq!([&own, &member, &shard].map(|it| customer(it).1), [421_500, 574_500, 4_000]);
 
     // A suspension between quote and payment is explained.
-    asha.press("Done").unwrap();
+    asha.run("location.hash = '#/'").unwrap();
     asha.sees("Ask for money").unwrap();
     asha.run("location.hash = '#/pay'").unwrap();
     asha.write("#who", &customer(&member).0).unwrap();
