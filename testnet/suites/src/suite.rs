@@ -66,6 +66,7 @@ pub(crate) static CHECKS: &[Check] = &[
     check(QUICK, "demo", &[], r#""$PROGRAMS/hundi-testnet" demo"#),
     check(LINT, "fmt", &["rust-linters"], "cargo fmt --all --check"),
     check(LINT, "deny", &["rust-linters"], r#""$TOOLS/cargo-deny/bin/cargo-deny" --log-level error check bans licenses sources"#),
+    check(LINT, "features", &[], "bash testnet/lint/features.sh"),
     check(LINT, "no_std", &["rust-linters"], "cargo check -p hundi-ledger -p hundi-engine -p hundi-journal --target x86_64-unknown-none"),
     check(LINT, "clippy", &["rust-linters"], "cargo clippy --workspace --all-targets -- -D warnings"),
     check(LINT, "scripts", &["script-linters"], r#"bash testnet/lint/scripts.sh "$TOOLS""#),
