@@ -132,6 +132,12 @@ impl World {
                 .as_object_mut()
                 .unwrap()
                 .retain(|name, _| name != "after" && name != "request_id");
+            // A voucher's code is signed on each request, with the current epoch.
+            for sheet in answer["sheets"].as_array_mut().into_iter().flatten() {
+                for voucher in sheet["vouchers"].as_array_mut().into_iter().flatten() {
+                    voucher["code"].take();
+                }
+            }
             answer
         };
         paths.chain(lists).map(read).collect()
