@@ -97,9 +97,12 @@ fn child_needs_approval_above_limit_and_cannot_disable_pin() {
     asha.sees("●●● Paid").unwrap();
     ravi.sees("●●●").unwrap();
 
+    // The guardian allowed nothing offline, so the wallet returns the limit that it had before.
+    ravi.reload().unwrap();
+    ravi.sees("only with a network").unwrap();
     bank.close().unwrap();
     ravi.reload().unwrap();
-    press_all(&ravi, &["until", "Lock"]);
+    press_all(&ravi, &["More", "Lock"]);
     ravi.sees("The lock is always on").unwrap();
     ravi.press("Set the lock").unwrap();
     ravi.sees("Type your PIN").unwrap();
