@@ -156,8 +156,16 @@ class Wallet:
 
     def paste(self, pattern: str) -> list[str]:
         """adb cannot read the clipboard, but it can read a field into which that is pasted."""
+
+        def read(screen: Screen) -> list[str]:
+            found = re.findall(pattern, screen.text)
+            # A tap can miss, because the field moves when the camera starts or fails.
+            if not found and screen.control(".*", "EditText"):
+                self.fill("keyevent", "KEYCODE_PASTE")
+            return found
+
         self.fill("keyevent", "KEYCODE_PASTE")
-        return self.until("the copied text", lambda screen: re.findall(pattern, screen.text))
+        return self.until("the copied text", read)
 
     def start(self, *arguments: str) -> None:
         report = self.device.shell("am", "start", "-W", "-n", ACTIVITY, *arguments)

@@ -65,6 +65,8 @@ class FakeDevice:
         self.doze = {"enabled": False, "forced": False, "unplugged": False}
         self.is_installed = self.is_reversed = self.is_keyboard_shown = False
         self.is_awake = True
+        # The first paste is lost, as after a tap that missed the field.
+        self.loses_paste = True
         self.install_error = self.dump = ""
         self.boots = self.wake_lock_s = 0
         self.phone = Phone(world, serial, bluetooth_on=False, **facts)
@@ -188,6 +190,8 @@ class FakeDevice:
                 self.browser.run("scrollBy(0, arguments[0])", int(start) - int(end))
             case ("text", text):
                 self.browser.devtools("Input.insertText", text=text)
+            case ("keyevent", "KEYCODE_PASTE") if self.loses_paste:
+                self.loses_paste = False
             case ("keyevent", "KEYCODE_PASTE"):
                 self.browser.devtools("Input.insertText", text=self.last_action("copy")["text"])
             case ("keyevent", "KEYCODE_BACK") if self.is_keyboard_shown:
