@@ -4,6 +4,7 @@ use crate::client::Api;
 use crate::counter::customer;
 use crate::gateway::{Running, advance, audited, balance, init, place, set_trusted_skew};
 use crate::policy::{act, at_bank};
+use hundi_gateway::base::clock::Clock;
 use hundi_gateway::storage::journal::JournalLocation;
 use hundi_node::home::Home;
 use serde_json::{Value, json};
@@ -35,12 +36,17 @@ fn preview(public: &Api, link: &Value) -> Value {
 
 /// Runs `test` with the admin API, the public API, a shop and a payer.
 async fn with_shop(test: fn(&Api, &Api, &Api, &Api)) {
+    with_shop_and_clock(move |bank, public, shop, payer, _| test(bank, public, shop, payer)).await;
+}
+
+async fn with_shop_and_clock(test: impl FnOnce(&Api, &Api, &Api, &Api, &Clock) + Send + 'static) {
     let dir = tempfile::tempdir().unwrap();
     let (gateway, public) = Running::start_for_people(&init(&dir.path().join("bank"))).await;
+    let clock = gateway.clock.clone();
     let done = gateway.with(move |bank| {
         let (shop, _) = customer(bank, &public, "Ravi's Tea", "98765 43210", 0);
         let (payer, _) = customer(bank, &public, "Asha", "98765 43211", 100_000);
-        test(bank, &public, &shop, &payer);
+        test(bank, &public, &shop, &payer, &clock);
         audited(bank);
     });
     done.await;
@@ -190,11 +196,12 @@ async fn single_use_link_replaces_overdue_order_despite_clock_lag() {
 
 #[tokio::test(flavor = "multi_thread")]
 async fn anonymous_orders_are_rate_limited_per_payment_link() {
-    with_shop(|bank, public, shop, payer| {
+    with_shop_and_clock(|bank, public, shop, payer, clock| {
+        clock.offset().unwrap().freeze();
         let [busy, quiet] = [0; 2].map(|_| shop.ok(LINKS, &json!({})));
         let limited =
-            (0..2_000).find(|n| start(public, &busy, &n.to_string(), 5)["code"] == "too-many");
-        assert!(limited >= Some(120));
+            (0..=120).find(|n| start(public, &busy, &n.to_string(), 5)["code"] == "too-many");
+        assert_eq!(limited, Some(120));
         for link in [&busy, &quiet] {
             assert_eq!(pay(payer, &start(public, link, "0", 5))["status"], "paid");
         }
