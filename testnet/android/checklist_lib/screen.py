@@ -62,6 +62,13 @@ class Node:
         left, top, right, bottom = self.bounds
         return left <= x < right and top <= y < bottom
 
+    def is_behind_dock(self, button: "Node") -> bool:
+        """A dump omits the dock itself. It spans the screen, with padding above and below its `button`."""
+        _, top, _, bottom = button.bounds
+        y, height = self.centre[1], bottom - top
+        is_same_row = abs(y - button.centre[1]) <= 1
+        return not is_same_row and top - height // 6 <= y < bottom + height // 2
+
 
 class Screen:
     """The app's visible nodes, in document order. It has none if the dump failed."""
@@ -90,10 +97,10 @@ class Screen:
         return re.search(pattern, self.text)
 
     def control(self, pattern: str, kind: str = "Button") -> Node | None:
-        """Finds an enabled control by its whole text, unless a later one, as in the dock, covers it."""
+        """Finds an enabled control by its whole text, unless a later button or the dock covers it."""
         for at, node in enumerate(self.nodes):
             if node.kind == kind and node.is_enabled and re.fullmatch(pattern, node.text):
-                later = (it for it in self.nodes[at + 1 :] if it.kind == "Button")
-                if not any(it.contains(*node.centre) for it in later):
+                later = [it for it in self.nodes[at + 1 :] if it.kind == "Button"]
+                if not any(it.contains(*node.centre) for it in later) and not (later and node.is_behind_dock(later[-1])):
                     return node
         return None

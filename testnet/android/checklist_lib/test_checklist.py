@@ -127,6 +127,12 @@ class Parsers(unittest.TestCase):
         self.assertTrue(screen(node("Use PIN", "[0,0][9,9]", package="com.android.systemui")).is_other_app)
         self.assertFalse(Screen("ERROR: could not get idle state.", APP_ID).is_other_app)
 
+    def test_the_dock_covers_controls_around_its_buttons(self) -> None:
+        dock = node("Back", "[16,572][120,628]"), node("Scan", "[240,572][344,628]")
+        for top, bottom, is_reachable in (530, 578, True), (542, 590, False), (560, 608, False), (626, 640, False):
+            page = screen(node("Nearby", f"[16,{top}][344,{bottom}]"), *dock)
+            self.assertEqual([bool(page.control(it)) for it in ("Nearby", "Back", "Scan")], [is_reachable, True, True], top)
+
     def test_checks_with_similar_names_are_told_apart(self) -> None:
         text = "Bluetooth ✓ Passed on A device by Bluetooth✕ Failed 0 nearby"
         self.assertEqual(Words("en").checks(text), {"bluetooth": True, "bluetooth-peer": False})
