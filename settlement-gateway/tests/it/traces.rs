@@ -3,7 +3,7 @@
 //!
 //! `testnet/test.sh` builds and runs this test binary, together with the command-line tests, which
 //! must also pass for this build.
-#![allow(clippy::unwrap_used, missing_docs, unreachable_pub, dead_code)]
+#![allow(clippy::unwrap_used, clippy::disallowed_methods, missing_docs, unreachable_pub, dead_code)]
 
 mod client;
 mod command_line;
