@@ -2,7 +2,7 @@
 # Names the previous release, and runs Cargo on its source. install.sh and semver.sh source this at the repository's root.
 
 # docs/internals/how-to/keep-a-release.md says when to change it.
-PREVIOUS_RELEASE=dc154732960904800c8c438a6b4ee55cef595e4c
+PREVIOUS_RELEASE=1f175798d7f9540bb11aea73c702b42e9c1625ed
 
 require_previous_release() {
     git cat-file -e "$PREVIOUS_RELEASE^{commit}" 2>/dev/null && return
