@@ -2,6 +2,7 @@
 //! (invariants I3, I4, I5) from the stored events alone. It shares no code with the decision rules:
 //! it adds up postings, counts payments and verifies signatures itself.
 
+mod debts;
 mod holds;
 mod postings;
 mod seen;
@@ -9,6 +10,7 @@ mod seen;
 use crate::books::account::Account;
 use crate::books::general;
 use crate::books::transaction::{Key, Side, Transaction};
+use crate::debt::Debt;
 use crate::state::EntryContent;
 use crate::state::event::{Change, Event};
 use alloc::collections::BTreeSet;
@@ -147,6 +149,7 @@ pub struct Auditor {
     /// Refund entries, by id.
     refunds: BTreeMap<Hash, AuditedRefund>,
     holds: holds::Holds,
+    debts: debts::Debts,
     findings: Vec<Finding>,
     /// Whether signatures are queued in `unverified` for the caller to verify.
     leaves: bool,
@@ -175,6 +178,7 @@ impl Auditor {
             returned: BTreeMap::new(),
             refunds: BTreeMap::new(),
             holds: holds::Holds::default(),
+            debts: debts::Debts::default(),
             findings: Vec::new(),
             leaves: false,
             unverified: Vec::new(),
@@ -260,7 +264,10 @@ impl Auditor {
                     self.told_of.insert(record.author);
                 }
             }
-            _ => {}
+            other => self.debts.follow(other),
+        }
+        if let Some(debt) = Debt::of(&event.change) {
+            self.check_debt(event, &debt);
         }
         for transaction in &event.transactions {
             self.check_transaction(number, transaction);
@@ -430,6 +437,17 @@ impl Auditor {
         !self.keys.insert(key)
     }
 
+    fn check_debt(&mut self, event: &Event, debt: &Debt) {
+        let seen = self.entries.get_mut(&debt.entry);
+        let Some((seen, (author, _), _)) = seen.and_then(|it| it.with_grant(&mut self.grants))
+        else {
+            return self.report_missing_entry(event.number, debt.entry);
+        };
+        if seen.paid || !self.debts.check(debt, &event.transactions, (&author.key, seen.amount())) {
+            self.findings.push(Finding::WrongAmount(event.number, debt.entry));
+        }
+    }
+
     fn pay(&mut self, number: u64, id: Hash, transaction: &Transaction, provisional: bool) {
         let seen = self.entries.get_mut(&id);
         let Some((seen, (author, serial), grant)) =
@@ -451,11 +469,16 @@ impl Auditor {
             .filter(|posting| posting.side == Side::Credit && is_payee(&posting.account))
             .map(|posting| i128::from(posting.amount.minor()))
             .sum();
-        let covered = if provisional { from_reserve <= amount } else { from_reserve == amount };
-        if to_payee != amount || !covered {
+        let late = self.debts.settle(&id, &author.key, transaction);
+        let funded = from_reserve + late.charged;
+        let covered = if provisional { funded <= amount } else { funded == amount };
+        if to_payee + late.paid != amount || !covered {
             self.findings.push(Finding::WrongAmount(number, id));
         }
-        grant.settled += to_payee;
+        // Staff may charge a double spender's own account beyond its limits.
+        if late.charged == 0 || !self.contradicted.contains(&author) {
+            grant.settled += to_payee + late.paid;
+        }
         // After a double spend, the reserves of all the author's grants are pooled.
         if grant.is_exceeded() && !self.contradicted.is_covered(&author, &self.grants) {
             self.findings.push(Finding::Insolvent(number, author, serial));

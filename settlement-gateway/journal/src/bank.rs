@@ -9,6 +9,7 @@ pub use crate::refusal::HandleError;
 use crate::books::Books;
 use crate::books::account::CustomerId;
 use crate::books::transaction::Transaction;
+use crate::debt::{DEBTS_FORMAT, LATE_SECONDS};
 use crate::intake::prepare::ReceiptCache;
 use crate::limits::SHARED_SECRETS_MAX;
 use crate::past::EventHistory;
@@ -22,12 +23,15 @@ use crate::state::{Author, Case, Customer, EntryState, GrantState, State};
 use alloc::collections::{BTreeMap, BTreeSet};
 use alloc::sync::Arc;
 use alloc::vec::Vec;
+use borsh::BorshDeserialize;
+use hundi_ledger::codec::{self, Text};
 use hundi_ledger::hash_map::DeterministicMap;
 use hundi_ledger::id::{BankNumber, Hash, PublicKey, SealingKey, Serial};
 use hundi_ledger::money::{Amount, Currency};
-use hundi_ledger::record::Signed;
 use hundi_ledger::record::certificate::Certificate;
+use hundi_ledger::record::grant::{DELEGATE_MARK, Grant};
 use hundi_ledger::record::network::Network;
+use hundi_ledger::record::{SIGNATURE_BYTES, Signed};
 use hundi_ledger::seal::shared::SharedSecrets;
 use hundi_ledger::sign::Verifier;
 use hundi_ledger::trust::Trust;
@@ -52,6 +56,7 @@ pub struct Bank {
     pub(crate) network: Network,
     pub(crate) profile: Profile,
     pub(crate) penalty: Penalty,
+    pub(crate) late_seconds: u64,
     pub(crate) state: State,
     /// The sealing (encryption) keys of all enrolled devices, indexed to check uniqueness.
     sealing: BTreeSet<SealingKey>,
@@ -102,6 +107,7 @@ impl Bank {
             network,
             profile,
             penalty,
+            late_seconds: LATE_SECONDS,
             restored_events: state.number,
             state,
             sealing,
@@ -280,6 +286,18 @@ impl Bank {
         self.state.grant(author, serial)
     }
 
+    /// Whether a key was enrolled as a delegate's. The journal omits display names, so this
+    /// compares the hash of the enrolment grant, which covers the name.
+    pub fn is_delegate(&self, key: &PublicKey) -> bool {
+        self.grant(key, Serial::ENROLMENT).is_some_and(|enrolment| {
+            let display_name = Text::new(DELEGATE_MARK).ok();
+            let marked = Grant { display_name, ..enrolment.grant.clone() };
+            let unsigned = codec::encode(&(marked, [0_u8; SIGNATURE_BYTES]));
+            Signed::<Grant>::decode(&self.network.id(), &unsigned)
+                .is_ok_and(|it| it.id() == enrolment.id)
+        })
+    }
+
     /// Looks up a log entry by the hash of its header.
     pub fn entry(&self, id: &Hash) -> Option<EntryState> {
         let held = self.state.entries.get(id).cloned();
@@ -338,9 +356,13 @@ impl Bank {
         });
         // Unlike a record, a snapshot is never hashed, so its encoding need not be proved canonical.
         let state: State = match prefixed {
-            Some((format, rest)) => {
+            Some((format, mut rest)) => {
+                let (debts, gaps) = match format {
+                    DEBTS_FORMAT.. => BorshDeserialize::deserialize(&mut rest).ok()?,
+                    _ => Default::default(),
+                };
                 let (holds, state) = borsh::from_slice(rest).ok()?;
-                let mut state = State { holds, ..state };
+                let mut state = State { holds, debts, gaps, ..state };
                 state.holds.format = format;
                 state
             }
@@ -382,6 +404,9 @@ fn encode_state(state: &State, bytes: &mut Vec<u8>) {
     // Writing to memory does not fail.
     if state.holds.since.is_some() {
         bytes.extend(snapshot_prefix(state.holds.format).bytes());
+        if state.has_debts_format() {
+            drop(borsh::to_writer(&mut *bytes, &(&state.debts, &state.gaps)));
+        }
         drop(borsh::to_writer(&mut *bytes, &state.holds));
     }
     drop(borsh::to_writer(bytes, state));

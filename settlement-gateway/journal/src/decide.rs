@@ -145,6 +145,7 @@ impl Work<'_> {
     }
 
     pub(crate) fn finish(mut self) -> Outputs {
+        self.skip_gaps();
         self.close_reached();
         self.close_superseded();
         self.retry_pending();

@@ -11,7 +11,7 @@ pub const DATA_BYTES_MAX: usize = 1_024;
 
 /// A journalled piece of security state, such as a key revocation. This crate stores it without
 /// interpreting it, so a new kind needs no new journal format. It can never be erased, and so must
-/// contain no personal data and no secret.
+/// contain no personal data and no secret. Kinds from `0xff00` are reserved for this crate.
 #[derive(Clone, Debug, PartialEq, Eq, BorshSerialize, BorshDeserialize)]
 pub struct Fact {
     /// The idempotency reference.
@@ -27,7 +27,24 @@ pub struct Fact {
 /// The `kind` of an input whose data is another fact's kind and data, and transfers. Never stored.
 const WITH_TRANSFERS: u16 = u16::MAX;
 
+/// The `kind` of a [`Debt`](crate::debt::Debt).
+pub(crate) const DEBT: u16 = 0xff00;
+/// The `kind` of an entry's id and the staff's [`Decision`](crate::debt::Decision) on it.
+pub(crate) const DEBT_DECISION: u16 = 0xff01;
+/// The `kind` of the id of an entry up to which a log advances, despite a gap.
+pub(crate) const GAP_SKIPPED: u16 = 0xff02;
+
 impl Fact {
+    /// Whether the rules recorded this fact themselves. It is then neither exported nor projected.
+    pub(crate) fn is_derived(&self) -> bool {
+        matches!(self.kind, DEBT | GAP_SKIPPED)
+    }
+
+    /// Decodes the data, if the fact is of this kind.
+    pub(crate) fn read<T: BorshDeserialize>(&self, kind: u16) -> Option<T> {
+        (self.kind == kind).then(|| borsh::from_slice(&self.data).ok())?
+    }
+
     /// Wraps the fact so that [`Input::Note`](crate::input::Input::Note) posts `transfers` in the same
     /// event, in order, and all or none. They may use [general ledger accounts](crate::books::general).
     /// Needs journal format 7 and a bank that is not halted.

@@ -254,6 +254,9 @@ impl Work<'_> {
         if self.try_fast_path(&entry, bytes) {
             return Answer::Paid { id };
         }
+        if let Some(reason) = self.admit_late(&entry) {
+            return later(reason);
+        }
         let Some(author) = self.state().authors.get(&key) else {
             return later(RetryReason::AuthorUnknown);
         };

@@ -23,6 +23,7 @@ extern crate alloc;
 pub mod audit;
 pub mod bank;
 pub mod books;
+pub mod debt;
 mod decide;
 pub mod fact;
 pub mod hold;

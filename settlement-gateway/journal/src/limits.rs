@@ -110,3 +110,19 @@ const _: () = assert!(
 
 /// Maximum escrow holds expired per tick, so that a backlog does not stall payments.
 pub const EXPIRIES_PER_TICK_MAX: usize = 1_000;
+
+/// Maximum open debts of one account, beyond which late entries above `carry_to` are deferred. An
+/// honest payee accepts no such entry. This is four times what relays carry per author.
+pub(crate) const DEBTS_PER_ACCOUNT_MAX: usize = 256;
+
+/// Maximum instalments that a payee receives before the last. Further ones are set aside, so that
+/// one coin cannot circle for ever between two accounts that owe each other.
+pub(crate) const INSTALMENTS_MAX: u8 = 16;
+
+/// Maximum sequence numbers that one skip of a gap passes: over a year of a stuck wallet's renewal
+/// requests.
+pub(crate) const SKIPPED_MAX: u32 = 1_024;
+
+/// The entries for which the carry window must have room while the published frontier stays before
+/// a skipped gap: the smallest offline allowance.
+pub(crate) const GAP_HEADROOM: u32 = 10;

@@ -178,7 +178,7 @@ impl Movements {
                     continue;
                 }
                 closing.get_or_insert(balance);
-                let (event, at, key) = (event.number, event.at, transaction.key());
+                let (event, at, key) = (event.number, event.at, event.cause(transaction));
                 let other = self.other(transaction, change);
                 let (entry, is_refund) = self.moved_by(&key);
                 let of = Movement { event, at, key, entry, is_refund, change, balance, other };

@@ -13,6 +13,7 @@ pub use page::Page;
 use crate::bank::Bank;
 use crate::books::account::{Account, CustomerId};
 use crate::books::transaction::{Key, Transaction};
+use crate::debt::Debt;
 use crate::state::EntryState;
 use crate::state::event::{Change, Event};
 use alloc::boxed::Box;
@@ -139,7 +140,7 @@ impl Change {
             | Change::PaidProvisionally { entry, .. } => [Some(*entry), None],
             Change::Refunded { original, .. } => [Some(*original), None],
             Change::TakenBack { entry, original } => [Some(*entry), *original],
-            _ => [None, None],
+            other => [Debt::of(other).map(|debt| debt.entry), None],
         }
     }
 }

@@ -14,12 +14,14 @@
 pub mod accounts;
 pub(crate) mod debts;
 mod found;
+mod late;
 mod replay;
 mod steps;
 
 use crate::bank::Bank;
 use crate::books::account::{Account, CustomerId};
 use crate::books::transaction::{Key, Posting, Transaction};
+use crate::debt::Decision;
 use crate::hold::EscrowId;
 use crate::input::{Keys, Operation, OperationKind};
 use crate::intake::prepare::Submission;
@@ -131,6 +133,8 @@ impl Bank {
             shown: BTreeMap::new(),
             refunds: Vec::new(),
             returns: Vec::new(),
+            owed: BTreeSet::new(),
+            decisions: replayed.iter().filter_map(Record::fact).filter_map(Decision::of).collect(),
             unsaid: Vec::new(),
             rest: Vec::new(),
             missing: BTreeSet::new(),
@@ -181,6 +185,10 @@ struct Rebuild<'r, 'w> {
     refunds: Vec<(Hash, Account)>,
     /// Entries that were settled and are to be returned.
     returns: Vec<Hash>,
+    /// Entries that checkpoints show as debts.
+    owed: BTreeSet<Hash>,
+    /// The staff's decisions on debts, among the replayed events.
+    decisions: BTreeMap<Hash, Decision>,
     /// Entries that no checkpoint covers, each with the latest arrival time that meets its
     /// deadline.
     unsaid: Vec<(u64, RecoveredEntry)>,
@@ -282,6 +290,7 @@ impl Rebuild<'_, '_> {
         for proof in proofs {
             let _taken = self.work.take_proof(&proof);
         }
+        self.reopen_debts();
         self.finish_refunds();
         records.iter().for_each(|record| self.adopt_record(record));
         self.work.resume();
@@ -309,6 +318,7 @@ impl Rebuild<'_, '_> {
         }
         self.work.close_superseded();
         self.reclaim_advances();
+        self.recollect_debts();
         self.reclaim_presumed(presumed_before);
         for ((customer, currency), left) in mem::take(&mut self.advanced) {
             // The advance is repaid from a loan, so the operations file shows no net deposit.
@@ -440,9 +450,7 @@ impl Rebuild<'_, '_> {
     }
 
     fn transfer(&mut self, currency: Currency, from: Account, to: Account, sum: Amount) -> bool {
-        let mut reference = [0; 16];
-        reference.copy_from_slice(&self.work.draw()[..16]);
-        reference[..ADVANCE.len()].copy_from_slice(&ADVANCE);
+        let reference = self.work.draw_reference(ADVANCE);
         let transaction = Transaction::transfer(Key::Operation(reference), currency, from, to, sum);
         let moved = transaction.is_ok();
         if let Ok(transaction) = transaction {

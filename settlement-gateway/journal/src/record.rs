@@ -88,7 +88,7 @@ impl Event {
             },
             Change::HoldEnded { pot, .. } => derive_id("hold ended", &pot.account().0),
             Change::RefundPosted { refund } => refund.key,
-            Change::Noted { fact } => fact.id,
+            Change::Noted { fact } if !fact.is_derived() => fact.id,
             _ => return None,
         })
     }

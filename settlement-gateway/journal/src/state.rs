@@ -2,10 +2,12 @@
 
 pub mod apply;
 pub mod clearings;
+mod debts;
 mod due;
 mod entry;
 pub mod event;
 pub mod fault;
+mod gaps;
 pub(crate) mod holds;
 pub(crate) mod named;
 pub mod refunds;
@@ -96,7 +98,7 @@ pub enum EntryStatus {
         /// The time at which the pending refund expires, Unix seconds.
         until: u64,
     },
-    /// Affected by a double spend and not yet paid.
+    /// Not yet paid: affected by a double spend, or [owed](crate::debt).
     Contested,
     /// Affected by a double spend, and paid provisionally until the review closes.
     Provisional {
@@ -370,6 +372,11 @@ pub(crate) struct State {
     /// Encoded separately as a snapshot prefix, so that format 1 snapshots stay valid.
     #[borsh(skip)]
     pub(crate) holds: holds::Holds,
+    /// Like `gaps`, encoded in the snapshot's prefix from format 8.
+    #[borsh(skip)]
+    pub(crate) debts: debts::OpenDebts,
+    #[borsh(skip)]
+    pub(crate) gaps: BTreeMap<PublicKey, gaps::Gap>,
     /// Checkpoints recovered after a restore. Must be the last field: it is omitted when empty.
     pub(crate) recovered: RecoveredCheckpoints,
 }
@@ -403,6 +410,8 @@ impl State {
             lost: BTreeSet::new(),
             time: BankTime::default(),
             holds: holds::Holds::default(),
+            debts: debts::OpenDebts::default(),
+            gaps: BTreeMap::new(),
             recovered: RecoveredCheckpoints::default(),
         }
     }
@@ -595,6 +604,21 @@ impl Author {
                 self.named.remove(&at);
             }
         }
+    }
+
+    /// Extends the log's settled prefix to a recorded entry, with its grant's total.
+    pub(crate) fn pass(&mut self, claim: Claim) {
+        self.advance_tip(claim);
+        if claim.kind.class() == Class::Money
+            && let Some(grant) = self.grants.get_mut(&claim.serial)
+        {
+            grant.frontier_total = claim.spent_total;
+        }
+    }
+
+    /// The highest grant serial number that was or may have been used.
+    pub(crate) fn last_serial(&self) -> u16 {
+        self.grants.keys().next_back().map_or(0, |serial| serial.0).max(self.serial_above.0)
     }
 
     /// Drops an ended grant's older outcomes from future checkpoints.

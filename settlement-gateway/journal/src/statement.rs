@@ -111,7 +111,7 @@ impl Statement {
                 let balance = self.balances.entry(currency).or_default();
                 let (change, after) = (posting.signed(), *balance);
                 *balance -= change;
-                let (event, at, key) = (event.number, event.at, transaction.key());
+                let (event, at, key) = (event.number, event.at, event.cause(transaction));
                 self.lines.push_back(Line { event, at, key, currency, change, balance: after });
             }
         }

@@ -3,6 +3,7 @@
 
 mod accounts;
 mod outcome;
+mod owing;
 mod paying;
 mod promised;
 pub(crate) mod reading;
@@ -13,6 +14,7 @@ use crate::bank::Bank;
 use crate::books::account::Account;
 use crate::books::account::CustomerId;
 use crate::books::transaction::Transaction;
+use crate::fact::Fact;
 use crate::hold::{EscrowId, HoldError};
 use crate::input::Keys;
 use crate::intake::prepare::Decryption;
@@ -23,7 +25,9 @@ use crate::state::event::Change;
 use crate::state::{Author, EntryState, State};
 use alloc::collections::BTreeSet;
 use alloc::vec::Vec;
+use borsh::BorshSerialize;
 use core::mem;
+use hundi_ledger::codec;
 use hundi_ledger::id::{AuthorId, Hash, NetworkId, PublicKey};
 use hundi_ledger::money::{Amount, Currency};
 use hundi_ledger::record::item::Item;
@@ -63,6 +67,10 @@ pub(crate) struct Work<'a> {
     pub(crate) went_on: BTreeSet<PublicKey>,
     /// Newly credited accounts that owe a debt from rebuilding the journal.
     pub(crate) debtors: BTreeSet<(CustomerId, Currency)>,
+    /// Accounts whose debts for late payments must be collected.
+    pub(crate) late_payers: BTreeSet<CustomerId>,
+    /// Authors that asked for a grant, whose logs must be checked for a gap.
+    pub(crate) requesters: BTreeSet<PublicKey>,
     /// The cached decryption result of the entry being processed.
     pub(crate) reading: Option<(Hash, Decryption)>,
     /// The lowest offline limit declined for the last requesting device, cached so that consecutive
@@ -89,6 +97,8 @@ impl<'a> Work<'a> {
             refilled: BTreeSet::new(),
             went_on: BTreeSet::new(),
             debtors: BTreeSet::new(),
+            late_payers: BTreeSet::new(),
+            requesters: BTreeSet::new(),
             reading: None,
             refused: None,
             read_back: EntryCache::default(),
@@ -109,11 +119,15 @@ impl<'a> Work<'a> {
 
     /// Creates an event, applies it, and appends it to the outputs.
     pub(crate) fn record(&mut self, change: Change, transactions: Vec<Transaction>) {
-        if self.state().waits_for_money() {
-            for posting in transactions.iter().flat_map(Transaction::postings) {
-                if posting.signed() > 0 {
-                    self.credited.insert(posting.account);
-                }
+        let postings = transactions.iter().flat_map(Transaction::postings);
+        for credit in postings.filter(|posting| posting.signed() > 0) {
+            if self.state().waits_for_money() {
+                self.credited.insert(credit.account);
+            }
+            if let Account::Customer(customer) = credit.account
+                && self.collectable(customer).next().is_some()
+            {
+                self.late_payers.insert(customer);
             }
         }
         let decided = match &change {
@@ -131,6 +145,17 @@ impl<'a> Work<'a> {
         if author.is_some_and(|author| author.superseded_grants().next().is_some()) {
             self.went_on.extend(decided);
         }
+    }
+
+    /// Records a fact that follows from the rules. It is never looked up, and so needs no id.
+    pub(crate) fn record_derived(
+        &mut self,
+        kind: u16,
+        data: &impl BorshSerialize,
+        transactions: Vec<Transaction>,
+    ) {
+        let fact = Fact { id: [0; 16], at_micros: 0, kind, data: codec::encode(data) };
+        self.record(Change::Noted { fact }, transactions);
     }
 
     /// Signs a record of this bank.
@@ -152,6 +177,12 @@ impl<'a> Work<'a> {
         let mut hasher = blake3::Hasher::new_derive_key("hundi v1 journal entropy");
         hasher.update(&self.entropy).update(&self.drawn.to_le_bytes());
         *hasher.finalize().as_bytes()
+    }
+
+    /// Draws a fresh transaction reference that starts with `prefix`.
+    pub(crate) fn draw_reference(&mut self, prefix: [u8; 8]) -> [u8; 16] {
+        let random = self.draw();
+        core::array::from_fn(|at| *prefix.get(at).unwrap_or(&random[at]))
     }
 
     /// Sets the clock, bank time and event timestamp to `time`, for replay.

@@ -4,6 +4,7 @@ use super::holds::FROZEN_ADVICE;
 use anyhow::anyhow;
 use hundi_gateway::dto::status::Status;
 use hundi_gateway::dto::upgrade::Upgrade;
+use hundi_journal::debt::DEBTS_FORMAT;
 use hundi_journal::event::CARDS_FORMAT;
 use hundi_node::client::{Client, ClientError};
 use hundi_node::command_line::{Failure, Report, paragraph};
@@ -37,6 +38,8 @@ pub(super) fn execute(client: &Client) -> Result<Report, Failure> {
 pub(super) fn advice(upgrade: &Upgrade) -> Option<&'static str> {
     upgrade.is_pending.then_some(if upgrade.format == 1 {
         "pending: changes to vouchers, tokens, shared bills and held payments get 503. Replace all gateways, then run `hundi-gateway upgrade`"
+    } else if (DEBTS_FORMAT - 1..upgrade.supported).contains(&upgrade.format) {
+        "pending: late offline payments are still rejected. Replace all gateways, then run `hundi-gateway upgrade`"
     } else if (CARDS_FORMAT..upgrade.supported).contains(&upgrade.format) {
         "pending: providers' balances, charges and reversals are not booked. Replace all gateways, then run `hundi-gateway upgrade`"
     } else if upgrade.format == CARDS_FORMAT - 1 {

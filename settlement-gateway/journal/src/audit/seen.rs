@@ -103,6 +103,10 @@ impl DoubleSpenders {
         self.0.entry(author).or_default();
     }
 
+    pub(super) fn contains(&self, author: &AuthorId) -> bool {
+        self.0.contains_key(author)
+    }
+
     /// Clears the author's cached grant serial numbers, after a new grant is issued.
     pub(super) fn invalidate(&mut self, author: &AuthorId) {
         if let Some(serials) = self.0.get_mut(author) {

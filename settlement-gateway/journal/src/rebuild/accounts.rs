@@ -4,6 +4,7 @@
 use crate::bank::Bank;
 use crate::books::account::{Account, CustomerId};
 use crate::books::transaction::{Key, Side, Transaction};
+use crate::debt::INSTALMENT;
 use crate::input::{Operation, OperationKind};
 use crate::state::Source;
 use alloc::collections::{BTreeMap, BTreeSet};
@@ -51,6 +52,9 @@ impl Operation {
     /// Recovers the operation that produced a transaction. Returns `None` for other transactions.
     pub fn of(transaction: &Transaction) -> Option<Self> {
         let Key::Operation(reference) = transaction.key() else { return None };
+        if reference.starts_with(&INSTALMENT) {
+            return None;
+        }
         let on = |side| transaction.postings().iter().find(|posting| posting.side == side);
         let (debit, credit) = (on(Side::Debit)?, on(Side::Credit)?);
         let kind = match (debit.account, credit.account) {

@@ -76,6 +76,10 @@ impl Rebuild<'_, '_> {
             let at = u64::from(grant.not_before).max(start).min(self.until);
             steps.push(Step { at, what: StepKind::Grant(grant) });
         }
+        let is_frozen = self.work.state().authors.get(key).is_some_and(|it| it.freeze.is_some());
+        let has_forked = !log.proofs.is_empty()
+            || log.entries.values().any(|held| held.len() > 1)
+            || is_frozen && !self.work.is_blocked(&author);
         let mut last = 0;
         for (_, held) in mem::take(&mut log.entries) {
             for held in held {
@@ -90,6 +94,12 @@ impl Rebuild<'_, '_> {
                     let in_time = until.saturating_sub(1).min(self.until);
                     self.unsaid.push((in_time, held));
                     continue;
+                }
+                // The frontier passes a debt, but never a payment under review.
+                if said == Some(Outcome::Contested)
+                    && (!has_forked || chain.entries.contains(&held.entry.id()))
+                {
+                    self.owed.insert(held.entry.id());
                 }
                 // Replay late entries at the claim deadline, so that they cannot take funds from
                 // timely ones.
@@ -223,7 +233,10 @@ impl Rebuild<'_, '_> {
             return;
         };
         if outcome == Outcome::Contested {
-            return self.work.contest(id);
+            if !self.owed.contains(&id) {
+                self.work.contest(id);
+            }
+            return;
         }
         let lands_on = self.work.destination_account(&opened);
         self.settle(id, header, opened);
@@ -254,6 +267,7 @@ impl Rebuild<'_, '_> {
                 self.work.record(change, refund.into_iter().collect());
                 self.work.after_decision(id, sum);
             }
+            _ if self.was_charged(&id, header) => self.settle_from_account(id),
             _ if header.amount <= self.work.reserve(&header.author.key, grant) => {
                 self.work.settle(id, header, opened);
             }

@@ -11,7 +11,8 @@ use core::mem;
 use hundi_ledger::id::{AuthorId, Hash};
 
 impl Work<'_> {
-    /// Retries the payments, refunds and returns that recent events unblocked, until none is left.
+    /// Retries the payments, refunds, returns and debts that recent events unblocked, until none is
+    /// left.
     pub(crate) fn retry_pending(&mut self) {
         loop {
             self.pay_ready();
@@ -19,7 +20,8 @@ impl Work<'_> {
             let (credited, refilled) =
                 (mem::take(&mut self.credited), mem::take(&mut self.refilled));
             if decided.is_empty() && credited.is_empty() && refilled.is_empty() {
-                return;
+                let Some(debtor) = self.late_payers.pop_first() else { return };
+                self.collect_from(debtor);
             }
             refilled.iter().for_each(|payer| self.pay_contested(payer));
             let state = self.state();

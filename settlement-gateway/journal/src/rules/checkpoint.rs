@@ -137,7 +137,9 @@ impl State {
         };
         let mut names: Vec<Name> = author.names(&salt).collect();
         names.sort_unstable_by_key(|name| (name.sequence, name.tag));
-        let window = author.undecided_from().saturating_add(CARRY_WINDOW - 1);
+        let gap = self.published_gap(key);
+        let next = gap.map_or(author.undecided_from(), |gap| gap.start());
+        let window = next.saturating_add(CARRY_WINDOW - 1);
         // Do not raise a double spender's highest usable sequence number: payees must accept no
         // more of its payments.
         let stays = is_crowded(count) || author.proof.is_some();
@@ -150,7 +152,7 @@ impl State {
             epoch: self.epoch,
             carry_to: carry_to.min(window),
             salt,
-            frontier: author.frontier(),
+            frontier: gap.map_or(author.frontier(), |gap| gap.frontier),
             live: List::new(author.live()).ok()?,
             names: List::new(names).ok()?,
         })

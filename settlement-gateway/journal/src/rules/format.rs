@@ -3,6 +3,7 @@
 use crate::books::account::{Account, CustomerId};
 use crate::books::general::{self, GENERAL_LEDGER_FORMAT};
 use crate::books::transaction::Transaction;
+use crate::debt::Decision;
 use crate::fact::{DATA_BYTES_MAX, Fact};
 use crate::input::{Operation, OperationKind};
 use crate::limits::TRANSACTIONS_PER_EVENT_MAX;
@@ -20,15 +21,28 @@ impl Work<'_> {
         }
         if version > self.bank.format() {
             self.record(Change::FormatRaised { version }, Vec::new());
+            // Wallets may have become stuck under the earlier format.
+            let open = self.bank.state.entries.values();
+            self.requesters.extend(open.map(|entry| entry.header.header.author.key));
         }
         Ok(())
     }
 
     pub(crate) fn note_fact(&mut self, fact: Fact) -> Result<(), HandleError> {
         self.require_format_2()?;
-        let parts = fact.split().filter(|(fact, _)| fact.data.len() <= DATA_BYTES_MAX);
+        let parts = fact
+            .split()
+            .filter(|(fact, _)| fact.data.len() <= DATA_BYTES_MAX && !fact.is_derived());
         let (fact, transfers) = parts.ok_or(HandleError::Unsupported)?;
-        if !self.has_record(fact.id) {
+        if let Some((entry, decision)) = Decision::of(&fact) {
+            if self.bank.fault().is_some() {
+                return Err(HandleError::Stopped);
+            }
+            if self.held_debt(&entry).is_some() {
+                self.record(Change::Noted { fact }, Vec::new());
+                self.decide_debt(entry, decision);
+            }
+        } else if !self.has_record(fact.id) {
             let transactions = transfers.map(|it| self.check_transfers(&it)).transpose()?;
             self.record(Change::Noted { fact }, transactions.unwrap_or_default());
         }

@@ -122,7 +122,10 @@ impl Work<'_> {
         let last = author.last_serial();
         let (currency, customer) = (author.currency, author.customer);
         let sealing = self.keys.sealing.first().ok_or(IssueGrantError::NoSealingKey)?;
-        let first_sequence = author.undecided_from();
+        // Devices count the entries of a skipped gap as unsettled, so make up for them.
+        let gap = self.state().published_gap(&key);
+        let skipped = gap.map_or(0, |gap| u8::try_from(gap.missing.len()).unwrap_or(u8::MAX));
+        let first_sequence = gap.map_or(author.undecided_from(), |gap| gap.start());
         let expiry = self.now_u32().saturating_add(terms.expiry_seconds);
         let grant = Grant {
             version: VERSION,
@@ -142,8 +145,8 @@ impl Work<'_> {
             claim_until: expiry.saturating_add(terms.claim_seconds),
             first_sequence,
             carry_to: first_sequence.saturating_add(CARRY_WINDOW - 1),
-            unsettled_max: terms.unsettled_max,
-            penalty_percent: terms.penalty_percent,
+            unsettled_max: terms.unsettled_max.saturating_add(skipped),
+            penalty_percent: if gap.is_some() { 0 } else { terms.penalty_percent },
             penalty_floor_percent: terms.penalty_floor_percent,
             policy: terms.policy,
             display_name: terms.display_name,
@@ -237,6 +240,7 @@ impl Work<'_> {
             || grant.claims_ended
             || grant.grant.is_bearer()
             || serial == Serial::ENROLMENT
+            || state.gaps.get(key).is_some_and(|gap| serial < gap.serial)
             || author.proof.is_some();
         if stays {
             return;
@@ -309,9 +313,5 @@ impl Author {
             return Err(IssueGrantError::TooMany);
         }
         self.crowded_until().map_or(Ok(()), |until| Err(IssueGrantError::Crowded { until }))
-    }
-
-    fn last_serial(&self) -> u16 {
-        self.grants.keys().next_back().map_or(0, |serial| serial.0).max(self.serial_above.0)
     }
 }

@@ -52,7 +52,9 @@ impl Work<'_> {
         let all = author.index.values().flatten().filter(|id| {
             state.entries.get(*id).is_some_and(|entry| {
                 let grant = author.grants.get(&entry.header.header.serial);
-                is_so(&entry.standing) && grant.is_some_and(|grant| grant.is_shared())
+                is_so(&entry.standing)
+                    && state.debts.get(id).is_none()
+                    && grant.is_some_and(|grant| grant.is_shared())
             })
         });
         all.copied().collect()

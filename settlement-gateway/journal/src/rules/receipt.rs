@@ -155,7 +155,7 @@ impl Work<'_> {
         };
         match (standing, self.waiver(&id)) {
             (EntryStatus::Unopened | EntryStatus::Waiting { .. }, _) => drop(self.ready.insert(id)),
-            (EntryStatus::Contested, Some(rejected)) => self.decide_as(id, rejected),
+            (EntryStatus::Contested, Some(rejected)) => self.reject_unpaid(id, rejected),
             (EntryStatus::Provisional { .. }, Some(rejected)) => {
                 self.reverse_provisional(id, rejected)
             }

@@ -16,7 +16,8 @@ use hundi_ledger::record::checkpoint::Outcome;
 use hundi_ledger::record::entry::Header;
 
 /// The result of validating a refund.
-enum Check {
+#[derive(PartialEq, Eq)]
+pub(super) enum Check {
     Good,
     Wait,
     Reject,
@@ -24,28 +25,36 @@ enum Check {
 
 impl Work<'_> {
     pub(crate) fn pay_refund(&mut self, id: Hash, header: &Header, refund: EntryContent) {
-        let EntryContent::Refund { payee, original, sum } = refund else { return };
+        let EntryContent::Refund { sum, .. } = refund else { return };
+        match self.check_refund(&id) {
+            Check::Reject => self.decide_as(id, Outcome::RejectedRefund),
+            Check::Wait => self.wait(id),
+            Check::Good if !header.amount.is_zero() => {
+                self.pay_from_reserve(id, header, refund);
+                self.mark_refunded(id);
+            }
+            Check::Good => self.pay_from_balance(id, header.author, refund, sum),
+        }
+    }
+
+    /// Validates a decrypted refund. Any other entry passes.
+    pub(super) fn check_refund(&self, id: &Hash) -> Check {
+        let entry = self.entry(id).map(|entry| (&entry.header.header, entry.opened));
+        let Some((header, Some(EntryContent::Refund { payee, original, sum }))) = entry else {
+            return Check::Good;
+        };
         let spends = !header.amount.is_zero();
         let elsewhere = payee.bank != self.state().bank;
         // A refund from the online balance needs its original payment at this bank, and a key that
         // is not blocked.
         let out_of_reach = elsewhere || self.is_blocked(&header.author);
-        let check = if sum.is_zero() || spends && header.amount != sum || !spends && out_of_reach {
+        if sum.is_zero() || spends && header.amount != sum || !spends && out_of_reach {
             Check::Reject
         } else if elsewhere {
             // Only the other bank can check the original, so treat this as a payment.
             Check::Good
         } else {
-            self.check_original(id, header.author, payee, original, sum)
-        };
-        match check {
-            Check::Reject => self.decide_as(id, Outcome::RejectedRefund),
-            Check::Wait => self.wait(id),
-            Check::Good if spends => {
-                self.pay_from_reserve(id, header, refund);
-                self.mark_refunded(id);
-            }
-            Check::Good => self.pay_from_balance(id, header.author, refund, sum),
+            self.check_original(*id, header.author, payee, original, sum)
         }
     }
 
@@ -75,6 +84,10 @@ impl Work<'_> {
             sum <= refundable_excluding(held, &refund) && currency(&author) == currency(&payee);
         if !mine || !fits || self.waiver(&original).is_some() {
             return Check::Reject;
+        }
+        if let Some(debt) = self.state().debts.get(&original) {
+            // The refund is credited to the debtor, and so goes towards the debt.
+            return if debt.held.is_none() { Check::Good } else { Check::Wait };
         }
         match held.standing {
             EntryStatus::Decided(Outcome::Settled) => Check::Good,
@@ -120,7 +133,7 @@ impl Work<'_> {
         })
     }
 
-    fn wait(&mut self, id: Hash) {
+    pub(super) fn wait(&mut self, id: Hash) {
         let standing = self.entry(&id).map(|entry| entry.standing);
         if !matches!(standing, Some(EntryStatus::Waiting { .. })) {
             let until = self.bank_time.saturating_add(REFUND_WAIT_SECONDS);

@@ -1,12 +1,15 @@
 //! Settlement of one offline entry. Entries settle independently and in any order, ignoring their
 //! own timestamps and the offline penalty. A payment that an honest payee accepted always settles,
-//! except after a double spend, a freeze known to the payee, or the claim deadline.
+//! except after a double spend or a freeze known to the payee. After the claim deadline, it is
+//! its payer's debt.
 
 use crate::books::account::Account;
 use crate::intake::prepare::Decryption;
 use crate::output::Notification;
-use crate::state::EntryContent;
+use crate::rules::refund::Check;
 use crate::state::event::Change;
+use crate::state::told::RecoveredStatus;
+use crate::state::{EntryContent, EntryStatus};
 use crate::work::Work;
 use crate::work::reading::retained_content;
 use hundi_ledger::body::Plaintext;
@@ -73,8 +76,7 @@ impl Work<'_> {
         let Some(grant) = self.state().grant(&key, serial) else { return };
         let bearer = grant.grant.is_bearer();
         let limit = grant.grant.limit;
-        let late = grant.claims_ended || self.bank_time >= u64::from(grant.grant.claim_until);
-        let late = late && !self.was_settled(&id, &header);
+        let late = arriving && self.is_late(&header) && !self.was_settled(&id, &header);
         let spends = !header.amount.is_zero();
         let moves = spends || header.kind == Kind::REFUND;
         if header.kind.class() == Class::Document || !moves {
@@ -86,6 +88,7 @@ impl Work<'_> {
             if header.kind == Kind::CLOSE {
                 self.close_if_reached(&header);
             }
+            self.requesters.extend(asked.is_some().then_some(key));
             self.out.notifications.extend(asked);
             return;
         }
@@ -93,16 +96,35 @@ impl Work<'_> {
         if !known || bearer && header.kind != Kind::PAYMENT {
             return self.reject_by_header(id, Outcome::RejectedKind);
         }
-        if arriving && late {
+        let was_rejected =
+            self.recovered_status(&id, &header) == RecoveredStatus::Outcome(Outcome::RejectedLate);
+        if late && (was_rejected || !self.may_be_owed(&header)) {
             return self.reject_by_header(id, Outcome::RejectedLate);
         }
         if header.spent_total > limit {
             return self.reject_by_header(id, Outcome::RejectedUncovered);
         }
         if opened.is_none() && !self.open_entry(id) {
+            if late && self.entry(&id).is_some_and(|it| it.standing == EntryStatus::Unopened) {
+                self.decide_as(id, Outcome::RejectedUnopened);
+            }
             return;
         }
-        self.pay(id);
+        if late && spends { self.pay_late(id) } else { self.pay(id) }
+    }
+
+    /// Pays a late entry from its payer's account. What is left of the reserve is for timely ones.
+    fn pay_late(&mut self, id: Hash) {
+        let is_held = self.entry(&id).is_some_and(|entry| self.hold_reason(entry).is_some());
+        match (self.waiver(&id), self.check_refund(&id)) {
+            (Some(rejected), _) => self.decide_as(id, rejected),
+            (None, Check::Reject) => self.decide_as(id, Outcome::RejectedRefund),
+            (None, Check::Wait) if !is_held => self.wait(id),
+            (None, _) => {
+                self.pay_from_account(id);
+                self.mark_refunded(id);
+            }
+        }
     }
 
     /// Rejects an entry on its header alone. Still tries to decrypt it, so that the payee can be

@@ -96,6 +96,9 @@ impl State {
             }
             Change::Operated => self.forget_emptied(event),
             Change::FormatRaised { version } => self.raise_format(*version, event.number)?,
+            Change::Noted { fact } if fact.is_derived() && self.has_debts_format() => {
+                self.apply_derived(fact, event.at)?
+            }
             Change::HoldOpened { .. }
             | Change::HoldMoved { .. }
             | Change::HoldEnded { .. }
@@ -333,6 +336,10 @@ impl State {
         let (key, serial, amount) = (header.author.key, header.serial, header.amount);
         let (class, sequence) = (header.kind.class(), header.sequence());
         let original = entry.opened.and_then(|opened| opened.original(self.bank));
+        if matches!(standing, EntryStatus::Decided(_)) {
+            self.debts.remove(id);
+        }
+        let listed_under = self.listed_under(entry);
         let author = self.authors.get_mut(&key).map(Arc::make_mut).ok_or(ApplyError::Unknown)?;
         if let (EntryStatus::Waiting { until }, Some(original)) = (before, original) {
             self.refund_deadlines.remove(&(until, *id));
@@ -359,9 +366,12 @@ impl State {
         author.unopened -= u32::from(before == EntryStatus::Unopened);
         author.unopened += u32::from(standing == EntryStatus::Unopened);
         if class == Class::Money {
-            let spends = !amount.is_zero();
+            let (serial, spends) = (listed_under, !amount.is_zero());
             let named = standing.outcome().map(|outcome| ListedOutcome { outcome, serial, spends });
             author.name(sequence, *id, named);
+            if named.is_some() {
+                self.fill_gap(&key, sequence);
+            }
         }
         self.advance(&key, class);
         Ok(())
@@ -388,16 +398,11 @@ impl State {
                     }
             });
             let Some(entry) = linked.min_by_key(|entry| entry.durable) else { return };
-            if !matches!(entry.standing, EntryStatus::Decided(_)) {
+            if !self.debts.is_passable(entry) {
                 return;
             }
-            author.advance_tip(entry.claim);
+            author.pass(entry.claim);
             self.evictable.push(entry.claim.id);
-            if class == Class::Money
-                && let Some(grant) = author.grants.get_mut(&entry.claim.serial)
-            {
-                grant.frontier_total = entry.claim.spent_total;
-            }
         }
     }
 

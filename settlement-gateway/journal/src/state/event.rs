@@ -26,7 +26,7 @@ use hundi_ledger::record::freeze::FreezeReason;
 use hundi_ledger::record::grant::Grant;
 
 /// The newest journal format that this release reads and writes.
-pub const FORMAT: u16 = 7;
+pub const FORMAT: u16 = 8;
 
 /// The first journal format in which display names are signed as separate records
 /// ([`Grant::is_card`]) instead of inside grants. It adds no event, and only locks out older
@@ -380,7 +380,8 @@ pub enum Change {
         refund: Refund,
     },
     /// A piece of security state, such as a key revocation, was recorded. From format 7, the event
-    /// can also post [transfers](Fact::with_transfers).
+    /// can also post [transfers](Fact::with_transfers). From format 8, it also records
+    /// [debts](crate::debt).
     Noted {
         /// The recorded state.
         fact: Fact,
@@ -400,10 +401,8 @@ impl Change {
     /// Whether gateways copy this change into their customer database
     /// ([`crate::past::Topic::Projected`]).
     pub fn is_projected(&self) -> bool {
-        matches!(
-            self,
-            Change::HoldOpened { .. } | Change::RefundPosted { .. } | Change::Noted { .. }
-        )
+        matches!(self, Change::HoldOpened { .. } | Change::RefundPosted { .. })
+            || matches!(self, Change::Noted { fact } if !fact.is_derived())
     }
 }
 

@@ -150,9 +150,7 @@ impl State {
 impl Author {
     /// Skips checkpoint numbers and grant serial numbers that lost records may have used.
     fn skip_numbers(&mut self, checkpoints: u32, grants: u16) {
-        let last = self.grants.keys().next_back().map_or(0, |serial| serial.0);
-        let last = last.max(self.serial_above.0);
-        self.serial_above = Serial(last.saturating_add(grants));
+        self.serial_above = Serial(self.last_serial().saturating_add(grants));
         // If no checkpoint was signed since the last skip, extend that range instead.
         if self.unseen_above == u32::MAX || self.checkpoints.contains_key(&self.checkpoint) {
             self.unseen_above = self.checkpoint;

@@ -13,12 +13,14 @@ use hundi_ledger::record::entry::Header;
 
 impl Work<'_> {
     /// Pays an entry from its grant's reserve. If the reserve does not cover it, marks it as
-    /// contested or rejects it.
+    /// contested, charges the payer's account after the claim deadline, or rejects it.
     pub(crate) fn pay_from_reserve(&mut self, id: Hash, header: &Header, opened: EntryContent) {
         if self.is_covered(&id, header, &opened.payee()) {
             self.settle(id, header, opened);
         } else if self.may_be_covered_later(&header.author.key, header.serial) {
             self.contest(id);
+        } else if self.is_late(header) && self.may_be_owed(header) {
+            self.pay_from_account(id);
         } else {
             self.decide_as(id, Outcome::RejectedUncovered);
         }
@@ -42,22 +44,30 @@ impl Work<'_> {
         let Some(author) = self.state().authors.get(&key) else { return Vec::new() };
         let Some(grant) = author.grants.get(&serial) else { return Vec::new() };
         let reserve = Account::Reserve(header.author, serial);
-        let (payee, lands_on) =
-            (self.account_of(&opened.payee()), self.destination_account(opened));
-        let paid = [(Side::Debit, reserve, amount), (Side::Credit, payee, amount)];
-        let repaid = (lands_on != payee)
-            .then_some([(Side::Debit, payee, amount), (Side::Credit, lands_on, amount)]);
+        let paid = [(Side::Debit, reserve, amount)].into_iter().chain(self.credits(opened, amount));
         let lent = (grant.source == Source::Credit).then_some([
             (Side::Debit, Account::CustomerLoan(author.customer), amount),
             (Side::Credit, Account::CreditCommitted, amount),
         ]);
-        let more = repaid.into_iter().chain(lent).flatten();
-        let postings = paid.into_iter().chain(more);
+        let postings = paid.chain(lent.into_iter().flatten());
         Transaction::new(Key::Settle(id), author.currency, postings).into_iter().collect()
     }
 
-    /// Marks an entry that a double spender's reserve cannot cover as contested (step 2 of the loss
-    /// rule in `docs/protocol/protocol.md`).
+    /// The postings that credit a payee. A refund of a payment on credit goes on to the loan.
+    pub(super) fn credits(
+        &self,
+        opened: &EntryContent,
+        amount: Amount,
+    ) -> impl Iterator<Item = (Side, Account, Amount)> + use<> {
+        let (payee, lands_on) =
+            (self.account_of(&opened.payee()), self.destination_account(opened));
+        let repaid = (lands_on != payee)
+            .then_some([(Side::Debit, payee, amount), (Side::Credit, lands_on, amount)]);
+        [(Side::Credit, payee, amount)].into_iter().chain(repaid.into_iter().flatten())
+    }
+
+    /// Marks an entry as contested: it is owed, or a double spender's reserve cannot cover it (step
+    /// 2 of the loss rule in `docs/protocol/protocol.md`).
     pub(crate) fn contest(&mut self, id: Hash) {
         let outcome = Outcome::Contested;
         self.record(Change::Decided { entry: id, outcome, paid: Amount::ZERO }, Vec::new());

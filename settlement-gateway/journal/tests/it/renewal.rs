@@ -45,7 +45,7 @@ fn live(world: &World, wallet: &Wallet) -> Vec<(u16, u64)> {
 }
 
 /// Signs a grant request under grant `serial`.
-fn ask(log: &mut Log, wallet: &Wallet, serial: u16, limit: u64) -> Made {
+pub fn ask(log: &mut Log, wallet: &Wallet, serial: u16, limit: u64) -> Made {
     (log.serial, log.total) = (Serial(serial), 0);
     let body = GrantRequest { serial: Serial(serial + 1), limit: amount(limit) };
     log.write(wallet, Kind::GRANT_REQUEST, 0, Some(&Plaintext::GrantRequest(body)), None, None)

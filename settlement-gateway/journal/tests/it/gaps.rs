@@ -1,0 +1,71 @@
+//! Recovery of wallets that deleted undecided entries during a long outage.
+
+use crate::renewal::ask;
+use crate::world::*;
+use hundi_journal::debt::DEBTS_FORMAT;
+use hundi_journal::input::Input;
+use hundi_ledger::record::entry::Kind;
+
+/// Sets up a payer that made ten payments of 5, of which only the fourth arrived. At `back`, it
+/// gets grants 2 and 3, and asks for another.
+fn returned(version: u16, back: u64) -> (World, Wallet, Log, Vec<Made>) {
+    let mut world = World::new();
+    world.handle(Input::RaiseFormat { version }).unwrap();
+    let (payer, mut log) = world.payer(1, 100);
+    let shop = world.enrol(customer(2), 2);
+    let made: Vec<Made> = (0..10).map(|_| log.pay(&payer, &shop, 5)).collect();
+    world.submit_one(&made[3].item);
+    world.fund(customer(1), 1_000);
+    world.tick_at(back);
+    (0..2).for_each(|_| _ = world.grant(&payer, 100, 0));
+    world.submit_one(&ask(&mut log, &payer, 3, 0).item);
+    (world, payer, log, made)
+}
+
+/// The first undecided sequence number, in the bank's state and in its checkpoint.
+fn positions(world: &World, payer: &Wallet) -> (u32, u32) {
+    world.check();
+    let own = world.bank.authors()[&payer.key()].undecided_from();
+    (own, world.checkpoint(payer).unwrap().undecided_from())
+}
+
+#[test]
+fn stuck_wallet_regains_its_allowance_and_skipped_payments_still_settle() {
+    let (mut world, payer, _, made) = returned(DEBTS_FORMAT, CLAIM_UNTIL + 8 * DAY);
+    assert_eq!(positions(&world, &payer), (11, 0));
+    assert_eq!(world.balance_reserve(&payer, 2), 100, "the gap may have spent this grant");
+    let serial = world.grant(&payer, 100, 0);
+    let grant = &world.bank.grant(&payer.key(), serial).unwrap().grant;
+    let unsettled = world.checkpoint(&payer).unwrap().unsettled_before(11);
+    assert_eq!((grant.first_sequence, u32::from(grant.unsettled_max) - unsettled), (0, 10));
+    assert_eq!(grant.offline_cap(unsettled), amount(100));
+
+    world.submit(&made.iter().map(|it| &it.item[..]).collect::<Vec<_>>());
+    assert_eq!((world.held(2), positions(&world, &payer)), (50, (11, 11)));
+    assert_eq!(world.balance_reserve(&payer, 2), 0);
+}
+
+#[test]
+fn frontier_passes_the_gap_when_the_carry_window_runs_out() {
+    let (mut world, payer, mut log, _) = returned(DEBTS_FORMAT, CLAIM_UNTIL + 8 * DAY);
+    let later: Vec<Made> =
+        (11..55).map(|_| log.write(&payer, Kind::APPROVAL, 0, None, None, None)).collect();
+    world.submit(&later[..43].iter().map(|it| &it.item[..]).collect::<Vec<_>>());
+    assert_eq!(positions(&world, &payer), (54, 0));
+    world.submit_one(&later[43].item);
+    assert_eq!(positions(&world, &payer), (55, 55));
+}
+
+#[test]
+fn recent_gap_is_not_skipped() {
+    let (world, payer, ..) = returned(DEBTS_FORMAT, CLAIM_UNTIL + DAY);
+    assert_eq!(positions(&world, &payer), (0, 0));
+}
+
+#[test]
+fn upgrade_skips_existing_gaps() {
+    let (mut world, payer, ..) = returned(DEBTS_FORMAT - 1, CLAIM_UNTIL + 8 * DAY);
+    assert_eq!(positions(&world, &payer), (0, 0));
+    world.handle(Input::RaiseFormat { version: DEBTS_FORMAT }).unwrap();
+    assert_eq!(positions(&world, &payer), (11, 0));
+}
