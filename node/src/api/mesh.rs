@@ -90,6 +90,10 @@ pub(super) async fn reach(
 ) -> Result<Json<Done>, ApiError> {
     let list = body.reach.map(|list| list.into_iter().collect());
     app.daemon.transport().set_reach(list).await.map_err(ApiError::conflict)?;
+    // The network has changed, so the bank may be in reach before the backoff ends.
+    if let Some(bank) = app.bank.as_ref().filter(|it| !it.is_online()) {
+        bank.reconnect();
+    }
     Ok(Json(Done {}))
 }
 

@@ -8,6 +8,7 @@ use super::time_jumps::Setting;
 use crate::daemon::Clock;
 use crate::home::{Home, HomeError};
 use hundi_api::Problem;
+use hundi_api::mesh::Metered;
 use hundi_api::phone_wallet::{Joined, SignedQuery};
 use hundi_engine::Keys;
 use hundi_ledger::id::NetworkId;
@@ -172,6 +173,23 @@ impl Membership {
     pub async fn join_enrolled(&self) -> Result<(), Problem> {
         self.request("/v1/account", &Value::Null).await?;
         self.update(|stored| _ = stored.enrolment.record_joined(true))
+    }
+
+    /// Joins without asking the bank, for a test network that enrols the device itself. A device
+    /// that has already joined only stores the client's origin.
+    ///
+    /// # Errors
+    /// Fails if `bank.json` cannot be written.
+    #[doc(hidden)]
+    pub fn join_test_network(&self, village: Option<String>) -> Result<(), Problem> {
+        self.update(|stored| {
+            if !stored.enrolment.joined {
+                stored.enrolment.record_joined(true);
+                stored.village = village;
+                // The bank is on this machine, even if the default route is a mobile one.
+                stored.data_plan.metered = Metered::No;
+            }
+        })
     }
 
     /// Measures and applies the offset between the system clock and the bank's clock.

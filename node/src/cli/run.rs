@@ -12,7 +12,8 @@ use hundi_node::phone_listener;
 use hundi_node::village::VillageName;
 use serde_json::json;
 use std::net::SocketAddr;
-use tokio::net::TcpListener;
+use std::sync::Arc;
+use tokio::net::{TcpListener, TcpStream};
 
 /// Options for `run`.
 #[derive(Debug, clap::Args)]
@@ -40,6 +41,9 @@ pub(super) struct RunArgs {
     /// Run this far ahead of the system clock, as a phone of `hundi-testnet up`.
     #[arg(long, value_name = "SECONDS", default_value_t = 0, hide = true)]
     test_clock: u32,
+    /// Reach the bank through this TCP proxy, as a phone of `hundi-testnet up`.
+    #[arg(long, value_name = "ADDRESS", hide = true)]
+    test_proxy: Option<SocketAddr>,
 }
 
 /// Maximum simultaneous peer links of an ordinary device, enough for a few dozen nearby phones. A
@@ -55,6 +59,7 @@ pub(super) fn run(home: &Home, args: RunArgs) -> Result<Report, Failure> {
 }
 
 async fn serve(home: &Home, args: RunArgs) -> Result<Report, Failure> {
+    let proxy = args.test_proxy;
     let RunArgs { network: args, scope_bits, village, near, near_anybody, framed_by, .. } = args;
     let keys = device::keys(home)?;
     let identity = api::Identity { author: keys.author, sealing: keys.sealing.public(), near };
@@ -76,7 +81,7 @@ async fn serve(home: &Home, args: RunArgs) -> Result<Report, Failure> {
         free_bytes_min: 0,
     };
     let open =
-        |origin| Membership::open(home.clone(), device::keys(home)?, BankClient::new(origin));
+        |origin| Membership::open(home.clone(), device::keys(home)?, bank_client(origin, proxy));
     let membership = Membership::origin(home)?.map(open).transpose()?;
     let listener = open_api(args.api, membership.as_ref().and_then(Membership::page_port)).await?;
     let address = listener.local_addr().context("local API").map_err(Failure::lacks)?;
@@ -114,6 +119,11 @@ async fn serve(home: &Home, args: RunArgs) -> Result<Report, Failure> {
     daemon.stop().await;
     home.withdraw_api();
     outcome.map(|()| Report::new("", json!({ "stopped": true })))
+}
+
+fn bank_client(origin: String, proxy: Option<SocketAddr>) -> BankClient {
+    let Some(proxy) = proxy else { return BankClient::new(origin) };
+    BankClient::with_dialer(origin, Arc::new(move |_, _| Box::pin(TcpStream::connect(proxy))))
 }
 
 /// Binds the local API, preferring the port under which the browser stores the wallet's data.
