@@ -3,9 +3,10 @@
 
 pub mod browser;
 pub mod camera;
-pub mod tcp_proxy;
 pub mod test_bank;
 pub mod village;
+
+pub use crate::town::tcp_proxy;
 
 #[doc(hidden)]
 pub use self::test_bank as counter;

@@ -5,7 +5,8 @@
 //! as real processes. The `server` performs `action`s on it, and reports its `status` and
 //! `payments` with their `routes`. `up` and `client` are the command line, which finds a
 //! network in the `registry`. `tls` exposes one beyond loopback. Banks are `members` that call
-//! each other through the `relay` and settle by `transfers`, which a seeded `week` tests.
+//! each other through the `relay` and settle by `transfers`, which a seeded `week` tests. Phones
+//! live in their banks' `villages`, and reach them through `uplinks`.
 
 mod action;
 mod client;
@@ -23,6 +24,8 @@ mod tls;
 mod topology;
 mod transfers;
 mod up;
+mod uplinks;
+mod villages;
 mod week;
 
 use crate::command::{EXIT_NOT_HELD, EXIT_USAGE, lacks};

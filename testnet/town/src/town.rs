@@ -1,7 +1,7 @@
 //! Local cluster harness. [`paths`] locates the binaries, [`process`] runs them, and [`responses`]
 //! models their API responses. [`world`] connects a gateway and devices, [`disk`] injects storage
-//! faults, and [`postgres`] runs a temporary database. A run prints [`progress`] and ends in a
-//! [`report`] of its [expectations](expect).
+//! faults, [`tcp_proxy`] cuts connections, and [`postgres`] runs a temporary database. A run prints
+//! [`progress`] and ends in a [`report`] of its [expectations](expect).
 
 pub mod disk;
 pub mod expect;
@@ -10,6 +10,7 @@ pub mod process;
 pub mod progress;
 pub mod report;
 pub mod responses;
+pub mod tcp_proxy;
 pub mod watchdog;
 pub mod world;
 

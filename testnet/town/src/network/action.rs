@@ -2,8 +2,8 @@
 //! `POST /v1/ACTION` with its fields as the body.
 
 use super::nodes::Network;
-use super::topology::{Kind, Node};
-use super::{conflict, in_parallel, invalid, members, payments, status, transfers};
+use super::topology::{Kind, Node, Topology};
+use super::{conflict, in_parallel, invalid, members, payments, status, transfers, villages};
 use crate::town::expect::wait_until;
 use crate::town::process::{interrupt, pause};
 use crate::town::responses::{Balance, Intake, Status};
@@ -122,6 +122,10 @@ pub(super) enum Action {
         /// The customer's bank [default: the first].
         #[arg(long)]
         bank: Option<String>,
+        /// Share this phone's bank, village and internet connection.
+        #[arg(long, value_name = "PHONE", conflicts_with = "bank")]
+        #[serde(skip_serializing_if = "Option::is_none")]
+        beside: Option<String>,
     },
     /// Confirm an invited phone with the six digits that it shows.
     Confirm {
@@ -236,15 +240,8 @@ impl Shared {
                 let phone = network.client(network.topology.find_phone(&phone)?)?;
                 return phone.post("/v1/page", &json!({})).map_err(conflict);
             }
-            Action::Invite { name, bank } => {
-                let network = self.lock();
-                let currency = &network.topology.currency;
-                let [fund_minor, limit_minor] =
-                    super::scenario::defaults(money::parse_currency(currency)?);
-                let terms = json!({
-                    "name": name, "currency": currency, "fund_minor": fund_minor, "limit_minor": limit_minor,
-                });
-                return ask_bank(&network, bank.as_deref(), "/v1/invitations", &terms);
+            Action::Invite { name, bank, beside } => {
+                return invite(&self.lock(), &name, bank.as_deref(), beside.as_deref());
             }
             Action::Confirm { digits, bank } => {
                 let digits = json!({ "digits": digits });
@@ -441,6 +438,36 @@ fn logs(network: &Network, names: &[String], lines: usize) -> Result<Value> {
         json!({ "name": nodes[at].name, "file": path.to_string_lossy(), "lines": last })
     });
     Ok(json!({ "logs": Vec::from_iter(logs) }))
+}
+
+fn invite(
+    network: &Network,
+    name: &str,
+    bank: Option<&str>,
+    beside: Option<&str>,
+) -> Result<Value> {
+    let Topology { currency, nodes, .. } = &network.topology;
+    let [fund_minor, limit_minor] = super::scenario::defaults(money::parse_currency(currency)?);
+    let send = |bank, mut terms: Value| {
+        (terms["fund_minor"], terms["limit_minor"]) = (json!(fund_minor), json!(limit_minor));
+        ask_bank(network, bank, "/v1/invitations", &terms)
+    };
+    let customer = json!({ "name": name, "currency": currency });
+    let at = match (bank, beside) {
+        (_, None) => return send(bank, customer),
+        (None, Some(phone)) => network.topology.find_phone(phone)?,
+        _ => return Err(invalid("give either bank or beside")),
+    };
+    // The account comes first, so that the first limit has the village's terms.
+    let bank = Some(&*nodes[nodes[at].bank].name);
+    let account = ask_bank(network, bank, "/v1/accounts", &customer)?["account"].take();
+    villages::register(network, at, account.as_str().unwrap_or_default())?;
+    let mut invitation = send(bank, json!({ "account": account }))?;
+    let url = network.public_url(nodes[at].bank)?;
+    let (_, host) = url.split_once("://").unwrap_or_default();
+    let flag = |proxy| format!("--host-resolver-rules=MAP {host} {proxy}");
+    invitation["chromium_flag"] = json!(network.uplinks.address(at).map(flag));
+    Ok(invitation)
 }
 
 fn ask_bank(network: &Network, bank: Option<&str>, path: &str, body: &Value) -> Result<Value> {

@@ -107,7 +107,13 @@ fn render(network: &registry::Entry, action: &Action, result: &Value) -> Result<
             let url = text(&result["url"]);
             let next =
                 "Open it on the phone, then run `hundi-testnet confirm` with its six digits.";
-            format!("{}\n{url}\n{next}", hundi_node::qr::for_terminal(url)?)
+            match result["chromium_flag"].as_str() {
+                Some(flag) => format!(
+                    "chromium --user-data-dir=wallet '{flag}' '{url}'\n\
+                     Run that, then `hundi-testnet confirm` with the six digits that it shows."
+                ),
+                None => format!("{}\n{url}\n{next}", hundi_node::qr::for_terminal(url)?),
+            }
         }
         Action::Confirm { .. } => format!("Enrolled {}.", text(&result["name"])),
         Action::Down {} => "The network has stopped.".to_owned(),

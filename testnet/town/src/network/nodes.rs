@@ -3,16 +3,18 @@
 
 use super::relay::Relay;
 use super::routes::Routes;
-use super::tls::Exposure;
+use super::tls::{self, Exposure};
 use super::topology::{Addresses, Kind, Node, Topology, unknown};
-use super::{conflict, in_parallel, invalid, members};
+use super::uplinks::Uplinks;
+use super::{conflict, in_parallel, invalid, members, villages};
 use crate::town::paths::Binaries;
 use crate::town::process::{Process, Starting, check_interrupted, first_listening};
 use crate::town::world::{copy_dir, own_address};
-use anyhow::{Context, Result};
+use anyhow::{Context, Result, anyhow};
+use hundi_node::bank::{BankClient, Membership};
 use hundi_node::client::Client;
 use hundi_node::home::{Home, replace_private};
-use hundi_node::phone_listener;
+use hundi_node::{device, phone_listener};
 use serde_json::{Value, json};
 use std::collections::BTreeMap;
 use std::fs;
@@ -56,6 +58,7 @@ pub(super) struct Network {
     /// The running processes, by node index.
     processes: BTreeMap<usize, Process>,
     pub(super) relay: Relay,
+    pub(super) uplinks: Uplinks,
 }
 
 impl Network {
@@ -72,6 +75,7 @@ impl Network {
             routes,
             processes: BTreeMap::new(),
             relay: Relay::start()?,
+            uplinks: Uplinks::default(),
         })
     }
 
@@ -123,19 +127,22 @@ impl Network {
         });
     }
 
-    /// Starts and stops processes to match the topology, and sets every node's peer allowlist. A
-    /// node that fails to start is marked as stopped.
+    /// Starts and stops processes to match the topology, and opens and cuts their links. A node
+    /// that fails to start is marked as stopped.
     pub(super) fn apply(&mut self) -> Result<()> {
         let (stopped, wanted): (Vec<_>, Vec<_>) =
             (0..self.topology.nodes.len()).partition(|at| self.topology.nodes[*at].stopped);
         self.shut_down(stopped)?;
-        let missing =
-            Vec::from_iter(wanted.into_iter().filter(|at| !self.processes.contains_key(at)));
         // The TLS proxies of an exposed network forward to fixed addresses.
-        for at in missing.iter().filter(|_| self.settings.exposure.is_none()) {
+        let can_move =
+            |at: &&usize| self.settings.exposure.is_none() && !self.processes.contains_key(at);
+        for at in wanted.iter().filter(can_move) {
             let addresses = &mut self.topology.nodes[*at].addresses;
             *addresses = Some(free_addresses(*addresses));
         }
+        self.route_phones()?;
+        let missing =
+            Vec::from_iter(wanted.into_iter().filter(|at| !self.processes.contains_key(at)));
         let mut failure = Ok(());
         for (at, started) in in_parallel(missing.clone(), |at| Ok((at, self.start(at))))? {
             match started {
@@ -147,12 +154,44 @@ impl Network {
                 }
             }
         }
-        in_parallel(&self.processes, |(at, process)| {
-            let peers = self.topology.neighbours(*at).into_iter();
-            let reach = peers.map(|it| Ok(self.addresses(it)?.mesh)).collect::<Result<Vec<_>>>()?;
-            Ok(process.client().post::<Value>("/v1/reach", &json!({ "reach": reach }))?)
-        })?;
+        self.link_nodes()?;
         self.link_members(&missing).and(failure)
+    }
+
+    /// Gives every phone a proxy to its bank. Shuts down those whose bank has moved to another port,
+    /// because their signatures cover its URL.
+    fn route_phones(&mut self) -> Result<()> {
+        let mut moved = Vec::new();
+        for at in self.topology.phones() {
+            let bank = self.topology.nodes[at].bank;
+            let listener = match &self.settings.exposure {
+                Some(exposure) => exposure.address(bank + 1)?,
+                None => self.addresses(bank)?.public,
+            };
+            moved.extend(self.uplinks.route(at, listener)?.then_some(at));
+        }
+        self.shut_down(moved)?;
+        self.uplinks.close_unless(|at| self.processes.contains_key(&at));
+        Ok(())
+    }
+
+    /// Makes the links match the topology. Uplinks close first and open last, so that a courier is
+    /// never at its bank and in its village at once.
+    fn link_nodes(&mut self) -> Result<()> {
+        let mut online = self.topology.phones();
+        online.retain(|at| self.topology.are_linked(*at, self.topology.nodes[*at].bank));
+        self.uplinks.close_unless(|at| online.contains(&at));
+        in_parallel(self.processes.keys(), |at| self.send_allowlist(*at))?;
+        online.retain(|at| self.uplinks.open(*at));
+        in_parallel(online, |at| self.send_allowlist(at)).map(drop)
+    }
+
+    /// Sets a node's peer allowlist, which also makes a phone retry its bank at once.
+    fn send_allowlist(&self, at: usize) -> Result<()> {
+        let peers = self.topology.mesh_neighbours(at).into_iter();
+        let reach = peers.map(|it| Ok(self.addresses(it)?.mesh)).collect::<Result<Vec<_>>>()?;
+        self.client(at)?.post::<Value>("/v1/reach", &json!({ "reach": reach }))?;
+        Ok(())
     }
 
     /// Makes the relay match the topology. Members exchange at once if their link is new, or one of
@@ -207,20 +246,49 @@ impl Network {
             Kind::Bank => command
                 .args(["--public", &public.to_string(), "--public-url", &self.public_url(at)?])
                 .env("HUNDI_GATEWAY_PUBLIC_PAGE", &self.settings.page),
-            Kind::Phone => command.args(["--framed-by", &self.settings.url]),
-            Kind::Box => command.args(["--near", &self.box_address(at, public).to_string()]),
+            Kind::Phone => {
+                self.join_bank(at)?;
+                let proxy = self.uplinks.address(at).context("a phone has no proxy")?;
+                if self.settings.exposure.is_some() {
+                    command.env("SSL_CERT_FILE", tls::authority_path(&self.settings.dir));
+                }
+                command.args([
+                    "--framed-by",
+                    &self.settings.url,
+                    "--test-proxy",
+                    &proxy.to_string(),
+                ])
+            }
+            Kind::Box => command
+                .args(["--near", &self.box_address(at, public).to_string()])
+                .args(villages::name(&self.topology, at).map(|it| format!("--village={it}"))),
         };
         let process = Starting::spawn(command, &dir, &self.log_path(at))?.finish()?;
         first_listening(process.client())?;
         Ok(process)
     }
 
-    /// Returns the address on which a box serves web wallets. They know only one port, so only the
-    /// first box is exposed.
+    /// Joins a stopped phone to its bank's present URL. The bank need not be running.
+    fn join_bank(&self, at: usize) -> Result<()> {
+        let home = Home::open(&self.node_dir(at))?;
+        let bank = BankClient::new(self.public_url(self.topology.nodes[at].bank)?);
+        let membership = Membership::open(home.clone(), device::keys(&home)?, bank)?;
+        let village = villages::name(&self.topology, at).map(|it| it.to_string());
+        membership.join_test_network(village).map_err(|problem| anyhow!(problem.detail))
+    }
+
+    /// Returns the address on which a box serves web wallets. They know only one port, so each box
+    /// has a loopback address of its own, and only the first box is exposed.
     fn box_address(&self, at: usize, own: SocketAddr) -> SocketAddr {
         let first = self.topology.nodes.iter().position(|node| node.kind == Kind::Box);
-        let exposure = self.settings.exposure.as_ref().filter(|_| first == Some(at));
-        exposure.map_or(own, |it| SocketAddr::new(it.bind, phone_listener::PORT))
+        let [high, low] = own.port().to_be_bytes();
+        let local = SocketAddr::from(([127, 1, high, low], phone_listener::PORT));
+        match &self.settings.exposure {
+            Some(it) if first == Some(at) => SocketAddr::new(it.bind, phone_listener::PORT),
+            // Another box may have the port on all addresses.
+            None if TcpListener::bind(local).is_ok() => local,
+            _ => own,
+        }
     }
 
     /// Ends processes gracefully. The next [`Network::apply`] restarts those not marked as stopped.

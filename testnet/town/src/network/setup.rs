@@ -1,9 +1,9 @@
 //! Creates a network: its genesis file, keys and accounts, all derived from a seed. Only the banks'
 //! online keys and the API tokens are random.
 
-use super::in_parallel;
 use super::nodes::Network;
 use super::topology::{Kind, Node};
+use super::{in_parallel, villages};
 use crate::town::expect::wait_until;
 use crate::town::process::run_json;
 use crate::town::responses::Balance;
@@ -53,20 +53,32 @@ pub(super) fn create(network: &mut Network, seed: &Seed) -> Result<()> {
     std::fs::write(&genesis_path, genesis.encode())
         .with_context(|| format!("cannot write {}", genesis_path.display()))?;
     let all = 0..network.topology.nodes.len();
-    network.topology.nodes =
-        in_parallel(all.clone(), |at| initialise(network, at, &genesis, seed))?;
-    // Phones that start without internet need it once, to fetch their limits.
-    let online = Vec::from_iter(
-        network.topology.nodes.iter_mut().map(|node| std::mem::replace(&mut node.online, true)),
-    );
-    network.apply()?;
-    let phones = all.filter(|at| network.topology.nodes[*at].kind == Kind::Phone);
-    in_parallel(phones, |at| {
-        let name = &network.topology.nodes[at].name;
-        enrol(network, at).with_context(|| format!("cannot enrol {name}"))
-    })?;
+    network.topology.nodes = in_parallel(all, |at| initialise(network, at, &genesis, seed))?;
+    network.topology.has_bank_villages = true;
+    let online = Vec::from_iter(network.topology.nodes.iter().map(|node| node.online));
+    // Phones call their bank only once it knows them. Those that start without internet need it
+    // once too, to fetch their limits.
+    for_each_phone(network, false, enrol)?;
+    for_each_phone(network, true, await_limit)?;
     network.topology.nodes.iter_mut().zip(online).for_each(|(node, online)| node.online = online);
     network.apply()
+}
+
+/// Takes all devices online or offline, and then performs a step of every phone's enrolment.
+fn for_each_phone(
+    network: &mut Network,
+    is_online: bool,
+    step: fn(&Network, usize) -> Result<()>,
+) -> Result<()> {
+    for node in &mut network.topology.nodes {
+        node.online = is_online || node.kind == Kind::Bank;
+    }
+    network.apply()?;
+    let done = in_parallel(network.topology.phones(), |at| {
+        let name = &network.topology.nodes[at].name;
+        step(network, at).with_context(|| format!("cannot enrol {name}"))
+    });
+    done.map(drop)
 }
 
 fn bank_number(node: &Node) -> Result<BankNumber> {
@@ -117,11 +129,12 @@ fn initialise(
 
 fn enrol(network: &Network, at: usize) -> Result<()> {
     let node = &network.topology.nodes[at];
-    let (bank, phone) = (network.client(node.bank)?, network.client(at)?);
+    let bank = network.client(node.bank)?;
     let (account, currency) =
         (node.account.as_deref().unwrap_or_default(), &network.topology.currency);
     let open = json!({ "name": node.name, "currency": currency, "reference": account });
     bank.post::<Value>("/v1/accounts", &open)?;
+    villages::register(network, at, account)?;
     if node.opening_balance_minor > 0 {
         let deposit = json!({ "amount_minor": node.opening_balance_minor });
         bank.post::<Value>(&format!("/v1/accounts/{account}/fund"), &deposit)?;
@@ -132,6 +145,13 @@ fn enrol(network: &Network, at: usize) -> Result<()> {
         "limit_minor": node.limit_minor, "show_name": true,
     });
     bank.post::<Value>("/v1/limits", &limit)?;
+    Ok(())
+}
+
+fn await_limit(network: &Network, at: usize) -> Result<()> {
+    let node = &network.topology.nodes[at];
+    let (bank, phone) = (network.client(node.bank)?, network.client(at)?);
+    let account = node.account.as_deref().unwrap_or_default();
     let granted =
         bank.get::<crate::town::responses::Account>(&format!("/v1/accounts/{account}"))?;
     let has_limit =

@@ -90,6 +90,7 @@ fn node(network: &Network, at: usize, caught: &[Value]) -> Result<Value> {
     fields["pending_minor"] = json!(held.map(|it| it.pending_minor));
     fields["can_pay_minor"] =
         json!(offline.map(|it| it.can_pay_now_minor.max(it.can_pay_in_parts_minor)));
+    fields["proxy"] = json!(network.uplinks.address(at));
     fields["clone_of"] = json!(node.clone_of);
     fields["travelling"] = json!(node.travelling);
     fields["caught"] = json!(caught.contains(&fields["author"]));

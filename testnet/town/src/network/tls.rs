@@ -48,13 +48,17 @@ impl Exposure {
         }
     }
 
+    /// Returns the address on which [`Self::url`] is served.
+    pub(super) fn address(&self, number: usize) -> Result<SocketAddr> {
+        let port = u16::try_from(usize::from(self.port) + number);
+        Ok(SocketAddr::new(self.bind, port.context("choose a lower --port")?))
+    }
+
     /// Serves the loopback listeners `targets` on consecutive ports, until the runtime stops.
     pub(super) async fn serve(&self, dir: &Path, targets: Vec<SocketAddr>) -> Result<()> {
         let acceptor = acceptor(dir, &self.host)?;
         for (number, target) in targets.into_iter().enumerate() {
-            let port =
-                u16::try_from(usize::from(self.port) + number).context("choose a lower --port")?;
-            let address = SocketAddr::new(self.bind, port);
+            let address = self.address(number)?;
             let listener = TcpListener::bind(address).await;
             let advice = || format!("cannot listen on {address}: check --bind and --port");
             tokio::spawn(proxy(listener.with_context(advice)?, acceptor.clone(), target));

@@ -53,7 +53,7 @@ pub(super) struct Node {
 pub(super) struct Addresses {
     pub(super) mesh: SocketAddr,
     pub(super) api: SocketAddr,
-    /// The listener for web wallets, used by banks and boxes.
+    /// The listener for web wallets, used by banks and boxes. A box derives its address from it.
     pub(super) public: SocketAddr,
 }
 
@@ -69,6 +69,9 @@ pub(super) struct Topology {
     pub(super) clock_offset_s: u32,
     #[serde(default)]
     pub(super) clearing: Clearing,
+    /// Whether the banks know the villages. They do not in networks that earlier releases created.
+    #[serde(default)]
+    pub(super) has_bank_villages: bool,
 }
 
 impl Topology {
@@ -114,6 +117,11 @@ impl Topology {
     /// Returns the indices of the banks.
     pub(super) fn banks(&self) -> std::ops::Range<usize> {
         0..self.nodes.partition_point(|node| node.kind == Kind::Bank)
+    }
+
+    /// Returns the indices of the phones.
+    pub(super) fn phones(&self) -> Vec<usize> {
+        (0..self.nodes.len()).filter(|at| self.nodes[*at].kind == Kind::Phone).collect()
     }
 
     pub(super) fn villages(&self) -> Vec<&str> {
@@ -163,6 +171,17 @@ impl Topology {
     /// Returns the indices of the nodes that the node `at` is linked to.
     pub(super) fn neighbours(&self, at: usize) -> Vec<usize> {
         (0..self.nodes.len()).filter(|other| self.are_linked(at, *other)).collect()
+    }
+
+    /// Returns the neighbours that the node `at` reaches by its mesh listener. A phone and its own
+    /// bank use the phone's uplink instead.
+    pub(super) fn mesh_neighbours(&self, at: usize) -> Vec<usize> {
+        let is_customer = |phone: usize, bank| {
+            self.nodes[phone].kind == Kind::Phone && self.nodes[phone].bank == bank
+        };
+        let mut neighbours = self.neighbours(at);
+        neighbours.retain(|other| !is_customer(at, *other) && !is_customer(*other, at));
+        neighbours
     }
 
     pub(super) fn are_linked(&self, first: usize, second: usize) -> bool {

@@ -139,6 +139,8 @@ pub(super) fn run(args: &UpArgs) -> Result<()> {
     let runtime = hundi_node::runtime::start().context("cannot start the runtime")?;
     runtime.spawn(watch_parent(args.exit_with_parent.then(rustix::process::getppid)));
     let origin = args.origin()?;
+    // Every phone's proxy holds a few sockets.
+    hundi_node::serve::open_files();
     // Dropped last, because `down` waits for it.
     let _registration;
     let temporary = registry::create_dir()?;

@@ -1,6 +1,7 @@
 //! End-to-end tests of `up` and the commands that control its network.
 
 mod clearing;
+mod uplinks;
 
 use crate::assert_no_process_remains;
 use hundi_node::client::Client;
@@ -184,7 +185,7 @@ fn advance_expires_offline_limit_and_online_phone_renews() {
     let user = User::new();
     let up = user.up("--phones 2 --villages 2");
     user.run("offline asha");
-    let status = user.run("advance 4d");
+    let status = user.run("advance 11d");
     for node in [&up.ready["banks"][0], &up.ready["phones"][0]] {
         let path = if node["number"] == 1 { "/v1/status" } else { "/v1/time" };
         assert!(
@@ -243,6 +244,7 @@ fn invalid_requests_are_refused_and_change_nothing() {
         ("pay asha ravi 0", 2, "above 0"),
         ("pay asha ravi 1001", 1, "asha cannot pay"),
         ("clone asha --name Ravi", 2, "in use"),
+        ("invite Priya --beside bank-1", 2, "not a phone"),
         ("partition asha asha", 2, "two groups"),
         ("advance yesterday", 2, "such as 90s"),
         ("advance 401d", 2, "up to 400d"),
@@ -260,6 +262,7 @@ fn invalid_requests_are_refused_and_change_nothing() {
         ("/v1/fly", ""),
         ("/v1/heal", "{"),
         ("/v1/heal", r#"{"x":1}"#),
+        ("/v1/invite", r#"{"name":"Priya","bank":"bank-1","beside":"asha"}"#),
         ("/v1/stop", r#"{"names":[]}"#),
     ] {
         assert_eq!(post(&up.ready, path, body), 400, "{path} {body}");

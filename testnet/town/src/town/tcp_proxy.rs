@@ -1,11 +1,14 @@
-//! A TCP proxy between one browser and a local server. Closing it takes that browser offline
+//! A TCP proxy between one client and a local server. Closing it takes that client offline
 //! without affecting others.
 
 use anyhow::Result;
 use std::io;
 use std::net::{Shutdown, SocketAddr, TcpListener, TcpStream};
-use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
+use std::sync::{Arc, Mutex, MutexGuard, PoisonError, Weak};
 use std::thread;
+
+/// Sockets that close once the threads that copy between them have ended.
+type Streams = Vec<Weak<TcpStream>>;
 
 /// A TCP proxy that can be closed and reopened. Its threads run until the process exits.
 #[derive(Clone, Debug)]
@@ -15,7 +18,7 @@ pub struct Road {
     /// Address on which the proxy listens.
     pub from: SocketAddr,
     /// The proxied sockets, or `None` while the proxy is closed.
-    streams: Arc<Mutex<Option<Vec<TcpStream>>>>,
+    streams: Arc<Mutex<Option<Streams>>>,
 }
 
 impl Road {
@@ -31,24 +34,26 @@ impl Road {
         thread::spawn(move || {
             for stream in listener.incoming().flatten() {
                 // Ignore errors: the client sees them as a closed connection.
-                let _told = served.forward(&stream);
+                let _told = served.forward(stream);
             }
         });
         Ok(road)
     }
 
-    fn lock_streams(&self) -> MutexGuard<'_, Option<Vec<TcpStream>>> {
+    fn lock_streams(&self) -> MutexGuard<'_, Option<Streams>> {
         self.streams.lock().unwrap_or_else(PoisonError::into_inner)
     }
 
-    fn forward(&self, near: &TcpStream) -> io::Result<()> {
+    fn forward(&self, near: TcpStream) -> io::Result<()> {
         if let Some(on) = &mut *self.lock_streams() {
-            let far = TcpStream::connect(self.to)?;
-            for (from, to) in [(near, &far), (&far, near)] {
-                let (mut from, mut to) = (from.try_clone()?, to.try_clone()?);
-                on.push(from.try_clone()?);
+            let [near, far] = [near, TcpStream::connect(self.to)?].map(Arc::new);
+            on.retain(|it| it.strong_count() > 0);
+            for (from, to) in [(&near, &far), (&far, &near)] {
+                to.set_nodelay(true)?;
+                let (from, to) = (Arc::clone(from), Arc::clone(to));
+                on.push(Arc::downgrade(&from));
                 thread::spawn(move || {
-                    let _ended = io::copy(&mut from, &mut to);
+                    let _ended = io::copy(&mut &*from, &mut &*to);
                     let _gone = to.shutdown(Shutdown::Write);
                 });
             }
@@ -58,7 +63,7 @@ impl Road {
 
     /// Drops all proxied connections, and rejects new ones.
     pub fn close(&self) {
-        for stream in self.lock_streams().take().into_iter().flatten() {
+        for stream in self.lock_streams().take().iter().flatten().filter_map(Weak::upgrade) {
             // Ignore errors: the connection may already be closed.
             let _gone = stream.shutdown(Shutdown::Both);
         }
