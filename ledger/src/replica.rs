@@ -5,8 +5,8 @@
 //! each author is a proven double spender, and the entries that those records allow
 //! ([`author::Author::admits`]). Its contents do not depend on arrival order, so replicas with the
 //! same items have the same core and digest. The *cache* (receipts, entries of proven double
-//! spenders, entries that conflict with the bank's settlement outcomes) is replicated best effort
-//! and excluded from digests.
+//! spenders, entries that conflict with the bank's settlement outcomes or have outlived their
+//! grant) is replicated best effort and excluded from digests.
 //!
 //! Merging applies all items of another replica, records before entries, and is always idempotent.
 //! It is also commutative and associative unless one record withdraws an entry that a later record
@@ -27,6 +27,7 @@ pub mod bank;
 mod cache;
 mod elements;
 pub mod key;
+mod late;
 mod members;
 mod outside;
 pub mod range;
@@ -450,6 +451,7 @@ impl Replica {
         let network = self.network();
         let bank_time = self.bank_time(author.bank);
         let certified = self.is_certified(&author);
+        let may_be_late = self.may_be_late(&entry);
         let Some(known) = self.author(&author, shelf) else {
             return Applied::only(Status::MissingGrant);
         };
@@ -469,7 +471,10 @@ impl Replica {
         let Some((known, trust)) = self.author_mut(&author, shelf) else {
             return Applied::only(Status::MissingGrant);
         };
-        let status = known.insert_entry(trust, bank_time, claim);
+        let status = match may_be_late || !known.lacks_grant(&claim) {
+            true => known.insert_entry(trust, bank_time, claim),
+            false => Status::MissingGrant,
+        };
         if status.is_new() {
             let gone = known.evict_excess(trust);
             changes.extend(put(&Item::Entry(entry.into_inner())));

@@ -269,6 +269,7 @@ pub struct Session {
     /// The authors and cached records to offer to the peer, if the caller has selected them with
     /// `offer_only`.
     chosen: Option<OfferSelection>,
+    listings: offer::Listings,
     alerts: PendingAlerts,
     /// Whether the peers' high-priority state (bank records, freezes and double-spend proofs) was
     /// found to differ.
@@ -308,6 +309,7 @@ impl Session {
             terms,
             peer_flags: 0,
             chosen: None,
+            listings: offer::Listings::default(),
             alerts: PendingAlerts::default(),
             has_head_differed: false,
             is_head_abandoned: false,

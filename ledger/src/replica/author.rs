@@ -172,17 +172,15 @@ impl Author {
     }
 
     /// Returns the author's entries to send to peers, ordered by log (payments or documents),
-    /// sequence number and hash. If the replica only caches this author, they are the cached
-    /// entries that the bank has not processed.
+    /// sequence number and hash. They include the [late](Self::late) ones. If the replica only
+    /// caches this author, they are the cached entries that the bank has not processed.
     pub fn carried(&self) -> Vec<Claim> {
-        if !self.outside {
-            return self.entries.values().copied().collect();
-        }
         let decided = self.checkpoint.as_ref().map_or(0, |held| held.undecided_from());
         let open = self.cached.values().filter(|claim| is_undecided_claim(decided, claim));
-        let mut cached: Vec<Claim> = open.copied().collect();
-        cached.order_by(|claim| (claim.kind.class(), claim.sequence(), claim.id));
-        cached
+        let open = open.filter(|claim| self.outside || self.lacks_grant(claim));
+        let mut carried: Vec<Claim> = self.entries.values().chain(open).copied().collect();
+        carried.order_by(|claim| (claim.kind.class(), claim.sequence(), claim.id));
+        carried
     }
 
     /// Returns the storage keys of all the author's items, except receipts.
@@ -267,7 +265,7 @@ impl Author {
     /// Checks that an entry's sequence number is in the window that nodes relay: for payments, the
     /// `CARRY_WINDOW` numbers up to `carry_to`. The lower bound limits storage even if the author's
     /// settlement outcomes have not arrived.
-    fn admits_sequence(&self, carry_to: u32, claim: &Claim) -> Result<(), Refusal> {
+    pub(super) fn admits_sequence(&self, carry_to: u32, claim: &Claim) -> Result<(), Refusal> {
         let sequence = claim.sequence();
         match claim.kind.class() {
             Class::Money if sequence > carry_to => Err(Refusal::BeyondWindow),
@@ -398,7 +396,12 @@ impl Author {
                 self.entries.insert((claim.kind.class(), claim.sequence(), claim.id), claim);
                 Status::Stored
             }
-            Err(Refusal::Proven | Refusal::Disputed | Refusal::OutOfScope) => {
+            Err(Refusal::MissingGrant) if !self.admits_late(trust, bank_time, &claim) => {
+                Status::MissingGrant
+            }
+            Err(
+                Refusal::Proven | Refusal::Disputed | Refusal::OutOfScope | Refusal::MissingGrant,
+            ) => {
                 if self.displaced_by(trust, &claim) == Some(claim.id) {
                     return Status::BeyondWindow;
                 }

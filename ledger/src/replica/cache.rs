@@ -1,6 +1,7 @@
 //! Per-author cache of entries that are not fully replicated, but that payees or the bank still
 //! need. Their author has double-spent, has signed an entry that conflicts with the bank's
-//! settlement outcomes, or is not among the authors that this replica stores in full.
+//! settlement outcomes, or is not among the authors that this replica stores in full. Late
+//! entries (`late.rs`) are cached too.
 //!
 //! The author controls the number and arrival order of these entries, so eviction depends on
 //! neither. Payments signed before the double spend always fit. Of the rest, those that cost a
@@ -41,8 +42,8 @@ impl Author {
     }
 
     /// Returns the id of the entry to evict so that the cached entries and `new` fit in the cache,
-    /// or `None` if they already fit. Entries signed before a proven double spend do not count
-    /// towards the capacity.
+    /// or `None` if they already fit. Entries signed before a proven double spend, and late
+    /// entries, do not count towards the capacity.
     fn eviction_candidate(&self, trust: &Trust, new: Option<&Claim>) -> Option<Hash> {
         if self.cached.len() + usize::from(new.is_some()) <= CACHE_ENTRIES_PER_AUTHOR_MAX {
             return None;
@@ -50,8 +51,10 @@ impl Author {
         let held = self.cached.values().map(|claim| (false, *claim));
         let ordered = sort_by_priority(held.chain(new.map(|claim| (true, *claim))).collect());
         let decided = self.checkpoint_in_effect(trust).map_or(0, |held| held.undecided_from());
-        let is_exempt =
-            |before: usize, claim: &Claim| before == 0 && self.is_uncontested(decided, claim);
+        let is_late = |claim: &Claim| self.lacks_grant(claim) && claim.sequence() >= decided;
+        let is_exempt = |before: usize, claim: &Claim| {
+            before == 0 && (is_late(claim) || self.is_uncontested(decided, claim))
+        };
         let mut rest = ordered.iter().filter(|(before, claim)| !is_exempt(*before, claim));
         rest.clone().nth(CACHE_ENTRIES_PER_AUTHOR_MAX)?;
         rest.next_back().map(|(_, claim)| claim.id)

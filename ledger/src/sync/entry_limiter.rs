@@ -60,6 +60,7 @@ impl EntryLimiter {
             Err(Refusal::Proven | Refusal::OutOfScope) => {
                 author.displaced_by(replica.trust(), &claim) != Some(claim.id)
             }
+            Err(Refusal::MissingGrant) => replica.accepts_late(entry, shelf),
             Err(_) => false,
         };
         let fits = carried && author.contradicted_by(&claim).is_none();

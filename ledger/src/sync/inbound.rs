@@ -310,6 +310,7 @@ impl Session {
             let index = self.vectors_received;
             self.vectors_received = self.vectors_received.saturating_add(1);
             if usize::from(self.vectors_received) <= VECTORS_PER_TURN_MAX {
+                self.listings.note(range, &vector);
                 by_tag.insert(vector.author, (index, vector));
             }
         }

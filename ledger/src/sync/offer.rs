@@ -7,7 +7,8 @@
 
 use super::have::Rank;
 use super::message::Message;
-use super::{CACHE_OFFERED_MAX, CACHE_OFFERS_MAX, Out, Session, SyncError};
+use super::vector::Vector;
+use super::{CACHE_OFFERED_MAX, CACHE_OFFERS_MAX, MESSAGES_PER_TURN_MAX, Out, Session, SyncError};
 use crate::codec::List;
 use crate::id::{AuthorId, Hash};
 use crate::limits::PROVEN_VERIFICATIONS_PER_SESSION_MAX;
@@ -34,6 +35,27 @@ impl Offers {
     }
 }
 
+/// Number of authors in an offer beyond which those with late entries wait for the next session.
+/// Each takes one of the turn's messages.
+const LISTED_MAX: usize = MESSAGES_PER_TURN_MAX as usize * 3 / 4;
+
+/// The authors that are compared individually in the last phase, whether or not the digests cover
+/// them.
+#[derive(Debug, Default)]
+pub(super) struct Listings {
+    ours: Vec<AuthorId>,
+    /// The range and session tag of each author that the peer has listed.
+    theirs: Vec<(Range, u64)>,
+}
+
+impl Listings {
+    pub(super) fn note(&mut self, range: Range, vector: &Vector) {
+        if range.bits() == OUTSIDE_BITS && self.theirs.len() < LISTED_MAX {
+            self.theirs.push((range, vector.author));
+        }
+    }
+}
+
 impl Session {
     /// Ends the session, and returns the keys of the cached entries and receipts offered on this
     /// link so far. Pass them to the next session as [`super::Config::offered`].
@@ -56,6 +78,20 @@ impl Session {
     /// otherwise sync. Call it before the session's last phase, which offers the cache.
     pub fn offer_only(&mut self, authors: Vec<AuthorId>, cached: Vec<(Key, Hash)>) {
         self.chosen = Some((authors, cached));
+    }
+
+    /// Makes the session's last phase also compare the records of `authors`, so that each side gets
+    /// what it lacks of them. Pass at most 128.
+    pub fn list_authors(&mut self, authors: Vec<AuthorId>) {
+        self.listings.ours = authors;
+    }
+
+    /// Returns the known authors that the peer has offered or listed individually.
+    pub fn listed_by_peer(&self, replica: &Replica) -> Vec<AuthorId> {
+        let found = self.listings.theirs.iter().filter_map(|(range, tag)| {
+            replica.positioned_in(*range).find(|(_, id, _)| self.keys.author(id) == *tag)
+        });
+        found.map(|(_, id, _)| *id).collect()
     }
 
     /// Reports that the caller skipped an [`Out::SendItem`], for example to stay within a data
@@ -100,6 +136,7 @@ impl Session {
         if self.offers.is_some() {
             return;
         }
+        let is_chosen = self.chosen.is_some();
         let (authors, fresh) = match self.chosen.take() {
             _ if self.filter().is_some() => Default::default(),
             Some(chosen) => chosen,
@@ -110,13 +147,26 @@ impl Session {
         // peer may replicate them in full. Offer those entries by author and sequence number, as in
         // the main sync. Entries that conflict with the bank's settlement outcomes are still
         // offered by hash.
-        let outside = fresh.iter().filter_map(|(key, _)| match key {
-            Key::Entry(author, _) => Some(*author),
+        let payers = fresh.iter().filter_map(|(key, _)| match key {
+            Key::Entry(author, _) if !replica.is_proven(author) => Some(*author),
             _ => None,
         });
-        let outside = outside.filter(|id| replica.is_outside(id)).chain(authors);
+        let (mut listed, inside): (BTreeSet<_>, BTreeSet<_>) =
+            payers.partition(|id| replica.is_outside(id));
+        listed.extend(authors.into_iter().chain(core::mem::take(&mut self.listings.ours)));
         let mut in_vectors: BTreeSet<Hash> = BTreeSet::new();
-        for id in outside.filter(|id| !replica.is_proven(id)).collect::<BTreeSet<AuthorId>>() {
+        // Late entries are only offered by author, because the peer may lack the author's records.
+        for id in inside {
+            for claim in replica.peek(&id, shelf).iter().flat_map(|known| known.late()) {
+                in_vectors.insert(claim.id);
+                if !is_chosen && listed.len() < LISTED_MAX {
+                    listed.insert(id);
+                } else if !is_chosen && !listed.contains(&id) {
+                    self.forget_offer(&Key::Entry(id, claim.id));
+                }
+            }
+        }
+        for id in listed.into_iter().filter(|id| !replica.is_proven(id)) {
             let range = Range::around(OUTSIDE_BITS, replica.positions().of(&id));
             self.queue_vector(range, self.keys.author(&id), Some(id));
             let carried = replica.peek(&id, shelf).map(|known| known.carried());
