@@ -102,6 +102,12 @@ pub enum Control {
         /// The complete list, which replaces the previous one.
         banks: Vec<BankNumber>,
     },
+    /// Tells a gateway whom a courier's parcel names. It reports those without a limit for renewal,
+    /// with [`crate::Event::Intake`].
+    ParcelReceived {
+        /// The result of [`crate::parcel::ParcelSubjects::authors`].
+        authors: Vec<AuthorId>,
+    },
 }
 
 /// A gateway's policy for which peers may download all of its records, instead of only their own.

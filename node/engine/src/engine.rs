@@ -22,7 +22,7 @@ use crate::error::LoadError;
 use crate::input::{Command, Input, Source};
 use crate::limit_counters::CapCounters;
 use crate::limits::PUBLISH_ITEMS_MAX;
-use crate::links::{Interbank, Links};
+use crate::links::{Interbank, Links, Neighbours};
 use crate::mailbox::Mailbox;
 use crate::mesh_state::MeshState;
 use crate::message::TAG_OFFER;
@@ -71,6 +71,7 @@ pub(crate) struct StoredComponents {
     retention: Retention,
     outbox: Outbox,
     interbank: Interbank,
+    neighbours: Neighbours,
 }
 
 impl StoredComponents {
@@ -82,6 +83,7 @@ impl StoredComponents {
             retention: Retention::take(state)?,
             outbox: Outbox::take(state)?,
             interbank: Interbank::take(state)?,
+            neighbours: Neighbours::take(state)?,
         })
     }
 }
@@ -94,13 +96,20 @@ impl Engine {
         components: StoredComponents,
         stored: StoreOverlay,
     ) -> Self {
-        let StoredComponents { mailbox: post, mesh_state, mut retention, outbox, interbank } =
-            components;
+        let StoredComponents {
+            mailbox: post,
+            mesh_state,
+            mut retention,
+            outbox,
+            interbank,
+            neighbours,
+        } = components;
         retention.restore_tombstones(relay.replica_mut());
         relay.replica_mut().lapse_in_pages();
         let own = wallet.as_ref().map(Wallet::author);
         let mut links = Links::new(relay.replica().network(), own, &config, interbank);
         links.carrier.usage = mesh_state.usage;
+        links.neighbours = neighbours;
         let post = config.is_box.then_some(post);
         Self {
             config,
@@ -207,6 +216,9 @@ impl Engine {
         let stored = core::mem::take(&mut self.stored);
         let mut step = Step::new(now_ms, entropy, self.network(), shelf, stored, self.last);
         self.relay.flush_deletions(&mut step);
+        if self.wallet.as_ref().is_some_and(Wallet::needs_repair) {
+            self.with_wallet(&mut step, Wallet::repair);
+        }
         act(self, &mut step);
         self.evict(&mut step);
         let usage = self.links.carrier.usage;

@@ -251,14 +251,26 @@ pub(crate) const UNDELIVERED_KEPT_S: u32 = 3 * 24 * 3600;
 /// on their behalf.
 pub(crate) const NEIGHBOURS_MAX: usize = VILLAGERS_MAX + 256;
 
+/// How long a device must go without its bank's time to consider its village cut off, in seconds.
+/// In a shorter time no grant goes from valid to lapsed, so its owner can still request renewal.
+pub(crate) const OUTAGE_S: u32 = 7 * 24 * 3600;
+
+/// How long a device keeps asking for the grants of a neighbour that it no longer meets, and keeps
+/// other people's late entries that the bank does not answer, in seconds. Outages do not count.
+pub(crate) const ABSENT_KEPT_S: u32 = 30 * 24 * 3600;
+
+/// Maximum number of other people for whom one sync session asks a peer to carry. Each takes one
+/// message. The next session continues with the rest.
+pub(crate) const LISTED_AUTHORS_MAX: usize = 128;
+
 /// Maximum age of an already processed entry that a peer can submit to a gateway to learn its
 /// author's payment outcomes, in seconds. It applies only under an enrolment grant, which never
 /// expires, and matches how long an entry under a spending grant stays valid.
 pub(crate) const ENROLMENT_ENTRY_AGE_S: u32 = 10 * 24 * 3600;
 
 /// Maximum bytes per day that a device uploads on mobile data for any one other payer, so that no
-/// payer can use up its data budget. About fifty ordinary payments fit.
-pub(crate) const CARRIED_PER_AUTHOR_BYTES_MAX: u32 = 16 * 1024;
+/// payer can use up its data budget. A full carry window of ordinary payments fits.
+pub(crate) const CARRIED_PER_AUTHOR_BYTES_MAX: u32 = 24 * 1024;
 
 /// Estimated mobile data cost of relaying one author's payments to the bank, in bytes: two entries,
 /// a checkpoint and a grant.

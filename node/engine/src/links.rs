@@ -12,6 +12,7 @@ mod fan_out;
 mod gateways;
 mod interbank;
 mod link;
+mod neighbours;
 mod notifications;
 mod peer;
 mod push;
@@ -25,6 +26,7 @@ pub(crate) use access::{entitles, newer_grants};
 pub(crate) use data_budget::Usage;
 pub(crate) use interbank::{Interbank, has_open_entries};
 pub(crate) use link::Link;
+pub(crate) use neighbours::{NEIGHBOUR_PREFIX, Neighbours, lacks_limit};
 pub use peer::Peer;
 pub(crate) use push::alert_grant;
 
@@ -37,6 +39,7 @@ use crate::limits::{CROWD_MAX, LINKS_MAX};
 use crate::message::{KeyProof, Message, PaymentAck, Reply, TAG_SYNC_LAST};
 use crate::output::{CloseReason, Event, Output, Payload, Published};
 use crate::step::Step;
+use alloc::collections::BTreeSet;
 use alloc::vec::Vec;
 use data_budget::Carrier;
 use fan_out::LinkTable;
@@ -47,7 +50,6 @@ use hundi_ledger::seal::card::SEALED_BYTES;
 use hundi_ledger::sync::{Out, TAG_ITEM};
 use hundi_ledger::verdict::payee::DeferReason;
 use undelivered::Undelivered;
-use uplink::Neighbours;
 
 /// A received message that the engine must pass to another component.
 #[allow(clippy::large_enum_variant)] // Short-lived.
@@ -57,8 +59,8 @@ pub(crate) enum PeerMessage {
     /// Sync session outputs, to be executed in order.
     Session(Vec<Out>),
     /// An item that the sync session did not accept, because the peer sent too many entries that
-    /// this node does not replicate. `is_early` means that the peer may have pushed it before the
-    /// session began, and so will not resend it.
+    /// this node does not replicate. `is_early` means that the peer may have pushed it outside the
+    /// session, and so will not resend it.
     Skipped { item: Vec<u8>, is_early: bool },
     /// A payment with the records that its payee needs to validate it.
     Offer(Offer),
@@ -112,7 +114,9 @@ pub(crate) struct Links {
     village: [u8; 8],
     /// A role assigned in advance to the next link that opens.
     expected: Option<(LinkId, LinkRole)>,
-    neighbours: Neighbours,
+    pub(crate) neighbours: Neighbours,
+    /// A minute since 1970, and the authors that this gateway reported for renewal during it.
+    reported: (u32, BTreeSet<AuthorId>),
     undelivered: Undelivered,
     interbank: Interbank,
     /// When this gateway's bank was last restored from a backup, in Unix seconds.
@@ -140,6 +144,7 @@ impl Links {
             village: boundary::UNASSIGNED,
             expected: None,
             neighbours: Neighbours::default(),
+            reported: Default::default(),
             undelivered: Undelivered::default(),
             interbank,
             restored_at: None,
@@ -295,6 +300,7 @@ impl Links {
         let is_neighbour = !link.is_box() && !self.filters() && !self.has_village();
         if link.proven.replace(author).is_none() && is_neighbour {
             self.neighbours.record_contact(step.now(), author);
+            self.neighbours.save_if_many(step);
         }
         self.promote(step, replica, id, link);
         self.fetch_for_peer(step, replica, id, author);

@@ -139,8 +139,11 @@ pub enum Event {
     /// bank.
     ///
     /// Emitted only with [`crate::Config::intake`]. The same entry may be reported more than once.
+    ///
+    /// A gateway ([`crate::Control::Filter`]) also reports the enrolment grant of a device without a
+    /// limit, when a courier asks for its grants. The bank should renew it as if it had connected.
     Intake {
-        /// The entry, as an encoded item.
+        /// The entry or enrolment grant, as an encoded item.
         bytes: Vec<u8>,
     },
     /// An entry in the wallet's history was added or updated. Read it with

@@ -7,7 +7,7 @@
 
 use crate::engine::Engine;
 use crate::limits::PARCEL_BYTES_MAX;
-use crate::links::{entitles, newer_grants};
+use crate::links::{entitles, lacks_limit, newer_grants};
 use crate::message::{Message, TAG_PARCEL_END, TAG_PARCEL_ITEM};
 use alloc::collections::{BTreeMap, BTreeSet};
 use alloc::vec::Vec;
@@ -106,6 +106,11 @@ impl ParcelSubjects {
         }
         Self(about)
     }
+
+    /// Returns the authors that the batch names.
+    pub fn authors(&self) -> Vec<AuthorId> {
+        self.0.keys().copied().collect()
+    }
 }
 
 impl Engine {
@@ -114,8 +119,13 @@ impl Engine {
     pub fn has_answers(&self, about: &ParcelSubjects, shelf: &dyn Shelf) -> bool {
         about.0.iter().all(|(id, Subject { entries, .. })| {
             let author = self.author(id, shelf);
-            author.is_none_or(|author| author.entries().all(|it| !entries.contains(&it.id)))
+            author.is_none_or(|author| author.carried().iter().all(|it| !entries.contains(&it.id)))
         })
+    }
+
+    /// Returns how many authors of a batch have no valid spending grant at `now` (Unix seconds).
+    pub fn limits_missing(&self, about: &ParcelSubjects, now: u32, shelf: &dyn Shelf) -> usize {
+        about.0.keys().filter(|it| lacks_limit(self.replica(), &self.view(shelf), it, now)).count()
     }
 
     /// Builds the bank's response to a batch carried from a village hub, as encoded items.
@@ -133,7 +143,7 @@ impl Engine {
             let grants = newer_grants(replica, author, None);
             keys.extend(&grants);
             let is_entitled = subject.newest.as_ref().is_some_and(|(entry, header)| {
-                entitles(replica, author, header, author.entries().any(|it| it.id == *entry))
+                entitles(replica, author, header, author.carried().iter().any(|it| it.id == *entry))
             });
             keys.extend(is_entitled.then_some(Key::Checkpoint(*id)));
             // Include the grant that a freeze or double-spend proof depends on even if it has

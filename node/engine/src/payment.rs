@@ -23,9 +23,11 @@ pub enum PaymentState {
     Refused,
     /// The bank has rejected the entry.
     Rejected,
-    /// The bank has found a conflicting entry by the payer, and a review will decide.
+    /// The bank has found a conflicting entry by the payer, and a review will decide. Or the
+    /// payment reached the bank late, and the payer owes it.
     Contested,
-    /// The deadline for reaching the bank has passed without a known outcome.
+    /// The deadline for reaching the bank has passed without a known outcome, for a voucher or an
+    /// entry that moves no money. Other payments remain owed, and keep their state.
     Lapsed,
 }
 

@@ -201,7 +201,9 @@ impl Relay {
         shelf: &dyn Shelf,
     ) -> Result<(Verified<Entry>, Option<Status>), Published> {
         let (author, claim) = (entry.header().author, Claim::of(entry.header(), entry.id()));
-        let refusal = self.rejection_status(&author, &claim, shelf);
+        let is_late =
+            |status| status == Status::MissingGrant && self.replica.accepts_late(&entry, shelf);
+        let refusal = self.rejection_status(&author, &claim, shelf).filter(|it| !is_late(*it));
         let is_evidence = !is_known && self.contradicts(&author, &claim, shelf);
         let is_for_intake = self.intake && refusal.is_some();
         if (is_known || refusal.is_some()) && !(is_wanted || is_evidence || is_for_intake) {

@@ -9,8 +9,8 @@
 use crate::error::LoadError;
 use crate::limit_counters::Cap;
 use crate::limits::{
-    GATEWAY_RECEIPTS_KEPT_S, RETENTION_PAGE_AUTHORS, TOMBSTONE_KEPT_S, TOMBSTONES_MAX,
-    VILLAGE_KEPT_S,
+    ABSENT_KEPT_S, GATEWAY_RECEIPTS_KEPT_S, RETENTION_PAGE_AUTHORS, TOMBSTONE_KEPT_S,
+    TOMBSTONES_MAX, VILLAGE_KEPT_S,
 };
 use crate::step::{Step, take_rows};
 use alloc::collections::{BTreeMap, BTreeSet};
@@ -169,7 +169,9 @@ impl Retention {
         let page = take_page(&mut self.due).into_iter().map(|author| {
             let before = self.ages.remove(&author).unwrap_or_default();
             let mut age = before.clone();
-            let expired = age.update(replica, &author, policy, (now, bank_time));
+            let is_late = policy == Policy::Village
+                && replica.peek(&author, step).is_some_and(|it| it.late().next().is_some());
+            let expired = age.update(replica, (&author, is_late), policy, (now, bank_time));
             let is_empty = age == Age::default();
             if age != before {
                 let row = (!is_empty).then(|| codec::encode(&(author, &age)));
@@ -208,7 +210,7 @@ impl Age {
     fn update(
         &mut self,
         replica: &Replica,
-        author: &AuthorId,
+        (author, has_late_entries): (&AuthorId, bool),
         policy: Policy,
         (now, bank_time): (u32, u32),
     ) -> Expired {
@@ -229,7 +231,9 @@ impl Age {
         let is_guest =
             policy == Policy::Village && replica.knows(author) && !replica.is_member(author);
         self.guest_since = is_guest.then(|| self.guest_since.unwrap_or(now));
-        let is_guest = self.guest_since.take_if(|since| is_over(*since) && !has_receipts).is_some();
+        let extra = if has_late_entries { ABSENT_KEPT_S } else { 0 };
+        let is_due = |since: &mut u32| is_over(since.saturating_add(extra)) && !has_receipts;
+        let is_guest = self.guest_since.take_if(is_due).is_some();
         Expired { receipts, is_guest }
     }
 }

@@ -29,6 +29,7 @@ mod receive;
 mod record;
 mod refund;
 mod renew;
+mod repair;
 mod request;
 mod responses;
 mod sign;
@@ -121,8 +122,10 @@ pub(crate) struct Wallet {
     lost: BTreeSet<Hash>,
     /// Outgoing payments that their payee has not yet accepted or refused, by sequence number.
     unanswered: BTreeMap<u32, Hash>,
-    /// Entries whose deadline for reaching the bank passed without a known outcome.
+    /// Vouchers whose deadline for reaching the bank passed without a known outcome.
     lapsed: BTreeSet<Hash>,
+    /// Entries that were loaded as lapsed, which an earlier release may have deleted.
+    to_repair: Vec<Hash>,
     requests: BTreeMap<RequestId, OpenRequest>,
     /// The multi-part payment that each entry belongs to, by entry id. `sales` is the reverse
     /// index.
@@ -165,6 +168,7 @@ impl Wallet {
             lost: BTreeSet::new(),
             unanswered: BTreeMap::new(),
             lapsed: BTreeSet::new(),
+            to_repair: Vec::new(),
             requests: BTreeMap::new(),
             parts: BTreeMap::new(),
             sales: BTreeMap::new(),
@@ -253,7 +257,7 @@ impl Wallet {
             self.unanswered.insert(record.sequence(), record.id);
         }
         match record.state {
-            PaymentState::Lapsed => self.lapsed.insert(record.id),
+            PaymentState::Lapsed if !record.is_open() => self.lapsed.insert(record.id),
             _ => self.lapsed.remove(&record.id),
         };
         if record.is_open() || !record.is_kept() {
@@ -261,6 +265,9 @@ impl Wallet {
             self.lost.remove(&record.id);
         } else {
             self.kept.insert(record.id);
+        }
+        if record.ended {
+            self.waiting.remove(&record.id);
         }
         if record.is_open() {
             self.open.insert(record.id);

@@ -51,6 +51,9 @@ impl Engine {
                 self.links.set_village(step, id);
                 self.update_retention();
             }
+            Control::ParcelReceived { authors } => {
+                authors.into_iter().for_each(|it| self.links.report_for_renewal(step, replica, it));
+            }
             Control::KeepOutbox => self.outbox.is_enabled = true,
             Control::Submitted { done, deferred } => {
                 done.iter().for_each(|key| self.outbox.remove(step, key));

@@ -94,6 +94,9 @@ impl Engine {
         {
             self.links.fetch(step, self.relay.replica(), author);
         }
+        if let Ok(VerifiedItem::Bulletin(bulletin)) = &verified {
+            self.links.note_outage(step, self.relay.replica(), bulletin.time);
+        }
         let (status, is_news) = self.apply(step, verified?, source);
         if is_news {
             self.route_record(step, key, source);
@@ -168,6 +171,9 @@ impl Engine {
             Some(status) => (status, false),
             None => self.apply(step, VerifiedItem::Entry(entry.clone()), source),
         };
+        if let Some(link) = source.link().filter(|_| status.is_new() && !how.offered) {
+            self.links.note_entry(link, entry.header().author);
+        }
         if status == Status::BeyondWindow {
             step.limit_reached(Cap::CarryWindow);
         }

@@ -6,7 +6,7 @@
 //! hub, by naming their keys. A peer may ask to sync any range of author ids, so every outgoing
 //! item is checked here.
 
-use super::{Link, Links};
+use super::{Link, Links, lacks_limit};
 use crate::control::{FullSync, LinkRole, MeshStatus};
 use crate::input::LinkId;
 use crate::limit_counters::Cap;
@@ -15,13 +15,13 @@ use crate::limits::{
     WATCHED_MAX,
 };
 use crate::message::Watched;
-use crate::output::Payload;
+use crate::output::{Event, Payload};
 use crate::step::Step;
 use alloc::vec::Vec;
 use hundi_ledger::id::{AuthorId, BankNumber, Serial};
 use hundi_ledger::record::entry::Header;
 use hundi_ledger::replica::author::Author;
-use hundi_ledger::replica::{Key, Replica};
+use hundi_ledger::replica::{Key, Replica, Shelf};
 use hundi_ledger::sync::Filter;
 
 /// The level of a peer's subscription to an author.
@@ -193,6 +193,8 @@ impl Links {
             return;
         }
         let Some(known) = replica.author(&author, step) else { return };
+        let is_undecided =
+            is_undecided || known.late().any(|it| it.sequence() == header.sequence());
         if !entitles(replica, known, header, is_undecided) {
             return;
         }
@@ -234,6 +236,7 @@ impl Links {
             return;
         };
         for Watched { author, held } in core::mem::take(&mut link.watches) {
+            self.report_for_renewal(step, replica, author);
             if self.follow(step, id, author, Follow::Grants) != Ok(None) {
                 continue;
             }
@@ -241,6 +244,28 @@ impl Links {
             let known = replica.peek(&author, step);
             let keys = known.map(|known| newer_grants(replica, &known, held));
             keys.into_iter().flatten().for_each(|key| step.send(id, Payload::Item(key)));
+        }
+    }
+
+    /// Tells this gateway's bank that somebody would carry a new grant to `author`. An author with a
+    /// valid grant is not reported, so others can cause one renewal per grant lifetime at most.
+    pub(crate) fn report_for_renewal(
+        &mut self,
+        step: &mut Step<'_>,
+        replica: &Replica,
+        author: AuthorId,
+    ) {
+        let (now, is_customer) = (step.now(), self.gateway_bank() == Some(author.bank));
+        if self.reported.0 != now / 60 {
+            self.reported = (now / 60, Default::default());
+        }
+        if is_customer
+            && replica.knows(&author)
+            && self.reported.1.insert(author)
+            && lacks_limit(replica, step, &author, now)
+            && let Some(bytes) = step.item(&Key::Grant(author, Serial::ENROLMENT))
+        {
+            step.event(Event::Intake { bytes });
         }
     }
 
@@ -264,8 +289,8 @@ impl Links {
 }
 
 /// Returns whether a peer that uploads this entry may read its author's payment outcomes. The
-/// entry's grant must still be valid. If that is an enrolment grant, which never expires, the entry
-/// must also be recent, unprocessed, or listed in the bank's latest outcomes.
+/// entry must be unprocessed, listed in the bank's latest outcomes, or under a valid grant. If that
+/// is an enrolment grant, which never expires, the entry must be recent.
 pub(crate) fn entitles(
     replica: &Replica,
     known: &Author,
@@ -278,8 +303,8 @@ pub(crate) fn entitles(
         let id = header.id(&replica.network());
         known.checkpoint().is_some_and(|it| it.outcome(header.sequence(), &id).is_some())
     };
-    known.grant_in_effect(replica.trust(), bank_time, header.serial).is_some()
-        && (header.serial != Serial::ENROLMENT || is_undecided || is_recent || is_named())
+    let is_valid = known.grant_in_effect(replica.trust(), bank_time, header.serial).is_some();
+    is_valid && (header.serial != Serial::ENROLMENT || is_recent) || is_undecided || is_named()
 }
 
 /// Returns the keys of an author's unexpired grants with a serial number above `held`, or all of

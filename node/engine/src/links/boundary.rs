@@ -2,9 +2,9 @@
 //! nodes).
 //!
 //! Nodes of the same village sync the records of its members. Nodes of different villages exchange
-//! only freezes, double-spend proofs and the pending payments that they signed or received, whose
-//! authors thereby join the other village. Two nodes without a village, or any node and an earlier
-//! release, sync everything.
+//! only freezes, double-spend proofs, pending payments and the records of those who wait for a limit
+//! (`neighbours.rs`), whose authors thereby join the other village. Two nodes without a village, or
+//! any node and an earlier release, sync everything.
 //!
 //! A responder that needs the initiator's village ignores the session's opening message and sends
 //! its own village id. The initiator replies with its id and opens the session again.
@@ -184,7 +184,7 @@ impl Links {
     }
 
     /// Selects what a sync session offers to a node of another village (replication group): this
-    /// device's pending payments with their receipts, and the peer's own records.
+    /// device's and its village's pending payments with their receipts, and the peer's own records.
     pub(super) fn choose_for_foreign(
         &mut self,
         step: &mut Step<'_>,
@@ -192,6 +192,7 @@ impl Links {
         id: LinkId,
         own: &BTreeSet<Key>,
     ) {
+        let listed = self.next_listed(replica, id);
         let Some(link) = self.links.get_mut(&id) else { return };
         let payers = payers(own);
         let undecided = replica.undecided().map(|(author, state)| (*author, state));
@@ -204,11 +205,18 @@ impl Links {
         // every visitor's records would end up replicated throughout the village.
         let peer = link.proven.filter(|peer| replica.is_member(peer));
         let authors = chosen.iter().map(|(author, _)| *author).chain(peer).collect();
-        let cached =
-            replica.cached().filter(|(key, _)| own.contains(key) && !link.offered.contains(key));
+        // Receipts do not show their payment, so all the neighbours' go along.
+        let is_local = |key: &Key| match key {
+            Key::Receipt(signer, _) => !listed.is_empty() && self.neighbours.is_local(signer),
+            _ => key.author().is_some_and(|payer| listed.contains(&payer)),
+        };
+        let fresh = || replica.cached().filter(|(key, _)| !link.offered.contains(key));
+        let others = fresh().filter(|(key, _)| !own.contains(key) && is_local(key));
+        let cached = fresh().filter(|(key, _)| own.contains(key)).chain(others);
         let cached = cached.take(CACHE_OFFERS_MAX).collect();
         if let Some(session) = &mut link.session {
             session.offer_only(authors, cached);
+            session.list_authors(listed);
         }
         link.carrying.chosen = Some(chosen);
     }

@@ -3,6 +3,7 @@
 use super::access::Follow;
 use super::boundary::PeerVillage;
 use super::interbank::InterbankLink;
+use super::neighbours::Listed;
 use super::notifications::NotificationProgress;
 use super::rate_limits::{ComparisonBudget, Misbehaviour, UncertifiedPeerBudget};
 use super::uplink::UploadState;
@@ -62,6 +63,9 @@ pub(crate) struct Link {
     /// that it is subscribed to because of such an upload.
     pub(super) submitted_at: BTreeMap<AuthorId, u32>,
     pub(super) village: PeerVillage,
+    pub(super) listed: Listed,
+    /// Entries that the running session's limiter has skipped.
+    pub(super) skipped_entries: usize,
     /// Grant subscriptions that are queued until the peer is authorised.
     pub(super) watches: Vec<Watched>,
     /// Whether this gateway has sent the proof of its settlement key on this link.
@@ -112,6 +116,8 @@ impl Link {
             follows: BTreeMap::new(),
             submitted_at: BTreeMap::new(),
             village: PeerVillage::default(),
+            listed: Listed::default(),
+            skipped_entries: 0,
             watches: Vec::new(),
             is_gateway_proved: false,
             interbank: InterbankLink::default(),

@@ -112,11 +112,15 @@ impl Links {
         if own.is_empty() {
             return false;
         }
+        // A gateway of an earlier release takes only a few late entries in a session.
+        let is_gateway = self.is_gateway(id);
         let carried = |key: &Key| match key {
             // Rely on syncing only for fully replicated entries. A peer verifies only a few cached
             // entries per session, and might skip this one.
             Key::Entry(author, id) => {
                 let known = replica.author(author, step).filter(|it| it.proof().is_none());
+                let known =
+                    known.filter(|it| !is_gateway || it.late().all(|claim| claim.id != *id));
                 known.is_some_and(|it| it.carried().iter().any(|claim| claim.id == *id))
             }
             Key::Receipt(..) => replica.is_cached(key),

@@ -4,8 +4,8 @@ use super::{Link, Links, PeerMessage};
 use crate::input::{LinkId, LinkKind};
 use crate::limit_counters::Cap;
 use crate::limits::{
-    BACKLOG_PAUSE_MS, CERTIFIED_SCANS_PER_MINUTE, STRANGER_SCANS_PER_MINUTE, SYNC_BACKOFF_MAX,
-    SYNC_FORCED_ONE_IN,
+    BACKLOG_PAUSE_MS, CERTIFIED_SCANS_PER_MINUTE, OWN_PUSHES_MAX, STRANGER_SCANS_PER_MINUTE,
+    SYNC_BACKOFF_MAX, SYNC_FORCED_ONE_IN,
 };
 use crate::message::{TAG_SYNC_OPEN, TAG_SYNC_OPEN_MORE};
 use crate::output::Event;
@@ -54,10 +54,13 @@ impl Links {
         let core = if is_filtered { replica.alerts_len() } else { replica.core_len() };
         let (core, value) = (core as u64, core_fingerprint(replica));
         let is_in_front = self.links.front.contains_key(&id);
+        self.note_outage(step, replica, step.now());
+        let listed = if is_carrying { Vec::new() } else { self.next_listed(replica, id) };
         let Some(link) = self.links.get_mut(&id) else { return Vec::new() };
         link.end_session();
         link.notifications.start_session();
         link.carrying.chosen = None;
+        link.skipped_entries = 0;
         let backlog = core::mem::take(&mut link.backlog_items);
         if is_filtered && link.is_earlier_full_node() && backlog > 0 {
             let pause = backlog.saturating_mul(BACKLOG_PAUSE_MS.0).min(BACKLOG_PAUSE_MS.1);
@@ -82,7 +85,7 @@ impl Links {
         // cached items. Force a full session if any cached item has not been offered to this peer.
         let force = force
             || offers && !is_carrying && !is_filtered && link.offered.len() < replica.cached_len();
-        let force = force || link.notifications.is_unanswered();
+        let force = force || link.notifications.is_unanswered() || !listed.is_empty();
         let config = SyncConfig {
             own: self.own.into_iter().collect(),
             // No limit here: `send_item` rate-limits other people's items, both in sync sessions
@@ -106,6 +109,7 @@ impl Links {
         if !offers {
             session.offer_no_cache();
         }
+        session.list_authors(listed);
         link.session = Some(session);
         link.busy = false;
         outs
@@ -159,6 +163,7 @@ impl Links {
             self.open_session(step, replica, id, false);
         }
         let is_router = self.is_router(id);
+        let is_customer = self.filters() && self.honest_peer(replica, id).is_some();
         let link = self.links.get_mut(&id)?;
         // Without a session, this message was in flight when the last one ended, so ignore it.
         let session = link.session.as_mut()?;
@@ -174,6 +179,9 @@ impl Links {
             Ok(outs) if !outs.is_empty() => return Some(PeerMessage::Session(outs)),
             Ok(_) => {
                 let item = bytes.strip_prefix(&[TAG_ITEM])?.to_vec();
+                // A payee's contested payments look suspicious, but its bank needs them all.
+                link.skipped_entries += 1;
+                let is_early = is_early || is_customer && link.skipped_entries <= OWN_PUSHES_MAX;
                 return Some(PeerMessage::Skipped { item, is_early });
             }
             Err(error) => {
@@ -212,6 +220,7 @@ impl Links {
         in_sync: bool,
     ) -> Vec<Range> {
         let mut same = self.finish_crossing(step.now(), replica, id);
+        let has_more_to_list = self.finish_listing(step, replica, id);
         let Some(link) = self.links.get_mut(&id) else { return same };
         let compared = link.session.as_ref().and_then(|session| session.whole(replica));
         let is_partial = compared != Some(Range::ALL);
@@ -230,6 +239,9 @@ impl Links {
             if in_sync && !link.busy { link.idle_sessions.saturating_add(1) } else { 0 };
         step.event(Event::Synced { link: id, in_sync });
         self.schedule(step, id);
+        if has_more_to_list {
+            self.sync_soon(step.now_ms, id);
+        }
         self.finish_upload(step, id);
         self.answer_watches(step, replica, id);
         self.retry_gateway_proof(step, replica, id);

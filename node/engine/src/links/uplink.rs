@@ -9,8 +9,7 @@ use crate::control::LinkRole;
 use crate::input::LinkId;
 use crate::limit_counters::Cap;
 use crate::limits::{
-    NEIGHBOURS_MAX, OFFER_AGAIN_S, OFFERED_PAYERS_MAX, WATCH_AGAIN_S, WATCHED_MAX,
-    WATCHED_PER_MESSAGE_MAX,
+    OFFER_AGAIN_S, OFFERED_PAYERS_MAX, WATCH_AGAIN_S, WATCHED_MAX, WATCHED_PER_MESSAGE_MAX,
 };
 use crate::message::{Message, Watched};
 use crate::output::Payload;
@@ -37,7 +36,7 @@ pub(super) struct UploadState {
     /// Receipt signers whose enrolment grant has been sent to the gateway, which needs it to verify
     /// their receipts.
     introduced: BTreeSet<AuthorId>,
-    watched: BTreeSet<AuthorId>,
+    pub(super) watched: BTreeSet<AuthorId>,
 }
 
 impl UploadState {
@@ -46,23 +45,6 @@ impl UploadState {
     pub(super) fn postpone(&mut self, key: &Key) {
         if let (Key::Entry(author, _), Some(chosen)) = (key, &mut self.chosen) {
             chosen.retain(|(chosen, _)| chosen != author);
-        }
-    }
-}
-
-/// Recently authenticated peers, each with the time it was last seen and the time its grants were
-/// last requested on mobile data.
-#[derive(Debug, Default)]
-pub(super) struct Neighbours(BTreeMap<AuthorId, (u32, Option<u32>)>);
-
-impl Neighbours {
-    pub(super) fn record_contact(&mut self, now: u32, author: AuthorId) {
-        self.0.entry(author).or_default().0 = now;
-        let oldest = || self.0.iter().min_by_key(|(_, (met, _))| *met).map(|(author, _)| *author);
-        if self.0.len() > NEIGHBOURS_MAX
-            && let Some(oldest) = oldest()
-        {
-            self.0.remove(&oldest);
         }
     }
 }
@@ -138,8 +120,11 @@ impl Links {
         }
         cached.append(&mut others);
         cached.truncate(CACHE_OFFERS_MAX);
-        // Leave out this device's own entries, which the sync session always covers.
-        let others = authors.iter().map(|(author, _)| *author).filter(|it| Some(*it) != self.own);
+        // Leave out this device's own entries, which the sync session covers unless they are late.
+        let is_late =
+            |it: &AuthorId| replica.author(it, step).is_some_and(|it| it.late().next().is_some());
+        let others = authors.iter().map(|(author, _)| *author);
+        let others = others.filter(|it| Some(*it) != self.own || is_late(it));
         if let Some(session) = &mut link.session {
             session.offer_only(others.collect(), cached);
         }
@@ -205,8 +190,8 @@ impl Links {
         }
     }
 
-    /// Asks the connected gateways for new grants of this hub's users (`villagers`) and of recently
-    /// connected peers. On an unmetered network, a device outside any village also asks for those
+    /// Asks the connected gateways for new grants of this hub's users (`villagers`) and of the
+    /// neighbours. On an unmetered network, a device outside any village also asks for those
     /// of the other authors that it knows.
     pub(crate) fn watch_neighbours(
         &mut self,
@@ -221,7 +206,8 @@ impl Links {
         for id in gateways.into_iter().filter(|_| self.gateway.is_none()) {
             let Some(link) = self.links.front.get_mut(&id) else { continue };
             let (now, is_metered) = (step.now(), link.is_uplink() && self.carrier.is_metered());
-            let neighbours = &mut self.neighbours.0;
+            let neighbours = &mut self.neighbours;
+            neighbours.asked.retain(|_, at| now.abs_diff(*at) < WATCH_AGAIN_S);
             let asks_for_all = !is_metered && !replica.is_scoped() && self.village == UNASSIGNED;
             // Leave half of the link's subscription limit free for hub users and nearby devices
             // that connect later.
@@ -232,7 +218,7 @@ impl Links {
                 |it: &AuthorId| !link.carrying.watched.contains(it) && Some(*it) != self.own;
             // Any peer can claim to be a gateway, so reveal this device's contacts only on a link
             // with a driver-assigned role.
-            let met = neighbours.keys().copied().chain(villagers.clone());
+            let met = neighbours.authors().chain(villagers.clone());
             let met = met.filter(|it| link.role.is_some() && is_new(it));
             let wanted: Vec<_> = met.chain(known.copied().filter(is_new).take(room)).collect();
             let mut watched = Vec::new();
@@ -242,12 +228,11 @@ impl Links {
                     break;
                 }
                 if is_metered && !link.carrying.watched.contains(&author) {
-                    let (_, asked) = neighbours.entry(author).or_default();
-                    let is_recent = asked.is_some_and(|at| now.abs_diff(at) < WATCH_AGAIN_S);
+                    let is_recent = neighbours.asked.contains_key(&author);
                     if is_recent || !self.carrier.charge_watch(now, author, WATCHED_BYTES) {
                         continue;
                     }
-                    *asked = Some(now);
+                    neighbours.asked.insert(author, now);
                 }
                 if link.carrying.watched.insert(author) {
                     let known = replica.peek(&author, step);

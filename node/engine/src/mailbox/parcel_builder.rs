@@ -20,6 +20,8 @@ use hundi_ledger::replica::{Key, Shelf};
 struct ParcelBuilder {
     parcel: Parcel,
     packed: BTreeSet<[u8; 32]>,
+    /// The time of packing, in Unix seconds.
+    now: u32,
     /// Remaining capacity, in bytes.
     room: usize,
     /// Number of payments in the bundle for which the hub's mailbox holds no receipt.
@@ -66,11 +68,16 @@ impl Mailbox {
     /// a hub that has synced with a gateway may hold a whole bank's payments.
     fn pack(&self, context: &MailboxContext<'_, '_>, own: Option<&Wallet>) -> ParcelBuilder {
         let (replica, shelf) = (context.replica, &*context.step);
-        let devices: BTreeSet<AuthorId> = context.links.neighbours().collect();
+        let devices: BTreeSet<AuthorId> =
+            context.links.neighbours().chain(context.links.neighbours.cut_off()).collect();
         let payers = self.letters.iter().map(|(address, _)| address.payer);
         let village = payers.chain(self.villagers.iter()).chain(devices.iter().copied());
         let village: BTreeSet<AuthorId> = village.chain(own.map(Wallet::author)).collect();
-        let mut packing = ParcelBuilder { room: PARCEL_BYTES_MAX, ..ParcelBuilder::default() };
+        let mut packing = ParcelBuilder {
+            now: context.now(),
+            room: PARCEL_BYTES_MAX,
+            ..ParcelBuilder::default()
+        };
         for id in &village {
             let Some(author) = replica.author(id, shelf) else { continue };
             let before = packing.parcel.items.len();
@@ -121,6 +128,13 @@ impl Mailbox {
     ) {
         if author.proof().is_some() && author.freeze().is_none() {
             packing.add(shelf.item(&Key::Proof(*id)));
+        }
+        // Another bank's gateway needs these records to accept entries whose grant has lapsed.
+        let has_lapsed =
+            |serial| author.grant(serial).is_none_or(|it| it.claim_until < packing.now);
+        if author.carried().iter().any(|claim| has_lapsed(claim.serial)) {
+            packing.add(shelf.item(&Key::Grant(*id, Serial::ENROLMENT)));
+            packing.add(shelf.item(&Key::Checkpoint(*id)));
         }
         let receipts = || self.letters.of_payer(id).filter(|(_, letter)| letter.receipt.is_some());
         for claim in author.entries().chain(author.cached()) {

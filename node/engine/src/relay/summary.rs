@@ -3,6 +3,7 @@
 
 use super::Relay;
 use crate::limits::SUMMARIES_PER_CALL_MAX;
+use crate::links::NEIGHBOUR_PREFIX;
 use crate::step::Step;
 use hundi_ledger::codec;
 use hundi_ledger::id::AuthorId;
@@ -61,7 +62,8 @@ pub(crate) fn marker_matches(replica: &Replica, bytes: &[u8]) -> bool {
 pub(crate) fn is_summary(key: &[u8]) -> bool {
     // A summary's key also matches `DISPOSABLE_PREFIX` if its bank number starts with the byte `~`.
     // The length tells them apart: only a summary's key parses as an author id.
-    key.starts_with(PREFIX) && (!key.starts_with(DISPOSABLE_PREFIX) || author_of(key).is_some())
+    let is_other = key.starts_with(DISPOSABLE_PREFIX) || key.starts_with(NEIGHBOUR_PREFIX);
+    key.starts_with(PREFIX) && (!is_other || author_of(key).is_some())
 }
 
 /// Parses the author from the key of a summary row.

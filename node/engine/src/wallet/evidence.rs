@@ -49,8 +49,9 @@ impl Wallet {
     /// Returns summaries of `author`'s log entries that the wallet knows of: its unsettled payments
     /// to this device, and the preceding entry that came with each.
     pub(super) fn undecided_of(&self, author: &AuthorId) -> Vec<Claim> {
-        let undecided =
-            self.open_records().filter(|it| it.author() == *author && it.is_undecided());
+        let undecided = self
+            .open_records()
+            .filter(|it| it.author() == *author && it.is_undecided() && !it.ended);
         undecided.flat_map(|it| headers(it, author)).map(|it| claim(&self.network, it)).collect()
     }
 }

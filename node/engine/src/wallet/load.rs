@@ -30,7 +30,7 @@ impl Wallet {
                 log = Some(read(&key, &bytes)?);
             } else if let Some(wallet) = &mut wallet {
                 if is_state_key(&key) {
-                    wallet.index(read::<Record>(&key, &bytes)?);
+                    wallet.load_record(read(&key, &bytes)?);
                 } else if is_request_key(&key) {
                     let request: OpenRequest = read(&key, &bytes)?;
                     wallet.requests.insert(request.id, request);

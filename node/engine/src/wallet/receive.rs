@@ -126,7 +126,7 @@ impl Wallet {
         if let Some(outcome) = decided.filter(|_| !is_unwanted) {
             return self.receive_decided(step, replica, &arrived, outcome, source);
         }
-        let undecided = self.open_records().filter(|record| record.is_undecided());
+        let undecided = self.open_records().filter(|record| record.is_undecided() && !record.ended);
         let of_payer = undecided.filter(|record| record.author() == author).count();
         if of_payer >= UNDECIDED_PER_PAYER_MAX {
             return self.reply_not_now(link, id, DeferReason::BeyondWindow);

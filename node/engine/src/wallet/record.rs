@@ -56,8 +56,8 @@ pub(super) struct Record {
     pub(super) first_at: u32,
     pub(super) verdict_at: Option<u32>,
     pub(super) outcome_at: Option<u32>,
-    /// Whether the deadline for reaching the bank has passed by the bank's clock, so that the entry
-    /// is no longer forwarded.
+    /// Whether the deadline for reaching the bank, and any outcome, are a week old by the bank's
+    /// clock. The entry is then kept only while it is undecided.
     pub(super) ended: bool,
     /// Whether another bank, which has settled this payment, may still need its accepting receipt.
     #[borsh(skip)]
@@ -119,13 +119,13 @@ impl Record {
     /// Returns whether this entry returns offline funds to the account and still awaits the bank's
     /// decision.
     pub(super) fn is_pending_recall(&self) -> bool {
-        self.is_recall() && self.is_undecided()
+        self.is_recall() && self.is_undecided() && !self.ended
     }
 
     /// Returns whether the bank may still settle or reject the entry.
     pub(super) fn is_undecided(&self) -> bool {
         matches!(self.outcome, None | Some(Outcome::Contested))
-            && self.state != PaymentState::Lapsed
+            && (self.outgoing || self.state != PaymentState::Lapsed)
     }
 
     /// Returns whether this device still has to deliver the entry or its receipt to someone. Until
@@ -149,12 +149,16 @@ impl Record {
 
     /// Returns whether this is an incoming payment that this device has yet to accept or refuse.
     pub(super) fn is_waiting(&self) -> bool {
-        !self.outgoing && self.verdict.is_none() && self.is_undecided()
+        !self.outgoing && self.verdict.is_none() && self.is_undecided() && !self.ended
     }
 
     /// Returns whether this is an outgoing payment that its payee has yet to accept or refuse.
     pub(super) fn is_unanswered(&self) -> bool {
-        self.outgoing && self.party.is_some() && self.verdict.is_none() && self.is_open()
+        self.outgoing
+            && self.party.is_some()
+            && self.verdict.is_none()
+            && self.is_open()
+            && !self.ended
     }
 
     /// Returns whether this outgoing payment is settled but its payee has sent no receipt.
@@ -199,10 +203,11 @@ impl Record {
             None => {}
         }
         match self.verdict {
-            _ if lapsed => PaymentState::Lapsed,
+            _ if lapsed && (self.party.is_none() || self.unsure) => PaymentState::Lapsed,
             Some(PayeeVerdict::Accepted) => PaymentState::Received,
             Some(_) => PaymentState::Refused,
             None if !self.outgoing || self.not_now.is_some() => PaymentState::Delivered,
+            None if self.state == PaymentState::Lapsed => PaymentState::Signed,
             None => self.state.min(PaymentState::Delivered),
         }
     }
@@ -220,12 +225,20 @@ impl Record {
     /// processed the payer's whole log. An unlisted entry up to that position may still be
     /// unsettled, because the bank may have seen a conflicting entry instead. It therefore counts
     /// as settled only if it is the frontier entry, or if this device signed both it and the
-    /// frontier entry (`chained`).
-    pub(super) fn outcome_in(&self, checkpoint: &Checkpoint, chained: bool) -> Option<Outcome> {
+    /// frontier entry (`chained`). Nothing is inferred for a payment whose deadline is before
+    /// `now`, because the bank may have skipped it.
+    pub(super) fn outcome_in(
+        &self,
+        checkpoint: &Checkpoint,
+        chained: bool,
+        now: u32,
+    ) -> Option<Outcome> {
         let sequence = self.sequence();
         let named = checkpoint.outcome(sequence, &self.id);
         let frontier = checkpoint.frontier.filter(|frontier| sequence <= frontier.sequence);
-        let linked = frontier.is_some_and(|frontier| chained || frontier.hash == self.id);
+        let may_be_skipped = self.party.is_some() && self.claim_until < now;
+        let linked =
+            !may_be_skipped && frontier.is_some_and(|frontier| chained || frontier.hash == self.id);
         let at_place = checkpoint.names.iter().any(|name| name.sequence == sequence);
         named
             .or((linked && !at_place).then_some(Outcome::Settled))

@@ -50,6 +50,7 @@ impl Wallet {
         let asks = |record: &Record| {
             matches!(record.purpose, Purpose::GrantRequest { .. } | Purpose::Close)
                 && record.is_undecided()
+                && record.claim_until >= replica.bank_time(me.bank)
         };
         // Do not renew while offline funds are being moved back to the account. A new grant would
         // reserve that money again before it could pay the order that it was released for.

@@ -12,9 +12,9 @@ use hundi_ledger::record::checkpoint::{Checkpoint, Outcome};
 use hundi_ledger::record::item::Subject;
 use hundi_ledger::replica::{Key, Replica, Shelf};
 
-/// How long after a payment's settlement deadline the wallet still waits for its outcome, in
-/// seconds. The bank may need this time for entries that it could not decrypt earlier.
-const OUTCOME_WITHIN_S: u32 = 7 * 24 * 3600;
+/// How long the wallet keeps a decided payment after its deadline or, if later, its outcome, in
+/// seconds. A bank that is restored from a backup needs it again.
+const KEPT_S: u32 = 7 * 24 * 3600;
 
 impl Wallet {
     /// Handles new records about a bank or author: updates payment outcomes and revalidates pending
@@ -57,7 +57,9 @@ impl Wallet {
         let mut changed = Vec::new();
         for mut record in records {
             let outcome = checkpoint(replica, step, &record.author()).and_then(|held| {
-                record.outcome_in(held, record.outgoing && self.is_own_chain(held))
+                // A checkpoint can arrive before the bulletin that tells its time.
+                let time = replica.bank_time(record.author().bank).max(step.now());
+                record.outcome_in(held, record.outgoing && self.is_own_chain(held), time)
             });
             let lapsed = has_lapsed(replica, &record);
             let is_cleared = record.awaits_clearing && !self.awaits_clearing(&record, step.now());
@@ -143,11 +145,10 @@ impl Wallet {
     }
 }
 
-/// Returns whether the payment's deadline for reaching the bank, plus a grace period, has passed by
-/// the bank's clock.
+/// Returns whether the payment's deadline and any outcome are `KEPT_S` old by the bank's clock.
 fn has_lapsed(replica: &Replica, record: &Record) -> bool {
     let bank_time = replica.bank_time(record.author().bank);
-    bank_time > record.claim_until.saturating_add(OUTCOME_WITHIN_S)
+    bank_time > record.claim_until.max(record.outcome_at.unwrap_or(0)).saturating_add(KEPT_S)
 }
 
 fn lists_returned_payment(replica: &Replica, shelf: &dyn Shelf, subject: Subject) -> bool {

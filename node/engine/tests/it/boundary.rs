@@ -78,7 +78,11 @@ fn nearby_phone_relays_visitors_payment_to_bank() {
     let id = world.pay_at_stall(traveller, shop, 100);
     world.meet(shop, carrier, 5);
     world.meet(carrier, stranger, 5);
-    assert_eq!((world.entries_stored(carrier), world.entries_stored(stranger)), (1, 0));
+    assert_eq!((world.entries_stored(carrier), world.entries_stored(stranger)), (1, 1));
+    // The stranger takes it to the bank, but not to yet another village.
+    let further = phone(&mut world, 5, 1_000, 4);
+    world.meet(stranger, further, 5);
+    assert_eq!(world.entries_stored(further), 0);
 
     world.call_bank(carrier, gateway);
     assert_eq!(world.reported_to_bank(gateway), [id].into());
@@ -191,7 +195,7 @@ fn repeated_or_malformed_village_announcement_leaks_no_records() {
 
 #[test]
 #[ignore = "long: 129 payers"]
-fn cross_village_sync_is_capped_at_128_payers() {
+fn cross_village_sync_continues_after_128_payers() {
     let mut world = World::new();
     let shop = phone(&mut world, 1, 0, RAMPUR);
     let (visitor, neighbour) = (phone(&mut world, 2, 0, SITAPUR), phone(&mut world, 3, 0, RAMPUR));
@@ -205,5 +209,5 @@ fn cross_village_sync_is_capped_at_128_payers() {
     world.meet(shop, neighbour, 60);
     assert_eq!((world.entries_stored(neighbour), is_counted(&world)), (129, false));
     world.meet(shop, visitor, 60);
-    assert_eq!((world.entries_stored(visitor), is_counted(&world)), (128, true));
+    assert_eq!((world.entries_stored(visitor), is_counted(&world)), (129, true));
 }

@@ -169,11 +169,16 @@ fn receipt_lost_in_transit_takes_another_route() {
 }
 
 #[test]
-fn lapsed_entry_is_deleted_with_its_author() {
+fn late_entry_and_its_author_are_kept_until_decided() {
     let mut world = chain();
-    world.pay_at_stall(PAYER, PAYEE, 300);
+    let id = world.pay_at_stall(PAYER, PAYEE, 300);
     world.call_bank(PAYEE, SOUTH);
     world.publish(NORTH, vec![world.bank.bulletin(2, world.now() + 9 * DAY_S as u32)]);
+    world.pass(3 * HOUR_S);
+    assert_eq!([MIDDLE, SOUTH].map(|it| world.entries_stored(it)), [1, 1]);
+    world.decide(NORTH, 1, id, Outcome::Settled);
+    world.run();
+    world.now_ms += 3 * DAY_S * 1_000;
     world.pass(3 * HOUR_S);
     assert_eq!([MIDDLE, SOUTH].map(|it| world.known(it).len()), [0, 1]);
 }
@@ -304,4 +309,19 @@ fn repeated_decided_entry_is_rate_limited_and_counted() {
         world.input(SOUTH, Input::Message { link, bytes: bytes.clone() });
     }
     assert_eq!(world.mesh_status(SOUTH).limits_reached, [("interbank_requests", 6)]);
+}
+
+#[test]
+fn late_payment_reaches_the_payers_bank_through_others() {
+    let mut world = unlinked();
+    let id = world.pay_at_stall(PAYER, PAYEE, 300);
+    world.now_ms += 45 * DAY_S * 1_000;
+    world.publish(NORTH, vec![world.bank.bulletin(2, world.now())]);
+    world.link_chain();
+    world.connect_uplink(PAYEE, SOUTH);
+    world.pass(5);
+    world.assert_entry_and_receipt_arrived(id);
+    world.decide(NORTH, 1, id, Outcome::Settled);
+    world.run();
+    assert_eq!(world.word(PAYEE, &id), "settled");
 }

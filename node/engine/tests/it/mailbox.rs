@@ -46,7 +46,7 @@ fn connect_to_box(world: &mut World, page: usize) -> LinkId {
 }
 
 /// Connects a wallet to the hub, syncs and disconnects. Returns the bytes transferred.
-fn visit_box(world: &mut World, page: usize) -> usize {
+pub fn visit_box(world: &mut World, page: usize) -> usize {
     let before = world.bytes;
     let link = connect_to_box(world, page);
     world.cut(link);
@@ -66,7 +66,7 @@ fn letters(world: &World) -> usize {
 
 /// Connects the phone `courier` to the hub and delivers the bank's `answers`. Returns the bundle of
 /// records that the hub gives the phone to carry to the bank.
-fn exchange_parcel(world: &mut World, courier: usize, answers: Vec<Vec<u8>>) -> Parcel {
+pub fn exchange_parcel(world: &mut World, courier: usize, answers: Vec<Vec<u8>>) -> Parcel {
     let link = connect_to_box(world, courier);
     parcel::leave(answers).for_each(|bytes| world.input(BOX, Input::Message { link, bytes }));
     world.run();

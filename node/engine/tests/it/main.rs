@@ -20,6 +20,7 @@ mod mailbox;
 mod malicious_payer;
 mod names;
 mod notifications;
+mod outages;
 mod outcomes;
 mod parts;
 mod payments;

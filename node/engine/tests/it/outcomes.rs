@@ -13,24 +13,25 @@ use hundi_ledger::record::checkpoint::{LiveGrant, Name, Outcome, marked_lacking,
 use hundi_ledger::replica::Key;
 
 #[test]
-fn unsettled_payment_expires_by_bank_clock() {
+fn unsettled_payment_stays_owed_after_its_deadline() {
     let (mut world, payer, payee) = pair(Over::Link);
     let id = world.paid(payer, payee, 1_000);
     world.publish(payer, vec![world.bank.bulletin(1, crate::bank::START + 30 * 24 * 3600)]);
     world.run();
     for device in [payer, payee] {
-        assert_eq!(world.word(device, &id), "lapsed");
+        assert_eq!(world.word(device, &id), "received");
+        assert_eq!(world.entries_stored(device), 1);
     }
     world.assert_converged();
 }
 
 #[test]
-fn late_bank_outcome_overrides_payment_expiry() {
+fn bank_outcome_applies_after_the_deadline() {
     let (mut world, payer, payee) = pair(Over::Link);
     let id = world.paid(payer, payee, 1_000);
     world.cut_all();
     world.publish(payee, vec![world.bank.bulletin(1, crate::bank::START + 30 * 24 * 3600)]);
-    assert_eq!(world.word(payee, &id), "lapsed");
+    assert_eq!(world.word(payee, &id), "received");
     world.decide(payee, 1, id, Outcome::Settled);
     assert_eq!(world.word(payee, &id), "settled");
     // A later bank checkpoint can still reverse a settled payment and return the money to the

@@ -1,5 +1,5 @@
 //! Forwarding of entries to their author's bank. They need no acknowledgement: the replica holds
-//! each until a checkpoint decides it or its grant lapses, and the sweep resends it until then.
+//! each until a checkpoint decides it, and the sweep resends it until then.
 
 use crate::control::LinkRole;
 use crate::input::{LinkId, Source};
@@ -9,7 +9,7 @@ use crate::links::Links;
 use crate::output::Payload;
 use crate::step::Step;
 use alloc::vec::Vec;
-use hundi_ledger::id::AuthorId;
+use hundi_ledger::id::{AuthorId, Serial};
 use hundi_ledger::record::entry::{Class, Entry};
 use hundi_ledger::record::item::Item;
 use hundi_ledger::replica::{Key, Replica, Shelf, Status};
@@ -45,6 +45,8 @@ impl Links {
             let role = self.links.get(&id).and_then(|link| link.role);
             // A gateway in between needs the author's records to store the entry.
             if role != Some(LinkRole::Gateway(author.bank)) {
+                let grant = replica.author(&author, step).and_then(|it| it.grant(serial));
+                let serial = grant.map_or(Serial::ENROLMENT, |it| it.serial);
                 step.send(id, Payload::Item(Key::Grant(author, serial)));
                 step.send(id, Payload::Item(Key::Checkpoint(author)));
             }

@@ -207,6 +207,9 @@ impl Links {
             }
         }
         self.update_subscription(step, replica, author);
+        if subscription.interest != Interest::Nothing {
+            self.report_for_renewal(step, replica, author);
+        }
         for key in missing_records(step, replica, subscription) {
             step.send(id, Payload::Item(key));
         }
