@@ -56,11 +56,18 @@ pub const HALF_SECONDS: u32 = 72 * 3_600;
 
 /// Range of longer lifetimes, in days, that a bank may give auto-renewing grants in areas with poor
 /// connectivity. The actual lifetime is one second shorter, so that phones can tell these grants
-/// from manually issued ones. Older phone releases do not renew them automatically.
-pub const LONG_HALF_DAYS: core::ops::RangeInclusive<u8> = 4..=10;
+/// from manually issued ones. Older phone releases treat those above ten days as manually issued.
+pub const LONG_HALF_DAYS: core::ops::RangeInclusive<u8> = 4..=30;
+
+/// The most unsettled payments that an auto-renewing grant can allow.
+pub const HALF_PAYMENTS_MAX: u8 = 60;
+
+/// The `unsettled_max` of a grant that allows [`HALF_PAYMENTS_MAX`] payments. It adds one entry for
+/// a renewal request, and one for the payment that is split between the two halves.
+pub const HALF_ENTRIES_MAX: u8 = HALF_PAYMENTS_MAX + 2;
 
 /// Age, in seconds, that a phone's newest auto-renewing grant must reach before the phone requests
-/// the next.
+/// the next. Grants of over ten days wait longer.
 pub const HALF_AGE_SECONDS: u32 = 12 * 3_600;
 
 /// Age, in seconds, at which a phone with no direct link to its bank requests the next
@@ -142,6 +149,8 @@ const _: () = assert!(NAMES_MAX >= NAMES_DECIDED + CARRY_WINDOW as usize);
 const _: () = assert!(NAMES_MAX * 21 + LIVE_SERIALS_MAX * 14 + 256 <= ITEM_BYTES_MAX);
 const _: () = assert!(CLEARED_AT_ONCE_MAX * 70 + 128 <= ITEM_BYTES_MAX);
 const _: () = assert!(BODY_BYTES_MAX + 256 <= ITEM_BYTES_MAX);
+// A phone that has used every entry must still be able to sign a grant request and a close.
+const _: () = assert!(HALF_ENTRIES_MAX as u32 + 2 <= CARRY_WINDOW);
 const _: () = assert!(BRANCHES_MAX >= 2);
 const _: () = assert!(OUTSIDE_CARRIED_MIN <= OUTSIDE_AUTHORS_MAX);
 const _: () = assert!(GRANTS_HELD_MAX >= 2 * GRANTS_PER_AUTHOR_MAX);

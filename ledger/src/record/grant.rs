@@ -4,7 +4,9 @@ use super::certificate::ROLE_ISSUE;
 use super::{BankRecord, Record, VERSION, rule};
 use crate::codec::{DecodeError, List, Text};
 use crate::id::{AuthorId, BankNumber, SealingKey, Serial};
-use crate::limits::{CARRY_WINDOW, HALF_SECONDS, LONG_HALF_DAYS, NAME_BYTES_MAX, POLICY_LIST_MAX};
+use crate::limits::{
+    CARRY_WINDOW, HALF_AGE_SECONDS, HALF_SECONDS, LONG_HALF_DAYS, NAME_BYTES_MAX, POLICY_LIST_MAX,
+};
 use crate::money::{Amount, Currency};
 use borsh::{BorshDeserialize, BorshSerialize};
 
@@ -99,8 +101,19 @@ impl Grant {
     /// Returns whether this is one of the two auto-renewing grants (halves) that make up a device's
     /// offline allowance. They are recognised by their exact duration.
     pub fn is_half(&self) -> bool {
-        let length = self.expiry.saturating_sub(self.not_before);
+        let length = self.lifetime_seconds();
         length == HALF_SECONDS || LONG_HALF_DAYS.map(Self::half_seconds).any(|it| it == length)
+    }
+
+    /// Returns how long payees accept the grant, in seconds.
+    pub fn lifetime_seconds(&self) -> u32 {
+        self.expiry.saturating_sub(self.not_before)
+    }
+
+    /// Returns the age, in seconds, at which a connected phone requests this half's successor. It
+    /// grows with lifetimes above ten days, so that nodes can store every grant that has not lapsed.
+    pub fn renewal_age_seconds(&self) -> u32 {
+        HALF_AGE_SECONDS.max(self.lifetime_seconds() / 20)
     }
 
     /// Returns the duration, in seconds, of an auto-renewing grant issued for `days` days. Values

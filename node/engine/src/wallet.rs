@@ -28,7 +28,7 @@ mod recall;
 mod receive;
 mod record;
 mod refund;
-mod renew;
+pub(crate) mod renew;
 mod repair;
 mod request;
 mod responses;

@@ -7,6 +7,7 @@ use super::why::AuditReason;
 use clap::Args;
 use hundi_gateway::dto::accounts::Account;
 use hundi_gateway::dto::villages::{SetVillageWithName, Village};
+use hundi_journal::renewal::OfflineAllowance;
 use hundi_node::client::Client;
 use hundi_node::command_line::{Failure, Report};
 use hundi_node::village::VillageName;
@@ -25,10 +26,12 @@ pub(crate) struct VillageArgs {
     /// `hundi box`.
     #[arg(long = "box", value_name = "NAME")]
     near: Option<String>,
-    /// Offline payments that each phone can make before it must sync with the bank: 10 to 60.
+    /// Offline payments that each phone can make before it must sync with the bank: 10 to 60. An
+    /// account that joins a village gets 60.
     #[arg(long, value_name = "N")]
     payments: Option<u8>,
-    /// Days for which each phone's offline limit stays valid: 3 to 10.
+    /// Days for which each phone's offline limit stays valid: 3 to 30. An account that joins a
+    /// village gets 10.
     #[arg(long, value_name = "N")]
     days: Option<u8>,
     /// Take the accounts out of their village, and reset `--box`, `--payments` and `--days`.
@@ -53,9 +56,14 @@ pub(super) fn execute(client: &Client, args: &VillageArgs) -> Result<Report, Fai
             let (current, mut set) = (read(&settings)?, SetVillageWithName::default());
             set.village = moves.then(|| args.name.iter().map(ToString::to_string).collect());
             if !args.leave {
+                // Outside a village, the ordinary terms are left to the gateway, which replaces
+                // them if the account joins one.
+                let is_villager = current.near.is_some() || settings["village"].is_string();
+                let kept = |value, ordinary| (is_villager || value != ordinary).then_some(value);
+                let ordinary = OfflineAllowance::default();
                 set.near = args.near.clone().or(current.near);
-                set.payments = args.payments.or(Some(current.payments));
-                set.days = args.days.or(Some(current.days));
+                set.payments = args.payments.or(kept(current.payments, ordinary.payments));
+                set.days = args.days.or(kept(current.days, ordinary.days));
             }
             settings = args.why.attach_to(client).post(&path, &set)?;
         }
@@ -70,7 +78,7 @@ pub(super) fn execute(client: &Client, args: &VillageArgs) -> Result<Report, Fai
     if moves {
         shown += "Apps and laptops that have joined learn of this within six hours online.\n";
     }
-    if sets_terms {
+    if sets_terms || moves || args.near.is_some() {
         shown += "Payments and days apply from each phone's next renewal, within about a day.\n";
     }
     Ok(Report::new(shown, json!({ "accounts": all })))

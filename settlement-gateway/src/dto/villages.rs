@@ -20,7 +20,7 @@ pub struct SetVillage {
     /// The maximum number of unsettled offline payments per phone, from 10 to 60.
     pub payments: Option<u8>,
     /// The number of days for which a phone may pay offline before the bank must renew its limit,
-    /// from 3 to 10.
+    /// from 3 to 30.
     pub days: Option<u8>,
 }
 
@@ -52,10 +52,11 @@ pub struct SetVillageWithName {
     /// box`. If omitted, the account has none.
     #[serde(rename = "box")]
     pub near: Option<String>,
-    /// The maximum number of unsettled offline payments per phone, from 10 (the default) to 60.
+    /// The maximum number of unsettled offline payments per phone, from 10 to 60. The default is 60
+    /// with a village or a box, and otherwise 10.
     pub payments: Option<u8>,
     /// The number of days for which a phone may pay offline before the bank must renew its limit,
-    /// from 3 (the default) to 10.
+    /// from 3 to 30. The default is 10 with a village or a box, and otherwise 3.
     pub days: Option<u8>,
 }
 

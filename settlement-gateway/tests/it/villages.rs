@@ -81,7 +81,7 @@ async fn village_settings_set_hub_address_and_longer_grant_validity() {
         let path = format!("/v1/accounts/{account}/village");
         let usual = json!({ "box": null, "payments": 10, "days": 3 });
         assert_eq!(bank.read(&path), usual);
-        for wrong in [json!({ "days": 11 }), json!({ "payments": 9 }), json!({ "box": "8.8.8.8" })]
+        for wrong in [json!({ "days": 31 }), json!({ "payments": 9 }), json!({ "box": "8.8.8.8" })]
         {
             assert_eq!(bank.post(&path, &wrong).0, 400, "{wrong}");
         }
@@ -97,6 +97,16 @@ async fn village_settings_set_hub_address_and_longer_grant_validity() {
             - question(&people, &asha, "")["at"].as_u64().unwrap();
         assert_eq!(left.div_ceil(86_400), 7, "{newest}");
         assert_eq!(bank.ok(&path, &json!({})), usual);
+        for (body, terms) in [
+            (json!({ "box": BOX }), [60, 10]),
+            (json!({ "village": "Rampur" }), [60, 10]),
+            (json!({ "days": 30 }), [60, 30]),
+            (json!({ "payments": 10, "days": 3 }), [10, 3]),
+            (json!({ "village": "" }), [10, 3]),
+        ] {
+            let set = bank.ok(&path, &body);
+            assert_eq!(json!([set["payments"], set["days"]]), json!(terms), "{body}");
+        }
     });
     asked.await;
     gateway.stop().await;

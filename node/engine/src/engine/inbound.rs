@@ -11,6 +11,7 @@ use crate::mesh_state::MeshState;
 use crate::message::Message;
 use crate::output::{Payload, Published};
 use crate::step::Step;
+use crate::wallet::renew::Contact;
 use alloc::collections::BTreeSet;
 use alloc::vec::Vec;
 use hundi_ledger::id::{AuthorId, Serial};
@@ -187,8 +188,14 @@ impl Engine {
             }
         }
         self.plan_evictions(step, VILLAGE_AUTHORS_MAX);
-        let is_gateway = self.links.is_gateway(id);
-        self.with_wallet(step, |wallet, step, replica| wallet.renew(step, replica, is_gateway));
+        let contact = match self.links.is_gateway(id) {
+            true if self.links.is_scoped_to_self(id) => {
+                Contact::Gateway { has_village: self.links.has_village() }
+            }
+            true => Contact::Anonymous,
+            false => Contact::Neighbour,
+        };
+        self.with_wallet(step, |wallet, step, replica| wallet.renew(step, replica, contact));
     }
 
     /// Sends a gateway the entries and receipts that this device still has to deliver to the bank.

@@ -10,7 +10,7 @@ use alloc::vec::Vec;
 use hundi_ledger::body::{self, Part, Plaintext};
 use hundi_ledger::codec::Text;
 use hundi_ledger::id::{Hash, Serial};
-use hundi_ledger::limits::MEMO_BYTES_MAX;
+use hundi_ledger::limits::{HALF_PAYMENTS_MAX, HALF_SECONDS, MEMO_BYTES_MAX};
 use hundi_ledger::log::DraftError;
 use hundi_ledger::money::Amount;
 use hundi_ledger::record::entry::Kind;
@@ -54,12 +54,16 @@ impl Wallet {
             return Err(SignError::Stopped.into());
         }
         let parts = match payer::grant_for(replica, step, &self.log, amount, step.now()) {
+            Ok(grant) if request.takes_parts() => self.use_remainder(step, replica, grant, amount),
             Ok(grant) => alloc::vec![((***grant).clone(), amount)],
             Err(error) if error == SpendError::Barred || !request.takes_parts() => {
                 return Err(error.into());
             }
             Err(error) => self.split_payment(step, replica, amount, error)?,
         };
+        if parts.iter().any(|(grant, _)| self.payments_left(replica, step, grant) == 0) {
+            return Err(SpendError::TooManyUnsettled { unsettled: HALF_PAYMENTS_MAX.into() }.into());
+        }
         parts.iter().try_for_each(|(grant, _)| check_grant_terms(grant, request, category))?;
         let memo = memo.unwrap_or_else(|| request.memo.clone());
         let first = self.log.next_sequence().unwrap_or_default();
@@ -90,6 +94,26 @@ impl Wallet {
             made.push(id);
         }
         self.offer_all(&made)
+    }
+
+    /// Returns the parts of a payment that `grant` could pay alone. That would forfeit the rest of
+    /// an older half until the next renewal, so a phone with long halves spends that rest first.
+    fn use_remainder(
+        &self,
+        step: &Step<'_>,
+        replica: &Replica,
+        grant: &Grant,
+        whole: Amount,
+    ) -> Vec<(Grant, Amount)> {
+        if grant.lifetime_seconds() > HALF_SECONDS && (Part { place: 0, whole }).written().is_some()
+        {
+            let parts = self.parts_for(replica, step, whole, step.now());
+            let are_halves = parts.len() == 2 && parts.iter().all(|(grant, _)| grant.is_half());
+            if are_halves && sum(parts.iter().map(|(_, part)| *part)) == whole {
+                return parts;
+            }
+        }
+        alloc::vec![(grant.clone(), whole)]
     }
 
     /// Splits a payment into several entries, after paying it as one entry failed with `error`. If

@@ -1,6 +1,5 @@
 //! Read-only wallet queries for balance and payment history.
 
-use super::lookup::checkpoint;
 use super::record::Record;
 use super::{PaymentState, Purpose, Wallet, parts};
 use alloc::string::String;
@@ -185,7 +184,8 @@ impl Wallet {
             parts::sum(self.records.values().filter(|record| chosen(record)).map(|it| it.sum))
         };
         let parts = self.parts_for(replica, shelf, Amount::MAX, now);
-        let in_parts = parts::sum(parts.iter().filter(|_| !barred).map(|(_, part)| *part));
+        let can_pay = grants.iter().any(|grant| grant.payments_left > 0);
+        let in_parts = parts::sum(parts.iter().filter(|_| can_pay).map(|(_, part)| *part));
         let open = |record: &Record| record.is_undecided();
         let spends =
             |record: &Record| !record.signed.header.amount.is_zero() && !record.is_recall();
@@ -212,16 +212,14 @@ impl Wallet {
     fn grant_view(&self, replica: &Replica, grant: &Grant, shelf: &dyn Shelf) -> GrantView {
         let left = payer::left(&self.log, grant);
         let most = grant.cap.min(left);
+        let payments_left = self.payments_left(replica, shelf, grant);
         let cap = match payer::may_promise(replica, shelf, &self.log, grant, most) {
+            _ if payments_left == 0 => Amount::ZERO,
             Ok(()) => most,
             Err(payer::SpendError::Unsettled { cap, .. }) => cap.min(left),
             Err(_) => Amount::ZERO,
         };
         let Grant { serial, limit, expiry, claim_until, .. } = *grant;
-        let next = self.log.next_sequence().unwrap_or(u32::MAX);
-        let decided = checkpoint(replica, shelf, &self.keys.author);
-        let unsettled = decided.map_or(next, |held| held.unsettled_before(next));
-        let payments_left = u32::from(grant.unsettled_max).saturating_sub(unsettled);
         GrantView { serial, limit, left, cap, payments_left, expiry, claim_until }
     }
 

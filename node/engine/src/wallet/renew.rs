@@ -4,20 +4,40 @@
 //! When connected, the device requests the next grant by signing an entry under its newest one. Any
 //! entry under the newest grant ends the older one. The device therefore delays the request until
 //! the newest grant is several hours old, and until then pays from that grant only if it must.
+//! Among neighbours the answer may take weeks, so it gives up only a grant that is nearly finished.
 
+use super::lookup::checkpoint;
 use super::record::Record;
 use super::sign::Draft;
 use super::{PaymentState, Purpose, SignError, Wallet};
 use crate::step::Step;
 use hundi_ledger::body::{GrantRequest, Plaintext};
 use hundi_ledger::id::{Hash, Serial};
-use hundi_ledger::limits::{HALF_AGE_AWAY_SECONDS, HALF_AGE_SECONDS};
+use hundi_ledger::limits::{
+    HALF_AGE_AWAY_SECONDS, HALF_AGE_SECONDS, HALF_ENTRIES_MAX, HALF_PAYMENTS_MAX, HALF_SECONDS,
+};
 use hundi_ledger::money::Amount;
 use hundi_ledger::record::checkpoint::Outcome;
 use hundi_ledger::record::entry::Kind;
 use hundi_ledger::record::grant::Grant;
 use hundi_ledger::replica::{Replica, Shelf};
 use hundi_ledger::verdict::payer::{left, open_grants};
+
+/// A grant with this little time left is replaced through neighbours: a daily courier's round trip.
+const ROUND_TRIP_SECONDS: u32 = 48 * 3_600;
+/// A bulletin older than this means that the neighbours no longer reach the bank.
+const BULLETIN_AGE_SECONDS_MAX: u32 = 36 * 3_600;
+
+/// The peer with which the device has just synced.
+#[derive(Clone, Copy)]
+pub(crate) enum Contact {
+    /// A gateway, which answers at once. `has_village` is whether this device is in a village.
+    Gateway { has_village: bool },
+    /// A peer without a wallet key: a gateway that sends all records, or just a relay.
+    Anonymous,
+    /// A device that may relay a request to the bank.
+    Neighbour,
+}
 
 /// The entries to sign in order to renew the offline limit.
 enum Renewal {
@@ -32,8 +52,8 @@ enum Renewal {
 impl Wallet {
     /// Asks the bank for the next spending grant, if the offline limit is due for renewal. Called
     /// after syncing with the gateway, or with a peer that may relay the request there.
-    pub(crate) fn renew(&mut self, step: &mut Step<'_>, replica: &Replica, is_gateway: bool) {
-        let Some(renewal) = self.renewal(step, replica, is_gateway) else { return };
+    pub(crate) fn renew(&mut self, step: &mut Step<'_>, replica: &Replica, contact: Contact) {
+        let Some(renewal) = self.renewal(step, replica, contact) else { return };
         let (Renewal::Next(grant) | Renewal::Restart(grant)) = &renewal;
         // Repeat the owner's requested limit until the bank answers it.
         let wish = self.requested_limit(replica, step).unwrap_or_default();
@@ -44,7 +64,7 @@ impl Wallet {
         }
     }
 
-    fn renewal(&self, step: &Step<'_>, replica: &Replica, is_gateway: bool) -> Option<Renewal> {
+    fn renewal(&self, step: &Step<'_>, replica: &Replica, contact: Contact) -> Option<Renewal> {
         let me = self.keys.author;
         let barred = replica.is_proven(&me) || replica.is_frozen(&me);
         let asks = |record: &Record| {
@@ -58,7 +78,8 @@ impl Wallet {
         if barred || self.log.is_stopped() || self.open_records().any(waits) {
             return None;
         }
-        let clock = step.now().max(replica.bank_time(me.bank));
+        let bank_time = replica.bank_time(me.bank);
+        let clock = step.now().max(bank_time);
         let mut grants = open_grants(replica, step, &self.log);
         grants.retain(|grant| !grant.is_bearer());
         let last_half = grants.iter().rposition(|grant| grant.is_half())?;
@@ -68,15 +89,57 @@ impl Wallet {
             return None;
         }
         let in_force = |grant: &Grant| clock <= grant.expiry && !left(&self.log, grant).is_zero();
-        let older = older.iter().any(|grant| in_force(grant));
+        let older = older.iter().rfind(|grant| in_force(grant));
         let last = self.log.last().map_or(Serial::ENROLMENT, |last| last.serial);
         let grant = || (***newest).clone();
-        if !older && !in_force(newest) {
+        if older.is_none() && !in_force(newest) {
             return Some(Renewal::Restart(grant()));
         }
         let age = clock.saturating_sub(newest.not_before);
-        let least = if is_gateway { HALF_AGE_SECONDS } else { HALF_AGE_AWAY_SECONDS };
-        (last < newest.serial && (age >= least || !older)).then(|| Renewal::Next(grant()))
+        let is_due = older.is_none_or(|older| match contact {
+            Contact::Gateway { has_village } => {
+                // A phone that has joined a village does not wait for its longer halves. The bank
+                // may have kept the ordinary terms, so it asks early only once.
+                let is_outdated = older.lifetime_seconds() == HALF_SECONDS
+                    && (newest.lifetime_seconds() > HALF_SECONDS
+                        || has_village && !self.has_recent_request(clock));
+                is_outdated || age >= newest.renewal_age_seconds()
+            }
+            // The bank's signed time stands still at a relay that is cut off.
+            Contact::Anonymous => {
+                let time = if bank_time == 0 { clock } else { bank_time };
+                is_bank_in_reach(time, newest, clock)
+            }
+            Contact::Neighbour => {
+                age >= HALF_AGE_AWAY_SECONDS
+                    && self.is_nearly_finished(older, clock)
+                    && is_bank_in_reach(bank_time, newest, clock)
+            }
+        });
+        (last < newest.serial && is_due).then(|| Renewal::Next(grant()))
+    }
+
+    /// Returns whether a grant is three-quarters spent, or about to expire.
+    fn is_nearly_finished(&self, grant: &Grant, clock: u32) -> bool {
+        left(&self.log, grant).minor() <= grant.limit.minor() / 4
+            || grant.expiry.saturating_sub(clock) <= ROUND_TRIP_SECONDS
+    }
+
+    /// Returns how many more payments `grant` allows until the bank decides earlier ones. The spare
+    /// entries of the highest allowance are only for renewals and the later parts of a payment.
+    pub(super) fn payments_left(&self, replica: &Replica, shelf: &dyn Shelf, grant: &Grant) -> u32 {
+        let next = self.log.next_sequence().unwrap_or(u32::MAX);
+        let decided = checkpoint(replica, shelf, &self.keys.author);
+        let unsettled = decided.map_or(next, |held| held.unsettled_before(next));
+        let entries = u32::from(grant.unsettled_max).saturating_sub(unsettled);
+        if grant.unsettled_max != HALF_ENTRIES_MAX || !grant.is_half() {
+            return entries;
+        }
+        let payments = self.own_records().take(unsettled as usize).filter(|it| {
+            let is_first = self.parts.get(&it.id).is_none_or(|sale| sale.first == it.sequence());
+            is_first && matches!(it.purpose, Purpose::Payment { .. })
+        });
+        entries.min(payments.fold(HALF_PAYMENTS_MAX.into(), |left: u32, _| left.saturating_sub(1)))
     }
 
     /// Returns the limit that the owner last requested, while the bank has neither granted nor
@@ -142,4 +205,11 @@ impl Wallet {
         let ago = asked.next().and_then(|it| clock.checked_sub(it.signed.header.time));
         ago.is_some_and(|ago| ago < HALF_AGE_SECONDS)
     }
+}
+
+/// Returns whether the peers are in touch with the bank: its latest bulletin is recent, and was
+/// signed after a connected phone would have renewed `newest`.
+fn is_bank_in_reach(bank_time: u32, newest: &Grant, clock: u32) -> bool {
+    bank_time.saturating_sub(newest.not_before) >= newest.renewal_age_seconds()
+        && clock.saturating_sub(bank_time) <= BULLETIN_AGE_SECONDS_MAX
 }

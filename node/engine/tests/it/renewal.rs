@@ -4,13 +4,15 @@
 use crate::bank::{START, amount, author, sealing};
 use crate::world::World;
 use hundi_engine::ask::{self, Ask};
+use hundi_engine::control::FullSync;
 use hundi_engine::output::PayError;
 use hundi_engine::wallet::Purpose;
 use hundi_engine::{Answer, Command};
 use hundi_ledger::codec::List;
 use hundi_ledger::id::{Hash, Serial};
-use hundi_ledger::limits::HALF_SECONDS;
+use hundi_ledger::limits::{HALF_ENTRIES_MAX, HALF_SECONDS};
 use hundi_ledger::record::checkpoint::{LiveGrant, Outcome};
+use hundi_ledger::record::grant::Grant;
 use hundi_ledger::replica::{Key, Shelf};
 use hundi_ledger::request::PaymentRequest;
 
@@ -297,4 +299,93 @@ fn settled_underpayment_leaves_request_open() {
     let whole = world.pay(other, &request);
     world.meet(other, 1, 60);
     assert_eq!(world.word(1, &whole), "received");
+}
+
+/// Builds a half on a village's default terms.
+fn village_half(world: &World, serial: u16) -> Vec<u8> {
+    let mut grant = world.bank.grant(author(PHONE), sealing(PHONE), serial, HALF);
+    (grant.not_before, grant.expiry) = (START, START + Grant::half_seconds(10));
+    (grant.claim_until, grant.carry_to) = (grant.expiry + 7 * 24 * HOUR, 63);
+    (grant.unsettled_max, grant.penalty_percent) = (HALF_ENTRIES_MAX, 0);
+    world.bank.granted(grant)
+}
+
+/// Creates a phone with a village's two halves (index 0) and a payee (1).
+fn village_world() -> World {
+    let mut world = World::new();
+    let (phone, _) = (world.add(PHONE, 0), world.add(2, 0));
+    world.publish(phone, vec![village_half(&world, 1), village_half(&world, 2)]);
+    world
+}
+
+/// Pays a request that accepts parts, and syncs with the payee.
+fn buy(world: &mut World, minor: u64) -> Result<(), PayError> {
+    let request = world.request(1, minor);
+    let paid = world.try_pay(0, &request)?;
+    world.meet(0, 1, 5);
+    assert_eq!(world.word(1, &paid), "received");
+    Ok(())
+}
+
+#[test]
+fn villager_spends_whole_limit_in_sixty_payments() {
+    // The older half ends with a split payment at one price, and with a request at the other.
+    for (price, count) in [(16, 59), (20, 25)] {
+        let mut world = village_world();
+        let mut left = 2 * HALF;
+        for made in 0..59 {
+            assert_eq!(world.balance(0).grant.unwrap().payments_left, 60 - made);
+            let minor = if made < count { price } else { 1 };
+            buy(&mut world, minor).unwrap();
+            left -= minor;
+            world.pass(u64::from(4 * HOUR));
+        }
+        assert_eq!(world.balance(0).in_parts, amount(left));
+        buy(&mut world, left - 1).unwrap();
+        assert_eq!(world.balance(0).in_parts, amount(0));
+        assert!(buy(&mut world, 1).is_err(), "the spare entries are not for payments");
+    }
+}
+
+#[test]
+fn idle_phone_keeps_both_halves_while_cut_off() {
+    let mut world = renewal_world();
+    world.publish(1, vec![world.bank.bulletin(1, world.now())]);
+    for _ in 0..7 {
+        world.pass(u64::from(10 * HOUR));
+        world.meet(0, 1, 60);
+        world.meet(0, 2, 60);
+        assert_eq!(remaining_limits(&world), [(1, HALF), (2, HALF)]);
+    }
+}
+
+#[test]
+fn idle_villager_renews_by_courier_only_near_expiry() {
+    let mut world = village_world();
+    for day in 1..=8 {
+        world.pass(u64::from(24 * HOUR));
+        world.publish(1, vec![world.bank.bulletin(day * 1_440, world.now())]);
+        world.meet(0, 1, 60);
+        assert_eq!(grant_requests(&world).len(), usize::from(day == 8), "day {day}");
+    }
+}
+
+#[test]
+fn new_villager_replaces_ordinary_halves_at_once() {
+    for has_longer_terms in [true, false] {
+        let mut world = renewal_world();
+        let gateway = world.add_filtering_gateway(1, FullSync::default());
+        world.call_bank(0, gateway);
+        assert_eq!(grant_requests(&world), []);
+        crate::boundary::join(&mut world, 0, 1);
+        world.call_bank(0, gateway);
+        assert_eq!(grant_requests(&world).len(), 1);
+        let next =
+            if has_longer_terms { village_half(&world, 3) } else { half(&world, 3, START, 1) };
+        let checkpoint =
+            checkpoint_up_to(&world, 1, last_entry(&world), &[(1, HALF), (2, 0), (3, 0)]);
+        world.publish(0, vec![next, checkpoint]);
+        world.call_bank(0, gateway);
+        assert_eq!(grant_requests(&world).len(), 1 + usize::from(has_longer_terms));
+    }
 }

@@ -302,9 +302,11 @@ impl Author {
     /// # Errors
     /// [`IssueGrantError::TooMany`] or [`IssueGrantError::Crowded`].
     pub fn check_grant_limits(&self, now: u32) -> Result<(), IssueGrantError> {
-        let is_over = |it: &GrantState| self.has_ended(it.grant.serial) && it.grant.expiry < now;
+        let is_over = |it: &GrantState| self.has_ended(it.grant.serial) && !it.is_recent(now);
         let open = self.grants.values().filter(|it| !it.ended);
-        let alive = open.clone().filter(|it| !is_over(it)).count();
+        // Long halves that are over but unexpired share one place in a checkpoint.
+        let shared = open.clone().any(|it| is_over(it) && it.grant.expiry >= now);
+        let alive = open.clone().filter(|it| !is_over(it)).count() + usize::from(shared);
         // The counts include the enrolment grant, hence `>` rather than `>=`.
         if alive > GRANTS_PER_AUTHOR_MAX
             || open.count() > GRANTS_HELD_MAX

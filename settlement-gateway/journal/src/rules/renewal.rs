@@ -14,7 +14,7 @@ use borsh::{BorshDeserialize, BorshSerialize};
 use core::ops::RangeInclusive;
 use hundi_ledger::codec::Text;
 use hundi_ledger::id::{PublicKey, Serial};
-use hundi_ledger::limits::{LONG_HALF_DAYS, NAME_BYTES_MAX};
+use hundi_ledger::limits::{HALF_ENTRIES_MAX, HALF_PAYMENTS_MAX, LONG_HALF_DAYS, NAME_BYTES_MAX};
 use hundi_ledger::money::Amount;
 use hundi_ledger::record::entry::{Class, Kind};
 use hundi_ledger::record::grant::Grant;
@@ -22,10 +22,12 @@ use hundi_ledger::record::proof::Claim;
 
 /// Active grants per device: the current one and its successor.
 const HALVES: usize = 2;
-/// While a device has fewer unexpired grants than this, it gets another as soon as it starts
+/// While a device has fewer recent grants than this, it gets another as soon as it starts
 /// spending its newest. A regularly connected device has seven; the remaining slots, up to 16, are
 /// for devices that exhaust their grants.
 const EAGER_GRANTS_MAX: usize = 11;
+/// The number of renewal intervals for which a half counts as recent: all of an ordinary half's life.
+const RECENT_RENEWALS: u32 = 6;
 /// The age of a device's newest grant at which the next is issued regardless of spending, in
 /// seconds.
 const AUTO_RENEW_SECONDS: u32 = 36 * 3_600;
@@ -71,10 +73,24 @@ pub struct OfflineAllowance {
 impl OfflineAllowance {
     /// The allowed range of `payments`. Relays carry a few more, leaving room for a renewal
     /// request.
-    pub const PAYMENTS: RangeInclusive<u8> = 10..=60;
-    /// The allowed range of `days`. More would create more unexpired grants than fit in a
-    /// checkpoint.
+    pub const PAYMENTS: RangeInclusive<u8> = 10..=HALF_PAYMENTS_MAX;
+    /// The allowed range of `days`. Checkpoints list a payment until its grant lapses, so longer
+    /// grants would leave room for too few payments a day.
     pub const DAYS: RangeInclusive<u8> = 3..=*LONG_HALF_DAYS.end();
+    /// The default for an account in a village.
+    pub const VILLAGE: Self = Self { payments: HALF_PAYMENTS_MAX, days: 10 };
+
+    /// Returns the terms of one half. The highest allowance is meant to be spent in full, so it has
+    /// spare entries, and no penalty unless the bank has chosen its own.
+    fn terms(self, limit: Amount, penalty: Penalty) -> GrantTerms {
+        let is_full = self.payments == HALF_PAYMENTS_MAX;
+        let percent = if is_full && penalty == Penalty::default() { 0 } else { penalty.percent };
+        Penalty { percent, ..penalty }.applied_to(GrantTerms {
+            expiry_seconds: Grant::half_seconds(self.days),
+            unsettled_max: if is_full { HALF_ENTRIES_MAX } else { self.payments },
+            ..GrantTerms::prefunded(limit)
+        })
+    }
 }
 
 impl Default for OfflineAllowance {
@@ -229,7 +245,7 @@ impl Bank {
         }
         // Older wallets, which never request renewal, pay only from the newest grant.
         let is_new = author.spendable().next().is_none();
-        Renewal::Due(if standing.asks || is_new { HALVES - live } else { 1 })
+        Renewal::Due(if standing.asks || is_new || is_here { HALVES - live } else { 1 })
     }
 
     /// Whether the device's owner has cancelled its offline limit, and the bank has not set a new
@@ -307,12 +323,10 @@ impl Work<'_> {
             let limit = author.map(|it| self.bank.next_half(it, standing.in_force(), now));
             let Some(limit) = limit.filter(|limit| !limit.is_zero()) else { return };
             let terms = GrantTerms {
-                expiry_seconds: Grant::half_seconds(standing.stretch.days),
-                unsettled_max: standing.stretch.payments,
                 display_name: name.cloned(),
-                ..GrantTerms::prefunded(limit)
+                ..standing.stretch.terms(limit, self.bank.penalty)
             };
-            if self.issue_grant(*key, self.bank.penalty.applied_to(terms)).is_err() {
+            if self.issue_grant(*key, terms).is_err() {
                 // Checkpoints are full or the bank has no sealing key. A later renewal retries.
                 return;
             }
@@ -352,13 +366,24 @@ impl Author {
 
     /// Whether a device that has started spending its newest grant is due another one.
     fn needs_another(&self, newest: &GrantState, now: u32) -> bool {
-        let lately = self.begun(now).filter(|it| it.grant.expiry >= now).count();
+        let lately = self.begun(now).filter(|it| it.is_recent(now)).count();
         let used = newest.frontier_total.minor().saturating_mul(4);
         let age = now.saturating_sub(newest.grant.not_before);
         lately < EAGER_GRANTS_MAX
             || used > newest.grant.limit.minor().saturating_mul(3)
             || age >= AUTO_RENEW_SECONDS
             || self.has_ended(newest.grant.serial)
+    }
+}
+
+impl GrantState {
+    /// Whether the grant counts towards the rate at which its device may get grants. A long half
+    /// stops counting before it expires, or regular renewals alone would exhaust that rate.
+    pub(crate) fn is_recent(&self, now: u32) -> bool {
+        let grant = &self.grant;
+        let age = now.saturating_sub(grant.not_before);
+        grant.expiry >= now
+            && (age <= RECENT_RENEWALS * grant.renewal_age_seconds() || !grant.is_half())
     }
 }
 

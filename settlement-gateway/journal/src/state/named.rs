@@ -13,6 +13,9 @@ impl Author {
     /// ended is reported as fully spent, so that payees accept nothing more under it.
     pub(crate) fn live(&self) -> Vec<LiveGrant> {
         let alive = self.grants.values().filter(|grant| !grant.ended);
+        // Payees refuse every grant before one that has spending, so the newest ended grant stands
+        // in for older ones that do not fit.
+        let last_ended = alive.clone().map(|it| it.grant.serial).rfind(|it| self.has_ended(*it));
         let mut alive: Vec<(u32, LiveGrant)> = alive
             .map(|it| {
                 let (serial, has_ended) = (it.grant.serial, self.has_ended(it.grant.serial));
@@ -21,7 +24,8 @@ impl Author {
                     total: if has_ended { it.grant.limit } else { it.frontier_total },
                     settled: it.settled.add(it.missing).unwrap_or(it.settled),
                 };
-                (if has_ended { it.grant.expiry } else { u32::MAX }, live)
+                let rank = if Some(serial) == last_ended { u32::MAX - 1 } else { it.grant.expiry };
+                (if has_ended { rank } else { u32::MAX }, live)
             })
             .collect();
         // All spendable grants fit in a checkpoint, so this drops only those that can no longer be

@@ -6,7 +6,7 @@ use hundi_journal::bank::{Bank, Profile};
 use hundi_journal::event::Event;
 use hundi_journal::input::{Input, OperationKind};
 use hundi_journal::past::{Archive, EventHistory, Topic};
-use hundi_journal::renewal::{Renewal, RenewalSettings};
+use hundi_journal::renewal::{OfflineAllowance, Penalty, Renewal, RenewalSettings};
 use hundi_ledger::body::{GrantRequest, Plaintext};
 use hundi_ledger::id::{PublicKey, Serial};
 use hundi_ledger::money::Amount;
@@ -498,4 +498,52 @@ fn renewal_is_deferred_while_clock_is_behind() {
     let (payer, _) = phone(&mut world, 1, 5_000, 1_000);
     let yesterday = u32::try_from(world.now - 86_400).unwrap();
     assert_eq!(world.bank.renewal(&payer.key(), &standing(1_000), true, yesterday), Renewal::Later);
+}
+
+fn renew_with(world: &mut World, wallet: &Wallet, stretch: OfflineAllowance) {
+    let standing = RenewalSettings { stretch, ..standing(1_000) };
+    world
+        .handle(Input::Renew { author: wallet.key(), standing, is_here: true, name: None })
+        .unwrap();
+}
+
+#[test]
+fn village_allowance_has_no_penalty_unless_bank_chose_one() {
+    let (usual, chosen) = (Penalty::default(), Penalty { percent: 5, floor_percent: 50 });
+    for (payments, penalty, terms) in
+        [(60, usual, (62, 500)), (60, chosen, (62, 250)), (30, usual, (30, 150))]
+    {
+        let mut world = World::new();
+        world.bank.set_penalty(penalty);
+        let payer = world.enrol(customer(1), 1);
+        world.fund(customer(1), 5_000);
+        let standing =
+            RenewalSettings { stretch: OfflineAllowance { payments, days: 10 }, ..standing(1_000) };
+        let input = Input::Renew { author: payer.key(), standing, is_here: true, name: None };
+        assert!(world.bank.handle(world.now, [1; 32], input, &keys(BANK)).is_ok());
+        let grant = &world.bank.grant(&payer.key(), Serial(2)).unwrap().grant;
+        assert_eq!((grant.unsettled_max, grant.offline_cap(20).minor()), terms);
+    }
+}
+
+#[test]
+fn connected_phone_keeps_both_long_halves() {
+    for days in [10, 30] {
+        let mut world = World::new();
+        let (payer, mut log) = (world.enrol(customer(1), 1), Log::new(1));
+        world.fund(customer(1), 5_000);
+        let allowance = OfflineAllowance { days, ..OfflineAllowance::VILLAGE };
+        renew_with(&mut world, &payer, allowance);
+        for serial in 2..70 {
+            let newest = &world.bank.grant(&payer.key(), Serial(serial)).unwrap().grant;
+            assert_eq!(newest.lifetime_seconds().div_ceil(86_400), u32::from(days));
+            world.tick_at(world.now + u64::from(newest.renewal_age_seconds()));
+            world.submit_one(&ask(&mut log, &payer, serial, 0).item);
+            renew_with(&mut world, &payer, allowance);
+            assert_eq!(live(&world, &payer), [(serial, 500), (serial + 1, 500)], "{days} days");
+            let ended = world.checkpoint(&payer).unwrap().total(Serial(serial - 1));
+            assert_eq!(ended, amount(500), "payees must refuse all earlier grants");
+        }
+        world.check();
+    }
 }

@@ -51,24 +51,33 @@ async fn set(
     let moves_to = body.village.map(parse).transpose().map_err(Problem::input)?;
     let name = |text: String| BoxName::find(&text).map_or_else(|| text.parse(), Ok);
     let near = body.near.map(name).transpose().map_err(Problem::input)?;
-    let village = Village {
-        near: near.map(|name| name.to_string()),
-        payments: check_range("payments", body.payments, OfflineAllowance::PAYMENTS)?,
-        days: check_range("days", body.days, OfflineAllowance::DAYS)?,
-    };
+    let payments = check_range("payments", body.payments, OfflineAllowance::PAYMENTS)?;
+    let days = check_range("days", body.days, OfflineAllowance::DAYS)?;
     let (customer, _) = find_open(&app, &account).await?;
     app.with_db(move |db| {
         moves_to.map_or(Ok(()), |name| villages::set_name(db, &customer, name.as_ref()))?;
         let extra = Residence { village: villages::name_of(db, &customer)? };
+        let is_villager = extra.village.is_some() || near.is_some();
+        let usual =
+            if is_villager { OfflineAllowance::VILLAGE } else { OfflineAllowance::default() };
+        let village = Village {
+            near: near.map(|name| name.to_string()),
+            payments: payments.unwrap_or(usual.payments),
+            days: days.unwrap_or(usual.days),
+        };
         Ok(Extended { base: villages::set(db, &customer, &village)?, extra })
     })
     .await
 }
 
 /// Checks that an account's permitted number of offline payments or days offline is within
-/// `allowed`. It defaults to the minimum, which is what ordinary accounts get.
-fn check_range(what: &str, given: Option<u8>, allowed: RangeInclusive<u8>) -> Result<u8, Problem> {
+/// `allowed`.
+fn check_range(
+    what: &str,
+    given: Option<u8>,
+    allowed: RangeInclusive<u8>,
+) -> Result<Option<u8>, Problem> {
     let (least, most) = (allowed.start(), allowed.end());
     let wrong = || Problem::input(format!("{what}: give a number from {least} to {most}"));
-    Some(given.unwrap_or(*least)).filter(|it| allowed.contains(it)).ok_or_else(wrong)
+    given.map(|it| allowed.contains(&it).then_some(it).ok_or_else(wrong)).transpose()
 }
