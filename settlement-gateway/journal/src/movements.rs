@@ -38,6 +38,14 @@ pub struct Movement {
     pub other: Option<Account>,
 }
 
+impl Movement {
+    /// Whether this is a part of a late payment other than its last. It has the key of the
+    /// payment's settlement, but no `entry`.
+    pub fn is_instalment(&self) -> bool {
+        matches!(self.key, Key::Settle(_)) && self.entry.is_none()
+    }
+}
+
 /// A customer's balance changes within a time range.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct Period {
@@ -181,6 +189,7 @@ impl Movements {
                 let (event, at, key) = (event.number, event.at, event.cause(transaction));
                 let other = self.other(transaction, change);
                 let (entry, is_refund) = self.moved_by(&key);
+                let entry = entry.filter(|_| key == transaction.key());
                 let of = Movement { event, at, key, entry, is_refund, change, balance, other };
                 movements.push(of);
                 balance -= change;

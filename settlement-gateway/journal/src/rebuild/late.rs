@@ -58,8 +58,8 @@ impl Rebuild<'_, '_> {
         }
     }
 
-    /// Activates the format that the lost journal must have had.
-    fn require_debts_format(&mut self) {
+    /// Activates the format in which late payments are owed instead of rejected.
+    pub(super) fn require_debts_format(&mut self) {
         // Cannot fail: this release supports the format.
         let _raised = self.work.raise_format(DEBTS_FORMAT);
     }

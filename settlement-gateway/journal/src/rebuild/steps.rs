@@ -132,6 +132,10 @@ impl Rebuild<'_, '_> {
                 self.replay_entry(held, None);
                 self.work.bank.state.evict_finished();
             } else {
+                let is_new = self.work.entry(&held.entry.id()).is_none();
+                if is_new && kind == Kind::PAYMENT && in_time < self.until {
+                    self.require_debts_format();
+                }
                 self.rest.push(Item::Entry(held.entry.into_inner()).encode());
             }
         }

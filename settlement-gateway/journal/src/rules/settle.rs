@@ -8,7 +8,6 @@ use crate::intake::prepare::Decryption;
 use crate::output::Notification;
 use crate::rules::refund::Check;
 use crate::state::event::Change;
-use crate::state::told::RecoveredStatus;
 use crate::state::{EntryContent, EntryStatus};
 use crate::work::Work;
 use crate::work::reading::retained_content;
@@ -96,9 +95,7 @@ impl Work<'_> {
         if !known || bearer && header.kind != Kind::PAYMENT {
             return self.reject_by_header(id, Outcome::RejectedKind);
         }
-        let was_rejected =
-            self.recovered_status(&id, &header) == RecoveredStatus::Outcome(Outcome::RejectedLate);
-        if late && (was_rejected || !self.may_be_owed(&header)) {
+        if late && !self.may_be_owed(&header) {
             return self.reject_by_header(id, Outcome::RejectedLate);
         }
         if header.spent_total > limit {

@@ -101,6 +101,8 @@ impl Work<'_> {
 
     /// Pays the rest of a debt and settles its entry. Returns false if the account is short.
     pub(crate) fn settle_debt(&mut self, debt: &Debt) -> bool {
+        // A rebuild's loan stands for money that the account has already spent.
+        self.collect_debts();
         let Some(transaction) = self.last_payment(debt) else { return false };
         let (entry, paid) = (debt.entry, debt.amount);
         self.record(

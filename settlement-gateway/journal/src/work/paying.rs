@@ -19,11 +19,21 @@ impl Work<'_> {
             self.settle(id, header, opened);
         } else if self.may_be_covered_later(&header.author.key, header.serial) {
             self.contest(id);
-        } else if self.is_late(header) && self.may_be_owed(header) {
+        } else if self.is_late(header)
+            && self.may_be_owed(header)
+            && !self.was_paid_out(&id, header)
+        {
             self.pay_from_account(id);
         } else {
             self.decide_as(id, Outcome::RejectedUncovered);
         }
+    }
+
+    /// Whether a restore lost this settled entry, and staff have paid out what was earmarked for it.
+    fn was_paid_out(&self, id: &Hash, header: &Header) -> bool {
+        let grant = self.state().grant(&header.author.key, header.serial);
+        self.was_settled(id, header)
+            && grant.is_some_and(|it| self.reserve(&header.author.key, it) < it.missing)
     }
 
     pub(crate) fn settle(&mut self, id: Hash, header: &Header, opened: EntryContent) {

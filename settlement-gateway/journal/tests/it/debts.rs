@@ -259,6 +259,7 @@ fn rebuild_from_any_backup_restores_balances_and_debts() {
     world.operate(OperationKind::Withdraw(customer(2)), 58).unwrap();
     world.handle(Input::Bulletin).unwrap();
     assert_eq!(world.three(), [0, 2, 95]);
+    crate::released::keep(&world);
 
     let entries = made.iter().map(|it| it.item.clone());
     let items: Vec<_> = world.records.iter().map(Item::encode).chain(entries).collect();

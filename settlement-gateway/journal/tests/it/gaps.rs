@@ -39,6 +39,7 @@ fn stuck_wallet_regains_its_allowance_and_skipped_payments_still_settle() {
     let unsettled = world.checkpoint(&payer).unwrap().unsettled_before(11);
     assert_eq!((grant.first_sequence, u32::from(grant.unsettled_max) - unsettled), (0, 10));
     assert_eq!(grant.offline_cap(unsettled), amount(100));
+    crate::released::keep(&world);
 
     world.submit(&made.iter().map(|it| &it.item[..]).collect::<Vec<_>>());
     assert_eq!((world.held(2), positions(&world, &payer)), (50, (11, 11)));

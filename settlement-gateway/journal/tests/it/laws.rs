@@ -6,6 +6,7 @@ use crate::tally::Beside;
 use crate::world::*;
 use hundi_journal::account::{Account, CustomerId};
 use hundi_journal::bank::Profile;
+use hundi_journal::debt::{DEBTS_FORMAT, Debt, Decision};
 use hundi_journal::event::Change;
 use hundi_journal::input::{GrantTerms, Input, OperationKind};
 use hundi_journal::output::Verdict;
@@ -551,4 +552,52 @@ fn random_runs_keep_invariants_and_cover_every_scenario() {
     for name in WANTED.split(", ") {
         assert!(reached.get(name).is_some_and(|times| *times > 0), "never reached: {name}");
     }
+}
+
+#[test]
+#[ignore = "long: random runs"]
+fn random_late_payments_are_paid_once_or_owed() {
+    let config =
+        Config { cases: 60, max_shrink_iters: 0, failure_persistence: None, ..Config::default() };
+    let rng = TestRng::deterministic_rng(RngAlgorithm::ChaCha);
+    let instalments = RefCell::new(0);
+    let actions = prop::collection::vec(any::<Action>(), 80..140);
+    let result = TestRunner::new_with_rng(config, rng).run(&actions, |actions| {
+        let (mut run, mut reached, mut tally) = (Run::new(), Reached::new(), Beside::default());
+        run.world.handle(Input::RaiseFormat { version: DEBTS_FORMAT }).unwrap();
+        let (early, late) = actions.split_at(20);
+        early.iter().for_each(|action| run.act(*action, &mut reached));
+        run.world.tick_at(run.world.now + 8 * DAY);
+        (0..AUTHORS).for_each(|author| run.money(author, 0, true, 2));
+        for &(what, a, b, c, flag) in late {
+            // Small deposits keep the accounts short.
+            run.act((what, a, if what % 16 == 13 { b % 8 } else { b }, c, flag), &mut reached);
+            let held = run.world.bank.debts().find(|debt| debt.held.is_some() && a < 32).copied();
+            if let Some(debt) = held {
+                let decision = if flag { Decision::Charge } else { Decision::Deny };
+                run.world.handle(Input::Note(decision.fact(debt.entry, 1))).unwrap();
+            }
+            run.world.check();
+            tally.check(&run.world.events, &run.world.bank);
+            for debt in run.world.bank.debts().filter(|debt| debt.held.is_none()) {
+                assert_eq!(run.world.balance(Account::Customer(debt.debtor)), 0, "{debt:?}");
+            }
+        }
+        run.settle_down(&[], &mut reached);
+        (1..=4).for_each(|n| run.world.fund(customer(n), 10_000));
+        run.world.check();
+        assert!(run.world.bank.debts().all(|debt| debt.held.is_some()));
+        // Every honest payment that no clerk had to decide now counts like a timely one.
+        for known in run.known.iter_mut().filter(|it| it.author != CHEAT) {
+            let (bank, id) = (&run.world.bank, &known.made.id);
+            let is_for_staff = bank.debt(id).is_some() || bank.debt_decision(id).is_some();
+            known.in_time |= bank.entry(id).is_some() && !is_for_staff;
+        }
+        run.nobody_honest_lost(&mut reached);
+        let posted = run.world.events.iter().filter(|it| !it.transactions.is_empty());
+        *instalments.borrow_mut() += posted.filter_map(|it| Debt::of(&it.change)).count();
+        Ok(())
+    });
+    result.unwrap();
+    assert!(instalments.into_inner() > 30);
 }

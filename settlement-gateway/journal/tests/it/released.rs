@@ -1,6 +1,6 @@
 //! Backward compatibility: journals from older releases still replay to the same balances.
 
-use crate::world::{BANK, network};
+use crate::world::{BANK, World, network};
 use borsh::{BorshDeserialize, BorshSerialize};
 use hundi_journal::account::Account;
 use hundi_journal::bank::{Bank, Profile};
@@ -40,6 +40,16 @@ impl Journal {
             snapshot: bank.snapshot(),
         }
     }
+}
+
+/// If `KEEP` names a directory, adds the world's journal to the fixture there.
+pub fn keep(world: &World) {
+    let Some(dir) = std::env::var_os("KEEP") else { return };
+    let path = Path::new(&dir).join("journals");
+    let mut all: Vec<Journal> =
+        std::fs::read(&path).map_or_else(|_| Vec::new(), |it| borsh::from_slice(&it).unwrap());
+    all.push(Journal::of(&world.bank, Profile::default(), &world.events));
+    std::fs::write(path, borsh::to_vec(&all).unwrap()).unwrap();
 }
 
 /// All journals of all releases.

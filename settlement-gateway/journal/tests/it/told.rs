@@ -5,8 +5,9 @@ use crate::world::*;
 use hundi_journal::account::Account;
 use hundi_journal::audit::{Finding, audit};
 use hundi_journal::bank::{Bank, Profile};
+use hundi_journal::debt::DEBTS_FORMAT;
 use hundi_journal::event::{Change, Event};
-use hundi_journal::input::{Input, Keys};
+use hundi_journal::input::{Input, Keys, Operation, OperationKind};
 use hundi_journal::output::{RetryReason, Verdict};
 use hundi_ledger::id::Serial;
 use hundi_ledger::record::checkpoint::Outcome;
@@ -331,4 +332,31 @@ fn cleared_payment_stays_owed_to_other_bank_after_restore() {
     restored.submit(CLAIM_UNTIL, &[&made.item, &refusal]);
     assert_eq!(restored.outcome(&made), Some(Outcome::Settled));
     assert_eq!(restored.bank.books().balance(Account::DueTo(OTHER), inr()), 30);
+}
+
+#[test]
+fn payment_that_staff_paid_out_is_not_also_a_debt() {
+    let (mut world, payer, mut log, [payee, _], mut restored) = village(100);
+    let made = log.pay(&payer, &payee, 30);
+    world.submit_one(&made.item);
+    restored.meet(&world, &payer);
+    restored.handle(START, Input::RaiseFormat { version: DEBTS_FORMAT });
+    restored.handle(CLAIM_UNTIL, Input::Tick);
+    let kind = OperationKind::PayOut { author: payer.key(), serial: Serial(1), to: customer(2) };
+    let pay_out = Operation { kind, currency: inr(), amount: amount(30), reference: [9; 16] };
+    restored.handle(CLAIM_UNTIL, Input::Operate(pay_out));
+    restored.submit(CLAIM_UNTIL, &[&made.item]);
+    assert_eq!(restored.held([1, 2]), [70, 30]);
+}
+
+#[test]
+fn late_payment_lost_in_a_restore_settles_again() {
+    let (mut world, payer, mut log, [payee, _], _) = village(100);
+    world.handle(Input::RaiseFormat { version: DEBTS_FORMAT }).unwrap();
+    world.tick_at(CLAIM_UNTIL);
+    let (mut restored, made) = (Restored::of(&world), log.pay(&payer, &payee, 30));
+    world.submit_one(&made.item);
+    restored.meet(&world, &payer);
+    restored.submit(CLAIM_UNTIL + 20 * DAY, &[&made.item, &made.item]);
+    assert_eq!(restored.held([1, 2]), [70, 30]);
 }
