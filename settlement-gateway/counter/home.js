@@ -25,7 +25,7 @@ function Account({ account, name, isOnly, paysNothing, most, currency, balance_m
   const devices = useData(offline > 0 && "/v1/devices").data?.devices ?? [];
   const phones = devices.filter((it) => it.account === account && it.offline_minor > 0);
   const elsewhere = phones.reduce((rest, it) => rest - it.offline_minor, offline);
-  const debts = useData(`/v1/accounts/${account}`).data?.debts ?? [];
+  const { debts = [], late_owed_minor: owed, late_due_minor: due } = useData(`/v1/accounts/${account}`).data ?? {};
   const debt = ({ owed_minor: minor, created_at: at, step }) =>
     html`<p class="note doubt">${say("debt", { sum: money(minor, currency) })} ${step ? stepText(step) : say("debt-cash", { day: date(at) })}</p>`;
   const online = paysNothing && payable === balance ? "held" : "balance";
@@ -34,6 +34,7 @@ function Account({ account, name, isOnly, paysNothing, most, currency, balance_m
       ${payable < balance && most.day !== undefined && [fact("day-max", most.day), fact("left-today", most.today)]}${most.once < payable && fact("most", most.once)}
       ${phones.map((it) => fact("offline-on", it.offline_minor, { name: nameOf(it, devices) }))}
       ${elsewhere > 0 && fact("offline", elsewhere)}${pending > 0 && fact("pending", pending)}</dl>${debts.map(debt)}
+    ${owed && html`<p class="note doubt">${say("late-owed", { sum: money(owed, currency) })}</p>`}${due && html`<p class="note">${say("late-due", { sum: money(due, currency) })}</p>`}
     ${phones.some((it) => !it.frozen) && html`<a class="more" href="#/devices">${say("offline-recall")}</a>`}</section>`;
 }
 

@@ -4,6 +4,7 @@ import { html } from "/page/vendor/preact.js";
 import { at, to } from "/desk/address.js";
 import { Tier } from "/desk/currency-limits.js";
 import { useData } from "/desk/data.js";
+import { DebtLines } from "/desk/debts.js";
 import { isSum } from "/desk/fields.js";
 import { HolderName } from "/desk/holders.js";
 import { signalNames } from "/desk/integrity.js";
@@ -37,6 +38,7 @@ function shown(name, value, { currency, owner }) {
   if (name === "signals") return signalNames(value);
   if (name === "review") return html`<${Reviewed} id=${value} />`;
   if (name === "rail_case") return html`<${CaseLine} id=${value} />`;
+  if (name === "entries") return html`<${DebtLines} ids=${value} />`;
   if (name === "task") return html`<${RestoreTask} id=${value} />`;
   if (name === "last_event") return withLocalTimes(value);
   if (name === "tier") return html`<${Tier} tier=${value} currency=${owner?.currency} />`;

@@ -4,7 +4,7 @@ import { html } from "/page/vendor/preact.js";
 import { has, say } from "/desk/words.js";
 
 /** The marks of the wallet, so that staff and caller speak of the same. */
-const MARKS = { settled: ["●●●", "sure"], submitted: ["◔", "wait"], header_only: ["◔", "wait"], contested: ["!", "wait"], provisional: ["!", "wait"], held: ["◔", "wait"] };
+const MARKS = { settled: ["●●●", "sure"], submitted: ["◔", "wait"], header_only: ["◔", "wait"], contested: ["!", "wait"], provisional: ["!", "wait"], held: ["◔", "wait"], owed: ["!", "wait"], owed_held: ["!", "wait"] };
 
 /** Whether a review decides it. */
 export const isReviewed = (standing) => standing === "contested" || standing === "provisional";

@@ -42,6 +42,7 @@ export function useTasks(me) {
   const limits = useData(at(["limits"], { limit: MOST }), EVERY_MS);
   const reviews = useData(at(["cases"]), EVERY_MS);
   const looked = useData(at(["reviews"]), EVERY_MS).data?.reviews;
+  const debts = useData(at(["debts"], { status: "held", limit: MOST }), EVERY_MS).data?.debts;
   const closed = useData(at(["closed-accounts"]), EVERY_MS).data?.accounts;
   const unseen = useData(at(["deeds"], { unseen: true }), EVERY_MS).data?.deeds;
   const calls = useData(at(["calls"]), EVERY_MS).data?.calls;
@@ -65,6 +66,7 @@ export function useTasks(me) {
     { name: "limits", screen: "limits", href: to(["limits"]), count: limits.data?.limits.filter(asks).length },
     { name: "reviews", screen: "reviews", href: to(["reviews"]), count: reviews.data?.cases.filter(isDue).length },
     { name: "held", screen: "reviews", href: to(["reviews"]), count: looked?.filter((it) => it.matter === "held").length },
+    { name: "debts", screen: "reviews", href: to(["reviews"]), count: debts?.length },
     { name: "marks", screen: "reviews", href: to(["reviews"]), count: looked?.filter((it) => it.matter !== "held").length },
     { name: "parked", screen: "programs", href: to(["programs"]), count: hooks.filter((it) => !it.account && it.failing && !it.failing.next_try).length },
     { name: "closed", screen: "customers", href: to(["customers", closed?.[0]?.account ?? ""]), count: closed?.length },

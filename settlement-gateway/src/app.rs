@@ -47,6 +47,7 @@ use crate::telemetry::health::{Monitor, Phase, Queue};
 use crate::telemetry::write_probe;
 use futures::future::BoxFuture;
 use hundi_journal::bank::HandleError;
+use hundi_journal::debt::LATE_SECONDS;
 use hundi_journal::input::Input;
 use hundi_journal::operation::InstallError;
 use hundi_node::daemon::{self, Listener, StoreFailed};
@@ -153,8 +154,17 @@ async fn initialise(
     clock: Clock,
     options: Options,
 ) -> Result<Application, BuildError> {
-    let Options { android, penalty, webhooks, mut rails, full_sync, mirror, unthrottled, limits } =
-        options;
+    let Options {
+        android,
+        penalty,
+        late_seconds,
+        webhooks,
+        mut rails,
+        full_sync,
+        mirror,
+        unthrottled,
+        limits,
+    } = options;
     let clock = clock.guarded();
     let Config {
         home, access, store, listen, api, monitoring, mdns, reach, peers, bluetooth, ..
@@ -246,6 +256,7 @@ async fn initialise(
     let sealing = keys.sealing.first().map(|secret| secret.public());
     let publishing = Queue::from_channel("publish", &publish);
     loaded_bank.0.set_penalty(penalty);
+    loaded_bank.0.set_late_seconds(late_seconds.unwrap_or(LATE_SECONDS));
     let (bank, bank_task) = task::start_monitored(
         loaded_bank,
         Arc::clone(&keys),

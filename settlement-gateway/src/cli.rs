@@ -6,6 +6,7 @@ mod books;
 mod cases;
 mod clearings;
 mod clock;
+mod debts;
 mod events;
 mod grants;
 mod holds;
@@ -201,6 +202,8 @@ enum Command {
     /// Review double-spending cases.
     #[command(subcommand)]
     Case(cases::CaseCommand),
+    /// List unpaid late offline payments, and decide the held ones.
+    Debts(debts::DebtsCommand),
     /// Clear and settle with other banks and shards.
     #[command(subcommand)]
     Clearing(clearings::ClearingCommand),
@@ -366,6 +369,7 @@ fn with_client(client: &Client, command: Command) -> Result<Report, Failure> {
         }
         Command::Payment { id } => payment::show(client, &id),
         Command::Case(command) => cases::execute(client, command),
+        Command::Debts(command) => debts::execute(client, command),
         Command::Clearing(command) => clearings::execute(client, command),
         Command::Records { file } => books::records(client, &file),
         Command::Submit { file } => books::submit(client, &file),

@@ -78,6 +78,8 @@ pub struct Options {
     /// For new spending grants: how unsettled payments reduce the largest offline payment that
     /// payees accept.
     pub penalty: Penalty,
+    /// How long after a claim deadline payments settle without staff, if not the journal's default.
+    pub(crate) late_seconds: Option<u64>,
     /// Certificate authorities that webhook requests trust, and internal networks that they may
     /// reach.
     pub webhooks: webhooks::Webhooks,

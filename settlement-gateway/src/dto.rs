@@ -17,6 +17,7 @@ pub mod complaints;
 pub mod crashes;
 pub mod customer_details;
 pub mod days;
+pub mod debts;
 pub mod entries;
 pub mod events;
 pub(crate) mod extended;

@@ -3,6 +3,7 @@
 import { html } from "/page/vendor/preact.js";
 import { at, to } from "/desk/address.js";
 import { useData } from "/desk/data.js";
+import { DecideDebt, debtState } from "/desk/debts.js";
 import { Customer, useOwner } from "/desk/owner.js";
 import { Do, Exact, Facts, Moment, Title, given } from "/desk/parts.js";
 import { OnPhones } from "/desk/phones.js";
@@ -62,18 +63,20 @@ function Signed({ place }) {
   const device = sender.data;
   const payer = useOwner({ account: device?.account }).data;
   const payee = useOwner({ author: entry?.payee });
+  const isContested = entry?.standing === "contested";
+  const debt = useData(isContested ? at(["debts", id]) : null, EVERY_MS);
   // Whoever is answered at once is answered right.
-  const isKnown = payer && (!entry.payee || payee.data || payee.isStranger);
+  const isKnown = payer && (!entry.payee || payee.data || payee.isStranger) && (!isContested || debt.data || debt.problem);
   const sum = entry && device && money(entry.sum_minor, device.currency);
   return html`<${Title} text=${sum ? say("payment-of", { sum }) : say("payment")} />
-    ${given(asked, () => given(sender, () => isKnown && html`<${Answer} entry=${entry} device=${device} payer=${payer} payee=${payee.data} caller=${place.query.caller} />`))}`;
+    ${given(asked, () => given(sender, () => isKnown && html`<${Answer} entry=${entry} debt=${isContested && debt.data} device=${device} payer=${payer} payee=${payee.data} caller=${place.query.caller} />`))}`;
 }
 
-function Answer({ entry, device, payer, payee, caller }) {
-  const { standing } = entry;
+function Answer({ entry, debt, device, payer, payee, caller }) {
+  const standing = debt ? (debt.hold_reason ? "owed_held" : "owed") : entry.standing;
   const until = device.grants.find(({ serial }) => serial === entry.serial)?.claim_until;
   const names = { payer: payer?.name ?? say("the-payer"), payee: payee?.name ?? say("the-payee") };
-  const parts = { ...names, day: until ? weekday(dateOf(until)) : say("end-of-claims"), last: until ? weekday(dateOf(until + RECEIPTS_S)) : say("end-of-claims") };
+  const parts = { ...names, unpaid: debt && money(debt.owed_minor, debt.currency), why: debt && debtState(debt), day: until ? weekday(dateOf(until)) : say("end-of-claims"), last: until ? weekday(dateOf(until + RECEIPTS_S)) : say("end-of-claims") };
   const isAway = standing === "settled" && !payee;
   // The bank had paid before it heard that the payee's phone has refused it.
   const isOdd = entry.refused && standing === "settled";
@@ -86,8 +89,9 @@ function Answer({ entry, device, payer, payee, caller }) {
   return html`<p class="where"><${Standing} of=${standing} /></p>
     <p class="lead">${told("where", case_, parts)}</p>
     <div class="pair">${isPayee ? cards.reverse() : cards}</div>
-    <${OnPhones} entry=${entry} />
+    ${!debt && html`<${OnPhones} entry=${entry} />`}
     <section class="card"><h2>${say("comes-next")}</h2><p>${told("next", case_, parts)}</p>
+      ${debt && html`<${DecideDebt} of=${debt} />`}
       ${isReviewed(standing) && html`<p><${Do} href=${to(["reviews", entry.author])}>${say("the-review")}</${Do}></p>`}
       ${isOdd && payer && payee && html`<p><${Do} href=${to(["do", "transfer"], { account: payee.account })}>${say("deed-transfer")}</${Do}></p>`}</section>
     <${Facts} of=${[

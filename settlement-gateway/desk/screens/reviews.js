@@ -3,6 +3,7 @@
 import { html } from "/page/vendor/preact.js";
 import { at, to } from "/desk/address.js";
 import { useData } from "/desk/data.js";
+import { DebtList } from "/desk/debts.js";
 import { Moment, Title, given, short } from "/desk/parts.js";
 import { ReviewList } from "/desk/risk.js";
 import { Table } from "/desk/table.js";
@@ -24,7 +25,7 @@ const BEHIND_S = 600;
 
 export const BankTime = () => now() - bankTime() > BEHIND_S && html`<p class="note">${say("bank-time")} <b><${Moment} at=${bankTime()} /></b>. ${say("bank-time-why")}</p>`;
 
-export function Reviews() {
+export function Reviews({ place }) {
   const asked = useData(at(["cases"]), EVERY_MS);
   // What can be closed comes first, what is closed last.
   const rank = (it) => (isDue(it) ? 0 : it.closed ? 2 : 1);
@@ -37,5 +38,6 @@ export function Reviews() {
     <h2>${say("payment-reviews")}</h2><${ReviewList} />
     <h2>${say("device-reviews")}</h2><p class="soft">${say("about-reviews")}</p><${BankTime} />
     ${given(asked, ({ cases }) => html`<${Table} label=${say("screen-reviews")} rows=${[...cases].sort((a, b) => rank(a) - rank(b) || b.opened - a.opened)} columns=${columns}
-      href=${(it) => to(["reviews", it.author])} empty=${say("no-reviews")} />`)}`;
+      href=${(it) => to(["reviews", it.author])} empty=${say("no-reviews")} />`)}
+    <${DebtList} place=${place} />`;
 }

@@ -5,7 +5,7 @@
 //! It is stored in the customer database alone, and is never journalled or published.
 
 use super::handle::{AskBankError, BankHandle};
-use crate::base::{delegate_mark, terminal_key};
+use crate::base::terminal_key;
 use crate::storage::db::{Database, cards};
 use crate::storage::journal::{JournalStore, StoreError};
 use hundi_journal::account::CustomerId;
@@ -58,7 +58,7 @@ impl Device {
             account: author.customer,
             grant: author.grants.values().next()?.grant.clone(),
             is_terminal: terminal_key::is_terminal(bank, key),
-            is_delegate: delegate_mark::is_marked(bank, key),
+            is_delegate: bank.is_delegate(key),
         })
     }
 }

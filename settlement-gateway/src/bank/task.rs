@@ -290,9 +290,10 @@ impl BankThread {
             match loaded.and_then(|it| Ok((Mark::read(&*self.journal, it.0.events())?, it))) {
                 Ok((last, (bank, tally))) => {
                     tracing::warn!(events = bank.events(), "the journal is available again");
-                    let penalty = self.bank.penalty();
+                    let (penalty, late_seconds) = (self.bank.penalty(), self.bank.late_seconds());
                     self.bank = bank;
                     self.bank.set_penalty(penalty);
+                    self.bank.set_late_seconds(late_seconds);
                     self.monitor.reloads.fetch_add(1, Ordering::SeqCst);
                     self.monitor.reset(tally, &self.bank);
                     (self.publish)(Publication::Reloaded(last));

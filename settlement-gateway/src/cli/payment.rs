@@ -42,6 +42,11 @@ pub(super) fn show(client: &Client, id: &str) -> Result<Report, Failure> {
     if let Some(refunded) = entry.refunded_minor.filter(|minor| *minor > 0) {
         shown += &format!("returned {}\n", show_money(refunded, currency));
     }
+    if entry.standing == "contested"
+        && let Ok(debt) = client.get(&format!("/v1/debts/{id}"))
+    {
+        shown += &format!("late     {}\n", super::debts::format_status(&debt));
+    }
     if entry.refused {
         shown += "the payee's phone has refused it\n";
         if let Some(message) = entry.verdict.as_deref().and_then(wallet_refusal_text) {

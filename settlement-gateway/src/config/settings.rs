@@ -22,6 +22,7 @@ use super::{BackOffice, Config, PublicListener};
 use crate::keys::Access;
 use crate::storage::journal::JournalLocation;
 use crate::storage::journal::postgres::{self, Address};
+use hundi_journal::debt::LATE_SECONDS;
 use hundi_journal::renewal::Penalty;
 use hundi_node::daemon::Bluetooth;
 use hundi_node::engine::control::FullSync;
@@ -73,6 +74,7 @@ pub struct Settings {
     android_app: Option<PathBuf>,
     integrity: IntegrityPolicy,
     penalty: Penalty,
+    late_seconds: u64,
     webhooks: Webhooks,
     rails_file: Option<PathBuf>,
     compat: Vec<(CompatApi, SocketAddr)>,
@@ -113,6 +115,7 @@ impl Default for Settings {
             public_page: None,
             android_app: None,
             penalty: Penalty::default(),
+            late_seconds: LATE_SECONDS,
             webhooks: Webhooks::default(),
             rails_file: None,
             integrity: IntegrityPolicy::default(),
@@ -281,6 +284,7 @@ impl Settings {
         Ok(Options {
             android: self.android()?,
             penalty: self.penalty,
+            late_seconds: Some(self.late_seconds),
             webhooks: self.webhooks.clone(),
             rails: Rails::default(),
             full_sync: self.full_sync,

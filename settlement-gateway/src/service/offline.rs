@@ -7,6 +7,7 @@ pub(crate) mod exposure;
 pub(crate) mod grants;
 pub(crate) mod imports;
 pub(crate) mod integrity;
+pub(crate) mod late_payments;
 pub(crate) mod limits;
 pub(crate) mod online_floor;
 pub(crate) mod recalls;

@@ -39,6 +39,7 @@ mod integrity;
 mod interbank;
 mod keys;
 mod kill;
+mod late_payments;
 mod limits;
 mod memory;
 mod mesh;

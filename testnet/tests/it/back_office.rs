@@ -2,6 +2,7 @@
 //! with maker-checker approval, closing a month, and the forms that match CLI commands.
 
 mod interbank;
+mod late_payments;
 mod operations;
 mod rails;
 mod risk;

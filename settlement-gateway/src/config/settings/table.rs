@@ -360,6 +360,14 @@ pub const KEYS: [Key; 44] = [
 
 pub(super) const MORE_KEYS: &[Key] = &[
     Key {
+        name: "late_payment_days",
+        allowed: "90 to 3650",
+        set: |it, text| {
+            let days = text.parse::<u64>().ok().filter(|days| (90..=3_650).contains(days));
+            days.map(|days| it.late_seconds = days * 86_400)
+        },
+    },
+    Key {
         name: "mirror",
         allowed: "none, or the absolute path of a file on another disk",
         set: |it, text| {

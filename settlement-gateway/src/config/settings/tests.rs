@@ -33,6 +33,7 @@ fn example_file_lists_every_setting_with_its_default() {
             "compat" => "payapp",
             "integrity_warn" | "integrity_restrict" => "emulator, root",
             "full_sync" => "listed",
+            "late_payment_days" => "365",
             "mirror" => "/mnt/second/mirror",
             "mdns" => "false",
             "profile" => "demo",

@@ -5,7 +5,6 @@
 //! and for the funds still reserved for the previous phone.
 
 use super::{PublicListener, PublicState};
-use crate::base::delegate_mark;
 use crate::base::error_code::ErrorCode;
 use crate::dto::kill_switches::Switch;
 use crate::dto::risk::LimitResponse;
@@ -94,8 +93,8 @@ async fn authenticate_enrolled(
     let stored = public.app.bank.ask(move |bank| {
         // Query the database for a delegate key only if the journal cannot show that this is the
         // owner's device, as when a rebuild lost the enrolment grant.
-        let is_owners = bank.grant(&author.key, Serial::ENROLMENT).is_some()
-            && !delegate_mark::is_marked(bank, &author.key);
+        let is_owners =
+            bank.grant(&author.key, Serial::ENROLMENT).is_some() && !bank.is_delegate(&author.key);
         (bank.authors().get(&author.key).map(|it| (it.customer, it.freeze.is_some())), is_owners)
     });
     let (stored, is_owners) = stored.await?;
@@ -445,6 +444,13 @@ async fn account_response(
     }
     if pending_minor > 0 {
         response["interbank_pending_minor"] = json!(pending_minor);
+    }
+    let late = debts::late_totals(app, customer).await?;
+    if let Some(minor) = late.late_owed_minor {
+        response["late_owed_minor"] = json!(minor);
+    }
+    if let Some(minor) = late.late_due_minor {
+        response["late_due_minor"] = json!(minor);
     }
     if !owed.is_empty() {
         response["debts"] = json!(owed);

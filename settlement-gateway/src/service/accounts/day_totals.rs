@@ -15,6 +15,7 @@ use crate::service::posting::lookup;
 use crate::service::safety::recovery_records::Fact;
 use crate::storage::db::external::bookings::Booking;
 use hundi_journal::account::{Account, CustomerId};
+use hundi_journal::debt::Debt;
 use hundi_journal::event::{Change, Event};
 use hundi_journal::hold::EscrowId;
 use hundi_journal::input::is_part;
@@ -150,7 +151,11 @@ impl Totals {
         };
         let is_own =
             |it: &Account| matches!(it, Account::Reserve(author, _) if Some(*author) == payee);
-        posted(event, Key::Settle(*entry)).is_some_and(|settled| debits(settled, is_own) > 0)
+        posted(event, Key::Settle(*entry)).is_some_and(|settled| {
+            // A late recall finds its money in the account already.
+            let is_late = matches!(settled.postings(), [from, to] if from.account == to.account);
+            is_late || debits(settled, is_own) > 0
+        })
     }
 
     /// Reclassifies payments that the payee refused on the day of settlement as rejected. Earlier
@@ -219,12 +224,17 @@ fn add_transaction(
     change: &Change,
 ) -> Option<u64> {
     match transaction.key() {
+        // A late payment counts once and in full, when its last instalment settles it.
+        _ if Debt::of(change).is_some() => {}
         Key::Settle(_) if is_refund(change) => {
             figures.refunds += 1;
             figures.refunded_minor += debits(transaction, |it| matches!(it, Account::Reserve(..)));
         }
         Key::Settle(_) => {
-            let paid = debits(transaction, |it| matches!(it, Account::Reserve(..)));
+            let paid = match change {
+                Change::Decided { paid, .. } => paid.minor(),
+                _ => debits(transaction, |it| matches!(it, Account::Reserve(..))),
+            };
             figures.payments += 1;
             figures.paid_minor += paid;
             return Some(paid);

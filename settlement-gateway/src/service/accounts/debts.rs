@@ -1,15 +1,18 @@
 //! The debts that the bank collects as money arrives: from cash corrections, and from external
 //! payments that were undone. `cash_debts` and `external::books::receivables` collect them.
+//! Totals also include late offline payments, which the journal collects for their payees.
 
 use super::cash_debts;
 use super::trial_balance::available_balance;
 use crate::dto::bookings::Debt;
+use crate::dto::debts::LateTotals;
 use crate::service::Service;
 use crate::service::error::Problem;
 use crate::service::safety::projection;
 use crate::storage::db::external::bookings::{PaymentStep, RECEIVABLES, debtor_key};
 use crate::storage::db::external::step_lines;
 use hundi_journal::account::{Account, CustomerId};
+use hundi_journal::debt::{Debt as PaymentDebt, HoldReason};
 use hundi_ledger::money::Currency;
 use hundi_node::money::show;
 use std::collections::BTreeMap;
@@ -45,8 +48,32 @@ pub(crate) async fn list(app: &Service, account: CustomerId) -> Result<Vec<Debt>
     Ok(all)
 }
 
-/// Returns what an account owes, in minor units.
+/// Returns what an account owes the bank and its payees, in minor units.
 pub(crate) async fn owed_minor(app: &Service, account: CustomerId) -> Result<u64, Problem> {
+    let late = late_totals(app, account).await?.late_owed_minor.unwrap_or(0);
+    Ok(owed_to_bank(app, account).await?.saturating_add(late))
+}
+
+pub(crate) async fn late_totals(app: &Service, account: CustomerId) -> Result<LateTotals, Problem> {
+    let totals = app.bank.ask(move |bank| LateTotals {
+        late_owed_minor: bank
+            .debts_of(account)
+            .filter_map(owed_by_payer)
+            .reduce(u64::saturating_add),
+        late_due_minor: bank
+            .debts_to(account)
+            .map(|it| it.unpaid().minor())
+            .reduce(u64::saturating_add),
+    });
+    Ok(totals.await?)
+}
+
+/// A lost phone's payment may be a thief's, so it counts only once staff have charged it.
+fn owed_by_payer(debt: &PaymentDebt) -> Option<u64> {
+    (debt.held != Some(HoldReason::Blocked)).then(|| debt.outstanding().minor())
+}
+
+async fn owed_to_bank(app: &Service, account: CustomerId) -> Result<u64, Problem> {
     Ok(list(app, account).await?.iter().map(|it| it.owed_minor).fold(0, u64::saturating_add))
 }
 
@@ -58,7 +85,7 @@ pub(crate) async fn check_covered(
     (currency, minor): (Currency, u64),
 ) -> Result<(), Problem> {
     projection::catch_up(app).await?;
-    let owed = owed_minor(app, account).await?;
+    let owed = owed_to_bank(app, account).await?;
     if owed == 0 {
         return Ok(());
     }
@@ -85,10 +112,17 @@ pub(crate) async fn is_debtor(app: &Service, account: CustomerId) -> Result<bool
 pub(crate) async fn totals(app: &Service) -> Result<BTreeMap<String, u64>, Problem> {
     let external = app.with_db(|db| RECEIVABLES.all(db)).await?;
     let cash = cash_debts::outstanding(app, None).await?;
+    let late = app.bank.ask(|bank| {
+        Vec::from_iter(
+            bank.debts().filter_map(|it| Some((it.debtor.to_string(), owed_by_payer(it)?))),
+        )
+    });
+    let late = late.await?;
     let steps = external.into_iter().filter_map(|it| it.step);
     let all = steps
         .map(|it| (CustomerId(it.account).to_string(), it.after.owed_minor))
-        .chain(cash.into_iter().map(|it| (it.cash.account, it.owed_minor)));
+        .chain(cash.into_iter().map(|it| (it.cash.account, it.owed_minor)))
+        .chain(late);
     let mut totals = BTreeMap::<String, u64>::new();
     for (account, owed_minor) in all {
         let total = totals.entry(account).or_default();

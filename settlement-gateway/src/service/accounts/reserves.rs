@@ -2,7 +2,6 @@
 //! `funds` errors.
 
 use super::trial_balance::available_balance;
-use crate::base::delegate_mark;
 use crate::dto::integrations::ApiScope::Read;
 use crate::service::Service;
 use crate::service::access::Access;
@@ -87,7 +86,7 @@ impl Whereabouts {
         for &key in bank.customers().get(&account).into_iter().flat_map(|it| &it.authors) {
             let Some((minor, back_by)) = total(&of_device(bank, key)) else { continue };
             found.offline_minor = found.offline_minor.saturating_add(minor);
-            if delegate_mark::is_marked(bank, &key) {
+            if bank.is_delegate(&key) {
                 found.delegated_minor = found.delegated_minor.saturating_add(minor);
                 continue;
             }

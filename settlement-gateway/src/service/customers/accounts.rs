@@ -1,6 +1,7 @@
 //! Account balances and payment history in the customer API.
 
 use crate::dto::bookings::Debt;
+use crate::dto::debts::LateTotals;
 use crate::dto::extended::Extended;
 use crate::dto::integrations::ApiScope::Read;
 use crate::service::Service;
@@ -47,15 +48,21 @@ struct Status {
     #[serde(skip_serializing_if = "Vec::is_empty")]
     #[schema(required = false)]
     debts: Vec<Debt>,
+    #[serde(flatten)]
+    late: LateTotals,
 }
 
 async fn show(Call { app, by: me, at, .. }: Call) -> Result<Extended<Account, Status>, Problem> {
     let closed = me.closed.iter().find(|(it, _)| account_ref::names(&at, *it));
     let account = closed.map_or_else(|| me.account(Some(&at)), Ok)?.clone();
     let debts = debts::list(&app, account.0).await?;
+    let late = debts::late_totals(&app, account.0).await?;
     let base = render(&app, vec![account]).await?.pop();
     let base = base.ok_or_else(|| Problem::internal("the account was not rendered"))?;
-    Ok(Extended { base, extra: Status { status: closed.map_or("open", |_| "closed"), debts } })
+    Ok(Extended {
+        base,
+        extra: Status { status: closed.map_or("open", |_| "closed"), debts, late },
+    })
 }
 
 async fn payments(

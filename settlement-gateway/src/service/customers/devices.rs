@@ -2,7 +2,6 @@
 //! money, and freezing a lost one from any browser.
 
 use super::corrections;
-use crate::base::delegate_mark;
 use crate::base::error_code::ErrorCode;
 use crate::base::terminal_key;
 use crate::dto::integrations::ApiScope::{Read, Refund};
@@ -173,7 +172,7 @@ pub(crate) fn account_devices(
     let keys = bank.customers().get(&customer).map(|held| held.authors.iter());
     let device = |key: &PublicKey| {
         let author = AuthorId { bank: bank.number(), key: *key };
-        let known = bank.authors().get(key).filter(|_| !delegate_mark::is_marked(bank, key))?;
+        let known = bank.authors().get(key).filter(|_| !bank.is_delegate(key))?;
         let frozen = known.freeze.is_some();
         let reserved = |serial| available_balance(bank, Account::Reserve(author, serial), currency);
         let open = known.grants.iter().filter(|(serial, _)| reserved(**serial) > 0);

@@ -86,7 +86,10 @@ async fn show_case(app: &Service, author: AuthorId) -> Result<CaseDetails, Probl
 }
 
 /// Looks up the account holder's name.
-fn name_of(db: &dyn Database, account: Option<&str>) -> Result<Option<String>, StoreError> {
+pub(super) fn name_of(
+    db: &dyn Database,
+    account: Option<&str>,
+) -> Result<Option<String>, StoreError> {
     let customer = account.and_then(|account| account.parse().ok());
     let row = customer.map(|customer| db.account(&customer)).transpose()?;
     Ok(row.flatten().map(|row| row.name))
@@ -149,7 +152,9 @@ fn render(bank: &Bank, author: &AuthorId) -> Option<CaseDetails> {
     let places = device.index.iter().filter(|((class, _), _)| *class == Class::Money);
     let open = bank.open_entries();
     let entries = places.flat_map(|(_, ids)| ids).filter_map(|id| Some((id, open.get(id)?)));
-    let under = entries.filter(|(_, entry)| {
+    // Late payments are decided as debts, not by the review.
+    let timely = entries.filter(|(id, _)| bank.debt(id).is_none());
+    let under = timely.filter(|(_, entry)| {
         let is_open =
             matches!(entry.standing, EntryStatus::Contested | EntryStatus::Provisional { .. });
         is_open || case.lowest.contains_key(&entry.claim.serial)

@@ -5,7 +5,6 @@
 use super::online_floor::OnlineFloor;
 use super::renewal::build_renewal;
 use super::{cards, integrity};
-use crate::base::delegate_mark;
 use crate::base::display_name::via_name;
 use crate::base::error_code::ErrorCode;
 use crate::base::id::MandateId;
@@ -116,9 +115,9 @@ pub(crate) async fn intercept(
     floor: OnlineFloor,
 ) -> Result<Option<Input>, Problem> {
     let Input::Renew { author: key, standing, .. } = renewal else { return Ok(Some(renewal)) };
-    let device = app.bank.ask(move |bank| {
-        Some((bank.authors().get(&key)?.customer, delegate_mark::is_marked(bank, &key)))
-    });
+    let device = app
+        .bank
+        .ask(move |bank| Some((bank.authors().get(&key)?.customer, bank.is_delegate(&key))));
     let Some((account, is_marked)) = device.await?.filter(|_| !standing.limit.is_zero()) else {
         return Ok(Some(renewal));
     };
@@ -256,7 +255,7 @@ pub(super) async fn check_no_guardian(app: &Service, account: CustomerId) -> Res
 
 /// Fails if the key belongs to a delegate rather than to one of the account owner's own devices.
 pub(crate) async fn check_not_delegate_key(app: &Service, key: PublicKey) -> Result<(), Problem> {
-    if app.bank.ask(move |bank| delegate_mark::is_marked(bank, &key)).await?
+    if app.bank.ask(move |bank| bank.is_delegate(&key)).await?
         || app.with_db(move |db| KEYS.get(db, &key.0)).await?.is_some()
     {
         let detail = "a delegate's key can only pay offline, within the limit of its delegation: use another device";

@@ -138,6 +138,15 @@ impl MovementSnapshot {
                 // The payee rejected the payment, so it has no net effect on either account.
                 return None;
             }
+            let is_debit = matches!(moved.key, Key::Settle(_)) && moved.change < 0;
+            if is_own
+                && is_debit
+                && matches!(entry.opened, Some(EntryContent::Payment { .. }))
+                && !entry.paid.is_zero()
+            {
+                // A late payment is debited from the account, and is already listed above.
+                return None;
+            }
             let payee = entry.opened.map(|opened| opened.payee());
             let other = if is_own { payee } else { Some(author) };
             Some((

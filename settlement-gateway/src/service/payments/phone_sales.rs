@@ -4,7 +4,6 @@
 //! reusable codes that were paid online, only the database does.
 
 use super::payment_codes;
-use crate::base::delegate_mark;
 use crate::base::payment_id::PaymentId;
 use crate::base::terminal_key;
 use crate::dto::payments::Payment as ListedPayment;
@@ -29,9 +28,7 @@ const CODE_PHONES: Collection<[u8; 32]> = Collection::of("reusable code phone");
 /// Returns an account's phones, and whether each is frozen.
 pub(crate) fn phones(bank: &Bank, account: CustomerId) -> BTreeMap<PublicKey, bool> {
     let keys = bank.customers().get(&account).into_iter().flat_map(|it| &it.authors);
-    let own = keys.filter(|key| {
-        !delegate_mark::is_marked(bank, key) && !terminal_key::is_terminal(bank, key)
-    });
+    let own = keys.filter(|key| !bank.is_delegate(key) && !terminal_key::is_terminal(bank, key));
     own.filter_map(|key| Some((*key, bank.authors().get(key)?.freeze.is_some()))).collect()
 }
 

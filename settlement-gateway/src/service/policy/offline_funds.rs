@@ -2,7 +2,6 @@
 //! devices. It counts towards their daily spending cap before it is spent.
 
 use super::offline_review;
-use crate::base::delegate_mark;
 use crate::base::terminal_key;
 use crate::service::Service;
 use crate::service::error::Problem;
@@ -108,7 +107,7 @@ pub(crate) fn unspent(author: &Author, at: u64) -> u64 {
 /// checkout terminals.
 pub(crate) fn own_devices(bank: &Bank, accounts: &[CustomerId]) -> Vec<PublicKey> {
     let keys = accounts.iter().filter_map(|it| bank.customers().get(it)).flat_map(|it| &it.authors);
-    keys.filter(|key| !delegate_mark::is_marked(bank, key) && !terminal_key::is_terminal(bank, key))
+    keys.filter(|key| !bank.is_delegate(key) && !terminal_key::is_terminal(bank, key))
         .copied()
         .collect()
 }

@@ -171,7 +171,11 @@ fn render(
         refund_of: names.returned(movement).unwrap_or_default(),
         change_minor: saturating_i64(movement.change),
         balance_minor: saturating_i64(movement.balance),
-        id: id(&movement.key),
+        id: match movement.is_instalment() {
+            // Accounting software drops lines with duplicate IDs.
+            true => format!("{:.16}-{}", id(&movement.key), movement.event),
+            false => id(&movement.key),
+        },
     };
     let lines: Vec<Line> = period.movements.iter().map(line).collect();
     let mut days: Vec<Day> = Vec::new();

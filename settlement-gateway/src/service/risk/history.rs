@@ -3,7 +3,6 @@
 //! Live screening loads one account's recent history; backtests load all accounts. Both interpret
 //! events with the same code, so a backtest matches live behaviour.
 
-use crate::base::delegate_mark;
 use crate::base::terminal_key;
 use crate::dto::risk::{ReviewCause, State};
 use crate::service::Service;
@@ -156,10 +155,8 @@ fn devices(bank: &Bank, account: &CustomerId, now: u64) -> Vec<(PublicKey, Devic
     let device = |key: &PublicKey| {
         // Skip delegates' keys: they change with each delegation, and say nothing about the account
         // owner's risk.
-        let author = bank
-            .authors()
-            .get(key)
-            .filter(|it| it.proof.is_some() || !delegate_mark::is_marked(bank, key))?;
+        let author =
+            bank.authors().get(key).filter(|it| it.proof.is_some() || !bank.is_delegate(key))?;
         // Enrolments have no timestamp, only the number of a fixed-length period (epoch). Use the
         // start of that period.
         let Definition { start, epoch_seconds, .. } = *bank.network().definition();

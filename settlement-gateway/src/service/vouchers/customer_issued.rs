@@ -5,7 +5,6 @@ use super::{
     cancel, codes, draft, find_issued, find_sheet, missing, redeem, sheet_response,
     sheet_responses, sheets_of_owner,
 };
-use crate::base::delegate_mark;
 use crate::base::error_code::ErrorCode;
 use crate::dto::integrations::ApiScope::{PayOut, Read, TakePayments};
 use crate::dto::vouchers::{MakeVoucher, Sheet as SheetResponse, Sheets, State};
@@ -104,7 +103,7 @@ async fn issue(
     let is_own = move |bank: &hundi_journal::bank::Bank| {
         bound_to.is_none_or(|key| {
             bank.authors().get(&key).is_some_and(|it| it.customer == from && it.freeze.is_none())
-                && !delegate_mark::is_marked(bank, &key)
+                && !bank.is_delegate(&key)
         })
     };
     if !app.bank.ask(is_own).await? {

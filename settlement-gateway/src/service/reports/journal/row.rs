@@ -272,7 +272,7 @@ fn booking_kind(booking: &Booking, sides: &[Side]) -> Kind {
 }
 
 fn kind(event: &Event, transaction: &Transaction, sides: &[Side], is_by_staff: bool) -> Kind {
-    let reference = match transaction.key() {
+    let reference = match event.cause(transaction) {
         Key::Settle(_)
             if matches!(event.change, Change::Paid { opened: EntryContent::Refund { .. }, .. }) =>
         {

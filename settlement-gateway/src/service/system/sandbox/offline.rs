@@ -160,6 +160,8 @@ async fn sign(
         TestOutcome::OfflineDoubleSpend => (DOUBLE_SPEND_SECONDS, 0),
         _ => (terms.expiry_seconds, terms.claim_seconds),
     };
+    // Under any other grant, a late payment would be collected from the account.
+    terms.bearer = *outcome == TestOutcome::OfflineLate;
     let lifetime = u64::from(terms.expiry_seconds + terms.claim_seconds);
     let phone = Phone::enrol(app, *account, request.currency).await?;
     let author = phone.author.key;

@@ -1,0 +1,105 @@
+//! Commands for late offline payments: `debts`, `debts charge` and `debts deny`.
+
+use super::why::AuditReason;
+use clap::{Args, Subcommand};
+use hundi_gateway::base::format::show_moment;
+use hundi_gateway::dto::debts::{DECIDED_MAX, PaymentDebt, PaymentDebts};
+use hundi_node::client::Client;
+use hundi_node::command_line::{Failure, Report};
+use hundi_node::money::{parse_currency, show};
+use serde_json::json;
+
+#[derive(Debug, Args)]
+pub(crate) struct DebtsCommand {
+    /// List the payments that were rejected as late before journal format 8. They are not charged.
+    #[arg(long)]
+    rejected: bool,
+    #[command(subcommand)]
+    decision: Option<Decision>,
+}
+
+#[derive(Debug, Subcommand)]
+enum Decision {
+    /// Collect held payments from their payers, as money arrives.
+    Charge {
+        /// Payment IDs, from `debts`.
+        #[arg(required_unless_present = "overdue")]
+        payments: Vec<String>,
+        /// Charge every payment that is held only because it is very late.
+        #[arg(long, conflicts_with = "payments")]
+        overdue: bool,
+        #[command(flatten)]
+        why: AuditReason,
+    },
+    /// Reject held payments for good. Their payees get nothing.
+    Deny {
+        /// Payment IDs, from `debts`.
+        #[arg(required = true)]
+        payments: Vec<String>,
+        #[command(flatten)]
+        why: AuditReason,
+    },
+}
+
+pub(super) fn execute(client: &Client, command: DebtsCommand) -> Result<Report, Failure> {
+    let ([verb, done], payments, why) = match command.decision {
+        None => {
+            let all = list(client, if command.rejected { "status=rejected&" } else { "" })?;
+            let mut shown: String = all.debts.iter().map(format_debt).collect();
+            if all.debts.is_empty() {
+                shown += "no unpaid late payments\n";
+            } else if all.debts.iter().any(|it| it.hold_reason.is_some()) {
+                shown += "Decide the held ones with `debts charge` or `debts deny`.\n";
+            }
+            return Ok(Report::answered(shown, &all));
+        }
+        Some(Decision::Charge { overdue: true, why, .. }) => {
+            let held = list(client, "status=held&")?.debts.into_iter();
+            let overdue = held.filter(|it| it.hold_reason.as_deref() == Some("overdue"));
+            (["charge", "charged"], overdue.map(|it| it.entry).collect(), why)
+        }
+        Some(Decision::Charge { payments, why, .. }) => (["charge", "charged"], payments, why),
+        Some(Decision::Deny { payments, why }) => (["deny", "denied"], payments, why),
+    };
+    let (path, mut open) = (format!("/v1/debts/{verb}"), PaymentDebts::default());
+    for entries in payments.chunks(DECIDED_MAX) {
+        let left: PaymentDebts =
+            why.attach_to(client).post(&path, &json!({ "entries": entries }))?;
+        open.debts.extend(left.debts);
+    }
+    let left: String = open.debts.iter().map(format_debt).collect();
+    Ok(Report::answered(format!("payments {done}: {}\n{left}", payments.len()), &open))
+}
+
+fn list(client: &Client, filter: &str) -> Result<PaymentDebts, Failure> {
+    let (mut all, mut next) = (PaymentDebts::default(), Some("0".to_owned()));
+    while let Some(after) = next {
+        let page: PaymentDebts = client.get(&format!("/v1/debts?{filter}after={after}"))?;
+        all.debts.extend(page.debts);
+        next = page.next;
+    }
+    Ok(all)
+}
+
+/// Says how much is owed, and what happens next.
+pub(super) fn format_status(debt: &PaymentDebt) -> String {
+    let currency = parse_currency(&debt.currency).ok();
+    let money = |minor| currency.map_or(format!("{minor} minor units"), |it| show(minor, it));
+    let state = match &debt.hold_reason {
+        Some(reason) => format!("held for staff: {}", reason.replace('_', " ")),
+        None if debt.status == "rejected" => "rejected as late".to_owned(),
+        None => "collected as money arrives".to_owned(),
+    };
+    format!("{} of {} unpaid, {state}", money(debt.owed_minor), money(debt.amount_minor))
+}
+
+fn format_debt(debt: &PaymentDebt) -> String {
+    format!(
+        "{}\n  {}\n  signed {} by {}\n  to {}\n",
+        debt.entry,
+        format_status(debt),
+        show_moment(debt.signed_at),
+        debt.name.as_ref().unwrap_or(&debt.account),
+        debt.payee_name.as_deref().or(debt.payee.as_deref()).unwrap_or("an unknown payee"),
+    )
+}

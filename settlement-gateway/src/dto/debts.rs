@@ -1,0 +1,70 @@
+//! Debts for offline payments that reached the bank after their claim deadline.
+
+use serde::{Deserialize, Serialize};
+use utoipa::ToSchema;
+
+/// The most payments that one request decides.
+pub const DECIDED_MAX: usize = 50;
+
+/// A late offline payment that its payee has not received in full.
+#[derive(Clone, Debug, Serialize, Deserialize, ToSchema)]
+#[non_exhaustive]
+pub struct PaymentDebt {
+    /// The ID of the payment's entry.
+    pub entry: String,
+    /// `collecting` as money arrives, `held` for staff, or `rejected` before journal format 8.
+    pub status: String,
+    /// Why it is held: `overdue`, `blocked`, `double_spend`, `delegate`, `unknown_payee` or
+    /// `original_held`.
+    pub hold_reason: Option<String>,
+    /// The payer's account.
+    pub account: String,
+    /// The payer's name.
+    pub name: Option<String>,
+    /// The device that was paid, if the bank could decrypt the payment.
+    pub payee: Option<String>,
+    /// The payee's account, if it is at this bank.
+    pub payee_account: Option<String>,
+    /// The payee's name.
+    pub payee_name: Option<String>,
+    /// The currency's ISO 4217 code.
+    pub currency: String,
+    /// The payment's amount, in minor units.
+    pub amount_minor: u64,
+    /// The part that has not been collected from the payer, in minor units.
+    pub owed_minor: u64,
+    /// When the payment was signed, by the payer's clock, in Unix seconds.
+    pub signed_at: u64,
+    /// When the payment reached the bank, in Unix seconds.
+    pub received_at: u64,
+}
+
+/// A page of debts, oldest first.
+#[derive(Clone, Debug, Default, Serialize, Deserialize, ToSchema)]
+#[non_exhaustive]
+pub struct PaymentDebts {
+    /// The debts.
+    pub debts: Vec<PaymentDebt>,
+    /// Pass it as `after` for the next page. Absent on the last page.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub next: Option<String>,
+}
+
+/// The held debts to charge or deny.
+#[derive(Debug, Deserialize, ToSchema)]
+#[serde(deny_unknown_fields)]
+pub(crate) struct DecideDebts {
+    /// The IDs of 1 to 50 payments.
+    pub(crate) entries: Vec<String>,
+}
+
+/// An account's totals of late offline payments.
+#[derive(Debug, Serialize, ToSchema)]
+pub(crate) struct LateTotals {
+    /// What the account still owes for late offline payments, in minor units. Absent if nothing.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub(crate) late_owed_minor: Option<u64>,
+    /// What others still owe it for late offline payments, in minor units. Absent if nothing.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub(crate) late_due_minor: Option<u64>,
+}

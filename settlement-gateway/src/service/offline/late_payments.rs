@@ -1,0 +1,238 @@
+//! The staff's queue of late offline payments. The journal collects them by itself, except those
+//! that it holds for a decision.
+
+use super::double_spends::name_of;
+use crate::dto::debts::{DECIDED_MAX, DecideDebts, PaymentDebt, PaymentDebts};
+use crate::dto::integrations::ApiScope::Read;
+use crate::dto::staff::Role::Reviewer;
+use crate::service::access::MANAGE_FUNDS;
+use crate::service::command::{Call, Command, change, find_page, read};
+use crate::service::error::Problem;
+use crate::service::paging::{Page, bad_cursor};
+use crate::service::{Service, account_ref, parse};
+use hundi_journal::account::CustomerId;
+use hundi_journal::bank::Bank;
+use hundi_journal::debt::{DEBTS_FORMAT, Debt, Decision};
+use hundi_journal::event::Change;
+use hundi_journal::input::Input;
+use hundi_journal::state::EntryContent;
+use hundi_ledger::id::Hash;
+use hundi_ledger::record::checkpoint::Outcome;
+use serde::Deserialize;
+use utoipa::{IntoParams, ToSchema};
+
+/// The largest and default page.
+const PAGE_MAX: usize = 200;
+/// The most events that one request searches for rejected payments, which have no index.
+const SCANNED_MAX: u64 = 500_000;
+
+pub(crate) fn commands() -> Vec<Command> {
+    let decides = |path, summary, decision| {
+        change(Reviewer, path, summary, move |call, body| decide(call, body, decision))
+            .scopes(MANAGE_FUNDS)
+            .audited()
+            .requires_approval()
+    };
+    vec![
+        find_page("/v1/debts", "List unpaid late offline payments", list).scopes(&[Read]),
+        read("/v1/debts/{id}", "Get the debt for a late offline payment", show).scopes(&[Read]),
+        decides(
+            "/v1/debts/charge",
+            "Collect held late payments from their payers",
+            Decision::Charge,
+        ),
+        decides("/v1/debts/deny", "Reject held late payments", Decision::Deny),
+    ]
+}
+
+#[derive(Clone, Copy, PartialEq, Eq, Deserialize, ToSchema)]
+#[serde(rename_all = "snake_case")]
+enum DebtStatus {
+    Collecting,
+    Held,
+    Rejected,
+}
+
+#[derive(Deserialize, IntoParams)]
+#[serde(deny_unknown_fields)]
+struct Filter {
+    /// By default, `collecting` and `held`. A page of `rejected` payments can be empty and still
+    /// have a `next`.
+    #[param(inline)]
+    status: Option<DebtStatus>,
+    /// Only payments from or to this account.
+    account: Option<String>,
+}
+
+/// A page of debts, and the event number after which the next page starts.
+type Found = (Vec<PaymentDebt>, Option<u64>);
+
+async fn list(Call { app, .. }: Call, filter: Filter, page: Page) -> Result<PaymentDebts, Problem> {
+    let after = page.after.as_deref().map_or(Ok(0), str::parse).map_err(|_| bad_cursor())?;
+    let window = (after, page.at_most(PAGE_MAX)?.size()?);
+    let account = match &filter.account {
+        Some(account) => Some(account_ref::resolve(&app, account).await?),
+        None => None,
+    };
+    let (debts, next) = match filter.status {
+        Some(DebtStatus::Rejected) => find_rejected(&app, account, window).await?,
+        status => app.bank.ask(move |bank| find_open(bank, status, account, window)).await?,
+    };
+    Ok(PaymentDebts { debts: with_names(&app, debts).await?, next: next.map(|it| it.to_string()) })
+}
+
+fn find_open(
+    bank: &Bank,
+    status: Option<DebtStatus>,
+    account: Option<CustomerId>,
+    (after, size): (u64, usize),
+) -> Found {
+    let mut all: Vec<&Debt> = match account {
+        Some(account) => bank.debts_of(account).chain(bank.debts_to(account)).collect(),
+        None => bank.debts().collect(),
+    };
+    let is_held = status.map(|it| it == DebtStatus::Held);
+    all.retain(|debt| debt.number > after && is_held.is_none_or(|it| it == debt.held.is_some()));
+    all.sort_unstable_by_key(|debt| debt.number);
+    all.dedup();
+    let next = (all.len() > size).then(|| all[size - 1].number);
+    (all.iter().take(size).filter_map(|debt| render_open(bank, &debt.entry)).collect(), next)
+}
+
+/// Searches the events before format 8 for payments that were rejected as late.
+async fn find_rejected(
+    app: &Service,
+    account: Option<CustomerId>,
+    (after, size): (u64, usize),
+) -> Result<Found, Problem> {
+    if after >= app.bank.ask(Bank::events).await? {
+        return Ok(Found::default());
+    }
+    let scan = app.with_journal(move |journal| {
+        let (mut found, mut next) = (Vec::new(), None);
+        journal.read(after + 1, &mut |event| {
+            match event.change {
+                Change::FormatRaised { version: DEBTS_FORMAT.. } => return false,
+                Change::Decided { entry, outcome: Outcome::RejectedLate, .. } => {
+                    found.push((entry, event.at));
+                }
+                _ => {}
+            }
+            let is_full = found.len() == size || event.number >= after + SCANNED_MAX;
+            next = is_full.then_some(event.number);
+            !is_full
+        })?;
+        Ok((found, next))
+    });
+    let (found, next) = scan.await?;
+    let rows = app.bank.ask(move |bank| {
+        // Nobody lost anything by a late recall, or by a payment that its payee refused.
+        let is_sale = |id| bank.entry(id).is_some_and(|it| !it.is_recall() && !it.refused);
+        let sales = found.iter().filter(|(id, _)| is_sale(id));
+        sales.filter_map(|(id, at)| render(bank, id, *at)).collect::<Vec<_>>()
+    });
+    let mut rows = rows.await?;
+    if let Some(account) = account.map(|it| it.to_string()) {
+        rows.retain(|it| it.account == account || it.payee_account.as_ref() == Some(&account));
+    }
+    Ok((rows, next))
+}
+
+async fn show(Call { app, at, .. }: Call) -> Result<PaymentDebt, Problem> {
+    let id = parse_entry(&at)?;
+    let missing = || format!("nothing is owed for payment {id}: `payment` shows its outcome");
+    load_open(&app, vec![id]).await?.pop().ok_or_else(|| Problem::not_found(missing()))
+}
+
+/// Decides held debts, and returns those that are still open. Repeating a decision changes nothing.
+async fn decide(
+    Call { app, .. }: Call,
+    body: DecideDebts,
+    decision: Decision,
+) -> Result<PaymentDebts, Problem> {
+    if !(1..=DECIDED_MAX).contains(&body.entries.len()) {
+        return Err(Problem::input(format!("name 1 to {DECIDED_MAX} payments in `entries`")));
+    }
+    let ids = body.entries.iter().map(|it| parse_entry(it)).collect::<Result<Vec<_>, _>>()?;
+    check_decidable(&app, ids.clone(), decision).await?;
+    let now = app.clock.micros();
+    app.bank.handle(ids.iter().map(|id| Input::Note(decision.fact(*id, now))).collect()).await?;
+    // Another gateway may have decided otherwise in the meantime.
+    check_decidable(&app, ids.clone(), decision).await?;
+    Ok(PaymentDebts { debts: load_open(&app, ids).await?, next: None })
+}
+
+async fn check_decidable(app: &Service, ids: Vec<Hash>, decision: Decision) -> Result<(), Problem> {
+    let other = app.bank.ask(move |bank| {
+        let is_held = |id: &Hash| bank.debt(id).is_some_and(|debt| debt.held.is_some());
+        let mut decided =
+            ids.iter().filter(|id| !is_held(id)).map(|id| (*id, bank.debt_decision(id)));
+        decided.find(|(_, earlier)| *earlier != Some(decision))
+    });
+    let Some((id, earlier)) = other.await? else { return Ok(()) };
+    let state = match earlier {
+        Some(Decision::Charge) => "was already charged",
+        Some(_) => "was already denied",
+        None => "is not held for a decision",
+    };
+    Err(Problem::conflict(format!("payment {id} {state}: list the debts again")))
+}
+
+fn parse_entry(text: &str) -> Result<Hash, Problem> {
+    parse(text, "payment ID (64 hexadecimal digits)")
+}
+
+async fn load_open(app: &Service, ids: Vec<Hash>) -> Result<Vec<PaymentDebt>, Problem> {
+    let open =
+        app.bank.ask(move |bank| ids.iter().filter_map(|id| render_open(bank, id)).collect());
+    with_names(app, open.await?).await
+}
+
+fn render_open(bank: &Bank, id: &Hash) -> Option<PaymentDebt> {
+    let debt = bank.debt(id)?;
+    Some(PaymentDebt {
+        status: debt.held.map_or("collecting", |_| "held").to_owned(),
+        hold_reason: debt.held.map(|it| it.word().to_owned()),
+        owed_minor: debt.outstanding().minor(),
+        ..render(bank, id, debt.opened_at)?
+    })
+}
+
+/// Renders a payment as rejected, without names.
+fn render(bank: &Bank, id: &Hash, received_at: u64) -> Option<PaymentDebt> {
+    let entry = bank.entry(id)?;
+    let (header, payee) = (&entry.header.header, entry.opened.map(|it| it.payee()));
+    let payer = bank.authors().get(&header.author.key)?;
+    let own =
+        payee.filter(|it| it.bank == bank.number()).and_then(|it| bank.authors().get(&it.key));
+    let amount = match entry.opened {
+        Some(EntryContent::Refund { sum, .. }) => sum,
+        _ => header.amount,
+    };
+    Some(PaymentDebt {
+        entry: id.to_string(),
+        status: "rejected".to_owned(),
+        hold_reason: None,
+        account: payer.customer.to_string(),
+        name: None,
+        payee: payee.map(|it| it.to_string()),
+        payee_account: own.map(|it| it.customer.to_string()),
+        payee_name: None,
+        currency: payer.currency.code(),
+        amount_minor: amount.minor(),
+        owed_minor: amount.minor(),
+        signed_at: header.time.into(),
+        received_at,
+    })
+}
+
+async fn with_names(app: &Service, mut all: Vec<PaymentDebt>) -> Result<Vec<PaymentDebt>, Problem> {
+    let named = app.with_db(move |db| {
+        for debt in &mut all {
+            debt.name = name_of(db, Some(&debt.account))?;
+            debt.payee_name = name_of(db, debt.payee_account.as_deref())?;
+        }
+        Ok(all)
+    });
+    named.await
+}
