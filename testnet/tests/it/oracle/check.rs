@@ -57,7 +57,7 @@ impl Observed {
                     number(&account["reserved_minor"]),
                     offline::reserved(model, customer),
                 ),
-                ("of debt", number(&account["owes_minor"]), offline::drawn(model, customer)),
+                ("of debt", number(&account["owes_minor"]), offline::owed(model, customer)),
             ] {
                 ensure!(
                     seen == expected,

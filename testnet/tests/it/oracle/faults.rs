@@ -37,6 +37,7 @@ pub(super) const FAULTS: &[Fault] = &[
     Fault { name: "lost-disk", weights: [2, 0], restarts: true, inject: lose_disk },
     Fault { name: "restore", weights: [1, 1], restarts: true, inject: restore },
     Fault { name: "crash-restore", weights: [1, 1], restarts: true, inject: crash_and_restore },
+    Fault { name: "debt-restore", weights: [1, 1], restarts: true, inject: restore_with_debt },
     Fault { name: "lost-register", weights: [1, 0], restarts: true, inject: lose_register },
 ];
 
@@ -174,12 +175,26 @@ pub(super) fn collect_records(run: &mut Run) -> Result<()> {
 /// Stops the gateways, discards their disks and rebuilds the bank. The stop is graceful because a
 /// kill may lose the last second of the recovery log (operations file).
 fn restore(run: &mut Run) -> Result<bool> {
+    stop_and_rebuild(run)?;
+    probe(run)
+}
+
+/// Rebuilds the bank while a late payment is half paid. The next deposit must pay the rest.
+fn restore_with_debt(run: &mut Run) -> Result<bool> {
+    let Some(deposit) = offline::open_debt(run)? else { return Ok(false) };
+    if run.draw.one_in(3) {
+        back_up(run)?;
+    }
+    stop_and_rebuild(run)?;
+    run.perform(Action { name: "deposit", ..deposit }).map(|_| true)
+}
+
+fn stop_and_rebuild(run: &mut Run) -> Result<()> {
     collect_records(run)?;
     run.cluster.gateways.drain(..).try_for_each(Gateway::stop)?;
     let are_phones_late = run.draw.one_in(2);
     rebuild(run, are_phones_late)?;
-    run.check()?;
-    probe(run)
+    run.check()
 }
 
 /// Kills the gateways and discards their disks right after a voucher or offline token is issued.

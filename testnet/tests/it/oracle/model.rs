@@ -37,6 +37,8 @@ pub(super) struct Model {
     pub(super) tokens: Vec<tokens::Token>,
     pub(super) covers: [tokens::Cover; CUSTOMERS],
     pub(super) grants: Vec<offline::Grant>,
+    /// The payer of a late payment, and what is still to be collected.
+    pub(super) debt: Option<(Customer, u64)>,
 }
 
 impl Model {

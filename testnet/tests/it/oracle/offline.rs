@@ -4,18 +4,20 @@
 use super::action::{Action, Draw, Feature, Retry, operation};
 use super::http::{Request, number};
 use super::model::{Customer, DAY, Model};
+use super::run::Run;
 use super::tokens;
-use anyhow::ensure;
+use anyhow::{Context, Result, ensure};
 use hundi_ledger::id::{AuthorId, BankNumber};
 use hundi_ledger::record::receipt::PayeeVerdict;
 use hundi_node::container;
 use hundi_people::Payee;
 use serde_json::json;
+use std::cmp::Ordering;
 
 pub(super) const FEATURE: Feature = Feature {
     operations: &[
         operation("grant", 2, grant, &["issued", "issued on credit"]),
-        operation("hand-in", 5, hand_in, &["settled", "returned", "rejected_late"]),
+        operation("hand-in", 5, hand_in, &["settled", "returned", "settled late"]),
     ],
     held,
     deadlines: |model| model.grants.iter().map(|it| it.until).collect(),
@@ -32,6 +34,8 @@ pub(super) const FEATURE: Feature = Feature {
 const LIMIT: u64 = 30_000;
 const LIFE: u64 = DAY;
 const CLAIM_PERIOD: u64 = 5 * DAY;
+/// Safely within the period in which late payments need no staff.
+const LATE_PERIOD: u64 = 80 * DAY;
 
 #[derive(Clone)]
 pub(super) struct Grant {
@@ -74,10 +78,11 @@ pub(super) fn reserved(model: &Model, customer: Customer) -> u64 {
     live(model, customer).map(|it| it.reserve).sum()
 }
 
-/// Returns how much the customer has spent under offline grants issued on credit, in minor units.
-pub(super) fn drawn(model: &Model, customer: Customer) -> u64 {
+/// Returns what the customer owes for grants on credit and for a late payment, in minor units.
+pub(super) fn owed(model: &Model, customer: Customer) -> u64 {
     let lent = model.grants.iter().filter(|it| it.from == customer && it.is_credit);
-    lent.map(|it| LIMIT - it.reserve).sum()
+    let late = model.debt.filter(|(debtor, _)| *debtor == customer).map(|(_, rest)| rest);
+    lent.map(|it| LIMIT - it.reserve).chain(late).sum()
 }
 
 /// Updates the model after the bank is rebuilt from a backup. No signed record says that a spending
@@ -99,6 +104,10 @@ pub(super) fn decided_items(model: &Model) -> impl Iterator<Item = &Vec<u8>> {
 
 fn grant(model: &Model, draw: &mut Draw) -> Option<Action> {
     let from = draw.customer();
+    grant_to(model, draw, from)
+}
+
+fn grant_to(model: &Model, draw: &mut Draw, from: Customer) -> Option<Action> {
     if reserved(model, from) > 0 || !model.refusal_codes(from, LIMIT).is_empty() {
         return None;
     }
@@ -150,6 +159,11 @@ fn grant(model: &Model, draw: &mut Draw) -> Option<Action> {
 
 fn hand_in(model: &Model, draw: &mut Draw) -> Option<Action> {
     let at = draw.pick_mostly_valid(&model.grants, |it| it.has_outstanding(model))?;
+    let Grant { from, until, .. } = model.grants[at];
+    // Only `open_debt` leaves a late payment unpaid.
+    if model.now >= until && (model.available(from) < LIMIT || model.now > until + LATE_PERIOD) {
+        return None;
+    }
     Some(submit_action(
         model,
         at,
@@ -165,7 +179,12 @@ fn submit_action(model: &Model, at: usize, place: usize) -> Action {
         let first = model.grants[at].promises[place].outcome;
         let outcome = match first {
             Some(outcome) => outcome,
-            None if model.now >= until => "rejected_late",
+            None if model.now >= until && model.available(from) < amount => {
+                let (payee, paid) = (to.context("a debt to another bank")?, model.available(from));
+                model.transfer(from, payee, paid);
+                model.debt = Some((from, amount - paid));
+                "contested"
+            }
             None => {
                 model.grants[at].reserve -= amount;
                 if !model.grants[at].is_credit {
@@ -183,6 +202,63 @@ fn submit_action(model: &Model, at: usize, place: usize) -> Action {
             response.body["items"][0]["outcome"] == outcome,
             "expected {outcome}, got {response}"
         );
-        Ok(first.map_or(outcome, |_| "repeated"))
+        Ok(match first {
+            Some(_) => "repeated",
+            None if model.now >= until && outcome == "settled" => "settled late",
+            None => outcome,
+        })
     })
+}
+
+/// Lets a new grant's claims end, and hands in a payment of which the account covers only half.
+/// Returns the deposit that pays the rest.
+pub(super) fn open_debt(run: &mut Run) -> Result<Option<Action>> {
+    let from = run.draw.customer();
+    // The bank adjusts the cover of tokens by itself, so such a payer's balance is not exact.
+    if tokens::PAYERS.contains(&from) || run.model.paused[from] || reserved(&run.model, from) > 0 {
+        return Ok(None);
+    }
+    set_balance(run, from, LIMIT)?;
+    let granted = grant_to(&run.model, &mut run.draw, from).context("no grant")?;
+    run.perform(Action { name: "grant", ..granted })?;
+    let at = run.model.grants.len() - 1;
+    let mut sales =
+        run.model.grants[at].promises.iter().enumerate().filter(|(_, it)| !it.is_refused);
+    let Some((place, to, amount)) = sales.find_map(|(at, it)| Some((at, it.to?, it.amount))) else {
+        return Ok(None);
+    };
+    run.pass_time(LIFE + CLAIM_PERIOD)?;
+    run.perform(Action { name: "hand-in", ..submit_action(&run.model, at, 0) })?;
+    set_balance(run, from, amount / 2)?;
+    run.perform(Action { name: "hand-in", ..submit_action(&run.model, at, place) })?;
+    let path = format!("/v1/accounts/{}/fund", run.draw.accounts[from]);
+    let body = json!({ "amount_minor": LIMIT, "reference": run.draw.key() });
+    Ok(Some(Action::new(Request::staff(path, body), move |model, response| {
+        response.expect(200)?;
+        let (_, rest) = model.debt.take().context("no debt")?;
+        model.owned[from] += LIMIT;
+        model.transfer(from, to, rest);
+        model.grants[at].promises[place].outcome = Some("settled");
+        Ok("collected")
+    })))
+}
+
+/// Deposits or withdraws so that a customer has `minor` available.
+fn set_balance(run: &mut Run, customer: Customer, minor: u64) -> Result<()> {
+    let (account, before) = (&run.draw.accounts[customer], run.model.available(customer));
+    let change = minor.abs_diff(before);
+    let request = match minor.cmp(&before) {
+        Ordering::Equal => return Ok(()),
+        Ordering::Greater => Request::staff(
+            format!("/v1/accounts/{account}/fund"),
+            json!({ "amount_minor": change }),
+        ),
+        Ordering::Less => Request::staff(
+            "/v1/operations",
+            json!({ "kind": "withdraw", "account": account, "amount_minor": change }),
+        ),
+    };
+    run.cluster.client.ok(0, &request)?;
+    run.model.owned[customer] = run.model.owned[customer] + minor - before;
+    run.check()
 }
