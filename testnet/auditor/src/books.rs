@@ -1,6 +1,7 @@
 //! Replays a bank's journal postings to recompute account balances and the amounts paid per log
 //! entry and per spending grant.
 
+use crate::decoded::DecodedFacts;
 use crate::facts::{Account, BankFacts, Posting, Transaction};
 use crate::records::Author;
 use std::collections::BTreeMap;
@@ -13,7 +14,11 @@ pub(crate) struct Paid {
     /// Net amount that the bank paid from its own double-spend guarantee, and booked as a claim on
     /// the double spender.
     pub(crate) guarantee: i128,
-    /// Highest value that `reserve + guarantee` has ever reached.
+    /// Net amount paid from the payer's account, without what is only set aside for the payee.
+    account: i128,
+    /// Whether the payer's account was ever charged.
+    pub(crate) is_charged: bool,
+    /// Highest value that [`Paid::total`] has ever reached.
     pub(crate) peak: i128,
     /// Highest net debit of the first customer account that the entry debited. For a refund this is
     /// the amount refunded, even if it was later reversed.
@@ -30,7 +35,7 @@ pub(crate) struct Paid {
 
 impl Paid {
     pub(crate) fn total(&self) -> i128 {
-        self.reserve + self.guarantee
+        self.reserve + self.guarantee + self.account
     }
 }
 
@@ -70,11 +75,46 @@ pub(crate) struct Books {
 }
 
 impl Books {
-    /// Replays all of a bank's journal transactions.
-    pub(crate) fn of(bank: &BankFacts) -> Self {
+    /// Replays a bank's journal transactions before position `step` in the run's event order.
+    pub(crate) fn until(known: &DecodedFacts<'_>, bank: &BankFacts, step: u64) -> Self {
         let mut books = Self::default();
-        bank.transactions.iter().for_each(|transaction| books.post(transaction));
+        for transaction in bank.transactions.iter().filter(|it| it.step < step) {
+            books.post(transaction);
+            let entry = transaction.entry.and_then(|id| known.entry(&id));
+            if let Some(entry) = entry.filter(|entry| entry.header.amount > 0)
+                && let Some(payer) = bank.customer(entry.header.author)
+            {
+                books.payer_charged(entry.id, payer, transaction);
+            }
+        }
         books
+    }
+
+    /// Counts what a transaction pays for an entry from its payer's account, or returns to it.
+    fn payer_charged(&mut self, entry: [u8; 32], payer: u64, transaction: &Transaction) {
+        let is_payers =
+            |it: &Account| [Account::Customer(payer), Account::CustomerLoan(payer)].contains(it);
+        let is_backing = |it: &Account| {
+            matches!(it, Account::Reserve { .. } | Account::DoubleSpendReceivable(_))
+        };
+        let postings = || transaction.postings.iter();
+        let debits = postings().filter(|it| it.amount < 0 && is_payers(&it.account));
+        let (debited, before): (i128, _) =
+            (debits.map(|it| -i128::from(it.amount)).sum(), self.paid(&entry));
+        if sum(transaction, is_backing) != 0 || debited == 0 && !before.is_charged {
+            return;
+        }
+        let amount = match postings().all(|it| is_payers(&it.account)) {
+            // A payment within one account, and its reversal, look alike and move nothing.
+            true if before.peak > 0 => return,
+            true => debited,
+            false => -sum(transaction, |it| is_payers(it) || matches!(it, Account::PendingIn(_))),
+        };
+        let first = Paid { step: transaction.step, clock_s: transaction.clock_s, ..before };
+        let paid = self.paid.entry(entry).or_insert(first);
+        (paid.is_charged, paid.provisional) = (true, false);
+        paid.account += amount;
+        paid.peak = paid.peak.max(paid.total());
     }
 
     /// Applies one journal transaction to the balances and totals.

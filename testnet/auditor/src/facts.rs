@@ -83,6 +83,25 @@ pub struct Facts {
     pub banks: Vec<BankFacts>,
     /// Snapshots of all nodes.
     pub moments: Vec<Moment>,
+    /// Each phone's last visit to its bank, after all trade has ended.
+    pub visits: Vec<Visit>,
+}
+
+/// What a phone with a well-funded account holds at the end of a visit to its bank.
+#[derive(Clone, Debug)]
+pub struct Visit {
+    /// The phone's key.
+    pub author: Author,
+    /// Position of the visit's end in the run's event order.
+    pub step: u64,
+    /// The time at the end of the visit, in seconds.
+    pub clock_s: u32,
+    /// The phone's own grants and checkpoint.
+    pub held: Vec<ItemNumber>,
+    /// The offline limit that the bank has approved, in minor units.
+    pub limit: u64,
+    /// The most that the wallet offers to pay, in minor units.
+    pub offered: u64,
 }
 
 /// The signing of an item by an honest author.
@@ -162,6 +181,51 @@ pub struct BankFacts {
     pub draws: Vec<Draw>,
     /// Keys that were reported lost or that the bank decided to freeze.
     pub silenced: Vec<Stop>,
+    /// How long after a claim deadline payments settle without staff. `None` if the bank's journal
+    /// format rejects all late payments.
+    pub late_seconds: Option<u32>,
+    /// The staff's decisions on held debts.
+    pub rulings: Vec<Ruling>,
+    /// The debts that the bank reports, in order. The last list is from the end of the run.
+    pub debts: Vec<DebtList>,
+}
+
+impl BankFacts {
+    /// Returns the customer that owns a key, if it is enrolled here.
+    pub(crate) fn customer(&self, author: Author) -> Option<u64> {
+        self.holders.iter().find(|holder| holder.author == author).map(|holder| holder.customer)
+    }
+}
+
+/// The staff's decision on a late payment.
+#[derive(Clone, Debug)]
+pub struct Ruling {
+    /// Id of the payment's log entry.
+    pub entry: [u8; 32],
+    /// Position of the decision in the run's event order.
+    pub step: u64,
+    /// Whether the payer is charged. Otherwise the payment is denied.
+    pub charged: bool,
+}
+
+/// A bank's report of all its open debts.
+#[derive(Clone, Debug)]
+pub struct DebtList {
+    /// Position of the report in the run's event order.
+    pub step: u64,
+    /// The debts.
+    pub open: Vec<Debt>,
+}
+
+/// A late payment that its payer still owes.
+#[derive(Clone, Debug)]
+pub struct Debt {
+    /// Id of the payment's log entry.
+    pub entry: [u8; 32],
+    /// What the payee has not received, in minor units.
+    pub unpaid: u64,
+    /// Whether the debt waits for staff.
+    pub held: bool,
 }
 
 /// The arrival of an item at a bank, once persisted.

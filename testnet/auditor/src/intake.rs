@@ -26,6 +26,8 @@ use std::collections::{BTreeMap, BTreeSet};
 pub(crate) enum Expectation {
     /// The entry must be paid in full from the payer's reserved funds.
     Paid,
+    /// The entry came after its claim deadline, and is its payer's debt.
+    Owed,
     /// The entry must never be paid, for the given reason.
     Unpaid(&'static str),
     /// The entry must not be paid before the deadline for claims, for example because too little of
@@ -58,6 +60,11 @@ impl Decision<'_> {
             (Some(Plaintext::Refund { sum, .. }), 0) => Some(*sum),
             _ => None,
         }
+    }
+
+    /// Returns whether the entry arrived at or after its grant's claim deadline.
+    pub(crate) fn is_late(&self) -> bool {
+        self.grant.is_some_and(|grant| self.arrival.clock_s >= grant.claim_until)
     }
 
     /// Returns the most that the bank may pay for this entry.
@@ -332,7 +339,11 @@ impl<'a> Replay<'a, '_, '_> {
         let Some(grant) = decision.grant else {
             return Expectation::Unpaid("the bank signed no grant of that serial");
         };
-        if decision.arrival.clock_s > grant.claim_until {
+        let is_debt = decision.is_late()
+            && self.bank.late_seconds.is_some()
+            && grant.flags == 0
+            && header.spent_total <= grant.limit;
+        if decision.arrival.clock_s > grant.claim_until && !is_debt {
             return Expectation::Unpaid("reached the bank after claim-until");
         }
         let Some(payee) = decision.payee() else {
@@ -345,6 +356,9 @@ impl<'a> Replay<'a, '_, '_> {
             return self
                 .refund_rejection(decision)
                 .map_or(Expectation::Unspecified, Expectation::Unpaid);
+        }
+        if is_debt {
+            return Expectation::Owed;
         }
         let is_found = self.intake.contradicted.contains_key(&grant.author);
         if is_found && grant.flags == 0 && are_related(self.bank, grant.author, payee) {
@@ -424,15 +438,13 @@ impl<'a> Replay<'a, '_, '_> {
 
 /// Returns whether two authors belong to the same customer or to linked customers.
 pub(crate) fn are_related(bank: &BankFacts, one: Author, other: Author) -> bool {
-    let customer = |author: Author| {
-        let holder = bank.holders.iter().find(|holder| holder.author == author);
-        holder.map(|holder| holder.customer)
+    let (Some(a), Some(b)) = (bank.customer(one), bank.customer(other)) else {
+        return one == other;
     };
-    let (Some(a), Some(b)) = (customer(one), customer(other)) else { return one == other };
     a == b || bank.links.iter().any(|link| *link == [a, b] || *link == [b, a])
 }
 
-/// Returns the amount paid for an entry, or 0 if it was paid provisionally.
+/// Returns the amount paid for an entry, or 0 if it was paid provisionally or from an account.
 pub(crate) fn paid_outright(paid: &Paid) -> i128 {
-    if paid.provisional { 0 } else { paid.peak }
+    if paid.provisional || paid.is_charged { 0 } else { paid.peak }
 }

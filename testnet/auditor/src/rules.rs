@@ -10,7 +10,9 @@ pub(crate) mod exactly_once;
 pub(crate) mod framing;
 pub(crate) mod guarantee;
 pub(crate) mod honest_loss;
+pub(crate) mod late;
 pub(crate) mod loss;
+pub(crate) mod recovery;
 pub(crate) mod releases;
 pub(crate) mod solvency;
 

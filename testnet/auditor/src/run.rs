@@ -19,7 +19,7 @@ pub enum Invariant {
     /// I1: the same items yield the same set of replicated records, and connected nodes in an idle
     /// network agree on it.
     Convergence,
-    /// I2: a payment that an honest payee accepts from an honest payer is settled.
+    /// I2: a payment that an honest payee accepts from an honest payer is settled or owed.
     NoHonestLoss,
     /// I3: no spending grant pays more than its limit plus the bank's guarantee to payees of a
     /// double spend.
@@ -40,6 +40,8 @@ pub enum Invariant {
     LossRule,
     /// A bank's records verify, never conflict with each other, and match its journal.
     BankRecords,
+    /// An honest phone that reaches its bank regains its whole offline allowance.
+    Allowance,
 }
 
 impl fmt::Display for Invariant {
@@ -55,6 +57,7 @@ impl fmt::Display for Invariant {
             Self::Bounded => "I8 bounded",
             Self::LossRule => "loss rule",
             Self::BankRecords => "records of a bank",
+            Self::Allowance => "allowance",
         })
     }
 }
@@ -98,7 +101,7 @@ pub fn judge(facts: &Facts) -> Result<Vec<Broken>, Refused> {
     let honest = facts.banks.iter().filter(|bank| bank.honest);
     let banks: Vec<Bank<'_>> = honest
         .map(|bank| {
-            let books = Books::of(bank);
+            let books = Books::until(&known, bank, u64::MAX);
             let intake = Intake::of(&known, bank, &books);
             Bank { facts: bank, books, intake }
         })
@@ -109,6 +112,8 @@ pub fn judge(facts: &Facts) -> Result<Vec<Broken>, Refused> {
     broken.extend(rules::evidence::check_proofs_spread(&known));
     for bank in &banks {
         broken.extend(rules::honest_loss::check(&known, bank));
+        broken.extend(rules::late::check(&known, bank));
+        broken.extend(rules::recovery::check(&known, bank));
         broken.extend(rules::solvency::check(bank));
         broken.extend(rules::conservation::check(bank));
         broken.extend(rules::exactly_once::check(&known, bank));

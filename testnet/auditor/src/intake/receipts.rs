@@ -54,7 +54,7 @@ impl Receipts {
 
     /// Returns whether the key was reported lost, or blocked by the bank, before position `step` in
     /// the run's event order.
-    pub(super) fn is_silenced(&self, author: &Author, step: u64) -> bool {
+    pub(crate) fn is_silenced(&self, author: &Author, step: u64) -> bool {
         self.silenced.get(author).is_some_and(|since| *since < step)
     }
 

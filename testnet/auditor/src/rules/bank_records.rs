@@ -2,6 +2,7 @@
 //! "What is held" and "Checkpoint" sections.
 
 use super::exactly_once::{REJECTED, SETTLED};
+use super::honest_loss::is_waived;
 use super::violation;
 use crate::decoded::DecodedFacts;
 use crate::facts::ItemNumber;
@@ -117,7 +118,10 @@ fn names_as_booked(bank: &Bank<'_>, id: &[u8; 32], checkpoint: &Checkpoint) -> V
         }
         let Some(outcome) = checkpoint.named(header.sequence, entry) else { continue };
         let paid = bank.books.paid(entry);
-        let wrong = outcome == SETTLED && paid.peak == 0 || outcome >= REJECTED && paid.total() > 0;
+        // Instalments of a debt that its payee has waived count as settled until they are returned.
+        let least = if is_waived(bank, decision) { 1 } else { i128::from(header.amount) };
+        let wrong =
+            outcome == SETTLED && paid.peak < least || outcome >= REJECTED && paid.total() > 0;
         if wrong {
             let what =
                 format!("a checkpoint names outcome {outcome}, and {} was paid", paid.total());
@@ -149,8 +153,8 @@ fn ended_is_used_up(bank: &Bank<'_>, id: &[u8; 32], checkpoint: &Checkpoint) -> 
 }
 
 /// Checks the payments that a checkpoint marks as processed, walking the log backwards from the
-/// last one. Under an active grant, any that the checkpoint does not list must have been paid, and
-/// a checkpoint that claims to be complete must list them all.
+/// last one. Among debts and under an active grant, any that it does not list must have been paid,
+/// and a checkpoint that claims to be complete must list them all.
 fn decided_is_paid(bank: &Bank<'_>, id: &[u8; 32], checkpoint: &Checkpoint) -> Vec<Broken> {
     let (mut found, mut at) = (Vec::new(), checkpoint.frontier.map(|frontier| frontier.hash));
     while let Some(decision) = at.and_then(|at| bank.intake.decisions.get(&at)) {
@@ -163,7 +167,9 @@ fn decided_is_paid(bank: &Bank<'_>, id: &[u8; 32], checkpoint: &Checkpoint) -> V
             _ if checkpoint.is_complete() => Some("a complete checkpoint does not name a payment"),
             _ => None,
         };
-        let counts = header.amount > 0 && live && honoured && !named;
+        let mut debts = bank.facts.debts.last().into_iter().flat_map(|list| &list.open);
+        let is_owed = debts.any(|debt| debt.entry == entry.id);
+        let counts = header.amount > 0 && (live && honoured || is_owed) && !named;
         if let Some(what) = what.filter(|_| counts) {
             found.push(violation(Invariant::BankRecords, what.to_owned(), &[*id, entry.id]));
         }

@@ -11,18 +11,7 @@ use std::collections::BTreeSet;
 /// Checks that payments that reach the bank in time are settled unless their author double-spent.
 /// This covers valid payments, and any that an honest payee accepted from an honest payer.
 pub(crate) fn check(known: &DecodedFacts<'_>, bank: &Bank<'_>) -> Vec<Broken> {
-    let honest = &known.facts.honest;
-    let accepted: BTreeSet<[u8; 32]> = known
-        .facts
-        .acceptances
-        .iter()
-        .filter(|one| honest.contains(&one.payee))
-        .filter(|one| {
-            let entry = known.entry(&one.entry);
-            entry.is_some_and(|entry| honest.contains(&entry.header.author))
-        })
-        .map(|one| one.entry)
-        .collect();
+    let accepted = honestly_accepted(known);
     let mut found = wrong_amounts(known);
     for (id, decision) in &bank.intake.decisions {
         let author = decision.entry.header.author;
@@ -44,6 +33,14 @@ pub(crate) fn check(known: &DecodedFacts<'_>, bank: &Bank<'_>) -> Vec<Broken> {
         }
     }
     found
+}
+
+/// Returns the payments that an honest payee accepted from an honest payer.
+pub(super) fn honestly_accepted(known: &DecodedFacts<'_>) -> BTreeSet<[u8; 32]> {
+    let honest = &known.facts.honest;
+    let accepted = known.facts.acceptances.iter().filter(|one| honest.contains(&one.payee));
+    let entries = accepted.filter_map(|one| known.entry(&one.entry));
+    entries.filter(|entry| honest.contains(&entry.header.author)).map(|entry| entry.id).collect()
 }
 
 /// Describes how a payment that the bank owes went unpaid. Returns `None` if it was paid, may still
@@ -69,7 +66,7 @@ pub(super) fn describe_loss(
 
 /// Returns whether the payee refused the payment, knew of the payer's freeze, or signed a refund
 /// for it.
-fn is_waived(bank: &Bank<'_>, decision: &Decision<'_>) -> bool {
+pub(super) fn is_waived(bank: &Bank<'_>, decision: &Decision<'_>) -> bool {
     let Some(payee) = decision.payee() else { return false };
     let mut told = bank.intake.receipts.of(&decision.entry.id, payee);
     told.any(|told| told.verdict != 0 || told.knew_freeze)

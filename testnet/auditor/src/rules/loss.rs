@@ -4,6 +4,7 @@
 
 use super::exactly_once::REJECTED;
 use super::honest_loss::describe_loss;
+use super::late::is_denied;
 use super::violation;
 use crate::books::sum;
 use crate::decoded::DecodedFacts;
@@ -59,7 +60,7 @@ fn misdirected(bank: &Bank<'_>) -> Vec<Broken> {
 
 /// Returns how much of the payee's loan a transaction repays, as when a purchase on credit is
 /// refunded.
-fn repaid(bank: &Bank<'_>, transaction: &Transaction, payee: Author) -> i128 {
+pub(super) fn repaid(bank: &Bank<'_>, transaction: &Transaction, payee: Author) -> i128 {
     let holder = bank.facts.holders.iter().find(|holder| holder.author == payee);
     let loan = holder.map(|holder| Account::CustomerLoan(holder.customer));
     let repaid = transaction.postings.iter().filter(|it| it.amount > 0 && Some(it.account) == loan);
@@ -68,7 +69,7 @@ fn repaid(bank: &Bank<'_>, transaction: &Transaction, payee: Author) -> i128 {
 
 /// Returns whether crediting `account` pays `payee`. A payee that has not enrolled is paid into the
 /// suspense account, and another bank's payee through that bank's account.
-fn is_payee_account(bank: &Bank<'_>, account: &Account, payee: Author) -> bool {
+pub(super) fn is_payee_account(bank: &Bank<'_>, account: &Account, payee: Author) -> bool {
     let holder = bank.facts.holders.iter().find(|holder| holder.author == payee);
     let customer = holder.map(|holder| holder.customer);
     match account {
@@ -87,6 +88,8 @@ fn wrongly_paid(bank: &Bank<'_>, decision: &Decision<'_>) -> Option<Broken> {
         Expectation::Contested if paid_outright(&bank.books.paid(&decision.entry.id)) > 0 => {
             format!("paid {moved} out of a reserve in which less was left")
         }
+        // A debt may be paid in instalments. `late` checks that the rest is owed.
+        Expectation::Owed => return None,
         _ if (1..i128::from(decision.payable_max())).contains(&moved) => {
             format!("paid {moved} of {}, not whole", decision.payable_max())
         }
@@ -130,6 +133,7 @@ fn unfounded(bank: &Bank<'_>, decision: &Decision<'_>, answer: &Answer) -> Optio
         16 if grant.flags == 0 && decision.due == Expectation::Contested => {
             answer.clock_s >= grant.claim_until
         }
+        17 if bank.facts.late_seconds.is_some() && grant.flags == 0 => is_denied(bank, decision),
         17 => decision.arrival.clock_s >= grant.claim_until,
         18 => told(&|told| told.knew_freeze),
         19 if decision.plaintext.is_some() => false,

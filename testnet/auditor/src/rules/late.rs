@@ -1,0 +1,122 @@
+//! Checks payments that reach a bank after their claim deadline, following the specification's
+//! "Late payments" section: each is paid once from its payer's account, or is owed.
+
+use super::honest_loss::{honestly_accepted, is_waived};
+use super::loss::is_payee_account;
+use super::violation;
+use crate::books::{Books, sum};
+use crate::decoded::DecodedFacts;
+use crate::facts::{Account, DebtList};
+use crate::intake::{Decision, Expectation};
+use crate::run::{Bank, Broken, Invariant};
+
+/// Checks who pays a late payment and who receives it, and that every list of debts is complete.
+pub(crate) fn check(known: &DecodedFacts<'_>, bank: &Bank<'_>) -> Vec<Broken> {
+    let mut found = Vec::new();
+    for (id, decision) in &bank.intake.decisions {
+        let wrong = wrongly_charged(bank, decision);
+        found.extend(wrong.map(|what| violation(Invariant::LossRule, what.to_owned(), &[*id])));
+    }
+    let accepted = honestly_accepted(known);
+    for list in &bank.facts.debts {
+        let books = Books::until(known, bank.facts, list.step);
+        for (id, decision) in &bank.intake.decisions {
+            let is_due =
+                decision.due == Expectation::Owed || accepted.contains(id) && decision.is_late();
+            if is_due
+                && decision.arrival.step < list.step
+                && let Some(how) = describe_loss(bank, &books, list, decision)
+            {
+                let what = format!("a late payment of {} {how}", decision.entry.header.amount);
+                found.push(violation(Invariant::NoHonestLoss, what, &[*id]));
+            }
+        }
+        for debt in &list.open {
+            let amount =
+                bank.intake.decisions.get(&debt.entry).map_or(0, |it| it.entry.header.amount);
+            let paid = books.paid(&debt.entry).total();
+            if paid + i128::from(debt.unpaid) != i128::from(amount) {
+                let what = format!("{paid} paid and {} owed of {amount}", debt.unpaid);
+                found.push(violation(Invariant::ExactlyOnce, what, &[debt.entry]));
+            }
+        }
+    }
+    found
+}
+
+/// Returns whether staff rejected an entry that was theirs to decide.
+pub(super) fn is_denied(bank: &Bank<'_>, decision: &Decision<'_>) -> bool {
+    let mut rulings = bank.facts.rulings.iter();
+    rulings.any(|it| it.entry == decision.entry.id && !it.charged) && may_be_held(bank, decision)
+}
+
+/// Returns whether an entry arrived after the period for late payments, or from a barred key.
+fn needs_staff(bank: &Bank<'_>, decision: &Decision<'_>) -> bool {
+    let (author, arrival) = (decision.entry.header.author, decision.arrival);
+    let period = decision.grant.zip(bank.facts.late_seconds);
+    period.is_some_and(|(grant, late)| arrival.clock_s > grant.claim_until.saturating_add(late))
+        || bank.intake.receipts.is_silenced(&author, arrival.step)
+        || bank.intake.contradicted.get(&author).is_some_and(|it| it.step <= arrival.step)
+}
+
+/// Returns whether a bank may leave an entry to its staff. A refund may wait with its original.
+fn may_be_held(bank: &Bank<'_>, decision: &Decision<'_>) -> bool {
+    let payee = decision.payee().filter(|payee| payee.bank == bank.facts.number);
+    let found = bank.intake.contradicted.get(&decision.entry.header.author);
+    needs_staff(bank, decision)
+        || found.is_some_and(|it| it.clock_s <= decision.arrival.clock_s)
+        || payee.is_some_and(|payee| bank.facts.customer(payee).is_none())
+        || decision.entry.header.kind == crate::records::REFUND
+}
+
+/// Describes a payment that came from the wrong funds, or went to the wrong account.
+fn wrongly_charged(bank: &Bank<'_>, decision: &Decision<'_>) -> Option<&'static str> {
+    let (id, grant, payee) = (decision.entry.id, decision.grant?, decision.payee()?);
+    let paid = bank.books.paid(&id);
+    if !paid.is_charged {
+        let is_debt = bank.facts.late_seconds.is_some() && decision.is_late();
+        return (is_debt && paid.peak > 0)
+            .then_some("came late, and was not paid by its payer's account");
+    }
+    if bank.facts.late_seconds.is_none() || paid.clock_s < grant.claim_until {
+        return Some("charged to an account while its reserve was due");
+    }
+    if bank.facts.customer(payee) == bank.facts.customer(grant.author) {
+        return None;
+    }
+    let mut rulings = bank.facts.rulings.iter();
+    let is_approved = rulings.any(|it| it.entry == id && it.charged && it.step < paid.step);
+    if needs_staff(bank, decision) && !is_approved {
+        return Some("charged without the staff's decision");
+    }
+    let is_payees =
+        |it: &Account| !matches!(it, Account::PendingIn(_)) && is_payee_account(bank, it, payee);
+    let transactions = bank.facts.transactions.iter().filter(|it| it.entry == Some(id));
+    let received: i128 =
+        transactions.map(|it| sum(it, is_payees) + super::loss::repaid(bank, it, payee)).sum();
+    (received < paid.total() && !is_waived(bank, decision))
+        .then_some("charged, and not passed on to its payee")
+}
+
+/// Describes how the bank fails a late payment's payee at the time of `list` and `books`.
+fn describe_loss(
+    bank: &Bank<'_>,
+    books: &Books,
+    list: &DebtList,
+    decision: &Decision<'_>,
+) -> Option<&'static str> {
+    let (id, header) = (decision.entry.id, &decision.entry.header);
+    let Some(debt) = list.open.iter().find(|debt| debt.entry == id) else {
+        let is_over = books.paid(&id).peak >= i128::from(header.amount)
+            || is_waived(bank, decision)
+            || is_denied(bank, decision);
+        return (!is_over).then_some("is neither paid nor owed");
+    };
+    if debt.held {
+        let is_decided = bank.facts.rulings.iter().any(|it| it.entry == id && it.step < list.step);
+        return (is_decided || !may_be_held(bank, decision)).then_some("is held without a reason");
+    }
+    let account = Account::Customer(bank.facts.customer(header.author)?);
+    let currency = decision.grant?.currency.as_bytes().try_into().ok()?;
+    (*books.balances.get(&(account, currency))? > 0).then_some("is owed by a payer who has money")
+}
