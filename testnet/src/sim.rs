@@ -6,11 +6,12 @@
 //!   event loop.
 //! - `device` and `bank` drive the code under test, on a simulated `disk`.
 //! - `radio` and `movement` simulate the network, and `people` generates the workload.
-//! - [`fault`] and [`adversary`] inject failures and attacks.
+//! - [`fault`] and [`adversary`] inject failures and attacks, and `absence` long outages.
 //! - `check` asserts safety at every step, and bounded liveness once faults have stopped.
 //! - `recorder` collects the trace that the independent auditor checks at the end.
 //! - `payments` follows each payment from signing to its outcome, for reports.
 
+mod absence;
 pub mod adversary;
 mod bank;
 pub mod canary;
@@ -22,6 +23,7 @@ mod device;
 mod disk;
 pub(crate) mod district;
 mod event;
+mod exposure;
 pub mod fault;
 pub mod fraud;
 mod gateway;
@@ -72,7 +74,7 @@ use world::World;
 pub enum Invariant {
     /// I1: once the network is idle, all honest nodes hold the same set of replicated records.
     Convergence,
-    /// I2: a payment that an honest payee accepted from an honest payer settles.
+    /// I2: a payment that an honest payee accepted from an honest payer settles or is owed.
     NoLoss,
     /// I3: no spending grant pays out more than its limit plus the bank's guarantee to payees of a
     /// double spend.
@@ -102,6 +104,8 @@ pub enum Invariant {
     PayeeLearns,
     /// An honest payee that synced with its bank in time is paid.
     PaidInTime,
+    /// An honest phone that reaches its bank regains its whole offline allowance.
+    Allowance,
 }
 
 /// An invariant violation found in a run.
@@ -218,7 +222,8 @@ fn run_storm(world: &mut World) {
 /// Runs the final phases if `scenario.heals` is set: faults stop, phones sync with their banks, and
 /// claim deadlines expire. Then audits the run.
 fn run_final_phases(world: &mut World) -> Facts {
-    let acts: [fn(&mut World); 3] = [World::run_calm, World::visit_banks, World::end_claims];
+    let acts: [fn(&mut World); 4] =
+        [World::run_calm, World::visit_banks, World::regain_allowances, World::end_claims];
     for act in acts {
         if world.scenario.heals && world.violation.is_none() && !world.stopped {
             act(world);

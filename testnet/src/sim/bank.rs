@@ -65,6 +65,8 @@ pub(super) struct BankHost {
     /// The last unacknowledged notification to each payee, with the number of notifications sent on
     /// its link by then.
     pub(super) unacknowledged: BTreeMap<PublicKey, (u64, SentNotice)>,
+    /// The position in each phone's log at which staff last set its limit.
+    pub(super) reinstated: BTreeMap<PublicKey, u32>,
     pub(super) life: u32,
     entropy: SeededRng,
     verifier: SharedVerifier,
@@ -105,6 +107,7 @@ impl BankHost {
             journal: Journal::default(),
             pending: VecDeque::new(),
             unacknowledged: BTreeMap::new(),
+            reinstated: BTreeMap::new(),
             life: 0,
             entropy,
             verifier,

@@ -36,7 +36,7 @@ pub enum Bug {
     PostsTwice,
     /// The bank pays out more than its guarantee to the payees of a double spend allows.
     OverdrawsGuarantee,
-    /// Payments are settled although they reached the bank after the deadline for claiming them.
+    /// Payments are settled from their reserve although they came after the claim deadline.
     PaysLate,
     /// A phone receives payments only directly from the payer.
     HidesPayments,

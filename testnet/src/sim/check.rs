@@ -9,12 +9,14 @@ mod liveness;
 mod loss;
 mod step;
 
+pub(super) use contact::VISITORS;
 pub(super) use inspect::INSPECT_MS;
 
 use super::payments::PaymentLog;
 use super::world::World;
 use contact::{BankEvidence, Contacts};
 use hundi_journal::audit::Auditor;
+use hundi_journal::debt::Decision;
 use hundi_ledger::id::{AuthorId, BankNumber, Hash, NetworkId, Serial};
 use hundi_ledger::record::checkpoint::Outcome;
 use loss::Losses;
@@ -111,6 +113,13 @@ impl World {
         let issued = self.truth.grants.range((*author, Hash([0; 32]))..=(*author, Hash([255; 32])));
         self.truth.rolled_back.contains(id)
             || issued.into_iter().any(|(_, grant)| !books.grants.contains(grant))
+    }
+
+    /// Whether a late payment is still owed, or was denied by staff.
+    fn is_owed_or_denied(&self, author: &AuthorId, id: &Hash) -> bool {
+        let host = self.hosts.iter().find(|host| host.number == author.bank);
+        let bank = host.and_then(|host| host.bank.as_ref());
+        bank.is_some_and(|it| it.debt(id).is_some() || it.debt_decision(id) == Some(Decision::Deny))
     }
 
     /// Whether the key is held only by an honest device.

@@ -61,4 +61,8 @@ pub(super) enum Event {
     Tells { site: u32 },
     /// A customer deposits cash at a bank.
     PaysIn { bank: u32 },
+    /// Some phones are cut off from all other nodes, or are connected again.
+    Outage { begins: bool },
+    /// The bank renews the limit of a phone that has made contact, itself or through a courier.
+    Contact { bank: u32, author: [u8; 32] },
 }

@@ -12,13 +12,15 @@ use hundi_engine::{Command, Event as EngineEvent};
 use hundi_journal::bank::HandleError;
 use hundi_journal::input::{GrantTerms, Input};
 use hundi_journal::output::Notification;
-use hundi_ledger::id::{PublicKey, Serial};
+use hundi_ledger::id::{AuthorId, PublicKey, Serial};
 use hundi_ledger::money::Amount;
 use hundi_ledger::record::item::{Item, Subject};
 use hundi_ledger::replica::{Key, Shelf};
 
 /// Maximum number of items per submission to the bank.
 const SUBMIT_ITEMS_MAX: usize = 1_024;
+/// How long a gateway collects items before it submits them.
+const SUBMIT_MS: u64 = 20;
 /// Interval between full scans of a gateway node's store.
 const RESCAN_MS: u64 = 300_000;
 /// Interval between a bank's periodic ticks.
@@ -35,23 +37,35 @@ impl World {
     ) {
         let arrived = match event {
             EngineEvent::ItemNew { .. } => item,
-            EngineEvent::Intake { bytes } | EngineEvent::BankFault { arrived: bytes, .. } => {
-                Some(bytes.clone())
-            }
-            EngineEvent::LinkProved { author, .. } => {
-                if author.bank == self.hosts[bank as usize].number {
-                    self.renew_standing(bank, author.key, true);
+            // An enrolment grant stands for a phone that a courier has asked for.
+            EngineEvent::Intake { bytes } => match Item::decode(&self.network.id(), bytes) {
+                Ok(Item::Grant(grant)) => return self.note_contact(bank, grant.author),
+                _ => Some(bytes.clone()),
+            },
+            EngineEvent::BankFault { arrived, .. } => Some(arrived.clone()),
+            EngineEvent::LinkProved { .. } => return self.schedule_notices(site),
+            EngineEvent::Synced { link, .. } => {
+                let mut peers =
+                    self.nodes[site as usize].device.engine.iter().flat_map(|it| it.peers());
+                if let Some(author) = peers.find(|it| it.link == *link).and_then(|it| it.author) {
+                    self.note_contact(bank, author);
                 }
                 return self.schedule_notices(site);
             }
-            EngineEvent::Synced { .. } => return self.schedule_notices(site),
             _ => None,
         };
         let Some(item) = arrived.filter(|item| self.should_submit(bank, item)) else { return };
         let at = self.node(site);
         at.submit_buffer.push(item);
         if at.submit_buffer.len() == 1 {
-            self.schedule.after(20, Event::Submit { site });
+            self.schedule.after(SUBMIT_MS, Event::Submit { site });
+        }
+    }
+
+    /// Renews the limit of a phone that has made contact, once its payments have been submitted.
+    fn note_contact(&mut self, bank: u32, author: AuthorId) {
+        if author.bank == self.hosts[bank as usize].number {
+            self.schedule.after(2 * SUBMIT_MS, Event::Contact { bank, author: author.key.0 });
         }
     }
 
@@ -214,6 +228,7 @@ impl World {
 
     pub(super) fn bank_tick(&mut self, bank: u32) {
         self.send_to_bank(bank, Input::Tick);
+        self.decide_held_debts(bank, false);
         self.renew_all(bank);
         self.announce_restore(bank);
         self.schedule.after(TICK_MS, Event::BankTick { bank });

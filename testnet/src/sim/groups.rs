@@ -119,7 +119,6 @@ impl Experiment {
         it.world.run_for(1_000);
         it.world.hosts[0].file = Some(OperationsFile::default());
         it.world.compare_with_file(0);
-        it.world.send_to_bank(0, Input::RaiseFormat { version: 2 });
         it.world.run_for(1_000);
         it.world.back_up_bank(0);
         Ok(it)

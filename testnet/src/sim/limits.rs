@@ -26,7 +26,8 @@ const BALANCE_MIN: u64 = 100;
 /// Simulated days per run.
 pub const DAYS: u64 = 21;
 
-/// Runs every usage pattern in [`LIVES`] with seeds 1 to `seeds`, and tabulates the results.
+/// Runs every usage pattern in [`LIVES`] with seeds 1 to `seeds`, and tabulates the results,
+/// followed by the double-spend exposure of each allowance.
 ///
 /// # Errors
 /// Fails if an invariant is violated or the user interrupts.
@@ -47,9 +48,10 @@ pub fn weeks(seeds: u64) -> Result<Report> {
         table = table.row(&[&life.name, &hours.all, &without, &left, &payments, &hours.refused]);
         lives.push(json!({ "life": life, "hours": hours }));
     }
+    let (exposure_table, exposure) = super::exposure::measure()?;
     let elapsed_ms = u64::try_from(start.elapsed().as_millis())?;
-    let facts = json!({ "lives": lives });
-    Ok(Report { facts, tables: vec![table], elapsed_ms, ..Report::default() })
+    let facts = json!({ "lives": lives, "exposure": exposure });
+    Ok(Report { facts, tables: vec![table, exposure_table], elapsed_ms, ..Report::default() })
 }
 
 /// A usage pattern: how often and by which route a phone reaches its bank.

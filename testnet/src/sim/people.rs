@@ -79,6 +79,9 @@ impl World {
     }
 
     fn request_from_random_payer(&mut self, node: u32) {
+        if self.is_cut_off(node) {
+            return self.trade_while_cut_off(node);
+        }
         let way = self.node(node).connectivity;
         if way != Connectivity::Village {
             if let Some(payer) = self.pick_remote_payer(node, way) {

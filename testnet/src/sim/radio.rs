@@ -55,6 +55,8 @@ pub(super) struct RadioState {
     /// No node scans for peers before this time, such as during a night.
     pub(super) silent_until_ms: u64,
     pub(super) jammed: bool,
+    /// Whether the phones that the scenario cuts off are cut off now.
+    pub(super) has_outage: bool,
 }
 
 impl RadioState {
@@ -71,6 +73,7 @@ impl RadioState {
             sides: None,
             silent_until_ms: 0,
             jammed: false,
+            has_outage: false,
         }
     }
 
@@ -176,6 +179,7 @@ impl World {
         let linked = links.iter().filter_map(|link| self.radio.links.get(link));
         self.nodes[b as usize].device.is_up()
             && !self.radio.are_partitioned(a, b)
+            && self.is_cut_off(a) == self.is_cut_off(b)
             && met.is_none_or(|met| met + RECONNECT_MS <= self.schedule.now_ms())
             && !linked.into_iter().any(|link| link.other(a) == b)
             && self.has_room(a)

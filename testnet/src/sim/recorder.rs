@@ -275,6 +275,7 @@ fn invariant(of: Audited) -> Invariant {
         Audited::NoFraming => Invariant::NoFraming,
         Audited::Bounded => Invariant::Bounded,
         Audited::LossRule => Invariant::LossRule,
+        Audited::Allowance => Invariant::Allowance,
         Audited::BankRecords => Invariant::BankRecords,
     }
 }

@@ -25,9 +25,24 @@ impl World {
         let behind = self.nodes.len() as u32 - 1 - node;
         let limit = Amount::new(LIMIT).ok()?;
         let stretch = |Village { payments, days }| OfflineAllowance { payments, days };
-        let stretch = self.scenario.ways.village.map(stretch).unwrap_or_default();
-        let standing = RenewalSettings { limit, asks: true, stretch, ..RenewalSettings::default() };
+        let stretch = self
+            .scenario
+            .ways
+            .village
+            .or(self.scenario.ways.terms)
+            .map(stretch)
+            .unwrap_or_default();
+        let since = self.hosts[bank as usize].reinstated.get(&key).copied().unwrap_or(0);
+        let standing =
+            RenewalSettings { limit, asks: true, since, stretch, ..RenewalSettings::default() };
         self.scenario.ways.has_standing(behind).then_some(standing)
+    }
+
+    /// Sets a phone's limit again, in case its owner has cancelled it.
+    pub(super) fn reinstate_limit(&mut self, bank: u32, key: PublicKey) {
+        let host = &mut self.hosts[bank as usize];
+        let author = host.bank.as_ref().and_then(|it| it.authors().get(&key));
+        host.reinstated.extend(author.map(|it| (key, it.undecided_from())));
     }
 
     fn bank_now(&self, bank: u32) -> u32 {

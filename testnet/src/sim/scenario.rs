@@ -4,7 +4,7 @@
 use super::adversary::Kind as Adversary;
 use super::fault::Kind as Fault;
 use super::random::{Purpose, derive_rng};
-use super::ways::Ways;
+use super::ways::{AWAY_DAYS_MAX, Ways};
 use anyhow::{Context, Result, ensure};
 use hundi_seeded::SeededRng;
 use serde::{Deserialize, Serialize};
@@ -176,6 +176,9 @@ impl Scenario {
             self.ways.standing = rng.between(1, u64::from(self.nodes.min(100)) / 2) as u32;
         }
         self.ways.cash = rng.between(2, 20) as u32;
+        if self.nodes <= 100 {
+            self.ways.draw_absence(rng);
+        }
     }
 
     /// Returns this scenario with the given JSON fields overridden.
@@ -203,7 +206,7 @@ impl Scenario {
         ensure!(self.radio.villages >= 1 && self.radio.range_m >= 1, "a village and a radio");
         ensure!(self.radio.links_max >= 1 && self.radio.scan_s >= 1, "links and scans");
         ensure!(self.expiry_minutes >= 1 && self.claim_minutes >= 1, "grants last for a while");
-        ensure!(self.ways.away_days <= 365, "away_days: a year at most");
+        ensure!(self.ways.away_days <= AWAY_DAYS_MAX, "away_days: {AWAY_DAYS_MAX} at most");
         let honest = (self.nodes as usize).checked_sub(self.adversaries.len());
         ensure!(honest >= Some(2), "two honest phones at least");
         Ok(())

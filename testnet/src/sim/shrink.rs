@@ -4,7 +4,7 @@
 
 use super::canary::Bug;
 use super::scenario::Scenario;
-use super::ways::Ways;
+use super::ways::{CutOff, Ways};
 use super::{Run, run};
 use anyhow::Result;
 
@@ -66,6 +66,8 @@ fn candidates(run: &Run) -> Vec<Scenario> {
     add(&|it| it.ways.online = 0);
     add(&|it| it.ways.alone = 0);
     add(&|it| (it.ways.away, it.ways.away_days) = (0, 0));
+    add(&|it| it.ways.cut_off = CutOff::Nobody);
+    add(&|it| it.ways.short = 0);
     add(&|it| it.ways.small = 0);
     add(&|it| it.ways.steady_percent = 0);
     add(&|it| it.ways.cash = 0);

@@ -14,6 +14,8 @@ const DAY_MS: u64 = 24 * 3_600_000;
 const QUIET_MS: u64 = 3 * 3_600_000;
 /// Time simulated per skipped day: just enough for daily tasks to run.
 const SLEPT_DAY_MS: u64 = 2_000;
+/// Time simulated in all skipped days together, so that a long absence ends within the run.
+const SLEPT_MS_MAX: u64 = 40_000;
 /// Duration of a link between payer and payee at a market stall.
 const STALL_MS: u64 = 20_000;
 /// Delay between requesting payments and switching the phone off, too short for any payer to have
@@ -24,6 +26,9 @@ const REQUESTS_LEFT: u32 = 3;
 /// Sharding setting of a phone with little storage, which replicates the payments of one in 2ⁿ
 /// authors.
 const SMALL_SCOPE_BITS: u8 = 2;
+
+/// The longest absence, in days.
+pub(super) const AWAY_DAYS_MAX: u32 = 400;
 
 /// Numbers of phones with special usage patterns. They are assigned from the last phone backwards,
 /// because the first phones are adversaries.
@@ -36,9 +41,13 @@ pub struct Ways {
     pub alone: u32,
     /// Phones that are switched off during the run, while others still pay their requests.
     pub away: u32,
-    /// Days until the `away` phones are switched on again. Meanwhile other phones are idle, and
-    /// banks run only periodic tasks.
+    /// Days for which the `away` and `cut_off` phones are absent. Meanwhile other phones are idle,
+    /// and banks run only periodic tasks.
     pub away_days: u32,
+    /// Phones that trade only with each other before and after those days.
+    pub cut_off: CutOff,
+    /// How many of the `cut_off` phones' owners empty their accounts meanwhile.
+    pub short: u32,
     /// Phones that replicate the payments of only one in four authors.
     pub small: u32,
     /// Percentage of links that last until a node moves out of range or a fault occurs.
@@ -52,6 +61,22 @@ pub struct Ways {
     /// self-renewing limits. Only scripted experiments can link them.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub village: Option<Village>,
+    /// The terms of the `standing` limits, if they are not the ordinary ones.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub terms: Option<Village>,
+}
+
+/// The phones that are cut off from their bank, so that their payments stay undecided.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(rename_all = "kebab-case")]
+pub enum CutOff {
+    /// No phone.
+    #[default]
+    Nobody,
+    /// The `away` phones.
+    Phones,
+    /// Every phone of the last village.
+    Village,
 }
 
 /// The terms of the offline limits that a bank sets for phones in a village without internet
@@ -95,6 +120,24 @@ impl Ways {
         Self { online, alone, away, away_days, small, steady_percent, ..Self::default() }
     }
 
+    /// Adds an absence with undecided payments to half of the runs.
+    pub(super) fn draw_absence(&mut self, rng: &mut SeededRng) {
+        if rng.percent(50) {
+            return;
+        }
+        // Around the claim deadline, within the period for late payments, and beyond it.
+        let spans = [(1, 20), (21, 100), (21, 100), (101, AWAY_DAYS_MAX.into())];
+        let (least, most) = rng.pick(&spans).unwrap_or((1, 1));
+        self.away_days = rng.between(least, most) as u32;
+        self.cut_off = if rng.percent(60) { CutOff::Village } else { CutOff::Phones };
+        if self.cut_off == CutOff::Phones {
+            self.away = self.away.max(2);
+        }
+        self.short = rng.pick(&[0, 0, 2, 5]).unwrap_or(0);
+        let days = rng.pick(&[None, Some(10), Some(10), Some(30)]).flatten();
+        self.terms = days.map(|days| Village { payments: 60, days });
+    }
+
     /// Returns a phone's connectivity. `behind` is its index counted from the last phone.
     pub(super) fn connectivity(&self, behind: u32) -> Connectivity {
         match behind {
@@ -119,7 +162,7 @@ impl Ways {
 
     /// Whether a phone is switched off during the run. Every second phone is, up to the configured
     /// number.
-    fn goes_away(&self, behind: u32) -> bool {
+    pub(super) fn goes_away(&self, behind: u32) -> bool {
         behind.is_multiple_of(2) && behind / 2 < self.away && self.away_days > 0
     }
 }
@@ -135,7 +178,12 @@ impl World {
                 self.schedule.after(at_ms, Event::Leaves { node });
             }
         }
-        if ways.away > 0 && ways.away_days > 0 {
+        let has_outage = ways.cut_off != CutOff::Nobody;
+        if has_outage {
+            self.schedule.after(storm_ms / 10, Event::Outage { begins: true });
+            self.schedule.after(storm_ms * 3 / 4, Event::Outage { begins: false });
+        }
+        if (ways.away > 0 || has_outage) && ways.away_days > 0 {
             let event = Event::Sleeps { days: ways.away_days };
             self.schedule.after(storm_ms * 3 / 5, event);
         }
@@ -171,7 +219,8 @@ impl World {
         if days == 0 {
             return self.restart_absent_phones();
         }
-        let until_ms = self.now_ms() + u64::from(days) * (DAY_MS + SLEPT_DAY_MS);
+        let pause_ms = SLEPT_DAY_MS.min(SLEPT_MS_MAX / u64::from(self.scenario.ways.away_days));
+        let until_ms = self.now_ms() + u64::from(days) * (DAY_MS + pause_ms);
         self.radio.silent_until_ms = self.radio.silent_until_ms.max(until_ms);
         (0..self.nodes.len() as u32).for_each(|node| self.cut_links(node));
         self.skip_idle_time(DAY_MS);
@@ -179,7 +228,8 @@ impl World {
         for bank in 0..self.hosts.len() as u32 {
             self.send_to_bank(bank, Input::Tick);
         }
-        self.schedule.after(SLEPT_DAY_MS, Event::Sleeps { days: days - 1 });
+        self.empty_short_accounts();
+        self.schedule.after(pause_ms, Event::Sleeps { days: days - 1 });
     }
 
     /// Skips `ms` milliseconds in which nothing happens except that banks sign time bulletins.
@@ -254,7 +304,7 @@ impl World {
     }
 
     /// Links a payer and a payee for the duration of one sale.
-    fn meet_at_stall(&mut self, payee: u32, payer: u32) {
+    pub(super) fn meet_at_stall(&mut self, payee: u32, payer: u32) {
         if self.can_connect(payee, payer) {
             let link = self.begin_link([payer, payee], false, 30, 20_000);
             self.schedule.after(STALL_MS, Event::LinkEnds { link });

@@ -21,6 +21,7 @@ use super::ways::Connectivity;
 use super::{Invariant, Violation};
 use hundi_engine::{Event as EngineEvent, Input};
 use hundi_journal::account::CustomerId;
+use hundi_ledger::id::PublicKey;
 use hundi_ledger::record::network::Network;
 use hundi_seeded::SeededRng;
 use std::collections::{BTreeMap, BTreeSet};
@@ -154,12 +155,16 @@ impl World {
             Event::BankTick { bank } => self.bank_tick(bank),
             Event::Bulletin { bank } => self.sign_bulletin(bank),
             Event::Renew { bank, author } => self.renew(bank, author),
+            Event::Contact { bank, author } => {
+                _ = self.renew_standing(bank, PublicKey(author), true)
+            }
             Event::Operator { bank } => self.recover_halted_bank(bank),
             Event::Scheme { node } => self.tick_adversary(node),
             Event::Inspect => self.inspect(),
             Event::Leaves { node } => self.request_and_switch_off(node),
             Event::SwitchedOff { node } => self.switch_off(node),
             Event::Sleeps { days } => self.skip_idle_day(days),
+            Event::Outage { begins } => self.set_outage(begins),
             Event::PaysIn { bank } => self.deposit_cash(bank),
         }
     }

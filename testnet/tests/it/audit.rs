@@ -38,7 +38,16 @@ fn recorded_run() -> Facts {
 /// `invariant` whose message contains `words`.
 #[track_caller]
 fn assert_violation(invariant: Invariant, words: &str, change: impl FnOnce(&mut Facts)) {
-    let mut facts = recorded_run();
+    assert_violation_in(recorded_run(), invariant, words, change);
+}
+
+#[track_caller]
+fn assert_violation_in(
+    mut facts: Facts,
+    invariant: Invariant,
+    words: &str,
+    change: impl FnOnce(&mut Facts),
+) {
     change(&mut facts);
     let broken = judge(&facts).unwrap();
     let found = broken.iter().any(|it| it.invariant == invariant && it.what.contains(words));
@@ -199,5 +208,77 @@ fn invalid_bank_records_are_detected() {
     });
     assert_violation(Invariant::BankRecords, "names outcome 0", |facts| {
         facts.banks[0].transactions.retain(|one| one.entry.is_none());
+    });
+}
+
+/// Records a village that is cut off for `days`, while half of its people empty their accounts.
+fn absence(days: u32) -> Facts {
+    let parts = json!({
+        "nodes": 6, "gateways": 1, "banks": 1, "minutes": 15, "payments_per_hour": 30,
+        "expiry_minutes": 1_440, "claim_minutes": 10_080, "radio": { "villages": 1 },
+        "faults": {}, "adversaries": [], "visits": true,
+        "ways": { "cut_off": "village", "away_days": days, "short": 3, "standing": 3 },
+    });
+    let fixed = Fixed { parts: Some(parts), ..Fixed::default() };
+    let (run, facts) = witnessed(SEED, &Scenario::of(SEED, &fixed).unwrap(), None).unwrap();
+    assert_eq!((run.violation, facts.visits.len()), (None, 6));
+    facts
+}
+
+#[test]
+fn mishandled_debt_or_missing_allowance_is_detected() {
+    let facts = absence(45);
+    let detects = |invariant, words, change: &dyn Fn(&mut Facts)| {
+        assert_violation_in(facts.clone(), invariant, words, change);
+    };
+    let debt = facts.banks[0].debts[0].open[0].clone();
+    let pays =
+        facts.banks[0].transactions.iter().rposition(|it| it.entry == Some(debt.entry)).unwrap();
+    let redirect = |facts: &mut Facts, sign: i64, account| {
+        let all = facts.banks[0].transactions.iter_mut().filter(|it| it.entry == Some(debt.entry));
+        let postings = all.flat_map(|it| &mut it.postings);
+        postings.filter(|it| it.amount.signum() == sign).for_each(|it| it.account = account);
+    };
+    detects(Invariant::NoHonestLoss, "neither paid nor owed", &|it| {
+        it.banks[0].debts[0].open.clear()
+    });
+    detects(Invariant::NoHonestLoss, "held without", &|it| {
+        it.banks[0].debts[0].open[0].held = true
+    });
+    detects(Invariant::NoHonestLoss, "who has money", &|it| {
+        it.banks[0].transactions.remove(pays);
+        it.banks[0].debts[1].open.push(debt.clone());
+    });
+    detects(Invariant::NoHonestLoss, "never reached", &|it| it.banks[0].arrivals.clear());
+    detects(Invariant::ExactlyOnce, "owed of", &|it| it.banks[0].debts[1].open.push(debt.clone()));
+    detects(Invariant::ExactlyOnce, "of a promise of", &|it| {
+        it.banks[0].transactions.push(facts.banks[0].transactions[pays].clone());
+    });
+    detects(Invariant::LossRule, "not passed on", &|it| redirect(it, 1, Account::Nostro));
+    detects(Invariant::LossRule, "came late", &|it| {
+        redirect(it, -1, Account::Reserve { author: facts.visits[0].author, serial: 1 });
+    });
+    detects(Invariant::LossRule, "reserve was due", &|it| {
+        it.banks[0].transactions.iter_mut().for_each(|it| it.clock_s = 0);
+    });
+    detects(Invariant::Allowance, "offers 1", &|it| it.visits[0].offered = 1);
+    detects(Invariant::Allowance, "grants leave 0", &|it| it.visits[0].clock_s = u32::MAX);
+    detects(Invariant::Allowance, "unsettled", &|it| {
+        it.visits.iter_mut().for_each(|it| it.held.clear())
+    });
+}
+
+#[test]
+#[ignore = "long: a village that is cut off for over a year"]
+fn overdue_payment_decided_without_staff_is_detected() {
+    let facts = absence(400);
+    for words in ["without the staff", "outcome 17"] {
+        assert_violation_in(facts.clone(), Invariant::LossRule, words, |it| {
+            it.banks[0].rulings.clear()
+        });
+    }
+    // Staff may not deny a payment that came within the period for late payments.
+    assert_violation_in(facts, Invariant::LossRule, "outcome 17", |it| {
+        it.banks[0].late_seconds = Some(u32::MAX)
     });
 }

@@ -27,7 +27,7 @@ const PUBLISHED_MS: u64 = 60_000;
 /// Time limit for a phone connected to its bank to receive the outcomes of all its payments.
 const VISIT_MINUTES: u32 = 10;
 /// Number of phones that connect to the gateways at once.
-const VISITORS: usize = 100;
+pub(in super::super) const VISITORS: usize = 100;
 
 /// Start and end of a link between a phone and a gateway, in milliseconds since the run began.
 type Contact = (u64, u64);
@@ -175,7 +175,10 @@ impl World {
         }
         self.truth.payments.iter().find_map(|(id, known)| {
             let is_payer = |node| known.payer == Some(node) && visitors.contains(&node);
-            self.unsettled(id, known, is_payer).map(|(_, what)| what)
+            let payee = known.accepted_by.filter(|it| it.bank == known.author.bank);
+            let mut holders = payee.into_iter().chain(known.signed.then_some(known.author));
+            let is_presented = holders.any(|it| keys.contains_key(&it));
+            self.unsettled(id, known, is_presented, is_payer).map(|(_, what)| what)
         })
     }
 

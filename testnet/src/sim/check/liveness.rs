@@ -153,7 +153,7 @@ impl World {
         }
         let payments = self.truth.payments.iter();
         let mut open = payments.filter_map(|(id, known)| {
-            self.unsettled(id, known, |node| !self.learns_only_from_bank(node, known))
+            self.unsettled(id, known, false, |node| !self.learns_only_from_bank(node, known))
         });
         open.next()
     }
@@ -279,12 +279,14 @@ impl World {
         self.scenario.visits && self.claims_are_over(known) && is_cut_off
     }
 
-    /// Checks that an honest payer's payment is settled before its claim deadline (invariant I2),
-    /// and that each party selected by `must_know` has the outcome. Returns the violation, if any.
+    /// Checks that an honest payer's payment is settled or owed (invariant I2), and that each party
+    /// selected by `must_know` has the outcome. After its claim deadline, a payment must reach the
+    /// bank only if it `is_presented` by a party. Returns the violation, if any.
     pub(super) fn unsettled(
         &self,
         id: &Hash,
         known: &ObservedPayment,
+        is_presented: bool,
         must_know: impl Fn(u32) -> bool,
     ) -> Option<(Invariant, String)> {
         let payer = known.payer?;
@@ -300,12 +302,14 @@ impl World {
         }
         let unsettled = |what: &str| Some((Invariant::NoLoss, format!("payment {id} {what}")));
         match self.outcome(&known.author, id) {
-            None if self.claims_are_over(known) => return None,
+            None if !is_presented && self.claims_are_over(known) => return None,
             None => return unsettled("has not reached its bank"),
             Some(Outcome::Settled) => {}
             Some(Outcome::Returned | Outcome::RejectedRefused) if self.may_refuse(known) => {}
             Some(Outcome::RejectedFrozen) if kept != Some(known.author) => {}
-            Some(Outcome::RejectedLate) if self.reached_late(&known.author, id) => {}
+            Some(Outcome::Contested | Outcome::RejectedLate)
+                if self.reached_late(&known.author, id)
+                    && self.is_owed_or_denied(&known.author, id) => {}
             Some(outcome) => return unsettled(&format!("is {outcome:?}")),
         }
         let open = |node: u32| {
@@ -380,7 +384,8 @@ impl World {
             }
         }
         let minutes = u64::from(self.scenario.expiry_minutes + self.scenario.claim_minutes);
-        let wait_ms = 60_000 * minutes + 9 * 24 * 3_600_000;
+        let days = self.scenario.ways.terms.map_or(0, |terms| u64::from(terms.days));
+        let wait_ms = 60_000 * minutes + (9 + days / 2) * 24 * 3_600_000;
         self.submit_withheld_items();
         for _ in 0..3 {
             self.schedule.clear();
@@ -399,6 +404,7 @@ impl World {
             self.submit_withheld_items();
         }
         for bank in 0..self.hosts.len() as u32 {
+            self.decide_held_debts(bank, true);
             let told = self.hosts[bank as usize].sync();
             self.check_committed(bank, &told);
         }
@@ -442,6 +448,7 @@ impl World {
         for (id, entry) in bank.open_entries() {
             match entry.standing {
                 EntryStatus::Decided(_) | EntryStatus::HeaderOnly => {}
+                EntryStatus::Contested if bank.debt(id).is_some() => {}
                 standing => {
                     return Some((Invariant::NoLoss, format!("entry {id} stays {standing:?}")));
                 }
@@ -482,7 +489,12 @@ impl World {
         let frozen = bank.authors().get(key).is_some_and(|author| author.freeze.is_some());
         match self.outcome(&known.author, id) {
             Some(Outcome::Settled) => None,
-            Some(Outcome::RejectedLate) if self.reached_late(&known.author, id) => None,
+            Some(Outcome::Contested | Outcome::RejectedLate)
+                if self.reached_late(&known.author, id)
+                    && self.is_owed_or_denied(&known.author, id) =>
+            {
+                None
+            }
             Some(Outcome::RejectedUncovered) if above => None,
             // The rogue instance of a compromised bank settled the payment, so it counts as on
             // time, but the real bank had already released the payer's reserved funds.

@@ -2,10 +2,11 @@
 //!
 //! - The bank guarantees a fixed amount beyond the payer's reserved funds. All grants of one
 //!   customer share one guarantee, and one payee gets at most half of it.
-//! - A payment that reaches the bank after its claim deadline is not paid.
-//! - No reserved funds are released to a double spender while a payee is still waiting.
+//! - A payment that reaches the bank after its claim deadline is never paid from a reserve or the
+//!   guarantee.
+//! - No reserved funds are released to a double spender while a timely payee is still waiting.
 
-use hundi_journal::account::{CustomerId, Party};
+use hundi_journal::account::{Account, CustomerId, Party};
 use hundi_journal::event::{Change, Event};
 use hundi_ledger::id::{Hash, NetworkId, PublicKey, Serial};
 use hundi_ledger::money::Amount;
@@ -38,11 +39,12 @@ pub(in super::super) struct Losses {
 impl Losses {
     pub(super) fn feed(&mut self, event: &Event, network: &NetworkId) {
         for step in event.steps() {
-            self.apply_change(step, event.at, network);
+            self.apply_change(step, event, network);
         }
     }
 
-    fn apply_change(&mut self, step: Change, at: u64, network: &NetworkId) {
+    fn apply_change(&mut self, step: Change, event: &Event, network: &NetworkId) {
+        let at = event.at;
         match step {
             Change::Enrolled { author, customer, .. } => {
                 self.customers.insert(author, customer);
@@ -60,13 +62,14 @@ impl Losses {
                 let at = Some(at).filter(|_| header.amount > Amount::ZERO);
                 self.entries.insert(header.id(network), (header.author.key, header.serial, at));
             }
-            Change::Decided { entry, outcome: Outcome::Contested, .. } => {
+            // A late payment has no claim on any reserve.
+            Change::Decided { entry, outcome: Outcome::Contested, .. } if !self.is_late(&entry) => {
                 self.waiting.extend(self.entries.get(&entry).map(|(author, ..)| (entry, *author)));
             }
             Change::Decided { entry, outcome, .. } => {
                 self.waiting.remove(&entry);
                 match outcome {
-                    Outcome::Settled => self.check_deadline(&entry),
+                    Outcome::Settled if moves_reserve(event) => self.check_deadline(&entry),
                     // A reversed payment no longer counts against the bank's double-spend
                     // guarantee.
                     Outcome::Returned => drop(self.provisional.remove(&entry)),
@@ -97,10 +100,14 @@ impl Losses {
         }
     }
 
+    fn is_late(&self, entry: &Hash) -> bool {
+        let Some((author, serial, Some(at))) = self.entries.get(entry) else { return false };
+        self.claims_until.get(&(*author, *serial)).is_some_and(|until| at >= until)
+            && !self.settled_before.contains(entry)
+    }
+
     fn check_deadline(&mut self, entry: &Hash) {
-        let Some((author, serial, Some(at))) = self.entries.get(entry) else { return };
-        let late = self.claims_until.get(&(*author, *serial)).is_some_and(|until| at >= until);
-        if late && !self.settled_before.contains(entry) {
+        if self.is_late(entry) {
             self.record_violation(format!("entry {entry} came when claims were over, and is paid"));
         }
     }
@@ -125,4 +132,9 @@ impl Losses {
     fn record_violation(&mut self, what: String) {
         self.violation.get_or_insert(what);
     }
+}
+
+fn moves_reserve(event: &Event) -> bool {
+    let mut postings = event.transactions.iter().flat_map(|it| it.postings());
+    postings.any(|posting| matches!(posting.account, Account::Reserve(..)))
 }

@@ -7,10 +7,12 @@ use super::super::identity::{START, bank};
 use super::super::world::World;
 use super::{ITEM_ENTRY, ITEM_PROOF, ITEM_RECEIPT, Recorder, author};
 use hundi_auditor::facts::{
-    Account, Answer, Arrival, BankFacts, Draw, Holder, Posting, Stop, Transaction,
+    Account, Answer, Arrival, BankFacts, Debt, DebtList, Draw, Holder, Posting, Ruling, Stop,
+    Transaction,
 };
 use hundi_journal::account::{Account as Booked, CustomerId, Party};
 use hundi_journal::bank::Bank;
+use hundi_journal::debt::{Decision, LATE_SECONDS};
 use hundi_journal::event::{Change, Event};
 use hundi_journal::output::{Outputs, Verdict};
 use hundi_journal::transaction::{Key, Transaction as Posted};
@@ -85,6 +87,7 @@ impl Recorder {
         let facts = BankFacts {
             number: number.0,
             honest: true,
+            late_seconds: Some(seconds(LATE_SECONDS)),
             sealing_secrets: vec![bank(seed, number).seeds[3]],
             ..BankFacts::default()
         };
@@ -166,6 +169,17 @@ impl Recorder {
                 let author = author(AuthorId { bank: BankNumber(at.facts.number), key: *key });
                 at.facts.silenced.push(Stop { author, step });
             }
+            Change::Noted { fact } => {
+                if let Ok((entry, decision)) = borsh::from_slice::<([u8; 32], Decision)>(&fact.data)
+                    && *fact == decision.fact(Hash(entry), fact.at_micros)
+                {
+                    at.facts.rulings.push(Ruling {
+                        entry,
+                        step,
+                        charged: decision == Decision::Charge,
+                    });
+                }
+            }
             Change::Linked { a, b } => at.facts.links.push([number_of(a), number_of(b)]),
             Change::Drawn { author: key, .. } => {
                 let author = author(AuthorId { bank: BankNumber(at.facts.number), key: *key });
@@ -174,7 +188,7 @@ impl Recorder {
             _ => {}
         }
         for posted in &event.transactions {
-            let transaction = at.transaction(posted, step, clock_s);
+            let transaction = at.transaction(posted, event.cause(posted), step, clock_s);
             at.facts.transactions.push(transaction);
         }
     }
@@ -207,7 +221,7 @@ impl BankRecorder {
         }
     }
 
-    fn transaction(&mut self, posted: &Posted, step: u64, clock_s: u32) -> Transaction {
+    fn transaction(&mut self, posted: &Posted, cause: Key, step: u64, clock_s: u32) -> Transaction {
         let currency = currency_code(posted.currency());
         let postings = posted.postings().iter().map(|posting| Posting {
             account: self.account(&posting.account),
@@ -215,7 +229,7 @@ impl BankRecorder {
             amount: i64::try_from(posting.signed()).unwrap_or(i64::MAX),
         });
         let postings = postings.collect();
-        Transaction { step, clock_s, entry: entry_of(posted.key()), postings }
+        Transaction { step, clock_s, entry: entry_of(cause), postings }
     }
 
     fn account(&mut self, booked: &Booked) -> Account {
@@ -255,6 +269,18 @@ impl BankRecorder {
 }
 
 impl World {
+    /// Records a bank's open debts. It must have no pending writes.
+    pub(in super::super) fn record_debts(&mut self, bank: u32) {
+        let Some(books) = &self.hosts[bank as usize].bank else { return };
+        let open = books.debts().map(|it| Debt {
+            entry: it.entry.0,
+            unpaid: it.unpaid().minor(),
+            held: it.held.is_some(),
+        });
+        let list = DebtList { step: self.recorder.next_step(), open: open.collect() };
+        self.recorder.banks[bank as usize].facts.debts.push(list);
+    }
+
     /// Completes every bank's pending writes, and records its final balances.
     pub(super) fn record_final_balances(&mut self) {
         for bank in 0..self.hosts.len() as u32 {
@@ -275,6 +301,7 @@ impl World {
             if let Some(bank) = &host.bank {
                 at.record_balances(bank);
             }
+            self.record_debts(bank);
         }
         self.recorder.facts.banks = self.recorder.banks.drain(..).map(|bank| bank.facts).collect();
     }

@@ -1,8 +1,9 @@
 //! Takes a snapshot of the honest nodes' stores for the auditor.
 
+use super::super::people::LIMIT;
 use super::super::world::{Node, World};
-use super::Recorder;
-use hundi_auditor::facts::{Counters, Moment, NodeFacts};
+use super::{Recorder, author};
+use hundi_auditor::facts::{Counters, Moment, NodeFacts, Visit};
 use hundi_auditor::sync::Range;
 use hundi_ledger::limits::{CACHE_RECEIPTS_PER_SIGNER_MAX, CACHED_ENTRIES_MAX};
 use hundi_ledger::replica::{Key, Shelf};
@@ -12,6 +13,21 @@ use std::collections::{BTreeMap, BTreeSet};
 const WHOLE_NODES_MAX: usize = 64;
 
 impl World {
+    /// Records the grants and checkpoint with which a phone leaves its bank.
+    pub(in super::super) fn record_visit(&mut self, node: u32) {
+        let (offered, now_ms) = (self.offered(node), self.now_ms());
+        let device = &self.nodes[node as usize].device;
+        let (Some(engine), Some(me)) = (&device.engine, device.identity) else { return };
+        let (me, shelf, step) = (me.author(), engine.view(&device.disk), self.recorder.next_step());
+        let mut keys = engine.keys(&device.disk);
+        keys.retain(|key| matches!(key, Key::Grant(of, _) | Key::Checkpoint(of) if *of == me));
+        let facts = &mut self.recorder.facts;
+        let held =
+            keys.iter().filter_map(|key| Some(facts.items.note(&shelf.item(key)?))).collect();
+        let clock_s = u32::try_from(device.clock.local_time_ms(now_ms) / 1000).unwrap_or(u32::MAX);
+        facts.visits.push(Visit { author: author(me), step, clock_s, held, limit: LIMIT, offered });
+    }
+
     /// Records a snapshot of all honest nodes. If `quiet` is set, the auditor requires them to have
     /// converged.
     pub(in super::super) fn record_snapshot(&mut self, quiet: bool) {

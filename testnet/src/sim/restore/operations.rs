@@ -120,7 +120,6 @@ impl World {
                     deadline: (code == EXPIRES).then_some(now + HOLD_S),
                     ..terms
                 });
-                self.send_to_bank(bank, Input::RaiseFormat { version: 2 });
                 self.send_to_bank(
                     bank,
                     Input::Hold(HoldInput::Open { terms, actor: Actor::Account(customer) }),
