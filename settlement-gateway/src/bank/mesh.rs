@@ -15,11 +15,12 @@ use crate::storage::journal::JournalStore;
 use crate::telemetry::health::Monitor;
 use hundi_journal::output::{RetryReason, Verdict};
 use hundi_journal::prepare::Submission;
-use hundi_ledger::id::{BankNumber, Hash, NetworkId};
+use hundi_ledger::id::{BankNumber, Hash, NetworkId, PublicKey};
 use hundi_ledger::record::item::{Item, Subject};
 use hundi_ledger::replica::{Key, Shelf as _};
 use hundi_node::daemon::{Daemon, DaemonEvent, Listener};
-use hundi_node::engine::{Control, Event};
+use hundi_node::engine::limits::CROWD_MAX;
+use hundi_node::engine::{Control, Event, LinkId};
 use retries::Retries;
 use std::collections::BTreeMap;
 use std::sync::Arc;
@@ -63,14 +64,20 @@ struct Batch {
     entries: Entries,
     /// Keys of the messages that are irrelevant to this bank and are not submitted.
     skipped: Vec<Key>,
+    /// Devices that have made contact, in person or through a courier. They are renewed after the
+    /// batch, so that a new grant does not reserve the money for their late payments.
+    present: Vec<PublicKey>,
 }
 
 type Entries = BTreeMap<Key, Vec<u8>>;
 
+/// This bank's devices that have authenticated, but have yet to finish their first upload.
+type Uploading = BTreeMap<LinkId, PublicKey>;
+
 impl Batch {
     fn new(network: &NetworkId) -> Self {
-        let (keys, entries, skipped) = Default::default();
-        Self { submission: Submission::new(network), keys, entries, skipped }
+        let (keys, entries, skipped, present) = Default::default();
+        Self { submission: Submission::new(network), keys, entries, skipped, present }
     }
 }
 
@@ -96,6 +103,7 @@ impl Intake {
     async fn listen(self, mut listener: Listener) {
         let mut rescan_at = Instant::now() + self.rescan;
         let mut retries = Retries::new(self.rescan);
+        let mut uploading = Uploading::new();
         loop {
             let has_missed = take_missed_flag(&listener.missed);
             if has_missed || self.comparisons_due.any() || rescan_at <= Instant::now() {
@@ -109,10 +117,10 @@ impl Intake {
                 daemon_event = listener.events.recv() => {
                     let Some(daemon_event) = daemon_event else { return };
                     let mut batch = Batch::new(&self.network);
-                    self.collect_event(daemon_event, &mut batch);
+                    self.collect_event(daemon_event, &mut uploading, &mut batch);
                     while !batch.submission.is_full() {
                         let Ok(daemon_event) = listener.events.try_recv() else { break };
-                        self.collect_event(daemon_event, &mut batch);
+                        self.collect_event(daemon_event, &mut uploading, &mut batch);
                     }
                     self.submit_with_retries(batch, &BTreeMap::new(), &mut retries).await
                 }
@@ -135,11 +143,13 @@ impl Intake {
     /// Submits a batch, and schedules its early receipts after their previous `delays`.
     async fn submit_with_retries(
         &self,
-        batch: Batch,
+        mut batch: Batch,
         delays: &BTreeMap<Key, Duration>,
         retries: &mut Retries,
     ) -> Result<(), AskBankError> {
+        let present = mem::take(&mut batch.present);
         let (early, now) = (self.submit(batch).await?, Instant::now());
+        present.into_iter().for_each(|device| self.monitor.renewals.on_contact(device));
         for key in early {
             if !retries.schedule(key, delays.get(&key).copied(), now) {
                 self.monitor.limits.count("early_receipts");
@@ -205,25 +215,38 @@ impl Intake {
         self.submit(batch).await.map(drop)
     }
 
-    fn collect_event(&self, daemon_event: DaemonEvent, batch: &mut Batch) {
+    fn collect_event(
+        &self,
+        daemon_event: DaemonEvent,
+        uploading: &mut Uploading,
+        batch: &mut Batch,
+    ) {
         let DaemonEvent { event, item } = daemon_event;
         let arrived = match event {
             Event::ItemNew { .. } => item,
             Event::LinkProved { link, author } => {
                 self.notices.link_changed(link);
                 if author.bank == self.number {
-                    self.monitor.renewals.on_authenticated(author.key);
+                    uploading.insert(link, author.key);
+                }
+                if uploading.len() > CROWD_MAX {
+                    uploading.pop_first();
                 }
                 None
             }
             Event::Synced { link, .. } => {
+                batch.present.extend(uploading.remove(&link));
                 self.notices.link_changed(link);
                 None
             }
+            Event::Intake { bytes } => match Item::decode(&self.network, &bytes) {
+                Ok(Item::Grant(enrolment)) => return batch.present.push(enrolment.author.key),
+                _ => Some(bytes),
+            },
             // `BankFault` means that a received record conflicts with another signed by the same
             // bank. Pass it on: if the signer is our bank, its journal may be stale and it must
             // stop.
-            Event::Intake { bytes } | Event::BankFault { arrived: bytes, .. } => Some(bytes),
+            Event::BankFault { arrived: bytes, .. } => Some(bytes),
             _ => None,
         };
         if let Some(bytes) = arrived {
@@ -261,7 +284,7 @@ impl Intake {
 
     /// Submits a batch. Returns its early receipts: those whose payments the bank does not have yet.
     async fn submit(&self, batch: Batch) -> Result<Vec<Key>, AskBankError> {
-        let Batch { submission, keys, mut entries, skipped: mut done } = batch;
+        let Batch { submission, keys, mut entries, skipped: mut done, .. } = batch;
         if submission.is_empty() {
             return self.report(done, Vec::new()).await.map(|()| Vec::new());
         }

@@ -82,7 +82,9 @@ impl Renewer {
                 to_check.append(&mut mem::replace(&mut waiting, rest));
                 match self.app.daemon.ask(|engine, _| engine.peers()).await {
                     Ok(peers) => {
-                        let authors = peers.into_iter().filter_map(|peer| peer.author);
+                        // Late payments come first, and the first session uploads them.
+                        let synced = peers.into_iter().filter(|peer| peer.in_sync.is_some());
+                        let authors = synced.filter_map(|peer| peer.author);
                         let own = authors.filter(|author| author.bank == self.app.number);
                         here.extend(own.map(|author| author.key));
                     }

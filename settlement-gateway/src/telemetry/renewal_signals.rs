@@ -33,7 +33,7 @@ pub(crate) struct PendingSignals {
     /// Each device's latest request for an offline spending allowance. A request that names an
     /// amount takes precedence over a routine renewal.
     pub(crate) requests: BTreeMap<PublicKey, RenewalRequest>,
-    /// Devices that have connected and authenticated.
+    /// Devices that have connected, or that a courier has asked for.
     pub(crate) connected: BTreeSet<PublicKey>,
 }
 
@@ -71,8 +71,8 @@ impl RenewalSignals {
     }
 
     /// Queues a renewal check of the offline spending allowance of a device that has just connected
-    /// and authenticated.
-    pub(crate) fn on_authenticated(&self, author: PublicKey) {
+    /// or that a courier has asked for.
+    pub(crate) fn on_contact(&self, author: PublicKey) {
         self.update(|pending| _ = pending.connected.insert(author));
     }
 

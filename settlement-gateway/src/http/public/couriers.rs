@@ -10,9 +10,9 @@ use axum::body::Bytes;
 use axum::extract::{FromRequest, Request, State};
 use hundi_node::container;
 use hundi_node::daemon::{Daemon, Stopped};
-use hundi_node::engine::ask;
 use hundi_node::engine::limits::{PARCEL_BYTES_MAX, PUBLISH_ITEMS_MAX};
 use hundi_node::engine::parcel::ParcelSubjects;
+use hundi_node::engine::{Control, ask};
 use std::sync::Arc;
 use std::time::Duration;
 use tokio::time::sleep;
@@ -29,6 +29,8 @@ const VERDICT_POLLS: (usize, Duration) = (50, Duration::from_millis(100));
 /// Extra wait before responding, so that the response includes renewed offline spending limits. The
 /// bank issues those shortly after the settlement results.
 const RENEWAL_DELAY: Duration = Duration::from_millis(400);
+/// How often that wait is repeated while a device in the parcel has no limit. Some never get one.
+const RENEWAL_POLLS: usize = 5;
 
 pub(super) async fn submit_parcel(
     State(public): PublicState,
@@ -57,13 +59,19 @@ pub(super) async fn submit_parcel(
     }
     let trust = daemon.ask(|engine, _| engine.replica().trust().clone()).await.map_err(stopping)?;
     let subjects = blocking(move || ParcelSubjects::read(&trust, &items)).await?;
-    let answers = wait_for_verdicts(daemon, Arc::new(subjects)).await.map_err(stopping)?;
+    daemon
+        .control(Control::ParcelReceived { authors: subjects.authors() })
+        .await
+        .map_err(stopping)?;
+    let now = u32::try_from(public.app.clock.now()).unwrap_or(u32::MAX);
+    let answers = wait_for_verdicts(daemon, Arc::new(subjects), now).await.map_err(stopping)?;
     container::encode(answers.iter().map(Vec::as_slice)).map_err(Problem::internal)
 }
 
 async fn wait_for_verdicts(
     daemon: &Daemon,
     subjects: Arc<ParcelSubjects>,
+    now: u32,
 ) -> Result<Vec<Vec<u8>>, Stopped> {
     for _ in 0..VERDICT_POLLS.0 {
         let subjects = Arc::clone(&subjects);
@@ -72,6 +80,13 @@ async fn wait_for_verdicts(
         }
         sleep(VERDICT_POLLS.1).await;
     }
-    sleep(RENEWAL_DELAY).await;
+    for _ in 0..RENEWAL_POLLS {
+        sleep(RENEWAL_DELAY).await;
+        let subjects = Arc::clone(&subjects);
+        if daemon.ask(move |engine, shelf| engine.limits_missing(&subjects, now, shelf)).await? == 0
+        {
+            break;
+        }
+    }
     daemon.ask(move |engine, shelf| engine.answers(&subjects, shelf)).await
 }

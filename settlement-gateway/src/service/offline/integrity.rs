@@ -101,7 +101,7 @@ pub(crate) async fn submit(
     if stored.change.id == id {
         // The new report may have lifted a restriction, so let the device's offline limit be topped
         // up.
-        app.monitor.renewals.on_authenticated(author.key);
+        app.monitor.renewals.on_contact(author.key);
     }
     Ok(app.android.integrity.decide(&stored.report.signals))
 }
