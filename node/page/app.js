@@ -22,7 +22,7 @@ import { Asked, Confirm, Pay } from "/page/pay.js";
 import { bankNow, isPayment, noteClock, tellApart, waitsForPayee } from "/page/payment.js";
 import { tellBank } from "/page/people.js";
 import { platform } from "/page/platform.js";
-import { useLastBalance } from "/page/purse.js";
+import { signedAway, useLastBalance } from "/page/purse.js";
 import { useExternal } from "/page/rails.js";
 import { CheckReceipt, ShowReceipt } from "/page/receipts.js";
 import { inferRole } from "/page/role.js";
@@ -98,6 +98,7 @@ function Wallet() {
         return;
       }
       const [balance, { payments }, alerts] = await Promise.all([ask("/v1/balance"), ask("/v1/history"), ask("/v1/alerts").catch(() => {}), loadEssentials()]);
+      balance.signed_away_minor = signedAway(payments);
       balance.returning_minor = offlineFeature?.returning(payments);
       payments.push(...(await offlineFeature?.refreshKeys(own)) ?? []);
       tellApart(payments);

@@ -74,7 +74,7 @@ export function Detail({ payment: before, list, own, balance, isAway, isNear, is
         ${pending && html`<${Yet}><${Icon} name="wait" />${say("not-returned")}</${Yet}>`}
         <${Sum} minor=${minor} currency=${currency} kind=${ended ? "gone" : ""} /><p>${kind === "refund" ? !pending && say("refund") : memoOf(payment)}</p>
         ${!ended && html`<p>${!disputed && html`<${Marks} payment=${payment} /> `}${text} ${!id && sure && direction === "out" && kind === "payment" && say(payment.isOlder ? "paid-older" : "paid-online")}</p>`}
-        ${(ended || (direction === "in" && !sure && !disputed && !pending)) && html`<p class="soft">${why(payment)}</p>`}
+        ${(ended || (direction === "in" && !sure && !disputed && !pending && !sureness(payment).owed)) && html`<p class="soft">${why(payment)}</p>`}
         ${returned > 0 && !ended && html`<p class="lead">${say("refund")}: ${money(returned, currency)}</p>`}</div>
       <${Problem} text=${problem} /></${Slip}>
     <div class="links">${canReturn && html`<button class="text" onClick=${() => go("Refund", { payment })}>${say("give-back")}</button>`}${receipt}${code}

@@ -14,7 +14,7 @@ import { rememberWallCode } from "/page/payees.js";
 import { bankNow, called, dayOf, sureness, waitsForPayee } from "/page/payment.js";
 import { isFull, keep, ownName, renewLink } from "/page/people.js";
 import { platform } from "/page/platform.js";
-import { spendable } from "/page/purse.js";
+import { spendable, unpromised } from "/page/purse.js";
 import { externalFeature, foreignCodeIn, isUpiId, memberRail } from "/page/rails.js";
 import { isReceipt, readsReceipts } from "/page/receipts.js";
 import { Slip } from "/page/slip.js";
@@ -155,7 +155,7 @@ export function Confirm({ own, uri, asked, typed, balance, payments, credits, ac
     amount_minor: entered,
     is_connected: Boolean(own?.online && !own.digits && !own.frozen && !balance.barred && !isOver && !asked.is_own && !paid),
     is_member_bank: (member && !memberRefusal) || undefined,
-    account: account ? { balance_minor: Math.max(0, account.balance_minor), spendable_minor: Math.max(0, spendable(account, balance)) } : null,
+    account: account ? { balance_minor: Math.max(0, unpromised(account, balance)), spendable_minor: spendable(account, balance) } : null,
     guardian: !isMinor ? null : forbidden ? "online_only" : offlineFeature.needsReserve(entered) ? "offline_first" : "online_first",
   }, balance);
   useEffect(() => setWantsAccount(Boolean(choice.wants_account)), [choice.wants_account]);

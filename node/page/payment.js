@@ -56,6 +56,12 @@ const ENTRY_ID_LENGTH = 64;
 /** Whether a line of the bank's list is an offline payment from another bank. Its clearing names no payer. */
 export const isCleared = ({ ref, direction, counterparty, voucher }) => direction === "in" && ref?.length === ENTRY_ID_LENGTH && !counterparty && !voucher;
 
+/** Whether the bank has a late payment, and the payer's account has yet to pay it in full. */
+const isOwed = ({ state, reason }) => state === "contested" && reason?.startsWith("owed:");
+
+/** Whether a payment is undecided past its deadline, so that the bank no longer reserves its money. */
+export const isLate = ({ state, claim_until: until }) => ["signed", "delivered", "received"].includes(state) && until > 0 && until < bankNow();
+
 /** How sure a payment is: marks, whether that is good, and the words for it. */
 export function sureness(payment) {
   const { state, direction, carried_by: by, unsure, verdict } = payment;
@@ -68,11 +74,13 @@ export function sureness(payment) {
   if (payment.isUncredited) return { marks: "●●○", sure: true, label: say("uncredited-short"), text: say("uncredited") };
   if (state === "settled") return { marks: "●●●", sure: true, text: say(`settled-${side}`) };
   if (state === "held") return { marks: "◔", text: say(payment.review ? "review-held" : payment.hold ? "held" : "authorized", { day: date(payment.held_until) }) };
+  if (isOwed(payment)) return { marks: "◔", owed: true, text: say(`owed-${side}`, { name: called(payment) }) };
   if (state === "contested" || unsure) return { marks: "!", disputed: true, text: say("contested") };
   // A lost phone can still sign such a refund after it has left the list of stopped phones. The bank rejects it.
   if (state === "received" && side === "in" && payment.kind === "refund" && payment.claim_until === NEVER) return { marks: "◔", pending: true, text: say("refund-pending") };
   if (state === "received") {
     const marks = by ? "●●○" : "●○○";
+    if (isLate(payment)) return { marks, sure: true, text: say(`late-${side}`, { name: called(payment) }) };
     return { marks, sure: true, text: say(by ? "carried" : side === "in" && payment.kind === "refund" ? "received-back" : `received-${side}`, { name: called(payment), day: date(payment.claim_until) }) };
   }
   if (state === "signed" || state === "delivered") return { marks: "◔", text: say(`waits-${side}`) };
@@ -82,7 +90,7 @@ export function sureness(payment) {
 /** Whether the payee's own phone has answered. The bank may have paid one that knows nothing yet. */
 export const isAccepted = ({ state, verdict }) => state === "received" || verdict === "Accepted";
 
-/** What the bank has to hear of soon, so that it still pays. */
+/** What the bank has to hear of soon, while the payer has the money. */
 export const isUrgent = ({ direction, state, claim_until: until }) =>
   direction === "in" && state === "received" && until - bankNow() < URGENT_S;
 

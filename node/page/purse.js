@@ -3,7 +3,7 @@
 import { useMemo } from "/page/vendor/preact.js";
 import { ask } from "/page/device.js";
 import { offlineFeature } from "/page/family.js";
-import { isPayment, sureness } from "/page/payment.js";
+import { isLate, isPayment, sureness } from "/page/payment.js";
 
 /** How often the bank is asked anew after it has found too little on the account, and the pause between, milliseconds. */
 const [TRIES, PAUSE] = [4, 1000];
@@ -13,12 +13,19 @@ const LINK_PAUSES = 40;
 const pause = () => new Promise((done) => setTimeout(done, PAUSE));
 const lacking = async (minor) => minor - (await ask("/v1/account", {})).balance_minor;
 
+/** The sum of this phone's late payments that the bank has yet to hear of. Their money is back in the account. */
+export const signedAway = (payments) =>
+  payments.filter((it) => it.direction === "out" && isPayment(it) && isLate(it)).reduce((sum, it) => sum + it.amount_minor, 0);
+
+/** The account's balance, less what late payments will take from it. */
+export const unpromised = (account, balance) => account.balance_minor - (account.late_owed_minor ?? 0) - (balance.signed_away_minor ?? 0);
+
 /**
  * All that can be paid now. Account and reserve are of one moment, so that nothing counts twice; what this phone has promised and the
  * bank has not heard of is not in its `balance` any more.
  */
 export const spendable = (account, balance) =>
-  account.balance_minor + Math.min(balance.left_minor + (balance.returning_minor ?? 0), account.devices.find((it) => it.is_this)?.reserved_minor ?? 0);
+  Math.max(0, unpromised(account, balance) + Math.min(balance.left_minor + (balance.returning_minor ?? 0), account.devices.find((it) => it.is_this)?.reserved_minor ?? 0));
 
 export const LAST_BALANCE = "last-balance";
 

@@ -6,7 +6,7 @@ import { family, familyFeature } from "/page/family.js";
 import { NOTICES, billOf } from "/page/groups.js";
 import { atCounter, unanswered } from "/page/online.js";
 import { Back, Bar, Dock, Icon, Seal } from "/page/parts.js";
-import { bankNow, called, isUrgent, sureness, waitsForPayee } from "/page/payment.js";
+import { bankNow, called, isLate, isUrgent, sureness, waitsForPayee } from "/page/payment.js";
 import { externalFeature } from "/page/rails.js";
 import { saleCards } from "/page/sale-cards.js";
 import { isNews, lastMoment } from "/page/taken.js";
@@ -68,6 +68,13 @@ const ofDebts = (account, go) => (account?.debts ?? []).map(({ id, owed_minor: m
   html`<${Card} key="debt-${id}" mark="!" text="${debtText(minor, account)} ${step ? externalFeature?.stepText(step) ?? "" : say("debt-cash", { day: date(at) })}">
     ${step && externalFeature && html`<button class="or" onClick=${() => go("ExternalReceipt", { id })}>${say("look")}</button>`}</${Card}>`);
 
+/** Late payments that the customer owes or is owed. The bank knows of instalments; without it, the phone knows only the whole sums. */
+function ofLate(account, { currency, signed_away_minor: unheard = 0 }, payments) {
+  const owed = (direction) => payments.filter((it) => it.direction === direction && sureness(it).owed).reduce((sum, it) => sum + it.amount_minor, 0);
+  const sums = { "late-owed": unheard + (account?.late_owed_minor ?? owed("out")), "late-due": account?.late_due_minor ?? owed("in") };
+  return Object.entries(sums).filter(([, minor]) => minor > 0).map(([text, minor]) => html`<${Card} key=${text} mark="◔" text=${say(text, { sum: money(minor, currency) })} />`);
+}
+
 /** Money from other banks that is not in the balance yet. */
 const ofPending = ({ interbank_pending_minor: minor, currency }) =>
   (minor ? [html`<${Card} key="pending" mark="◔" text=${say("interbank-pending", { sum: money(minor, currency) })} />`] : []);
@@ -105,10 +112,11 @@ export function cards({ own, account, balance, payments, claims, list, requests,
     ...silent.filter((it) => !(it.approval && familyFeature)).map(card("no-answer-to", "ask-again", (payment) => go("Online", { payment }))),
     ...(externalFeature?.cards(go) ?? []),
     ...payments.filter(waitsForPayee).slice(0, 2).map(card("unanswered", "show-short", detail)),
-    ...(urgent ? [urgent] : []).map(card("urgent", "look", detail, "!")),
+    ...(urgent ? [urgent] : []).map(card(urgent && isLate(urgent) ? "urgent-late" : "urgent", "look", detail, "!")),
     ...payments.filter((it) => it.direction === "in" && sureness(it).disputed).slice(0, 1).map(card("disputed", "look", detail, "!")),
     ...requests.filter((it) => !silent.some(({ key }) => key === it.id)).map((request) => html`<${Asks} key=${request.id} request=${request} answered=${answered} go=${go} />`),
     ...Object.entries(account?.off ?? {}).filter(([way]) => has(`off-${way}`)).map(([way, notice]) => html`<${Card} key=${way} mark="!" text="${say(`off-${way}`)} ${notice}" />`),
+    ...ofLate(account, balance, payments),
     ...ofDebts(account, go),
     ...ofVouchers(claims, balance.currency, go),
     ...ofLimit(balance, own),

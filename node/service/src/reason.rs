@@ -10,13 +10,21 @@ use hundi_ledger::record::receipt::PayeeVerdict;
 use hundi_ledger::request::named::ReadRequestError;
 use hundi_ledger::request::{ParseRequestError, PaymentRequest};
 
-/// Explains a payment's state, or returns `None` if the state needs no explanation.
-pub(crate) fn reason(view: &PaymentView) -> Option<String> {
+/// The reason for a late payment that is the payer's debt. The wallet page looks for its first word.
+const OWED: &str =
+    "owed: it reached the bank late, and the payer's account has yet to pay it in full";
+
+/// Explains a payment's state, or returns `None` if the state needs no explanation. `is_proven`
+/// says whether the payer is a proven double spender.
+pub(crate) fn reason(view: &PaymentView, is_proven: bool) -> Option<String> {
     let decided = match view.state {
         PaymentState::Delivered if view.lacks_part => Some("a part of it has not arrived yet"),
         // The payer's bank has yet to hear of the refusal.
         PaymentState::Settled if view.verdict == Some(PayeeVerdict::RefusedDeclined) => {
             view.verdict.and_then(explain_payee_verdict)
+        }
+        PaymentState::Contested if !is_proven && view.outcome_at >= Some(view.claim_until) => {
+            Some(OWED)
         }
         PaymentState::Settled => return None,
         PaymentState::Refused => view.verdict.and_then(explain_payee_verdict),

@@ -17,11 +17,10 @@ use hundi_engine::output::{RefundError, RequestError};
 use hundi_engine::wallet::{GrantView, PaymentAssurance, PaymentView, Purpose};
 use hundi_engine::{Answer, Command, Engine};
 use hundi_ledger::codec::{List, Text, TextError};
-use hundi_ledger::id::{AuthorId, Hash, RequestId};
+use hundi_ledger::id::{Hash, RequestId};
 use hundi_ledger::limits::MEMO_BYTES_MAX;
 use hundi_ledger::money::{Amount, Currency};
 use hundi_ledger::record::item::Item;
-use hundi_ledger::replica::author::Author;
 use hundi_ledger::replica::{Key, Shelf};
 use hundi_ledger::request::{HINTS_MAX, PaymentRequest, named};
 use hundi_ledger::trust::VerifiedItem;
@@ -116,20 +115,19 @@ pub fn history(engine: &Engine, shelf: &dyn Shelf) -> History {
     let firsts = engine.history(shelf).into_iter();
     let firsts = firsts.filter(|it| it.parts.first().is_none_or(|first| *first == it.id));
     History {
-        payments: firsts.map(|it| history_row(&merge_parts(engine, shelf, it))).collect(),
+        payments: firsts.map(|it| history_row(engine, &merge_parts(engine, shelf, it))).collect(),
         next: None,
     }
 }
 
 /// Counts the unsettled log entries that this device relays for others, as neither payer nor payee.
 pub fn carried(engine: &Engine, shelf: &dyn Shelf) -> usize {
-    let entries = |author: AuthorId| engine.author(&author, shelf).map(Author::entries);
-    let signed = engine.own_author().and_then(entries).map_or(0, |entries| entries.len());
-    let received = engine.history(shelf).into_iter().filter(|payment| {
-        let of_payer = payment.party.filter(|_| !payment.outgoing).and_then(entries);
-        of_payer.is_some_and(|mut entries| entries.any(|entry| entry.id == payment.id))
-    });
-    engine.replica().entries_len().saturating_sub(signed + received.count())
+    let (replica, view) = (engine.replica(), engine.view(shelf));
+    let payers = replica.undecided().filter_map(|(author, _)| replica.peek(author, &view));
+    let is_others = |id: &Hash| engine.payment(id, shelf).is_none();
+    payers
+        .map(|it| it.entries().chain(it.late()).filter(|claim| is_others(&claim.id)).count())
+        .sum()
 }
 
 /// Returns one payment (`GET /v1/payments/ID`).
@@ -137,7 +135,7 @@ pub fn carried(engine: &Engine, shelf: &dyn Shelf) -> usize {
 /// # Errors
 /// Fails if the ID is invalid or unknown.
 pub fn payment(engine: &Engine, shelf: &dyn Shelf, id: &str) -> Result<Payment, Refusal> {
-    find(engine, shelf, parse_id(id)?).map(|view| history_row(&view))
+    find(engine, shelf, parse_id(id)?).map(|view| history_row(engine, &view))
 }
 
 /// Decodes a payment request for the payer, including whether it is already paid
@@ -396,7 +394,8 @@ fn find(engine: &Engine, shelf: &dyn Shelf, id: Hash) -> Result<PaymentView, Ref
 }
 
 /// Converts a payment to its API representation.
-fn history_row(view: &PaymentView) -> Payment {
+fn history_row(engine: &Engine, view: &PaymentView) -> Payment {
+    let payer = if view.outgoing { engine.own_author() } else { view.party };
     let (unsure, carried_by) = match view.sureness {
         PaymentAssurance::Unsure => (true, None),
         PaymentAssurance::Carried(by) => (false, Some(by)),
@@ -429,7 +428,7 @@ fn history_row(view: &PaymentView) -> Payment {
             Purpose::GrantRequest { limit } => Some(limit.minor()),
             _ => None,
         },
-        reason: reason(view),
+        reason: reason(view, payer.is_some_and(|it| engine.replica().is_proven(&it))),
         verdict: view.verdict.map(|verdict| format!("{verdict:?}")),
         outcome: view.outcome.map(|outcome| format!("{outcome:?}")),
     }

@@ -3,7 +3,9 @@
 use anyhow::{Context, anyhow};
 use hundi_api::Problem;
 use hundi_api::phone_wallet::{Account, Bank, Line};
+use hundi_api::wallet::{History, Payment};
 use hundi_node::bank::Membership;
+use hundi_node::client::Client;
 use hundi_node::command_line::{Failure, Report};
 use hundi_node::device;
 use hundi_node::duration::in_words;
@@ -26,6 +28,7 @@ const COLUMN_WIDTH_MAX: usize = 34;
 pub(super) const TEXT_MAX: usize = 500;
 /// Timeout for a request to the bank.
 const REQUEST_TIMEOUT: Duration = Duration::from_secs(30);
+const PENDING: &str = "from other banks is pending and cannot be spent yet";
 
 /// The response to `POST /v1/account`.
 #[derive(Serialize, Deserialize)]
@@ -34,6 +37,10 @@ struct AccountResponse {
     account: Account,
     #[serde(default, skip_serializing_if = "Option::is_none")]
     interbank_pending_minor: Option<u64>,
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    late_owed_minor: Option<u64>,
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    late_due_minor: Option<u64>,
 }
 
 pub(super) fn account(home: &Home, bank: Option<&str>) -> Result<Report, Failure> {
@@ -56,10 +63,29 @@ pub(super) fn account(home: &Home, bank: Option<&str>) -> Result<Report, Failure
     let question = Enrolment::new(origin.clone()).sign_query(network, &keys, at, None);
     let asked = agent.post(format!("{origin}/v1/account")).send_json(&question);
     let response: AccountResponse = parse_response(&origin, asked)?;
-    Ok(Report::answered(
-        render(&response.account, response.interbank_pending_minor, at)?,
-        &response,
-    ))
+    // Only a running daemon knows the payments that the bank has yet to hear of.
+    let history = Client::find(home).ok().and_then(|it| it.get::<History>("/v1/history").ok());
+    let unheard = signed_away(&history.unwrap_or_default(), at);
+    let notes = [
+        (
+            response.late_owed_minor.unwrap_or(0).saturating_add(unheard),
+            "is owed for your late payments and cannot be spent",
+        ),
+        (response.late_due_minor.unwrap_or(0), "is owed to you for late payments"),
+        (response.interbank_pending_minor.unwrap_or(0), PENDING),
+    ];
+    Ok(Report::answered(render(&response.account, &notes, at)?, &response))
+}
+
+/// Returns the total of the undecided outgoing payments whose reserve has returned to the account.
+fn signed_away(history: &History, now: u64) -> u64 {
+    let is_late = |it: &&Payment| {
+        it.direction == "out"
+            && it.counterparty.is_some()
+            && it.claim_until < now
+            && matches!(&*it.state, "signed" | "delivered" | "received")
+    };
+    history.payments.iter().filter(is_late).map(|it| it.amount_minor).fold(0, u64::saturating_add)
 }
 
 /// Extracts the bank's origin from pasted text: an origin, the URL of any of its pages, or a bare
@@ -109,8 +135,9 @@ pub(super) fn sanitise(text: &str, characters_max: usize) -> String {
     text.chars().filter(|it| !it.is_control()).take(characters_max).collect()
 }
 
-/// Formats the account as text. `now` is the bank's time, in Unix seconds.
-fn render(account: &Account, pending_minor: Option<u64>, now: u64) -> Result<String, Failure> {
+/// Formats the account as text, with a line for each non-zero amount in `notes`. `now` is the
+/// bank's time, in Unix seconds.
+fn render(account: &Account, notes: &[(u64, &str)], now: u64) -> Result<String, Failure> {
     let currency = parse_currency(&account.currency).map_err(Failure::lacks)?;
     let reserved = account.devices.iter().map(|it| it.reserved_minor);
     let reserved = reserved.fold(0, u64::saturating_add);
@@ -121,8 +148,8 @@ fn render(account: &Account, pending_minor: Option<u64>, now: u64) -> Result<Str
         shown += &format!(", and {} is set aside for your devices", show(reserved, currency));
     }
     shown.push('\n');
-    if let Some(pending) = pending_minor.map(|minor| show(minor, currency)) {
-        shown += &format!("{pending} from other banks is pending and cannot be spent yet\n");
+    for (minor, note) in notes.iter().filter(|(minor, _)| *minor > 0) {
+        shown += &format!("{} {note}\n", show(*minor, currency));
     }
     for line in account.lines.iter().take(LINES_SHOWN_MAX) {
         let Line { at, what, change_minor, counterparty, name, .. } = line;
@@ -172,16 +199,16 @@ mod tests {
             devices: Vec::new(),
             lines,
         };
-        let text = render(&account(vec![line; 23]), None, 90_000).unwrap();
+        let text = render(&account(vec![line; 23]), &[], 90_000).unwrap();
         assert!(!text.replace('\n', "").contains(char::is_control), "{text:?}");
         assert!(text.lines().all(|line| line.chars().count() <= 80), "{text}");
         assert_eq!(text.lines().count(), 22);
         assert!(text.ends_with("and 3 earlier transactions: see your statement\n"), "{text}");
-        assert_eq!(render(&account(Vec::new()), None, 0).unwrap().lines().count(), 1);
-        let text = render(&account(Vec::new()), Some(500), 0).unwrap();
+        assert_eq!(render(&account(Vec::new()), &[(0, PENDING)], 0).unwrap().lines().count(), 1);
+        let text = render(&account(Vec::new()), &[(500, PENDING)], 0).unwrap();
         assert!(text.contains("5.00 INR from other banks is pending"), "{text}");
         assert!(
-            render(&Account { currency: "RUPEES".to_owned(), ..account(Vec::new()) }, None, 0)
+            render(&Account { currency: "RUPEES".to_owned(), ..account(Vec::new()) }, &[], 0)
                 .is_err()
         );
     }
