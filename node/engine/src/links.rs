@@ -115,8 +115,9 @@ pub(crate) struct Links {
     /// A role assigned in advance to the next link that opens.
     expected: Option<(LinkId, LinkRole)>,
     pub(crate) neighbours: Neighbours,
-    /// A minute since 1970, and the authors that this gateway reported for renewal during it.
-    reported: (u32, BTreeSet<AuthorId>),
+    /// A minute since 1970 with the bank's time, and the authors that this gateway has checked for
+    /// renewal since either changed.
+    reported: ((u32, u32), BTreeSet<AuthorId>),
     undelivered: Undelivered,
     interbank: Interbank,
     /// When this gateway's bank was last restored from a backup, in Unix seconds.

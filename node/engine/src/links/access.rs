@@ -255,12 +255,14 @@ impl Links {
         replica: &Replica,
         author: AuthorId,
     ) {
-        let (now, is_customer) = (step.now(), self.gateway_bank() == Some(author.bank));
-        if self.reported.0 != now / 60 {
-            self.reported = (now / 60, Default::default());
+        if self.gateway_bank() != Some(author.bank) {
+            return;
         }
-        if is_customer
-            && replica.knows(&author)
+        let (now, period) = (step.now(), (step.now() / 60, replica.bank_time(author.bank)));
+        if self.reported.0 != period {
+            self.reported = (period, Default::default());
+        }
+        if replica.knows(&author)
             && self.reported.1.insert(author)
             && lacks_limit(replica, step, &author, now)
             && let Some(bytes) = step.item(&Key::Grant(author, Serial::ENROLMENT))

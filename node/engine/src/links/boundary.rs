@@ -206,8 +206,9 @@ impl Links {
         let peer = link.proven.filter(|peer| replica.is_member(peer));
         let authors = chosen.iter().map(|(author, _)| *author).chain(peer).collect();
         // Receipts do not show their payment, so all the neighbours' go along.
+        let has_payments = replica.undecided().any(|(payer, _)| listed.contains(payer));
         let is_local = |key: &Key| match key {
-            Key::Receipt(signer, _) => !listed.is_empty() && self.neighbours.is_local(signer),
+            Key::Receipt(signer, _) => has_payments && self.neighbours.is_local(signer),
             _ => key.author().is_some_and(|payer| listed.contains(&payer)),
         };
         let fresh = || replica.cached().filter(|(key, _)| !link.offered.contains(key));

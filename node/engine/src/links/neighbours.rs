@@ -170,7 +170,8 @@ impl Links {
     }
 
     /// Returns the next page of authors to list to a nearby peer: those without a limit since an
-    /// outage and, for a visitor from another village, the payers with undecided entries.
+    /// outage and, for a visitor from another village, the payers with undecided entries and the
+    /// neighbours without a grant.
     pub(super) fn next_listed(&mut self, replica: &Replica, id: LinkId) -> Vec<AuthorId> {
         let Some(link) = self.links.get(&id).filter(|_| !self.filters()) else { return Vec::new() };
         let is_nearby = matches!(link.kind, LinkKind::Mesh | LinkKind::Gossip)
@@ -181,6 +182,9 @@ impl Links {
             Relation::Foreign if is_nearby && self.has_village() => {
                 let payers = replica.undecided().map(|(author, _)| *author);
                 authors.extend(payers.filter(|it| !self.neighbours.imported.contains(it)));
+                // Their grants may have lapsed before they were met, or under an earlier release.
+                let met = self.neighbours.authors().filter(|it| self.neighbours.is_local(it));
+                authors.extend(met.chain(self.own).filter(|it| !replica.is_member(it)));
                 authors.extend(self.neighbours.cut_off());
             }
             Relation::Same | Relation::Open if is_nearby && !link.listed.is_complete => {

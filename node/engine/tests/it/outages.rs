@@ -196,6 +196,28 @@ fn watch_renews_once_per_grant_lifetime() {
 }
 
 #[test]
+fn watch_counts_as_soon_as_the_banks_time_expires_the_grant() {
+    let (mut world, gateway, [idle, courier]) = district([RAMPUR; 2]);
+    world.meet(idle, courier, 2);
+    assert!(visit_bank(&mut world, courier, gateway, &[]).is_empty());
+    world.publish(gateway, vec![world.bank.bulletin(2, world.now() + 12 * DAY_S)]);
+    assert_eq!(visit_bank(&mut world, courier, gateway, &[]), [1]);
+}
+
+/// The grants lapse without an outage, as for phones that others have kept told of the time.
+#[test]
+fn visitor_fetches_limits_that_lapsed_unnoticed() {
+    let (mut world, gateway, [idle, neighbour, visitor]) = district([RAMPUR, RAMPUR, SITAPUR]);
+    (0..3).for_each(|_| wait(&mut world, 6, &[gateway, idle, neighbour, visitor]));
+    world.meet(idle, neighbour, 2);
+    world.meet(neighbour, visitor, 2);
+    assert_eq!(visit_bank(&mut world, visitor, gateway, &[]), [1, 2]);
+    world.meet(neighbour, visitor, 2);
+    world.meet(idle, neighbour, 2);
+    world.pay_at_stall(idle, neighbour, 10);
+}
+
+#[test]
 fn late_entries_are_bounded_and_outside_the_digest() {
     let (mut world, gateway, [_]) = district([RAMPUR]);
     let mut log = Log::new(author(PAYER), Class::Money);
