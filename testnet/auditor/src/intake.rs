@@ -244,7 +244,9 @@ impl<'a> Replay<'a, '_, '_> {
                 if let Some((key, statement)) = self.opening.receipt(receipt) {
                     let id = statement.entry;
                     self.intake.receipts.note(receipt.signer, &statement, key, arrival.step);
-                    if let Some((entry, arrival)) = self.waiting.remove(&id) {
+                    if !self.is_given_up(&id, arrival.clock_s)
+                        && let Some((entry, arrival)) = self.waiting.remove(&id)
+                    {
                         self.decide(entry, arrival);
                     }
                 }
@@ -258,6 +260,14 @@ impl<'a> Replay<'a, '_, '_> {
             }
             _ => {}
         }
+    }
+
+    /// Returns whether the bank had rejected a waiting entry as unopened (outcome 19) by `clock_s`.
+    /// [`crate::rules::loss`] checks that it waited long enough.
+    fn is_given_up(&self, id: &[u8; 32], clock_s: u32) -> bool {
+        let mut answers = self.bank.answers.iter().filter(|it| it.entry == *id);
+        self.waiting.contains_key(id)
+            && answers.any(|it| it.outcome == Some(19) && it.clock_s <= clock_s)
     }
 
     /// Compares an item's headers with the author's earlier ones and records any contradiction.

@@ -385,3 +385,27 @@ fn bank_need_not_notify_payee_missing_from_restored_backup() {
     });
     assert_no_violation(43_357_556_849_020, parts);
 }
+
+/// Regression: the invariant checker expected payment of an entry that the bank could not decrypt,
+/// although its payee disclosed the key only after the bank had stopped waiting.
+#[test]
+#[ignore = "long: a simulated absence"]
+fn undecryptable_payment_may_be_rejected_after_long_absence() {
+    let parts = json!({
+        "nodes": 9, "gateways": 2, "banks": 2, "minutes": 15, "payments_per_hour": 30,
+        "visits": true,
+        "radio": {
+            "villages": 1, "village_m": 50, "range_m": 42, "loss_percent": 4, "wifi_percent": 100,
+            "scan_s": 61, "contact_s": 83, "links_max": 4,
+        },
+        "faults": {
+            "crash": 4, "crash-unsynced": 5, "read-errors": 3, "links-cut": 1, "gateway-crash": 4,
+            "new-phone": 1,
+        },
+        "adversaries": ["wrong-key"],
+        "ways": {
+            "online": 2, "alone": 2, "away_days": 100, "cut_off": "village", "short": 2, "cash": 5,
+        },
+    });
+    assert_no_violation(1018, parts);
+}

@@ -138,7 +138,10 @@ fn unfounded(bank: &Bank<'_>, decision: &Decision<'_>, answer: &Answer) -> Optio
         18 => told(&|told| told.knew_freeze),
         19 if decision.plaintext.is_some() => false,
         19 if decision.due == Expectation::Unpaid("its body says nothing") => true,
-        19 => answer.clock_s >= grant.claim_until.saturating_add(DECRYPTION_GRACE_S),
+        19 => {
+            let late = bank.facts.late_seconds.filter(|_| decision.is_late());
+            answer.clock_s >= grant.claim_until.saturating_add(late.unwrap_or(DECRYPTION_GRACE_S))
+        }
         20 => decision.entry.header.kind == REFUND,
         21 => told(&|told| told.verdict != 0),
         22 => !matches!(decision.entry.header.kind, PAYMENT | REFUND),

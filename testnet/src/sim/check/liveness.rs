@@ -504,6 +504,9 @@ impl World {
             {
                 None
             }
+            // A cheat hid the payment from the bank, and the absent payee disclosed it too late. The
+            // auditor checks the deadline.
+            Some(Outcome::RejectedUnopened) if known.payer.is_none() && self.slept_ms > 0 => None,
             Some(Outcome::RejectedFrozen) if frozen => None,
             Some(Outcome::Returned | Outcome::RejectedRefused) if self.may_refuse(known) => None,
             outcome => {
