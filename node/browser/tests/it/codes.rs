@@ -4,6 +4,7 @@ use crate::gateway::{Gateway, ORIGIN};
 use crate::phone::Page;
 use hundi_api::codes::{Codes, ScanProgress};
 use hundi_api::wallet::{DecodedRequest, History, Paid, Payment, Request};
+use hundi_ledger::record::checkpoint::Outcome;
 use serde_json::{Value, json};
 
 /// Scans a payment's QR codes from `from` into `to` until the payment is recognised. Returns the
@@ -107,5 +108,27 @@ fn asking_how_to_pay_returns_method_or_descriptive_error() {
     ] {
         let refusal = route(query).unwrap_err();
         assert!(refusal.contains(cause), "{refusal}");
+    }
+}
+
+#[test]
+fn contested_payment_is_explained_as_owed_only_if_late() {
+    for (days, reason) in [(0, "the payer spent the same money twice"), (45, "owed:")] {
+        let mut gateway = Gateway::new();
+        let mut asha = gateway.join("AAAAAAAAAAAAAAAAAAAAAAAAAA", 100_000, "Asha");
+        let mut ravi = gateway.join("ABAAAAAAAAAAAAAAAAAAAAAAAA", 100_000, "Ravi");
+        let request: Request = ravi.post("/v1/requests", json!({ "amount_minor": 700 }));
+        let paid: Paid = asha.post("/v1/payments", json!({ "uri": request.uri }));
+        scan_codes(&mut asha, &mut ravi, &paid.id);
+        let (path, id) = (format!("/v1/payments/{}", paid.id), paid.id.parse().unwrap());
+        let payer = ravi.get::<Payment>(&path).counterparty.unwrap().parse().unwrap();
+        let named = [(0, id, Outcome::Contested)];
+        gateway.publish(vec![gateway.bank.checkpoint(payer, 1, Some((0, id)), &named)]);
+        for page in [&mut asha, &mut ravi] {
+            page.now_ms += days * 86_400_000;
+            gateway.meet(page);
+            let payment: Payment = page.get(&path);
+            assert!(payment.reason.as_ref().unwrap().starts_with(reason), "{payment:?}");
+        }
     }
 }
