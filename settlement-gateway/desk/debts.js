@@ -40,7 +40,7 @@ const form = (verb, debts) => to(["do", `debts-${verb}`], { entries: debts.map((
 
 /** @param {{ of: Debt }} props */
 export const DecideDebt = ({ of }) => of.status === "held" && html`<p class="buttons">
-  <${Do} main href=${form("charge", [of])}>${say("deed-debts-charge")}</${Do}><${Do} href=${form("deny", [of])}>${say("deed-debts-deny")}</${Do}></p>`;
+  <${Do} main href=${form("charge", [of])}>${say("do-debts-charge")}</${Do}><${Do} href=${form("deny", [of])}>${say("do-debts-deny")}</${Do}></p>`;
 
 /** @param {{ id: string }} props */
 function DebtLine({ id }) {

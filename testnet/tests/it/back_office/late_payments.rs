@@ -26,7 +26,7 @@ fn staff_charge_a_lost_phones_late_payment() {
     click_link(&maker, "रवि की चाय <b>");
     maker.sees("nothing has been collected").unwrap();
     save_screenshot(&maker, "late-payment");
-    click_link(&maker, "Charge late payments");
+    click_link(&maker, "Charge");
     maker.write("#field-why", "She remembers the tea").unwrap();
     maker.press("Charge").unwrap();
     maker.sees("Pending approval").unwrap();
