@@ -121,10 +121,9 @@ impl Bank {
     ) -> Rebuilt {
         let mut work = Work::new(self, now, entropy, keys);
         let (found, records) = work.sort(items);
-        let bulletin = found.bulletin.as_ref().map(|bulletin| u64::from(bulletin.time));
         let mut rebuild = Rebuild {
             now,
-            until: bulletin.map_or(now, |time| time.min(now)),
+            until: found.time.map_or(now, |time| now.min(time.into())),
             work: &mut work,
             accounts,
             receipts: Vec::new(),
@@ -172,7 +171,7 @@ struct Rebuild<'r, 'w> {
     accounts: &'r Accounts,
     /// The current time, Unix seconds.
     now: u64,
-    /// The time of the newest recovered bulletin (the bank's signed heartbeat), Unix seconds.
+    /// The latest time in a recovered bulletin (the bank's signed heartbeat), Unix seconds.
     until: u64,
     receipts: Vec<Signed<Receipt>>,
     /// Indexes into `receipts` by entry, built on first use.

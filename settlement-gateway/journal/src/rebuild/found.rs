@@ -4,7 +4,6 @@ use alloc::collections::{BTreeMap, BTreeSet};
 use alloc::vec::Vec;
 use core::cmp::Reverse;
 use hundi_ledger::id::{Hash, PublicKey, Serial};
-use hundi_ledger::record::bulletin::Bulletin;
 use hundi_ledger::record::checkpoint::{Checkpoint, Outcome};
 use hundi_ledger::record::entry::{Class, Entry};
 use hundi_ledger::record::freeze::Freeze;
@@ -37,7 +36,8 @@ pub(super) struct Log {
 #[derive(Debug, Default)]
 pub(super) struct RecoveredRecords {
     pub(super) logs: BTreeMap<PublicKey, Log>,
-    pub(super) bulletin: Option<Signed<Bulletin>>,
+    /// The latest time in any bulletin. After a restore, newer bulletins can state an earlier one.
+    pub(super) time: Option<u32>,
     pub(super) receipts: Vec<Signed<Receipt>>,
 }
 
@@ -73,12 +73,7 @@ impl RecoveredRecords {
                     *held = Some(it.into_inner());
                 }
             }
-            VerifiedItem::Bulletin(it) => {
-                let rank = |it: &Signed<Bulletin>| (it.certificate, it.epoch, it.id());
-                if self.bulletin.as_ref().is_none_or(|held| rank(held) < rank(&it)) {
-                    self.bulletin = Some(it.into_inner());
-                }
-            }
+            VerifiedItem::Bulletin(it) => self.time = self.time.max(Some(it.time)),
             VerifiedItem::Proof(it) => self.log(&it.author().key).proofs.push(it),
             VerifiedItem::Entry(entry) => {
                 let header = entry.header();

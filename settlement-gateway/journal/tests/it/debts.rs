@@ -129,7 +129,7 @@ fn lost_phone_and_unknown_payee_go_to_staff() {
 }
 
 #[test]
-fn late_fork_outlasts_its_review_and_can_be_charged() {
+fn late_double_spend_outlasts_its_review_and_can_be_charged() {
     let (mut world, [(payer, mut log), (tea, _), (rice, _)]) = village();
     let made = [log.clone().pay(&payer, &tea, 100), log.pay(&payer, &rice, 100)];
     world.fund(customer(1), 500);

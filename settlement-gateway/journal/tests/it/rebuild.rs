@@ -603,3 +603,19 @@ fn inferred_deposit_is_reversed_once_real_deposit_is_recovered() {
     assert_eq!(second.missing, BTreeSet::new());
     assert_eq!(differences(&balances(&world.bank), &balances(&bank)), BTreeMap::new());
 }
+
+#[test]
+fn second_rebuild_from_one_backup_ends_the_same_claims() {
+    let mut world = World::new();
+    world.payer(1, 100);
+    world.handle(Input::Bulletin).unwrap();
+    let backup = world.bank.clone();
+    world.tick_at(CLAIM_UNTIL + DAY);
+    let mut kept: Vec<_> = world.records.iter().map(Item::encode).collect();
+    for round in [1, 2] {
+        let mut bank = backup.clone();
+        drop(bank.rebuild(world.now, [round; 32], &kept, &accounts(&world), &world.keys));
+        assert_eq!(balances(&bank), balances(&world.bank), "round {round}");
+        kept.extend(bank.handle(world.now, [9; 32], Input::Bulletin, &world.keys).unwrap().records);
+    }
+}
