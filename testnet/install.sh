@@ -92,8 +92,8 @@ build_semver_checks() {
 
 # With the features of the whole workspace, so that it reuses the dependencies of the current build.
 build_previous_release() {
-    previous_cargo "$1/source" build --locked --workspace --bin hundi --bin hundi-gateway
-    mv "$1"/source/target/debug/{hundi,hundi-gateway} "$1"
+    previous_cargo "$1/source" build --locked --workspace --bin hundi --bin hundi-gateway --bin hundi-town
+    mv "$1"/source/target/debug/{hundi,hundi-gateway,hundi-town} "$1"
     rm -rf "$1/source"
 }
 

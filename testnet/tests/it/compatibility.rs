@@ -2,6 +2,7 @@
 //! the releases may differ in which records each node holds.
 
 pub(crate) mod network;
+mod outage;
 
 use hundi_ledger::seal::SealingSecret;
 use hundi_ledger::sign::SecretKey;
@@ -51,7 +52,7 @@ fn previous_release_devices_storing_few_authors_refuse_frozen_payer() {
     old_shops_refuse_a_frozen_payer(&["--scope-bits=16"], 0);
 }
 
-/// Uses more freezes than the roughly 750 that fit in the previous release's sync session header.
+/// Uses more freezes than the roughly 750 that fit in a sync session's header.
 #[test]
 #[ignore = "compatibility: needs previous-release"]
 fn previous_release_devices_refuse_frozen_payer_among_901_freezes() {
@@ -82,16 +83,14 @@ fn payments_settle_between_banks_running_different_releases() {
         }
     }
 
-    // Use only payers enrolled with `hundi join`. In the previous release, the bank's settlement
-    // record can overtake the payment of a payer enrolled with `hundi init`, and a payee at another
-    // bank then never sees that payment.
     println!("through the gateways only");
-    for device in [&binu, &ravi] {
+    for device in [&asha, &binu, &lata, &ravi] {
         device.disconnect();
         device.connect(true, &[]);
         device.wait_for("a synchronised link", "/v1/peers", |it| it["peers"][0]["in_sync"] == true);
     }
     expect_all(&pay_each_other(&binu, &ravi), "settled");
+    expect_all(&pay_each_other(&asha, &lata), "settled");
 }
 
 #[test]

@@ -34,6 +34,7 @@ mod settle;
 mod sim;
 mod spread;
 mod sync_peer;
+mod terminal;
 mod till;
 mod wallet_edge_cases;
 

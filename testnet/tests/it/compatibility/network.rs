@@ -20,7 +20,7 @@ pub(crate) enum Release {
 }
 
 impl Release {
-    fn programs(self) -> Binaries {
+    pub(crate) fn programs(self) -> Binaries {
         let Self::Previous = self else { return Binaries::find().unwrap() };
         let dir = paths::tools().unwrap().join("previous-release");
         assert!(dir.join("hundi").is_file(), "run `bash testnet/install.sh previous-release`");
@@ -52,6 +52,8 @@ pub(crate) struct Bank {
     /// because their requests are signed for a single public URL.
     public: Rc<Uplink>,
     args: Vec<String>,
+    /// How far the bank's clock is ahead of the system's.
+    ahead_s: u32,
 }
 
 impl Bank {
@@ -90,7 +92,7 @@ impl Bank {
         ];
         args.extend(peer.map(|peer| format!("--peers={peer}")));
         let process = start(&release.programs().gateway, &dir, &args);
-        Self { process, release, dir, number, mesh, public, args }
+        Self { process, release, dir, number, mesh, public, args, ahead_s: 0 }
     }
 
     /// Stops the gateway, and starts the gateway binary of `release` on the same directory and
@@ -98,7 +100,19 @@ impl Bank {
     pub(crate) fn restart_as(&mut self, release: Release) {
         self.process.stop().unwrap();
         self.release = release;
-        self.process = start(&release.programs().gateway, &self.dir, &self.args);
+        self.process = start(&release.programs().gateway, &self.dir, &self.with_clock(&self.args));
+    }
+
+    /// Advances the bank's clock. Devices follow when they are restarted.
+    pub(crate) fn advance(&mut self, days: u32) {
+        // Only a gateway that runs on a test clock allows this.
+        self.restart_as(self.release);
+        self.post("/v1/clock/advance", &json!({ "seconds": days * 86_400 }));
+        self.ahead_s += days * 86_400;
+    }
+
+    fn with_clock(&self, args: &[String]) -> Vec<String> {
+        [args, &[format!("--test-clock={}", self.ahead_s)]].concat()
     }
 
     pub(crate) fn command(&self, args: &[&str]) -> Value {
@@ -155,7 +169,8 @@ impl Bank {
             }
         };
         let name = format!("{name} ({release:?}, {enrolment:?})");
-        let device = Device { process: start(&hundi, &dir, &args), name, address, uplink };
+        let process = start(&hundi, &dir, &args);
+        let device = Device { process, release, dir, args, name, address, uplink };
         device.wait_for("its limit", "/v1/balance", |balance| balance["left_minor"] == 100_000);
         device
     }
@@ -183,12 +198,26 @@ impl Uplink {
 
 pub(crate) struct Device {
     process: Process,
+    release: Release,
+    dir: PathBuf,
+    args: Vec<String>,
     name: String,
     address: SocketAddr,
     uplink: Rc<Uplink>,
 }
 
 impl Device {
+    /// Restarts the device with the program of `release`, on its bank's clock and without neighbours.
+    pub(crate) fn restart_as(&mut self, release: Release, bank: &Bank) {
+        self.process.stop().unwrap();
+        self.release = release;
+        self.process = start(&release.programs().hundi, &self.dir, &bank.with_clock(&self.args));
+    }
+
+    pub(crate) fn command(&self, args: &[&str]) -> Value {
+        run_json(&self.release.programs().hundi, &self.dir, args).unwrap()
+    }
+
     pub(crate) fn author(&self) -> String {
         text(&self.get("/v1/status")["author"]).to_owned()
     }
@@ -223,7 +252,7 @@ impl Device {
         seen
     }
 
-    fn get(&self, path: &str) -> Value {
+    pub(crate) fn get(&self, path: &str) -> Value {
         self.process.client().patient().get(path).unwrap()
     }
 

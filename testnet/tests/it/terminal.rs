@@ -1,0 +1,63 @@
+//! A user's shell in a temporary directory, for tests that type the commands of test networks.
+
+use hundi_testnet::town::paths;
+use serde_json::Value;
+use std::io::{BufRead, BufReader};
+use std::path::{Path, PathBuf};
+use std::process::{Child, Command, Stdio};
+
+pub(crate) struct Terminal<'a> {
+    /// The working directory. Commands find only the networks that were started in it.
+    pub(crate) dir: &'a Path,
+    /// The directory of the programs.
+    pub(crate) programs: PathBuf,
+}
+
+/// A running network, killed on drop.
+pub(crate) struct Up(Child);
+
+impl Drop for Up {
+    fn drop(&mut self) {
+        drop((self.0.kill(), self.0.wait()));
+    }
+}
+
+impl<'a> Terminal<'a> {
+    /// Opens a shell with the current programs.
+    pub(crate) fn new(dir: &'a Path) -> Self {
+        let town = paths::judge_of("up".as_ref()).unwrap();
+        Self { dir, programs: town.parent().unwrap().to_owned() }
+    }
+
+    /// Prepares a command line. Our own programs print JSON.
+    fn command(&self, line: &str) -> Command {
+        let json = if line.starts_with("hundi") { "--json" } else { "" };
+        let path = format!("{}:{}", self.programs.display(), std::env::var("PATH").unwrap());
+        let mut shell = Command::new("sh");
+        shell.args(["-c", &format!("exec {line} {json}")]).current_dir(self.dir);
+        shell.env("PATH", path).env("TMPDIR", self.dir).env("HUNDI_PROGRAMS_BUILT", "1");
+        shell.env_remove("HUNDI_TESTNET_DIR").stderr(Stdio::inherit());
+        shell
+    }
+
+    /// Runs a command that must succeed, and returns its JSON output.
+    pub(crate) fn run(&self, line: &str) -> Value {
+        println!("$ {line}");
+        let output = self.command(line).output().unwrap();
+        assert!(output.status.success(), "{line}: {}", String::from_utf8_lossy(&output.stdout));
+        serde_json::from_slice(&output.stdout).unwrap_or_default()
+    }
+
+    /// Runs an `up` command until its network is ready.
+    pub(crate) fn up(&self, line: &str) -> Up {
+        let mut command = self.command(&format!("{line} --exit-with-parent"));
+        let mut up = Up(command.stdout(Stdio::piped()).spawn().unwrap());
+        assert!(BufReader::new(up.0.stdout.take().unwrap()).lines().next().is_some(), "{line}");
+        up
+    }
+}
+
+/// Returns one field of every row.
+pub(crate) fn column(rows: &Value, field: &str) -> Vec<Value> {
+    rows.as_array().unwrap().iter().map(|row| row[field].clone()).collect()
+}
