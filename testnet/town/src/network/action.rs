@@ -23,6 +23,8 @@ const LOG_LINES: usize = 20;
 const ADVANCE_DAYS_MAX: u32 = 400;
 /// How long to wait for records that may never come, such as the new limit of a frozen phone.
 const PATIENCE: Duration = Duration::from_secs(5);
+/// The fewest polls in that time for a courier, so that it waits longer for slow nodes.
+const QUIET_POLLS_MIN: u32 = 50;
 
 #[derive(Debug, Subcommand, Serialize, Deserialize)]
 #[serde(rename_all = "lowercase", deny_unknown_fields)]
@@ -313,20 +315,23 @@ impl Shared {
                 Ok(())
             })
         };
-        {
+        let is_overdue = {
             let network = self.lock();
             let at = network.topology.find_phone(phone)?;
             network.client(network.topology.nodes[at].bank)?;
-        }
-        self.exchange(phone)?;
-        let visited = travel(true).and_then(|()| self.exchange(phone));
+            has_expired_limit_nearby(&network, at)?
+        };
+        let exchange = || self.exchange(phone, is_overdue);
+        exchange()?;
+        let visited = travel(true).and_then(|()| exchange());
         travel(false).and(visited)?;
-        self.exchange(phone)
+        exchange()
     }
 
-    /// Waits until a courier has synchronised with all its neighbours.
-    fn exchange(&self, phone: &str) -> Result<()> {
-        let mut last = (String::new(), Instant::now());
+    /// Waits until a courier has synchronised with all its neighbours. Digests show neither late
+    /// payments nor pending renewals, so if the trip `is_overdue`, waits until no more records arrive.
+    fn exchange(&self, phone: &str, is_overdue: bool) -> Result<()> {
+        let (mut held, mut quiet_since, mut quiet_polls) = (None, Instant::now(), 0);
         let look = || {
             let network = self.lock();
             let at = network.topology.find_phone(phone)?;
@@ -335,9 +340,16 @@ impl Shared {
             let own: Status = courier.get("/v1/status")?;
             let is_linked =
                 peers.iter().filter(|it| it.in_sync.is_some()).count() >= neighbours.len();
-            if own.digest != last.0 || !is_linked {
-                last = (own.digest.clone(), Instant::now());
+            // Links to the village may still be closing when the courier has left for the bank.
+            let is_linked = is_linked
+                && (!network.topology.nodes[at].travelling
+                    || peers.iter().any(|it| it.address == "bank" && it.in_sync.is_some()));
+            let records = Some(blake3::hash(&courier.read("/v1/export/volumes")?));
+            if records != held || !is_linked {
+                (held, quiet_since, quiet_polls) = (records, Instant::now(), 0);
             }
+            quiet_polls += 1;
+            let is_quiet = quiet_since.elapsed() > PATIENCE && quiet_polls > QUIET_POLLS_MIN;
             let done = in_parallel(neighbours, |at| {
                 let peer = network.client(at)?;
                 Ok(match network.topology.nodes[at].kind {
@@ -349,7 +361,7 @@ impl Shared {
                     _ => peer.get::<Status>("/v1/status")?.digest == own.digest,
                 })
             })?;
-            Ok(is_linked && (!done.contains(&false) || last.1.elapsed() > PATIENCE))
+            Ok(is_linked && (is_quiet || !is_overdue && !done.contains(&false)))
         };
         ensure!(
             wait_until(look, |is_done| *is_done)?.1,
@@ -357,6 +369,14 @@ impl Shared {
         );
         Ok(())
     }
+}
+
+/// Returns whether the phone `at`, or one that it is linked to, has lost its offline limit.
+fn has_expired_limit_nearby(network: &Network, at: usize) -> Result<bool> {
+    let nearby = network.topology.neighbours(at).into_iter().chain([at]);
+    let payers = nearby.filter(|it| network.topology.nodes[*it].limit_minor > 0);
+    let granted = |it| Ok(network.client(it)?.get::<Balance>("/v1/balance")?.granted_minor);
+    Ok(in_parallel(payers, granted)?.contains(&0))
 }
 
 fn pay(
