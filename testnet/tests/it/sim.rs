@@ -168,7 +168,7 @@ fn repeated_restores_lose_no_cash_deposits() {
         "nodes": 9, "gateways": 2, "banks": 1, "minutes": 90, "adversaries": [],
         "faults": { "bank-restored": 8, "gateway-crash": 4 }, "ways": { "cash": 12 },
     });
-    let counters = run_seeds(8, &parts);
+    let counters = run_seeds(12, &parts);
     assert!(counters.paid_in > 50 && counters.rebuilt > 8, "{counters:?}");
 }
 
