@@ -156,7 +156,7 @@ pub struct Account {
     pub frozen: Vec<String>,
     /// The customer's debt to the bank, in minor units: credit used, plus compensation that the
     /// bank paid to victims of the customer's double spending. Also includes uncollected cash
-    /// corrections.
+    /// corrections, and what the bank still collects for late offline payments.
     #[serde(default)]
     pub owes_minor: u64,
     /// Staff-assigned device labels, by device ID.

@@ -78,7 +78,10 @@ async fn close(Call { app, at: account, .. }: Call) -> Result<Account, Problem> 
             "is reserved for this account's devices: set their limits to 0 and wait for its release",
         ),
         (view.pending_minor, "is pending for this account: wait for it to arrive"),
-        (view.owes_minor, "is owed to the bank: collect it or write it off"),
+        (
+            view.owes_minor,
+            "is owed by this account: collect it, or write off what is owed to the bank",
+        ),
     ] {
         if sum > 0 {
             return Err(Problem::conflict(format!("{} {advice}", show(sum, currency))));
