@@ -65,10 +65,11 @@ const START_ATTEMPTS: usize = 10;
 
 impl DriverProcess {
     /// Starts `chromedriver` on a free port.
-    fn start() -> Result<Self> {
+    fn start(env: &[(&str, &str)]) -> Result<Self> {
         let mut said = String::new();
         for _ in 0..START_ATTEMPTS {
             let mut command = Command::new("chromedriver");
+            command.envs(env.iter().copied());
             command.arg("--port=0").stdin(Stdio::null()).stdout(Stdio::piped());
             crate::town::watchdog::adopt(&mut command)?;
             let mut child =
@@ -98,7 +99,7 @@ impl Driver {
         let mut shared = SHARED.lock().unwrap_or_else(PoisonError::into_inner);
         let process = match shared.upgrade() {
             Some(process) => process,
-            None => Arc::new(DriverProcess::start()?),
+            None => Arc::new(DriverProcess::start(&[])?),
         };
         *shared = Arc::downgrade(&process);
         Ok(Self::of(process))
@@ -109,7 +110,15 @@ impl Driver {
     /// # Errors
     /// Fails if `chromedriver` is missing or does not start.
     pub fn alone() -> Result<Self> {
-        Ok(Self::of(Arc::new(DriverProcess::start()?)))
+        Self::with_env(&[])
+    }
+
+    /// Like [`Driver::alone`], with more environment variables for its browsers.
+    ///
+    /// # Errors
+    /// Fails if `chromedriver` is missing or does not start.
+    pub fn with_env(env: &[(&str, &str)]) -> Result<Self> {
+        Ok(Self::of(Arc::new(DriverProcess::start(env)?)))
     }
 
     fn of(process: Arc<DriverProcess>) -> Self {
@@ -142,7 +151,15 @@ impl Driver {
             format!("--host-resolver-rules=MAP {} {}", road.to, road.from),
             format!("--ip-address-space-overrides={}=public", road.from),
         ];
-        self.open_in(size, false, None, &rules)
+        self.open_with_flags(size, &rules)
+    }
+
+    /// Opens a window in a browser with more command-line flags.
+    ///
+    /// # Errors
+    /// Fails if the browser does not start.
+    pub fn open_with_flags(&self, size: (u32, u32), flags: &[String]) -> Result<Window<'_>> {
+        self.open_in(size, false, None, flags)
     }
 
     /// Opens a window, optionally with a fake camera that plays the video file `film` (see

@@ -14,6 +14,7 @@ mod members;
 mod navigation;
 mod notify;
 mod orders;
+mod outage;
 mod receipts;
 mod scenarios;
 mod statements;

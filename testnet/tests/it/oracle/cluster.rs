@@ -56,7 +56,7 @@ impl Cluster {
             ("page/index.html", ""),
             ("page/hundi.wasm", ""),
             ("page/keeper.js", "\"THE SET\""),
-            ("clock.c", include_str!("clock.c")),
+            ("clock.c", include_str!("../../../clock.c")),
         ] {
             fs::write(cluster.path(name), text)?;
         }
