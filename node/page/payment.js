@@ -75,6 +75,8 @@ export function sureness(payment) {
   if (state === "settled") return { marks: "●●●", sure: true, text: say(`settled-${side}`) };
   if (state === "held") return { marks: "◔", text: say(payment.review ? "review-held" : payment.hold ? "held" : "authorized", { day: date(payment.held_until) }) };
   if (isOwed(payment)) return { marks: "◔", owed: true, text: say(`owed-${side}`, { name: called(payment) }) };
+  // The bank's list does not say whether a payment is owed or was spent twice.
+  if (state === "contested" && !payment.id) return { marks: "!", disputed: true, text: say("contested-listed") };
   if (state === "contested" || unsure) return { marks: "!", disputed: true, text: say("contested") };
   // A lost phone can still sign such a refund after it has left the list of stopped phones. The bank rejects it.
   if (state === "received" && side === "in" && payment.kind === "refund" && payment.claim_until === NEVER) return { marks: "◔", pending: true, text: say("refund-pending") };
