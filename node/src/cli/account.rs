@@ -175,7 +175,7 @@ fn render(account: &Account, notes: &[(u64, &str)], now: u64) -> Result<String, 
 #[cfg(test)]
 #[allow(clippy::unwrap_used)]
 mod tests {
-    use super::{Account, Line, parse_bank_origin, render};
+    use super::{Account, Line, PENDING, parse_bank_origin, render};
 
     #[test]
     fn account_output_is_sanitised_and_truncated() {
