@@ -14,8 +14,8 @@ use crate::bank::Bank;
 use crate::books::account::{Account, CustomerId};
 use crate::books::transaction::{Key, Transaction};
 use crate::debt::Debt;
-use crate::state::EntryState;
 use crate::state::event::{Change, Event};
+use crate::state::{EntryIndex, EntryState};
 use alloc::boxed::Box;
 use alloc::collections::{BTreeMap, BTreeSet};
 use alloc::sync::Arc;
@@ -450,12 +450,13 @@ impl Bank {
         }
     }
 
-    /// Loads all of an author's entries and pins them in memory.
-    pub(crate) fn load_author(&mut self, key: &PublicKey) {
-        if self.state.authors.get(key).is_some_and(|author| !author.whole) {
-            let entries = self.past.entries_of(&self.network.id(), key);
-            self.state.pin_author(key, entries);
-        }
+    /// Loads all of an author's entries and pins them in memory. Returns the earlier index, unless
+    /// they were pinned already.
+    pub(crate) fn load_author(&mut self, key: &PublicKey) -> Option<EntryIndex> {
+        let before = self.state.authors.get(key).filter(|author| !author.whole)?.index.clone();
+        let entries = self.past.entries_of(&self.network.id(), key);
+        self.state.pin_author(key, entries);
+        Some(before)
     }
 
     /// Loads the entries needed to apply `change`.

@@ -222,6 +222,9 @@ pub struct ListedOutcome {
     pub spends: bool,
 }
 
+/// The type of [`Author::index`].
+pub(crate) type EntryIndex = BTreeMap<(Class, u32), Vec<Hash>>;
+
 /// The state of one enrolled device (author).
 #[derive(Clone, Debug, PartialEq, Eq, BorshSerialize, BorshDeserialize)]
 pub struct Author {

@@ -64,14 +64,14 @@ impl Work<'_> {
         if !self.state().authors.get(&key).is_some_and(|author| whole(author)) {
             return;
         }
-        self.bank.load_author(&key);
+        let before = self.bank.load_author(&key);
         let state = self.state();
         let Some(author) = state.authors.get(&key) else { return };
         let found = state.contradicting(author, claim);
         if found.is_empty() {
             // After a restore from backup, an entry in the log's settled prefix can be new without
             // conflicting.
-            self.bank.state.unpin_author(&key);
+            self.bank.state.unpin_author(&key, before);
             return;
         }
         let new = author.proof.is_none();

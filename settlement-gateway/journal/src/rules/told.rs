@@ -22,9 +22,9 @@ impl Work<'_> {
             return false;
         }
         let key = header.author.key;
-        self.bank.load_author(&key);
+        let before = self.bank.load_author(&key);
         let linked = self.leads_to(&key, header.sequence(), id);
-        self.bank.state.unpin_author(&key);
+        self.bank.state.unpin_author(&key, before);
         !linked
     }
 

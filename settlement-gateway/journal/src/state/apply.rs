@@ -6,8 +6,8 @@ use crate::books::account::CustomerId;
 use crate::limits::REMEMBERED_VERSIONS;
 use crate::state::event::{Change, Event};
 use crate::state::{
-    Author, Case, EntryState, EntryStatus, FreezeState, GrantState, GuaranteeUsage, ListedOutcome,
-    State, WaitingReceipt,
+    Author, Case, EntryIndex, EntryState, EntryStatus, FreezeState, GrantState, GuaranteeUsage,
+    ListedOutcome, State, WaitingReceipt,
 };
 use alloc::boxed::Box;
 use alloc::collections::{BTreeMap, BTreeSet};
@@ -251,12 +251,16 @@ impl State {
     }
 
     /// Unpins the entries that [`State::pin_author`] loaded, unless the author has double-spent.
-    pub(crate) fn unpin_author(&mut self, key: &PublicKey) {
+    /// No event records the pinning, so the index must become what it was `before`.
+    pub(crate) fn unpin_author(&mut self, key: &PublicKey, before: Option<EntryIndex>) {
         if let Some(author) =
             self.authors.get_mut(key).map(Arc::make_mut).filter(|it| it.proof.is_none())
         {
             author.whole = false;
             self.evictable.extend(author.index.values().flatten());
+            if let Some(before) = before {
+                author.index = before;
+            }
         }
     }
 

@@ -3,8 +3,9 @@
 use crate::renewal::ask;
 use crate::world::*;
 use hundi_journal::debt::DEBTS_FORMAT;
-use hundi_journal::input::Input;
+use hundi_journal::input::{Input, OperationKind};
 use hundi_ledger::record::entry::Kind;
+use hundi_ledger::record::receipt::PayeeVerdict::RefusedDeclined;
 
 /// Sets up a payer that made ten payments of 5, of which only the fourth arrived. At `back`, it
 /// gets grants 2 and 3, and asks for another.
@@ -69,4 +70,16 @@ fn upgrade_skips_existing_gaps() {
     assert_eq!(positions(&world, &payer), (0, 0));
     world.handle(Input::RaiseFormat { version: DEBTS_FORMAT }).unwrap();
     assert_eq!(positions(&world, &payer), (11, 0));
+}
+
+#[test]
+fn skipped_entry_beside_a_due_return_replays_to_the_same_state() {
+    let (mut world, _, _, made) = returned(DEBTS_FORMAT, CLAIM_UNTIL + 8 * DAY);
+    let shop = Wallet::new(BANK, customer(2), 2);
+    world.operate(OperationKind::Withdraw(customer(2)), 5).unwrap();
+    world.submit_one(&receipt(&shop, &made[3], RefusedDeclined, 0));
+    world.submit_one(&receipt(&shop, &made[0], RefusedDeclined, 0));
+    world.submit_one(&made[0].item);
+    assert!(world.bank.entry(&made[3].id).unwrap().return_due);
+    world.check();
 }
