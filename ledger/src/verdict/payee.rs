@@ -191,7 +191,7 @@ fn check(case: &Case<'_>, held: &[Claim]) -> Result<Judgement, Rejection> {
     check_evidence(case, author, held)?;
     check_expected(case, grant, clock)?;
     check_grant_terms(case, grant)?;
-    check_checkpoint(case, author)?;
+    check_checkpoint(case, author, clock > grant.expiry)?;
     check_position(case, author, grant)?;
     check_clock(grant, clock)?;
     check_known_entries(case, author, held, clock)?;
@@ -287,7 +287,7 @@ fn check_grant_terms(case: &Case<'_>, grant: &Grant) -> Result<(), Rejection> {
 /// Checks an incoming payment against the bank's latest statement of the payer's settlement
 /// outcomes (checkpoint). The payment must not be processed already, nor conflict with entries that
 /// are.
-fn check_checkpoint(case: &Case<'_>, author: &Author) -> Result<(), Rejection> {
+fn check_checkpoint(case: &Case<'_>, author: &Author, is_expired: bool) -> Result<(), Rejection> {
     let header = case.entry.header();
     let checkpoint = author.checkpoint_in_effect(case.replica.trust());
     let Some(checkpoint) = checkpoint else { return Ok(()) };
@@ -295,6 +295,10 @@ fn check_checkpoint(case: &Case<'_>, author: &Author) -> Result<(), Rejection> {
         || checkpoint.outcome(header.sequence(), &case.entry.id()).is_some()
     {
         return Err(DeferReason::Decided.into());
+    }
+    // A checkpoint omits a grant whose claims have ended, so its total is unknown, not zero.
+    if is_expired && checkpoint.live(header.serial).is_none() {
+        return Err(DeferReason::Expired.into());
     }
     let total = checkpoint.total(header.serial);
     if header.start() < total {

@@ -671,3 +671,16 @@ fn payee_accepts_every_payment_payer_may_sign() {
     println!("payer: {yes} allowed, {no} not");
     assert!(yes > 40 && no > 40);
 }
+
+#[test]
+fn entry_under_an_ended_grant_is_not_refused_as_a_double_spend() {
+    let any = Expected::Request { currency: inr(), amount: None, expires: u32::MAX };
+    let frontier = Frontier { sequence: 0, hash: first().claim.id };
+    let ended = checkpoint_with(author(A, 1), 1, |record| {
+        (record.frontier, record.live) = (Some(frontier), Default::default());
+    });
+    let mut scene = Fixture::new().expects(any).with_items(&[ended]);
+    assert_eq!(scene.judge(), refuse(RefusedContradiction), "a grant in force must be listed");
+    scene.now = START + 45 * 86_400;
+    assert_eq!(scene.judge(), not_now(DeferReason::Expired));
+}
