@@ -182,7 +182,7 @@ async fn offline_limit_grows_with_history_and_falls_after_dispute() {
             device["grants"].as_array().unwrap()[2..].iter().map(|it| it["limit_minor"].clone()).collect()
         };
         let device = set(bank, &phone, None);
-assert_eq!(halves(&device), [150_000]);
+        assert_eq!(halves(&device), [150_000; 2]);
         assert!(told(bank, &people, &phone).starts_with("Your limit is 3000.00 INR: 2 months with us, 14 payments in 30 days, no disputes."));
         let dispute = mark(bank, ASHA, "dispute");
         let fallen = "Your limit is 500.00 INR: 2 months with us, 14 payments in 30 days, 1 dispute. \

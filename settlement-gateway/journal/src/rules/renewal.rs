@@ -232,7 +232,10 @@ impl Bank {
                 // The newest grant is unused, so the device may be inactive.
                 let next = author.undecided_from();
                 let silent = author.begun(now).filter(|it| it.grant.first_sequence >= next);
-                let unasked = !standing.asks && silent.count() < UNUSED_GRANTS_MAX;
+                // A village is often cut off. Grants that cannot reach it would only lock the money
+                // for its late payments.
+                let is_ordinary = standing.stretch.days == OfflineAllowance::default().days;
+                let unasked = is_ordinary && !standing.asks && silent.count() < UNUSED_GRANTS_MAX;
                 if !(is_here || unasked && age >= AUTO_RENEW_SECONDS) {
                     return if unasked { Renewal::Later } else { Renewal::Silent };
                 }

@@ -547,3 +547,14 @@ fn connected_phone_keeps_both_long_halves() {
         world.check();
     }
 }
+
+#[test]
+fn silent_villager_gets_both_halves_only_on_contact() {
+    let mut world = World::new();
+    let (payer, _) = phone(&mut world, 1, 5_000, 1_000);
+    world.tick_at(START + 45 * DAY);
+    let settings =
+        RenewalSettings { asks: false, stretch: OfflineAllowance::VILLAGE, ..standing(1_000) };
+    let due = |is_here| world.bank.renewal(&payer.key(), &settings, is_here, world.now as u32);
+    assert_eq!([false, true].map(due), [Renewal::Silent, Renewal::Due(2)]);
+}
