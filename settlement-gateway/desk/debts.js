@@ -13,7 +13,7 @@ import { money, say } from "/desk/words.js";
 
 /**
  * @typedef {object} Debt
- * @property {string} entry
+ * @property {string} id
  * @property {string} status
  * @property {string | null} hold_reason
  * @property {string} account
@@ -36,7 +36,7 @@ const parties = (it) => say("debt-parties", { payer: it.name ?? short(it.account
 export const debtState = (it) => say(`debt-${it.hold_reason ?? it.status}`);
 
 /** @param {string} verb @param {Debt[]} debts */
-const form = (verb, debts) => to(["do", `debts-${verb}`], { entries: debts.map((it) => it.entry).join(";") });
+const form = (verb, debts) => to(["do", `debts-${verb}`], { entries: debts.map((it) => it.id).join(";") });
 
 /** @param {{ of: Debt }} props */
 export const DecideDebt = ({ of }) => of.status === "held" && html`<p class="buttons">
@@ -67,7 +67,7 @@ export function DebtList({ place }) {
   /** @param {{ debts: Debt[], next?: string }} page */
   const draw = ({ debts, next }) => {
     const overdue = debts.filter((it) => it.hold_reason === "overdue");
-    return html`<${Table} label=${say("debts")} rows=${debts} columns=${columns} href=${(/** @type {Debt} */ it) => to(["payments", it.entry])} empty=${say(next ? "debts-none-yet" : "debts-none")} />
+    return html`<${Table} label=${say("debts")} rows=${debts} columns=${columns} href=${(/** @type {Debt} */ it) => to(["payments", it.id])} empty=${say(next ? "debts-none-yet" : "debts-none")} />
       ${overdue.length > 1 && html`<p class="buttons"><${Do} href=${form("charge", overdue)}>${say("debts-charge-overdue", { count: overdue.length })}</${Do}></p>`}
       <${Parts} place=${place} next=${next} cursor="after" />`;
   };

@@ -11,8 +11,7 @@ use hundi_ledger::request::named::ReadRequestError;
 use hundi_ledger::request::{ParseRequestError, PaymentRequest};
 
 /// The reason for a late payment that is the payer's debt. The wallet page looks for its first word.
-const OWED: &str =
-    "owed: it reached the bank late, and the payer's account has yet to pay it in full";
+const OWED: &str = "owed: it reached the bank late, and waits for funds or staff";
 
 /// Explains a payment's state, or returns `None` if the state needs no explanation. `is_proven`
 /// says whether the payer is a proven double spender.

@@ -47,7 +47,11 @@ pub(super) fn execute(client: &Client, command: DebtsCommand) -> Result<Report, 
             let all = list(client, if command.rejected { "status=rejected&" } else { "" })?;
             let mut shown: String = all.debts.iter().map(format_debt).collect();
             if all.debts.is_empty() {
-                shown += "no unpaid late payments\n";
+                shown += if command.rejected {
+                    "no payment was rejected as late\n"
+                } else {
+                    "no unpaid late payments\n"
+                };
             } else if all.debts.iter().any(|it| it.hold_reason.is_some()) {
                 shown += "Decide the held ones with `debts charge` or `debts deny`.\n";
             }
@@ -56,7 +60,7 @@ pub(super) fn execute(client: &Client, command: DebtsCommand) -> Result<Report, 
         Some(Decision::Charge { overdue: true, why, .. }) => {
             let held = list(client, "status=held&")?.debts.into_iter();
             let overdue = held.filter(|it| it.hold_reason.as_deref() == Some("overdue"));
-            (["charge", "charged"], overdue.map(|it| it.entry).collect(), why)
+            (["charge", "charged"], overdue.map(|it| it.id).collect(), why)
         }
         Some(Decision::Charge { payments, why, .. }) => (["charge", "charged"], payments, why),
         Some(Decision::Deny { payments, why }) => (["deny", "denied"], payments, why),
@@ -68,7 +72,11 @@ pub(super) fn execute(client: &Client, command: DebtsCommand) -> Result<Report, 
         open.debts.extend(left.debts);
     }
     let left: String = open.debts.iter().map(format_debt).collect();
-    Ok(Report::answered(format!("payments {done}: {}\n{left}", payments.len()), &open))
+    let mut shown: String = payments.iter().flat_map(|id| [done, " ", id.trim(), "\n"]).collect();
+    if payments.is_empty() {
+        shown += "no payment is overdue\n";
+    }
+    Ok(Report::answered(shown + &left, &open))
 }
 
 fn list(client: &Client, filter: &str) -> Result<PaymentDebts, Failure> {
@@ -96,7 +104,7 @@ pub(super) fn format_status(debt: &PaymentDebt) -> String {
 fn format_debt(debt: &PaymentDebt) -> String {
     format!(
         "{}\n  {}\n  signed {} by {}\n  to {}\n",
-        debt.entry,
+        debt.id,
         format_status(debt),
         show_moment(debt.signed_at),
         debt.name.as_ref().unwrap_or(&debt.account),

@@ -11,7 +11,7 @@ pub const DECIDED_MAX: usize = 50;
 #[non_exhaustive]
 pub struct PaymentDebt {
     /// The ID of the payment's entry.
-    pub entry: String,
+    pub id: String,
     /// `collecting` as money arrives, `held` for staff, or `rejected` before journal format 8.
     pub status: String,
     /// Why it is held: `overdue`, `blocked`, `double_spend`, `delegate`, `unknown_payee` or
@@ -36,7 +36,7 @@ pub struct PaymentDebt {
     /// When the payment was signed, by the payer's clock, in Unix seconds.
     pub signed_at: u64,
     /// When the payment reached the bank, in Unix seconds.
-    pub received_at: u64,
+    pub created_at: u64,
 }
 
 /// A page of debts, oldest first.

@@ -3,6 +3,8 @@
 use crate::client::Api;
 use crate::desk::{agree, deed, member};
 use crate::gateway::{DAY, Running, advance, audited, balance, init, open, until};
+use hundi_ledger::id::RequestId;
+use hundi_people::Payee;
 use serde_json::{Value, json};
 
 async fn at_a_bank(late_days: &str, test: fn(&Api)) {
@@ -46,9 +48,11 @@ async fn short_account_owes_a_late_payment_until_money_arrives() {
         assert_eq!(bank.get(&format!("/v1/debts/{id}")).0, 404);
         let payments = &bank.read(&format!("/v1/accounts/{his}/payments"))["payments"];
         assert_eq!(column(payments, "amount_minor"), json!([600, 100]), "no instalment is listed");
-        let today = &bank.read("/v1/days/today")["currencies"]["INR"];
-        let totals = ["payments", "paid_minor", "transfers"].map(|it| &today[it]);
-        assert_eq!(json!(totals), json!([2, 700, 0]));
+        let days = column(&bank.read("/v1/days")["days"], "currencies");
+        let total = |name: &str| -> u64 {
+            days.as_array().unwrap().iter().filter_map(|it| it["INR"][name].as_u64()).sum()
+        };
+        assert_eq!(["payments", "paid_minor", "transfers"].map(total), [2, 700, 0]);
         until(bank, "/v1/events", |page| {
             let events = page["events"].as_array().unwrap().iter();
             let to_both = events.filter(|it| it["id"] == id && it["accounts"][1].is_string());
@@ -71,7 +75,7 @@ async fn held_payments_are_decided_once_by_two_people() {
         let first = bank.read("/v1/debts?status=held&limit=2");
         assert_eq!(column(&first["debts"], "hold_reason"), json!(["overdue", "overdue"]));
         let rest = bank.read(&format!("/v1/debts?after={}", first["next"].as_str().unwrap()));
-        assert_eq!(column(&rest["debts"], "entry"), json!(ids[2..]));
+        assert_eq!(column(&rest["debts"], "id"), json!(ids[2..]));
 
         let [maker, checker] = ["mira", "chandu"].map(|login| member(bank, login, "reviewer"));
         let charged = json!({ "entries": ids[..2] });
@@ -88,6 +92,22 @@ async fn held_payments_are_decided_once_by_two_people() {
         assert_eq!(bank.read("/v1/debts?status=rejected")["debts"], json!([]));
         assert_eq!([balance(bank, &hers), balance(bank, &his)], [880, 121]);
         audited(bank);
+    })
+    .await;
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn purchase_in_parts_is_decided_as_a_whole() {
+    at_a_bank("90", |bank| {
+        let (mut asha, _) = open(bank, "Asha", 1, 1_000, 1_000);
+        let (ravi, _) = open(bank, "Ravi", 2, 1, 1);
+        let parts = [1, 1, 2]
+            .map(|it| asha.pay_request(1, Payee::from(&ravi), RequestId([it; 8]).in_parts(), 100));
+        let ids = parts.each_ref().map(|it| it.id.to_string());
+        advance(bank, 110 * DAY);
+        bank.submit(&parts.map(|it| it.item));
+        bank.ok("/v1/debts/deny", &json!({ "entries": ids[..1] }));
+        assert_eq!(column(&bank.read("/v1/debts")["debts"], "id"), json!(ids[2..]));
     })
     .await;
 }

@@ -2,6 +2,7 @@
 //! that it holds for a decision.
 
 use super::double_spends::name_of;
+use super::settlement_status::purchase;
 use crate::dto::debts::{DECIDED_MAX, DecideDebts, PaymentDebt, PaymentDebts};
 use crate::dto::integrations::ApiScope::Read;
 use crate::dto::staff::Role::Reviewer;
@@ -19,6 +20,7 @@ use hundi_journal::state::EntryContent;
 use hundi_ledger::id::Hash;
 use hundi_ledger::record::checkpoint::Outcome;
 use serde::Deserialize;
+use std::collections::BTreeSet;
 use utoipa::{IntoParams, ToSchema};
 
 /// The largest and default page.
@@ -155,11 +157,25 @@ async fn decide(
     }
     let ids = body.entries.iter().map(|it| parse_entry(it)).collect::<Result<Vec<_>, _>>()?;
     check_decidable(&app, ids.clone(), decision).await?;
+    let ids = app.bank.ask(move |bank| with_other_parts(bank, &ids)).await?;
     let now = app.clock.micros();
     app.bank.handle(ids.iter().map(|id| Input::Note(decision.fact(*id, now))).collect()).await?;
     // Another gateway may have decided otherwise in the meantime.
     check_decidable(&app, ids.clone(), decision).await?;
     Ok(PaymentDebts { debts: load_open(&app, ids).await?, next: None })
+}
+
+/// Adds the other held parts of each purchase, which phones show as one payment.
+fn with_other_parts(bank: &Bank, ids: &[Hash]) -> Vec<Hash> {
+    let purchase_of = |id: &Hash| bank.open_entries().get(id).and_then(purchase);
+    let mut all = BTreeSet::from_iter(ids.iter().copied());
+    for (debt, whole) in ids.iter().filter_map(|id| bank.debt(id).zip(purchase_of(id))) {
+        let held = bank.debts_of(debt.debtor).filter(|it| it.held.is_some()).map(|it| it.entry);
+        all.extend(held.filter(|id| purchase_of(id) == Some(whole)));
+    }
+    let mut all = Vec::from_iter(all);
+    all.sort_by_key(|id| bank.debt(id).map(|debt| debt.number));
+    all
 }
 
 async fn check_decidable(app: &Service, ids: Vec<Hash>, decision: Decision) -> Result<(), Problem> {
@@ -199,7 +215,7 @@ fn render_open(bank: &Bank, id: &Hash) -> Option<PaymentDebt> {
 }
 
 /// Renders a payment as rejected, without names.
-fn render(bank: &Bank, id: &Hash, received_at: u64) -> Option<PaymentDebt> {
+fn render(bank: &Bank, id: &Hash, created_at: u64) -> Option<PaymentDebt> {
     let entry = bank.entry(id)?;
     let (header, payee) = (&entry.header.header, entry.opened.map(|it| it.payee()));
     let payer = bank.authors().get(&header.author.key)?;
@@ -210,7 +226,7 @@ fn render(bank: &Bank, id: &Hash, received_at: u64) -> Option<PaymentDebt> {
         _ => header.amount,
     };
     Some(PaymentDebt {
-        entry: id.to_string(),
+        id: id.to_string(),
         status: "rejected".to_owned(),
         hold_reason: None,
         account: payer.customer.to_string(),
@@ -222,7 +238,7 @@ fn render(bank: &Bank, id: &Hash, received_at: u64) -> Option<PaymentDebt> {
         amount_minor: amount.minor(),
         owed_minor: amount.minor(),
         signed_at: header.time.into(),
-        received_at,
+        created_at,
     })
 }
 

@@ -14,7 +14,7 @@ use hundi_journal::output::{RetryReason, Verdict};
 use hundi_journal::refunds::Refunds;
 use hundi_journal::state::{EntryContent, EntryState, EntryStatus};
 use hundi_journal::verdict::refusal;
-use hundi_ledger::id::Hash;
+use hundi_ledger::id::{AuthorId, Hash, RequestId};
 use std::sync::Arc;
 
 pub(crate) fn commands() -> Vec<Command> {
@@ -93,6 +93,18 @@ fn render(id: &Hash, entry: &EntryState) -> Entry {
         verdict: None,
         refunded_minor: (entry.refunds != Refunds::None).then(|| entry.refunds.total().minor()),
     }
+}
+
+/// Identifies the purchase that a partial offline payment belongs to: payer, payee, request ID and,
+/// for a reusable QR code, the signing time.
+pub(crate) type Purchase = (AuthorId, AuthorId, RequestId, Option<u32>);
+
+/// Returns an entry's purchase, if its request may be paid in parts.
+pub(crate) fn purchase(entry: &EntryState) -> Option<Purchase> {
+    let EntryContent::Payment { payee, request } = entry.opened? else { return None };
+    let header = &entry.header.header;
+    let time = request.is_standing().then_some(header.time);
+    (request == request.in_parts()).then_some((header.author, payee, request, time))
 }
 
 pub(crate) fn standing_name(standing: &EntryStatus) -> &'static str {

@@ -39,8 +39,8 @@ fn kept_network_lists_rejected_payment_without_charging_it() {
     new.run("hundi-town pay asha ravi 1");
     assert_eq!(column(&wait(&new), "state"), ["settled", "rejected"]);
     assert_eq!(phones("balance_minor"), [499_900, 500_100]);
-    assert_eq!(column(&gateway("debts --rejected")["debts"], "entry"), column(&late, "id"));
-    assert!(column(&gateway("debts")["debts"], "entry").is_empty());
+    assert_eq!(column(&gateway("debts --rejected")["debts"], "id"), column(&late, "id"));
+    assert!(column(&gateway("debts")["debts"], "id").is_empty());
     assert_eq!(gateway("audit")["ok"], true);
 }
 

@@ -4,26 +4,18 @@
 //! separately. Parts are matched by their payment request: a single-use QR code is paid only once,
 //! and the parts for a reusable code are signed in the same second.
 
+use crate::service::offline::settlement_status::purchase;
 use hundi_journal::movements::{Movement, Period};
 use hundi_journal::past::EventHistory;
-use hundi_journal::state::EntryContent;
 use hundi_journal::transaction::Key;
-use hundi_ledger::id::{AuthorId, NetworkId, RequestId};
-
-/// Identifies the purchase that a partial offline payment belongs to: payer, payee, request ID and,
-/// for a reusable QR code, the signing time.
-type Purchase = (AuthorId, AuthorId, RequestId, Option<u32>);
+use hundi_ledger::id::NetworkId;
 
 /// Merges the statement lines of an offline payment that was split into parts. Only adjacent lines
 /// are merged, so that running balances stay correct. The result has the first part's ID.
 pub(super) fn merge(period: &mut Period, past: &EventHistory, network: &NetworkId) {
-    let purchase = |movement: &Movement| -> Option<Purchase> {
+    let purchase = |movement: &Movement| {
         let Key::Settle(id) = movement.key else { return None };
-        let entry = past.entry(network, &id)?;
-        let EntryContent::Payment { payee, request } = entry.opened? else { return None };
-        let header = entry.header.header;
-        let time = request.is_standing().then_some(header.time);
-        (request == request.in_parts()).then_some((header.author, payee, request, time))
+        purchase(&past.entry(network, &id)?)
     };
     period.movements.dedup_by(|part, line| {
         let is_same_payer = part.entry.zip(line.entry).is_some_and(|(one, other)| one.0 == other.0);
