@@ -318,6 +318,13 @@ impl State {
             let payee = payee.ok_or(ApplyError::Unknown)?;
             if now_due {
                 self.returns_due.entry(payee).or_default().insert(*id);
+                // A replay evicts after every event, so it has dropped the entry from the index
+                // even if this same call settled it.
+                let (class, sequence) = (claim.kind.class(), claim.sequence());
+                let author = self.author_mut(&key)?;
+                if !author.whole && author.is_behind(class, sequence) {
+                    author.index.remove(&(class, sequence));
+                }
             } else {
                 forget(&mut self.returns_due, &payee, id);
             }

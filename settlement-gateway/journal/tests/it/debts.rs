@@ -156,6 +156,20 @@ fn refusal_returns_the_instalments() {
 }
 
 #[test]
+fn refusal_of_spent_instalments_replays_to_the_same_state() {
+    let (mut world, [(payer, mut log), (shop, _), _]) = village();
+    world.release_leaving([25, 0, 0]);
+    let made = log.pay(&payer, &shop, 50);
+    world.submit_one(&made.item);
+    world.operate(OperationKind::Withdraw(customer(2)), 25).unwrap();
+    world.submit_one(&receipt(&shop, &made, RefusedDeclined, 0));
+    assert!(world.bank.entry(&made.id).unwrap().return_due);
+    assert_eq!(world.three(), [0, 0, 0]);
+    world.fund(customer(2), 30);
+    assert_eq!(world.three(), [25, 5, 0]);
+}
+
+#[test]
 fn another_banks_payee_is_cleared_once_for_the_whole_amount() {
     let (mut world, [(payer, mut log), ..]) = village();
     let abroad = Wallet::new(OTHER, customer(9), 9);
