@@ -22,7 +22,7 @@ mod session;
 mod undelivered;
 mod uplink;
 
-pub(crate) use access::{entitles, newer_grants};
+pub(crate) use access::{entitles, is_late, newer_grants};
 pub(crate) use data_budget::Usage;
 pub(crate) use interbank::{Interbank, has_open_entries};
 pub(crate) use link::Link;

@@ -7,7 +7,7 @@
 
 use crate::engine::Engine;
 use crate::limits::PARCEL_BYTES_MAX;
-use crate::links::{entitles, lacks_limit, newer_grants};
+use crate::links::{entitles, is_late, lacks_limit, newer_grants};
 use crate::message::{Message, TAG_PARCEL_END, TAG_PARCEL_ITEM};
 use alloc::collections::{BTreeMap, BTreeSet};
 use alloc::vec::Vec;
@@ -117,9 +117,11 @@ impl Engine {
     /// Returns whether the banks have processed all entries in a batch carried from a village hub.
     /// `shelf` is as for [`Engine::handle`].
     pub fn has_answers(&self, about: &ParcelSubjects, shelf: &dyn Shelf) -> bool {
-        about.0.iter().all(|(id, Subject { entries, .. })| {
-            let author = self.author(id, shelf);
-            author.is_none_or(|author| author.carried().iter().all(|it| !entries.contains(&it.id)))
+        about.0.iter().all(|(id, Subject { entries, newest })| {
+            self.author(id, shelf).is_none_or(|author| {
+                author.carried().iter().all(|it| !entries.contains(&it.id))
+                    && newest.as_ref().is_none_or(|(_, header)| !is_late(author, header))
+            })
         })
     }
 

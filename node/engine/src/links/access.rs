@@ -19,7 +19,7 @@ use crate::output::{Event, Payload};
 use crate::step::Step;
 use alloc::vec::Vec;
 use hundi_ledger::id::{AuthorId, BankNumber, Serial};
-use hundi_ledger::record::entry::Header;
+use hundi_ledger::record::entry::{Class, Header};
 use hundi_ledger::replica::author::Author;
 use hundi_ledger::replica::{Key, Replica, Shelf};
 use hundi_ledger::sync::Filter;
@@ -193,8 +193,7 @@ impl Links {
             return;
         }
         let Some(known) = replica.author(&author, step) else { return };
-        let is_undecided =
-            is_undecided || known.late().any(|it| it.sequence() == header.sequence());
+        let is_undecided = is_undecided || is_late(known, header);
         if !entitles(replica, known, header, is_undecided) {
             return;
         }
@@ -288,6 +287,14 @@ impl Links {
             status.unknown_boxes.extend(link.proven.filter(is_unknown).map(|key| (*id, key)));
         }
     }
+}
+
+/// Returns whether an entry has outlived its grant, and the bank has yet to reach it. The replica
+/// does not hold one that is newer than the bank's last bulletin, but the bank still decides it.
+pub(crate) fn is_late(known: &Author, header: &Header) -> bool {
+    header.kind.class() == Class::Money
+        && known.grant(header.serial).is_none()
+        && header.sequence() >= known.checkpoint().map_or(0, |it| it.undecided_from())
 }
 
 /// Returns whether a peer that uploads this entry may read its author's payment outcomes. The

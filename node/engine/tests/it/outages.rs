@@ -110,6 +110,25 @@ fn either_party_delivers_sixty_late_payments_in_one_contact() {
     }
 }
 
+/// An idle phone requests its limit just before the courier leaves, and cannot use the new grant
+/// without that request's outcome.
+#[test]
+fn courier_gets_the_outcome_of_a_late_entry_newer_than_the_banks_time() {
+    let (mut world, gateway, [idle, courier]) = district([RAMPUR; 2]);
+    let grant = world.bank.grant(author(PAYER), sealing(PAYER), 2, 10_000);
+    let expiry = START + Grant::half_seconds(3);
+    let half = Grant { not_before: START, expiry, claim_until: expiry + 7 * DAY_S, ..grant };
+    world.publish(idle, vec![world.bank.granted(half)]);
+    wait(&mut world, 45, &[gateway]);
+    world.meet(idle, courier, 2);
+    let device = &world.devices[courier];
+    let carried = device.engine.author(&author(PAYER), &device.store).unwrap().carried();
+    let ids: Vec<Hash> = carried.iter().map(|it| it.id).collect();
+    assert_eq!(ids.len(), 2, "a request and a close");
+    visit_bank(&mut world, courier, gateway, &ids);
+    assert!(world.devices[courier].store.items.contains_key(&Key::Checkpoint(author(PAYER))));
+}
+
 /// The courier meets only a neighbour, who is no party to the payments.
 #[test]
 fn one_round_trip_settles_and_renews_the_village() {
