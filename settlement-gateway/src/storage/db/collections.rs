@@ -328,7 +328,9 @@ impl<T: Serialize + DeserializeOwned + PartialEq> Collection<T> {
         loop {
             let current = self.add(db, id, about, T::default())?;
             let new = change(&current);
-            if self.swap(db, id, &current, &new)?.as_ref() == Some(&new) {
+            // Reading back alone would repeat a change that another writer has since built on. It
+            // is only for a statement that was retried after its commit.
+            if self.replace(db, id, &current, &new)? || self.get(db, id)?.as_ref() == Some(&new) {
                 return Ok(new);
             }
         }

@@ -23,6 +23,7 @@ struct New {
 const OLD: Collection<Old> = Collection::of("lease");
 const NEW: Collection<New> = Collection::of("lease");
 const OTHER: Collection<Old> = Collection::of("other");
+const LISTS: Collection<Vec<usize>> = Collection::of("list");
 const ASHA: [u8; 16] = [41; 16];
 
 fn by(name: impl ToString) -> Old {
@@ -42,8 +43,8 @@ pub fn assert_collection_fixtures(db: &dyn Database) {
     assert_eq!(must(OTHER.get(db, b"a")), Some(by("nobody")));
 }
 
-/// Checks that exactly one concurrent insert or swap wins, that updates preserve unknown fields,
-/// and that erasure deletes a customer's records.
+/// Checks that exactly one concurrent insert or swap wins, that updates apply once and preserve
+/// unknown fields, and that erasure deletes a customer's records.
 pub(super) fn check(open: &(dyn Fn() -> Box<dyn Database> + Sync), other: &dyn Database) {
     let db = &*open();
     write_collection_fixtures(db);
@@ -57,7 +58,15 @@ pub(super) fn check(open: &(dyn Fn() -> Box<dyn Database> + Sync), other: &dyn D
     assert_eq!(race_eight(open, swaps), 1);
     assert_eq!(must(NEW.get(db, b"a")).map(|it| it.until), Some(7), "unknown fields survive");
     assert_eq!(must(OLD.swap(db, b"none", &from, &by(1))), None);
+    race_eight(open, |db, n| {
+        let append = |it| LISTS.update(db, (b"a", None), |all| [all, &[it][..]].concat());
+        (10 * n..10 * (n + 1)).all(|it| must(append(it)).contains(&it))
+    });
+    let mut appended = must(LISTS.get(db, b"a")).unwrap_or_default();
+    appended.sort_unstable();
+    assert_eq!(appended, Vec::from_iter(0..80));
 
+    must(LISTS.forget(db, b"a"));
     must(OLD.forget(db, b"b"));
     must(holders::delete(db, &ASHA));
     assert_eq!(must(OLD.about(db, &ASHA)).len(), 1, "the account outlives its login");
