@@ -21,12 +21,15 @@ use hundi_ledger::record::checkpoint::Outcome;
 use hundi_ledger::record::entry::Kind;
 use hundi_ledger::record::grant::Grant;
 use hundi_ledger::replica::{Replica, Shelf};
-use hundi_ledger::verdict::payer::{left, open_grants};
+use hundi_ledger::verdict::payer::{grants_in_use, left, open_grants};
 
 /// A grant with this little time left is replaced through neighbours: a daily courier's round trip.
 const ROUND_TRIP_SECONDS: u32 = 48 * 3_600;
 /// A bulletin older than this means that the neighbours no longer reach the bank.
 const BULLETIN_AGE_SECONDS_MAX: u32 = 36 * 3_600;
+
+/// A new grant's checkpoint that has not arrived in this time is not on its way.
+const CHECKPOINT_DELAY_SECONDS_MAX: u32 = 600;
 
 /// The peer with which the device has just synced.
 #[derive(Clone, Copy)]
@@ -75,11 +78,19 @@ impl Wallet {
         // Do not renew while offline funds are being moved back to the account. A new grant would
         // reserve that money again before it could pay the order that it was released for.
         let waits = |record: &Record| asks(record) || record.is_pending_recall();
-        if barred || self.log.is_stopped() || self.open_records().any(waits) {
+        if barred || self.log.is_stopped() {
             return None;
         }
         let bank_time = replica.bank_time(me.bank);
         let clock = step.now().max(bank_time);
+        if !matches!(contact, Contact::Gateway { .. })
+            && let Some(grant) = self.grant_without_checkpoint(step, replica, clock)
+        {
+            return Some(Renewal::Next(grant));
+        }
+        if self.open_records().any(waits) {
+            return None;
+        }
         let mut grants = open_grants(replica, step, &self.log);
         grants.retain(|grant| !grant.is_bearer());
         let last_half = grants.iter().rposition(|grant| grant.is_half())?;
@@ -117,6 +128,27 @@ impl Wallet {
             }
         });
         (last < newest.serial && is_due).then(|| Renewal::Next(grant()))
+    }
+
+    /// Returns the oldest half that came without the outcomes of this device's log, if the device
+    /// has no other to pay from. Relays have dropped that log's entries, and a gateway reveals
+    /// outcomes only to whoever hands one in, so the device must sign another.
+    fn grant_without_checkpoint(
+        &self,
+        shelf: &dyn Shelf,
+        replica: &Replica,
+        clock: u32,
+    ) -> Option<Grant> {
+        let (me, next) = (self.keys.author, self.log.next_sequence()?);
+        let decided = checkpoint(replica, shelf, &me).map_or(0, |held| held.undecided_from());
+        let grant = replica.author(&me, shelf)?.grants().find(|it| {
+            let valid = it.not_before.saturating_add(CHECKPOINT_DELAY_SECONDS_MAX)..=it.expiry;
+            it.is_half() && it.first_sequence == next && decided < next && valid.contains(&clock)
+        })?;
+        let mut usable = grants_in_use(replica, shelf, &self.log, clock).into_iter();
+        let can_pay = usable
+            .any(|it| !left(&self.log, it).is_zero() && self.payments_left(replica, shelf, it) > 0);
+        (!can_pay).then(|| (***grant).clone())
     }
 
     /// Returns whether a grant is three-quarters spent, or about to expire.

@@ -129,6 +129,50 @@ fn courier_gets_the_outcome_of_a_late_entry_newer_than_the_banks_time() {
     assert!(world.devices[courier].store.items.contains_key(&Key::Checkpoint(author(PAYER))));
 }
 
+/// A visitor hands in the payments and never returns. The courier, who was in town meanwhile, brings
+/// grants that the payer cannot use without those outcomes.
+#[test]
+fn second_trip_fetches_outcomes_that_a_new_grant_lacks() {
+    let (mut world, gateway, [payer, shop, courier]) = district([RAMPUR; 3]);
+    world.meet(payer, courier, 2);
+    (0..2).for_each(|_| _ = world.pay_at_stall(payer, shop, 10));
+    let mut ids: Vec<Hash> = world.history(payer).iter().rev().map(|it| it.id).collect();
+    assert_eq!(ids.len(), 3, "a request for the second half, and the payments");
+    wait(&mut world, 45, &[gateway, courier]);
+    let (now, expiry) = (world.now(), world.now() + Grant::half_seconds(10));
+    let halves = [2, 3].map(|serial| {
+        world.bank.granted(Grant {
+            not_before: now,
+            expiry,
+            claim_until: expiry + 7 * DAY_S,
+            first_sequence: 3,
+            carry_to: 66,
+            ..world.bank.grant(author(PAYER), sealing(PAYER), serial, 500)
+        })
+    });
+    world.publish(gateway, halves.into());
+    visit_bank(&mut world, courier, gateway, &[]);
+    wait(&mut world, 1, &[]);
+    for _ in 0..2 {
+        world.meet(payer, courier, 2);
+    }
+    let device = &world.devices[courier];
+    let carried = device.engine.author(&author(PAYER), &device.store).unwrap().carried();
+    assert_eq!(carried.len(), 1, "one request, which reveals the outcomes to its courier");
+    ids.push(carried[0].id);
+    let link = world.connect_uplink(courier, gateway);
+    world.run();
+    let named: Vec<_> = (0..).zip(&ids).map(|(at, id)| (at, *id, Outcome::Settled)).collect();
+    let checkpoint = world.bank.checkpoint(author(PAYER), 1, Some((3, ids[3])), &named);
+    world.publish(gateway, vec![checkpoint]);
+    world.pass(2);
+    world.cut(link);
+    world.meet(payer, courier, 2);
+    assert!(ids.iter().all(|id| world.word(payer, id) == "settled"));
+    let device = &world.devices[payer];
+    assert_eq!(device.engine.balance(world.now(), &device.store).unwrap().in_parts, amount(1_000));
+}
+
 /// The courier meets only a neighbour, who is no party to the payments.
 #[test]
 fn one_round_trip_settles_and_renews_the_village() {
