@@ -16,6 +16,7 @@ import { money, say } from "/desk/words.js";
  * @property {string} id
  * @property {string} status
  * @property {string | null} hold_reason
+ * @property {string | null} refund_of
  * @property {string} account
  * @property {string | null} name
  * @property {string | null} payee_name
@@ -30,7 +31,7 @@ const PAGE_MAX = 50;
 const STATUSES = ["held", "collecting", "rejected"];
 
 /** @param {Debt} it */
-const parties = (it) => say("debt-parties", { payer: it.name ?? short(it.account), payee: it.payee_name ?? say("the-payee") });
+const parties = (it) => say(it.refund_of ? "debt-refund-parties" : "debt-parties", { payer: it.name ?? short(it.account), payee: it.payee_name ?? say("the-payee") });
 
 /** @param {Debt} it */
 export const debtState = (it) => say(`debt-${it.hold_reason ?? it.status}`);

@@ -37,7 +37,8 @@ pub struct Debt {
     pub payee: AuthorId,
     /// The currency of all amounts.
     pub currency: Currency,
-    /// The payment's whole amount.
+    /// The payment's whole amount. It is zero for a refund that spends no offline limit, which is
+    /// paid in one piece once the account has its sum.
     pub amount: Amount,
     /// The part that the payee has received.
     pub paid: Amount,
@@ -175,7 +176,7 @@ impl Bank {
         devices.flat_map(|key| self.state.debts.to(self.state.author_id(*key)))
     }
 
-    /// What staff have decided about a payment, if anything.
+    /// The staff's decision on a payment, if any.
     pub fn debt_decision(&self, entry: &Hash) -> Option<Decision> {
         let event = self.past.record(&self.network.id(), decision_id(entry))?;
         let Change::Noted { fact } = event.change else { return None };

@@ -102,8 +102,9 @@ pub(super) fn format_status(debt: &PaymentDebt) -> String {
 }
 
 fn format_debt(debt: &PaymentDebt) -> String {
+    let refund = debt.refund_of.as_ref().map(|id| format!("  refunds {id}\n")).unwrap_or_default();
     format!(
-        "{}\n  {}\n  signed {} by {}\n  to {}\n",
+        "{}\n  {}\n  signed {} by {}\n  to {}\n{refund}",
         debt.id,
         format_status(debt),
         show_moment(debt.signed_at),

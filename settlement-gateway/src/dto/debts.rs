@@ -17,6 +17,8 @@ pub struct PaymentDebt {
     /// Why it is held: `overdue`, `blocked`, `double_spend`, `delegate`, `unknown_payee` or
     /// `original_held`.
     pub hold_reason: Option<String>,
+    /// If this is a refund, the ID of the payment that it refunds.
+    pub refund_of: Option<String>,
     /// The payer's account.
     pub account: String,
     /// The payer's name.
@@ -61,10 +63,10 @@ pub(crate) struct DecideDebts {
 /// An account's totals of late offline payments.
 #[derive(Debug, Serialize, ToSchema)]
 pub(crate) struct LateTotals {
-    /// What the account still owes for late offline payments, in minor units. Absent if nothing.
+    /// The total that the account still owes for late offline payments, in minor units. Absent if nothing.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub(crate) late_owed_minor: Option<u64>,
-    /// What others still owe it for late offline payments, in minor units. Absent if nothing.
+    /// The total that others still owe it for late offline payments, in minor units. Absent if nothing.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub(crate) late_due_minor: Option<u64>,
 }

@@ -97,6 +97,30 @@ async fn held_payments_are_decided_once_by_two_people() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
+async fn refunds_are_decided_with_their_held_payment() {
+    at_a_bank("90", |bank| {
+        let (mut asha, hers) = open(bank, "Asha", 1, 1_000, 1_000);
+        let (mut ravi, his) = open(bank, "Ravi", 2, 100, 100);
+        let sales = [300, 200].map(|minor| asha.pay(&ravi, minor));
+        let ids = sales.each_ref().map(|it| it.id.to_string());
+        let refunds = [(0, 30, true), (0, 40, false), (1, 50, false)]
+            .map(|(sale, minor, spends)| ravi.refund(&asha, sales[sale].id, minor, spends));
+        advance(bank, 110 * DAY);
+        bank.submit(&Vec::from_iter(sales.into_iter().chain(refunds).map(|it| it.item)));
+        let debts = &bank.read("/v1/debts?status=held")["debts"];
+        assert_eq!(column(debts, "owed_minor"), json!([300, 200, 30, 40, 50]));
+        assert_eq!(column(debts, "refund_of"), json!([null, null, ids[0], ids[0], ids[1]]));
+        assert_eq!(bank.read(&format!("/v1/accounts/{his}"))["owes_minor"], 120);
+        bank.ok("/v1/debts/charge", &json!({ "entries": ids[..1] }));
+        bank.ok("/v1/debts/deny", &json!({ "entries": ids[1..] }));
+        assert_eq!(bank.read("/v1/debts")["debts"], json!([]));
+        assert_eq!([balance(bank, &hers), balance(bank, &his)], [770, 330]);
+        audited(bank);
+    })
+    .await;
+}
+
+#[tokio::test(flavor = "multi_thread")]
 async fn purchase_in_parts_is_decided_as_a_whole() {
     at_a_bank("90", |bank| {
         let (mut asha, _) = open(bank, "Asha", 1, 1_000, 1_000);

@@ -409,3 +409,19 @@ fn undecryptable_payment_may_be_rejected_after_long_absence() {
     });
     assert_no_violation(1018, parts);
 }
+
+/// Regression: a refund waited for staff to decide its original, and kept its phone's later entries
+/// unsettled.
+#[test]
+#[ignore = "long: a simulated absence"]
+fn refund_of_held_payment_does_not_block_allowance() {
+    let parts = json!({
+        "nodes": 18, "gateways": 2, "banks": 2, "minutes": 90, "visits": true,
+        "expiry_minutes": 45, "claim_minutes": 900,
+        "radio": [29, 20, 100, 46, 26, 3],
+        "faults": { "read-errors": 1, "clock-jump": 1, "night": 1 },
+        "adversaries": ["liar-in-sync", "certified-flooder", "liar-in-sync", "selective-relay"],
+        "ways": { "away_days": 282, "cut_off": "village", "short": 2, "standing": 3, "cash": 7 },
+    });
+    assert_no_violation(693, parts);
+}

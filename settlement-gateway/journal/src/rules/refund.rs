@@ -2,12 +2,10 @@
 //! grant like a payment, or has header amount 0 and debits the online balance once the original has
 //! settled. Refunds may be partial, never exceed the original, and go only to its payer.
 
-use crate::books::transaction::{Key, Transaction};
 use crate::limits::REFUND_WAIT_SECONDS;
 use crate::state::event::Change;
 use crate::state::{EntryContent, EntryState, EntryStatus};
 use crate::work::Work;
-use alloc::vec;
 use alloc::vec::Vec;
 use hundi_ledger::id::{AuthorId, Hash};
 use hundi_ledger::limits::REFUNDS_PER_PAYMENT_MAX;
@@ -20,20 +18,30 @@ use hundi_ledger::record::entry::Header;
 pub(super) enum Check {
     Good,
     Wait,
+    /// The original is a debt that waits for staff, perhaps for months.
+    Held,
     Reject,
 }
 
 impl Work<'_> {
     pub(crate) fn pay_refund(&mut self, id: Hash, header: &Header, refund: EntryContent) {
-        let EntryContent::Refund { sum, .. } = refund else { return };
         match self.check_refund(&id) {
-            Check::Reject => self.decide_as(id, Outcome::RejectedRefund),
+            // Unlike a pending refund, a debt does not stop its author's log. One that spends a
+            // live reserve cannot be a debt, and its author can sign it again.
+            Check::Held
+                if header.amount.is_zero() || self.is_late(header) && self.may_be_owed(header) =>
+            {
+                self.pay_from_account(id);
+                self.mark_refunded(id);
+            }
+            Check::Held | Check::Reject => self.decide_as(id, Outcome::RejectedRefund),
             Check::Wait => self.wait(id),
             Check::Good if !header.amount.is_zero() => {
                 self.pay_from_reserve(id, header, refund);
                 self.mark_refunded(id);
             }
-            Check::Good => self.pay_from_balance(id, header.author, refund, sum),
+            Check::Good if self.refund_from_balance(id) => self.mark_refunded(id),
+            Check::Good => self.wait(id),
         }
     }
 
@@ -87,7 +95,7 @@ impl Work<'_> {
         }
         if let Some(debt) = self.state().debts.get(&original) {
             // The refund is credited to the debtor, and so goes towards the debt.
-            return if debt.held.is_none() { Check::Good } else { Check::Wait };
+            return if debt.held.is_none() { Check::Good } else { Check::Held };
         }
         match held.standing {
             EntryStatus::Decided(Outcome::Settled) => Check::Good,
@@ -98,25 +106,6 @@ impl Work<'_> {
             }
             _ => Check::Wait,
         }
-    }
-
-    /// Pays a refund from its author's online balance, or leaves it pending if funds are short.
-    fn pay_from_balance(&mut self, id: Hash, author: AuthorId, refund: EntryContent, sum: Amount) {
-        let Some(currency) = self.state().authors.get(&author.key).map(|it| it.currency) else {
-            return;
-        };
-        let (from, to) = (self.account_of(&author), self.destination_account(&refund));
-        let Ok(transaction) = Transaction::transfer(Key::Refund(id), currency, from, to, sum)
-        else {
-            return;
-        };
-        if self.state().books.check(&transaction).is_err() {
-            return self.wait(id);
-        }
-        let change = Change::Decided { entry: id, outcome: Outcome::Settled, paid: Amount::ZERO };
-        self.record(change, vec![transaction]);
-        self.after_decision(id, sum);
-        self.mark_refunded(id);
     }
 
     /// Whether a contested refund is still payable: enough of the original is unrefunded, and the

@@ -41,16 +41,18 @@ impl Work<'_> {
         let (author, payee) =
             (state.authors.get(&header.author.key)?, self.account_of(&opened.payee()));
         let original = opened.original(state.bank).and_then(|id| state.debts.get(&id));
+        let follows = original.and_then(|it| it.held).map(|_| HoldReason::OriginalHeld);
         match payee {
             // A payment within one account moves nothing.
             _ if Some(payee) == self.paid_from(entry) && author.proof.is_none() => None,
             _ if self.was_settled(&entry.claim.id, header) => None,
+            _ if header.amount.is_zero() => follows,
             _ if self.is_blocked(&header.author) => Some(HoldReason::Blocked),
             _ if author.proof.is_some() || author.freeze.is_some() => Some(HoldReason::DoubleSpend),
             Account::Suspense(_) => Some(HoldReason::UnknownPayee),
             _ if self.bank.is_delegate(&header.author.key) => Some(HoldReason::Delegate),
             _ if self.is_overdue(header) => Some(HoldReason::Overdue),
-            _ => original.and_then(|it| it.held).map(|_| HoldReason::OriginalHeld),
+            _ => follows,
         }
     }
 
@@ -103,6 +105,9 @@ impl Work<'_> {
     pub(crate) fn settle_debt(&mut self, debt: &Debt) -> bool {
         // A rebuild's loan stands for money that the account has already spent.
         self.collect_debts();
+        if debt.amount.is_zero() {
+            return self.refund_from_balance(debt.entry);
+        }
         let Some(transaction) = self.last_payment(debt) else { return false };
         let (entry, paid) = (debt.entry, debt.amount);
         self.record(

@@ -29,6 +29,25 @@ impl Work<'_> {
         }
     }
 
+    /// Pays a refund from its author's online balance. Returns false if that is short.
+    pub(crate) fn refund_from_balance(&mut self, id: Hash) -> bool {
+        let Some((transaction, sum)) = self.draft_refund(id) else { return false };
+        let change = Change::Decided { entry: id, outcome: Outcome::Settled, paid: Amount::ZERO };
+        self.record(change, [transaction].into());
+        self.after_decision(id, sum);
+        true
+    }
+
+    fn draft_refund(&self, id: Hash) -> Option<(Transaction, Amount)> {
+        let entry = self.entry(&id)?;
+        let refund @ EntryContent::Refund { sum, .. } = entry.opened? else { return None };
+        let author = entry.header.header.author;
+        let currency = self.state().authors.get(&author.key)?.currency;
+        let (from, to) = (self.account_of(&author), self.destination_account(&refund));
+        let transaction = Transaction::transfer(Key::Refund(id), currency, from, to, sum).ok()?;
+        self.state().books.check(&transaction).is_ok().then_some((transaction, sum))
+    }
+
     /// Whether a restore lost this settled entry, and staff have paid out what was earmarked for it.
     fn was_paid_out(&self, id: &Hash, header: &Header) -> bool {
         let grant = self.state().grant(&header.author.key, header.serial);

@@ -207,6 +207,50 @@ fn late_refund_goes_towards_the_debt_in_either_order() {
 }
 
 #[test]
+fn refund_of_a_held_payment_is_held_without_stopping_its_log() {
+    let decisions = [
+        (Decision::Charge, Settled, [80, 120, 100]),
+        (Decision::Deny, Outcome::RejectedRefund, [100; 3]),
+    ];
+    for (decision, outcome, balances) in decisions {
+        for (order, spends) in [([0, 1], true), ([1, 0], true), ([0, 1], false), ([1, 0], false)] {
+            let (mut world, [(payer, mut log), (shop, mut shop_log), _]) = village();
+            let sale = log.pay(&payer, &shop, 60);
+            let made = [shop_log.refund(&shop, &payer, sale.id, 40, spends), sale];
+            world
+                .handle(Input::Freeze { author: payer.key(), reason: FreezeReason::Lost })
+                .unwrap();
+            world.tick_at(CLAIM_UNTIL);
+            order.iter().for_each(|at| drop(world.submit_one(&made[*at].item)));
+            assert_eq!(world.checkpoint(&shop).unwrap().undecided_from(), 1);
+            world.tick_at(CLAIM_UNTIL + 30 * DAY);
+            assert_eq!(world.hold_reason(&made[0]), Some(HoldReason::OriginalHeld));
+            world.decide_debt(&made[1], decision);
+            world.decide_debt(&made[0], Decision::Charge);
+            assert_eq!((world.outcome(&made[0]), world.three()), (Some(outcome), balances));
+        }
+    }
+}
+
+#[test]
+fn charged_refund_from_the_account_waits_for_funds_across_a_rebuild() {
+    let (mut world, [(payer, mut log), (shop, mut shop_log), _]) = village();
+    let sale = log.pay(&payer, &shop, 60);
+    let made = [shop_log.refund(&shop, &payer, sale.id, 40, false), sale];
+    world.release_leaving([0; 3]);
+    world.tick_at(CLAIM_UNTIL + LATE_SECONDS + 1);
+    world.submit(&[&made[1].item, &made[0].item]);
+    made.iter().rev().for_each(|it| world.decide_debt(it, Decision::Charge));
+    world.handle(Input::Bulletin).unwrap();
+    assert_eq!(made.each_ref().map(|it| world.outcome(it)), [Some(Contested); 2]);
+    assert_rebuilds(&world, &made, vec![0]);
+    world.fund(customer(1), 45);
+    assert_eq!((world.three(), world.bank.debts().count()), ([25, 20, 0], 0));
+    world.handle(Input::Bulletin).unwrap();
+    assert_rebuilds(&world, &made, vec![0]);
+}
+
+#[test]
 fn late_recall_needs_neither_money_nor_staff() {
     let (mut world, [(payer, mut log), ..]) = village();
     world.release_leaving([0; 3]);
@@ -274,7 +318,11 @@ fn rebuild_from_any_backup_restores_balances_and_debts() {
     world.handle(Input::Bulletin).unwrap();
     assert_eq!(world.three(), [0, 2, 95]);
     crate::released::keep(&world);
+    assert_rebuilds(&world, &made, backups);
+}
 
+/// Rebuilds the bank twice from each backup, given as a number of events.
+fn assert_rebuilds(world: &World, made: &[Made], backups: Vec<usize>) {
     let entries = made.iter().map(|it| it.item.clone());
     let items: Vec<_> = world.records.iter().map(Item::encode).chain(entries).collect();
     let posted = world.events.iter().flat_map(|event| &event.transactions);

@@ -12,7 +12,9 @@ use crate::service::safety::projection;
 use crate::storage::db::external::bookings::{PaymentStep, RECEIVABLES, debtor_key};
 use crate::storage::db::external::step_lines;
 use hundi_journal::account::{Account, CustomerId};
+use hundi_journal::bank::Bank;
 use hundi_journal::debt::{Debt as PaymentDebt, HoldReason};
+use hundi_journal::state::EntryContent;
 use hundi_ledger::money::Currency;
 use hundi_node::money::show;
 use std::collections::BTreeMap;
@@ -58,19 +60,33 @@ pub(crate) async fn late_totals(app: &Service, account: CustomerId) -> Result<La
     let totals = app.bank.ask(move |bank| LateTotals {
         late_owed_minor: bank
             .debts_of(account)
-            .filter_map(owed_by_payer)
+            .filter_map(|it| owed_by_payer(bank, it))
             .reduce(u64::saturating_add),
         late_due_minor: bank
             .debts_to(account)
-            .map(|it| it.unpaid().minor())
+            .map(|it| unpaid_minor(bank, it))
             .reduce(u64::saturating_add),
     });
     Ok(totals.await?)
 }
 
+/// Returns the part of a debt that its payee has not received.
+fn unpaid_minor(bank: &Bank, debt: &PaymentDebt) -> u64 {
+    match bank.open_entries().get(&debt.entry).and_then(|it| it.opened) {
+        // A refund has no instalments, and its debt has no amount if it spends no offline limit.
+        Some(EntryContent::Refund { sum, .. }) => sum.minor(),
+        _ => debt.unpaid().minor(),
+    }
+}
+
+/// Returns the part of a debt that is still to be collected.
+pub(crate) fn outstanding_minor(bank: &Bank, debt: &PaymentDebt) -> u64 {
+    unpaid_minor(bank, debt).saturating_sub(debt.set_aside.minor())
+}
+
 /// A lost phone's payment may be a thief's, so it counts only once staff have charged it.
-fn owed_by_payer(debt: &PaymentDebt) -> Option<u64> {
-    (debt.held != Some(HoldReason::Blocked)).then(|| debt.outstanding().minor())
+fn owed_by_payer(bank: &Bank, debt: &PaymentDebt) -> Option<u64> {
+    (debt.held != Some(HoldReason::Blocked)).then(|| outstanding_minor(bank, debt))
 }
 
 async fn owed_to_bank(app: &Service, account: CustomerId) -> Result<u64, Problem> {
@@ -114,7 +130,7 @@ pub(crate) async fn totals(app: &Service) -> Result<BTreeMap<String, u64>, Probl
     let cash = cash_debts::outstanding(app, None).await?;
     let late = app.bank.ask(|bank| {
         Vec::from_iter(
-            bank.debts().filter_map(|it| Some((it.debtor.to_string(), owed_by_payer(it)?))),
+            bank.debts().filter_map(|it| Some((it.debtor.to_string(), owed_by_payer(bank, it)?))),
         )
     });
     let late = late.await?;

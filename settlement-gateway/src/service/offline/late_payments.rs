@@ -7,13 +7,14 @@ use crate::dto::debts::{DECIDED_MAX, DecideDebts, PaymentDebt, PaymentDebts};
 use crate::dto::integrations::ApiScope::Read;
 use crate::dto::staff::Role::Reviewer;
 use crate::service::access::MANAGE_FUNDS;
+use crate::service::accounts::debts::outstanding_minor;
 use crate::service::command::{Call, Command, change, find_page, read};
 use crate::service::error::Problem;
 use crate::service::paging::{Page, bad_cursor};
 use crate::service::{Service, account_ref, parse};
 use hundi_journal::account::CustomerId;
 use hundi_journal::bank::Bank;
-use hundi_journal::debt::{DEBTS_FORMAT, Debt, Decision};
+use hundi_journal::debt::{DEBTS_FORMAT, Debt, Decision, HoldReason};
 use hundi_journal::event::Change;
 use hundi_journal::input::Input;
 use hundi_journal::state::EntryContent;
@@ -157,7 +158,7 @@ async fn decide(
     }
     let ids = body.entries.iter().map(|it| parse_entry(it)).collect::<Result<Vec<_>, _>>()?;
     check_decidable(&app, ids.clone(), decision).await?;
-    let ids = app.bank.ask(move |bank| with_other_parts(bank, &ids)).await?;
+    let ids = app.bank.ask(move |bank| with_related(bank, &ids)).await?;
     let now = app.clock.micros();
     app.bank.handle(ids.iter().map(|id| Input::Note(decision.fact(*id, now))).collect()).await?;
     // Another gateway may have decided otherwise in the meantime.
@@ -165,17 +166,30 @@ async fn decide(
     Ok(PaymentDebts { debts: load_open(&app, ids).await?, next: None })
 }
 
-/// Adds the other held parts of each purchase, which phones show as one payment.
-fn with_other_parts(bank: &Bank, ids: &[Hash]) -> Vec<Hash> {
+/// Adds the other held parts of each purchase, which phones show as one payment, and the refunds
+/// that wait with them.
+fn with_related(bank: &Bank, ids: &[Hash]) -> Vec<Hash> {
     let purchase_of = |id: &Hash| bank.open_entries().get(id).and_then(purchase);
     let mut all = BTreeSet::from_iter(ids.iter().copied());
     for (debt, whole) in ids.iter().filter_map(|id| bank.debt(id).zip(purchase_of(id))) {
         let held = bank.debts_of(debt.debtor).filter(|it| it.held.is_some()).map(|it| it.entry);
         all.extend(held.filter(|id| purchase_of(id) == Some(whole)));
     }
+    let payees = all.iter().filter_map(|id| bank.authors().get(&bank.debt(id)?.payee.key));
+    let payees = BTreeSet::from_iter(payees.map(|it| it.customer));
+    let refunds = payees.into_iter().flat_map(|it| bank.debts_of(it)).filter(|debt| {
+        matches!(debt.held, Some(HoldReason::OriginalHeld | HoldReason::Overdue))
+            && refund_of(bank, &debt.entry).is_some_and(|it| all.contains(&it))
+    });
+    all.extend(Vec::from_iter(refunds.map(|it| it.entry)));
     let mut all = Vec::from_iter(all);
-    all.sort_by_key(|id| bank.debt(id).map(|debt| debt.number));
+    all.sort_by_key(|id| (refund_of(bank, id).is_some(), bank.debt(id).map(|debt| debt.number)));
     all
+}
+
+fn refund_of(bank: &Bank, id: &Hash) -> Option<Hash> {
+    let EntryContent::Refund { original, .. } = bank.entry(id)?.opened? else { return None };
+    Some(original)
 }
 
 async fn check_decidable(app: &Service, ids: Vec<Hash>, decision: Decision) -> Result<(), Problem> {
@@ -209,7 +223,7 @@ fn render_open(bank: &Bank, id: &Hash) -> Option<PaymentDebt> {
     Some(PaymentDebt {
         status: debt.held.map_or("collecting", |_| "held").to_owned(),
         hold_reason: debt.held.map(|it| it.word().to_owned()),
-        owed_minor: debt.outstanding().minor(),
+        owed_minor: outstanding_minor(bank, debt),
         ..render(bank, id, debt.opened_at)?
     })
 }
@@ -229,6 +243,7 @@ fn render(bank: &Bank, id: &Hash, created_at: u64) -> Option<PaymentDebt> {
         id: id.to_string(),
         status: "rejected".to_owned(),
         hold_reason: None,
+        refund_of: refund_of(bank, id).map(|it| it.to_string()),
         account: payer.customer.to_string(),
         name: None,
         payee: payee.map(|it| it.to_string()),
