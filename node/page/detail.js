@@ -12,7 +12,7 @@ import { payAgain, payeeOf } from "/page/payees.js";
 import { bankNow, called, isAccepted, latest, memoOf, paidVia, sureness, waitsForPayee, why } from "/page/payment.js";
 import { useShare } from "/page/picture.js";
 import { platform } from "/page/platform.js";
-import { payFromPurse } from "/page/purse.js";
+import { owedHint, payFromPurse } from "/page/purse.js";
 import { externalFeature, memberRails } from "/page/rails.js";
 import { ReceiptLink } from "/page/receipts.js";
 import { openSale, putAway } from "/page/sale.js";
@@ -88,7 +88,7 @@ export function Detail({ payment: before, list, own, balance, isAway, isNear, is
  * Gives back all of a payment, or a part. What was returned before is that of the moment when it was opened: two taps return once.
  * `rail` is set for a payment from another system, whose refund is an external payment and can stay pending.
  */
-export function Refund({ payment, rail, list, account, settle, look, go }) {
+export function Refund({ payment, rail, list, account, balance, settle, look, go }) {
   const { id, ref, currency, returned_minor: before } = payment;
   const left = payment.amount_minor - before;
   const [text, setText] = useState((left / 10 ** decimals(currency)).toFixed(left % 10 ** decimals(currency) ? decimals(currency) : 0));
@@ -101,6 +101,7 @@ export function Refund({ payment, rail, list, account, settle, look, go }) {
     wrong = refused.message;
   }
   if (!id && !account && !isBusy && !problem) wrong = say("refund-away");
+  if (!isBusy && !problem) wrong ||= owedHint(minor, account, balance);
   const byPhone = async () => {
     const made = await ask("/v1/refunds", { payment: id, amount_minor: minor, returned_minor: before });
     const refund = await ask(`/v1/payments/${made.id}`);

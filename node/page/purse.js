@@ -4,6 +4,7 @@ import { useMemo } from "/page/vendor/preact.js";
 import { ask } from "/page/device.js";
 import { offlineFeature } from "/page/family.js";
 import { isLate, isPayment, sureness } from "/page/payment.js";
+import { money, say } from "/page/words.js";
 
 /** How often the bank is asked anew after it has found too little on the account, and the pause between, milliseconds. */
 const [TRIES, PAUSE] = [4, 1000];
@@ -26,6 +27,10 @@ export const unpromised = (account, balance) => account.balance_minor - (account
  */
 export const spendable = (account, balance) =>
   Math.max(0, unpromised(account, balance) + Math.min(balance.left_minor + (balance.returning_minor ?? 0), account.devices.find((it) => it.is_this)?.reserved_minor ?? 0));
+
+/** Says why a sum cannot be paid, if late payments have a claim on it. The bank would pay it, because it has not collected them. */
+export const owedHint = (minor, account, balance) => Boolean(account) && unpromised(account, balance) < account.balance_minor && minor > spendable(account, balance) &&
+  say("above-account", { sum: money(spendable(account, balance), balance.currency) });
 
 export const LAST_BALANCE = "last-balance";
 

@@ -9,7 +9,7 @@ import { atCounter } from "/page/online.js";
 import { Back, Bar, Dock, Icon, Sum } from "/page/parts.js";
 import { bankNow, called } from "/page/payment.js";
 import { platform } from "/page/platform.js";
-import { payFromPurse } from "/page/purse.js";
+import { owedHint, payFromPurse } from "/page/purse.js";
 import { Slip } from "/page/slip.js";
 import { ClaimRow, lastMoment, refusal } from "/page/taken.js";
 import { OWN, SIGNED, stored } from "/page/voucher-store.js";
@@ -68,7 +68,7 @@ export function Vouchers({ own, balance, claims, go }) {
     <${Dock}><${Back} go=${go} /><button class="do" onClick=${() => go("NewVoucher")}>${say("voucher-make")}</button></${Dock}></section>`;
 }
 
-export function NewVoucher({ balance: { currency }, account, go }) {
+export function NewVoucher({ balance, balance: { currency }, account, go }) {
   const [{ sum, days, isBound }, setForm] = useState({ sum: "", days: DAYS[0], isBound: false });
   const [{ isBusy, problem }, setState] = useState({});
   const change = (part) => setForm({ sum, days, isBound, ...part });
@@ -78,6 +78,9 @@ export function NewVoucher({ balance: { currency }, account, go }) {
     setState({ isBusy: true });
     try {
       const [minor, { author }] = [readSum(sum, currency), account.devices.find((it) => it.is_this)];
+      // An unanswered attempt may have taken the money, so its retry goes to the bank.
+      const hint = problem !== say("voucher-silent") && owedHint(minor, account, balance);
+      if (hint) return setState({ problem: hint });
       await unlock(minor);
       const order = { from: account.account, amount_minor: minor, expires_s: days * 86_400, bound_to: isBound ? author : undefined };
       const sheet = await payFromPurse(order, (order) => atCounter("/v1/vouchers", order, key));

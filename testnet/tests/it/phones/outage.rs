@@ -6,7 +6,7 @@ use crate::terminal::{Terminal, column};
 use crate::until;
 use hundi_testnet::harness::browser::{Driver, Window};
 use hundi_testnet::harness::test_bank::PHONE;
-use serde_json::Value;
+use serde_json::{Value, json};
 use std::collections::BTreeMap;
 
 const GUIDE: &str = include_str!("../../../../docs/guides/outage.md");
@@ -64,6 +64,10 @@ fn village_settles_and_trades_again_after_45_days() {
     priya.answers("local-network", true).unwrap();
     until("Priya is at the box", || ask(&priya, "/v1/phone")["boxes"][0].is_string());
     assert_eq!(ask(&priya, "/v1/balance")["can_pay_now_minor"], 0);
+    priya.press("2 more waiting").unwrap();
+    priya.sees("You owe ₹250 for earlier offline payments").unwrap();
+    priya.press("Back").unwrap();
+    assert_late_payments_are_not_offered(&priya);
     assert_eq!(can_pay(), [0; 4]);
     let accounts = || balances(&run(&format!("{GATEWAY} account list")));
     assert_eq!(Vec::from_iter(accounts().into_values()), [500_000; 5]);
@@ -91,6 +95,22 @@ fn village_settles_and_trades_again_after_45_days() {
     *expected.get_mut("ravi").unwrap() += 1_000;
     assert_eq!(accounts(), expected);
     assert_eq!(run(&format!("{GATEWAY} audit"))["ok"], true);
+}
+
+/// Checks the page's arithmetic for an account of ₹1,000 and a reserve of ₹100, when the bank holds
+/// a debt of ₹300 and has yet to hear of the wallet's ₹250.
+fn assert_late_payments_are_not_offered(wallet: &Window<'_>) {
+    let payments = &ask(wallet, "/v1/history")["payments"];
+    let script = format!(
+        "return import('/page/purse.js').then(({{ owedHint, signedAway, spendable }}) => {{
+          const devices = [{{ is_this: true, reserved_minor: 10000 }}];
+          const account = {{ balance_minor: 100000, late_owed_minor: 30000, devices }};
+          const balance = {{ currency: 'INR', left_minor: 10000, signed_away_minor: signedAway({payments}) }};
+          return [spendable(account, balance), ...[55000, 55001].map((it) => owedHint(it, account, balance))];
+        }})"
+    );
+    let expected = json!([55_000, false, "You have ₹550. That is not enough for this."]);
+    assert_eq!(wallet.run(&script).unwrap(), expected);
 }
 
 /// Pays a phone's request through the box, and waits for the phone's receipt.
