@@ -16,15 +16,15 @@ const OWED: &str = "owed: it reached the bank late, and waits for funds or staff
 /// Explains a payment's state, or returns `None` if the state needs no explanation. `is_proven`
 /// says whether the payer is a proven double spender.
 pub(crate) fn reason(view: &PaymentView, is_proven: bool) -> Option<String> {
+    // A refund of a late payment waits with it, whatever its own deadline.
+    let is_debt = view.outcome_at >= Some(view.claim_until) || view.is_unpromised;
     let decided = match view.state {
         PaymentState::Delivered if view.lacks_part => Some("a part of it has not arrived yet"),
         // The payer's bank has yet to hear of the refusal.
         PaymentState::Settled if view.verdict == Some(PayeeVerdict::RefusedDeclined) => {
             view.verdict.and_then(explain_payee_verdict)
         }
-        PaymentState::Contested if !is_proven && view.outcome_at >= Some(view.claim_until) => {
-            Some(OWED)
-        }
+        PaymentState::Contested if !is_proven && is_debt => Some(OWED),
         PaymentState::Settled => return None,
         PaymentState::Refused => view.verdict.and_then(explain_payee_verdict),
         PaymentState::Signed | PaymentState::Delivered | PaymentState::Received
@@ -113,7 +113,7 @@ fn explain_payment_outcome(outcome: Outcome) -> Option<&'static str> {
         Outcome::Contested => "the payer spent the same money twice: the bank decides who is paid",
         Outcome::Returned => "the payee returned it",
         Outcome::RejectedUncovered => "the payer's limit does not cover it",
-        Outcome::RejectedLate => "it reached the bank too late",
+        Outcome::RejectedLate => "it reached the bank late, and the bank does not collect it",
         Outcome::RejectedFrozen => "the payer was frozen, and the payee's device knew it",
         Outcome::RejectedUnopened => "the bank could not read it in time",
         Outcome::RejectedRefund => {

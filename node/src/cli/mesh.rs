@@ -134,6 +134,10 @@ pub(super) fn import(client: &Client, file: &Path) -> Result<Report, Failure> {
         .map_err(Failure::usage)?;
     let done: Imported = client.write("/v1/import", &container)?;
     let mut shown = format!("{} new, {} known, {} refused\n", done.new, done.known, done.refused);
+    if done.refused > 0 {
+        shown += "Refused records are outdated, invalid, or lack their bank's grant.\n\
+            Check your own payments with `hundi history`.\n";
+    }
     let mut report = Report::answered("", &done);
     if !done.whole {
         shown += "the file is damaged or truncated: only items before the damage were imported. Copy it again\n";

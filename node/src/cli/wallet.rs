@@ -212,10 +212,18 @@ pub(super) fn balance(client: &Client) -> Result<Report, Failure> {
         ("received, verified", balance.received_verified_minor),
         ("received, settled", balance.received_settled_minor),
     ];
-    let shown = rows.map(|(name, minor)| {
+    let contested = ("received, contested", received_contested(&client.get("/v1/history")?));
+    let rows = rows.into_iter().chain(Some(contested).filter(|(_, minor)| *minor > 0));
+    let shown = String::from_iter(rows.map(|(name, minor)| {
         format!("{name:<24}{:>16} {currency}\n", money::show_number(minor, currency))
-    });
-    Ok(Report::answered(shown.concat() + &describe_expiry(client, &balance), &balance))
+    }));
+    Ok(Report::answered(shown + &describe_expiry(client, &balance), &balance))
+}
+
+/// Returns the total of the incoming payments that are still owed, or under review.
+fn received_contested(history: &History) -> u64 {
+    let open = history.payments.iter().filter(|it| it.direction == "in" && it.state == "contested");
+    open.map(|it| it.amount_minor).fold(0, u64::saturating_add)
 }
 
 pub(super) fn history(client: &Client) -> Result<Report, Failure> {
