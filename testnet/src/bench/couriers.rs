@@ -19,10 +19,10 @@ const PEOPLE: u32 = 12;
 const DAYS: u64 = 7;
 const COURIERS: [u32; 4] = [1, 2, 3, 4];
 /// The offline allowances to compare (unsettled payments per phone, and days of validity): the
-/// default and a higher one. Each has a plot label and a colour.
+/// ordinary one and a village's default. Each has a plot label and a colour.
 const VILLAGES: [(Village, &str, &str); 2] = [
     (Village { payments: 10, days: 3 }, "10 in 3 days", "#a12a1c"),
-    (Village { payments: 30, days: 7 }, "30 in 7 days", "#0b6e4f"),
+    (Village { payments: 60, days: 10 }, "60 in 10 days", "#0b6e4f"),
 ];
 const COLUMNS: [&str; 9] = [
     "couriers",

@@ -9,9 +9,9 @@ use super::scenario::{Fixed, Scenario};
 use super::ways::Village;
 use super::world::World;
 use anyhow::{Context, Result};
-use hundi_engine::ask;
 use hundi_engine::limits::PUBLISH_ITEMS_MAX;
 use hundi_engine::parcel::{self, ParcelSubjects};
+use hundi_engine::{Control, ask};
 use hundi_seeded::SeededRng;
 use serde::Serialize;
 use serde_json::json;
@@ -249,11 +249,13 @@ impl Experiment {
                 PendingCommand::Other,
             );
         }
+        let engine = self.world.node(GATEWAY).device.engine.as_ref().context("the gateway runs")?;
+        let about = ParcelSubjects::read(engine.replica().trust(), &parcel);
+        self.world.control(GATEWAY, Control::ParcelReceived { authors: about.authors() });
         // The simulated bank takes up to a minute to renew an offline limit.
         self.world.run_for(MINUTE_MS + 5_000);
         let gateway = &self.world.node(GATEWAY).device;
         let engine = gateway.engine.as_ref().context("the gateway runs")?;
-        let about = ParcelSubjects::read(engine.replica().trust(), &parcel);
         self.answers.insert(courier, engine.answers(&about, &gateway.disk));
         Ok(())
     }
