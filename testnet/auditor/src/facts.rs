@@ -87,7 +87,7 @@ pub struct Facts {
     pub visits: Vec<Visit>,
 }
 
-/// What a phone with a well-funded account holds at the end of a visit to its bank.
+/// The records that a phone with a well-funded account holds at the end of a visit to its bank.
 #[derive(Clone, Debug)]
 pub struct Visit {
     /// The phone's key.
@@ -222,7 +222,7 @@ pub struct DebtList {
 pub struct Debt {
     /// Id of the payment's log entry.
     pub entry: [u8; 32],
-    /// What the payee has not received, in minor units.
+    /// The part that the payee has not received, in minor units.
     pub unpaid: u64,
     /// Whether the debt waits for staff.
     pub held: bool,

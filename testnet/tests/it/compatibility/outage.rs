@@ -1,4 +1,4 @@
-//! What the previous release leaves after a long outage: payments that its bank rejected as late, and
+//! The previous release's leftovers of a long outage: payments that its bank rejected as late, and
 //! phones that deleted entries which the bank never saw.
 
 use super::network::Enrolment::Join;
