@@ -47,7 +47,7 @@ pub enum Refusal {
     /// The bank has already settled or rejected the entry.
     Decided,
     /// The bank has processed this sequence number, but apparently for a different entry. The entry
-    /// is cached as double-spend evidence for the bank.
+    /// is cached as double-spend evidence for the bank. A debt is cached too, until it has ended.
     Disputed,
     /// This replica stores only some authors, and the entry's author is not one of them.
     OutOfScope,
@@ -242,6 +242,9 @@ impl Author {
     /// # Errors
     /// Returns the [`Refusal`] that excludes the entry.
     pub fn admits(&self, trust: &Trust, bank_time: u32, claim: &Claim) -> Result<(), Refusal> {
+        if self.is_owed(trust, claim) {
+            return Err(Refusal::Disputed);
+        }
         let grant =
             self.grant_in_effect(trust, bank_time, claim.serial).ok_or(Refusal::MissingGrant)?;
         if claim.spent_total > grant.limit || claim.sequence() < grant.first_sequence {

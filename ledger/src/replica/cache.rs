@@ -57,7 +57,9 @@ impl Author {
         };
         let mut rest = ordered.iter().filter(|(before, claim)| !is_exempt(*before, claim));
         rest.clone().nth(CACHE_ENTRIES_PER_AUTHOR_MAX)?;
-        rest.next_back().map(|(_, claim)| claim.id)
+        // The bank already has a debt, so it makes room for evidence.
+        let debt = rest.clone().rfind(|(_, claim)| self.is_owed(trust, claim));
+        debt.or_else(|| rest.next_back()).map(|(_, claim)| claim.id)
     }
 
     /// Returns whether an unsettled entry was signed before its author's proven double spend, so

@@ -2,11 +2,13 @@
 //!
 //! The payer still owes them, so they must reach the bank. They leave the core with their grant, as
 //! in every release, and stay in the best-effort cache. The author's enrolment grant certifies them,
-//! and the carry window bounds their number.
+//! and the carry window bounds their number. A few stay while they are owed, because a gateway
+//! reveals their final outcome only to whoever hands one in.
 
 use super::author::Author;
 use super::{Replica, Shelf};
 use crate::id::Serial;
+use crate::record::checkpoint::Outcome;
 use crate::record::entry::{Class, Entry};
 use crate::record::proof::Claim;
 use crate::trust::Trust;
@@ -17,6 +19,20 @@ impl Author {
     pub fn late(&self) -> impl Iterator<Item = &Claim> {
         let decided = self.checkpoint.as_ref().map_or(0, |held| held.undecided_from());
         self.cached.values().filter(move |it| self.lacks_grant(it) && it.sequence() >= decided)
+    }
+
+    /// Returns the cached entries that the bank has recorded as debts, and has yet to collect.
+    pub fn owed(&self, trust: &Trust) -> impl Iterator<Item = &Claim> {
+        self.cached.values().filter(|it| self.is_owed(trust, it))
+    }
+
+    /// Returns whether an entry is a debt. It is then contested, although the frontier has passed
+    /// it and no double spend is known.
+    pub(super) fn is_owed(&self, trust: &Trust, claim: &Claim) -> bool {
+        self.checkpoint_in_effect(trust).filter(|_| self.proof.is_none()).is_some_and(|held| {
+            claim.sequence() < held.undecided_from()
+                && held.outcome(claim.sequence(), &claim.id) == Some(Outcome::Contested)
+        })
     }
 
     pub(super) fn lacks_grant(&self, claim: &Claim) -> bool {

@@ -170,7 +170,9 @@ impl Retention {
             let before = self.ages.remove(&author).unwrap_or_default();
             let mut age = before.clone();
             let is_late = policy == Policy::Village
-                && replica.peek(&author, step).is_some_and(|it| it.late().next().is_some());
+                && replica
+                    .peek(&author, step)
+                    .is_some_and(|it| it.late().chain(it.owed(replica.trust())).next().is_some());
             let expired = age.update(replica, (&author, is_late), policy, (now, bank_time));
             let is_empty = age == Age::default();
             if age != before {

@@ -111,6 +111,14 @@ impl Links {
             }
         };
         carrier.reported.retain(|key| replica.is_cached(key));
+        // Offer debts again. The gateway asks for one once it has ended, and answers with the outcome.
+        for (author, _) in &authors {
+            let known = replica.peek(author, step);
+            for debt in known.iter().flat_map(|it| it.owed(replica.trust())) {
+                carrier.reported.remove(&Key::Entry(*author, debt.id));
+                link.offered.remove(&Key::Entry(*author, debt.id));
+            }
+        }
         let fresh = replica.cached().filter(|(key, _)| !link.offered.contains(key));
         let (mut cached, mut others): (Vec<_>, Vec<_>) =
             fresh.partition(|(key, _)| own.contains(key));

@@ -173,6 +173,30 @@ fn second_trip_fetches_outcomes_that_a_new_grant_lacks() {
     assert_eq!(device.engine.balance(world.now(), &device.store).unwrap().in_parts, amount(1_000));
 }
 
+/// The payer signs nothing more, so only the debts themselves can fetch their final outcomes.
+#[test]
+fn next_trip_reports_that_a_debt_was_paid() {
+    for home in [RAMPUR, SITAPUR, 0] {
+        let (mut world, gateway, [payer, shop, courier]) = district([RAMPUR, RAMPUR, home]);
+        let ids = [0; 2].map(|_| world.pay_at_stall(payer, shop, 10));
+        wait(&mut world, 45, &[gateway, shop]);
+        let (owed, paid) = (Outcome::Contested, Outcome::Settled);
+        for (number, outcomes) in (1..).zip([[owed, owed], [owed, owed], [paid, owed], [paid; 2]]) {
+            let named = [0, 1].map(|at| (at as u32, ids[at], outcomes[at]));
+            let told = world.bank.checkpoint(author(PAYER), number, Some((1, ids[1])), &named);
+            world.publish(gateway, vec![told]);
+            world.meet(shop, courier, 2);
+            visit_bank(&mut world, courier, gateway, &[]);
+            world.meet(shop, courier, 2);
+            let words = outcomes.map(|it| if it == paid { "settled" } else { "contested" });
+            assert_eq!(ids.map(|id| world.word(shop, &id)), words, "{home} {number}");
+            wait(&mut world, 1, &[gateway]);
+        }
+        let stored = &world.devices[courier].store.items;
+        assert!(ids.iter().all(|id| !stored.contains_key(&Key::Entry(author(PAYER), *id))));
+    }
+}
+
 /// The courier meets only a neighbour, who is no party to the payments.
 #[test]
 fn one_round_trip_settles_and_renews_the_village() {

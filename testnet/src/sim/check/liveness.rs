@@ -248,7 +248,10 @@ impl World {
             let device = &self.nodes[*node as usize].device;
             let engine = device.engine.as_ref()?;
             let (known, replica) = (engine.author(author, &device.disk)?, engine.replica());
+            let outcome = known.checkpoint().and_then(|it| it.outcome(claim.sequence(), &claim.id));
             match known.admits(replica.trust(), replica.bank_time(author.bank), claim) {
+                // A debt is still relayed, but the bank has it.
+                Err(Refusal::Disputed) if outcome.is_some() => Some(false),
                 Err(Refusal::MissingGrant | Refusal::BeyondWindow) => None,
                 admitted => Some(admitted != Err(Refusal::Decided)),
             }
