@@ -95,6 +95,8 @@ pub(super) fn describe_expiry(client: &Client, balance: &Balance) -> String {
              `hundi limit 1500` asks for one\n"
                 .to_owned()
         }
-        None => "your device gets a new limit when it next connects to your bank\n".to_owned(),
+        None => {
+            "you get a new limit once your bank is in reach and your account has money\n".to_owned()
+        }
     }
 }

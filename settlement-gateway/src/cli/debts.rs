@@ -75,6 +75,8 @@ pub(super) fn execute(client: &Client, command: DebtsCommand) -> Result<Report, 
     let mut shown: String = payments.iter().flat_map(|id| [done, " ", id.trim(), "\n"]).collect();
     if payments.is_empty() {
         shown += "no payment is overdue\n";
+    } else {
+        shown += "This includes the other parts and the refunds of each purchase.\n";
     }
     Ok(Report::answered(shown + &left, &open))
 }
