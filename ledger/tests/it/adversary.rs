@@ -433,6 +433,26 @@ fn cache_of_entries_contradicting_settled_payments_is_bounded() {
     );
 }
 
+#[test]
+fn cached_debts_make_room_for_evidence() {
+    let mut payer = Writer::new(A, 1);
+    let mut copy = payer.clone();
+    let debts: Vec<_> = (0..20).map(|_| payer.pay(1)).collect();
+    let mut node = node();
+    node.ingest(&checkpoint_with(payer.id, 1, |record| {
+        record.frontier = Some(Frontier { sequence: 19, hash: debts[19].claim.id });
+        (record.carry_to, record.live) = (19 + CARRY_WINDOW, live(1, 20));
+        let owed = debts.iter().map(|it| (&it.claim, Outcome::Contested));
+        record.names = names(&Vec::from_iter(owed));
+    }));
+    debts.iter().for_each(|it| _ = node.ingest(&it.bytes));
+    assert_eq!(node.author(&payer.id).unwrap().cached().count(), CACHE_ENTRIES_PER_AUTHOR_MAX);
+    // It has the highest sequence number, so any other entry would outrank it.
+    let conflict = (0..20).map(|_| copy.pay(2)).last().unwrap();
+    assert_eq!(node.ingest(&conflict.bytes), Some(Status::Cached));
+    assert_eq!(node.author(&payer.id).unwrap().cached().count(), CACHE_ENTRIES_PER_AUTHOR_MAX);
+}
+
 /// A node gives extra cache slots to a double spender's earlier, unsettled payments, because the
 /// bank pays those in full. The 300 entries that the bank has already processed must earn no extra
 /// slots.

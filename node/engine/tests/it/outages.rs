@@ -232,16 +232,22 @@ fn one_round_trip_settles_and_renews_the_village() {
     }
 }
 
+/// Returns a box, a gateway, and four web wallets whose indices are their key seeds.
+fn village_with_box() -> (World, usize, usize, [usize; 4]) {
+    let mut world = World::new();
+    let hub = world.add_as(200, 0, Config { is_box: true, ..Config::default() });
+    let config = Config { scope_bits: 64, ..Config::default() };
+    let wallets =
+        [1, 2, 3, 4].map(|seed| world.add_with(Some(seed), config.clone(), Default::default()));
+    let gateway = world.add_filtering_gateway(1, FullSync::Listed);
+    wallets.iter().for_each(|it| enrol(&mut world, *it as u8, &[*it, gateway]));
+    (world, hub, gateway, wallets)
+}
+
 #[test]
 fn one_parcel_settles_and_renews_web_wallets() {
     for knows_time in [false, true] {
-        let mut world = World::new();
-        let hub = world.add_as(200, 0, Config { is_box: true, ..Config::default() });
-        let config = Config { scope_bits: 64, ..Config::default() };
-        let wallets @ [payer, shop, idle, courier] =
-            [1, 2, 3, 4].map(|seed| world.add_with(Some(seed), config.clone(), Default::default()));
-        let gateway = world.add_filtering_gateway(1, FullSync::Listed);
-        wallets.iter().for_each(|it| enrol(&mut world, *it as u8, &[*it, gateway]));
+        let (mut world, hub, gateway, wallets @ [payer, shop, idle, courier]) = village_with_box();
         let ids: Vec<Hash> = (0..40).map(|_| world.pay_at_stall(payer, shop, 10)).collect();
         for wallet in [shop, idle] {
             visit_box(&mut world, wallet);
@@ -267,6 +273,31 @@ fn one_parcel_settles_and_renews_web_wallets() {
             world.pay_at_stall(wallet, shop, 10);
         }
     }
+}
+
+#[test]
+fn next_parcel_reports_that_a_debt_was_paid() {
+    let (mut world, hub, gateway, [payer, shop, _, courier]) = village_with_box();
+    let id = world.pay_at_stall(payer, shop, 10);
+    visit_box(&mut world, shop);
+    wait(&mut world, 45, &[gateway]);
+    let (owed, paid) = ((Outcome::Contested, "contested"), (Outcome::Settled, "settled"));
+    for (number, (outcome, word)) in (1..).zip([owed, owed, paid]) {
+        let told = world.bank.checkpoint(author(PAYER), number, Some((0, id)), &[(0, id, outcome)]);
+        world.publish(gateway, vec![told]);
+        let parcel = exchange_parcel(&mut world, courier, Vec::new());
+        let bank = &world.devices[gateway];
+        let about = ParcelSubjects::read(bank.engine.replica().trust(), &parcel.items);
+        let answers = bank.engine.answers(&about, &bank.store);
+        exchange_parcel(&mut world, courier, answers);
+        for party in [payer, shop] {
+            visit_box(&mut world, party);
+            assert_eq!(world.word(party, &id), word, "{number}");
+        }
+        wait(&mut world, 10, &[gateway]);
+        world.crash(hub);
+    }
+    assert_eq!(exchange_parcel(&mut world, courier, Vec::new()).payments, 0);
 }
 
 #[test]

@@ -233,6 +233,21 @@ fn refund_of_a_held_payment_is_held_without_stopping_its_log() {
 }
 
 #[test]
+fn refund_from_a_live_reserve_can_be_repeated_once_its_held_payment_is_charged() {
+    let (mut world, [(payer, mut log), ..]) = village();
+    world.tick_at(CLAIM_UNTIL);
+    let (shop, mut shop_log) = world.payer(4, 100);
+    let sale = log.pay(&payer, &shop, 60);
+    world.handle(Input::Freeze { author: payer.key(), reason: FreezeReason::Lost }).unwrap();
+    let [early, again] = [0; 2].map(|_| shop_log.refund(&shop, &payer, sale.id, 40, true));
+    world.submit(&[&sale.item, &early.item]);
+    assert_eq!(world.outcome(&early), Some(Outcome::RejectedRefund));
+    world.decide_debt(&sale, Decision::Charge);
+    assert!(settled(&world.submit_one(&again.item)));
+    assert_eq!(world.three(), [80, 100, 100]);
+}
+
+#[test]
 fn charged_refund_from_the_account_waits_for_funds_across_a_rebuild() {
     let (mut world, [(payer, mut log), (shop, mut shop_log), _]) = village();
     let sale = log.pay(&payer, &shop, 60);

@@ -1,6 +1,7 @@
 //! End-to-end tests of `up` and the commands that control its network.
 
 mod clearing;
+mod debts;
 mod uplinks;
 
 use crate::assert_no_process_remains;
