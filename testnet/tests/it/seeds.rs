@@ -425,3 +425,25 @@ fn refund_of_held_payment_does_not_block_allowance() {
     });
     assert_no_violation(693, parts);
 }
+
+/// Regression: the invariant checker counted a debt as a timely victim of a double spend, because
+/// a journal that was since replaced had settled it.
+#[test]
+#[ignore = "long: a simulated absence"]
+fn debt_has_no_claim_on_a_cheats_reserve() {
+    let parts = json!({
+        "nodes": 20, "gateways": 2, "banks": 2, "minutes": 60, "visits": true,
+        "expiry_minutes": 30, "claim_minutes": 600,
+        "radio": [30, 22, 50, 77, 63, 4],
+        "faults": {
+            "slow-disk": 4, "read-errors": 4, "links-cut": 9, "jam": 2, "gateway-crash": 2,
+            "bank-restored": 2,
+        },
+        "adversaries": [
+            "two-faced-bank", "restored-backup", "cloned-phone", "cloned-phone",
+            "neighbour-breaker", "sweeper",
+        ],
+        "ways": { "away": 5, "away_days": 20, "standing": 2, "cash": 3 },
+    });
+    assert_no_violation(1216, parts);
+}

@@ -7,6 +7,7 @@
 //! - No reserved funds are released to a double spender while a timely payee is still waiting.
 
 use hundi_journal::account::{Account, CustomerId, Party};
+use hundi_journal::debt::Debt;
 use hundi_journal::event::{Change, Event};
 use hundi_ledger::id::{Hash, NetworkId, PublicKey, Serial};
 use hundi_ledger::money::Amount;
@@ -26,8 +27,9 @@ pub(in super::super) struct Losses {
     entries: BTreeMap<Hash, (PublicKey, Serial, Option<u64>)>,
     provisional: BTreeMap<Hash, (CustomerId, Party, u64)>,
     /// Entries settled in a journal that was since replaced. They count as timely whenever they are
-    /// resubmitted.
+    /// resubmitted, unless they become debts.
     pub(in super::super) settled_before: BTreeSet<Hash>,
+    debts: BTreeSet<Hash>,
     /// When the bank first detected a double spend by each author.
     contradicted: BTreeMap<PublicKey, u64>,
     /// Log entries of double spenders that still await payment, with their payers.
@@ -45,6 +47,7 @@ impl Losses {
 
     fn apply_change(&mut self, step: Change, event: &Event, network: &NetworkId) {
         let at = event.at;
+        self.debts.extend(Debt::of(&step).map(|debt| debt.entry));
         match step {
             Change::Enrolled { author, customer, .. } => {
                 self.customers.insert(author, customer);
@@ -103,7 +106,7 @@ impl Losses {
     fn is_late(&self, entry: &Hash) -> bool {
         let Some((author, serial, Some(at))) = self.entries.get(entry) else { return false };
         self.claims_until.get(&(*author, *serial)).is_some_and(|until| at >= until)
-            && !self.settled_before.contains(entry)
+            && (!self.settled_before.contains(entry) || self.debts.contains(entry))
     }
 
     fn check_deadline(&mut self, entry: &Hash) {
