@@ -62,7 +62,11 @@ fn updated_stuck_phone_pays_its_deleted_entries() {
 fn old_stuck_phone_pays_again_and_shows_nothing_unpaid_as_settled() {
     for count in DELETED {
         let root = tempfile::tempdir().unwrap();
-        let (bank, [mut asha, ravi]) = strand(root.path(), count);
+        let (mut bank, [mut asha, mut ravi]) = strand(root.path(), count);
+        // The bank skips the gap at a renewal request, which can be 12 hours away.
+        bank.advance(1);
+        asha.restart_as(Previous, &bank);
+        ravi.restart_as(Previous, &bank);
         pay_again(&asha, &ravi);
         assert_paid(&bank, 1);
         for phone in [&asha, &ravi] {
