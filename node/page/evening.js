@@ -31,11 +31,11 @@ export function Evening({ own, claims, list, balance, account, go }) {
   const till = ownTill(shop);
   const sold = (till || shop).map((it) => ({ ...it, sale: saleIds.get(it.claim ?? it.request) }));
   const [all, before] = [sold, ownTill(yesterday) || yesterday].map(takings);
-  const earned = ({ settled, waits }) => settled + waits;
+  const earned = ({ settled, waits, owed }) => settled + waits + owed;
   const timeOf = ({ time }) => TIMES.find(([, ends]) => new Date(time * 1000).getHours() < ends)[0];
   const rows = TIMES.map(([name]) => [name, takings(sold.filter((it) => timeOf(it) === name))]).map(([name, it]) => [name, it.count, sum(earned(it) + it.returned)]);
   if (all.returns > 0) rows.push(["refund", all.returns, `− ${sum(all.returned)}`]);
-  const notes = [all.waits > 0 && say("day-waits", { sum: sum(all.waits) }), all.disputed > 0 && say("day-disputed", { sum: sum(all.disputed) })].filter(Boolean);
+  const notes = ["waits", "owed", "disputed"].filter((kind) => all[kind] > 0).map((kind) => say(`day-${kind}`, { sum: sum(all[kind]) }));
   const sales = new Map(claims.filter((it) => it.time >= today && it.sale?.total > 0).map(({ sale }) => [sale.id, sale]));
   const change = [...sales.values()].reduce((minor, sale) => minor + Math.max(0, paidTowards(claims, sale) - sale.total), 0);
   if (change > 0) notes.push(say("sale-day-change", { sum: sum(change) }));

@@ -18,7 +18,7 @@ const isAsDelegate = ({ via, key, slot }) => via && (key || slot);
 function total(rows) {
   const out = rows.filter((it) => it.direction === "out" && it.kind === "payment" && !sureness(it).ended && !isAsDelegate(it));
   const sums = { ...takings(rows), paid: out.reduce((sum, it) => sum + it.amount_minor - it.returned_minor, 0) };
-  const said = ["settled", "waits", "disputed", "paid"].filter((kind) => sums[kind] > 0);
+  const said = ["settled", "waits", "owed", "disputed", "paid"].filter((kind) => sums[kind] > 0);
   return said.map((kind) => say(`day-${kind}`, { sum: money(sums[kind], rows[0].currency) })).join(" · ");
 }
 

@@ -76,7 +76,7 @@ export function Home(all) {
   const till = ownTill(sold);
   const earned = useMemo(() => takings(till || sold), [sold]);
   const name = balance.name ?? account?.name ?? own?.bank ?? "hundi";
-  const evening = (earned.count > 0 || sells || till) && html`<button class="chip" onClick=${() => go("Evening")}>${say(till ? "this-till" : "today", { sum: money(earned.settled + earned.waits, currency) })}</button>`;
+  const evening = (earned.count > 0 || sells || till) && html`<button class="chip" onClick=${() => go("Evening")}>${say(till ? "this-till" : "today", { sum: money(earned.settled + earned.waits + earned.owed, currency) })}</button>`;
   const speakNext = async () => {
     await switchLanguage();
     go("Home", { keypad, kept: { text, memo } });

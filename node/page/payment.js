@@ -110,14 +110,14 @@ export function why({ verdict, outcome, reason }) {
 export const ownTill = (payments) => payments.some((it) => it.elsewhere === "other") && payments.filter((it) => !it.elsewhere);
 
 /**
- * Earned with these payments, without what was given back: paid by the bank already, on its way there, and disputed. With how many
+ * Earned with these payments, without what was given back: paid by the bank already, on its way there, owed, and disputed. With how many
  * sales that were, and how many of them were given back, in all or in part. Payments with the same `sale` are one sale.
  */
 export function takings(payments) {
   const taken = payments.filter((it) => it.direction === "in" && it.kind === "payment" && !sureness(it).ended);
-  const sums = { settled: 0, waits: 0, disputed: 0, returned: 0, returns: 0, count: new Set(taken.map((it) => it.sale ?? it)).size };
+  const sums = { settled: 0, waits: 0, owed: 0, disputed: 0, returned: 0, returns: 0, count: new Set(taken.map((it) => it.sale ?? it)).size };
   for (const it of taken) {
-    const kind = it.state === "settled" ? "settled" : sureness(it).disputed ? "disputed" : "waits";
+    const kind = it.state === "settled" ? "settled" : isOwed(it) ? "owed" : sureness(it).disputed ? "disputed" : "waits";
     sums[kind] += it.amount_minor - it.returned_minor;
     sums.returned += it.returned_minor;
     sums.returns += Number(it.returned_minor > 0);

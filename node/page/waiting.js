@@ -71,8 +71,12 @@ const ofDebts = (account, go) => (account?.debts ?? []).map(({ id, owed_minor: m
 /** Late payments that the customer owes or is owed. The bank knows of instalments; without it, the phone knows only the whole sums. */
 function ofLate(account, { currency, signed_away_minor: unheard = 0 }, payments) {
   const owed = (direction) => payments.filter((it) => it.direction === direction && sureness(it).owed).reduce((sum, it) => sum + it.amount_minor, 0);
-  const sums = { "late-owed": unheard + (account?.late_owed_minor ?? owed("out")), "late-due": account?.late_due_minor ?? owed("in") };
-  return Object.entries(sums).filter(([, minor]) => minor > 0).map(([text, minor]) => html`<${Card} key=${text} mark="◔" text=${say(text, { sum: money(minor, currency) })} />`);
+  const card = (text, direction, atBank, more) => {
+    const minor = more + (atBank ?? owed(direction));
+    const [sum, isExact] = [money(minor, currency), atBank !== undefined || owed(direction) === 0];
+    return minor > 0 && html`<${Card} key=${text} mark="◔" text=${say(text, { sum: isExact ? sum : say("up-to", { sum }) })} />`;
+  };
+  return [card("late-owed", "out", account?.late_owed_minor, unheard), card("late-due", "in", account?.late_due_minor, 0)].filter(Boolean);
 }
 
 /** Money from other banks that is not in the balance yet. */

@@ -68,6 +68,7 @@ fn village_settles_and_trades_again_after_45_days() {
     priya.sees("You owe ₹250 for earlier offline payments").unwrap();
     priya.press("Back").unwrap();
     assert_late_payments_are_not_offered(&priya);
+    assert_only_the_bank_knows_instalments(&priya);
     assert_eq!(can_pay(), [0; 4]);
     let accounts = || balances(&run(&format!("{GATEWAY} account list")));
     assert_eq!(Vec::from_iter(accounts().into_values()), [500_000; 5]);
@@ -110,6 +111,23 @@ fn assert_late_payments_are_not_offered(wallet: &Window<'_>) {
         }})"
     );
     let expected = json!([55_000, false, "You have ₹550. That is not enough for this."]);
+    assert_eq!(wallet.run(&script).unwrap(), expected);
+}
+
+/// Checks the page's words for the wallet's sale of ₹40, as if it were a debt with ₹10 unpaid.
+fn assert_only_the_bank_knows_instalments(wallet: &Window<'_>) {
+    let [own, balance, history] =
+        ["/v1/phone", "/v1/balance", "/v1/history"].map(|it| ask(wallet, it));
+    let script = format!(
+        "return Promise.all(['waiting', 'payment'].map((it) => import(`/page/${{it}}.js`))).then(([{{ cards }}, {{ takings }}]) => {{
+          const sale = {history}.payments.find((it) => it.direction === 'in');
+          const payments = [{{ ...sale, state: 'contested', reason: 'owed: late' }}];
+          const known = {{ own: {own}, balance: {balance}, payments, claims: [], list: [], requests: [] }};
+          const due = (account) => cards({{ ...known, account }}).find((it) => it?.key === 'late-due').props.text.split(' for ')[0];
+          return [due(undefined), due({{ late_due_minor: 1000 }}), takings(payments).waits, takings(payments).owed];
+        }})"
+    );
+    let expected = json!(["You are owed up to ₹40", "You are owed ₹10", 0, 4_000]);
     assert_eq!(wallet.run(&script).unwrap(), expected);
 }
 
