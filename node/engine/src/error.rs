@@ -180,8 +180,8 @@ pub enum RefundError {
     /// This device has not received a payment with that id.
     #[error("no payment with this id was received here: look it up in the history")]
     Unknown,
-    /// The payment is neither accepted nor settled, so there is nothing to refund.
-    #[error("this payment was not accepted, so there is nothing to refund")]
+    /// The payment has failed, is not accepted yet, or is contested.
+    #[error("this payment was not accepted, or is not paid in full yet: check it in the history")]
     NotReceived,
     /// The payment is already fully refunded, or the total refunded so far differs from what the
     /// caller expected ([`crate::ask::Refund::returned`]).
