@@ -149,6 +149,7 @@ extern crate alloc;
 pub mod bank_receipt;
 pub mod body;
 pub mod codec;
+pub mod cover;
 pub mod device_request;
 pub mod hash_map;
 pub mod id;
