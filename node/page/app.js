@@ -97,7 +97,8 @@ function Wallet() {
         setKnown({ own });
         return;
       }
-      const [balance, { payments }, alerts] = await Promise.all([ask("/v1/balance"), ask("/v1/history"), ask("/v1/alerts").catch(() => {}), loadEssentials()]);
+      const optional = (path) => ask(path).catch(() => {});
+      const [balance, { payments }, alerts, cover] = await Promise.all([ask("/v1/balance"), ask("/v1/history"), optional("/v1/alerts"), optional("/v1/cover"), loadEssentials()]);
       balance.signed_away_minor = signedAway(payments);
       balance.returning_minor = offlineFeature?.returning(payments);
       payments.push(...(await offlineFeature?.refreshKeys(own)) ?? []);
@@ -105,7 +106,7 @@ function Wallet() {
       setHomeCurrency(balance.currency);
       // What has not changed is not looked through again.
       const said = JSON.stringify(payments);
-      setKnown((before) => ({ own, balance, alerts, said, payments: before?.said === said ? before.payments : payments }));
+      setKnown((before) => ({ own, balance, alerts, cover, said, payments: before?.said === said ? before.payments : payments }));
       setProblem(null);
     } catch (refused) {
       setProblem(refused);

@@ -2,7 +2,7 @@
 
 import { html, useEffect, useRef, useState } from "/page/vendor/preact.js";
 import { Icon, Marks, Seal, Small, Sum, Yet } from "/page/parts.js";
-import { called, isCleared, isPayment, latest, memoOf, paidVia, spoken, sureness, why } from "/page/payment.js";
+import { called, guaranteeOf, isCleared, isPayment, latest, memoOf, paidVia, shortfallOf, spoken, sureness, why } from "/page/payment.js";
 import { sells } from "/page/role.js";
 import { unexpected } from "/page/sale-cards.js";
 import { close, end, isOtherSale, openSale, pays } from "/page/sale.js";
@@ -51,13 +51,14 @@ const paidIn = ({ lines, currency }) => lines.filter((it) => it.what === "counte
 
 /** Many payments as one. */
 const together = (all) => ({ ...all[0], id: undefined, ref: `many-${idOf(all[0])}`, name: undefined, memo: undefined, request: undefined, step: undefined, who: say("in-many", { count: all.length }),
-  amount_minor: all.reduce((sum, it) => sum + it.amount_minor, 0) });
+  state: all.some((it) => it.state !== "settled") ? "received" : "settled", guaranteed: all.every((it) => it.state === "settled" || it.guaranteed),
+  present_by: Math.min(...all.map((it) => it.present_by ?? Infinity)), shortfall_minor: 0, amount_minor: all.reduce((sum, it) => sum + it.amount_minor, 0) });
 
 const sumOf = (payment) => money(payment.amount_minor, payment.currency);
 const who = (payment) => payment.who || paidVia(payment) || say("from", { name: called(payment) }) + (payment.kind === "refund" ? ` · ${say("refund")}` : "");
 /** Money that returns from an external payment must not pass for a new payment. */
-const aloud = (payment) => (payment.step ? `${sumOf(payment)} ${who(payment)}` : spoken(sumOf(payment), payment.name));
-const iconOf = (payment) => (payment.step ? "back" : "tick");
+const aloud = (payment) => (payment.step ? `${sumOf(payment)} ${who(payment)}` : spoken(sumOf(payment), payment));
+const iconOf = (payment) => (payment.step ? "back" : sureness(payment).guaranteed ? "shield" : "tick");
 
 /**
  * `arrived` is the payment that is being told, one at a time. That of a sale is `received`: it leads to the keypad, and `stays` there
@@ -79,7 +80,7 @@ export function useArrived({ payments, credits, isHeard, account }, at, go) {
   };
   const received = (payment) => {
     const others = waiting.current.filter((it) => idOf(it) !== idOf(payment));
-    if (others.length === waiting.current.length && sureness(payment).sure) announce(spoken(sumOf(payment), payment.name));
+    if (others.length === waiting.current.length && sureness(payment).sure) announce(spoken(sumOf(payment), payment));
     if (openSale() && pays(payment, openSale().request)) end();
     change(() => [{ ...payment, stays: true }, ...others.filter((it) => !isOver(it))]);
     go("Home", { keypad: !sells() });
@@ -126,12 +127,13 @@ export function useArrived({ payments, credits, isHeard, account }, at, go) {
 function Caution({ payment, list }) {
   const word = unexpected(list).find((it) => idOf(it.payment) === idOf(payment))?.word;
   const isEarlier = payment.kind === "payment" && openSale() && isOtherSale(payment, openSale());
-  return (word || isEarlier) && html`<${Yet}>! ${say(word ? `${word}-short` : "earlier-sale")}</${Yet}>`;
+  const text = word || isEarlier ? say(word ? `${word}-short` : "earlier-sale") : shortfallOf(payment);
+  return text && html`<${Yet}>! ${text}</${Yet}>`;
 }
 
 /** Above any other screen, and above a sum that is being typed. It is pressed through: whoever types goes on. */
 export const Toast = ({ arrived, list }) => html`<div role="status">${arrived && html`<div class="arrived"><${Icon} name=${iconOf(arrived)} />
-  <div><b>${sumOf(arrived)}</b> ${who(arrived)}<${Caution} payment=${arrived} list=${list} /></div></div>`}</div>`;
+  <div><b>${sumOf(arrived)}</b> ${[who(arrived), guaranteeOf(latest(list, arrived))].filter(Boolean).join(" · ")}<${Caution} payment=${arrived} list=${list} /></div></div>`}</div>`;
 
 /** The money is there. It takes the place of the cover; the keypad stays. */
 export function Received({ arrived, list, name, go, children }) {

@@ -5,6 +5,7 @@ import { AlertsAge } from "/page/alerts.js";
 import { markTold } from "/page/arrived.js";
 import { isVoucher } from "/page/claims.js";
 import { Code, Copy, Problem, Scanner, isPayment } from "/page/codes.js";
+import { CoverLeft } from "/page/cover.js";
 import { ask, shows } from "/page/device.js";
 import { askKey } from "/page/family.js";
 import { TAGS, fill } from "/page/languages.js";
@@ -35,7 +36,7 @@ function useOwn({ uri }) {
 const Scan = ({ go, kind = "do" }) => html`<button class=${kind} onClick=${() => go("Collect", { isForSale: true })}><${Icon} name="scan" />${say("scan-payer")}</button>`;
 
 /** The payee's code, until it is paid. */
-export function Ask({ own: phone, request, memo, whole, claims, payments, freshness, isAway, isNear, received, go }) {
+export function Ask({ own: phone, request, memo, whole, claims, payments, cover, freshness, isAway, isNear, received, go }) {
   const own = useOwn(request);
   const come = payments.filter((it) => it.direction === "in" && pays(it, request) && it.state !== "delivered");
   // Of two who pay at the same moment one is refused, and the sale is paid.
@@ -67,7 +68,7 @@ export function Ask({ own: phone, request, memo, whole, claims, payments, freshn
         ${request.amount_minor ? html`<${Sum} minor=${request.amount_minor} currency=${request.currency} />` : html`<b>${say("any-sum")}</b>`}${memo && html`<p class="who">${memo}</p>`}
         <${PaidInPart} sale=${{ request, memo, whole }} claims=${claims} go=${go} /></div>
         <${Code} text=${link} kind="request" /></div>
-      <${AlertsAge} freshness=${freshness} />
+      <${AlertsAge} freshness=${freshness} />${isAway && html`<${CoverLeft} cover=${cover} minor=${request.amount_minor} />`}
       <div role="status"><p class="lead">${say("hold")}</p><p class="soft small two-lines">${platform.requestHint?.(request, phone) ?? say(isAway && !isNear ? "hold-away" : "hold-online")}</p></div>
       <div class="links">${!request.amount_minor && html`<button class="text" onClick=${poster}>${say("poster")}</button>`}
         <${Copy} key=${request.uri} text=${link} label=${say("copy")} />${cancelling}</div></div>

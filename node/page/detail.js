@@ -9,7 +9,7 @@ import { back } from "/page/navigation.js";
 import { atCounter } from "/page/online.js";
 import { Bar, Dock, Gap, Icon, Marks, ReportLink, Small, Sum, Yet } from "/page/parts.js";
 import { payAgain, payeeOf } from "/page/payees.js";
-import { bankNow, called, isAccepted, latest, memoOf, paidVia, sureness, waitsForPayee, why } from "/page/payment.js";
+import { bankNow, called, isAccepted, latest, memoOf, paidVia, shortfallOf, sureness, waitsForPayee, why } from "/page/payment.js";
 import { useShare } from "/page/picture.js";
 import { platform } from "/page/platform.js";
 import { owedHint, payFromPurse } from "/page/purse.js";
@@ -75,6 +75,7 @@ export function Detail({ payment: before, list, own, balance, isAway, isNear, is
         <${Sum} minor=${minor} currency=${currency} kind=${ended ? "gone" : ""} /><p>${kind === "refund" ? !pending && say("refund") : memoOf(payment)}</p>
         ${!ended && html`<p>${!disputed && html`<${Marks} payment=${payment} /> `}${text} ${!id && sure && direction === "out" && kind === "payment" && say(payment.isOlder ? "paid-older" : "paid-online")}</p>`}
         ${(ended || (direction === "in" && !sure && !disputed && !pending && !sureness(payment).owed)) && html`<p class="soft">${why(payment)}</p>`}
+        ${shortfallOf(payment) && html`<p class="lead">${shortfallOf(payment)}</p>`}
         ${returned > 0 && !ended && html`<p class="lead">${say("refund")}: ${money(returned, currency)}</p>`}</div>
       <${Problem} text=${problem} /></${Slip}>
     <div class="links">${canReturn && html`<button class="text" onClick=${() => go("Refund", { payment })}>${say("give-back")}</button>`}${receipt}${code}

@@ -3,6 +3,7 @@
 import { html, useEffect, useMemo, useState } from "/page/vendor/preact.js";
 import { Received, Toast } from "/page/arrived.js";
 import { Problem } from "/page/codes.js";
+import { CoverLeft } from "/page/cover.js";
 import { brought } from "/page/device.js";
 import { Keys, typed, useKeyboard } from "/page/keypad.js";
 import { toNext } from "/page/languages.js";
@@ -35,6 +36,15 @@ function Purse({ own, balance, account, lastBalance, isAway, isNear, go }) {
   if (!account) return open(line(say(!isAway ? "can-pay" : isNear ? "near-can-pay" : "away-can-pay")), html`<${Sum} minor=${now} currency=${currency} />`, line(say(day ? (now < balance.left_minor ? "until-at-once" : "until") : "no-limit", { day, left: money(balance.left_minor, currency) })));
   const all = spendable(account, balance);
   return open(line(say("you-have")), html`<${Sum} minor=${all} currency=${currency} />`, line((day || all > 0) && offline));
+}
+
+/** The sum on the keypad, or 0 while it is none. */
+function typedMinor(text, currency) {
+  try {
+    return readSum(text, currency);
+  } catch {
+    return 0;
+  }
 }
 
 /** What a new customer reads where others have their payments. */
@@ -121,7 +131,7 @@ export function Home(all) {
       <div class="body"><div class="head">${latest}${history}</div>${waits[0] || entryPoints}</div>${status}
       <div class="middle ${text || memo || problem ? "" : "unused"}"><${Sum} as="h1" text=${typing(text, currency)} aria-live="polite" />
         <input class="plain" aria-label=${say("what-for")} placeholder=${say("what-for")} maxlength="60" value=${memo} onInput=${(it) => setMemo(it.target.value)} />
-        <${Problem} text=${problem} /></div>`}</div>
+        ${problem ? html`<${Problem} text=${problem} />` : html`<${CoverLeft} cover=${all.cover} minor=${typedMinor(text, currency)} />`}</div>`}</div>
     <${Keys} press=${press} />
     <${Dock}>${sells ? [pay("or"), main] : [main, pay("or")]}</${Dock}></section>`;
 }

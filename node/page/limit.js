@@ -2,6 +2,7 @@
 
 import { html, useEffect, useState } from "/page/vendor/preact.js";
 import { Problem } from "/page/codes.js";
+import { CoverSettings } from "/page/cover.js";
 import { ask } from "/page/device.js";
 import { offlineFeature } from "/page/family.js";
 import { isLocked } from "/page/lock.js";
@@ -16,7 +17,7 @@ import { whyLimit } from "/page/why.js";
 import { day, duration, money, readSum, say, sign } from "/page/words.js";
 
 /** What can be promised, until when, and how to have more. */
-export function Limit({ own, balance, account, payments, go, look }) {
+export function Limit({ own, balance, account, payments, cover, go, look }) {
   const { currency, expiry, left_minor: left, can_pay_in_parts_minor: once, asked_minor: asked } = balance;
   const [sum, setSum] = useState("");
   const [problem, setProblem] = useState("");
@@ -51,6 +52,7 @@ export function Limit({ own, balance, account, payments, go, look }) {
         ${!stopped && !onlineOnly && html`<div class="field"><label class="small">${say("other-limit", { currency: sign(currency) })}<input inputmode="decimal" value=${sum} onInput=${(it) => setSum(it.target.value)} /></label>
           <button class="or" onClick=${wish}>${say("ask-bank")}</button></div>`}
         <${Problem} text=${problem || (!asked && last?.reason)} /></div>
+      <${CoverSettings} cover=${cover} look=${look} />
       ${own && html`<div>${leads("Account", say("account"), account && money(account.balance_minor, currency))}${(!platform.isLoopback || isLocked()) && leads("Lock", say("lock"), say(isLocked() ? "on" : "off"))}
         ${leads("Village", say("box"), own.boxes.length > 0 && say("box-in-reach"))}
         ${!platform.isLoopback && leads("Notify", say("notify"), say(isNotified() ? "on" : "off"))}

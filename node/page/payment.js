@@ -1,7 +1,7 @@
 // What a payment says of itself: who, how sure, and why.
 
 import { ownName } from "/page/people.js";
-import { bankNow, date, has, say, sentence } from "/page/words.js";
+import { bankNow, date, has, money, say, sentence } from "/page/words.js";
 
 export { bankNow, noteClock } from "/page/words.js";
 
@@ -38,8 +38,20 @@ export const paidVia = ({ via, kind }) => via && kind === "payment" && say("paid
 /** The memo to display: a group's settle-up is shown without its ID. */
 export const memoOf = ({ memo }) => (/^Settle-up \w{6}-\w{6}-\w{8}$/.test(memo) ? say("settle-up") : memo);
 
+/** Whether this device's bank pays a sale that its payer does not. */
+const isGuaranteed = ({ guaranteed, state, present_by: until }) => guaranteed && state !== "settled" && state !== "refused" && until >= bankNow();
+
+/** For an offline sale that the bank has yet to pay, whether it is guaranteed, in a word. */
+export const guaranteeOf = (payment) =>
+  (isGuaranteed(payment) ? say("say-guaranteed") : payment.state === "received" && payment.kind === "payment" && say("say-unguaranteed"));
+
 /** What is said aloud when money has come. */
-export const spoken = (sum, name) => say(name ? "say-received" : "say-received-alone", { sum, name });
+export const spoken = (sum, payment) =>
+  [say(payment.name ? "say-received" : "say-received-alone", { sum, name: payment.name }), guaranteeOf(payment)].filter(Boolean).join(". ");
+
+/** What is missing from a payment whose other parts failed. */
+export const shortfallOf = ({ shortfall_minor: short, amount_minor: minor, currency }) =>
+  short > 0 && say("shortfall", { sum: money(short, currency), whole: money(minor + short, currency) });
 
 /** When the day of a moment begins, seconds. */
 export const dayOf = (seconds) => new Date(seconds * 1000).setHours(0, 0, 0, 0) / 1000;
@@ -72,7 +84,8 @@ export function sureness(payment) {
   if (payment.hold && payment.returned_minor > 0) return { marks: "✕", text: say("share-back"), ended: true };
   if (isBack(payment.review) && side === "out") return { marks: "✕", text: say("review-back"), ended: true };
   if (payment.isUncredited) return { marks: "●●○", sure: true, label: say("uncredited-short"), text: say("uncredited") };
-  if (state === "settled") return { marks: "●●●", sure: true, text: say(`settled-${side}`) };
+  if (state === "settled") return { marks: "●●●", sure: true, text: say(payment.claim_status === "paid" ? "guaranteed-paid" : `settled-${side}`) };
+  if (isGuaranteed(payment)) return { marks: "●●○", sure: true, guaranteed: true, text: say(payment.claim_status === "due" ? "guaranteed-due" : "guaranteed", { day: date(payment.present_by) }) };
   if (state === "held") return { marks: "◔", text: say(payment.review ? "review-held" : payment.hold ? "held" : "authorized", { day: date(payment.held_until) }) };
   if (isOwed(payment)) return { marks: "◔", owed: true, text: say(`owed-${side}`, { name: called(payment) }) };
   // The bank's list does not say whether a payment is owed or was spent twice.
@@ -83,7 +96,8 @@ export function sureness(payment) {
   if (state === "received") {
     const marks = by ? "●●○" : "●○○";
     if (isLate(payment)) return { marks, sure: true, text: say(`late-${side}`, { name: called(payment) }) };
-    return { marks, sure: true, text: say(by ? "carried" : side === "in" && payment.kind === "refund" ? "received-back" : `received-${side}`, { name: called(payment), day: date(payment.claim_until) }) };
+    const text = say(`received-${side}`, { name: called(payment) });
+    return { marks, sure: true, text: !by ? text : side === "in" ? `${text} ${say("carried")}` : say("carried") };
   }
   if (state === "signed" || state === "delivered") return { marks: "◔", text: say(`waits-${side}`) };
   return { marks: "✕", text: say("nothing"), ended: true };
@@ -93,8 +107,11 @@ export function sureness(payment) {
 export const isAccepted = ({ state, verdict }) => state === "received" || verdict === "Accepted";
 
 /** What the bank has to hear of soon, while the payer has the money. */
-export const isUrgent = ({ direction, state, claim_until: until }) =>
-  direction === "in" && state === "received" && until - bankNow() < URGENT_S;
+export const isUrgent = (payment) =>
+  payment.direction === "in" && payment.state === "received" && !isGuaranteed(payment) && payment.claim_until - bankNow() < URGENT_S;
+
+/** Whether a guaranteed sale waits for nothing but a connection, or its guarantee is about to end. */
+export const needsClaim = (payment) => isGuaranteed(payment) && (payment.claim_status === "due" || payment.present_by - bankNow() < URGENT_S);
 
 /** Whether this device has paid, and the payee has not said anything yet. */
 export const waitsForPayee = (payment) =>
@@ -117,7 +134,7 @@ export function takings(payments) {
   const taken = payments.filter((it) => it.direction === "in" && it.kind === "payment" && !sureness(it).ended);
   const sums = { settled: 0, waits: 0, owed: 0, disputed: 0, returned: 0, returns: 0, count: new Set(taken.map((it) => it.sale ?? it)).size };
   for (const it of taken) {
-    const kind = it.state === "settled" ? "settled" : isOwed(it) ? "owed" : sureness(it).disputed ? "disputed" : "waits";
+    const kind = it.state === "settled" ? "settled" : sureness(it).owed ? "owed" : sureness(it).disputed ? "disputed" : "waits";
     sums[kind] += it.amount_minor - it.returned_minor;
     sums.returned += it.returned_minor;
     sums.returns += Number(it.returned_minor > 0);

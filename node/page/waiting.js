@@ -6,7 +6,7 @@ import { family, familyFeature } from "/page/family.js";
 import { NOTICES, billOf } from "/page/groups.js";
 import { atCounter, unanswered } from "/page/online.js";
 import { Back, Bar, Dock, Icon, Seal } from "/page/parts.js";
-import { bankNow, called, isLate, isUrgent, sureness, waitsForPayee } from "/page/payment.js";
+import { bankNow, called, isLate, isUrgent, needsClaim, sureness, waitsForPayee } from "/page/payment.js";
 import { externalFeature } from "/page/rails.js";
 import { saleCards } from "/page/sale-cards.js";
 import { isNews, lastMoment } from "/page/taken.js";
@@ -79,6 +79,14 @@ function ofLate(account, { currency, signed_away_minor: unheard = 0 }, payments)
   return [card("late-owed", "out", account?.late_owed_minor, unheard), card("late-due", "in", account?.late_due_minor, 0)].filter(Boolean);
 }
 
+/** Guaranteed sales that the bank pays as soon as this device reaches it. */
+function ofGuaranteed(payments, { currency }) {
+  const due = payments.filter(needsClaim);
+  if (due.length === 0) return [];
+  const [minor, until] = [due.reduce((sum, it) => sum + it.amount_minor, 0), Math.min(...due.map((it) => it.present_by))];
+  return [html`<${Card} key="guaranteed" mark="!" text=${say("guarantee-card", { sum: money(minor, currency), day: date(until) })} />`];
+}
+
 /** Money from other banks that is not in the balance yet. */
 const ofPending = ({ interbank_pending_minor: minor, currency }) =>
   (minor ? [html`<${Card} key="pending" mark="◔" text=${say("interbank-pending", { sum: money(minor, currency) })} />`] : []);
@@ -116,6 +124,7 @@ export function cards({ own, account, balance, payments, claims, list, requests,
     ...silent.filter((it) => !(it.approval && familyFeature)).map(card("no-answer-to", "ask-again", (payment) => go("Online", { payment }))),
     ...(externalFeature?.cards(go) ?? []),
     ...payments.filter(waitsForPayee).slice(0, 2).map(card("unanswered", "show-short", detail)),
+    ...ofGuaranteed(payments, balance),
     ...(urgent ? [urgent] : []).map(card(urgent && isLate(urgent) ? "urgent-late" : "urgent", "look", detail, "!")),
     ...payments.filter((it) => it.direction === "in" && sureness(it).disputed).slice(0, 1).map(card("disputed", "look", detail, "!")),
     ...requests.filter((it) => !silent.some(({ key }) => key === it.id)).map((request) => html`<${Asks} key=${request.id} request=${request} answered=${answered} go=${go} />`),

@@ -3,6 +3,7 @@
 //! shared with the web wallet; this module does their I/O.
 
 mod client;
+mod cover;
 mod data_plan;
 mod delegate_keys;
 mod membership;
@@ -74,6 +75,7 @@ impl BankLink {
         connectivity.update(|state| state.plan = membership.stored().data_plan);
         let link = Self::start_with(daemon, membership, Arc::new(connectivity));
         tokio::spawn(recall::poll(Arc::downgrade(&link)));
+        tokio::spawn(cover::poll(Arc::downgrade(&link)));
         link
     }
 
@@ -232,6 +234,7 @@ impl BankLink {
             }
             "/v1/bank" => json!(membership.client.bank().await?),
             "/v1/question" => json!(membership.sign(body["about"].as_str().map(str::to_owned))),
+            hundi_service::cover::ROUTE if body["about"].is_null() => cover::exchange(self).await?,
             recall::REQUESTS => recall::fetch_requests(self, &body).await?,
             "/v1/groups" => self.exchange_groups(&body).await?,
             "/v1/delegate-key" => self.delegate_keys.handle(body).await?,
@@ -259,7 +262,7 @@ impl BankLink {
     /// Sends an online operation to the bank, and tells the engine what it needs of the response.
     async fn request(&self, route: &str, body: &Value) -> Result<Value, RelayedProblem> {
         let response = self.membership.request(route, body).await?;
-        if let Some(control) = online::control_for(route, &response) {
+        for control in online::controls_for(route, &response) {
             // If the daemon has stopped, it asks the bank again after its next start.
             _ = self.daemon.control(control).await;
         }

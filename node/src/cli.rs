@@ -1,6 +1,7 @@
 //! Argument parsing and command dispatch for `hundi`.
 
 mod account;
+mod cover;
 mod data;
 mod join;
 mod limit;
@@ -40,7 +41,7 @@ pub(crate) struct Args {
 pub(crate) const GROUPS: &Groups = &[
     ("Setup", &["join", "init", "run", "id"]),
     ("Payments", &["pay", "request", "receipt", "refund", "balance", "history", "account", "page"]),
-    ("Offline limit", &["limit", "close"]),
+    ("Offline limit and cover", &["limit", "close", "cover"]),
     ("Mesh", &["status", "peers", "data", "box", "export", "import"]),
 ];
 
@@ -129,6 +130,11 @@ enum Command {
         /// Limit to request from the bank, such as 1500.
         amount: Option<String>,
     },
+    /// Show which offline sales your bank guarantees.
+    ///
+    /// The bank pays a guaranteed sale even if its payer spent the same money twice. After `join`,
+    /// this device claims it by itself, the next time that it reaches the bank.
+    Cover(cover::CoverArgs),
     /// List payments and their status, newest first.
     History,
     /// Show your bank account's balance and transactions.
@@ -197,6 +203,7 @@ pub(crate) fn execute(args: Args) -> Result<Report, Failure> {
         Command::Init { .. } => Err(Failure::usage(HomeError::AlreadyInitialised(dir))),
         Command::Run(args) => run::run(&home, args),
         Command::Id => setup::id(&home),
+        Command::Cover(args) => cover::execute(&home, &args),
         Command::Account { bank } => account::account(&home, bank.as_deref()),
         command => {
             let client = Client::find_started(&home)?;
@@ -234,6 +241,7 @@ fn with_client(client: &Client, command: Command) -> Result<Report, Failure> {
         | Command::Run(_)
         | Command::Id
         | Command::Account { .. }
+        | Command::Cover(_)
         | Command::Manual { .. } => {
             Err(Failure::usage(anyhow::anyhow!("this command needs no running daemon")))
         }

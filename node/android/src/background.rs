@@ -198,7 +198,8 @@ pub(crate) async fn report_integrity(node: &Node, device: &Device) -> bool {
 }
 
 async fn offline_notices(device: &Device) -> Vec<Notice> {
-    let history = device.daemon.ask(|engine, shelf| hundi_service::wallet::history(engine, shelf));
+    let history =
+        device.daemon.ask(|engine, shelf| hundi_service::wallet::covered_history(engine, shelf));
     history.await.map(|it| notifications::of_history(&it)).unwrap_or_default()
 }
 

@@ -2,9 +2,9 @@
 //! translations.
 
 use crate::schedule::Carry;
+use hundi_api::cover::{CoveredHistory, CoveredPayment};
 use hundi_api::customer::Requests;
 use hundi_api::phone_wallet::Account;
-use hundi_api::wallet::{History, Payment};
 use hundi_node::home::replace_private;
 use hundi_node::pages::{WALLET, Words};
 use hundi_service::{Refusal, money};
@@ -49,6 +49,10 @@ impl Preferences {
 #[derive(Debug, PartialEq, Eq, Clone)]
 enum Kind {
     Received,
+    /// An offline sale that the bank has not paid yet.
+    Accepted {
+        is_guaranteed: bool,
+    },
     Requested,
     FailedIn,
     FailedOut,
@@ -69,14 +73,15 @@ pub(crate) struct Notice {
 }
 
 /// Returns notices for received and failed offline payments, newest first.
-pub(crate) fn of_history(history: &History) -> Vec<Notice> {
-    let notice = |payment: &Payment| {
+pub(crate) fn of_history(history: &CoveredHistory) -> Vec<Notice> {
+    let notice = |CoveredPayment { payment, cover, .. }: &CoveredPayment| {
         let is_refused = payment.verdict.as_ref().is_some_and(|it| it.starts_with("Refused"));
         let is_failed = is_refused || matches!(&*payment.state, "refused" | "rejected" | "lapsed");
         // Distrust a payment without a deadline for reaching the bank. It is signed under the grant
         // issued at enrolment, which never expires, so a lost key could sign such refunds
         // indefinitely.
-        let is_sure = !payment.unsure && payment.claim_until != u64::from(u32::MAX);
+        let is_sure =
+            (!payment.unsure || cover.guaranteed) && payment.claim_until != u64::from(u32::MAX);
         let is_accepted = payment.state == "settled" || payment.state == "received" && is_sure;
         let kind = match (payment.direction == "in", is_failed) {
             (true, true) => Kind::FailedIn,
@@ -85,14 +90,15 @@ pub(crate) fn of_history(history: &History) -> Vec<Notice> {
             _ => return None,
         };
         let sum = format_amount(payment.amount_minor, &payment.currency)?;
-        Some(Notice {
-            id: format!("{}-{kind:?}", payment.id),
-            kind,
-            sum,
-            name: payment.name.clone(),
-        })
+        let id = format!("{}-{kind:?}", payment.id);
+        let is_unpaid_sale =
+            kind == Kind::Received && payment.kind == "payment" && payment.state == "received";
+        let kind =
+            if is_unpaid_sale { Kind::Accepted { is_guaranteed: cover.guaranteed } } else { kind };
+        Some(Notice { id, kind, sum, name: payment.name.clone() })
     };
-    let payments = history.payments.iter().filter(|it| matches!(&*it.kind, "payment" | "refund"));
+    let payments =
+        history.payments.iter().filter(|it| matches!(&*it.payment.kind, "payment" | "refund"));
     payments.filter_map(notice).collect()
 }
 
@@ -148,6 +154,8 @@ impl Notice {
         let (language, words) = chosen.or(languages.first())?;
         let (title, text) = match &self.kind {
             Kind::Received => ("note-came", "from"),
+            Kind::Accepted { is_guaranteed: true } => ("note-guaranteed", "from"),
+            Kind::Accepted { is_guaranteed: false } => ("note-unguaranteed", "from"),
             Kind::Requested => ("asks", "note-open"),
             Kind::FailedIn => ("note-refused", "from"),
             Kind::FailedOut => ("note-refused", "to"),
@@ -155,7 +163,8 @@ impl Notice {
         };
         let other = if let Kind::Family { payee, .. } = &self.kind { payee } else { &self.name };
         // Speak only received payments: a shopkeeper would mistake any spoken amount for one.
-        let speak = preferences.speak && self.kind == Kind::Received;
+        let speak =
+            preferences.speak && matches!(self.kind, Kind::Received | Kind::Accepted { .. });
         let event = json!({
             "id": self.id,
             "title": self.render_template(words, title, self.name.as_deref())?,

@@ -10,6 +10,7 @@
 extern crate alloc;
 
 pub mod codes;
+pub mod cover;
 pub mod customer;
 pub mod mesh;
 pub mod page;

@@ -21,6 +21,8 @@ const SILENCE = 80_000;
 const KNOCK_EVERY = 2_000;
 /** How often a courier looks what there is to do. */
 const CARRY_EVERY = 1_000;
+/** The bank's route for cover, how often to check whether a request is due, and when to repeat one that changed nothing. */
+const [COVER, COVER_EVERY, COVER_RETRY] = ["/v1/account/cover", 1_000, 60_000];
 /** A parcel may take so long on a slow network. */
 const PARCEL_PATIENCE = 120_000;
 /** After so long without an answer the bank is not reached, milliseconds: a bad network may be silent for ever. */
@@ -270,6 +272,21 @@ async function knock() {
   }
 }
 
+/** The device's next request about its cover, and whether it is due. */
+const coverRequest = () => tell({ ask: { path: "/v1/cover/request" } }).answer ?? {};
+
+/** Renews the shop's cover and sends its claims. */
+async function tendCover() {
+  for (let last = {}; ;) {
+    await pause(COVER_EVERY);
+    if (lines.get(BANK).socket?.readyState !== WebSocket.OPEN) continue;
+    const { about, due } = coverRequest();
+    if (!due || (about === last.about && performance.now() < last.at + COVER_RETRY)) continue;
+    last = { about, at: performance.now() };
+    await answer({ path: COVER }).catch(() => {});
+  }
+}
+
 async function answer({ path, body }) {
   if (path === "/v1/phone") return { answer: { ...phone(), trips: trips().filter((it) => carries && lines.has(it.box)) } };
   if (path === "/v1/clock/reset") return { answer: resetClock().answer };
@@ -279,12 +296,14 @@ async function answer({ path, body }) {
   }
   if (path === "/v1/bank") return { answer: await askBank(path) };
   if (path.startsWith("/v1/account") || path === "/v1/logins/device" || path === "/v1/counter") {
+    if (path === COVER) body = { about: coverRequest().about };
     if (isClockStale) syncClock();
     const { answer, refused } = tell({ ask: { path: "/v1/bank/request", body: { path, body } } });
     if (refused) return { refused };
     const response = await askBank(answer.path, answer.body, answer.headers);
-    // The device needs only this field of a response, which can be long.
-    tell({ ask: { path: "/v1/bank/response", body: { path, body: { suspended_banks: response?.suspended_banks } } } });
+    // The device needs only these fields of a response, which can be long.
+    const news = path === COVER ? response : { suspended_banks: response?.suspended_banks, cover_number: response?.cover_number };
+    tell({ ask: { path: "/v1/bank/response", body: { path, body: news } } });
     return { answer: response };
   }
   if (path === "/v1/join") return { answer: await join(body.invitation) };
@@ -300,6 +319,7 @@ opened.then((said) => {
   connect(BANK);
   knock();
   tendBoxes();
+  tendCover();
   // Whoever comes to a network does not wait, also not for the line of before.
   addEventListener("online", () => lines.forEach((line, name) => { line.retry = RETRY[0]; hangUp(name); connect(name); }));
   // A Wi-Fi without internet may count as none.

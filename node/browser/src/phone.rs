@@ -188,8 +188,9 @@ impl Phone {
         if path == "/v1/bank/response" {
             let call = body.unwrap_or_default();
             let route = call["path"].as_str().unwrap_or_default();
-            return online::control_for(route, &call["body"]).map_or(Ok(Value::Null), |control| {
-                self.with_device(|member, log| member.control(at, control, log, reply))
+            let controls = online::controls_for(route, &call["body"]).into_iter();
+            return self.with_device(|member, log| {
+                controls.for_each(|control| member.control(at, control, log, reply));
             });
         }
         let member = self.member.as_mut().ok_or_else(Refusal::not_joined)?;

@@ -2,9 +2,10 @@
 
 use crate::call::Reply;
 use crate::device_state::{CallContext, DeviceState, StoreWriter};
-use hundi_api::Typed;
 use hundi_api::codes::Code;
 use hundi_api::wallet::Request;
+use hundi_api::{Done, Typed};
+use hundi_engine::Control;
 use hundi_service::routes::{self, DeviceView, Driver, DriverRoute, QueryHandler, named};
 use hundi_service::village_box::BoxName;
 use hundi_service::wallet::{self, Order};
@@ -49,7 +50,7 @@ impl<'a> Device<'a> {
     fn handle_driver_route(&mut self, which: DriverRoute, body: Value) -> Result<Value, Refusal> {
         let (engine, store) = (self.member.engine(), &*self.log.store);
         match which {
-            DriverRoute::History => json_response(&wallet::history(engine, store)),
+            DriverRoute::History => json_response(&wallet::covered_history(engine, store)),
             DriverRoute::Request => {
                 let hints = self.member.boxes().take(1).map(BoxName::hint).collect();
                 let request = self.execute_order(wallet::request(parse_body(body)?, hints)?)?;
@@ -109,6 +110,14 @@ impl Driver for RouteDispatch<'_> {
         self.route(true, path, |device, at, body| {
             let order = order(&device.view(at), parse_body(body)?)?;
             json_response(&device.execute_order(order)?)
+        })
+    }
+
+    fn control<B: Typed>(self, path: &str, _: &str, order: QueryHandler<B, Control>) -> Self {
+        self.route(true, path, |device, at, body| {
+            let control = order(&device.view(at), parse_body(body)?)?;
+            device.member.control(device.at, control, &mut device.log, device.reply);
+            json_response(&Done {})
         })
     }
 

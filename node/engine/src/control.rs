@@ -4,7 +4,8 @@
 use crate::input::LinkId;
 use alloc::vec::Vec;
 use borsh::{BorshDeserialize, BorshSerialize};
-use hundi_ledger::id::{AuthorId, BankNumber, Signature};
+use hundi_ledger::cover::ClaimError;
+use hundi_ledger::id::{AuthorId, BankNumber, Hash, Signature};
 use hundi_ledger::replica::Key;
 
 /// An instruction for [`crate::Engine::control`]. Instructions are not persisted unless stated, so
@@ -107,6 +108,23 @@ pub enum Control {
     ParcelReceived {
         /// The result of [`crate::parcel::ParcelSubjects::authors`].
         authors: Vec<AuthorId>,
+    },
+    /// Persists the device's [cover](crate::cover). Does nothing unless its bank has signed it.
+    Cover {
+        /// The signed record. An older one than the stored one is ignored.
+        record: Vec<u8>,
+        /// The answers to the claims that were sent for it, by entry.
+        answers: Vec<(Hash, Result<(), ClaimError>)>,
+    },
+    /// Reports the number of the bank's current cover for this device.
+    CoverAnnounced {
+        /// If the stored cover has another, an exchange becomes due.
+        number: u64,
+    },
+    /// Persists whether the wallet refuses sales that its cover does not guarantee.
+    GuaranteedOnly {
+        /// Whether to refuse them.
+        is_on: bool,
     },
 }
 

@@ -9,7 +9,7 @@ use crate::error::LoadError;
 use crate::loader::new_replica;
 use crate::relay::{Faults, Relay, author_of, is_marker_key, is_summary};
 use crate::step::StoreOverlay;
-use crate::wallet::{Keys, SUSPENDED_KEY, Wallet};
+use crate::wallet::{Keys, Wallet};
 use alloc::collections::{BTreeMap, BTreeSet};
 use alloc::vec::Vec;
 use hundi_ledger::record::item::Item;
@@ -44,9 +44,8 @@ impl Engine {
             shelf.insert(Key::of(&item), bytes);
             decoded.push(item);
         }
-        let (summaries, mut state): (Vec<_>, Vec<_>) = state
-            .into_iter()
-            .partition(|(key, _)| is_marker_key(key) || is_summary(key) && key != SUSPENDED_KEY);
+        let (summaries, mut state): (Vec<_>, Vec<_>) =
+            state.into_iter().partition(|(key, _)| is_marker_key(key) || is_summary(key));
         let faults = Faults::take(&mut state)?;
         let parts = StoredComponents::take(&mut state)?;
         let mut wallet = Wallet::load(id, keys, state)?;

@@ -253,6 +253,7 @@ pub mod ask;
 pub mod board;
 mod config;
 pub mod control;
+pub mod cover;
 mod engine;
 mod error;
 mod full_load;

@@ -10,7 +10,7 @@ use crate::engine::{Engine, StoredComponents};
 use crate::error::LoadError;
 use crate::relay::{Faults, Relay, author_of, is_marker_key, is_summary, marker_matches};
 use crate::step::StoreOverlay;
-use crate::wallet::{Keys, SUSPENDED_KEY, Wallet};
+use crate::wallet::{Keys, Wallet};
 use alloc::collections::{BTreeMap, BTreeSet};
 use alloc::vec::Vec;
 use hundi_ledger::id::AuthorId;
@@ -70,7 +70,7 @@ impl EngineLoader {
     pub fn state(&mut self, key: &[u8], bytes: &[u8]) {
         if is_marker_key(key) {
             self.has_marker = marker_matches(&self.replica, bytes);
-        } else if is_summary(key) && key != SUSPENDED_KEY {
+        } else if is_summary(key) {
             let restored = author_of(key).map(|author| self.replica.restore(author, bytes).is_ok());
             self.sound &= restored == Some(true);
         } else {

@@ -13,6 +13,7 @@
 mod acceptance;
 mod box_messages;
 mod clone_detection;
+mod cover;
 mod decided;
 mod effect;
 mod evidence;
@@ -43,7 +44,6 @@ pub(crate) use effect::WalletEffect;
 pub(crate) use names::named_grant;
 pub use query::{Balance, GrantView, PaymentAssurance, PaymentView};
 pub(crate) use receive::EntryRelevance;
-pub(crate) use suspension::SUSPENDED_KEY;
 
 use crate::input::LinkId;
 use crate::key_proof;
@@ -77,6 +77,11 @@ pub struct Keys {
     /// The key that encrypts and decrypts payment bodies. Its public key must be the one in the
     /// author's grants.
     pub sealing: SealingSecret,
+}
+
+/// Returns whether a state row is the wallet's, although its key begins like an author summary's.
+pub(crate) fn is_wallet_key(key: &[u8]) -> bool {
+    key == suspension::SUSPENDED_KEY || key.starts_with(cover::COVER_KEY)
 }
 
 /// An incoming payment that this device has not yet accepted or refused.
@@ -144,6 +149,7 @@ pub(crate) struct Wallet {
     recent_checkpoints: VecDeque<Signed<Checkpoint>>,
     /// The banks whose customers' payments are declined.
     suspended: BTreeSet<BankNumber>,
+    coverage: cover::Coverage,
     names: Names,
     shared: SharedSecrets,
     /// The encryption key of each unfinished outgoing payment, by entry id. It is needed to decrypt
@@ -178,6 +184,7 @@ impl Wallet {
             receipts_done: BTreeSet::new(),
             recent_checkpoints: VecDeque::new(),
             suspended: BTreeSet::new(),
+            coverage: cover::Coverage::default(),
             names: Names::default(),
             shared: SharedSecrets::new(SHARED_SECRETS_MAX),
             content: BTreeMap::new(),

@@ -8,6 +8,7 @@
 #![cfg_attr(test, allow(clippy::unwrap_used))]
 
 pub mod codes;
+pub mod cover;
 pub mod duration;
 pub mod enrolment;
 pub mod link;

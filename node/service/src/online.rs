@@ -51,7 +51,15 @@ pub fn request(
     }
 }
 
-/// Returns the instruction for the engine that the bank's successful `response` to `route` implies.
+/// Returns the instructions for the engine that the bank's successful `response` to `route` implies.
+pub fn controls_for(route: &str, response: &Value) -> Vec<Control> {
+    control_for(route, response)
+        .into_iter()
+        .chain(crate::cover::control_for(route, response))
+        .collect()
+}
+
+/// Returns the one of [`controls_for`] that concerns suspended banks.
 pub fn control_for(route: &str, response: &Value) -> Option<Control> {
     if !matches!(route, "/v1/account" | "/v1/account/requests") {
         return None;

@@ -110,9 +110,13 @@ fn explain_limit_outcome(outcome: Outcome) -> Option<&'static str> {
 fn explain_payment_outcome(outcome: Outcome) -> Option<&'static str> {
     Some(match outcome {
         Outcome::Settled => return None,
-        Outcome::Contested => "the payer spent the same money twice: the bank decides who is paid",
+        Outcome::Contested => {
+            "the payer spent the same money twice: the bank decides whether it is paid"
+        }
         Outcome::Returned => "the payee returned it",
-        Outcome::RejectedUncovered => "the payer's limit does not cover it",
+        Outcome::RejectedUncovered => {
+            "the payer's limit does not cover it, or the bank denied it: ask the bank"
+        }
         Outcome::RejectedLate => "it reached the bank late, and the bank does not collect it",
         Outcome::RejectedFrozen => "the payer was frozen, and the payee's device knew it",
         Outcome::RejectedUnopened => "the bank could not read it in time",
@@ -134,7 +138,7 @@ fn explain_payee_verdict(verdict: PayeeVerdict) -> Option<&'static str> {
         PayeeVerdict::RefusedLimit => "it is more than the payer's bank allows for one payment",
         PayeeVerdict::RefusedTerms => "the payer's bank does not allow it",
         PayeeVerdict::RefusedDeclined => {
-            "the payee's bank has suspended payments from the payer's bank: pay another way"
+            "the payee takes only guaranteed sales, or no payments from the payer's bank: pay less or another way"
         }
     })
 }

@@ -1,10 +1,10 @@
 //! Wallet API route table. A route added here is served by both the daemon and the browser wallet.
 
 use crate::wallet::Order;
-use crate::{Refusal, codes, payment_route, receipts, wallet};
+use crate::{Refusal, codes, cover, payment_route, receipts, wallet};
 use hundi_api::Typed;
 use hundi_api::codes::Code;
-use hundi_engine::Engine;
+use hundi_engine::{Control, Engine};
 use hundi_ledger::replica::Shelf;
 
 /// Read-only view of a device, passed to route handlers.
@@ -27,7 +27,7 @@ pub type QueryHandler<B, A> = fn(&DeviceView<'_>, B) -> Result<A, Refusal>;
 /// device reaches others.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum DriverRoute {
-    /// [`wallet::history`], which the daemon paginates.
+    /// [`wallet::covered_history`], which the daemon paginates.
     History,
     /// [`wallet::request`], with hints on how the payer can reach this device.
     Request,
@@ -62,6 +62,13 @@ pub trait Driver: Sized {
         order: QueryHandler<B, Order<A>>,
     ) -> Self;
 
+    /// Registers a `POST` route that builds an engine instruction from its body, and responds with an
+    /// empty object. By default, the route is not served.
+    #[must_use]
+    fn control<B: Typed>(self, _path: &str, _what: &str, _order: QueryHandler<B, Control>) -> Self {
+        self
+    }
+
     /// Registers a route that the driver implements itself.
     #[must_use]
     fn own(self, path: &str, what: &str, which: DriverRoute) -> Self;
@@ -92,7 +99,7 @@ pub fn all<D: Driver>(driver: D) -> D {
         })
         .own("/v1/payments", "Pay a request", DriverRoute::Pay)
         .read("/v1/payments/{id}", "Get a payment", |it, ()| {
-            wallet::payment(it.engine, it.shelf, it.at)
+            wallet::covered_payment(it.engine, it.shelf, it.at)
         })
         .read("/v1/payments/{id}/codes", "Get a payment's QR codes", |it, ()| {
             codes::codes(it.engine, it.shelf, it.at)
@@ -104,6 +111,15 @@ pub fn all<D: Driver>(driver: D) -> D {
         .change("/v1/refunds", "Refund all or part of a payment", |_, body| wallet::refund(body))
         .change("/v1/recall", "Move offline funds back to the account", |_, body| {
             wallet::recall(&body)
+        })
+        .read("/v1/cover", "Get the bank's guarantee for offline sales", |it, ()| {
+            Ok(cover::status(it.engine, it.now))
+        })
+        .control("/v1/cover", "Refuse sales beyond the cover, or update it", |it, change| {
+            cover::change(it.engine, change)
+        })
+        .read("/v1/cover/request", "Get the device's next request about its cover", |it, ()| {
+            Ok(cover::request(it.engine))
         })
         .act("/v1/close", "Close the offline limit", wallet::close)
         .change("/v1/limit", "Request a new offline limit", |_, body| wallet::limit(body))

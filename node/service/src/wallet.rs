@@ -1,12 +1,13 @@
 //! Wallet operations: payment requests, payments, refunds, limits, balance and history.
 
-use crate::Refusal;
 use crate::money::in_major_units;
-use crate::multi_part::merge_parts;
+use crate::multi_part::{merge_parts, shortfall_minor};
 use crate::pasted;
 use crate::reason::{pay_error_code, pay_error_message, reason, request_error_code};
 use crate::village_box::BoxName;
+use crate::{Refusal, cover};
 use data_encoding::HEXLOWER;
+use hundi_api::cover::{CoveredHistory, CoveredPayment};
 use hundi_api::mesh::Alerts;
 use hundi_api::wallet::{
     Balance, DecodedRequest, Grant, History, Limit, Link, NewPaymentRequest, Paid, Pay, Payment,
@@ -112,12 +113,18 @@ pub fn alerts(engine: &Engine, now: u32) -> Alerts {
 
 /// Lists the device's payments, merging multi-part ones (`GET /v1/history`).
 pub fn history(engine: &Engine, shelf: &dyn Shelf) -> History {
+    let payments = covered_history(engine, shelf).payments.into_iter();
+    History { payments: payments.map(|it| it.payment).collect(), next: None }
+}
+
+/// Like [`history`], with each payment's cover.
+pub fn covered_history(engine: &Engine, shelf: &dyn Shelf) -> CoveredHistory {
     let firsts = engine.history(shelf).into_iter();
     let firsts = firsts.filter(|it| it.parts.first().is_none_or(|first| *first == it.id));
-    History {
-        payments: firsts.map(|it| history_row(engine, &merge_parts(engine, shelf, it))).collect(),
-        next: None,
-    }
+    let mut history = CoveredHistory::default();
+    history.payments =
+        firsts.map(|it| covered_row(engine, shelf, &merge_parts(engine, shelf, it))).collect();
+    history
 }
 
 /// Counts the unsettled log entries that this device relays for others, as neither payer nor payee.
@@ -135,7 +142,15 @@ pub fn carried(engine: &Engine, shelf: &dyn Shelf) -> usize {
 /// # Errors
 /// Fails if the ID is invalid or unknown.
 pub fn payment(engine: &Engine, shelf: &dyn Shelf, id: &str) -> Result<Payment, Refusal> {
-    find(engine, shelf, parse_id(id)?).map(|view| history_row(engine, &view))
+    covered_payment(engine, shelf, id).map(|it| it.payment)
+}
+
+pub(crate) fn covered_payment(
+    engine: &Engine,
+    shelf: &dyn Shelf,
+    id: &str,
+) -> Result<CoveredPayment, Refusal> {
+    find(engine, shelf, parse_id(id)?).map(|view| covered_row(engine, shelf, &view))
 }
 
 /// Decodes a payment request for the payer, including whether it is already paid
@@ -391,6 +406,16 @@ fn find(engine: &Engine, shelf: &dyn Shelf, id: Hash) -> Result<PaymentView, Ref
     let missing =
         || Refusal::missing(format!("payment {id} was not found on this device: see its history"));
     engine.payment(&id, shelf).map(|it| merge_parts(engine, shelf, it)).ok_or_else(missing)
+}
+
+fn covered_row(engine: &Engine, shelf: &dyn Shelf, view: &PaymentView) -> CoveredPayment {
+    let ((mut cover, refusal), mut row) =
+        (cover::of_payment(engine, view), history_row(engine, view));
+    cover.shortfall_minor = shortfall_minor(engine, shelf, view);
+    if let Some(refusal) = refusal.filter(|_| row.state != "settled") {
+        row.reason = Some(format!("the bank refused the claim: {refusal}"));
+    }
+    CoveredPayment::new(row, cover)
 }
 
 /// Converts a payment to its API representation.

@@ -10,10 +10,11 @@ use axum::Json;
 use axum::extract::rejection::QueryRejection;
 use axum::extract::{Path, Query, State};
 use axum::http::StatusCode;
-use hundi_api::Typed;
 use hundi_api::codes::{Code, ScanProgress};
-use hundi_api::wallet::{History, NewPaymentRequest, Paid, Pay, Request};
-use hundi_engine::ask;
+use hundi_api::cover::CoveredHistory;
+use hundi_api::wallet::{NewPaymentRequest, Paid, Pay, Request};
+use hundi_api::{Done, Typed};
+use hundi_engine::{Control, ask};
 use hundi_ledger::request::PaymentRequest;
 use hundi_service::routes::{DeviceView, Driver, DriverRoute, QueryHandler};
 use hundi_service::wallet::{self, Order};
@@ -58,6 +59,13 @@ impl Driver for Routes<Arc<ApiState>> {
         )
     }
 
+    fn control<B: Typed>(self, path: &str, what: &str, order: QueryHandler<B, Control>) -> Self {
+        self.post(path, what, async move |State(app): App, Body(body): Body<B>| {
+            app.daemon.control(run_query(&app.daemon, Vec::new(), order, body).await?).await?;
+            Ok::<_, ApiError>(Json(Done {}))
+        })
+    }
+
     fn own(self, path: &str, what: &str, which: DriverRoute) -> Self {
         match which {
             DriverRoute::History => self.get(path, what, history),
@@ -87,14 +95,14 @@ async fn run_query<B: Send + 'static, A: Send + 'static>(
 async fn history(
     State(app): App,
     window: Result<Query<Pagination>, QueryRejection>,
-) -> Result<Json<History>, ApiError> {
+) -> Result<Json<CoveredHistory>, ApiError> {
     let wrong = |asked: QueryRejection| ApiError::new(asked.status(), asked.body_text());
     let Query(window) = window.map_err(wrong)?;
-    let all = app.daemon.ask(|engine, shelf| wallet::history(engine, shelf)).await?;
-    let part = window.of(all.payments, |row| &row.id);
-    let (payments, next) =
+    let mut all = app.daemon.ask(|engine, shelf| wallet::covered_history(engine, shelf)).await?;
+    let part = window.of(all.payments, |row| &row.payment.id);
+    (all.payments, all.next) =
         part.map_err(|gone| ApiError::new(StatusCode::NOT_FOUND, gone.to_string()))?;
-    Ok(Json(History { payments, next }))
+    Ok(Json(all))
 }
 
 async fn request(

@@ -43,16 +43,16 @@ struct AccountResponse {
     late_due_minor: Option<u64>,
 }
 
-pub(super) fn account(home: &Home, bank: Option<&str>) -> Result<Report, Failure> {
-    let unknown =
-        || Failure::usage(anyhow!("name your bank, as in `hundi account pay.example.org`"));
-    let origin = match bank {
-        Some(bank) => parse_bank_origin(bank)?,
-        None => Membership::origin(home)?.ok_or_else(unknown)?,
-    };
+/// Sends a signed query to the device's bank. Returns the response and the bank's Unix time.
+pub(super) fn ask<T: DeserializeOwned>(
+    home: &Home,
+    origin: &str,
+    route: &str,
+    about: Option<String>,
+) -> Result<(T, u64), Failure> {
     let (keys, network) = (device::keys(home)?, home.network()?.id());
-    let agent = agent(&origin);
-    let bank_info: Bank = parse_response(&origin, agent.get(format!("{origin}/v1/bank")).call())?;
+    let agent = agent(origin);
+    let bank_info: Bank = parse_response(origin, agent.get(format!("{origin}/v1/bank")).call())?;
     if bank_info.bank != keys.author.bank.0 {
         let name = sanitise(&bank_info.name, TEXT_MAX);
         let other = format!("{name} at {origin} is not the bank of this device");
@@ -60,18 +60,28 @@ pub(super) fn account(home: &Home, bank: Option<&str>) -> Result<Report, Failure
     }
     // Sign with the bank's time, because the local clock may be wrong.
     let at = bank_info.now_ms / 1_000;
-    let question = Enrolment::new(origin.clone()).sign_query(network, &keys, at, None);
-    let asked = agent.post(format!("{origin}/v1/account")).send_json(&question);
-    let response: AccountResponse = parse_response(&origin, asked)?;
+    let question = Enrolment::new(origin.to_owned()).sign_query(network, &keys, at, about);
+    let asked = agent.post(format!("{origin}{route}")).send_json(&question);
+    Ok((parse_response(origin, asked)?, at))
+}
+
+pub(super) fn account(home: &Home, bank: Option<&str>) -> Result<Report, Failure> {
+    let unknown =
+        || Failure::usage(anyhow!("name your bank, as in `hundi account pay.example.org`"));
+    let origin = match bank {
+        Some(bank) => parse_bank_origin(bank)?,
+        None => Membership::origin(home)?.ok_or_else(unknown)?,
+    };
+    let (response, at): (AccountResponse, _) = ask(home, &origin, "/v1/account", None)?;
     // Only a running daemon knows the payments that the bank has yet to hear of.
     let history = Client::find(home).ok().and_then(|it| it.get::<History>("/v1/history").ok());
     let unheard = signed_away(&history.unwrap_or_default(), at);
     let notes = [
         (
             response.late_owed_minor.unwrap_or(0).saturating_add(unheard),
-            "is owed for your late payments and cannot be spent",
+            "is owed for your offline payments and cannot be spent",
         ),
-        (response.late_due_minor.unwrap_or(0), "is owed to you for late payments"),
+        (response.late_due_minor.unwrap_or(0), "is owed to you for offline sales"),
         (response.interbank_pending_minor.unwrap_or(0), PENDING),
     ];
     Ok(Report::answered(render(&response.account, &notes, at)?, &response))

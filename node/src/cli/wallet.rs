@@ -2,6 +2,7 @@
 
 use super::limit::describe_expiry;
 use hundi_api::Done;
+use hundi_api::cover::{CoveredHistory, CoveredPayment};
 use hundi_api::mesh::{DeviceTime, Status};
 use hundi_api::wallet::{
     self, Balance, History, Link, NewPaymentRequest, Paid, Pay, Payment, Refund, Request, Signed,
@@ -227,12 +228,13 @@ fn received_contested(history: &History) -> u64 {
 }
 
 pub(super) fn history(client: &Client) -> Result<Report, Failure> {
-    let history: History = client.get("/v1/history")?;
+    let history: CoveredHistory = client.get("/v1/history")?;
     let mut shown = String::new();
     let now = daemon_time(client);
     let own = client.get::<Status>("/v1/status")?.author.unwrap_or_default();
     // Hide the entries that the device signs automatically to renew its offline limit.
-    for row in history.payments.iter().filter(|row| row.asked_minor != Some(0)) {
+    for covered in history.payments.iter().filter(|it| it.payment.asked_minor != Some(0)) {
+        let row = &covered.payment;
         let currency = money::parse_currency(&row.currency).map_err(Failure::usage)?;
         let direction = if row.direction == "in" { "from" } else { "to" };
         let about = match &row.counterparty {
@@ -241,19 +243,43 @@ pub(super) fn history(client: &Client) -> Result<Report, Failure> {
             None => "limit request".to_owned(),
         };
         let (state, note) = describe_state(row, &own);
+        let notes =
+            note.map(str::to_owned).into_iter().chain(describe_cover(covered, currency, now));
         shown.push_str(&format!(
             "{:>14} {currency}  {state:<10}{} {about}\n  {}\n  {} ago{}\n",
             money::show_number(row.asked_minor.unwrap_or(row.amount_minor), currency),
-            if row.unsure { " (unsure)" } else { "" },
+            if row.unsure && !covered.cover.guaranteed { " (unsure)" } else { "" },
             row.id,
             duration::in_words(now.saturating_sub(row.time)),
-            note.map(|why| format!("\n  {why}")).unwrap_or_default(),
+            String::from_iter(notes.map(|why| format!("\n  {why}"))),
         ));
     }
     if shown.is_empty() {
         shown.push_str("no payments yet\n");
     }
     Ok(Report::answered(shown, &history))
+}
+
+/// Says whether the bank guarantees a sale, and what is missing from a payment in parts.
+fn describe_cover(covered: &CoveredPayment, currency: Currency, now: u64) -> Vec<String> {
+    let CoveredPayment { payment, cover, .. } = covered;
+    let is_sale = payment.direction == "in" && payment.kind == "payment";
+    let left = cover.present_by.and_then(|until| until.checked_sub(now));
+    let guarantee = match (payment.state.as_str(), left) {
+        ("settled", _) => (cover.claim_status.as_deref() == Some("paid"))
+            .then(|| "paid by your bank's guarantee".to_owned()),
+        ("received" | "contested" | "rejected", Some(left)) => Some(format!(
+            "guaranteed by your bank, if this device reaches it within {}",
+            duration::in_words(left)
+        )),
+        ("received", None) if is_sale => Some("not guaranteed until the bank has paid".to_owned()),
+        _ => None,
+    };
+    let shortfall = cover.shortfall_minor.map(|minor| {
+        let whole = money::show(payment.amount_minor.saturating_add(minor), currency);
+        format!("{} of {whole} was not paid", money::show(minor, currency))
+    });
+    guarantee.into_iter().chain(shortfall).collect()
 }
 
 /// Returns the state to show for a payment of the device `own`, and any explanation.

@@ -60,6 +60,17 @@ impl Engine {
                 deferred.into_iter().for_each(|key| self.outbox.add(step, key));
             }
             Control::BankCursor { cursor } => self.outbox.set_cursor(step, cursor),
+            Control::Cover { record, answers } => {
+                self.with_wallet(step, |it, step, replica| {
+                    it.set_cover(step, replica, record, &answers)
+                });
+            }
+            Control::CoverAnnounced { number } => {
+                self.with_wallet(step, |wallet, _, _| wallet.announce_cover(number));
+            }
+            Control::GuaranteedOnly { is_on } => {
+                self.with_wallet(step, |wallet, step, _| wallet.set_guaranteed_only(step, is_on));
+            }
             Control::SuspendedBanks { banks } => {
                 if let Some(wallet) = &mut self.wallet {
                     wallet.set_suspended(step, banks.into_iter().collect());

@@ -52,6 +52,10 @@ impl Engine {
         self.wallet.as_ref().map(Wallet::author)
     }
 
+    pub(crate) fn wallet(&self) -> Option<&Wallet> {
+        self.wallet.as_ref()
+    }
+
     pub(super) fn network(&self) -> NetworkId {
         self.replica().network()
     }

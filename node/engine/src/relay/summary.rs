@@ -62,7 +62,9 @@ pub(crate) fn marker_matches(replica: &Replica, bytes: &[u8]) -> bool {
 pub(crate) fn is_summary(key: &[u8]) -> bool {
     // A summary's key also matches `DISPOSABLE_PREFIX` if its bank number starts with the byte `~`.
     // The length tells them apart: only a summary's key parses as an author id.
-    let is_other = key.starts_with(DISPOSABLE_PREFIX) || key.starts_with(NEIGHBOUR_PREFIX);
+    let is_other = key.starts_with(DISPOSABLE_PREFIX)
+        || key.starts_with(NEIGHBOUR_PREFIX)
+        || crate::wallet::is_wallet_key(key);
     key.starts_with(PREFIX) && (!is_other || author_of(key).is_some())
 }
 

@@ -1,10 +1,12 @@
 //! Loading of the wallet from persisted state.
 
+use super::cover::COVER_KEY;
 use super::lookup::holds;
 use super::names::NAME_PREFIX;
 use super::parts::PART_PREFIX;
 use super::record::{LOG_KEY, OpenRequest, Record, is_request_key, is_state_key};
-use super::{Keys, PendingPayment, SUSPENDED_KEY, Wallet};
+use super::suspension::SUSPENDED_KEY;
+use super::{Keys, PendingPayment, Wallet};
 use crate::error::LoadError;
 use crate::step::StoreOverlay;
 use alloc::collections::BTreeSet;
@@ -38,6 +40,8 @@ impl Wallet {
                     wallet.index_part(Hash(id), read(&key, &bytes)?);
                 } else if key.starts_with(NAME_PREFIX) {
                     wallet.names.load(&network, key, &bytes)?;
+                } else if let Some(suffix) = key.strip_prefix(COVER_KEY) {
+                    wallet.coverage.load(suffix, &bytes).ok_or(LoadError::State(key))?;
                 } else if key == SUSPENDED_KEY {
                     wallet.suspended = read(&key, &bytes)?;
                 } else {

@@ -190,7 +190,11 @@ impl Wallet {
         let spends =
             |record: &Record| !record.signed.header.amount.is_zero() && !record.is_recall();
         let refunds = |record: &Record| matches!(record.purpose, Purpose::Refund { .. });
-        let received = |record: &Record, state| !record.outgoing && record.state == state;
+        let received = |record: &Record, state| {
+            let known =
+                if self.is_paid_by_cover(record) { PaymentState::Settled } else { record.state };
+            !record.outgoing && known == state
+        };
         Balance {
             currency: self.currency(replica, shelf),
             grant: grants.last().copied(),
@@ -260,14 +264,18 @@ fn view(wallet: &Wallet, replica: &Replica, shelf: &dyn Shelf, record: &Record) 
     let name = party.and_then(|party| wallet.name(replica, shelf, &party));
     let (together, sale) = (wallet.related_parts(record), wallet.parts.get(&record.id));
     let is_part = sale.is_some() || together.len() > 1;
+    let (state, sureness) = match wallet.is_paid_by_cover(record) {
+        true => (PaymentState::Settled, PaymentAssurance::Settled),
+        false => (record.state, assurance(replica, record)),
+    };
     PaymentView {
         parts: together.iter().filter(|_| is_part).map(|part| part.id).collect(),
         lacks_part: !record.ended && sale.is_some_and(|sale| wallet.lacks_part(sale)),
         id: record.id,
         outgoing: record.outgoing,
         purpose: record.purpose.clone(),
-        state: record.state,
-        sureness: assurance(replica, record),
+        state,
+        sureness,
         party,
         name,
         sum: record.sum,

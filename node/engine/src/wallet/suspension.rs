@@ -26,21 +26,25 @@ impl Wallet {
         self.suspended = banks;
     }
 
-    /// Returns whether a suspension overrides `judgement`, which it does only before the goods can be
-    /// gone: in an open sale, or for a live offer to a reusable code, and only as the first answer.
+    /// Returns whether a suspension overrides `judgement`.
     pub(super) fn declines(
         &self,
         arrived: &PendingPayment,
         judgement: Judgement,
         now: u32,
     ) -> bool {
-        let Plaintext::Payment(body) = &arrived.plaintext else { return false };
-        let request = self.requests.get(&body.request);
         self.suspended.contains(&arrived.entry.header().author.bank)
-            && request
-                .is_some_and(|it| now <= it.expires && (!it.standing || arrived.link.is_some()))
+            && self.is_open_sale(arrived, now)
             && self.records.get(&arrived.entry.id()).is_none_or(|it| it.not_now.is_none())
             && !matches!(judgement, Judgement::Refuse(_) | Judgement::NotNow(DeferReason::Decided))
+    }
+
+    /// Returns whether a payment can still be declined, because the goods cannot be gone: it is for
+    /// an open sale, or is a live offer to a reusable code.
+    pub(super) fn is_open_sale(&self, arrived: &PendingPayment, now: u32) -> bool {
+        let Plaintext::Payment(body) = &arrived.plaintext else { return false };
+        let request = self.requests.get(&body.request);
+        request.is_some_and(|it| now <= it.expires && (!it.standing || arrived.link.is_some()))
     }
 
     /// Returns whether to decline a payment that a suspended bank has already settled, as it does

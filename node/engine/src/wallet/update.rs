@@ -73,6 +73,7 @@ impl Wallet {
             self.record_changed(step, replica, record);
         }
         changed.iter().for_each(|id| self.accept_settled(step, replica, id));
+        self.update_guarantees(step, replica, subject);
         if let Subject::Author(author) = subject {
             self.detect_lost(replica, step, &author);
         }

@@ -83,7 +83,10 @@ impl Wallet {
         if let Some(sale) = self.parts.get(id).copied() {
             return self.validate_sale(step, replica, &sale, reply.map(|link| (*id, link)));
         }
-        if let Some(judgement) = self.evaluate(step, replica, id) {
+        if let Some(mut judgement) = self.evaluate(step, replica, id) {
+            if !self.cover_sale(step, replica, &[(*id, judgement)]) {
+                judgement = Judgement::Refuse(PayeeVerdict::RefusedDeclined);
+            }
             self.apply_judgement(step, replica, id, judgement, reply);
         }
     }
@@ -130,11 +133,17 @@ impl Wallet {
             refusal = refusal.or(has_timed_out.then_some(PayeeVerdict::RefusedMismatch));
         }
         let spoilt = parts.iter().any(has_failed).then_some(PayeeVerdict::RefusedMismatch);
+        if waits.is_none() && parts.iter().any(|part| exceeds_cap(step, replica, part, sale)) {
+            refusal = refusal.or(Some(PayeeVerdict::RefusedLimit));
+        }
         // Refuse the whole payment if any part has failed, unless no part still awaits validation.
         // In that case the bank processed them while this device was offline, and the settled parts
         // are kept.
         if let Some(verdict) = refusal.or(spoilt).filter(|_| !judged.is_empty()) {
             return self.refuse_sale(step, replica, sale, verdict);
+        }
+        if waits.is_none() && !self.cover_sale(step, replica, &judged) {
+            return self.refuse_sale(step, replica, sale, PayeeVerdict::RefusedDeclined);
         }
         for (id, judgement) in judged {
             let judgement = match (judgement, waits) {
@@ -341,6 +350,14 @@ impl Wallet {
     pub(crate) fn due_ms(&self) -> Option<u64> {
         (!self.waiting.is_empty()).then(|| self.validated_ms.saturating_add(JUDGE_AGAIN_MS))
     }
+}
+
+/// Returns whether all parts together exceed the cap of one part's grant. A cap that equals its
+/// grant's limit sets no maximum.
+fn exceeds_cap(shelf: &dyn Shelf, replica: &Replica, part: &Record, sale: &Sale) -> bool {
+    let grant =
+        replica.author(&sale.payer, shelf).and_then(|it| it.grant(part.signed.header.serial));
+    part.is_waiting() && grant.is_some_and(|it| it.cap < it.limit && it.cap < sale.whole)
 }
 
 /// Builds the contents of a receipt that refuses a payment. It records which versions of the bank's
