@@ -8,7 +8,7 @@ import { money, say, sentence } from "/desk/words.js";
 
 /**
  * @typedef {{ tier_max_minor: number[], voucher_min_minor: number, voucher_max_minor: number, second_person_above_minor: number,
- *   teller_alone_up_to_minor: number }} Limits
+ *   teller_alone_up_to_minor: number, offline_payment_max_minor: number | null, offline_limit_max_minor: number | null, merchant_cover_minor: number }} Limits
  * @typedef {Limits & { id: string }} Row
  */
 
@@ -36,14 +36,19 @@ export function CurrencyLimits() {
   /** @type {(name: string, of: (row: Row) => number) => object} */
   const amount = (name, of) => ({ name, kind: "sum limit", show: (/** @type {Row} */ it) => money(of(it), it.id) });
   const range = (/** @type {Row} */ it) => say("limits-range", { min: money(it.voucher_min_minor, it.id), max: money(it.voucher_max_minor, it.id) });
+  const rows = Object.entries(limits.currencies).map(([id, it]) => ({ ...it, id }));
+  /** @type {(name: string, of: (row: Row) => number | null) => object[]} */
+  const ifSet = (name, of) => (rows.some(of) ? [{ name: say(name), kind: "sum limit", show: (/** @type {Row} */ it) => (of(it) ? money(of(it), it.id) : "") }] : []);
   const columns = [
     { name: say("field-currency"), kind: "main", show: (/** @type {Row} */ it) => it.id },
     ...[0, 1, 2].map((tier) => amount(say("limits-tier", { tier }), (it) => it.tier_max_minor[tier])),
+    ...ifSet("limits-offline-payment", (it) => it.offline_payment_max_minor),
+    ...ifSet("limits-offline", (it) => it.offline_limit_max_minor),
+    ...ifSet("limits-cover", (it) => it.merchant_cover_minor),
     { name: say("limits-vouchers"), kind: "wide limit", show: range },
     amount(say("limits-approval"), (it) => it.second_person_above_minor),
     amount(say("limits-teller"), (it) => it.teller_alone_up_to_minor),
   ];
-  const rows = Object.entries(limits.currencies).map(([id, it]) => ({ ...it, id }));
   return html`<h2>${say("currency-limits")}</h2><p class="soft">${say("about-currency-limits")}</p>
     ${limits.warning && html`<p class="note">${sentence(limits.warning)}</p>`}
     <${Table} label=${say("currency-limits")} rows=${rows} columns=${columns} plain />`;

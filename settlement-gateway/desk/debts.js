@@ -1,13 +1,14 @@
-// Late offline payments: the staff's queue, and the buttons that decide held ones.
+// Unpaid sales: the staff's queue, and the buttons that decide them.
 
 import { html } from "/page/vendor/preact.js";
 import { at, to } from "/desk/address.js";
 import { useData } from "/desk/data.js";
 import { Choose, Filter } from "/desk/filter.js";
-import { Do, Moment, given, short } from "/desk/parts.js";
+import { Do, given, short } from "/desk/parts.js";
 import { refine } from "/desk/route.js";
 import { Parts, Table } from "/desk/table.js";
-import { money, say } from "/desk/words.js";
+import { now } from "/desk/when.js";
+import { money, say, sayMany } from "/desk/words.js";
 
 /** @import { Place } from "/desk/rails/state.js" */
 
@@ -22,7 +23,10 @@ import { money, say } from "/desk/words.js";
  * @property {string | null} payee_name
  * @property {string} currency
  * @property {number} owed_minor
- * @property {number} signed_at
+ * @property {number} set_aside_minor
+ * @property {string | null} paid_by
+ * @property {string | null} case
+ * @property {number} created_at
  */
 
 const REFRESH_MS = 20_000;
@@ -34,20 +38,37 @@ const STATUSES = ["held", "collecting", "rejected"];
 const parties = (it) => say(it.refund_of ? "debt-refund-parties" : "debt-parties", { payer: it.name ?? short(it.account), payee: it.payee_name ?? say("the-payee") });
 
 /** @param {Debt} it */
-export const debtState = (it) => say(`debt-${it.hold_reason ?? it.status}`);
+export const debtState = (it) => [
+  it.paid_by && say(`debt-paid-${it.paid_by}`),
+  say(`debt-${it.hold_reason ?? it.status}`),
+  it.set_aside_minor > 0 && say("debt-set-aside", { sum: money(it.set_aside_minor, it.currency) }),
+].filter(Boolean).join(". ");
+
+/** What the payee or the bank has yet to get. @param {Debt} it */
+export const unpaid = (it) => money(it.owed_minor + it.set_aside_minor, it.currency);
+
+/** @param {Debt} it */
+function age(it) {
+  const days = Math.floor((now() - it.created_at) / 86_400);
+  return days > 0 ? sayMany("days", days) : say("debt-today");
+}
 
 /** @param {string} verb @param {Debt[]} debts */
 const form = (verb, debts) => to(["do", `debts-${verb}`], { entries: debts.map((it) => it.id).join(";") });
 
 /** @param {{ of: Debt }} props */
-export const DecideDebt = ({ of }) => of.status === "held" && html`<p class="buttons">
-  <${Do} main href=${form("charge", [of])}>${say("do-debts-charge")}</${Do}><${Do} href=${form("deny", [of])}>${say("do-debts-deny")}</${Do}></p>`;
+export function DecideDebt({ of }) {
+  const isHeld = of.status === "held";
+  const verbs = Object.entries({ charge: isHeld, pay: !of.paid_by, deny: isHeld && !of.paid_by, "write-off": true }).filter(([, applies]) => applies);
+  return html`<p class="buttons">${verbs.map(([verb]) => html`<${Do} main=${verb === "charge"} href=${form(verb, [of])}>${say(`do-debts-${verb}`)}</${Do}>`)}
+    ${of.case && html`<${Do} href=${to(["reviews", of.case])}>${say("the-review")}</${Do}>`}</p>`;
+}
 
 /** @param {{ id: string }} props */
 function DebtLine({ id }) {
   /** @type {Debt | undefined} */
   const it = useData(at(["debts", id])).data;
-  return html`<div><a href=${to(["payments", id])}>${it ? `${money(it.owed_minor, it.currency)}, ${parties(it)}` : short(id)}</a> ${it && html`<span class="soft">${debtState(it)}</span>`}</div>`;
+  return html`<div><a href=${to(["payments", id])}>${it ? `${unpaid(it)}, ${parties(it)}` : short(id)}</a> ${it && html`<span class="soft">${debtState(it)}</span>`}</div>`;
 }
 
 /** Describes the payments that a change request decides. @param {{ ids: string | string[] }} props */
@@ -61,8 +82,8 @@ export function DebtList({ place }) {
   /** @type {{ name: string, kind?: string, show: (it: Debt) => unknown }[]} */
   const columns = [
     { name: say("payment"), kind: "main", show: parties },
-    { name: say("debt-unpaid"), kind: "sum", show: (it) => money(it.owed_minor, it.currency) },
-    { name: say("signed"), show: (it) => html`<${Moment} at=${it.signed_at} />` },
+    { name: say("debt-unpaid"), kind: "sum", show: unpaid },
+    { name: say("debt-age"), show: age },
     { name: say("state"), kind: "wide", show: debtState },
   ];
   /** @param {{ debts: Debt[], next?: string }} page */

@@ -19,7 +19,7 @@ export const FORMS = {
   vouchers: ["count", "each_minor", "last_day"], "vouchers-cancel": [], "vouchers-stop": [], "holds-void": [],
   "external-resolve": ["outcome"], "rails-on": [], "rails-off": [], "rates-refresh": [], "rates-accept": [], "plugins-on": [], "plugins-off": [],
   "rail-booking": ["rail", "currency", "type", ...MOVES, "charge_minor", "account", "provider_reference", "value_date"], "external-step": ["type", ...MOVES, "value_date"], "difference-close": [],
-  "debts-charge": [], "debts-deny": [],
+  "debts-charge": [], "debts-deny": [], "debts-pay": [], "debts-write-off": [], "cases-robbed": [], "cases-unblock": [], covers: ["ceiling_minor", "per_payer_minor"],
   "member-suspend": [], "member-resume": [], "settlement-confirm": [...MOVES, "statement_line"],
   "keys-end": [], "webhooks-replay": [], "webhooks-remove": [],
   grants: ["limit_minor", "cap_minor", "guarantee_minor", "expires_s", "claim_s", "credit", "bearer"], limits: ["limit_minor", "show_name"], "devices-label": ["label"], freezes: ["reason"],

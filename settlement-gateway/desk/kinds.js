@@ -25,7 +25,7 @@ export function request(kind, parts) {
   if (kind === "external-step") return { path: at(["external-payments", parts.external, "steps"]), body: { ...parts, external: undefined } };
   if (kind === "settlement-confirm") return { path: at(["interbank-settlements", parts.settlement, "confirm"]), body: { ...parts, settlement: undefined } };
   if (kind.startsWith("member-")) return { path: at(["rails", `bank-${parts.member}`, kind === "member-suspend" ? "off" : "on"]), body: {} };
-  if (kind.startsWith("debts-")) return { path: at(kind.split("-")), body: { entries: parts.entries?.split(";") ?? [] } };
+  if (kind.startsWith("debts-")) return { path: at(["debts", kind.replace("debts-", "")]), body: { entries: parts.entries?.split(";") ?? [] } };
   if (kind === "rail-booking") return { path: at(["rail-bookings"]), body: parts };
   if (kind === "difference-close") return { path: at(["rail-cases", parts.rail_case, "close"]), body: {} };
   if (kind === "restore-tasks-close") return { path: at(["restore-tasks", parts.task, "close"]), body: {} };

@@ -21,8 +21,15 @@ let behind = 0;
 /** What ends claims. After a stop it catches up slowly: payees get their time. */
 export const bankTime = () => Date.now() / 1000 - behind;
 
-/** Whether a review can be closed: nobody may claim any more. */
-export const isDue = (review) => !review.closed && review.claim_until && review.claim_until < bankTime();
+/** Whether a review can be closed: the payer's money covers it, or nobody may claim any more. */
+export const isDue = (review) => !review.closed && (review.is_covered || (review.claim_until && review.claim_until < bankTime()));
+
+/** The double-spend cases, each with whether the payer's money covers it. */
+export function useCases(every) {
+  const [asked, covered] = [useData(at(["cases"]), every), useData(at(["covered-cases"]), every).data?.cases];
+  const mark = (review) => ({ ...review, is_covered: covered?.some((it) => it.author === review.author) });
+  return { ...asked, data: asked.data && { cases: asked.data.cases.map(mark) } };
+}
 
 /** For how many whole days a deed has waited. */
 export const daysOld = ({ state, at }) => (state === "waits" ? Math.floor((now() - at) / OLD_S) : 0);
@@ -40,7 +47,7 @@ export function useTasks(me) {
   const holders = useData(at(["holders"]), EVERY_MS);
   const guests = useData(at(["invitations"]), EVERY_MS);
   const limits = useData(at(["limits"], { limit: MOST }), EVERY_MS);
-  const reviews = useData(at(["cases"]), EVERY_MS);
+  const reviews = useCases(EVERY_MS);
   const looked = useData(at(["reviews"]), EVERY_MS).data?.reviews;
   const debts = useData(at(["debts"], { status: "held", limit: MOST }), EVERY_MS).data?.debts;
   const closed = useData(at(["closed-accounts"]), EVERY_MS).data?.accounts;

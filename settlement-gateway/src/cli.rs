@@ -6,6 +6,7 @@ mod books;
 mod cases;
 mod clearings;
 mod clock;
+mod covers;
 mod debts;
 mod events;
 mod grants;
@@ -69,7 +70,10 @@ pub(crate) const GROUPS: &Groups = &[
     ("Customers", &["account", "invite", "invitations", "confirm", "village", "import"]),
     ("Money", &["payment", "operate", "voucher", "hold", "risk", "books", "close-day", "audit"]),
     ("External payments", &["rail", "external", "rates", "plugin"]),
-    ("Offline payments", &["limit", "grant", "freeze", "case", "clearing", "submit", "records"]),
+    (
+        "Offline payments",
+        &["limit", "grant", "cover", "freeze", "case", "debts", "clearing", "submit", "records"],
+    ),
     ("Access and integrations", &["staff", "api-key", "webhook", "events"]),
     (
         "Maintenance and recovery",
@@ -202,8 +206,10 @@ enum Command {
     /// Review double-spending cases.
     #[command(subcommand)]
     Case(cases::CaseCommand),
-    /// List unpaid late offline payments, and decide the held ones.
+    /// List unpaid offline sales, and pay, charge, deny or write them off.
     Debts(debts::DebtsCommand),
+    /// Set a shop's cover for offline sales, or show the bank's worst case.
+    Cover(covers::CoverArgs),
     /// Clear and settle with other banks and shards.
     #[command(subcommand)]
     Clearing(clearings::ClearingCommand),
@@ -369,6 +375,7 @@ fn with_client(client: &Client, command: Command) -> Result<Report, Failure> {
         }
         Command::Payment { id } => payment::show(client, &id),
         Command::Case(command) => cases::execute(client, command),
+        Command::Cover(args) => covers::execute(client, &args),
         Command::Debts(command) => debts::execute(client, command),
         Command::Clearing(command) => clearings::execute(client, command),
         Command::Records { file } => books::records(client, &file),

@@ -14,6 +14,7 @@ pub mod change_requests;
 pub mod clearings;
 pub mod clock;
 pub mod complaints;
+pub mod covers;
 pub mod crashes;
 pub mod customer_details;
 pub mod days;

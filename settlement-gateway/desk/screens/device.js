@@ -2,6 +2,7 @@
 
 import { html } from "/page/vendor/preact.js";
 import { at, to } from "/desk/address.js";
+import { DeviceCover } from "/desk/covers.js";
 import { useData } from "/desk/data.js";
 import { DeviceDeeds, allowed } from "/desk/devices.js";
 import { Integrity } from "/desk/integrity.js";
@@ -42,6 +43,7 @@ function Known({ device, owner }) {
     <${DeviceDeeds} author=${author} owner=${owner} device=${device} />
     ${device.proven && html`<p class="note"><a href=${to(["reviews", author])}>${say("the-review")}</a></p>`}
     ${device.crowded_until && html`<p class="note">${say("crowded")} <${Moment} at=${device.crowded_until} /></p>`}
+    <${DeviceCover} device=${device} />
     <h2>${say("set-aside")}</h2><p class="soft">${say("set-aside-why")}</p>
     ${!device.frozen && html`<p class="buttons"><${Offer} kind="grants" account=${device.account} author=${author} /></p>`}
     <${Table} label=${say("set-aside")} rows=${grants} columns=${columns} empty=${say("nothing-set-aside")} />`;

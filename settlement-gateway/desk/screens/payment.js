@@ -3,7 +3,7 @@
 import { html } from "/page/vendor/preact.js";
 import { at, to } from "/desk/address.js";
 import { useData } from "/desk/data.js";
-import { DecideDebt, debtState } from "/desk/debts.js";
+import { DecideDebt, debtState, unpaid } from "/desk/debts.js";
 import { Customer, useOwner } from "/desk/owner.js";
 import { Do, Exact, Facts, Moment, Title, given } from "/desk/parts.js";
 import { OnPhones } from "/desk/phones.js";
@@ -64,19 +64,21 @@ function Signed({ place }) {
   const payer = useOwner({ account: device?.account }).data;
   const payee = useOwner({ author: entry?.payee });
   const isContested = entry?.standing === "contested";
+  const debts = useData(device ? at(["debts"], { account: device.account }) : null, EVERY_MS).data?.debts;
   const debt = useData(isContested ? at(["debts", id]) : null, EVERY_MS);
+  const payout = debts?.find((it) => it.id === id && it.paid_by);
   // Whoever is answered at once is answered right.
   const isKnown = payer && (!entry.payee || payee.data || payee.isStranger) && (!isContested || debt.data || debt.problem);
   const sum = entry && device && money(entry.sum_minor, device.currency);
   return html`<${Title} text=${sum ? say("payment-of", { sum }) : say("payment")} />
-    ${given(asked, () => given(sender, () => isKnown && html`<${Answer} entry=${entry} debt=${isContested && debt.data} device=${device} payer=${payer} payee=${payee.data} caller=${place.query.caller} />`))}`;
+    ${given(asked, () => given(sender, () => isKnown && html`<${Answer} entry=${entry} debt=${isContested && debt.data} payout=${payout} device=${device} payer=${payer} payee=${payee.data} caller=${place.query.caller} />`))}`;
 }
 
-function Answer({ entry, debt, device, payer, payee, caller }) {
+function Answer({ entry, debt, payout, device, payer, payee, caller }) {
   const standing = debt ? (debt.hold_reason ? "owed_held" : "owed") : entry.standing;
   const until = device.grants.find(({ serial }) => serial === entry.serial)?.claim_until;
   const names = { payer: payer?.name ?? say("the-payer"), payee: payee?.name ?? say("the-payee") };
-  const parts = { ...names, unpaid: debt && money(debt.owed_minor, debt.currency), why: debt && debtState(debt), day: until ? weekday(dateOf(until)) : say("end-of-claims"), last: until ? weekday(dateOf(until + RECEIPTS_S)) : say("end-of-claims") };
+  const parts = { ...names, unpaid: debt && unpaid(debt), why: debt && debtState(debt), day: until ? weekday(dateOf(until)) : say("end-of-claims"), last: until ? weekday(dateOf(until + RECEIPTS_S)) : say("end-of-claims") };
   const isAway = standing === "settled" && !payee;
   // The bank had paid before it heard that the payee's phone has refused it.
   const isOdd = entry.refused && standing === "settled";
@@ -91,7 +93,8 @@ function Answer({ entry, debt, device, payer, payee, caller }) {
     <div class="pair">${isPayee ? cards.reverse() : cards}</div>
     ${!debt && html`<${OnPhones} entry=${entry} />`}
     <section class="card"><h2>${say("comes-next")}</h2><p>${told("next", case_, parts)}</p>
-      ${debt && html`<${DecideDebt} of=${debt} />`}
+      ${payout && html`<p>${say("next-paid-out", { unpaid: unpaid(payout), why: debtState(payout) })}</p>`}
+      ${(debt || payout) && html`<${DecideDebt} of=${debt || payout} />`}
       ${isReviewed(standing) && html`<p><${Do} href=${to(["reviews", entry.author])}>${say("the-review")}</${Do}></p>`}
       ${isOdd && payer && payee && html`<p><${Do} href=${to(["do", "transfer"], { account: payee.account })}>${say("deed-transfer")}</${Do}></p>`}</section>
     <${Facts} of=${[

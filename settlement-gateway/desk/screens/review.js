@@ -2,6 +2,7 @@
 
 import { html, useState } from "/page/vendor/preact.js";
 import { at, to } from "/desk/address.js";
+import { CaseLiability, useLiability } from "/desk/covers.js";
 import { useData, useDraft } from "/desk/data.js";
 import { Case } from "/desk/evidence.js";
 import { request, understand } from "/desk/kinds.js";
@@ -16,12 +17,14 @@ import { say } from "/desk/words.js";
 export function Review({ place, me }) {
   const [, author = ""] = place.path;
   const asked = useData(at(["cases", author]));
-  const { name } = asked.data ?? {};
-  return html`<${Title} text=${name ? say("review-of", { name }) : say("the-review")}>${asked.data && html`<p><${Stage} of=${asked.data} /></p>`}</${Title}>
-    ${given(asked, (review) => html`<${Whole} review=${review} me=${me} />`)}`;
+  const liability = useLiability(author);
+  const review = asked.data && { ...asked.data, is_covered: liability?.is_covered };
+  const name = review?.name;
+  return html`<${Title} text=${name ? say("review-of", { name }) : say("the-review")}>${review && html`<p><${Stage} of=${review} /></p>`}</${Title}>
+    ${given(asked, () => html`<${Whole} review=${review} liability=${liability} me=${me} />`)}`;
 }
 
-function Whole({ review, me }) {
+function Whole({ review, liability, me }) {
   const { author, tell } = review;
   const draft = useDraft(`review.${author}`, { denied: [], why: "" });
   const [typed, type] = draft;
@@ -33,6 +36,7 @@ function Whole({ review, me }) {
   return html`<p>${say("customer")}: <${Customer} account=${review.account} author=${author} /></p>
     ${tell && html`<div class="pair">${["customer", "payees"].map((whom) => html`<section class="card"><h2>${say(`tell-${whom}`)}</h2><p>${tell[whom]}</p></section>`)}</div>`}
     <${Case} review=${review} denied=${typed.denied} choose=${canClose && choose} />
+    <${CaseLiability} review=${review} of=${liability} />
     ${waiting && !deed && html`<p class="note">${say("close-waits")} <a href=${to(["deeds", waiting.id])}>${say("the-deed")}</a></p>`}
     ${!review.closed && !isDue(review) && html`<p class="note">${say("close-later")} ${review.claim_until && html`<${Moment} at=${review.claim_until} />`}</p><${BankTime} />`}
     ${deed && html`<${Result} deed=${deed} changed=${setDeed} />`}

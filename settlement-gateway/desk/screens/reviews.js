@@ -1,13 +1,12 @@
 // Reviews: of devices that promised the same money twice, and of payments.
 
 import { html } from "/page/vendor/preact.js";
-import { at, to } from "/desk/address.js";
-import { useData } from "/desk/data.js";
+import { to } from "/desk/address.js";
 import { DebtList } from "/desk/debts.js";
 import { Moment, Title, given, short } from "/desk/parts.js";
 import { ReviewList } from "/desk/risk.js";
 import { Table } from "/desk/table.js";
-import { bankTime, isDue } from "/desk/tasks.js";
+import { bankTime, isDue, useCases } from "/desk/tasks.js";
 import { now } from "/desk/when.js";
 import { say } from "/desk/words.js";
 
@@ -26,7 +25,7 @@ const BEHIND_S = 600;
 export const BankTime = () => now() - bankTime() > BEHIND_S && html`<p class="note">${say("bank-time")} <b><${Moment} at=${bankTime()} /></b>. ${say("bank-time-why")}</p>`;
 
 export function Reviews({ place }) {
-  const asked = useData(at(["cases"]), EVERY_MS);
+  const asked = useCases(EVERY_MS);
   // What can be closed comes first, what is closed last.
   const rank = (it) => (isDue(it) ? 0 : it.closed ? 2 : 1);
   const columns = [

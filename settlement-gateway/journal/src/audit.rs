@@ -4,6 +4,7 @@
 
 mod debts;
 mod holds;
+mod payouts;
 mod postings;
 mod seen;
 
@@ -66,7 +67,7 @@ pub enum Finding {
     /// A reserve was not funded with its grant's limit.
     #[error("event {0}: the reserve of grant {2} of {1} was not funded with its limit")]
     Unfunded(u64, AuthorId, Serial),
-    /// An event broke a rule of holds (money in escrow); the text describes the violation.
+    /// An event broke a rule of holds (money in escrow) or payouts; the text describes the violation.
     #[error("event {0}: {1}")]
     Hold(u64, &'static str),
 }
@@ -150,6 +151,7 @@ pub struct Auditor {
     refunds: BTreeMap<Hash, AuditedRefund>,
     holds: holds::Holds,
     debts: debts::Debts,
+    payouts: payouts::Payouts,
     findings: Vec<Finding>,
     /// Whether signatures are queued in `unverified` for the caller to verify.
     leaves: bool,
@@ -179,6 +181,7 @@ impl Auditor {
             refunds: BTreeMap::new(),
             holds: holds::Holds::default(),
             debts: debts::Debts::default(),
+            payouts: payouts::Payouts::default(),
             findings: Vec::new(),
             leaves: false,
             unverified: Vec::new(),
@@ -273,6 +276,7 @@ impl Auditor {
             self.check_transaction(number, transaction);
         }
         self.findings.extend(self.holds.check(event, &self.balances));
+        self.findings.extend(self.payouts.check(event).map(|what| Finding::Hold(number, what)));
         // The entry belongs to another shard, which checks any later events about it.
         if let Change::Paid { entry, .. } = &event.change
             && !self.is_in_shard(entry)

@@ -9,6 +9,7 @@ pub use crate::refusal::HandleError;
 use crate::books::Books;
 use crate::books::account::CustomerId;
 use crate::books::transaction::Transaction;
+use crate::cover::COVER_FORMAT;
 use crate::debt::{DEBTS_FORMAT, LATE_SECONDS};
 use crate::intake::prepare::ReceiptCache;
 use crate::limits::SHARED_SECRETS_MAX;
@@ -60,6 +61,8 @@ pub struct Bank {
     pub(crate) state: State,
     /// The sealing (encryption) keys of all enrolled devices, indexed to check uniqueness.
     sealing: BTreeSet<SealingKey>,
+    /// The customers that ever had a grant with a guarantee, or a payout from one.
+    pub(crate) guaranteed: BTreeSet<CustomerId>,
     /// The event history, from which evicted entries are reloaded.
     pub(crate) past: EventHistory,
     /// The signature verifier. Like the caches below, it saves work and never affects a result.
@@ -102,6 +105,11 @@ impl Bank {
         let (trust, taken) = (Arc::new(Trust::new(network.clone())), ReceiptCache::default());
         let certificates = state.certificates.clone();
         let sealing = state.authors.values().map(|author| author.sealing).collect();
+        let authors = state.authors.values();
+        let granted =
+            authors.filter(|it| it.grants.values().any(|it| !it.grant.guarantee.is_zero()));
+        let paid = state.customers.iter().filter(|(_, it)| !it.guaranteed.is_empty());
+        let guaranteed = granted.map(|it| it.customer).chain(paid.map(|(id, _)| *id)).collect();
         let (date, penalty) = (None, Penalty::default());
         let mut bank = Self {
             network,
@@ -111,6 +119,7 @@ impl Bank {
             restored_events: state.number,
             state,
             sealing,
+            guaranteed,
             past,
             verifier,
             shared,
@@ -157,6 +166,13 @@ impl Bank {
         match &event.change {
             Change::CertificateInstalled { record } => self.trust_certificate(record),
             Change::Enrolled { sealing, .. } => drop(self.sealing.insert(*sealing)),
+            Change::GrantIssued { grant, .. } if !grant.guarantee.is_zero() => {
+                self.guaranteed
+                    .extend(self.state.authors.get(&grant.author.key).map(|it| it.customer));
+            }
+            Change::PaidProvisionally { entry, .. } => {
+                self.guaranteed.insert(self.state.payer(entry)?.1);
+            }
             _ => {}
         }
         Ok(())
@@ -361,8 +377,12 @@ impl Bank {
                     DEBTS_FORMAT.. => BorshDeserialize::deserialize(&mut rest).ok()?,
                     _ => Default::default(),
                 };
+                let (covers, liability) = match format {
+                    COVER_FORMAT.. => BorshDeserialize::deserialize(&mut rest).ok()?,
+                    _ => Default::default(),
+                };
                 let (holds, state) = borsh::from_slice(rest).ok()?;
-                let mut state = State { holds, debts, gaps, ..state };
+                let mut state = State { holds, debts, gaps, covers, liability, ..state };
                 state.holds.format = format;
                 state
             }
@@ -406,6 +426,9 @@ fn encode_state(state: &State, bytes: &mut Vec<u8>) {
         bytes.extend(snapshot_prefix(state.holds.format).bytes());
         if state.has_debts_format() {
             drop(borsh::to_writer(&mut *bytes, &(&state.debts, &state.gaps)));
+        }
+        if state.has_cover_format() {
+            drop(borsh::to_writer(&mut *bytes, &(&state.covers, &state.liability)));
         }
         drop(borsh::to_writer(&mut *bytes, &state.holds));
     }

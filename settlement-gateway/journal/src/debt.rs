@@ -1,4 +1,5 @@
-//! Debts: signed offline payments that no reserve backs any longer (journal format 8).
+//! Debts: signed offline payments that no reserve backs. They are late (journal format 8), or their
+//! payer has spent twice (format 9).
 //!
 //! A debt's entry has the outcome `Contested`, which every wallet release follows to a final one.
 //! That final outcome also ends the debt. Until then, each change stores the whole [`Debt`] in a
@@ -54,7 +55,7 @@ pub struct Debt {
     pub held: Option<HoldReason>,
 }
 
-/// Why a debt is not collected until staff have decided it.
+/// Why a debt's payee gets nothing from its payer until staff have decided it.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, BorshSerialize, BorshDeserialize)]
 #[non_exhaustive]
 pub enum HoldReason {
@@ -70,6 +71,12 @@ pub enum HoldReason {
     UnknownPayee,
     /// The entry refunds a payment that is itself held.
     OriginalHeld,
+    /// The payment came in time, and takes part in the review of a double spend (format 9).
+    Review,
+    /// The payment is dated after a loss report, or staff found its payer robbed (format 9).
+    Stolen,
+    /// The payment was rejected, but its payee's cover has paid it (format 9).
+    Rejected,
 }
 
 /// The staff's decision on a held debt.
@@ -78,7 +85,7 @@ pub enum HoldReason {
 pub enum Decision {
     /// Collect the debt from the payer.
     Charge,
-    /// Reject the payment as late.
+    /// Reject the payment.
     Deny,
 }
 
@@ -110,11 +117,18 @@ impl HoldReason {
         match self {
             Self::Overdue => "overdue",
             Self::Blocked => "blocked",
-            Self::DoubleSpend => "double_spend",
+            Self::DoubleSpend | Self::Review => "double_spend",
             Self::Delegate => "delegate",
             Self::UnknownPayee => "unknown_payee",
             Self::OriginalHeld => "original_held",
+            Self::Stolen => "stolen",
+            Self::Rejected => "rejected",
         }
+    }
+
+    /// Whether the payer's money is set aside while the debt is held, from journal format 9.
+    pub fn is_double_spend(self) -> bool {
+        matches!(self, Self::DoubleSpend | Self::Review)
     }
 }
 

@@ -7,6 +7,7 @@ use crate::input::{Input, Keys};
 use crate::intake::prepare::Submission;
 use crate::output::Outputs;
 use crate::refusal::HandleError;
+use crate::renewal::RenewRequest;
 use crate::state::event::Event;
 use crate::work::Work;
 use alloc::vec::Vec;
@@ -103,7 +104,7 @@ impl Work<'_> {
             }
             Input::IssueGrant { author, terms } => self.issue_grant(author, terms)?,
             Input::Renew { author, standing, is_here, name } => {
-                self.renew(&author, &standing, is_here, name.as_ref());
+                self.renew(&RenewRequest { name, ..RenewRequest::new(author, standing, is_here) });
             }
             Input::Freeze { author, reason } => self.freeze_by_decision(author, reason)?,
             Input::Submit { items } => {

@@ -33,11 +33,28 @@ pub(crate) const DEBT: u16 = 0xff00;
 pub(crate) const DEBT_DECISION: u16 = 0xff01;
 /// The `kind` of the id of an entry up to which a log advances, despite a gap.
 pub(crate) const GAP_SKIPPED: u16 = 0xff02;
+/// The `kind` of a device's new [cover](crate::state::covers::CoverSigned).
+pub(crate) const COVER: u16 = 0xff03;
+/// The `kind` of a claim deadline that has passed, and the covered device.
+pub(crate) const COVER_EXPIRED: u16 = 0xff04;
+/// The `kind` of a [`Payout`](crate::payout::Payout).
+pub(crate) const PAYOUT: u16 = 0xff05;
+/// The `kind` of a [`Finding`](crate::state::liability::Finding).
+pub(crate) const FINDING: u16 = 0xff06;
+/// The `kind` of the id of a thief's entry, whose reimbursement the event posts or takes back.
+pub(crate) const REIMBURSEMENT: u16 = 0xff07;
+/// The `kind` of an entry's id, and of the amount of its payout that waits for it after a rebuild.
+pub(crate) const PAYOUT_PARKED: u16 = 0xff08;
 
 impl Fact {
     /// Whether the rules recorded this fact themselves. It is then neither exported nor projected.
     pub(crate) fn is_derived(&self) -> bool {
-        matches!(self.kind, DEBT | GAP_SKIPPED)
+        matches!(self.kind, DEBT | GAP_SKIPPED | COVER_EXPIRED | PAYOUT_PARKED)
+    }
+
+    /// Whether only the rules may record this fact.
+    pub(crate) fn is_reserved(&self) -> bool {
+        self.is_derived() || matches!(self.kind, COVER | PAYOUT | FINDING | REIMBURSEMENT)
     }
 
     /// Decodes the data, if the fact is of this kind.

@@ -28,6 +28,7 @@ use crate::intake::prepare::Submission;
 use crate::limits::ITEMS_PER_SUBMISSION_MAX;
 use crate::output::Outputs;
 use crate::past::Topic;
+use crate::payout::Payout;
 use crate::record::Record;
 use crate::state::event::{Change, Event};
 use crate::work::Work;
@@ -134,6 +135,7 @@ impl Bank {
             returns: Vec::new(),
             owed: BTreeSet::new(),
             decisions: replayed.iter().filter_map(Record::fact).filter_map(Decision::of).collect(),
+            payouts: replayed.iter().filter_map(|it| Some(Payout::of(&it.change)?.entry)).collect(),
             unsaid: Vec::new(),
             rest: Vec::new(),
             missing: BTreeSet::new(),
@@ -188,6 +190,8 @@ struct Rebuild<'r, 'w> {
     owed: BTreeSet<Hash>,
     /// The staff's decisions on debts, among the replayed events.
     decisions: BTreeMap<Hash, Decision>,
+    /// The entries that the bank paid for, among the replayed events.
+    payouts: BTreeSet<Hash>,
     /// Entries that no checkpoint covers, each with the latest arrival time that meets its
     /// deadline.
     unsaid: Vec<(u64, RecoveredEntry)>,
@@ -308,13 +312,12 @@ impl Rebuild<'_, '_> {
         replayed.iter().for_each(|record| self.replay(record));
         interbank.into_iter().for_each(|operation| self.operate(operation));
         self.reclaim_advances();
+        self.payouts.iter().for_each(|entry| self.work.park_payout(entry));
         self.replay_unlisted();
         self.work.tick();
         paid_out.into_iter().for_each(|operation| self.operate(operation));
-        for author in &self.accounts.reviewed {
-            // An error only means that the review is already closed or was never opened.
-            let _closed = self.work.close_case(*author, &[]);
-        }
+        self.work.open_review_debts();
+        self.accounts.reviewed.iter().for_each(|author| self.work.close_case_again(*author));
         self.work.close_superseded();
         self.reclaim_advances();
         self.recollect_debts();

@@ -2,6 +2,7 @@
 
 pub mod apply;
 pub mod clearings;
+pub(crate) mod covers;
 mod debts;
 mod due;
 mod entry;
@@ -9,6 +10,7 @@ pub mod event;
 pub mod fault;
 mod gaps;
 pub(crate) mod holds;
+pub(crate) mod liability;
 pub(crate) mod named;
 pub mod refunds;
 mod suspended;
@@ -380,6 +382,11 @@ pub(crate) struct State {
     pub(crate) debts: debts::OpenDebts,
     #[borsh(skip)]
     pub(crate) gaps: BTreeMap<PublicKey, gaps::Gap>,
+    /// Like `liability`, encoded in the snapshot's prefix from format 9.
+    #[borsh(skip)]
+    pub(crate) covers: covers::Covers,
+    #[borsh(skip)]
+    pub(crate) liability: liability::Liability,
     /// Checkpoints recovered after a restore. Must be the last field: it is omitted when empty.
     pub(crate) recovered: RecoveredCheckpoints,
 }
@@ -415,6 +422,8 @@ impl State {
             holds: holds::Holds::default(),
             debts: debts::OpenDebts::default(),
             gaps: BTreeMap::new(),
+            covers: covers::Covers::default(),
+            liability: liability::Liability::default(),
             recovered: RecoveredCheckpoints::default(),
         }
     }
@@ -458,18 +467,6 @@ impl State {
         let paid = held.guaranteed.get(&currency).copied().unwrap_or_default();
         let left = largest.minor().saturating_sub(paid.used.minor());
         i128::from(paid.open.minor()) + i128::from(left)
-    }
-
-    /// Returns what all double-spend guarantees may cost the bank, in minor units, optionally
-    /// including a proposed guarantee `with`.
-    pub(crate) fn all_exposures(
-        &self,
-        currency: Currency,
-        with: Option<(CustomerId, Amount)>,
-    ) -> i128 {
-        let more = |of: &CustomerId| with.filter(|(customer, _)| customer == of);
-        let exposure = |of| self.exposure(of, currency, more(of).map_or(Amount::ZERO, |it| it.1));
-        self.customers.keys().map(exposure).sum()
     }
 }
 

@@ -6,12 +6,16 @@
 
 use crate::bank::Bank;
 use crate::books::account::{Account, CustomerId};
+use crate::debt::Debt;
 use crate::state::event::{Change, Event};
 use alloc::collections::{BTreeMap, BTreeSet};
 use borsh::{BorshDeserialize, BorshSerialize};
 use hundi_ledger::id::{Hash, PublicKey};
 use hundi_ledger::money::Currency;
 use hundi_ledger::record::checkpoint::Outcome;
+
+/// Stands for all covers and payouts among the exposures by customer. No account has this id.
+const COVERS: CustomerId = CustomerId(*b"covers & payouts");
 
 /// Entries without a final outcome, with their arrival times.
 #[derive(Clone, Debug, Default, PartialEq, Eq, BorshSerialize, BorshDeserialize)]
@@ -40,8 +44,7 @@ impl PendingEntries {
 pub struct Guarantees {
     /// The balance of the account that backs the guarantees.
     pub pool: i128,
-    /// Unrecovered payouts plus the unused part of each customer's largest active double-spend
-    /// guarantee.
+    /// The bank's [worst case](Bank::worst_case).
     pub exposure: i128,
 }
 
@@ -72,8 +75,14 @@ impl Tally {
             });
             pools.extend(pool.map(|transaction| transaction.currency()));
         }
+        if events.iter().any(|event| matches!(event.change, Change::Noted { .. })) {
+            touched.extend(bank.state.covers.currencies().map(|currency| (currency, COVERS)));
+        }
         for (currency, customer) in touched {
-            let exposure = bank.exposure(&customer, currency);
+            let exposure = match customer {
+                COVERS => bank.state.covers.exposure(currency),
+                _ => bank.exposure(&customer, currency),
+            };
             let before = self.exposures.insert((currency, customer), exposure).unwrap_or(0);
             if exposure == 0 {
                 self.exposures.remove(&(currency, customer));
@@ -98,14 +107,22 @@ impl Tally {
             }
             Change::Decided { entry, outcome, .. } => self.decided(*entry, *outcome),
             Change::Contradicted { author, .. } | Change::CaseClosed { author } => {
-                let case = bank.cases().get(author);
-                if case.is_some_and(|case| case.closed.is_none()) {
-                    self.reviews.insert(*author);
-                } else {
-                    self.reviews.remove(author);
-                }
+                self.follow_review(author, bank);
             }
-            _ => {}
+            change => {
+                // A new debt reopens a review that was closed early.
+                let debt = Debt::of(change).and_then(|it| bank.open_entries().get(&it.entry));
+                debt.into_iter()
+                    .for_each(|it| self.follow_review(&it.header.header.author.key, bank));
+            }
+        }
+    }
+
+    fn follow_review(&mut self, author: &PublicKey, bank: &Bank) {
+        if bank.cases().get(author).is_some_and(|case| case.closed.is_none()) {
+            self.reviews.insert(*author);
+        } else {
+            self.reviews.remove(author);
         }
     }
 

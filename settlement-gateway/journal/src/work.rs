@@ -5,8 +5,10 @@ mod accounts;
 mod outcome;
 mod owing;
 mod paying;
+mod payouts;
 mod promised;
 pub(crate) mod reading;
+mod stolen;
 pub(crate) mod transfer;
 mod word;
 
@@ -67,7 +69,7 @@ pub(crate) struct Work<'a> {
     pub(crate) went_on: BTreeSet<PublicKey>,
     /// Newly credited accounts that owe a debt from rebuilding the journal.
     pub(crate) debtors: BTreeSet<(CustomerId, Currency)>,
-    /// Accounts whose debts for late payments must be collected.
+    /// Accounts whose debts and payouts must be collected.
     pub(crate) late_payers: BTreeSet<CustomerId>,
     /// Authors that asked for a grant, whose logs must be checked for a gap.
     pub(crate) requesters: BTreeSet<PublicKey>,
@@ -124,10 +126,9 @@ impl<'a> Work<'a> {
             if self.state().waits_for_money() {
                 self.credited.insert(credit.account);
             }
-            if let Account::Customer(customer) = credit.account
-                && self.collectable(customer).next().is_some()
-            {
-                self.late_payers.insert(customer);
+            if let Account::Customer(customer) = credit.account {
+                let owing = self.bank.owner_accounts(customer).filter(|it| self.owes(*it));
+                self.late_payers.extend(Vec::from_iter(owing));
             }
         }
         let decided = match &change {
@@ -180,7 +181,7 @@ impl<'a> Work<'a> {
     }
 
     /// Draws a fresh transaction reference that starts with `prefix`.
-    pub(crate) fn draw_reference(&mut self, prefix: [u8; 8]) -> [u8; 16] {
+    pub(crate) fn draw_reference<const N: usize>(&mut self, prefix: [u8; N]) -> [u8; 16] {
         let random = self.draw();
         core::array::from_fn(|at| *prefix.get(at).unwrap_or(&random[at]))
     }

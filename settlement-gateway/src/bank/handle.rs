@@ -4,10 +4,12 @@
 
 use crate::telemetry::health::Queue;
 use hundi_journal::bank::{Bank, HandleError};
+use hundi_journal::cover::{Action, ActionError};
 use hundi_journal::input::{Input, Keys};
 use hundi_journal::operation::OperateError;
 use hundi_journal::output::Outputs;
 use hundi_journal::prepare::Submission;
+use hundi_journal::renewal::RenewRequest;
 use hundi_ledger::id::NetworkId;
 use std::sync::Arc;
 use thiserror::Error;
@@ -47,9 +49,9 @@ pub(crate) type BankCall =
 /// offline payments.
 pub(crate) enum Step {
     Input(Input),
-    /// A ledger command that is built from the bank's state just before it is applied.
-    Computed(Box<dyn FnOnce(&Bank) -> Input + Send>),
     Call(BankCall),
+    /// The renewal of a device's offline limit, built from the state that it is applied to.
+    Renew(Box<dyn FnOnce(&Bank) -> RenewRequest + Send>),
     Submission(Submission, Option<SubmissionPermits>),
     /// Rejects the remaining steps if the journal has a record with this ID. A halted bank rejects
     /// them too, because a rebuild may yet recover the record. Produces no output.
@@ -125,15 +127,6 @@ impl BankHandle {
         self.decide(steps).await
     }
 
-    /// Builds a ledger command from the bank's current state and runs it, atomically across
-    /// gateways.
-    pub(crate) async fn handle_computed(
-        &self,
-        build: impl FnOnce(&Bank) -> Input + Send + 'static,
-    ) -> Result<Vec<Outputs>, AskBankError> {
-        self.decide(vec![Step::Computed(Box::new(build))]).await
-    }
-
     /// Like [`BankHandle::handle_unless_recorded`], and fails in the same way unless `is_allowed`.
     pub(crate) async fn handle_if(
         &self,
@@ -157,6 +150,54 @@ impl BankHandle {
         + 'static,
     ) -> Result<(), AskBankError> {
         self.decide(vec![Step::Call(Box::new(call))]).await.map(drop)
+    }
+
+    /// Like [`BankHandle::run`], for an entry point that also returns an answer.
+    pub(crate) async fn call<T: Send + 'static>(
+        &self,
+        call: impl FnOnce(&mut Bank, u64, [u8; 32], &Keys) -> Result<(Outputs, T), HandleError>
+        + Send
+        + 'static,
+    ) -> Result<T, AskBankError> {
+        let (reply, answer) = oneshot::channel();
+        self.run(|bank, now, entropy, keys| {
+            let (outputs, answer) = call(bank, now, entropy, keys)?;
+            _ = reply.send(answer);
+            Ok(outputs)
+        })
+        .await?;
+        answer.await.map_err(|_| AskBankError::Stopping)
+    }
+
+    /// Builds actions from the bank's current state and runs them, atomically across gateways. Stops
+    /// at the first rejection, without undoing earlier actions.
+    pub(crate) async fn act(
+        &self,
+        build: impl FnOnce(&Bank) -> Vec<Action> + Send + 'static,
+    ) -> Result<Result<(), ActionError>, AskBankError> {
+        self.call(|bank, now, entropy, keys| {
+            let mut outputs = Outputs::default();
+            let done = (0_u64..).zip(build(bank)).try_for_each(|(at, action)| {
+                let entropy = blake3::keyed_hash(&entropy, &at.to_le_bytes()).into();
+                bank.act(now, entropy, action, keys).map(|more| outputs.append(more))
+            });
+            Ok((outputs, done))
+        })
+        .await
+    }
+
+    /// Issues the grants that are due.
+    pub(crate) async fn renew(&self, requests: Vec<RenewRequest>) -> Result<(), AskBankError> {
+        let steps = requests.into_iter().map(|it| Step::Renew(Box::new(|_| it)));
+        self.decide(steps.collect()).await.map(drop)
+    }
+
+    /// Like [`BankHandle::renew`], with a request that is built from the bank's current state.
+    pub(crate) async fn renew_computed(
+        &self,
+        build: impl FnOnce(&Bank) -> RenewRequest + Send + 'static,
+    ) -> Result<(), AskBankError> {
+        self.decide(vec![Step::Renew(Box::new(build))]).await.map(drop)
     }
 
     /// Submits already decoded messages, such as offline payments, for settlement. Otherwise like

@@ -40,7 +40,7 @@ use crate::telemetry::traces::Part;
 use data_encoding::HEXLOWER;
 use hundi_journal::bank::Bank;
 use hundi_journal::event::Event;
-use hundi_journal::input::{Input, Keys};
+use hundi_journal::input::Keys;
 use hundi_journal::operation::OperateError;
 use hundi_journal::output::{Notification, Outputs};
 use hundi_journal::prepare::Submission;
@@ -546,12 +546,16 @@ impl BankThread {
             // Copy the events into the reply: callers read the outcome from them.
             let with_events = |outputs: Outputs| (outputs.events.clone(), outputs);
             let decided = match step {
-                Step::Input(input) => self.decide_input(now, entropy, input).map(with_events),
-                Step::Computed(build) => {
-                    let input = build(&self.bank);
-                    self.decide_input(now, entropy, input).map(with_events)
+                Step::Input(input) => {
+                    self.bank.decide(now, entropy, input, &self.keys).map(with_events)
                 }
                 Step::Call(call) => call(&mut self.bank, now, entropy, &self.keys).map(with_events),
+                // After a real outage, a grant dated from the last event could already have expired.
+                Step::Renew(_) if self.clock.is_doubted() => continue,
+                Step::Renew(build) => {
+                    let request = build(&self.bank);
+                    self.bank.renew(now, entropy, &request, &self.keys).map(with_events)
+                }
                 Step::SignCheckpoints => {
                     self.batch.awaits_checkpoints = true;
                     continue;
@@ -582,20 +586,6 @@ impl BankThread {
             }
         }
         Ok(Ok(answers))
-    }
-
-    /// Runs one ledger command. Skips grant renewals while the system clock is distrusted: after a
-    /// real outage, a grant dated from the last event could already have expired.
-    fn decide_input(
-        &mut self,
-        now: u64,
-        entropy: [u8; 32],
-        input: Input,
-    ) -> Result<Outputs, HandleError> {
-        if matches!(input, Input::Renew { .. }) && self.clock.is_doubted() {
-            return Ok(Outputs::default());
-        }
-        self.bank.decide(now, entropy, input, &self.keys)
     }
 
     /// Settles a batch of submitted messages. If gateways share the journal's database, events are

@@ -1,10 +1,11 @@
-//! Double-spending case commands: `case list|show|close`.
+//! Double-spending case commands: `case list|show|close|robbed|unblock`.
 
 use super::grants::parse_author;
 use super::why::AuditReason;
-use clap::Subcommand;
+use clap::{Args, Subcommand};
 use hundi_gateway::base::format::show_moment;
 use hundi_gateway::dto::cases::{Case, CaseDetails, Cases, CloseCase};
+use hundi_gateway::dto::covers::CaseLiability;
 use hundi_node::client::Client;
 use hundi_node::command_line::{Failure, Report};
 use hundi_node::money::{parse_currency, show};
@@ -18,9 +19,10 @@ pub(crate) enum CaseCommand {
         /// Case ID: the author ID of the device that double-spent.
         case: String,
     },
-    /// Close a double-spending case and finalise its payouts.
+    /// Close a double-spending case, and charge its unpaid sales to the payer.
     ///
-    /// The deadline for payees to submit the device's offline payments must have passed.
+    /// Either the payer's money must cover them, or the deadline for payees to submit the device's
+    /// offline payments must have passed.
     Close {
         /// Case ID: the author ID of the device that double-spent.
         case: String,
@@ -31,6 +33,21 @@ pub(crate) enum CaseCommand {
         #[command(flatten)]
         why: AuditReason,
     },
+    /// Find that the customer was robbed, which limits their loss to the device's offline limit.
+    ///
+    /// The account gets back all that the double spend took from it. Unpaid sales stay in `debts`,
+    /// for the bank to write off or deny.
+    Robbed(Finding),
+    /// Allow the customer offline limits again, although the case or its debts are open.
+    Unblock(Finding),
+}
+
+#[derive(Debug, Args)]
+pub(crate) struct Finding {
+    /// Case ID: the author ID of the device that double-spent.
+    case: String,
+    #[command(flatten)]
+    why: AuditReason,
 }
 
 pub(super) fn execute(client: &Client, command: CaseCommand) -> Result<Report, Failure> {
@@ -45,17 +62,59 @@ pub(super) fn execute(client: &Client, command: CaseCommand) -> Result<Report, F
         }
         CaseCommand::Show { case } => {
             let case = parse_author(&case)?;
-            let case: CaseDetails = client.get(&format!("/v1/cases/{case}"))?;
-            Ok(Report::answered(format_case(&case), &case))
+            report(client, &client.get(&format!("/v1/cases/{case}"))?)
         }
+        CaseCommand::Robbed(finding) => record(client, "robbed", &finding),
+        CaseCommand::Unblock(finding) => record(client, "unblock", &finding),
         CaseCommand::Close { case, deny, why } => {
             let case = parse_author(&case)?;
             let path = format!("/v1/cases/{case}/close");
-            let case: CaseDetails =
-                why.attach_to(client).post(&path, &CloseCase { denied: deny })?;
-            Ok(Report::answered(format_case(&case), &case))
+            report(client, &why.attach_to(client).post(&path, &CloseCase { denied: deny })?)
         }
     }
+}
+
+fn record(client: &Client, verb: &str, Finding { case, why }: &Finding) -> Result<Report, Failure> {
+    let path = format!("/v1/cases/{}", parse_author(case)?);
+    let _: CaseLiability =
+        why.attach_to(client).post(&format!("{path}/{verb}"), &serde_json::json!({}))?;
+    report(client, &client.get(&path)?)
+}
+
+fn report(client: &Client, details: &CaseDetails) -> Result<Report, Failure> {
+    let (case, mut shown) = (&details.case, format_case(details));
+    // A gateway of an earlier release has no such route.
+    if let Ok(it) = client.get::<CaseLiability>(&format!("/v1/cases/{}/liability", case.case)) {
+        let [set_aside, owed] = [it.set_aside_minor, it.owed_minor].map(|it| money(case, it));
+        let notes = [
+            (
+                it.robbed,
+                "The customer was robbed, and loses no more than the device's limit.".to_owned(),
+            ),
+            (
+                it.set_aside_minor + it.owed_minor > 0,
+                format!(
+                    "{set_aside} of the payer's money is set aside, and {owed} more is owed.\n`debts` lists these sales, including those that the bank has paid."
+                ),
+            ),
+            (
+                it.is_covered,
+                "No payee lacks money, so `case close` can close the case now.".to_owned(),
+            ),
+            (
+                it.blocks_limits,
+                "The customer gets no new offline limit without `case unblock`.".to_owned(),
+            ),
+        ];
+        shown
+            .extend(notes.into_iter().filter(|(applies, _)| *applies).map(|(_, note)| note + "\n"));
+    }
+    Ok(Report::answered(shown, details))
+}
+
+fn money(case: &Case, minor: u64) -> String {
+    let currency = case.currency.as_deref().and_then(|code| parse_currency(code).ok());
+    currency.map_or(format!("{minor} minor units"), |it| show(minor, it))
 }
 
 fn format_summary(case: &Case) -> String {
@@ -69,8 +128,7 @@ fn format_summary(case: &Case) -> String {
 
 fn format_case(CaseDetails { case, payees, .. }: &CaseDetails) -> String {
     let mut shown = format_summary(case);
-    let currency = case.currency.as_deref().and_then(|code| parse_currency(code).ok());
-    let money = |minor| currency.map_or(format!("{minor} minor units"), |it| show(minor, it));
+    let money = |minor| money(case, minor);
     for row in payees {
         shown += &format!(
             "  {}  sequence {} to {}: {} of {}, {}{}\n",

@@ -1,4 +1,4 @@
-//! Commands for late offline payments: `debts`, `debts charge` and `debts deny`.
+//! Commands for unpaid offline sales: `debts`, and `debts pay|charge|deny|write-off`.
 
 use super::why::AuditReason;
 use clap::{Args, Subcommand};
@@ -31,14 +31,21 @@ enum Decision {
         #[command(flatten)]
         why: AuditReason,
     },
+    /// Pay the payees now, from the guarantee pool. The payers then owe the bank.
+    Pay(Payments),
+    /// Pay any payee who is still unpaid, and give up what the payers owe, at the pool's cost.
+    WriteOff(Payments),
     /// Reject held payments for good. Their payees get nothing.
-    Deny {
-        /// Payment IDs, from `debts`.
-        #[arg(required = true)]
-        payments: Vec<String>,
-        #[command(flatten)]
-        why: AuditReason,
-    },
+    Deny(Payments),
+}
+
+#[derive(Debug, Args)]
+struct Payments {
+    /// Payment IDs, from `debts`.
+    #[arg(required = true)]
+    payments: Vec<String>,
+    #[command(flatten)]
+    why: AuditReason,
 }
 
 pub(super) fn execute(client: &Client, command: DebtsCommand) -> Result<Report, Failure> {
@@ -50,10 +57,11 @@ pub(super) fn execute(client: &Client, command: DebtsCommand) -> Result<Report, 
                 shown += if command.rejected {
                     "no payment was rejected as late\n"
                 } else {
-                    "no unpaid late payments\n"
+                    "no unpaid sales\n"
                 };
             } else if all.debts.iter().any(|it| it.hold_reason.is_some()) {
-                shown += "Decide the held ones with `debts charge` or `debts deny`.\n";
+                shown +=
+                    "Decide the held ones with `debts charge`, `pay`, `deny` or `write-off`.\n";
             }
             return Ok(Report::answered(shown, &all));
         }
@@ -63,7 +71,9 @@ pub(super) fn execute(client: &Client, command: DebtsCommand) -> Result<Report, 
             (["charge", "charged"], overdue.map(|it| it.id).collect(), why)
         }
         Some(Decision::Charge { payments, why, .. }) => (["charge", "charged"], payments, why),
-        Some(Decision::Deny { payments, why }) => (["deny", "denied"], payments, why),
+        Some(Decision::Deny(it)) => (["deny", "denied"], it.payments, it.why),
+        Some(Decision::Pay(it)) => (["pay", "paid"], it.payments, it.why),
+        Some(Decision::WriteOff(it)) => (["write-off", "written off"], it.payments, it.why),
     };
     let (path, mut open) = (format!("/v1/debts/{verb}"), PaymentDebts::default());
     for entries in payments.chunks(DECIDED_MAX) {
@@ -100,17 +110,31 @@ pub(super) fn format_status(debt: &PaymentDebt) -> String {
         None if debt.status == "rejected" => "rejected as late".to_owned(),
         None => "collected as money arrives".to_owned(),
     };
-    format!("{} of {} unpaid, {state}", money(debt.owed_minor), money(debt.amount_minor))
+    let (unpaid, whole) = (money(debt.owed_minor + debt.set_aside_minor), money(debt.amount_minor));
+    let mut shown = match debt.paid_by {
+        Some(_) => format!("{unpaid} of {whole} owed to the bank, {state}"),
+        None => format!("{unpaid} of {whole} unpaid, {state}"),
+    };
+    if debt.set_aside_minor > 0 {
+        shown += &format!("\n  {} of the payer's money is set aside", money(debt.set_aside_minor));
+    }
+    match debt.paid_by.as_deref() {
+        Some("cover") => shown + "\n  the payee was paid under its cover",
+        Some(_) => shown + "\n  the payee was paid by staff, from the pool",
+        None => shown,
+    }
 }
 
 fn format_debt(debt: &PaymentDebt) -> String {
+    let case = debt.case.as_ref().map(|id| format!("  case {id}\n")).unwrap_or_default();
     let refund = debt.refund_of.as_ref().map(|id| format!("  refunds {id}\n")).unwrap_or_default();
     format!(
-        "{}\n  {}\n  signed {} by {}\n  to {}\n{refund}",
+        "{}\n  {}\n  signed {} by {}\n  to {}, waiting since {}\n{refund}{case}",
         debt.id,
         format_status(debt),
         show_moment(debt.signed_at),
         debt.name.as_ref().unwrap_or(&debt.account),
         debt.payee_name.as_deref().or(debt.payee.as_deref()).unwrap_or("an unknown payee"),
+        show_moment(debt.created_at),
     )
 }

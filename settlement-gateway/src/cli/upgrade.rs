@@ -38,6 +38,8 @@ pub(super) fn execute(client: &Client) -> Result<Report, Failure> {
 pub(super) fn advice(upgrade: &Upgrade) -> Option<&'static str> {
     upgrade.is_pending.then_some(if upgrade.format == 1 {
         "pending: changes to vouchers, tokens, shared bills and held payments get 503. Replace all gateways, then run `hundi-gateway upgrade`"
+    } else if (DEBTS_FORMAT..upgrade.supported).contains(&upgrade.format) {
+        "pending: shops get no cover, and double spenders are not charged. Replace all gateways, then run `hundi-gateway upgrade`"
     } else if (DEBTS_FORMAT - 1..upgrade.supported).contains(&upgrade.format) {
         "pending: late offline payments are still rejected. Replace all gateways, then run `hundi-gateway upgrade`"
     } else if (CARDS_FORMAT..upgrade.supported).contains(&upgrade.format) {

@@ -1,11 +1,11 @@
-//! Limits by currency: KYC tiers, vouchers, maker-checker thresholds and risk amounts
+//! Limits by currency: KYC tiers, offline maximums, cover, vouchers, maker-checker thresholds and risk amounts
 //! (docs/operating/currencies.md).
 //!
 //! Every default is a rupee figure, multiplied by the currency's scale if it has one. A setting for
 //! all currencies replaces the default, and a setting for one currency replaces both.
 
 use super::BackOffice;
-use hundi_ledger::money::Currency;
+use hundi_ledger::money::{Amount, Currency};
 use hundi_node::money::{decimals, parse_amount, parse_currency, show};
 use hundi_risk::card::Card;
 use hundi_risk::facts::Input;
@@ -49,6 +49,8 @@ pub(crate) struct LimitSettings {
 struct Overrides {
     scale: Option<u32>,
     tier_max: [Option<u64>; 3],
+    offline_max: [Option<u64>; 2],
+    merchant_cover: Option<u64>,
     voucher_minor: [Option<u64>; 2],
     second_person_above: Option<u64>,
     teller_alone_up_to: Option<u64>,
@@ -81,6 +83,9 @@ impl LimitSettings {
             "tier0_max" => own.tier_max[0] = Some(whole?),
             "tier1_max" => own.tier_max[1] = Some(whole?),
             "tier2_max" => own.tier_max[2] = Some(whole?),
+            "offline_payment_max" => own.offline_max[0] = Some(whole?),
+            "offline_limit_max" => own.offline_max[1] = Some(whole?),
+            "merchant_cover" => own.merchant_cover = Some(whole?),
             "voucher_min" => own.voucher_minor[0] = Some(minor.filter(|it| *it > 0)?),
             "voucher_max" => own.voucher_minor[1] = Some(minor?),
             "second_person_above" => own.second_person_above = Some(whole?),
@@ -154,6 +159,8 @@ impl LimitSettings {
             tier_max: std::array::from_fn(|tier| {
                 own.tier_max[tier].unwrap_or(convert(TIER_MAX[tier], scale))
             }),
+            offline_max: own.offline_max,
+            merchant_cover: own.merchant_cover.unwrap_or(0),
             voucher_minor: own.voucher_minor,
             second_person_above: own.second_person_above.unwrap_or(threshold),
             teller_alone_up_to: own.teller_alone_up_to.or(shared.teller_alone_up_to),
@@ -187,6 +194,10 @@ pub(crate) struct Limits {
     pub(crate) scale: Option<u32>,
     /// Per-payment limits of KYC tiers 0 to 2.
     pub(crate) tier_max: [u64; 3],
+    /// The bank's maximums for one offline payment, and for one device's offline limit.
+    pub(crate) offline_max: [Option<u64>; 2],
+    /// The ceiling of cover that each device of a verified merchant gets.
+    pub(crate) merchant_cover: u64,
     voucher_minor: [Option<u64>; 2],
     pub(crate) second_person_above: u64,
     pub(crate) teller_alone_up_to: Option<u64>,
@@ -201,6 +212,16 @@ impl Limits {
     /// Returns the per-payment limit of a KYC tier, or `None` if it is unlimited.
     pub(crate) fn payment_max(&self, tier: u8) -> Option<u64> {
         self.tier_max.get(usize::from(tier)).copied()
+    }
+
+    /// Returns the largest offline payment of a customer in a KYC tier, all parts together.
+    pub(crate) fn offline_payment_max(&self, tier: u8, currency: Currency) -> Amount {
+        at_most(self.payment_max(tier).into_iter().chain(self.offline_max[0]).min(), currency)
+    }
+
+    /// Returns the largest offline limit of one device.
+    pub(crate) fn offline_limit_max(&self, currency: Currency) -> Amount {
+        at_most(self.offline_max[1], currency)
     }
 
     /// Returns the minimum and maximum amount of a customer's voucher, in minor units.
@@ -231,6 +252,10 @@ pub(crate) fn default_rules() -> impl Iterator<Item = Rule> {
 /// Converts major units to minor units, saturating.
 pub(crate) fn to_minor_units(major: impl Into<u64>, currency: Currency) -> u64 {
     major.into().saturating_mul(unit(currency))
+}
+
+fn at_most(major: Option<u64>, currency: Currency) -> Amount {
+    major.and_then(|it| Amount::new(to_minor_units(it, currency)).ok()).unwrap_or(Amount::MAX)
 }
 
 fn unit(currency: Currency) -> u64 {

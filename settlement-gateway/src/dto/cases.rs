@@ -32,7 +32,7 @@ pub struct Case {
     /// When the case was closed, in Unix seconds.
     pub closed: Option<u64>,
     /// The deadline for payees to submit payments received from this device, in Unix seconds. The
-    /// case cannot be closed earlier.
+    /// case can be closed earlier only if the payer's money covers it.
     pub claim_until: Option<u64>,
     /// The serial numbers of the device's affected offline spending allowances (grants).
     pub serials: Vec<u16>,

@@ -1,4 +1,4 @@
-//! Debts for offline payments that reached the bank after their claim deadline.
+//! Unpaid sales: offline payments that were late or spent twice, and that their payers still owe.
 
 use serde::{Deserialize, Serialize};
 use utoipa::ToSchema;
@@ -6,7 +6,7 @@ use utoipa::ToSchema;
 /// The most payments that one request decides.
 pub const DECIDED_MAX: usize = 50;
 
-/// A late offline payment that its payee has not received in full.
+/// An offline payment that its payer still owes, to its payee or to the bank.
 #[derive(Clone, Debug, Serialize, Deserialize, ToSchema)]
 #[non_exhaustive]
 pub struct PaymentDebt {
@@ -14,8 +14,8 @@ pub struct PaymentDebt {
     pub id: String,
     /// `collecting` as money arrives, `held` for staff, or `rejected` before journal format 8.
     pub status: String,
-    /// Why it is held: `overdue`, `blocked`, `double_spend`, `delegate`, `unknown_payee` or
-    /// `original_held`.
+    /// Why it is held: `overdue`, `blocked`, `double_spend`, `delegate`, `unknown_payee`,
+    /// `original_held`, `stolen` or `rejected`.
     pub hold_reason: Option<String>,
     /// If this is a refund, the ID of the payment that it refunds.
     pub refund_of: Option<String>,
@@ -35,6 +35,15 @@ pub struct PaymentDebt {
     pub amount_minor: u64,
     /// The part that has not been collected from the payer, in minor units.
     pub owed_minor: u64,
+    /// The part that is collected, but is not the payee's until staff decide, in minor units.
+    #[serde(default)]
+    pub set_aside_minor: u64,
+    /// If the bank has paid the payee and taken over the debt: `cover` or `staff`.
+    #[serde(default)]
+    pub paid_by: Option<String>,
+    /// The ID of the paying device's double-spend case, which has the evidence.
+    #[serde(default)]
+    pub case: Option<String>,
     /// When the payment was signed, by the payer's clock, in Unix seconds.
     pub signed_at: u64,
     /// When the payment reached the bank, in Unix seconds.
@@ -52,7 +61,7 @@ pub struct PaymentDebts {
     pub next: Option<String>,
 }
 
-/// The held debts to charge or deny.
+/// The debts to decide.
 #[derive(Debug, Deserialize, ToSchema)]
 #[serde(deny_unknown_fields)]
 pub(crate) struct DecideDebts {
@@ -60,13 +69,13 @@ pub(crate) struct DecideDebts {
     pub(crate) entries: Vec<String>,
 }
 
-/// An account's totals of late offline payments.
+/// An account's totals of unpaid offline payments.
 #[derive(Debug, Serialize, ToSchema)]
 pub(crate) struct LateTotals {
-    /// The total that the account still owes for late offline payments, in minor units. Absent if nothing.
+    /// The total that the account still owes for late or double-spent offline payments, in minor units. Absent if nothing.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub(crate) late_owed_minor: Option<u64>,
-    /// The total that others still owe it for late offline payments, in minor units. Absent if nothing.
+    /// The total that others still owe it for such payments, in minor units. Absent if nothing.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub(crate) late_due_minor: Option<u64>,
 }

@@ -119,6 +119,7 @@ pub(crate) fn router(public: Arc<PublicListener>) -> Router {
         .route("/v1/account/requests", post(account::requests))
         .route("/v1/account/family", post(account::family))
         .route("/v1/account/limit", post(account::limit))
+        .route("/v1/account/cover", post(account::cover))
         .route("/v1/account/vouchers", post(account::vouchers))
         .route("/v1/account/login", post(logins::by_code))
         .route("/v1/account/lost", post(account::report_lost))

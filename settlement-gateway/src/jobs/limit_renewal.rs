@@ -13,7 +13,6 @@ use crate::service::offline::supervised;
 use crate::service::risk::auto_limits;
 use crate::storage::journal::StoreError;
 use crate::telemetry::renewal_signals::{PendingSignals, RenewalRequest, merge_request};
-use hundi_journal::input::Input;
 use hundi_journal::refusal::IssueGrantError;
 use hundi_journal::renewal::{Renewal, RenewalSettings};
 use hundi_ledger::id::PublicKey;
@@ -203,7 +202,7 @@ impl Renewer {
             let input = issued(standing).await?;
             // Skip risk scoring if the offline limit is forced to zero, as by an account pause or a
             // kill switch. No score can change that, and the device is due again at every check.
-            if matches!(&input, Input::Renew { standing, .. } if standing.limit.is_zero()) {
+            if input.standing.limit.is_zero() {
                 inputs.push(input);
                 continue;
             }
@@ -231,7 +230,7 @@ impl Renewer {
             }
         }
         if !inputs.is_empty() {
-            self.app.bank.handle(inputs).await?;
+            self.app.bank.renew(inputs).await?;
         }
         Ok(later)
     }

@@ -9,6 +9,7 @@ use axum::http::{HeaderValue, StatusCode};
 use hundi_journal::account::{Account, CustomerId};
 use hundi_journal::bank::HandleError;
 use hundi_journal::clearing::ClearingError;
+use hundi_journal::cover::ActionError;
 use hundi_journal::grant::{EnrolError, IssueGrantError};
 use hundi_journal::loss::CloseCaseError;
 use hundi_journal::operation::OperateError;
@@ -242,6 +243,21 @@ impl From<AskBankError> for Problem {
         match error {
             AskBankError::Away | AskBankError::Stopping => Self::unavailable(error),
             AskBankError::Refused(refused) => refused.into(),
+        }
+    }
+}
+
+impl From<ActionError> for Problem {
+    fn from(error: ActionError) -> Self {
+        match error {
+            ActionError::Handle(error) => error.into(),
+            ActionError::Pool(lacks, currency) => Self::conflict(format!(
+                "the guarantee pool lacks {} to back this: add it with `operate provision`",
+                hundi_node::money::show(lacks.try_into().unwrap_or(u64::MAX), currency)
+            )),
+            ActionError::NoCase => Self::not_found(format!("{error}: `case list` shows all cases")),
+            ActionError::NotOwed(_) => Self::conflict(format!("{error}: list the debts again")),
+            _ => Self::conflict(error),
         }
     }
 }

@@ -13,8 +13,8 @@ use super::customers::{
 };
 use super::events::{feed, subjects, webhooks};
 use super::offline::{
-    clearing, double_spends, exposure, grants, imports, integrity, late_payments, limits,
-    settlement_status, villages,
+    clearing, covers, double_spends, exposure, grants, imports, integrity, late_payments,
+    liability, limits, settlement_status, villages,
 };
 use super::orders;
 use super::payments::{
@@ -61,7 +61,9 @@ pub(crate) static ADMIN_COMMANDS: LazyLock<Vec<Command>> = LazyLock::new(|| {
                 grants::commands(),
                 imports::commands(),
                 integrity::commands(),
+                liability::commands(),
                 late_payments::commands(),
+                covers::commands(),
                 limits::commands(),
                 settlement_status::commands(),
                 villages::commands(),

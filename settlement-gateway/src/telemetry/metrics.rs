@@ -71,8 +71,10 @@ const PARKED: MetricSpec =
     MetricSpec("webhooks_parked", "Bank-owned webhooks suspended until they are replayed");
 const POOL: MetricSpec =
     MetricSpec("guarantee_pool_minor", "Guarantee pool balance, in minor units");
-const EXPOSURE: MetricSpec =
-    MetricSpec("guarantee_exposure_minor", "Total outstanding guarantee exposure, in minor units");
+const EXPOSURE: MetricSpec = MetricSpec(
+    "guarantee_exposure_minor",
+    "The bank's worst case under shop cover and guarantees, in minor units",
+);
 
 const RAIL_DOWN: MetricSpec = MetricSpec("rail_down", "1 while the rail fails or refuses payments");
 const MEMBER_ERROR: MetricSpec =

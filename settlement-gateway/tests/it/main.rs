@@ -19,6 +19,7 @@ mod contacts;
 mod containers;
 mod conventions;
 mod counter;
+mod covers;
 mod crowd;
 mod currency_limits;
 mod dashboard;

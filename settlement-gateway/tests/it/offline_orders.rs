@@ -227,7 +227,10 @@ async fn late_payment_pays_expired_order_but_double_spend_does_not() {
         reaches(&late, "paid");
 
         advance(bank, 20 * DAY);
-        bank.ok(&format!("/v1/cases/{}/close", cheat.author), &json!({}));
+        bank.ok(
+            &format!("/v1/cases/{}/close", cheat.author),
+            &json!({ "denied": [again.id.to_string()] }),
+        );
         assert_eq!(reaches(&second, "expired")["last_payment_error"]["code"], "offline-rejected");
         assert_eq!(second.show(&[&again]), "rejected");
         assert_eq!(balance(bank, account), 2_000);

@@ -6,6 +6,7 @@ use crate::books::account::{Account, CustomerId};
 use crate::books::transaction::{Key, Side, Transaction};
 use crate::debt::INSTALMENT;
 use crate::input::{Operation, OperationKind};
+use crate::payout::is_payout;
 use crate::state::Source;
 use alloc::collections::{BTreeMap, BTreeSet};
 use alloc::vec::Vec;
@@ -52,7 +53,7 @@ impl Operation {
     /// Recovers the operation that produced a transaction. Returns `None` for other transactions.
     pub fn of(transaction: &Transaction) -> Option<Self> {
         let Key::Operation(reference) = transaction.key() else { return None };
-        if reference.starts_with(&INSTALMENT) {
+        if reference.starts_with(&INSTALMENT) || is_payout(&reference) {
             return None;
         }
         let on = |side| transaction.postings().iter().find(|posting| posting.side == side);

@@ -2,8 +2,10 @@
 //! rebuilt account, from which it is collected again.
 
 use super::Rebuild;
-use crate::debt::{DEBTS_FORMAT, Decision};
+use crate::books::account::Account;
+use crate::debt::Decision;
 use crate::state::EntryStatus;
+use crate::state::event::FORMAT;
 use alloc::collections::BTreeMap;
 use alloc::vec::Vec;
 use core::mem;
@@ -11,23 +13,30 @@ use hundi_ledger::id::Hash;
 use hundi_ledger::record::entry::Header;
 
 impl Rebuild<'_, '_> {
-    /// Whether a settled entry must come from its payer's account: staff charged it, or this
-    /// journal has already released its reserve.
+    /// Whether a settled entry must come from its payer's account: staff charged it, the bank
+    /// advanced the money, or this journal has already released its reserve.
     pub(super) fn was_charged(&self, id: &Hash, header: &Header) -> bool {
         let (state, key) = (self.work.state(), &header.author.key);
         let grant = state.grant(key, header.serial).filter(|it| it.claims_ended);
         let is_released = grant.is_some_and(|it| self.work.reserve(key, it) < header.amount);
         self.decisions.get(id) == Some(&Decision::Charge)
+            || self.payouts.contains(id)
             || is_released && !state.cases.contains_key(key)
     }
 
     pub(super) fn settle_from_account(&mut self, id: Hash) {
-        let from = self.work.entry(&id).and_then(|entry| self.work.paid_from(entry));
-        let Some((from, debt)) = from.zip(self.work.new_debt(id)) else { return };
+        let Some(debt) = self.work.new_debt(id) else { return };
         self.require_debts_format();
-        self.advance(from, debt.currency, debt.amount);
-        if !self.work.settle_debt(&debt) {
-            self.work.open_debt(&debt);
+        self.work.unpark_payout(&id);
+        let account = Some(Account::Customer(debt.debtor));
+        let from =
+            if self.payouts.contains(&id) { account } else { self.work.debited_account(&debt) };
+        self.work.collect_debts();
+        from.into_iter().for_each(|from| self.advance(from, debt.currency, debt.amount));
+        let transaction = from.and_then(|from| self.work.last_payment(&debt, from));
+        match transaction.filter(|it| self.work.state().books.check(it).is_ok()) {
+            Some(transaction) => self.work.record_settled(&debt, transaction),
+            None => self.work.open_debt(&debt),
         }
     }
 
@@ -45,12 +54,21 @@ impl Rebuild<'_, '_> {
 
     /// Repeats the staff's decisions, and collects. No account may still hold an advance.
     pub(super) fn recollect_debts(&mut self) {
+        for debt in Vec::from_iter(self.work.bank.debts().copied()) {
+            match self.work.bank.first_payout(&debt.entry) {
+                Some(payout) if !payout.is_direct => self.work.pay_out_again(&debt, payout),
+                Some(_) => self.work.reject_unpaid(debt.entry, self.work.denial(&debt.entry)),
+                None => {}
+            }
+        }
         let held = self.work.bank.debts().filter(|debt| debt.held.is_some());
         for entry in held.map(|debt| debt.entry).collect::<Vec<Hash>>() {
             if let Some(decision) = self.work.bank.debt_decision(&entry) {
                 self.work.decide_debt(entry, decision);
             }
         }
+        let robbed = self.work.state().liability.robbed.clone();
+        robbed.into_iter().for_each(|key| self.work.hold_as_stolen(key));
         while let Some(debtor) = self.work.late_payers.pop_first() {
             self.work.collect_from(debtor);
             // A payee's advance stands for the instalments that it has just received again.
@@ -58,9 +76,9 @@ impl Rebuild<'_, '_> {
         }
     }
 
-    /// Activates the format in which late payments are owed instead of rejected.
+    /// Activates the newest format, in which payments are owed instead of rejected.
     pub(super) fn require_debts_format(&mut self) {
         // Cannot fail: this release supports the format.
-        let _raised = self.work.raise_format(DEBTS_FORMAT);
+        let _raised = self.work.raise_format(FORMAT);
     }
 }

@@ -6,6 +6,7 @@ use crate::books::account::{Account, CustomerId};
 use crate::books::transaction::{Key, Side, Transaction};
 use crate::hold::{Actor, Ending, EscrowId, Hold, HoldTerms, Movement, Purpose, escrow_change};
 use crate::input::{Operation, is_part, part_of};
+use crate::payout::Payout;
 use crate::record::{Record, opening_id};
 use crate::state::event::{Change, FORMAT};
 use crate::work::transfer::leg;
@@ -42,6 +43,17 @@ impl Rebuild<'_, '_> {
             let balance = state.books.balance(pot.escrow(), hold.terms.currency)
                 + escrow_change(pot, transactions);
             if balance != i128::from(hold.progress.balance.minor()) {
+                return None;
+            }
+        }
+        if let Some(payout) = Payout::of(change) {
+            let before =
+                self.work.bank.payout(&payout.entry).map_or(0, |it| it.outstanding().minor());
+            let receivable = Account::DoubleSpendReceivable(payout.debtor);
+            let postings = transactions.iter().flat_map(Transaction::postings);
+            let repaid: i128 =
+                postings.filter(|it| it.account == receivable).map(|it| it.signed()).sum();
+            if i128::from(before) - repaid != i128::from(payout.outstanding().minor()) {
                 return None;
             }
         }

@@ -275,7 +275,8 @@ impl Rebuild<'_, '_> {
             _ if header.amount <= self.work.reserve(&header.author.key, grant) => {
                 self.work.settle(id, header, opened);
             }
-            _ => self.work.settle_as_reviewed(id),
+            _ if self.work.fits_review(header) => self.work.settle_as_reviewed(id),
+            _ => self.settle_from_account(id),
         }
     }
 

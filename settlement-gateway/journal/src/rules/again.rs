@@ -85,5 +85,6 @@ impl Work<'_> {
             self.end_claims(key, serial);
         }
         self.lapse_refunds();
+        self.expire_covers();
     }
 }

@@ -24,6 +24,7 @@ impl Work<'_> {
             // Wallets may have become stuck under the earlier format.
             let open = self.bank.state.entries.values();
             self.requesters.extend(open.map(|entry| entry.header.header.author.key));
+            self.open_review_debts();
         }
         Ok(())
     }
@@ -32,7 +33,7 @@ impl Work<'_> {
         self.require_format_2()?;
         let parts = fact
             .split()
-            .filter(|(fact, _)| fact.data.len() <= DATA_BYTES_MAX && !fact.is_derived());
+            .filter(|(fact, _)| fact.data.len() <= DATA_BYTES_MAX && !fact.is_reserved());
         let (fact, transfers) = parts.ok_or(HandleError::Unsupported)?;
         if let Some((entry, decision)) = Decision::of(&fact) {
             if self.bank.fault().is_some() {

@@ -31,6 +31,9 @@ impl Work<'_> {
             }
             None => self.freeze(author, reason),
         }
+        if reason == FreezeReason::Lost {
+            self.note_loss(author);
+        }
         Ok(())
     }
 

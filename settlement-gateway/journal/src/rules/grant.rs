@@ -115,7 +115,8 @@ impl Work<'_> {
         // The settled total can reach the limit plus the double-spend guarantee, and must fit in an
         // `Amount`.
         terms.limit.add(terms.guarantee).map_err(|_| IssueGrantError::TooMuch)?;
-        if author.freeze.is_some() || author.proof.is_some() {
+        let is_blocked = self.state().limit_blocker(author.customer).is_some();
+        if author.freeze.is_some() || author.proof.is_some() || is_blocked {
             return Err(IssueGrantError::Frozen.into());
         }
         author.check_grant_limits(self.now_u32())?;
@@ -183,8 +184,8 @@ impl Work<'_> {
         Ok(())
     }
 
-    /// Checks that the pool can back all outstanding double-spend guarantees (one per customer),
-    /// including this one.
+    /// Checks that the pool would back the bank's worst case with this guarantee. A customer's
+    /// grants share one.
     fn check_pool(
         &self,
         customer: CustomerId,
@@ -194,9 +195,9 @@ impl Work<'_> {
         if guarantee.is_zero() {
             return Ok(());
         }
-        let exposure = self.state().all_exposures(currency, Some((customer, guarantee)));
-        let pool = self.state().books.balance(Account::GuaranteePool, currency);
-        if exposure > pool { Err(IssueGrantError::Pool) } else { Ok(()) }
+        let exposure = |guarantee| self.state().exposure(&customer, currency, guarantee);
+        let more = exposure(guarantee) - exposure(Amount::ZERO);
+        if more > self.bank.free_pool(currency) { Err(IssueGrantError::Pool) } else { Ok(()) }
     }
 
     /// Applies an entry that closes a grant, once all earlier entries have outcomes. A gap could
@@ -264,7 +265,7 @@ impl Work<'_> {
         let nothing_waits = over || self.suspended(&key, serial).is_empty();
         let Some(grant) = self.state().grant(&key, serial) else { return };
         let ended = grant.undecided == 0 && nothing_waits;
-        let bearer = grant.grant.is_bearer();
+        let (bearer, is_reviewed) = (grant.grant.is_bearer(), self.is_under_review(&key, serial));
         if self.is_kept_for_review(&key, serial) {
             let change = Change::ClaimsEnded { author: key, serial, released: Amount::ZERO, ended };
             self.record(change, Vec::new());
@@ -279,7 +280,7 @@ impl Work<'_> {
         let released = held.and_then(|held| free.sub(held).ok()).unwrap_or_default();
         let transactions = self.release(&key, serial, released);
         self.record(Change::ClaimsEnded { author: key, serial, released, ended }, transactions);
-        if self.is_under_review(&key, serial) {
+        if is_reviewed {
             self.draw_order(key);
         }
     }

@@ -7,14 +7,17 @@
 //!    payments, and those to the payer's related parties, wait as contested.
 //! 3. When all claim periods have ended, contested payments are shuffled and paid provisionally and
 //!    in full: first from all remaining reserves, then from the bank's double-spend guarantee.
-//! 4. When the review closes, the rest are rejected with the double-spend proof (`review`).
+//! 4. When the review closes, the rest are charged to the payer's account (`review`). Before journal
+//!    format 9, they are rejected.
 //!
+//! From format 9, a contested payment is also a debt, for which the payer's money is set aside.
 //! Amounts that payees refuse or forfeit before then go to the contested payments.
 
 mod review;
 
 use crate::books::account::{Account, Party};
 use crate::books::transaction::{Key, Side, Transaction};
+use crate::fact::DEBT;
 pub use crate::refusal::CloseCaseError;
 use crate::state::event::Change;
 use crate::state::{EntryState, EntryStatus, Source};
@@ -23,6 +26,7 @@ use alloc::vec::Vec;
 use hundi_ledger::id::{Hash, PublicKey, Serial};
 use hundi_ledger::money::{Amount, Currency};
 use hundi_ledger::record::checkpoint::Outcome;
+use hundi_ledger::record::entry::Header;
 
 /// One reserve's contribution to a payment.
 struct ReserveShare {
@@ -53,7 +57,7 @@ impl Work<'_> {
             state.entries.get(*id).is_some_and(|entry| {
                 let grant = author.grants.get(&entry.header.header.serial);
                 is_so(&entry.standing)
-                    && state.debts.get(id).is_none()
+                    && state.debts.is_reviewed(id)
                     && grant.is_some_and(|grant| grant.is_shared())
             })
         });
@@ -65,12 +69,6 @@ impl Work<'_> {
         self.reviewed(key, |standing| *standing == EntryStatus::Contested)
     }
 
-    /// Whether the claim periods of all the author's pooled grants have ended.
-    fn claims_are_over(&self, key: &PublicKey) -> bool {
-        let author = self.state().authors.get(key);
-        author.is_some_and(|it| it.grants.values().all(|grant| grant.ended || !grant.is_shared()))
-    }
-
     /// Once all claim periods have ended, shuffles the payments contested after a double spend and
     /// pays them in that order (step 3 of the loss rule).
     pub(crate) fn draw_order(&mut self, author: PublicKey) {
@@ -80,6 +78,23 @@ impl Work<'_> {
             let seed = self.draw();
             self.record(Change::Drawn { author, serial, seed }, Vec::new());
             self.pay_in_order(&author);
+            if self.state().cases.get(&author).is_some_and(|case| case.closed.is_some()) {
+                self.release_reserves(&author);
+            }
+        }
+    }
+
+    /// Opens debts for the payments that were contested without one: before journal format 9, or in
+    /// a rebuild.
+    pub(crate) fn open_review_debts(&mut self) {
+        let waiting = self.state().cases.keys().flat_map(|key| self.waiting(key));
+        let mut waiting = Vec::from_iter(waiting.filter(|id| self.bank.debt(id).is_none()));
+        waiting.sort_by_key(|id| self.entry(id).map(|entry| entry.durable));
+        for id in waiting {
+            if let Some(debt) = self.review_debt(id) {
+                self.record_derived(DEBT, &debt, Vec::new());
+                self.late_payers.insert(debt.debtor);
+            }
         }
     }
 
@@ -97,6 +112,7 @@ impl Work<'_> {
                 && self.is_refund_payable(&id)
                 && self.is_covered(&id, &header, &opened.payee())
             {
+                self.return_set_aside(&id);
                 self.settle(id, &header, opened);
                 self.mark_refunded(id);
             }
@@ -150,6 +166,7 @@ impl Work<'_> {
         if from_guarantee > most || !self.pool_covers(currency, from_guarantee) {
             return;
         }
+        self.return_set_aside(&id);
         self.record_provisional(id, party, &parts, from_guarantee);
         self.mark_refunded(id);
     }
@@ -204,6 +221,22 @@ impl Work<'_> {
         self.record(change, transaction.into_iter().collect());
     }
 
+    /// Whether the author's remaining reserves and guarantee could have paid an entry.
+    pub(crate) fn fits_review(&self, header: &Header) -> bool {
+        let (state, key) = (self.state(), &header.author.key);
+        let Some((author, grant)) = state.authors.get(key).zip(state.grant(key, header.serial))
+        else {
+            return true;
+        };
+        let parts = self.paid_by_reserves(key, header.serial, header.amount);
+        let usage = state
+            .customers
+            .get(&author.customer)
+            .and_then(|it| it.guaranteed.get(&author.currency));
+        let left = grant.grant.guarantee.sub(usage.map_or(Amount::ZERO, |it| it.used));
+        header.amount.sub(sum(&parts)).unwrap_or_default() <= left.unwrap_or_default()
+    }
+
     /// Settles an entry that exceeds its grant's reserve while rebuilding the journal. A
     /// double-spend review had approved it before the journal was lost.
     pub(crate) fn settle_as_reviewed(&mut self, id: Hash) {
@@ -233,11 +266,8 @@ impl Work<'_> {
 
     /// Whether the pool for double-spend guarantees covers the unrecovered payouts plus `more`.
     fn pool_covers(&self, currency: Currency, more: Amount) -> bool {
-        let open: i128 = self
-            .state()
-            .customers
-            .values()
-            .filter_map(|customer| customer.guaranteed.get(&currency))
+        let open: i128 = (self.bank.guaranteed.iter())
+            .filter_map(|customer| self.state().customers.get(customer)?.guaranteed.get(&currency))
             .map(|guaranteed| i128::from(guaranteed.open.minor()))
             .sum();
         let pool = self.state().books.balance(Account::GuaranteePool, currency);

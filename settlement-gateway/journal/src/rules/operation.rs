@@ -112,8 +112,7 @@ impl Work<'_> {
             return Ok(());
         }
         if kind == OperationKind::TakeBack {
-            let pool = self.state().books.balance(Account::GuaranteePool, currency);
-            let free = pool - self.state().all_exposures(currency, None);
+            let free = self.bank.free_pool(currency);
             if i128::from(amount.minor()) > free {
                 return Err(OperateError::Needed(free.max(0)).into());
             }

@@ -2,6 +2,7 @@
 //! grant like a payment, or has header amount 0 and debits the online balance once the original has
 //! settled. Refunds may be partial, never exceed the original, and go only to its payer.
 
+use crate::debt::HoldReason;
 use crate::limits::REFUND_WAIT_SECONDS;
 use crate::state::event::Change;
 use crate::state::{EntryContent, EntryState, EntryStatus};
@@ -93,12 +94,19 @@ impl Work<'_> {
         if !mine || !fits || self.waiver(&original).is_some() {
             return Check::Reject;
         }
-        if let Some(debt) = self.state().debts.get(&original) {
+        let debt = self.state().debts.get(&original);
+        if let Some(debt) = debt.filter(|it| it.held != Some(HoldReason::Review)) {
             // The refund is credited to the debtor, and so goes towards the debt.
             return if debt.held.is_none() { Check::Good } else { Check::Held };
         }
         match held.standing {
             EntryStatus::Decided(Outcome::Settled) => Check::Good,
+            // The claim that settles a guaranteed sale may arrive just after its refund.
+            EntryStatus::Contested
+                if debt.is_some() && self.bank.covers().contains_key(&author.key) =>
+            {
+                Check::Wait
+            }
             // Reject the refund rather than block the author's log for a whole double-spend review.
             // The author can sign a new refund afterwards.
             EntryStatus::Decided(_) | EntryStatus::Contested | EntryStatus::Provisional { .. } => {

@@ -7,9 +7,12 @@
 
 use crate::bank::Bank;
 use crate::books::account::Account;
-use crate::input::GrantTerms;
+use crate::input::{GrantTerms, Keys};
+use crate::output::Outputs;
+use crate::refusal::HandleError;
 use crate::state::{Author, GrantState};
 use crate::work::Work;
+use alloc::vec::Vec;
 use borsh::{BorshDeserialize, BorshSerialize};
 use core::ops::RangeInclusive;
 use hundi_ledger::codec::Text;
@@ -171,6 +174,29 @@ impl RenewalSettings {
     }
 }
 
+/// A request to issue the grants that are due to a device, for [`Bank::renew`].
+#[derive(Clone, Debug, PartialEq, Eq)]
+#[non_exhaustive]
+pub struct RenewRequest {
+    /// The device's key.
+    pub author: PublicKey,
+    /// The device's self-renewing offline limit.
+    pub standing: RenewalSettings,
+    /// Whether the device has just authenticated.
+    pub is_here: bool,
+    /// The display name to put in the grants, if any.
+    pub name: Option<Text<NAME_BYTES_MAX>>,
+    /// The largest offline payment, all parts together.
+    pub payment_max: Amount,
+}
+
+impl RenewRequest {
+    /// Creates a request without a name or a maximum.
+    pub fn new(author: PublicKey, standing: RenewalSettings, is_here: bool) -> Self {
+        Self { author, standing, is_here, name: None, payment_max: Amount::MAX }
+    }
+}
+
 /// Whether a device is due another spending grant.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Renewal {
@@ -202,6 +228,9 @@ impl Bank {
         let close = author.last_close(standing);
         if self.has_ended(author, standing) {
             return Renewal::Silent;
+        }
+        if self.limit_blocker(author.customer).is_some() {
+            return Renewal::Later;
         }
         let bank_time = u32::try_from(self.bank_time(now.into())).unwrap_or(u32::MAX);
         if author.begun(now).count() < author.begun(bank_time).count() {
@@ -301,32 +330,70 @@ impl Bank {
     fn next_half(&self, author: &Author, limit: Amount, now: u32) -> Amount {
         let (half, free) = (self.half(author, limit, now), self.free_money(author));
         // The total can exceed the limit if the device signed payments that were rejected.
-        let left = |it: &GrantState| it.grant.limit.sub(it.frontier_total).unwrap_or_default();
-        let promised = author.in_force(now).map(|it| left(it).minor());
+        let promised = author.in_force(now).map(GrantState::left);
         let room = limit.minor().saturating_sub(promised.sum());
         let size = half.min(room);
         let size = if size > free { first_digit(free) } else { size };
         Amount::new(size).unwrap_or_default()
     }
+
+    /// Like [`Self::next_half`], but no payment in parts may exceed `payment_max`.
+    ///
+    /// Wallets apply a grant's cap to all parts together only if it is below the grant's limit. So a
+    /// grant is either larger than the maximum, or so small that it cannot exceed the maximum
+    /// together with the other small ones.
+    fn capped_half(&self, author: &Author, limit: Amount, payment_max: Amount, now: u32) -> Amount {
+        let (size, most) = (self.next_half(author, limit, now), payment_max.minor());
+        if size > payment_max || size.is_zero() {
+            return size;
+        }
+        let grants = Vec::from_iter(author.in_force(now));
+        let binds = |it: &GrantState| it.grant.cap < it.grant.limit && it.grant.cap <= payment_max;
+        let small: u64 = grants.iter().rev().take_while(|it| !binds(it)).map(|it| it.left()).sum();
+        let room = limit.minor().saturating_sub(grants.iter().map(|it| it.left()).sum());
+        let is_bound = small == 0 && !grants.is_empty();
+        let needs_larger = !is_bound && 2 * self.half(author, limit, now) > most;
+        let size = match needs_larger && most < room.min(self.free_money(author)) {
+            true => most + 1,
+            false => size.minor().min(most.saturating_sub(small)),
+        };
+        Amount::new(size).unwrap_or_default()
+    }
+
+    /// Like [`Input::Renew`](crate::input::Input::Renew), with a maximum per payment.
+    ///
+    /// # Errors
+    /// If the bank is halted.
+    pub fn renew(
+        &mut self,
+        now: u64,
+        entropy: [u8; 32],
+        request: &RenewRequest,
+        keys: &Keys,
+    ) -> Result<Outputs, HandleError> {
+        if self.fault().is_some() {
+            return Err(HandleError::Stopped);
+        }
+        let mut work = Work::new(self, now, entropy, keys);
+        work.renew(request);
+        Ok(work.finish())
+    }
 }
 
 impl Work<'_> {
     /// Issues the grants that are due to a device.
-    pub(crate) fn renew(
-        &mut self,
-        key: &PublicKey,
-        standing: &RenewalSettings,
-        is_here: bool,
-        name: Option<&Text<NAME_BYTES_MAX>>,
-    ) {
+    pub(crate) fn renew(&mut self, request: &RenewRequest) {
+        let RenewRequest { author: key, standing, is_here, name, payment_max } = request;
         let now = self.now_u32();
-        let Renewal::Due(count) = self.bank.renewal(key, standing, is_here, now) else { return };
+        let Renewal::Due(count) = self.bank.renewal(key, standing, *is_here, now) else { return };
         for _ in 0..count {
             let author = self.state().authors.get(key);
-            let limit = author.map(|it| self.bank.next_half(it, standing.in_force(), now));
+            let limit =
+                author.map(|it| self.bank.capped_half(it, standing.in_force(), *payment_max, now));
             let Some(limit) = limit.filter(|limit| !limit.is_zero()) else { return };
             let terms = GrantTerms {
-                display_name: name.cloned(),
+                display_name: name.clone(),
+                cap: limit.min(*payment_max),
                 ..standing.stretch.terms(limit, self.bank.penalty)
             };
             if self.issue_grant(*key, terms).is_err() {
@@ -380,6 +447,11 @@ impl Author {
 }
 
 impl GrantState {
+    /// The part of the limit that the decided log has not spent, in minor units.
+    fn left(&self) -> u64 {
+        self.grant.limit.minor().saturating_sub(self.frontier_total.minor())
+    }
+
     /// Whether the grant counts towards the rate at which its device may get grants. A long half
     /// stops counting before it expires, or regular renewals alone would exhaust that rate.
     pub(crate) fn is_recent(&self, now: u32) -> bool {

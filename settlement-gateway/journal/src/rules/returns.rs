@@ -99,6 +99,7 @@ impl Work<'_> {
         let recovered: Vec<Change> = recovered.collect();
         let paid = entry.paid.sub(back_in_reserve(way_back.as_ref())).unwrap_or_default();
         let change = Change::Decided { entry: id, outcome: Outcome::Returned, paid };
+        let is_posted = way_back.is_some();
         let undone = way_back.is_some().then(|| self.refunded_original(id, entry)).flatten();
         self.record(change, way_back.into_iter().collect());
         if let Some(original) = undone {
@@ -106,6 +107,9 @@ impl Work<'_> {
         }
         recovered.into_iter().for_each(|change| self.record(change, Vec::new()));
         self.after_decision(id, unrefunded_amount(entry));
+        if is_posted {
+            self.undo_reimbursement(id, unrefunded_amount(entry));
+        }
     }
 
     /// The original payment, if this refund currently counts against it.

@@ -32,6 +32,8 @@ impl Work<'_> {
         let plain = header.kind == Kind::PAYMENT
             && !amount.is_zero()
             && author.proof.is_none()
+            && (author.freeze.is_none() || !state.liability.follows_loss(header))
+            && !state.covers.parked.contains_key(&claim.id)
             && author.is_next(&claim)
             && !grant.claims_ended
             && grant.missing.is_zero()
@@ -139,10 +141,12 @@ impl Work<'_> {
         let Some(entry) = self.entry(&id) else { return };
         let (header, opened) = (entry.header.header.clone(), entry.opened);
         let settled_before = self.was_settled(&id, &header);
+        let was_paid_out = opened.is_some() && self.unpark_payout(&id);
         if let Some(rejected) = self.waiver(&id).filter(|_| !settled_before) {
             return self.decide_as(id, rejected);
         }
         match opened {
+            Some(_) if was_paid_out => self.pay_from_account(id),
             Some(opened) if settled_before && !header.amount.is_zero() => {
                 self.settle_again(id, &header, opened);
             }

@@ -347,7 +347,7 @@ impl State {
         let (key, serial, amount) = (header.author.key, header.serial, header.amount);
         let (class, sequence) = (header.kind.class(), header.sequence());
         let original = entry.opened.and_then(|opened| opened.original(self.bank));
-        if matches!(standing, EntryStatus::Decided(_)) {
+        if matches!(standing, EntryStatus::Decided(_) | EntryStatus::Provisional { .. }) {
             self.debts.remove(id);
         }
         let listed_under = self.listed_under(entry);
@@ -468,7 +468,7 @@ impl State {
     }
 
     /// Author key, customer and currency of an entry's payer.
-    fn payer(&self, id: &Hash) -> Result<(PublicKey, CustomerId, Currency), ApplyError> {
+    pub(crate) fn payer(&self, id: &Hash) -> Result<(PublicKey, CustomerId, Currency), ApplyError> {
         let entry = self.entries.get(id).ok_or(ApplyError::Unknown)?;
         let key = entry.header.header.author.key;
         let author = self.authors.get(&key).ok_or(ApplyError::Unknown)?;

@@ -1,13 +1,15 @@
 //! Open debts and their indexes, which journal format 8 adds.
 
 use crate::books::account::CustomerId;
-use crate::debt::{DEBTS_FORMAT, Debt};
+use crate::debt::{DEBTS_FORMAT, Debt, HoldReason};
 use crate::fact::{self, Fact};
 use crate::state::apply::ApplyError;
 use crate::state::{EntryState, EntryStatus, State};
 use alloc::collections::BTreeMap;
+use alloc::vec::Vec;
 use borsh::{BorshDeserialize, BorshSerialize};
-use hundi_ledger::id::{AuthorId, Hash, Serial};
+use hundi_ledger::id::{AuthorId, Hash, PublicKey, Serial};
+use hundi_ledger::money::Amount;
 
 #[derive(Clone, Debug, Default, PartialEq, Eq, BorshSerialize, BorshDeserialize)]
 pub(crate) struct OpenDebts {
@@ -34,13 +36,18 @@ impl OpenDebts {
     }
 
     /// Whether a log's frontier may pass this entry. A debt can stay open for years, and must not
-    /// stop its payer's device.
+    /// stop its payer's device. One under review waits, like any other payment there.
     pub(crate) fn is_passable(&self, entry: &EntryState) -> bool {
         match entry.standing {
             EntryStatus::Decided(_) => true,
-            EntryStatus::Contested => self.get(&entry.claim.id).is_some(),
+            EntryStatus::Contested => !self.is_reviewed(&entry.claim.id),
             _ => false,
         }
+    }
+
+    /// Whether a contested entry is subject to the loss rule.
+    pub(crate) fn is_reviewed(&self, entry: &Hash) -> bool {
+        self.get(entry).is_none_or(|debt| debt.held == Some(HoldReason::Review))
     }
 
     fn insert(&mut self, debt: Debt) {
@@ -62,11 +69,37 @@ impl State {
         self.holds.format >= DEBTS_FORMAT
     }
 
+    /// The open debts for one device's entries, oldest first.
+    pub(crate) fn debts_signed_by(&self, key: &PublicKey) -> Vec<Debt> {
+        let debts = self.authors.get(key).into_iter().flat_map(|it| self.debts.of(it.customer));
+        let signer =
+            |debt: &Debt| self.entries.get(&debt.entry).map(|it| it.header.header.author.key);
+        debts.filter(|debt| signer(debt) == Some(*key)).copied().collect()
+    }
+
     /// Applies a fact that the rules recorded themselves.
     pub(super) fn apply_derived(&mut self, fact: &Fact, at: u64) -> Result<(), ApplyError> {
-        match fact.read(fact::DEBT) {
-            Some(debt) => self.debts.insert(debt),
-            None => self.skip_gap(&fact.read(fact::GAP_SKIPPED).ok_or(ApplyError::Unknown)?, at)?,
+        if let Some(deadline) = fact.read(fact::COVER_EXPIRED) {
+            return self.covers.expire(deadline);
+        }
+        if let Some((entry, amount)) = fact.read::<(Hash, Amount)>(fact::PAYOUT_PARKED) {
+            self.covers.parked.remove(&entry);
+            self.covers.parked.extend((!amount.is_zero()).then_some((entry, amount)));
+            return Ok(());
+        }
+        let Some(debt) = fact.read::<Debt>(fact::DEBT) else {
+            return self.skip_gap(&fact.read(fact::GAP_SKIPPED).ok_or(ApplyError::Unknown)?, at);
+        };
+        self.debts.insert(debt);
+        if !self.has_cover_format() {
+            return Ok(());
+        }
+        let key =
+            self.entries.get(&debt.entry).ok_or(ApplyError::Unknown)?.header.header.author.key;
+        match self.cases.get_mut(&key) {
+            // A review that was closed before the claim deadline has another payment to decide.
+            Some(case) if debt.held == Some(HoldReason::Review) => case.closed = None,
+            _ => {}
         }
         Ok(())
     }

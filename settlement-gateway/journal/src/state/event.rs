@@ -26,7 +26,7 @@ use hundi_ledger::record::freeze::FreezeReason;
 use hundi_ledger::record::grant::Grant;
 
 /// The newest journal format that this release reads and writes.
-pub const FORMAT: u16 = 8;
+pub const FORMAT: u16 = 9;
 
 /// The first journal format in which display names are signed as separate records
 /// ([`Grant::is_card`]) instead of inside grants. It adds no event, and only locks out older
@@ -381,7 +381,7 @@ pub enum Change {
     },
     /// A piece of security state, such as a key revocation, was recorded. From format 7, the event
     /// can also post [transfers](Fact::with_transfers). From format 8, it also records
-    /// [debts](crate::debt).
+    /// [debts](crate::debt), and from format 9 [cover](crate::cover) and [payouts](crate::payout).
     Noted {
         /// The recorded state.
         fact: Fact,

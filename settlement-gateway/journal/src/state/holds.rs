@@ -62,6 +62,9 @@ impl State {
         if event.change.is_projected() {
             self.holds.last_projected = event.number;
         }
+        if let Change::Noted { fact } = &event.change {
+            self.apply_exported(fact, event.number);
+        }
         if let Some(pot) = event.change.pot().filter(|_| !self.voids_frozen(&event.change)) {
             let hold = Hold::after(self.holds.remove(pot), &event.change, &event.transactions)
                 .ok_or(ApplyError::Unknown)?;

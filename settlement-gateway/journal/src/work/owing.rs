@@ -9,7 +9,7 @@ use crate::state::event::Change;
 use crate::state::{EntryContent, EntryState};
 use crate::work::Work;
 use alloc::vec::Vec;
-use hundi_ledger::id::Hash;
+use hundi_ledger::id::{AuthorId, Hash};
 use hundi_ledger::money::Amount;
 use hundi_ledger::record::checkpoint::Outcome;
 use hundi_ledger::record::entry::Header;
@@ -44,9 +44,18 @@ impl Work<'_> {
         let follows = original.and_then(|it| it.held).map(|_| HoldReason::OriginalHeld);
         match payee {
             // A payment within one account moves nothing.
-            _ if Some(payee) == self.paid_from(entry) && author.proof.is_none() => None,
+            _ if Some(payee) == self.paid_from(entry)
+                && (author.proof.is_none() || state.has_cover_format()) =>
+            {
+                None
+            }
             _ if self.was_settled(&entry.claim.id, header) => None,
             _ if header.amount.is_zero() => follows,
+            _ if state.liability.is_stolen(header) => Some(HoldReason::Stolen),
+            // Reporting the phone lost afterwards must not save a cheat's money.
+            _ if author.proof.is_some() && state.has_cover_format() => {
+                Some(HoldReason::DoubleSpend)
+            }
             _ if self.is_blocked(&header.author) => Some(HoldReason::Blocked),
             _ if author.proof.is_some() || author.freeze.is_some() => Some(HoldReason::DoubleSpend),
             Account::Suspense(_) => Some(HoldReason::UnknownPayee),
@@ -56,38 +65,78 @@ impl Work<'_> {
         }
     }
 
-    /// Drafts the debt for a decrypted entry of which nothing is paid.
+    /// Drafts the debt for a decrypted late entry of which nothing is paid.
     pub(crate) fn new_debt(&self, id: Hash) -> Option<Debt> {
         let entry = self.entry(&id)?;
-        let author = self.state().authors.get(&entry.header.header.author.key)?;
+        let debt = self.draft_debt(&entry.header.header, id, entry.opened?.payee())?;
+        Some(Debt { held: self.hold_reason(entry), ..debt })
+    }
+
+    pub(crate) fn draft_debt(&self, header: &Header, id: Hash, payee: AuthorId) -> Option<Debt> {
+        let author = self.state().authors.get(&header.author.key)?;
         Some(Debt {
             entry: id,
             debtor: author.customer,
-            payee: entry.opened?.payee(),
+            payee,
             currency: author.currency,
-            amount: entry.header.header.amount,
+            amount: header.amount,
             paid: Amount::ZERO,
             set_aside: Amount::ZERO,
             instalments: 0,
             number: self.state().number + 1,
             opened_at: self.bank.date.unwrap_or(self.now),
-            held: self.hold_reason(entry),
+            held: None,
         })
     }
 
-    /// Settles a decrypted entry from its payer's account, or opens a debt for it.
+    /// Drafts the debt for a timely entry that a double spender's reserve does not cover. There is
+    /// none if the payee is the payer's own account, or a key that nobody has enrolled.
+    pub(crate) fn review_debt(&self, id: Hash) -> Option<Debt> {
+        let (state, entry) = (self.state(), self.entry(&id)?);
+        let (header, payee) = (&entry.header.header, entry.opened?.payee());
+        let debt = self.draft_debt(header, id, payee)?;
+        let is_owed = match self.account_of(&payee) {
+            Account::Customer(account) => account != debt.debtor,
+            other => !matches!(other, Account::Suspense(_)),
+        };
+        let is_stolen = state.liability.is_stolen(header);
+        let held = Some(if is_stolen { HoldReason::Stolen } else { HoldReason::Review });
+        (is_owed && state.has_cover_format() && self.may_be_owed(header))
+            .then_some(Debt { held, ..debt })
+    }
+
+    /// Settles a decrypted late entry from its payer's account, or opens a debt for it.
     pub(crate) fn pay_from_account(&mut self, id: Hash) {
-        let Some(mut debt) = self.new_debt(id) else { return };
-        // After a restore, the staff's decision can be back before the entry.
-        match self.bank.debt_decision(&id) {
-            Some(Decision::Deny) => return self.decide_as(id, Outcome::RejectedLate),
-            Some(Decision::Charge) => debt.held = None,
-            None => {}
+        self.new_debt(id).into_iter().for_each(|debt| self.owe(debt));
+    }
+
+    /// Settles a new debt at once if it can be, and otherwise opens it.
+    pub(crate) fn owe(&mut self, mut debt: Debt) {
+        // After a restore, a payout or the staff's decision can be back before the entry.
+        let payout = self.state().has_cover_format().then(|| self.bank.first_payout(&debt.entry));
+        match (payout.flatten(), self.bank.debt_decision(&debt.entry)) {
+            (Some(payout), _) if !payout.is_direct => return self.pay_out_again(&debt, payout),
+            (Some(_), _) | (_, Some(Decision::Deny)) => {
+                return self.decide_as(debt.entry, self.denial(&debt.entry));
+            }
+            (_, Some(Decision::Charge)) => debt.held = None,
+            (None, None) => {}
         }
         let is_first = self.collectable(debt.debtor).next().is_none();
         if !(debt.held.is_none() && is_first && self.settle_debt(&debt)) {
             self.open_debt(&debt);
         }
+    }
+
+    /// The outcome of a debt that staff deny.
+    pub(crate) fn denial(&self, id: &Hash) -> Outcome {
+        let is_forked = self.state().has_cover_format() && self.is_forked(id);
+        if is_forked { Outcome::RejectedUncovered } else { Outcome::RejectedLate }
+    }
+
+    fn is_forked(&self, id: &Hash) -> bool {
+        let author = |it: &EntryState| self.state().authors.get(&it.header.header.author.key);
+        self.entry(id).and_then(author).is_some_and(|it| it.proof.is_some())
     }
 
     pub(crate) fn open_debt(&mut self, debt: &Debt) {
@@ -96,9 +145,29 @@ impl Work<'_> {
         self.late_payers.insert(debt.debtor);
     }
 
-    /// An account's debts that do not wait for staff, oldest first.
+    /// Ends a debt's wait for staff.
+    pub(crate) fn release_debt(&mut self, debt: Debt) {
+        self.record_derived(DEBT, &Debt { held: None, ..debt }, Vec::new());
+        self.late_payers.insert(debt.debtor);
+        self.decided.insert(debt.entry);
+    }
+
+    /// An account's debts that can take money now, oldest first.
     pub(crate) fn collectable(&self, debtor: CustomerId) -> impl Iterator<Item = &Debt> {
-        self.state().debts.of(debtor).filter(|debt| debt.held.is_none())
+        let sets_aside = self.state().has_cover_format();
+        self.state().debts.of(debtor).filter(move |debt| {
+            debt.held.is_none_or(|it| {
+                sets_aside && it.is_double_spend() && !debt.outstanding().is_zero()
+            })
+        })
+    }
+
+    /// The account that pays an entry's debt. A double spender gets no further credit.
+    pub(crate) fn debited_account(&self, debt: &Debt) -> Option<Account> {
+        match self.state().has_cover_format() && self.is_forked(&debt.entry) {
+            true => Some(Account::Customer(debt.debtor)),
+            false => self.paid_from(self.entry(&debt.entry)?),
+        }
     }
 
     /// Pays the rest of a debt and settles its entry. Returns false if the account is short.
@@ -108,28 +177,48 @@ impl Work<'_> {
         if debt.amount.is_zero() {
             return self.refund_from_balance(debt.entry);
         }
-        let Some(transaction) = self.last_payment(debt) else { return false };
-        let (entry, paid) = (debt.entry, debt.amount);
-        self.record(
-            Change::Decided { entry, outcome: Outcome::Settled, paid },
-            [transaction].into(),
-        );
-        self.after_decision(entry, paid);
-        true
+        let transaction = self.debited_account(debt).and_then(|it| self.last_payment(debt, it));
+        let transaction = transaction.filter(|it| self.state().books.check(it).is_ok());
+        transaction.map(|it| self.record_settled(debt, it)).is_some()
     }
 
-    fn last_payment(&self, debt: &Debt) -> Option<Transaction> {
+    pub(crate) fn record_settled(&mut self, debt: &Debt, transaction: Transaction) {
+        let (entry, paid) = (debt.entry, debt.amount);
+        let change = Change::Decided { entry, outcome: Outcome::Settled, paid };
+        self.record(change, [transaction].into());
+        self.after_decision(entry, paid);
+    }
+
+    /// Builds the transaction that pays the rest of a debt.
+    pub(crate) fn last_payment(&self, debt: &Debt, from: Account) -> Option<Transaction> {
         let entry = self.entry(&debt.entry)?;
         // Staff can charge any number of forks, whose total must remain an `Amount`.
         let grant = self.state().grant(&entry.header.header.author.key, entry.claim.serial)?;
         grant.settled.add(debt.amount).ok()?;
         let debits = [
-            (Side::Debit, self.paid_from(entry)?, debt.outstanding()),
+            (Side::Debit, from, debt.outstanding()),
             (Side::Debit, debt.pending_account(), debt.set_aside),
         ];
         let postings = debits.into_iter().chain(self.credits(&entry.opened?, debt.unpaid()));
-        let transaction = Transaction::new(Key::Settle(debt.entry), debt.currency, postings).ok();
-        transaction.filter(|it| self.state().books.check(it).is_ok())
+        Transaction::new(Key::Settle(debt.entry), debt.currency, postings).ok()
+    }
+
+    /// Sets aside what an account has of a held debt. The payee does not get it yet, because a thief
+    /// with a copied key can sign any number of payments.
+    pub(crate) fn set_aside(&mut self, mut debt: Debt) {
+        let from = Account::Customer(debt.debtor);
+        let amount = self.state().books.held(from, debt.currency).min(debt.outstanding());
+        // Cannot overflow: the total stays within the payment's amount.
+        debt.set_aside = debt.set_aside.add(amount).unwrap_or(debt.amount);
+        self.post_instalment(&debt, [from, debt.pending_account()], amount);
+    }
+
+    /// Gives back what is set aside for an entry's debt, if it has one.
+    pub(crate) fn return_set_aside(&mut self, entry: &Hash) {
+        if let Some(debt) = self.state().debts.get(entry).copied() {
+            let ends = [debt.pending_account(), Account::Customer(debt.debtor)];
+            self.post_instalment(&Debt { set_aside: Amount::ZERO, ..debt }, ends, debt.set_aside);
+        }
     }
 
     /// Collects the balance of an account that cannot pay the rest of a debt. It is set aside if
@@ -137,31 +226,36 @@ impl Work<'_> {
     pub(crate) fn collect_instalment(&mut self, mut debt: Debt) {
         let from = Account::Customer(debt.debtor);
         let amount = self.state().books.held(from, debt.currency);
-        if amount.is_zero() || amount >= debt.outstanding() {
+        if amount >= debt.outstanding() {
             return;
         }
+        // First hand over what was set aside while the debt was held.
+        self.pay_instalment(debt.pending_account(), debt.set_aside, &mut debt);
+        if !self.pay_instalment(from, amount, &mut debt) {
+            self.set_aside(debt);
+        }
+    }
+
+    /// Pays a part of a debt to its payee. Returns false if the payee takes no more parts.
+    fn pay_instalment(&mut self, from: Account, amount: Amount, debt: &mut Debt) -> bool {
+        let payee = self.account_of(&debt.payee);
         let opened = self.entry(&debt.entry).and_then(|entry| entry.opened);
-        let (to, total) = match (self.account_of(&debt.payee), opened) {
-            (payee @ Account::Customer(_), Some(EntryContent::Payment { .. }))
-                if debt.instalments < INSTALMENTS_MAX =>
-            {
-                debt.instalments += 1;
-                (payee, &mut debt.paid)
-            }
-            _ => (debt.pending_account(), &mut debt.set_aside),
-        };
-        // Cannot overflow: the total stays below the payment's amount.
-        *total = total.add(amount).unwrap_or(*total);
-        self.post_instalment(&debt, [from, to], amount);
+        let takes_part = debt.instalments < INSTALMENTS_MAX
+            && matches!(
+                (payee, opened),
+                (Account::Customer(_), Some(EntryContent::Payment { .. }))
+            );
+        if takes_part && !amount.is_zero() {
+            // Cannot overflow: the total stays below the payment's amount.
+            debt.paid = debt.paid.add(amount).unwrap_or(debt.paid);
+            (debt.instalments, debt.set_aside) = (debt.instalments + 1, Amount::ZERO);
+            self.post_instalment(debt, [from, payee], amount);
+        }
+        takes_part
     }
 
     /// Stores a changed debt together with the transfer that changed it.
-    pub(crate) fn post_instalment(
-        &mut self,
-        debt: &Debt,
-        [from, to]: [Account; 2],
-        amount: Amount,
-    ) {
+    fn post_instalment(&mut self, debt: &Debt, [from, to]: [Account; 2], amount: Amount) {
         let key = Key::Operation(self.draw_reference(INSTALMENT));
         if let Ok(transaction) = Transaction::transfer(key, debt.currency, from, to, amount) {
             self.record_derived(DEBT, debt, [transaction].into());

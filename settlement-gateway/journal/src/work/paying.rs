@@ -18,7 +18,10 @@ impl Work<'_> {
         if self.is_covered(&id, header, &opened.payee()) {
             self.settle(id, header, opened);
         } else if self.may_be_covered_later(&header.author.key, header.serial) {
-            self.contest(id);
+            match self.review_debt(id) {
+                Some(debt) => self.owe(debt),
+                None => self.contest(id),
+            }
         } else if self.is_late(header)
             && self.may_be_owed(header)
             && !self.was_paid_out(&id, header)
@@ -60,6 +63,7 @@ impl Work<'_> {
         let change = Change::Decided { entry: id, outcome: Outcome::Settled, paid: amount };
         self.record(change, transactions);
         self.after_decision(id, amount);
+        self.reimburse(id);
     }
 
     /// Builds the transaction that moves an entry's amount from the reserve to the payee.

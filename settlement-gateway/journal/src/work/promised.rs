@@ -53,10 +53,18 @@ impl Work<'_> {
         lowest.is_none_or(|lowest| total <= *lowest)
     }
 
-    /// Whether the grant's reserve is pooled for victims in an open double-spend review.
+    /// Whether the claim periods of all the author's pooled grants have ended.
+    pub(crate) fn claims_are_over(&self, key: &PublicKey) -> bool {
+        let author = self.state().authors.get(key);
+        author.is_some_and(|it| it.grants.values().all(|grant| grant.ended || !grant.is_shared()))
+    }
+
+    /// Whether the grant's reserve is pooled for the victims of a double spend. Closing the review
+    /// early does not release it, because others may still come.
     pub(crate) fn is_under_review(&self, key: &PublicKey, serial: Serial) -> bool {
         let state = self.state();
-        state.cases.get(key).is_some_and(|case| case.closed.is_none())
+        let is_early = || state.has_cover_format() && !self.claims_are_over(key);
+        state.cases.get(key).is_some_and(|case| case.closed.is_none() || is_early())
             && state.grant(key, serial).is_some_and(GrantState::is_shared)
     }
 

@@ -337,7 +337,7 @@ fn rebuild_from_any_backup_restores_balances_and_debts() {
 }
 
 /// Rebuilds the bank twice from each backup, given as a number of events.
-fn assert_rebuilds(world: &World, made: &[Made], backups: Vec<usize>) {
+pub fn assert_rebuilds(world: &World, made: &[Made], backups: Vec<usize>) {
     let entries = made.iter().map(|it| it.item.clone());
     let items: Vec<_> = world.records.iter().map(Item::encode).chain(entries).collect();
     let posted = world.events.iter().flat_map(|event| &event.transactions);
@@ -347,7 +347,12 @@ fn assert_rebuilds(world: &World, made: &[Made], backups: Vec<usize>) {
     let summary = |bank: &Bank| {
         let rows = bank.books().trial_balance().filter(|row| row.balance != 0);
         let debts = bank.debts().map(|it| (it.entry, it.outstanding(), it.held));
-        (Vec::from_iter(rows.map(|row| (row.account, row.balance))), Vec::from_iter(debts))
+        let payouts = bank.payouts().map(|it| (it.entry, it.outstanding(), it.held));
+        (
+            Vec::from_iter(rows.map(|row| (row.account, row.balance))),
+            Vec::from_iter(debts.chain(payouts)),
+            bank.worst_case(inr()),
+        )
     };
     for known in backups {
         let mut events = world.events[..known].to_vec();

@@ -135,6 +135,12 @@ impl Run {
         entries.chain(receipts.filter(|item| taken.contains(&id(item)))).collect()
     }
 
+    /// Picks a payment to an enrolled wallet, and returns it with its payee's number.
+    pub fn sale(&self, pick: usize) -> Option<(Made, u8)> {
+        let known = self.known.get(pick.checked_rem(self.known.len())?)?;
+        (known.pays && known.payee < AUTHORS).then(|| (known.made.clone(), known.payee as u8 + 1))
+    }
+
     fn keep(&mut self, made: Made, author: usize, payee: usize, opens: bool, pays: bool) {
         let (in_time, disclosed, refused, knew) = (false, false, false, false);
         self.known.push(CreatedEntry {

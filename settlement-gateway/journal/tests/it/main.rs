@@ -7,6 +7,7 @@ mod audit;
 mod books;
 mod checkpoints;
 mod clearing;
+mod covers;
 mod debts;
 mod due;
 mod gaps;

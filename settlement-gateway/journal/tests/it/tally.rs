@@ -58,7 +58,10 @@ fn compare(tally: &Tally, events: &[Event], bank: &Bank) {
     let reviews = bank.cases().values().filter(|case| case.closed.is_none()).count();
     assert_eq!(tally.reviews(), reviews as u64);
     for (currency, held) in tally.guarantees() {
-        let exposure = bank.customers().keys().map(|it| bank.exposure(it, currency)).sum();
+        let guarantees: i128 = bank.customers().keys().map(|it| bank.exposure(it, currency)).sum();
+        let unused = bank.covers().values().map(|it| it.unused());
+        let covers: u64 = unused.chain(bank.payouts().map(|it| it.at_risk().minor())).sum();
+        let exposure = guarantees + i128::from(covers);
         let pool = bank.books().balance(Account::GuaranteePool, currency);
         assert_eq!(held, Guarantees { pool, exposure });
     }

@@ -299,25 +299,44 @@ impl World {
         assert_eq!(outputs, afresh, "nothing that is remembered or prepared decides");
         assert_eq!(self.bank.snapshot(), forgetful.snapshot());
         match &outputs {
-            Ok(outputs) => {
-                for record in &outputs.records {
-                    self.records.push(Item::decode(&network().id(), record).unwrap());
-                }
-                for event in &outputs.events {
-                    let stored = Event::decode(&event.encode()).unwrap();
-                    assert_eq!(&stored, event, "events survive storage");
-                    self.replayed.apply(&stored).unwrap();
-                    self.auditor.feed(&stored);
-                    self.shares.iter_mut().for_each(|auditor| auditor.feed(&stored));
-                }
-                self.events.extend(outputs.events.iter().cloned());
-                assert_eq!(self.bank.checkpoint_due(), None, "what is due was signed at once");
-            }
+            Ok(outputs) => self.store(outputs),
             Err(_) => assert_eq!(self.bank.snapshot(), before, "a refusal changes nothing"),
         }
         self.earlier = (before, past);
         // The events and records were stored above, so wrap the outputs to let tests ignore them.
         outputs.map(Rc::new)
+    }
+
+    /// Runs an entry point that takes no [`Input`].
+    pub fn call<E>(
+        &mut self,
+        call: impl FnOnce(&mut Bank, u64, [u8; 32], &Keys) -> Result<Outputs, E>,
+    ) -> Result<(), E> {
+        self.calls += 1;
+        let (before, entropy) =
+            (self.bank.snapshot(), blake3::hash(&self.calls.to_le_bytes()).into());
+        let outputs = call(&mut self.bank, self.now, entropy, &self.keys);
+        let mut outputs = outputs.inspect_err(|_| {
+            assert_eq!(self.bank.snapshot(), before, "a refusal changes nothing")
+        })?;
+        outputs.append(self.bank.sign_checkpoints(self.now, entropy, &self.keys));
+        self.store(&outputs);
+        Ok(())
+    }
+
+    fn store(&mut self, outputs: &Outputs) {
+        for record in &outputs.records {
+            self.records.push(Item::decode(&network().id(), record).unwrap());
+        }
+        for event in &outputs.events {
+            let stored = Event::decode(&event.encode()).unwrap();
+            assert_eq!(&stored, event, "events survive storage");
+            self.replayed.apply(&stored).unwrap();
+            self.auditor.feed(&stored);
+            self.shares.iter_mut().for_each(|auditor| auditor.feed(&stored));
+        }
+        self.events.extend(outputs.events.iter().cloned());
+        assert_eq!(self.bank.checkpoint_due(), None, "what is due was signed at once");
     }
 
     /// Runs an input. Submissions are prepared against the state before the previous call, as in a
@@ -449,11 +468,10 @@ impl World {
         assert_eq!(report.head, self.bank.journal_head());
         assert!(report.sums.values().all(|sum| *sum == 0));
         for (id, customer) in self.bank.customers() {
-            for (currency, guaranteed) in &customer.guaranteed {
-                let claim = Account::DoubleSpendReceivable(*id);
-                let owed = self.bank.books().balance(claim, *currency);
-                assert_eq!(owed, -i128::from(guaranteed.open.minor()));
-            }
+            let guaranteed = customer.guaranteed.values().map(|it| it.open);
+            let owed = guaranteed.chain(self.bank.payouts_of(*id).map(|it| it.outstanding()));
+            let owed: u64 = owed.map(|it| it.minor()).sum();
+            assert_eq!(self.balance(Account::DoubleSpendReceivable(*id)), -i128::from(owed));
         }
         for row in self.bank.books().trial_balance() {
             let audited = report.balances.get(&(row.account, row.currency)).copied();

@@ -19,6 +19,10 @@ pub(super) fn list(client: &Client, currency: Option<Currency>) -> Result<Report
         for (tier, minor) in limits["tier_max_minor"].as_array().into_iter().flatten().enumerate() {
             shown += &amount(&format!("tier{tier}_max"), minor);
         }
+        for name in ["offline_payment_max", "offline_limit_max", "merchant_cover"] {
+            let minor = &limits[format!("{name}_minor")];
+            shown += &if minor.is_null() { row(name, "none") } else { amount(name, minor) };
+        }
         for name in ["voucher_min", "voucher_max", "second_person_above", "teller_alone_up_to"] {
             shown += &amount(name, &limits[format!("{name}_minor")]);
         }

@@ -17,7 +17,7 @@ use crate::service::events::family::{self, FamilyQuery, FamilyView};
 use crate::service::events::push::{self, SubscriptionAction};
 use crate::service::input::{Body, query};
 use crate::service::offline::grants::freeze_lost;
-use crate::service::offline::{integrity, limits, recalls, supervised};
+use crate::service::offline::{covers, integrity, limits, recalls, supervised};
 use crate::service::payments::activity::{MovementSnapshot, list_movements};
 use crate::service::payments::contacts::CONTACTS_MAX;
 use crate::service::payments::{cleared, list, payment_codes, phone_sales, requests};
@@ -31,6 +31,7 @@ use axum::Json;
 use axum::extract::State;
 use axum::http::{HeaderMap, StatusCode};
 use hundi_api::Done;
+use hundi_api::cover::CoverResponse;
 use hundi_api::phone_wallet::{Account, Contact, Contacts, PushStatus, SignedQuery};
 use hundi_journal::account::{Account as JournalAccount, CustomerId};
 use hundi_ledger::device_request::DeviceRequest;
@@ -189,12 +190,30 @@ pub(super) async fn requests(
     if !grants.is_empty() {
         response["recall_grants"] = json!(grants);
     }
-    add_suspended_banks(&public, &mut response).await?;
+    add_selling_terms(&public, author, &mut response).await?;
     Ok(Json(response))
 }
 
-/// Lists the banks whose customers' offline payments the device should decline, if there are any.
-async fn add_suspended_banks(public: &PublicListener, response: &mut Value) -> Result<(), Problem> {
+/// Renews the device's cover, and pays the claims in the request's `about` field.
+pub(super) async fn cover(
+    State(public): PublicState,
+    Body(signed_query): Body<SignedQuery>,
+) -> Result<Json<CoverResponse>, Problem> {
+    let (author, _) = authenticate_device(&public, &signed_query).await?;
+    let query = serde_json::from_str(signed_query.about.as_deref().unwrap_or("{}"));
+    covers::exchange(&public.app, author.key, query.map_err(Problem::input)?).await.map(Json)
+}
+
+/// Adds the number of the device's cover, and the banks whose customers' offline payments it should
+/// decline, if there are any.
+async fn add_selling_terms(
+    public: &PublicListener,
+    device: AuthorId,
+    response: &mut Value,
+) -> Result<(), Problem> {
+    if let Some(number) = covers::renew(&public.app, device.key).await? {
+        response["cover_number"] = json!(number);
+    }
     let banks = toggles::suspended_banks(&public.app).await?;
     if !banks.is_empty() {
         response["suspended_banks"] = json!(banks);
@@ -455,6 +474,6 @@ async fn account_response(
     if !owed.is_empty() {
         response["debts"] = json!(owed);
     }
-    add_suspended_banks(public, &mut response).await?;
+    add_selling_terms(public, author, &mut response).await?;
     Ok(Json(response))
 }

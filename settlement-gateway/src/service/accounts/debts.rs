@@ -1,6 +1,6 @@
 //! The debts that the bank collects as money arrives: from cash corrections, and from external
 //! payments that were undone. `cash_debts` and `external::books::receivables` collect them.
-//! Totals also include late offline payments, which the journal collects for their payees.
+//! Totals also include unpaid offline payments, which the journal collects for their payees.
 
 use super::cash_debts;
 use super::trial_balance::available_balance;
@@ -52,7 +52,10 @@ pub(crate) async fn list(app: &Service, account: CustomerId) -> Result<Vec<Debt>
 
 /// Returns what an account owes the bank and its payees, in minor units.
 pub(crate) async fn owed_minor(app: &Service, account: CustomerId) -> Result<u64, Problem> {
-    let late = late_totals(app, account).await?.late_owed_minor.unwrap_or(0);
+    let late = app.bank.ask(move |bank| {
+        bank.debts_of(account).filter_map(|it| owed_by_payer(bank, it)).fold(0, u64::saturating_add)
+    });
+    let late = late.await?;
     Ok(owed_to_bank(app, account).await?.saturating_add(late))
 }
 
@@ -61,6 +64,12 @@ pub(crate) async fn late_totals(app: &Service, account: CustomerId) -> Result<La
         late_owed_minor: bank
             .debts_of(account)
             .filter_map(|it| owed_by_payer(bank, it))
+            .chain(
+                bank.payouts_of(account)
+                    .filter(|it| is_payers(it.held))
+                    .map(|it| it.outstanding().minor()),
+            )
+            .filter(|minor| *minor > 0)
             .reduce(u64::saturating_add),
         late_due_minor: bank
             .debts_to(account)
@@ -84,9 +93,13 @@ pub(crate) fn outstanding_minor(bank: &Bank, debt: &PaymentDebt) -> u64 {
     unpaid_minor(bank, debt).saturating_sub(debt.set_aside.minor())
 }
 
-/// A lost phone's payment may be a thief's, so it counts only once staff have charged it.
 fn owed_by_payer(bank: &Bank, debt: &PaymentDebt) -> Option<u64> {
-    (debt.held != Some(HoldReason::Blocked)).then(|| outstanding_minor(bank, debt))
+    is_payers(debt.held).then(|| outstanding_minor(bank, debt))
+}
+
+/// A payment that may be a thief's, or was rejected, counts only once staff have charged it.
+fn is_payers(held: Option<HoldReason>) -> bool {
+    !matches!(held, Some(HoldReason::Blocked | HoldReason::Stolen | HoldReason::Rejected))
 }
 
 async fn owed_to_bank(app: &Service, account: CustomerId) -> Result<u64, Problem> {

@@ -66,7 +66,14 @@ pub(crate) async fn approval_reason(
 
 /// Returns the largest amount in a request body, in minor units.
 pub(crate) fn largest_amount(body: &Value) -> u64 {
-    let sums = ["amount_minor", "corrected_minor", "limit_minor", "fund_minor", "guarantee_minor"];
+    let sums = [
+        "amount_minor",
+        "corrected_minor",
+        "limit_minor",
+        "fund_minor",
+        "guarantee_minor",
+        "ceiling_minor",
+    ];
     sums.iter()
         .filter_map(|name| body.get(name)?.as_u64())
         .max()
@@ -84,12 +91,12 @@ fn sheet_value(body: &Value) -> u64 {
 ///
 /// An offline spending limit normally just reserves the customer's own funds, so it counts only if
 /// it is on credit or transferable (bearer). The bank's guarantee to compensate payees for double
-/// spending counts too.
+/// spending counts too, as does a shop's cover.
 fn counted_amount(body: &Value) -> u64 {
     let sum = |name: &str| body.get(name).and_then(Value::as_u64).unwrap_or(0);
     let is = |name: &str| body.get(name).and_then(Value::as_bool) == Some(true);
     let given = if is("credit") || is("bearer") { sum("limit_minor") } else { 0 };
-    let granted = given.saturating_add(sum("guarantee_minor"));
+    let granted = given.saturating_add(sum("guarantee_minor")).max(sum("ceiling_minor"));
     sum("amount_minor").max(sum("fund_minor")).max(granted).max(sheet_value(body))
 }
 

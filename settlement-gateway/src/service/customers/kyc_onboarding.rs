@@ -18,6 +18,7 @@ use crate::service::accounts::manage::find_open;
 use crate::service::auth::staff_login::{LINK_SECONDS, revoke_links};
 use crate::service::command::{Call, Command, act, change, find as search};
 use crate::service::error::Problem;
+use crate::service::offline::liability;
 use crate::service::paging::cut_or_not_found;
 use crate::service::policy::changes::suspend_delegations;
 use crate::service::safety::recovery_records::{self, Access, Fact};
@@ -235,6 +236,7 @@ async fn add(Call { app, .. }: Call, body: AddHolder) -> Result<HolderLink, Prob
         Fact::Access { account: customer, access: Access::Assigned { holder: added.id } },
     ];
     recovery_records::record_all(&app, begun).await?;
+    liability::join_accounts(&app, customer).await;
     if email.is_some() {
         details::set(&app, customer, SetDetails { email, ..SetDetails::default() }).await?;
     }

@@ -12,6 +12,7 @@ use crate::service::accounts::manage::{self, find};
 use crate::service::command::{Call, Command, act, change};
 use crate::service::error::Problem;
 use crate::service::mandates::staff::{check_no_minors, end_all};
+use crate::service::offline::liability;
 use crate::service::safety::erasure::erase_accounts;
 use crate::service::safety::recovery_records::{self, Access, Fact};
 use crate::storage::db::{customer_details, guardians, holders, notes};
@@ -47,6 +48,7 @@ async fn merge(Call { app, at: account, .. }: Call, body: Merge) -> Result<Perso
     // The bank compensates payees of a double spend. Mark the accounts as related parties, so that
     // the customer cannot collect that compensation by paying themselves.
     app.bank.handle(vec![Input::Link { a, b }]).await?;
+    liability::join_accounts(&app, a).await;
     show(&app, a).await
 }
 

@@ -13,12 +13,13 @@ use crate::dto::staff::Role::Reviewer;
 use crate::service::access::MANAGE_FUNDS;
 use crate::service::command::{Call, Command, change, find, read};
 use crate::service::error::Problem;
-use crate::service::paging::cut_or_not_found;
+use crate::service::paging::{Page, cut_or_not_found};
 use crate::service::{Service, parse, parse_author};
 use crate::storage::db::Database;
 use crate::storage::journal::StoreError;
 use data_encoding::HEXLOWER;
 use hundi_journal::bank::{Bank, HandleError};
+use hundi_journal::cover::COVER_FORMAT;
 use hundi_journal::input::Input;
 use hundi_journal::loss::CloseCaseError;
 use hundi_journal::state::{Case as CaseState, EntryState, EntryStatus};
@@ -29,20 +30,35 @@ use hundi_node::api::pagination::Pagination;
 
 pub(crate) fn commands() -> Vec<Command> {
     vec![
-        find("/v1/cases", "List double-spend cases", list).scopes(&[Read]),
+        find("/v1/cases", "List double-spend cases", |call, window| list(call, window, false))
+            .scopes(&[Read]),
+        find("/v1/covered-cases", "List the cases that the payer's money covers", covered)
+            .scopes(&[Read]),
         read("/v1/cases/{id}", "Get a double-spend case with its payees", show).scopes(&[Read]),
-        change(Reviewer, "/v1/cases/{id}/close", "Close a case after its claim deadline", close)
+        change(Reviewer, "/v1/cases/{id}/close", "Close a case, and charge the payer", close)
             .scopes(MANAGE_FUNDS)
             .requires_approval(),
     ]
 }
 
-async fn list(Call { app, .. }: Call, window: Pagination) -> Result<Cases, Problem> {
-    let rows = app.bank.ask(|bank| {
+async fn covered(call: Call, window: Pagination) -> Result<Cases, Problem> {
+    Page::from(Pagination { limit: window.limit, after: None }).size()?;
+    list(call, window, true).await
+}
+
+async fn list(
+    Call { app, .. }: Call,
+    window: Pagination,
+    only_covered: bool,
+) -> Result<Cases, Problem> {
+    let rows = app.bank.ask(move |bank| {
         let row = |(key, case): (&_, &CaseState)| {
             summary(bank, &AuthorId { bank: bank.number(), key: *key }, case)
         };
-        bank.cases().iter().map(row).collect::<Vec<_>>()
+        let is_listed = |(key, case): &(&_, &CaseState)| {
+            !only_covered || case.closed.is_none() && bank.is_case_covered(key, &[])
+        };
+        bank.cases().iter().filter(is_listed).map(row).collect::<Vec<_>>()
     });
     let (rows, next) = cut_or_not_found(window, rows.await?, |row| row.case.clone())?;
     let named = app.with_db(|db| {
@@ -104,8 +120,18 @@ async fn close(Call { app, at: id, .. }: Call, body: CloseCase) -> Result<CaseDe
         closed
     {
         let clock = app.clock.now();
-        let bank_time = app.bank.ask(move |bank| bank.bank_time(clock)).await?;
-        return Err(Problem::conflict(too_early_message(until, bank_time, clock)));
+        let state = app.bank.ask(move |bank| {
+            let account = bank.authors().get(&author.key).map(|it| it.customer);
+            let owes = account.is_some_and(|it| bank.debts_of(it).next().is_some());
+            (bank.bank_time(clock), owes && bank.format() >= COVER_FORMAT)
+        });
+        let (bank_time, owes) = state.await?;
+        let sooner = if owes {
+            ". The payer's money does not cover all sales; `debts pay` pays a shop now"
+        } else {
+            ""
+        };
+        return Err(Problem::conflict(too_early_message(until, bank_time, clock) + sooner));
     }
     closed?;
     show_case(&app, author).await
@@ -152,8 +178,8 @@ fn render(bank: &Bank, author: &AuthorId) -> Option<CaseDetails> {
     let places = device.index.iter().filter(|((class, _), _)| *class == Class::Money);
     let open = bank.open_entries();
     let entries = places.flat_map(|(_, ids)| ids).filter_map(|id| Some((id, open.get(id)?)));
-    // Late payments are decided as debts, not by the review.
-    let timely = entries.filter(|(id, _)| bank.debt(id).is_none());
+    // Before journal format 9, late payments are decided only as debts, not by the review.
+    let timely = entries.filter(|(id, _)| bank.format() >= COVER_FORMAT || bank.debt(id).is_none());
     let under = timely.filter(|(_, entry)| {
         let is_open =
             matches!(entry.standing, EntryStatus::Contested | EntryStatus::Provisional { .. });
@@ -194,18 +220,18 @@ fn evidence(bank: &Bank, proof: &[u8]) -> Vec<Evidence> {
 fn support_script(case: &CaseState) -> CaseExplanations {
     let (customer, payees) = match case.closed {
         Some(_) => (
-            "The review is complete. The phone stays frozen permanently, and any remaining money is back in the account. To \
-             pay by phone again, the customer needs a new invitation from you.",
-            "The review is complete. Settled payments are final. If a payment was rejected, the payer still owes the amount, \
-             and the payee must collect it directly.",
+            "The review is complete. The phone stays frozen permanently. What the customer still owes is taken from money \
+             that arrives. To pay by phone again, the customer needs a new invitation from you.",
+            "The review is complete. Settled payments are final. A payment that is still open is collected from the payer as \
+             money arrives. If one was rejected, the payee must collect it directly.",
         ),
         None => (
-            "The phone spent the same money twice, so it is frozen permanently. This can also happen if a phone is cloned or \
-             restored from a backup. Ask whether it was stolen or used by someone else. Its reserved funds are returned \
-             after the review, less anything owed to payees.",
-            "The payer also paid the same money to someone else. After the claim deadline, the bank pays claims in random \
-             order until the payer's funds and the guarantee run out, and then makes a final decision. Until then the \
-             payment shows as under review on the payee's phone. The payee does not need to do anything.",
+            "The phone spent the same money twice, so it is frozen permanently, and the customer's money is set aside for \
+             the payees. This can also happen if a phone is cloned or restored from a backup. Ask whether it was stolen: \
+             a customer who was robbed loses no more than the phone's limit.",
+            "The payer also paid the same money to someone else. A guaranteed sale is paid as soon as the payee's phone \
+             reaches the bank. Any other is paid from the payer's money when the review closes, or later as money \
+             arrives. The payee does not need to do anything.",
         ),
     };
     CaseExplanations { customer: customer.to_owned(), payees: payees.to_owned() }
@@ -223,7 +249,7 @@ fn render_payee(bank: &Bank, id: &Hash, entry: &EntryState) -> Payee {
         EntryStatus::Provisional { party, from_reserve, from_guarantee } => {
             (from_reserve.minor() + from_guarantee.minor(), true, Some(party_name(party)))
         }
-        _ => (entry.paid.minor(), false, None),
+        _ => (bank.debt(id).map_or(entry.paid, |it| it.paid).minor(), false, None),
     };
     Payee {
         entry: id.to_string(),

@@ -17,7 +17,7 @@ use crate::service::accounts::{debts, manage};
 use crate::service::auth::staff_login::revoke_owner_sessions;
 use crate::service::command::{Call, Command, change, read};
 use crate::service::error::Problem;
-use crate::service::offline::{integrity, limits, supervised};
+use crate::service::offline::{integrity, liability, limits, renewal, supervised};
 use crate::service::policy::changes::{suspend_compromised, suspend_delegations};
 use crate::service::risk::auto_limits;
 use crate::service::{Service, amount, parse, parse_author};
@@ -31,7 +31,7 @@ use hundi_journal::event::Change;
 use hundi_journal::input::{GrantTerms, Input};
 use hundi_journal::state::{GrantState, Source};
 use hundi_ledger::id::{AuthorId, PublicKey, SealingKey};
-use hundi_ledger::money::Currency;
+use hundi_ledger::money::{Amount, Currency};
 use hundi_ledger::record::freeze::FreezeReason;
 use serde_json::Value;
 use std::num::NonZeroU8;
@@ -50,7 +50,7 @@ pub(crate) fn commands() -> Vec<Command> {
 async fn issue(Call { app, .. }: Call, body: IssueGrant) -> Result<IssuedGrant, Problem> {
     let (customer, row) = manage::find_open(&app, &body.account).await?;
     let author = parse_author(&app, &body.author)?;
-    let terms = app.bank.ask(|bank| bank.penalty()).await?.applied_to(terms(&body)?);
+    let mut terms = app.bank.ask(|bank| bank.penalty()).await?.applied_to(terms(&body)?);
     let mut inputs =
         enrol(&app, customer, row.currency, author, body.sealing_key.as_deref()).await?;
     // A new device with a zero limit only receives payments, so enrol it without an offline
@@ -65,6 +65,8 @@ async fn issue(Call { app, .. }: Call, body: IssueGrant) -> Result<IssuedGrant, 
         }
         integrity::check_unrestricted(&app, author.key).await?;
         supervised::check_no_guardian(&app, customer).await?;
+        liability::check_unblocked(&app, customer).await?;
+        terms.cap = check_maximums(&app, (customer, row.currency), &body).await?.min(terms.cap);
         if body.credit && debts::is_debtor(&app, customer).await? {
             let detail = "this account owes the bank money, so it gets no credit: collect the debt \
                           or write it off first";
@@ -80,6 +82,30 @@ async fn issue(Call { app, .. }: Call, body: IssueGrant) -> Result<IssuedGrant, 
     });
     let serial = serials.max();
     Ok(IssuedGrant { author: author.to_string(), serial })
+}
+
+/// Refuses a grant that asks for more than the KYC tier or the bank allows offline. Returns the
+/// largest payment that they allow.
+async fn check_maximums(
+    app: &Service,
+    (account, currency): (CustomerId, Currency),
+    body: &IssueGrant,
+) -> Result<Amount, Problem> {
+    let tier = app.with_db(move |db| renewal::kyc_tier(db, &account)).await?;
+    let limits = app.state.limits.of(currency);
+    let (limit_max, payment_max) =
+        (limits.offline_limit_max(currency), limits.offline_payment_max(tier, currency));
+    let (what, most) = if body.limit_minor > limit_max.minor() {
+        ("the bank's maximum offline limit", limit_max)
+    } else if body.cap_minor > Some(payment_max.minor()) {
+        ("this customer's maximum offline payment", payment_max)
+    } else {
+        return Ok(payment_max);
+    };
+    Err(Problem::conflict(format!(
+        "{what} is {}: ask for no more",
+        hundi_node::money::show(most.minor(), currency)
+    )))
 }
 
 /// Returns the account to which a request adds a device, if any. A request counts as an enrolment
@@ -266,6 +292,7 @@ pub(crate) async fn show_author(app: &Service, id: AuthorId) -> Result<Device, P
     let by_score =
         !crate::service::risk::auto_limits::score_based(app, &standing).await?.is_empty();
     let limit = limits::render(&held, guardian.await?.as_ref(), currency, by_score);
+    let limit = limits::within_maximum(app, limit, currency);
     shown.standing = Some(DeviceLimit { limit, ended });
     Ok(shown)
 }

@@ -1,5 +1,5 @@
-//! The staff's queue of late offline payments. The journal collects them by itself, except those
-//! that it holds for a decision.
+//! The staff's queue of unpaid sales: offline payments that were late or spent twice. The journal
+//! collects them by itself, except those that it holds for a decision.
 
 use super::double_spends::name_of;
 use super::settlement_status::purchase;
@@ -14,14 +14,17 @@ use crate::service::paging::{Page, bad_cursor};
 use crate::service::{Service, account_ref, parse};
 use hundi_journal::account::CustomerId;
 use hundi_journal::bank::Bank;
+use hundi_journal::cover::{Action, ActionError};
 use hundi_journal::debt::{DEBTS_FORMAT, Debt, Decision, HoldReason};
 use hundi_journal::event::Change;
 use hundi_journal::input::Input;
+use hundi_journal::payout::Resolution;
 use hundi_journal::state::EntryContent;
 use hundi_ledger::id::Hash;
+use hundi_ledger::money::Currency;
 use hundi_ledger::record::checkpoint::Outcome;
 use serde::Deserialize;
-use std::collections::BTreeSet;
+use std::collections::{BTreeMap, BTreeSet};
 use utoipa::{IntoParams, ToSchema};
 
 /// The largest and default page.
@@ -36,15 +39,27 @@ pub(crate) fn commands() -> Vec<Command> {
             .audited()
             .requires_approval()
     };
+    let resolves = |path, summary, resolution| {
+        change(Reviewer, path, summary, move |call, body| resolve(call, body, resolution))
+            .scopes(MANAGE_FUNDS)
+            .audited()
+            .requires_approval()
+    };
     vec![
-        find_page("/v1/debts", "List unpaid late offline payments", list).scopes(&[Read]),
-        read("/v1/debts/{id}", "Get the debt for a late offline payment", show).scopes(&[Read]),
-        decides(
-            "/v1/debts/charge",
-            "Collect held late payments from their payers",
-            Decision::Charge,
+        find_page("/v1/debts", "List unpaid offline sales", list).scopes(&[Read]),
+        read("/v1/debts/{id}", "Get the debt for an offline sale", show).scopes(&[Read]),
+        decides("/v1/debts/charge", "Collect held payments from their payers", Decision::Charge),
+        decides("/v1/debts/deny", "Reject held payments", Decision::Deny),
+        resolves(
+            "/v1/debts/pay",
+            "Pay payees from the pool, and take over the debts",
+            Resolution::Pay,
         ),
-        decides("/v1/debts/deny", "Reject held late payments", Decision::Deny),
+        resolves(
+            "/v1/debts/write-off",
+            "Pay payees from the pool, and give up the debts",
+            Resolution::WriteOff,
+        ),
     ]
 }
 
@@ -90,16 +105,26 @@ fn find_open(
     account: Option<CustomerId>,
     (after, size): (u64, usize),
 ) -> Found {
-    let mut all: Vec<&Debt> = match account {
-        Some(account) => bank.debts_of(account).chain(bank.debts_to(account)).collect(),
-        None => bank.debts().collect(),
+    let key = |it: &Debt| (it.number, it.entry, it.held);
+    let mut all = match account {
+        Some(account) => {
+            Vec::from_iter(bank.debts_of(account).chain(bank.debts_to(account)).map(key))
+        }
+        None => Vec::from_iter(bank.debts().map(key)),
     };
+    let payouts: Box<dyn Iterator<Item = _>> = match account {
+        Some(account) => Box::new(bank.payouts_of(account)),
+        None => Box::new(bank.payouts()),
+    };
+    all.extend(payouts.map(|it| (it.number, it.entry, it.held)));
     let is_held = status.map(|it| it == DebtStatus::Held);
-    all.retain(|debt| debt.number > after && is_held.is_none_or(|it| it == debt.held.is_some()));
-    all.sort_unstable_by_key(|debt| debt.number);
+    all.retain(|(number, _, held)| {
+        *number > after && is_held.is_none_or(|it| it == held.is_some())
+    });
+    all.sort_unstable_by_key(|(number, ..)| *number);
     all.dedup();
-    let next = (all.len() > size).then(|| all[size - 1].number);
-    (all.iter().take(size).filter_map(|debt| render_open(bank, &debt.entry)).collect(), next)
+    let next = (all.len() > size).then(|| all[size - 1].0);
+    (all.iter().take(size).filter_map(|(_, id, _)| render_open(bank, id)).collect(), next)
 }
 
 /// Searches the events before format 8 for payments that were rejected as late.
@@ -153,28 +178,79 @@ async fn decide(
     body: DecideDebts,
     decision: Decision,
 ) -> Result<PaymentDebts, Problem> {
-    if !(1..=DECIDED_MAX).contains(&body.entries.len()) {
-        return Err(Problem::input(format!("name 1 to {DECIDED_MAX} payments in `entries`")));
-    }
-    let ids = body.entries.iter().map(|it| parse_entry(it)).collect::<Result<Vec<_>, _>>()?;
+    let ids = parse_entries(&body)?;
     check_decidable(&app, ids.clone(), decision).await?;
-    let ids = app.bank.ask(move |bank| with_related(bank, &ids)).await?;
+    let ids = app.bank.ask(move |bank| with_related(bank, &ids, decision)).await?;
     let now = app.clock.micros();
     app.bank.handle(ids.iter().map(|id| Input::Note(decision.fact(*id, now))).collect()).await?;
+    let all = ids.clone();
+    let charges = move |bank: &Bank| {
+        let paid =
+            all.into_iter().filter(|id| decision == Decision::Charge && bank.payout(id).is_some());
+        paid.map(|id| Action::Resolve(id, Resolution::Charge)).collect()
+    };
+    app.bank.act(charges).await??;
     // Another gateway may have decided otherwise in the meantime.
     check_decidable(&app, ids.clone(), decision).await?;
     Ok(PaymentDebts { debts: load_open(&app, ids).await?, next: None })
 }
 
-/// Adds the other held parts of each purchase, which phones show as one payment, and the refunds
-/// that wait with them.
-fn with_related(bank: &Bank, ids: &[Hash]) -> Vec<Hash> {
-    let purchase_of = |id: &Hash| bank.open_entries().get(id).and_then(purchase);
-    let mut all = BTreeSet::from_iter(ids.iter().copied());
-    for (debt, whole) in ids.iter().filter_map(|id| bank.debt(id).zip(purchase_of(id))) {
-        let held = bank.debts_of(debt.debtor).filter(|it| it.held.is_some()).map(|it| it.entry);
-        all.extend(held.filter(|id| purchase_of(id) == Some(whole)));
+/// Pays or writes off whole purchases, and returns what is still open. Repeating it changes nothing.
+async fn resolve(
+    Call { app, .. }: Call,
+    body: DecideDebts,
+    resolution: Resolution,
+) -> Result<PaymentDebts, Problem> {
+    let ids = parse_entries(&body)?;
+    let ids = app.bank.ask(move |bank| check_payable(bank, &ids)).await??;
+    let actions = Vec::from_iter(ids.iter().map(|id| Action::Resolve(*id, resolution)));
+    app.bank.act(|_| actions).await??;
+    Ok(PaymentDebts { debts: load_open(&app, ids).await?, next: None })
+}
+
+/// Returns all parts of these purchases, if each is owed and the pool can pay them together.
+fn check_payable(bank: &Bank, ids: &[Hash]) -> Result<Vec<Hash>, ActionError> {
+    let (all, mut totals) = (with_parts(bank, ids), BTreeMap::<Currency, i128>::new());
+    for id in &all {
+        match bank.debt(id).filter(|it| !it.amount.is_zero()) {
+            Some(debt) => {
+                let amount = if debt.held.is_some() { debt.unpaid() } else { debt.outstanding() };
+                *totals.entry(debt.currency).or_default() += i128::from(amount.minor());
+            }
+            None if bank.first_payout(id).is_some() => {}
+            None => return Err(ActionError::NotOwed(*id)),
+        }
     }
+    let mut lacking = totals.into_iter().map(|(of, total)| (total - bank.free_pool(of), of));
+    lacking
+        .find(|(lacks, _)| *lacks > 0)
+        .map_or(Ok(Vec::from_iter(all)), |(lacks, of)| Err(ActionError::Pool(lacks, of)))
+}
+
+/// Adds the other open parts of each purchase, which phones show as one payment.
+fn with_parts(bank: &Bank, ids: &[Hash]) -> BTreeSet<Hash> {
+    let purchase_of = |id: &Hash| purchase(&bank.entry(id)?);
+    let debtor =
+        |id: &Hash| bank.debt(id).map(|it| it.debtor).or(bank.payout(id).map(|it| it.debtor));
+    let mut all = BTreeSet::from_iter(ids.iter().copied());
+    for (debtor, whole) in ids.iter().filter_map(|id| debtor(id).zip(purchase_of(id))) {
+        let open = bank
+            .debts_of(debtor)
+            .map(|it| it.entry)
+            .chain(bank.payouts_of(debtor).map(|it| it.entry));
+        all.extend(open.filter(|id| purchase_of(id) == Some(whole)));
+    }
+    all
+}
+
+/// Adds the other parts of each purchase that the decision applies to, and the refunds that wait
+/// with them.
+fn with_related(bank: &Bank, ids: &[Hash], decision: Decision) -> Vec<Hash> {
+    let mut all = with_parts(bank, ids);
+    all.retain(|id| {
+        let is_paid = decision == Decision::Charge && bank.payout(id).is_some();
+        ids.contains(id) || is_paid || bank.debt(id).is_some_and(|it| it.held.is_some())
+    });
     let payees = all.iter().filter_map(|id| bank.authors().get(&bank.debt(id)?.payee.key));
     let payees = BTreeSet::from_iter(payees.map(|it| it.customer));
     let refunds = payees.into_iter().flat_map(|it| bank.debts_of(it)).filter(|debt| {
@@ -194,18 +270,31 @@ fn refund_of(bank: &Bank, id: &Hash) -> Option<Hash> {
 
 async fn check_decidable(app: &Service, ids: Vec<Hash>, decision: Decision) -> Result<(), Problem> {
     let other = app.bank.ask(move |bank| {
-        let is_held = |id: &Hash| bank.debt(id).is_some_and(|debt| debt.held.is_some());
-        let mut decided =
-            ids.iter().filter(|id| !is_held(id)).map(|id| (*id, bank.debt_decision(id)));
-        decided.find(|(_, earlier)| *earlier != Some(decision))
+        let is_held = |id: &Hash| {
+            bank.debt(id).is_some_and(|debt| debt.held.is_some())
+                || decision == Decision::Charge && bank.first_payout(id).is_some()
+        };
+        let mut decided = ids
+            .iter()
+            .filter(|id| !is_held(id))
+            .map(|id| (*id, bank.debt_decision(id), bank.first_payout(id).is_some()));
+        decided.find(|(_, earlier, _)| *earlier != Some(decision))
     });
-    let Some((id, earlier)) = other.await? else { return Ok(()) };
+    let Some((id, earlier, is_paid)) = other.await? else { return Ok(()) };
     let state = match earlier {
+        _ if is_paid => "was paid by the bank, and can only be charged or written off",
         Some(Decision::Charge) => "was already charged",
         Some(_) => "was already denied",
         None => "is not held for a decision",
     };
     Err(Problem::conflict(format!("payment {id} {state}: list the debts again")))
+}
+
+fn parse_entries(body: &DecideDebts) -> Result<Vec<Hash>, Problem> {
+    if !(1..=DECIDED_MAX).contains(&body.entries.len()) {
+        return Err(Problem::input(format!("name 1 to {DECIDED_MAX} payments in `entries`")));
+    }
+    body.entries.iter().map(|it| parse_entry(it)).collect()
 }
 
 fn parse_entry(text: &str) -> Result<Hash, Problem> {
@@ -219,13 +308,24 @@ async fn load_open(app: &Service, ids: Vec<Hash>) -> Result<Vec<PaymentDebt>, Pr
 }
 
 fn render_open(bank: &Bank, id: &Hash) -> Option<PaymentDebt> {
-    let debt = bank.debt(id)?;
-    Some(PaymentDebt {
-        status: debt.held.map_or("collecting", |_| "held").to_owned(),
-        hold_reason: debt.held.map(|it| it.word().to_owned()),
-        owed_minor: outstanding_minor(bank, debt),
-        ..render(bank, id, debt.opened_at)?
-    })
+    let (held, shown) = if let Some(debt) = bank.debt(id) {
+        let (owed_minor, set_aside_minor) = (outstanding_minor(bank, debt), debt.set_aside.minor());
+        (
+            debt.held,
+            PaymentDebt { owed_minor, set_aside_minor, ..render(bank, id, debt.opened_at)? },
+        )
+    } else {
+        let payout = bank.payout(id)?;
+        let shown = PaymentDebt {
+            owed_minor: payout.outstanding().minor(),
+            set_aside_minor: payout.held.map_or(0, |_| payout.recovered.minor()),
+            paid_by: Some(if payout.is_claim { "cover" } else { "staff" }.to_owned()),
+            ..render(bank, id, payout.opened_at)?
+        };
+        (payout.held, shown)
+    };
+    let status = held.map_or("collecting", |_| "held").to_owned();
+    Some(PaymentDebt { status, hold_reason: held.map(|it| it.word().to_owned()), ..shown })
 }
 
 /// Renders a payment as rejected, without names.
@@ -252,6 +352,9 @@ fn render(bank: &Bank, id: &Hash, created_at: u64) -> Option<PaymentDebt> {
         currency: payer.currency.code(),
         amount_minor: amount.minor(),
         owed_minor: amount.minor(),
+        set_aside_minor: 0,
+        paid_by: None,
+        case: payer.proof.as_ref().map(|_| header.author.to_string()),
         signed_at: header.time.into(),
         created_at,
     })

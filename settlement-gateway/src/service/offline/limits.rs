@@ -2,7 +2,7 @@
 
 use super::online_floor::OnlineFloor;
 use super::renewal::{build_renewal, guardian_cap};
-use super::{cards, grants, integrity, supervised};
+use super::{cards, grants, integrity, liability, supervised};
 use crate::dto::grants::{Device, StandingLimit};
 use crate::dto::guardians::Allowance;
 use crate::dto::integrations::ApiScope::Read;
@@ -26,6 +26,7 @@ use hundi_journal::renewal::RenewalSettings;
 use hundi_ledger::id::AuthorId;
 use hundi_ledger::money::{Amount, Currency};
 use hundi_node::api::pagination::Pagination;
+use hundi_node::money::parse_currency;
 use std::collections::BTreeMap;
 
 pub(crate) fn commands() -> Vec<Command> {
@@ -48,6 +49,12 @@ async fn set(Call { app, .. }: Call, body: SetLimit) -> Result<Device, Problem> 
         let sealing = body.sealing_key.as_deref();
         let inputs = grants::enrol(&app, customer, row.currency, author, sealing).await?;
         app.bank.handle(inputs).await?;
+    }
+    let owner = app.bank.ask(move |bank| {
+        bank.authors().get(&author.key).filter(|it| it.freeze.is_none()).map(|it| it.customer)
+    });
+    if let Some(account) = owner.await?.filter(|_| limit != Some(Amount::ZERO)) {
+        liability::check_unblocked(&app, account).await?;
     }
     set_limit(&app, author, limit, body.show_name, body.keep_wish).await?;
     grants::show_author(&app, author).await
@@ -121,7 +128,7 @@ pub(crate) async fn set_limit(
     let renewal = build_renewal(app, key, standing, !keeps_wish).await?;
     let floor = OnlineFloor::load(app, key).await?;
     if let Some(renewal) = supervised::intercept(app, renewal, floor).await? {
-        app.bank.handle(vec![renewal]).await?;
+        app.bank.renew(vec![renewal]).await?;
     }
     app.monitor.renewals.schedule_check(key);
     Ok(())
@@ -172,7 +179,12 @@ async fn list(Call { app, .. }: Call, window: Pagination) -> Result<Limits, Prob
         limits.sort_by_key(|(answered, _)| *answered);
         limits.into_iter().map(|(_, row)| row).collect()
     });
-    let (limits, next) = cut_or_not_found(window, shown.await?, |row: &Limit| row.author.clone())?;
+    let (mut limits, next) =
+        cut_or_not_found(window, shown.await?, |row: &Limit| row.author.clone())?;
+    for row in &mut limits {
+        let currency = parse_currency(&row.currency).map_err(Problem::internal)?;
+        row.limit = within_maximum(&app, row.limit.clone(), currency);
+    }
     Ok(Limits { limits, next })
 }
 
@@ -194,6 +206,16 @@ pub(crate) fn render(
         asked_minor: standing.unanswered().map(|wish| wish.minor()),
         guardian: guardian.filter(|_| most < wanted).cloned(),
     }
+}
+
+/// Lowers the amount in force to the bank's maximum.
+pub(super) fn within_maximum(
+    app: &Service,
+    limit: StandingLimit,
+    currency: Currency,
+) -> StandingLimit {
+    let most = app.state.limits.of(currency).offline_limit_max(currency);
+    StandingLimit { in_force_minor: limit.in_force_minor.min(most.minor()), ..limit }
 }
 
 /// Returns the reasons for an offline limit derived from the risk score, for display in the wallet.

@@ -16,8 +16,7 @@ use crate::storage::db::orders::{self, index};
 use crate::storage::journal::StoreError;
 use hundi_journal::account::{Account, CustomerId};
 use hundi_journal::bank::Bank;
-use hundi_journal::input::Input;
-use hundi_journal::renewal::{Renewal, RenewalSettings};
+use hundi_journal::renewal::{RenewRequest, Renewal, RenewalSettings};
 use hundi_journal::state::Author;
 use hundi_ledger::id::PublicKey;
 use hundi_ledger::money::Amount;
@@ -76,16 +75,14 @@ impl OnlineFloor {
     pub(super) async fn enforce(
         self,
         app: &Service,
-        mut renewal: Input,
-    ) -> Result<Option<Input>, Problem> {
+        mut renewal: RenewRequest,
+    ) -> Result<Option<RenewRequest>, Problem> {
         if self.minor == 0 {
             return Ok(Some(renewal));
         }
         let now = app.clock.now();
-        let issued = app.bank.handle_computed(move |bank| {
-            if let Input::Renew { author, standing, .. } = &mut renewal {
-                standing.limit = self.cap(bank, author, standing.limit, now);
-            }
+        let issued = app.bank.renew_computed(move |bank| {
+            renewal.standing.limit = self.cap(bank, &renewal.author, renewal.standing.limit, now);
             renewal
         });
         issued.await?;

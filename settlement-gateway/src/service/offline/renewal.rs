@@ -1,16 +1,17 @@
 //! Offline limit renewal: builds the command that tops up the amount a device can spend offline, by
 //! issuing new bank-signed spending allowances (grants).
 
-use super::integrity;
+use super::{integrity, liability};
 use crate::bank::handle::AskBankError;
 use crate::base::display_name::truncate_name;
 use crate::dto::guardians::Allowance;
 use crate::dto::villages::Village;
 use crate::service::Service;
-use crate::storage::db::{guardians, if_migrated, kill_switches, villages};
+use crate::storage::db::{Database, guardians, holders, if_migrated, kill_switches, villages};
+use crate::storage::journal::StoreError;
+use hundi_journal::account::CustomerId;
 use hundi_journal::bank::Bank;
-use hundi_journal::input::Input;
-use hundi_journal::renewal::{OfflineAllowance, RenewalSettings};
+use hundi_journal::renewal::{OfflineAllowance, RenewRequest, RenewalSettings};
 use hundi_ledger::id::PublicKey;
 use hundi_ledger::money::{Amount, Currency};
 use hundi_node::money::decimals;
@@ -20,16 +21,16 @@ use std::sync::Arc;
 /// holder's name if the settings say to show it to payees; newer journal formats ignore that, and
 /// sign names separately.
 ///
-/// If the customer has a guardian, the guardian's spending limits cap the amount. An account pause,
+/// The KYC tier, the bank's maximums and any guardian's spending limits cap the amount. An account pause,
 /// a kill switch or a failed device integrity check reduces it to zero.
 pub(crate) async fn build_renewal(
     app: &Service,
     author: PublicKey,
     mut standing: RenewalSettings,
     is_here: bool,
-) -> Result<Input, AskBankError> {
+) -> Result<RenewRequest, AskBankError> {
     let of = move |bank: &Bank| bank.authors().get(&author).map(|it| (it.customer, it.currency));
-    let mut name = None;
+    let (mut name, mut payment_max) = (None, Amount::MAX);
     if let Some((customer, currency)) = app.bank.ask(of).await? {
         let db = Arc::clone(&app.db);
         let read = tokio::task::spawn_blocking(move || {
@@ -40,9 +41,9 @@ pub(crate) async fn build_renewal(
                     stops.map(|is_stopped| Some(Allowance { is_stopped, ..Allowance::default() }))
                 }
             };
-            (row, guardian, villages::for_account(&*db, &customer))
+            (row, guardian, villages::for_account(&*db, &customer), kyc_tier(&*db, &customer))
         });
-        let (row, guardian, village) = read.await.map_err(|_| AskBankError::Stopping)?;
+        let (row, guardian, village, tier) = read.await.map_err(|_| AskBankError::Stopping)?;
         // The name is optional, so a failed lookup does not block the renewal.
         name = row.ok().flatten().map(|row| truncate_name(&row.name));
         if let Ok(Village { payments, days, .. }) = village {
@@ -55,13 +56,29 @@ pub(crate) async fn build_renewal(
             Err(_) => Some(Amount::ZERO),
         };
         standing.limit = most.map_or(standing.limit, |most| standing.limit.min(most));
+        let limits = app.state.limits.of(currency);
+        standing.limit = standing.limit.min(limits.offline_limit_max(currency));
+        payment_max = tier.map_or(Amount::ZERO, |tier| limits.offline_payment_max(tier, currency));
+        if payment_max.is_zero() {
+            standing.limit = Amount::ZERO;
+        }
+        if !standing.limit.is_zero() {
+            liability::join_accounts(app, customer).await;
+        }
     }
     // Give no offline funds to a device that failed its integrity check, or whose integrity report
     // cannot be read.
     if !matches!(integrity::restriction(app, author).await, Ok(None)) {
         standing.limit = Amount::ZERO;
     }
-    Ok(Input::Renew { author, standing, is_here, name })
+    let mut request = RenewRequest::new(author, standing, is_here);
+    (request.name, request.payment_max) = (name, payment_max);
+    Ok(request)
+}
+
+pub(super) fn kyc_tier(db: &dyn Database, account: &CustomerId) -> Result<u8, StoreError> {
+    Ok(if_migrated(holders::holder_of(db, account))?
+        .map_or(kill_switches::DEVICE_TIER, |it| it.tier))
 }
 
 /// Returns the highest offline limit that a guardian's allowance permits, or `None` if it sets no

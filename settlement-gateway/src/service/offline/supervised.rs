@@ -23,6 +23,7 @@ use crate::storage::db::{Database, holders};
 use crate::storage::journal::StoreError;
 use hundi_journal::account::CustomerId;
 use hundi_journal::input::Input;
+use hundi_journal::renewal::RenewRequest;
 use hundi_ledger::id::PublicKey;
 use hundi_ledger::money::Amount;
 use hundi_ledger::record::freeze::FreezeReason;
@@ -111,10 +112,10 @@ fn usable_tier(db: &dyn Database, account: CustomerId, now: u64) -> Result<Optio
 /// If neither applies, returns the command for the caller to apply.
 pub(crate) async fn intercept(
     app: &Service,
-    renewal: Input,
+    renewal: RenewRequest,
     floor: OnlineFloor,
-) -> Result<Option<Input>, Problem> {
-    let Input::Renew { author: key, standing, .. } = renewal else { return Ok(Some(renewal)) };
+) -> Result<Option<RenewRequest>, Problem> {
+    let (key, standing) = (renewal.author, renewal.standing);
     let device = app
         .bank
         .ask(move |bank| Some((bank.authors().get(&key)?.customer, bank.is_delegate(&key))));
@@ -138,7 +139,7 @@ async fn renew(
     app: &Service,
     mandate: &Mandate,
     key: PublicKey,
-    mut renewal: Input,
+    mut renewal: RenewRequest,
     floor: OnlineFloor,
 ) -> Result<(), Problem> {
     if !mandate.is_active() || mandate.policy.offline_bound() == 0 {
@@ -154,9 +155,9 @@ async fn renew(
     }
     let total =
         amount(unspent(author, now.saturating_add(EXPIRY_MARGIN_SECONDS)).saturating_add(top_up))?;
-    if let (Kind::Delegation, Input::Renew { name, .. }) = (mandate.kind, &mut renewal) {
+    if mandate.kind == Kind::Delegation {
         let (owner, delegate) = (mandate.supervisor, mandate.spender);
-        *name = Some(
+        renewal.name = Some(
             app.with_db(move |db| {
                 Ok(via_name(
                     &mandates::party(db, owner)?.name,
@@ -173,19 +174,17 @@ async fn renew(
     if enforce::reserve_debit(app, mandate, &funds, (attempt, debit)).await?.is_err() {
         return Ok(());
     }
-    let issued = app.bank.handle_computed(move |bank| {
-        if let Input::Renew { standing, .. } = &mut renewal {
-            // Issue nothing if the device's offline funds have changed since the snapshot: after a
-            // settled payment, the same limit would add more than `top_up`.
-            let limit =
-                if funds.is_current(bank) { standing.limit.min(total) } else { Amount::ZERO };
-            standing.limit = floor.cap(bank, &key, limit, now);
-        }
+    let issued = app.bank.renew_computed(move |bank| {
+        // Issue nothing if the device's offline funds have changed since the snapshot: after a
+        // settled payment, the same limit would add more than `top_up`.
+        let limit =
+            if funds.is_current(bank) { renewal.standing.limit.min(total) } else { Amount::ZERO };
+        renewal.standing.limit = floor.cap(bank, &key, limit, now);
         renewal
     });
     let issued = issued.await;
     app.with_db(move |db| mandate_spending::release(db, &id, attempt)).await?;
-    Ok(issued.map(drop)?)
+    Ok(issued?)
 }
 
 /// Updates devices to match their delegation or guardianship: freezes delegates' keys that may no

@@ -19,6 +19,7 @@ use hundi_journal::account::CustomerId;
 use hundi_journal::bank::Bank;
 use hundi_journal::input::{Operation, OperationKind};
 use hundi_journal::past::EventHistory;
+use hundi_journal::payout::is_payout;
 use hundi_journal::refunds::Refunds;
 use hundi_journal::state::EntryContent;
 use hundi_journal::statement::Statement;
@@ -110,6 +111,10 @@ impl MovementSnapshot {
         let moved = own.filter_map(|moved| {
             let (what, id) = match moved.key {
                 Key::Grant(..) | Key::Release(..) => return None,
+                // The bank has paid or recovered for an offline payment. No cash has moved.
+                Key::Operation(reference) if is_payout(&reference) => {
+                    (if moved.change > 0 { "refund" } else { "payment" }, None)
+                }
                 Key::Operation(reference) => {
                     let request = payment_codes::request(&reference).map(|it| it.to_string());
                     let line = Line { request, ..line(moved.at, "counter", moved.change) };

@@ -18,7 +18,9 @@ use std::collections::{BTreeMap, BTreeSet};
 pub(crate) fn pending_minor(bank: &Bank, account: CustomerId, currency: Currency) -> u64 {
     let pending =
         |device| available_balance(bank, Account::PendingIn(Party::Author(device)), currency);
-    devices(bank, &account).into_iter().map(pending).sum()
+    // The same accounts hold what is set aside for debts, which is not the payee's yet.
+    let set_aside: u64 = bank.debts_to(account).map(|it| it.set_aside.minor()).sum();
+    devices(bank, &account).into_iter().map(pending).sum::<u64>().saturating_sub(set_aside)
 }
 
 /// Lists each clearing's payments to an account under their own IDs, so that no wallet counts a sale

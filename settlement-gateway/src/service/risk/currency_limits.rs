@@ -45,6 +45,12 @@ struct CurrencyLimits {
     per_1000_inr: Option<u32>,
     /// The per-payment limits of KYC tiers 0, 1 and 2. Tier 3 is unlimited.
     tier_max_minor: Vec<u64>,
+    /// The bank's maximum for one offline payment. Null if only the KYC tier sets one.
+    offline_payment_max_minor: Option<u64>,
+    /// The bank's maximum for one device's offline limit. Null if there is none.
+    offline_limit_max_minor: Option<u64>,
+    /// The ceiling of cover for each device of a verified merchant.
+    merchant_cover_minor: u64,
     /// The smallest voucher that a customer can create.
     voucher_min_minor: u64,
     /// The largest voucher that a customer can create.
@@ -82,6 +88,9 @@ fn render(app: &Service, policy: &Policy, currency: Currency) -> CurrencyLimits 
     CurrencyLimits {
         per_1000_inr: limits.scale,
         tier_max_minor: limits.tier_max.map(|it| to_minor_units(it, currency)).into(),
+        offline_payment_max_minor: limits.offline_max[0].map(|it| to_minor_units(it, currency)),
+        offline_limit_max_minor: limits.offline_max[1].map(|it| to_minor_units(it, currency)),
+        merchant_cover_minor: to_minor_units(limits.merchant_cover, currency),
         voucher_min_minor,
         voucher_max_minor,
         second_person_above_minor: approval_threshold_minor(app, Role::Reviewer, currency),

@@ -3,7 +3,6 @@
 use crate::base::error_code::ErrorCode;
 use crate::dto::clock::{AdvanceClock, ClockTime};
 use crate::dto::staff::Role::Admin;
-use crate::service::Service;
 use crate::service::access::MANAGE_FUNDS;
 use crate::service::command::{Call, Command, change};
 use crate::service::error::Problem;
@@ -26,18 +25,13 @@ const ADVANCE_DAYS_MAX: u32 = 400;
 /// that limit, because the real time that passes between two bulletins counts against it too.
 const STEP_SECONDS: u32 = 3 * 3_600 - 1_800;
 
-async fn advance(Call { app, .. }: Call, body: AdvanceClock) -> Result<ClockTime, Problem> {
-    advance_by(&app, body.seconds).await?;
-    Ok(ClockTime { time: app.clock.now() })
-}
-
 /// Advances the sandbox clock, then makes connected wallets read the new time.
-pub(super) async fn advance_by(app: &Service, seconds: u64) -> Result<(), Problem> {
+async fn advance(Call { app, .. }: Call, body: AdvanceClock) -> Result<ClockTime, Problem> {
     let Some(offset) = app.clock.offset() else {
         let detail = "this gateway uses the system clock: only the clock of `hundi-gateway sandbox` can be advanced";
         return Err(Problem::conflict(detail).with_code(ErrorCode::NotASandbox));
     };
-    let seconds = u32::try_from(seconds).ok().filter(|it| *it <= ADVANCE_DAYS_MAX * 86_400);
+    let seconds = u32::try_from(body.seconds).ok().filter(|it| *it <= ADVANCE_DAYS_MAX * 86_400);
     let mut left = seconds.ok_or_else(|| {
         Problem::input(format!("the clock advances by at most {ADVANCE_DAYS_MAX} days at a time"))
     })?;
@@ -48,5 +42,5 @@ pub(super) async fn advance_by(app: &Service, seconds: u64) -> Result<(), Proble
         app.bank.handle(vec![Input::Bulletin, Input::Tick]).await?;
     }
     app.state.sandbox.clock_advances.send_replace(());
-    Ok(())
+    Ok(ClockTime { time: app.clock.now() })
 }

@@ -83,7 +83,7 @@ pub(super) fn server() -> (Server, Address) {
     let address = address(server.dir());
     assert_eq!(
         Postgres::migrate(&address, options(), network().id()).unwrap(),
-        [1, 2, 3, 4, 5, 6, 7, 8]
+        [1, 2, 3, 4, 5, 6, 7, 8, 9]
     );
     (server, address)
 }

@@ -63,7 +63,7 @@ impl Bank {
             fs::copy(a.join(file), b.join(file)).unwrap();
         }
         let migrate = ["migrate", "--store", &url(bank.server.dir())];
-        for expected in [json!([1, 2, 3, 4, 5, 6, 7, 8]), json!([])] {
+        for expected in [json!([1, 2, 3, 4, 5, 6, 7, 8, 9]), json!([])] {
             let done: Value = run_json(&bank.binaries.gateway, &a, &migrate).unwrap();
             assert_eq!(done["migrations"], expected);
         }

@@ -1,42 +1,70 @@
 //! Closing a double-spend review: finalises contested payments and releases the remaining reserves.
 
 use super::is_provisional;
+use crate::bank::Bank;
 use crate::books::account::Account;
 use crate::books::transaction::{Key, Transaction};
+use crate::debt::{Debt, Decision, HoldReason};
 use crate::limits::DISCLOSURE_SECONDS;
 use crate::output::Notification;
+use crate::payout::Payout;
 use crate::refusal::CloseCaseError;
 use crate::refusal::HandleError;
 use crate::state::event::Change;
 use crate::state::{Case, EntryStatus, GrantState, Source};
 use crate::work::Work;
-use alloc::vec;
 use alloc::vec::Vec;
 use hundi_ledger::id::{Hash, PublicKey, Serial};
 use hundi_ledger::money::Amount;
 use hundi_ledger::record::checkpoint::Outcome;
 
+impl Bank {
+    /// Whether a review has payments to decide, and the payer's money is set aside for all that are
+    /// unpaid and not `denied`. It can then close before the claim deadline.
+    pub fn is_case_covered(&self, key: &PublicKey, denied: &[Hash]) -> bool {
+        let debts = self.held_for_review(key);
+        !(debts.is_empty() && self.payouts_for_review(key).is_empty())
+            && debts.iter().all(|it| it.outstanding().is_zero() || denied.contains(&it.entry))
+    }
+
+    /// The debts that closing a review charges.
+    fn held_for_review(&self, key: &PublicKey) -> Vec<Debt> {
+        let mut debts = self.state.debts_signed_by(key);
+        let has_format = self.state.has_cover_format();
+        debts.retain(|it| has_format && it.held.is_some_and(HoldReason::is_double_spend));
+        debts
+    }
+
+    fn payouts_for_review(&self, key: &PublicKey) -> Vec<Payout> {
+        let author = self.authors().get(key).into_iter();
+        let payouts = author.flat_map(|it| self.payouts_of(it.customer));
+        let held = payouts.filter(|it| it.held.is_some_and(HoldReason::is_double_spend));
+        held.filter(|it| it.payer == *key).copied().collect()
+    }
+}
+
 impl Work<'_> {
     /// Closes a review. Rejects the `denied` entries, reallocates their funds to other contested
-    /// payments, and releases the remainder.
+    /// payments, charges the rest to the payer, and releases the remaining reserves.
+    ///
+    /// From journal format 9, it can close before the claim deadline if the payer's money covers
+    /// every debt. The reserves then stay until the deadline.
     pub(crate) fn close_case(
         &mut self,
         key: PublicKey,
         denied: &[Hash],
     ) -> Result<(), HandleError> {
-        let author = self.author(&key)?;
+        self.author(&key)?;
+        let (debts, payouts) =
+            (self.bank.held_for_review(&key), self.bank.payouts_for_review(&key));
         let (case, mut open) = (self.state().cases.get(&key), self.waiting(&key));
         open.extend(self.reviewed(&key, is_provisional));
-        // Older releases could close a review with payments still contested, so allow closing it
-        // again.
-        let case = case.filter(|case| case.closed.is_none() || !open.is_empty());
-        let case = case.ok_or(CloseCaseError::NotOpen)?;
-        let grants = author.grants.values().filter(|grant| is_about(case, grant));
-        let until = grants.filter(|grant| !grant.ended).map(|grant| {
-            let late = if grant.claims_ended { DISCLOSURE_SECONDS } else { 0 };
-            u64::from(grant.grant.claim_until).saturating_add(late)
-        });
-        if let Some(until) = until.max() {
+        open.extend(debts.iter().map(|debt| debt.entry));
+        // A late payment can follow the closing, and older releases could leave some contested.
+        case.filter(|case| case.closed.is_none() || !open.is_empty() || !payouts.is_empty())
+            .ok_or(CloseCaseError::NotOpen)?;
+        let until = self.claims_until(&key);
+        if let Some(until) = until.filter(|_| !self.bank.is_case_covered(&key, denied)) {
             return Err(CloseCaseError::TooEarly(until).into());
         }
         if let Some(stranger) = denied.iter().find(|id| !open.contains(id)) {
@@ -45,25 +73,82 @@ impl Work<'_> {
         for id in denied {
             match self.standing(id) {
                 Some(EntryStatus::Provisional { .. }) => self.undo(*id, Outcome::RejectedUncovered),
-                Some(EntryStatus::Contested) => self.decide_as(*id, Outcome::RejectedUncovered),
+                Some(EntryStatus::Contested) => self.reject_unpaid(*id, Outcome::RejectedUncovered),
                 _ => {}
             }
         }
-        self.pay_in_order(&key);
-        self.reviewed(&key, is_provisional).into_iter().for_each(|id| self.confirm(id));
-        for id in self.waiting(&key) {
-            let given_up = self.waiver(&id);
-            self.decide_as(id, given_up.unwrap_or(Outcome::RejectedUncovered));
+        if until.is_none() {
+            self.pay_in_order(&key);
         }
-        let returned = self.left(&key).into_iter().map(|it| self.return_rest(&key, it)).sum();
-        self.record(Change::CaseClosed { author: key }, Vec::new());
-        self.collect(&key, returned);
-        self.notify(Notification::CaseClosed { author: key });
+        self.bank
+            .held_for_review(&key)
+            .into_iter()
+            .for_each(|debt| self.charge_reviewed(&key, debt));
+        payouts.into_iter().for_each(|payout| self.charge_payout(payout));
+        self.end_review(key);
         Ok(())
     }
 
+    /// Closes a review again while rebuilding the journal. The staff's decisions on its debts are
+    /// replayed separately.
+    pub(crate) fn close_case_again(&mut self, key: PublicKey) {
+        if !self.state().has_cover_format() {
+            // An error only means that the review is already closed or was never opened.
+            let _closed = self.close_case(key, &[]);
+        } else if self.state().cases.get(&key).is_some_and(|case| case.closed.is_none()) {
+            self.end_review(key);
+        }
+    }
+
+    /// When the last claim period that concerns a review ends, unless it has.
+    fn claims_until(&self, key: &PublicKey) -> Option<u64> {
+        let (author, case) = self.state().authors.get(key).zip(self.state().cases.get(key))?;
+        let grants = author.grants.values().filter(|grant| is_about(case, grant) && !grant.ended);
+        let until = grants.map(|grant| {
+            let late = if grant.claims_ended { DISCLOSURE_SECONDS } else { 0 };
+            u64::from(grant.grant.claim_until).saturating_add(late)
+        });
+        until.max()
+    }
+
+    /// Charges a debt to the double spender, unless its payee took part.
+    fn charge_reviewed(&mut self, key: &PublicKey, debt: Debt) {
+        let decision =
+            if self.accepted_both(key, &debt.entry) { Decision::Deny } else { Decision::Charge };
+        // The record tells a rebuild which account paid.
+        let fact = decision.fact(debt.entry, self.now.saturating_mul(1_000_000));
+        if !self.has_record(fact.id) {
+            self.record(Change::Noted { fact }, Vec::new());
+        }
+        self.decide_debt(debt.entry, decision);
+        self.release_refunds(&debt);
+    }
+
+    fn end_review(&mut self, key: PublicKey) {
+        let is_over = self.claims_until(&key).is_none();
+        let returned = if is_over { self.release_reserves(&key) } else { 0 };
+        self.record(Change::CaseClosed { author: key }, Vec::new());
+        if !self.state().has_cover_format() {
+            self.collect(&key, returned);
+        }
+        self.notify(Notification::CaseClosed { author: key });
+    }
+
+    /// Finalises what the reserves have paid, and releases the rest. Returns the minor units credited
+    /// to the payer's balance.
+    pub(super) fn release_reserves(&mut self, key: &PublicKey) -> u64 {
+        self.reviewed(key, is_provisional).into_iter().for_each(|id| self.confirm(id));
+        for id in self.waiting(key) {
+            if self.bank.debt(&id).is_none() {
+                self.decide_as(id, self.waiver(&id).unwrap_or(Outcome::RejectedUncovered));
+            }
+        }
+        self.late_payers.extend(self.state().authors.get(key).map(|it| it.customer));
+        self.left(key).into_iter().map(|it| self.return_rest(key, it)).sum()
+    }
+
     /// Finalises a provisional payment and credits the payee.
-    pub(super) fn confirm(&mut self, id: Hash) {
+    pub(crate) fn confirm(&mut self, id: Hash) {
         let Some(entry) = self.entry(&id) else { return };
         let (EntryStatus::Provisional { party, .. }, Some(opened)) = (entry.standing, entry.opened)
         else {
@@ -112,14 +197,7 @@ impl Work<'_> {
         let held = held.and_then(|held| held.guaranteed.get(&currency)).copied();
         let claim = held.unwrap_or_default().claim();
         let Ok(amount) = Amount::new(claim.minor().min(returned)) else { return };
-        let mut reference = [0; 16];
-        reference.copy_from_slice(&self.draw()[..16]);
-        let (from, to) = (Account::Customer(customer), Account::DoubleSpendReceivable(customer));
-        let key = Key::Operation(reference);
-        // There may be nothing to collect.
-        if let Ok(transaction) = Transaction::transfer(key, currency, from, to, amount) {
-            self.record(Change::Recovered { customer, currency, amount }, vec![transaction]);
-        }
+        self.recover_guarantee(customer, currency, amount);
     }
 }
 

@@ -23,6 +23,9 @@ impl Work<'_> {
         let header = &entry.header.header;
         let author = self.state().authors.get(&header.author.key)?;
         let (customer, currency) = (author.customer, author.currency);
+        if self.was_reimbursed(entry) {
+            return Some(vec![(Side::Credit, self.paid_from(entry)?, sum)]);
+        }
         if self.is_under_review(&header.author.key, header.serial) && !header.amount.is_zero() {
             let lent = author.grants.get(&header.serial)?.source == Source::Credit;
             let lent = if lent { sum } else { Amount::ZERO };

@@ -14,14 +14,15 @@ use crate::dto::sandbox::TestOutcome;
 use crate::service::error::Problem;
 use crate::service::orders::offline::{submit, wallet_url};
 use crate::service::posting::order_log::status_error;
-use crate::service::system::clock;
 use crate::service::{Service, orders, random};
 use hundi_journal::account::CustomerId;
+use hundi_journal::bank::Bank;
+use hundi_journal::cover::Action;
 use hundi_journal::input::{GrantTerms, Input};
 use hundi_journal::prepare::Submission;
 use hundi_ledger::body::{Payment, Plaintext};
 use hundi_ledger::codec::List;
-use hundi_ledger::id::{AuthorId, PublicKey, Serial};
+use hundi_ledger::id::{AuthorId, Hash, PublicKey, Serial};
 use hundi_ledger::log::Log;
 use hundi_ledger::money::{Amount, Currency};
 use hundi_ledger::offer::Offer;
@@ -34,8 +35,7 @@ use hundi_node::{code, link};
 use std::collections::BTreeMap;
 use tokio::sync::Mutex;
 
-/// Lifetime of a double spender's grant, in seconds. A case can close only after it, so it is
-/// short: [`decline`] advances the clock by at most this much.
+/// Lifetime of a double spender's grant, in seconds. It is short, so that its reserve soon returns.
 const DOUBLE_SPEND_SECONDS: u32 = 60;
 /// The first byte of a wallet's message that carries a payment.
 const TAG_OFFER: u8 = 16;
@@ -57,8 +57,6 @@ pub(super) struct TestPayment {
 #[derive(Clone, Debug)]
 struct SignedPayment {
     author: PublicKey,
-    /// A time by which the grant's claim period has ended, in Unix seconds.
-    claim_until: u64,
     codes: Vec<String>,
     is_declined: bool,
 }
@@ -106,12 +104,18 @@ pub(crate) async fn deliver(app: &Service, id: &str) -> Result<OrderResponse, Pr
         Some(signed) => signed,
         None => sign(app, payment, Amount::new(state.amount_minor)?).await?,
     };
-    let codes = signed.codes.clone();
+    let (codes, author) = (signed.codes.clone(), signed.author);
     payment.signed = Some(signed);
-    submit_codes(app, id, codes).await
+    let order = submit_codes(app, id, codes).await?;
+    // The test payer must be able to pay the next order too.
+    let approval = move |bank: &Bank| {
+        Vec::from_iter(bank.blocks_limits(&author).then_some(Action::ApproveLimits(author)))
+    };
+    app.bank.act(approval).await??;
+    Ok(order)
 }
 
-/// Closes the double-spend case of an order's test payment, which rejects the payment. Idempotent.
+/// Closes the double-spend case of an order's test payment, and denies the payment. Idempotent.
 /// Returns `None` if no double spend was delivered for the order.
 pub(super) async fn decline(app: &Service, id: &str) -> Result<Option<OrderResponse>, Problem> {
     let mut payments = app.state.sandbox.offline.lock().await;
@@ -120,12 +124,13 @@ pub(super) async fn decline(app: &Service, id: &str) -> Result<Option<OrderRespo
         payments.get_mut(&order).filter(|it| it.outcome == TestOutcome::OfflineDoubleSpend);
     let Some(signed) = payment.and_then(|it| it.signed.as_mut()) else { return Ok(None) };
     if !signed.is_declined {
-        let left = signed.claim_until.saturating_sub(app.clock.now());
-        if left > 0 {
-            clock::advance_by(app, left).await?;
-        }
-        let close = Input::CloseCase { author: signed.author, denied: Vec::new() };
-        app.bank.handle(vec![Input::Tick, close]).await?;
+        let author = signed.author;
+        let owed = app.bank.ask(move |bank| {
+            let is_signed =
+                |id: &Hash| bank.entry(id).is_some_and(|it| it.header.header.author.key == author);
+            bank.debts().map(|debt| debt.entry).filter(is_signed).collect()
+        });
+        app.bank.handle(vec![Input::CloseCase { author, denied: owed.await? }]).await?;
         signed.is_declined = true;
     }
     // Submitting the payment again records its outcome at once, ahead of the background scan.
@@ -162,11 +167,9 @@ async fn sign(
     };
     // Under any other grant, a late payment would be collected from the account.
     terms.bearer = *outcome == TestOutcome::OfflineLate;
-    let lifetime = u64::from(terms.expiry_seconds + terms.claim_seconds);
     let phone = Phone::enrol(app, *account, request.currency).await?;
     let author = phone.author.key;
     app.bank.handle(vec![Input::IssueGrant { author, terms }]).await?;
-    let claim_until = app.clock.now() + lifetime;
     if *outcome == TestOutcome::OfflineDoubleSpend {
         // Spend the whole grant first, on another phone of the same payer.
         let other = Phone::enrol(app, *account, request.currency).await?;
@@ -177,7 +180,7 @@ async fn sign(
         drop(app.bank.submit(submission).await?);
     }
     let codes = phone.first_entry(app, request, amount).and_then(qr_codes).ok_or_else(failed)?;
-    Ok(SignedPayment { author, claim_until, codes, is_declined: false })
+    Ok(SignedPayment { author, codes, is_declined: false })
 }
 
 /// Encodes an entry as the QR codes that a wallet shows after paying.

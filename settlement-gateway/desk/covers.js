@@ -1,0 +1,39 @@
+// Shop cover, and who answers for a double spend.
+
+import { html } from "/page/vendor/preact.js";
+import { at } from "/desk/address.js";
+import { useData } from "/desk/data.js";
+import { Facts, Moment, Offer } from "/desk/parts.js";
+import { money, say } from "/desk/words.js";
+
+/** @typedef {{ robbed: boolean, blocks_limits: boolean, is_covered: boolean, set_aside_minor: number, owed_minor: number }} Liability */
+
+/** @param {{ device: { author: string, account: string, currency: string, frozen: string | null } }} props */
+export function DeviceCover({ device: { author, account, currency, frozen } }) {
+  /** @type {{ id: string, ceiling_minor: number, per_payer_minor: number, used_minor: number, accept_until: number, present_by: number }[]} */
+  const covers = useData(at(["covers"], { account })).data?.covers ?? [];
+  const cover = covers.find((it) => it.id === author);
+  if (frozen && !cover) return null;
+  const facts = cover && [
+    [say("field-ceiling_minor"), money(cover.ceiling_minor, currency)],
+    [say("field-per_payer_minor"), money(cover.per_payer_minor, currency)],
+    [say("cover-used"), money(cover.used_minor, currency)],
+    [say("cover-sales-until"), cover.ceiling_minor > 0 && html`<${Moment} at=${cover.accept_until} />`],
+    [say("claims-until"), cover.ceiling_minor > 0 && html`<${Moment} at=${cover.present_by} />`],
+  ];
+  return html`<h2>${say("cover")}</h2>${facts ? html`<${Facts} of=${facts} />` : html`<p class="soft">${say("no-cover")}</p>`}
+    <p class="buttons"><${Offer} kind="covers" author=${author} /></p>`;
+}
+
+/** @param {string} author @returns {Liability | undefined} */
+export const useLiability = (author) => useData(at(["cases", author, "liability"])).data;
+
+/** @param {{ review: { author: string, currency: string }, of?: Liability }} props */
+export function CaseLiability({ review: { author, currency }, of }) {
+  if (!of) return null;
+  if (of.robbed) return html`<p class="note">${say("case-robbed")}</p>`;
+  const facts = [[say("case-set-aside"), money(of.set_aside_minor, currency)], [say("case-owed"), money(of.owed_minor, currency)]];
+  return html`<${Facts} of=${facts} />${of.blocks_limits && html`<p class="soft">${say("case-blocks")}</p>`}
+    <p class="buttons"><${Offer} kind="cases-robbed" author=${author} />
+      ${of.blocks_limits && html`<${Offer} kind="cases-unblock" author=${author} />`}</p>`;
+}

@@ -1,0 +1,199 @@
+//! Shop cover (journal format 9): the bank pays a covered device's unpaid sales at once, up to a
+//! ceiling, and takes over their [debts](crate::payout).
+//!
+//! The bank's worst case is the unused part of every ceiling, plus the payouts at risk, plus the
+//! grants' guarantees. It never signs a cover that the guarantee pool does not back.
+
+use crate::bank::Bank;
+use crate::books::account::{Account, CustomerId};
+use crate::input::Keys;
+use crate::output::Outputs;
+use crate::payout::Resolution;
+use crate::refusal::HandleError;
+use crate::work::Work;
+use alloc::collections::BTreeMap;
+use alloc::vec::Vec;
+use borsh::{BorshDeserialize, BorshSerialize};
+use core::cmp::Reverse;
+use hundi_ledger::codec::List;
+use hundi_ledger::cover::{CLAIMS_MAX, ClaimError, Cover, CoverClaim, CoverTerms, PAYERS_MAX};
+use hundi_ledger::id::{Hash, PublicKey};
+use hundi_ledger::money::{Amount, Currency};
+
+/// The first journal format with cover, and in which a double spend is its payer's debt.
+pub const COVER_FORMAT: u16 = 9;
+
+/// The bank's record of one device's cover. It outlives its terms, because the ceiling is
+/// cumulative.
+#[derive(Clone, Debug, PartialEq, Eq, BorshSerialize, BorshDeserialize)]
+#[non_exhaustive]
+pub struct ShopCover {
+    /// The currency of all amounts.
+    pub currency: Currency,
+    /// The newest terms.
+    pub terms: CoverTerms,
+    /// Whether staff chose them. Otherwise they follow the bank's default.
+    pub is_custom: bool,
+    /// The part of the ceiling that claims have used, by payer.
+    pub used_by: BTreeMap<PublicKey, Amount>,
+    /// The number of the event that last changed the terms or their use.
+    pub number: u64,
+    /// The terms whose claim deadline has not passed. The device may still hold any of them.
+    pub(crate) promised: Vec<CoverTerms>,
+    pub(crate) open_claims: u16,
+}
+
+impl ShopCover {
+    /// The part of the ceiling that claims have used.
+    pub fn used(&self) -> Amount {
+        let all = self.used_by.values();
+        all.fold(Amount::ZERO, |sum, it| sum.add(*it).unwrap_or(Amount::MAX))
+    }
+
+    /// The limits that apply to a claim at `time`. A reduction waits for the earlier deadline.
+    pub fn in_force(&self, time: u64) -> CoverTerms {
+        let live = self.promised.iter().filter(|it| time <= u64::from(it.present_by));
+        live.fold(CoverTerms::default(), |all, it| all.max(*it))
+    }
+
+    /// What further claims can cost, in minor units.
+    pub fn unused(&self) -> u64 {
+        self.in_force(0).ceiling.minor().saturating_sub(self.used().minor())
+    }
+}
+
+/// A command of journal format 9, for [`Bank::act`].
+#[derive(Clone, Debug, PartialEq, Eq)]
+#[non_exhaustive]
+pub enum Action {
+    /// Gives a device cover, or renews or changes it. A ceiling of zero withdraws it.
+    SetCover {
+        /// The shop's device.
+        device: PublicKey,
+        /// The new terms.
+        terms: CoverTerms,
+        /// Whether staff chose them. The bank's default never replaces such amounts by itself.
+        is_custom: bool,
+    },
+    /// Carries out the staff's decision on an open debt or payout.
+    Resolve(Hash, Resolution),
+    /// Records that a double-spending device was stolen or copied by somebody else. Its owner
+    /// then loses only what its reserves pay.
+    FindRobbed(PublicKey),
+    /// Lets the owner of a double-spending device have offline limits again.
+    ApproveLimits(PublicKey),
+    /// Records that the accounts have one owner, so that each pays the others' debts.
+    JoinAccounts(Vec<CustomerId>),
+}
+
+/// The reason why an [`Action`] was rejected. The state is then unchanged.
+#[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
+#[non_exhaustive]
+pub enum ActionError {
+    /// The bank is halted, the format is not active, or a device or account is unknown.
+    #[error(transparent)]
+    Handle(#[from] HandleError),
+    /// The pool does not back the bank's worst case. Holds what it lacks, in minor units.
+    #[error("the guarantee pool lacks {0} minor units")]
+    Pool(i128, Currency),
+    /// The device is frozen, or is a delegate's.
+    #[error("a frozen device or a delegate's key cannot have cover")]
+    Ineligible,
+    /// The payment has no open debt or payout.
+    #[error("nothing is owed for payment {0}")]
+    NotOwed(Hash),
+    /// The device has not spent twice.
+    #[error("this device has no double-spend case")]
+    NoCase,
+}
+
+/// The bank's answers to claims, in order. `Ok` means that it has paid the sale.
+pub type ClaimAnswers = Vec<Result<(), ClaimError>>;
+
+impl Bank {
+    /// Like [`Bank::decide`], for the commands of journal format 9.
+    ///
+    /// # Errors
+    /// See [`ActionError`].
+    pub fn act(
+        &mut self,
+        now: u64,
+        entropy: [u8; 32],
+        action: Action,
+        keys: &Keys,
+    ) -> Result<Outputs, ActionError> {
+        self.require_cover_format()?;
+        let mut work = Work::new(self, now, entropy, keys);
+        let done = match action {
+            Action::SetCover { device, terms, is_custom } => {
+                work.set_cover(device, terms, is_custom)
+            }
+            Action::Resolve(entry, resolution) => work.resolve(entry, resolution),
+            Action::FindRobbed(key) => work.find_robbed(key),
+            Action::ApproveLimits(key) => work.approve_limits(key),
+            Action::JoinAccounts(accounts) => work.join_accounts(&accounts),
+        };
+        let outputs = work.finish();
+        done.map(|()| outputs)
+    }
+
+    /// Pays the claims of an authenticated `device`. `cover` is the signed record that it holds,
+    /// which the bank honours even if a restore has lost it.
+    ///
+    /// # Errors
+    /// If the bank is halted, the format is not active or the device is unknown.
+    pub fn claim(
+        &mut self,
+        now: u64,
+        entropy: [u8; 32],
+        (device, cover): (PublicKey, &[u8]),
+        claims: &[CoverClaim],
+        keys: &Keys,
+    ) -> Result<(Outputs, ClaimAnswers), HandleError> {
+        self.require_cover_format()?;
+        let mut work = Work::new(self, now, entropy, keys);
+        work.author(&device)?;
+        work.adopt_cover(device, cover);
+        let answers = claims.iter().map(|claim| work.claim(device, claim)).collect();
+        Ok((work.finish(), answers))
+    }
+
+    fn require_cover_format(&self) -> Result<(), HandleError> {
+        match self.fault() {
+            Some(_) => Err(HandleError::Stopped),
+            None if self.state.has_cover_format() => Ok(()),
+            None => Err(HandleError::FormatInactive),
+        }
+    }
+
+    /// Every device that has or had cover.
+    pub fn covers(&self) -> &BTreeMap<PublicKey, ShopCover> {
+        &self.state.covers.by_device
+    }
+
+    /// Drafts the record that tells a device its cover, to be signed under `certificate` with the
+    /// settlement key.
+    pub fn draft_cover(&self, device: &PublicKey, certificate: u16) -> Option<Cover> {
+        let held = self.covers().get(device)?;
+        let mut used_by = Vec::from_iter(held.used_by.iter().map(|(key, it)| (*key, *it)));
+        used_by.sort_by_key(|(_, amount)| Reverse(*amount));
+        used_by.truncate(PAYERS_MAX);
+        let mut cover = Cover::new(self.state.author_id(*device), held.currency, held.terms);
+        (cover.certificate, cover.epoch, cover.number) = (certificate, self.epoch(), held.number);
+        (cover.used, cover.used_by) = (held.used(), List::new(used_by).ok()?);
+        cover.claims_left = CLAIMS_MAX.saturating_sub(held.open_claims);
+        Some(cover)
+    }
+
+    /// The most that cover and guarantees can still cost the bank, whatever the copies and
+    /// collusion, in minor units.
+    pub fn worst_case(&self, currency: Currency) -> i128 {
+        let guarantees = self.guaranteed.iter().map(|customer| self.exposure(customer, currency));
+        guarantees.sum::<i128>() + self.state.covers.exposure(currency)
+    }
+
+    /// What the guarantee pool holds beyond the worst case, in minor units.
+    pub fn free_pool(&self, currency: Currency) -> i128 {
+        self.books().balance(Account::GuaranteePool, currency) - self.worst_case(currency)
+    }
+}

@@ -1,0 +1,117 @@
+//! Payouts (journal format 9): [debts](crate::debt) that the bank has taken over.
+//!
+//! The bank advances the unpaid part to the payer's account, from which the entry settles in the
+//! same call. The payer then owes the bank. Unlike debts, payouts do not follow from the entries,
+//! so each change is exported with its postings, and a rebuild replays it.
+
+use crate::bank::Bank;
+use crate::books::account::CustomerId;
+use crate::debt::HoldReason;
+use crate::fact;
+use crate::record::derive_id;
+use crate::state::event::Change;
+use borsh::{BorshDeserialize, BorshSerialize};
+use hundi_ledger::id::{AuthorId, Hash, PublicKey};
+use hundi_ledger::money::{Amount, Currency};
+
+/// Prefix of the references of payouts and reimbursements. Other references are random or hashes.
+pub(crate) const PAYOUT: [u8; 8] = *b"payout. ";
+
+/// What the bank has paid for one entry in place of its payer.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, BorshSerialize, BorshDeserialize)]
+#[non_exhaustive]
+pub struct Payout {
+    /// The payment.
+    pub entry: Hash,
+    /// The payer's account.
+    pub debtor: CustomerId,
+    /// The paying device.
+    pub payer: PublicKey,
+    /// The device that was paid.
+    pub payee: AuthorId,
+    /// The currency of all amounts.
+    pub currency: Currency,
+    /// The amount that the bank took over.
+    pub amount: Amount,
+    /// The part that was collected from the payer.
+    pub recovered: Amount,
+    /// The part that the bank has given up.
+    pub written_off: Amount,
+    /// Whether the payee claimed it under its cover. Otherwise staff paid it.
+    pub is_claim: bool,
+    /// Whether the entry had been rejected, so that the payee was credited directly.
+    pub is_direct: bool,
+    /// The number of the event that opened the payout. Lower numbers are collected first.
+    pub number: u64,
+    /// When the sale became unpaid, Unix seconds.
+    pub opened_at: u64,
+    /// Why staff have yet to decide whether the payer is liable.
+    pub held: Option<HoldReason>,
+}
+
+/// The staff's decision on an unpaid sale.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+#[non_exhaustive]
+pub enum Resolution {
+    /// Pay the payee from the guarantee pool, and take over the debt.
+    Pay,
+    /// Hold the payer liable for a payout. For a debt, see [`crate::debt::Decision::Charge`].
+    Charge,
+    /// Pay the payee if necessary, and give up what has not been collected.
+    WriteOff,
+}
+
+impl Payout {
+    /// The part that the payer still owes.
+    pub fn outstanding(&self) -> Amount {
+        let left = self.amount.sub(self.recovered).and_then(|it| it.sub(self.written_off));
+        left.unwrap_or_default()
+    }
+
+    /// What the bank may still lose. Money collected from a payer who may have been robbed counts,
+    /// or a thief could use the victim's account to refill a cover without end.
+    pub fn at_risk(&self) -> Amount {
+        match self.held {
+            Some(_) => self.amount.sub(self.written_off).unwrap_or_default(),
+            None => self.outstanding(),
+        }
+    }
+
+    /// The payout as a change leaves it, if the change opens, updates or closes one.
+    pub fn of(change: &Change) -> Option<Self> {
+        let Change::Noted { fact } = change else { return None };
+        fact.read(fact::PAYOUT)
+    }
+}
+
+/// Whether an operation's reference belongs to a payout, its recovery or a reimbursement.
+pub fn is_payout(reference: &[u8; 16]) -> bool {
+    reference.starts_with(&PAYOUT)
+}
+
+/// The id of the fact that first opened an entry's payout.
+pub(crate) fn opening_id(entry: &Hash) -> [u8; 16] {
+    derive_id("payout", &entry.0)
+}
+
+impl Bank {
+    /// All open payouts, by entry.
+    pub fn payouts(&self) -> impl Iterator<Item = &Payout> {
+        self.state.covers.payouts.values()
+    }
+
+    /// The open payout for a payment.
+    pub fn payout(&self, entry: &Hash) -> Option<&Payout> {
+        self.state.covers.payouts.get(entry)
+    }
+
+    /// The open payouts that an account answers for, oldest first.
+    pub fn payouts_of(&self, debtor: CustomerId) -> impl Iterator<Item = &Payout> {
+        self.state.covers.payouts_of(debtor)
+    }
+
+    /// A payment's payout as it was opened, even if it has been closed since.
+    pub fn first_payout(&self, entry: &Hash) -> Option<Payout> {
+        Payout::of(&self.past.record(&self.network.id(), opening_id(entry))?.change)
+    }
+}

@@ -1,0 +1,111 @@
+//! Shop cover command: `cover` lists, shows and sets the bank's guarantees for offline sales.
+
+use super::grants::parse_author;
+use super::why::AuditReason;
+use clap::Args;
+use hundi_gateway::base::format::show_moment;
+use hundi_gateway::dto::covers::{DeviceCover, DeviceCovers};
+use hundi_gateway::dto::grants::Device;
+use hundi_node::client::Client;
+use hundi_node::command_line::{Failure, Report};
+use hundi_node::money::{parse_amount, parse_currency, show};
+use serde_json::json;
+
+#[derive(Debug, Args)]
+pub(crate) struct CoverArgs {
+    /// Author ID of the shop's device. Omit it to list all covers, with the bank's worst case.
+    author: Option<String>,
+    /// Ceiling in major units. Use 0 to withdraw the cover, or `default` for `merchant_cover`.
+    ceiling: Option<String>,
+    /// The part of the ceiling that one payer may use [default: a quarter].
+    #[arg(long, requires = "ceiling", value_name = "AMOUNT")]
+    per_payer: Option<String>,
+    #[command(flatten)]
+    why: AuditReason,
+}
+
+pub(super) fn execute(client: &Client, args: &CoverArgs) -> Result<Report, Failure> {
+    let Some(author) = &args.author else { return list(client) };
+    let author = parse_author(author)?;
+    let cover: DeviceCover = match &args.ceiling {
+        None => client.get(&format!("/v1/covers/{author}"))?,
+        Some(ceiling) => {
+            let device: Device = client.get(&format!("/v1/grants/{author}"))?;
+            let currency = parse_currency(&device.currency).map_err(Failure::lacks)?;
+            let minor = |typed: Option<&String>| {
+                typed
+                    .map(|it| parse_amount(it, currency).map(|it| it.minor()))
+                    .transpose()
+                    .map_err(Failure::usage)
+            };
+            let ceiling = Some(ceiling).filter(|it| !it.trim().eq_ignore_ascii_case("default"));
+            let (ceiling, per_payer) = (minor(ceiling)?, minor(args.per_payer.as_ref())?);
+            if per_payer > ceiling {
+                return Err(Failure::usage(anyhow::anyhow!(
+                    "--per-payer needs a ceiling that is at least as high"
+                )));
+            }
+            let body = json!({ "author": author.to_string(), "ceiling_minor": ceiling, "per_payer_minor": per_payer });
+            args.why.attach_to(client).post("/v1/covers", &body)?
+        }
+    };
+    Ok(Report::answered(format_cover(&cover), &cover))
+}
+
+fn list(client: &Client) -> Result<Report, Failure> {
+    let mut all: DeviceCovers = client.get("/v1/covers")?;
+    while let Some(after) = all.next.take() {
+        let page: DeviceCovers = client.get(&format!("/v1/covers?after={after}"))?;
+        all.covers.extend(page.covers);
+        all.next = page.next;
+    }
+    let mut shown = String::from_iter(all.covers.iter().map(format_cover));
+    if all.covers.is_empty() {
+        shown += "no device has cover\n";
+    }
+    for (code, totals) in &all.totals {
+        let [worst, pool] =
+            [totals.worst_case_minor, totals.pool_minor].map(|it| money(it.unsigned_abs(), code));
+        shown += &format!("worst case {worst}, guarantee pool {pool}\n");
+        if totals.default_minor > 0 {
+            shown += &format!(
+                "verified merchants get {} by default\n",
+                money(totals.default_minor, code)
+            );
+        }
+    }
+    Ok(Report::answered(shown, &all))
+}
+
+fn money(minor: u64, code: &str) -> String {
+    parse_currency(code).map_or(format!("{minor} minor units"), |it| show(minor, it))
+}
+
+fn format_cover(cover: &DeviceCover) -> String {
+    let sum = |minor| money(minor, &cover.currency);
+    let source = if cover.is_custom { "set by staff" } else { "the default" };
+    let mut lines = Vec::from_iter(cover.name.clone());
+    if cover.ceiling_minor == 0 {
+        lines.push(format!("no cover for new sales ({source})"));
+    } else {
+        lines.push(format!(
+            "ceiling {}, {} per payer ({source})",
+            sum(cover.ceiling_minor),
+            sum(cover.per_payer_minor)
+        ));
+        lines.push(format!(
+            "sales until {}, claims until {}",
+            show_moment(cover.accept_until),
+            show_moment(cover.present_by)
+        ));
+    }
+    lines.push(format!(
+        "claims have used {}, and can use {} more",
+        sum(cover.used_minor),
+        sum(cover.exposure_minor)
+    ));
+    if cover.exposure_minor > cover.ceiling_minor.saturating_sub(cover.used_minor) {
+        lines.push("an earlier, higher ceiling holds until its claim deadline".to_owned());
+    }
+    format!("{}\n  {}\n", cover.id, lines.join("\n  "))
+}

@@ -1,0 +1,92 @@
+//! Shop cover: the bank's guarantee for one device's offline sales.
+
+use serde::{Deserialize, Serialize};
+use std::collections::BTreeMap;
+use utoipa::ToSchema;
+
+/// One device's cover. Amounts are in minor units, and times in Unix seconds.
+#[derive(Clone, Debug, Serialize, Deserialize, ToSchema)]
+#[non_exhaustive]
+pub struct DeviceCover {
+    /// The covered device's author ID.
+    pub id: String,
+    /// `active`, or `withdrawn` if the ceiling is zero.
+    pub status: String,
+    /// When these terms were set or renewed.
+    pub created_at: u64,
+    /// The shop's account.
+    pub account: Option<String>,
+    /// The shop's name.
+    pub name: Option<String>,
+    /// The currency's ISO 4217 code.
+    pub currency: String,
+    /// The most that the bank pays and has not recovered, over the device's whole life.
+    pub ceiling_minor: u64,
+    /// The part of the ceiling that one paying device may use.
+    pub per_payer_minor: u64,
+    /// The part of the ceiling that claims have used. Recoveries lower it, and write-offs do not.
+    pub used_minor: u64,
+    /// What further claims can cost. After a reduction, it follows the earlier ceiling until that
+    /// cover's `present_by`.
+    pub exposure_minor: u64,
+    /// The time after which new sales are not guaranteed, unless the device renews its cover.
+    pub accept_until: u64,
+    /// The time by which claims must arrive.
+    pub present_by: u64,
+    /// Whether staff chose the amounts. Otherwise they follow `merchant_cover`.
+    pub is_custom: bool,
+}
+
+/// A page of covers, with the bank's totals.
+#[derive(Clone, Debug, Default, Serialize, Deserialize, ToSchema)]
+#[non_exhaustive]
+pub struct DeviceCovers {
+    /// The covers, by device ID.
+    pub covers: Vec<DeviceCover>,
+    /// The totals by currency.
+    pub totals: BTreeMap<String, CoverTotals>,
+    /// Pass it as `after` for the next page. Absent on the last page.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub next: Option<String>,
+}
+
+/// The bank's worst case in one currency, in minor units.
+#[derive(Clone, Debug, Serialize, Deserialize, ToSchema)]
+#[non_exhaustive]
+pub struct CoverTotals {
+    /// The most that cover and guarantees can still cost, whatever the copies and collusion.
+    pub worst_case_minor: i64,
+    /// The balance of the guarantee pool.
+    pub pool_minor: i64,
+    /// The ceiling for verified merchants' devices: the setting `merchant_cover`.
+    pub default_minor: u64,
+}
+
+/// Gives a device cover, or changes it.
+#[derive(Debug, Deserialize, ToSchema)]
+#[serde(deny_unknown_fields)]
+pub(crate) struct SetCover {
+    /// The shop's device.
+    pub(crate) author: String,
+    /// The ceiling; zero withdraws the cover. If omitted, the bank's default applies.
+    pub(crate) ceiling_minor: Option<u64>,
+    /// The part that one paying device may use. Defaults to a quarter.
+    pub(crate) per_payer_minor: Option<u64>,
+}
+
+/// Who answers for a double spend.
+#[derive(Clone, Debug, Serialize, Deserialize, ToSchema)]
+#[non_exhaustive]
+pub struct CaseLiability {
+    /// Whether staff have found that the customer was robbed.
+    pub robbed: bool,
+    /// Whether the case keeps the customer's accounts from getting offline limits.
+    pub blocks_limits: bool,
+    /// Whether the payer's money covers every unpaid sale, so that the case can be closed before its
+    /// claim deadline.
+    pub is_covered: bool,
+    /// The payer's money that is set aside for payees and the bank, in minor units.
+    pub set_aside_minor: u64,
+    /// What has yet to be collected for payees and the bank, in minor units.
+    pub owed_minor: u64,
+}

@@ -1,0 +1,172 @@
+//! Shop cover, the staff's decisions on a double spend, and the maximums for offline payments.
+
+use crate::client::Api;
+use crate::desk::{agree, deed, member};
+use crate::gateway::{DAY, Running, advance, audited, balance, device, init, open};
+use data_encoding::BASE64;
+use hundi_ledger::record::receipt::PayeeVerdict::Accepted;
+use hundi_people::{Made, Person};
+use serde_json::{Value, json};
+
+async fn at_a_bank(limits: &str, test: fn(&Api, &Api)) {
+    let dir = tempfile::tempdir().unwrap();
+    let home = init(&dir.path().join("bank"));
+    let (running, people) = Running::start_android(&home, &[("currency_limits", limits)]).await;
+    running.with(move |bank| test(bank, &people)).await;
+    running.stop().await;
+}
+
+/// Sends a shop's claims, and returns the codes of the answers.
+fn claim(people: &Api, shop: &Person, sales: &[&Made]) -> Value {
+    let items = sales
+        .iter()
+        .map(|it| [BASE64.encode(&it.item), BASE64.encode(&shop.receipt(it, Accepted))]);
+    let about = json!({ "claims": Vec::from_iter(items) }).to_string();
+    let at = people.read("/v1/bank")["now_ms"].as_u64().unwrap() / 1_000;
+    let signature = shop.inquire(people.base(), &about, at).to_string();
+    let query = json!({ "author": shop.author.to_string(), "at": at, "about": about, "signature": signature });
+    let answers = people.ok("/v1/account/cover", &query);
+    answers["claims"].as_array().unwrap().iter().map(|it| it["code"].clone()).collect()
+}
+
+fn provision(bank: &Api, minor: u64) {
+    bank.ok(
+        "/v1/operations",
+        &json!({ "kind": "provision", "currency": "INR", "amount_minor": minor }),
+    );
+}
+
+/// Has copies of a phone with a limit of 500 pay 500 to each shop.
+fn double_spend<const N: usize>(cheat: &mut Person, shops: [&Person; N]) -> [Made; N] {
+    let start = cheat.log.clone();
+    shops.map(|shop| {
+        cheat.log = start.clone();
+        cheat.pay(shop, 500)
+    })
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn cover_needs_the_pool_and_pays_each_claim_once() {
+    at_a_bank("none", |bank, people| {
+        let (mut asha, hers) = open(bank, "Asha", 1, 600, 500);
+        let [(ravi, _), (sita, to_sita)] =
+            [("Ravi", 2), ("Sita", 3)].map(|(name, n)| open(bank, name, n, 1, 1));
+        let cover = json!({ "author": sita.author.to_string(), "ceiling_minor": 2_000 });
+        let (status, refusal) = bank.post("/v1/covers", &cover);
+        assert!(
+            status == 409 && refusal["detail"].as_str().unwrap().contains("lacks 20.00 INR"),
+            "{refusal}"
+        );
+        provision(bank, 2_000);
+        assert_eq!(bank.ok("/v1/covers", &cover)["per_payer_minor"], 500);
+
+        let [first, second, third] = double_spend(&mut asha, [&ravi, &sita, &ravi]);
+        bank.submit(std::slice::from_ref(&first.item));
+        let mut forged = third.clone();
+        forged.item[100] ^= 1;
+        let codes = claim(people, &sita, &[&second, &second, &first, &forged]);
+        assert_eq!(codes, json!(["paid", "already_paid", "not_payee", "forged"]));
+        assert_eq!([balance(bank, &hers), balance(bank, &to_sita)], [0, 500]);
+        let debt = &bank.read("/v1/debts")["debts"][0];
+        let shown = ["paid_by", "owed_minor", "set_aside_minor", "case"].map(|it| &debt[it]);
+        assert_eq!(json!(shown), json!(["cover", 400, 100, asha.author.to_string()]));
+        assert_eq!(bank.read("/v1/covers")["totals"]["INR"]["worst_case_minor"], 2_000);
+        let metrics = String::from_utf8(bank.download("/metrics")).unwrap();
+        assert!(metrics.contains("guarantee_exposure_minor{currency=\"INR\"} 2000"), "{metrics}");
+
+        bank.ok(&format!("/v1/accounts/{hers}/fund"), &json!({ "amount_minor": 450 }));
+        assert_eq!(bank.read("/v1/covered-cases")["cases"][0]["account"], hers);
+        bank.ok(&format!("/v1/cases/{}/close", asha.author), &json!({}));
+        assert_eq!(bank.read(&format!("/v1/covers/{}", sita.author))["used_minor"], 0);
+        assert_eq!((balance(bank, &hers), &bank.read("/v1/debts")["debts"]), (50, &json!([])));
+        audited(bank);
+    })
+    .await;
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn verified_merchant_gets_the_default_cover_which_renews_itself() {
+    at_a_bank("INR.merchant_cover = 20", |bank, people| {
+        let (shop, account) = open(bank, "Ravi", 2, 1, 1);
+        let path = format!("/v1/covers/{}", shop.author);
+        provision(bank, 2_000);
+        claim(people, &shop, &[]);
+        assert_eq!(bank.get(&path).0, 404);
+        bank.ok(&format!("/v1/accounts/{account}/check"), &json!({}));
+        claim(people, &shop, &[]);
+        let first = bank.read(&path);
+        assert_eq!((&first["ceiling_minor"], &first["is_custom"]), (&json!(2_000), &json!(false)));
+        advance(bank, 8 * DAY);
+        claim(people, &shop, &[]);
+        let renewed = bank.read(&path);
+        assert!(renewed["accept_until"].as_u64() > first["accept_until"].as_u64());
+        assert_eq!(renewed["exposure_minor"], 2_000, "renewals do not add up");
+    })
+    .await;
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn two_people_pay_write_off_and_lift_the_block() {
+    at_a_bank("none", |bank, _| {
+        let (mut asha, hers) = open(bank, "Asha", 1, 500, 500);
+        let [(a, _), (b, to_b), (c, to_c)] = [2, 3, 4].map(|n| open(bank, "Shop", n, 1, 1));
+        let sales = double_spend(&mut asha, [&a, &b, &c]);
+        let [_, paid, written_off] =
+            sales.each_ref().map(|it| json!({ "entries": [it.id.to_string()] }));
+        bank.submit(&sales.map(|it| it.item));
+        assert_eq!(bank.post("/v1/debts/pay", &paid).0, 409, "the pool is empty");
+        provision(bank, 1_000);
+        let phone = device(bank, 9);
+        let limit = json!({
+            "account": hers, "author": phone.author.to_string(), "limit_minor": 100,
+            "sealing_key": phone.sealing.public().to_string(),
+        });
+        assert!(
+            bank.post("/v1/limits", &limit).1["detail"].as_str().unwrap().contains("case unblock")
+        );
+
+        let [maker, checker] = ["mira", "chandu"].map(|login| member(bank, login, "reviewer"));
+        let case = asha.author;
+        let steps = [
+            ("/v1/debts/pay", paid),
+            ("/v1/debts/write-off", written_off),
+            (&format!("/v1/cases/{case}/unblock"), json!({})),
+        ];
+        for (path, body) in steps {
+            let before =
+                (bank.read("/v1/debts"), bank.read(&format!("/v1/cases/{case}/liability")));
+            let request = deed(&maker, path, body, "Agreed with the shops");
+            assert_eq!(
+                before,
+                (bank.read("/v1/debts"), bank.read(&format!("/v1/cases/{case}/liability")))
+            );
+            assert_eq!(agree(&checker, &request).0, 200);
+        }
+        bank.ok("/v1/limits", &limit);
+        bank.ok(&format!("/v1/accounts/{hers}/fund"), &json!({ "amount_minor": 200 }));
+        assert_eq!([&hers, &to_b, &to_c].map(|it| balance(bank, it)), [0, 500, 500]);
+        assert_eq!(bank.read(&format!("/v1/cases/{case}/liability"))["owed_minor"], 300);
+        assert_eq!(bank.ok(&format!("/v1/cases/{case}/robbed"), &json!({}))["owed_minor"], 0);
+        let account = bank.read(&format!("/v1/accounts/{hers}"));
+        assert_eq!(balance(bank, &hers) + account["reserved_minor"].as_u64().unwrap(), 200);
+        audited(bank);
+    })
+    .await;
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn limits_and_grants_obey_the_banks_maximums() {
+    at_a_bank("INR.offline_payment_max = 500; INR.offline_limit_max = 2000", |bank, _| {
+        let (phone, account) = open(bank, "Asha", 1, 900_000, 1);
+        let author = phone.author.to_string();
+        for terms in [(200_001, None), (200_000, Some(50_001))] {
+            let grant = json!({ "account": account, "author": author, "limit_minor": terms.0, "cap_minor": terms.1 });
+            assert_eq!(bank.post("/v1/grants", &grant).0, 409);
+        }
+        let shown = bank.ok("/v1/limits", &json!({ "author": author, "limit_minor": 500_000 }));
+        assert_eq!(shown["standing"]["in_force_minor"], 200_000);
+        let reserved = bank.read(&format!("/v1/accounts/{account}"))["reserved_minor"].as_u64();
+        assert!((Some(50_001)..=Some(200_000)).contains(&reserved), "{reserved:?}");
+    })
+    .await;
+}
