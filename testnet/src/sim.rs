@@ -7,6 +7,7 @@
 //! - `device` and `bank` drive the code under test, on a simulated `disk`.
 //! - `radio` and `movement` simulate the network, and `people` generates the workload.
 //! - [`fault`] and [`adversary`] inject failures and attacks, and `absence` long outages.
+//! - `cover` gives shops cover, and checks their guaranteed sales.
 //! - `check` asserts safety at every step, and bounded liveness once faults have stopped.
 //! - `recorder` collects the trace that the independent auditor checks at the end.
 //! - `payments` follows each payment from signing to its outcome, for reports.
@@ -18,6 +19,7 @@ pub mod canary;
 mod check;
 pub mod command;
 pub mod couriers;
+mod cover;
 pub mod coverage;
 mod device;
 mod disk;
@@ -32,6 +34,7 @@ pub mod groups;
 mod identity;
 pub(crate) mod late_equivocation;
 pub mod limits;
+mod losses;
 mod movement;
 mod parallel;
 pub mod partitions;
@@ -222,8 +225,13 @@ fn run_storm(world: &mut World) {
 /// Runs the final phases if `scenario.heals` is set: faults stop, phones sync with their banks, and
 /// claim deadlines expire. Then audits the run.
 fn run_final_phases(world: &mut World) -> Facts {
-    let acts: [fn(&mut World); 4] =
-        [World::run_calm, World::visit_banks, World::regain_allowances, World::end_claims];
+    let acts: [fn(&mut World); 5] = [
+        World::run_calm,
+        World::visit_banks,
+        World::check_guarantees,
+        World::regain_allowances,
+        World::end_claims,
+    ];
     for act in acts {
         if world.scenario.heals && world.violation.is_none() && !world.stopped {
             act(world);

@@ -72,6 +72,8 @@ pub(crate) struct Books {
     pub(crate) paid: BTreeMap<[u8; 32], Paid>,
     pub(crate) grants: BTreeMap<(Author, u16), ReserveTotals>,
     pub(crate) releases: Vec<Release>,
+    /// What was taken from a payer's account for an entry, and is not its payee's yet.
+    pub(crate) set_aside: BTreeMap<[u8; 32], i128>,
 }
 
 impl Books {
@@ -79,15 +81,32 @@ impl Books {
     pub(crate) fn until(known: &DecodedFacts<'_>, bank: &BankFacts, step: u64) -> Self {
         let mut books = Self::default();
         for transaction in bank.transactions.iter().filter(|it| it.step < step) {
-            books.post(transaction);
             let entry = transaction.entry.and_then(|id| known.entry(&id));
-            if let Some(entry) = entry.filter(|entry| entry.header.amount > 0)
-                && let Some(payer) = bank.customer(entry.header.author)
-            {
-                books.payer_charged(entry.id, payer, transaction);
+            let entry = entry.filter(|entry| entry.header.amount > 0);
+            match entry.and_then(|it| Some((it.id, bank.customer(it.header.author)?))) {
+                Some((id, payer)) if books.sets_aside(id, payer, transaction) => {
+                    books.post(&Transaction { entry: None, ..transaction.clone() });
+                }
+                Some((id, payer)) => {
+                    books.post(transaction);
+                    books.payer_charged(id, payer, transaction);
+                }
+                None => books.post(transaction),
             }
         }
         books
+    }
+
+    /// Counts a transaction that only sets a payer's money aside for an entry, or gives it back.
+    fn sets_aside(&mut self, entry: [u8; 32], payer: u64, transaction: &Transaction) -> bool {
+        let amount = sum(transaction, |it| matches!(it, Account::PendingIn(_)));
+        let total = self.set_aside.get(&entry).copied().unwrap_or(0) + amount;
+        let is_aside = transaction.postings.len() == 2
+            && amount != 0
+            && total >= 0
+            && sum(transaction, |it| *it == Account::Customer(payer)) == -amount;
+        self.set_aside.extend(is_aside.then_some((entry, total)));
+        is_aside
     }
 
     /// Counts what a transaction pays for an entry from its payer's account, or returns to it.
@@ -101,7 +120,9 @@ impl Books {
         let debits = postings().filter(|it| it.amount < 0 && is_payers(&it.account));
         let (debited, before): (i128, _) =
             (debits.map(|it| -i128::from(it.amount)).sum(), self.paid(&entry));
-        if sum(transaction, is_backing) != 0 || debited == 0 && !before.is_charged {
+        let is_from_aside = self.set_aside.remove(&entry).is_some_and(|it| it > 0);
+        if sum(transaction, is_backing) != 0 || debited == 0 && !before.is_charged && !is_from_aside
+        {
             return;
         }
         let amount = match postings().all(|it| is_payers(&it.account)) {

@@ -184,6 +184,10 @@ pub struct BankFacts {
     /// How long after a claim deadline payments settle without staff. `None` if the bank's journal
     /// format rejects all late payments.
     pub late_seconds: Option<u32>,
+    /// Whether the bank's journal format makes a double spend its payer's debt.
+    pub charges_cheats: bool,
+    /// The debts that the bank took over.
+    pub payouts: Vec<Payout>,
     /// The staff's decisions on held debts.
     pub rulings: Vec<Ruling>,
     /// The debts that the bank reports, in order. The last list is from the end of the run.
@@ -197,7 +201,7 @@ impl BankFacts {
     }
 }
 
-/// The staff's decision on a late payment.
+/// The staff's decision on a debt.
 #[derive(Clone, Debug)]
 pub struct Ruling {
     /// Id of the payment's log entry.
@@ -206,6 +210,15 @@ pub struct Ruling {
     pub step: u64,
     /// Whether the payer is charged. Otherwise the payment is denied.
     pub charged: bool,
+}
+
+/// A bank's payment of an entry in place of its payer, whose account the money passes through.
+#[derive(Clone, Debug)]
+pub struct Payout {
+    /// Id of the payment's log entry.
+    pub entry: [u8; 32],
+    /// Position of the payout in the run's event order.
+    pub step: u64,
 }
 
 /// A bank's report of all its open debts.
@@ -217,7 +230,7 @@ pub struct DebtList {
     pub open: Vec<Debt>,
 }
 
-/// A late payment that its payer still owes.
+/// A late or double-spent payment that its payer still owes.
 #[derive(Clone, Debug)]
 pub struct Debt {
     /// Id of the payment's log entry.

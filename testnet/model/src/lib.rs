@@ -9,9 +9,9 @@
 //! - [`world`] defines the state transitions, and [`properties`] what must hold.
 //! - [`bug`] lists deliberate bugs, which show that each property can fail.
 //!
-//! Four further models cover renewal of offline limits ([`limits`]), a double spender that renews
-//! its limit ([`market`]), shared bills in escrow ([`holds`]), and replication between villages
-//! ([`villages`]).
+//! Five further models cover renewal of offline limits ([`limits`]), a double spender that renews
+//! its limit ([`market`]), shop cover ([`cover`]), shared bills in escrow ([`holds`]), and replication
+//! between villages ([`villages`]).
 //!
 //! This crate imports no other hundi crate, so that it can disagree with the real journal. It
 //! follows the design, and follows the journal where the design is silent (a double spend detected
@@ -21,6 +21,7 @@
 pub mod book;
 pub mod bug;
 pub mod cast;
+pub mod cover;
 pub mod holds;
 pub mod limits;
 pub mod market;

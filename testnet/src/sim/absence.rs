@@ -7,7 +7,7 @@ use super::people::LIMIT;
 use super::ways::CutOff;
 use super::world::World;
 use hundi_journal::account::Account;
-use hundi_journal::debt::{Debt, Decision};
+use hundi_journal::debt::{Debt, Decision, HoldReason};
 use hundi_journal::input::{Input, OperationKind};
 use hundi_ledger::id::AuthorId;
 use hundi_ledger::money::Currency;
@@ -73,13 +73,18 @@ impl World {
         }
     }
 
-    /// Has staff decide the held debts: three in four, or all if `is_final`. They deny one in four.
+    /// Has staff decide the held debts: three in four, or all if `is_final`. They deny one in four,
+    /// and mostly leave a double spend's to its review.
     /// The entry's ID selects which, so two copies of a journal never disagree.
     pub(super) fn decide_held_debts(&mut self, bank: u32, is_final: bool) {
         let host = &self.hosts[bank as usize];
         let at_micros = 1_000_000 * host.time(self.now_ms());
-        let is_due =
-            |debt: &&Debt| debt.held.is_some() && (is_final || !debt.entry.0[1].is_multiple_of(4));
+        let is_due = |debt: &&Debt| match debt.held {
+            Some(HoldReason::Review) => {
+                is_final || self.script.is_none() && debt.entry.0[1] % 4 == 1
+            }
+            held => held.is_some() && (is_final || !debt.entry.0[1].is_multiple_of(4)),
+        };
         let held = host.bank.iter().flat_map(|it| it.debts()).filter(is_due);
         for entry in held.map(|debt| debt.entry).collect::<Vec<_>>() {
             let decision =
@@ -182,7 +187,7 @@ impl World {
             .is_none_or(|it| it.outcome.is_some())
     }
 
-    fn bank_of(&self, node: u32) -> u32 {
+    pub(super) fn bank_of(&self, node: u32) -> u32 {
         node % u32::from(self.scenario.banks)
     }
 }

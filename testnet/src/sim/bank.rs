@@ -20,6 +20,7 @@ use hundi_journal::output::{Notification, Outputs};
 use hundi_ledger::id::{AuthorId, BankNumber, PublicKey, Serial};
 use hundi_ledger::record::item::Item;
 use hundi_ledger::record::network::Network;
+use hundi_ledger::record::sign;
 use hundi_ledger::replica::Key;
 use hundi_seeded::SeededRng;
 use std::collections::{BTreeMap, VecDeque};
@@ -169,19 +170,29 @@ impl BankHost {
         self.bank.as_ref().map_or(now, |bank| bank.bank_time(now))
     }
 
-    /// Passes an input to the bank and queues the result as a pending write. Returns `None` if the
-    /// process is down.
-    pub(super) fn handle(
+    /// Calls the bank and queues the result as a pending write. Returns `None` if the process is
+    /// down.
+    pub(super) fn call<E>(
         &mut self,
         now_ms: u64,
-        input: Input,
+        call: impl FnOnce(&mut Bank, u64, [u8; 32], &Keys) -> Result<Outputs, E>,
         trace: &mut Trace,
-    ) -> Option<Result<(), HandleError>> {
+    ) -> Option<Result<(), E>> {
         let (now, entropy) = (self.time(now_ms), self.entropy.bytes());
         let bank = self.bank.as_mut()?;
         mem::swap(bank.verifier(), &mut self.verifier.borrow_mut());
         bank.date_by((self.clock_ahead_s > 0).then_some(now));
-        let handled = bank.handle(now + self.clock_ahead_s, entropy, input, &self.keys);
+        let handled =
+            call(bank, now + self.clock_ahead_s, entropy, &self.keys).map(|mut outputs| {
+                if bank.checkpoint_due().is_some() {
+                    outputs.append(bank.sign_checkpoints(
+                        now + self.clock_ahead_s,
+                        entropy,
+                        &self.keys,
+                    ));
+                }
+                outputs
+            });
         mem::swap(bank.verifier(), &mut self.verifier.borrow_mut());
         let outputs = match handled {
             Ok(outputs) => outputs,
@@ -190,6 +201,22 @@ impl BankHost {
         let answers = recorder::answers(bank, &outputs, now);
         self.store(now, outputs, answers, trace);
         Some(Ok(()))
+    }
+
+    /// Like [`BankHost::call`], for an input.
+    pub(super) fn handle(
+        &mut self,
+        now_ms: u64,
+        input: Input,
+        trace: &mut Trace,
+    ) -> Option<Result<(), HandleError>> {
+        self.call(now_ms, |bank, now, entropy, keys| bank.handle(now, entropy, input, keys), trace)
+    }
+
+    /// Signs the record that tells a device its cover.
+    pub(super) fn sign_cover(&self, device: &PublicKey) -> Option<Vec<u8>> {
+        let draft = self.bank.as_ref()?.draft_cover(device, self.keys.settle_certificate)?;
+        Some(sign(&self.network.id(), draft, &*self.keys.settle).ok()?.encode())
     }
 
     /// Rebuilds the journal offline from signed records and the operations file (a second copy of

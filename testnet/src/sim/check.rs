@@ -50,6 +50,8 @@ pub(super) struct ObservedJournal {
     pub(super) outcomes: BTreeMap<Hash, Outcome>,
     /// Entries that were ever settled, including those later returned after a payee's refusal.
     pub(super) settled: BTreeSet<Hash>,
+    /// Entries that the bank has paid in place of their payers.
+    pub(super) paid_out: BTreeSet<Hash>,
     /// When each entry became durable at the bank, in Unix seconds.
     pub(super) received: BTreeMap<Hash, u64>,
     /// IDs of all spending grants issued.
@@ -68,6 +70,7 @@ impl ObservedJournal {
             auditor: Auditor::new(network, bank),
             outcomes: BTreeMap::new(),
             settled: BTreeSet::new(),
+            paid_out: BTreeSet::new(),
             received: BTreeMap::new(),
             grants: BTreeSet::new(),
             losses: Losses::default(),
@@ -115,7 +118,7 @@ impl World {
             || issued.into_iter().any(|(_, grant)| !books.grants.contains(grant))
     }
 
-    /// Whether a late payment is still owed, or was denied by staff.
+    /// Whether a payment is still owed, or was denied by staff.
     fn is_owed_or_denied(&self, author: &AuthorId, id: &Hash) -> bool {
         let host = self.hosts.iter().find(|host| host.number == author.bank);
         let bank = host.and_then(|host| host.bank.as_ref());

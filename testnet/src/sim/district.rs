@@ -48,6 +48,7 @@ pub(crate) fn run_travelling_cheat(seed: u64, releases: Releases, stops: u32) ->
     let mut world = World::scripted_with(seed, &scenario(seed, parts)?, releases)?;
     let (shop, copy) = (|at| PASSENGER + 1 + at, |at| PASSENGER + 1 + VILLAGES + at);
     world.run_for(60_000);
+    world.withdraw_all_but(CHEAT, 0)?;
     (0..VILLAGES).try_for_each(|at| world.clone_phone(CHEAT, copy(at)))?;
     let mut rng = derive_rng(seed, Purpose::Graph);
     for at in 0..VILLAGES {

@@ -9,9 +9,9 @@ use super::world::{Phase, World};
 use hundi_engine::ask;
 use hundi_engine::limits::PUBLISH_ITEMS_MAX;
 use hundi_engine::{Command, Event as EngineEvent};
-use hundi_journal::bank::HandleError;
-use hundi_journal::input::{GrantTerms, Input};
-use hundi_journal::output::Notification;
+use hundi_journal::bank::Bank;
+use hundi_journal::input::{GrantTerms, Input, Keys};
+use hundi_journal::output::{Notification, Outputs};
 use hundi_ledger::id::{AuthorId, PublicKey, Serial};
 use hundi_ledger::money::Amount;
 use hundi_ledger::record::item::{Item, Subject};
@@ -125,11 +125,21 @@ impl World {
         if let Input::Submit { items } = &input {
             self.recorder.record_submitted(bank, &self.network.id(), items);
         }
+        self.call_bank(bank, |bank, now, entropy, keys| bank.handle(now, entropy, input, keys))
+    }
+
+    /// Like [`World::send_to_bank`], for any of the bank's entry points.
+    pub(super) fn call_bank<E>(
+        &mut self,
+        bank: u32,
+        call: impl FnOnce(&mut Bank, u64, [u8; 32], &Keys) -> Result<Outputs, E>,
+    ) -> bool {
         let now_ms = self.now_ms();
         let host = &mut self.hosts[bank as usize];
         let waited = host.unsynced() > 0;
-        let done = host.handle(now_ms, input, &mut self.trace);
+        let done = host.call(now_ms, call, &mut self.trace);
         if host.is_stopped() {
+            self.counters.stopped += u64::from(matches!(done, Some(Err(_))));
             self.call_operator(bank);
         }
         let host = &mut self.hosts[bank as usize];
@@ -143,10 +153,6 @@ impl World {
                     self.schedule.after(wait_ms, Event::BankSynced { bank, life });
                 }
                 true
-            }
-            Some(Err(HandleError::Stopped)) => {
-                self.counters.stopped += 1;
-                false
             }
             Some(Err(_)) | None => false,
         }

@@ -42,6 +42,7 @@ pub(crate) fn run(seed: u64, releases: Releases, sync_minutes: u32) -> Result<Lo
     let mut world = World::scripted_with(seed, &scenario, releases)?;
     let (shop, copy) = (|at| FIRST_PAYEE + 1 + at, |at| FIRST_PAYEE + 1 + SHOPS + at);
     world.run_for(MINUTE_MS);
+    world.withdraw_all_but(CHEAT, 0)?;
     (0..SHOPS).try_for_each(|at| world.clone_phone(CHEAT, copy(at)))?;
     pay_limit(&mut world, CHEAT, FIRST_PAYEE);
     go_online(&mut world, [FIRST_PAYEE]);

@@ -49,9 +49,15 @@ pub fn weeks(seeds: u64) -> Result<Report> {
         lives.push(json!({ "life": life, "hours": hours }));
     }
     let (exposure_table, exposure) = super::exposure::measure()?;
+    let (loss_table, losses) = super::losses::measure()?;
     let elapsed_ms = u64::try_from(start.elapsed().as_millis())?;
-    let facts = json!({ "lives": lives, "exposure": exposure });
-    Ok(Report { facts, tables: vec![table, exposure_table], elapsed_ms, ..Report::default() })
+    let facts = json!({ "lives": lives, "exposure": exposure, "losses": losses });
+    Ok(Report {
+        facts,
+        tables: vec![table, exposure_table, loss_table],
+        elapsed_ms,
+        ..Report::default()
+    })
 }
 
 /// A usage pattern: how often and by which route a phone reaches its bank.

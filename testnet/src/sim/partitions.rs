@@ -128,6 +128,7 @@ impl Mesh {
         world.distribute_bank_records();
         let mut mesh = Self { world, places, payees, accepted: Vec::new(), undecided: 0 };
         let original = mesh.cheat(0);
+        mesh.world.withdraw_all_but(original, 0)?;
         for place in 0..places {
             if place > 0 {
                 mesh.world.clone_phone(original, mesh.cheat(place))?;

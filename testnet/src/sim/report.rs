@@ -26,6 +26,10 @@ pub struct Counters {
     /// Amount that banks paid from their own funds to payees of double spends, including
     /// provisional payments, in minor units.
     pub guaranteed: u64,
+    /// Entries that honest shops accepted as guaranteed.
+    pub guaranteed_sales: u64,
+    /// Claims that banks paid under shops' cover.
+    pub claims_paid: u64,
     /// Restarts of a bank from a stale backup of its journal.
     pub restored: u64,
     /// Journal rebuilds by an operator.
@@ -66,6 +70,8 @@ impl Counters {
         self.double_spends += other.double_spends;
         self.proofs += other.proofs;
         self.guaranteed += other.guaranteed;
+        self.guaranteed_sales += other.guaranteed_sales;
+        self.claims_paid += other.claims_paid;
         self.restored += other.restored;
         self.rebuilt += other.rebuilt;
         self.paid_in += other.paid_in;

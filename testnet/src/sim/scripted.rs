@@ -5,17 +5,20 @@ use super::people::PendingCommand;
 use super::releases::Releases;
 use super::scenario::Scenario;
 use super::world::{Phase, World};
-use anyhow::{Result, ensure};
+use anyhow::{Context, Result, ensure};
 use hundi_engine::ask;
 use hundi_engine::limits::PUBLISH_ITEMS_MAX;
 use hundi_engine::parcel::{Parcel, ParcelReceiver};
 use hundi_engine::wallet::PaymentState;
 use hundi_engine::{Command, Event as EngineEvent, Input};
+use hundi_journal::account::Account;
+use hundi_journal::input::OperationKind;
 use hundi_ledger::codec::{List, Text};
 use hundi_ledger::id::{AuthorId, Hash};
 use hundi_ledger::money::Amount;
 use hundi_ledger::replica::Key;
 use hundi_ledger::request::PaymentRequest;
+use hundi_people::rupees;
 use std::collections::{BTreeMap, BTreeSet};
 
 /// Time allowed for commands to complete and become durable.
@@ -172,6 +175,17 @@ impl World {
         let command =
             Command::Pay(ask::Pay { request: request.clone(), amount, memo, category, again });
         self.command(payer, command, PendingCommand::Pay { payee, request });
+    }
+
+    /// Withdraws all but `minor` from a phone's account, as a cheat does before it pays.
+    pub(super) fn withdraw_all_but(&mut self, node: u32, minor: u64) -> Result<()> {
+        let (bank, customer) =
+            (self.bank_of(node), self.node(node).customer.context("not a phone")?);
+        let books = self.hosts[bank as usize].bank.as_ref().context("the bank is down")?.books();
+        match books.held(Account::Customer(customer), rupees()).minor().saturating_sub(minor) {
+            0 => Ok(()),
+            surplus => self.operate(bank, OperationKind::Withdraw(customer), surplus),
+        }
     }
 
     /// Replaces phone `onto` with a clone of phone `of`, including its keys.

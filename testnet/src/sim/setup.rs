@@ -6,6 +6,7 @@ use super::bank::BankHost;
 use super::canary::Bug;
 use super::check::{GroundTruth, ObservedJournal};
 use super::couriers::BOX;
+use super::cover::CEILING;
 use super::coverage::Coverage;
 use super::device::Device;
 use super::event::Event;
@@ -26,7 +27,7 @@ use anyhow::{Context, Result};
 use hundi_engine::ask;
 use hundi_engine::{Command, Config, Control};
 use hundi_journal::account::CustomerId;
-use hundi_journal::debt::DEBTS_FORMAT;
+use hundi_journal::cover::COVER_FORMAT;
 use hundi_journal::input::{Input, Operation, OperationKind};
 use hundi_ledger::id::BankNumber;
 use hundi_ledger::money::{Amount, Currency};
@@ -186,11 +187,12 @@ impl World {
         self.truth.books.push(ObservedJournal::new(self.network.id(), number));
         self.recorder.add_bank(self.seed, number);
         self.start_bank(bank);
-        self.send_to_bank(bank, Input::RaiseFormat { version: DEBTS_FORMAT });
-        // Fund the bank's double-spend guarantee pool for all grants, or the last ones issued would
+        self.send_to_bank(bank, Input::RaiseFormat { version: COVER_FORMAT });
+        // Fund the bank's double-spend guarantee pool for all grants and covers, or the last ones issued would
         // get no guarantee.
         let grants = u64::from(self.scenario.nodes / 10).max(100);
-        self.operate(bank, OperationKind::Provision, grants * LIMIT)
+        let covers = 2 * u64::from(self.scenario.nodes) * CEILING;
+        self.operate(bank, OperationKind::Provision, grants * LIMIT + covers)
     }
 
     /// Posts an operation, such as a deposit or withdrawal, at a bank.
@@ -228,6 +230,9 @@ impl World {
         // Enrolment happens in person, so complete the bank's writes immediately.
         self.bank_synced(bank, self.hosts[bank as usize].life);
         self.deliver_enrolment_records(node);
+        if self.has_cover(node) {
+            self.give_cover(node, CEILING);
+        }
         Ok(())
     }
 

@@ -322,6 +322,7 @@ async fn demo_pays_offline_and_detects_double_spend() {
         tap_here("Send Meena to the bank");
         window.sees("Saraswati promised the same money twice").unwrap();
         ticked(8);
+        window.sees("Both shops are paid").unwrap();
         window.sees("Box: empty").unwrap();
         flip("road");
         save_screenshot(&window, "table-caught");

@@ -7,7 +7,7 @@ mod aliases;
 mod app;
 mod external;
 mod family;
-mod feedback;
+pub(crate) mod feedback;
 mod groups;
 mod handover;
 mod members;
@@ -144,7 +144,7 @@ fn wallets_join_and_pay_online_and_offline() {
     ravi.press("Scan their screen").unwrap();
     paste(&ravi, &copy_codes(&asha));
     ravi.sees("₹70").unwrap();
-    ravi.sees("Checked on this device").unwrap();
+    ravi.sees("Not guaranteed until the bank has paid").unwrap();
     save_screenshot(&ravi, "received-offline");
 
     // Once the bank is back, both wallets show the payment as settled.
@@ -225,7 +225,7 @@ fn offline_payment_succeeds_with_blurred_qr_code_images() {
     film_blurred(&films[0], &shown.lines().collect::<Vec<_>>()).unwrap();
     ravi.press("Scan their screen").unwrap();
     ravi.sees("from Asha").unwrap();
-    ravi.sees("Checked on this device").unwrap();
+    ravi.sees("Not guaranteed until the bank has paid").unwrap();
 }
 
 #[test]

@@ -1,6 +1,7 @@
 //! Edge cases of the browser wallet, such as paying a CLI device, a cloned phone, full storage, a
 //! wrong clock and an interrupted page load.
 
+use crate::phones::feedback::MOCK_SPEECH;
 use crate::phones::{copy_codes, edit_page_file, paste, pay, request_payment, save_screenshot};
 use crate::until;
 use hundi_testnet::harness::browser::{Driver, Window};
@@ -147,7 +148,7 @@ fn double_spending_from_cloned_wallet_warns_payee_and_freezes_payer() {
         payer.sees("Do not pay again").unwrap();
         shop.press("Scan their screen").unwrap();
         paste(shop, &copy_codes(payer));
-        shop.sees("Checked on this device").unwrap();
+        shop.sees("Not guaranteed until the bank has paid").unwrap();
     }
     bank.reopen().unwrap();
     // The double spender's reserved funds cover only one payment. One shop is paid, though it may
@@ -169,6 +170,64 @@ fn double_spending_from_cloned_wallet_warns_payee_and_freezes_payer() {
     save_screenshot(&copy, "stopped-dark");
     let cases: Value = bank.client().get("/v1/cases").unwrap();
     assert_eq!(cases["cases"].as_array().unwrap().len(), 1);
+}
+
+#[test]
+#[ignore = "browser: needs chromium, page"]
+fn covered_shops_hear_the_guarantee_and_are_both_paid() {
+    let mut bank = Counter::open().unwrap();
+    let driver = Driver::start().unwrap();
+    let shops =
+        ["Ravi's Tea", "Sita's Cloth"].map(|name| bank.welcome(&driver, name, false).unwrap());
+    let pool = json!({ "kind": "provision", "currency": "INR", "amount_minor": 400_000 });
+    bank.client().post::<Value>("/v1/operations", &pool).unwrap();
+    for device in bank.client().get::<Value>("/v1/limits").unwrap()["limits"].as_array().unwrap() {
+        let cover = json!({ "author": device["author"], "ceiling_minor": 200_000 });
+        bank.client().post::<Value>("/v1/covers", &cover).unwrap();
+    }
+    for shop in &shops {
+        shop.command("Page.addScriptToEvaluateOnNewDocument", &json!({ "source": MOCK_SPEECH }))
+            .unwrap();
+        shop.reload().unwrap();
+        shop.sees("Guaranteed up to ₹500 a customer").unwrap();
+    }
+    "600".chars().for_each(|key| shops[0].press(&key.to_string()).unwrap());
+    shops[0].sees("Not guaranteed: more than ₹500").unwrap();
+    save_screenshot(&shops[0], "cover-beyond");
+    shops[0].press("More").unwrap();
+    shops[0].sees("₹2,000 of ₹2,000 is left").unwrap();
+    shops[0]
+        .run("document.querySelector('input[type=checkbox]').scrollIntoView({ block: 'center' })")
+        .unwrap();
+    save_screenshot(&shops[0], "cover-settings");
+    shops[0].press("Back").unwrap();
+
+    let (asha, copy) =
+        (bank.welcome(&driver, "Asha", false).unwrap(), driver.open(PHONE, true).unwrap());
+    clone_wallet(&asha, &copy);
+    copy.sees("₹1,000 until").unwrap();
+    bank.close().unwrap();
+    let code = bank.dir().join("code.png");
+    for (shop, payer) in shops.iter().zip([&asha, &copy]) {
+        request_payment(shop, "400", "", &code);
+        save_screenshot(shop, "cover-sale");
+        pay(payer, &code, "Pay ₹400");
+        payer.sees("Do not pay again").unwrap();
+        shop.press("Scan their screen").unwrap();
+        paste(shop, &copy_codes(payer));
+        shop.sees("Guaranteed by your bank. Connect by").unwrap();
+        let is_said = || {
+            Ok(shop.run("return sessionStorage.said")? == "₹400 received from Asha. Guaranteed.")
+        };
+        shop.until(is_said, "the guarantee is spoken").unwrap();
+    }
+    save_screenshot(&shops[1], "guaranteed");
+    bank.reopen().unwrap();
+    let are_paid = || {
+        let told = shops[0].text()? + &shops[1].text()?;
+        Ok(told.contains("The bank has paid") && told.contains("paid it under its guarantee"))
+    };
+    shops[0].until(are_paid, "one shop is paid by the payer, and one by its cover").unwrap();
 }
 
 #[test]

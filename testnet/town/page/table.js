@@ -163,7 +163,8 @@ async function look() {
   byId("settled").textContent = `Payments settled: ${state.settled}`;
   for (const { glass, name } of frames.values()) glass.parentNode.classList.toggle("caught", state.cases.some((cheat) => name.endsWith(cheat)));
   const cheats = [...new Set(state.cases)].join(" and ");
-  if (cheats) Object.assign(byId("cases"), { className: "caught", textContent: `${cheats} promised the same money twice.` });
+  const arePaid = [RAVI, MEENA].every((shop) => state.phones[shop].paid > 0 && state.phones[shop].settled === state.phones[shop].paid);
+  if (cheats) Object.assign(byId("cases"), { className: "caught", textContent: `${cheats} promised the same money twice.${arePaid ? " Both shops are paid." : ""}` });
 }
 
 for (const it of [byId("bank"), byId("road")]) it.onclick = () => tell(`/${it.id}`, { on: it.ariaChecked !== "true" }).then(look);

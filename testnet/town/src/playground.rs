@@ -2,14 +2,16 @@
 //! Its controls disconnect the bank, send a courier or clone a phone.
 
 use crate::town::paths::Binaries;
+use crate::town::process::run_json;
 use crate::town::responses::{Account, History};
-use crate::town::world::{Place, World};
+use crate::town::world::{CURRENCY, Place, World, give_cover, own_address};
 use anyhow::{Context, Result};
 use axum::extract::State;
 use axum::http::{StatusCode, header};
 use axum::response::{IntoResponse, Response};
 use axum::routing::{get, post};
 use axum::{Json, Router};
+use hundi_api::cover::CoverStatus;
 use serde::Deserialize;
 use serde_json::{Value, json};
 use std::net::SocketAddr;
@@ -30,6 +32,9 @@ const COURIER: usize = 2;
 const BOX: usize = PEOPLE.len();
 const FUND_MINOR: u64 = 500_000;
 const LIMIT_MINOR: u64 = 100_000;
+/// The shops' devices, and their cover. A quarter of it guarantees one payer's whole limit.
+const SHOPS: [usize; 2] = [0, COURIER];
+const COVER_MINOR: u64 = 4 * LIMIT_MINOR;
 const VALLEY: Place = Place::At("valley");
 const HILL: Place = Place::At("hill");
 
@@ -51,6 +56,8 @@ pub struct Table {
 #[derive(Debug)]
 struct PlaygroundState {
     world: World,
+    /// The URL of the bank's public listener.
+    bank_url: String,
     /// Account id and owner name for each phone, in device order.
     accounts: Vec<(String, String)>,
     bank: bool,
@@ -210,9 +217,12 @@ impl PlaygroundState {
     fn start(dir: &std::path::Path, address: SocketAddr) -> Result<Self> {
         let names: Vec<String> = PEOPLE.into_iter().chain(["Box"]).map(str::to_owned).collect();
         let framed = ["--framed-by".to_owned(), format!("http://{address}")];
-        let world = World::start_with(dir, Binaries::find()?, &names, &framed)?;
+        let public = own_address();
+        let listens = ["--public".to_owned(), public.to_string()];
+        let world = World::start_configured(dir, Binaries::find()?, &names, [&framed, &listens])?;
         let mut state = Self {
             world,
+            bank_url: format!("http://{public}"),
             accounts: Vec::new(),
             bank: true,
             road: true,
@@ -231,8 +241,31 @@ impl PlaygroundState {
             let _limited: Value = bank.post("/v1/limits", &limit)?;
             state.accounts.push((account.account, device.name.clone()));
         }
+        for shop in SHOPS {
+            let author = &state.world.devices[shop].identity.author;
+            give_cover(state.world.gateway.client(), author, CURRENCY, COVER_MINOR)?;
+        }
         state.update_connectivity()?;
         Ok(state)
+    }
+
+    /// Fetches the cover and sends the claims of each shop that can reach the bank. The phones have
+    /// no internet of their own, so that every payment between them is an offline one.
+    fn exchange_covers(&self) {
+        for shop in SHOPS.map(|it| &self.world.devices[it]) {
+            let status = shop.client().ok().and_then(|it| it.get::<CoverStatus>("/v1/cover").ok());
+            if self.bank
+                && shop.place == VALLEY
+                && status.is_some_and(|it| !it.active || it.claims_due > 0)
+            {
+                // This fails until the phone has the bank's certificates. The next look repeats it.
+                drop(run_json::<Value>(
+                    &self.world.programs().0,
+                    &shop.dir,
+                    &["cover", "--bank", &self.bank_url],
+                ));
+            }
+        }
     }
 
     /// Updates which devices can connect to each other, from the bank's on/off switch, the link
@@ -285,13 +318,20 @@ impl PlaygroundState {
     }
 
     fn state_json(&self) -> Result<Value> {
+        self.exchange_covers();
         let phones = (0..).zip(&self.world.devices).filter(|(number, _)| *number != BOX);
         let phones = phones.map(|(number, device)| {
             let on = device.client().is_ok();
             let history = device.client().ok().and_then(|it| it.get::<History>("/v1/history").ok());
-            let paid =
-                history.map(|it| it.payments.iter().filter(|it| it.direction == "in").count());
-            json!({ "name": device.name, "on": on, "valley": number < IN_VALLEY, "paid": paid })
+            let sales = history.map(|it| {
+                Vec::from_iter(it.payments.into_iter().filter(|it| it.direction == "in"))
+            });
+            let settled =
+                sales.as_ref().map(|it| it.iter().filter(|it| it.state == "settled").count());
+            json!({
+                "name": device.name, "on": on, "valley": number < IN_VALLEY,
+                "paid": sales.map(|it| it.len()), "settled": settled,
+            })
         });
         let phones: Vec<Value> = phones.collect();
         let mut state = json!({ "phones": phones, "bank": self.bank, "road": self.road });

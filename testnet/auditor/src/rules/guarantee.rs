@@ -6,6 +6,7 @@
 //! cover what holds in any order: who may be paid, when and how much, and that no payment that the
 //! funds still cover is skipped.
 
+use super::late::is_denied;
 use super::solvency::{authors_of, guarantee_paid};
 use super::violation;
 use crate::books::{Books, Paid};
@@ -169,6 +170,7 @@ fn skipped_payments(known: &DecodedFacts<'_>, bank: &Bank<'_>, author: Author) -
         let amount = i128::from(decision.payable_max());
         let told = || bank.intake.receipts.of(&decision.entry.id, payee);
         let excluded = told().any(|told| told.verdict != 0 || told.knew_freeze)
+            || is_denied(bank, decision)
             || are_related(bank.facts, author, payee)
             || accepted_both(known, bank, decision, payee, None);
         grant.flags == 0

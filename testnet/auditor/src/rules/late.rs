@@ -1,5 +1,5 @@
-//! Checks payments that reach a bank after their claim deadline, following the specification's
-//! "Late payments" section: each is paid once from its payer's account, or is owed.
+//! Checks payments that reach a bank after their claim deadline or are spent twice, following the
+//! specification's "Late payments" section: each is paid once from its payer's account, or is owed.
 
 use super::honest_loss::{honestly_accepted, is_waived};
 use super::loss::is_payee_account;
@@ -21,13 +21,14 @@ pub(crate) fn check(known: &DecodedFacts<'_>, bank: &Bank<'_>) -> Vec<Broken> {
     for list in &bank.facts.debts {
         let books = Books::until(known, bank.facts, list.step);
         for (id, decision) in &bank.intake.decisions {
-            let is_due =
-                decision.due == Expectation::Owed || accepted.contains(id) && decision.is_late();
+            let is_due = decision.due == Expectation::Owed
+                || accepted.contains(id) && decision.is_late()
+                || is_cheats_debt(bank, decision);
             if is_due
                 && decision.arrival.step < list.step
                 && let Some(how) = describe_loss(bank, &books, list, decision)
             {
-                let what = format!("a late payment of {} {how}", decision.entry.header.amount);
+                let what = format!("an unbacked payment of {} {how}", decision.entry.header.amount);
                 found.push(violation(Invariant::NoHonestLoss, what, &[*id]));
             }
         }
@@ -42,6 +43,16 @@ pub(crate) fn check(known: &DecodedFacts<'_>, bank: &Bank<'_>) -> Vec<Broken> {
         }
     }
     found
+}
+
+/// Returns whether an entry is a double spend that its reserve cannot pay, to another customer.
+fn is_cheats_debt(bank: &Bank<'_>, decision: &Decision<'_>) -> bool {
+    let (header, payee) =
+        (&decision.entry.header, decision.payee().and_then(|it| bank.facts.customer(it)));
+    bank.facts.charges_cheats
+        && decision.due == Expectation::Contested
+        && decision.grant.is_some_and(|it| it.flags == 0 && header.spent_total <= it.limit)
+        && payee.is_some_and(|it| Some(it) != bank.facts.customer(header.author))
 }
 
 /// Returns whether staff rejected an entry that was theirs to decide.
@@ -64,7 +75,8 @@ fn may_be_held(bank: &Bank<'_>, decision: &Decision<'_>) -> bool {
     let payee = decision.payee().filter(|payee| payee.bank == bank.facts.number);
     let found = bank.intake.contradicted.get(&decision.entry.header.author);
     needs_staff(bank, decision)
-        || found.is_some_and(|it| it.clock_s <= decision.arrival.clock_s)
+        || found
+            .is_some_and(|it| bank.facts.charges_cheats || it.clock_s <= decision.arrival.clock_s)
         || payee.is_some_and(|payee| bank.facts.customer(payee).is_none())
         || decision.entry.header.kind == crate::records::REFUND
 }
@@ -78,15 +90,19 @@ fn wrongly_charged(bank: &Bank<'_>, decision: &Decision<'_>) -> Option<&'static 
         return (is_debt && paid.peak > 0)
             .then_some("came late, and was not paid by its payer's account");
     }
-    if bank.facts.late_seconds.is_none() || paid.clock_s < grant.claim_until {
+    let is_cheats =
+        bank.facts.charges_cheats && bank.intake.contradicted.contains_key(&grant.author);
+    let is_early = paid.clock_s < grant.claim_until;
+    if bank.facts.late_seconds.is_none() || is_early && !is_cheats {
         return Some("charged to an account while its reserve was due");
     }
     if bank.facts.customer(payee) == bank.facts.customer(grant.author) {
         return None;
     }
     let mut rulings = bank.facts.rulings.iter();
-    let is_approved = rulings.any(|it| it.entry == id && it.charged && it.step < paid.step);
-    if needs_staff(bank, decision) && !is_approved {
+    let is_approved = rulings.any(|it| it.entry == id && it.charged && it.step < paid.step)
+        || bank.facts.payouts.iter().any(|it| it.entry == id && it.step < paid.step);
+    if (is_early || needs_staff(bank, decision)) && !is_approved {
         return Some("charged without the staff's decision");
     }
     let is_payees =
@@ -114,7 +130,14 @@ fn describe_loss(
     };
     if debt.held {
         let is_decided = bank.facts.rulings.iter().any(|it| it.entry == id && it.step < list.step);
-        return (is_decided || !may_be_held(bank, decision)).then_some("is held without a reason");
+        if is_decided || !may_be_held(bank, decision) {
+            return Some("is held without a reason");
+        }
+        let is_short = books.set_aside.get(&id).copied().unwrap_or(0) < debt.unpaid.into();
+        let may_be_stolen = bank.intake.receipts.is_silenced(&header.author, list.step);
+        if !(is_short && is_cheats_debt(bank, decision)) || may_be_stolen {
+            return None;
+        }
     }
     let account = Account::Customer(bank.facts.customer(header.author)?);
     let currency = decision.grant?.currency.as_bytes().try_into().ok()?;

@@ -90,6 +90,9 @@ fn wrongly_paid(bank: &Bank<'_>, decision: &Decision<'_>) -> Option<Broken> {
         }
         // A debt may be paid in instalments. `late` checks that the rest is owed.
         Expectation::Owed => return None,
+        _ if bank.facts.charges_cheats && bank.books.paid(&decision.entry.id).is_charged => {
+            return None;
+        }
         _ if (1..i128::from(decision.payable_max())).contains(&moved) => {
             format!("paid {moved} of {}, not whole", decision.payable_max())
         }
@@ -131,7 +134,7 @@ fn unfounded(bank: &Bank<'_>, decision: &Decision<'_>, answer: &Answer) -> Optio
         // A bearer grant pays only the first claim, so its other claims may be rejected
         // immediately.
         16 if grant.flags == 0 && decision.due == Expectation::Contested => {
-            answer.clock_s >= grant.claim_until
+            answer.clock_s >= grant.claim_until || is_denied(bank, decision)
         }
         17 if bank.facts.late_seconds.is_some() && grant.flags == 0 => is_denied(bank, decision),
         17 => decision.arrival.clock_s >= grant.claim_until,

@@ -1,6 +1,7 @@
 //! Exhaustive checks of the renewal, market, escrow and village models, with a counterexample for
 //! every injected bug.
 
+use hundi_model::cover::{self, Cover};
 use hundi_model::holds::format2::{self, JournalHolds};
 use hundi_model::holds::{self, Holds};
 use hundi_model::limits::{self, Limits};
@@ -102,5 +103,21 @@ fn local_replicas_converge_and_freezes_reach_all_nodes() {
         (villages::Bug::LocalAlerts, villages::ALERTS),
     ] {
         assert_violates(Villages::with(bug), law);
+    }
+}
+
+#[test]
+#[ignore = "long: every reachable state"]
+fn guaranteed_sales_are_paid_once_within_the_worst_case() {
+    assert_all_properties(Cover::default());
+    for (bug, law) in [
+        (cover::Bug::PaysRepeats, cover::ONCE),
+        (cover::Bug::RenewalRefills, cover::BOUNDED),
+        (cover::Bug::HeldMoneyRefills, cover::BOUNDED),
+        (cover::Bug::FreesUnanswered, cover::PAID),
+        (cover::Bug::DenialIsFinal, cover::PAID),
+        (cover::Bug::RebuildForgetsPayouts, cover::ONCE),
+    ] {
+        assert_violates(Cover { bug: Some(bug) }, law);
     }
 }

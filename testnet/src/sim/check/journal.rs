@@ -11,6 +11,7 @@ use super::super::world::World;
 use super::ObservedJournal;
 use hundi_journal::audit::Finding;
 use hundi_journal::event::{Change, Event};
+use hundi_journal::payout::Payout;
 use hundi_journal::transaction::Key;
 use hundi_ledger::id::NetworkId;
 use hundi_ledger::record::checkpoint::Outcome;
@@ -20,6 +21,7 @@ impl ObservedJournal {
     pub(in super::super) fn feed(&mut self, event: &Event, network: &NetworkId) {
         self.auditor.feed(event);
         self.losses.feed(event, network);
+        self.paid_out.extend(Payout::of(&event.change).map(|it| it.entry));
         if let Some(id) = event.record_id() {
             self.missing_operations.remove(&id);
         }

@@ -499,6 +499,12 @@ impl World {
                 None
             }
             Some(Outcome::RejectedUncovered) if above => None,
+            Some(Outcome::Contested | Outcome::RejectedUncovered)
+                if (above || self.reached_late(&known.author, id))
+                    && self.is_owed_or_denied(&known.author, id) =>
+            {
+                None
+            }
             // The rogue instance of a compromised bank settled the payment, so it counts as on
             // time, but the real bank had already released the payer's reserved funds.
             Some(Outcome::RejectedUncovered)

@@ -47,7 +47,13 @@ impl Losses {
 
     fn apply_change(&mut self, step: Change, event: &Event, network: &NetworkId) {
         let at = event.at;
-        self.debts.extend(Debt::of(&step).map(|debt| debt.entry));
+        if let Some(debt) = Debt::of(&step) {
+            self.debts.insert(debt.entry);
+            // A charged debt is collected from the released reserve.
+            if debt.held.is_none() {
+                self.waiting.remove(&debt.entry);
+            }
+        }
         match step {
             Change::Enrolled { author, customer, .. } => {
                 self.customers.insert(author, customer);

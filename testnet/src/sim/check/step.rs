@@ -167,7 +167,9 @@ impl World {
             || self.truth.compromised.contains(&author.bank);
         let agrees = match view.state {
             _ if other_books => true,
-            PaymentState::Settled => books.settled.contains(&view.id),
+            PaymentState::Settled => {
+                books.settled.contains(&view.id) || books.paid_out.contains(&view.id)
+            }
             PaymentState::Rejected => outcome.is_none_or(|it| it != Outcome::Settled),
             _ => true,
         };

@@ -7,7 +7,7 @@ use super::super::identity::{START, bank};
 use super::super::world::World;
 use super::{ITEM_ENTRY, ITEM_PROOF, ITEM_RECEIPT, Recorder, author};
 use hundi_auditor::facts::{
-    Account, Answer, Arrival, BankFacts, Debt, DebtList, Draw, Holder, Posting, Ruling, Stop,
+    self, Account, Answer, Arrival, BankFacts, Debt, DebtList, Draw, Holder, Posting, Ruling, Stop,
     Transaction,
 };
 use hundi_journal::account::{Account as Booked, CustomerId, Party};
@@ -15,6 +15,7 @@ use hundi_journal::bank::Bank;
 use hundi_journal::debt::{Decision, LATE_SECONDS};
 use hundi_journal::event::{Change, Event};
 use hundi_journal::output::{Outputs, Verdict};
+use hundi_journal::payout::Payout;
 use hundi_journal::transaction::{Key, Transaction as Posted};
 use hundi_ledger::codec;
 use hundi_ledger::id::{AuthorId, BankNumber, Hash, NetworkId};
@@ -43,6 +44,7 @@ pub(super) struct BankRecorder {
     last_answers: BTreeMap<[u8; 32], (Option<u8>, u64, bool)>,
     /// Account numbers assigned to payees who are not customers of this bank.
     strangers: BTreeMap<AuthorId, u64>,
+    paid_out: BTreeSet<Hash>,
 }
 
 /// Extracts the outcomes of log entries that one atomic write records in the journal.
@@ -88,6 +90,7 @@ impl Recorder {
             number: number.0,
             honest: true,
             late_seconds: Some(seconds(LATE_SECONDS)),
+            charges_cheats: true,
             sealing_secrets: vec![bank(seed, number).seeds[3]],
             ..BankFacts::default()
         };
@@ -170,6 +173,8 @@ impl Recorder {
                 at.facts.silenced.push(Stop { author, step });
             }
             Change::Noted { fact } => {
+                let payout = Payout::of(&event.change).filter(|it| at.paid_out.insert(it.entry));
+                at.facts.payouts.extend(payout.map(|it| facts::Payout { entry: it.entry.0, step }));
                 if let Ok((entry, decision)) = borsh::from_slice::<([u8; 32], Decision)>(&fact.data)
                     && *fact == decision.fact(Hash(entry), fact.at_micros)
                 {

@@ -1,4 +1,4 @@
-//! The queue of late offline payments.
+//! The queue of unpaid sales.
 
 use super::{BackOffice, click_link};
 use crate::phones::save_screenshot;
@@ -20,11 +20,11 @@ fn staff_charge_a_lost_phones_late_payment() {
     desk.submit(&[sale.item]);
 
     let maker = desk.log_in(&driver, "meera", "reviewer", false);
-    click_link(&maker, "late payment waits");
+    click_link(&maker, "unpaid sale waits");
     maker.sees("reported lost").unwrap();
     save_screenshot(&maker, "late-payments");
     click_link(&maker, "रवि की चाय <b>");
-    maker.sees("nothing has been collected").unwrap();
+    maker.sees("has not been paid").unwrap();
     save_screenshot(&maker, "late-payment");
     click_link(&maker, "Charge");
     maker.write("#field-why", "She remembers the tea").unwrap();
@@ -33,9 +33,52 @@ fn staff_charge_a_lost_phones_late_payment() {
 
     let checker = desk.log_in(&driver, "chandu", "reviewer", true);
     click_link(&checker, "Approvals");
-    click_link(&checker, "Charge late payments");
+    click_link(&checker, "Charge unpaid sales");
     checker.sees("₹12.50, Asha").unwrap();
     save_screenshot(&checker, "late-payment-approval");
     checker.press("Approve").unwrap();
     until("it settles", || read(format!("/v1/entries/{}", sale.id))["outcome"] == "settled");
+}
+
+#[test]
+#[ignore = "browser: needs chromium"]
+fn staff_set_cover_pay_a_shop_and_close_a_covered_review() {
+    let (desk, driver) = (BackOffice::open(), Driver::start().unwrap());
+    let (mut asha, _) = desk.enrol_customer("Asha", 11, 3_600);
+    let shops = [("Ravi", 12), ("सीता वस्त्रालय", 13), ("Meena", 14)];
+    let shops = shops.map(|(name, seed)| desk.enrol_customer(name, seed, 3_600).0);
+    let start = asha.log.clone();
+    let sales = shops.each_ref().map(|shop| {
+        asha.log = start.clone();
+        asha.pay(shop, 10_000)
+    });
+    let pool = json!({ "kind": "provision", "currency": "INR", "amount_minor": 500_000 });
+    let _funded: Value = desk.client().post("/v1/operations", &pool).unwrap();
+    desk.submit(&sales.map(|it| it.item));
+
+    let maker = desk.log_in(&driver, "meera", "reviewer", false);
+    let go = |place: String| maker.run(&format!("location.hash = '#/{place}'")).unwrap();
+    click_link(&maker, "review can be closed");
+    maker.sees("₹100.00 is set aside").unwrap();
+    save_screenshot(&maker, "unpaid-sales");
+    click_link(&maker, "सीता वस्त्रालय");
+    click_link(&maker, "Pay now");
+    maker.write("#field-why", "Goodwill").unwrap();
+    maker.press("Pay now").unwrap();
+    maker.sees("Pending approval").unwrap();
+    go(format!("reviews/{}", asha.author));
+    maker.sees("Ready to close").unwrap();
+    maker.sees("Allow offline limits again").unwrap();
+    save_screenshot(&maker, "covered-review");
+
+    go(format!("devices/{}", shops[0].author));
+    click_link(&maker, "Set cover");
+    maker.write("#field-ceiling_minor", "2000").unwrap();
+    maker.write("#field-why", "Verified merchant").unwrap();
+    save_screenshot(&maker, "set-cover");
+    maker.press("Set cover").unwrap();
+    maker.sees("Done").unwrap();
+    go(format!("devices/{}", shops[0].author));
+    maker.sees("₹500.00").unwrap();
+    save_screenshot(&maker, "device-cover");
 }

@@ -23,7 +23,7 @@ fn sell(shop: &Window<'_>, sum: &str) -> Value {
 
 /// Script that mocks speech synthesis and records the spoken text. Its voices load late, as
 /// Chrome's do.
-const MOCK_SPEECH: &str = "
+pub(crate) const MOCK_SPEECH: &str = "
     let voices = [];
     const speech = Object.assign(new EventTarget(), {
         getVoices() {

@@ -5,9 +5,10 @@ use super::conflict;
 use super::nodes::Network;
 use super::routes::{Via, route};
 use super::topology::Kind;
-use crate::town::responses::{History, Request, Row, Signed};
+use crate::town::responses::{Request, Row, Signed};
 use anyhow::{Context, Result};
 use hundi_api::codes::Codes;
+use hundi_api::cover::{CoveredHistory, CoveredPayment};
 use serde::Serialize;
 use serde_json::{Value, json};
 use std::cmp::Reverse;
@@ -26,6 +27,8 @@ pub(super) struct Payment {
     time: u64,
     state: String,
     reason: Option<String>,
+    /// Whether the payee's bank guarantees it.
+    guaranteed: bool,
     /// The nodes through which the payment first reached the payer's bank.
     route: Vec<String>,
     hops: Vec<NamedHop>,
@@ -82,15 +85,15 @@ pub(super) fn list(network: &mut Network) -> Result<Vec<Payment>> {
         let is_phone = network.topology.nodes[at].kind == Kind::Phone;
         let Some(phone) = network.client(at).ok().filter(|_| is_phone) else { continue };
         connected.extend(network.topology.reaches_bank(at).then_some(at));
-        let mut rows = phone.get::<History>("/v1/history")?.payments;
-        rows.retain(|row| matches!(&*row.kind, "payment" | "refund"));
+        let mut rows = phone.get::<CoveredHistory>("/v1/history")?.payments;
+        rows.retain(|row| matches!(&*row.payment.kind, "payment" | "refund"));
         network.topology.nodes[at].history = rows;
     }
     // Group the rows by payment, in the order of the histories, because times are whole seconds.
     let (mut sightings, mut positions) = (Vec::<Vec<_>>::new(), BTreeMap::new());
     for (at, node) in network.topology.nodes.iter().enumerate() {
         for row in &node.history {
-            let position = *positions.entry(&row.id).or_insert_with(|| {
+            let position = *positions.entry(&row.payment.id).or_insert_with(|| {
                 sightings.push(Vec::new());
                 sightings.len() - 1
             });
@@ -104,7 +107,12 @@ pub(super) fn list(network: &mut Network) -> Result<Vec<Payment>> {
 }
 
 /// Combines the rows that the phones hold of one payment.
-fn describe(network: &Network, rows: &[(usize, &Row)], connected: &[usize]) -> Option<Payment> {
+fn describe(
+    network: &Network,
+    covered: &[(usize, &CoveredPayment)],
+    connected: &[usize],
+) -> Option<Payment> {
+    let rows = Vec::from_iter(covered.iter().map(|(at, it)| (*at, &it.payment)));
     let nodes = &network.topology.nodes;
     let is_decided = |row: &Row| DECIDED.contains(&&*row.state);
     let (_, row) = rows.iter().max_by_key(|(_, row)| (is_decided(row), row.direction == "in"))?;
@@ -121,7 +129,11 @@ fn describe(network: &Network, rows: &[(usize, &Row)], connected: &[usize]) -> O
     let payer = party("out");
     let hops = payer.map(|payer| network.routes.hops(&row.id, payer)).unwrap_or_default();
     let route = payer.map(|payer| route(&hops, nodes[payer].bank)).unwrap_or_default();
-    let is_waiting = |(at, row): &(usize, &Row)| !is_decided(row) && connected.contains(at);
+    let is_waiting = |(at, it): &(usize, &CoveredPayment)| {
+        let is_claimed = it.cover.guaranteed && it.payment.state == "contested"
+            || it.cover.claim_status.as_deref() == Some("due");
+        (is_claimed || !is_decided(&it.payment)) && connected.contains(at)
+    };
     Some(Payment {
         id: row.id.clone(),
         from: name_or_stranger(payer).unwrap_or_default(),
@@ -131,12 +143,13 @@ fn describe(network: &Network, rows: &[(usize, &Row)], connected: &[usize]) -> O
         time: row.time,
         state: row.state.clone(),
         reason: row.reason.clone(),
+        guaranteed: covered.iter().any(|(_, it)| it.cover.guaranteed),
         route: route.into_iter().map(name).collect(),
         hops: Vec::from_iter(hops.iter().map(|it| NamedHop {
             from: name(it.from),
             to: name(it.to),
             via: it.via,
         })),
-        is_pending: !is_decided(row) || rows.iter().any(is_waiting),
+        is_pending: !is_decided(row) || covered.iter().any(is_waiting),
     })
 }

@@ -115,6 +115,7 @@ struct Device {
     online: Option<bool>,
     balance: Option<Spanned<toml::Value>>,
     limit: Option<Spanned<toml::Value>>,
+    cover: Option<Spanned<toml::Value>>,
 }
 
 /// An error in a scenario, with the range of bytes that it refers to.
@@ -168,7 +169,7 @@ fn build(scenario: Scenario, text: &str) -> Result<Topology, Mistake> {
     let people = scenario.people.iter().map(|it| (Kind::Phone, it));
     for (kind, device) in people.chain(scenario.boxes.iter().map(|it| (Kind::Box, it))) {
         let mut node = place(&topology, kind, device)?;
-        match (kind, device.balance.as_ref().or(device.limit.as_ref())) {
+        match (kind, device.balance.as_ref().or(device.limit.as_ref()).or(device.cover.as_ref())) {
             (Kind::Phone, _) => fund(&mut node, device, currency, text)?,
             (_, Some(amount)) => return Err(at(amount)("a box holds no money: remove this")),
             _ => {}
@@ -205,7 +206,7 @@ fn place(topology: &Topology, kind: Kind, device: &Device) -> Result<Node, Mista
     Ok(Node { name, kind, bank, village: Some(village.to_owned()), online, ..Node::default() })
 }
 
-/// Sets a phone's opening balance and offline limit.
+/// Sets a phone's opening balance, offline limit and cover.
 fn fund(node: &mut Node, device: &Device, currency: Currency, text: &str) -> Result<(), Mistake> {
     let parse = |amount: &Spanned<toml::Value>| {
         // Read numbers from the source text, so that they never pass through floating point.
@@ -221,6 +222,7 @@ fn fund(node: &mut Node, device: &Device, currency: Currency, text: &str) -> Res
         return Err(at(given)(format!("the limit is part of the balance: use at most {balance}")));
     }
     (node.opening_balance_minor, node.limit_minor) = (balance, limit);
+    node.cover_minor = device.cover.as_ref().map_or(Ok(0), parse)?;
     Ok(())
 }
 
@@ -255,6 +257,8 @@ mod tests {
             ("", "[[people]]\nname = 'a,b'", "line 5: a name needs"),
             ("", "[[people]]\nonline = true", "line 4: missing field `name`"),
             ("", "[[boxes]]\nname = 'b'\nlimit = 1", "line 6: a box holds no money"),
+            ("", "[[boxes]]\nname = 'b'\ncover = 1", "line 6: a box holds no money"),
+            ("", "cover = -1", "line 4: "),
             ("clearing = 'post'", "", "line 1: unknown variant `post`"),
             ("clearing = 'shards'\ncap = 5", "", "line 2: only members have a cap"),
             ("currency = 'ZZZ'", "", "line 1: "),

@@ -7,7 +7,9 @@ use super::{in_parallel, villages};
 use crate::town::expect::wait_until;
 use crate::town::process::run_json;
 use crate::town::responses::Balance;
+use crate::town::world::give_cover;
 use anyhow::{Context, Result, ensure};
+use hundi_api::cover::CoverStatus;
 use hundi_ledger::codec::{List, Text};
 use hundi_ledger::id::{BankNumber, Hash};
 use hundi_ledger::record::VERSION;
@@ -145,7 +147,8 @@ fn enrol(network: &Network, at: usize) -> Result<()> {
         "limit_minor": node.limit_minor, "show_name": true,
     });
     bank.post::<Value>("/v1/limits", &limit)?;
-    Ok(())
+    let author = node.author.as_deref().unwrap_or_default();
+    if node.cover_minor > 0 { give_cover(bank, author, currency, node.cover_minor) } else { Ok(()) }
 }
 
 fn await_limit(network: &Network, at: usize) -> Result<()> {
@@ -158,5 +161,14 @@ fn await_limit(network: &Network, at: usize) -> Result<()> {
         |it: &Balance| it.currency.is_some() && it.granted_minor >= granted.reserved_minor;
     let (_, balance) = wait_until(|| Ok(phone.get("/v1/balance")?), has_limit)?;
     ensure!(has_limit(&balance), "its limit did not arrive");
+    if node.cover_minor > 0 {
+        let fetch = || {
+            // The phone's link may still be opening.
+            drop(phone.post::<Value>("/v1/account/cover", &json!({})));
+            Ok(phone.get("/v1/cover")?)
+        };
+        let (_, cover) = wait_until(fetch, |it: &CoverStatus| it.active)?;
+        ensure!(cover.active, "its cover did not arrive");
+    }
     Ok(())
 }

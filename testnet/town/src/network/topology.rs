@@ -3,8 +3,8 @@
 
 use super::invalid;
 use super::members::Clearing;
-use crate::town::responses::Row;
 use anyhow::Result;
+use hundi_api::cover::CoveredPayment;
 use serde::{Deserialize, Serialize};
 use std::net::SocketAddr;
 
@@ -39,13 +39,16 @@ pub(super) struct Node {
     pub(super) clone_of: Option<String>,
     pub(super) opening_balance_minor: u64,
     pub(super) limit_minor: u64,
+    /// The ceiling of the phone's shop cover.
+    #[serde(default)]
+    pub(super) cover_minor: u64,
     pub(super) author: Option<String>,
     pub(super) account: Option<String>,
     /// The bearer token of the node's API.
     pub(super) token: String,
     pub(super) addresses: Option<Addresses>,
     /// The phone's payments as last read, for when it is stopped.
-    pub(super) history: Vec<Row>,
+    pub(super) history: Vec<CoveredPayment>,
 }
 
 /// A node's listeners, which it keeps across restarts.

@@ -174,6 +174,7 @@ pub struct World {
     binaries: Binaries,
     /// Extra command-line arguments for every device.
     device_args: Vec<String>,
+    gateway_args: Vec<String>,
     /// The bank's gateway.
     pub gateway: Gateway,
     /// The devices in creation order. Methods identify a device by its index here.
@@ -205,14 +206,24 @@ impl World {
         names: &[String],
         device_args: &[String],
     ) -> Result<Self> {
+        Self::start_configured(dir, binaries, names, [device_args, &[]])
+    }
+
+    /// Like [`World::start_with`], with extra arguments for the gateway too.
+    pub(crate) fn start_configured(
+        dir: &Path,
+        binaries: Binaries,
+        names: &[String],
+        [device_args, gateway_args]: [&[String]; 2],
+    ) -> Result<Self> {
         for part in ["logs", "devices"] {
             make_dir(&dir.join(part))?;
         }
         let bank = dir.join("bank");
         let args = ["init", "--network", "demo", "--bank", "1", "--name", "Sahakari Bank"];
         let genesis: Genesis = run_json(&binaries.gateway, &bank, &args)?;
-        let gateway =
-            Starting::begin(&binaries.gateway, &bank, &log_path(dir, "gateway"), &run_args(None))?;
+        let run = [&run_args(None)[..], gateway_args].concat();
+        let gateway = Starting::begin(&binaries.gateway, &bank, &log_path(dir, "gateway"), &run)?;
         let mut starting = Vec::new();
         for (at, name) in names.iter().enumerate() {
             let label = label(at, name);
@@ -235,7 +246,14 @@ impl World {
             devices.push(Device { name, dir, identity, address, place, process });
         }
         let (dir, device_args) = (dir.to_owned(), device_args.to_vec());
-        Ok(Self { dir, binaries, device_args, gateway, devices })
+        Ok(Self {
+            dir,
+            binaries,
+            device_args,
+            gateway_args: gateway_args.to_vec(),
+            gateway,
+            devices,
+        })
     }
 
     /// Moves devices, and optionally the gateway, then sends every running node its new peer
@@ -323,7 +341,8 @@ impl World {
         let Gateway { dir, address, process, .. } = &mut self.gateway;
         process.end()?;
         let log = log_path(&self.dir, "gateway");
-        *process = Process::start(&self.binaries.gateway, dir, &log, &run_args(Some(*address)))?;
+        let run = [&run_args(Some(*address))[..], &self.gateway_args].concat();
+        *process = Process::start(&self.binaries.gateway, dir, &log, &run)?;
         Ok(())
     }
 
@@ -373,6 +392,14 @@ impl World {
         let processes = self.devices.into_iter().filter_map(|device| device.process);
         processes.chain([self.gateway.process]).map(Process::release).collect()
     }
+}
+
+/// Gives a device shop cover, and adds as much to the guarantee pool.
+pub(crate) fn give_cover(bank: &Client, author: &str, currency: &str, minor: u64) -> Result<()> {
+    let provision = json!({ "kind": "provision", "currency": currency, "amount_minor": minor });
+    bank.post::<Value>("/v1/operations", &provision)?;
+    bank.post::<Value>("/v1/covers", &json!({ "author": author, "ceiling_minor": minor }))?;
+    Ok(())
 }
 
 /// Returns the `run` arguments for an isolated node: no mDNS and an empty peer allowlist. `listen`

@@ -1,6 +1,7 @@
 //! End-to-end tests of `up` and the commands that control its network.
 
 mod clearing;
+mod cover;
 mod debts;
 mod uplinks;
 

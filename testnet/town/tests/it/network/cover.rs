@@ -1,0 +1,45 @@
+//! Tests of shop cover on the real programs.
+
+use super::{User, client, column};
+use hundi_town::town::paths::Binaries;
+use serde_json::{Value, json};
+
+const SCENARIO: &str = r#"people = [
+    { name = "asha", village = "home", online = false, balance = 1000 },
+    { name = "ravi", village = "east", online = false, cover = 2000 },
+    { name = "sita", village = "west", online = false, cover = 2000 },
+]"#;
+
+#[test]
+fn both_shops_are_paid_when_a_copied_phone_has_no_money() {
+    let user = User::new();
+    std::fs::write(user.0.path().join("net.toml"), SCENARIO).unwrap();
+    let up = user.up("net.toml");
+    let cover = |at: usize, args: &str| {
+        let hundi = Binaries::find().unwrap().hundi.display().to_string();
+        let dir = up.ready["phones"][at]["dir"].as_str().unwrap();
+        super::succeed(user.command(&hundi, &format!("--dir {dir} --json cover{args}")))
+    };
+    user.run("clone asha --name copy");
+    assert_eq!(user.run("pay asha ravi 500")["guaranteed"], true);
+    assert_eq!(user.run("pay asha ravi 10")["guaranteed"], false, "a payer gets a quarter");
+    assert_eq!(user.run("pay copy sita 500")["guaranteed"], true);
+    assert_eq!(cover(2, " --accept guaranteed")["left_minor"], 150_000);
+    user.run("kill sita");
+    user.run("start sita");
+    assert_eq!(user.run("pay copy sita 10")["state"], "refused");
+    user.run("stop asha copy");
+
+    user.run("online ravi");
+    user.run("online sita");
+    let sales = Vec::from_iter(
+        user.wait().as_array().unwrap().iter().filter(|it| it["guaranteed"] == true).cloned(),
+    );
+    assert_eq!(column(&json!(sales), "state"), json!(["settled", "settled"]));
+    assert_eq!(user.column("balance_minor")[2], 550_000);
+    let totals: Value = client(&up.ready["banks"][0]).get("/v1/covers").unwrap();
+    assert_eq!(
+        totals["totals"]["INR"],
+        json!({ "worst_case_minor": 400_000, "pool_minor": 400_000, "default_minor": 0 })
+    );
+}
