@@ -204,6 +204,17 @@ mod tests {
     }
 
     #[test]
+    fn unsettled_sale_says_whether_it_is_guaranteed() {
+        let title = |is_guaranteed| {
+            event(Kind::Accepted { is_guaranteed }, "en", true).unwrap()["notify"]["title"].clone()
+        };
+        assert_eq!(
+            [true, false].map(title),
+            ["₹12.50 has arrived. Guaranteed", "₹12.50 has arrived. Not guaranteed yet"]
+        );
+    }
+
+    #[test]
     fn family_payment_approval_notification_names_spender_and_payee() {
         let view = json!({ "notices": [{
             "what": "family-asked", "id": "a", "at": 7, "name": "Ravi", "payee": "Tea",

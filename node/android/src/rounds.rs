@@ -30,7 +30,8 @@ const WIFI_WAIT: Duration = Duration::from_secs(4);
 pub(crate) async fn pending_work(device: &Device) -> Work {
     let now = device.daemon.clock().now_s();
     let work = device.daemon.ask(move |engine, _| Work {
-        has_own: engine.uplink_demand(now).is_some_and(|it| it != UplinkDemand::Others),
+        has_own: engine.uplink_demand(now).is_some_and(|it| it != UplinkDemand::Others)
+            || engine.cover(now).claims_due > 0,
         entries: engine.replica().entries_len(),
     });
     work.await.unwrap_or_default()
@@ -98,10 +99,18 @@ async fn round(node: &Node, device: &Device, is_mesh_round: bool) {
         } else {
             facts.has_internet() && (bank.is_connecting() || started.elapsed() < UPLINK_WAIT)
         };
+        let awaits_claims = (bank.is_online() || bank.is_resting())
+            && facts.has_internet()
+            && device.daemon.ask(|engine, _| engine.cover_exchange().is_due).await == Ok(true);
         let awaits_wifi = is_mesh_round && facts.has_wifi() && started.elapsed() < WIFI_WAIT;
         let is_syncing = device.daemon.ask(|engine, _| engine.peers().iter().any(|it| it.syncing));
         let is_syncing = is_syncing.await == Ok(true);
-        if !(awaits_bank || awaits_wifi || is_syncing || node.shared.radio.is_busy()) {
+        if !(awaits_bank
+            || awaits_claims
+            || awaits_wifi
+            || is_syncing
+            || node.shared.radio.is_busy())
+        {
             return;
         }
     }

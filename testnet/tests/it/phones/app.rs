@@ -138,7 +138,13 @@ fn background_app_is_notified_once_per_payment() {
     ravi.post("/app/wake", json!({}));
     assert_eq!(ravi.next_notification()[0], "₹5000 has arrived");
     ravi.wait_for_state(&asha.pay(&ravi, 1_250), "settled");
-    assert_eq!(ravi.next_notification(), ["₹12.50 has arrived", "from Asha"]);
+    // The bank may have settled it before the app looks.
+    let [title, text] = ravi.next_notification();
+    assert!(
+        title == "₹12.50 has arrived. Not guaranteed yet" || title == "₹12.50 has arrived",
+        "{title}"
+    );
+    assert_eq!(text, "from Asha");
 
     let (from, to) = (&asha.account()["account"], ravi.request(120_000));
     let order = json!({ "from": from, "to": to, "amount_minor": 120_000 });
