@@ -15,7 +15,7 @@ use std::time::Instant;
 /// Prefixes of commands that need more than one bank and two devices, such as other banks, a
 /// review, a database, an HSM, a web page or a radio. These run with `--help`, which only checks
 /// that their arguments parse.
-const PARSE_ONLY_COMMANDS: [&str; 22] = [
+const PARSE_ONLY_COMMANDS: [&str; 24] = [
     "hundi-gateway account close",
     "hundi-gateway root",
     "hundi-gateway key",
@@ -28,6 +28,8 @@ const PARSE_ONLY_COMMANDS: [&str; 22] = [
     "hundi-gateway operate",
     "hundi-gateway case show",
     "hundi-gateway case close",
+    "hundi-gateway case robbed",
+    "hundi-gateway case unblock",
     "hundi-gateway migrate",
     "hundi-gateway restored",
     "hundi-gateway rebuild",

@@ -330,7 +330,7 @@ impl Bank {
     fn next_half(&self, author: &Author, limit: Amount, now: u32) -> Amount {
         let (half, free) = (self.half(author, limit, now), self.free_money(author));
         // The total can exceed the limit if the device signed payments that were rejected.
-        let promised = author.in_force(now).map(GrantState::left);
+        let promised = author.in_force(now).map(GrantState::unspent);
         let room = limit.minor().saturating_sub(promised.sum());
         let size = half.min(room);
         let size = if size > free { first_digit(free) } else { size };
@@ -349,8 +349,9 @@ impl Bank {
         }
         let grants = Vec::from_iter(author.in_force(now));
         let binds = |it: &GrantState| it.grant.cap < it.grant.limit && it.grant.cap <= payment_max;
-        let small: u64 = grants.iter().rev().take_while(|it| !binds(it)).map(|it| it.left()).sum();
-        let room = limit.minor().saturating_sub(grants.iter().map(|it| it.left()).sum());
+        let small: u64 =
+            grants.iter().rev().take_while(|it| !binds(it)).map(|it| it.unspent()).sum();
+        let room = limit.minor().saturating_sub(grants.iter().map(|it| it.unspent()).sum());
         let is_bound = small == 0 && !grants.is_empty();
         let needs_larger = !is_bound && 2 * self.half(author, limit, now) > most;
         let size = match needs_larger && most < room.min(self.free_money(author)) {
@@ -448,7 +449,7 @@ impl Author {
 
 impl GrantState {
     /// The part of the limit that the decided log has not spent, in minor units.
-    fn left(&self) -> u64 {
+    fn unspent(&self) -> u64 {
         self.grant.limit.minor().saturating_sub(self.frontier_total.minor())
     }
 

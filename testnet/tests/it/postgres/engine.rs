@@ -289,7 +289,7 @@ fn migrations_run_once_and_database_rejects_other_network_id() {
         let all: Vec<_> = (0..4).map(|_| scope.spawn(migrate)).collect();
         all.into_iter().map(|one| one.join().unwrap()).collect()
     });
-    assert_eq!(migrated.iter().sum::<usize>(), 8);
+    assert_eq!(migrated.iter().sum::<usize>(), 9);
     open(network().id()).unwrap();
     assert!(matches!(open(NetworkId([9; 32])), Err(StoreError::OtherNetwork { .. })));
 }
