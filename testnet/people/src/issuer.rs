@@ -2,6 +2,7 @@
 
 use crate::{amount, rupees};
 use hundi_ledger::codec::{List, Text};
+use hundi_ledger::cover::Cover;
 use hundi_ledger::id::{AuthorId, BankNumber, Hash, NetworkId, SealingKey, Serial};
 use hundi_ledger::money::Amount;
 use hundi_ledger::record::bulletin::{Bulletin, freezes_digest};
@@ -154,6 +155,12 @@ impl Issuer {
         };
         change(&mut checkpoint);
         Item::Checkpoint(self.signed(checkpoint, &self.online)).encode()
+    }
+
+    /// Signs a shop's cover under the bank's certificate, and returns its encoding.
+    pub fn cover(&self, mut cover: Cover) -> Vec<u8> {
+        (cover.certificate, cover.epoch) = (1, 1);
+        self.signed(cover, &self.online).encode()
     }
 
     /// Returns a signed record that freezes `author` as lost.

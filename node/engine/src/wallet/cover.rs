@@ -33,6 +33,9 @@ pub(super) struct Coverage {
     marks: BTreeMap<Hash, Mark>,
     /// The marked entries that count against the cover.
     pending: BTreeSet<Hash>,
+    /// The claims that the bank has postponed since this cover arrived. They are sent last, so
+    /// that they cannot fill every request.
+    postponed: BTreeSet<Hash>,
     /// The cover's number as the bank last reported it.
     announced: Option<u64>,
 }
@@ -194,6 +197,7 @@ impl Wallet {
         let held = self.coverage.settings.cover.as_ref();
         if held.is_none_or(|(held, _)| (held.epoch, held.number) < (cover.epoch, cover.number)) {
             self.coverage.announced = None;
+            self.coverage.postponed.clear();
             self.coverage.settings.cover = Some((Cover::clone(&cover), bytes));
             step.put_state(COVER_KEY.to_vec(), &self.coverage.settings);
         }
@@ -201,7 +205,10 @@ impl Wallet {
             let status = match answer {
                 Ok(()) | Err(ClaimError::AlreadyPaid) => GuaranteeStatus::Paid,
                 Err(ClaimError::Settled) => GuaranteeStatus::Settled,
-                Err(ClaimError::Later) => continue,
+                Err(ClaimError::Later) => {
+                    self.coverage.postponed.extend(self.coverage.pending.get(id));
+                    continue;
+                }
                 Err(refusal) => GuaranteeStatus::Refused(*refusal),
             };
             let claimed = self.guarantee(id).filter(|it| it.status == GuaranteeStatus::Claiming);
@@ -234,7 +241,8 @@ impl Wallet {
                 self.records.get(id).filter(|it| it.verdict == Some(PayeeVerdict::Accepted))?;
             Some(CoverClaim::new(mark.entry.clone(), record.receipt.as_ref()?.1.clone()))
         };
-        self.coverage.pending.iter().filter_map(claim)
+        let Coverage { pending, postponed, .. } = &self.coverage;
+        pending.difference(postponed).chain(postponed).filter_map(claim)
     }
 
     pub(crate) fn cover_exchange(&self) -> CoverExchange {

@@ -8,6 +8,7 @@ mod bank;
 mod boundary;
 mod chaos;
 mod couriers;
+mod cover;
 mod device;
 mod durability;
 mod equivocation;

@@ -127,7 +127,8 @@ impl Work<'_> {
         if header.author.bank != payee.bank || header.kind != Kind::PAYMENT {
             return Err(ClaimError::NotCovered);
         }
-        let (statement, key) = self.read_receipt(&receipt).ok_or(ClaimError::Forged)?;
+        // The receipt is signed, so this gateway may only lack the key for it.
+        let (statement, key) = self.read_receipt(&receipt).ok_or(ClaimError::Later)?;
         let opened = open(&network, header, entry.body(), &key).ok();
         let opened = opened.filter(|_| statement.entry == entry.id()).ok_or(ClaimError::Forged)?;
         if receipt.signer != payee || opened.plaintext.payee() != Some(payee) {
