@@ -59,10 +59,8 @@ pub(super) fn execute(client: &Client, command: DebtsCommand) -> Result<Report, 
                 } else {
                     "no unpaid sales\n"
                 };
-            } else if all.debts.iter().any(|it| it.hold_reason.is_some()) {
-                shown +=
-                    "Decide the held ones with `debts charge`, `pay`, `deny` or `write-off`.\n";
             }
+            shown += next_step(&all.debts);
             return Ok(Report::answered(shown, &all));
         }
         Some(Decision::Charge { overdue: true, why, .. }) => {
@@ -89,6 +87,16 @@ pub(super) fn execute(client: &Client, command: DebtsCommand) -> Result<Report, 
         shown += "This includes the other parts and the refunds of each purchase.\n";
     }
     Ok(Report::answered(shown + &left, &open))
+}
+
+/// Names the decisions that the held debts allow.
+fn next_step(debts: &[PaymentDebt]) -> &'static str {
+    let held = debts.iter().filter(|it| it.hold_reason.is_some());
+    match held.map(|it| it.paid_by.is_none()).max() {
+        Some(true) => "Decide the held ones with `debts charge`, `pay`, `deny` or `write-off`.\n",
+        Some(false) => "Decide the held ones with `debts charge` or `write-off`.\n",
+        None => "",
+    }
 }
 
 fn list(client: &Client, filter: &str) -> Result<PaymentDebts, Failure> {

@@ -8,6 +8,7 @@ use clap::Args;
 use hundi_gateway::base::format::show_moment;
 use hundi_gateway::base::time_zone::Zone;
 use hundi_gateway::dto::accounts::{Account, Accounts};
+use hundi_gateway::dto::covers::LimitBlock;
 use hundi_gateway::dto::invitations::{
     Confirm, Invitation, InvitationLink, Invitations, Invite, WithdrawInvitation,
 };
@@ -172,6 +173,11 @@ pub(super) fn confirm(client: &Client, digits: &[String]) -> Result<Report, Fail
     // extra phone has no deposit, but its account may already be funded.
     let balances: Account = client.get(&format!("/v1/accounts/{account}"))?;
     let is_empty = balances.balance_minor + balances.reserved_minor == 0;
+    // A gateway of an earlier release has no such route.
+    let block = client.get::<LimitBlock>(&format!("/v1/accounts/{account}/limit-block"));
+    let blocked = block.ok().and_then(|it| it.case).map(|case| {
+        format!("This customer has spent money twice. The limit starts after `case unblock` of\n{case}\n")
+    });
     let shown = format!(
         "{} has joined: limit {}, opening deposit {}\naccount {account}\n{}",
         invitation.name,
@@ -183,7 +189,7 @@ pub(super) fn confirm(client: &Client, digits: &[String]) -> Result<Report, Fail
             ""
         },
     );
-    Ok(Report::answered(shown, &invitation))
+    Ok(Report::answered(shown + &blocked.unwrap_or_default(), &invitation))
 }
 
 #[cfg(test)]

@@ -26,7 +26,7 @@ pub struct DeviceCover {
     pub per_payer_minor: u64,
     /// The part of the ceiling that claims have used. Recoveries lower it, and write-offs do not.
     pub used_minor: u64,
-    /// What further claims can cost. After a reduction, it follows the earlier ceiling until that
+    /// The maximum cost of further claims. After a reduction, it follows the earlier ceiling until that
     /// cover's `present_by`.
     pub exposure_minor: u64,
     /// The time after which new sales are not guaranteed, unless the device renews its cover.
@@ -87,6 +87,14 @@ pub struct CaseLiability {
     pub is_covered: bool,
     /// The payer's money that is set aside for payees and the bank, in minor units.
     pub set_aside_minor: u64,
-    /// What has yet to be collected for payees and the bank, in minor units.
+    /// The total still to be collected for payees and the bank, in minor units.
     pub owed_minor: u64,
+}
+
+/// Whether a double spend keeps an account from getting offline limits.
+#[derive(Clone, Debug, Default, Serialize, Deserialize, ToSchema)]
+#[non_exhaustive]
+pub struct LimitBlock {
+    /// The ID of the case, which may be of another account of the same owner. Null if there is none.
+    pub case: Option<String>,
 }

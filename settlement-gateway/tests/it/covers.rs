@@ -18,15 +18,18 @@ async fn at_a_bank(limits: &str, test: fn(&Api, &Api)) {
 
 /// Sends a shop's claims, and returns the codes of the answers.
 fn claim(people: &Api, shop: &Person, sales: &[&Made]) -> Value {
+    let answers = people.ok("/v1/account/cover", &signed_claims(people, shop, sales));
+    answers["claims"].as_array().unwrap().iter().map(|it| it["code"].clone()).collect()
+}
+
+fn signed_claims(people: &Api, shop: &Person, sales: &[&Made]) -> Value {
     let items = sales
         .iter()
         .map(|it| [BASE64.encode(&it.item), BASE64.encode(&shop.receipt(it, Accepted))]);
     let about = json!({ "claims": Vec::from_iter(items) }).to_string();
     let at = people.read("/v1/bank")["now_ms"].as_u64().unwrap() / 1_000;
     let signature = shop.inquire(people.base(), &about, at).to_string();
-    let query = json!({ "author": shop.author.to_string(), "at": at, "about": about, "signature": signature });
-    let answers = people.ok("/v1/account/cover", &query);
-    answers["claims"].as_array().unwrap().iter().map(|it| it["code"].clone()).collect()
+    json!({ "author": shop.author.to_string(), "at": at, "about": about, "signature": signature })
 }
 
 fn provision(bank: &Api, minor: u64) {
@@ -64,6 +67,9 @@ async fn cover_needs_the_pool_and_pays_each_claim_once() {
         bank.submit(std::slice::from_ref(&first.item));
         let mut forged = third.clone();
         forged.item[100] ^= 1;
+        let too_many = signed_claims(people, &sita, &[&second; 17]);
+        let refusal = people.post("/v1/account/cover", &too_many).1;
+        assert_eq!(refusal["detail"], "send at most 16 claims in one request");
         let codes = claim(people, &sita, &[&second, &second, &first, &forged]);
         assert_eq!(codes, json!(["paid", "already_paid", "not_payee", "forged"]));
         assert_eq!([balance(bank, &hers), balance(bank, &to_sita)], [0, 500]);
@@ -106,6 +112,31 @@ async fn verified_merchant_gets_the_default_cover_which_renews_itself() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
+async fn clock_that_jumps_a_year_neither_ends_nor_extends_cover() {
+    let dir = tempfile::tempdir().unwrap();
+    let (gateway, people) = Running::start_for_people(&init(&dir.path().join("bank"))).await;
+    let clock = gateway.clock.clone();
+    let test = gateway.with(move |bank| {
+        let (mut asha, _) = open(bank, "Asha", 1, 500, 500);
+        let [(ravi, _), (sita, to_sita)] = [2, 3].map(|n| open(bank, "Shop", n, 1, 1));
+        provision(bank, 2_000);
+        let cover = json!({ "author": sita.author.to_string(), "ceiling_minor": 2_000 });
+        let before = bank.ok("/v1/covers", &cover);
+        let [first, second] = double_spend(&mut asha, [&ravi, &sita]);
+        bank.submit(&[first.item]);
+
+        clock.offset().unwrap().set_skew(365 * DAY.cast_signed());
+        advance(bank, 8);
+        assert_eq!(claim(&people, &sita, &[&second]), json!(["paid"]));
+        assert_eq!(balance(bank, &to_sita), 500);
+        let after = bank.read(&format!("/v1/covers/{}", sita.author));
+        assert_eq!(after["present_by"], before["present_by"]);
+    });
+    test.await;
+    gateway.stop().await;
+}
+
+#[tokio::test(flavor = "multi_thread")]
 async fn two_people_pay_write_off_and_lift_the_block() {
     at_a_bank("none", |bank, _| {
         let (mut asha, hers) = open(bank, "Asha", 1, 500, 500);
@@ -125,6 +156,9 @@ async fn two_people_pay_write_off_and_lift_the_block() {
             bank.post("/v1/limits", &limit).1["detail"].as_str().unwrap().contains("case unblock")
         );
 
+        let blocker = || bank.read(&format!("/v1/accounts/{hers}/limit-block"))["case"].take();
+        assert_eq!(blocker(), asha.author.to_string());
+
         let [maker, checker] = ["mira", "chandu"].map(|login| member(bank, login, "reviewer"));
         let case = asha.author;
         let steps = [
@@ -142,6 +176,7 @@ async fn two_people_pay_write_off_and_lift_the_block() {
             );
             assert_eq!(agree(&checker, &request).0, 200);
         }
+        assert_eq!(blocker(), Value::Null);
         bank.ok("/v1/limits", &limit);
         bank.ok(&format!("/v1/accounts/{hers}/fund"), &json!({ "amount_minor": 200 }));
         assert_eq!([&hers, &to_b, &to_c].map(|it| balance(bank, it)), [0, 500, 500]);

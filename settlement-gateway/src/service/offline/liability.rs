@@ -1,13 +1,13 @@
 //! Who answers for a double spend: the staff's findings, the block on new offline limits, and the
 //! owner's other accounts.
 
-use crate::dto::covers::CaseLiability;
+use crate::dto::covers::{CaseLiability, LimitBlock};
 use crate::dto::integrations::ApiScope::Read;
 use crate::dto::staff::Role::Reviewer;
 use crate::service::access::MANAGE_FUNDS;
 use crate::service::command::{Call, Command, act, read};
 use crate::service::error::Problem;
-use crate::service::{Service, parse_author};
+use crate::service::{Service, account_ref, parse_author};
 use crate::storage::db::{customer_details, if_migrated};
 use hundi_journal::account::CustomerId;
 use hundi_journal::bank::Bank;
@@ -24,6 +24,8 @@ pub(crate) fn commands() -> Vec<Command> {
     };
     vec![
         read("/v1/cases/{id}/liability", "Get what a double spender owes", show).scopes(&[Read]),
+        read("/v1/accounts/{id}/limit-block", "Get the case that blocks new limits", block)
+            .scopes(&[Read]),
         finds("/v1/cases/{id}/robbed", "Find that the customer was robbed", Action::FindRobbed),
         finds(
             "/v1/cases/{id}/unblock",
@@ -69,6 +71,12 @@ fn render(bank: &Bank, key: PublicKey) -> Option<CaseLiability> {
             .fold(0, u64::saturating_add),
         owed_minor: owed.map(|(_, it)| it.minor()).fold(0, u64::saturating_add),
     })
+}
+
+async fn block(Call { app, at, .. }: Call) -> Result<LimitBlock, Problem> {
+    let account = account_ref::resolve(&app, &at).await?;
+    let key = app.bank.ask(move |bank| bank.limit_blocker(account)).await?;
+    Ok(LimitBlock { case: key.map(|key| AuthorId { bank: app.number, key }.to_string()) })
 }
 
 /// Fails while a double spend keeps an account from getting offline limits.
