@@ -62,7 +62,7 @@ pub struct CoverRequest {
     pub due: bool,
 }
 
-/// What the cover says about one payment.
+/// One payment's guarantee and shortfall.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 #[cfg_attr(feature = "describe", derive(utoipa::ToSchema))]
 #[non_exhaustive]

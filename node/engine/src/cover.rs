@@ -16,7 +16,7 @@ use hundi_ledger::money::Amount;
 pub struct Guarantee {
     /// The time by which this device must reach its bank, in Unix seconds.
     pub present_by: u32,
-    /// What has become of the guarantee.
+    /// Whether it is open, claimed or finished.
     pub status: GuaranteeStatus,
 }
 
@@ -54,7 +54,7 @@ pub struct CoverView {
     pub is_guaranteed_only: bool,
 }
 
-/// What a device sends its bank to renew its cover and to claim, from [`Engine::cover_exchange`].
+/// A request to the bank that renews the cover and claims, from [`Engine::cover_exchange`].
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 #[non_exhaustive]
 pub struct CoverExchange {

@@ -56,7 +56,7 @@ impl ShopCover {
         live.fold(CoverTerms::default(), |all, it| all.max(*it))
     }
 
-    /// What further claims can cost, in minor units.
+    /// The maximum cost of further claims, in minor units.
     pub fn unused(&self) -> u64 {
         self.in_force(0).ceiling.minor().saturating_sub(self.used().minor())
     }
@@ -192,7 +192,7 @@ impl Bank {
         guarantees.sum::<i128>() + self.state.covers.exposure(currency)
     }
 
-    /// What the guarantee pool holds beyond the worst case, in minor units.
+    /// The guarantee pool's balance minus the worst case, in minor units.
     pub fn free_pool(&self, currency: Currency) -> i128 {
         self.books().balance(Account::GuaranteePool, currency) - self.worst_case(currency)
     }

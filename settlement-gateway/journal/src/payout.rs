@@ -17,7 +17,7 @@ use hundi_ledger::money::{Amount, Currency};
 /// Prefix of the references of payouts and reimbursements. Other references are random or hashes.
 pub(crate) const PAYOUT: [u8; 8] = *b"payout. ";
 
-/// What the bank has paid for one entry in place of its payer.
+/// The bank's payment for one entry, in place of its payer.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, BorshSerialize, BorshDeserialize)]
 #[non_exhaustive]
 pub struct Payout {
@@ -68,7 +68,7 @@ impl Payout {
         left.unwrap_or_default()
     }
 
-    /// What the bank may still lose. Money collected from a payer who may have been robbed counts,
+    /// The amount still at risk. Money collected from a payer who may have been robbed counts,
     /// or a thief could use the victim's account to refill a cover without end.
     pub fn at_risk(&self) -> Amount {
         match self.held {

@@ -72,7 +72,7 @@ pub(crate) struct Books {
     pub(crate) paid: BTreeMap<[u8; 32], Paid>,
     pub(crate) grants: BTreeMap<(Author, u16), ReserveTotals>,
     pub(crate) releases: Vec<Release>,
-    /// What was taken from a payer's account for an entry, and is not its payee's yet.
+    /// The money taken from a payer's account for an entry, which is not its payee's yet.
     pub(crate) set_aside: BTreeMap<[u8; 32], i128>,
 }
 

@@ -33,6 +33,7 @@ pub const TARGETS: &[(&str, Target)] = &[
     ("plaintext", records::plaintext),
     ("receipt", records::receipt),
     ("clearing", records::clearing),
+    ("cover", records::cover),
     ("offer", records::offer),
     ("request", records::request),
     ("voucher", records::voucher),

@@ -3,6 +3,7 @@
 use crate::world;
 use hundi_ledger::body::Plaintext;
 use hundi_ledger::codec;
+use hundi_ledger::cover::Cover;
 use hundi_ledger::id::Hash;
 use hundi_ledger::limits::ITEM_BYTES_MAX;
 use hundi_ledger::offer::Offer;
@@ -103,6 +104,18 @@ pub(crate) fn clearing(bytes: &[u8]) {
     assert_eq!(clearing.encode(), bytes);
     assert!(clearing.total() > 0);
     let _ = trust.verify_record(clearing, &mut Verifier::default());
+}
+
+/// Checks that a decoded cover re-encodes to the same bytes, never has more room than its terms
+/// allow, and fails verification.
+pub(crate) fn cover(bytes: &[u8]) {
+    let trust = &world::world().trust;
+    let Ok(cover) = Signed::<Cover>::decode(&trust.network().id(), bytes) else { return };
+    assert_eq!(cover.encode(), bytes);
+    let room = cover.room(Some(&cover.device.key), cover.used_by.iter().copied());
+    assert!(room <= cover.terms.ceiling.min(cover.terms.per_payer));
+    // The fixture's bank has signed no cover.
+    assert!(Cover::verify(bytes, trust, &cover.device).is_none());
 }
 
 /// Checks that a decoded payment offer re-encodes to the same bytes, and fuzzes the items in it.

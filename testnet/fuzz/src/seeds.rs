@@ -5,6 +5,7 @@ mod session;
 use crate::world;
 use hundi_ledger::body::{GrantRequest, Plaintext, Refund};
 use hundi_ledger::codec::{List, Text, encode};
+use hundi_ledger::cover::{Cover, CoverTerms};
 use hundi_ledger::id::{BankNumber, Hash, RequestId, SealingKey, Serial};
 use hundi_ledger::money::{Amount, Currency};
 use hundi_ledger::offer::Offer;
@@ -48,6 +49,7 @@ pub fn seeds() -> Vec<(&'static str, Vec<Vec<u8>>)> {
         ("entry", records(7)),
         ("receipt", records(8)),
         ("clearing", vec![clearing()]),
+        ("cover", vec![cover()]),
         ("plaintext", plaintexts()),
         ("offer", offers(&items)),
         ("request", requests()),
@@ -112,6 +114,15 @@ fn clearing() -> Vec<u8> {
         payments: List::new(vec![cleared(1), cleared(2)]).unwrap_or_default(),
     };
     [&encode(&clearing)[..], &[0; 64]].concat()
+}
+
+fn cover() -> Vec<u8> {
+    let (device, terms) = (world::world().payer, CoverTerms::new(Amount::MAX, None, 1));
+    let currency = Currency::new("INR").unwrap_or_else(|_| panic!("a currency"));
+    let mut cover = Cover::new(device, currency, terms);
+    (cover.certificate, cover.epoch) = (2, 1);
+    cover.used_by = List::new(vec![(device.key, Amount::MAX)]).unwrap_or_default();
+    [&encode(&cover)[..], &[0; 64]].concat()
 }
 
 /// Returns voucher codes of every kind, signed with the voucher's own key instead of the bank's.

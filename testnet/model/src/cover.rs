@@ -74,7 +74,7 @@ enum Mark {
 pub struct World {
     sales: [Sale; SHOP.len()],
     marks: [Mark; SHOP.len()],
-    /// What the bank counts against each cover.
+    /// The amount that the bank counts against each cover.
     used: [u8; 2],
     /// `used` as the honest shop last heard it.
     heard: u8,

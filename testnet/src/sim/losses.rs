@@ -26,7 +26,7 @@ const CEILING: u64 = 4 * SALE;
 struct Market {
     shops: u32,
     is_covered: bool,
-    /// What the cheat's account holds besides the limit, in sales. At most 9.
+    /// The cheat's balance besides the limit, in sales. At most 9.
     balance: u64,
     /// Whether the bank is restored from a backup, and rebuilt, between two visits.
     is_restored: bool,
@@ -38,7 +38,7 @@ struct Losses {
     shops: u64,
     bank: u64,
     cheat_paid: u64,
-    /// What the bank reported before the first sale, without the payers' guarantees.
+    /// The worst case reported before the first sale, without the payers' guarantees.
     worst_case: u64,
 }
 

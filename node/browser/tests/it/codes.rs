@@ -66,6 +66,33 @@ fn qr_payment_and_receipt_round_trip() {
 }
 
 #[test]
+fn payment_with_a_rejected_part_shows_its_shortfall() {
+    let mut gateway = Gateway::new();
+    let mut asha = gateway.join("AAAAAAAAAAAAAAAAAAAAAAAAAA", 500, "Asha");
+    let mut ravi = gateway.join("ABAAAAAAAAAAAAAAAAAAAAAAAA", 500, "Ravi");
+    gateway.grant_again(0, 500);
+    gateway.meet(&mut asha);
+    let request: Request = ravi.post("/v1/requests", json!({ "amount_minor": 800 }));
+    let paid: Paid = asha.post("/v1/payments", json!({ "uri": request.uri }));
+    for code in asha.get::<Codes>(&format!("/v1/payments/{}/codes", paid.id)).codes {
+        let _: ScanProgress = ravi.post("/v1/codes", json!({ "text": code }));
+    }
+    let shown = |page: &mut Page| {
+        let sale = page.get::<Value>("/v1/history")["payments"][0].take();
+        json!([sale["state"], sale["amount_minor"], sale["shortfall_minor"]])
+    };
+    assert_eq!(shown(&mut ravi), json!(["received", 800, null]));
+
+    let sale: Value = ravi.get(&format!("/v1/payments/{}", paid.id));
+    let [first, second] = [0, 1].map(|at| sale["parts"][at].as_str().unwrap().parse().unwrap());
+    let outcomes = [(0, first, Outcome::Settled), (1, second, Outcome::RejectedUncovered)];
+    let payer = sale["counterparty"].as_str().unwrap().parse().unwrap();
+    gateway.publish(vec![gateway.bank.checkpoint(payer, 1, Some((1, second)), &outcomes)]);
+    gateway.meet(&mut ravi);
+    assert_eq!(shown(&mut ravi), json!(["settled", 500, 300]));
+}
+
+#[test]
 fn scanning_qr_code_meant_for_others_records_no_payment() {
     let mut gateway = Gateway::new();
     let mut asha = gateway.join("AAAAAAAAAAAAAAAAAAAAAAAAAA", 100_000, "Asha");

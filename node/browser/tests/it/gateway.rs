@@ -8,6 +8,7 @@ use hundi_engine::{Command, Config, Engine, Input, LinkId, LinkKind, Output, Pay
 use hundi_ledger::codec::Text;
 use hundi_ledger::id::{AuthorId, SealingKey};
 use hundi_ledger::join::JoiningDevice;
+use hundi_ledger::limits::HALF_SECONDS;
 use hundi_ledger::replica::Key;
 use hundi_ledger::sign::Verifier;
 use hundi_ledger::sync::TAG_ITEM;
@@ -21,6 +22,8 @@ pub struct Gateway {
     pub bank: Issuer,
     engine: Engine,
     store: BTreeMap<Key, Vec<u8>>,
+    /// The keys of the phones, in the order in which they joined.
+    phones: Vec<(AuthorId, SealingKey)>,
     links: u64,
     calls: u8,
 }
@@ -37,8 +40,14 @@ impl Gateway {
             state,
             &mut Verifier::default(),
         );
-        let mut gateway =
-            Self { engine: engine.unwrap(), store: BTreeMap::new(), links: 0, calls: 0, bank };
+        let mut gateway = Self {
+            engine: engine.unwrap(),
+            store: BTreeMap::new(),
+            phones: Vec::new(),
+            links: 0,
+            calls: 0,
+            bank,
+        };
         let items = vec![gateway.bank.certificate(), gateway.bank.bulletin(1, START + 50)];
         gateway.publish(items);
         gateway
@@ -86,6 +95,15 @@ impl Gateway {
         grant.display_name = Some(Text::new(name).unwrap());
         let items = [enrolment, grant].map(|grant| self.bank.granted(grant));
         self.publish(items.into());
+        self.phones.push((author, sealing));
+    }
+
+    /// Gives the phone that joined at place `phone` a second grant, which it can spend together with the first.
+    pub fn grant_again(&mut self, phone: usize, limit: u64) {
+        let (author, sealing) = self.phones[phone];
+        let mut grant = self.bank.grant(author, sealing, 2, limit);
+        grant.expiry = START + HALF_SECONDS;
+        self.publish(vec![self.bank.granted(grant)]);
     }
 
     /// Connects a phone, exchanges frames until both sides are idle, then disconnects.

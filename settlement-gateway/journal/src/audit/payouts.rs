@@ -13,7 +13,7 @@ use hundi_ledger::id::{Hash, PublicKey};
 pub(super) struct Payouts {
     /// Each device's highest ceiling and limit per payer, in minor units.
     limits: BTreeMap<PublicKey, [u64; 2]>,
-    /// What claims have used, by device and then optionally by payer.
+    /// The cover that claims have used, by device and then optionally by payer.
     used: BTreeMap<(PublicKey, Option<PublicKey>), i128>,
     /// Each open payout's receivable, and its part of `used`.
     open: BTreeMap<Hash, [i128; 2]>,

@@ -51,7 +51,7 @@ impl Work<'_> {
         payouts.filter(|it| it.held.is_none_or(HoldReason::is_double_spend))
     }
 
-    /// What the bank's guarantee has paid for an account. A robbed customer is not charged for it.
+    /// The total that guarantees have paid for an account. A robbed customer is not charged for it.
     fn guarantee_claims(&self, debtor: CustomerId) -> impl Iterator<Item = (Currency, Amount)> {
         let state = self.state();
         let applies = self.bank.guaranteed.contains(&debtor) && state.has_cover_format();

@@ -32,7 +32,7 @@ pub(crate) struct Covers {
     /// The claim deadlines of the terms in force, earliest first.
     pub(crate) deadlines: BTreeSet<(u32, PublicKey)>,
     pub(crate) payouts: BTreeMap<Hash, Payout>,
-    /// What a rebuild has kept of replayed payouts, until their entries settle again.
+    /// The amounts of payouts that a rebuild has replayed, until their entries settle again.
     pub(crate) parked: BTreeMap<Hash, Amount>,
     by_debtor: BTreeMap<(CustomerId, u64), Hash>,
     /// The unused ceilings plus the payouts at risk, in minor units.

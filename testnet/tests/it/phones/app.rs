@@ -10,6 +10,7 @@ use hundi_testnet::harness::test_bank::Counter;
 use hundi_testnet::harness::village::VillageBox;
 use hundi_testnet::town::paths::Binaries;
 use hundi_testnet::town::process::{Process, run_json};
+use hundi_testnet::town::world::copy_dir;
 use serde_json::{Value, json};
 use std::sync::{Arc, mpsc};
 use std::time::Duration;
@@ -162,6 +163,45 @@ fn background_app_is_notified_once_per_payment() {
     };
     assert_eq!(credits(0), [120_000, 500_000]);
     assert!(credits(u32::MAX).is_empty());
+}
+
+#[test]
+#[ignore = "quick: needs page"]
+fn background_app_claims_a_double_spent_sale() {
+    let mut bank = Counter::open().unwrap();
+    let asha = Phone::joined(&bank, "Asha");
+    let shops = ["Ravi", "Sita"].map(|name| Phone::joined(&bank, name));
+    let pool = json!({ "kind": "provision", "currency": "INR", "amount_minor": 400_000 });
+    admin(&bank, "/v1/operations", &pool);
+    let accounts = shops.each_ref().map(|shop| {
+        let author = shop.get("/v1/status")["author"].take();
+        admin(&bank, "/v1/covers", &json!({ "author": author, "ceiling_minor": 200_000 }));
+        let account = shop.account()["account"].take();
+        until("it has cover", || shop.get("/v1/cover")["active"] == true);
+        format!("/v1/accounts/{}", account.as_str().unwrap())
+    });
+    bank.close().unwrap();
+    let (original, copy) = (asha.kill(), bank.dir().join("copy"));
+    copy_dir(&bank.dir().join("Asha"), &copy).unwrap();
+    let mut copied = original.clone();
+    copied["dir"] = json!(copy);
+    for (shop, payer) in shops.iter().zip([original, copied].map(Phone::start)) {
+        let path = format!("/v1/payments/{}", payer.pay(shop, 40_000)["id"].as_str().unwrap());
+        for code in payer.get(&format!("{path}/codes"))["codes"].as_array().unwrap() {
+            shop.post("/v1/codes", json!({ "text": code }));
+        }
+        assert_eq!(shop.get(&path)["guaranteed"], true);
+    }
+    let shops = shops.map(Phone::kill);
+
+    bank.reopen().unwrap();
+    for (shop, account) in shops.map(Phone::start).iter().zip(accounts) {
+        until("the shop is paid", || {
+            shop.post("/app/wake", json!({}));
+            bank.client().get::<Value>(&account).unwrap()["balance_minor"] == 440_000
+        });
+    }
+    assert_eq!(bank.client().get::<Value>("/v1/debts").unwrap()["debts"][0]["paid_by"], "cover");
 }
 
 #[test]

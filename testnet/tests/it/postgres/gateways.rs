@@ -8,6 +8,8 @@ use super::engine::url;
 use super::proxy::Proxy;
 use super::replication::{BARRIERS, CANCEL, count, require_standby};
 use crate::until;
+use data_encoding::BASE64;
+use hundi_ledger::record::receipt::PayeeVerdict::Accepted;
 use hundi_node::client::{Client, ClientError};
 use hundi_node::container;
 use hundi_node::home::Home;
@@ -84,6 +86,22 @@ impl Bank {
 
     fn start(&self, name: &str) -> Process {
         self.begin(name, self.server.dir(), "none").finish().unwrap()
+    }
+
+    /// Starts both gateways, and returns them with their public addresses.
+    fn start_for_people(&self) -> ([Process; 2], [String; 2]) {
+        let (addresses, page) = (NAMES.map(|_| own_address().to_string()), self.dir("page"));
+        fs::create_dir_all(&page).unwrap();
+        for name in ["index.html", "hundi.wasm", "keeper.js"] {
+            fs::write(page.join(name), "\"THE SET\"").unwrap();
+        }
+        let gateways = [0, 1].map(|at| {
+            let settings = self.dir(NAMES[at]).join("gateway.toml");
+            let people = format!("people = \"{}\"\npeople_page = {page:?}\n", addresses[at]);
+            fs::write(&settings, fs::read_to_string(&settings).unwrap() + &people).unwrap();
+            self.start(NAMES[at])
+        });
+        (gateways, addresses)
     }
 }
 
@@ -237,18 +255,7 @@ fn payments_settle_once_across_database_and_gateway_kills() {
 #[ignore = "postgres: needs postgres"]
 fn payment_sent_to_both_gateways_pays_once() {
     let bank = Bank::create();
-    let addresses = NAMES.map(|_| own_address());
-    let gateways = [0, 1].map(|at| {
-        let settings = bank.dir(NAMES[at]).join("gateway.toml");
-        let page = bank.dir("page");
-        fs::create_dir_all(&page).unwrap();
-        for name in ["index.html", "hundi.wasm", "keeper.js"] {
-            fs::write(page.join(name), "\"THE SET\"").unwrap();
-        }
-        let people = format!("people = \"{}\"\npeople_page = {page:?}\n", addresses[at]);
-        fs::write(&settings, fs::read_to_string(&settings).unwrap() + &people).unwrap();
-        bank.start(NAMES[at])
-    });
+    let (gateways, addresses) = bank.start_for_people();
     let staff = gateways[0].client();
     let [(mut phone, from), (_, to)] = [9, 10].map(|seed| enrol(staff, seed));
     let post = |at: usize, path: &str, token: &str, body: &Value| -> Value {
@@ -297,6 +304,41 @@ fn payment_sent_to_both_gateways_pays_once() {
         |at: usize| gateways[at].client().get::<Value>("/v1/events").unwrap()["events"].clone();
     until("both have the same events", || events(0) == events(1));
     assert_eq!(events(1).to_string().matches("request.created").count(), 1);
+}
+
+#[test]
+#[ignore = "postgres: needs postgres"]
+fn claim_sent_to_both_gateways_at_once_pays_once() {
+    let bank = Bank::create();
+    let (gateways, addresses) = bank.start_for_people();
+    let staff = gateways[0].client();
+    let [(mut cheat, _), (other, _), (shop, account)] = [9, 10, 11].map(|seed| enrol(staff, seed));
+    let pool = json!({ "kind": "provision", "currency": "INR", "amount_minor": 4 * FUND_MINOR });
+    staff.post::<Value>("/v1/operations", &pool).unwrap();
+    let cover = json!({ "author": shop.author.to_string(), "ceiling_minor": 4 * FUND_MINOR });
+    staff.post::<Value>("/v1/covers", &cover).unwrap();
+    let start = cheat.log.clone();
+    submit_payments(&bank.dir("b"), &[cheat.pay(&other, FUND_MINOR)]).unwrap();
+    cheat.log = start;
+    let sale = cheat.pay(&shop, FUND_MINOR);
+
+    let claim = [&sale.item, &shop.receipt(&sale, Accepted)].map(|it| BASE64.encode(it));
+    let about = json!({ "claims": [claim] }).to_string();
+    let at = staff.get::<Value>("/v1/status").unwrap()["time"].as_u64().unwrap();
+    let send = |address: &String| {
+        let origin = format!("http://{address}");
+        let signature = shop.inquire(&origin, &about, at).to_string();
+        let query = json!({ "author": shop.author.to_string(), "at": at, "about": about, "signature": signature });
+        let response = ureq::post(format!("{origin}/v1/account/cover")).send_json(query);
+        response.unwrap().body_mut().read_json::<Value>().unwrap()["claims"][0]["code"].to_string()
+    };
+    let mut codes = std::thread::scope(|scope| {
+        addresses.each_ref().map(|it| scope.spawn(move || send(it))).map(|it| it.join().unwrap())
+    });
+    codes.sort();
+    assert_eq!(codes, ["\"already_paid\"", "\"paid\""]);
+    let paid: Account = staff.get(&format!("/v1/accounts/{account}")).unwrap();
+    assert_eq!(paid.balance_minor, FUND_MINOR);
 }
 
 #[test]

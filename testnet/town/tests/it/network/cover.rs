@@ -2,6 +2,7 @@
 
 use super::{User, client, column};
 use hundi_town::town::paths::Binaries;
+use hundi_town::town::world::own_address;
 use serde_json::{Value, json};
 
 const SCENARIO: &str = r#"people = [
@@ -15,11 +16,15 @@ fn both_shops_are_paid_when_a_copied_phone_has_no_money() {
     let user = User::new();
     std::fs::write(user.0.path().join("net.toml"), SCENARIO).unwrap();
     let up = user.up("net.toml");
+    let hundi = Binaries::find().unwrap().hundi.display().to_string();
     let cover = |at: usize, args: &str| {
-        let hundi = Binaries::find().unwrap().hundi.display().to_string();
         let dir = up.ready["phones"][at]["dir"].as_str().unwrap();
         super::succeed(user.command(&hundi, &format!("--dir {dir} --json cover{args}")))
     };
+    let dir = up.ready["phones"][1]["dir"].as_str().unwrap();
+    let unreachable = format!("--dir {dir} cover --bank http://{}", own_address());
+    let failed = user.command(&hundi, &unreachable).output().unwrap();
+    assert!(String::from_utf8_lossy(&failed.stderr).contains("does not answer"), "{failed:?}");
     user.run("clone asha --name copy");
     assert_eq!(user.run("pay asha ravi 500")["guaranteed"], true);
     assert_eq!(user.run("pay asha ravi 10")["guaranteed"], false, "a payer gets a quarter");
