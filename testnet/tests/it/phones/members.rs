@@ -183,11 +183,11 @@ fn customers_pay_across_banks_until_suspension() {
     asha.press("Pay ₹600").unwrap();
     ravi.press("Scan their screen").unwrap();
     paste(&ravi, &copy_codes(&asha));
-    ravi.sees("not taking payments from the payer's bank").unwrap();
+    ravi.sees("no payments from the payer's bank").unwrap();
     save_screenshot(&ravi, "suspended-bank");
     asha.press("Scan their receipt").unwrap();
     paste(&asha, &copy_codes(&ravi));
-    asha.sees("not taking payments from the payer's bank").unwrap();
+    asha.sees("no payments from the payer's bank").unwrap();
 }
 
 #[test]
