@@ -162,7 +162,7 @@ fn binaries_dir(executable: &Path) -> PathBuf {
 /// When run under Cargo, builds `programs` with this executable's profile and target directory.
 /// Cargo's progress goes to standard error.
 fn build_if_under_cargo(programs: &[&str]) -> Result<(), FindError> {
-    // Skip the build if the test runner has done it, or nextest would start Cargo for every test.
+    // Skip the build if the test runner has done it, or every test would start Cargo.
     let cargo =
         std::env::var_os("CARGO").filter(|_| std::env::var_os("HUNDI_PROGRAMS_BUILT").is_none());
     let Some(cargo) = cargo else { return Ok(()) };

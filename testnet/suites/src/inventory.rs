@@ -5,20 +5,18 @@ use crate::suite::{self, POSTGRES_API, QUICK, RESTORES, TRACES_SOURCE};
 use anyhow::{Context, Result, ensure};
 use serde_json::Value;
 use std::collections::{BTreeMap, BTreeSet};
-use std::fs;
 use std::path::{Path, PathBuf};
 use std::process::{Command, Stdio};
 use std::rc::Rc;
+use std::{fmt, fs};
 
-/// Selects the same targets for Cargo and for nextest, so that both use one build.
-pub(crate) const TARGETS: [&str; 2] = ["--workspace", "--tests"];
 /// The test binary whose tests run against PostgreSQL if `HUNDI_TEST_POSTGRES` is set.
 const GATEWAY_API: &str = "hundi-gateway::it";
 
 /// A compiled test binary.
 #[derive(Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub(crate) struct Binary {
-    /// Binary ID, in nextest's format.
+    /// The package's name, and the target's unless it is the library.
     pub(crate) id: String,
     pub(crate) path: PathBuf,
     pub(crate) package_dir: PathBuf,
@@ -33,13 +31,21 @@ pub(crate) struct Test {
     pub(crate) needs: Vec<&'static str>,
 }
 
+impl fmt::Display for Test {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        write!(f, "{} {}", self.binary.id, self.name)
+    }
+}
+
 /// Builds and returns all test binaries. Cargo's progress goes to standard error.
 pub(crate) fn build() -> Result<Vec<Binary>> {
     let metadata = ["metadata", "--no-deps", "--format-version=1"];
     let metadata: Value = serde_json::from_str(&stdout(Command::new("cargo").args(metadata))?)?;
     let packages = metadata["packages"].as_array().context("Cargo lists no packages")?;
     let mut cargo = Command::new("cargo");
-    cargo.args(["test", "--no-run", "--message-format=json-render-diagnostics"]).args(TARGETS);
+    cargo
+        .args(["test", "--no-run", "--message-format=json-render-diagnostics"])
+        .args(["--workspace", "--tests"]);
     let binary = |line: &str| {
         let artifact: Value = serde_json::from_str(line).ok()?;
         let path =

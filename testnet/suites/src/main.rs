@@ -4,6 +4,7 @@
 mod inventory;
 mod need;
 mod plan;
+mod results;
 mod run;
 mod suite;
 
@@ -12,8 +13,9 @@ use clap::Parser;
 use inventory::Test;
 use need::{NEEDS, Need};
 use plan::Plan;
-use run::Stages;
-use std::path::{Path, PathBuf};
+use run::{Postgres, Stages};
+use std::fmt::Display;
+use std::path::PathBuf;
 use std::process::{Command, ExitCode, Stdio};
 use std::time::Instant;
 use suite::{POSTGRES_API, QUICK, RESTORES, SUITES};
@@ -22,18 +24,20 @@ use suite::{POSTGRES_API, QUICK, RESTORES, SUITES};
 /// and the demo. Installs nothing, and skips tests whose prerequisites are missing.
 #[derive(Debug, Parser)]
 #[command(name = "test.sh", bin_name = "bash testnet/test.sh", max_term_width = 80)]
-#[group(multiple = false)]
 struct Arguments {
     /// Run these suites, or all if none is named. Install their prerequisites, and fail if any is
-    /// still missing.
-    #[arg(long, value_name = "SUITE", num_args = 0.., value_parser = |name: &str| suite::named(name))]
+    /// still missing. Skip what has already passed on this source tree.
+    #[arg(long, group = "mode", value_name = "SUITE", num_args = 0.., value_parser = |name: &str| suite::named(name))]
     strict: Option<Vec<&'static str>>,
     /// Like --strict, but run the lints and one shard of the slow suites (default: chosen by the
     /// commit hash).
-    #[arg(long, value_name = "NUMBER", value_parser = parse_shard)]
+    #[arg(long, group = "mode", value_name = "NUMBER", value_parser = parse_shard)]
     shard: Option<Option<usize>>,
+    /// With --strict, also repeat what has already passed.
+    #[arg(long, requires = "strict", conflicts_with_all = ["shard", "list"])]
+    again: bool,
     /// List the suites.
-    #[arg(long)]
+    #[arg(long, group = "mode")]
     list: bool,
 }
 
@@ -82,16 +86,18 @@ fn main() -> ExitCode {
 }
 
 /// Builds and runs the selected suites. Returns whether everything passed.
-fn test(Arguments { strict, shard, .. }: Arguments) -> Result<bool> {
+fn test(Arguments { strict, shard, again, .. }: Arguments) -> Result<bool> {
     let (folders, commit, started) = (Folders::find()?, commit(), Instant::now());
-    let mut stages = Stages::new(folders.logs.clone())?;
+    let root = std::env::current_dir()?;
+    let mut stages = Stages::new(folders.logs.clone(), results::hash_tree(&root))?;
     println!("== build");
     let all = inventory::list(inventory::build()?)?;
-    inventory::check_complete(&std::env::current_dir()?, &all)?;
+    inventory::check_complete(&root, &all)?;
     stages.record("build", started, true);
 
     let (is_strict, is_everything) =
         (strict.is_some() || shard.is_some(), strict == Some(Vec::new()));
+    let resumes = strict.is_some() && !again;
     let mut plan = match (strict, shard) {
         _ if is_everything => {
             Plan::of_suites(&all, &SUITES.iter().map(|it| it.0).collect::<Vec<_>>())
@@ -104,11 +110,21 @@ fn test(Arguments { strict, shard, .. }: Arguments) -> Result<bool> {
         }
         _ => Plan::of_suites(&all, &[QUICK]),
     };
+    let key = |name: &dyn Display, needs: &[&str]| match is_everything && needs.contains(&"page") {
+        true => format!("{name} (optimised wallet)"),
+        false => name.to_string(),
+    };
+    let planned = plan.tests.len() + plan.checks.len();
+    if resumes {
+        plan.tests.retain(|it| !stages.results.has_passed(it.suite, &key(it, &it.needs)));
+        plan.checks.retain(|it| !stages.results.has_passed(it.suite, &key(&it.name, it.needs)));
+    }
+    let resumed = planned - plan.tests.len() - plan.checks.len();
     let needs = plan.needs();
     if is_strict && !needs.is_empty() {
         let mut install = Command::new("bash");
         install.arg("testnet/install.sh").args(&needs).env("TOOLS", &folders.tools);
-        ensure!(stages.run("install", [install])?, "cannot install what the suites need");
+        ensure!(stages.run("install", install)?, "cannot install what the suites need");
     }
     let missing = NEEDS.iter().filter(|it| needs.contains(it.name) && !(it.is_met)(&folders.tools));
     let missing: Vec<&Need> = missing.collect();
@@ -123,29 +139,34 @@ fn test(Arguments { strict, shard, .. }: Arguments) -> Result<bool> {
         // A full run tests the release build of the web wallet; other runs use the quick build.
         let mut page = Command::new(&testnet);
         page.arg("page").args((!is_everything).then_some("--quick"));
-        ensure!(stages.run("page", [page])?, "cannot build the page for phones");
+        ensure!(stages.run("page", page)?, "cannot build the page for phones");
     }
     for (suite, _) in SUITES {
         let tests: Vec<_> = plan.tests.iter().filter(|it| it.suite == *suite).collect();
         if !tests.is_empty() {
-            let prefix = match *suite {
-                POSTGRES_API => vec![&*testnet, Path::new("postgres")],
-                RESTORES => vec![Path::new("env"), Path::new("HUNDI_TEST_RESTORES=1")],
-                _ => Vec::new(),
-            };
-            stages.run(suite, run::test_commands(&tests, &prefix))?;
+            let postgres =
+                (*suite == POSTGRES_API).then(|| Postgres::start(&testnet)).transpose()?;
+            let mut env =
+                Vec::from_iter(postgres.iter().map(|it| ("HUNDI_TEST_POSTGRES", it.dir.clone())));
+            env.extend((*suite == RESTORES).then(|| ("HUNDI_TEST_RESTORES", "1".to_owned())));
+            stages.run_tests(suite, &tests, &env, |it| key(it, &it.needs))?;
         }
         for check in plan.checks.iter().filter(|it| it.suite == *suite) {
             let mut bash = Command::new("bash");
             bash.args(["-c", check.script]).env("COMMIT", &commit);
             bash.env("PROGRAMS", &folders.programs).env("TOOLS", &folders.tools);
-            stages.run(check.name, [bash])?;
+            let started = Instant::now();
+            let passed = stages.run(check.name, bash)?;
+            stages.results.add(suite, &key(&check.name, check.needs), started.elapsed(), passed)?;
         }
     }
 
     println!();
     if !is_strict {
         report_skipped(&skipped, &missing);
+    }
+    if resumed > 0 {
+        println!("Skipped {resumed} tests and checks that have passed on this tree: see --again.");
     }
     Ok(report(&stages, plan.tests.len(), started))
 }

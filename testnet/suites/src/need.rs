@@ -124,7 +124,7 @@ pub(crate) fn named(name: &str) -> Option<&'static Need> {
     NEEDS.iter().find(|need| need.name == name)
 }
 
-pub(crate) fn on_path(program: &str) -> bool {
+fn on_path(program: &str) -> bool {
     let path = std::env::var_os("PATH").unwrap_or_default();
     std::env::split_paths(&path).any(|dir| dir.join(program).is_file())
 }

@@ -1,49 +1,102 @@
 //! Runs the stages of a test run: keeps the output of each in a log, and reports times and
-//! failures. Tests run under cargo-nextest where it is installed, and under Rust's own harness
-//! otherwise.
+//! failures. Each test has a process of its own, so that it can be timed and resumed.
 
-use crate::inventory::{Binary, TARGETS, Test};
-use crate::need::on_path;
-use anyhow::{Context, Result};
-use std::collections::BTreeMap;
+use crate::inventory::Test;
+use crate::results::Results;
+use anyhow::{Context, Result, ensure};
+use std::collections::BTreeSet;
 use std::fs::{self, File};
-use std::io::{self, Read, Write};
+use std::io::{self, BufRead, BufReader, Read, Write};
 use std::path::{Path, PathBuf};
-use std::process::{Command, Stdio};
-use std::time::Instant;
+use std::process::{Child, Command, Stdio};
+use std::sync::mpsc::{self, RecvTimeoutError};
+use std::time::{Duration, Instant};
+
+/// Silence after which the tests that are still running are named.
+const NOTICE_INTERVAL: Duration = Duration::from_secs(60);
 
 /// Results and log directory of the stages run so far.
 #[derive(Debug)]
 pub(crate) struct Stages {
     logs: PathBuf,
+    pub(crate) results: Results,
     /// Each finished stage's name, duration in seconds, and whether it passed.
     pub(crate) done: Vec<(String, u64, bool)>,
 }
 
 impl Stages {
-    pub(crate) fn new(logs: PathBuf) -> Result<Self> {
+    /// Continues the results in `logs` if they are of `tree`.
+    pub(crate) fn new(logs: PathBuf, tree: Option<u64>) -> Result<Self> {
         fs::create_dir_all(&logs).with_context(|| format!("cannot create {}", logs.display()))?;
-        Ok(Self { logs, done: Vec::new() })
+        let results = Results::open(&logs.join("results.tsv"), tree)?;
+        Ok(Self { logs, results, done: Vec::new() })
     }
 
     pub(crate) fn log(&self, name: &str) -> PathBuf {
         self.logs.join(format!("{name}.log"))
     }
 
-    /// Runs all commands of a stage, continuing after failures. Returns whether all passed.
-    pub(crate) fn run(
-        &mut self,
-        name: &str,
-        commands: impl IntoIterator<Item = Command>,
-    ) -> Result<bool> {
+    /// Runs a stage that is one command. Returns whether it passed.
+    pub(crate) fn run(&mut self, name: &str, command: Command) -> Result<bool> {
         println!("== {name}");
-        let (started, mut passed) = (Instant::now(), true);
-        let mut log = File::create(self.log(name))?;
-        for command in commands {
-            passed &= tee(command, &mut log)?;
-        }
+        let started = Instant::now();
+        let passed = tee(command, &mut File::create(self.log(name))?)?;
         self.record(name, started, passed);
         Ok(passed)
+    }
+
+    /// Runs the tests of a suite with the extra variables `env`, continuing after failures. `key`
+    /// names a test in the results.
+    pub(crate) fn run_tests(
+        &mut self,
+        suite: &str,
+        tests: &[&Test],
+        env: &[(&str, String)],
+        key: impl Fn(&Test) -> String,
+    ) -> Result<()> {
+        println!("== {suite}: {} tests", tests.len());
+        let (started, mut log) = (Instant::now(), File::create(self.log(suite))?);
+        let mut say = |text: String| {
+            print!("{text}");
+            log.write_all(text.as_bytes())
+        };
+        // Two tests per core, because many wait on processes, databases and disks.
+        let jobs = 2 * std::thread::available_parallelism().map_or(1, usize::from);
+        let (sender, finished) = mpsc::channel();
+        let (mut waiting, mut running, mut failed) = (0..tests.len(), BTreeSet::new(), Vec::new());
+        // A file, because a test's daemons could keep a pipe open.
+        let output = |at: usize| self.logs.join(format!("{suite}-{at}.out"));
+        loop {
+            for at in waiting.by_ref().take(jobs - running.len()) {
+                let (started, sender) = (Instant::now(), sender.clone());
+                let mut child = start(tests[at], env, File::create(output(at))?)?;
+                std::thread::spawn(move || sender.send((at, child.wait(), started.elapsed())));
+                running.insert(at);
+            }
+            if running.is_empty() {
+                break;
+            }
+            let (at, status, took) = match finished.recv_timeout(NOTICE_INTERVAL) {
+                Err(RecvTimeoutError::Timeout) => {
+                    running.iter().for_each(|at| println!("running           {}", tests[*at]));
+                    continue;
+                }
+                received => received?,
+            };
+            let (test, status) = (tests[at], status?);
+            running.remove(&at);
+            self.results.add(suite, &key(test), took, status.success())?;
+            let word = if status.success() { "ok" } else { "FAILED" };
+            say(format!("{word:6} {:7} ms {test}\n", took.as_millis()))?;
+            if !status.success() {
+                let text = String::from_utf8_lossy(&fs::read(output(at))?).into_owned();
+                failed.push(format!("\n-- {test} FAILED ({status})\n{text}"));
+            }
+            fs::remove_file(output(at))?;
+        }
+        say(failed.concat())?;
+        self.record(suite, started, failed.is_empty());
+        Ok(())
     }
 
     pub(crate) fn record(&mut self, name: &str, started: Instant, passed: bool) {
@@ -51,6 +104,17 @@ impl Stages {
         println!("== {name}: {} in {seconds} s", if passed { "ok" } else { "FAILED" });
         self.done.push((name.to_owned(), seconds, passed));
     }
+}
+
+/// Starts one test. It is killed after an hour, so that it cannot block CI.
+fn start(test: &Test, env: &[(&str, String)], output: File) -> Result<Child> {
+    let mut command = Command::new("timeout");
+    command.args(["--foreground", "--kill-after=10", "1h"]).arg(&test.binary.path);
+    command.args(["--include-ignored", "--exact", "--no-capture", &test.name]);
+    command.current_dir(&test.binary.package_dir);
+    command.env("HUNDI_PROGRAMS_BUILT", "1").envs(env.iter().cloned());
+    command.stdin(Stdio::null()).stdout(output.try_clone()?).stderr(output);
+    command.spawn().context("cannot start timeout")
 }
 
 /// Runs a command, copying its stdout and stderr to standard output and to the log. Returns whether
@@ -70,53 +134,30 @@ fn tee(mut command: Command, log: &mut File) -> Result<bool> {
     Ok(child.wait()?.success())
 }
 
-/// Returns the commands that run exactly these tests. `prefix` is an optional wrapper program with
-/// its arguments.
-pub(crate) fn test_commands(tests: &[&Test], prefix: &[&Path]) -> Vec<Command> {
-    let mut by_binary: BTreeMap<&Binary, Vec<&str>> = BTreeMap::new();
-    for test in tests {
-        by_binary.entry(&test.binary).or_default().push(&test.name);
+/// A temporary PostgreSQL server, which stops when this is dropped.
+pub(crate) struct Postgres {
+    launcher: Child,
+    /// The directory of its socket.
+    pub(crate) dir: String,
+}
+
+impl Postgres {
+    pub(crate) fn start(testnet: &Path) -> Result<Self> {
+        let mut command = Command::new(testnet);
+        // The server runs until `cat` has read its input to the end.
+        command.args(["postgres", "sh", "-c", r#"echo "$HUNDI_TEST_POSTGRES" && exec cat"#]);
+        command.env("HUNDI_PROGRAMS_BUILT", "1").stdin(Stdio::piped()).stdout(Stdio::piped());
+        let mut server = Self { launcher: command.spawn()?, dir: String::new() };
+        let output = server.launcher.stdout.take().context("no pipe")?;
+        server.dir = BufReader::new(output).lines().next().transpose()?.unwrap_or_default();
+        ensure!(!server.dir.is_empty(), "cannot start PostgreSQL: see above");
+        Ok(server)
     }
-    // Use two threads per core, because many tests wait on processes, databases and disks.
-    let threads = format!(
-        "--test-threads={}",
-        2 * std::thread::available_parallelism().map_or(1, usize::from)
-    );
-    let command = |program: &Path| {
-        let words = [prefix, &[program]].concat();
-        let mut command = Command::new(words[0]);
-        command.args(&words[1..]).env("HUNDI_PROGRAMS_BUILT", "1");
-        command
-    };
-    if on_path("cargo-nextest") {
-        let mut nextest = command(Path::new("cargo"));
-        nextest.args([
-            "nextest",
-            "run",
-            "--config-file=testnet/suites/nextest.toml",
-            "--run-ignored=all",
-            &threads,
-        ]);
-        nextest.args(TARGETS);
-        for (binary, names) in by_binary {
-            nextest.args(
-                names
-                    .iter()
-                    .map(|name| format!("--filterset=binary_id(={}) & test(={name})", binary.id)),
-            );
-        }
-        return vec![nextest];
+}
+
+impl Drop for Postgres {
+    fn drop(&mut self) {
+        // Waiting closes the input first.
+        drop(self.launcher.wait());
     }
-    let harness = |(binary, names): (&Binary, Vec<&str>)| {
-        // Kill a hung test binary after an hour, so that it cannot block CI. The harness names slow
-        // tests after a minute.
-        let mut harness = command(Path::new("timeout"));
-        harness.args(["--foreground", "--kill-after=10", "1h"]).arg(&binary.path);
-        harness
-            .current_dir(&binary.package_dir)
-            .args(["--include-ignored", "--exact", &threads])
-            .args(names);
-        harness
-    };
-    by_binary.into_iter().map(harness).collect()
 }
