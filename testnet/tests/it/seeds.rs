@@ -447,3 +447,23 @@ fn debt_has_no_claim_on_a_cheats_reserve() {
     });
     assert_no_violation(1216, parts);
 }
+
+/// Regression: the run ended before a phone that replicates only some authors had synced, and the
+/// auditor then found it behind.
+#[test]
+#[ignore = "long: a simulated morning"]
+fn calm_waits_for_phones_that_store_few_authors() {
+    let parts = json!({
+        "nodes": 19, "minutes": 45, "expiry_minutes": 22, "claim_minutes": 450, "visits": true,
+        "radio": [37, 9, 50, 36, 81, 4],
+        "faults": {
+            "crash": 7, "full-disk": 1, "slow-disk": 3, "read-errors": 2, "clock-jump": 4,
+            "clock-drift": 3, "partition": 1, "night": 1, "gateway-crash": 3, "new-phone": 1,
+        },
+        "adversaries": [
+            "liar-in-sync", "selective-relay", "wrong-key", "long-branch", "neighbour-breaker",
+        ],
+        "ways": { "online": 4, "alone": 3, "small": 3, "steady_percent": 100, "cash": 15 },
+    });
+    assert_no_violation(2011, parts);
+}

@@ -15,8 +15,8 @@ use hundi_ledger::id::{AuthorId, Hash};
 use hundi_ledger::record::checkpoint::Outcome;
 use hundi_ledger::record::item::Item;
 use hundi_ledger::record::proof::Claim;
-use hundi_ledger::replica::Key;
 use hundi_ledger::replica::author::Refusal;
+use hundi_ledger::replica::{Key, Replica};
 use std::collections::{BTreeMap, BTreeSet};
 
 /// Returns the minutes within which a mesh of `nodes` nodes must settle and converge.
@@ -211,7 +211,17 @@ impl World {
             let what = format!("nodes {first} and {other} hold other cores: {missing:?}");
             return Some((Invariant::Convergence, what));
         }
-        None
+        // A phone that replicates only some authors must agree on those.
+        let (other, ..) = engines.iter().find(|(_, is_whole, small)| {
+            let in_scope = |replica: &Replica| {
+                let authors = replica.authors_in(small.replica().scope());
+                let authors =
+                    authors.filter(|(author, _)| !is_village || replica.is_member(author));
+                BTreeMap::from_iter(authors.map(|(author, element)| (*author, *element)))
+            };
+            !is_whole && in_scope(small.replica()) != in_scope(engine.replica())
+        })?;
+        Some((Invariant::Convergence, format!("node {other} differs from {first} in its scope")))
     }
 
     /// Finds an author with contradicting entries on honest disks, at least one of them still being
