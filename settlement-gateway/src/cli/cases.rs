@@ -123,7 +123,7 @@ fn format_summary(case: &Case) -> String {
         (None, Some(until)) => format!("open; claims until {}", show_moment(until)),
         (None, None) => "open".to_owned(),
     };
-    format!("{}\n  {state}\n", case.case)
+    format!("{}  {state}\n", case.case)
 }
 
 fn format_case(CaseDetails { case, payees, .. }: &CaseDetails) -> String {
@@ -131,10 +131,10 @@ fn format_case(CaseDetails { case, payees, .. }: &CaseDetails) -> String {
     let money = |minor| money(case, minor);
     for row in payees {
         shown += &format!(
-            "  {}\n    to {}\n    sequence {}: {} of {}, {}{}\n",
+            "  {}  sequence {} to {}: {} of {}, {}{}\n",
             row.entry,
-            row.payee.as_deref().unwrap_or("-"),
             row.sequence,
+            row.payee.as_deref().unwrap_or("-"),
             money(row.got_minor),
             money(row.amount_minor),
             row.outcome.as_deref().unwrap_or("-"),
@@ -161,8 +161,8 @@ mod tests {
         });
         assert_eq!(
             format_case(&from_value(case).expect("a case")),
-            "1-ab\n  open; claims until 2026-12-18T00:00:00Z\n  \
-             cd\n    to 1-ef\n    sequence 3: 0.05 INR of 0.07 INR, contested, provisional\n"
+            "1-ab  open; claims until 2026-12-18T00:00:00Z\n  \
+             cd  sequence 3 to 1-ef: 0.05 INR of 0.07 INR, contested, provisional\n"
         );
     }
 }
