@@ -4,16 +4,16 @@
 use crate::inventory::Test;
 use crate::results::Results;
 use anyhow::{Context, Result, ensure};
-use std::collections::BTreeSet;
 use std::fs::{self, File};
 use std::io::{self, BufRead, BufReader, Read, Write};
 use std::path::{Path, PathBuf};
-use std::process::{Child, Command, Stdio};
-use std::sync::mpsc::{self, RecvTimeoutError};
+use std::process::{Child, Command, ExitStatus, Stdio};
 use std::time::{Duration, Instant};
 
 /// Silence after which the tests that are still running are named.
 const NOTICE_INTERVAL: Duration = Duration::from_secs(60);
+/// Time between looks at the running tests, and so the precision of their times.
+const POLL_INTERVAL: Duration = Duration::from_millis(4);
 
 /// Results and log directory of the stages run so far.
 #[derive(Debug)]
@@ -62,37 +62,27 @@ impl Stages {
         };
         // Two tests per core, because many wait on processes, databases and disks.
         let jobs = 2 * std::thread::available_parallelism().map_or(1, usize::from);
-        let (sender, finished) = mpsc::channel();
-        let (mut waiting, mut running, mut failed) = (0..tests.len(), BTreeSet::new(), Vec::new());
-        // A file, because a test's daemons could keep a pipe open.
-        let output = |at: usize| self.logs.join(format!("{suite}-{at}.out"));
+        let mut waiting = tests.iter().enumerate();
+        let (mut running, mut failed) = (Vec::new(), Vec::new());
         loop {
-            for at in waiting.by_ref().take(jobs - running.len()) {
-                let (started, sender) = (Instant::now(), sender.clone());
-                let mut child = start(tests[at], env, File::create(output(at))?)?;
-                std::thread::spawn(move || sender.send((at, child.wait(), started.elapsed())));
-                running.insert(at);
+            for (at, test) in waiting.by_ref().take(jobs - running.len()) {
+                let output = self.logs.join(format!("{suite}-{at}.out"));
+                let child = start(test, env, File::create(&output)?)?;
+                running.push(Job { test, child, started: Instant::now(), output });
             }
             if running.is_empty() {
                 break;
             }
-            let (at, status, took) = match finished.recv_timeout(NOTICE_INTERVAL) {
-                Err(RecvTimeoutError::Timeout) => {
-                    running.iter().for_each(|at| println!("running           {}", tests[*at]));
-                    continue;
-                }
-                received => received?,
-            };
-            let (test, status) = (tests[at], status?);
-            running.remove(&at);
+            let (Job { test, started, output, .. }, status) = wait_for_any(&mut running)?;
+            let took = started.elapsed();
             self.results.add(suite, &key(test), took, status.success())?;
             let word = if status.success() { "ok" } else { "FAILED" };
             say(format!("{word:6} {:7} ms {test}\n", took.as_millis()))?;
             if !status.success() {
-                let text = String::from_utf8_lossy(&fs::read(output(at))?).into_owned();
+                let text = String::from_utf8_lossy(&fs::read(&output)?).into_owned();
                 failed.push(format!("\n-- {test} FAILED ({status})\n{text}"));
             }
-            fs::remove_file(output(at))?;
+            fs::remove_file(output)?;
         }
         say(failed.concat())?;
         self.record(suite, started, failed.is_empty());
@@ -103,6 +93,32 @@ impl Stages {
         let seconds = started.elapsed().as_secs();
         println!("== {name}: {} in {seconds} s", if passed { "ok" } else { "FAILED" });
         self.done.push((name.to_owned(), seconds, passed));
+    }
+}
+
+/// A running test.
+struct Job<'a> {
+    test: &'a Test,
+    child: Child,
+    started: Instant,
+    /// The file with its output. Its daemons could keep a pipe open.
+    output: PathBuf,
+}
+
+/// Waits for any job to end, and removes it.
+fn wait_for_any<'a>(running: &mut Vec<Job<'a>>) -> Result<(Job<'a>, ExitStatus)> {
+    let mut silent_since = Instant::now();
+    loop {
+        for at in 0..running.len() {
+            if let Some(status) = running[at].child.try_wait()? {
+                return Ok((running.remove(at), status));
+            }
+        }
+        if silent_since.elapsed() >= NOTICE_INTERVAL {
+            running.iter().for_each(|job| println!("running           {}", job.test));
+            silent_since = Instant::now();
+        }
+        std::thread::sleep(POLL_INTERVAL);
     }
 }
 
