@@ -323,6 +323,7 @@ async fn demo_pays_offline_and_detects_double_spend() {
         window.sees("Saraswati promised the same money twice").unwrap();
         ticked(8);
         window.sees("Both shops are paid").unwrap();
+        window.sees("Payments settled: 3").unwrap();
         window.sees("Box: empty").unwrap();
         flip("road");
         save_screenshot(&window, "table-caught");

@@ -317,6 +317,24 @@ impl PlaygroundState {
         Ok(json!({}))
     }
 
+    /// Counts the payments that the bank has settled. Its status counts all log entries instead,
+    /// including the phones' requests for a new limit.
+    fn settled_payments(&self) -> Result<usize> {
+        let mut count = 0;
+        for (account, _) in &self.accounts {
+            let mut query = Some(String::new());
+            while let Some(after) = query {
+                let path = format!("/v1/accounts/{account}/payments{after}");
+                let page: Value = self.world.gateway.client().get(&path)?;
+                let payments = page["payments"].as_array().into_iter().flatten();
+                let received = payments.filter(|it| it["direction"] == "in");
+                count += received.filter(|it| it["standing"] == "settled").count();
+                query = page["next"].as_u64().map(|next| format!("?after={next}"));
+            }
+        }
+        Ok(count)
+    }
+
     fn state_json(&self) -> Result<Value> {
         self.exchange_covers();
         let phones = (0..).zip(&self.world.devices).filter(|(number, _)| *number != BOX);
@@ -346,7 +364,7 @@ impl PlaygroundState {
                 }))
             });
             state["accounts"] = accounts.collect::<Result<Vec<Value>>>()?.into();
-            state["settled"] = self.world.gateway.intake()?.settled.into();
+            state["settled"] = self.settled_payments()?.into();
             let cases: Value = self.world.gateway.client().get("/v1/cases")?;
             let caught = |case: &Value| {
                 let cheat = |device: &&crate::town::world::Device| {
