@@ -72,7 +72,7 @@ use hundi_ledger::codec;
 use hundi_ledger::id::PublicKey;
 use hundi_ledger::money::Currency;
 pub use invitations::{Guest, INVITATION_SECONDS, Invitation, InvitationId};
-use rows::{Columns, Rows, Value};
+use rows::{Columns, Rows, Value, select_all, select_one};
 use std::fmt::Debug;
 
 /// Maximum number of statements per transaction in bulk writes.
@@ -99,10 +99,7 @@ pub trait Database: Rows + Debug + Send + Sync {
         let row =
             vec![author.0.into(), sealing.0.into(), digits.into(), joined.into(), id.0.into()];
         self.change(&[(sql::CLAIM, row)])?;
-        Ok(self
-            .select(&(sql::READ_INVITATION, vec![id.0.into()]))?
-            .pop()
-            .and_then(Invitation::read))
+        select_one(self, &(sql::READ_INVITATION, vec![id.0.into()]), Invitation::read)
     }
 
     /// Withdraws an unclaimed invitation by setting its expiry time to `at`.
@@ -127,8 +124,7 @@ pub trait Database: Rows + Debug + Send + Sync {
     /// # Errors
     /// See [`StoreError`].
     fn invitations(&self) -> Result<Vec<Invitation>, StoreError> {
-        let rows = self.select(&(sql::INVITATIONS, Vec::new()))?;
-        Ok(rows.into_iter().filter_map(Invitation::read).collect())
+        select_all(self, &(sql::INVITATIONS, Vec::new()), Invitation::read)
     }
 
     /// Inserts or replaces the names and currencies of accounts.
@@ -148,8 +144,9 @@ pub trait Database: Rows + Debug + Send + Sync {
     /// # Errors
     /// See [`StoreError`].
     fn account(&self, customer: &CustomerId) -> Result<Option<AccountRow>, StoreError> {
-        let row = self.select(&(sql::READ_ACCOUNT, vec![customer.0.into()]))?.pop();
-        Ok(row.and_then(|mut row| AccountRow::read(&row.blob()?)))
+        select_one(self, &(sql::READ_ACCOUNT, vec![customer.0.into()]), |mut row| {
+            AccountRow::read(&row.blob()?)
+        })
     }
 
     /// Lists the names and currencies of all accounts.
@@ -159,7 +156,7 @@ pub trait Database: Rows + Debug + Send + Sync {
     fn accounts(&self) -> Result<Vec<(CustomerId, AccountRow)>, StoreError> {
         let read =
             |mut row: Columns| Some((CustomerId(row.bytes()?), AccountRow::read(&row.blob()?)?));
-        Ok(self.select(&(sql::ACCOUNTS, Vec::new()))?.into_iter().filter_map(read).collect())
+        select_all(self, &(sql::ACCOUNTS, Vec::new()), read)
     }
 
     /// Stores a device's metadata, unless the device already has a row.
@@ -176,8 +173,9 @@ pub trait Database: Rows + Debug + Send + Sync {
     /// # Errors
     /// See [`StoreError`].
     fn device(&self, author: &PublicKey) -> Result<Option<Device>, StoreError> {
-        let row = self.select(&(sql::READ_DEVICE, vec![author.0.into()]))?.pop();
-        Ok(row.and_then(|mut row| Some(Device { kind: row.text()?, joined: row.number()? })))
+        select_one(self, &(sql::READ_DEVICE, vec![author.0.into()]), |mut row| {
+            Some(Device { kind: row.text()?, joined: row.number()? })
+        })
     }
 
     /// Saves a payee in a customer's contacts, replacing any with the same device id (`author`). An
@@ -205,8 +203,7 @@ pub trait Database: Rows + Debug + Send + Sync {
         let read = |mut row: Columns| {
             Some(Contact { author: row.text()?, name: row.text()?, link: row.text()? })
         };
-        let rows = self.select(&(sql::CONTACTS, vec![customer.0.into()]))?;
-        Ok(rows.into_iter().filter_map(read).collect())
+        select_all(self, &(sql::CONTACTS, vec![customer.0.into()]), read)
     }
 
     /// Removes deleted rows from the backend's files, after a customer's erasure. Returns false if
@@ -223,8 +220,12 @@ pub trait Database: Rows + Debug + Send + Sync {
 /// Returns the alphabetically first and last currency of all accounts, or an empty list if there
 /// are no accounts.
 pub(crate) fn currency_bounds(db: &dyn Database) -> Result<Vec<Currency>, StoreError> {
-    let rows = db.select(&(sql::CURRENCY_BOUNDS, Vec::new()))?.into_iter();
-    Ok(rows.filter_map(|mut row| Some(AccountRow::read(&row.blob()?)?.currency)).collect())
+    // Both bounds are `NULL` in a bank without accounts.
+    let read = |mut row: Columns| match row.blob() {
+        Some(shown) => Some(Some(AccountRow::read(&shown)?.currency)),
+        None => Some(None),
+    };
+    Ok(select_all(db, &(sql::CURRENCY_BOUNDS, Vec::new()), read)?.into_iter().flatten().collect())
 }
 
 /// Reads the PostgreSQL server's clock, in Unix seconds. Returns `None` for the embedded stores.
@@ -236,7 +237,7 @@ pub(crate) fn server_time(
         return Ok(None);
     }
     let now = "SELECT CAST(extract(epoch FROM clock_timestamp()) AS BIGINT)";
-    Ok(db.select(&(now, Vec::new()))?.pop().and_then(|mut row| row.number()))
+    select_one(db, &(now, Vec::new()), |mut row| row.number())
 }
 
 /// Turns a missing-table error into the default value. Until the operator has run `migrate`, such

@@ -221,6 +221,18 @@ impl dyn JournalStore + '_ {
     }
 }
 
+impl StoreError {
+    pub(super) fn invalid_row(table: &str) -> Self {
+        let error = "a row cannot be decoded: repair it, or restore a backup".to_owned();
+        Self::Refused { place: format!("table `{table}`"), error }
+    }
+}
+
+fn decode_account(id: &[u8], row: &[u8]) -> Result<(CustomerId, AccountRow), StoreError> {
+    let id = id.try_into().ok().map(CustomerId);
+    id.zip(AccountRow::read(row)).ok_or_else(|| StoreError::invalid_row("account"))
+}
+
 fn decode_standing(author: &PublicKey, row: &[u8]) -> Result<RenewalSettings, StoreError> {
     codec::decode(row, row.len()).map_err(|error| StoreError::Standing { author: *author, error })
 }

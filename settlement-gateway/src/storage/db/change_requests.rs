@@ -2,7 +2,7 @@
 //! outcome.
 
 use super::Database;
-use super::rows::{Columns, Value};
+use super::rows::{Columns, Value, select_all, select_one};
 use super::sql::{RowTable, Table};
 use crate::dto::change_requests::State;
 use crate::storage::journal::StoreError;
@@ -145,7 +145,7 @@ pub(crate) fn add_once(
 
 /// Finds a change request by id.
 pub(crate) fn find(db: &dyn Database, id: &[u8; 16]) -> Result<Option<ChangeRequest>, StoreError> {
-    Ok(db.select(&(ONE, vec![(*id).into()]))?.into_iter().next().and_then(read))
+    select_one(db, &(ONE, vec![(*id).into()]), read)
 }
 
 /// Whether staff made the transfer with this reference. Such a transfer uses the id of its change
@@ -197,7 +197,7 @@ pub(crate) fn list(
         with.as_str().into(),
         (*limit).into(),
     ];
-    Ok(db.select(&(LIST, of))?.into_iter().filter_map(read).collect())
+    select_all(db, &(LIST, of), read)
 }
 
 /// Records a checker's decision. Returns false if the request is no longer pending.
@@ -232,11 +232,7 @@ pub(crate) fn in_period(
     until: u64,
 ) -> Result<Vec<ChangeRequest>, StoreError> {
     let until = until.saturating_mul(1_000_000).min(i64::MAX as u64);
-    Ok(db
-        .select(&(IN_PERIOD, vec![since.into(), until.into()]))?
-        .into_iter()
-        .filter_map(read)
-        .collect())
+    select_all(db, &(IN_PERIOD, vec![since.into(), until.into()]), read)
 }
 
 /// Lists the change requests whose response mentions an account.
@@ -244,8 +240,7 @@ pub(super) fn with_account_in_response(
     db: &dyn Database,
     account: &str,
 ) -> Result<Vec<ChangeRequest>, StoreError> {
-    let found = db.select(&(ANSWERED_WITH, vec![format!("%{account}%").into()]))?;
-    Ok(found.into_iter().filter_map(read).collect())
+    select_all(db, &(ANSWERED_WITH, vec![format!("%{account}%").into()]), read)
 }
 
 /// Saves a change request's body, response and reasons after personal data was redacted from them.

@@ -7,7 +7,7 @@
 //!
 //! Stored types may only gain optional fields. Updates preserve fields written by newer releases.
 
-use super::rows::{Columns, SqlStatement, Value};
+use super::rows::{SqlStatement, Value, select_all};
 use super::sql::{RowTable, Table};
 use super::{Database, if_migrated};
 use crate::base::bounds::DB_PAGE_ROWS;
@@ -65,6 +65,18 @@ fn select_any(column: &str) -> String {
     (0..ABOUT_BATCH_SIZE).map(one).collect::<Vec<_>>().join(" UNION ALL ")
 }
 
+// These two are not methods, so that they are compiled once and not for each record type.
+fn select_bodies(db: &dyn Database, query: &SqlStatement) -> Result<Vec<String>, StoreError> {
+    if_migrated(select_all(db, query, |mut row| row.text()))
+}
+
+fn select_page(
+    db: &dyn Database,
+    query: &SqlStatement,
+) -> Result<Vec<(Vec<u8>, String)>, StoreError> {
+    if_migrated(select_all(db, query, |mut row| row.blob().zip(row.text())))
+}
+
 /// A named collection of JSON records, keyed by id. Every database call blocks and may fail with a
 /// [`StoreError`].
 #[derive(Debug)]
@@ -86,9 +98,7 @@ impl<T: Serialize + DeserializeOwned + PartialEq> Collection<T> {
 
     /// Lists the records whose secondary key (usually an account) is `about`, in id order.
     pub fn about(&self, db: &dyn Database, about: &[u8; 16]) -> Result<Vec<T>, StoreError> {
-        let rows = if_migrated(db.select(&(ABOUT, vec![(*about).into(), self.kind.into()])))?;
-        let texts = rows.into_iter().filter_map(|mut row: Columns| row.text());
-        texts.map(|text| self.read(&text)).collect()
+        self.records(db, &(ABOUT, vec![(*about).into(), self.kind.into()]))
     }
 
     /// Returns the page of records after `id` whose secondary key is `about`.
@@ -99,8 +109,7 @@ impl<T: Serialize + DeserializeOwned + PartialEq> Collection<T> {
         id: &[u8],
     ) -> Result<Vec<T>, StoreError> {
         let query = vec![(*about).into(), self.kind.into(), Value::Bytes(id.into())];
-        let rows = if_migrated(db.select(&(ABOUT_AFTER, query)))?;
-        rows.into_iter().filter_map(|mut row| row.text()).map(|text| self.read(&text)).collect()
+        self.records(db, &(ABOUT_AFTER, query))
     }
 
     /// Like [`Collection::about`] for many secondary keys, using batched queries. The result is
@@ -133,15 +142,21 @@ impl<T: Serialize + DeserializeOwned + PartialEq> Collection<T> {
             let mut query = vec![self.kind.into()];
             query.extend(some.iter().copied().map(Value::from));
             query.resize(1 + ABOUT_BATCH_SIZE, Value::NoBytes);
-            rows.extend(if_migrated(db.select(&(sql, query)))?);
+            rows.extend(self.records(db, &(sql, query))?);
         }
-        rows.into_iter().filter_map(|mut row| row.text()).map(|text| self.read(&text)).collect()
+        Ok(rows)
+    }
+
+    /// Decodes the records whose bodies `query` selects.
+    fn records(&self, db: &dyn Database, query: &SqlStatement) -> Result<Vec<T>, StoreError> {
+        select_bodies(db, query)?.iter().map(|text| self.read(text)).collect()
     }
 
     /// Lists the ids of the records whose secondary key is `about`.
     pub fn ids(&self, db: &dyn Database, about: &[u8; 16]) -> Result<Vec<Vec<u8>>, StoreError> {
-        let rows = if_migrated(db.select(&(IDS, vec![(*about).into(), self.kind.into()])))?;
-        Ok(rows.into_iter().filter_map(|mut row| row.blob()).collect())
+        if_migrated(select_all(db, &(IDS, vec![(*about).into(), self.kind.into()]), |mut row| {
+            row.blob()
+        }))
     }
 
     /// Returns the page of records after `id`, with their ids.
@@ -211,9 +226,7 @@ impl<T: Serialize + DeserializeOwned + PartialEq> Collection<T> {
         db: &dyn Database,
         query: SqlStatement,
     ) -> Result<Vec<(Vec<u8>, T)>, StoreError> {
-        let rows = if_migrated(db.select(&query))?.into_iter();
-        let rows = rows.filter_map(|mut row| row.blob().zip(row.text()));
-        rows.map(|(id, text)| Ok((id, self.read(&text)?))).collect()
+        select_page(db, &query)?.into_iter().map(|(id, text)| Ok((id, self.read(&text)?))).collect()
     }
 
     /// Returns all records after `id`, with their ids.
@@ -343,7 +356,7 @@ impl<T: Serialize + DeserializeOwned + PartialEq> Collection<T> {
 
     fn text(&self, db: &dyn Database, id: &[u8]) -> Result<Option<String>, StoreError> {
         let one = (ONE, vec![self.kind.into(), Value::Bytes(id.into())]);
-        Ok(if_migrated(db.select(&one))?.pop().and_then(|mut row| row.text()))
+        Ok(select_bodies(db, &one)?.pop())
     }
 
     pub(super) fn read(&self, text: &str) -> Result<T, StoreError> {
@@ -352,6 +365,11 @@ impl<T: Serialize + DeserializeOwned + PartialEq> Collection<T> {
 
     pub(super) fn write(&self, record: &T) -> Result<Json, StoreError> {
         serde_json::to_value(record).map_err(|error| self.damaged(&error))
+    }
+
+    /// Converts a stored id to the length that this collection's ids have.
+    pub(super) fn sized_id<const N: usize>(&self, id: Vec<u8>) -> Result<[u8; N], StoreError> {
+        id.try_into().map_err(|_| StoreError::invalid_row(&format!("drawer/{}", self.kind)))
     }
 
     fn damaged(&self, error: &serde_json::Error) -> StoreError {

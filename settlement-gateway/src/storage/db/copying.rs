@@ -1,6 +1,6 @@
 //! Database copying: reads one snapshot page by page, with one query per table.
 
-use super::rows::{Columns, SqlStatement, Value};
+use super::rows::{Columns, SqlStatement, Value, invalid_row};
 use super::sql::{self, ROW_TABLES};
 use super::{Database, Guest, Invitation};
 use crate::storage::journal::StoreError;
@@ -45,16 +45,21 @@ fn copy_with(
     plain.extend(ROW_TABLES.iter().map(|table| (table.select_all, table.insert)));
     let queries: Vec<_> = plain.iter().map(|(all, _)| *all).chain([DEVICES, INVITATIONS]).collect();
     let device = |mut row: Columns| {
-        let author = row.bytes().filter(&keeps_device)?;
-        Some((sql::INSERT_DEVICE, vec![author.into(), row.text()?.into(), row.number()?.into()]))
+        let author = row.bytes()?;
+        let values = vec![author.into(), row.text()?.into(), row.number()?.into()];
+        Some(keeps_device(&author).then_some((sql::INSERT_DEVICE, values)))
     };
     from.scan(&queries, &mut |at, page| {
-        let insert = |row: Columns| match queries[at] {
-            DEVICES => device(row),
-            INVITATIONS => Invitation::read(row).map(invitation),
-            _ => Some((plain[at].1, row.into())),
-        };
-        to.change(&page.into_iter().filter_map(insert).collect::<Vec<_>>()).map(drop)
+        let mut inserts = Vec::new();
+        let invalid = || invalid_row(queries[at]);
+        for row in page {
+            match queries[at] {
+                DEVICES => inserts.extend(device(row).ok_or_else(invalid)?),
+                INVITATIONS => inserts.push(invitation(Invitation::read(row).ok_or_else(invalid)?)),
+                _ => inserts.push((plain[at].1, row.into())),
+            }
+        }
+        to.change(&inserts).map(drop)
     })
 }
 

@@ -206,7 +206,7 @@ pub(crate) fn paused(db: &dyn Database, account: &CustomerId) -> Result<Option<P
 
 pub(crate) fn all_paused(db: &dyn Database) -> Result<Vec<(CustomerId, Pause)>, StoreError> {
     let all = PAUSED.rest(db, &[])?.into_iter();
-    Ok(all.filter_map(|(id, pause)| Some((CustomerId(id.try_into().ok()?), pause))).collect())
+    all.map(|(id, pause)| Ok((CustomerId(PAUSED.sized_id(id)?), pause))).collect()
 }
 
 /// Builds the statements that pause an account, or resume it if `pause` is `None`.

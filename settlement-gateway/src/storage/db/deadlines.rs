@@ -3,7 +3,7 @@
 use super::Database;
 use super::collections::Collection;
 use super::feed::Notice;
-use super::rows::{Columns, SqlStatement, Value};
+use super::rows::{Columns, SqlStatement, Value, select_all};
 use crate::storage::journal::StoreError;
 use hundi_journal::hold::{HoldTerms, Purpose};
 use serde::{Deserialize, Serialize};
@@ -79,8 +79,12 @@ pub(crate) fn due(
     now: u64,
 ) -> Result<Vec<Deadline>, StoreError> {
     let after = Value::Bytes(after.map(Deadline::key).unwrap_or_default());
-    let rows = db.select(&(DUE, vec![after, now.saturating_add(1).to_be_bytes().into()]))?;
-    rows.into_iter().filter_map(|mut row| row.text()).map(|text| DEADLINES.read(&text)).collect()
+    select_all(db, &(DUE, vec![after, now.saturating_add(1).to_be_bytes().into()]), |mut row| {
+        row.text()
+    })?
+    .into_iter()
+    .map(|text| DEADLINES.read(&text))
+    .collect()
 }
 
 /// Queues the deadlines of all open payment requests. Earlier releases did not queue them.
@@ -90,8 +94,7 @@ pub(crate) fn add_open_requests(db: &dyn Database, now: u64) -> Result<(), Store
     };
     let mut after = [0_u8; 16];
     loop {
-        let rows = db.select(&(OPEN_REQUESTS, vec![after.into(), now.into()]))?;
-        let page: Vec<_> = rows.into_iter().filter_map(read).collect();
+        let page: Vec<_> = select_all(db, &(OPEN_REQUESTS, vec![after.into(), now.into()]), read)?;
         let Some(last) = page.last() else { return Ok(()) };
         after = last.id;
         add(db, &page)?;

@@ -1,6 +1,7 @@
 //! Device records: customers' private labels for their devices, and the times at which devices were
 //! blocked.
 
+use super::rows::select_one;
 use super::sql::{RowTable, Table};
 use super::{Database, if_migrated};
 use crate::storage::journal::StoreError;
@@ -48,8 +49,7 @@ pub(crate) fn label_of(
     db: &dyn Database,
     author: &PublicKey,
 ) -> Result<Option<String>, StoreError> {
-    let found = if_migrated(db.select(&(LABELLED, vec![author.0.into()])))?;
-    Ok(found.into_iter().next().and_then(|mut row| row.text()))
+    if_migrated(select_one(db, &(LABELLED, vec![author.0.into()]), |mut row| row.text()))
 }
 
 /// Records when a device was blocked. Repeated calls keep the first time.
@@ -59,6 +59,5 @@ pub(crate) fn stop(db: &dyn Database, author: &PublicKey, at: u64) -> Result<(),
 
 /// Returns the time at which a device was blocked, if recorded.
 pub(crate) fn stopped(db: &dyn Database, author: &PublicKey) -> Result<Option<u64>, StoreError> {
-    let found = if_migrated(db.select(&(STOPPED, vec![author.0.into()])))?;
-    Ok(found.into_iter().next().and_then(|mut row| row.number()))
+    if_migrated(select_one(db, &(STOPPED, vec![author.0.into()]), |mut row| row.number()))
 }

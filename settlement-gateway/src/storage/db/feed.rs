@@ -3,7 +3,7 @@
 //! `docs/decisions/0029-read-events-from-one-feed.md`.
 
 use super::collections::Collection;
-use super::rows::{SqlStatement, Value};
+use super::rows::{SqlStatement, Value, select_one};
 use super::{Database, if_migrated};
 use crate::dto::events::Event;
 use crate::storage::journal::StoreError;
@@ -98,7 +98,7 @@ pub(crate) struct Step {
 /// the record if it is missing.
 pub(crate) fn head(db: &dyn Database) -> Result<(Head, String), StoreError> {
     loop {
-        let text = db.select(&(HEAD_TEXT, Vec::new()))?.pop().and_then(|mut row| row.text());
+        let text = select_one(db, &(HEAD_TEXT, Vec::new()), |mut row| row.text())?;
         if let Some(text) = text {
             return Ok((HEAD.read(&text)?, text));
         }

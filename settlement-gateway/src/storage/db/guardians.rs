@@ -2,7 +2,7 @@
 //! the links between them, the limits (allowance), and the payments counted against each ward's
 //! daily limit.
 
-use super::rows::{Columns, SqlStatement, Value};
+use super::rows::{Columns, SqlStatement, Value, select_all, select_one};
 use super::sql::{RowTable, Table};
 use super::{Database, change_requests};
 use crate::dto::guardians::Allowance;
@@ -108,13 +108,13 @@ pub(crate) fn link(
 
 /// Returns a customer's guardian, if any, and the spending limits that the guardian has set.
 pub(crate) fn find_by_ward(db: &dyn Database, ward: &[u8; 16]) -> Result<Option<Link>, StoreError> {
-    Ok(db.select(&(OF, vec![(*ward).into()]))?.into_iter().next().and_then(read))
+    select_one(db, &(OF, vec![(*ward).into()]), read)
 }
 
 /// Returns the time at which a ward's guardian was assigned.
 pub(crate) fn linked_at(db: &dyn Database, ward: &[u8; 16]) -> Result<Option<u64>, StoreError> {
     const SINCE: &str = "SELECT since FROM guardian WHERE ward = $1";
-    Ok(db.select(&(SINCE, vec![(*ward).into()]))?.pop().and_then(|mut row| row.number()))
+    select_one(db, &(SINCE, vec![(*ward).into()]), |mut row| row.number())
 }
 
 /// Returns the spending allowance of an account whose holder has a guardian.
@@ -122,16 +122,15 @@ pub(crate) fn allowance_for(
     db: &dyn Database,
     customer: &CustomerId,
 ) -> Result<Option<Allowance>, StoreError> {
-    let found = db.select(&(OF_ACCOUNT, vec![customer.0.into()]))?;
-    Ok(found.into_iter().find_map(read_account).map(|(_, allowance)| allowance))
+    Ok(select_one(db, &(OF_ACCOUNT, vec![customer.0.into()]), read_account)?
+        .map(|(_, allowance)| allowance))
 }
 
 /// Returns the spending allowances of all accounts whose holders have a guardian.
 pub(crate) fn all_allowances(
     db: &dyn Database,
 ) -> Result<BTreeMap<CustomerId, Allowance>, StoreError> {
-    let found = db.select(&(OF_ACCOUNTS, Vec::new()))?;
-    Ok(found.into_iter().filter_map(read_account).collect())
+    Ok(select_all(db, &(OF_ACCOUNTS, Vec::new()), read_account)?.into_iter().collect())
 }
 
 fn read_account(mut row: Columns) -> Option<(CustomerId, Allowance)> {
@@ -140,14 +139,12 @@ fn read_account(mut row: Columns) -> Option<(CustomerId, Allowance)> {
 
 /// Lists a guardian's wards.
 pub(crate) fn wards(db: &dyn Database, guardian: &[u8; 16]) -> Result<Vec<Link>, StoreError> {
-    let found = db.select(&(WARDS, vec![(*guardian).into()]))?;
-    Ok(found.into_iter().filter_map(read).collect())
+    select_all(db, &(WARDS, vec![(*guardian).into()]), read)
 }
 
 /// Lists all guardianships with their start times.
 pub(crate) fn all(db: &dyn Database) -> Result<Vec<(Link, u64)>, StoreError> {
-    let found = db.select(&(ALL, Vec::new()))?.into_iter();
-    Ok(found.filter_map(|mut row| row.number().and_then(|at| Some((read(row)?, at)))).collect())
+    select_all(db, &(ALL, Vec::new()), |mut row| row.number().and_then(|at| Some((read(row)?, at))))
 }
 
 /// Builds the statement that updates a ward's spending limits, provided the ward still has this
@@ -211,9 +208,11 @@ pub(crate) fn spent_on_day(
     (day, currency): (&str, &str),
     earlier: &[Payment],
 ) -> Result<u64, StoreError> {
-    let found = db.select(&(COUNTED, vec![(*ward).into(), day.into(), currency.into()]))?;
     let read = |mut row: Columns| Some((row.text()?, row.number()?));
-    let mut paid: BTreeSet<(String, u64)> = found.into_iter().filter_map(read).collect();
+    let mut paid: BTreeSet<(String, u64)> =
+        select_all(db, &(COUNTED, vec![(*ward).into(), day.into(), currency.into()]), read)?
+            .into_iter()
+            .collect();
     for payment in earlier {
         let one = (CustomerId(payment.reference).to_string(), payment.amount);
         if !paid.contains(&one) && change_requests::find(db, &payment.reference)?.is_none() {

@@ -1,7 +1,7 @@
 //! Account holders: customers with a login, their phone numbers, KYC tiers and accounts.
 
 use super::collections::Collection;
-use super::rows::{Columns, SqlStatement};
+use super::rows::{Columns, SqlStatement, select_all, select_one};
 use super::sql::{RowTable, Table};
 use super::{Database, guardians, if_migrated, integrations, login_attempts, sweep_rules};
 use crate::storage::journal::{AccountRow, StoreError};
@@ -327,9 +327,8 @@ fn read(mut row: Columns) -> Option<Holder> {
         since: row.number()?,
         state: State::read(&row.text()?)?,
     };
-    let account = row.blob().and_then(|shown| AccountRow::read(&shown));
-    Some(match account {
-        Some(AccountRow { name, .. }) => Holder { name, ..holder },
+    Some(match row.blob() {
+        Some(shown) => Holder { name: AccountRow::read(&shown)?.name, ..holder },
         // An applicant has no account yet.
         None => holder,
     })
@@ -382,8 +381,11 @@ pub(crate) fn change_phone(
 pub(super) fn holders_by_account(
     db: &dyn Database,
 ) -> Result<BTreeMap<CustomerId, [u8; 16]>, StoreError> {
-    let found = db.select(&(TABLES[1].select_all, Vec::new()))?.into_iter();
-    Ok(found.filter_map(|mut row| Some((CustomerId(row.bytes()?), row.bytes()?))).collect())
+    Ok(select_all(db, &(TABLES[1].select_all, Vec::new()), |mut row| {
+        Some((CustomerId(row.bytes()?), row.bytes()?))
+    })?
+    .into_iter()
+    .collect())
 }
 
 /// Stores an applicant, unless the phone number is already registered. Both cases write to disk, so
@@ -406,8 +408,8 @@ pub(crate) fn by_phone(db: &dyn Database, text: &str) -> Result<Option<Holder>, 
         Some(phone) => holder.phone.is_like(phone),
         None => holder.phone.as_str().ends_with(given),
     };
-    let found = db.select(&(BY_PHONE, vec![end.into()]))?;
-    let mut found: Vec<Holder> = found.into_iter().filter_map(read).filter(is_match).collect();
+    let mut found: Vec<Holder> =
+        select_all(db, &(BY_PHONE, vec![end.into()]), read)?.into_iter().filter(is_match).collect();
     if found.len() > 1 && whole.is_some() {
         // Older releases could register a number twice: with and without a zero after the country
         // code. Prefer the exact match.
@@ -422,8 +424,7 @@ pub(crate) fn with_phone_like(
     text: &str,
 ) -> Result<BTreeSet<CustomerId>, StoreError> {
     let Some(part) = Phone::search_digits(text) else { return Ok(BTreeSet::new()) };
-    let found = db.select(&(PHONE_LIKE, vec![format!("%{part}%").into()]))?;
-    Ok(found.into_iter().filter_map(read_phone).map(|(customer, _)| customer).collect())
+    Ok(select_phones(db, &(PHONE_LIKE, vec![format!("%{part}%").into()]))?.into_keys().collect())
 }
 
 /// Returns the login phone numbers of the given accounts. For a long list, the result covers all
@@ -433,24 +434,26 @@ pub(crate) fn phones(
     customers: &[CustomerId],
 ) -> Result<BTreeMap<CustomerId, String>, StoreError> {
     if customers.len() > SINGLE_LOOKUPS_MAX {
-        let found = db.select(&(PHONES, Vec::new()))?;
-        return Ok(found.into_iter().filter_map(read_phone).collect());
+        return select_phones(db, &(PHONES, Vec::new()));
     }
     let mut phones = BTreeMap::new();
     for customer in customers {
-        let found = db.select(&(PHONE, vec![customer.0.into()]))?;
-        phones.extend(found.into_iter().filter_map(read_phone));
+        phones.extend(select_phones(db, &(PHONE, vec![customer.0.into()]))?);
     }
     Ok(phones)
 }
 
-fn read_phone(mut row: Columns) -> Option<(CustomerId, String)> {
-    Some((CustomerId(row.bytes()?), row.text().filter(|phone| !phone.starts_with(NONE))?))
+fn select_phones(
+    db: &dyn Database,
+    query: &SqlStatement,
+) -> Result<BTreeMap<CustomerId, String>, StoreError> {
+    let all = select_all(db, query, |mut row| Some((CustomerId(row.bytes()?), row.text()?)))?;
+    Ok(all.into_iter().filter(|(_, phone)| !phone.starts_with(NONE)).collect())
 }
 
 /// Finds a holder by id.
 pub(crate) fn find(db: &dyn Database, id: &[u8; 16]) -> Result<Option<Holder>, StoreError> {
-    Ok(db.select(&(ONE, vec![(*id).into()]))?.into_iter().next().and_then(read))
+    select_one(db, &(ONE, vec![(*id).into()]), read)
 }
 
 /// Lists the holders in a given state, oldest first.
@@ -459,8 +462,7 @@ pub(crate) fn in_state(
     state: State,
     limit: u64,
 ) -> Result<Vec<Holder>, StoreError> {
-    let found = db.select(&(BY_STATE, vec![state.name().into(), limit.into()]))?;
-    Ok(found.into_iter().filter_map(read).collect())
+    select_all(db, &(BY_STATE, vec![state.name().into(), limit.into()]), read)
 }
 
 /// Sets a holder's onboarding status and KYC tier.
@@ -523,8 +525,7 @@ pub(crate) fn pays_from(
     id: &[u8; 16],
     now: u64,
 ) -> Result<Option<u64>, StoreError> {
-    let found = db.select(&(PAYS_FROM, vec![(*id).into(), now.into()]))?;
-    Ok(found.into_iter().next().and_then(|mut row| row.number()))
+    select_one(db, &(PAYS_FROM, vec![(*id).into(), now.into()]), |mut row| row.number())
 }
 
 /// Ends a new holder's waiting period, allowing online payments immediately.
@@ -572,14 +573,13 @@ pub(crate) fn set_tier_stmt(id: &[u8; 16], tier: u8) -> SqlStatement {
 
 /// Lists the accounts whose login the bank has revoked.
 pub(crate) fn revoked_accounts(db: &dyn Database) -> Result<Vec<CustomerId>, StoreError> {
-    let found = db.select(&(TABLES[3].select_all, Vec::new()))?.into_iter();
-    Ok(found.filter_map(|mut row| row.bytes().map(CustomerId)).collect())
+    select_all(db, &(TABLES[3].select_all, Vec::new()), |mut row| row.bytes().map(CustomerId))
 }
 
 /// Lists a holder's accounts: the primary account, then the others in the order they were added.
 pub(crate) fn accounts_of(db: &dyn Database, id: &[u8; 16]) -> Result<Vec<CustomerId>, StoreError> {
-    let found = db.select(&(ACCOUNTS, vec![(*id).into()]))?.into_iter();
-    let mut accounts: Vec<_> = found.filter_map(|mut row| row.bytes().map(CustomerId)).collect();
+    let mut accounts: Vec<_> =
+        select_all(db, &(ACCOUNTS, vec![(*id).into()]), |mut row| row.bytes().map(CustomerId))?;
     if accounts.len() > 1 {
         let places: BTreeMap<_, _> = ACCOUNT_ORDER.about(db, id)?.into_iter().collect();
         accounts.sort_by_key(|customer| (customer.0 != *id, places.get(&customer.0)));
@@ -592,8 +592,7 @@ pub(crate) fn holder_of(
     db: &dyn Database,
     customer: &CustomerId,
 ) -> Result<Option<Holder>, StoreError> {
-    let found = db.select(&(HOLDER_OF, vec![customer.0.into()]))?;
-    match found.into_iter().next().and_then(|mut row| row.bytes()) {
+    match select_one(db, &(HOLDER_OF, vec![customer.0.into()]), |mut row| row.bytes())? {
         Some(id) => find(db, &id),
         None => Ok(None),
     }

@@ -2,7 +2,7 @@
 //! by a device.
 
 use super::Database;
-use super::rows::{Columns, Value};
+use super::rows::{Columns, Value, select_all};
 use crate::storage::journal::StoreError;
 use hundi_journal::account::CustomerId;
 use hundi_ledger::id::{PublicKey, SealingKey};
@@ -83,23 +83,10 @@ impl Invitation {
         ]
     }
 
-    /// Parses an invitation row. A corrupt row is logged and skipped, but not deleted.
     pub(super) fn read(mut row: Columns) -> Option<Self> {
-        let (id, name) = (row.bytes(), row.text()?);
-        let read = id.and_then(|id| Self::read_remaining(InvitationId(id), name, row));
-        if read.is_none() {
-            tracing::warn!(
-                id = id.map(|it| data_encoding::HEXLOWER.encode(&it)),
-                "skipping an invitation: its database row is invalid; check for manual edits"
-            );
-        }
-        read
-    }
-
-    fn read_remaining(id: InvitationId, name: String, mut row: Columns) -> Option<Self> {
         Some(Self {
-            id,
-            name,
+            id: InvitationId(row.bytes()?),
+            name: row.text()?,
             currency: Currency::new(&row.text()?).ok()?,
             limit: Amount::new(row.number()?).ok()?,
             fund: Amount::new(row.number()?).ok()?,
@@ -138,8 +125,7 @@ const WITH_DIGITS: &str = "SELECT id, name, currency, limit_minor, fund_minor, s
 
 /// Finds the invitations claimed by a device with this verification code, newest first.
 pub(crate) fn with_digits(db: &dyn Database, digits: &str) -> Result<Vec<Invitation>, StoreError> {
-    let rows = db.select(&(WITH_DIGITS, vec![digits.into()]))?;
-    Ok(rows.into_iter().filter_map(Invitation::read).collect())
+    select_all(db, &(WITH_DIGITS, vec![digits.into()]), Invitation::read)
 }
 
 const GUEST: &str = "SELECT confirmed FROM invitation WHERE author = $1";

@@ -2,7 +2,7 @@
 //! gateways and restarts.
 
 use super::Database;
-use super::rows::SqlStatement;
+use super::rows::{SqlStatement, select_one};
 use super::sql::{RowTable, Table};
 use crate::storage::journal::StoreError;
 use blake3::Hash;
@@ -42,8 +42,7 @@ pub(crate) fn begin(
     if db.change(&[(DELETE_EXPIRED, vec![earlier.into()]), begin])?.last() == Some(&1) {
         return Ok(None);
     }
-    let last = db.select(&(LAST, vec![name.into()]))?;
-    Ok(Some(last.into_iter().next().and_then(|mut row| row.number()).unwrap_or(now)))
+    Ok(Some(select_one(db, &(LAST, vec![name.into()]), |mut row| row.number())?.unwrap_or(now)))
 }
 
 /// Builds the statement that counts an attempt under `name` without enforcing a limit.

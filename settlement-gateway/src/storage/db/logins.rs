@@ -1,7 +1,7 @@
 //! Login storage: passwords, one-time password reset links and sessions. Secrets are stored as
 //! hashes. `who` identifies the user, as `staff:<login>` or `holder:<id>`.
 
-use super::rows::{Columns, SqlStatement};
+use super::rows::{Columns, SqlStatement, select_all, select_one};
 use super::sql::{RowTable, Table};
 use super::{Database, integrations, passkeys};
 use crate::storage::journal::StoreError;
@@ -61,8 +61,7 @@ const LAST_LOGINS: &str = "SELECT who, max(began) FROM login GROUP BY who";
 
 /// Returns a user's password hash.
 pub(crate) fn password_of(db: &dyn Database, who: &str) -> Result<Option<String>, StoreError> {
-    let found = db.select(&(PASSWORD_OF, vec![who.into()]))?;
-    Ok(found.into_iter().next().and_then(|mut row| row.text()))
+    select_one(db, &(PASSWORD_OF, vec![who.into()]), |mut row| row.text())
 }
 
 /// Builds the statement that sets a user's password, unless one exists.
@@ -87,8 +86,9 @@ pub(crate) fn reset_link_user(
     secret: Hash,
     now: u64,
 ) -> Result<Option<String>, StoreError> {
-    let found = db.select(&(READ_LINK, vec![(*secret.as_bytes()).into(), now.into()]))?;
-    Ok(found.into_iter().next().and_then(|mut row| row.text()))
+    select_one(db, &(READ_LINK, vec![(*secret.as_bytes()).into(), now.into()]), |mut row| {
+        row.text()
+    })
 }
 
 /// Whether a user has a password or an unexpired link for setting one.
@@ -146,9 +146,8 @@ pub(crate) fn find_session(
     token: Hash,
     now: u64,
 ) -> Result<Option<(String, u64)>, StoreError> {
-    let found = db.select(&(LOGGED_IN, vec![(*token.as_bytes()).into(), now.into()]))?;
     let read = |mut row: Columns| Some((row.text()?, row.number()?));
-    Ok(found.into_iter().next().and_then(read))
+    select_one(db, &(LOGGED_IN, vec![(*token.as_bytes()).into(), now.into()]), read)
 }
 
 /// Restarts a session's lifetime, unless it was revoked or issued with a shorter lifetime.
@@ -197,7 +196,6 @@ pub(crate) fn revoke_all(db: &dyn Database, who: &str, now: u64) -> Result<(), S
 
 /// Returns the latest login time of each user who has a stored session.
 pub(crate) fn last_logins(db: &dyn Database) -> Result<Vec<(String, u64)>, StoreError> {
-    let found = db.select(&(LAST_LOGINS, Vec::new()))?;
     let read = |mut row: Columns| Some((row.text()?, row.number()?));
-    Ok(found.into_iter().filter_map(read).collect())
+    select_all(db, &(LAST_LOGINS, Vec::new()), read)
 }

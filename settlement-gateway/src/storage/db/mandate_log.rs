@@ -7,7 +7,7 @@ use super::Database;
 use super::collections::Collection;
 use super::mandates::{Mandate, derive_id};
 use super::payment_approvals::Decision;
-use super::rows::{SqlStatement, Value};
+use super::rows::{SqlStatement, Value, select_all};
 use crate::base::id::{ApprovalId, MandateId};
 use crate::base::policy::Policy;
 use crate::dto::mandates::Suspension;
@@ -120,8 +120,10 @@ fn key(mandate: &MandateId, at_micros: u64, tie_breaker: [u8; 16]) -> Vec<u8> {
 pub(crate) fn recent(db: &dyn Database, mandate: &Mandate) -> Result<Vec<Entry>, StoreError> {
     const RECENT: &str = "SELECT body FROM drawer WHERE kind = 'mandate log' AND id > $1 AND id <= $2 ORDER BY id LIMIT 40";
     let range = vec![mandate.id.0.into(), Value::Bytes(key(&mandate.id, 0, [u8::MAX; 16]))];
-    let rows = db.select(&(RECENT, range))?.into_iter();
-    rows.filter_map(|mut row| row.text()).map(|text| LOG.read(&text)).collect()
+    select_all(db, &(RECENT, range), |mut row| row.text())?
+        .into_iter()
+        .map(|text| LOG.read(&text))
+        .collect()
 }
 
 /// Returns a page of entries older than `before` (Unix microseconds), newest first.

@@ -1,7 +1,7 @@
 //! Back-office records: device labels, closed accounts, original account names, verified shops and
 //! closed business days.
 
-use super::rows::{Columns, SqlStatement, Value};
+use super::rows::{Columns, SqlStatement, Value, select_all, select_one};
 use super::sql::{RowTable, Table};
 use super::{Database, if_migrated, payments};
 use crate::storage::journal::StoreError;
@@ -84,9 +84,12 @@ pub(crate) fn labels(
 ) -> Result<BTreeMap<PublicKey, String>, StoreError> {
     let mut labels = BTreeMap::new();
     for author in authors {
-        let found = db.select(&(LABELS, vec![author.0.into()]))?;
         let read = |mut row: Columns| Some((PublicKey(row.bytes()?), row.text()?));
-        labels.extend(found.into_iter().filter_map(read).filter(|(_, label)| !label.is_empty()));
+        labels.extend(
+            select_all(db, &(LABELS, vec![author.0.into()]), read)?
+                .into_iter()
+                .filter(|(_, label)| !label.is_empty()),
+        );
     }
     Ok(labels)
 }
@@ -128,20 +131,18 @@ pub(crate) fn closed_after(
 ) -> Result<Vec<(CustomerId, u64)>, StoreError> {
     let after = Value::Bytes(after.map(|it| it.0.to_vec()).unwrap_or_default());
     let read = |mut row: Columns| Some((CustomerId(row.bytes()?), row.number()?));
-    Ok(db.select(&(CLOSED_AFTER, vec![after]))?.into_iter().filter_map(read).collect())
+    select_all(db, &(CLOSED_AFTER, vec![after]), read)
 }
 
 /// Returns the time at which an account was closed, if it was.
 pub(crate) fn closed(db: &dyn Database, customer: &CustomerId) -> Result<Option<u64>, StoreError> {
-    let found = db.select(&(CLOSED_ONE, vec![customer.0.into()]))?;
-    Ok(found.into_iter().next().and_then(|mut row| row.number()))
+    select_one(db, &(CLOSED_ONE, vec![customer.0.into()]), |mut row| row.number())
 }
 
 /// Lists all closed accounts with their closing times.
 pub(crate) fn all_closed(db: &dyn Database) -> Result<BTreeMap<CustomerId, u64>, StoreError> {
-    let found = db.select(&(CLOSED, Vec::new()))?;
     let read = |mut row: Columns| Some((CustomerId(row.bytes()?), row.number()?));
-    Ok(found.into_iter().filter_map(read).collect())
+    Ok(select_all(db, &(CLOSED, Vec::new()), read)?.into_iter().collect())
 }
 
 /// Builds the statement that marks an account as a shop with a verified name, or removes the mark.
@@ -157,8 +158,7 @@ pub(crate) fn shop_verified_at(
     db: &dyn Database,
     customer: &CustomerId,
 ) -> Result<Option<u64>, StoreError> {
-    let found = db.select(&(SHOP, vec![customer.0.into()]))?;
-    Ok(found.into_iter().next().and_then(|mut row| row.number()))
+    select_one(db, &(SHOP, vec![customer.0.into()]), |mut row| row.number())
 }
 
 /// The record of an end-of-day close.
@@ -208,11 +208,10 @@ pub(crate) fn closed_days(
     from: &str,
     to: &str,
 ) -> Result<Vec<ClosedDay>, StoreError> {
-    let found = db.select(&(CLOSED_DAYS, vec![from.into(), to.into()]))?;
-    Ok(found.into_iter().filter_map(read_day).collect())
+    select_all(db, &(CLOSED_DAYS, vec![from.into(), to.into()]), read_day)
 }
 
 /// Returns the most recent closed business day.
 pub(crate) fn last_closed_day(db: &dyn Database) -> Result<Option<ClosedDay>, StoreError> {
-    Ok(db.select(&(LAST_CLOSED, Vec::new()))?.into_iter().next().and_then(read_day))
+    select_one(db, &(LAST_CLOSED, Vec::new()), read_day)
 }

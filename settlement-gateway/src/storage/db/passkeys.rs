@@ -1,7 +1,7 @@
 //! Passkeys and pending WebAuthn challenges. `who` identifies the user, as in [`super::logins`].
 
 use super::Database;
-use super::rows::Columns;
+use super::rows::{Columns, select_all, select_one};
 use super::sql::{RowTable, Table};
 use crate::storage::journal::StoreError;
 use blake3::Hash;
@@ -84,12 +84,12 @@ pub(crate) fn add(db: &dyn Database, new: &Passkey) -> Result<bool, StoreError> 
 
 /// Lists a user's passkeys, oldest first.
 pub(crate) fn for_user(db: &dyn Database, who: &str) -> Result<Vec<Passkey>, StoreError> {
-    Ok(db.select(&(OF, vec![who.into()]))?.into_iter().filter_map(read).collect())
+    select_all(db, &(OF, vec![who.into()]), read)
 }
 
 /// Finds a passkey by id.
 pub(crate) fn find(db: &dyn Database, id: Hash) -> Result<Option<Passkey>, StoreError> {
-    Ok(db.select(&(ONE, vec![(*id.as_bytes()).into()]))?.into_iter().next().and_then(read))
+    select_one(db, &(ONE, vec![(*id.as_bytes()).into()]), read)
 }
 
 /// Records a login and stores the updated credential. Returns false if the credential has changed
@@ -114,8 +114,7 @@ pub(crate) fn add_challenge(
     most: u64,
 ) -> Result<bool, StoreError> {
     db.change(&[(DELETE_EXPIRED_CHALLENGES, vec![now.into()])])?;
-    let pending = db.select(&(COUNT_CHALLENGES, Vec::new()))?;
-    if pending.into_iter().next().and_then(|mut row| row.number()) >= Some(most) {
+    if select_one(db, &(COUNT_CHALLENGES, Vec::new()), |mut row| row.number())? >= Some(most) {
         return Ok(false);
     }
     let row = vec![(*secret.as_bytes()).into(), who.into(), expected.into(), ends.into()];
@@ -130,8 +129,10 @@ pub(crate) fn take_challenge(
     now: u64,
 ) -> Result<Option<String>, StoreError> {
     let secret = *secret.as_bytes();
-    let found = db.select(&(EXPECTED, vec![secret.into(), who.into(), now.into()]))?;
-    let expected = found.into_iter().next().and_then(|mut row| row.text());
+    let expected =
+        select_one(db, &(EXPECTED, vec![secret.into(), who.into(), now.into()]), |mut row| {
+            row.text()
+        })?;
     let is_first = db.change(&[(DELETE_CHALLENGE, vec![secret.into()])])? == [1];
     Ok(expected.filter(|_| is_first))
 }

@@ -5,7 +5,7 @@
 
 use super::Database;
 use super::feed::{Notice, with_notice};
-use super::rows::{Columns, SqlStatement};
+use super::rows::{Columns, SqlStatement, select_all, select_one};
 use super::sql::{RowTable, Table};
 use crate::storage::journal::StoreError;
 use borsh::{BorshDeserialize, BorshSerialize};
@@ -111,8 +111,7 @@ pub(crate) fn delete_memo(db: &dyn Database, reference: &[u8; 16]) -> Result<(),
 
 /// Returns the memo stored under a reference.
 pub(crate) fn memo(db: &dyn Database, reference: &[u8; 16]) -> Result<Option<String>, StoreError> {
-    let found = db.select(&(MEMO, vec![(*reference).into()]))?;
-    Ok(found.into_iter().next().and_then(|mut row| row.text()))
+    select_one(db, &(MEMO, vec![(*reference).into()]), |mut row| row.text())
 }
 
 /// Returns the payer's memo for an online payment. A refund inherits the memo of the original
@@ -151,11 +150,10 @@ pub(crate) fn reserve_refund_slot(
     asked: u64,
 ) -> Result<RefundSlot, StoreError> {
     let taken = || -> Result<Option<RefundSlot>, StoreError> {
-        let found = db.select(&(PART_OF, vec![key.into()]))?;
         let read = |mut row: Columns| {
             Some((row.bytes()?, u8::try_from(row.number()?).ok()?, row.number()?))
         };
-        Ok(found.into_iter().next().and_then(read).map(|(of, part, before)| {
+        Ok(select_one(db, &(PART_OF, vec![key.into()]), read)?.map(|(of, part, before)| {
             let is_same = of == *transfer && before == asked;
             if is_same { RefundSlot::Reserved(part) } else { RefundSlot::KeyUsed(of, part) }
         }))
@@ -174,8 +172,7 @@ pub(crate) fn refunded_transfer(
     db: &dyn Database,
     reference: &[u8; 16],
 ) -> Result<Option<[u8; 16]>, StoreError> {
-    let found = db.select(&(RETURNS, vec![(*reference).into()]))?;
-    Ok(found.into_iter().next().and_then(|mut row| row.bytes()))
+    select_one(db, &(RETURNS, vec![(*reference).into()]), |mut row| row.bytes())
 }
 
 /// Returns the idempotency key for a refund's reference.
@@ -183,8 +180,7 @@ pub(crate) fn refund_key(
     db: &dyn Database,
     reference: &[u8; 16],
 ) -> Result<Option<[u8; 16]>, StoreError> {
-    let found = db.select(&(KEY_OF, vec![(*reference).into()]))?;
-    Ok(found.into_iter().next().and_then(|mut row| row.bytes()))
+    select_one(db, &(KEY_OF, vec![(*reference).into()]), |mut row| row.bytes())
 }
 
 /// Builds the statement that marks sequence number `part` among a transfer's partial refunds as
@@ -246,7 +242,7 @@ pub(crate) fn refund_keys(
             asked: row.number()?,
         })
     };
-    Ok(db.select(&(REFUND_KEYS, vec![after.into()]))?.into_iter().filter_map(read).collect())
+    select_all(db, &(REFUND_KEYS, vec![after.into()]), read)
 }
 
 /// Builds the statements that copy a refund's idempotency key and number from the journal into the
@@ -316,7 +312,7 @@ pub(crate) fn add_request(
 
 /// Finds a request to pay by id.
 pub(crate) fn request(db: &dyn Database, id: &[u8; 16]) -> Result<Option<Request>, StoreError> {
-    Ok(db.select(&(REQUEST, vec![(*id).into()]))?.into_iter().next().and_then(read))
+    select_one(db, &(REQUEST, vec![(*id).into()]), read)
 }
 
 /// Lists an account's latest incoming and outgoing requests to pay, up to `limit` of each.
@@ -326,9 +322,9 @@ pub(crate) fn requests(
     limit: u64,
 ) -> Result<Vec<Request>, StoreError> {
     let of = vec![account.0.into(), limit.into()];
-    let mut found = db.select(&(REQUESTS_TO, of.clone()))?;
-    found.extend(db.select(&(REQUESTS_OF, of))?);
-    Ok(found.into_iter().filter_map(read).collect())
+    let mut found = select_all(db, &(REQUESTS_TO, of.clone()), read)?;
+    found.extend(select_all(db, &(REQUESTS_OF, of), read)?);
+    Ok(found)
 }
 
 /// Sets the state of an unpaid request to pay, and queues a feed event if the state changed.

@@ -2,7 +2,7 @@
 //! from a backup.
 
 use super::Database;
-use super::rows::Columns;
+use super::rows::{Columns, select_all};
 use super::sql::{RowTable, Table};
 use crate::storage::journal::StoreError;
 
@@ -66,5 +66,5 @@ pub(crate) fn all(db: &dyn Database) -> Result<Vec<Recovery>, StoreError> {
             resumed_at: row.number()?,
         })
     };
-    Ok(db.select(&(ALL, Vec::new()))?.into_iter().filter_map(read).collect())
+    select_all(db, &(ALL, Vec::new()), read)
 }

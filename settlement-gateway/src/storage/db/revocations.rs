@@ -3,7 +3,7 @@
 //! any time and in any order without affecting a newer credential.
 
 use super::integrations::{self, KEYS, WEBHOOKS};
-use super::rows::SqlStatement;
+use super::rows::{SqlStatement, select_all};
 use super::{Database, logins, passkeys, staff};
 use crate::storage::journal::StoreError;
 use blake3::Hash;
@@ -65,23 +65,25 @@ pub(crate) fn sessions(
     but: Option<Hash>,
     now: u64,
 ) -> CredentialsResult {
-    let rows = db.select(&(SESSIONS, vec![who.into(), now.into()]))?.into_iter();
-    let rows = rows.filter_map(|mut row| row.bytes().zip(row.number()));
+    let rows = select_all(db, &(SESSIONS, vec![who.into(), now.into()]), |mut row| {
+        row.bytes().zip(row.number())
+    })?
+    .into_iter();
     let others = rows.filter(|(hash, _)| Some(Hash::from_bytes(*hash)) != but);
     Ok(others.map(|(hash, began)| Credential::Session { hash, began }).collect())
 }
 
 pub(crate) fn session(db: &dyn Database, token: Hash) -> CredentialsResult {
     let hash = *token.as_bytes();
-    let rows = db.select(&(SESSION, vec![hash.into()]))?.into_iter();
-    Ok(rows
-        .filter_map(|mut row| Some(Credential::Session { hash, began: row.number()? }))
-        .collect())
+    select_all(db, &(SESSION, vec![hash.into()]), |mut row| {
+        Some(Credential::Session { hash, began: row.number()? })
+    })
 }
 
 pub(crate) fn links(db: &dyn Database, who: &str) -> CredentialsResult {
-    let rows = db.select(&(LINKS, vec![who.into()]))?.into_iter();
-    Ok(rows.filter_map(|mut row| Some(Credential::Link { hash: row.bytes()? })).collect())
+    select_all(db, &(LINKS, vec![who.into()]), |mut row| {
+        Some(Credential::Link { hash: row.bytes()? })
+    })
 }
 
 pub(crate) fn password(who: &str, hash: &str) -> Credential {
@@ -101,9 +103,12 @@ pub(crate) fn all(db: &dyn Database, who: &str, now: u64) -> CredentialsResult {
     all.extend(passkeys::for_user(db, who)?.iter().map(passkey));
     all.extend(sessions(db, who, None, now)?);
     if let Some(holder) = integrations::parse_holder_id(who) {
-        let sized = |ids: Vec<Vec<u8>>| ids.into_iter().filter_map(|id| id.try_into().ok());
-        all.extend(sized(KEYS.ids(db, &holder)?).map(|id| Credential::Key { id }));
-        all.extend(sized(WEBHOOKS.ids(db, &holder)?).map(|id| Credential::Webhook { id }));
+        for id in KEYS.ids(db, &holder)? {
+            all.push(Credential::Key { id: KEYS.sized_id(id)? });
+        }
+        for id in WEBHOOKS.ids(db, &holder)? {
+            all.push(Credential::Webhook { id: WEBHOOKS.sized_id(id)? });
+        }
     }
     // A password reset revokes everything in this list, so read reset links last. If two resets
     // race on one link, the loser then either finds the link gone or has listed only old

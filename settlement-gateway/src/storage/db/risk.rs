@@ -155,7 +155,7 @@ pub(crate) fn mark_invitation_scored(
 
 /// Lists the invitations that grant a score-based offline limit.
 pub(crate) fn scored_invitations(db: &dyn Database) -> Result<BTreeSet<[u8; 32]>, StoreError> {
-    Ok(INVITED.rest(db, &[])?.into_iter().filter_map(|(id, _)| id.try_into().ok()).collect())
+    INVITED.rest(db, &[])?.into_iter().map(|(id, _)| INVITED.sized_id(id)).collect()
 }
 
 pub(crate) fn review(db: &dyn Database, id: &str) -> Result<Option<Review>, StoreError> {

@@ -78,6 +78,36 @@ pub trait Rows {
     }
 }
 
+/// Runs a query and decodes its rows. A row for which `read` returns `None` is an error: skipping it
+/// could lift a block, or repeat a payment.
+pub(super) fn select_all<T>(
+    db: &(impl Rows + ?Sized),
+    query: &SqlStatement,
+    mut read: impl FnMut(Columns) -> Option<T>,
+) -> Result<Vec<T>, StoreError> {
+    let mut all = Vec::new();
+    for row in db.select(query)? {
+        all.push(read(row).ok_or_else(|| invalid_row(query.0))?);
+    }
+    Ok(all)
+}
+
+/// Like [`select_all`], for the first row.
+pub(super) fn select_one<T>(
+    db: &(impl Rows + ?Sized),
+    query: &SqlStatement,
+    read: impl FnOnce(Columns) -> Option<T>,
+) -> Result<Option<T>, StoreError> {
+    let Some(row) = db.select(query)?.into_iter().next() else { return Ok(None) };
+    read(row).map(Some).ok_or_else(|| invalid_row(query.0))
+}
+
+/// Reports an undecodable result of `query`. It names the table but no value, because it is logged.
+pub(super) fn invalid_row(query: &str) -> StoreError {
+    let mut words = query.rsplit("FROM ").next().unwrap_or(query).split([' ', ')']);
+    StoreError::invalid_row(words.next().unwrap_or_default())
+}
+
 /// A result row, read column by column. A column that is `NULL` or has an unexpected type reads as
 /// `None`.
 #[derive(Debug)]

@@ -1,6 +1,7 @@
 //! Paper slip numbers of cash deposits and withdrawals.
 
 use super::Database;
+use super::rows::select_one;
 use super::sql::{RowTable, Table};
 use crate::storage::journal::StoreError;
 
@@ -38,6 +39,5 @@ pub(crate) fn number(
     db: &dyn Database,
     reference: &[u8; 16],
 ) -> Result<Option<String>, StoreError> {
-    let found = db.select(&(NUMBER, vec![(*reference).into()]))?;
-    Ok(found.into_iter().next().and_then(|mut row| row.text()))
+    select_one(db, &(NUMBER, vec![(*reference).into()]), |mut row| row.text())
 }

@@ -230,9 +230,13 @@ impl Database for Sqlite {
 #[cfg(test)]
 mod tests {
     use super::*;
+    use crate::storage::db::collections::Collection;
     use crate::storage::db::conformance::{
         check_back_office, copies_one_snapshot_in_pages, keeps_invitations, keeps_people,
     };
+    use crate::storage::db::{copy, sweep_rules};
+    use hundi_journal::account::CustomerId;
+    use hundi_ledger::id::PublicKey;
 
     #[test]
     fn sqlite_copy_reads_one_snapshot_in_pages() {
@@ -242,16 +246,41 @@ mod tests {
     }
 
     #[test]
+    fn undecodable_row_is_an_error_that_names_its_table() {
+        let dir = tempfile::tempdir().unwrap();
+        let [db, other] = ["db", "other"].map(|it| Sqlite::open(&dir.path().join(it)).unwrap());
+        let damage = "INSERT INTO account VALUES (zeroblob(16), x'ff');
+            INSERT INTO device VALUES (zeroblob(32), 'android', -1);
+            INSERT INTO own_rules VALUES (zeroblob(16), '[{');
+            INSERT INTO drawer VALUES ('note', x'01', x'', x'ff')";
+        db.connection().execute_batch(damage).unwrap();
+        let notes = Collection::<u64>::of("note");
+        for (table, error) in [
+            ("account", db.account(&CustomerId([0; 16])).err()),
+            ("account", db.accounts().err()),
+            ("device", db.device(&PublicKey([0; 32])).err()),
+            ("device", copy(&db, &other, []).err()),
+            ("own_rules", sweep_rules::for_holder(&db, &[0; 16]).err()),
+            ("drawer", notes.get(&db, &[1]).err()),
+            ("drawer", notes.all(&db).err()),
+        ] {
+            let error = error.expect(table).to_string();
+            assert!(error.contains(&format!("table `{table}`")), "{error}");
+        }
+        assert_eq!(db.account(&CustomerId([1; 16])).unwrap(), None);
+    }
+
+    #[test]
     fn sqlite_backend_passes_database_conformance_suite() {
         let dir = tempfile::tempdir().unwrap();
         let path = dir.path().join("register.sqlite");
         keeps_invitations(&|| Box::new(Sqlite::open(&path).unwrap()));
-        // A corrupt row is skipped, and the other invitations stay readable.
         let db = Sqlite::open(&path).unwrap();
-        let before = db.invitations().unwrap();
-        let spoil = "UPDATE invitation SET limit_minor = -1 WHERE id = ?1";
-        db.connection().execute(spoil, [before[0].id.0]).unwrap();
-        assert_eq!(db.invitations().unwrap(), before[1..]);
+        let negate =
+            || db.connection().execute("UPDATE invitation SET expires = -expires", ()).unwrap();
+        negate();
+        assert!(db.invitations().is_err(), "a corrupt row must not be skipped");
+        negate();
         let other = Sqlite::open(&dir.path().join("other.sqlite")).unwrap();
         keeps_people(&|| Box::new(Sqlite::open(&path).unwrap()), &other);
         check_back_office(&|| Box::new(Sqlite::open(&path).unwrap()), &other);

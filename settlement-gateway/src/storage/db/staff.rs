@@ -1,7 +1,7 @@
 //! Staff members: back-office users and their roles.
 
 use super::collections::Collection;
-use super::rows::{Columns, SqlStatement};
+use super::rows::{Columns, SqlStatement, select_all, select_one};
 use super::sql::{RowTable, Table};
 use super::{Database, if_migrated};
 use crate::dto::staff::Role;
@@ -69,13 +69,12 @@ pub(crate) fn upsert(db: &dyn Database, member: &Member) -> Result<(), StoreErro
 
 /// Lists all current and former staff, sorted by login.
 pub(crate) fn all(db: &dyn Database) -> Result<Vec<Member>, StoreError> {
-    Ok(db.select(&(ALL, Vec::new()))?.into_iter().filter_map(read).collect())
+    select_all(db, &(ALL, Vec::new()), read)
 }
 
 /// Finds a member of staff by login.
 pub(crate) fn find(db: &dyn Database, login: &str) -> Result<Option<Member>, StoreError> {
-    let found = db.select(&(ONE, vec![login.into()]))?;
-    Ok(found.into_iter().next().and_then(read))
+    select_one(db, &(ONE, vec![login.into()]), read)
 }
 
 /// Builds the statement that sets a member's role and revocation time.
@@ -86,8 +85,8 @@ pub(crate) fn update_stmt(login: &str, role: Role, ended: u64) -> SqlStatement {
 /// Returns the opaque id that represents a login in the journal, assigning `new` if it has none.
 pub(crate) fn id_of(db: &dyn Database, login: &str, new: [u8; 16]) -> Result<[u8; 16], StoreError> {
     let existing = LOGINS.rest(db, &[])?.into_iter().find(|(_, existing)| existing == login);
-    match existing.and_then(|(id, _)| id.try_into().ok()) {
-        Some(id) => Ok(id),
+    match existing {
+        Some((id, _)) => LOGINS.sized_id(id),
         None => if_migrated(LOGINS.add(db, &new, None, login.to_owned())).map(|_| new),
     }
 }

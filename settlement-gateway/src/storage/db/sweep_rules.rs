@@ -5,7 +5,7 @@
 //! on different gateways are validated together.
 
 use super::Database;
-use super::rows::Value;
+use super::rows::{Value, invalid_row, select_all, select_one};
 use super::sql::{RowTable, Table};
 use crate::base::bounds::DB_PAGE_ROWS;
 use crate::dto::sweep_rules::Rule;
@@ -33,18 +33,17 @@ pub(super) const DELETE: &str = "DELETE FROM own_rules WHERE holder = $1";
 /// JSON encoding of an empty rule list.
 const NONE: &str = "[]";
 
-fn read(text: &str) -> Vec<Rule> {
-    serde_json::from_str(text).unwrap_or_default()
+fn read(text: &str) -> Result<Vec<Rule>, StoreError> {
+    serde_json::from_str(text).map_err(|_| invalid_row(OF))
 }
 
 /// Returns the sweep rules of the customer whose login id is `holder`.
 pub(crate) fn for_holder(db: &dyn Database, holder: &[u8; 16]) -> Result<Vec<Rule>, StoreError> {
-    Ok(read(&stored_json(db, holder)?))
+    read(&stored_json(db, holder)?)
 }
 
 fn stored_json(db: &dyn Database, holder: &[u8; 16]) -> Result<String, StoreError> {
-    let found = db.select(&(OF, vec![(*holder).into()]))?;
-    let text = found.into_iter().next().and_then(|mut row| row.text());
+    let text = select_one(db, &(OF, vec![(*holder).into()]), |mut row| row.text())?;
     Ok(text.unwrap_or_else(|| NONE.to_owned()))
 }
 
@@ -57,7 +56,7 @@ pub(crate) fn change<E>(
 ) -> Result<Result<Vec<Rule>, E>, StoreError> {
     loop {
         let before = stored_json(db, holder)?;
-        let after = match change(read(&before)) {
+        let after = match change(read(&before)?) {
             Ok(after) => after,
             Err(refused) => return Ok(Err(refused)),
         };
@@ -75,6 +74,11 @@ pub(crate) type Row = ([u8; 16], Vec<Rule>);
 
 /// Returns a page of customers' sweep rules in login id order, starting after the id `holder`.
 pub(crate) fn page_after(db: &dyn Database, holder: Vec<u8>) -> Result<Vec<Row>, StoreError> {
-    let found = db.select(&(AFTER, vec![Value::Bytes(holder), (DB_PAGE_ROWS as u64).into()]))?;
-    Ok(found.into_iter().filter_map(|mut row| Some((row.bytes()?, read(&row.text()?)))).collect())
+    let query = (AFTER, vec![Value::Bytes(holder), (DB_PAGE_ROWS as u64).into()]);
+    select_all(db, &query, |mut row| {
+        let holder = row.bytes()?;
+        // One customer's damaged rules must not stop the others' sweeps.
+        let rules = read(&row.text()?).inspect_err(|error| tracing::error!(%error));
+        Some((holder, rules.unwrap_or_default()))
+    })
 }

@@ -189,7 +189,7 @@ pub(crate) fn cash_references(
     db: &dyn Database,
     till: &[u8; 16],
 ) -> Result<Vec<[u8; 16]>, StoreError> {
-    Ok(CASH.ids(db, till)?.into_iter().filter_map(|id| id.try_into().ok()).collect())
+    CASH.ids(db, till)?.into_iter().map(|id| CASH.sized_id(id)).collect()
 }
 
 /// Returns the till that handled a cash transaction.

@@ -11,7 +11,7 @@ mod find;
 mod topics;
 
 use super::{
-    AccountRow, JournalStore, Snapshot, StoreError, Unit, Visit, decode_standing,
+    AccountRow, JournalStore, Snapshot, StoreError, Unit, Visit, decode_account, decode_standing,
     decode_standing_or_skip, format,
 };
 use crate::base::bounds::BATCH_BYTES_MAX;
@@ -533,16 +533,15 @@ impl JournalStore for Embedded {
 
     fn account(&self, customer: &CustomerId) -> Result<Option<AccountRow>, StoreError> {
         let row = self.store.get(ACCOUNTS, &customer.0)?;
-        Ok(row.and_then(|row| AccountRow::read(&row)))
+        row.map(|row| Ok(decode_account(&customer.0, &row)?.1)).transpose()
     }
 
     fn accounts(&self) -> Result<Vec<(CustomerId, AccountRow)>, StoreError> {
-        let mut rows = Vec::new();
-        for (key, row) in self.store.values(ACCOUNTS)? {
-            let Ok(id) = <[u8; 16]>::try_from(key.as_slice()) else { continue };
-            rows.extend(AccountRow::read(&row).map(|row| (CustomerId(id), row)));
-        }
-        Ok(rows)
+        self.store
+            .values(ACCOUNTS)?
+            .into_iter()
+            .map(|(id, row)| decode_account(&id, &row))
+            .collect()
     }
 }
 

@@ -29,7 +29,7 @@ pub use address::Address;
 use super::lock_timer::LockTimer;
 use super::{
     AccountRow, JournalStore, LockPhase, LockTimes, Snapshot, StoreError, Unit, Visit,
-    decode_standing_or_skip, format,
+    decode_account, decode_standing_or_skip, format,
 };
 use crate::storage::db::rows::{Columns, PAGE_ROWS, Rows};
 use crate::storage::db::sql::{ACCOUNTS, READ_ACCOUNT, ROW_TABLES, TABLES, Table};
@@ -498,20 +498,16 @@ impl JournalStore for Postgres {
         self.with_retry(async |session| {
             let [account] = session.prepare([READ_ACCOUNT]).await?;
             let row = session.within(session.client.query_opt(&account, &[&customer])).await?;
-            Ok(row.and_then(|row| AccountRow::read(row.get(0))))
-        })
+            Ok(row.map(|row| Ok(decode_account(customer, row.get(0))?.1)).transpose())
+        })?
     }
 
     fn accounts(&self) -> Result<Vec<(CustomerId, AccountRow)>, StoreError> {
         self.with_retry(async |session| {
             let [accounts] = session.prepare([ACCOUNTS]).await?;
             let rows = session.within(session.client.query(&accounts, &[])).await?;
-            let account = |row: &tokio_postgres::Row| {
-                let customer = row.get::<_, &[u8]>(0).try_into().ok()?;
-                Some((CustomerId(customer), AccountRow::read(row.get(1))?))
-            };
-            Ok(rows.iter().filter_map(account).collect())
-        })
+            Ok(rows.iter().map(|row| decode_account(row.get(0), row.get(1))).collect())
+        })?
     }
 }
 

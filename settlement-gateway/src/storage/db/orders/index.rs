@@ -5,7 +5,7 @@ use super::{Order, State, derive_id};
 use crate::base::id::OrderId;
 use crate::dto::orders::OrderStatus;
 use crate::storage::db::collections::Collection;
-use crate::storage::db::rows::{SqlStatement, Value};
+use crate::storage::db::rows::{SqlStatement, Value, select_all};
 use crate::storage::db::{Database, if_migrated};
 use crate::storage::journal::StoreError;
 use hundi_ledger::codec;
@@ -78,12 +78,14 @@ pub(crate) fn range(
 ) -> Result<Vec<Position>, StoreError> {
     let [after, until] =
         [after, (until, OrderId([u8::MAX; 16]))].map(|it| Value::Bytes(key(list, it)));
-    let rows =
-        if_migrated(db.select(&(RANGE, vec![KIND.into(), after, until, (limit as u64).into()])))?;
     let read = |key: [u8; 40]| {
         Some((u64::from_be_bytes(*key[16..].first_chunk()?), OrderId(*key.last_chunk()?)))
     };
-    Ok(rows.into_iter().filter_map(|mut row| read(row.bytes()?)).collect())
+    if_migrated(select_all(
+        db,
+        &(RANGE, vec![KIND.into(), after, until, (limit as u64).into()]),
+        |mut row| read(row.bytes()?),
+    ))
 }
 
 pub(crate) fn due(db: &dyn Database, now: u64, limit: usize) -> Result<Vec<Position>, StoreError> {

@@ -4,7 +4,7 @@ use crate::base::id::OrderId;
 use crate::dto::orders::OrderAnswers;
 use crate::storage::db::Database;
 use crate::storage::db::collections::Collection;
-use crate::storage::db::rows::{Columns, Value};
+use crate::storage::db::rows::{Columns, Value, select_all};
 use crate::storage::journal::{AccountRow, StoreError};
 use serde::{Deserialize, Serialize};
 use std::collections::BTreeMap;
@@ -38,7 +38,7 @@ pub(crate) fn names(
     for some in accounts.chunks(NAMES_BATCH_SIZE) {
         let mut values = Vec::from_iter(some.iter().copied().map(Value::from));
         values.resize(NAMES_BATCH_SIZE, Value::NoBytes);
-        names.extend(db.select(&(NAMES.as_str(), values))?.into_iter().filter_map(read));
+        names.extend(select_all(db, &(NAMES.as_str(), values), read)?);
     }
     Ok(names)
 }
