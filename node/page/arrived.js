@@ -2,7 +2,7 @@
 
 import { html, useEffect, useRef, useState } from "/page/vendor/preact.js";
 import { Icon, Marks, Seal, Small, Sum, Yet } from "/page/parts.js";
-import { called, guaranteeOf, isCleared, isPayment, latest, memoOf, paidVia, shortfallOf, spoken, sureness, why } from "/page/payment.js";
+import { called, guaranteeOf, isCleared, isPayment, isUnguaranteed, latest, memoOf, paidVia, shortfallOf, spoken, sureness, why } from "/page/payment.js";
 import { sells } from "/page/role.js";
 import { unexpected } from "/page/sale-cards.js";
 import { close, end, isOtherSale, openSale, pays } from "/page/sale.js";
@@ -136,13 +136,14 @@ export const Toast = ({ arrived, list }) => html`<div role="status">${arrived &&
   <div><b>${sumOf(arrived)}</b> ${[who(arrived), guaranteeOf(latest(list, arrived))].filter(Boolean).join(" · ")}<${Caution} payment=${arrived} list=${list} /></div></div>`}</div>`;
 
 /** The money is there. It takes the place of the cover; the keypad stays. */
-export function Received({ arrived, list, name, go, children }) {
+export function Received({ arrived, list, name, cover, go, children }) {
   const payment = latest(list, arrived);
   const { sure, ended, text } = sureness(payment);
   return html`<header key=${idOf(arrived)} class="got ${sure ? "green" : ""}"><div class="bar"><h1>${name}</h1>${children}</div>
     <div class="came" role="status">${sure ? html`<${Seal} kind="live ${payment.state === "settled" ? "solid" : ""}"><${Icon} name=${iconOf(payment)} /></${Seal}>` : html`<${Yet}>${say(ended ? "nothing" : "under-review")}</${Yet}>`}
       <p class="stacked"><${Sum} text=${sumOf(payment)} kind=${ended ? "gone" : ""} /> <b class=${who(payment).length > 32 ? "small" : "name"}>${who(payment)}</b></p></div>
     <${Caution} payment=${payment} list=${list} />
+    ${sure && cover?.ceiling_minor > 0 && isUnguaranteed(payment) && html`<${Yet}>! ${say("cover-outside")}</${Yet}>`}
     <div class="how"><p><${Marks} payment=${payment} /> ${[clock(payment.time), memoOf(payment), ended ? why(payment) : text].filter(Boolean).join(" · ")}</p>
       <${Small} kind="" icon="say" text=${say("again")} onClick=${() => speakAloud(aloud(payment))} /></div>
     <div class="head"><button class="text" onClick=${() => go("History")}>${say("history")}</button>

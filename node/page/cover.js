@@ -19,7 +19,8 @@ export function CoverLeft({ cover, minor = 0 }) {
   if (!cover?.ceiling_minor && !cover?.guaranteed_only) return null;
   const most = cover.next_sale_minor;
   const isBeyond = most === 0 || minor > most;
-  const text = most > 0 ? say(isBeyond ? "cover-beyond" : "cover-next", { sum: money(most, cover.currency) }) : say("cover-none");
+  const beyond = cover.guaranteed_only ? "cover-refuses" : "cover-beyond";
+  const text = most > 0 ? say(isBeyond ? beyond : "cover-next", { sum: money(most, cover.currency) }) : say("cover-none");
   return html`<p class="small guarantee ${isBeyond ? "" : "soft"}"><${Icon} name=${isBeyond ? "warning" : "shield"} />${text}</p>`;
 }
 

@@ -41,9 +41,12 @@ export const memoOf = ({ memo }) => (/^Settle-up \w{6}-\w{6}-\w{8}$/.test(memo) 
 /** Whether this device's bank pays a sale that its payer does not. */
 const isGuaranteed = ({ guaranteed, state, present_by: until }) => guaranteed && state !== "settled" && state !== "refused" && until >= bankNow();
 
+/** Whether an accepted offline sale has neither been paid nor guaranteed. */
+export const isUnguaranteed = (payment) => payment.state === "received" && payment.kind === "payment" && !isGuaranteed(payment);
+
 /** For an offline sale that the bank has yet to pay, whether it is guaranteed, in a word. */
 export const guaranteeOf = (payment) =>
-  (isGuaranteed(payment) ? say("say-guaranteed") : payment.state === "received" && payment.kind === "payment" && say("say-unguaranteed"));
+  (isGuaranteed(payment) ? say("say-guaranteed") : isUnguaranteed(payment) && say("say-unguaranteed"));
 
 /** What is said aloud when money has come. */
 export const spoken = (sum, payment) =>
@@ -118,7 +121,8 @@ export const waitsForPayee = (payment) =>
   payment.direction === "out" && isPayment(payment) && (payment.state === "signed" || payment.state === "delivered");
 
 /** Why a payment stands where it stands: in the reader's language where that has the words. */
-export function why({ verdict, outcome, reason }) {
+export function why({ verdict, outcome, reason, direction }) {
+  if (verdict === "RefusedDeclined" && direction === "in") return say("declined-in");
   const known = [verdict !== "Accepted" && verdict, outcome !== "Settled" && outcome].filter(Boolean).map((it) => `why-${it}`).find(has);
   return known ? say(known) : sentence(reason);
 }

@@ -172,6 +172,49 @@ fn double_spending_from_cloned_wallet_warns_payee_and_freezes_payer() {
     assert_eq!(cases["cases"].as_array().unwrap().len(), 1);
 }
 
+fn cover_all_devices(bank: &Counter, ceiling_minor: u64) {
+    let pool = json!({ "kind": "provision", "currency": "INR", "amount_minor": 400_000 });
+    bank.client().post::<Value>("/v1/operations", &pool).unwrap();
+    for device in bank.client().get::<Value>("/v1/limits").unwrap()["limits"].as_array().unwrap() {
+        let cover = json!({ "author": device["author"], "ceiling_minor": ceiling_minor });
+        bank.client().post::<Value>("/v1/covers", &cover).unwrap();
+    }
+}
+
+#[test]
+#[ignore = "browser: needs chromium, page"]
+fn sale_beyond_cover_is_flagged_or_refused() {
+    let mut bank = Counter::open().unwrap();
+    let driver = Driver::start().unwrap();
+    let shop = bank.welcome(&driver, "Ravi's Tea", false).unwrap();
+    cover_all_devices(&bank, 40_000);
+    shop.reload().unwrap();
+    shop.sees("Guaranteed up to ₹100 a customer, in total").unwrap();
+    let [asha, bela] = ["Asha", "Bela"].map(|it| bank.welcome(&driver, it, false).unwrap());
+    bank.close().unwrap();
+    let code = bank.dir().join("code.png");
+    let sell = |payer, sum: &str, warning: &str| {
+        request_payment(&shop, sum, "", &code);
+        shop.sees(warning).unwrap();
+        pay(payer, &code, &format!("Pay ₹{sum}"));
+        payer.sees("Do not pay again").unwrap();
+        shop.press("Scan their screen").unwrap();
+        paste(&shop, &copy_codes(payer));
+    };
+    sell(&asha, "150", "Not guaranteed: more than ₹100");
+    shop.sees("! Not guaranteed").unwrap();
+    save_screenshot(&shop, "cover-outside");
+
+    shop.press("Next customer").unwrap();
+    shop.press("More").unwrap();
+    shop.sees("Refuse offline sales").unwrap();
+    shop.run("document.querySelector('input[type=checkbox]').click()").unwrap();
+    shop.press("Back").unwrap();
+    sell(&bela, "120", "You refuse offline sales above ₹100");
+    shop.sees("It is beyond your guarantee").unwrap();
+    save_screenshot(&shop, "cover-refused");
+}
+
 #[test]
 #[ignore = "browser: needs chromium, page"]
 fn covered_shops_hear_the_guarantee_and_are_both_paid() {
@@ -179,12 +222,7 @@ fn covered_shops_hear_the_guarantee_and_are_both_paid() {
     let driver = Driver::start().unwrap();
     let shops =
         ["Ravi's Tea", "Sita's Cloth"].map(|name| bank.welcome(&driver, name, false).unwrap());
-    let pool = json!({ "kind": "provision", "currency": "INR", "amount_minor": 400_000 });
-    bank.client().post::<Value>("/v1/operations", &pool).unwrap();
-    for device in bank.client().get::<Value>("/v1/limits").unwrap()["limits"].as_array().unwrap() {
-        let cover = json!({ "author": device["author"], "ceiling_minor": 200_000 });
-        bank.client().post::<Value>("/v1/covers", &cover).unwrap();
-    }
+    cover_all_devices(&bank, 200_000);
     for shop in &shops {
         shop.command("Page.addScriptToEvaluateOnNewDocument", &json!({ "source": MOCK_SPEECH }))
             .unwrap();
