@@ -37,13 +37,17 @@ aarch64-*)
 esac
 
 # Manual pages and the wallet's page are the same everywhere: programs of this machine make them.
-speaks="$programs"
+speaks="$programs" wallet="$programs/page"
 if [ -z "$programs" ]; then
     cargo build --locked --release --package hundi-node --package hundi-gateway ${triple:+--target "$triple"}
     programs="$target/${triple:+$triple/}release"
-    cargo build --locked --bins
-    speaks="$target/debug"
-    "$speaks/hundi-testnet" page
+    speaks="$programs" wallet="$target/debug/page"
+    if [ "$arch" != "$(dpkg --print-architecture)" ]; then
+        cargo build --locked --bin hundi --bin hundi-gateway
+        speaks="$target/debug"
+    fi
+    cargo build --locked --bin hundi-town
+    "$target/debug/hundi-town" page
 fi
 
 version=$(sed -n 's/^version = "\(.*\)"/\1/p' Cargo.toml | head -1)
@@ -127,7 +131,7 @@ sed 's,/usr/local/bin/,/usr/bin/,' docs/deploy/hundi-gateway.service >"$root/usr
 echo 'u hundi-gateway - "hundi settlement gateway" /var/lib/hundi-gateway' >"$root/usr/lib/sysusers.d/hundi-gateway.conf"
 install -m 644 docs/deploy/{gateway.toml,pgbackrest.conf,postgresql-archive.conf} "$root/usr/share/hundi-gateway"
 # The gateway looks for its page beside itself.
-cp -r "$speaks/page" "$root/usr/share/hundi-gateway/page"
+cp -r "$wallet" "$root/usr/share/hundi-gateway/page"
 install -m 755 /dev/stdin "$root/DEBIAN/postinst" <<'SCRIPT'
 #!/bin/sh
 set -e
