@@ -5,13 +5,11 @@ mod bank;
 mod embedded;
 pub mod guard;
 mod mesh;
-pub mod object;
-pub mod openapi;
 pub mod page;
-pub mod pagination;
 mod wallet;
 
 pub use embedded::Embedded;
+pub use hundi_node_runtime::api::{object, openapi, pagination};
 
 use crate::bank::{BankLink, RelayedProblem};
 use crate::daemon::{Daemon, Stopped};
@@ -26,12 +24,14 @@ use hundi_api::Problem;
 use hundi_ledger::id::{AuthorId, NetworkId, SealingKey};
 use hundi_service::{Refusal, codes, routes};
 use object::Object;
-use openapi::Routes;
+use openapi::{DescribeRequest, Routes, Schemas};
 use serde::de::DeserializeOwned;
 use std::future::pending;
 use std::net::SocketAddr;
 use std::sync::{Arc, Mutex};
 use tokio::net::TcpListener;
+use utoipa::ToSchema;
+use utoipa::openapi::path::OperationBuilder;
 
 /// Maximum request body size, in bytes. Large enough to import everything that a node can store.
 const BODY_BYTES_MAX: usize = 256 << 20;
@@ -128,7 +128,7 @@ const ABOUT: &str = "Local API of a hundi device, served on loopback. In the dat
 
 /// Returns the routes that [`Embedded`] shares with the HTTP API.
 fn device_routes() -> Routes<Arc<ApiState>> {
-    bank::routes(routes::all(Routes::guarded().tag("Wallet")).tag("Bank"))
+    bank::routes(routes::all(wallet::WalletRoutes(Routes::guarded().tag("Wallet"))).0.tag("Bank"))
         .tag("Mesh")
         .get("/v1/status", "Get node status", mesh::status)
         .get("/v1/peers", "List connected peers", mesh::peers)
@@ -191,6 +191,12 @@ impl<S: Send + Sync, T: DeserializeOwned> FromRequest<S> for Body<T> {
         let read = Json::<Object<T>>::from_request(request, state).await;
         read.map(|Json(Object(body))| Self(body))
             .map_err(|error| ApiError::new(error.status(), guard::in_words(error.body_text())))
+    }
+}
+
+impl<T: ToSchema> DescribeRequest for Body<T> {
+    fn describe(operation: OperationBuilder, schemas: &mut Schemas) -> OperationBuilder {
+        Json::<T>::describe(operation, schemas)
     }
 }
 

@@ -10,13 +10,7 @@
 
 pub mod api;
 pub mod bank;
-pub mod client;
-pub mod command_line;
-pub mod daemon;
 pub mod device;
-pub mod disk;
-pub mod help;
-pub mod home;
 #[doc(hidden)]
 pub mod manual;
 pub mod pages;
@@ -25,14 +19,13 @@ pub mod phone_listener;
 pub mod printable;
 pub mod qr;
 pub mod runtime;
-pub mod serve;
-pub mod store;
-pub mod telemetry;
-pub mod village;
 pub mod websocket;
 
 /// The protocol engine, re-exported for programs that embed a node, such as the gateway.
 pub use hundi_engine as engine;
+pub use hundi_node_runtime::{
+    client, command_line, daemon, disk, help, home, serve, store, telemetry, village,
+};
 /// Re-export of the path parameter parser used by the wallet routes.
 #[doc(hidden)]
 pub use hundi_service::routes::named;

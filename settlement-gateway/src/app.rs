@@ -5,47 +5,51 @@
 mod errors;
 mod listeners;
 mod storage;
+#[cfg(test)]
+mod tests;
 
-#[doc(hidden)]
-pub use crate::storage::paths::{db_file, journal_dir};
 pub use errors::{BuildError, RunError};
+#[doc(hidden)]
+pub use hundi_gateway_storage::paths::{db_file, journal_dir};
 
-use crate::bank::handle::{AskBankError, BankHandle};
-use crate::bank::high_water::HighWater;
-use crate::bank::mesh::Intake;
-use crate::bank::payee_notices::NoticeSignals;
-use crate::bank::publisher::{DueComparisons, Progress, Publisher};
-use crate::bank::task::{self, BankTaskError};
-use crate::base::bounds::{FREE_BYTES_MIN, MESH_RESIDENT_AUTHORS, PUBLISH_QUEUE_MAX};
-use crate::base::clock::Clock;
-use crate::config::Config;
-use crate::config::Options;
-use crate::config::android::Android;
-use crate::config::compat::CompatApi;
 use crate::http::admin::router;
 use crate::http::compat;
 use crate::http::public::{self, PublicListener};
 use crate::jobs::limit_renewal::Renewer;
 use crate::jobs::{self, operations_file, replication};
-use crate::keys;
-use crate::keys::certificates::withdraw;
-use crate::recovery::operations_file::{OperationsFileState, flush, records};
-use crate::recovery::rebuild::UNPACKED;
-use crate::recovery::restore::{DRY_STAGING, STAGING, remove_folder};
-use crate::service::Service;
-use crate::service::admission::Admission;
-use crate::service::cache::CustomerCache;
-use crate::service::events::webhook_client::Outbound;
-use crate::service::external;
-use crate::service::interbank;
-use crate::service::payments::sweeps;
-use crate::service::safety::projection;
-use crate::service::state::ServiceState;
-use crate::service::system::resume;
-use crate::storage::journal::{JournalLocation, restore_detection};
-use crate::telemetry::health::{Monitor, Phase, Queue};
-use crate::telemetry::write_probe;
 use futures::future::BoxFuture;
+use hundi_gateway_external::external;
+use hundi_gateway_external::interbank;
+use hundi_gateway_external::interbank::Interbank;
+use hundi_gateway_operations::system::resume;
+use hundi_gateway_operations::system::sandbox::SandboxState;
+use hundi_gateway_payments::payments::sweeps;
+use hundi_gateway_runtime::bank::handle::{AskBankError, BankHandle};
+use hundi_gateway_runtime::bank::high_water::HighWater;
+use hundi_gateway_runtime::bank::mesh::Intake;
+use hundi_gateway_runtime::bank::payee_notices::NoticeSignals;
+use hundi_gateway_runtime::bank::publisher::{DueComparisons, Progress, Publisher};
+use hundi_gateway_runtime::bank::task::{self, BankTaskError};
+use hundi_gateway_runtime::config::Config;
+use hundi_gateway_runtime::config::Options;
+use hundi_gateway_runtime::config::android::Android;
+use hundi_gateway_runtime::config::compat::CompatApi;
+use hundi_gateway_runtime::keys;
+use hundi_gateway_runtime::keys::certificates::withdraw;
+use hundi_gateway_runtime::recovery::operations_file::{OperationsFileState, flush, records};
+use hundi_gateway_runtime::recovery::rebuild::UNPACKED;
+use hundi_gateway_runtime::recovery::restore::{DRY_STAGING, STAGING, remove_folder};
+use hundi_gateway_runtime::telemetry::health::{Monitor, Phase, Queue};
+use hundi_gateway_runtime::telemetry::write_probe;
+use hundi_gateway_service::Service;
+use hundi_gateway_service::admission::Admission;
+use hundi_gateway_service::cache::CustomerCache;
+use hundi_gateway_service::safety::projection;
+use hundi_gateway_service::state::ServiceState;
+use hundi_gateway_service::webhook_client::Outbound;
+use hundi_gateway_storage::journal::{JournalLocation, restore_detection};
+use hundi_gateway_types::base::bounds::{FREE_BYTES_MIN, MESH_RESIDENT_AUTHORS, PUBLISH_QUEUE_MAX};
+use hundi_gateway_types::base::clock::Clock;
 use hundi_journal::bank::HandleError;
 use hundi_journal::debt::LATE_SECONDS;
 use hundi_journal::input::Input;
@@ -126,7 +130,9 @@ pub async fn build_with_android(
     clock: Clock,
     android: Android,
 ) -> Result<Application, BuildError> {
-    build_with_options(config, clock, Options { android, ..Options::default() }).await
+    let mut options = Options::default();
+    options.android = android;
+    build_with_options(config, clock, options).await
 }
 
 /// Like [`build_with_clock`], with further options.
@@ -164,6 +170,7 @@ async fn initialise(
         mirror,
         unthrottled,
         limits,
+        ..
     } = options;
     let clock = clock.guarded();
     let Config {
@@ -271,7 +278,9 @@ async fn initialise(
         daemon: daemon.clone(),
         bank: bank.clone(),
         journal: Arc::clone(&journal),
-        cards: crate::bank::cards::CardIssuer::new(&bank, &journal, &register, &keys),
+        cards: hundi_gateway_runtime::bank::cards::CardIssuer::new(
+            &bank, &journal, &register, &keys,
+        ),
         network: network.id(),
         number,
         rescan,
@@ -307,10 +316,7 @@ async fn initialise(
     let people_url = people.as_ref().map(|(_, url, _)| url.clone());
     // All shards can share one rails file.
     rails.members.retain(|it| it.bank != number);
-    let link = interbank::link::Link::new(&network, number, Arc::clone(&keys), clock.clone());
-    let interbank = interbank::Interbank::new(link, &network, &rails.members);
-    rails.rails.extend(external::members::rails(&interbank, &name));
-    let shared = Arc::new(Service {
+    let mut service = Service {
         cache: CustomerCache::new(journal.is_shared(), is_throttled, &clock),
         clock,
         bank,
@@ -326,23 +332,27 @@ async fn initialise(
         public_url: people_url,
         android,
         outbound: Outbound::new(&back_office.programs.webhook_networks, &webhooks),
-        external: external::rails::ExternalState::new(&rails),
-        interbank,
+        genesis: network.clone(),
         rails,
         state: ServiceState::new(back_office, &limits, name, address, is_throttled),
         dir: home.dir().to_path_buf(),
         mirror,
         projection: projection::Projection::default(),
         backups: Mutex::default(),
-        feed: crate::service::events::feed::Feed::default(),
-        risk: crate::service::risk::RiskState::default(),
+        domains: Default::default(),
+        wiring: crate::routes::wiring(),
         flush: flush::Flush::default(),
-    });
+    };
+    let member_rails = external::members::rails(service.domain(), &service.state.bank_name);
+    service.rails.rails.extend(member_rails);
+    external::rails::log_warnings(&service.rails);
+    let shared = Arc::new(service);
     if operations.is_some() {
         shared.flush.set_written(0);
     }
     projection::start(&shared).await?;
-    if let Err(problem) = interbank::link::load_certificates(&shared, &shared.interbank.peers).await
+    if let Err(problem) =
+        interbank::link::load_certificates(&shared, &shared.domain::<Interbank>().peers).await
     {
         tracing::warn!(?problem, "cannot load the members' certificates; will retry");
     }
@@ -355,11 +365,11 @@ async fn initialise(
             "the journal is empty: if this bank already had customers, stop the gateway now and read docs/operating/recovery.md"
         );
     }
-    crate::service::system::upgrade::upgrade_if_safe(&shared).await;
+    hundi_gateway_operations::system::upgrade::upgrade_if_safe(&shared).await;
     if let Err(problem) = external::rates::open_accounts(&shared).await {
         tracing::warn!(?problem, "the exchange accounts are not open yet");
     }
-    crate::service::risk::currency_limits::warn_of_rupee_figures(&shared).await;
+    hundi_gateway_payments::risk::currency_limits::warn_of_rupee_figures(&shared).await;
     if let Ok(Some(why)) = resume::halt_reason(&shared).await {
         tracing::error!("{why}");
     }
@@ -460,23 +470,14 @@ impl Application {
 
     /// Closes a sandbox until the returned token is cancelled: the public listener responds with
     /// 503, and emulated third-party APIs wait. Cancel it once the demo customers exist. Requests
-    /// that create them must carry [`crate::dto::sandbox::SEEDING_HEADER`].
+    /// that create them must carry [`hundi_gateway_operations::dto::sandbox::SEEDING_HEADER`].
     pub fn opening(&self) -> CancellationToken {
-        self.shared.state.sandbox.opening.get_or_init(CancellationToken::new).clone()
+        self.shared.domain::<SandboxState>().opening.get_or_init(CancellationToken::new).clone()
     }
 
     /// Returns the admin API's bearer token, which changes at every start.
     pub fn token(&self) -> &str {
         &self.token
-    }
-
-    /// Returns the state behind the admin and public listeners.
-    #[cfg(test)]
-    pub(crate) fn listener_states(&self) -> (Arc<Service>, Option<Arc<PublicListener>>) {
-        (
-            Arc::clone(&self.shared),
-            self.public_listener.as_ref().map(|(_, people)| Arc::clone(people)),
-        )
     }
 
     /// Serves until `shutdown` completes or a core task fails, then drains accepted work and stops.
@@ -534,21 +535,21 @@ impl Application {
         if let Some(high_water) = &self.high_water {
             intakes.spawn(replication::run(Arc::clone(&shared), Arc::clone(high_water)));
         }
-        intakes.spawn(crate::service::accounts::cash_debts::run(Arc::clone(&shared)));
-        intakes.spawn(crate::service::system::restores::run(Arc::clone(&shared)));
+        intakes.spawn(hundi_gateway_payments::accounts::cash_debts::run(Arc::clone(&shared)));
+        intakes.spawn(hundi_gateway_operations::system::restores::run(Arc::clone(&shared)));
         intakes.spawn(jobs::expiry::run(Arc::clone(&shared)));
         intakes.spawn(sweeps::run(Arc::clone(&shared)));
-        intakes.spawn(crate::service::posting::holds::run(Arc::clone(&shared)));
-        intakes.spawn(crate::service::orders::expiry::run(Arc::clone(&shared)));
-        intakes.spawn(crate::service::orders::offline::watch::run(Arc::clone(&shared)));
+        intakes.spawn(hundi_gateway_service::posting::holds::run(Arc::clone(&shared)));
+        intakes.spawn(hundi_gateway_commerce::orders::expiry::run(Arc::clone(&shared)));
+        intakes.spawn(hundi_gateway_commerce::orders::offline::watch::run(Arc::clone(&shared)));
         intakes.spawn(external::run(Arc::clone(&shared)));
         intakes.spawn(interbank::job::run(Arc::clone(&shared)));
-        intakes.spawn(crate::service::risk::auto_limits::run(Arc::clone(&shared)));
-        intakes.spawn(crate::service::risk::monitoring::run(Arc::clone(&shared)));
-        intakes.spawn(crate::service::system::crashes::run(Arc::clone(&shared)));
-        intakes.spawn(crate::service::events::feed::live::run(Arc::clone(&shared)));
+        intakes.spawn(hundi_gateway_payments::risk::auto_limits::run(Arc::clone(&shared)));
+        intakes.spawn(hundi_gateway_payments::risk::monitoring::run(Arc::clone(&shared)));
+        intakes.spawn(hundi_gateway_operations::system::crashes::run(Arc::clone(&shared)));
+        intakes.spawn(hundi_gateway_operations::events::feed::live::run(Arc::clone(&shared)));
         intakes.spawn(crate::jobs::webhook_delivery::run(Arc::clone(&shared)));
-        intakes.spawn(crate::service::events::family::digest::run(Arc::clone(&shared)));
+        intakes.spawn(hundi_gateway_operations::events::family::digest::run(Arc::clone(&shared)));
         intakes.spawn(crate::jobs::web_push::run(Arc::clone(&shared)));
         intakes.spawn(public::purge_group_board(Arc::clone(&shared)));
         let stopped = Arc::new(Notify::new());

@@ -20,16 +20,19 @@ DOCUMENT=(doc --locked --workspace --lib --no-deps)
 export RUSTDOC=$PWD/testnet/compatibility/rustdoc-json.sh
 export RUSTDOCFLAGS="-Z unstable-options --output-format=json --document-private-items --document-hidden-items --cap-lints=allow"
 
-# The previous release's libraries, so that a removed crate fails and a new one is skipped.
+# The previous release's public libraries, so that a removed crate fails and a new one is skipped.
 libraries() {
     git ls-tree -r --name-only "$PREVIOUS_RELEASE" | sed -n '/^testnet\//d; s|/src/lib\.rs$||p' | while read -r dir; do
         git show "$PREVIOUS_RELEASE:$dir/Cargo.toml" | sed -n '0,/^name = /s/^name = "\(.*\)"/\1/p'
-    done
+    done | grep -vE '^hundi-(gateway|node)-'
 }
 
+# api DIR CRATE: prints the crate's API, including what it re-exports from its internal crates, which are named CRATE-*.
 # Old paths remain as hidden re-exports, which cargo-semver-checks would treat as removed, and later not check at all.
-unhide() {
-    sed 's/"#\[doc(hidden)\]"/"#[doc(inline)]"/g' "$1" >"$2"
+api() {
+    local stem=$1/${2//-/_} internal
+    mapfile -t internal < <(compgen -G "${stem}_*.json")
+    python3 -B testnet/compatibility/inline_crates.py "$stem.json" "${internal[@]}" | sed 's/"#\[doc(hidden)\]"/"#[doc(inline)]"/g'
 }
 
 require_previous_release
@@ -51,8 +54,8 @@ for crate in "${crates[@]}"; do
     echo "== $crate"
     # This fails for a removed crate, whose JSON an earlier run may have left behind.
     cargo pkgid --offline "$crate" >/dev/null || { failed+=("$crate") && continue; }
-    unhide "$previous/${crate//-/_}.json" "$work/previous.json"
-    unhide "$target/doc/${crate//-/_}.json" "$work/current.json"
+    api "$previous" "$crate" >"$work/previous.json"
+    api "$target/doc" "$crate" >"$work/current.json"
     # Version numbers never change here, so the release type is given: a minor release may add, but not break.
     "$checker" semver-checks --release-type minor --baseline-rustdoc "$work/previous.json" --current-rustdoc "$work/current.json" ||
         failed+=("$crate")

@@ -4,7 +4,7 @@
 use super::ApiError;
 use axum::body::{Body, BodyDataStream, Bytes, HttpBody};
 use axum::extract::Request;
-use axum::http::{HeaderMap, HeaderValue, StatusCode, header};
+use axum::http::{HeaderValue, StatusCode, header};
 use axum::middleware::Next;
 use axum::response::{IntoResponse, Response};
 use futures::stream::{self, Fuse};
@@ -21,12 +21,6 @@ const SMALL_BYTES: usize = 64 * 1024;
 /// Timeout for receiving a small body, or each [`SMALL_BYTES`] chunk of a larger one. Generous even
 /// for the slowest connections.
 const CHUNK_TIMEOUT: Duration = Duration::from_secs(30);
-
-/// Extracts the token from `Authorization: Bearer TOKEN`. The scheme is case-insensitive.
-pub fn bearer(headers: &HeaderMap) -> Option<&str> {
-    let (scheme, token) = headers.get(header::AUTHORIZATION)?.to_str().ok()?.split_once(' ')?;
-    scheme.eq_ignore_ascii_case("bearer").then(|| token.trim())
-}
 
 /// Middleware that adds `WWW-Authenticate: Bearer` to every 401 response.
 pub async fn challenge(request: Request, next: Next) -> Response {
@@ -119,20 +113,15 @@ async fn read_chunk(body: &mut Fuse<BodyDataStream>) -> Result<Bytes, axum::Erro
     Ok(part.into())
 }
 
-/// Rewrites axum's body rejection message for API users, removing library-specific wording.
 #[doc(hidden)]
-pub fn in_words(refused: String) -> String {
-    if refused.contains("length limit") {
-        return "this is too large for one request: send it in parts".to_owned();
-    }
-    let library = "Failed to deserialize the JSON body into the target type: ";
-    refused.strip_prefix(library).map_or(refused.clone(), str::to_owned)
-}
+pub use super::object::in_words;
+pub use hundi_node_runtime::api::bearer::bearer;
 
 #[cfg(test)]
 mod tests {
     use super::*;
     use axum::Router;
+    use axum::http::HeaderMap;
     use axum::middleware::from_fn;
     use axum::routing::post;
     use hyper_util::rt::{TokioExecutor, TokioIo};

@@ -20,27 +20,30 @@ use hundi_service::routes::{DeviceView, Driver, DriverRoute, QueryHandler};
 use hundi_service::wallet::{self, Order};
 use std::sync::{Arc, PoisonError};
 
-impl Driver for Routes<Arc<ApiState>> {
+/// The daemon's route table while the wallet's routes are added to it.
+pub(super) struct WalletRoutes(pub(super) Routes<Arc<ApiState>>);
+
+impl Driver for WalletRoutes {
     fn read<A: Typed>(self, path: &str, what: &str, look: QueryHandler<(), A>) -> Self {
-        self.get(path, what, async move |State(app): App, Path(named): PathParams| {
+        Self(self.0.get(path, what, async move |State(app): App, Path(named): PathParams| {
             run_query(&app.daemon, named, look, ()).await.map(Json)
-        })
+        }))
     }
 
     fn find<B: Typed, A: Typed>(self, path: &str, what: &str, look: QueryHandler<B, A>) -> Self {
-        self.post(
+        Self(self.0.post(
             path,
             what,
             async move |State(app): App, Path(named): PathParams, Body(body): Body<B>| {
                 run_query(&app.daemon, named, look, body).await.map(Json)
             },
-        )
+        ))
     }
 
     fn act<A: Typed>(self, path: &str, what: &str, order: fn() -> Order<A>) -> Self {
-        self.post(path, what, async move |State(app): App| {
+        Self(self.0.post(path, what, async move |State(app): App| {
             execute_order(&app.daemon, order()).await.map(Json)
-        })
+        }))
     }
 
     fn change<B: Typed, A: Typed>(
@@ -49,30 +52,30 @@ impl Driver for Routes<Arc<ApiState>> {
         what: &str,
         order: QueryHandler<B, Order<A>>,
     ) -> Self {
-        self.post(
+        Self(self.0.post(
             path,
             what,
             async move |State(app): App, Path(named): PathParams, Body(body): Body<B>| {
                 let order = run_query(&app.daemon, named, order, body).await?;
                 execute_order(&app.daemon, order).await.map(Json)
             },
-        )
+        ))
     }
 
     fn control<B: Typed>(self, path: &str, what: &str, order: QueryHandler<B, Control>) -> Self {
-        self.post(path, what, async move |State(app): App, Body(body): Body<B>| {
+        Self(self.0.post(path, what, async move |State(app): App, Body(body): Body<B>| {
             app.daemon.control(run_query(&app.daemon, Vec::new(), order, body).await?).await?;
             Ok::<_, ApiError>(Json(Done {}))
-        })
+        }))
     }
 
     fn own(self, path: &str, what: &str, which: DriverRoute) -> Self {
-        match which {
-            DriverRoute::History => self.get(path, what, history),
-            DriverRoute::Request => self.post(path, what, request),
-            DriverRoute::Pay => self.post(path, what, pay),
-            DriverRoute::Code => self.post(path, what, read_code),
-        }
+        Self(match which {
+            DriverRoute::History => self.0.get(path, what, history),
+            DriverRoute::Request => self.0.post(path, what, request),
+            DriverRoute::Pay => self.0.post(path, what, pay),
+            DriverRoute::Code => self.0.post(path, what, read_code),
+        })
     }
 }
 

@@ -1,12 +1,12 @@
 //! Startup and runtime errors of the gateway.
 
-use crate::bank::archiver::LoadError;
-use crate::bank::task::BankTaskError;
-use crate::config::compat::CompatApi;
 use crate::http::public::PageError;
-use crate::keys::KeysError;
-use crate::keys::certificates::CertifyError;
-use crate::storage::journal::StoreError;
+use hundi_gateway_runtime::bank::archiver::LoadError;
+use hundi_gateway_runtime::bank::task::BankTaskError;
+use hundi_gateway_runtime::config::compat::CompatApi;
+use hundi_gateway_runtime::keys::KeysError;
+use hundi_gateway_runtime::keys::certificates::CertifyError;
+use hundi_gateway_storage::journal::StoreError;
 use hundi_journal::bank::HandleError;
 use hundi_journal::operation::InstallError;
 use hundi_ledger::id::BankNumber;

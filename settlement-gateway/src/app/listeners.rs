@@ -1,10 +1,11 @@
 //! Binding of the public, compatibility and monitoring listeners at start-up.
 
 use super::BuildError;
-use crate::config::{self, compat::CompatApi};
 use crate::http::admin::health;
 use crate::http::public::Page;
-use crate::telemetry::health::Monitor;
+use hundi_gateway_runtime::config;
+use hundi_gateway_runtime::config::compat::CompatApi;
+use hundi_gateway_runtime::telemetry::health::Monitor;
 use hundi_node::serve::serve;
 use std::future::pending;
 use std::net::SocketAddr;

@@ -1,19 +1,19 @@
 //! Opens the gateway's stores at startup, and detects a restored journal.
 
 use super::BuildError;
-use crate::bank::archiver::Loaded;
-use crate::bank::high_water::{HighWater, load_checked};
-use crate::bank::mark::Mark;
-use crate::bank::publisher::{Cursor, Start};
-use crate::base::bounds::MESH_INDEX_CACHE_BYTES;
-use crate::base::clock::Clock;
-use crate::recovery::named_grants;
-use crate::recovery::operations_file::{OperationsFileState, WriteError};
-use crate::recovery::rebuild::{has_books, placeholder_rows};
-use crate::storage::db::{Database, if_migrated, recoveries, server_time};
-use crate::storage::journal::{self, JournalLocation, JournalStore, restore_detection};
-use crate::storage::mirror::MirrorError;
-use crate::storage::paths::{db_file, journal_dir};
+use hundi_gateway_runtime::bank::archiver::Loaded;
+use hundi_gateway_runtime::bank::high_water::{HighWater, load_checked};
+use hundi_gateway_runtime::bank::mark::Mark;
+use hundi_gateway_runtime::bank::publisher::{Cursor, Start};
+use hundi_gateway_runtime::recovery::named_grants;
+use hundi_gateway_runtime::recovery::operations_file::{OperationsFileState, WriteError};
+use hundi_gateway_runtime::recovery::rebuild::{has_books, placeholder_rows};
+use hundi_gateway_storage::db::{Database, if_migrated, recoveries, server_time};
+use hundi_gateway_storage::journal::{self, JournalLocation, JournalStore, restore_detection};
+use hundi_gateway_storage::mirror::MirrorError;
+use hundi_gateway_storage::paths::{db_file, journal_dir};
+use hundi_gateway_types::base::bounds::MESH_INDEX_CACHE_BYTES;
+use hundi_gateway_types::base::clock::Clock;
 use hundi_ledger::id::BankNumber;
 use hundi_ledger::record::network::Network;
 use hundi_node::daemon::{self, Daemon, Listener, Platform, StoreFailed};

@@ -2,7 +2,7 @@
 //!
 //! API routes require a bearer token, except login, crash reports, the health probes and the
 //! submission of offline payments (entries). The payer's device signs each entry, so any client may
-//! submit it, within the limits in [`crate::base::bounds`]. During shutdown, health and metrics
+//! submit it, within the limits in [`hundi_gateway_types::base::bounds`]. During shutdown, health and metrics
 //! stay available while other API requests get 503.
 
 mod auth;
@@ -16,17 +16,19 @@ mod statements;
 
 use super::extract::ensure_problem;
 use super::{dispatch, event_stream, pages, passkeys};
-use crate::bank::handle::AskBankError;
-use crate::base::bounds::{JSON_BYTES_MAX, SUBMIT_BYTES_MAX, SUBMIT_BYTES_MIN, SUBMIT_TIME_MAX};
-use crate::base::drain;
-use crate::service::Service;
-use crate::service::error::Problem;
 use axum::Router;
 use axum::body::HttpBody;
 use axum::extract::{DefaultBodyLimit, Request, State};
 use axum::http::{HeaderValue, StatusCode, header};
 use axum::middleware::{self, Next};
 use axum::response::{IntoResponse, Response};
+use hundi_gateway_runtime::bank::handle::AskBankError;
+use hundi_gateway_service::Service;
+use hundi_gateway_service::error::Problem;
+use hundi_gateway_types::base::bounds::{
+    JSON_BYTES_MAX, SUBMIT_BYTES_MAX, SUBMIT_BYTES_MIN, SUBMIT_TIME_MAX,
+};
+use hundi_gateway_types::base::drain;
 use hundi_node::api::guard;
 use hundi_node::api::openapi::Routes;
 use std::sync::Arc;
@@ -103,11 +105,11 @@ pub(crate) fn router(shared: Arc<Service>) -> Router {
     let all = entries.merge(guarded).merge(logins).behind(|all| all.route_layer(in_flight_layer));
     all.merge(monitored)
         .merge(health)
-        .amend_schemas(crate::service::resources::describe)
+        .amend_schemas(hundi_gateway_service::resources::describe)
         .amend_guarded(|is_change, path, operation| {
             auth::ACCESS.describe(is_change, path, operation)
         })
-        .finish::<crate::dto::ProblemBody>("hundi admin API", API_DESCRIPTION)
+        .finish::<hundi_gateway_types::dto::ProblemBody>("hundi admin API", API_DESCRIPTION)
         .merge(backoffice::routes())
         .merge(super::explorer::routes())
         .merge(event_stream::routes(&shared, event_stream::ListenerKind::Admin))

@@ -4,7 +4,6 @@
 //! format. Adapters contain no business rules. To add one, copy `vendor.rs`.
 
 mod api;
-mod auth;
 mod errors;
 mod fastapi;
 mod fields;
@@ -18,14 +17,15 @@ mod wallet;
 
 use super::admin::health;
 use super::middleware::{admit, measured, reject_if_store_stalled};
-use crate::config::compat::CompatApi;
-use crate::service::Service;
-use crate::service::error::Problem;
 use axum::Router;
 use axum::extract::{Request, State};
 use axum::middleware::{self, Next};
 use axum::response::Response;
 use axum::routing::get;
+use hundi_gateway_operations::system::sandbox::SandboxState;
+use hundi_gateway_runtime::config::compat::CompatApi;
+use hundi_gateway_service::Service;
+use hundi_gateway_service::error::Problem;
 use std::sync::Arc;
 use tower::ServiceExt;
 
@@ -35,18 +35,17 @@ pub(crate) fn router(system: CompatApi, app: &Arc<Service>) -> Router {
     // The payapp API does not use this idempotency middleware, because its requests carry their own
     // nonces.
     let retries = middleware::from_fn_with_state(Arc::clone(app), retries::serve);
-    let (mut routes, render_error): (_, errors::Render) = match system {
-        CompatApi::Payapp => (payapp::routes(), fastapi::render_error),
-        CompatApi::Switch => (switch::routes().layer(retries), switch::render_error),
-        CompatApi::Wallet => (wallet::routes().layer(retries), wallet::render_error),
-        CompatApi::Vendor => (vendor::routes().layer(retries), vendor::render_error),
-    };
-    let payments = match system {
-        CompatApi::Payapp => payapp::PAYMENT_PATHS,
+    let (mut routes, render_error, payments): (_, errors::Render, &[_]) = match system {
+        CompatApi::Payapp => (payapp::routes(), fastapi::render_error, payapp::PAYMENT_PATHS),
         // Only the bank's key can pay here.
-        CompatApi::Switch => &[],
-        CompatApi::Wallet => wallet::PAYMENT_PATHS,
-        CompatApi::Vendor => vendor::PAYMENT_PATHS,
+        CompatApi::Switch => (switch::routes().layer(retries), switch::render_error, &[]),
+        CompatApi::Wallet => {
+            (wallet::routes().layer(retries), wallet::render_error, wallet::PAYMENT_PATHS)
+        }
+        CompatApi::Vendor => {
+            (vendor::routes().layer(retries), vendor::render_error, vendor::PAYMENT_PATHS)
+        }
+        _ => unreachable!("{system:?} has no routes"),
     };
     let quotas = Arc::new(quotas::Quotas::new(app, payments));
     routes = routes.layer(middleware::from_fn_with_state(quotas, quotas::serve));
@@ -70,7 +69,8 @@ fn check_ready(app: &Service) -> Result<(), Problem> {
 
 async fn serve(State(app): State<Arc<Service>>, request: Request, next: Next) -> Response {
     // Legacy clients may not retry, so their requests wait until a sandbox has its demo data.
-    if let Some(opening) = app.state.sandbox.opening.get().filter(|_| app.state.config.is_sandbox)
+    if let Some(opening) =
+        app.domain::<SandboxState>().opening.get().filter(|_| app.state.config.is_sandbox)
         && request.uri().path() != "/ready"
     {
         opening.cancelled().await;

@@ -1,13 +1,5 @@
 //! WebSocket event stream on the admin and public listeners. Each event is one JSON text message.
 
-use crate::dto::integrations::ApiScope::Read;
-use crate::service::Service;
-use crate::service::access::Access;
-use crate::service::auth::{bearer, customer_login};
-use crate::service::error::Problem;
-use crate::service::events::feed::live::Subscriber;
-use crate::service::events::feed::{AccountScope, EventQuery};
-use crate::service::input::{QueryResult, query_params};
 use axum::Router;
 use axum::extract::ws::{CloseFrame, Message, WebSocket, WebSocketUpgrade, close_code};
 use axum::http::{HeaderMap, header};
@@ -15,6 +7,15 @@ use axum::response::Response;
 use axum::routing::get;
 use futures::stream::SplitSink;
 use futures::{SinkExt, StreamExt};
+use hundi_gateway_operations::events::feed::Feed;
+use hundi_gateway_operations::events::feed::live::Subscriber;
+use hundi_gateway_operations::events::feed::{AccountScope, EventQuery};
+use hundi_gateway_service::Service;
+use hundi_gateway_service::access::Access;
+use hundi_gateway_service::auth::{bearer, customer_login};
+use hundi_gateway_service::error::Problem;
+use hundi_gateway_service::input::{QueryResult, query_params};
+use hundi_gateway_types::dto::integrations::ApiScope::Read;
 use hundi_node::api::guard;
 use hundi_node::websocket::{self, Limits};
 use std::future::ready;
@@ -90,7 +91,7 @@ async fn subscribe(
             let (code, reason) = tokio::select! {
                 ended = stream_events(&app, (side, token), subscriber, &mut to) => ended,
                 _ = incoming.count() => (close_code::NORMAL, ""),
-                () = app.feed.subscribers.stopped.cancelled() => (close_code::RESTART, "the gateway is stopping"),
+                () = app.domain::<Feed>().subscribers.stopped.cancelled() => (close_code::RESTART, "the gateway is stopping"),
             };
             let close_frame = Message::Close(Some(CloseFrame { code, reason: reason.into() }));
             let _heard = timeout(websocket::CLOSE_TIMEOUT, to.send(close_frame)).await;

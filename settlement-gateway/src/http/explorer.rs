@@ -1,12 +1,12 @@
 //! The API explorer at `/docs`: Swagger UI on the listener's own OpenAPI document. All its files
 //! are embedded in the binary.
 
-use crate::service::error::Problem;
 use axum::Router;
 use axum::extract::Path;
 use axum::http::header;
 use axum::response::{IntoResponse, Response};
 use axum::routing::get;
+use hundi_gateway_service::error::Problem;
 use hundi_node::pages::{Page, kind};
 use include_dir::include_dir;
 use std::io::{Cursor, Read};

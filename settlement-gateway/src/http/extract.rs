@@ -1,18 +1,12 @@
-//! Connects the service to axum: extracts JSON bodies, and renders errors as problem+json.
+//! Reads JSON bodies, and renders axum's own rejections as problem+json.
 
-use crate::dto::{ProblemBody, ProblemExtensions};
-use crate::service::error::Problem;
-use crate::service::input::{Body, RawBody};
 use axum::Json;
 use axum::body::{Bytes, to_bytes};
-use axum::extract::rejection::BytesRejection;
 use axum::extract::{FromRequest, Request};
 use axum::http::{HeaderValue, header};
 use axum::response::{IntoResponse, Response};
-use hundi_node::api::guard;
-use hundi_node::api::object::Object;
-use serde::de::DeserializeOwned;
-use std::time::Duration;
+use hundi_gateway_service::error::Problem;
+use hundi_gateway_service::input::RawBody;
 
 const REJECTION_BYTES_MAX: usize = 4_096;
 
@@ -31,39 +25,6 @@ pub(super) async fn ensure_problem(response: Response) -> Response {
     head.headers.remove(header::CONTENT_LENGTH);
     head.headers.extend(problem.headers);
     Response::from_parts(head, body)
-}
-
-impl IntoResponse for Problem {
-    fn into_response(self) -> Response {
-        let (base, retryable) = (self.to_response(), self.is_retryable());
-        let body =
-            ProblemBody { base, extra: ProblemExtensions { retryable, params: self.params } };
-        let mut response = (self.status, Json(body)).into_response();
-        let kind = HeaderValue::from_static("application/problem+json");
-        response.headers_mut().insert(header::CONTENT_TYPE, kind);
-        if let Some(wait) = self.retry_after {
-            // Round up to whole seconds, so that the client never retries too early.
-            let seconds = (wait + Duration::from_millis(999)).as_secs().max(1);
-            let seconds = HeaderValue::from(seconds);
-            response.headers_mut().insert(header::RETRY_AFTER, seconds);
-        }
-        response
-    }
-}
-
-impl<S: Send + Sync, T: DeserializeOwned> FromRequest<S> for Body<T> {
-    type Rejection = Problem;
-
-    async fn from_request(request: Request, state: &S) -> Result<Self, Problem> {
-        let Json(Object(value)) = Json::from_request(request, state).await?;
-        Ok(Self(value))
-    }
-}
-
-impl From<BytesRejection> for Problem {
-    fn from(rejection: BytesRejection) -> Self {
-        Self::new(rejection.status(), guard::in_words(rejection.body_text()))
-    }
 }
 
 /// Reads the raw request body, after checking that its `Content-Type` is JSON.

@@ -1,17 +1,17 @@
 //! Middleware shared by the customer-facing routes and the APIs for legacy clients.
 
 use super::request_id;
-use crate::base::drain;
-use crate::base::error_code::ErrorCode;
-use crate::dto::sandbox::SEEDING_HEADER;
-use crate::service::Service;
-use crate::service::error::Problem;
-use crate::service::system::sandbox;
-use crate::telemetry::health::Monitor;
 use axum::extract::{DefaultBodyLimit, MatchedPath, Request, State};
 use axum::middleware::Next;
 use axum::response::IntoResponse;
 use axum::response::Response;
+use hundi_gateway_operations::dto::sandbox::SEEDING_HEADER;
+use hundi_gateway_operations::system::sandbox;
+use hundi_gateway_runtime::telemetry::health::Monitor;
+use hundi_gateway_service::Service;
+use hundi_gateway_service::error::Problem;
+use hundi_gateway_types::base::drain;
+use hundi_gateway_types::base::error_code::ErrorCode;
 use hundi_node::api::guard;
 use std::sync::Arc;
 use std::time::Instant;

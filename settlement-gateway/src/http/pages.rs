@@ -1,15 +1,16 @@
 //! Web apps embedded in the binary: the back office, the customer portal and the checkout.
 
 use super::passkeys::ListenerState;
-use crate::dto::crashes::{AndroidReport, Report};
-use crate::service::error::Problem;
-use crate::service::input::Body;
 use axum::extract::{Path, State};
 use axum::http::header;
 use axum::response::{IntoResponse, Response};
 use axum::routing::get;
 use axum::{Json, Router};
 use hundi_api::Done;
+use hundi_gateway_operations::dto::crashes::{AndroidReport, Report};
+use hundi_gateway_operations::system::crashes::PendingCrashes;
+use hundi_gateway_service::error::Problem;
+use hundi_gateway_service::input::Body;
 use hundi_node::pages::{Page, kind};
 use include_dir::include_dir;
 use std::sync::Arc;
@@ -39,7 +40,7 @@ pub(crate) async fn report<D: ListenerState>(
     State(listener): State<Arc<D>>,
     Body(report): Body<Report>,
 ) -> Json<Done> {
-    listener.app().state.crashes.record(report);
+    listener.app().domain::<PendingCrashes>().record(report);
     Json(Done {})
 }
 
@@ -48,7 +49,7 @@ pub(crate) async fn report_android<D: ListenerState>(
     State(listener): State<Arc<D>>,
     Body(report): Body<AndroidReport>,
 ) -> Json<Done> {
-    listener.app().state.crashes.record_android(report);
+    listener.app().domain::<PendingCrashes>().record_android(report);
     Json(Done {})
 }
 

@@ -2,22 +2,24 @@
 //!
 //! Each web app has its own origin, and a passkey is valid only where it was registered.
 
-use crate::base::error_code::ErrorCode;
-use crate::dto::extended::Extended;
-use crate::dto::passkeys::{AddPasskey, Passkey, PasskeyChallenge, PasskeyLogin, PasskeySite};
-use crate::service::auth::passkeys::Passkeys;
-use crate::service::auth::passwords;
-use crate::service::error::Problem;
-use crate::service::input::{Body, QueryResult, query_params};
-use crate::service::paging::{Page, Paged, paged};
-use crate::service::rbac::PasskeyUser;
-use crate::service::safety::recovery_records;
-use crate::service::{Service, parse, secret, validate};
-use crate::storage::db::passkeys::{self, Passkey as StoredPasskey};
-use crate::storage::db::revocations;
 use axum::extract::{Path, State};
 use axum::http::StatusCode;
 use axum::{Extension, Json};
+use hundi_gateway_service::auth::passkeys::Passkeys;
+use hundi_gateway_service::auth::passwords;
+use hundi_gateway_service::error::Problem;
+use hundi_gateway_service::input::{Body, QueryResult, query_params};
+use hundi_gateway_service::paging::{Page, Paged, paged};
+use hundi_gateway_service::rbac::PasskeyUser;
+use hundi_gateway_service::safety::recovery_records;
+use hundi_gateway_service::{Service, parse, secret, validate};
+use hundi_gateway_storage::db::passkeys::{self, Passkey as StoredPasskey};
+use hundi_gateway_storage::db::revocations;
+use hundi_gateway_types::base::error_code::ErrorCode;
+use hundi_gateway_types::dto::extended::Extended;
+use hundi_gateway_types::dto::passkeys::{
+    AddPasskey, Passkey, PasskeyChallenge, PasskeyLogin, PasskeySite,
+};
 use serde::Serialize;
 use serde::de::DeserializeOwned;
 use std::sync::Arc;

@@ -21,10 +21,6 @@ pub use wallet_files::{Page, PageError};
 use super::admin::health;
 use super::middleware::{admit, measured, reject_if_store_stalled};
 use super::rate_limit;
-use crate::service::Service;
-use crate::service::auth::passkeys::Passkeys;
-use crate::service::error::Problem;
-use crate::service::interbank::link::REQUEST_BYTES_MAX;
 use axum::extract::ws::WebSocketUpgrade;
 use axum::extract::{DefaultBodyLimit, Request, State};
 use axum::http::{HeaderName, HeaderValue, Method, StatusCode, Uri, header};
@@ -35,6 +31,11 @@ use axum::{Json, Router};
 use customer_api::logins;
 use data_encoding::HEXLOWER;
 use hundi_api::phone_wallet::Bank;
+use hundi_gateway_external::interbank::link::REQUEST_BYTES_MAX;
+use hundi_gateway_operations::system::sandbox::SandboxState;
+use hundi_gateway_service::Service;
+use hundi_gateway_service::auth::passkeys::Passkeys;
+use hundi_gateway_service::error::Problem;
 use hundi_ledger::record::network::Network;
 use hundi_node::api::guard;
 use hundi_node::engine::board::MESSAGE_BYTES_MAX;
@@ -238,7 +239,7 @@ async fn open_link(
         return public.wallet_sockets.carry(upgrade).ok_or_else(full);
     }
     // Every wallet reads the bank's time when it connects, so ending its link corrects its clock.
-    let mut advances = public.app.state.sandbox.clock_advances.subscribe();
+    let mut advances = public.app.domain::<SandboxState>().clock_advances.subscribe();
     let advanced = async move { _ = advances.changed().await };
     public.wallet_sockets.carry_until(upgrade, Box::pin(advanced)).ok_or_else(full)
 }
@@ -246,13 +247,13 @@ async fn open_link(
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::telemetry::health::Monitor;
     use axum::body::Body;
+    use hundi_gateway_runtime::telemetry::health::Monitor;
     use tower::ServiceExt;
 
     #[tokio::test]
     async fn requests_get_503_while_journal_commit_is_stalled() {
-        let monitor = Arc::new(Monitor::new(crate::base::clock::Clock::system()));
+        let monitor = Arc::new(Monitor::new(hundi_gateway_types::base::clock::Clock::system()));
         let layer = middleware::from_fn_with_state(Arc::clone(&monitor), reject_if_store_stalled);
         let routes: Router = Router::new().route("/", get(|| async {})).route_layer(layer);
         let ask = || routes.clone().oneshot(Request::new(Body::empty()));

@@ -1,14 +1,14 @@
 //! Rate limiting for the customer API and the compatibility APIs.
 
-use crate::base::clock::Clock;
-use crate::config::ApiClientPolicy;
-use crate::service::access::RateClass;
-use crate::service::error::Problem;
 use axum::http::{HeaderName, HeaderValue};
 use axum::response::Response;
 use governor::middleware::StateInformationMiddleware;
 use governor::state::keyed::DefaultKeyedStateStore;
 use governor::{Quota, RateLimiter};
+use hundi_gateway_runtime::config::ApiClientPolicy;
+use hundi_gateway_service::access::RateClass;
+use hundi_gateway_service::error::Problem;
+use hundi_gateway_types::base::clock::Clock;
 use std::num::NonZeroU32;
 
 /// Number of tracked callers at which idle ones are evicted from a rate limiter.

@@ -2,10 +2,10 @@
 //! otherwise an ID is generated. It appears in the response header, and for an error also in the
 //! problem body and the log.
 
-use crate::bank::task;
 use axum::body::{Body, to_bytes};
 use axum::http::{HeaderMap, HeaderName, HeaderValue, Method, header};
 use axum::response::Response;
+use hundi_gateway_runtime::bank::task;
 use serde::Deserialize;
 use std::sync::LazyLock;
 use std::sync::atomic::{AtomicU64, Ordering};

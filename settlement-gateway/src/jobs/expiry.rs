@@ -1,18 +1,18 @@
 //! Background job that emits `*.expired` feed events for payment requests, split bills, vouchers,
 //! approvals and invitations to supervise spending. The objects themselves expire without this job.
 
-use crate::base::id::MandateId;
-use crate::base::payment_id::PaymentId;
-use crate::service::Service;
-use crate::service::error::Problem;
-use crate::service::idempotency::replay;
-use crate::service::mandates::approvals;
-use crate::service::payments::requests;
-use crate::service::posting::{holds, lookup};
-use crate::storage::db::deadlines::{self, Deadline, Subject};
-use crate::storage::db::feed::Notice;
-use crate::storage::db::mandates::{self, Kind};
-use crate::storage::db::payments;
+use hundi_gateway_payments::mandates::approvals;
+use hundi_gateway_payments::payments::requests;
+use hundi_gateway_service::Service;
+use hundi_gateway_service::error::Problem;
+use hundi_gateway_service::idempotency::replay;
+use hundi_gateway_service::posting::{holds, lookup};
+use hundi_gateway_storage::db::deadlines::{self, Deadline, Subject};
+use hundi_gateway_storage::db::feed::Notice;
+use hundi_gateway_storage::db::mandates::{self, Kind};
+use hundi_gateway_storage::db::payments;
+use hundi_gateway_types::base::id::MandateId;
+use hundi_gateway_types::base::payment_id::PaymentId;
 use hundi_journal::account::CustomerId;
 use hundi_journal::hold::{Ending, EscrowId};
 use std::collections::BTreeSet;

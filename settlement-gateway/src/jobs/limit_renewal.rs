@@ -4,15 +4,17 @@
 //! device connects, and periodically for devices waiting for funds or a deadline. All gateways that
 //! share a journal check, and the first one issues the grant.
 
-use crate::bank::handle::AskBankError;
-use crate::base::bounds::{RENEWAL_BATCH_SIZE, RENEWAL_RECHECKS_MAX};
-use crate::service::Service;
-use crate::service::offline::online_floor::{OnlineFloor, online_balance};
-use crate::service::offline::renewal::build_renewal;
-use crate::service::offline::supervised;
-use crate::service::risk::auto_limits;
-use crate::storage::journal::StoreError;
-use crate::telemetry::renewal_signals::{PendingSignals, RenewalRequest, merge_request};
+use hundi_gateway_payments::offline::online_floor::{OnlineFloor, online_balance};
+use hundi_gateway_payments::offline::renewal::build_renewal;
+use hundi_gateway_payments::offline::supervised;
+use hundi_gateway_payments::risk::auto_limits;
+use hundi_gateway_runtime::bank::handle::AskBankError;
+use hundi_gateway_runtime::telemetry::renewal_signals::{
+    PendingSignals, RenewalRequest, merge_request,
+};
+use hundi_gateway_service::Service;
+use hundi_gateway_storage::journal::StoreError;
+use hundi_gateway_types::base::bounds::{RENEWAL_BATCH_SIZE, RENEWAL_RECHECKS_MAX};
 use hundi_journal::refusal::IssueGrantError;
 use hundi_journal::renewal::{Renewal, RenewalSettings};
 use hundi_ledger::id::PublicKey;

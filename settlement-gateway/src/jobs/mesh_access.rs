@@ -2,11 +2,11 @@
 //! other gateways or village hubs (boxes), which customers' names are erased, and whether wallets
 //! must resubmit payments after a restore. Also samples the mesh's metrics.
 
-use crate::service::Service;
-use crate::service::error::Problem;
-use crate::service::safety::erasure;
-use crate::service::system::status;
-use crate::storage::db::{if_migrated, recoveries, villages};
+use hundi_gateway_operations::system::status;
+use hundi_gateway_service::Service;
+use hundi_gateway_service::error::Problem;
+use hundi_gateway_service::safety::erasure;
+use hundi_gateway_storage::db::{if_migrated, recoveries, villages};
 use hundi_node::engine::Control;
 use hundi_node::engine::control::LinkRole;
 use std::collections::BTreeSet;

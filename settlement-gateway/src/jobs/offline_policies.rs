@@ -2,9 +2,9 @@
 //! and minors (mandates). A slow scan of all mandates completes any checks missed after a crash,
 //! restore or gateway failure.
 
-use crate::service::Service;
-use crate::service::offline::supervised::reconcile;
-use crate::storage::db::mandates;
+use hundi_gateway_payments::offline::supervised::reconcile;
+use hundi_gateway_service::Service;
+use hundi_gateway_storage::db::mandates;
 use std::sync::Arc;
 use std::time::Duration;
 use tokio::time::{Instant, sleep, timeout_at};

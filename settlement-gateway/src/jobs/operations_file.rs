@@ -1,12 +1,12 @@
 //! Background job that copies new journal events to the recovery log (operations file) on a second
 //! disk.
 
-use crate::recovery::operations_file::{
+use hundi_gateway_runtime::recovery::operations_file::{
     OperationsFileState, OperationsWriter, WriteError, records,
 };
-use crate::recovery::{stale_journal, tasks};
-use crate::service::Service;
-use crate::storage::stale_marker::{self, StaleJournal};
+use hundi_gateway_runtime::recovery::{stale_journal, tasks};
+use hundi_gateway_service::Service;
+use hundi_gateway_storage::stale_marker::{self, StaleJournal};
 use hundi_journal::bank::Bank;
 use hundi_journal::input::Input;
 use std::io;

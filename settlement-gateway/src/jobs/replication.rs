@@ -1,10 +1,10 @@
 //! Replication monitoring for a shared database. Saves the last event seen committed (the
-//! [high-water mark](crate::bank::high_water)), to detect data lost in a failover, and warns if all
+//! [high-water mark](hundi_gateway_runtime::bank::high_water)), to detect data lost in a failover, and warns if all
 //! standbys are asynchronous.
 
-use crate::bank::high_water::HighWater;
-use crate::service::system::status::is_asynchronous;
-use crate::service::{Service, blocking};
+use hundi_gateway_operations::system::status::is_asynchronous;
+use hundi_gateway_runtime::bank::high_water::HighWater;
+use hundi_gateway_service::{Service, blocking};
 use std::sync::Arc;
 use std::time::Duration;
 

@@ -5,17 +5,17 @@
 
 mod vapid;
 
-use crate::base::clock::Clock;
-use crate::dto::events::Event;
-use crate::service::error::Problem;
-use crate::service::events::family::{is_family_event, notices};
-use crate::service::events::feed::{self, EVENTS_MAX, EventFilter};
-use crate::service::events::push::{build_payload, encryption_keys, signer};
-use crate::service::events::webhook_client::Client;
-use crate::service::run_on_thread;
-use crate::service::{Service, parse, secret};
-use crate::storage::db::Database;
-use crate::storage::db::push::{SENDER, SINGLETON_ID, Sender, WALLETS, Wallet};
+use hundi_gateway_operations::events::family::{is_family_event, notices};
+use hundi_gateway_operations::events::feed::{self, EVENTS_MAX, EventFilter};
+use hundi_gateway_operations::events::push::{build_payload, encryption_keys, signer};
+use hundi_gateway_service::error::Problem;
+use hundi_gateway_service::run_on_thread;
+use hundi_gateway_service::webhook_client::Client;
+use hundi_gateway_service::{Service, parse, secret};
+use hundi_gateway_storage::db::Database;
+use hundi_gateway_storage::db::push::{SENDER, SINGLETON_ID, Sender, WALLETS, Wallet};
+use hundi_gateway_types::base::clock::Clock;
+use hundi_gateway_types::dto::events::Event;
 use hundi_journal::account::CustomerId;
 use hundi_ledger::id::AuthorId;
 use serde_json::{Value, json};

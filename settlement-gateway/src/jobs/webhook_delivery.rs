@@ -8,16 +8,16 @@
 
 mod schedule;
 
-use crate::base::rescan::{RowId, ScanCursor};
-use crate::dto::events::Event;
-use crate::dto::integrations::WebhookFailure;
-use crate::service::error::Problem;
-use crate::service::events::feed::cursor::{Cursor, StartPosition};
-use crate::service::events::feed::{self, EVENTS_MAX, EventFilter, RESTORED, ids};
-use crate::service::events::webhook_client::{self, RETRY_AFTER_MAX};
-use crate::service::{Service, parse, secret};
-use crate::storage::db::holders;
-use crate::storage::db::integrations::{StoredWebhook, WEBHOOKS};
+use hundi_gateway_operations::events::feed::cursor::{Cursor, StartPosition};
+use hundi_gateway_operations::events::feed::{self, EVENTS_MAX, EventFilter, RESTORED, ids};
+use hundi_gateway_service::error::Problem;
+use hundi_gateway_service::webhook_client::{self, RETRY_AFTER_MAX};
+use hundi_gateway_service::{Service, parse, secret};
+use hundi_gateway_storage::db::holders;
+use hundi_gateway_storage::db::integrations::{StoredWebhook, WEBHOOKS};
+use hundi_gateway_types::base::rescan::{RowId, ScanCursor};
+use hundi_gateway_types::dto::events::Event;
+use hundi_gateway_types::dto::integrations::WebhookFailure;
 use hundi_journal::account::CustomerId;
 use schedule::Schedule;
 use std::collections::BTreeSet;
@@ -27,7 +27,7 @@ use tokio::task::JoinSet;
 
 const POLL_INTERVAL: Duration = Duration::from_secs(1);
 /// Duration of a gateway's exclusive lease on a webhook, in seconds. Must exceed the running time
-/// of [`crate::service::events::webhook_client::deliver_batch`].
+/// of [`hundi_gateway_service::webhook_client::deliver_batch`].
 const LEASE_SECONDS: u64 = 30;
 /// Maximum number of concurrent deliveries. Each uses a thread; a failing webhook frees its slot.
 const CONCURRENCY_MAX: usize = 500;

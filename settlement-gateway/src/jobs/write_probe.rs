@@ -1,8 +1,8 @@
 //! Write probe: periodically checks that the journal and the customer database are writable.
 
-use crate::service::Service;
-use crate::storage::db::{if_migrated, login_attempts};
-use crate::telemetry::write_probe::{CUSTOMER_DB, JOURNAL, MIRROR};
+use hundi_gateway_runtime::telemetry::write_probe::{CUSTOMER_DB, JOURNAL, MIRROR};
+use hundi_gateway_service::Service;
+use hundi_gateway_storage::db::{if_migrated, login_attempts};
 use std::collections::BTreeMap;
 use std::sync::Arc;
 use std::time::Duration;

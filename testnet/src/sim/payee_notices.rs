@@ -1,5 +1,5 @@
 //! Notifies payees of the bank's decisions on their payments. Like the real gateway
-//! (`settlement-gateway/src/bank/payee_notices.rs`), it sends them between sync sessions on a link.
+//! (`settlement-gateway/runtime/src/bank/payee_notices.rs`), it sends them between sync sessions on a link.
 
 use super::event::Event;
 use super::identity::START;

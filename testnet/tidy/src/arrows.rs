@@ -39,7 +39,8 @@ pub enum ParseError {
 
 /// Parses the actual dependencies from the output of `cargo metadata --no-deps --format-version 1`.
 ///
-/// A crate's dependency on itself, which enables a feature in its tests, is ignored.
+/// Dependencies that only enable features in tests are ignored: on the crate itself, and on
+/// `hundi-features`.
 ///
 /// # Errors
 ///
@@ -55,10 +56,11 @@ pub fn from_metadata(json: &str) -> Result<Crates, ParseError> {
         let arrows = crates.entry(name.to_owned()).or_default();
         for dependency in package["dependencies"].as_array().ok_or(ParseError::NotMetadata)? {
             let target = dependency["name"].as_str().ok_or(ParseError::NotMetadata)?;
-            if target == name || !ours.contains(target) {
+            let in_tests = dependency["kind"].as_str() == Some("dev");
+            if target == name || (in_tests && target == "hundi-features") || !ours.contains(target)
+            {
                 continue;
             }
-            let in_tests = dependency["kind"].as_str() == Some("dev");
             let set = if in_tests { &mut arrows.tests } else { &mut arrows.code };
             set.insert(target.to_owned());
         }

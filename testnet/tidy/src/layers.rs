@@ -1,55 +1,54 @@
-//! Import order of the gateway's folders: each may use only those before it, so there is no cycle.
+//! Import order of the modules inside each of the gateway's crates: each may use only those before
+//! it, so there is no cycle. Cargo checks the order of the crates themselves.
 
 use crate::lex::{is_test_path, production};
 use crate::{Finding, Tree};
 
-/// Modules of `settlement-gateway/src`, lowest layer first. A file belongs to the longest matching
-/// prefix.
+/// Each crate's source folder and its modules, lowest layer first. A file belongs to the longest
+/// matching prefix. Unlisted modules are the lowest layer.
 #[rustfmt::skip]
-const ORDER: &[&str] = &[
-    "base", "dto", "keys", "storage", "config", "telemetry", "bank", "recovery",
-    "service", "service/safety", "service/audit_log", "service/auth", "service/posting",
-    "service/accounts", "service/risk", "service/plugins", "service/policy", "service/offline", "service/payments",
-    "service/mandates", "service/pay", "service/orders", "service/vouchers", "service/interbank", "service/external",
-    "service/compat", "service/customers", "service/approvals", "service/reports",
-    "service/events", "service/system",
-    "jobs", "http", "http/admin", "http/public", "http/compat",
-    "app", "conformance", "old_paths", "lib", "cli", "main",
+const ORDER: &[(&str, &[&str])] = &[
+    ("types/src/", &["base", "dto"]),
+    ("storage/src/", &[]),
+    ("runtime/src/", &["keys", "config", "telemetry", "bank", "recovery", "conformance"]),
+    ("service/src/", &["safety", "audit_log", "auth", "state", "posting"]),
+    ("payments/src/", &["accounts", "risk", "plugins", "policy", "offline", "payments", "mandates", "pay"]),
+    ("commerce/src/", &["orders", "vouchers"]),
+    ("external/src/", &["interbank", "external"]),
+    ("compat/src/", &[]),
+    ("operations/src/", &["customers", "approvals", "reports", "events", "system"]),
+    ("src/", &["jobs", "http", "http/admin", "http/public", "http/compat", "app", "old_paths", "cli", "main"]),
 ];
 
-/// Exceptions to the order: a file, and a higher module that it may import.
-const EXCEPTIONS: &[(&str, &str)] = &[
-    // These modules collect the commands and the in-memory state of all service folders.
-    ("service/admission", "service"),
-    ("service/cache", "service"),
-    ("service/routes", "service"),
-    ("service/state", "service"),
-    // Cancelling a batch of vouchers first revokes the payment tokens that those vouchers back.
-    ("service/vouchers", "service/compat/tokens"),
-    // A settlement by hand must leave alone what a settlement instruction asks for.
-    ("service/accounts/deposits_withdrawals", "service/interbank/settlements"),
-    // Uses axum's parsers, so that all routes report malformed input alike.
-    ("service/input", "axum"),
+/// The code that may use axum's server parts: the listeners, and the types that implement its traits.
+const AXUM_USERS: &[&str] = &[
+    "src/http",
+    "src/app",
+    "src/cli",
+    "service/src/error.rs",
+    "service/src/input.rs",
+    "compat/src/auth.rs",
+    "operations/src/reports/statements.rs",
 ];
 
-/// Reports imports from a higher layer, and modules that are missing from the order.
+/// Reports imports from a higher layer.
 pub fn check(tree: &Tree) -> Vec<Finding> {
     let mut findings = Vec::new();
     for (path, text) in tree.texts_ending(".rs").filter(|(path, _)| !is_test_path(path)) {
-        let Some(module) = path.strip_prefix("settlement-gateway/src/") else { continue };
-        let module = module.trim_end_matches(".rs");
-        let Some(own) = rank(module) else {
-            findings.push(Finding::new(path, 0, "add this module to ORDER in tidy's layers.rs"));
+        let Some(file) = path.strip_prefix("settlement-gateway/") else { continue };
+        let Some((folder, order)) = ORDER.iter().find(|it| file.starts_with(it.0)) else {
             continue;
         };
+        let module = file[folder.len()..].trim_end_matches(".rs");
+        let rank = |path: &str| order.iter().rposition(|module| within(path, module));
         for (line, used) in paths(&production(text)) {
             let Some(used) = resolve(module, &used) else { continue };
-            let is_excepted =
-                EXCEPTIONS.iter().any(|(file, to)| *file == module && within(&used, to));
-            // A module that is not in `ORDER` is a re-export under an old path.
-            if rank(&used).is_none_or(|rank| rank > own) && !is_excepted {
-                let what =
-                    format!("{} may not use {used}: docs/internals/architecture.md", ORDER[own]);
+            let is_allowed = match within(&used, "axum") {
+                true => AXUM_USERS.iter().any(|it| file.starts_with(it)),
+                false => rank(&used) <= rank(module),
+            };
+            if !is_allowed {
+                let what = format!("{module} may not use {used}: docs/internals/architecture.md");
                 findings.push(Finding::new(path, line, what));
             }
         }
@@ -59,11 +58,6 @@ pub fn check(tree: &Tree) -> Vec<Finding> {
 
 fn within(path: &str, module: &str) -> bool {
     path.strip_prefix(module).is_some_and(|rest| rest.is_empty() || rest.starts_with('/'))
-}
-
-fn rank(path: &str) -> Option<usize> {
-    let path = if within(path, "axum") { "http" } else { path };
-    ORDER.iter().rposition(|module| within(path, module))
 }
 
 /// Makes a path relative to the crate root. Other crates are ignored, except axum's server parts.
@@ -110,16 +104,14 @@ mod tests {
     #[test]
     fn imports_from_higher_layer_are_reported() {
         for (module, code, findings) in [
-            ("http/admin", "use axum::Router; use crate::service::accounts;", 0),
-            ("bank/task", "use axum::{Router, http::Uri};", 1),
-            ("bank", "use super::{base::clock,\n jobs::{a, b}};", 2),
-            ("service/auth/staff", "fn a() { super::super::payments::pay() }", 1),
-            ("service/auth/staff", "use crate::service::{Service, safety, risk};", 1),
-            ("service/routes", "use super::payments; use crate::jobs;", 1),
-            ("base/clock", "use crate::register::Register;", 1),
-            ("unlisted", "", 1),
+            ("src/http/admin", "use axum::Router; use crate::routes;", 0),
+            ("runtime/src/bank/task", "use axum::{Router, http::Uri};", 1),
+            ("runtime/src/bank", "use super::{keys::hsm,\n recovery::{a, b}};", 2),
+            ("service/src/auth/staff", "fn a() { super::super::posting::post() }", 1),
+            ("service/src/auth/staff", "use crate::{Service, safety, posting};", 1),
+            ("src/routes", "use crate::jobs;", 1),
         ] {
-            let path = format!("settlement-gateway/src/{module}.rs");
+            let path = format!("settlement-gateway/{module}.rs");
             assert_eq!(check(&Tree::of(&[(&path, code)])).len(), findings, "{module}: {code}");
         }
     }

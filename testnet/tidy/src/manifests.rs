@@ -7,6 +7,11 @@ use crate::{Finding, Tree};
 /// The `[package]` keys that every crate must inherit.
 const INHERITED: [&str; 5] = ["version", "edition", "rust-version", "license", "publish"];
 
+/// The manifest that lists every dependency, which therefore does not count as a use.
+const FEATURES: &str = "testnet/features/Cargo.toml";
+/// Indirect dependencies that are declared only to fix their features.
+const FEATURES_ONLY: [&str; 2] = ["either", "futures-executor"];
+
 /// A key-value line or table heading in a manifest, with the table that contains it.
 #[derive(Clone, Debug, PartialEq, Eq)]
 struct Line<'text> {
@@ -38,8 +43,8 @@ pub fn check(tree: &Tree) -> Vec<Finding> {
 }
 
 /// Checks that no dev-dependency enables a feature that normal builds lack, since Cargo would then
-/// compile that crate and its dependants twice. The unshipped `testnet` crate enables such features
-/// itself, so that the demo and the tests share one build.
+/// compile that crate and its dependants twice. The unshipped `hundi-features` enables such features,
+/// so that the demo and the tests share one build.
 pub fn check_one_build(tree: &Tree) -> Vec<Finding> {
     let root = tree.text("Cargo.toml").unwrap_or_default();
     let crates: Vec<(&str, &str)> = tree.texts_ending("/Cargo.toml").collect();
@@ -48,6 +53,12 @@ pub fn check_one_build(tree: &Tree) -> Vec<Finding> {
         if line.table == "dependencies" && !line.key.is_empty() && !line.value.contains("optional")
         {
             built.entry(name_of(line.key)).or_default().extend(features(line.value));
+        }
+        // One of our features may enable another crate's, written `crate/feature`.
+        if line.table == "features" {
+            for (name, feature) in line.value.split('"').filter_map(|it| it.split_once('/')) {
+                built.entry(name).or_default().insert(feature);
+            }
         }
     }
     for line in lines(root).filter(|line| line.table == "workspace.dependencies") {
@@ -62,7 +73,7 @@ pub fn check_one_build(tree: &Tree) -> Vec<Finding> {
             // A dependency used only by tests is compiled once anyway.
             let Some(built) = built.get(name) else { continue };
             for feature in features(line.value).difference(built) {
-                let what = format!("name {name} with {feature} in testnet/Cargo.toml too");
+                let what = format!("name {name} with {feature} in {FEATURES} too");
                 findings.push(Finding::new(path, line.number, what));
             }
         }
@@ -110,7 +121,9 @@ fn check_crate(path: &str, text: &str, used: &mut BTreeSet<String>) -> Vec<Findi
             Some(_) => line.value == "true",
             None => line.value.replace(' ', "").contains("workspace=true"),
         };
-        used.insert(name.unwrap_or(line.key).to_owned());
+        if path != FEATURES || FEATURES_ONLY.contains(&name_of(line.key)) {
+            used.insert(name_of(line.key).to_owned());
+        }
         if !from_table {
             let what = format!("declare {} in the workspace's table and inherit it", line.key);
             findings.push(Finding::new(path, line.number, what));
@@ -180,7 +193,7 @@ mod tests {
             report(check_one_build(&Tree::of(&[
                 ("Cargo.toml", "[workspace.dependencies]\nb = { features = [\"x\"] }\n"),
                 ("a/Cargo.toml", a),
-                ("testnet/Cargo.toml", testnet),
+                ("testnet/features/Cargo.toml", testnet),
             ])))
         };
         let a = "[dependencies]\nb.workspace = true\n[dev-dependencies]\n\

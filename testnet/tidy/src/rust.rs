@@ -51,18 +51,29 @@ fn is_floating_point(word: &str) -> bool {
 }
 
 /// The only module that may build journal inputs that move money.
-const PAYMENT_PATH: &str = "settlement-gateway/src/service/posting/instruction.rs";
+const PAYMENT_PATH: &str = "settlement-gateway/service/src/posting/instruction.rs";
+
+/// The gateway's folder, so that the checks also cover a new crate in it.
+const GATEWAY: &str = "settlement-gateway/";
+
+/// Code that needs no wrappers: the bank core, which defines the inputs, and test support.
+const UNWRAPPED: [&str; 4] =
+    ["settlement-gateway/journal/", "/tests/", "/conformance", "storage/src/fixtures.rs"];
 
 /// Calls that shipped code may make only through a wrapper: the call, the folders checked, and the
 /// wrapper module.
 const WRAPPED: [(&str, &[&str], &str); 7] = [
-    ("Input::Operate", &["settlement-gateway/src/"], PAYMENT_PATH),
-    ("Input::Hold(", &["settlement-gateway/src/"], PAYMENT_PATH),
-    ("Input::Refund(", &["settlement-gateway/src/"], PAYMENT_PATH),
-    ("Input::Exchange(", &["settlement-gateway/src/"], PAYMENT_PATH),
-    (".on_upgrade(", &["node/src/", "settlement-gateway/src/"], "node/src/websocket.rs"),
-    ("new_multi_thread(", &["node/src/", "settlement-gateway/src/cli/"], "node/src/runtime.rs"),
-    ("SystemTime::now", &["settlement-gateway/src/"], "settlement-gateway/src/base/clock.rs"),
+    ("Input::Operate", &[GATEWAY], PAYMENT_PATH),
+    ("Input::Hold(", &[GATEWAY], PAYMENT_PATH),
+    ("Input::Refund(", &[GATEWAY], PAYMENT_PATH),
+    ("Input::Exchange(", &[GATEWAY], PAYMENT_PATH),
+    (".on_upgrade(", &["node/src/", "node/runtime/", GATEWAY], "node/src/websocket.rs"),
+    (
+        "new_multi_thread(",
+        &["node/src/", "node/runtime/", "settlement-gateway/src/cli/"],
+        "node/src/runtime.rs",
+    ),
+    ("SystemTime::now", &[GATEWAY], "settlement-gateway/types/src/base/clock.rs"),
 ];
 
 /// Checks that no code bypasses the wrapper modules in `WRAPPED`.
@@ -71,7 +82,7 @@ pub fn check_wrapped(tree: &Tree) -> Vec<Finding> {
     for (path, text) in tree.texts_ending(".rs") {
         for (call, folders, module) in WRAPPED {
             if path != module
-                && !path.contains("/conformance")
+                && !UNWRAPPED.iter().any(|it| path.contains(it))
                 && folders.iter().any(|it| path.starts_with(it))
                 && text.contains(call)
             {
@@ -161,14 +172,14 @@ mod tests {
     fn restricted_call_outside_its_wrapper_module_is_reported() {
         let call = "//! a\nfn a() { SystemTime::now() }";
         let paths = [
-            "settlement-gateway/src/a.rs",
-            "settlement-gateway/src/base/clock.rs",
+            "settlement-gateway/payments/src/a.rs",
+            "settlement-gateway/types/src/base/clock.rs",
             "node/src/a.rs",
         ];
         let found = report(check_wrapped(&Tree::of(&paths.map(|path| (path, call)))));
         assert_eq!(
             found.trim(),
-            "settlement-gateway/src/a.rs:2: use settlement-gateway/src/base/clock.rs"
+            "settlement-gateway/payments/src/a.rs:2: use settlement-gateway/types/src/base/clock.rs"
         );
     }
 

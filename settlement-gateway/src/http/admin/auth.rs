@@ -1,23 +1,23 @@
 //! Authentication middleware of the admin listener.
 //!
 //! Logged-in staff use the same read routes as the operator. They submit each change as a change
-//! request with a reason ([`crate::service::approvals::change_requests`]);
-//! [`crate::service::approvals::maker_checker`] decides whether it needs a second person's
+//! request with a reason ([`hundi_gateway_operations::approvals::change_requests`]);
+//! [`hundi_gateway_operations::approvals::maker_checker`] decides whether it needs a second person's
 //! approval.
 
 use super::App;
-use crate::dto::integrations::ApiScope::Read;
 use crate::http::dispatch::AccessTable;
 use crate::http::passkeys::ListenerState;
-use crate::service::Service;
-use crate::service::access::Access;
-use crate::service::auth::bearer::authenticate_bearer;
-use crate::service::auth::passkeys::Passkeys;
-use crate::service::error::Problem;
-use crate::service::routes::ADMIN_COMMANDS;
+use crate::routes::ADMIN_COMMANDS;
 use axum::extract::{Request, State};
 use axum::middleware::Next;
 use axum::response::Response;
+use hundi_gateway_service::Service;
+use hundi_gateway_service::access::Access;
+use hundi_gateway_service::auth::bearer::authenticate_bearer;
+use hundi_gateway_service::auth::passkeys::Passkeys;
+use hundi_gateway_service::error::Problem;
+use hundi_gateway_types::dto::integrations::ApiScope::Read;
 use hundi_node::api::guard;
 use std::sync::LazyLock;
 

@@ -1,17 +1,17 @@
 //! Online backup: serves the journal and customer database as one file while the gateway runs.
 
 use super::App;
-use crate::base::error_code::ErrorCode;
-use crate::recovery::backup::Backup;
-use crate::service::Service;
-use crate::service::error::Problem;
-use crate::service::rbac::Principal;
 use axum::Extension;
 use axum::body::{Body, Bytes};
 use axum::extract::State;
 use axum::http::header;
 use axum::response::{IntoResponse, Response};
 use futures::stream::unfold;
+use hundi_gateway_runtime::recovery::backup::Backup;
+use hundi_gateway_service::Service;
+use hundi_gateway_service::error::Problem;
+use hundi_gateway_service::rbac::Principal;
+use hundi_gateway_types::base::error_code::ErrorCode;
 use hundi_node::api::openapi::{DescribeResponse, File as FileResponse, Schemas};
 use std::fs::Permissions;
 use std::io;

@@ -4,17 +4,17 @@
 //! is blocked.
 
 use super::App;
-use crate::dto::health::{
-    Alive, BankHealth, GuaranteesHealth, Health, NodeHealth, QueueHealth, Ready, StoreHealth,
-};
-use crate::service::accounts::trial_balance;
-use crate::service::error::Problem;
-use crate::telemetry::health::{HealthSnapshot, Monitor};
 use axum::extract::State;
 use axum::http::{StatusCode, header};
 use axum::response::{IntoResponse, Response};
 use axum::routing::get;
 use axum::{Json, Router};
+use hundi_gateway_payments::accounts::trial_balance;
+use hundi_gateway_runtime::telemetry::health::{HealthSnapshot, Monitor};
+use hundi_gateway_service::error::Problem;
+use hundi_gateway_types::dto::health::{
+    Alive, BankHealth, GuaranteesHealth, Health, NodeHealth, QueueHealth, Ready, StoreHealth,
+};
 use hundi_node::api::openapi::{DescribeResponse, File, Schemas};
 use std::sync::Arc;
 use utoipa::openapi::{RefOr, Schema};

@@ -1,24 +1,26 @@
 //! Staff login, logout and password endpoints.
 
 use super::App;
-use crate::base::error_code::ErrorCode;
-use crate::dto::extended::{Expiry, Extended};
-use crate::dto::passkeys::PasskeyLogin;
-use crate::dto::staff::{ChangePassword, ChoosePassword, LogIn, LogOut, LoggedIn};
 use crate::http::passkeys;
-use crate::service::auth::passwords;
-use crate::service::auth::staff_login::{describe_principal, reset_password, revoke_sessions};
-use crate::service::error::Problem;
-use crate::service::input::Body;
-use crate::service::rbac::{Principal, staff_user_key};
-use crate::service::safety::recovery_records::{self, Fact};
-use crate::service::{Service, secret};
-use crate::storage::db::staff::{self, Member};
-use crate::storage::db::{Database, logins, revocations};
 use axum::extract::State;
 use axum::http::HeaderMap;
 use axum::{Extension, Json};
 use hundi_api::Done;
+use hundi_gateway_service::auth::passwords;
+use hundi_gateway_service::auth::staff_login::{
+    describe_principal, reset_password, revoke_sessions,
+};
+use hundi_gateway_service::error::Problem;
+use hundi_gateway_service::input::Body;
+use hundi_gateway_service::rbac::{Principal, staff_user_key};
+use hundi_gateway_service::safety::recovery_records::{self, Fact};
+use hundi_gateway_service::{Service, secret};
+use hundi_gateway_storage::db::staff::{self, Member};
+use hundi_gateway_storage::db::{Database, logins, revocations};
+use hundi_gateway_types::base::error_code::ErrorCode;
+use hundi_gateway_types::dto::extended::{Expiry, Extended};
+use hundi_gateway_types::dto::passkeys::PasskeyLogin;
+use hundi_gateway_types::dto::staff::{ChangePassword, ChoosePassword, LogIn, LogOut, LoggedIn};
 use hundi_node::api::guard;
 
 /// Lifetime of a staff session, in seconds: one long working day.

@@ -2,15 +2,15 @@
 //! token, because each entry carries the signature of the payer's device.
 
 use super::{App, permit_count};
-use crate::bank::handle::SubmissionPermits;
-use crate::base::bounds::SUBMIT_ITEMS_MAX;
-use crate::dto::entries::SubmitResponse;
-use crate::service::error::Problem;
-use crate::service::offline::settlement_status::render_verdict;
 use axum::body::Bytes;
 use axum::extract::State;
 use axum::extract::rejection::BytesRejection;
 use axum::{Extension, Json};
+use hundi_gateway_payments::offline::settlement_status::render_verdict;
+use hundi_gateway_runtime::bank::handle::SubmissionPermits;
+use hundi_gateway_service::error::Problem;
+use hundi_gateway_types::base::bounds::SUBMIT_ITEMS_MAX;
+use hundi_gateway_types::dto::entries::SubmitResponse;
 use hundi_journal::prepare::Submission;
 use hundi_ledger::id::Hash;
 use hundi_node::container::{self, Ending};

@@ -3,11 +3,11 @@
 
 use super::App;
 use crate::http::request_id;
-use crate::service::error::REQUEST;
-use crate::telemetry::traces;
 use axum::extract::{MatchedPath, Request, State};
 use axum::middleware::Next;
 use axum::response::Response;
+use hundi_gateway_runtime::telemetry::traces;
+use hundi_gateway_service::error::REQUEST;
 use std::time::Instant;
 use tracing::Instrument;
 use tracing::field::Empty;

@@ -2,11 +2,11 @@
 //! validation and its entry in `/openapi.json` and `/docs`.
 
 use super::fields::Spec;
-use crate::service::Service;
 use axum::handler::Handler;
 use axum::response::Html;
 use axum::routing::{MethodFilter, get, on};
 use axum::{Extension, Json, Router};
+use hundi_gateway_service::Service;
 use serde_json::{Value, json};
 use std::sync::Arc;
 

@@ -4,12 +4,12 @@
 use super::errors::{Error, capitalise};
 use super::fields::{Fields, Type};
 use crate::http::compat;
-use crate::service::error::Problem;
 use axum::Json;
 use axum::body::Bytes;
 use axum::extract::{FromRequest, Request};
 use axum::http::{StatusCode, header};
 use axum::response::{IntoResponse, Response};
+use hundi_gateway_service::error::Problem;
 use hundi_node::api::guard;
 use serde_json::{Value, json};
 

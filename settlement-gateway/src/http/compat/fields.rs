@@ -1,12 +1,12 @@
 //! Request fields of the compatibility APIs: their types, validation and extraction.
 
 use super::json;
-use crate::base::error_code::ErrorCode;
-use crate::service::error::Problem;
-use crate::service::validate;
 use axum::body::Bytes;
 use axum::extract::{FromRequest, Request};
 use axum::http::{HeaderMap, StatusCode, header};
+use hundi_gateway_service::error::Problem;
+use hundi_gateway_service::validate;
+use hundi_gateway_types::base::error_code::ErrorCode;
 use hundi_ledger::money::Currency;
 use hundi_node::money::decimals;
 use hundi_node::pasted::quoted;

@@ -3,8 +3,8 @@
 //! Decimal amounts are parsed exactly, without floating point. A `NaN` or an unpaired surrogate in
 //! one value does not invalidate the rest of the request.
 
-use crate::base::decimal;
 use data_encoding::{BASE64, HEXLOWER, HEXLOWER_PERMISSIVE};
+use hundi_gateway_types::base::decimal;
 use hundi_ledger::money::Currency;
 use hundi_node::money::{decimals, show_number};
 use jiff::Timestamp;

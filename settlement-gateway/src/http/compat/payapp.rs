@@ -6,28 +6,11 @@
 
 mod risk_report;
 
-use super::auth::{self, JWT};
 use super::errors::capitalise;
 use super::fastapi::{self, ApiError};
 use super::fields::{Fields, Type};
 use super::json::{bytes, canonical, id, major, time, uuid};
-use crate::base::decimal;
-use crate::base::error_code::ErrorCode;
-use crate::dto::payments::Payment;
-use crate::dto::risk::Risk;
 use crate::http::compat;
-use crate::service::auth::customer_login::{self, authenticate_token};
-use crate::service::compat::offline_payments::{self, Batch, ReportedPayment};
-use crate::service::compat::tokens::{self, SpendReport, TokenOutcome};
-use crate::service::compat::{
-    AppAccount, OFFLINE_LIFETIME, import, legacy_sessions, profile, summary,
-};
-use crate::service::current_customer::CurrentCustomer;
-use crate::service::error::Problem;
-use crate::service::input::{QueryResult, query_params};
-use crate::service::{self, Service, secret};
-use crate::storage::db::compat::Token;
-use crate::storage::db::holders::Holder;
 use axum::extract::{DefaultBodyLimit, FromRequestParts, State};
 use axum::http::StatusCode;
 use axum::http::request::Parts;
@@ -36,6 +19,23 @@ use axum::{Json, Router};
 use data_encoding::HEXLOWER;
 use ed25519_dalek::{Signature, Signer, SigningKey, VerifyingKey};
 use hundi_api::customer::PaymentReviewState;
+use hundi_gateway_commerce::vouchers::token_terms;
+use hundi_gateway_commerce::vouchers::token_terms::OFFLINE_LIFETIME;
+use hundi_gateway_compat::auth::{self, JWT};
+use hundi_gateway_compat::offline_payments::{self, Batch, ReportedPayment};
+use hundi_gateway_compat::tokens::{self, SpendReport, TokenOutcome};
+use hundi_gateway_compat::{AppAccount, import, legacy_sessions, profile, summary};
+use hundi_gateway_payments::dto::payments::Payment;
+use hundi_gateway_service::auth::customer_login::{self, authenticate_token};
+use hundi_gateway_service::current_customer::CurrentCustomer;
+use hundi_gateway_service::error::Problem;
+use hundi_gateway_service::input::{QueryResult, query_params};
+use hundi_gateway_service::{Service, secret};
+use hundi_gateway_storage::db::compat::Token;
+use hundi_gateway_storage::db::holders::Holder;
+use hundi_gateway_types::base::decimal;
+use hundi_gateway_types::base::error_code::ErrorCode;
+use hundi_gateway_types::dto::risk::Risk;
 use hundi_journal::account::CustomerId;
 use hundi_ledger::money::Currency;
 use hundi_node::api::guard;
@@ -196,7 +196,7 @@ async fn device_key(State(app): App, User(me): User, body: Fields) -> Reply {
 }
 
 async fn offline_limit(State(app): App, User(me): User) -> Reply {
-    let (purse, risk) = service::compat::advertise(&app, &me).await?;
+    let (purse, risk) = hundi_gateway_compat::advertise(&app, &me).await?;
     Ok(Json(
         json!({ "limit": major(purse.limit(&risk), purse.currency), "expiry": time(app.clock.now() + OFFLINE_LIFETIME), "risk_score": risk.score }),
     ))
@@ -204,7 +204,7 @@ async fn offline_limit(State(app): App, User(me): User) -> Reply {
 
 async fn risk_profile(State(app): App, User(me): User) -> Reply {
     let (risk, currency) =
-        (service::compat::score(&app, &me).await?, service::compat::currency(&me)?);
+        (hundi_gateway_compat::score(&app, &me).await?, hundi_gateway_compat::currency(&me)?);
     let all = features(&risk);
     let weight = all.iter().map(|it| it.2.unsigned_abs()).sum::<u32>().max(1);
     let feature = |(name, value, points): &Feature| {
@@ -275,7 +275,7 @@ const TRANSACTION: [(&str, Type); 8] = [
 async fn sync_tokens(State(app): App, User(me): User, body: Fields) -> Reply {
     body.check(&[("transactions", Type::List)])?;
     let (items, currency, mut results) =
-        (body.list("transactions"), service::compat::currency(&me)?, Vec::new());
+        (body.list("transactions"), hundi_gateway_compat::currency(&me)?, Vec::new());
     let wrong = |(place, item): (usize, &Fields)| {
         item.errors(&["transactions".into(), place.into()], &TRANSACTION)
     };
@@ -301,7 +301,7 @@ async fn sync_tokens(State(app): App, User(me): User, body: Fields) -> Reply {
             }
             // Leave a temporarily failed transaction out of the response, so that the app retries
             // it. The app would treat any reported status as final.
-            Err(problem) if service::compat::is_retryable(&problem) => continue,
+            Err(problem) if hundi_gateway_compat::is_retryable(&problem) => continue,
             Err(problem)
                 if problem.has_code(ErrorCode::Held) || problem.has_code(ErrorCode::Disputed) =>
             {
@@ -324,7 +324,7 @@ async fn redeem(
     me: &CurrentCustomer,
     item: &Fields,
 ) -> Result<TokenOutcome, Problem> {
-    let currency = service::compat::currency(me)?;
+    let currency = hundi_gateway_compat::currency(me)?;
     let minor = amount_of(item, currency)?;
     let payee = Some(item.text("receiver_id"))
         .filter(|it| !it.is_empty())
@@ -366,7 +366,8 @@ async fn sync_blobs(State(app): App, User(me): User, body: Fields) -> Reply {
             // Report `pending` to make the app resend this payment later: it retries any status
             // that it does not recognise.
             Err(problem)
-                if service::compat::is_retryable(&problem) || problem.has_code(ErrorCode::Held) =>
+                if hundi_gateway_compat::is_retryable(&problem)
+                    || problem.has_code(ErrorCode::Held) =>
             {
                 ("pending", map_error(&problem).1)
             }
@@ -377,7 +378,7 @@ async fn sync_blobs(State(app): App, User(me): User, body: Fields) -> Reply {
         results.insert(place, result);
     }
     let results = Vec::from_iter(results.into_values());
-    let (purse, risk) = service::compat::advertise(&app, &me).await?;
+    let (purse, risk) = hundi_gateway_compat::advertise(&app, &me).await?;
     let limit = major(purse.limit(&risk), purse.currency);
     Ok(Json(
         json!({ "results": results, "new_offline_limit": limit, "limit_expiry": time(app.clock.now() + OFFLINE_LIFETIME) }),
@@ -390,7 +391,7 @@ async fn settle(
     blob: &Fields,
     batch: &mut Batch,
 ) -> Result<bool, Problem> {
-    let currency = service::compat::currency(me)?;
+    let currency = hundi_gateway_compat::currency(me)?;
     let minor = amount_of(blob, currency)?;
     let (payer, payee) = (
         account(blob.text("sender_id"), ErrorCode::NoPayer)?,
@@ -426,7 +427,7 @@ async fn settle(
 async fn pay_online(State(app): App, User(me): User, body: Fields) -> Reply {
     let written = compat::json::number(&body.0["amount"])
         .ok_or_else(|| Problem::input("Amount must be positive"))?;
-    let minor = match compat::json::minor(written, service::compat::currency(&me)?) {
+    let minor = match compat::json::minor(written, hundi_gateway_compat::currency(&me)?) {
         None if !written.starts_with('-') => return Err(bad_amount().into()),
         None | Some(0) => return Err(Problem::input("Amount must be positive").into()),
         Some(minor) => minor,
@@ -434,7 +435,7 @@ async fn pay_online(State(app): App, User(me): User, body: Fields) -> Reply {
     body.check(&[("receiver_id", Type::Null(&Type::Text)), ("nonce", Type::Null(&Type::Text))])?;
     let key =
         Some(body.text("nonce").to_owned()).filter(|it| !it.is_empty()).map_or_else(secret, Ok)?;
-    let paid = service::compat::pay_online(
+    let paid = hundi_gateway_compat::pay_online(
         &app,
         &me,
         &key,
@@ -442,7 +443,7 @@ async fn pay_online(State(app): App, User(me): User, body: Fields) -> Reply {
         minor,
     )
     .await?;
-    service::compat::check_credited(&paid)?;
+    hundi_gateway_compat::check_credited(&paid)?;
     Ok(Json(
         json!({ "status": "settled", "transaction_id": payment_id(&paid.id), "receiver_credited": true, "message": "Payment sent" }),
     ))
@@ -483,7 +484,7 @@ async fn user_dashboard(State(app): App, User(me): User) -> Reply {
         summary::recent_payments(&app, &it.purse, true, LISTED_MAX.0, |_| false).await?,
     );
     let waiting = it.purse.unredeemed().map(|(token, minor)| {
-        item(uuid(&token.id), "synced", it.major(minor), None, tokens::issued(token))
+        item(uuid(&token.id), "synced", it.major(minor), None, token_terms::issued(token))
     });
     let last: Value =
         waiting.chain(list_json(&last, it.purse.currency)).take(LISTED_MAX.0).collect();
@@ -521,7 +522,7 @@ struct UserView {
 
 impl UserView {
     async fn load(app: &Service, me: &CurrentCustomer) -> Result<Self, Problem> {
-        let (purse, risk) = service::compat::advertise(app, me).await?;
+        let (purse, risk) = hundi_gateway_compat::advertise(app, me).await?;
         Ok(Self { risk, shown: profile::show(app, me, &purse).await?, purse })
     }
 
@@ -658,7 +659,7 @@ fn token_json(token: &Token, currency: Currency) -> Value {
     json!({
         "token_id": uuid(&token.id), "user_id": uuid(&token.account),
         "amount": major(token.minor, currency), "nonce": HEXLOWER.encode(&token.nonce),
-        "issued_at": time(tokens::issued(token)), "expires_at": time(tokens::issued(token) + OFFLINE_LIFETIME),
+        "issued_at": time(token_terms::issued(token)), "expires_at": time(token_terms::issued(token) + OFFLINE_LIFETIME),
     })
 }
 

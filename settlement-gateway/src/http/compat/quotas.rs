@@ -3,15 +3,15 @@
 //! Requests without valid credentials are not counted. Behind a proxy the gateway cannot tell their
 //! senders apart, and a shared quota would let one of them lock everybody out.
 
-use super::auth;
-use crate::config::ApiClientPolicy;
 use crate::http::rate_limit::RateLimits;
-use crate::service::Service;
-use crate::service::access::RateClass;
-use crate::service::compat::client::Identity;
 use axum::extract::{Request, State};
 use axum::middleware::Next;
 use axum::response::{IntoResponse, Response};
+use hundi_gateway_compat::auth;
+use hundi_gateway_compat::client::Identity;
+use hundi_gateway_runtime::config::ApiClientPolicy;
+use hundi_gateway_service::Service;
+use hundi_gateway_service::access::RateClass;
 use std::num::NonZeroU32;
 use std::sync::Arc;
 

@@ -6,15 +6,15 @@
 
 use super::fields::read_multipart;
 use super::json;
-use crate::service::Service;
-use crate::service::compat::client::Client;
-use crate::service::error::Problem;
-use crate::service::idempotency::{self, replay};
 use axum::body::{Bytes, to_bytes};
 use axum::extract::{FromRequest, FromRequestParts, Request, State};
 use axum::http::{Method, header};
 use axum::middleware::Next;
 use axum::response::Response;
+use hundi_gateway_compat::client::Client;
+use hundi_gateway_service::Service;
+use hundi_gateway_service::error::Problem;
+use hundi_gateway_service::idempotency::{self, replay};
 use serde::{Deserialize, Serialize};
 use std::sync::Arc;
 use tokio::sync::oneshot;

@@ -9,23 +9,23 @@ use super::errors::Error;
 use super::fields::Type::{self, Boolean, Choice, Decimal, Integer, Null, Object, Text};
 use super::fields::{Fields, Input, Spec};
 use super::json::{id, major, plain, time, uuid};
-use crate::base::account_number::AccountNumber;
-use crate::base::error_code::ErrorCode;
-use crate::base::payment_id::PaymentId;
-use crate::dto::integrations::ApiScope;
-use crate::service::Service;
-use crate::service::access::MANAGE_FUNDS;
-use crate::service::compat::client::Client;
-use crate::service::compat::switch::tokens::{self, Token};
-use crate::service::compat::switch::transactions::{
-    self, Kind, Labels, Merchant, NewPayment, Status, Transaction, reviews,
-};
-use crate::service::compat::switch::{self, CURRENCY};
-use crate::service::error::Problem;
 use axum::extract::{Path, State};
 use axum::http::StatusCode;
 use axum::response::{IntoResponse, Response};
 use axum::{Json, Router};
+use hundi_gateway_compat::client::Client;
+use hundi_gateway_compat::switch::tokens::{self, Token};
+use hundi_gateway_compat::switch::transactions::{
+    self, Kind, Labels, Merchant, NewPayment, Status, Transaction, reviews,
+};
+use hundi_gateway_compat::switch::{self, CURRENCY};
+use hundi_gateway_service::Service;
+use hundi_gateway_service::access::MANAGE_FUNDS;
+use hundi_gateway_service::error::Problem;
+use hundi_gateway_types::base::account_number::AccountNumber;
+use hundi_gateway_types::base::error_code::ErrorCode;
+use hundi_gateway_types::base::payment_id::PaymentId;
+use hundi_gateway_types::dto::integrations::ApiScope;
 use hundi_ledger::money::Currency;
 use hundi_qr::Scheme;
 use serde_json::{Value, json};
@@ -98,7 +98,7 @@ pub(super) fn render_error(Error { status, code, detail, params }: Error) -> Res
         409 | 422 => StatusCode::BAD_REQUEST,
         _ => status,
     };
-    let now = crate::base::clock::Clock::system().now();
+    let now = hundi_gateway_types::base::clock::Clock::system().now();
     merge(&mut body, json!({ "success": false, "message": detail, "timestamp": time(now) }));
     merge(&mut body, params);
     (status, Json(body)).into_response()

@@ -2,22 +2,22 @@
 //! responds in plain text.
 
 use super::api::{Api, Input::Get, Input::Json as Post, Input::Query};
-use super::auth::{self, SANDBOX_TOKEN};
 use super::errors::Error;
 use super::fields::Type::{Decimal, Integer, Text};
 use super::fields::{Fields, Input, Spec};
 use super::json::{id, major, time, uuid};
-use crate::service::Service;
-use crate::service::auth::{api_keys, customer_login};
-use crate::service::compat::check_credited;
-use crate::service::compat::client::Client;
-use crate::service::compat::vendor::{self, Flagged, Purchase, currency};
-use crate::service::error::Problem;
 use axum::extract::{Path, State};
 use axum::http::StatusCode;
 use axum::response::{IntoResponse, Response};
 use axum::{Json, Router};
 use hundi_api::customer::{Payment, PaymentReviewState, Place};
+use hundi_gateway_compat::auth::{self, SANDBOX_TOKEN};
+use hundi_gateway_compat::check_credited;
+use hundi_gateway_compat::client::Client;
+use hundi_gateway_compat::vendor::{self, Flagged, Purchase, currency};
+use hundi_gateway_service::Service;
+use hundi_gateway_service::auth::{api_keys, customer_login};
+use hundi_gateway_service::error::Problem;
 use hundi_journal::account::CustomerId;
 use serde_json::{Value, json};
 use std::sync::Arc;

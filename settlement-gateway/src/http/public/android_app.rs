@@ -2,12 +2,12 @@
 //! Asset Links file that lets the app open the bank's links.
 
 use super::{PublicListener, PublicState};
-use crate::config::android::Release;
-use crate::service::error::Problem;
 use axum::Json;
 use axum::extract::State;
 use axum::http::{HeaderMap, HeaderName, StatusCode, header};
 use axum::response::{IntoResponse, Response};
+use hundi_gateway_runtime::config::android::Release;
+use hundi_gateway_service::error::Problem;
 use serde_json::{Value, json};
 use std::ops::Range;
 

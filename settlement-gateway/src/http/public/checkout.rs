@@ -5,19 +5,19 @@
 mod preview;
 
 use super::{PublicListener, PublicState};
-use crate::dto::offline_orders::{OfflineCodes, OfflineSubmission};
-use crate::dto::payment_links::{Checkout, CheckoutLink, NewLinkOrder};
 use crate::http::pages::{CHECKOUT, serve_file};
-use crate::service::error::Problem;
-use crate::service::input::Body;
-use crate::service::orders::{self, checkout, links};
-use crate::service::{idempotency, secret};
 use axum::extract::{Path, State};
 use axum::handler::Handler;
 use axum::http::{HeaderMap, header};
 use axum::response::{Html, IntoResponse, Response};
 use axum::routing::get;
 use axum::{Json, Router};
+use hundi_gateway_commerce::dto::payment_links::{Checkout, CheckoutLink, NewLinkOrder};
+use hundi_gateway_commerce::orders::{self, checkout, links};
+use hundi_gateway_service::error::Problem;
+use hundi_gateway_service::input::Body;
+use hundi_gateway_service::{idempotency, secret};
+use hundi_gateway_types::dto::offline_orders::{OfflineCodes, OfflineSubmission};
 use hundi_node::api::openapi::{Routes, describe_operation};
 use std::sync::Arc;
 

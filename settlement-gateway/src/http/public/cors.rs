@@ -1,9 +1,9 @@
 //! Cross-origin requests (CORS) from the configured origins. Clients authenticate with a bearer
 //! token, so no cookies are involved.
 
-use crate::service::Service;
 use axum::extract::Request;
 use axum::http::{HeaderMap, HeaderValue, header};
+use hundi_gateway_service::Service;
 
 /// Returns the request's origin, if the bank allows it.
 pub(super) fn allowed_origin(app: &Service, request: &Request) -> Option<HeaderValue> {

@@ -4,10 +4,10 @@
 
 use super::PublicState;
 use super::account::authenticate_upload;
-use crate::service::blocking;
-use crate::service::error::Problem;
 use axum::body::Bytes;
 use axum::extract::{FromRequest, Request, State};
+use hundi_gateway_service::blocking;
+use hundi_gateway_service::error::Problem;
 use hundi_node::container;
 use hundi_node::daemon::{Daemon, Stopped};
 use hundi_node::engine::limits::{PARCEL_BYTES_MAX, PUBLISH_ITEMS_MAX};

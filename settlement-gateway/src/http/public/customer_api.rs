@@ -1,4 +1,4 @@
-//! Customer API: routes and authentication for the commands in [`crate::service::current_customer`].
+//! Customer API: routes and authentication for the commands in [`hundi_gateway_service::current_customer`].
 //!
 //! The customer's identity always comes from the bearer token, never from the request body.
 
@@ -6,27 +6,27 @@ pub(crate) mod logins;
 mod sandbox;
 
 use super::{PublicListener, PublicState};
-use crate::dto::ProblemBody;
-use crate::dto::integrations::ApiScope::Read;
-use crate::dto::settlements::AccountQuery;
 use crate::http::dispatch::AccessTable;
 use crate::http::passkeys::{self, ListenerState};
 use crate::http::{dispatch, pages};
-use crate::service::access::{Access, RateClass};
-use crate::service::auth::customer_login;
-use crate::service::auth::passkeys::Passkeys;
-use crate::service::customers::{accounts, guardians};
-use crate::service::error::Problem;
-use crate::service::input::{QueryResult, query_params};
-use crate::service::reports::settlements;
-use crate::service::reports::statements::{self, StatementFile, StatementOptions};
-use crate::service::routes::CUSTOMER_COMMANDS;
-use crate::service::{Service, current_customer};
+use crate::routes::CUSTOMER_COMMANDS;
 use axum::extract::{Path, Request, State};
 use axum::http::{HeaderValue, header};
 use axum::middleware::{self, Next};
 use axum::response::{IntoResponse, Response};
 use axum::{Extension, Router};
+use hundi_gateway_commerce::dto::settlements::AccountQuery;
+use hundi_gateway_operations::customers::{accounts, guardians};
+use hundi_gateway_operations::reports::settlements;
+use hundi_gateway_operations::reports::statements::{self, StatementFile, StatementOptions};
+use hundi_gateway_service::access::{Access, RateClass};
+use hundi_gateway_service::auth::customer_login;
+use hundi_gateway_service::auth::passkeys::Passkeys;
+use hundi_gateway_service::error::Problem;
+use hundi_gateway_service::input::{QueryResult, query_params};
+use hundi_gateway_service::{Service, current_customer};
+use hundi_gateway_types::dto::ProblemBody;
+use hundi_gateway_types::dto::integrations::ApiScope::Read;
 use hundi_node::api::guard;
 use hundi_node::api::openapi::Routes;
 use std::sync::{Arc, LazyLock};
@@ -98,7 +98,7 @@ pub(super) fn router(public: &Arc<PublicListener>) -> Router<Arc<PublicListener>
         crate::http::middleware::reject_if_store_stalled,
     );
     let all = open.behind(|all| all.route_layer(stall_guard)).merge(guarded);
-    all.amend_schemas(crate::service::resources::describe)
+    all.amend_schemas(hundi_gateway_service::resources::describe)
         .amend_guarded(|is_change, path, operation| ACCESS.describe(is_change, path, operation))
         .finish::<ProblemBody>("hundi customer API", API_DESCRIPTION)
         .merge(crate::http::explorer::routes())

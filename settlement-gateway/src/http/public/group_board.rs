@@ -3,12 +3,12 @@
 
 use super::PublicState;
 use super::account::authenticate_upload;
-use crate::base::error_code::ErrorCode;
-use crate::service::Service;
-use crate::service::error::Problem;
-use crate::storage::db::group_board::{self, AccountBoard, GROUPS_MAX};
 use axum::body::Bytes;
 use axum::extract::{FromRequest, Request, State};
+use hundi_gateway_service::Service;
+use hundi_gateway_service::error::Problem;
+use hundi_gateway_storage::db::group_board::{self, AccountBoard, GROUPS_MAX};
+use hundi_gateway_types::base::error_code::ErrorCode;
 use hundi_ledger::codec;
 use hundi_node::engine::board::{Board, Question};
 use std::sync::Arc;

@@ -1,18 +1,19 @@
 //! The endpoint for member banks (docs/protocol/interbank.md).
 
 use super::PublicState;
-use crate::base::error_code::ErrorCode;
-use crate::service::error::Problem;
-use crate::service::external::members::incoming;
-use crate::service::interbank::link::Request;
-use crate::service::interbank::{Peer, consolidation, exchange};
-use crate::service::safety::durability;
-use crate::service::safety::recovery_records::{Feature, require_format};
-use crate::service::{Service, blocking};
 use axum::body::Bytes;
 use axum::extract::State;
 use axum::http::header;
 use axum::response::IntoResponse;
+use hundi_gateway_external::external::members::incoming;
+use hundi_gateway_external::interbank::Interbank;
+use hundi_gateway_external::interbank::link::Request;
+use hundi_gateway_external::interbank::{Peer, consolidation, exchange};
+use hundi_gateway_service::error::Problem;
+use hundi_gateway_service::safety::durability;
+use hundi_gateway_service::safety::recovery_records::{Feature, require_format};
+use hundi_gateway_service::{Service, blocking};
+use hundi_gateway_types::base::error_code::ErrorCode;
 use hundi_journal::bank::HandleError;
 use serde_json::{Value, json};
 use std::sync::Arc;
@@ -21,11 +22,11 @@ pub(super) async fn receive(
     State(public): PublicState,
     body: Bytes,
 ) -> Result<impl IntoResponse, Problem> {
-    let (app, link) = (&public.app, Arc::clone(&public.app.interbank.link));
+    let (app, link) = (&public.app, Arc::clone(&public.app.domain::<Interbank>().link));
     let (sender, request) = link
         .receive(&body)
         .map_err(|why| Problem::unauthorised(why).with_code(ErrorCode::BadSignature))?;
-    let peer = app.interbank.peer(sender.bank)?;
+    let peer = app.domain::<Interbank>().peer(sender.bank)?;
     require_format(app, Feature::Interbank).await?;
     let is_binding = !matches!(request, Request::Payee(_) | Request::Books { .. });
     let reply = Box::pin(answer(app, peer, request)).await?;

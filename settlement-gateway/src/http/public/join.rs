@@ -5,20 +5,20 @@
 //! that it displays ([`crate::http::admin`]).
 
 use super::PublicState;
-use crate::base::error_code::ErrorCode;
-use crate::service::error::Problem;
-use crate::service::input::Body;
-use crate::service::mandates::offline;
-use crate::service::offline::grants;
-use crate::service::parse;
-use crate::storage::db::created;
-use crate::storage::db::{Device, Guest, InvitationId};
-use crate::storage::journal::AccountRow;
 use axum::Json;
 use axum::extract::State;
 use axum::http::{HeaderMap, header};
 use data_encoding::BASE32_NOPAD;
 use hundi_api::phone_wallet::{Join, Joined};
+use hundi_gateway_payments::mandates::offline;
+use hundi_gateway_payments::offline::grants;
+use hundi_gateway_service::error::Problem;
+use hundi_gateway_service::input::Body;
+use hundi_gateway_service::parse;
+use hundi_gateway_storage::db::created;
+use hundi_gateway_storage::db::{Device, Guest, InvitationId};
+use hundi_gateway_storage::journal::AccountRow;
+use hundi_gateway_types::base::error_code::ErrorCode;
 use hundi_journal::input::Input;
 use hundi_ledger::id::{AuthorId, SealingKey, Signature};
 use hundi_ledger::join::{INVITATION_BYTES, JoiningDevice};

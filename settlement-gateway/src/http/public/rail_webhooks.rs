@@ -1,13 +1,13 @@
 //! Webhook endpoint at which payment providers report the outcomes of external payments.
 
 use super::PublicState;
-use crate::service::error::Problem;
-use crate::service::external::worker;
-use crate::service::input;
 use axum::body::Bytes;
 use axum::extract::{Path, RawQuery, State};
 use axum::http::{HeaderMap, header};
 use axum::response::IntoResponse;
+use hundi_gateway_external::external::worker;
+use hundi_gateway_service::error::Problem;
+use hundi_gateway_service::input;
 use serde::Deserialize;
 
 pub(super) const BYTES_MAX: usize = 65_536;

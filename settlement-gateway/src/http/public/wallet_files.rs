@@ -2,11 +2,11 @@
 //! receives a mix of two versions.
 
 use super::{PublicListener, PublicState};
-use crate::service::error::Problem;
 use axum::body::Bytes;
 use axum::extract::{Path as UrlPath, State};
 use axum::http::{HeaderMap, HeaderValue, StatusCode, header};
 use axum::response::{IntoResponse, Response};
+use hundi_gateway_service::error::Problem;
 use hundi_node::pages::kind;
 use std::collections::BTreeMap;
 use std::path::{Path, PathBuf};

@@ -1,8 +1,8 @@
 //! VAPID tokens (RFC 8292), which identify the bank to a push service. They are cached, because
 //! push services ask senders not to renew them more than once an hour.
 
-use crate::service::events::push::encode_public_key;
 use data_encoding::BASE64URL_NOPAD;
+use hundi_gateway_operations::events::push::encode_public_key;
 use serde_json::json;
 use std::collections::BTreeMap;
 use std::sync::{Mutex, PoisonError};

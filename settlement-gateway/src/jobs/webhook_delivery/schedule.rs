@@ -2,8 +2,8 @@
 //! parked (no longer retried) ones.
 
 use super::{CONCURRENCY_MAX, is_due, may_try_early};
-use crate::base::rescan::RowId;
-use crate::storage::db::integrations::StoredWebhook;
+use hundi_gateway_storage::db::integrations::StoredWebhook;
+use hundi_gateway_types::base::rescan::RowId;
 use std::collections::{BTreeMap, BTreeSet};
 use std::ops::RangeBounds;
 
@@ -119,8 +119,8 @@ impl Schedule {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::base::bounds::DB_PAGE_ROWS;
-    use crate::base::rescan::ScanCursor;
+    use hundi_gateway_types::base::bounds::DB_PAGE_ROWS;
+    use hundi_gateway_types::base::rescan::ScanCursor;
     use serde_json::json;
 
     fn row(number: usize, replays: u64) -> (RowId, StoredWebhook) {

@@ -1,7 +1,7 @@
 //! Unsigned bank operations (cash deposits and escrow holds), and the operations file in which some
 //! banks keep them on a second disk. The file survives the loss of the journal. A bank whose
 //! journal lacks operations from the file halts on start, like the real one
-//! (`settlement-gateway/src/recovery/stale_journal.rs`).
+//! (`settlement-gateway/runtime/src/recovery/stale_journal.rs`).
 
 use super::super::bank::BankHost;
 use super::super::canary::Bug;

@@ -1,8 +1,8 @@
 //! Risk score reports in the format and wording of payapp, a legacy payment app.
 
-use crate::dto::risk::Risk;
 use crate::http::compat::payapp::CURRENCY;
-use crate::service::risk;
+use hundi_gateway_payments::risk;
+use hundi_gateway_types::dto::risk::Risk;
 use hundi_ledger::money::Currency;
 use hundi_node::money::{decimals, show};
 use hundi_risk::card::Score;

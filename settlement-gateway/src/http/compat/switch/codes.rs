@@ -4,18 +4,18 @@ use super::{
     DEMO_MERCHANT, DEMO_USER, MONEY, OPTIONAL, Reply, amount, check_not_failed, merge, money,
     parse_public_id, public_id, render_transaction, respond,
 };
-use crate::dto::integrations::ApiScope;
 use crate::http::compat::fields::Type::{Choice, Decimal, Integer, Null, Text};
 use crate::http::compat::fields::{Fields, Input, Spec};
 use crate::http::compat::json::{time, uuid};
-use crate::service::compat::client::Client;
-use crate::service::compat::switch::codes::{self, Code, LIFETIME_MAX};
-use crate::service::compat::switch::transactions::Transaction;
-use crate::service::compat::switch::{CURRENCY, currency};
-use crate::service::error::Problem;
-use crate::service::{Service, blocking};
 use axum::http::StatusCode;
 use data_encoding::BASE64;
+use hundi_gateway_compat::client::Client;
+use hundi_gateway_compat::switch::codes::{self, Code, LIFETIME_MAX};
+use hundi_gateway_compat::switch::transactions::Transaction;
+use hundi_gateway_compat::switch::{CURRENCY, currency};
+use hundi_gateway_service::error::Problem;
+use hundi_gateway_service::{Service, blocking};
+use hundi_gateway_types::dto::integrations::ApiScope;
 use hundi_node::money::show_number;
 use serde_json::{Value, json};
 

@@ -4,16 +4,16 @@
 use super::{
     OPTIONAL, Reply, amount, health_report, merge, render_token, render_transaction, respond,
 };
-use crate::dto::integrations::ApiScope;
 use crate::http::compat::fields::Type::{Integer, Null};
 use crate::http::compat::fields::{Fields, Input, Spec};
 use crate::http::compat::json::{id, time, uuid};
-use crate::service::compat::client::Client;
-use crate::service::compat::switch::transactions::{self as index, Kind, Status, Transaction};
-use crate::service::compat::switch::{CURRENCY, account_name, codes, tokens as token_index};
-use crate::service::error::Problem;
 use axum::extract::Path;
 use axum::http::StatusCode;
+use hundi_gateway_compat::client::Client;
+use hundi_gateway_compat::switch::transactions::{self as index, Kind, Status, Transaction};
+use hundi_gateway_compat::switch::{CURRENCY, account_name, codes, tokens as token_index};
+use hundi_gateway_service::error::Problem;
+use hundi_gateway_types::dto::integrations::ApiScope;
 use hundi_risk::DAY;
 use jiff::Timestamp;
 use jiff::civil::{Date, DateTime};

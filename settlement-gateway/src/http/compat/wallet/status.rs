@@ -4,20 +4,21 @@
 //! and changes nothing.
 
 use super::{App, provider_reference};
-use crate::base::id::ExternalPaymentId;
-use crate::dto::external::{ExternalPayment, Kind, Status};
 use crate::http::compat::api::page;
-use crate::http::compat::auth;
 use crate::http::compat::fields::Input;
 use crate::http::compat::json::major;
-use crate::service::compat::client::Identity;
-use crate::service::error::Problem;
-use crate::service::payments::pay::owns_account;
-use crate::service::{Service, external};
 use axum::extract::ws::{CloseFrame, Message, WebSocket, WebSocketUpgrade, close_code};
 use axum::extract::{Path, State};
 use axum::http::{HeaderMap, StatusCode};
 use axum::response::{Html, Response};
+use hundi_gateway_compat::auth;
+use hundi_gateway_compat::client::Identity;
+use hundi_gateway_external::external;
+use hundi_gateway_payments::payments::pay::owns_account;
+use hundi_gateway_service::Service;
+use hundi_gateway_service::error::Problem;
+use hundi_gateway_types::base::id::ExternalPaymentId;
+use hundi_gateway_types::dto::external::{ExternalPayment, Kind, Status};
 use hundi_node::api::guard;
 use hundi_node::money::parse_currency;
 use hundi_node::websocket::{self, Limits};

@@ -1,14 +1,14 @@
 //! The title and Open Graph tags of a checkout page, from which messengers build a link's preview.
 //! They show only what the merchant wrote, because a messenger keeps them and shows them to a chat.
 
-use crate::base::id::OrderId;
-use crate::base::payment_id::PaymentId;
-use crate::base::text::one_line;
-use crate::dto::payment_links::PaymentLinkStatus;
-use crate::service::Service;
-use crate::service::orders::links::redeem;
-use crate::storage::db::orders;
-use crate::storage::db::payment_links::LINKS;
+use hundi_gateway_commerce::dto::payment_links::PaymentLinkStatus;
+use hundi_gateway_commerce::orders::links::redeem;
+use hundi_gateway_service::Service;
+use hundi_gateway_storage::db::orders;
+use hundi_gateway_storage::db::payment_links::LINKS;
+use hundi_gateway_types::base::id::OrderId;
+use hundi_gateway_types::base::payment_id::PaymentId;
+use hundi_gateway_types::base::text::one_line;
 use hundi_journal::account::CustomerId;
 use hundi_node::money::{parse_currency, show};
 use std::time::Duration;

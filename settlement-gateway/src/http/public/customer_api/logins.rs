@@ -1,22 +1,9 @@
 //! Customer sign-up, login and logout endpoints.
 
 use super::Authenticated;
-use crate::base::error_code::ErrorCode;
-use crate::dto::extended::{Expiry, Extended};
-use crate::dto::passkeys::PasskeyLogin;
 use crate::http::passkeys;
 use crate::http::public::account::authenticate_device;
 use crate::http::public::{PublicListener, PublicState};
-use crate::service::auth::customer_login::{self, authenticate_password, lockout_key};
-use crate::service::auth::passwords;
-use crate::service::auth::staff_login::{accounts_being_reset, reset_password, revoke_sessions};
-use crate::service::current_customer::{OWNER_PREFIX, QR_LOGIN_PREFIX, qr_session_hash};
-use crate::service::error::Problem;
-use crate::service::input::Body;
-use crate::service::policy::changes::suspend_delegations;
-use crate::service::{secret, validate};
-use crate::storage::db::holders::{self, Holder, Phone, State as HolderState};
-use crate::storage::db::{customer_details, logins};
 use axum::extract::State;
 use axum::http::StatusCode;
 use axum::{Extension, Json};
@@ -26,6 +13,21 @@ use hundi_api::customer::{
     PhoneLogin,
 };
 use hundi_api::phone_wallet::SignedQuery;
+use hundi_gateway_payments::policy::changes::suspend_delegations;
+use hundi_gateway_service::auth::customer_login::{self, authenticate_password, lockout_key};
+use hundi_gateway_service::auth::passwords;
+use hundi_gateway_service::auth::staff_login::{
+    accounts_being_reset, reset_password, revoke_sessions,
+};
+use hundi_gateway_service::current_customer::{OWNER_PREFIX, QR_LOGIN_PREFIX, qr_session_hash};
+use hundi_gateway_service::error::Problem;
+use hundi_gateway_service::input::Body;
+use hundi_gateway_service::{secret, validate};
+use hundi_gateway_storage::db::holders::{self, Holder, Phone, State as HolderState};
+use hundi_gateway_storage::db::{customer_details, logins};
+use hundi_gateway_types::base::error_code::ErrorCode;
+use hundi_gateway_types::dto::extended::{Expiry, Extended};
+use hundi_gateway_types::dto::passkeys::PasskeyLogin;
 use hundi_journal::account::CustomerId;
 use hundi_node::money::parse_currency;
 use serde::Serialize;

@@ -1,15 +1,15 @@
 //! Customer API routes that exist only in the sandbox. They need no token, because the sandbox's
 //! passwords are public.
 
-use crate::dto::orders::OrderResponse;
-use crate::dto::risk::State::{Cleared, Confirmed};
-use crate::dto::sandbox::{SandboxKey, TestOutcome, TestPayers, TestPayment};
 use crate::http::public::{PublicListener, PublicState};
-use crate::service::error::Problem;
-use crate::service::input::Body;
-use crate::service::system::sandbox;
 use axum::Json;
 use axum::extract::{Path, State};
+use hundi_gateway_operations::dto::sandbox::{SandboxKey, TestOutcome, TestPayers, TestPayment};
+use hundi_gateway_operations::system::sandbox;
+use hundi_gateway_service::error::Problem;
+use hundi_gateway_service::input::Body;
+use hundi_gateway_types::dto::orders::OrderResponse;
+use hundi_gateway_types::dto::risk::State::{Cleared, Confirmed};
 use hundi_node::api::openapi::Routes;
 use std::sync::Arc;
 

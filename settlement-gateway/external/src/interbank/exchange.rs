@@ -1,0 +1,171 @@
+//! Copies the shared logs between two banks. No cursor is stored: each request states what its sender
+//! holds, and thereby acknowledges it.
+//!
+//! Records travel only in replies, which quote their request. A delayed message therefore cannot
+//! deliver a record whose number a restored bank has used again.
+
+use super::link::{self, Bytes, Request};
+use super::logs::{self, History, Log, with_history};
+use super::{LinkState, Peer};
+use hundi_gateway_payments::accounts::trial_balance::saturating_i64;
+use hundi_gateway_runtime::config::rails::Member;
+use hundi_gateway_service::Service;
+use hundi_gateway_service::error::Problem;
+use hundi_journal::clearing::Position;
+use hundi_ledger::money::Currency;
+use serde::{Deserialize, Serialize};
+use std::collections::BTreeMap;
+use std::sync::Arc;
+
+/// Records per log in one reply. A clearing has up to 16 KiB.
+const PAGE: u32 = 32;
+/// Requests per round, so that a long backlog does not keep its first payees waiting.
+const PAGES_MAX: usize = 16;
+
+/// How a bank settles with a member. Both must choose the same.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize, strum::Display)]
+#[serde(rename_all = "snake_case")]
+pub(super) enum Mode {
+    #[strum(to_string = "by hand")]
+    Manual,
+    #[strum(to_string = "in windows")]
+    Windows,
+    #[strum(to_string = "as a shard")]
+    Shard,
+}
+
+impl Mode {
+    pub(super) fn of(member: &Member) -> Self {
+        match (member.is_shard, member.windows.is_empty()) {
+            (true, _) => Self::Shard,
+            (false, true) => Self::Manual,
+            (false, false) => Self::Windows,
+        }
+    }
+}
+
+/// A bank's debt and claim in minor units, by currency, without those where both are zero.
+pub(super) type Dues = BTreeMap<String, [i64; 2]>;
+
+pub(super) fn dues(positions: &BTreeMap<Currency, Position>) -> Dues {
+    let all =
+        positions.iter().map(|(of, it)| (of.code(), [it.due_to, it.due_from].map(saturating_i64)));
+    all.filter(|(_, due)| *due != [0, 0]).collect()
+}
+
+pub(super) async fn positions(
+    app: &Service,
+    peer: &Peer,
+) -> Result<BTreeMap<Currency, Position>, Problem> {
+    let member = peer.member.bank;
+    Ok(app.bank.ask(move |bank| bank.positions(member)).await?)
+}
+
+#[derive(Serialize, Deserialize)]
+pub struct Reply {
+    logs: [Tail; 4],
+    mode: Mode,
+    dues: Dues,
+}
+
+/// The part of a log that the requester lacks.
+#[derive(Default, Serialize, Deserialize)]
+struct Tail {
+    last: u32,
+    /// The hash of the latest record that both banks hold.
+    hash: Option<Bytes>,
+    records: Vec<Bytes>,
+}
+
+/// The member's state at a complete exchange.
+#[derive(Clone, Debug)]
+pub(super) struct Summary {
+    pub(super) at: u64,
+    pub(super) numbers: [u32; 4],
+    pub(super) mode: Mode,
+    pub(super) dues: Dues,
+}
+
+impl Summary {
+    /// Returns this bank's dues less the member's figures for them, where they differ.
+    pub(super) fn differences(&self, mut own: Dues) -> Dues {
+        for (currency, [their_debt, their_claim]) in &self.dues {
+            let [debt, claim] = own.entry(currency.clone()).or_default();
+            (*debt, *claim) =
+                (debt.saturating_sub(*their_claim), claim.saturating_sub(*their_debt));
+        }
+        own.retain(|_, it| *it != [0, 0]);
+        own
+    }
+}
+
+/// The reason why an exchange is incomplete.
+pub(super) struct Failure(pub(super) LinkState, pub(super) String);
+
+impl From<Problem> for Failure {
+    fn from(problem: Problem) -> Self {
+        Self(LinkState::Down, problem.to_dto().detail)
+    }
+}
+
+fn hash(history: &History, log: Log, number: u32) -> Option<Bytes> {
+    Some(Bytes(blake3::hash(&history.find(log, number)?).as_bytes().to_vec()))
+}
+
+/// Answers a member that holds the logs up to `theirs`. Changes nothing.
+pub async fn answer(app: &Service, peer: &Peer, theirs: [u32; 4]) -> Result<Reply, Problem> {
+    let [given, taken, signed, received] = logs::numbers(app, peer).await?;
+    let (own, all) = ([taken, given, received, signed], Log::all(peer.member.bank, app.number));
+    if own.iter().zip(&theirs).any(|(own, theirs)| own < theirs) {
+        peer.wake.notify_one();
+    }
+    let logs = with_history(app, move |history, journal| {
+        let mut tails: [Tail; 4] = Default::default();
+        for (at, tail) in tails.iter_mut().enumerate() {
+            let (log, last, common) = (all[at], own[at], own[at].min(theirs[at]));
+            let records = history.read(journal, log, common + 1..=last.min(common + PAGE))?;
+            let records = records.into_iter().map(Bytes).collect();
+            *tail = Tail { last, hash: hash(history, log, common), records };
+        }
+        Ok(tails)
+    });
+    let (logs, dues) = (logs.await?, dues(&positions(app, peer).await?));
+    Ok(Reply { logs, mode: Mode::of(&peer.member), dues })
+}
+
+/// Imports all records that the member holds and this bank lacks, including this bank's own.
+pub(super) async fn pull(app: &Service, peer: &Arc<Peer>) -> Result<Summary, Failure> {
+    let all = Log::all(app.number, peer.member.bank);
+    let mut own = logs::numbers(app, peer).await?;
+    for _ in 0..PAGES_MAX {
+        let Reply { logs: tails, mode, dues } =
+            link::call(app, peer, Request::Exchange { numbers: own }).await?;
+        let numbers = tails.each_ref().map(|it| it.last);
+        let hashes = tails.each_ref().map(|it| it.hash.clone());
+        let conflict = with_history(app, move |history, _| {
+            Ok(hashes.into_iter().enumerate().find_map(|(at, theirs)| {
+                let common = own[at].min(numbers[at]);
+                (theirs? != hash(history, all[at], common)?).then_some((all[at], common))
+            }))
+        });
+        if let Some((Log { kind, from, .. }, number)) = conflict.await? {
+            let detail = format!(
+                "the two banks hold different copies of {kind} {number} of bank {from}, so clearing \
+                 between them has stopped: see docs/operating/interbank.md"
+            );
+            return Err(Failure(LinkState::Conflict, detail));
+        }
+        if tails.iter().any(|it| !it.records.is_empty()) {
+            for ((log, last), tail) in all.into_iter().zip(own).zip(tails) {
+                for (number, Bytes(record)) in (last + 1..=last + PAGE).zip(tail.records) {
+                    logs::import(app, peer, (log, number), record).await?;
+                }
+            }
+            own = logs::numbers(app, peer).await?;
+        }
+        if own.iter().zip(&numbers).all(|(own, theirs)| own >= theirs) {
+            return Ok(Summary { at: app.clock.now(), numbers, mode, dues });
+        }
+    }
+    Err(Failure(LinkState::Connecting, "still fetching the member's backlog".to_owned()))
+}

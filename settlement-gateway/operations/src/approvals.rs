@@ -1,0 +1,5 @@
+//! Maker-checker approval of changes by staff.
+
+pub mod change_requests;
+pub(crate) mod maker_checker;
+mod outcomes;

@@ -1,0 +1,14 @@
+//! Customer records: onboarding, KYC, search and self-service.
+
+pub mod accounts;
+pub mod corrections;
+pub mod details;
+pub mod devices;
+pub mod eligibility;
+pub mod guardians;
+pub mod invitations;
+pub mod kyc_onboarding;
+pub mod merge;
+pub mod phone_verification;
+pub mod profile;
+pub mod search;

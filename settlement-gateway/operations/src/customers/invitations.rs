@@ -1,0 +1,303 @@
+//! Enrolment invitations. Staff hand out a secret link, the invitee opens it on a phone, and staff
+//! confirm the six-digit code that the phone shows.
+
+use super::kyc_onboarding::account_from_body;
+use data_encoding::{BASE32_NOPAD, HEXLOWER};
+use hundi_gateway_payments::accounts::manage;
+use hundi_gateway_payments::offline::limits;
+use hundi_gateway_service::access::MANAGE_FUNDS;
+use hundi_gateway_service::command::{Call, Command, change, find};
+use hundi_gateway_service::error::Problem;
+use hundi_gateway_service::paging::cut_or_not_found;
+use hundi_gateway_service::posting::instruction::Instruction;
+use hundi_gateway_service::{Service, amount, validate};
+use hundi_gateway_storage::db::created::{self, Subject};
+use hundi_gateway_storage::db::{
+    Database, INVITATION_SECONDS, Invitation, InvitationId, currency_bounds, invitations, risk,
+};
+use hundi_gateway_types::dto::extended::Extended;
+use hundi_gateway_types::dto::integrations::ApiScope::Read;
+use hundi_gateway_types::dto::invitations::{
+    Confirm, Invitation as InvitationTerms, Invite, WithdrawInvitation,
+};
+use hundi_gateway_types::dto::staff::Role::Support;
+use hundi_journal::input::{Operation, OperationKind};
+use hundi_ledger::id::{AuthorId, PublicKey};
+use hundi_ledger::join::INVITATION_BYTES;
+use hundi_ledger::money::Currency;
+use hundi_node_runtime::api::pagination::Pagination;
+use hundi_service::money::{parse_currency, plain_digit};
+use serde::Serialize;
+use serde_json::Value;
+use std::collections::{BTreeMap, BTreeSet};
+use utoipa::ToSchema;
+
+pub fn commands() -> Vec<Command> {
+    vec![
+        find("/v1/invitations", "List invitations and their status", list).scopes(&[Read]),
+        change(Support, "/v1/invitations", "Invite a customer to enrol a phone", invite)
+            .scopes(MANAGE_FUNDS)
+            .for_reviewers_if(gives_access_to_funds)
+            .not_retryable()
+            .grants_access(account_from_body),
+        change(Support, "/v1/invitations/withdraw", "Withdraw unused invitations", withdraw)
+            .scopes(MANAGE_FUNDS),
+        change(
+            Support,
+            "/v1/invitations/confirm",
+            "Confirm an invitation with its six-digit code",
+            confirm,
+        )
+        .scopes(MANAGE_FUNDS),
+    ]
+}
+
+type InvitationResponse = Extended<InvitationTerms, Identity>;
+
+#[derive(Serialize, ToSchema)]
+struct Identity {
+    /// The invitation's ID. It does not reveal the link.
+    id: String,
+    /// When the invitation was issued, in Unix seconds. Null if that was not recorded.
+    created_at: Option<u64>,
+}
+
+/// A new invitation, with the link to give to the invitee.
+#[derive(Serialize, ToSchema)]
+#[schema(as = Invited)]
+struct InvitationLink {
+    /// The invitation's terms and status.
+    #[serde(flatten)]
+    invitation: InvitationResponse,
+    /// The bank's name.
+    bank: Option<String>,
+    /// The link to open on the invitee's phone. It is returned only once.
+    url: String,
+}
+
+/// A page of invitations.
+#[derive(Serialize, ToSchema)]
+struct Invitations {
+    /// The invitations on this page.
+    invitations: Vec<InvitationResponse>,
+    /// The cursor of the next page, if there is one.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    next: Option<String>,
+}
+
+/// Returns whether an invitation gives access to money: it includes a deposit, or adds a phone to
+/// an existing account.
+fn gives_access_to_funds(body: &Value) -> bool {
+    let pays_in = body.get("fund_minor").and_then(Value::as_u64).is_some_and(|fund| fund > 0);
+    pays_in || body.get("account").is_some_and(Value::is_string)
+}
+
+/// Default currency when the request specifies none and the bank has no accounts yet.
+const DEFAULT_CURRENCY: &str = "INR";
+
+async fn invite(Call { app, .. }: Call, body: Invite) -> Result<InvitationLink, Problem> {
+    let Some(url) = app.public_url.clone() else {
+        let detail = "phones cannot reach this gateway: start it with --public IP:PORT, and set --public-url \
+                              to its external URL";
+        return Err(Problem::conflict(detail));
+    };
+    let account = match &body.account {
+        Some(account) => Some(manage::find_open(&app, account).await?),
+        None => None,
+    };
+    let currency = match (&account, &body.currency) {
+        (Some((_, row)), _) => row.currency,
+        (None, Some(currency)) => parse_currency(currency).map_err(Problem::input)?,
+        (None, None) => default_currency(&app).await?,
+    };
+    let name = match (&account, &body.name) {
+        (Some((_, row)), _) => row.name.clone(),
+        (None, Some(name)) => validate::name(name)?,
+        (None, None) => return Err(Problem::input("an invitation needs a name or an account")),
+    };
+    let mut secret = [0; INVITATION_BYTES];
+    getrandom::fill(&mut secret).map_err(Problem::conflict)?;
+    let now = app.clock.now();
+    let invitation = Invitation {
+        id: InvitationId::of(&secret),
+        name,
+        currency,
+        limit: limits::parse_limit(body.limit_minor, body.by_score)?.unwrap_or_default(),
+        fund: amount(body.fund_minor)?,
+        shows_name: body.show_name,
+        expires: now + INVITATION_SECONDS,
+        account: account.map(|(customer, _)| customer),
+        guest: None,
+        confirmed: None,
+    };
+    let number = app.number;
+    let bank = app.bank.ask(move |bank| bank.network().bank(number).map(|it| it.name.to_string()));
+    let shown = InvitationLink {
+        invitation: render(
+            &app,
+            &invitation,
+            &InvitationContext {
+                by_score: Some(invitation.id.0).filter(|_| body.by_score).into_iter().collect(),
+                created: BTreeMap::from([(invitation.id, now)]),
+                ..InvitationContext::default()
+            },
+        ),
+        bank: bank.await?,
+        url: format!("{url}/#join={}", BASE32_NOPAD.encode(&secret)),
+    };
+    let saved = app.with_db(move |db| {
+        if body.by_score {
+            risk::mark_invitation_scored(db, &invitation.id)?;
+        }
+        created::record(db, &Subject::Invitation(invitation.id), None, now)?;
+        db.invite(&invitation)
+    });
+    saved.await?;
+    Ok(shown)
+}
+
+/// Returns the currency that all accounts share, or the default if there are none. Fails if they
+/// use several.
+pub(crate) async fn default_currency(app: &Service) -> Result<Currency, Problem> {
+    let mut currencies = app.with_db(currency_bounds).await?.into_iter();
+    match currencies.next() {
+        None => parse_currency(DEFAULT_CURRENCY).map_err(Problem::input),
+        Some(first) if currencies.all(|other| other == first) => Ok(first),
+        Some(_) => Err(Problem::input("this bank has accounts in several currencies: specify one")),
+    }
+}
+
+async fn list(Call { app, .. }: Call, window: Pagination) -> Result<Invitations, Problem> {
+    read(&app, window).await
+}
+
+async fn read(app: &Service, window: Pagination) -> Result<Invitations, Problem> {
+    let stored = app.with_db(|db| db.invitations()).await?;
+    let (stored, next) = cut_or_not_found(window, stored, |it| HEXLOWER.encode(&it.id.0))?;
+    let context = load_context(app, &stored).await?;
+    let invitations = stored.iter().map(|it| render(app, it, &context)).collect();
+    Ok(Invitations { invitations, next })
+}
+
+/// Revokes all unused invitations for the invitee named in the request.
+async fn withdraw(
+    Call { app, .. }: Call,
+    body: WithdrawInvitation,
+) -> Result<Invitations, Problem> {
+    let (name, at) = (validate::name(&body.name)?, app.clock.now());
+    let stored = app.with_db(|db| db.invitations()).await?;
+    let open = |it: &&Invitation| it.name == name && it.guest.is_none() && it.expires > at;
+    let open: Vec<InvitationId> = stored.iter().filter(open).map(|it| it.id).collect();
+    if open.is_empty() {
+        let detail = format!("no open invitation for {name}: `invitations` lists them all");
+        return Err(Problem::not_found(detail));
+    }
+    let withdrawn = move |db: &dyn Database| open.iter().try_for_each(|id| db.withdraw(id, at));
+    app.with_db(withdrawn).await?;
+    read(&app, Pagination::default()).await
+}
+
+/// Confirms an invitation by the six-digit code on the invitee's phone, then posts its initial
+/// deposit and sets the phone's offline spending limit. Idempotent.
+async fn confirm(Call { app, .. }: Call, body: Confirm) -> Result<InvitationResponse, Problem> {
+    let typed: String = body.digits.chars().map(plain_digit).filter(char::is_ascii_digit).collect();
+    let stored = app.with_db(move |db| invitations::with_digits(db, &typed)).await?;
+    let (waiting, done): (Vec<_>, Vec<_>) = stored.iter().partition(|it| it.confirmed.is_none());
+    let (invitation, guest) = match (waiting.as_slice(), done.first()) {
+        ([invitation @ Invitation { guest: Some(guest), .. }], _) => (*invitation, guest),
+        // Already confirmed: treat the request as a retry.
+        ([], Some(done)) => return Ok(render(&app, done, &load_context(&app, &stored).await?)),
+        ([], None) => {
+            let detail = "no phone awaiting confirmation shows these digits: check its screen again. \
+                                      `invitations` lists who has joined";
+            return Err(Problem::not_found(detail));
+        }
+        _ => {
+            return Err(Problem::conflict(
+                "two phones show the same digits: issue a new invitation for one of them",
+            ));
+        }
+    };
+    let author = AuthorId { bank: app.number, key: guest.author };
+    let context = load_context(&app, std::slice::from_ref(invitation)).await?;
+    if context.frozen.contains(&author.key) {
+        let detail = format!(
+            "{} joined with a phone that is now frozen, so nothing was deposited: issue a new invitation",
+            invitation.name
+        );
+        return Err(Problem::conflict(detail));
+    }
+    let customer = invitation.customer();
+    if !invitation.fund.is_zero() {
+        let operation = Operation {
+            kind: OperationKind::Fund(customer),
+            currency: invitation.currency,
+            amount: invitation.fund,
+            reference: invitation.id.reference(),
+        };
+        Instruction::operation(operation, None, None).post(&app).await??;
+    }
+    let limit = Some(invitation.limit).filter(|_| !context.by_score.contains(&invitation.id.0));
+    if limit.is_none_or(|it| !it.is_zero()) {
+        limits::set_limit(&app, author, limit, Some(invitation.shows_name), false).await?;
+    } else if invitation.shows_name {
+        limits::show_name(&app, author, customer).await?;
+    }
+    let (id, at) = (invitation.id, app.clock.now());
+    app.with_db(move |db| db.confirm(&id, at)).await?;
+    let confirmed = Invitation { confirmed: Some(at), ..invitation.clone() };
+    Ok(render(&app, &confirmed, &context))
+}
+
+/// Extra data for displaying invitations, which the invitation rows do not contain.
+#[derive(Default)]
+struct InvitationContext {
+    /// Invitees' devices that are frozen, for example after a loss report.
+    frozen: BTreeSet<PublicKey>,
+    /// IDs of invitations whose offline limit is set by the risk score.
+    by_score: BTreeSet<[u8; 32]>,
+    created: BTreeMap<InvitationId, u64>,
+}
+
+async fn load_context(app: &Service, stored: &[Invitation]) -> Result<InvitationContext, Problem> {
+    let guests = stored.iter().filter_map(|it| it.guest.as_ref());
+    let mut keys: BTreeSet<PublicKey> = guests.map(|guest| guest.author).collect();
+    let stopped = app.bank.ask(move |bank| {
+        keys.retain(|key| bank.authors().get(key).is_some_and(|stored| stored.freeze.is_some()));
+        keys
+    });
+    let subjects: Vec<Subject> = stored.iter().map(|it| Subject::Invitation(it.id)).collect();
+    let times = app.with_db(move |db| created::find_all(db, &subjects)).await?;
+    let created = stored.iter().zip(times).filter_map(|(it, time)| Some((it.id, time?))).collect();
+    Ok(InvitationContext {
+        created,
+        frozen: stopped.await?,
+        by_score: app.with_db(risk::scored_invitations).await?,
+    })
+}
+
+fn render(
+    app: &Service,
+    invitation: &Invitation,
+    context: &InvitationContext,
+) -> InvitationResponse {
+    let guest = invitation.guest.as_ref();
+    let author = guest.map(|guest| AuthorId { bank: app.number, key: guest.author });
+    let account = invitation.account.or(guest.map(|_| invitation.customer()));
+    let base = InvitationTerms {
+        name: invitation.name.clone(),
+        currency: invitation.currency.code(),
+        limit_minor: invitation.limit.minor(),
+        by_score: context.by_score.contains(&invitation.id.0),
+        fund_minor: invitation.fund.minor(),
+        show_name: invitation.shows_name,
+        expires: invitation.expires,
+        account: account.map(|it| it.to_string()),
+        author: author.map(|author| author.to_string()),
+        frozen: guest.is_some_and(|guest| context.frozen.contains(&guest.author)),
+        joined: guest.map(|guest| guest.joined),
+        confirmed: invitation.confirmed,
+    };
+    let created_at = context.created.get(&invitation.id).copied();
+    Extended { base, extra: Identity { id: HEXLOWER.encode(&invitation.id.0), created_at } }
+}

@@ -1,0 +1,206 @@
+//! Customer search by name, account number, device ID or personal details, with optional fuzzy
+//! matching.
+
+use hundi_gateway_payments::accounts::debts;
+use hundi_gateway_payments::accounts::manage::{devices, render};
+use hundi_gateway_service::Service;
+use hundi_gateway_service::account_ref;
+use hundi_gateway_service::command::{Call, Command, find};
+use hundi_gateway_service::error::Problem;
+use hundi_gateway_service::paging::cut_or_not_found;
+use hundi_gateway_storage::db::customer_details::DetailsIndex;
+use hundi_gateway_storage::db::holders::{self, Phone};
+use hundi_gateway_storage::db::{if_migrated, notes};
+use hundi_gateway_storage::journal::AccountRow;
+use hundi_gateway_types::base::account_number::AccountNumber;
+use hundi_gateway_types::base::name_search::NameQuery;
+use hundi_gateway_types::dto::accounts::{Account, Accounts};
+use hundi_gateway_types::dto::customer_details::Details;
+use hundi_gateway_types::dto::integrations::ApiScope::Read;
+use hundi_journal::account::CustomerId;
+use hundi_node_runtime::api::pagination::Pagination;
+use hundi_service::pasted;
+use serde::Deserialize;
+use std::collections::BTreeSet;
+use utoipa::IntoParams;
+
+pub fn commands() -> Vec<Command> {
+    vec![find("/v1/accounts", "List or search accounts", list).scopes(&[Read])]
+}
+
+/// Search and pagination parameters for the list of accounts.
+#[derive(Deserialize, IntoParams)]
+#[serde(deny_unknown_fields)]
+pub(crate) struct AccountFilter {
+    /// Search text. Matches part of a name, account ID or device ID, or a complete phone number,
+    /// short account number, e-mail address, identity document or core banking number.
+    search: Option<String>,
+    /// Also return fuzzy matches, ranked last: similar names, words in the customer's details, and
+    /// partial phone or short account numbers.
+    #[serde(default)]
+    similar: bool,
+    /// Pagination cursor: `next` from the previous page.
+    after: Option<String>,
+    /// Maximum number of accounts to return.
+    limit: Option<usize>,
+}
+
+/// Kind of search match, best first. A partial ID ranks below a name, because a short query such as
+/// "ada" also occurs by chance in many hexadecimal IDs.
+#[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
+enum MatchKind {
+    Person,
+    Number,
+    Similar,
+}
+
+/// Matching accounts with their IDs as text, best first, and their owners' details.
+type Matches = (Vec<(MatchKind, String, CustomerId, AccountRow)>, DetailsIndex);
+
+async fn list(Call { app, .. }: Call, filter: AccountFilter) -> Result<Accounts, Problem> {
+    let AccountFilter { search, similar, after, limit } = filter;
+    let search = search.map(|search| pasted::pasted(&search).to_lowercase()).unwrap_or_default();
+    let (mut found, details_index) = match by_index(&app, &search).await? {
+        Some(found) => found,
+        None => by_scan(&app, search, similar).await?,
+    };
+    let shown = app.bank.ask(move |bank| {
+        found.retain(|(_, _, customer, _)| bank.customers().contains_key(customer));
+        let (found, next) =
+            cut_or_not_found(Pagination { after, limit }, found, |(_, number, ..)| number.clone())?;
+        let shown = found.into_iter().map(|(by, _, customer, row)| {
+            let similar = by == MatchKind::Similar;
+            (customer, Account { similar, ..render(bank, &customer, &row) })
+        });
+        Ok::<_, Problem>((shown.collect::<Vec<_>>(), next))
+    });
+    let (shown, next) = shown.await??;
+    let debts = debts::totals(&app).await?;
+    let noted = app.with_db(move |db| {
+        let customers: Vec<CustomerId> = shown.iter().map(|(customer, _)| *customer).collect();
+        let mut phones = if_migrated(holders::phones(db, &customers))?;
+        let closed = match customers[..] {
+            [only] => notes::closed(db, &only)?.map(|at| (only, at)).into_iter().collect(),
+            _ => notes::all_closed(db)?,
+        };
+        let noted = |(customer, account): (CustomerId, Account)| Account {
+            owes_minor: account.owes_minor + debts.get(&account.account).unwrap_or(&0),
+            phone: phones.remove(&customer),
+            details: details_index.get(&customer).map(|it| Details {
+                notes: String::new(),
+                document: String::new(),
+                ..it.clone()
+            }),
+            closed: closed.get(&customer).copied(),
+            ..account
+        };
+        Ok(shown.into_iter().map(noted).collect::<Vec<_>>())
+    });
+    Ok(Accounts { accounts: noted.await?, next })
+}
+
+/// Fast path: looks up a complete account ID or short number without a scan. Returns `None` if
+/// nothing matches.
+async fn by_index(app: &Service, search: &str) -> Result<Option<Matches>, Problem> {
+    let accounts = match AccountNumber::parse(search) {
+        Some(number) => account_ref::find_by_number(app, number).await?,
+        None => search.parse().into_iter().collect(),
+    };
+    app.with_db(move |db| {
+        let mut found = Vec::new();
+        for account in &accounts {
+            let row = db.account(account)?;
+            found.extend(row.map(|row| (MatchKind::Person, account.to_string(), *account, row)));
+        }
+        let details_index = DetailsIndex::for_accounts(db, &accounts)?;
+        Ok((!found.is_empty()).then_some((found, details_index)))
+    })
+    .await
+}
+
+/// Compares free text with every account.
+async fn by_scan(app: &Service, search: String, similar: bool) -> Result<Matches, Problem> {
+    // Printed numbers are grouped with spaces or dashes; strip those.
+    let typed = pasted::without_dashes(&search).replace(' ', "");
+    let by_device = with_device_like(app, &typed).await?;
+    let found = app.with_db(move |db| {
+        let holder = holders::by_phone(db, &search)?;
+        let by_phone = holder.map_or(Ok(Vec::new()), |it| holders::accounts_of(db, &it.id))?;
+        // A query may combine a name and digits, as in "Lakshmi 43210".
+        let (words, digits): (Vec<_>, Vec<_>) =
+            search.split_whitespace().partition(|word| word.contains(char::is_alphabetic));
+        let by_part = match similar {
+            true => if_migrated(holders::with_phone_like(db, &digits.concat()))?,
+            false => BTreeSet::new(),
+        };
+        let (sought, called) = (NameQuery::new(&search), NameQuery::new(&words.join(" ")));
+        let is_called = |name: &str| called.matches_literally(name) || called.matches_fuzzily(name);
+        let (details_index, short, part) = (
+            DetailsIndex::read(db)?,
+            AccountNumber::parse(&search),
+            Phone::search_digits(&digits.concat()),
+        );
+        let found = |(customer, row): (CustomerId, AccountRow)| {
+            let (number, details) = (customer.to_string(), details_index.get(&customer));
+            let is_exact = |it: &Details| {
+                let mut own = [&it.email, &it.document, &it.main_number].into_iter();
+                own.any(|own| !own.is_empty() && own.replace(' ', "").eq_ignore_ascii_case(&typed))
+            };
+            let has_digits = |part: &String| {
+                AccountNumber::from_account(&customer).digits().ends_with(&digits.concat())
+                    || details.is_some_and(|it| it.phone.contains(part))
+            };
+            let by = if sought.matches_literally(&row.name)
+                || by_phone.contains(&customer)
+                || short == Some(AccountNumber::from_account(&customer))
+                || details.is_some_and(is_exact)
+            {
+                MatchKind::Person
+            } else if number.contains(&typed) || by_device.contains(&customer) {
+                MatchKind::Number
+            } else if similar
+                && ((by_part.contains(&customer) || part.as_ref().is_some_and(has_digits))
+                    && is_called(&row.name)
+                    || details.is_some_and(|it| {
+                        sought.matches_literally(&searchable_text(&row.name, it))
+                    })
+                    || sought.matches_fuzzily(&row.name))
+            {
+                MatchKind::Similar
+            } else {
+                return None;
+            };
+            Some((by, number, customer, row))
+        };
+        let mut found: Vec<_> = db.accounts()?.into_iter().filter_map(found).collect();
+        found.sort_by_key(|(by, ..)| *by);
+        Ok((found, details_index))
+    });
+    found.await
+}
+
+/// Returns the owners of devices whose ID contains `typed`. Skips the scan if the text cannot be
+/// part of an ID.
+async fn with_device_like(app: &Service, typed: &str) -> Result<BTreeSet<CustomerId>, Problem> {
+    let is_number = typed.chars().all(|it| it.is_ascii_hexdigit() || it == '-');
+    if typed.is_empty() || !is_number {
+        return Ok(BTreeSet::new());
+    }
+    let all = app.bank.ask(|bank| {
+        let of = |customer| devices(bank, customer).into_iter().map(move |it| (it, *customer));
+        bank.customers().keys().flat_map(of).collect::<Vec<_>>()
+    });
+    // Format and match the device IDs outside `bank.ask`, because settlement is blocked while its
+    // closure runs.
+    let found = all.await?.into_iter().filter(|(device, _)| device.to_string().contains(typed));
+    Ok(found.map(|(_, customer)| customer).collect())
+}
+
+/// Joins a customer's name and details into searchable text. The date of birth is also included in
+/// day-first formats.
+fn searchable_text(name: &str, details: &Details) -> String {
+    let Details { phone, email, address, born, document, main_number, .. } = details;
+    let day_first: Vec<&str> = born.rsplit('-').collect();
+    let [dots, strokes] = [".", "/"].map(|between| day_first.join(between));
+    format!("{name} {phone} {email} {address} {born} {dots} {strokes} {document} {main_number}")
+}

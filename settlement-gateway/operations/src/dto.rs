@@ -1,0 +1,9 @@
+//! Request and response types that no lower crate needs. The rules of
+//! [`hundi_gateway_types::dto`] apply.
+
+pub mod clock;
+pub mod crashes;
+pub mod journal;
+pub mod restores;
+pub mod sandbox;
+pub mod upgrade;

@@ -1,0 +1,7 @@
+//! The event feed, webhooks and push notifications.
+
+pub mod family;
+pub mod feed;
+pub mod push;
+pub mod subjects;
+pub mod webhooks;

@@ -1,0 +1,264 @@
+//! Converts events in the ledger's internal log (journal) to the API's feed events, and determines
+//! which accounts may see each.
+
+use super::cursor::Cursor;
+use super::{BROADCAST_ACCOUNT, RESTORED};
+use crate::reports::statements;
+use hundi_gateway_payments::accounts::cash_slips;
+use hundi_gateway_payments::accounts::device_owners::DeviceOwners;
+use hundi_gateway_payments::accounts::recovered::RecoveryHistory;
+use hundi_gateway_payments::accounts::trial_balance::saturating_i64;
+use hundi_gateway_service::Service;
+use hundi_gateway_service::error::Problem;
+use hundi_gateway_service::posting::lookup;
+use hundi_gateway_types::base::general_ledger::GeneralLedger;
+use hundi_gateway_types::base::house::is_settlement;
+use hundi_gateway_types::base::terminal_key;
+use hundi_gateway_types::dto::events::{Event, Posting};
+use hundi_journal::account::{Account, CustomerId};
+use hundi_journal::event::{Change, Event as JournalEvent};
+use hundi_journal::hold::EscrowId;
+use hundi_journal::input::{Operation, OperationKind, is_part};
+use hundi_journal::past::{EventHistory, Topic};
+use hundi_journal::rebuild::is_advance;
+use hundi_journal::state::EntryContent;
+use hundi_journal::transaction::{Key, Transaction};
+use hundi_ledger::id::{AuthorId, BankNumber, Hash, NetworkId, PublicKey};
+use hundi_ledger::record::checkpoint::Outcome;
+use std::collections::BTreeSet;
+
+/// A snapshot of the durably committed journal, with the lookups needed to build feed events.
+#[derive(Debug)]
+pub(super) struct JournalSnapshot {
+    pub(super) past: EventHistory,
+    pub(super) network: NetworkId,
+    /// The number of the event that upgraded the ledger to storage format 2. From there on, webhook
+    /// delivery ids derive from an event's content instead of its feed position.
+    pub(super) format_since: Option<u64>,
+    bank: BankNumber,
+    owners: DeviceOwners,
+    recovered: RecoveryHistory,
+}
+
+/// A feed event's type, the id of the payment, device or account it concerns, and the devices whose
+/// owners receive it.
+type Classification = (String, String, Vec<PublicKey>);
+
+impl JournalSnapshot {
+    pub(super) async fn capture(app: &Service) -> Result<Self, Problem> {
+        let (past, format_since) =
+            app.bank.ask(|bank| (bank.past().clone(), bank.format_since())).await?;
+        let (owners, recovered) =
+            (DeviceOwners::load(app).await?, RecoveryHistory::load(app).await?);
+        Ok(Self { past, format_since, network: app.network, bank: app.number, owners, recovered })
+    }
+
+    /// Converts an internal ledger event to an API feed event. Returns `None` for events that are
+    /// not published; those that move money always are.
+    pub(super) fn feed_event(&self, event: &JournalEvent, with_postings: bool) -> Option<Event> {
+        self.build_event(refund_leg(event, 0).as_ref().unwrap_or(event), with_postings)
+    }
+
+    /// Builds the feed event for a refund's second transfer, from escrow to the original payer. Its
+    /// sequence number directly follows that of the first transfer, from the payee into escrow.
+    pub(super) fn second_leg(&self, event: &JournalEvent) -> Option<Event> {
+        let feed_event = self.build_event(&refund_leg(event, 1)?, true)?;
+        let cursor = Cursor { sequence: feed_event.sequence + 1, at: event.at };
+        Some(Event { sequence: cursor.sequence, cursor: cursor.to_string(), ..feed_event })
+    }
+
+    fn build_event(&self, event: &JournalEvent, with_postings: bool) -> Option<Event> {
+        let (kind, id, devices) = self.classify(event)?;
+        let mut feed_event = Cursor::from_journal_event(event).event(&kind, id, event.at);
+        feed_event.accounts =
+            self.accounts(event, &devices).iter().map(CustomerId::to_string).collect();
+        feed_event.recovered = self.recovered.is_rebuilt(event.number)
+            || matches!(&event.change, Change::Paid { header, .. }
+                if self.recovered.is_resubmitted(event.number, (&header.header.author.key, header.header.sequence())));
+        for transaction in event.transactions.iter().filter(|_| with_postings) {
+            feed_event.postings.extend(transaction.postings().iter().map(|it| {
+                let owner = self.owners.account_owner(&it.account);
+                let general = owner.as_ref().and_then(GeneralLedger::of);
+                Posting {
+                    book: general.map_or(it.account.kind(), GeneralLedger::name).to_owned(),
+                    account: owner.filter(|_| general.is_none()).map(|it| it.to_string()),
+                    currency: transaction.currency().code(),
+                    amount_minor: saturating_i64(it.signed()),
+                }
+            }));
+        }
+        Some(feed_event)
+    }
+
+    /// Returns a copy of the event for each account that should see it but would not find it
+    /// through the ledger's index. The caller stores these in the database, so that each account's
+    /// feed is complete.
+    pub(super) fn unindexed_events(&self, event: &JournalEvent) -> Vec<(CustomerId, Event)> {
+        let mut postings = event.transactions.iter().flat_map(Transaction::postings);
+        if matches!(event.change, Change::Operated)
+            && postings.all(|it| matches!(it.account, Account::Customer(_)))
+        {
+            // The common case: a transfer is indexed under both accounts.
+            return Vec::new();
+        }
+        let Some((.., devices)) = self.classify(event) else { return Vec::new() };
+        let mut accounts = self.accounts(event, &devices);
+        accounts
+            .extend(matches!(event.change, Change::Restored { .. }).then_some(BROADCAST_ACCOUNT));
+        event.topics(&self.network, |topic| match topic {
+            Topic::Customer(account) => _ = accounts.remove(&account),
+            Topic::Author(device) => {
+                _ = self.owners.device_owner(&device).map(|it| accounts.remove(&it))
+            }
+            _ => {}
+        });
+        accounts.into_iter().filter_map(|it| Some((it, self.feed_event(event, false)?))).collect()
+    }
+
+    fn accounts(&self, event: &JournalEvent, devices: &[PublicKey]) -> BTreeSet<CustomerId> {
+        let postings = event.transactions.iter().flat_map(Transaction::postings);
+        let posted = postings.filter_map(|it| self.owners.account_owner(&it.account));
+        let opened = if let Change::CustomerOpened { customer } = event.change {
+            Some(customer)
+        } else {
+            None
+        };
+        let named = devices.iter().filter_map(|it| self.owners.device_owner(it)).chain(opened);
+        let is_account =
+            |it: &CustomerId| EscrowId::of(it).is_none() && GeneralLedger::of(it).is_none();
+        posted.chain(named).filter(is_account).collect()
+    }
+
+    fn classify(&self, event: &JournalEvent) -> Option<Classification> {
+        let of_device = |kind: &str, key: PublicKey| {
+            Some((kind.to_owned(), AuthorId { bank: self.bank, key }.to_string(), vec![key]))
+        };
+        match &event.change {
+            Change::Paid { entry, header, opened, .. } => {
+                Some(classify_entry(entry, Some(header.header.author.key), Some(opened), "settled"))
+            }
+            Change::Decided { entry, outcome, .. } => {
+                Some(self.classify_deferred(event, entry, outcome_suffix(*outcome)))
+            }
+            Change::PaidProvisionally { entry, .. } => {
+                Some(self.classify_deferred(event, entry, "provisional"))
+            }
+            Change::CustomerOpened { customer } if EscrowId::of(customer).is_none() => {
+                Some(("account.opened".to_owned(), customer.to_string(), Vec::new()))
+            }
+            Change::Restored { .. } => Some((RESTORED.to_owned(), String::new(), Vec::new())),
+            Change::Enrolled { author, sealing, .. } if !terminal_key::is_pair(author, sealing) => {
+                of_device("device.added", *author)
+            }
+            Change::Frozen { author, .. } => of_device("device.frozen", *author),
+            Change::Contradicted { author, proof: Some(_), .. } => {
+                of_device("review.opened", *author)
+            }
+            Change::CaseClosed { author } => of_device("review.closed", *author),
+            Change::GrantIssued { grant, .. } => of_device("limit.granted", grant.author.key),
+            Change::Closed { author, .. } | Change::ClaimsEnded { author, .. }
+                if !event.transactions.is_empty() =>
+            {
+                of_device("limit.released", *author)
+            }
+            change => {
+                let first = event.transactions.first()?;
+                let kind = match change {
+                    Change::ClearingTaken { .. } => "clearing.taken",
+                    Change::ClearingPaid { .. } => "clearing.paid",
+                    // Use the generic type for a currency exchange (several transactions), which is
+                    // announced by separate events.
+                    Change::Operated if event.transactions.len() > 1 => "books.posted",
+                    // A refund through a rail is announced when its outcome is known.
+                    Change::HoldOpened { .. } if is_refund(first) => "books.posted",
+                    // A booking is not a payment, even if it begins with the customer's transfer.
+                    Change::Noted { .. } if !is_refund(first) => "books.posted",
+                    _ => Operation::of(first)
+                        .and_then(|it| operation_event_type(&it))
+                        .unwrap_or("books.posted"),
+                };
+                Some((kind.to_owned(), statements::id(&first.key()), Vec::new()))
+            }
+        }
+    }
+
+    /// Builds the feed event type and recipients for an offline payment that did not settle on
+    /// arrival. The ledger event with its outcome names neither payer nor payee, so they are looked
+    /// up in the payment's earlier events.
+    fn classify_deferred(
+        &self,
+        event: &JournalEvent,
+        entry: &Hash,
+        outcome: &str,
+    ) -> Classification {
+        let (mut payer, mut body) = (None, None);
+        for earlier in
+            self.past.about(&self.network, &Topic::Entry(*entry), event.number, usize::MAX)
+        {
+            match earlier.change {
+                Change::Paid { header, opened, .. } => {
+                    (payer, body) = (Some(header.header.author.key), Some(opened))
+                }
+                Change::HeaderReceived { header } | Change::EntryReceived { header, .. } => {
+                    payer = Some(header.header.author.key);
+                }
+                Change::EntryOpened { opened, .. } => body = Some(opened),
+                _ => {}
+            }
+        }
+        classify_entry(entry, payer, body.as_ref(), outcome)
+    }
+}
+
+/// Extracts one of a refund's two transfers, through escrow or the exchange accounts, as a separate
+/// event. Each party then gets an event whose id matches the transfer on their own statement. The
+/// bank's own transfers stay with the first.
+fn refund_leg(event: &JournalEvent, leg: usize) -> Option<JournalEvent> {
+    let (Change::RefundPosted { .. } | Change::Noted { .. }) = event.change else { return None };
+    let own = event.transactions.get(leg).filter(|it| is_refund(it))?;
+    let others = event.transactions.iter().filter(|it| leg == 0 && !is_refund(it));
+    let transactions = [own].into_iter().chain(others).cloned().collect();
+    Some(JournalEvent { transactions, ..event.clone() })
+}
+
+fn is_refund(transaction: &Transaction) -> bool {
+    matches!(transaction.key(), Key::Operation(reference) if is_part(&reference))
+}
+
+fn classify_entry(
+    entry: &Hash,
+    payer: Option<PublicKey>,
+    body: Option<&EntryContent>,
+    outcome: &str,
+) -> Classification {
+    let what = if matches!(body, Some(EntryContent::Refund { .. })) { "refund" } else { "payment" };
+    let devices = payer.into_iter().chain(body.map(|it| it.payee().key));
+    (format!("{what}.{outcome}"), entry.to_string(), devices.collect())
+}
+
+fn outcome_suffix(outcome: Outcome) -> &'static str {
+    let word = hundi_gateway_types::base::format::outcome(outcome);
+    word.split_once('_').map_or(word, |(rejected, _)| rejected)
+}
+
+fn operation_event_type(Operation { kind, reference, .. }: &Operation) -> Option<&'static str> {
+    Some(match kind {
+        _ if is_advance(reference) || cash_slips::first_correction(reference).is_some() => {
+            "cash.corrected"
+        }
+        _ if is_part(reference) => "refund.settled",
+        _ if lookup::sweep_kind(reference).is_some() => "rule.applied",
+        _ if is_settlement(reference) => return None,
+        OperationKind::Fund(_) => "cash.in",
+        OperationKind::Withdraw(_) => "cash.out",
+        OperationKind::Transfer { .. } if EscrowId::of_share(reference).is_some() => "share.held",
+        OperationKind::Transfer { to, .. }
+            if EscrowId::of(to).is_some_and(|it| it.filling() == *reference) =>
+        {
+            "voucher.issued"
+        }
+        OperationKind::Transfer { to, .. } if EscrowId::of(to).is_some() => "payment.held",
+        OperationKind::Transfer { .. } => "payment.settled",
+        _ => return None,
+    })
+}

@@ -1,0 +1,229 @@
+//! Account management: opening, looking up and linking accounts. Customer names are stored outside
+//! the append-only journal so that they can be erased.
+
+use super::balance_history::{AsOfQuery, balance_at};
+use super::debts;
+use super::trial_balance::available_balance;
+use hundi_gateway_service::command::{Call, Command, NoParams, change, find as search, find_page};
+use hundi_gateway_service::error::Problem;
+use hundi_gateway_service::paging::{Page, bad_cursor};
+use hundi_gateway_service::validate::name;
+use hundi_gateway_service::{Service, account_ref};
+use hundi_gateway_storage::db::{created, holders, if_migrated, notes};
+use hundi_gateway_storage::journal::AccountRow;
+use hundi_gateway_types::base::account_number::AccountNumber;
+use hundi_gateway_types::base::format::show_moment;
+use hundi_gateway_types::base::terminal_key;
+use hundi_gateway_types::dto::accounts::{
+    Account, AccountView, Accounts, LinkAccounts, LinkedAccounts, OpenAccount, OpenedAccount,
+};
+use hundi_gateway_types::dto::integrations::ApiScope::{Manage, Read};
+use hundi_gateway_types::dto::staff::Role::{Reviewer, Support};
+use hundi_journal::account::{Account as LedgerAccount, CustomerId, Party};
+use hundi_journal::bank::Bank;
+use hundi_journal::hold::EscrowId;
+use hundi_journal::input::Input;
+use hundi_ledger::id::AuthorId;
+use hundi_ledger::money::Currency;
+use hundi_service::money::parse_currency;
+use std::collections::BTreeMap;
+
+pub fn commands() -> Vec<Command> {
+    vec![
+        change(Support, "/v1/accounts", "Open an account", open).scopes(&[Manage]),
+        find_page("/v1/closed-accounts", "List closed accounts with a balance", closed_with_money)
+            .scopes(&[Read]),
+        search("/v1/accounts/{id}", "Get an account", show).scopes(&[Read]),
+        change(Reviewer, "/v1/accounts/{id}/links", "Mark two customers as linked", link)
+            .scopes(&[Manage]),
+    ]
+}
+
+async fn open(call: Call, body: OpenAccount) -> Result<OpenedAccount, Problem> {
+    let currency = parse_currency(&body.currency).map_err(Problem::input)?;
+    let name = name(&body.name)?;
+    let customer = CustomerId(call.reference_or(body.reference)?.0);
+    if EscrowId::of(&customer).is_some() {
+        return Err(Problem::input(
+            "this reference is reserved for escrow accounts: choose another",
+        ));
+    }
+    let app = call.app;
+    let row = AccountRow { name, currency };
+    // Store the name first, so that an open account always has one. If opening then fails, the
+    // leftover name is harmless.
+    let named = app.with_db_at(move |db, now| match db.account(&customer)? {
+        // The account ID exists already, so accept the request only as an identical retry. Compare
+        // with the original name, because the account may have been renamed since.
+        Some(held) => {
+            let was = notes::opened_as(db, &customer)?.unwrap_or(held.name);
+            Ok((was, held.currency) == (row.name, row.currency))
+        }
+        None => created::name_account(db, customer, row, now).map(|()| true),
+    });
+    if !named.await? {
+        let detail = "this reference was used for another account: choose another reference";
+        return Err(Problem::conflict(detail));
+    }
+    app.bank.handle(vec![Input::OpenCustomer { customer }]).await?;
+    Ok(OpenedAccount { account: customer.to_string() })
+}
+
+/// Marks two customers as related parties. If one double-spends, the bank does not compensate the
+/// other, because they may be colluding.
+async fn link(
+    Call { app, at: account, .. }: Call,
+    body: LinkAccounts,
+) -> Result<LinkedAccounts, Problem> {
+    let (a, _) = find(&app, &account).await?;
+    let (b, _) = find(&app, &body.account).await?;
+    if a == b {
+        return Err(Problem::input(
+            "an account cannot be linked to itself: specify a different one",
+        ));
+    }
+    app.bank.handle(vec![Input::Link { a, b }]).await?;
+    Ok(LinkedAccounts { linked: vec![a.to_string(), b.to_string()] })
+}
+
+async fn show(Call { app, at: account, .. }: Call, at: AsOfQuery) -> Result<AccountView, Problem> {
+    if let Some(at) = at.at {
+        return Ok(AccountView::Then(balance_at(&app, &account, at).await?));
+    }
+    let (customer, row) = find(&app, &account).await?;
+    let account = show_account(&app, customer, row).await?;
+    Ok(AccountView::Now(Box::new(account)))
+}
+
+/// Lists closed accounts with a balance for staff to pay out. An offline payment can settle after
+/// its payee has closed the account.
+async fn closed_with_money(
+    Call { app, .. }: Call,
+    _: NoParams,
+    page: Page,
+) -> Result<Accounts, Problem> {
+    let (size, mut holding) = (page.size()?, Vec::new());
+    let mut after =
+        page.after.map(|it| it.parse::<CustomerId>()).transpose().map_err(|_| bad_cursor())?;
+    while holding.len() <= size {
+        let closed = app.with_db(move |db| notes::closed_after(db, after)).await?;
+        let Some(&(last, _)) = closed.last() else { break };
+        after = Some(last);
+        let found = app.bank.ask(move |bank| {
+            let holds = |customer| {
+                bank.books().balances(LedgerAccount::Customer(customer)).any(|it| it.1 != 0)
+            };
+            closed.into_iter().filter(|(customer, _)| holds(*customer)).collect::<Vec<_>>()
+        });
+        let mut found = found.await?;
+        holding.append(&mut found);
+    }
+    let next = (holding.len() > size).then(|| holding[size - 1].0.to_string());
+    let mut accounts = Vec::new();
+    for (customer, closed) in holding.into_iter().take(size) {
+        let row = app.with_db(move |db| db.account(&customer)).await?;
+        let shown = app.bank.ask(move |bank| row.map(|row| render(bank, &customer, &row))).await?;
+        accounts.extend(shown.map(|shown| Account { closed: Some(closed), ..shown }));
+    }
+    Ok(Accounts { accounts, next })
+}
+
+pub async fn show_account(
+    app: &Service,
+    customer: CustomerId,
+    row: AccountRow,
+) -> Result<Account, Problem> {
+    let shown = app.bank.ask(move |bank| (render(bank, &customer, &row), devices(bank, &customer)));
+    let (mut shown, devices) = shown.await?;
+    let noted = app.with_db(move |db| {
+        let labels = notes::labels(db, &devices.iter().map(|it| it.key).collect::<Vec<_>>())?;
+        let labels =
+            devices.iter().filter_map(|it| Some((it.to_string(), labels.get(&it.key)?.clone())));
+        let closed = notes::closed(db, &customer)?;
+        let phone = if_migrated(holders::phones(db, &[customer]))?.remove(&customer);
+        Ok((closed, labels.collect(), notes::shop_verified_at(db, &customer)?, phone))
+    });
+    (shown.closed, shown.labels, shown.shop, shown.phone) = noted.await?;
+    shown.owes_minor += debts::owed_minor(app, customer).await?;
+    Ok(shown)
+}
+
+/// Returns the IDs of a customer's devices.
+pub fn devices(bank: &Bank, customer: &CustomerId) -> Vec<AuthorId> {
+    let held = bank.customers().get(customer).map(|held| held.authors.iter());
+    let keys = held.into_iter().flatten();
+    keys.map(|key| AuthorId { bank: bank.number(), key: *key }).collect()
+}
+
+pub fn render(bank: &Bank, customer: &CustomerId, row: &AccountRow) -> Account {
+    let devices = devices(bank, customer);
+    let currency = row.currency;
+    let links = bank.customers().get(customer).into_iter().flat_map(|held| &held.links);
+    let held = |account| available_balance(bank, account, currency);
+    let is_frozen =
+        |it: &&AuthorId| bank.authors().get(&it.key).is_some_and(|held| held.freeze.is_some());
+    // A pending payment from another bank is booked to the receiving device, not its owner, so add
+    // up the pending balances of the customer and all their devices.
+    let parties = devices.iter().map(|it| Party::Author(*it)).chain([Party::Customer(*customer)]);
+    let pending: u64 = parties.map(|party| held(LedgerAccount::PendingIn(party))).sum();
+    let owed =
+        [LedgerAccount::CustomerLoan(*customer), LedgerAccount::DoubleSpendReceivable(*customer)];
+    let owed: i128 = owed.iter().map(|account| bank.books().balance(*account, currency)).sum();
+    let owes = u64::try_from(-owed).unwrap_or(0);
+    Account {
+        account: customer.to_string(),
+        number: AccountNumber::from_account(customer).to_string(),
+        details: None,
+        name: row.name.clone(),
+        currency: currency.code(),
+        balance_minor: held(LedgerAccount::Customer(*customer)),
+        pending_minor: pending,
+        reserved_minor: devices.iter().map(|it| reserved(bank, it, currency)).sum(),
+        devices: devices
+            .iter()
+            .filter(|it| !terminal_key::is_terminal(bank, &it.key))
+            .map(AuthorId::to_string)
+            .collect(),
+        frozen: devices.iter().filter(|it| is_frozen(it)).map(AuthorId::to_string).collect(),
+        owes_minor: owes,
+        labels: BTreeMap::new(),
+        closed: None,
+        phone: None,
+        similar: false,
+        shop: None,
+        links: links.map(CustomerId::to_string).collect(),
+    }
+}
+
+/// Returns the funds reserved for a device's offline spending allowances (grants), in minor units.
+fn reserved(bank: &Bank, author: &AuthorId, currency: Currency) -> u64 {
+    let grants = bank.authors().get(&author.key).map(|held| held.grants.keys());
+    let reserves = grants
+        .into_iter()
+        .flatten()
+        .map(|serial| available_balance(bank, LedgerAccount::Reserve(*author, *serial), currency));
+    reserves.sum()
+}
+
+/// Looks up an account by ID. Fails if it is closed.
+pub async fn find_open(app: &Service, account: &str) -> Result<(CustomerId, AccountRow), Problem> {
+    let (customer, row) = find(app, account).await?;
+    let closed = app.with_db(move |db| notes::closed(db, &customer)).await?;
+    match closed {
+        None => Ok((customer, row)),
+        Some(at) => Err(Problem::conflict(format!(
+            "the account of {} was closed at {}: open another one",
+            row.name,
+            show_moment(at)
+        ))),
+    }
+}
+
+/// Looks up an account by ID or number, whether open or closed.
+pub async fn find(app: &Service, account: &str) -> Result<(CustomerId, AccountRow), Problem> {
+    let customer = account_ref::resolve(app, account).await?;
+    let row = app.with_db(move |db| db.account(&customer)).await?;
+    let missing =
+        || Problem::not_found(format!("no account {account}: open one with `account open`"));
+    Ok((customer, row.ok_or_else(missing)?))
+}

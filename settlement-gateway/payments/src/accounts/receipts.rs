@@ -1,0 +1,313 @@
+//! Cash receipts and corrections. A deposit or withdrawal with a wrong amount is corrected by
+//! posting the difference under the same paper slip number. Daily totals and tills count the
+//! corrected amount, not a second cash transaction.
+
+use super::cash_slips::{self, correction_reference, first_correction};
+use super::{cash_debts, manage};
+use crate::accounts;
+use futures::FutureExt;
+use hundi_gateway_service::command::{Call, Command, change, find_page, read};
+use hundi_gateway_service::error::Problem;
+use hundi_gateway_service::idempotency::keyed;
+use hundi_gateway_service::posting::instruction::Instruction;
+use hundi_gateway_service::posting::lookup::find_posted_in;
+use hundi_gateway_service::posting::post::CheckedInstruction;
+use hundi_gateway_service::rbac::{self, Principal};
+use hundi_gateway_service::safety::recovery_records::{self, Fact};
+use hundi_gateway_service::{Service, amount, parse};
+use hundi_gateway_storage::db::cash_debts::{DEFERRED, DeferredCorrection};
+use hundi_gateway_storage::db::{Database, slips, tills};
+use hundi_gateway_storage::journal::StoreError;
+use hundi_gateway_types::base::account_number::AccountNumber;
+use hundi_gateway_types::base::house::is_settlement;
+use hundi_gateway_types::base::payment_id::PaymentId;
+use hundi_gateway_types::dto::cash::{Cash, CashReceipt, CorrectCash, Correction};
+use hundi_gateway_types::dto::change_requests::ApprovalReason;
+use hundi_gateway_types::dto::integrations::ApiScope::{PayOut, Read, Refund, TakePayments};
+use hundi_gateway_types::dto::staff::Role::{Reviewer, Teller};
+use hundi_journal::account::CustomerId;
+use hundi_journal::input::{Operation, OperationKind};
+use hundi_journal::rebuild::is_advance;
+use hundi_service::money::{parse_currency, show};
+use serde_json::Value;
+
+pub fn commands() -> Vec<Command> {
+    vec![
+        read("/v1/cash/{id}", "Get a cash transaction and its corrections", show_one)
+            .scopes(&[Read]),
+        find_page("/v1/cash-debts", "List debts left by cash corrections", cash_debts::list)
+            .scopes(&[Read]),
+        change(
+            Teller,
+            "/v1/accounts/{id}/correct",
+            "Correct the amount of a cash transaction",
+            correct,
+        )
+        .scopes(&[Refund, TakePayments, PayOut])
+        .with_approval_policy(|app, principal, _, body| {
+            approval_policy(app, principal, body).boxed()
+        }),
+    ]
+}
+
+/// A cash transaction, and how much of its corrections has been posted.
+pub(super) struct CashState {
+    pub(super) cash: Cash,
+    account: CustomerId,
+    original: Operation,
+    /// Net amount posted to the ledger so far, in minor units. It differs from the corrected amount
+    /// in `cash` while the customer still owes part of a correction.
+    pub(super) posted_minor: u64,
+    /// Number of ledger postings made so far to correct this transaction.
+    pub(super) postings: usize,
+    /// ID of the staff request behind the latest correction recorded as a [debt](cash_debts).
+    pub(super) deferred_by: Option<[u8; 16]>,
+}
+
+impl CashState {
+    pub(super) fn into_receipt(self) -> CashReceipt {
+        let (posted, right) = (self.posted_minor, self.cash.amount_minor);
+        let owed_minor = if self.cash.is_in {
+            posted.saturating_sub(right)
+        } else {
+            right.saturating_sub(posted)
+        };
+        CashReceipt::new(self.cash, owed_minor)
+    }
+
+    /// Returns the amount to which `request` corrected the transaction, if it did.
+    pub(super) fn amount_set_by(&self, request: [u8; 16]) -> Option<u64> {
+        let (request, all) = (Some(CustomerId(request).to_string()), &self.cash.corrections);
+        let next = all.get(all.iter().rposition(|it| it.deed == request)? + 1);
+        Some(next.map_or(self.cash.amount_minor, |it| it.was_minor))
+    }
+
+    /// Builds the correcting posting that brings the transaction's net posted amount to `minor`.
+    pub(super) fn posting_to(&self, minor: u64) -> Result<Operation, Problem> {
+        Ok(Operation {
+            kind: match self.cash.is_in == (minor > self.posted_minor) {
+                true => OperationKind::Fund(self.account),
+                false => OperationKind::Withdraw(self.account),
+            },
+            currency: self.original.currency,
+            amount: amount(self.posted_minor.abs_diff(minor))?,
+            reference: correction_reference(
+                &self.original.reference,
+                correction_number(self.postings)?,
+            ),
+        })
+    }
+}
+
+fn correction_number(earlier: usize) -> Result<u8, Problem> {
+    u8::try_from(earlier).map_err(|_| {
+        Problem::conflict("too many corrections: post the difference as a deposit or withdrawal")
+    })
+}
+
+/// Loads cash transactions with their corrections. Skips references that are not posted deposits or
+/// withdrawals.
+pub(crate) async fn find_all(
+    app: &Service,
+    references: Vec<[u8; 16]>,
+) -> Result<Vec<Cash>, Problem> {
+    Ok(load_all(app, references).await?.into_iter().map(|it| it.cash).collect())
+}
+
+pub(super) async fn load_all(
+    app: &Service,
+    references: Vec<[u8; 16]>,
+) -> Result<Vec<CashState>, Problem> {
+    if references.is_empty() {
+        return Ok(Vec::new());
+    }
+    let (past, network) = app.bank.ask(|bank| (bank.past().clone(), bank.network().id())).await?;
+    let found = app.with_journal(move |journal| {
+        let with_corrections = |reference| {
+            let corrections = (0..=u8::MAX).map_while(|it| {
+                find_posted_in(&past, &network, correction_reference(&reference, it))
+            });
+            Some((find_posted_in(&past, &network, reference)?, corrections.collect::<Vec<_>>()))
+        };
+        let cash =
+            references.into_iter().filter(|it| first_correction(it).is_none() && !is_advance(it));
+        let found: Vec<_> = cash.filter_map(with_corrections).collect();
+        journal.sound().map(|()| found)
+    });
+    let found = found.await?;
+    app.with_db(move |db| {
+        found
+            .into_iter()
+            .filter_map(|(first, later)| render(db, first, &later).transpose())
+            .collect()
+    })
+    .await
+}
+
+pub async fn find(app: &Service, reference: [u8; 16]) -> Result<Option<Cash>, Problem> {
+    Ok(find_all(app, vec![reference]).await?.pop())
+}
+
+fn render(
+    db: &dyn Database,
+    (first, at): (Operation, u64),
+    later: &[(Operation, u64)],
+) -> Result<Option<CashState>, StoreError> {
+    let (OperationKind::Fund(account) | OperationKind::Withdraw(account)) = first.kind else {
+        return Ok(None);
+    };
+    if is_settlement(&first.reference) {
+        return Ok(None);
+    }
+    let (mut amount_minor, mut corrections) = (first.amount.minor(), Vec::new());
+    for (moved, at) in later {
+        let request = tills::corrected_by(db, moved)?.map(|it| CustomerId(it).to_string());
+        corrections.push(Correction { at: *at, was_minor: amount_minor, deed: request });
+        amount_minor = match moved.kind == first.kind {
+            true => amount_minor + moved.amount.minor(),
+            false => amount_minor.saturating_sub(moved.amount.minor()),
+        };
+    }
+    let posted_minor = amount_minor;
+    let mut deferred = DEFERRED.about(db, &account.0)?;
+    deferred.retain(|it| it.of == first.reference);
+    deferred.sort_by_key(|it| it.sequence);
+    for it in &deferred {
+        // Once a correction has been recorded as a debt, later postings are instalments of that
+        // debt, not further corrections.
+        let was_minor =
+            corrections.get(usize::from(it.sequence)).map_or(amount_minor, |it| it.was_minor);
+        corrections.truncate(it.sequence.into());
+        corrections.push(Correction {
+            at: it.at,
+            was_minor,
+            deed: Some(CustomerId(it.request).to_string()),
+        });
+        amount_minor = it.corrected_minor;
+    }
+    let cash = Cash {
+        id: PaymentId(first.reference).to_string(),
+        at,
+        account: account.to_string(),
+        number: AccountNumber::from_account(&account).to_string(),
+        name: db.account(&account)?.map(|row| row.name).unwrap_or_default(),
+        is_in: matches!(first.kind, OperationKind::Fund(_)),
+        currency: first.currency.code(),
+        amount_minor,
+        slip: slips::number(db, &first.reference)?,
+        corrections,
+    };
+    let (postings, deferred_by) = (later.len(), deferred.last().map(|it| it.request));
+    Ok(Some(CashState { cash, account, original: first, posted_minor, postings, deferred_by }))
+}
+
+pub(super) async fn load(app: &Service, reference: [u8; 16]) -> Result<CashState, Problem> {
+    let none = || Problem::not_found("no cash transaction has this reference");
+    load_all(app, vec![reference]).await?.pop().ok_or_else(none)
+}
+
+async fn find_by_id(app: &Service, id: &str) -> Result<CashState, Problem> {
+    load(app, parse::<PaymentId>(id, "reference")?.0).await
+}
+
+async fn show_one(Call { app, at: id, .. }: Call) -> Result<CashReceipt, Problem> {
+    Ok(find_by_id(&app, &id).await?.into_receipt())
+}
+
+/// Returns why a cash correction needs a second person's approval, if it does: the caller ranks
+/// below reviewer and the transaction is not in their own open till, or the amount changes by more
+/// than their role's approval threshold.
+async fn approval_policy(
+    app: &Service,
+    principal: &Principal,
+    body: &Value,
+) -> Result<Option<ApprovalReason>, Problem> {
+    let (reference, cash) = match find_by_id(app, body["of"].as_str().unwrap_or_default()).await {
+        Err(problem) if problem.is_server_error() => return Err(problem),
+        // An invalid request needs no approval: the handler will reject it.
+        Err(_) => return Ok(None),
+        Ok(found) => (found.original.reference, found.cash),
+    };
+    let till = app.with_db(move |db| tills::find_by_cash(db, &reference)).await?;
+    let is_own = till.is_some_and(|till| till.teller == principal.login() && till.count.is_none());
+    if principal.role() < Reviewer && !is_own {
+        return Ok(Some(ApprovalReason::Role));
+    }
+    let moved =
+        body["corrected_minor"].as_u64().map_or(0, |right| right.abs_diff(cash.amount_minor));
+    let currency = parse_currency(&cash.currency).map_err(Problem::conflict)?;
+    Ok((moved > rbac::approval_threshold_minor(app, principal.role(), currency))
+        .then_some(ApprovalReason::Sum))
+}
+
+async fn correct(call: Call, body: CorrectCash) -> Result<CashReceipt, Problem> {
+    let (request, Call { app, at: account, .. }) = (call.reference_or(body.reference)?.0, call);
+    let (customer, row) = manage::find(&app, &account).await?;
+    let state = find_by_id(&app, &body.of).await?;
+    let (of, cash) = (state.original.reference, &state.cash);
+    if cash.account != customer.to_string() {
+        return Err(Problem::conflict(format!(
+            "this cash transaction belongs to {}, not to {}",
+            cash.name, row.name
+        )));
+    }
+    match state.amount_set_by(request) {
+        Some(minor) if minor == body.corrected_minor => return Ok(state.into_receipt()),
+        Some(_) => return Err(keyed::reference_used("a correction to another amount")),
+        None => {}
+    }
+    let (was, right) = (cash.amount_minor, amount(body.corrected_minor)?.minor());
+    if was == right {
+        return Err(Problem::conflict(format!(
+            "the posted amount is already {}",
+            show(was, row.currency)
+        )));
+    }
+    let (posting, memo) = (state.posting_to(right)?, cash_slips::parse_memo(body.memo)?);
+    let till = app.with_db(move |db| tills::find_by_cash(db, &of)).await?;
+    let (is_given, minor) = (cash.is_in == (right > was), was.abs_diff(right));
+    let is_raised = right > was.max(state.posted_minor);
+    let correction =
+        Instruction::correction(posting.clone(), is_raised, memo.clone(), cash.slip.clone());
+    let checked = correction.check(&app).await?;
+    if let Some(open) = till.clone().filter(|it| right > was && it.count.is_none() && !cash.is_in) {
+        accounts::tills::check_sufficient_cash(&app, open, minor).await?;
+    }
+    if state.deferred_by.is_none() && cash_debts::covered(&app, &posting).await? == minor {
+        post_correction(&app, checked, posting, request).await?;
+    } else {
+        let (sequence, at) = (correction_number(cash.corrections.len())?, app.clock.now());
+        let deferred = DeferredCorrection {
+            account: customer.0,
+            of,
+            sequence,
+            request,
+            at,
+            corrected_minor: right,
+        };
+        cash_debts::defer(&app, deferred, memo).await?;
+    }
+    let change_minor = if is_given { -minor.cast_signed() } else { minor.cast_signed() };
+    if let Some(till) = till.filter(|it| tills::is_explained_by(it, change_minor)) {
+        let (till, request, at) =
+            (parse(&till.till, "till")?, CustomerId(request), app.clock.now());
+        recovery_records::record(
+            &app,
+            Fact::TillExplained { till, deed: request, at, change_minor },
+        )
+        .await?;
+    }
+    Ok(load(&app, of).await?.into_receipt())
+}
+
+/// Posts a cash correction that a staff member requested.
+pub(super) async fn post_correction(
+    app: &Service,
+    checked: CheckedInstruction,
+    posting: Operation,
+    request: [u8; 16],
+) -> Result<(), Problem> {
+    let currency = posting.currency;
+    app.with_db(move |db| tills::record_correction(db, &posting, &request)).await?;
+    checked.post(app).await?.map(drop).map_err(|error| Problem::from(error).in_currency(currency))
+}

@@ -1,0 +1,138 @@
+//! Trial balance, and the export of the records that the bank signs for customers' devices, such as
+//! offline spending allowances and freezes.
+
+use super::balance_history::{AsOfQuery, books_at};
+use super::tills::differences;
+use hundi_gateway_service::Service;
+use hundi_gateway_service::command::{Call, Command, NoParams, file, find};
+use hundi_gateway_service::error::Problem;
+use hundi_gateway_service::safety::projection;
+use hundi_gateway_storage::db::external::bookings::RAIL_NAMES;
+use hundi_gateway_storage::db::tills;
+use hundi_gateway_types::base::chart;
+use hundi_gateway_types::base::general_ledger::GeneralLedger;
+use hundi_gateway_types::dto::books::{Books, BooksReport, TrialBalance, TrialLine};
+use hundi_gateway_types::dto::integrations::ApiScope::Read;
+use hundi_gateway_types::dto::staff::Role::Admin;
+use hundi_journal::account::Account;
+use hundi_journal::bank::Bank;
+use hundi_journal::books::Books as LedgerBooks;
+use hundi_ledger::money::Currency;
+use hundi_service::money::parse_currency;
+use hundi_transports::container;
+use std::collections::BTreeMap;
+
+pub fn commands() -> Vec<Command> {
+    vec![
+        find("/v1/books", "Get the trial balance", books).scopes(&[Read]),
+        file("/v1/records", "Export the bank's records for devices", records)
+            .scopes(&[Read])
+            .requires_role(Admin),
+    ]
+}
+
+async fn books(Call { app, .. }: Call, query: AsOfQuery) -> Result<BooksReport, Problem> {
+    load(&app, query.at).await
+}
+
+/// Returns the trial balance, now or as of the Unix time `at`.
+pub async fn load(app: &Service, at: Option<u64>) -> Result<BooksReport, Problem> {
+    if let Some(at) = at {
+        return books_at(app, at).await;
+    }
+    let now = |bank: &Bank| (add_up(bank.books()), bank.events(), bank.journal_head().to_string());
+    let (balances, events, head) = app.bank.ask(now).await?;
+    let books = Books { currencies: BTreeMap::new(), events, head: Some(head), at: None };
+    report(app, balances, books).await
+}
+
+/// Credits less debits in minor units, by currency, kind of account and, if the trial balance lists
+/// it by itself, account.
+pub(crate) type Balances = BTreeMap<(Currency, &'static str, Option<Account>), i128>;
+
+pub(crate) fn add_up(books: &LedgerBooks) -> Balances {
+    let mut all = Balances::new();
+    for row in books.trial_balance() {
+        let listed = Some(row.account).filter(chart::is_listed);
+        *all.entry((row.currency, chart::kind(&row.account), listed)).or_default() += row.balance;
+    }
+    all
+}
+
+/// Fills `books` with the journal's `balances`. Only `lines` has the tills' differences, so that the
+/// totals by kind depend on the journal alone.
+pub(super) async fn report(
+    app: &Service,
+    mut balances: Balances,
+    mut books: Books,
+) -> Result<BooksReport, Problem> {
+    if balances.keys().any(|(_, kind, _)| *kind == GeneralLedger::Provider.name()) {
+        // A rail's name is stored with its first booking.
+        projection::catch_up(app).await?;
+    }
+    books.currencies = by_kind(&balances);
+    let stored = app.with_db(|db| Ok((tills::all_closed(db)?, RAIL_NAMES.all(db)?)));
+    let (closed, rails) = stored.await?;
+    for till in &closed {
+        let currency = parse_currency(&till.currency).map_err(Problem::internal)?;
+        for (at, _, minor) in differences(till) {
+            if books.at.is_none_or(|until| at <= until) {
+                for (kind, credit) in [(chart::TILL, -minor), (chart::TILL_DIFFERENCE, minor)] {
+                    *balances.entry((currency, kind, None)).or_default() += i128::from(credit);
+                }
+            }
+        }
+    }
+    let mut named = BTreeMap::<String, BTreeMap<String, i64>>::new();
+    for (&(currency, kind, account), &minor) in &balances {
+        let name = account.map_or_else(|| kind.to_owned(), |it| chart::name(&it, currency, &rails));
+        named.entry(currency.code()).or_default().insert(name, saturating_i64(minor));
+    }
+    let lines = named.into_iter().map(|(code, it)| (code, TrialLine::list(it))).collect();
+    let mut report = BooksReport::from(books);
+    report.lines = lines;
+    Ok(report)
+}
+
+/// Builds each currency's trial balance, with one total for each kind of account.
+pub(crate) fn by_kind(balances: &Balances) -> BTreeMap<String, TrialBalance> {
+    let mut currencies: BTreeMap<String, BTreeMap<&'static str, i128>> = BTreeMap::new();
+    let mut dues: BTreeMap<(String, bool), BTreeMap<String, i64>> = BTreeMap::new();
+    for (&(currency, kind, account), &minor) in balances {
+        *currencies.entry(currency.code()).or_default().entry(kind).or_default() += minor;
+        if let Some(Account::DueTo(bank) | Account::DueFrom(bank)) = account {
+            let (is_owed, due) =
+                (account == Some(Account::DueTo(bank)), saturating_i64(minor.abs()));
+            dues.entry((currency.code(), is_owed)).or_default().insert(bank.to_string(), due);
+        }
+    }
+    let balance = |(currency, accounts): (String, BTreeMap<&str, i128>)| {
+        let sum: i128 = accounts.values().sum();
+        let accounts =
+            accounts.into_iter().map(|(kind, held)| (kind.to_owned(), saturating_i64(held)));
+        let balance = TrialBalance {
+            sum: saturating_i64(sum),
+            balanced: sum == 0,
+            accounts: accounts.collect(),
+            due_to: dues.remove(&(currency.clone(), true)).unwrap_or_default(),
+            due_from: dues.remove(&(currency.clone(), false)).unwrap_or_default(),
+        };
+        (currency, balance)
+    };
+    currencies.into_iter().map(balance).collect()
+}
+
+/// Returns an account's balance in minor units, or 0 if it is negative.
+pub fn available_balance(bank: &Bank, account: Account, currency: Currency) -> u64 {
+    u64::try_from(bank.books().balance(account, currency)).unwrap_or(0)
+}
+
+/// Converts a balance to `i64` for JSON, saturating. Real totals are far below 2^63.
+pub fn saturating_i64(balance: i128) -> i64 {
+    i64::try_from(balance).unwrap_or(if balance < 0 { i64::MIN } else { i64::MAX })
+}
+
+async fn records(Call { app, .. }: Call, _: NoParams) -> Result<Vec<u8>, Problem> {
+    let records = app.with_journal(|journal| journal.records()).await?;
+    container::encode(records.iter().map(Vec::as_slice)).map_err(Problem::conflict)
+}

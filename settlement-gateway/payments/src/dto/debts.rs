@@ -1,0 +1,81 @@
+//! Unpaid sales: offline payments that were late or spent twice, and that their payers still owe.
+
+use serde::{Deserialize, Serialize};
+use utoipa::ToSchema;
+
+/// The most payments that one request decides.
+pub const DECIDED_MAX: usize = 50;
+
+/// An offline payment that its payer still owes, to its payee or to the bank.
+#[derive(Clone, Debug, Serialize, Deserialize, ToSchema)]
+#[non_exhaustive]
+pub struct PaymentDebt {
+    /// The ID of the payment's entry.
+    pub id: String,
+    /// `collecting` as money arrives, `held` for staff, or `rejected` before journal format 8.
+    pub status: String,
+    /// Why it is held: `overdue`, `blocked`, `double_spend`, `delegate`, `unknown_payee`,
+    /// `original_held`, `stolen` or `rejected`.
+    pub hold_reason: Option<String>,
+    /// If this is a refund, the ID of the payment that it refunds.
+    pub refund_of: Option<String>,
+    /// The payer's account.
+    pub account: String,
+    /// The payer's name.
+    pub name: Option<String>,
+    /// The device that was paid, if the bank could decrypt the payment.
+    pub payee: Option<String>,
+    /// The payee's account, if it is at this bank.
+    pub payee_account: Option<String>,
+    /// The payee's name.
+    pub payee_name: Option<String>,
+    /// The currency's ISO 4217 code.
+    pub currency: String,
+    /// The payment's amount, in minor units.
+    pub amount_minor: u64,
+    /// The part that has not been collected from the payer, in minor units.
+    pub owed_minor: u64,
+    /// The part that is collected, but is not the payee's until staff decide, in minor units.
+    #[serde(default)]
+    pub set_aside_minor: u64,
+    /// If the bank has paid the payee and taken over the debt: `cover` or `staff`.
+    #[serde(default)]
+    pub paid_by: Option<String>,
+    /// The ID of the paying device's double-spend case, which has the evidence.
+    #[serde(default)]
+    pub case: Option<String>,
+    /// When the payment was signed, by the payer's clock, in Unix seconds.
+    pub signed_at: u64,
+    /// When the payment reached the bank, in Unix seconds.
+    pub created_at: u64,
+}
+
+/// A page of debts, oldest first.
+#[derive(Clone, Debug, Default, Serialize, Deserialize, ToSchema)]
+#[non_exhaustive]
+pub struct PaymentDebts {
+    /// The debts.
+    pub debts: Vec<PaymentDebt>,
+    /// Pass it as `after` for the next page. Absent on the last page.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub next: Option<String>,
+}
+
+/// The debts to decide.
+#[derive(Debug, Deserialize, ToSchema)]
+#[serde(deny_unknown_fields)]
+pub(crate) struct DecideDebts {
+    /// The IDs of 1 to 50 payments.
+    pub(crate) entries: Vec<String>,
+}
+
+/// An account's totals of unpaid offline payments.
+#[derive(Debug, Serialize, ToSchema)]
+pub struct LateTotals {
+    /// The total that the account still owes for late or double-spent offline payments, in minor units. Absent if nothing.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub late_owed_minor: Option<u64>,
+    /// The total that others still owe it for such payments, in minor units. Absent if nothing.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub late_due_minor: Option<u64>,
+}

@@ -1,0 +1,17 @@
+//! Accounts and the payments between them: online and offline payments, with their limits, risk rules,
+//! spending policies and mandates.
+//!
+//! Internal to `hundi-gateway`: only what that crate re-exports is stable.
+
+#![allow(missing_docs)]
+#![cfg_attr(test, allow(clippy::unwrap_used))]
+
+pub mod accounts;
+pub mod dto;
+pub mod mandates;
+pub mod offline;
+pub mod pay;
+pub mod payments;
+pub mod plugins;
+pub mod policy;
+pub mod risk;

@@ -1,0 +1,20 @@
+//! Offline payments: device limits, settlement, double spends and interbank clearing.
+
+pub mod cards;
+pub mod clearing;
+pub mod covers;
+pub mod double_spends;
+pub mod exposure;
+pub mod grants;
+pub mod imports;
+pub mod integrity;
+pub mod late_payments;
+pub mod liability;
+pub mod limits;
+pub mod online_floor;
+pub mod recalls;
+pub mod renewal;
+pub mod settlement_status;
+pub mod supervised;
+pub(crate) mod uploads;
+pub mod villages;

@@ -1,0 +1,115 @@
+//! Who answers for a double spend: the staff's findings, the block on new offline limits, and the
+//! owner's other accounts.
+
+use crate::dto::covers::{CaseLiability, LimitBlock};
+use hundi_gateway_service::access::MANAGE_FUNDS;
+use hundi_gateway_service::command::{Call, Command, act, read};
+use hundi_gateway_service::error::Problem;
+use hundi_gateway_service::{Service, account_ref, parse_author};
+use hundi_gateway_storage::db::{customer_details, if_migrated};
+use hundi_gateway_types::dto::integrations::ApiScope::Read;
+use hundi_gateway_types::dto::staff::Role::Reviewer;
+use hundi_journal::account::CustomerId;
+use hundi_journal::bank::Bank;
+use hundi_journal::cover::{Action, COVER_FORMAT};
+use hundi_journal::debt::HoldReason;
+use hundi_ledger::id::{AuthorId, PublicKey};
+
+pub fn commands() -> Vec<Command> {
+    let finds = |path, summary, action: fn(PublicKey) -> Action| {
+        act(Reviewer, path, summary, move |call| record(call, action))
+            .scopes(MANAGE_FUNDS)
+            .audited()
+            .requires_approval()
+    };
+    vec![
+        read("/v1/cases/{id}/liability", "Get what a double spender owes", show).scopes(&[Read]),
+        read("/v1/accounts/{id}/limit-block", "Get the case that blocks new limits", block)
+            .scopes(&[Read]),
+        finds("/v1/cases/{id}/robbed", "Find that the customer was robbed", Action::FindRobbed),
+        finds(
+            "/v1/cases/{id}/unblock",
+            "Allow the customer offline limits again",
+            Action::ApproveLimits,
+        ),
+    ]
+}
+
+async fn record(call: Call, action: fn(PublicKey) -> Action) -> Result<CaseLiability, Problem> {
+    let key = parse_author(&call.app, &call.at)?.key;
+    call.app.bank.act(move |_| vec![action(key)]).await??;
+    show(call).await
+}
+
+async fn show(Call { app, at, .. }: Call) -> Result<CaseLiability, Problem> {
+    let author = parse_author(&app, &at)?;
+    let shown = app.bank.ask(move |bank| render(bank, author.key)).await?;
+    shown.ok_or_else(|| {
+        Problem::not_found(format!("no case for {author}: `case list` shows all cases"))
+    })
+}
+
+fn render(bank: &Bank, key: PublicKey) -> Option<CaseLiability> {
+    let account = bank.cases().get(&key).and(bank.authors().get(&key))?.customer;
+    let is_signed =
+        |id| bank.open_entries().get(id).is_some_and(|it| it.header.header.author.key == key);
+    let debts = Vec::from_iter(bank.debts_of(account).filter(|it| is_signed(&it.entry)));
+    let payouts = Vec::from_iter(bank.payouts_of(account).filter(|it| it.payer == key));
+    let owed = debts.iter().map(|it| (it.held, it.outstanding()));
+    let owed = owed.chain(payouts.iter().map(|it| (it.held, it.outstanding())));
+    let owed = owed.filter(|(held, _)| held.is_none_or(HoldReason::is_double_spend));
+    let recovered = payouts.iter().filter(|it| it.held.is_some()).map(|it| it.recovered);
+    Some(CaseLiability {
+        robbed: bank.is_robbed(&key),
+        blocks_limits: bank.blocks_limits(&key),
+        is_covered: bank.is_case_covered(&key, &[]),
+        set_aside_minor: debts
+            .iter()
+            .map(|it| it.set_aside)
+            .chain(recovered)
+            .map(|it| it.minor())
+            .fold(0, u64::saturating_add),
+        owed_minor: owed.map(|(_, it)| it.minor()).fold(0, u64::saturating_add),
+    })
+}
+
+async fn block(Call { app, at, .. }: Call) -> Result<LimitBlock, Problem> {
+    let account = account_ref::resolve(&app, &at).await?;
+    let key = app.bank.ask(move |bank| bank.limit_blocker(account)).await?;
+    Ok(LimitBlock { case: key.map(|key| AuthorId { bank: app.number, key }.to_string()) })
+}
+
+/// Fails while a double spend keeps an account from getting offline limits.
+pub(super) async fn check_unblocked(app: &Service, account: CustomerId) -> Result<(), Problem> {
+    let Some(key) = app.bank.ask(move |bank| bank.limit_blocker(account)).await? else {
+        return Ok(());
+    };
+    Err(Problem::conflict(format!(
+        "this customer has spent money twice, so a new offline limit needs a second person's approval: run `case unblock {}`",
+        AuthorId { bank: app.number, key }
+    )))
+}
+
+/// Tells the journal which other accounts an account's owner has, so that it can collect from them
+/// in the commit that finds a debt. A failure is only logged: the next renewal repeats this.
+pub async fn join_accounts(app: &Service, account: CustomerId) {
+    let join = async {
+        let mut all =
+            app.with_db(move |db| if_migrated(customer_details::accounts(db, &account))).await?;
+        if all.len() < 2 {
+            return Ok(());
+        }
+        let unjoined = app.bank.ask(move |bank| {
+            all.retain(|it| bank.customers().contains_key(it));
+            let is_joined = all.iter().all(|it| bank.owner_accounts(account).any(|own| own == *it));
+            (bank.format() >= COVER_FORMAT && !is_joined).then_some(all)
+        });
+        match unjoined.await? {
+            Some(all) => Ok(app.bank.act(|_| vec![Action::JoinAccounts(all)]).await??),
+            None => Ok::<(), Problem>(()),
+        }
+    };
+    if let Err(problem) = join.await {
+        tracing::warn!(?problem, "a customer's accounts were not joined for debt collection");
+    }
+}

@@ -1,0 +1,100 @@
+//! Offline limit renewal: builds the command that tops up the amount a device can spend offline, by
+//! issuing new bank-signed spending allowances (grants).
+
+use super::{integrity, liability};
+use hundi_gateway_runtime::bank::handle::AskBankError;
+use hundi_gateway_service::Service;
+use hundi_gateway_storage::db::{
+    Database, guardians, holders, if_migrated, kill_switches, villages,
+};
+use hundi_gateway_storage::journal::StoreError;
+use hundi_gateway_types::base::display_name::truncate_name;
+use hundi_gateway_types::dto::guardians::Allowance;
+use hundi_gateway_types::dto::villages::Village;
+use hundi_journal::account::CustomerId;
+use hundi_journal::bank::Bank;
+use hundi_journal::renewal::{OfflineAllowance, RenewRequest, RenewalSettings};
+use hundi_ledger::id::PublicKey;
+use hundi_ledger::money::{Amount, Currency};
+use hundi_service::money::decimals;
+use std::sync::Arc;
+
+/// Builds the command that tops up a device's offline spending limit. It includes the account
+/// holder's name if the settings say to show it to payees; newer journal formats ignore that, and
+/// sign names separately.
+///
+/// The KYC tier, the bank's maximums and any guardian's spending limits cap the amount. An account pause,
+/// a kill switch or a failed device integrity check reduces it to zero.
+pub async fn build_renewal(
+    app: &Service,
+    author: PublicKey,
+    mut standing: RenewalSettings,
+    is_here: bool,
+) -> Result<RenewRequest, AskBankError> {
+    let of = move |bank: &Bank| bank.authors().get(&author).map(|it| (it.customer, it.currency));
+    let (mut name, mut payment_max) = (None, Amount::MAX);
+    if let Some((customer, currency)) = app.bank.ask(of).await? {
+        let db = Arc::clone(&app.db);
+        let read = tokio::task::spawn_blocking(move || {
+            let row = if standing.is_named { db.account(&customer) } else { Ok(None) };
+            let guardian = match kill_switches::stops_limits(&*db, &customer) {
+                Ok(false) => if_migrated(guardians::allowance_for(&*db, &customer)),
+                stops => {
+                    stops.map(|is_stopped| Some(Allowance { is_stopped, ..Allowance::default() }))
+                }
+            };
+            (row, guardian, villages::for_account(&*db, &customer), kyc_tier(&*db, &customer))
+        });
+        let (row, guardian, village, tier) = read.await.map_err(|_| AskBankError::Stopping)?;
+        // The name is optional, so a failed lookup does not block the renewal.
+        name = row.ok().flatten().map(|row| truncate_name(&row.name));
+        if let Ok(Village { payments, days, .. }) = village {
+            standing.stretch = OfflineAllowance { payments, days };
+        }
+        let most = match guardian {
+            Ok(allowance) => allowance.and_then(|it| guardian_cap(&it, currency)),
+            // Fail closed: add no offline funds if the guardian's limits or the kill switches
+            // cannot be read.
+            Err(_) => Some(Amount::ZERO),
+        };
+        standing.limit = most.map_or(standing.limit, |most| standing.limit.min(most));
+        let limits = app.state.limits.of(currency);
+        standing.limit = standing.limit.min(limits.offline_limit_max(currency));
+        payment_max = tier.map_or(Amount::ZERO, |tier| limits.offline_payment_max(tier, currency));
+        if payment_max.is_zero() {
+            standing.limit = Amount::ZERO;
+        }
+        if !standing.limit.is_zero() {
+            liability::join_accounts(app, customer).await;
+        }
+    }
+    // Give no offline funds to a device that failed its integrity check, or whose integrity report
+    // cannot be read.
+    if !matches!(integrity::restriction(app, author).await, Ok(None)) {
+        standing.limit = Amount::ZERO;
+    }
+    let mut request = RenewRequest::new(author, standing, is_here);
+    (request.name, request.payment_max) = (name, payment_max);
+    Ok(request)
+}
+
+pub(super) fn kyc_tier(db: &dyn Database, account: &CustomerId) -> Result<u8, StoreError> {
+    Ok(if_migrated(holders::holder_of(db, account))?
+        .map_or(kill_switches::DEVICE_TIER, |it| it.tier))
+}
+
+/// Returns the highest offline limit that a guardian's allowance permits, or `None` if it sets no
+/// cap.
+///
+/// The cap is the lower of the guardian's daily maximum and twice their per-payment maximum. One
+/// offline payment can use at most half of the limit, so this enforces the per-payment maximum.
+pub(crate) fn guardian_cap(allowance: &Allowance, currency: Currency) -> Option<Amount> {
+    let Allowance { payment_max, day_max, is_stopped } = *allowance;
+    if is_stopped {
+        return Some(Amount::ZERO);
+    }
+    let most =
+        payment_max.map(|once| 2 * u64::from(once)).into_iter().chain(day_max.map(u64::from));
+    let minor = most.min().map(|major| major * 10_u64.pow(decimals(currency)));
+    minor.map(|minor| Amount::new(minor).unwrap_or(Amount::MAX))
+}

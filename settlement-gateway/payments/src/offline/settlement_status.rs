@@ -1,0 +1,127 @@
+//! Settlement status of signed offline payments (entries): the result of submitting one, and lookup
+//! by ID.
+
+use data_encoding::HEXLOWER;
+use hundi_gateway_service::command::{Call, Command, read};
+use hundi_gateway_service::error::Problem;
+use hundi_gateway_service::parse;
+use hundi_gateway_types::base::format;
+use hundi_gateway_types::dto::entries::{Entry, ItemVerdict};
+use hundi_gateway_types::dto::integrations::ApiScope::Read;
+use hundi_journal::account::Party;
+use hundi_journal::bank::Bank;
+use hundi_journal::output::{RetryReason, Verdict};
+use hundi_journal::refunds::Refunds;
+use hundi_journal::state::{EntryContent, EntryState, EntryStatus};
+use hundi_journal::verdict::refusal;
+use hundi_ledger::id::{AuthorId, Hash, RequestId};
+use std::sync::Arc;
+
+pub fn commands() -> Vec<Command> {
+    vec![
+        read("/v1/entries/{id}", "Get an offline payment's settlement status", show)
+            .scopes(&[Read]),
+    ]
+}
+
+/// Converts the bank's decision on one submitted record, such as an offline payment, to its API
+/// form.
+pub fn render_verdict(id: Option<Hash>, verdict: Verdict) -> ItemVerdict {
+    let (name, reason) = format::verdict(&verdict);
+    let (outcome, proof) = match verdict {
+        Verdict::Decided { outcome, proof, .. } => (Some(format::outcome(outcome)), proof),
+        Verdict::Later(RetryReason::Capacity { proof }) => (None, proof),
+        _ => (None, None),
+    };
+    ItemVerdict {
+        id: id.map(|id| id.to_string()),
+        verdict: name.to_owned(),
+        outcome: outcome.map(str::to_owned),
+        reason: reason.map(str::to_owned),
+        proof: proof.map(|proof| HEXLOWER.encode(&proof)),
+    }
+}
+
+async fn show(Call { app, at: id, .. }: Call) -> Result<Entry, Problem> {
+    let hash: Hash = parse(&id, "entry (64 hexadecimal digits)")?;
+    let read = move |bank: &Bank| {
+        bank.entry(&hash).map(|entry| (render(&hash, &entry), bank.past().clone()))
+    };
+    let missing = || {
+        let when = "it arrives when the payer's or the payee's phone next connects to a gateway";
+        Problem::not_found(format!("the bank has not received payment {id} yet: {when}"))
+    };
+    let (mut shown, past) = app.bank.ask(read).await?.ok_or_else(missing)?;
+    if shown.refused {
+        let (network, keys) = (app.network, Arc::clone(&app.keys));
+        let reason = app.with_journal(move |journal| {
+            let reason = refusal(&past, &network, &hash, &keys);
+            journal.sound().map(|()| reason)
+        });
+        // Report the payee's reason for refusing the payment as the enum variant's name, which the
+        // UI uses as a translation key.
+        shown.verdict = reason.await?.map(|reason| format!("{reason:?}"));
+    }
+    Ok(shown)
+}
+
+fn render(id: &Hash, entry: &EntryState) -> Entry {
+    let header = &entry.header.header;
+    let (payee, original) = match entry.opened {
+        Some(EntryContent::Payment { payee, .. }) => (Some(payee), None),
+        Some(EntryContent::Refund { payee, original, .. }) => (Some(payee), Some(original)),
+        None => (None, None),
+    };
+    let moves = match entry.opened {
+        Some(EntryContent::Refund { sum, .. }) => sum,
+        _ => header.amount,
+    };
+    Entry {
+        id: id.to_string(),
+        author: header.author.to_string(),
+        sequence: header.sequence(),
+        serial: header.serial.0,
+        amount_minor: header.amount.minor(),
+        sum_minor: moves.minor(),
+        time: u64::from(header.time),
+        standing: standing_name(&entry.standing).to_owned(),
+        outcome: entry.standing.outcome().map(|it| format::outcome(it).to_owned()),
+        payee: payee.map(|payee| payee.to_string()),
+        original: original.map(|original| original.to_string()),
+        paid_minor: entry.paid.minor(),
+        refused: entry.refused,
+        verdict: None,
+        refunded_minor: (entry.refunds != Refunds::None).then(|| entry.refunds.total().minor()),
+    }
+}
+
+/// Identifies the purchase that a partial offline payment belongs to: payer, payee, request ID and,
+/// for a reusable QR code, the signing time.
+pub type Purchase = (AuthorId, AuthorId, RequestId, Option<u32>);
+
+/// Returns an entry's purchase, if its request may be paid in parts.
+pub fn purchase(entry: &EntryState) -> Option<Purchase> {
+    let EntryContent::Payment { payee, request } = entry.opened? else { return None };
+    let header = &entry.header.header;
+    let time = request.is_standing().then_some(header.time);
+    (request == request.in_parts()).then_some((header.author, payee, request, time))
+}
+
+pub(crate) fn standing_name(standing: &EntryStatus) -> &'static str {
+    match standing {
+        EntryStatus::HeaderOnly => "header_only",
+        EntryStatus::Unopened | EntryStatus::Waiting { .. } => "submitted",
+        EntryStatus::Contested => "contested",
+        EntryStatus::Provisional { .. } => "provisional",
+        EntryStatus::Decided(outcome) => format::outcome(*outcome),
+    }
+}
+
+/// Formats the account or device ID of a payee who was paid provisionally during a double-spend
+/// investigation.
+pub(crate) fn party_name(party: &Party) -> String {
+    match party {
+        Party::Customer(customer) => customer.to_string(),
+        Party::Author(author) => author.to_string(),
+    }
+}

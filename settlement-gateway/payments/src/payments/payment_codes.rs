@@ -1,0 +1,156 @@
+//! Single-use payment codes (QR codes for one sale) that are paid online.
+//!
+//! The payment's reference is derived from the code. A code is therefore paid at most once, and the
+//! payee's phone can match the payment to its request. A code that was paid offline is rejected
+//! too.
+
+use hundi_gateway_service::Service;
+use hundi_gateway_service::error::Problem;
+use hundi_gateway_storage::db::{Database, sales};
+use hundi_gateway_types::base::error_code::ErrorCode;
+use hundi_journal::account::CustomerId;
+use hundi_journal::payments::Payment;
+use hundi_journal::state::{EntryContent, EntryStatus};
+use hundi_ledger::id::{PublicKey, RequestId};
+use hundi_ledger::money::Amount;
+use hundi_ledger::record::checkpoint::Outcome;
+use hundi_ledger::request::PaymentRequest;
+
+/// Maximum lifetime of a single-use payment code.
+///
+/// Reusable codes carry a flag, except those from older wallet versions. A code that expires
+/// further ahead than this is therefore also treated as reusable, so an old reusable code looks
+/// single-use on its last day. The wallet uses the same threshold.
+const SALE_SECONDS: u64 = 86_400;
+/// Number of the payee's recent offline payments to search when checking whether a QR code is
+/// already paid. It exceeds a small merchant's daily volume.
+const PAYMENTS_MAX: usize = 2_000;
+
+/// Marks a payment reference as derived from a single-use QR code. Other references are random or
+/// hashes, so one in four billion has this prefix by chance.
+const REFERENCE_PREFIX: [u8; 4] = *b"code";
+
+/// Returns the payment reference for a single-use code, or `None` for a reusable code.
+pub fn single_use_reference(app: &Service, payment_request: &PaymentRequest) -> Option<[u8; 16]> {
+    // The payee's device set the code's expiry, so compare it with the time that devices use.
+    // Against a lagging clock, every code would look long-lived and therefore reusable.
+    let now = app.clock.for_devices().now();
+    let is_single_use = !payment_request.request.is_standing()
+        && u64::from(payment_request.expires) <= now + SALE_SECONDS;
+    is_single_use.then(|| {
+        reference(&payment_request.payee.key, &payment_request.request, payment_request.amount)
+    })
+}
+
+/// Derives a payment reference from a code. Codes are unsigned, so the amount is hashed in: paying
+/// a code with an altered amount does not mark the original as paid.
+fn reference(
+    payee: &PublicKey,
+    RequestId(request): &RequestId,
+    amount: Option<Amount>,
+) -> [u8; 16] {
+    // Payees choose their own request IDs, so include the payee's key to prevent collisions between
+    // payees.
+    let mut hasher = blake3::Hasher::new_derive_key("hundi 2026 payment by code");
+    hasher.update(&payee.0).update(request);
+    if let Some(amount) = amount {
+        hasher.update(&amount.minor().to_le_bytes());
+    }
+    let hash = hasher.finalize();
+    std::array::from_fn(|at| match at {
+        0..4 => REFERENCE_PREFIX[at],
+        4..8 => hash.as_bytes()[at],
+        _ => request[at - 8],
+    })
+}
+
+/// Extracts the request ID from a payment reference that was derived from a single-use code.
+pub(crate) fn request(reference: &[u8; 16]) -> Option<RequestId> {
+    let (beginning, rest) = reference.split_first_chunk::<4>()?;
+    let (_, request) = rest.split_last_chunk::<8>()?;
+    (*beginning == REFERENCE_PREFIX).then_some(RequestId(*request))
+}
+
+/// Whether a payment's reference was derived from a single-use code of this device.
+pub(super) fn is_sale_of(payment: &[u8; 16], device: &PublicKey, paid: Amount) -> bool {
+    request(payment).is_some_and(|request| {
+        [Some(paid), None].into_iter().any(|amount| reference(device, &request, amount) == *payment)
+    })
+}
+
+/// Returns the database key that marks a payment code as withdrawn.
+fn withdrawal_key(payee: &PublicKey, request: &RequestId) -> [u8; 16] {
+    reference(payee, request, None)
+}
+
+/// Fails if a single-use code has expired, was withdrawn or was paid offline. The caller checks for
+/// an online payment.
+pub async fn check(app: &Service, payment_request: &PaymentRequest) -> Result<(), Problem> {
+    check_not_expired(payment_request, app.clock.now())?;
+    let sale = withdrawal_key(&payment_request.payee.key, &payment_request.request);
+    if app.with_db(move |db| sales::is_withdrawn(db, &sale)).await? {
+        let detail = "this code was cancelled: ask for a new one";
+        return Err(Problem::conflict(detail).with_code(ErrorCode::RequestOver));
+    }
+    check_not_paid_offline(app, payment_request, None).await
+}
+
+/// Fails if a single-use code was paid offline. Searches the payments of its payee, or those of
+/// `payer` if the payee is at another bank.
+pub async fn check_not_paid_offline(
+    app: &Service,
+    payment_request: &PaymentRequest,
+    payer: Option<CustomerId>,
+) -> Result<(), Problem> {
+    let (payee, request, sum) = (
+        payment_request.payee,
+        payment_request.request,
+        payment_request.amount.unwrap_or_default(),
+    );
+    let payments = app.bank.ask(move |bank| {
+        let customer = bank.authors().get(&payee.key).map(|it| it.customer);
+        Some(bank.payments(payer.or(customer)?, u64::MAX))
+    });
+    let (payments, since) = (payments.await?, app.clock.now().saturating_sub(SALE_SECONDS));
+    let pays_request = move |paid: &Payment| {
+        let is_unpaid = matches!(paid.entry.standing, EntryStatus::Decided(outcome)
+            if !matches!(outcome, Outcome::Settled | Outcome::Contested));
+        paid.entry.opened == Some(EntryContent::Payment { payee, request }) && !is_unpaid
+    };
+    let is_paid = app.with_journal(move |journal| {
+        let latest = payments.into_iter().flatten().take(PAYMENTS_MAX);
+        // The amount may have been split across several offline payments.
+        let parts = latest.take_while(|it| it.at >= since).filter(pays_request);
+        let paid = parts.map(|it| it.sum().minor()).reduce(u64::saturating_add);
+        journal.sound().map(|()| paid >= Some(sum.minor()))
+    });
+    if is_paid.await? { Err(already_paid_error(payment_request, app.clock.now())) } else { Ok(()) }
+}
+
+/// Fails if the payment code has expired.
+pub fn check_not_expired(payment_request: &PaymentRequest, now: u64) -> Result<(), Problem> {
+    if u64::from(payment_request.expires) >= now {
+        return Ok(());
+    }
+    Err(Problem::conflict("this code has expired: ask for a new one")
+        .with_code(ErrorCode::RequestOver))
+}
+
+/// Returns the error for a single-use code that is already paid. An expiry error takes precedence.
+pub(crate) fn already_paid_error(payment_request: &PaymentRequest, now: u64) -> Problem {
+    let paid = || Problem::conflict("this code was already paid: ask for a new one");
+    check_not_expired(payment_request, now)
+        .err()
+        .unwrap_or_else(|| paid().with_code(ErrorCode::CodePaid))
+}
+
+/// Records that the payee has withdrawn a payment code, so that it can no longer be paid online.
+pub async fn withdraw(
+    app: &Service,
+    payee: &PublicKey,
+    request: &RequestId,
+) -> Result<(), Problem> {
+    let (sale, at) = (withdrawal_key(payee, request), app.clock.now());
+    let earlier = at.saturating_sub(2 * SALE_SECONDS);
+    app.with_db(move |db: &dyn Database| sales::withdraw(db, &sale, at, earlier)).await
+}

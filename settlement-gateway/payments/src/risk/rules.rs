@@ -1,0 +1,157 @@
+//! Fraud rules: configuration, and backtesting against the last 30 days of payments.
+
+use super::{Policy, currency_limits, history};
+use data_encoding::HEXLOWER;
+use hundi_gateway_service::access::MANAGE_FUNDS;
+use hundi_gateway_service::command::{Call, Command, change, find, read};
+use hundi_gateway_service::error::Problem;
+use hundi_gateway_service::safety::recovery_records::{Feature, require_format};
+use hundi_gateway_service::{Service, blocking};
+use hundi_gateway_storage::db::risk::{self, StoredRule};
+use hundi_gateway_types::dto::integrations::ApiScope::Read;
+use hundi_gateway_types::dto::risk::{
+    ChangeLargeRule, ChangeRule, Policy as PolicyResponse, ReviewCause, RiskSettings, SetRule,
+    State, Trial, TrialCount,
+};
+use hundi_gateway_types::dto::staff::Role::Reviewer;
+use hundi_ledger::money::Currency;
+use hundi_risk::life::{MONTH, PaymentSource};
+use hundi_risk::rules::{Action, Attempt, HORIZON, Kind, Rule};
+use std::collections::BTreeSet;
+
+pub(super) fn commands() -> Vec<Command> {
+    vec![
+        read("/v1/risk", "Get the scorecard, fraud rules and models", |call: Call| async move {
+            show(&call.app).await
+        })
+        .scopes(&[Read]),
+        change(Reviewer, "/v1/risk/rule", "Set a fraud rule", set).scopes(MANAGE_FUNDS).audited(),
+        change(Reviewer, "/v1/risk/large", "Hold or refuse payments above an amount", set_large)
+            .scopes(MANAGE_FUNDS)
+            .audited(),
+        find("/v1/risk/trial", "Backtest a rule on the last 30 days", backtest)
+            .scopes(&[Read])
+            .requires_role(Reviewer),
+    ]
+}
+
+/// Describes a rule. If its amount differs between the bank's currencies, the text lists each.
+fn render_rule(app: &Service, in_use: &[Currency], stored: StoredRule) -> SetRule {
+    let rule = currency_limits::representative(app, in_use).stored_rule(stored);
+    let above = |currency: &Currency| app.state.limits.of(*currency).stored_rule(stored).above;
+    if in_use.iter().all(|it| above(it) == rule.above) {
+        return SetRule { text: rule.words(), rule };
+    }
+    let amounts: Vec<String> = in_use.iter().map(|it| format!("{} {it}", above(it))).collect();
+    let condition = Rule { above: 0, ..rule }.words();
+    SetRule { text: format!("{condition}, above {}", amounts.join(", ")), rule }
+}
+
+pub(super) async fn show(app: &Service) -> Result<RiskSettings, Problem> {
+    let policy = Policy::current(app).await?;
+    let in_use = currency_limits::in_use(app).await?;
+    let limits = currency_limits::representative(app, &in_use);
+    let large = Some(render_rule(app, &in_use, policy.rule(Rule::LARGE)));
+    let policy = PolicyResponse {
+        model: policy.model,
+        card: policy.card(limits).clone(),
+        tiers: limits.tiers.to_string(),
+        rules: Kind::ALL
+            .map(|kind| render_rule(app, &in_use, policy.rule(Rule::usual(kind))))
+            .into(),
+        models: app.with_db(risk::models).await?,
+    };
+    Ok(RiskSettings::new(policy, large))
+}
+
+fn apply_change(policy: &Policy, update: ChangeRule) -> Result<StoredRule, Problem> {
+    let is_large = update.rule == Kind::Amount && update.threshold == Some(Rule::LARGE.threshold);
+    let stored = policy.rule(if is_large { Rule::LARGE } else { Rule::usual(update.rule) });
+    let was = stored.rule;
+    let rule = Rule {
+        action: update.action.unwrap_or(was.action),
+        threshold: update.threshold.unwrap_or(was.threshold),
+        until: update.until.or(was.until),
+        above: update.above.unwrap_or(was.above),
+        ..was
+    };
+    rule.check().map_err(Problem::input)?;
+    let has_default_amount = stored.has_default_amount && update.above.is_none();
+    Ok(StoredRule { rule, has_default_amount, ..stored })
+}
+
+async fn set(Call { app, .. }: Call, body: ChangeRule) -> Result<RiskSettings, Problem> {
+    // Invalidate the cached policy first: another gateway may have changed it.
+    app.state.invalidate_caches();
+    let policy = Policy::current(&app).await?;
+    let (changed, last) = (apply_change(&policy, body)?, app.bank.ask(|bank| bank.events()).await?);
+    let rule = changed.rule;
+    if rule.is_large() {
+        // An older gateway would misread this rule as the `amount` rule, which exempts new payers.
+        require_format(&app, Feature::LargeRule).await?;
+    }
+    let was_on = policy
+        .enabled_rules()
+        .find(|it| it.rule.name() == rule.name() && rule.action != Action::Off);
+    let set = StoredRule { after: was_on.map_or(last, |it| it.after), ..changed };
+    app.with_db(move |db| risk::set_rule(db, &set)).await?;
+    app.state.invalidate_caches();
+    show(&app).await
+}
+
+async fn set_large(
+    call: Call,
+    ChangeLargeRule { action, above }: ChangeLargeRule,
+) -> Result<RiskSettings, Problem> {
+    let Rule { rule, threshold, until, .. } = Rule::LARGE;
+    set(call, ChangeRule { rule, action, threshold: Some(threshold), until, above }).await
+}
+
+async fn backtest(Call { app, .. }: Call, update: ChangeRule) -> Result<Trial, Problem> {
+    let policy = Policy::current(&app).await?;
+    let (tested, from) = (apply_change(&policy, update)?, app.clock.now().saturating_sub(MONTH));
+    if tested.rule.rule == Kind::Distance {
+        let detail = "the distance rule cannot be backtested because payer locations are not stored: enable it with `hold` and watch the reviews";
+        return Err(Problem::conflict(detail));
+    }
+    let histories = history::load_all(&app, from.saturating_sub(HORIZON)).await?;
+    let marks = app.with_db(|db| risk::score_reviews(db, None)).await?.into_iter();
+    let disputes =
+        marks.filter(|it| it.matter == ReviewCause::Dispute && it.state != State::Cleared);
+    let disputed: BTreeSet<Vec<u8>> =
+        disputes.filter_map(|it| HEXLOWER.decode(it.payment?.id.as_bytes()).ok()).collect();
+    let in_use = currency_limits::in_use(&app).await?;
+    let shown = render_rule(&app, &in_use, tested);
+    let [online, phones] = blocking(move || {
+        let mut all = [TrialCount::default(); 2];
+        for (currency, account_history) in &histories {
+            let limits = app.state.limits.of(*currency);
+            let (rule, before) = (limits.stored_rule(tested), all);
+            for (before, payment) in account_history.before_each().filter(|(_, it)| it.at >= from) {
+                let (counted, id) = match &payment.by {
+                    PaymentSource::Account(reference) => (&mut all[0], &reference[..]),
+                    PaymentSource::Phone(entry) => (&mut all[1], &entry[..]),
+                };
+                let attempt = Attempt {
+                    before,
+                    payment,
+                    hour: app.state.config.zone.hour(payment.at),
+                    kilometres: None,
+                    card: policy.card(limits),
+                };
+                let (met, disputed) =
+                    (u64::from(rule.met(&attempt).is_some()), u64::from(disputed.contains(id)));
+                counted.payments += 1;
+                counted.disputed += disputed;
+                counted.met += met;
+                counted.met_disputed += met * disputed;
+            }
+            all.iter_mut()
+                .zip(before)
+                .for_each(|(now, before)| now.accounts += u64::from(now.met > before.met));
+        }
+        all
+    })
+    .await?;
+    Ok(Trial { rule: shown, online, phones: tested.rule.rule.is_for_phones().then_some(phones) })
+}

@@ -1,0 +1,282 @@
+//! Limits by currency: KYC tiers, offline maximums, cover, vouchers, maker-checker thresholds and risk amounts
+//! (docs/operating/currencies.md).
+//!
+//! Every default is a rupee figure, multiplied by the currency's scale if it has one. A setting for
+//! all currencies replaces the default, and a setting for one currency replaces both.
+
+use super::BackOffice;
+use hundi_gateway_storage::db::risk::StoredRule;
+use hundi_ledger::money::{Amount, Currency};
+use hundi_risk::card::Card;
+use hundi_risk::facts::Input;
+use hundi_risk::limit::Tiers;
+use hundi_risk::rules::{Kind, Rule};
+use hundi_service::money::{decimals, parse_amount, parse_currency, show};
+use std::collections::BTreeMap;
+
+/// The scale at which rupee figures apply unchanged.
+const RUPEE_SCALE: u32 = 1_000;
+/// The scale of each supported currency: a round amount that is worth about 1,000 rupees.
+const SCALES: [(&str, u32); 9] = [
+    ("EUR", 10),
+    ("GBP", 10),
+    ("IDR", 200_000),
+    ("INR", RUPEE_SCALE),
+    ("MYR", 50),
+    ("NGN", 15_000),
+    ("SGD", 15),
+    ("THB", 400),
+    ("USD", 10),
+];
+/// Per-payment limits of KYC tiers 0 to 2, in rupees. Tier 3 is unlimited.
+const TIER_MAX: [u64; 3] = [500, 10_000, 100_000];
+/// Minimum and maximum amount of a customer's voucher, in rupees.
+const VOUCHER_RANGE: [u64; 2] = [5, 1_000];
+
+/// The limit settings as the operator gave them.
+#[derive(Clone, Debug, Default, PartialEq, Eq)]
+pub struct LimitSettings {
+    /// Whether the defaults follow [`SCALES`].
+    pub(super) is_local: bool,
+    /// Whether `second_person_above` was given, which fixes it even at its default number.
+    pub(super) has_threshold: bool,
+    /// Likewise for `limit_tiers`.
+    pub(super) has_tiers: bool,
+    overrides: BTreeMap<Currency, Overrides>,
+}
+
+/// One currency's entries in `currency_limits`. Amounts are in major units unless named otherwise.
+#[derive(Clone, Debug, Default, PartialEq, Eq)]
+struct Overrides {
+    scale: Option<u32>,
+    tier_max: [Option<u64>; 3],
+    offline_max: [Option<u64>; 2],
+    merchant_cover: Option<u64>,
+    voucher_minor: [Option<u64>; 2],
+    second_person_above: Option<u64>,
+    teller_alone_up_to: Option<u64>,
+    tiers: Option<Tiers>,
+    rules_above: BTreeMap<&'static str, u32>,
+}
+
+impl LimitSettings {
+    /// Adds `CURRENCY.NAME=VALUE` entries, separated by semicolons, or removes all for `none`.
+    /// Returns `None` if an entry is invalid.
+    pub(super) fn add(&mut self, text: &str) -> Option<()> {
+        if text == "none" {
+            self.overrides.clear();
+            return Some(());
+        }
+        text.trim_end_matches(';').split(';').try_for_each(|entry| self.add_entry(entry))
+    }
+
+    fn add_entry(&mut self, entry: &str) -> Option<()> {
+        let (key, value) = entry.split_once('=')?;
+        let (code, name) = key.trim().split_once('.')?;
+        let currency = parse_currency(code).ok()?;
+        let minor = parse_amount(value.trim(), currency).ok().map(|it| it.minor());
+        let whole = minor.filter(|it| it.is_multiple_of(unit(currency)));
+        let whole = whole.map(|it| it / unit(currency));
+        let small = whole.and_then(|it| u32::try_from(it).ok());
+        let own = self.overrides.entry(currency).or_default();
+        match name {
+            "per_1000_inr" => own.scale = Some(small.filter(|it| *it > 0)?),
+            "tier0_max" => own.tier_max[0] = Some(whole?),
+            "tier1_max" => own.tier_max[1] = Some(whole?),
+            "tier2_max" => own.tier_max[2] = Some(whole?),
+            "offline_payment_max" => own.offline_max[0] = Some(whole?),
+            "offline_limit_max" => own.offline_max[1] = Some(whole?),
+            "merchant_cover" => own.merchant_cover = Some(whole?),
+            "voucher_min" => own.voucher_minor[0] = Some(minor.filter(|it| *it > 0)?),
+            "voucher_max" => own.voucher_minor[1] = Some(minor?),
+            "second_person_above" => own.second_person_above = Some(whole?),
+            "teller_alone_up_to" => own.teller_alone_up_to = Some(whole?),
+            "limit_tiers" => own.tiers = Some(value.parse().ok()?),
+            _ => {
+                let name = name.strip_suffix("_above")?;
+                let rule = default_rules().find(|it| it.name() == name)?;
+                own.rules_above.insert(rule.name(), small?);
+            }
+        }
+        Some(())
+    }
+
+    /// Describes the first currency whose limits are out of order, counting its defaults.
+    pub(super) fn conflict(&self, shared: &BackOffice) -> Option<String> {
+        let table = self.resolve(shared);
+        self.overrides.keys().find_map(|&currency| {
+            let limits = table.of(currency);
+            let ([zero, one, two], [min, max]) = (limits.tier_max, limits.voucher_range(currency));
+            if zero > one || one > two {
+                return Some(format!("{currency} tiers of {zero}, {one} and {two}"));
+            }
+            let range = format!("{} to {}", show(min, currency), show(max, currency));
+            (min > max).then(|| format!("vouchers of {range}"))
+        })
+    }
+
+    /// Computes the limits of every currency. `shared` holds the settings for all currencies.
+    pub fn resolve(&self, shared: &BackOffice) -> LimitTable {
+        let scales: BTreeMap<Currency, u32> = SCALES
+            .into_iter()
+            .filter(|(code, _)| self.is_local || *code == "INR")
+            .filter_map(|(code, scale)| Some((Currency::new(code).ok()?, scale)))
+            .collect();
+        let own = scales.keys().chain(self.overrides.keys()).map(|currency| {
+            let own = self.overrides.get(currency).cloned().unwrap_or_default();
+            let scale = own.scale.or(scales.get(currency).copied());
+            (*currency, self.limits(shared, Overrides { scale, ..own }))
+        });
+        LimitTable {
+            is_local: self.is_local,
+            own: own.collect(),
+            shared: self.limits(shared, Overrides::default()),
+        }
+    }
+
+    fn limits(&self, shared: &BackOffice, own: Overrides) -> Limits {
+        let scale = own.scale;
+        // A `BackOffice` built in code sets no flags, so compare with the default too.
+        let default = BackOffice::default();
+        let threshold =
+            if self.has_threshold || shared.second_person_above != default.second_person_above {
+                shared.second_person_above
+            } else {
+                convert(default.second_person_above, scale)
+            };
+        let tiers = if self.has_tiers || shared.limit_tiers != default.limit_tiers {
+            shared.limit_tiers.clone()
+        } else {
+            default.limit_tiers.scaled(|it| convert_small(it, scale))
+        };
+        let mut scorecard = Card::usual();
+        for input in [Input::Mean, Input::DayPaid] {
+            for step in scorecard.steps.entry(input).or_default() {
+                step.from = convert_small(step.from, scale);
+            }
+        }
+        Limits {
+            scale,
+            tier_max: std::array::from_fn(|tier| {
+                own.tier_max[tier].unwrap_or(convert(TIER_MAX[tier], scale))
+            }),
+            offline_max: own.offline_max,
+            merchant_cover: own.merchant_cover.unwrap_or(0),
+            voucher_minor: own.voucher_minor,
+            second_person_above: own.second_person_above.unwrap_or(threshold),
+            teller_alone_up_to: own.teller_alone_up_to.or(shared.teller_alone_up_to),
+            tiers: own.tiers.unwrap_or(tiers),
+            scorecard,
+            rules_above: own.rules_above,
+        }
+    }
+}
+
+/// The limits in force, by currency.
+#[derive(Debug)]
+pub struct LimitTable {
+    /// Whether the bank has chosen local defaults.
+    pub is_local: bool,
+    own: BTreeMap<Currency, Limits>,
+    /// The limits of a currency that has none of its own.
+    pub shared: Limits,
+}
+
+impl LimitTable {
+    pub fn of(&self, currency: Currency) -> &Limits {
+        self.own.get(&currency).unwrap_or(&self.shared)
+    }
+}
+
+/// The limits of one currency. Amounts are in major units unless named otherwise.
+#[derive(Debug)]
+pub struct Limits {
+    /// The amount that is worth 1,000 rupees. Without one, rupee figures apply unchanged.
+    pub scale: Option<u32>,
+    /// Per-payment limits of KYC tiers 0 to 2.
+    pub tier_max: [u64; 3],
+    /// The bank's maximums for one offline payment, and for one device's offline limit.
+    pub offline_max: [Option<u64>; 2],
+    /// The ceiling of cover that each device of a verified merchant gets.
+    pub merchant_cover: u64,
+    voucher_minor: [Option<u64>; 2],
+    pub second_person_above: u64,
+    pub teller_alone_up_to: Option<u64>,
+    /// Score-based offline limits.
+    pub tiers: Tiers,
+    /// The default scorecard, with its amounts in this currency.
+    pub scorecard: Card,
+    rules_above: BTreeMap<&'static str, u32>,
+}
+
+impl Limits {
+    /// Returns the per-payment limit of a KYC tier, or `None` if it is unlimited.
+    pub fn payment_max(&self, tier: u8) -> Option<u64> {
+        self.tier_max.get(usize::from(tier)).copied()
+    }
+
+    /// Returns the largest offline payment of a customer in a KYC tier, all parts together.
+    pub fn offline_payment_max(&self, tier: u8, currency: Currency) -> Amount {
+        at_most(self.payment_max(tier).into_iter().chain(self.offline_max[0]).min(), currency)
+    }
+
+    /// Returns the largest offline limit of one device.
+    pub fn offline_limit_max(&self, currency: Currency) -> Amount {
+        at_most(self.offline_max[1], currency)
+    }
+
+    /// Returns the minimum and maximum amount of a customer's voucher, in minor units.
+    pub fn voucher_range(&self, currency: Currency) -> [u64; 2] {
+        std::array::from_fn(|end| {
+            self.voucher_minor[end].unwrap_or(self.convert_minor(VOUCHER_RANGE[end], currency))
+        })
+    }
+
+    /// Converts a rupee figure to minor units of `currency`.
+    pub fn convert_minor(&self, rupees: u64, currency: Currency) -> u64 {
+        convert(rupees.saturating_mul(unit(currency)), self.scale)
+    }
+
+    /// Returns a fraud rule with its amount in this currency. `is_default` says that staff have
+    /// chosen no amount, so the rule's is a rupee figure.
+    pub fn rule(&self, rule: Rule, is_default: bool) -> Rule {
+        let shared = if is_default { convert_small(rule.above, self.scale) } else { rule.above };
+        Rule { above: self.rules_above.get(rule.name()).copied().unwrap_or(shared), ..rule }
+    }
+}
+
+/// Returns every fraud rule in its default configuration.
+pub fn default_rules() -> impl Iterator<Item = Rule> {
+    Kind::ALL.into_iter().map(Rule::usual).chain([Rule::LARGE])
+}
+
+/// Converts major units to minor units, saturating.
+pub fn to_minor_units(major: impl Into<u64>, currency: Currency) -> u64 {
+    major.into().saturating_mul(unit(currency))
+}
+
+fn at_most(major: Option<u64>, currency: Currency) -> Amount {
+    major.and_then(|it| Amount::new(to_minor_units(it, currency)).ok()).unwrap_or(Amount::MAX)
+}
+
+fn unit(currency: Currency) -> u64 {
+    10_u64.pow(decimals(currency))
+}
+
+/// Scales a rupee figure and rounds it up: to a whole number, and above 5 to a multiple of 5.
+fn convert(figure: u64, scale: Option<u32>) -> u64 {
+    let Some(scale) = scale.filter(|it| *it != RUPEE_SCALE) else { return figure };
+    let whole = figure.saturating_mul(scale.into()).div_ceil(RUPEE_SCALE.into());
+    if whole > 5 { whole.next_multiple_of(5) } else { whole }
+}
+
+fn convert_small(figure: u32, scale: Option<u32>) -> u32 {
+    convert(figure.into(), scale).try_into().unwrap_or(u32::MAX)
+}
+
+impl Limits {
+    /// Returns a stored rule as it applies in this currency.
+    pub fn stored_rule(&self, stored: StoredRule) -> Rule {
+        self.rule(stored.rule, stored.has_default_amount)
+    }
+}

@@ -1,0 +1,451 @@
+//! Every setting's name, valid values and parser.
+
+use super::{CURRENCY_LIMITS, STORE, Settings};
+use crate::config::BackOffice;
+use crate::config::android::{SIGNALS_ALLOWED, parse_signals};
+use crate::config::compat::CompatApi;
+use crate::config::export_columns::Column;
+use hundi_engine::control::FullSync;
+use hundi_gateway_storage::journal::postgres::Address;
+use hundi_gateway_types::base::time_zone::Zone;
+use hundi_node_runtime::command_line::{parse_loopback, parse_reach};
+use hundi_node_runtime::telemetry::LogFormat;
+use hundi_risk::limit::Tiers;
+use hundi_service::origin::origin;
+use std::ops::RangeInclusive;
+use std::path::PathBuf;
+use std::time::Duration;
+
+/// Definition of one setting.
+#[derive(Clone, Copy, Debug)]
+pub struct Key {
+    /// TOML key. The environment variable is [`super::PREFIX`] followed by this name in upper case.
+    pub name: &'static str,
+    /// Description of the valid values, shown in errors.
+    pub allowed: &'static str,
+    pub(super) set: fn(&mut Settings, &str) -> Option<()>,
+}
+
+/// Definitions of most settings; [`keys`] returns all. The array's length is part of the public
+/// API, so it must not change.
+pub const KEYS: [Key; 44] = [
+    Key {
+        name: "profile",
+        allowed: "bank, or demo for a bank whose secrets are in files",
+        set: |it, text| {
+            it.access.demo = match text {
+                "bank" => false,
+                "demo" => true,
+                _ => return None,
+            };
+            Some(())
+        },
+    },
+    Key {
+        name: STORE,
+        allowed: "directory, or postgres://USER@HOST/DATABASE, with sslmode=disable or with TLS",
+        set: |it, text| {
+            it.database = if text == "directory" { None } else { Some(Address::parse(text)?) };
+            Some(())
+        },
+    },
+    Key {
+        name: "store_connections",
+        allowed: "a whole number from 3 to 64",
+        set: |it, text| {
+            let connections = text.parse().ok().filter(|count| (3..=64).contains(count));
+            connections.map(|value| it.database_options.connections = value)
+        },
+    },
+    Key {
+        name: "store_timeout_s",
+        allowed: "a whole number of seconds from 1 to 600",
+        set: |it, text| {
+            parse_seconds(text, 1..=600).map(|value| it.database_options.timeout = value)
+        },
+    },
+    Key {
+        name: "operations_file",
+        allowed: "none, or the path of a file on another disk",
+        set: |it, text| {
+            let path = (!text.is_empty()).then(|| PathBuf::from(text))?;
+            it.operations_file = Some(path).filter(|_| text != "none");
+            Some(())
+        },
+    },
+    Key {
+        name: "pin_file",
+        allowed: "none, or the path of a file that only its owner can access",
+        set: |it, text| {
+            let path = (!text.is_empty()).then(|| PathBuf::from(text))?;
+            it.access.pin_file = Some(path).filter(|_| text != "none");
+            Some(())
+        },
+    },
+    Key {
+        name: "listen",
+        allowed: "IP:PORT, one or more",
+        set: |it, text| {
+            it.listen =
+                text.split(',').map(|one| one.trim().parse().ok()).collect::<Option<_>>()?;
+            Some(())
+        },
+    },
+    Key {
+        name: "api",
+        allowed: "IP:PORT on a loopback address",
+        set: |it, text| parse_loopback(text).ok().map(|value| it.api = value),
+    },
+    Key {
+        name: "monitoring",
+        allowed: "off, or IP:PORT",
+        set: |it, text| {
+            it.monitoring = if text == "off" { None } else { Some(text.parse().ok()?) };
+            Some(())
+        },
+    },
+    Key {
+        name: "public",
+        allowed: "off, or IP:PORT",
+        set: |it, text| {
+            it.public = if text == "off" { None } else { Some(text.parse().ok()?) };
+            Some(())
+        },
+    },
+    Key {
+        name: "public_url",
+        allowed: "none, or a URL without a path, as in https://pay.example.org",
+        set: |it, text| {
+            it.public_url = if text == "none" { None } else { Some(origin(text)?) };
+            Some(())
+        },
+    },
+    Key {
+        name: "public_page",
+        allowed: "beside, for the folder `page` next to the executable or in its package; or the path of another folder",
+        set: |it, text| {
+            let path = (!text.is_empty()).then(|| PathBuf::from(text))?;
+            it.public_page = Some(path).filter(|_| text != "beside");
+            Some(())
+        },
+    },
+    Key {
+        name: "android_app",
+        allowed: "none, or the path of a folder with hundi.apk and assetlinks.json",
+        set: |it, text| {
+            let path = (!text.is_empty()).then(|| PathBuf::from(text))?;
+            it.android_app = Some(path).filter(|_| text != "none");
+            Some(())
+        },
+    },
+    Key {
+        name: "integrity_warn",
+        allowed: SIGNALS_ALLOWED,
+        set: |it, text| parse_signals(text).map(|value| it.integrity.warn = value),
+    },
+    Key {
+        name: "integrity_restrict",
+        allowed: SIGNALS_ALLOWED,
+        set: |it, text| parse_signals(text).map(|value| it.integrity.restrict = value),
+    },
+    Key {
+        name: "offline_penalty_percent",
+        allowed: "0 to 100",
+        set: |it, text| parse_percent(text, 0).map(|value| it.penalty.percent = value),
+    },
+    Key {
+        name: "offline_penalty_floor_percent",
+        allowed: "1 to 100",
+        set: |it, text| parse_percent(text, 1).map(|value| it.penalty.floor_percent = value),
+    },
+    Key {
+        name: "compat",
+        allowed: "none; or payapp, switch, wallet or vendor, each optionally with =IP:PORT",
+        set: |it, text| {
+            parse_list(if text.is_empty() { "none" } else { text }, CompatApi::at)
+                .map(|value| it.compat = value)
+        },
+    },
+    Key {
+        name: "backoffice_url",
+        allowed: "none, or a URL without a path, as in https://backoffice.example.org",
+        set: |it, text| {
+            it.back_office.url = if text == "none" { None } else { Some(origin(text)?) };
+            Some(())
+        },
+    },
+    Key {
+        name: "time_zone",
+        allowed: "the name of a time zone, as in Asia/Kolkata",
+        set: |it, text| Zone::named(text).map(|value| it.back_office.zone = value),
+    },
+    Key {
+        name: "second_person_above",
+        allowed: "default, or a whole number of major units, as in 10000",
+        set: |it, text| {
+            let given = if text == "default" { None } else { Some(text.parse::<u64>().ok()?) };
+            it.limits.has_threshold = given.is_some();
+            it.back_office.second_person_above =
+                given.unwrap_or(BackOffice::default().second_person_above);
+            Some(())
+        },
+    },
+    Key {
+        name: "teller_alone_up_to",
+        allowed: "same, or a whole number of major units, as in 5000",
+        set: |it, text| {
+            it.back_office.teller_alone_up_to =
+                if text == "same" { None } else { Some(text.parse().ok()?) };
+            Some(())
+        },
+    },
+    Key {
+        name: "limit_tiers",
+        allowed: "default, or two or more SCORE:LIMIT pairs, with ascending scores up to 1 and descending limits",
+        set: |it, text| {
+            let given = if text == "default" { None } else { Some(text.parse::<Tiers>().ok()?) };
+            it.limits.has_tiers = given.is_some();
+            it.back_office.limit_tiers = given.unwrap_or_default();
+            Some(())
+        },
+    },
+    Key {
+        name: "posting_columns",
+        allowed: "a list from date, time, account, book, name, main_number, debit, credit, amount, currency, text, reference",
+        set: |it, text| Column::list(text).map(|value| it.back_office.posting_columns = value),
+    },
+    Key {
+        name: "first_payment_after_h",
+        allowed: "a whole number of hours, as in 72",
+        set: |it, text| text.parse().ok().map(|value| it.back_office.first_payment_after_h = value),
+    },
+    Key {
+        name: "phone_country",
+        allowed: "the calling code of a country, as in +91",
+        set: |it, text| {
+            let code = text.strip_prefix('+').unwrap_or(text).parse().ok();
+            code.filter(|code| (1..1_000).contains(code))
+                .map(|code| it.back_office.phone_country = code)
+        },
+    },
+    Key {
+        name: "payments_per_minute",
+        allowed: "a positive whole number",
+        set: |it, text| {
+            text.parse().ok().map(|value| it.back_office.programs.payments_per_minute = value)
+        },
+    },
+    Key {
+        name: "requests_per_minute",
+        allowed: "a positive whole number",
+        set: |it, text| {
+            text.parse().ok().map(|value| it.back_office.programs.requests_per_minute = value)
+        },
+    },
+    Key {
+        name: "requests_per_hour",
+        allowed: "a positive whole number",
+        set: |it, text| {
+            text.parse().ok().map(|value| it.back_office.programs.requests_per_hour = value)
+        },
+    },
+    Key {
+        name: "limit_logins",
+        allowed: "true or false",
+        set: |it, text| text.parse().ok().map(|value| it.back_office.programs.limit_logins = value),
+    },
+    Key {
+        name: "origins",
+        allowed: "none, or URLs without a path, as in https://shop.example.org",
+        set: |it, text| {
+            parse_list(text, origin).map(|value| it.back_office.programs.origins = value)
+        },
+    },
+    Key {
+        name: "webhook_networks",
+        allowed: "none, or networks as in 10.1.0.0/16",
+        set: |it, text| {
+            parse_list(text, parse_network)
+                .map(|value| it.back_office.programs.webhook_networks = value)
+        },
+    },
+    Key {
+        name: "mdns",
+        allowed: "true or false",
+        set: |it, text| text.parse().ok().map(|value| it.mdns = value),
+    },
+    Key {
+        name: "reach",
+        allowed: "all, none, or IP:PORT, one or more",
+        set: |it, text| {
+            it.reach = if text == "all" { None } else { Some(parse_reach(text).ok()?) };
+            Some(())
+        },
+    },
+    Key {
+        name: "peers",
+        allowed: "none, or IP:PORT, one or more",
+        set: |it, text| parse_reach(text).ok().map(|peers| it.peers = peers),
+    },
+    Key {
+        name: "ble",
+        allowed: "off, on for the first adapter, or an adapter's name such as hci0",
+        set: |it, text| {
+            it.ble = match text {
+                "off" => None,
+                "on" => Some(String::new()),
+                name if name.strip_prefix("hci")?.parse::<u16>().is_ok() => Some(name.to_owned()),
+                _ => return None,
+            };
+            Some(())
+        },
+    },
+    Key {
+        name: "gatt_only",
+        allowed: "true or false",
+        set: |it, text| text.parse().ok().map(|value| it.gatt_only = value),
+    },
+    Key {
+        name: "tick_s",
+        allowed: "a whole number of seconds from 1 to 3600",
+        set: |it, text| parse_seconds(text, 1..=3_600).map(|value| it.tick = value),
+    },
+    Key {
+        name: "rescan_s",
+        allowed: "a whole number of seconds from 1 to 86400",
+        set: |it, text| parse_seconds(text, 1..=86_400).map(|value| it.rescan = value),
+    },
+    Key {
+        name: "drain_s",
+        allowed: "a whole number of seconds from 2 to 3600",
+        set: |it, text| parse_seconds(text, 2..=3_600).map(|value| it.drain = value),
+    },
+    Key {
+        name: "log_format",
+        allowed: "text or json",
+        set: |it, text| {
+            it.log_format = match text {
+                "text" => LogFormat::Text,
+                "json" => LogFormat::Json,
+                _ => return None,
+            };
+            Some(())
+        },
+    },
+    Key {
+        name: "log_levels",
+        allowed: "default, or levels as in warn,hundi_gateway=info",
+        set: |it, text| {
+            it.log_levels = if text == "default" { None } else { Some(text.parse().ok()?) };
+            Some(())
+        },
+    },
+    Key {
+        name: "traces",
+        allowed: "off, or a collector as in http://127.0.0.1:4318",
+        set: |it, text| {
+            it.traces = if text == "off" { None } else { Some(text.parse().ok()?) };
+            Some(())
+        },
+    },
+    Key {
+        name: "traces_percent",
+        allowed: "a whole number from 0 to 100",
+        set: |it, text| {
+            it.traces_percent = text.parse().ok().filter(|percent| *percent <= 100)?;
+            Some(())
+        },
+    },
+];
+
+pub(super) const MORE_KEYS: &[Key] = &[
+    Key {
+        name: "late_payment_days",
+        allowed: "90 to 3650",
+        set: |it, text| {
+            let days = text.parse::<u64>().ok().filter(|days| (90..=3_650).contains(days));
+            days.map(|days| it.late_seconds = days * 86_400)
+        },
+    },
+    Key {
+        name: "mirror",
+        allowed: "none, or the absolute path of a file on another disk",
+        set: |it, text| {
+            let is_file = text.starts_with('/') && !text.ends_with('/');
+            (is_file || text == "none").then(|| it.mirror = is_file.then(|| text.into()))
+        },
+    },
+    Key {
+        name: "full_sync",
+        allowed: "listed, customers or anybody",
+        set: |it, text| {
+            it.full_sync = match text {
+                "listed" => FullSync::Listed,
+                "customers" => FullSync::Customers,
+                "anybody" => FullSync::Anybody,
+                _ => return None,
+            };
+            Some(())
+        },
+    },
+    Key {
+        name: "rails_file",
+        allowed: "none, or the path of a TOML file",
+        set: |it, text| {
+            (!text.is_empty()).then(|| it.rails_file = (text != "none").then(|| text.into()))
+        },
+    },
+    Key {
+        name: "customer_webhook_networks",
+        allowed: "none, or networks as in 10.1.0.0/16",
+        set: |it, text| {
+            parse_list(text, parse_network).map(|value| it.webhooks.customer_networks = value)
+        },
+    },
+    Key {
+        name: "webhook_ca_file",
+        allowed: "none, or the path of a PEM file",
+        set: |it, text| {
+            (!text.is_empty()).then(|| it.webhooks.ca_file = (text != "none").then(|| text.into()))
+        },
+    },
+    Key {
+        name: "limit_defaults",
+        allowed: "rupee or local",
+        set: |it, text| {
+            matches!(text, "rupee" | "local").then(|| it.limits.is_local = text == "local")
+        },
+    },
+    Key {
+        name: CURRENCY_LIMITS,
+        allowed: "none, or entries as in IDR.voucher_max = 500000, for per_1000_inr, tier0_max, tier1_max, tier2_max, offline_payment_max, offline_limit_max, merchant_cover, voucher_min, voucher_max, second_person_above, teller_alone_up_to, limit_tiers or a fraud rule as in large_above; amounts are major units, whole except for vouchers",
+        set: |it, text| it.limits.add(text),
+    },
+];
+
+/// Returns all supported settings.
+pub fn keys() -> Vec<Key> {
+    [&KEYS[..], MORE_KEYS].concat()
+}
+
+fn parse_list<T>(text: &str, one: fn(&str) -> Option<T>) -> Option<Vec<T>> {
+    if text == "none" {
+        Some(Vec::new())
+    } else {
+        text.split(',').map(|it| one(it.trim())).collect()
+    }
+}
+
+fn parse_percent(text: &str, least: u8) -> Option<u8> {
+    text.trim_end_matches(['%', ' ']).parse().ok().filter(|it| (least..=100).contains(it))
+}
+
+/// Parses a CIDR range or a single IP address.
+fn parse_network(text: &str) -> Option<ipnet::IpNet> {
+    text.parse().ok().or_else(|| text.parse::<std::net::IpAddr>().ok().map(Into::into))
+}
+
+fn parse_seconds(text: &str, allowed: RangeInclusive<u64>) -> Option<Duration> {
+    let seconds = text.parse().ok().filter(|seconds| allowed.contains(seconds))?;
+    Some(Duration::from_secs(seconds))
+}

@@ -1,0 +1,11 @@
+//! Backup, restore and verification of the journal and the database.
+
+pub mod backup;
+pub mod named_grants;
+pub mod operations_file;
+pub mod rebuild;
+pub mod restore;
+pub mod stale_journal;
+mod target;
+pub mod tasks;
+pub mod verify;

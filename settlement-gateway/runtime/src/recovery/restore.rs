@@ -1,0 +1,310 @@
+//! Exact restore from the mirror (a synchronous copy on another disk) or from a recovered
+//! PostgreSQL database. The restored stores are crash-consistent. They are audited, and the bank
+//! resumes unless there is evidence of later changes. Missing data is not reconstructed: that is
+//! left to [`super::rebuild`].
+
+use super::operations_file::records;
+use super::rebuild::{RebuildError, Run, UNPACKED};
+use super::target::{Target, random, read_node_store};
+use super::tasks::{self, Method};
+use super::{stale_journal, verify};
+use crate::bank::high_water::HighWater;
+use crate::config::settings::Settings;
+use crate::keys::{self, SETTINGS_FILE};
+use hundi_gateway_storage::db::server_time;
+use hundi_gateway_storage::journal::{JournalLocation, Unit, open_with_db, restore_detection};
+use hundi_gateway_storage::mirror::{self, MirrorError, Positions};
+use hundi_gateway_storage::paths::{DB_FILE_NAME, db_file, journal_dir};
+use hundi_gateway_storage::stale_marker;
+use hundi_gateway_types::base::clock::Clock;
+use hundi_journal::bank::Bank;
+use hundi_journal::input::{Input, Keys};
+use hundi_journal::limits::ITEMS_PER_SUBMISSION_MAX;
+use hundi_ledger::id::{BankNumber, Hash, NetworkId};
+use hundi_ledger::record::item::Item;
+use hundi_node_runtime::home::{Home, HomeError};
+use hundi_node_runtime::store::{Store, StoreOptions};
+use rusqlite::{Connection, OpenFlags};
+use std::path::{Path, PathBuf};
+use std::sync::Arc;
+use std::{fs, io};
+
+/// Folder in which the stores are copied, audited and resumed. No gateway starts while it exists.
+pub const STAGING: &str = "restoring";
+/// Staging folder of a dry run. The gateway deletes it at startup, because erasure of customer data
+/// does not cover it.
+pub const DRY_STAGING: &str = "restore-dry-run";
+const JOURNAL: &str = "journal";
+
+/// The outcome of a restore.
+#[derive(Clone, Debug)]
+#[non_exhaustive]
+pub struct RestoreReport {
+    /// The mirror that was restored; `None` for PostgreSQL.
+    pub mirror: Option<PathBuf>,
+    /// Number of the last restored event.
+    pub events: u64,
+    /// The journal's hash after the last restored event.
+    pub head: Hash,
+    /// Time of the last restored event, in Unix seconds.
+    pub last_event_at: u64,
+    /// Violations found by the audit of the restored journal.
+    pub findings: Vec<String>,
+    /// Why the bank remains halted, and what the operator should do. `None` if the restore is
+    /// complete.
+    pub stopped: Option<String>,
+    /// The folder to which the data directory's previous stores were moved, if any.
+    pub set_aside: Option<PathBuf>,
+    /// Whether the system clock is before the last event, or days after it.
+    pub is_clock_doubted: bool,
+}
+
+/// Restores the bank from `file`, from its configured mirror, or in its recovered PostgreSQL
+/// database. A dry run audits the same state, and changes nothing.
+///
+/// # Errors
+/// See [`RebuildError`]. An interrupted restore can be repeated.
+pub fn restore(
+    home: &Home,
+    settings: &Settings,
+    file: Option<&Path>,
+    (run, clock): (Run, &Clock),
+) -> Result<RestoreReport, RebuildError> {
+    let loaded = keys::load_with(home, &settings.access)?;
+    let network = home.network()?.id();
+    let is_signed_by_bank = |bytes: &Vec<u8>| {
+        use Item::{Bulletin, Checkpoint, Freeze, Grant};
+        let item = Item::decode(&network, bytes);
+        matches!(item, Ok(Grant(_) | Checkpoint(_) | Freeze(_) | Bulletin(_)))
+    };
+    let node_store = read_node_store(home, is_signed_by_bank);
+    let is_live = run == Run::Dry && node_store.is_err();
+    // Opening the mesh node's store fails while a gateway holds its lock, which prevents a real
+    // restore under a running gateway.
+    let mut signed = if is_live { Vec::new() } else { node_store? };
+    if let Some(path) = settings.operations_file() {
+        let kept = records::read(path).map_err(failed_at(path))?;
+        signed.extend(kept.into_iter().filter(is_signed_by_bank));
+    }
+    let restore =
+        Restore { home, settings, run, clock: clock.guarded(), keys: loaded.keys, signed, is_live };
+    if settings.store() != JournalLocation::Directory {
+        if let Some(file) = file {
+            return Err(refusal(
+                file,
+                "`store` is PostgreSQL: recover it with pgBackRest, then run `restore` without a file",
+            ));
+        }
+        return restore.resume(&Target::open(home, settings, loaded.number, run)?);
+    }
+    let no_mirror = "no `mirror` is set: name its file, as in `restore FILE`. Without a mirror, use \
+                     `rebuild --from-backup FILE`";
+    let source = file.or(settings.mirror());
+    let source = source.ok_or_else(|| refusal(&home.dir().join(SETTINGS_FILE), no_mirror))?;
+    let own = settings.mirror().filter(|own| own.exists() && run == Run::Real);
+    let is_other =
+        |own: &&Path| source.canonicalize().is_ok_and(|it| own.canonicalize().ok() != Some(it));
+    if let Some(own) = own.filter(is_other) {
+        return Err(refusal(
+            own,
+            "the settings name this other mirror: restore from it, or move it aside",
+        ));
+    }
+    let staging = home.dir().join(if run == Run::Dry { DRY_STAGING } else { STAGING });
+    remove_folder(&staging).and_then(|()| fs::create_dir(&staging)).map_err(failed_at(&staging))?;
+    let restored = restore.copy_and_resume((source, own), &staging, loaded.number);
+    let set_aside = match (&restored, run) {
+        (Ok(_), Run::Real) => install(home, &staging, network).map_err(failed_at(home.dir()))?,
+        _ => None,
+    };
+    remove_folder(&staging).map_err(failed_at(&staging))?;
+    Ok(RestoreReport { mirror: Some(source.to_owned()), set_aside, ..restored? })
+}
+
+struct Restore<'a> {
+    home: &'a Home,
+    settings: &'a Settings,
+    run: Run,
+    clock: Clock,
+    keys: Keys,
+    /// Copies of the bank's signed records from outside the journal.
+    signed: Vec<Vec<u8>>,
+    /// Whether this is a dry run while a gateway is running, whose files may be newer than any
+    /// snapshot of them.
+    is_live: bool,
+}
+
+impl Restore<'_> {
+    /// Extracts the mirror `source` into `staging`, then audits the stores and resumes the bank.
+    /// `own` is set to `source` if that file remains the bank's mirror.
+    fn copy_and_resume(
+        &self,
+        (source, own): (&Path, Option<&Path>),
+        staging: &Path,
+        number: BankNumber,
+    ) -> Result<RestoreReport, RebuildError> {
+        let (home, network) = (self.home, self.home.network()?);
+        let (journal, db) = (staging.join(JOURNAL), staging.join(DB_FILE_NAME));
+        let extracted = mirror::extract(source, (network.id(), number), (&journal, &db));
+        let extracted = extracted.map_err(MirrorError::widen::<RebuildError>)?;
+        let current = (!self.is_live).then(|| current_positions(home)).flatten();
+        if current.is_some_and(|it| it.is_ahead_of(&extracted.positions())) {
+            let why = "the data directory is newer than this mirror. To go back to the mirror, move \
+                       the `journal` folder aside";
+            return Err(refusal(source, why));
+        }
+        if self.run == Run::Real {
+            match own {
+                Some(_) => extracted.fence(&journal, &db)?,
+                None => extracted.branch(&journal, &db).map(drop)?,
+            }
+        }
+        let location = &JournalLocation::Directory;
+        let report =
+            self.resume(&Target::open_at(location, (&journal, &db), own, (network, number))?)?;
+        restore_detection::mark(&journal)?;
+        Ok(report)
+    }
+
+    /// Audits the restored stores, skips ahead in the numbering of signed records, and resumes the
+    /// bank if nothing is missing.
+    fn resume(&self, target: &Target) -> Result<RestoreReport, RebuildError> {
+        let (journal, db) = (&*target.journal, &*target.db);
+        let mut bank = target.load()?;
+        let (events, head, last_event_at) = (bank.events(), bank.journal_head(), bank.decided_at());
+        if events == 0 {
+            let why = "the restored journal is empty: check the settings `store` and `mirror`";
+            return Err(refusal(self.home.dir(), why));
+        }
+        self.clock.check_against(&bank, server_time(journal, db)?);
+        let audit =
+            verify::audit(journal, target.network.id(), target.number, Some((events, head)));
+        let (findings, was_stopped) = (audit?.findings, bank.fault().is_some());
+        let mut stale = stale_marker::load_active(db)?;
+        if journal.is_shared() && !self.is_live {
+            let high_water =
+                HighWater::open(self.home.dir(), Arc::clone(&target.db), self.clock.clone())?;
+            stale = high_water.find_loss(journal, &bank)?.or(stale);
+        }
+        if let Some(path) = self.settings.operations_file().filter(|_| !self.is_live) {
+            let found = stale_journal::find(path, (&bank, &tasks::deferred(db)?), false);
+            // Consider only findings in the current recovery log: an operator has already dealt
+            // with the older, rotated ones.
+            let found = found.map_err(failed_at(path))?.filter(|it| it.files.contains(path));
+            stale = found.or(stale);
+        }
+        bank.date_by(Some(self.clock.now().max(last_event_at)));
+        // No copy can prove that it is the newest, so record a restore: the bank then avoids
+        // sequence numbers that later signed records may have used.
+        let stop = bank.stop_as_restored(self.clock.raw().now(), last_event_at);
+        let mut unit = Unit { events: vec![stop], ..Unit::default() };
+        let unknown = self.compare_records(&mut bank, &mut unit)?;
+        let rebuild = "Run `hundi-gateway rebuild`";
+        let stopped = match &stale {
+            _ if !findings.is_empty() => Some(
+                "the audit failed. Restore an earlier copy, or `resume` if the findings are known"
+                    .to_owned(),
+            ),
+            Some(stale) => Some(format!("{stale}. {rebuild}")),
+            None if unknown > 0 => Some(format!(
+                "the journal lacks records that this bank signed ({unknown}). {rebuild}"
+            )),
+            None => was_stopped
+                .then(|| "the bank was stopped before. Start it, and see `status`".to_owned()),
+        };
+        if stopped.is_none() {
+            self.decide(&mut bank, Input::Resume, &mut unit)?;
+        }
+        if self.run == Run::Real {
+            journal.require_format(bank.format())?;
+            stale.iter().try_for_each(|stale| stale_marker::save(db, Some(stale)))?;
+            target.append(events, &unit, None)?;
+            let method = if journal.is_shared() { Method::Database } else { Method::Mirror };
+            let remaining = Vec::from_iter(stopped.clone());
+            // Use a clock that may be days ahead of the journal, because it may be right after a
+            // long outage.
+            tasks::log(db, (method, self.clock.for_devices().micros()), last_event_at, &remaining)?;
+        }
+        Ok(RestoreReport {
+            mirror: None,
+            events,
+            head,
+            last_event_at,
+            findings,
+            stopped,
+            set_aside: None,
+            is_clock_doubted: self.clock.is_doubted(),
+        })
+    }
+
+    /// Submits outside copies of the bank's signed records to the halted bank. Returns how many its
+    /// journal lacks.
+    fn compare_records(&self, bank: &mut Bank, unit: &mut Unit) -> Result<usize, RebuildError> {
+        for items in self.signed.chunks(ITEMS_PER_SUBMISSION_MAX) {
+            self.decide(bank, Input::Submit { items: items.to_vec() }, unit)?;
+        }
+        Ok(bank.fault().map_or(0, |fault| fault.records.len()))
+    }
+
+    fn decide(&self, bank: &mut Bank, input: Input, unit: &mut Unit) -> Result<(), RebuildError> {
+        // Errors are not expected: a halted bank accepts both commands that a restore sends.
+        let mut outputs =
+            bank.decide(self.clock.now(), random()?, input, &self.keys).unwrap_or_default();
+        unit.events.append(&mut outputs.events);
+        unit.records.append(&mut outputs.records);
+        Ok(())
+    }
+}
+
+/// Reads the write positions of the data directory's journal and database. Returns `None` if they
+/// are missing or damaged.
+fn current_positions(home: &Home) -> Option<Positions> {
+    let (dir, path) = (Some(journal_dir(home)).filter(|it| it.is_dir())?, db_file(home));
+    let (journal, _) = Store::open(&dir, StoreOptions::default()).ok()?;
+    let db = Connection::open_with_flags(&path, OpenFlags::SQLITE_OPEN_READ_WRITE).ok()?;
+    Positions::of_stores(&journal, (&path, &db)).ok()?
+}
+
+/// Moves the staged stores into the data directory. Returns the folder to which any previous stores
+/// were moved.
+fn install(home: &Home, staging: &Path, network: NetworkId) -> io::Result<Option<PathBuf>> {
+    let (dir, was_mirrored) = (home.dir(), current_positions(home).is_some());
+    let logs = ["-wal", "-shm"].map(|suffix| format!("{DB_FILE_NAME}{suffix}"));
+    let names = [JOURNAL, DB_FILE_NAME, &logs[0], &logs[1]];
+    let move_stores = |from: &Path, to: &Path| {
+        let mut present = names.iter().filter(|name| from.join(name).exists());
+        present.try_for_each(|name| fs::rename(from.join(name), to.join(name)))
+    };
+    let mut folders = (1..).map(|number| dir.join(format!("before-restore-{number}")));
+    let has_stores = names.iter().any(|name| dir.join(name).exists());
+    let mut aside = folders.find(|it| !it.exists()).filter(|_| has_stores);
+    if let Some(aside) = &aside {
+        fs::create_dir(aside).and_then(|()| move_stores(dir, aside))?;
+    }
+    move_stores(staging, dir)?;
+    if let Some(blank) = aside.take_if(|folder| !was_mirrored && is_blank(folder, network)) {
+        remove_folder(&blank)?;
+    }
+    remove_folder(&dir.join(UNPACKED))?;
+    fs::File::open(dir)?.sync_all().map(|()| aside)
+}
+
+/// Returns whether a folder contains only the empty stores left by a failed gateway start.
+fn is_blank(folder: &Path, network: NetworkId) -> bool {
+    let (dir, file) = (folder.join(JOURNAL), folder.join(DB_FILE_NAME));
+    open_with_db(&JournalLocation::Directory, &dir, &file, network).is_ok_and(|(journal, db)| {
+        matches!(journal.event(1), Ok(None)) && db.accounts().is_ok_and(|it| it.is_empty())
+    })
+}
+
+pub fn remove_folder(folder: &Path) -> io::Result<()> {
+    if folder.exists() { fs::remove_dir_all(folder) } else { Ok(()) }
+}
+
+fn failed_at(path: &Path) -> impl Fn(io::Error) -> RebuildError {
+    move |error| HomeError::Io { path: path.to_owned(), error }.into()
+}
+
+fn refusal(path: &Path, why: &str) -> RebuildError {
+    MirrorError::conflict(path, why).widen()
+}

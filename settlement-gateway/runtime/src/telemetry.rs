@@ -1,0 +1,11 @@
+//! Health checks, metrics and traces.
+
+pub mod health;
+mod host;
+pub(crate) mod limits;
+mod log_targets;
+pub(crate) mod mandate_signals;
+pub mod metrics;
+pub mod renewal_signals;
+pub mod traces;
+pub mod write_probe;

@@ -1,0 +1,84 @@
+//! The journal format that each feature and each kind of recovery record needs. Activating a format
+//! locks out the older gateways that would ignore or misread them.
+
+use super::Fact;
+use hundi_journal::books::general::GENERAL_LEDGER_FORMAT;
+
+/// A feature whose state older gateways do not understand.
+#[derive(Clone, Copy, Debug)]
+pub enum Feature {
+    RecoveryRecords,
+    /// Delegations and guardianships, and the merchant categories that their policies name.
+    Mandates,
+    Aliases,
+    Consents,
+    /// Cancelling a voucher sheet so that it still pays the shops that accepted it offline.
+    SheetCancellation,
+    /// Orders, payment links and checkout terminals.
+    Orders,
+    CashDebts,
+    /// The fraud rule `large`.
+    LargeRule,
+    /// External payments, and the switches of rails and plugins.
+    ExternalPayments,
+    /// General ledger accounts for providers, reversals of external payments, and accepted rates.
+    ProviderAccounts,
+    /// Automatic clearing, settlement windows and online payments with member banks.
+    Interbank,
+}
+
+impl Feature {
+    /// Returns the first journal format that supports the feature.
+    pub fn min_format(self) -> u16 {
+        match self {
+            Self::RecoveryRecords => 2,
+            Self::Mandates | Self::Aliases | Self::Consents | Self::SheetCancellation => 3,
+            Self::Orders | Self::CashDebts | Self::LargeRule => 4,
+            Self::ExternalPayments => 5,
+            Self::ProviderAccounts | Self::Interbank => GENERAL_LEDGER_FORMAT,
+        }
+    }
+}
+
+impl Fact {
+    /// Returns the first journal format in which every gateway understands this record.
+    pub fn min_format(&self) -> u16 {
+        let feature = match self {
+            Self::Pause { .. }
+            | Self::Closed { .. }
+            | Self::Erased { .. }
+            | Self::Switch { .. }
+            | Self::Revoked { .. }
+            | Self::SecretRetired { .. }
+            | Self::Staff { .. }
+            | Self::Login { .. }
+            | Self::Access { .. }
+            | Self::Tier { .. }
+            | Self::Shop { .. }
+            | Self::Guardian { .. }
+            | Self::Allowance { .. }
+            | Self::Till(_)
+            | Self::TillExplained { .. }
+            | Self::TillCash { .. }
+            | Self::TokensIssued { .. }
+            | Self::TokenSpent { .. }
+            | Self::TokensRevoked { .. }
+            | Self::RefundKey(_) => Feature::RecoveryRecords,
+            Self::SheetCancelled { .. } => Feature::SheetCancellation,
+            Self::Mandate(_) | Self::Category { .. } | Self::DelegateKey(_) => Feature::Mandates,
+            Self::AliasClaimed(_) | Self::AliasRevoked { .. } => Feature::Aliases,
+            Self::ConsentEnded { .. } => Feature::Consents,
+            Self::RateAccepted(_) => Feature::ProviderAccounts,
+            Self::CashCorrected(_) => Feature::CashDebts,
+            Self::Order(_) | Self::LinkDeactivated { .. } | Self::Terminal(_) => Feature::Orders,
+            // Nothing is projected from a claim, so a gateway that skips it loses nothing.
+            Self::BillClaimed { .. } => Feature::ExternalPayments,
+            Self::External(_) | Self::Toggled { .. } => Feature::ExternalPayments,
+            Self::Booked(_) | Self::RailCase(_) => Feature::ProviderAccounts,
+            Self::Advice { .. } | Self::SettlementChanged { .. } | Self::InterbankOutcome(_) => {
+                Feature::Interbank
+            }
+        };
+        feature.min_format()
+    }
+}

@@ -1,0 +1,130 @@
+//! Customer support records: complaints, their answers, and declined payment attempts. All are
+//! deleted when the customer is erased.
+
+use super::collections::Collection;
+use super::{Database, if_migrated};
+use crate::journal::StoreError;
+use hundi_gateway_types::dto::complaints::{Call, Refusal};
+use hundi_journal::account::CustomerId;
+
+/// Retention period of declined payment attempts, in seconds.
+pub const RETENTION_SECONDS: u64 = 90 * 86_400;
+
+/// Declined payment attempts, keyed by time and attempt id.
+const REFUSALS: Collection<Refusal> = Collection::of("refusal");
+/// Open complaints. They are stored separately because every back-office page polls them every few
+/// seconds.
+const WAITING: Collection<Call> = Collection::of("call");
+const ANSWERED: Collection<Call> = Collection::of("answered call");
+
+fn key(at: u64, attempt: &[u8; 16]) -> Vec<u8> {
+    [&at.to_be_bytes()[..], attempt].concat()
+}
+
+/// Records a declined payment attempt.
+pub fn record_refusal(
+    db: &dyn Database,
+    account: &CustomerId,
+    attempt: &[u8; 16],
+    refusal: &Refusal,
+) -> Result<(), StoreError> {
+    let insert = REFUSALS.adding(&key(refusal.at, attempt), Some(account.0), refusal)?;
+    if_migrated(db.change(&[insert])).map(drop)
+}
+
+/// Deletes the record of a declined attempt after a retry has succeeded.
+pub fn delete_refusal(db: &dyn Database, at: u64, attempt: &[u8; 16]) -> Result<(), StoreError> {
+    REFUSALS.forget(db, &key(at, attempt))
+}
+
+/// Deletes declined attempts that are past the retention period.
+pub fn prune_refusals(db: &dyn Database, now: u64) -> Result<(), StoreError> {
+    let old = REFUSALS.forgetting_before(&now.saturating_sub(RETENTION_SECONDS).to_be_bytes());
+    if_migrated(db.change(&[old])).map(drop)
+}
+
+/// Returns up to `limit` of an account's declined attempts with their keys, newest first, starting
+/// before the key `before`.
+pub fn refusals(
+    db: &dyn Database,
+    account: &CustomerId,
+    before: &[u8],
+    limit: usize,
+) -> Result<Vec<(Vec<u8>, Refusal)>, StoreError> {
+    REFUSALS.before(db, Some(account.0), before, limit)
+}
+
+/// Lists the declined attempts of all accounts from `since` on.
+pub fn refusals_since(db: &dyn Database, since: u64) -> Result<Vec<Refusal>, StoreError> {
+    Ok(REFUSALS.rest(db, &since.to_be_bytes())?.into_iter().map(|(_, it)| it).collect())
+}
+
+/// Saves a complaint in the open or the answered collection, according to its state.
+pub fn save(db: &dyn Database, account: &CustomerId, complaint: &Call) -> Result<(), StoreError> {
+    let is_open = complaint.answer_by.is_some() && complaint.answer.is_none();
+    let (id, collection) = (complaint.id.as_bytes(), if is_open { WAITING } else { ANSWERED });
+    db.change(&[WAITING.forgetting(id), collection.adding(id, Some(account.0), complaint)?])
+        .map(drop)
+}
+
+pub fn find(db: &dyn Database, id: &str) -> Result<Option<Call>, StoreError> {
+    Ok(ANSWERED.get(db, id.as_bytes())?.or(WAITING.get(db, id.as_bytes())?))
+}
+
+pub fn waiting(db: &dyn Database) -> Result<Vec<Call>, StoreError> {
+    WAITING.all(db)
+}
+
+pub fn answered(db: &dyn Database) -> Result<Vec<Call>, StoreError> {
+    ANSWERED.all(db)
+}
+
+/// Returns the first `limit` answered calls after the id `after`.
+pub fn answered_after(
+    db: &dyn Database,
+    after: &str,
+    limit: usize,
+) -> Result<Vec<Call>, StoreError> {
+    ANSWERED.matching_after(db, after.as_bytes(), limit, &|_| true)
+}
+
+pub fn for_account(db: &dyn Database, account: &CustomerId) -> Result<Vec<Call>, StoreError> {
+    Ok([WAITING.about(db, &account.0)?, ANSWERED.about(db, &account.0)?].concat())
+}
+
+/// Applies `change` to every declined payment.
+pub(super) fn edit_refusals(
+    db: &dyn Database,
+    change: impl Fn(&mut Refusal),
+) -> Result<(), StoreError> {
+    for (id, old) in REFUSALS.rest(db, &[])? {
+        let mut new = old.clone();
+        change(&mut new);
+        if new != old {
+            REFUSALS.replace(db, &id, &old, &new)?;
+        }
+    }
+    Ok(())
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::db::sqlite::Sqlite;
+
+    #[test]
+    fn declined_payment_is_retained_for_ninety_days() {
+        let dir = tempfile::tempdir().unwrap();
+        let (db, asha) = (Sqlite::open(&dir.path().join("register")).unwrap(), CustomerId([1; 16]));
+        for at in [1_000, 1_001] {
+            let [code, detail, currency, to] = ["funds", "", "INR", ""].map(str::to_owned);
+            let refusal = Refusal { at, code, detail, amount_minor: None, currency, to };
+            record_refusal(&db, &asha, &[2; 16], &refusal).unwrap();
+        }
+        let left = |now| {
+            prune_refusals(&db, now).unwrap();
+            refusals(&db, &asha, &[u8::MAX], 10).unwrap().len()
+        };
+        assert_eq!([1_000, 1_001, 1_002].map(|at| left(at + 90 * 86_400)), [2, 1, 0]);
+    }
+}

@@ -1,0 +1,97 @@
+//! Creation times of objects whose own records have no room for one. An object from before these
+//! were recorded has none.
+
+use super::collections::Collection;
+use super::{Database, InvitationId, guardians, if_migrated, staff};
+use crate::journal::{AccountRow, StoreError};
+use data_encoding::HEXLOWER;
+use hundi_gateway_types::base::bounds::DB_PAGE_ROWS;
+use hundi_gateway_types::dto::sweep_rules::SweepTrigger;
+use hundi_journal::account::CustomerId;
+use hundi_ledger::id::AuthorId;
+use std::collections::BTreeMap;
+
+/// Unix times by [`Subject::key`], indexed by the account or customer whose erasure deletes them.
+const TIMES: Collection<u64> = Collection::of("creation time");
+
+/// An object, by its ID in the API.
+pub enum Subject {
+    Account(String),
+    ApiKey(String),
+    /// The account that saved the contact, and its payee.
+    Contact(CustomerId, String),
+    Device(String),
+    Invitation(InvitationId),
+    /// The account that a sweep rule watches, and its trigger.
+    Rule(String, SweepTrigger),
+    Staff(String),
+    Ward(String),
+}
+
+impl Subject {
+    fn key(&self) -> Vec<u8> {
+        let key = match self {
+            Self::Account(id) => format!("account {id}"),
+            Self::ApiKey(id) => format!("key {id}"),
+            Self::Contact(owner, payee) => format!("contact {owner} {payee}"),
+            Self::Invitation(id) => format!("invitation {}", HEXLOWER.encode(&id.0)),
+            Self::Rule(account, SweepTrigger::Above) => format!("rule {account} above"),
+            Self::Rule(account, SweepTrigger::Below) => format!("rule {account} below"),
+            // Their own rows hold the time.
+            Self::Device(_) | Self::Staff(_) | Self::Ward(_) => String::new(),
+        };
+        key.into_bytes()
+    }
+}
+
+/// Records that `subject` was created at `now`. Erasing `about` deletes the record.
+pub fn record(
+    db: &dyn Database,
+    subject: &Subject,
+    about: Option<[u8; 16]>,
+    now: u64,
+) -> Result<(), StoreError> {
+    let key = subject.key();
+    if_migrated(db.change(&[TIMES.forgetting(&key), TIMES.adding(&key, about, &now)?])).map(drop)
+}
+
+pub fn forget(db: &dyn Database, subject: &Subject) -> Result<(), StoreError> {
+    TIMES.forget(db, &subject.key())
+}
+
+/// Stores an account's name and currency and, if the account is new, its creation time.
+pub fn name_account(
+    db: &dyn Database,
+    account: CustomerId,
+    row: AccountRow,
+    now: u64,
+) -> Result<(), StoreError> {
+    if db.account(&account)?.is_none() {
+        record(db, &Subject::Account(account.to_string()), Some(account.0), now)?;
+    }
+    db.name(&[(account, row)])
+}
+
+/// Returns the creation time of each subject.
+pub fn find_all(db: &dyn Database, subjects: &[Subject]) -> Result<Vec<Option<u64>>, StoreError> {
+    // For a long list, one scan is cheaper than a query for each subject.
+    let scanned = (subjects.len() > DB_PAGE_ROWS).then(|| TIMES.rest(db, &[])).transpose()?;
+    let scanned: Option<BTreeMap<Vec<u8>, u64>> = scanned.map(BTreeMap::from_iter);
+    let mut times = Vec::with_capacity(subjects.len());
+    for subject in subjects {
+        times.push(match (subject, &scanned) {
+            (Subject::Device(id), _) => match id.parse::<AuthorId>() {
+                Ok(device) => db.device(&device.key)?.map(|it| it.joined),
+                Err(_) => None,
+            },
+            (Subject::Staff(login), _) => staff::find(db, login)?.map(|it| it.since),
+            (Subject::Ward(id), _) => match id.parse() {
+                Ok(CustomerId(ward)) => guardians::linked_at(db, &ward)?,
+                Err(_) => None,
+            },
+            (_, Some(scanned)) => scanned.get(&subject.key()).copied(),
+            (_, None) => TIMES.get(db, &subject.key())?,
+        });
+    }
+    Ok(times)
+}

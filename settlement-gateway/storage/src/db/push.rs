@@ -1,0 +1,34 @@
+//! Web Push storage: wallet subscriptions, and the sender's signing key and feed cursor.
+
+use super::collections::Collection;
+use serde::{Deserialize, Serialize};
+
+/// Push subscriptions, keyed by device key and indexed by account.
+pub const WALLETS: Collection<Wallet> = Collection::of("push");
+/// The bank's Web Push signing key and delivery progress: a single record under [`SINGLETON_ID`],
+/// created on first use by a wallet.
+pub const SENDER: Collection<Sender> = Collection::of("push sender");
+/// A single value that changes whenever a subscription is added or removed. Only older releases
+/// read it.
+pub const CHANGED: Collection<String> = Collection::of("push change");
+pub const SINGLETON_ID: &[u8] = &[0];
+
+/// A wallet's Web Push subscription.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub struct Wallet {
+    pub author: String,
+    pub account: String,
+    #[serde(flatten)]
+    pub at: hundi_api::phone_wallet::Subscription,
+}
+
+/// The bank's Web Push identity and progress, shared by all its gateways.
+#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+pub struct Sender {
+    /// The private signing key, hex-encoded.
+    pub secret: String,
+    /// Event feed position up to which push notifications are sent or being sent. A gateway claims
+    /// further events by advancing it and writing its own nonce to `by`.
+    pub after: String,
+    pub by: String,
+}

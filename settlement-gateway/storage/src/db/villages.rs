@@ -1,0 +1,105 @@
+//! Settings of accounts in villages without connectivity: their village, the local relay device (box)
+//! through which they reach the bank, and the terms of their offline spending limits.
+
+use super::Database;
+use super::collections::Collection;
+use crate::journal::StoreError;
+use hundi_gateway_types::base::bounds::DB_PAGE_ROWS;
+use hundi_gateway_types::dto::villages::Village;
+use hundi_journal::account::CustomerId;
+use hundi_journal::renewal::OfflineAllowance;
+use hundi_node_runtime::village::VillageName;
+use std::collections::BTreeSet;
+
+const VILLAGES: Collection<Village> = Collection::of("village");
+/// The name of each account's village. The id is the canonical name, a zero byte and the account, so
+/// that a village's accounts are adjacent, and villages sort by name.
+const RESIDENTS: Collection<String> = Collection::of("village resident");
+
+/// Returns an account's default settings: no local relay to the bank, and the default cap on
+/// unsettled offline payments and days for which an offline spending limit is valid.
+pub(crate) fn default_settings() -> Village {
+    let OfflineAllowance { payments, days } = OfflineAllowance::default();
+    Village { near: None, payments, days }
+}
+
+pub fn for_account(db: &dyn Database, account: &CustomerId) -> Result<Village, StoreError> {
+    Ok(VILLAGES.get(db, &account.0)?.unwrap_or_else(default_settings))
+}
+
+/// Returns the names of all village hubs (boxes) that are assigned to an account.
+pub fn box_names(db: &dyn Database) -> Result<BTreeSet<String>, StoreError> {
+    Ok(VILLAGES.all(db)?.into_iter().filter_map(|village| village.near).collect())
+}
+
+/// Stores an account's offline spending terms and the name of the local relay through which its
+/// phones reach the bank. Returns the stored value, which may be a concurrent writer's.
+pub fn set(
+    db: &dyn Database,
+    account: &CustomerId,
+    village: &Village,
+) -> Result<Village, StoreError> {
+    let current = VILLAGES.add(db, &account.0, Some(account.0), village.clone())?;
+    Ok(VILLAGES.swap(db, &account.0, &current, village)?.unwrap_or_else(default_settings))
+}
+
+/// Returns the name of an account's village.
+pub fn name_of(db: &dyn Database, account: &CustomerId) -> Result<Option<String>, StoreError> {
+    Ok(RESIDENTS.about(db, &account.0)?.pop())
+}
+
+/// Moves an account into a village, or out of its village. If the village exists, its stored
+/// spelling of the name is used.
+pub fn set_name(
+    db: &dyn Database,
+    account: &CustomerId,
+    village: Option<&VillageName>,
+) -> Result<(), StoreError> {
+    let mut statements = vec![RESIDENTS.forgetting_about(&account.0)];
+    if let Some(village) = village {
+        let mut others =
+            RESIDENTS.between(db, &bound(village, 0), &bound(village, 1), 2)?.into_iter();
+        let other = others.find(|(id, _)| !id.ends_with(&account.0));
+        let name = other.map_or_else(|| village.to_string(), |(_, name)| name);
+        let id = [&bound(village, 0)[..], &account.0].concat();
+        statements.push(RESIDENTS.adding(&id, Some(account.0), &name)?);
+    }
+    db.change(&statements).map(drop)
+}
+
+/// Returns the name of the next village after `after` in sort order, or of the first village if
+/// `after` is `None`.
+pub fn next(
+    db: &dyn Database,
+    after: Option<&VillageName>,
+) -> Result<Option<VillageName>, StoreError> {
+    let from = after.map_or_else(Vec::new, |village| bound(village, 1));
+    // The byte 0xff never occurs in UTF-8, so it is an upper bound for all village names.
+    Ok(RESIDENTS.between(db, &from, &[0xff], 1)?.pop().and_then(|(_, name)| name.parse().ok()))
+}
+
+/// Returns a village's name as stored and its accounts, or `None` if it has none.
+pub fn residents(
+    db: &dyn Database,
+    village: &VillageName,
+) -> Result<Option<(String, Vec<CustomerId>)>, StoreError> {
+    let (mut from, mut found) = (bound(village, 0), None);
+    loop {
+        let page = RESIDENTS.between(db, &from, &bound(village, 1), DB_PAGE_ROWS)?;
+        let is_last = page.len() < DB_PAGE_ROWS;
+        for (id, name) in page {
+            let (_, accounts) = found.get_or_insert((name, Vec::new()));
+            accounts.extend(id.last_chunk().copied().map(CustomerId));
+            from = [id, vec![0]].concat();
+        }
+        if is_last {
+            return Ok(found);
+        }
+    }
+}
+
+/// Returns the lower (`end` = 0) or upper (`end` = 1) bound of the record ids of a village's
+/// accounts.
+fn bound(village: &VillageName, end: u8) -> Vec<u8> {
+    [village.canonical().as_bytes(), &[end]].concat()
+}

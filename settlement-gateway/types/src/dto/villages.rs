@@ -1,0 +1,124 @@
+//! Settings for accounts in villages without internet access.
+//!
+//! A computer in the village (box) collects payments from nearby phones. They reach the bank only
+//! when a courier carries them, so these accounts can be allowed more offline payments over a
+//! longer period.
+
+use serde::{Deserialize, Serialize};
+use utoipa::ToSchema;
+
+/// A request to configure an account in a village without internet: which local computer collects
+/// its payments, and how often and how long its phones may pay offline. Omitted fields take the
+/// bank's defaults.
+#[derive(Clone, Debug, Default, Serialize, Deserialize, ToSchema)]
+#[serde(deny_unknown_fields)]
+pub struct SetVillage {
+    /// The name of the computer that collects the village's offline payments, as printed by `hundi
+    /// box`.
+    #[serde(rename = "box")]
+    pub near: Option<String>,
+    /// The maximum number of unsettled offline payments per phone, from 10 to 60.
+    pub payments: Option<u8>,
+    /// The number of days for which a phone may pay offline before the bank must renew its limit,
+    /// from 3 to 30.
+    pub days: Option<u8>,
+}
+
+/// The settings of an account in a village without internet. The payment count and validity period
+/// apply to offline limits issued from now on.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
+pub struct Village {
+    /// The name of the computer (box) that collects the village's offline payments, if any. The
+    /// bank passes the name to the account's phones.
+    #[serde(rename = "box")]
+    pub near: Option<String>,
+    /// The maximum number of unsettled offline payments per phone.
+    pub payments: u8,
+    /// The number of days for which a phone may pay offline before the bank must renew its limit.
+    pub days: u8,
+}
+
+/// A request to set an account's village, its box and its offline allowance.
+#[derive(Clone, Debug, Default, Serialize, Deserialize, ToSchema)]
+#[serde(deny_unknown_fields)]
+#[schema(as = SetVillage)]
+#[non_exhaustive]
+pub struct SetVillageWithName {
+    /// The village's name. Phones exchange records by radio only within their village. If omitted,
+    /// the account stays in its village; an empty name takes it out.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub village: Option<String>,
+    /// The name of the computer that collects the village's offline payments, as printed by `hundi
+    /// box`. If omitted, the account has none.
+    #[serde(rename = "box")]
+    pub near: Option<String>,
+    /// The maximum number of unsettled offline payments per phone, from 10 to 60. The default is 60
+    /// with a village or a box, and otherwise 10.
+    pub payments: Option<u8>,
+    /// The number of days for which a phone may pay offline before the bank must renew its limit,
+    /// from 3 to 30. The default is 10 with a village or a box, and otherwise 3.
+    pub days: Option<u8>,
+}
+
+/// The village that an account belongs to.
+#[derive(Clone, Debug, Serialize, ToSchema)]
+pub struct Residence {
+    /// The village's name. Absent if the account has none.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub village: Option<String>,
+}
+
+/// A page of villages, by name.
+#[derive(Debug, Serialize, ToSchema)]
+pub struct Villages {
+    pub villages: Vec<VillageSummary>,
+    /// The `after` of the next page, if there is one.
+    pub next: Option<String>,
+}
+
+/// Totals over a village's phones.
+#[derive(Debug, Default, Serialize, ToSchema)]
+pub struct VillageSummary {
+    pub name: String,
+    pub accounts: u64,
+    pub phones: u64,
+    /// When a payment or a limit request of one of its phones last reached the bank, by any route,
+    /// in Unix seconds.
+    pub last_contact: Option<u64>,
+    /// Whether the village's last contact with the bank was over two days ago.
+    pub silent: bool,
+    /// Payments that the bank has received and not settled, such as those under review.
+    pub unsettled: u64,
+    /// Payments or limit requests that have not arrived, although later ones of the same phone have.
+    pub missing: u64,
+    /// Phones whose offline limit expires within a day.
+    pub expiring: u64,
+    /// Phones whose offline limit has expired within the last 30 days.
+    pub expired: u64,
+}
+
+/// A village and its phones.
+#[derive(Debug, Serialize, ToSchema)]
+pub struct VillageDetail {
+    pub village: VillageSummary,
+    /// The phones with unsettled or missing payments, then the others by the expiry of their limit.
+    pub phones: Vec<VillagePhone>,
+    /// The number of further phones that are not listed.
+    pub more: u64,
+}
+
+/// One of a village's phones.
+#[derive(Debug, Serialize, ToSchema)]
+pub struct VillagePhone {
+    pub author: String,
+    pub account: String,
+    /// The account's name.
+    pub name: Option<String>,
+    pub unsettled: u64,
+    pub missing: u64,
+    /// When its offline limit expires, in Unix seconds. Renewals since the village's last contact do not
+    /// count.
+    pub limit_until: Option<u64>,
+    /// Whether the phone's offline limit has expired.
+    pub expired: bool,
+}
