@@ -4,6 +4,7 @@ Prints a crate's rustdoc JSON with the items of its internal crates merged in. c
 reads one file, and would report an item that is re-exported from another crate as removed.
 """
 
+import gc
 import json
 import sys
 from collections.abc import Callable
@@ -52,4 +53,6 @@ def merge(crates: list[Any]) -> Any:
 
 
 if __name__ == "__main__":
+    # JSON has no cycles, and the collector would scan its millions of objects again and again.
+    gc.disable()
     print(json.dumps(merge([json.loads(Path(it).read_bytes()) for it in sys.argv[1:]])))
