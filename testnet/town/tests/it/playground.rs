@@ -35,7 +35,9 @@ fn limit_request_is_not_counted_as_a_payment() {
     let (mut table, url) = start(temporary.path());
     let dir = temporary.path().read_dir().unwrap().next().unwrap().unwrap().path();
     let phone = dir.join("devices/02-saraswati");
-    run_json::<Value>(&binaries.hundi, &phone, &["limit", "800"]).unwrap();
+    // The phone refuses until its first limit has arrived.
+    let request = || Ok(run_json::<Value>(&binaries.hundi, &phone, &["limit", "800"]).is_ok());
+    assert!(wait_until(request, |is_sent| *is_sent).unwrap().1);
     let status = || run_json::<Value>(&binaries.gateway, &dir.join("bank"), &["status"]);
     let entries = wait_until(status, |it| it["settled"] != 0).unwrap().1["settled"].as_u64();
     let mut state = ureq::get(url + "state").config().proxy(None).build().call().unwrap();
