@@ -223,7 +223,9 @@ impl dyn JournalStore + '_ {
 }
 
 impl StoreError {
-    pub(crate) fn invalid_row(table: &str) -> Self {
+    /// Reports an undecodable row of `table`.
+    #[doc(hidden)]
+    pub fn invalid_row(table: &str) -> Self {
         let error = "a row cannot be decoded: repair it, or restore a backup".to_owned();
         Self::Refused { place: format!("table `{table}`"), error }
     }

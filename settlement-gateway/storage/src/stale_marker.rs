@@ -80,7 +80,9 @@ pub fn load_active(db: &dyn Database) -> Result<Option<StaleJournal>, StoreError
 
 fn read(db: &dyn Database) -> Result<Option<StaleJournal>, StoreError> {
     let stored = if_migrated(payments::memo(db, &MARKER_KEY))?;
-    Ok(stored.and_then(|text| serde_json::from_str(&text).ok()))
+    stored
+        .map(|text| serde_json::from_str(&text).map_err(|_| StoreError::invalid_row("memo")))
+        .transpose()
 }
 
 /// Stores the finding that the journal lacks committed operations, for all gateways to see. `None`

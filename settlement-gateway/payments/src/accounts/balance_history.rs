@@ -225,5 +225,5 @@ async fn export(Call { app, .. }: Call) -> Result<AccountsFile, Problem> {
     let (rows, days) = app.with_db(read_db).await?;
     let file = app
         .with_journal(move |journal| AccountsFile::export(journal, rows, number, accounts, events));
-    Ok(file.await?.with_days(days.iter().filter_map(decode_closed_day).collect()))
+    Ok(file.await?.with_days(days.iter().map(decode_closed_day).collect::<Result<_, _>>()?))
 }

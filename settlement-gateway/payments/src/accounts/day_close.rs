@@ -144,9 +144,9 @@ async fn load_days(
     };
     let day = |date: &Date| match closed.get(&date.to_string()) {
         Some(day) => decode_closed_day(day),
-        None => Some(totals.take(*date, zone).0),
+        None => Ok(totals.take(*date, zone).0),
     };
-    Ok(all.iter().filter_map(day).collect())
+    Ok(all.iter().map(day).collect::<Result<_, _>>()?)
 }
 
 /// Live totals of the days that are not closed yet.
@@ -224,10 +224,11 @@ async fn load_open_days(app: &Arc<Service>, zone: &Zone, from: Date) -> Result<O
     read.await
 }
 
-/// Decodes a closed day's snapshot. Returns `None` if it is malformed.
-pub(crate) fn decode_closed_day(closed: &ClosedDay) -> Option<Day> {
-    let day: Day = serde_json::from_str(&closed.figures).ok()?;
-    Some(Day { closed: Some(closed.closed), closed_by: Some(closed.who.clone()), ..day })
+/// Decodes a closed day's snapshot.
+pub(crate) fn decode_closed_day(closed: &ClosedDay) -> Result<Day, StoreError> {
+    let day: Day =
+        serde_json::from_str(&closed.figures).map_err(|_| StoreError::invalid_row("closed_day"))?;
+    Ok(Day { closed: Some(closed.closed), closed_by: Some(closed.who.clone()), ..day })
 }
 
 /// Date range of a daily report.
@@ -373,6 +374,9 @@ mod tests {
             let (figures, who) = (serde_json::to_string(&stored).unwrap(), String::new());
             let closed = ClosedDay { day: date.to_string(), closed: 0, who, last: 1, figures };
             assert_eq!(decode_closed_day(&closed).unwrap().date, day.date);
+            assert!(
+                decode_closed_day(&ClosedDay { figures: "{".into(), ..closed.clone() }).is_err()
+            );
             let (zone, mut known) =
                 (zone_after_close(&closed, set).unwrap(), RunningTotals::default());
             known

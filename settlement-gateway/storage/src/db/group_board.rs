@@ -30,12 +30,14 @@ impl EncodedRecord {
         Self { at, bytes: BASE64.encode(&codec::encode(what)) }
     }
 
-    fn read<T: BorshDeserialize>(&self) -> Option<T> {
-        borsh::from_slice(&BASE64.decode(self.bytes.as_bytes()).ok()?).ok()
+    fn read<T: BorshDeserialize>(&self) -> Result<T, StoreError> {
+        let bytes = BASE64.decode(self.bytes.as_bytes()).ok();
+        let read = bytes.and_then(|bytes| borsh::from_slice(&bytes).ok());
+        read.ok_or_else(|| StoreError::invalid_row("drawer"))
     }
 
-    fn pinned(&self) -> Option<TimestampedLabel> {
-        Some(TimestampedLabel { label: self.read()?, at: self.at })
+    fn pinned(&self) -> Result<TimestampedLabel, StoreError> {
+        Ok(TimestampedLabel { label: self.read()?, at: self.at })
     }
 }
 
@@ -63,11 +65,11 @@ impl Board for AccountBoard<'_> {
     type Error = StoreError;
 
     fn pinned(&self, group: &GroupId) -> Result<Vec<TimestampedLabel>, StoreError> {
-        Ok(LABELS.about(self.register, group)?.iter().filter_map(EncodedRecord::pinned).collect())
+        LABELS.about(self.register, group)?.iter().map(EncodedRecord::pinned).collect()
     }
 
     fn parcel(&self, group: &GroupId, sender: &MemberId) -> Result<Option<Parcel>, StoreError> {
-        Ok(PARCELS.get(self.register, &id(group, sender))?.and_then(|it| it.read()))
+        PARCELS.get(self.register, &id(group, sender))?.map(|it| it.read()).transpose()
     }
 
     fn keep(&mut self, parcel: &Parcel, now: u64) -> Result<(), StoreError> {
@@ -89,7 +91,7 @@ fn forget(db: &dyn Database, id: &[u8]) -> Result<(), StoreError> {
     db.change(&[LABELS.forgetting(id), PARCELS.forgetting(id)]).map(drop)
 }
 
-/// Deletes expired group messages and their headers.
+/// Deletes group messages whose header is expired or undecodable.
 pub fn delete_expired(db: &dyn Database, now: u64) -> Result<(), StoreError> {
     let mut last = Vec::new();
     loop {
@@ -98,7 +100,7 @@ pub fn delete_expired(db: &dyn Database, now: u64) -> Result<(), StoreError> {
             return Ok(());
         }
         for (id, label) in part {
-            if label.pinned().is_none_or(|it| it.is_over(now)) {
+            if label.pinned().ok().is_none_or(|it| it.is_over(now)) {
                 forget(db, &id)?;
             }
             last = id;

@@ -255,6 +255,7 @@ mod tests {
             INSERT INTO own_rules VALUES (zeroblob(16), '[{');
             INSERT INTO drawer VALUES ('note', x'01', x'', x'ff')";
         db.connection().execute_batch(damage).unwrap();
+        crate::db::payments::save_memo(&db, b"newer operations", "{").unwrap();
         let notes = Collection::<u64>::of("note");
         for (table, error) in [
             ("account", db.account(&CustomerId([0; 16])).err()),
@@ -262,6 +263,7 @@ mod tests {
             ("device", db.device(&PublicKey([0; 32])).err()),
             ("device", copy(&db, &other, []).err()),
             ("own_rules", sweep_rules::for_holder(&db, &[0; 16]).err()),
+            ("memo", crate::stale_marker::load_active(&db).err()),
             ("drawer", notes.get(&db, &[1]).err()),
             ("drawer", notes.all(&db).err()),
         ] {
