@@ -1,14 +1,15 @@
 //! Fixtures for the CLI tests: a test bank that signs any grant, and real `hundi` processes with
 //! their own data directories.
 
+use hundi_kit::process::{Process, Starting};
+use hundi_kit::wait::wait_until;
 use hundi_ledger::id::{AuthorId, SealingKey};
 use hundi_people::{Issuer, amount};
-use hundi_transports::conformance::PATIENCE;
 use hundi_transports::container;
 use serde_json::Value;
 use std::path::{Path, PathBuf};
-use std::process::{Child, Command, Output, Stdio};
-use std::time::{Duration, Instant, SystemTime, UNIX_EPOCH};
+use std::process::{Command, Output, Stdio};
+use std::time::{SystemTime, UNIX_EPOCH};
 
 /// A test bank whose signed records are delivered to devices as files.
 pub(crate) struct TestBank(pub(crate) Issuer);
@@ -64,7 +65,7 @@ pub(crate) fn now() -> u32 {
 pub(crate) struct Device {
     pub(crate) dir: PathBuf,
     environment: Vec<(&'static str, &'static str)>,
-    daemon: Option<Child>,
+    daemon: Option<Process>,
 }
 
 impl Device {
@@ -122,44 +123,21 @@ impl Device {
 
     /// Starts the daemon and waits until it responds.
     pub(crate) fn start(&mut self, args: &[&str]) {
-        let mut all = vec!["run", "--listen", "127.0.0.1:0", "--no-mdns"];
-        all.extend(args);
-        let child = self.command(&all).stderr(Stdio::null()).spawn().unwrap();
-        self.daemon = Some(child);
-        let until = Instant::now() + PATIENCE;
-        while self.run(&["status", "--json"]).status.code() != Some(0) {
-            assert!(Instant::now() < until, "the daemon does not answer");
-            let ended = self.daemon.as_mut().unwrap().try_wait().unwrap();
-            assert!(ended.is_none(), "the daemon ended: {ended:?}");
-            std::thread::sleep(Duration::from_millis(50));
-        }
+        let command =
+            self.command(&[&["run", "--listen", "127.0.0.1:0", "--no-mdns"], args].concat());
+        let starting = Starting::spawn(command, &self.dir, &self.dir.with_added_extension("log"));
+        self.daemon = Some(starting.unwrap().finish().unwrap());
     }
 
     /// Kills the daemon with `SIGKILL`.
     pub(crate) fn kill(&mut self) {
-        if let Some(mut child) = self.daemon.take() {
-            // Killing fails only if the process has already exited.
-            drop(child.kill());
-            drop(child.wait());
-        }
+        self.daemon = None;
     }
 
     /// Polls a command until its JSON output satisfies `holds`. Panics after a generous timeout.
     pub(crate) fn await_json(&self, args: &[&str], holds: impl Fn(&Value) -> bool) -> Value {
-        let until = Instant::now() + PATIENCE;
-        loop {
-            let answer = self.json(args);
-            if holds(&answer) {
-                return answer;
-            }
-            assert!(Instant::now() < until, "{args:?} stays at {answer}");
-            std::thread::sleep(Duration::from_millis(50));
-        }
-    }
-}
-
-impl Drop for Device {
-    fn drop(&mut self) {
-        self.kill();
+        let (took, answer) = wait_until(|| Ok(self.json(args)), holds).unwrap();
+        assert!(took.is_some(), "{args:?} stays at {answer}");
+        answer
     }
 }

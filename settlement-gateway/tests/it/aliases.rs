@@ -6,8 +6,7 @@ mod single_use;
 use crate::client::Api;
 use crate::counter::customer;
 use crate::events::text;
-use crate::gateway::{advance, balance, exhaust};
-use crate::risk::at_a_bank;
+use crate::gateway::{advance, at_a_bank, balance, exhaust};
 use serde_json::{Value, json};
 
 /// Creates the customers Asha, Ravi and Meera, with 10.00 each.
@@ -43,8 +42,8 @@ pub fn pay(payer: &Api, key: &str, to: &str, minor: u64) -> Value {
     payer.move_by(key, "/v1/payments", &json!({ "to": to, "amount_minor": minor })).1
 }
 
-#[tokio::test(flavor = "multi_thread")]
-async fn alias_handles_are_unique_and_normalised() {
+#[test]
+fn alias_handles_are_unique_and_normalised() {
     at_a_bank(|bank, public| {
         let [(asha, _), (ravi, account), (meera, meeras)] = customers(bank, &public);
         let alias = create(&ravi, &json!({ "handle": " @Ravi.Tea1 " }));
@@ -98,12 +97,11 @@ async fn alias_handles_are_unique_and_normalised() {
 
         advance(bank, 60);
         exhaust(30, |_| ravi.post("/v1/payees", &json!({ "who": "@nobody" })));
-    })
-    .await;
+    });
 }
 
-#[tokio::test(flavor = "multi_thread")]
-async fn alias_rotation_disables_old_handle_but_keeps_retries_and_contacts() {
+#[test]
+fn alias_rotation_disables_old_handle_but_keeps_retries_and_contacts() {
     at_a_bank(|bank, public| {
         let [(asha, _), (ravi, account), (meera, _)] = customers(bank, &public);
         let body = json!({ "handle": "chai" });
@@ -143,12 +141,11 @@ async fn alias_rotation_disables_old_handle_but_keeps_retries_and_contacts() {
             json!([])
         );
         assert_eq!(balance(bank, &account), 1_030);
-    })
-    .await;
+    });
 }
 
-#[tokio::test(flavor = "multi_thread")]
-async fn alias_is_restricted_to_its_payer_and_expiry_date() {
+#[test]
+fn alias_is_restricted_to_its_payer_and_expiry_date() {
     at_a_bank(|bank, public| {
         let [(asha, _), (ravi, _), (meera, shop)] = customers(bank, &public);
         let personal = create(&ravi, &json!({ "handle": "rent", "payer": "98765 43210" }));
@@ -186,6 +183,5 @@ async fn alias_is_restricted_to_its_payer_and_expiry_date() {
         let probe = json!({ "to": "@rent", "amount_minor": 0 });
         advance(bank, 60);
         exhaust(30, |_| asha.move_by("probe", "/v1/payments", &probe));
-    })
-    .await;
+    });
 }

@@ -2,7 +2,7 @@
 
 use crate::client::Api;
 use crate::command_line::{self, fails};
-use crate::gateway::{Running, init};
+use crate::gateway::{Setup, init};
 use data_encoding::HEXLOWER;
 use serde_json::{Value, json};
 use sha2::{Digest, Sha256};
@@ -42,7 +42,7 @@ async fn app_metadata_is_served_and_download_is_resumable() {
     let apk = write_release(dir.path());
     let settings = [("android_app", dir.path().to_str().unwrap())];
     let (gateway, public) =
-        Running::start_android(&init(&dir.path().join("bank")), &settings).await;
+        Setup::with_settings(&settings).start(&init(&dir.path().join("bank"))).await;
     fs::write(dir.path().join("hundi.apk"), "an update in progress").unwrap();
     let test = gateway.with(move |_| {
         let sha256 = HEXLOWER.encode(&Sha256::digest(&apk));
@@ -87,17 +87,13 @@ async fn app_metadata_is_served_and_download_is_resumable() {
     gateway.stop().await;
 }
 
-#[tokio::test(flavor = "multi_thread")]
-async fn no_app_is_offered_by_default() {
-    let dir = tempfile::tempdir().unwrap();
-    let (gateway, public) = Running::start_for_people(&init(&dir.path().join("bank"))).await;
-    let test = gateway.with(move |_| {
+#[test]
+fn no_app_is_offered_by_default() {
+    Setup::default().run(|_, public| {
         assert_eq!(public.read("/v1/app"), json!({ "android": null }));
         assert_eq!(public.get("/app/hundi.apk").0, 404);
         assert_eq!(public.get("/.well-known/assetlinks.json").0, 404);
     });
-    test.await;
-    gateway.stop().await;
 }
 
 #[test]

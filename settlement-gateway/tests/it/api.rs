@@ -1,7 +1,7 @@
 //! In-process tests of the admin API: settlement, double spending, audits and restarts.
 
 use crate::client::Api;
-use crate::gateway::{Running, audited, balance, init, open, until};
+use crate::gateway::{Running, Setup, audited, balance, init, open, until};
 use hundi_gateway::app::{self, BuildError};
 use hundi_gateway::config::Config;
 use hundi_ledger::record::receipt::PayeeVerdict;
@@ -334,8 +334,7 @@ async fn second_gateway_cannot_open_same_data_directory() {
 
 #[tokio::test(flavor = "multi_thread")]
 async fn every_openapi_route_appears_in_some_test() {
-    let dir = tempfile::tempdir().unwrap();
-    let (gateway, people) = Running::start_for_people(&init(&dir.path().join("bank"))).await;
+    let (gateway, people) = Setup::default().start_new().await;
     let read = |api: &Api| api.with_token("").read("/v1/openapi.json");
     let described = gateway.with(move |api| [read(api), read(&people)]).await;
     gateway.stop().await;

@@ -144,16 +144,15 @@ impl World {
     }
 }
 
-#[tokio::test(flavor = "multi_thread")]
-async fn routes_refuse_strangers_delegates_and_limited_or_revoked_keys() {
+#[test]
+fn routes_refuse_strangers_delegates_and_limited_or_revoked_keys() {
     at_bank(|bank| {
         let world = World::new(bank);
         check_lists(&world);
         check_key_limits(bank, &world);
         check_admin_routes(bank, &world);
         check_customer_routes(bank, &world);
-    })
-    .await;
+    });
 }
 
 fn check_customer_routes(bank: &Bank, world: &World) {

@@ -2,10 +2,11 @@
 //! and kills each broker mid-stream. `testnet/test.sh --strict` installs the brokers and their
 //! Python clients.
 
-use crate::command_line::{self, Process, command, connect};
+use crate::command_line::{self, command, connect, spawn};
 use crate::events::{all, text};
-use crate::gateway::{open, wait_for};
-use std::os::unix::process::CommandExt;
+use crate::gateway::open;
+use hundi_kit::Program;
+use hundi_kit::wait::wait_for;
 use std::path::Path;
 use std::process::{Command, Stdio};
 
@@ -24,35 +25,15 @@ async def main():
         print((await stream.get_msg('hundi', at + 1)).data.decode())
 asyncio.run(main())";
 
-/// A broker process, whose whole process group is killed on drop.
-struct Server(Process);
-
-impl Server {
-    fn start(command: &mut Command) -> Self {
-        Self(Process(
-            command
-                .process_group(0)
-                .stdin(Stdio::null())
-                .stdout(Stdio::null())
-                .stderr(Stdio::null())
-                .spawn()
-                .unwrap(),
-        ))
-    }
-}
-
-impl Drop for Server {
-    fn drop(&mut self) {
-        let group = rustix::process::Pid::from_child(&self.0.0);
-        let _gone = rustix::process::kill_process_group(group, rustix::process::Signal::KILL);
-    }
+fn start_server(command: &mut Command) -> Program {
+    Program::start(command.stdin(Stdio::null()).stderr(Stdio::null())).unwrap()
 }
 
 fn free_ports<const N: usize>() -> [String; N] {
     std::array::from_fn(|_| command_line::unused().replace("127.0.0.1:", ""))
 }
 
-fn nothing_is_lost(scratch: &Path, url: &str, client: &str, start: impl Fn() -> Server) {
+fn nothing_is_lost(scratch: &Path, url: &str, client: &str, start: impl Fn() -> Program) {
     let ask = || {
         let said = Command::new("python3")
             .args(["-c", client, url])
@@ -65,7 +46,7 @@ fn nothing_is_lost(scratch: &Path, url: &str, client: &str, start: impl Fn() -> 
     let ready = || {
         let mut server = start();
         wait_for("the broker answers", || {
-            if server.0.0.try_wait().unwrap().is_some() {
+            if server.child.try_wait().unwrap().is_some() {
                 server = start();
             }
             ask()
@@ -74,7 +55,7 @@ fn nothing_is_lost(scratch: &Path, url: &str, client: &str, start: impl Fn() -> 
     };
     let (server, dir, cursor) = (ready(), scratch.join("bank"), scratch.join("cursor"));
     command_line::init(&dir);
-    let _gateway = Process::start(&dir);
+    let _gateway = spawn(&dir);
     let bank = connect(&dir);
     let [(mut payer, _), (payee, _)] =
         [11, 12].map(|seed| open(&bank, "Ravi", seed, 10_000, 5_000));
@@ -84,8 +65,7 @@ fn nothing_is_lost(scratch: &Path, url: &str, client: &str, start: impl Fn() -> 
         &dir,
         &["events", "--follow", "--cursor", cursor.to_str().unwrap(), "--pipe", &pipe],
     );
-    let _follower =
-        Process(follower.env("PYTHONPATH", CLIENTS).stderr(Stdio::null()).spawn().unwrap());
+    let _follower = start_server(follower.env("PYTHONPATH", CLIENTS));
     let sequence = |cursor: &str| cursor.split('-').next().unwrap().parse::<u64>().unwrap();
     let has_all = || {
         let events = all(&bank, "0", 1_000);
@@ -118,7 +98,7 @@ fn nothing_is_lost(scratch: &Path, url: &str, client: &str, start: impl Fn() -> 
 fn nats_receives_every_event_despite_broker_crash() {
     let (dir, [port]) = (tempfile::tempdir().unwrap(), free_ports());
     let args = ["-a", "127.0.0.1", "-p", &port, "-js", "-sd"];
-    let start = || Server::start(Command::new("/usr/sbin/nats-server").args(args).arg(dir.path()));
+    let start = || start_server(Command::new("/usr/sbin/nats-server").args(args).arg(dir.path()));
     nothing_is_lost(dir.path(), &format!("nats://127.0.0.1:{port}"), NATS, start);
 }
 
@@ -127,7 +107,7 @@ fn nats_receives_every_event_despite_broker_crash() {
 fn rabbitmq_receives_every_event_despite_broker_crash() {
     let (dir, [port, of_erlang, of_names]) = (tempfile::tempdir().unwrap(), free_ports());
     let _names =
-        Server::start(Command::new("epmd").args(["-address", "127.0.0.1", "-port", &of_names]));
+        start_server(Command::new("epmd").args(["-address", "127.0.0.1", "-port", &of_names]));
     let start = || {
         let mut server = Command::new("/usr/lib/rabbitmq/bin/rabbitmq-server");
         server
@@ -147,9 +127,7 @@ fn rabbitmq_receives_every_event_despite_broker_crash() {
             ("DIST_PORT", &of_erlang),
             ("SERVER_ADDITIONAL_ERL_ARGS", erlang),
         ];
-        Server::start(
-            server.envs(settings.map(|(name, value)| (format!("RABBITMQ_{name}"), value))),
-        )
+        start_server(server.envs(settings.map(|(name, value)| (format!("RABBITMQ_{name}"), value))))
     };
     nothing_is_lost(dir.path(), &format!("amqp://127.0.0.1:{port}"), RABBITMQ, start);
 }

@@ -8,7 +8,7 @@ use crate::client::Api;
 use crate::command_line::json;
 use crate::counter::customer;
 use crate::desk::newcomers::join;
-use crate::gateway::{Running, audited, balance, device, init, keep_in_directory, open, place};
+use crate::gateway::{Setup, audited, balance, device, init, keep_in_directory, open, place};
 use crate::offline_orders::Sale;
 use crate::offline_policy::{Family, caps};
 use hundi_gateway::storage::db::collections::Collection;
@@ -80,7 +80,7 @@ async fn run<T: Send + 'static>(
     home: &Home,
     test: impl FnOnce(&Api, &Api, &Network) -> T + Send + 'static,
 ) -> T {
-    let (gateway, public) = Running::start_for_people(home).await;
+    let (gateway, public) = Setup::default().start(home).await;
     let network = home.network().unwrap();
     let result = gateway.with(move |bank| test(bank, &public, &network)).await;
     gateway.with(audited).await;
@@ -101,7 +101,7 @@ pub async fn with_storage<T: Send + 'static>(
             opened => Some(opened.unwrap()),
         }
     };
-    let opened = move || work(crate::gateway::wait_for("the journal's lock", open));
+    let opened = move || work(hundi_kit::wait::wait_for("the journal's lock", open));
     tokio::task::spawn_blocking(opened).await.unwrap()
 }
 

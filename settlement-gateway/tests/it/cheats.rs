@@ -4,7 +4,7 @@
 use crate::client::Api;
 use crate::counter::customer;
 use crate::desk::{agree, deed, member};
-use crate::gateway::{Running, audited, balance, init, open};
+use crate::gateway::{Setup, audited, balance, open};
 use data_encoding::BASE32_NOPAD;
 use hundi_ledger::join::JoiningDevice;
 use hundi_ledger::sign::SecretKey;
@@ -20,11 +20,9 @@ fn log_in(people: &Api, device: &Person) -> (u16, Value) {
     people.post("/v1/logins/device", &question)
 }
 
-#[tokio::test(flavor = "multi_thread")]
-async fn stolen_invitation_or_phone_cannot_pay_online() {
-    let dir = tempfile::tempdir().unwrap();
-    let (gateway, people) = Running::start_for_people(&init(&dir.path().join("bank"))).await;
-    let asked = gateway.with(move |bank| {
+#[test]
+fn stolen_invitation_or_phone_cannot_pay_online() {
+    Setup::default().run(|bank, people| {
         let (lost, account) = open(bank, "Asha", 11, 90_000, 500);
         let status = bank.read("/v1/status");
         let [network, sealing] = ["network", "sealing_key"].map(|it| status[it].as_str().unwrap());
@@ -72,15 +70,11 @@ async fn stolen_invitation_or_phone_cannot_pay_online() {
         assert_eq!(log_in(&people, &phone).0, 200);
         audited(bank);
     });
-    asked.await;
-    gateway.stop().await;
 }
 
-#[tokio::test(flavor = "multi_thread")]
-async fn refund_cannot_itself_be_refunded() {
-    let dir = tempfile::tempdir().unwrap();
-    let (gateway, people) = Running::start_for_people(&init(&dir.path().join("bank"))).await;
-    let asked = gateway.with(move |bank| {
+#[test]
+fn refund_cannot_itself_be_refunded() {
+    Setup::default().run(|bank, people| {
         let (dev, from) = customer(bank, &people, "Dev", "+91 98765 43210", 500);
         let (friend, to) = customer(bank, &people, "Friend", "+91 98765 43211", 0);
         let pay = json!({ "to": to, "amount_minor": 500 });
@@ -91,15 +85,11 @@ async fn refund_cannot_itself_be_refunded() {
         assert_eq!((status, &refused["code"]), (409, &json!("returned")));
         assert_eq!(balance(bank, &from), 500);
     });
-    asked.await;
-    gateway.stop().await;
 }
 
-#[tokio::test(flavor = "multi_thread")]
-async fn access_to_large_balance_needs_second_approver() {
-    let dir = tempfile::tempdir().unwrap();
-    let (gateway, people) = Running::start_for_people(&init(&dir.path().join("bank"))).await;
-    let asked = gateway.with(move |bank| {
+#[test]
+fn access_to_large_balance_needs_second_approver() {
+    Setup::default().run(|bank, people| {
         let (_, rich) = customer(bank, &people, "Asha", "+91 98765 43210", 9_000_000);
         let (_, poor) = customer(bank, &people, "Ravi", "+91 98765 43211", 5_000);
         let [sam, rita, rob] = [("sam", "support"), ("rita", "reviewer"), ("rob", "reviewer")]
@@ -132,6 +122,4 @@ async fn access_to_large_balance_needs_second_approver() {
         assert_eq!(state(&rita, "/v1/invitations", paper(&rich)), "waits");
         assert_eq!(state(&rita, "/v1/invitations", paper(&poor)), "done");
     });
-    asked.await;
-    gateway.stop().await;
 }

@@ -2,13 +2,10 @@
 
 use crate::client::Api;
 use crate::counter::customer;
-use crate::gateway::{Running, advance, audited, balance, init, place, set_trusted_skew};
+use crate::gateway::{Running, Setup, advance, audited, balance, init, replica, set_trusted_skew};
 use crate::policy::{act, at_bank};
 use hundi_gateway::base::clock::Clock;
-use hundi_gateway::storage::journal::JournalLocation;
-use hundi_node::home::Home;
 use serde_json::{Value, json};
-use std::process::Command;
 use std::thread;
 
 const LINKS: &str = "/v1/payment-links";
@@ -35,26 +32,21 @@ fn preview(public: &Api, link: &Value) -> Value {
 }
 
 /// Runs `test` with the admin API, the public API, a shop and a payer.
-async fn with_shop(test: fn(&Api, &Api, &Api, &Api)) {
-    with_shop_and_clock(move |bank, public, shop, payer, _| test(bank, public, shop, payer)).await;
+fn with_shop(test: fn(&Api, &Api, &Api, &Api)) {
+    with_shop_and_clock(move |bank, public, shop, payer, _| test(bank, public, shop, payer));
 }
 
-async fn with_shop_and_clock(test: impl FnOnce(&Api, &Api, &Api, &Api, &Clock) + Send + 'static) {
-    let dir = tempfile::tempdir().unwrap();
-    let (gateway, public) = Running::start_for_people(&init(&dir.path().join("bank"))).await;
-    let clock = gateway.clock.clone();
-    let done = gateway.with(move |bank| {
+fn with_shop_and_clock(test: impl FnOnce(&Api, &Api, &Api, &Api, &Clock)) {
+    Setup::default().run_with(|Running { api: bank, clock, .. }, public| {
         let (shop, _) = customer(bank, &public, "Ravi's Tea", "98765 43210", 0);
         let (payer, _) = customer(bank, &public, "Asha", "98765 43211", 100_000);
-        test(bank, &public, &shop, &payer, &clock);
+        test(bank, &public, &shop, &payer, clock);
         audited(bank);
     });
-    done.await;
-    gateway.stop().await;
 }
 
-#[tokio::test(flavor = "multi_thread")]
-async fn reusable_payment_link_creates_orders_until_deactivated_or_expired() {
+#[test]
+fn reusable_payment_link_creates_orders_until_deactivated_or_expired() {
     with_shop(|bank, public, shop, payer| {
         let body = json!({ "amount_min_minor": 10, "amount_max_minor": 900, "metadata": { "batch": "private" } });
         let (_, link) = shop.move_by("k", LINKS, &body);
@@ -62,7 +54,10 @@ async fn reusable_payment_link_creates_orders_until_deactivated_or_expired() {
         assert_eq!(deactivate(payer, &link)["code"], "no-payment-link");
 
         public.download(&format!("/pay/{}", id(&link)));
-        assert_eq!(preview(public, &link)["merchant"], json!({ "name": "Ravi's Tea", "is_verified": false }));
+        assert_eq!(
+            preview(public, &link)["merchant"],
+            json!({ "name": "Ravi's Tea", "is_verified": false })
+        );
         for amount in [0, 9, 901, u64::MAX] {
             assert_eq!(start(public, &link, "a", amount)["code"], "amount");
         }
@@ -77,7 +72,11 @@ async fn reusable_payment_link_creates_orders_until_deactivated_or_expired() {
             assert!(view["status"] == "paid" && view["merchant"]["is_verified"] == true, "{view}");
             let payment = paid["payment"].as_str().unwrap();
             assert!(payment.starts_with(view["payment_prefix"].as_str().unwrap()));
-            assert!(!["private", "Asha", payment, account].iter().any(|it| view.to_string().contains(it)));
+            assert!(
+                !["private", "Asha", payment, account]
+                    .iter()
+                    .any(|it| view.to_string().contains(it))
+            );
             let own = shop.read(&format!("/v1/orders/{}", id(order)));
             assert_eq!([&own["metadata"], &own["payment_link"]], [&link["metadata"], &link["id"]]);
         }
@@ -86,7 +85,10 @@ async fn reusable_payment_link_creates_orders_until_deactivated_or_expired() {
         assert_eq!(start(public, &link, "d", 500)["code"], "link-inactive");
         assert_eq!(id(&start(public, &link, "a", 500)), id(&first));
 
-        let brief = shop.ok(LINKS, &json!({ "items": [{ "name": "Tea", "amount_minor": 70 }], "expires_s": 600 }));
+        let brief = shop.ok(
+            LINKS,
+            &json!({ "items": [{ "name": "Tea", "amount_minor": 70 }], "expires_s": 600 }),
+        );
         assert_eq!(start(public, &brief, "a", 69)["code"], "amount");
         let late = start(public, &brief, "a", 70);
         advance(bank, 601);
@@ -102,8 +104,7 @@ async fn reusable_payment_link_creates_orders_until_deactivated_or_expired() {
         assert_eq!(shop.read(&of_account), shop.read(LINKS));
         assert_eq!(payer.get(&of_account).1["code"], "no-account");
         assert_eq!(payer.read(LINKS)["payment_links"], json!([]));
-    })
-    .await;
+    });
 }
 
 /// With PostgreSQL, the payers race through two gateways.
@@ -111,12 +112,11 @@ async fn reusable_payment_link_creates_orders_until_deactivated_or_expired() {
 async fn single_use_link_is_paid_once_by_concurrent_payers() {
     let dir = tempfile::tempdir().unwrap();
     let home = init(&dir.path().join("bank"));
-    let copy = dir.path().join("bank.replica");
-    assert!(Command::new("cp").arg("-a").args([home.dir(), &copy]).status().unwrap().success());
-    let (gateway, public) = Running::start_for_people(&home).await;
+    let second = replica(&home).await;
+    let (gateway, public) = Setup::default().start(&home).await;
     let mut replica = None;
-    if place(&home).await != JournalLocation::Directory {
-        replica = Some(Running::start_for_people(&Home::open(&copy).unwrap()).await);
+    if let Some(second) = second {
+        replica = Some(Setup::default().start(&second).await);
     }
     let other = replica.as_ref().map_or(&public, |it| &it.1).clone();
     let done = gateway.with(move |bank| {
@@ -146,8 +146,8 @@ async fn single_use_link_is_paid_once_by_concurrent_payers() {
     gateway.stop().await;
 }
 
-#[tokio::test(flavor = "multi_thread")]
-async fn only_captured_payment_consumes_single_use_link() {
+#[test]
+fn only_captured_payment_consumes_single_use_link() {
     with_shop(|bank, public, shop, payer| {
         let link = shop.ok(LINKS, &json!({ "single_use": true, "capture_method": "manual" }));
         let abandoned = start(public, &link, "k", 100);
@@ -162,12 +162,11 @@ async fn only_captured_payment_consumes_single_use_link() {
         }
         assert_eq!(pay(payer, &abandoned)["code"], "order-expired");
         assert_eq!(pay(payer, &replaced)["code"], "order-cancelled");
-    })
-    .await;
+    });
 }
 
-#[tokio::test(flavor = "multi_thread")]
-async fn declined_risk_review_does_not_reopen_deactivated_payment_link() {
+#[test]
+fn declined_risk_review_does_not_reopen_deactivated_payment_link() {
     with_shop(|bank, public, shop, payer| {
         bank.ok("/v1/risk/rule", &json!({ "rule": "new_payee", "action": "hold", "above": 0 }));
         let link = shop.ok(LINKS, &json!({}));
@@ -177,12 +176,11 @@ async fn declined_risk_review_does_not_reopen_deactivated_payment_link() {
         let decline = format!("/v1/reviews/{}/confirm", held["payment"].as_str().unwrap());
         assert_eq!(act(bank, &decline), "confirmed");
         assert_eq!(pay(payer, &order)["code"], "order-cancelled");
-    })
-    .await;
+    });
 }
 
-#[tokio::test(flavor = "multi_thread")]
-async fn single_use_link_replaces_overdue_order_despite_clock_lag() {
+#[test]
+fn single_use_link_replaces_overdue_order_despite_clock_lag() {
     at_bank(|bank| {
         let [shop] = bank.wallets(["Shop"]);
         let link = shop.api.ok(LINKS, &json!({ "single_use": true }));
@@ -190,12 +188,11 @@ async fn single_use_link_replaces_overdue_order_despite_clock_lag() {
         set_trusted_skew(&bank.staff, &bank.clock, 20);
         assert_ne!(id(&start(&bank.public, &link, "k", 100)), id(&overdue));
         bank.clock.offset().unwrap().set_skew(0);
-    })
-    .await;
+    });
 }
 
-#[tokio::test(flavor = "multi_thread")]
-async fn anonymous_orders_are_rate_limited_per_payment_link() {
+#[test]
+fn anonymous_orders_are_rate_limited_per_payment_link() {
     with_shop_and_clock(|bank, public, shop, payer, clock| {
         clock.offset().unwrap().freeze();
         let [busy, quiet] = [0; 2].map(|_| shop.ok(LINKS, &json!({})));
@@ -209,12 +206,11 @@ async fn anonymous_orders_are_rate_limited_per_payment_link() {
         assert_eq!(start(public, &busy, "later", 5)["status"], "open");
         deactivate(shop, &busy);
         assert_eq!(shop.read("/v1/orders?status=open")["orders"], json!([]));
-    })
-    .await;
+    });
 }
 
-#[tokio::test(flavor = "multi_thread")]
-async fn checkout_validates_input_and_sets_security_headers() {
+#[test]
+fn checkout_validates_input_and_sets_security_headers() {
     with_shop(|_, public, shop, _| {
         for (body, code) in [
             (json!({ "amount_minor": 0 }), "amount"),
@@ -269,6 +265,5 @@ async fn checkout_validates_input_and_sets_security_headers() {
             assert_eq!(response.headers()["referrer-policy"], "no-referrer");
         }
         assert_eq!(public.get("/v1/checkout/nonsense").1["code"], "no-order");
-    })
-    .await;
+    });
 }

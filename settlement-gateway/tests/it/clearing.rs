@@ -1,9 +1,11 @@
 //! Clearing between two banks whose customers pay each other, driven by operator commands.
 
 use crate::client::Api;
-use crate::command_line::{Process, connect, fails, json};
+use crate::command_line::{connect, fails, json, spawn};
 use crate::desk::{agree, deed, member};
 use crate::gateway::{audited, open};
+use hundi_kit::process::Process;
+use hundi_kit::{Node, init_banks};
 use hundi_ledger::id::BankNumber;
 use hundi_people::Person;
 use serde_json::json;
@@ -11,12 +13,9 @@ use std::path::Path;
 
 /// Initialises two banks in one network, as described in docs/operating/running.md.
 pub fn init(first: &Path, second: &Path) {
-    let root = json(second, &["root"]);
-    let peer = format!("2:{}:Lakshmi", root["root"].as_str().unwrap());
-    let network = ["init", "--network", "test", "--bank", "1", "--name", "Saraswati"];
-    json(first, &[&network[..], &["--peer-bank", &peer]].concat());
-    let genesis = first.join("genesis");
-    json(second, &["init", "--genesis", genesis.to_str().unwrap(), "--bank", "2"]);
+    let [first, second] =
+        [first, second].map(|it| Node::new(env!("CARGO_BIN_EXE_hundi-gateway"), it));
+    init_banks(&[(&first, "Saraswati"), (&second, "Lakshmi")], &[]).unwrap();
 }
 
 /// Starts two banks, and pays 20.00 from a customer of the first to a customer of the second. Also
@@ -24,7 +23,7 @@ pub fn init(first: &Path, second: &Path) {
 fn have_paid(first: &Path, second: &Path) -> ([Process; 2], [Api; 2], String) {
     init(first, second);
     crate::gateway::set_midday_zone(second);
-    let processes = [first, second].map(Process::start);
+    let processes = [first, second].map(spawn);
     let [here, there] = [first, second].map(connect);
     let (mut payer, _) = open(&here, "Asha", 11, 10_000, 5_000);
 
@@ -120,7 +119,7 @@ fn interbank_payments_are_cleared_and_settled() {
         let owed = ["due_to", "due_from"].map(|kind| books["accounts"][kind].as_i64());
         assert!(owed.into_iter().flatten().all(|owed| owed == 0), "{books}");
     }
-    assert!(processes.map(Process::stop).into_iter().all(|ended| ended == Some(0)));
+    assert!(processes.into_iter().all(|it| it.terminate().unwrap() == Some(0)));
 }
 
 #[test]

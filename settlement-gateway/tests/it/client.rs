@@ -2,7 +2,6 @@
 
 use crate::gateway::restore_check;
 use hundi_node::container;
-use hundi_transports::conformance::PATIENCE;
 use serde_json::Value;
 
 /// A client for one gateway's API, with a bearer token.
@@ -15,11 +14,7 @@ pub struct Api {
 
 impl Api {
     pub fn new(base: String, token: String) -> Self {
-        let config = ureq::Agent::config_builder()
-            .http_status_as_error(false)
-            .timeout_global(Some(PATIENCE))
-            .build();
-        Self { agent: config.into(), base, token }
+        Self { agent: hundi_kit::http::agent(), base, token }
     }
 
     pub fn base(&self) -> &str {

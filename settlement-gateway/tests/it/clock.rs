@@ -1,15 +1,14 @@
 //! The gateway's clock, which can be advanced only in tests and in a sandbox.
 
-use crate::command_line::{self, Process, connect, fails};
+use crate::command_line::{self, connect, fails, spawn};
 use crate::counter::{code, customer};
-use crate::gateway::{DAY, Running, advance, audited, exhaust, init, open};
+use crate::gateway::{DAY, Running, Setup, advance, audited, exhaust, init, open};
 use hundi_gateway::config::BackOffice;
 use serde_json::json;
 
 #[tokio::test(flavor = "multi_thread")]
 async fn advancing_clock_moves_bank_time_and_resets_rate_limits() {
-    let dir = tempfile::tempdir().unwrap();
-    let (gateway, people) = Running::start_for_people(&init(&dir.path().join("bank"))).await;
+    let (gateway, people) = Setup::default().start_new().await;
     let clock = gateway.clock.clone();
     let asked = gateway.with(move |bank| {
         let (asha, _) = customer(bank, &people, "Asha", "98765 43210", 100);
@@ -38,7 +37,7 @@ fn clock_cannot_be_advanced_outside_sandbox() {
     let dir = tempfile::tempdir().unwrap();
     let dir = dir.path().join("bank");
     command_line::init(&dir);
-    let _gateway = Process::start(&dir);
+    let _gateway = spawn(&dir);
     fails(&dir, &["advance-clock", "1d"], 1, "only the clock of `hundi-gateway sandbox`");
     let (status, refused) = connect(&dir).post("/v1/clock/advance", &json!({ "seconds": 1 }));
     assert_eq!((status, &refused["code"]), (409, &json!("not-a-sandbox")));
@@ -67,7 +66,8 @@ async fn clock_skew_or_outage_does_not_expire_voucher() {
 
     // Simulate an outage that lasts until after the voucher's expiry date.
     clock.offset().unwrap().advance((40 * DAY).try_into().unwrap());
-    let (gateway, _) = Running::start_by(&home, BackOffice::default(), None, clock).await;
+    let (gateway, _) =
+        Setup { desk: BackOffice::default(), clock, ..Setup::default() }.start(&home).await;
     let taken = gateway.with(move |bank| {
         advance(bank, 3_600);
         bank.ok("/v1/vouchers/take", &second);
@@ -79,8 +79,7 @@ async fn clock_skew_or_outage_does_not_expire_voucher() {
 
 #[tokio::test(flavor = "multi_thread")]
 async fn brief_clock_jump_blocks_grants_but_expires_no_orders() {
-    let dir = tempfile::tempdir().unwrap();
-    let (gateway, people) = Running::start_for_people(&init(&dir.path().join("bank"))).await;
+    let (gateway, people) = Setup::default().start_new().await;
     let clock = gateway.clock.clone();
     let test = gateway.with(move |bank| {
         let (shop, _) = customer(bank, &people, "Shop", "98765 43210", 0);
@@ -115,7 +114,8 @@ async fn sale_is_paid_only_once_right_after_long_outage() {
 
     clock.offset().unwrap().advance((5 * DAY).try_into().unwrap());
     let expires = u32::try_from(clock.now()).unwrap() + 600;
-    let (gateway, people) = Running::start_by(&home, BackOffice::default(), None, clock).await;
+    let (gateway, people) =
+        Setup { desk: BackOffice::default(), clock, ..Setup::default() }.start(&home).await;
     let after = gateway.with(move |bank| {
         let (kiran, _) = customer(bank, &people, "Kiran", "98765 43211", 2_000);
         let status = bank.read("/v1/status");

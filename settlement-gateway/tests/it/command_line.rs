@@ -4,16 +4,15 @@ use crate::client::Api;
 use hundi_gateway::storage::journal::JournalStore;
 use hundi_gateway::storage::journal::embedded::Embedded;
 use hundi_journal::event::Change;
+use hundi_kit::Sandbox;
+use hundi_kit::process::{Process, Starting};
 use hundi_node::store::{Store, StoreOptions, Write};
-use hundi_transports::conformance::PATIENCE;
 use serde_json::Value;
 use std::io::ErrorKind;
 use std::net::TcpListener;
 use std::os::unix::fs::PermissionsExt;
 use std::path::Path;
-use std::process::{Child, Command, Output, Stdio};
-use std::sync::atomic::{AtomicU32, Ordering};
-use std::time::{Duration, Instant};
+use std::process::{Command, Output, Stdio};
 
 /// Builds a gateway command with a limit of 1,024 open files, as a system service has.
 pub fn command(dir: &Path, args: &[&str]) -> Command {
@@ -65,9 +64,6 @@ pub fn init(dir: &Path) -> Value {
     json(dir, &["init", "--network", "test", "--bank", "1", "--name", "Sahakari"])
 }
 
-/// A gateway process that is killed on drop.
-pub struct Process(pub Child);
-
 /// Returns an API client for the gateway process that runs in `dir`.
 pub fn connect(dir: &Path) -> Api {
     let file: Value =
@@ -76,52 +72,27 @@ pub fn connect(dir: &Path) -> Api {
     Api::new(format!("http://{}", file["address"].as_str().unwrap()), token)
 }
 
-impl Process {
-    pub fn start(dir: &Path) -> Self {
-        Self::start_with(dir, &[], &[])
-    }
-
-    /// Starts the gateway with extra flags and environment variables.
-    pub fn start_with(dir: &Path, flags: &[&str], variables: &[(&str, &str)]) -> Self {
-        // Remove the stale `api.json` that a killed run leaves behind.
-        drop(std::fs::remove_file(dir.join("api.json")));
-        let run = ["run", "--no-mdns", "--listen", "127.0.0.1:0"];
-        let mut command = command(dir, &[&run[..], flags].concat());
-        command.envs(variables.iter().copied());
-        let log = std::fs::File::options().create(true).append(true).open(dir.join("log")).unwrap();
-        let mut process = Self(command.stdout(Stdio::null()).stderr(log).spawn().unwrap());
-        let deadline = Instant::now() + PATIENCE;
-        while !dir.join("api.json").is_file() {
-            let log = || std::fs::read_to_string(dir.join("log")).unwrap();
-            assert!(process.0.try_wait().unwrap().is_none(), "it ended: {}", log());
-            assert!(Instant::now() < deadline, "it did not start: {}", log());
-            std::thread::sleep(Duration::from_millis(5));
-        }
-        process
-    }
-
-    /// Sends SIGTERM and returns the exit code.
-    pub fn stop(self) -> Option<i32> {
-        self.signal(rustix::process::Signal::TERM);
-        self.ended()
-    }
-
-    pub fn signal(&self, signal: rustix::process::Signal) {
-        rustix::process::kill_process(rustix::process::Pid::from_child(&self.0), signal).unwrap();
-    }
-
-    /// Waits for the process to exit and returns its exit code.
-    pub fn ended(mut self) -> Option<i32> {
-        self.0.wait().unwrap().code()
-    }
+/// Starts the gateway as a process, which logs to `log` in its directory.
+pub fn spawn(dir: &Path) -> Process {
+    spawn_with(dir, &[], &[])
 }
 
-impl Drop for Process {
-    fn drop(&mut self) {
-        // `kill` fails only if the process has already exited.
-        drop(self.0.kill());
-        drop(self.0.wait());
-    }
+/// Like [`spawn`], with more flags and environment variables.
+pub fn spawn_with(dir: &Path, flags: &[&str], variables: &[(&str, &str)]) -> Process {
+    let mut command = command(dir, &["run", "--no-mdns", "--listen", "127.0.0.1:0"]);
+    command.args(flags).envs(variables.iter().copied());
+    Starting::spawn(command, dir, &dir.join("log")).unwrap().finish().unwrap()
+}
+
+/// Starts a sandbox bank with more flags.
+pub fn sandbox(flags: &[&str]) -> Sandbox {
+    Sandbox::start(Path::new(env!("CARGO_BIN_EXE_hundi-gateway")), flags).unwrap()
+}
+
+/// Replaces the directory `to` with a copy of `from`.
+pub fn copy(from: &Path, to: &Path) {
+    drop(std::fs::remove_dir_all(to));
+    hundi_kit::files::copy_dir(from, to).unwrap();
 }
 
 #[test]
@@ -138,7 +109,7 @@ fn command_line_initialises_runs_and_audits_bank() {
     fails(&dir, &["audit"], 2, "never run");
     fails(&dir, &["status"], 3, "nothing is running");
 
-    let process = Process::start(&dir);
+    let process = spawn(&dir);
     let opened = json(&dir, &["account", "open", "Asha", "--currency", "inr"]);
     let account = opened["account"].as_str().unwrap();
     assert_eq!(json(&dir, &["account", "fund", account, "12.5"])["balance_minor"], 1_250);
@@ -220,7 +191,7 @@ fn command_line_initialises_runs_and_audits_bank() {
     assert_eq!(second.status.code(), Some(3));
     assert!(text(&second.stderr).contains("stop that process"), "{}", text(&second.stderr));
 
-    assert_eq!(process.stop(), Some(0), "it stops when told to");
+    assert_eq!(process.terminate().unwrap(), Some(0), "it stops when told to");
     fails(&dir, &["books"], 3, "nothing is running");
     // With the gateway stopped, the audit reads the data directory directly and finds the same
     // events.
@@ -265,12 +236,12 @@ fn audit_detects_tampered_journal() {
     let parent = tempfile::tempdir().unwrap();
     let dir = parent.path().join("bank");
     init(&dir);
-    let process = Process::start(&dir);
+    let process = spawn(&dir);
     let opened = json(&dir, &["account", "open", "Asha", "--currency", "INR"]);
     json(&dir, &["account", "fund", opened["account"].as_str().unwrap(), "12.5"]);
-    assert_eq!(process.stop(), Some(0));
+    assert_eq!(process.terminate().unwrap(), Some(0));
     // On restart, the bank signs a bulletin that covers the whole journal so far.
-    assert_eq!(Process::start(&dir).stop(), Some(0));
+    assert_eq!(spawn(&dir).terminate().unwrap(), Some(0));
     assert_eq!(json(&dir, &["audit"])["ok"], true);
 
     // Tamper with the deposit event's timestamp: the sums still balance, but the hash chain breaks.
@@ -326,15 +297,7 @@ fn finds(dir: &Path, what: &str) {
 /// Returns a free loopback address for a process that starts later. The port lies outside the
 /// system's ephemeral range.
 pub fn unused() -> String {
-    static NEXT: AtomicU32 = AtomicU32::new(0);
-    loop {
-        let next =
-            std::process::id().wrapping_mul(97).wrapping_add(NEXT.fetch_add(1, Ordering::Relaxed));
-        let address = format!("127.0.0.1:{}", 20_000 + next % 12_000);
-        if std::net::TcpListener::bind(&address).is_ok() {
-            return address;
-        }
-    }
+    hundi_kit::own_address().to_string()
 }
 
 pub fn free_port() -> (String, std::net::TcpListener) {
@@ -416,7 +379,7 @@ fn commands_ignore_http_proxy_and_are_idempotent() {
     let parent = tempfile::tempdir().unwrap();
     let dir = parent.path().join("bank");
     init(&dir);
-    let process = Process::start(&dir);
+    let process = spawn(&dir);
     // The command must ignore the proxy environment variables.
     let proxy = TcpListener::bind("127.0.0.1:0").unwrap();
     let place = format!("http://{}", proxy.local_addr().unwrap());
@@ -437,7 +400,7 @@ fn commands_ignore_http_proxy_and_are_idempotent() {
     let listing = list.stdout(writer).stderr(Stdio::piped()).spawn().unwrap();
     let output = listing.wait_with_output().unwrap();
     assert_eq!((output.status.code(), text(&output.stderr)), (Some(0), String::new()));
-    assert_eq!(process.stop(), Some(0));
+    assert_eq!(process.terminate().unwrap(), Some(0));
 }
 
 #[test]
@@ -459,7 +422,7 @@ fn journal_opens_under_low_file_descriptor_limit() {
     let parent = tempfile::tempdir().unwrap();
     let dir = parent.path().join("bank");
     init(&dir);
-    assert_eq!(Process::start(&dir).stop(), Some(0));
+    assert_eq!(spawn(&dir).terminate().unwrap(), Some(0));
     let audit =
         format!("ulimit -Sn 6 && exec {} --dir \"$0\" audit", env!("CARGO_BIN_EXE_hundi-gateway"));
     let audited = Command::new("sh").arg("-c").arg(audit).arg(&dir).output().unwrap();

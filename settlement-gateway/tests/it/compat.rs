@@ -12,7 +12,6 @@ use crate::command_line::unused;
 use crate::events::text;
 use crate::external::seeded::site::{Loss, Site};
 use hundi_gateway::base::clock::Clock;
-use hundi_transports::conformance::PATIENCE;
 use serde_json::{Value, json};
 use ureq::http::Request;
 
@@ -48,8 +47,7 @@ impl Legacy {
     }
 
     fn send(&self, method: &str, path: &str, kind: &str, body: &str) -> Reply {
-        let agent = ureq::Agent::config_builder().http_status_as_error(false).max_redirects(0);
-        let agent = agent.timeout_global(Some(PATIENCE)).build().new_agent();
+        let agent = hundi_kit::http::agent();
         let request = Request::builder().method(method).uri(format!("{}{path}", self.base));
         let request =
             self.headers.iter().fold(request, |it, (name, value)| it.header(*name, value));

@@ -3,7 +3,7 @@
 use crate::client::Api;
 use crate::counter::customer;
 use crate::devices::{ask_by, with_password};
-use crate::gateway::{Running, init, open};
+use crate::gateway::{Setup, open};
 use serde_json::{Value, json};
 
 /// Returns each contact's account and name.
@@ -20,11 +20,9 @@ fn keep(who: &Api, whom: &str, name: &str) -> (u16, Value) {
     who.post("/v1/contacts", &json!({ "who": whom, "name": name }))
 }
 
-#[tokio::test(flavor = "multi_thread")]
-async fn customer_without_device_pays_saved_contacts_by_name() {
-    let dir = tempfile::tempdir().unwrap();
-    let (gateway, people) = Running::start_for_people(&init(&dir.path().join("bank"))).await;
-    let asked = gateway.with(move |bank| {
+#[test]
+fn customer_without_device_pays_saved_contacts_by_name() {
+    Setup::default().run(|bank, people| {
         let (asha, own) = customer(bank, &people, "Asha", "+91 98765 43210", 1_000);
         let (_, milk) = customer(bank, &people, "Ravi's Dairy", "+91 98765 43211", 0);
         let (_, tea) = customer(bank, &people, "Meera", "+91 98765 43212", 0);
@@ -54,15 +52,11 @@ async fn customer_without_device_pays_saved_contacts_by_name() {
         assert_eq!(left, json!({ "contacts": [] }));
         assert_eq!(pay("d", "Milk")["code"], "no-payee");
     });
-    asked.await;
-    gateway.stop().await;
 }
 
-#[tokio::test(flavor = "multi_thread")]
-async fn contacts_sync_between_phone_and_customer_portal() {
-    let dir = tempfile::tempdir().unwrap();
-    let (gateway, people) = Running::start_for_people(&init(&dir.path().join("bank"))).await;
-    let asked = gateway.with(move |bank| {
+#[test]
+fn contacts_sync_between_phone_and_customer_portal() {
+    Setup::default().run(|bank, people| {
         let (phone, account) = open(bank, "Asha", 11, 10_000, 4_000);
         let (shop, tea) = open(bank, "Ravi's Tea", 12, 1_000, 500);
         let asha = with_password(bank, &people, &account, "+91 98765 43210");
@@ -91,6 +85,4 @@ async fn contacts_sync_between_phone_and_customer_portal() {
         saved(Some(&json!({ "author": author, "name": "Chai", "link": "HUNDI:1" })));
         assert_eq!(names(&asha.read("/v1/contacts")), json!([[tea, "Chai"]]));
     });
-    asked.await;
-    gateway.stop().await;
 }

@@ -2,16 +2,15 @@
 //! files that exist, and the services' commands must start two healthy gateways of one bank. The
 //! commands run on free ports, with directories as volumes and with the embedded store.
 
-use crate::command_line::{Process, command, connect, json, json_with, unused};
+use crate::command_line::{command, connect, json, json_with, unused};
 use hundi_gateway::config::settings::{self, Settings};
-use hundi_transports::conformance::PATIENCE;
+use hundi_kit::{Program, wait};
 use saphyr::{LoadableYamlNode, Yaml};
 use std::collections::BTreeMap;
 use std::fs::DirBuilder;
 use std::os::unix::fs::DirBuilderExt;
 use std::path::{Path, PathBuf};
 use std::process::Command;
-use std::time::{Duration, Instant};
 
 fn root() -> PathBuf {
     PathBuf::from(env!("CARGO_MANIFEST_DIR")).join("..")
@@ -213,21 +212,20 @@ fn compose_service_commands_start_two_healthy_gateways() {
         assert!(!healthy(), "nothing runs yet");
         let mut command = play(service, volumes, &set);
         let log = std::fs::File::create(volumes.join(name).join("log")).unwrap();
-        running.push((name, Process(command.stderr(log).spawn().unwrap()), healthy));
+        running.push((name, Program::start(command.stderr(log)).unwrap(), healthy));
     }
-    for (name, _, healthy) in &running {
-        let deadline = Instant::now() + PATIENCE;
-        while !healthy() {
-            let log = || std::fs::read_to_string(volumes.join(name).join("log")).unwrap();
-            assert!(Instant::now() < deadline, "{name} is not healthy: {}", log());
-            std::thread::sleep(Duration::from_millis(50));
-        }
+    for (name, process, healthy) in &mut running {
+        let log = || std::fs::read_to_string(volumes.join(&name).join("log")).unwrap();
+        wait::until(name, || {
+            assert_eq!(process.child.try_wait().unwrap(), None, "{}", log());
+            healthy()
+        });
     }
     let of = |name: &str| connect(&volumes.join(name)).read("/v1/status");
     let (a, b) = (of("gateway-a"), of("gateway-b"));
     assert_eq!((&a["network"], &a["sealing_key"]), (&b["network"], &b["sealing_key"]));
-    for (name, process, _) in running {
-        assert_eq!(process.stop(), Some(0), "{name}");
+    for (name, mut process, _) in running {
+        assert!(process.stop(rustix::process::Signal::TERM).unwrap(), "{name}");
     }
 
     // After a key rotation in the bank's directory, no gateway may revert to the old key.

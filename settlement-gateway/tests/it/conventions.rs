@@ -9,13 +9,12 @@ mod request_ids;
 mod scopes;
 
 use crate::counter::customer;
-use crate::gateway::{DAY, advance, balance};
-use crate::risk::at_a_bank;
+use crate::gateway::{DAY, advance, at_a_bank, balance};
 use serde_json::json;
 use std::thread;
 
-#[tokio::test(flavor = "multi_thread")]
-async fn every_error_has_a_code_and_says_whether_to_retry() {
+#[test]
+fn every_error_has_a_code_and_says_whether_to_retry() {
     at_a_bank(|bank, public| {
         let (shop, _) = customer(bank, &public, "Shop", "98765 43210", 0);
         for api in [bank, &shop] {
@@ -42,12 +41,11 @@ async fn every_error_has_a_code_and_says_whether_to_retry() {
         );
         let limited = (0..1_000).map(|_| shop.get("/v1/payees/nobody")).find(|it| it.0 == 429);
         assert_eq!(limited.unwrap().1["retryable"], true);
-    })
-    .await;
+    });
 }
 
-#[tokio::test(flavor = "multi_thread")]
-async fn stored_response_serves_concurrent_retries_and_expires() {
+#[test]
+fn stored_response_serves_concurrent_retries_and_expires() {
     at_a_bank(|bank, public| {
         let (shop, account) = customer(bank, &public, "Shop", "98765 43210", 0);
         let key = json!({ "name": "till", "rights": ["read"] });
@@ -68,18 +66,14 @@ async fn stored_response_serves_concurrent_retries_and_expires() {
 
         // The stored response expires, but the deposit is still made only once.
         advance(bank, DAY + 1);
-        let deadline = std::time::Instant::now() + hundi_transports::conformance::PATIENCE;
-        while bank.move_by("k", &fund, &json!({})).1["code"] == "key-used" {
-            assert!(std::time::Instant::now() < deadline);
-            thread::sleep(std::time::Duration::from_millis(50));
-        }
+        let is_free = || bank.move_by("k", &fund, &json!({})).1["code"] != "key-used";
+        hundi_kit::wait::until("the stored response expires", is_free);
         assert_eq!((bank.move_by("k", &fund, &deposit).0, balance(bank, &account)), (200, 5));
-    })
-    .await;
+    });
 }
 
-#[tokio::test(flavor = "multi_thread")]
-async fn extended_responses_keep_their_schema_names() {
+#[test]
+fn extended_responses_keep_their_schema_names() {
     at_a_bank(|bank, _| {
         let api = bank.read("/v1/openapi.json");
         for (path, name, added) in [
@@ -95,6 +89,5 @@ async fn extended_responses_keep_their_schema_names() {
             assert_eq!(body["schema"]["$ref"], format!("#/components/schemas/{name}"));
             assert!(api["components"]["schemas"][name].to_string().contains(added), "{name}");
         }
-    })
-    .await;
+    });
 }

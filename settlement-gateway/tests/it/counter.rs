@@ -9,7 +9,7 @@ mod tiers;
 mod walls;
 
 use crate::client::Api;
-use crate::gateway::{Running, audited, balance, exhaust, init, open};
+use crate::gateway::{Setup, audited, balance, exhaust, open};
 use hundi_ledger::codec::{List, Text};
 use hundi_ledger::id::RequestId;
 use hundi_ledger::money::Amount;
@@ -38,11 +38,9 @@ pub fn customer(bank: &Api, people: &Api, name: &str, phone: &str, fund: u64) ->
     (people.with_token(login["token"].as_str().unwrap()), account)
 }
 
-#[tokio::test(flavor = "multi_thread")]
-async fn customers_pay_by_phone_number_refund_and_request_money() {
-    let dir = tempfile::tempdir().unwrap();
-    let (gateway, people) = Running::start_for_people(&init(&dir.path().join("bank"))).await;
-    let asked = gateway.with(move |bank| {
+#[test]
+fn customers_pay_by_phone_number_refund_and_request_money() {
+    Setup::default().run(|bank, people| {
         let (asha, from) = customer(bank, &people, "Asha", "+91 98765 43210", 100_000);
         let (ravi, to) = customer(bank, &people, "Ravi's Tea", "+91 98765 43211", 0);
         assert_eq!(asha.read("/v1/payees/98765%2043211")["name"], "Ravi's Tea");
@@ -124,15 +122,11 @@ async fn customers_pay_by_phone_number_refund_and_request_money() {
         assert_eq!([&lines[1]["kind"], &lines[2]["kind"]], ["transfer", "refund"]);
         audited(bank);
     });
-    asked.await;
-    gateway.stop().await;
 }
 
-#[tokio::test(flavor = "multi_thread")]
-async fn closed_payee_account_is_rejected() {
-    let dir = tempfile::tempdir().unwrap();
-    let (gateway, people) = Running::start_for_people(&init(&dir.path().join("bank"))).await;
-    let asked = gateway.with(move |bank| {
+#[test]
+fn closed_payee_account_is_rejected() {
+    Setup::default().run(|bank, people| {
         let (asha, from) = customer(bank, &people, "Asha", "+91 98765 43210", 200);
         let (ravi, to) = customer(bank, &people, "Ravi", "+91 98765 43211", 0);
         let (_, other) = customer(bank, &people, "Meera", "+91 98765 43212", 0);
@@ -152,15 +146,11 @@ async fn closed_payee_account_is_rejected() {
         assert_eq!(balance(bank, &to), 100);
         audited(bank);
     });
-    asked.await;
-    gateway.stop().await;
 }
 
-#[tokio::test(flavor = "multi_thread")]
-async fn invalid_payments_unauthorised_reads_and_password_guessing_are_rejected() {
-    let dir = tempfile::tempdir().unwrap();
-    let (gateway, people) = Running::start_for_people(&init(&dir.path().join("bank"))).await;
-    let asked = gateway.with(move |bank| {
+#[test]
+fn invalid_payments_unauthorised_reads_and_password_guessing_are_rejected() {
+    Setup::default().run(|bank, people| {
         let (asha, from) = customer(bank, &people, "Asha", "+91 98765 43210", 2_000_000);
         let (ravi, to) = customer(bank, &people, "Ravi", "+91 98765 43211", 1_000);
         let pay = |api: &Api, body: Value| api.move_by("k", "/v1/payments", &body);
@@ -251,15 +241,11 @@ async fn invalid_payments_unauthorised_reads_and_password_guessing_are_rejected(
         assert_eq!(again.1["code"], "approved");
         audited(bank);
     });
-    asked.await;
-    gateway.stop().await;
 }
 
-#[tokio::test(flavor = "multi_thread")]
-async fn device_logs_in_with_its_signing_key() {
-    let dir = tempfile::tempdir().unwrap();
-    let (gateway, people) = Running::start_for_people(&init(&dir.path().join("bank"))).await;
-    let asked = gateway.with(move |bank| {
+#[test]
+fn device_logs_in_with_its_signing_key() {
+    Setup::default().run(|bank, people| {
         let (device, account) = open(bank, "Asha", 11, 10_000, 4_000);
         let (_, other) = open(bank, "Binu", 12, 1_000, 500);
         let at = SystemTime::now().duration_since(UNIX_EPOCH).unwrap().as_secs();
@@ -283,8 +269,6 @@ async fn device_logs_in_with_its_signing_key() {
         asha.ok("/v1/logins/end", &json!({}));
         assert_eq!(asha.get("/v1/me").0, 401);
     });
-    asked.await;
-    gateway.stop().await;
 }
 
 /// Builds the payment request that the phone of `payee` would create.
@@ -308,11 +292,9 @@ pub fn code(payee: &Person, network: &str, amount: Option<u64>, expires: u32) ->
     format!("Here: https://pay.example/#{}", asked(payee, network, amount, expires).to_uri())
 }
 
-#[tokio::test(flavor = "multi_thread")]
-async fn payee_is_resolved_from_payment_code_or_contact_name() {
-    let dir = tempfile::tempdir().unwrap();
-    let (gateway, people) = Running::start_for_people(&init(&dir.path().join("bank"))).await;
-    let asked = gateway.with(move |bank| {
+#[test]
+fn payee_is_resolved_from_payment_code_or_contact_name() {
+    Setup::default().run(|bank, people| {
         let (device, _) = open(bank, "Asha", 11, 10_000, 4_000);
         let (shop, to) = open(bank, "Ravi's Tea", 12, 1_000, 500);
         let at = SystemTime::now().duration_since(UNIX_EPOCH).unwrap().as_secs();
@@ -363,15 +345,11 @@ async fn payee_is_resolved_from_payment_code_or_contact_name() {
         assert_eq!((&line["what"], &line["name"]), (&json!("counter"), &json!("Ravi's Tea")));
         assert_eq!(line["change_minor"], -35);
     });
-    asked.await;
-    gateway.stop().await;
 }
 
-#[tokio::test(flavor = "multi_thread")]
-async fn payee_lookups_are_rate_limited_per_customer() {
-    let dir = tempfile::tempdir().unwrap();
-    let (gateway, people) = Running::start_for_people(&init(&dir.path().join("bank"))).await;
-    let asked = gateway.with(move |bank| {
+#[test]
+fn payee_lookups_are_rate_limited_per_customer() {
+    Setup::default().run(|bank, people| {
         let (asha, _) = customer(bank, &people, "Asha", "+91 98765 43210", 0);
         let (ravi, _) = customer(bank, &people, "Ravi", "+91 98765 43211", 0);
         let look_up = |api: &Api| api.get("/v1/payees/98765%2043211");
@@ -379,15 +357,11 @@ async fn payee_lookups_are_rate_limited_per_customer() {
         assert!(passed.starts_with(&[200; 30]), "{passed:?}");
         assert_eq!(look_up(&ravi).0, 200, "others go on");
     });
-    asked.await;
-    gateway.stop().await;
 }
 
-#[tokio::test(flavor = "multi_thread")]
-async fn cancelled_or_offline_paid_request_cannot_be_paid_online() {
-    let dir = tempfile::tempdir().unwrap();
-    let (gateway, people) = Running::start_for_people(&init(&dir.path().join("bank"))).await;
-    let asked = gateway.with(move |bank| {
+#[test]
+fn cancelled_or_offline_paid_request_cannot_be_paid_online() {
+    Setup::default().run(|bank, people| {
         let (asha, _) = customer(bank, &people, "Asha", "+91 98765 43210", 10_000);
         let (mut kiran, _) = open(bank, "Kiran", 11, 10_000, 4_000);
         let [(tea, paid), (rice, back)] =
@@ -414,15 +388,11 @@ async fn cancelled_or_offline_paid_request_cannot_be_paid_online() {
         assert_eq!([balance(bank, &paid), balance(bank, &back)], [50 + 700, 50]);
         audited(bank);
     });
-    asked.await;
-    gateway.stop().await;
 }
 
-#[tokio::test(flavor = "multi_thread")]
-async fn memo_of_refused_payment_is_discarded() {
-    let dir = tempfile::tempdir().unwrap();
-    let (gateway, people) = Running::start_for_people(&init(&dir.path().join("bank"))).await;
-    let asked = gateway.with(move |bank| {
+#[test]
+fn memo_of_refused_payment_is_discarded() {
+    Setup::default().run(|bank, people| {
         let (poor, _) = customer(bank, &people, "Asha", "+91 98765 43210", 100);
         let (kiran, own) = customer(bank, &people, "Kiran", "+91 98765 43211", 10_000);
         let (shop, _) = open(bank, "Ravi's Tea", 12, 100, 50);
@@ -464,15 +434,11 @@ async fn memo_of_refused_payment_is_discarded() {
             [json!(["चाय", none]), json!(["a part of the rent", none]), json!(["some", "2"])];
         assert_eq!(words, noted);
     });
-    asked.await;
-    gateway.stop().await;
 }
 
-#[tokio::test(flavor = "multi_thread")]
-async fn public_and_admin_apis_return_same_error_format() {
-    let dir = tempfile::tempdir().unwrap();
-    let (gateway, people) = Running::start_for_people(&init(&dir.path().join("bank"))).await;
-    let asked = gateway.with(move |bank| {
+#[test]
+fn public_and_admin_apis_return_same_error_format() {
+    Setup::default().run(|bank, people| {
         for api in [bank, &people] {
             // The test client asserts that each error response is a problem document.
             let [unused, unknown] = ["/v1/logins", "/v2"].map(|path| api.get(path).0);
@@ -487,15 +453,11 @@ async fn public_and_admin_apis_return_same_error_format() {
             assert_eq!(refused.headers()["www-authenticate"], "Bearer");
         }
     });
-    asked.await;
-    gateway.stop().await;
 }
 
-#[tokio::test(flavor = "multi_thread")]
-async fn renaming_main_account_updates_customer_profile_name() {
-    let dir = tempfile::tempdir().unwrap();
-    let (gateway, people) = Running::start_for_people(&init(&dir.path().join("bank"))).await;
-    let asked = gateway.with(move |bank| {
+#[test]
+fn renaming_main_account_updates_customer_profile_name() {
+    Setup::default().run(|bank, people| {
         let (asha, account) = customer(bank, &people, "Asha", "+91 98765 43210", 0);
         bank.ok(&format!("/v1/accounts/{account}/name"), &json!({ "name": "Asha Devi" }));
         assert_eq!(asha.read("/v1/me")["name"], "Asha Devi");
@@ -511,15 +473,11 @@ async fn renaming_main_account_updates_customer_profile_name() {
         bank.ok(&format!("/v1/accounts/{shop}/name"), &json!({ "name": "Tea" }));
         assert_eq!(asha.read("/v1/me")["name"], "Asha Devi");
     });
-    asked.await;
-    gateway.stop().await;
 }
 
-#[tokio::test(flavor = "multi_thread")]
-async fn partial_phone_number_matches_no_payee() {
-    let dir = tempfile::tempdir().unwrap();
-    let (gateway, people) = Running::start_for_people(&init(&dir.path().join("bank"))).await;
-    let asked = gateway.with(move |bank| {
+#[test]
+fn partial_phone_number_matches_no_payee() {
+    Setup::default().run(|bank, people| {
         let (asha, _) = customer(bank, &people, "Asha", "+91 98765 43210", 100_000);
         let (_, to) = customer(bank, &people, "Ravi", "+91 98765 43211", 0);
         let look_up = |phone: &str| {
@@ -553,6 +511,4 @@ async fn partial_phone_number_matches_no_payee() {
         // Staff can search by a partial phone number.
         assert_eq!(bank.read("/v1/holders?phone=765%2043211")["holders"][0]["name"], "Ravi");
     });
-    asked.await;
-    gateway.stop().await;
 }

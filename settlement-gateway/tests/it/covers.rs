@@ -2,18 +2,14 @@
 
 use crate::client::Api;
 use crate::desk::{agree, deed, member};
-use crate::gateway::{DAY, Running, advance, audited, balance, device, init, open};
+use crate::gateway::{DAY, Setup, advance, audited, balance, device, open};
 use data_encoding::BASE64;
 use hundi_ledger::record::receipt::PayeeVerdict::Accepted;
 use hundi_people::{Made, Person};
 use serde_json::{Value, json};
 
-async fn at_a_bank(limits: &str, test: fn(&Api, &Api)) {
-    let dir = tempfile::tempdir().unwrap();
-    let home = init(&dir.path().join("bank"));
-    let (running, people) = Running::start_android(&home, &[("currency_limits", limits)]).await;
-    running.with(move |bank| test(bank, &people)).await;
-    running.stop().await;
+fn at_a_bank(limits: &str, test: fn(&Api, &Api)) {
+    Setup::with_settings(&[("currency_limits", limits)]).run(|bank, people| test(bank, &people));
 }
 
 /// Sends a shop's claims, and returns the codes of the answers.
@@ -48,8 +44,8 @@ fn double_spend<const N: usize>(cheat: &mut Person, shops: [&Person; N]) -> [Mad
     })
 }
 
-#[tokio::test(flavor = "multi_thread")]
-async fn cover_needs_the_pool_and_pays_each_claim_once() {
+#[test]
+fn cover_needs_the_pool_and_pays_each_claim_once() {
     at_a_bank("none", |bank, people| {
         let (mut asha, hers) = open(bank, "Asha", 1, 600, 500);
         let [(ravi, _), (sita, to_sita)] =
@@ -86,12 +82,11 @@ async fn cover_needs_the_pool_and_pays_each_claim_once() {
         assert_eq!(bank.read(&format!("/v1/covers/{}", sita.author))["used_minor"], 0);
         assert_eq!((balance(bank, &hers), &bank.read("/v1/debts")["debts"]), (50, &json!([])));
         audited(bank);
-    })
-    .await;
+    });
 }
 
-#[tokio::test(flavor = "multi_thread")]
-async fn verified_merchant_gets_the_default_cover_which_renews_itself() {
+#[test]
+fn verified_merchant_gets_the_default_cover_which_renews_itself() {
     at_a_bank("INR.merchant_cover = 20", |bank, people| {
         let (shop, account) = open(bank, "Ravi", 2, 1, 1);
         let path = format!("/v1/covers/{}", shop.author);
@@ -107,14 +102,12 @@ async fn verified_merchant_gets_the_default_cover_which_renews_itself() {
         let renewed = bank.read(&path);
         assert!(renewed["accept_until"].as_u64() > first["accept_until"].as_u64());
         assert_eq!(renewed["exposure_minor"], 2_000, "renewals do not add up");
-    })
-    .await;
+    });
 }
 
 #[tokio::test(flavor = "multi_thread")]
 async fn clock_that_jumps_a_year_neither_ends_nor_extends_cover() {
-    let dir = tempfile::tempdir().unwrap();
-    let (gateway, people) = Running::start_for_people(&init(&dir.path().join("bank"))).await;
+    let (gateway, people) = Setup::default().start_new().await;
     let clock = gateway.clock.clone();
     let test = gateway.with(move |bank| {
         let (mut asha, _) = open(bank, "Asha", 1, 500, 500);
@@ -136,8 +129,8 @@ async fn clock_that_jumps_a_year_neither_ends_nor_extends_cover() {
     gateway.stop().await;
 }
 
-#[tokio::test(flavor = "multi_thread")]
-async fn two_people_pay_write_off_and_lift_the_block() {
+#[test]
+fn two_people_pay_write_off_and_lift_the_block() {
     at_a_bank("none", |bank, _| {
         let (mut asha, hers) = open(bank, "Asha", 1, 500, 500);
         let [(a, _), (b, to_b), (c, to_c)] = [2, 3, 4].map(|n| open(bank, "Shop", n, 1, 1));
@@ -185,12 +178,11 @@ async fn two_people_pay_write_off_and_lift_the_block() {
         let account = bank.read(&format!("/v1/accounts/{hers}"));
         assert_eq!(balance(bank, &hers) + account["reserved_minor"].as_u64().unwrap(), 200);
         audited(bank);
-    })
-    .await;
+    });
 }
 
-#[tokio::test(flavor = "multi_thread")]
-async fn limits_and_grants_obey_the_banks_maximums() {
+#[test]
+fn limits_and_grants_obey_the_banks_maximums() {
     at_a_bank("INR.offline_payment_max = 500; INR.offline_limit_max = 2000", |bank, _| {
         let (phone, account) = open(bank, "Asha", 1, 900_000, 1);
         let author = phone.author.to_string();
@@ -202,6 +194,5 @@ async fn limits_and_grants_obey_the_banks_maximums() {
         assert_eq!(shown["standing"]["in_force_minor"], 200_000);
         let reserved = bank.read(&format!("/v1/accounts/{account}"))["reserved_minor"].as_u64();
         assert!((Some(50_001)..=Some(200_000)).contains(&reserved), "{reserved:?}");
-    })
-    .await;
+    });
 }

@@ -1,7 +1,7 @@
 //! Overload: every admitted request gets a response and is recorded in the journal once, other
 //! requests are told to retry, and idle connections block nobody.
 
-use crate::command_line::{self, Process, connect, json};
+use crate::command_line::{self, connect, json, spawn};
 use crate::gateway::{Running, audited, balance, init, open, until};
 use hundi_gateway::bank::archiver::load;
 use hundi_gateway::bank::handle::BankHandle;
@@ -213,7 +213,7 @@ fn many_idle_connections_do_not_block_other_clients() {
     let parent = tempfile::tempdir().unwrap();
     let dir = parent.path().join("bank");
     command_line::init(&dir);
-    let process = Process::start(&dir);
+    let process = spawn(&dir);
     let api = connect(&dir);
     let node = until(&api, "/v1/status", |status| status["listen"][0].is_string());
     let places = [api.base().strip_prefix("http://").unwrap(), node["listen"][0].as_str().unwrap()];
@@ -225,5 +225,5 @@ fn many_idle_connections_do_not_block_other_clients() {
     json(&dir, &["account", "open", "Asha", "--currency", "INR"]);
     drop(silent);
     audited(&api);
-    assert_eq!(process.stop(), Some(0));
+    assert_eq!(process.terminate().unwrap(), Some(0));
 }

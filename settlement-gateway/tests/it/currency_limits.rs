@@ -1,11 +1,10 @@
 //! Limits by currency: local defaults, the rupee figures of existing banks, and their settings.
 
 use crate::client::Api;
-use crate::command_line::{self, Process, connect, fails};
+use crate::command_line::{self, connect, fails, spawn_with};
 use crate::counter::PASSWORD;
 use crate::events::text;
-use crate::gateway::{Running, init};
-use hundi_gateway::base::clock::Clock;
+use crate::gateway::{Running, Setup, init};
 use hundi_gateway::config::settings::{Settings, from_file};
 use hundi_node::home::Home;
 use serde_json::{Value, json};
@@ -32,7 +31,7 @@ async fn start(home: &Home, toml: &str) -> (Running, Api) {
     let settings = Settings::gather(from_file(&file).unwrap()).unwrap();
     let options = settings.options().unwrap();
     let desk = settings.config(home.clone()).desk;
-    Running::start_public(home, desk, None, Clock::movable(), options).await
+    Setup { desk, options, ..Setup::default() }.start(home).await
 }
 
 fn open(bank: &Api, currency: &str) -> String {
@@ -179,7 +178,7 @@ fn currency_settings_override_defaults_and_are_validated() {
                second_person_above = 700\nlimit_tiers = ['0.4:200', '0.8:50']\n";
     fs::write(&file, format!("{initial}{own}")).unwrap();
     let variable = ("HUNDI_GATEWAY_CURRENCY_LIMITS", "USD.voucher_max=25; KES.per_1000_inr=1500");
-    let process = Process::start_with(&dir, &[], &[variable]);
+    let process = spawn_with(&dir, &[], &[variable]);
     let bank = connect(&dir);
     for (code, field, expected) in [
         ("USD", "/tier_max_minor", json!([500, 10_000, 500_000])),
@@ -200,5 +199,5 @@ fn currency_settings_override_defaults_and_are_validated() {
     for part in ["tier0_max             500 JPY", "currency_limits.JPY.per_1000_inr"] {
         assert!(printed.contains(part), "{printed}");
     }
-    assert_eq!(process.stop(), Some(0));
+    assert_eq!(process.terminate().unwrap(), Some(0));
 }

@@ -2,14 +2,15 @@
 //! and that a real Prometheus answers each query.
 
 use crate::client::Api;
-use crate::command_line::{Process, connect, json, unused};
+use crate::command_line::{connect, json, unused};
 use crate::deploy::docs;
-use crate::gateway::wait_for;
+use hundi_kit::wait::wait_for;
+use hundi_kit::{Program, Sandbox};
 use serde_json::{Value, json};
 use std::collections::{BTreeMap, BTreeSet};
-use std::io::{BufRead, BufReader};
-use std::path::{Path, PathBuf};
-use std::process::{Command, Stdio};
+use std::io::BufRead;
+use std::path::PathBuf;
+use std::process::Command;
 
 /// The labels that Prometheus adds to every series.
 const TARGET_LABELS: [&str; 2] = ["job", "instance"];
@@ -41,17 +42,11 @@ fn queries() -> Vec<Query> {
     queries
 }
 
-/// Starts a sandbox gateway in `temporary` and waits until it exports every metric. Returns the
-/// process and its data directory.
-fn sandbox(temporary: &Path) -> (Process, PathBuf) {
-    let mut command = Command::new(env!("CARGO_BIN_EXE_hundi-gateway"));
-    command.args(["sandbox", "--json", "--public", "127.0.0.1:0"]).env("TMPDIR", temporary);
-    let mut process =
-        Process(command.stdout(Stdio::piped()).stderr(Stdio::null()).spawn().unwrap());
-    let mut line = String::new();
-    BufReader::new(process.0.stdout.as_mut().unwrap()).read_line(&mut line).unwrap();
-    let ready: Value = serde_json::from_str(&line).unwrap();
-    let dir = PathBuf::from(ready["dir"].as_str().unwrap());
+/// Starts a sandbox gateway, and waits until it exports every metric. Also returns its data
+/// directory.
+fn sandbox() -> (Sandbox, PathBuf) {
+    let process = crate::command_line::sandbox(&[]);
+    let dir = process.node.dir.clone();
     json(&dir, &["operate", "provision", "100", "--currency", "INR"]);
     // These two metrics appear only after background jobs have run.
     let (api, late) = (connect(&dir), ["hundi_gateway_rail_down", "hundi_gateway_disk_free_bytes"]);
@@ -123,8 +118,7 @@ fn check(scrape: &Scrape, expression: &str, legend: &str) -> Result<(), String> 
 
 #[test]
 fn gateway_exports_every_metric_and_label_used_by_dashboard() {
-    let temporary = tempfile::tempdir().unwrap();
-    let (_sandbox, dir) = sandbox(temporary.path());
+    let (_sandbox, dir) = sandbox();
     let scrape = scrape(&connect(&dir));
     let queries = queries();
     assert!(queries.len() >= 30);
@@ -157,7 +151,7 @@ fn gateway_exports_every_metric_and_label_used_by_dashboard() {
 #[ignore = "packages: needs prometheus"]
 fn prometheus_loads_the_alerts_and_answers_every_query() {
     let temporary = tempfile::tempdir().unwrap();
-    let (_sandbox, dir) = sandbox(temporary.path());
+    let (_sandbox, dir) = sandbox();
     let (gateway, address) = (connect(&dir), unused());
     let config = json!({
         "global": { "scrape_interval": "1s" },
@@ -172,7 +166,7 @@ fn prometheus_loads_the_alerts_and_answers_every_query() {
     let mut command = Command::new("prometheus");
     command.args(["--config.file=prometheus.yml", "--storage.tsdb.path=data", "--log.level=error"]);
     command.arg(format!("--web.listen-address={address}")).current_dir(temporary.path());
-    let mut prometheus = Process(command.spawn().unwrap());
+    let mut prometheus = Program::start(&mut command).unwrap();
     let series = |expression: &str| -> Result<Vec<Value>, ureq::Error> {
         let request =
             ureq::get(format!("http://{address}/api/v1/query")).query("query", expression);
@@ -181,7 +175,7 @@ fn prometheus_loads_the_alerts_and_answers_every_query() {
         Ok(answer["data"]["result"].as_array().unwrap().clone())
     };
     wait_for("two scrapes", || {
-        assert!(prometheus.0.try_wait().unwrap().is_none(), "Prometheus has exited");
+        assert!(prometheus.child.try_wait().unwrap().is_none(), "Prometheus has exited");
         series("rate(hundi_gateway_commit_seconds_count[15m])").ok().filter(|it| !it.is_empty())
     });
 

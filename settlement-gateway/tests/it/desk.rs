@@ -12,7 +12,7 @@ mod tills;
 
 use crate::client::Api;
 use crate::counter::customer;
-use crate::gateway::{Running, audited, balance, init, open};
+use crate::gateway::{Running, Setup, audited, balance, init, open};
 use serde_json::{Value, json};
 use std::thread;
 
@@ -269,11 +269,9 @@ async fn accounts_are_renamed_labelled_found_and_closed() {
     gateway.stop().await;
 }
 
-#[tokio::test(flavor = "multi_thread")]
-async fn customer_search_matches_similar_names_and_phone_numbers() {
-    let dir = tempfile::tempdir().unwrap();
-    let (gateway, people) = Running::start_for_people(&init(&dir.path().join("bank"))).await;
-    let asked = gateway.with(move |bank| {
+#[test]
+fn customer_search_matches_similar_names_and_phone_numbers() {
+    Setup::default().run(|bank, people| {
         let names = ["Lakshmi Devi", "Laxmi Stores", "José Álvarez", "Ravi"];
         let open = |(end, name): (u8, &str)| {
             customer(bank, &people, name, &format!("+91 98765 4321{end}"), 0).1
@@ -317,8 +315,6 @@ async fn customer_search_matches_similar_names_and_phone_numbers() {
         assert_eq!(rest["accounts"][0]["similar"], true, "{rest}");
         assert_eq!(rest["accounts"].as_array().unwrap().len(), 1);
     });
-    asked.await;
-    gateway.stop().await;
 }
 
 #[tokio::test(flavor = "multi_thread")]

@@ -3,7 +3,7 @@
 
 use crate::client::Api;
 use crate::counter::{PASSWORD, customer};
-use crate::gateway::{Running, audited, exhaust, init, open};
+use crate::gateway::{Setup, audited, exhaust, open};
 use hundi_people::Person;
 use serde_json::{Value, json};
 use std::time::{SystemTime, UNIX_EPOCH};
@@ -30,11 +30,9 @@ pub fn ask_by(people: &Api, device: &Person, path: &str, about: Option<&str>) ->
     people.post(path, &question)
 }
 
-#[tokio::test(flavor = "multi_thread")]
-async fn owner_can_freeze_stolen_phone_but_thief_cannot_freeze_devices() {
-    let dir = tempfile::tempdir().unwrap();
-    let (gateway, people) = Running::start_for_people(&init(&dir.path().join("bank"))).await;
-    let asked = gateway.with(move |bank| {
+#[test]
+fn owner_can_freeze_stolen_phone_but_thief_cannot_freeze_devices() {
+    Setup::default().run(|bank, people| {
         let (stolen, account) = open(bank, "Asha", 11, 10_000, 4_000);
         let asha = with_password(bank, &people, &account, "+91 98765 43210");
         let (ravi, _) = customer(bank, &people, "Ravi", "+91 98765 43211", 0);
@@ -86,15 +84,11 @@ async fn owner_can_freeze_stolen_phone_but_thief_cannot_freeze_devices() {
         assert_eq!(grant["frozen"], "lost");
         audited(bank);
     });
-    asked.await;
-    gateway.stop().await;
 }
 
-#[tokio::test(flavor = "multi_thread")]
-async fn exhausting_label_rate_limit_does_not_block_device_freeze() {
-    let dir = tempfile::tempdir().unwrap();
-    let (gateway, people) = Running::start_for_people(&init(&dir.path().join("bank"))).await;
-    let asked = gateway.with(move |bank| {
+#[test]
+fn exhausting_label_rate_limit_does_not_block_device_freeze() {
+    Setup::default().run(|bank, people| {
         let (phone, account) = open(bank, "Asha", 11, 10_000, 4_000);
         let asha = with_password(bank, &people, &account, "+91 98765 43210");
         let path = |what: &str| format!("/v1/devices/{}/{what}", phone.author);
@@ -102,6 +96,4 @@ async fn exhausting_label_rate_limit_does_not_block_device_freeze() {
         assert_eq!(exhaust(30, label)[0], 200);
         assert_eq!(asha.ok(&path("freeze"), &json!({}))["devices"][0]["frozen"], "lost");
     });
-    asked.await;
-    gateway.stop().await;
 }

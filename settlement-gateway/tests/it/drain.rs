@@ -3,13 +3,14 @@
 //! indefinitely.
 
 use crate::client::Api;
-use crate::command_line::{Process, connect, init, json, unused};
+use crate::command_line::{connect, init, json, spawn, spawn_with, unused};
 use crate::gateway::until;
 use hundi_gateway::app;
 use hundi_gateway::config::Config;
+use hundi_kit::process::Process;
+use hundi_kit::wait::wait_for;
 use hundi_node::container;
 use hundi_people::Person;
-use hundi_transports::conformance::PATIENCE;
 use rustix::process::Signal;
 use serde_json::{Value, json as object};
 use std::io::{Read, Write};
@@ -50,12 +51,9 @@ impl Held {
 fn bank(dir: &Path) -> (Process, Api, Api, Person) {
     init(dir);
     let monitoring = unused();
-    let process = Process::start_with(dir, &["--monitoring", &monitoring, "--drain", "3600"], &[]);
+    let process = spawn_with(dir, &["--monitoring", &monitoring, "--drain", "3600"], &[]);
     let api = connect(dir);
-    let status = api.read("/v1/status");
-    let text = |field: &str| status[field].as_str().unwrap().to_owned();
-    let network = text("network").parse().unwrap();
-    let payer = Person::new(network, text("sealing_key").parse().unwrap(), 71);
+    let payer = crate::gateway::device(&api, 71);
     let opened = json(dir, &["account", "open", "Asha", "--currency", "INR"]);
     let account = opened["account"].as_str().unwrap();
     json(dir, &["account", "fund", account, "100"]);
@@ -68,15 +66,7 @@ fn bank(dir: &Path) -> (Process, Api, Api, Person) {
 
 /// Waits until `/ready` returns 503, and returns the response body.
 fn drains(monitoring: &Api) -> Value {
-    let deadline = std::time::Instant::now() + PATIENCE;
-    loop {
-        let (status, answer) = monitoring.get("/ready");
-        if status == 503 {
-            return answer;
-        }
-        assert!(std::time::Instant::now() < deadline, "{answer}");
-        std::thread::sleep(std::time::Duration::from_millis(10));
-    }
+    wait_for("a drain", || Some(monitoring.get("/ready")).filter(|it| it.0 == 503)).1
 }
 
 #[test]
@@ -93,7 +83,7 @@ fn sigterm_finishes_in_flight_requests_and_rejects_new_ones() {
     let made = payer.pay(&payee, 700);
     let held = Held::begin(&api, std::slice::from_ref(&made.item));
 
-    process.signal(Signal::TERM);
+    process.signal(Signal::TERM).unwrap();
     assert_eq!(drains(&monitoring)["missing"], object!(["draining"]));
     assert_eq!(monitoring.get("/health").0, 200);
     // While draining, the API still responds but rejects new work.
@@ -115,12 +105,12 @@ fn sigterm_finishes_in_flight_requests_and_rejects_new_ones() {
     // The in-flight request completes, and its payment survives a restart.
     let answer = held.finish();
     assert!(answer.starts_with("HTTP/1.1 200") && answer.contains("\"settled\""), "{answer}");
-    assert_eq!(process.ended(), Some(0));
+    assert_eq!(process.wait().unwrap(), Some(0));
     assert!(!dir.join("api.json").exists(), "nothing is announced any more");
-    let process = Process::start(&dir);
+    let process = spawn(&dir);
     let entry = connect(&dir).read(&format!("/v1/entries/{}", made.id));
     assert_eq!(entry["outcome"], "settled");
-    assert_eq!(process.stop(), Some(0));
+    assert_eq!(process.terminate().unwrap(), Some(0));
 }
 
 #[tokio::test(flavor = "multi_thread")]
@@ -150,10 +140,14 @@ fn second_signal_stops_gateway_immediately() {
     let (process, api, monitoring, mut payer) = bank(&dir);
     let payee = Person::new(hundi_ledger::id::NetworkId([0; 32]), payer.sealing.public(), 72);
     let held = Held::begin(&api, &[payer.pay(&payee, 700).item]);
-    process.signal(Signal::INT);
+    process.signal(Signal::INT).unwrap();
     drains(&monitoring);
-    process.signal(Signal::TERM);
-    assert_eq!(process.ended(), Some(1), "it did not wait for the half hour that it might have");
+    process.signal(Signal::TERM).unwrap();
+    assert_eq!(
+        process.wait().unwrap(),
+        Some(1),
+        "it did not wait for the half hour that it might have"
+    );
     drop(held);
     let log = std::fs::read_to_string(dir.join("log")).unwrap();
     assert!(log.contains("second signal"), "{log}");
@@ -170,10 +164,10 @@ fn stalled_request_delays_shutdown_only_until_drain_timeout() {
     std::fs::write(&file, "drain_s = 3600\n").unwrap();
     let config = ["--config", file.to_str().unwrap()];
     let ends = |drain_s| {
-        let process = Process::start_with(&dir, &config, &[("HUNDI_GATEWAY_DRAIN_S", drain_s)]);
+        let process = spawn_with(&dir, &config, &[("HUNDI_GATEWAY_DRAIN_S", drain_s)]);
         let held = Held::begin(&connect(&dir), &[vec![7]]);
-        process.signal(Signal::TERM);
-        let ended = process.ended();
+        process.signal(Signal::TERM).unwrap();
+        let ended = process.wait().unwrap();
         drop(held);
         ended
     };

@@ -2,10 +2,13 @@
 //! marker text are in `erasure/steps.txt`, and the exempt text fields are in `erasure/exempt.txt`.
 
 use crate::client::Api;
-use crate::command_line::{self, Process, connect, unused};
+use crate::command_line::{self, connect, spawn, unused};
 use crate::desk::member;
-use crate::gateway::{audited, device, set_midday_zone, wait_for};
+use crate::gateway::{audited, device, set_midday_zone};
 use crate::policy::new_key;
+use hundi_kit::files::{configure, write_stub_wallet};
+use hundi_kit::process::Process;
+use hundi_kit::wait::wait_for;
 use serde_json::Value;
 use std::collections::{BTreeMap, BTreeSet};
 use std::fs;
@@ -26,21 +29,14 @@ impl Bank {
         let (parent, address) = (tempfile::tempdir().unwrap(), unused());
         let [dir, page, mirror, operations] =
             ["bank", "page", "disk/mirror", "disk/operations"].map(|it| parent.path().join(it));
-        for folder in ["page", "disk"] {
-            fs::create_dir(parent.path().join(folder)).unwrap();
-        }
-        for (name, text) in [("index.html", ""), ("hundi.wasm", ""), ("keeper.js", "\"THE SET\"")] {
-            fs::write(page.join(name), text).unwrap();
-        }
+        fs::create_dir(parent.path().join("disk")).unwrap();
         command_line::init(&dir);
         set_midday_zone(&dir);
-        let settings = format!(
-            "public = {address:?}\npublic_page = {page:?}\nmirror = {mirror:?}\noperations_file = {operations:?}\n{}",
-            fs::read_to_string(dir.join("gateway.toml")).unwrap()
-        );
-        fs::write(dir.join("gateway.toml"), settings).unwrap();
+        let files = format!("mirror = {mirror:?}\noperations_file = {operations:?}");
+        let page = write_stub_wallet(&page).unwrap();
+        configure(&dir, &format!("{page}public = {address:?}\n{files}")).unwrap();
         let public = Api::new(format!("http://{address}"), String::new());
-        Self { _process: Process::start(&dir), admin: connect(&dir), public, parent }
+        Self { _process: spawn(&dir), admin: connect(&dir), public, parent }
     }
 
     /// Takes a backup and an export, and returns every file's content in lower case.

@@ -1,16 +1,17 @@
 //! The event feed, read as HTTP pages, over a WebSocket and as lines from the command line.
 
 use crate::client::Api;
-use crate::command_line::{self, Process, command, connect, fails};
+use crate::command_line::{self, command, connect, fails, spawn};
 use crate::counter::customer;
-use crate::gateway::{Running, init, open};
+use crate::gateway::{Setup, open};
+use hundi_kit::Program;
+use hundi_kit::files::copy_dir;
 use hundi_ledger::record::receipt::PayeeVerdict::{RefusedDeclined, RefusedRequest};
 use hundi_transports::conformance::PATIENCE;
 use serde_json::{Value, json};
 use std::collections::BTreeMap;
-use std::io::{BufRead, BufReader};
 use std::net::TcpStream;
-use std::process::{Command, Stdio};
+use std::process::Stdio;
 use tokio_tungstenite::tungstenite::client::IntoClientRequest;
 use tokio_tungstenite::tungstenite::{self, Message, WebSocket};
 
@@ -58,11 +59,9 @@ fn heard(socket: &mut WebSocket<TcpStream>, count: usize) -> Vec<Value> {
     messages.take(count).map(|it| serde_json::from_str(it.to_text().unwrap()).unwrap()).collect()
 }
 
-#[tokio::test(flavor = "multi_thread")]
-async fn callers_see_own_events_in_order_at_any_page_size() {
-    let dir = tempfile::tempdir().unwrap();
-    let (gateway, people) = Running::start_for_people(&init(&dir.path().join("bank"))).await;
-    let asked = gateway.with(move |bank| {
+#[test]
+fn callers_see_own_events_in_order_at_any_page_size() {
+    Setup::default().run(|bank, people| {
         let [(asha, from), (shop, _), (other, _)] = [0, 1, 2].map(|it| customer(bank, &people, "Asha", &format!("98765 4321{it}"), 1_000));
         let begun = now(&shop);
         let ask = |key: &str| text(&shop.move_by(key, "/v1/requests", &json!({ "from": from, "amount_minor": 100 })).1["id"]).to_owned();
@@ -125,15 +124,11 @@ async fn callers_see_own_events_in_order_at_any_page_size() {
             assert_eq!((types(&told[..1]), &told[1..=whole.len()]), ("books.restored".to_owned(), &whole[..]));
         }
     });
-    asked.await;
-    gateway.stop().await;
 }
 
-#[tokio::test(flavor = "multi_thread")]
-async fn event_socket_resumes_from_cursor_and_loses_nothing_under_load() {
-    let dir = tempfile::tempdir().unwrap();
-    let (gateway, people) = Running::start_for_people(&init(&dir.path().join("bank"))).await;
-    let asked = gateway.with(move |bank| {
+#[test]
+fn event_socket_resumes_from_cursor_and_loses_nothing_under_load() {
+    Setup::default().run(|bank, people| {
         let [(asha, _), (shop, to)] = [0, 1].map(|it| customer(bank, &people, "Asha", &format!("98765 4321{it}"), 1_000));
         let key = |of: &Api| of.ok("/v1/keys", &json!({ "name": "till", "rights": ["read"] }));
         let (key, of_bank) = (key(&shop), key(bank));
@@ -161,23 +156,18 @@ async fn event_socket_resumes_from_cursor_and_loses_nothing_under_load() {
         pay("c");
         assert!(matches!(socket.read().unwrap(), Message::Close(Some(why)) if why.reason == "log in again"));
     });
-    asked.await;
-    gateway.stop().await;
 }
 
 #[test]
 fn events_command_survives_gateway_crash_failed_pipe_and_restore() {
     let scratch = tempfile::tempdir().unwrap();
     let [dir, copy, cursor] = ["bank", "copy", "cursor"].map(|name| scratch.path().join(name));
-    let copy_all = |from, to| {
-        assert!(Command::new("cp").arg("-a").args([from, to]).status().unwrap().success())
-    };
     let open = || {
         connect(&dir).ok("/v1/accounts", &json!({ "name": "Asha", "currency": "INR" }))["account"]
             .clone()
     };
     command_line::init(&dir);
-    let gateway = Process::start(&dir);
+    let gateway = spawn(&dir);
     let first = open();
     let key = command_line::json(&dir, &["api-key", "add", "Main system", "--may", "read"]);
     let events = ["events", "--cursor", cursor.to_str().unwrap()];
@@ -188,14 +178,13 @@ fn events_command_survives_gateway_crash_failed_pipe_and_restore() {
         "did not accept",
     );
     let mut follower = command(&dir, &[&events[..], &["--follow", "--pipe", "cat"]].concat());
-    let mut follower =
-        Process(follower.stdout(Stdio::piped()).stderr(Stdio::null()).spawn().unwrap());
-    let lines = BufReader::new(follower.0.stdout.take().unwrap()).lines();
-    let mut lines = lines.map(|line| serde_json::from_str::<Value>(&line.unwrap()).unwrap());
+    let mut follower = Program::start(follower.stderr(Stdio::null())).unwrap();
+    let lines = std::iter::from_fn(|| follower.next_line().ok());
+    let mut lines = lines.map(|line| serde_json::from_str::<Value>(&line).unwrap());
     assert_eq!(lines.next().unwrap()["id"], first);
     drop(gateway);
-    copy_all(dir.join("journal"), copy.clone());
-    let gateway = Process::start(&dir);
+    copy_dir(&dir.join("journal"), &copy).unwrap();
+    let gateway = spawn(&dir);
     let (second, lost) = (open(), lines.next().unwrap());
     assert_eq!(lost["id"], second);
     assert_eq!(all(&connect(&dir).with_token(text(&key["secret"])), "0", 100).len(), 2);
@@ -204,8 +193,8 @@ fn events_command_survives_gateway_crash_failed_pipe_and_restore() {
     // Restore the older journal, so that the customer database has numbered events that the journal
     // lacks.
     std::fs::remove_dir_all(dir.join("journal")).unwrap();
-    copy_all(copy, dir.join("journal"));
-    let _gateway = Process::start(&dir);
+    copy_dir(&copy, &dir.join("journal")).unwrap();
+    let _gateway = spawn(&dir);
     let api = connect(&dir);
     assert_eq!(types(&all(&api, "0", 100)), "account.opened books.restored");
     // Backdate the lost event, so that its time differs from that of the restore on any machine.

@@ -22,11 +22,11 @@ mod upgrade;
 use crate::client::Api;
 use crate::counter::PASSWORD;
 use crate::events::{all, text};
-use crate::gateway::{Running, advance, audited, balance, init, midday_zone, until};
+use crate::gateway::{Running, Setup, advance, audited, balance, init, midday_zone, until};
 use crate::policy::new_key;
 use hundi_gateway::base::clock::Clock;
+use hundi_gateway::config::Options;
 use hundi_gateway::config::rails::Rails;
-use hundi_gateway::config::{BackOffice, Options};
 use hundi_rails::simulator::{Behaviour, CallKind, Provider, Simulator, Webhook};
 use serde_json::{Value, json};
 use std::cell::Cell;
@@ -104,12 +104,12 @@ pub struct Bank {
     customers: Cell<u32>,
 }
 
-pub async fn at_bank(test: impl FnOnce(&Bank) + Send + 'static) {
-    at_bank_with("", test).await;
+pub fn at_bank(test: impl FnOnce(&Bank)) {
+    at_bank_with("", test);
 }
 
 /// Runs `test` against a bank with simulated providers, appending `more` to its `rails.toml`.
-pub async fn at_bank_with(more: &str, test: impl FnOnce(&Bank) + Send + 'static) {
+pub fn at_bank_with(more: &str, test: impl FnOnce(&Bank)) {
     let (parent, providers, clock) =
         (tempfile::tempdir().unwrap(), Providers::start(), Clock::movable());
     let (dir, mut options) = (parent.path().to_owned(), Options::default());
@@ -118,22 +118,21 @@ pub async fn at_bank_with(more: &str, test: impl FnOnce(&Bank) + Send + 'static)
         let clock = clock.clone();
         simulator.set_clock(move || clock.now());
     }
-    let desk = BackOffice { zone: midday_zone(), ..BackOffice::default() };
-    let (running, public) =
-        Running::start_public(&init(&dir.join("bank")), desk, None, clock.clone(), options).await;
-    let tested = running.with(move |staff| {
-        test(&Bank {
-            staff: staff.clone(),
-            public,
-            providers,
-            clock,
-            dir,
-            customers: Cell::new(0),
-        });
-        audited(staff);
-    });
-    tested.await;
-    running.stop().await;
+    let setup = Setup { clock: clock.clone(), options, ..Setup::default() };
+    setup.run_in(
+        &init(&dir.join("bank")),
+        Box::new(|Running { api: staff, .. }, public| {
+            test(&Bank {
+                staff: staff.clone(),
+                public,
+                providers,
+                clock,
+                dir,
+                customers: Cell::new(0),
+            });
+            audited(staff);
+        }),
+    );
 }
 
 /// A logged-in customer with one funded account per currency.
@@ -277,8 +276,8 @@ pub fn behave(simulator: &Simulator, submit: Behaviour, query: Behaviour) {
 
 /// Posts a webhook, and returns the response's status.
 pub fn post_webhook(public: &str, rail: &str, Webhook { query, headers, body }: &Webhook) -> u16 {
-    let request = ureq::post(format!("{public}/v1/rails/{rail}/webhook?{query}"));
-    let request = request.config().http_status_as_error(false).build();
+    let request =
+        hundi_kit::http::agent().post(format!("{public}/v1/rails/{rail}/webhook?{query}"));
     let request = headers.iter().fold(request, |it, (name, value)| it.header(name, value));
     request.send(&body[..]).unwrap().status().as_u16()
 }

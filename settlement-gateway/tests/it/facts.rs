@@ -8,7 +8,7 @@ mod payment_links;
 mod settlements;
 
 use crate::client::Api;
-use crate::command_line::{Process, connect, init, json, unused};
+use crate::command_line::{connect, init, json, spawn_with, unused};
 use crate::counter::{PASSWORD, customer};
 use crate::desk::{deed, member};
 use crate::gateway::{self, Running, audited};
@@ -16,6 +16,8 @@ use crate::offline_policy::{Family, caps};
 use crate::passkeys::{self, Device};
 use hundi_gateway::storage::journal::JournalStore;
 use hundi_gateway::storage::journal::embedded::Embedded;
+use hundi_kit::files::write_stub_wallet;
+use hundi_kit::process::Process;
 use hundi_node::home::Home;
 use serde_json::{Value, json};
 use std::fs;
@@ -38,10 +40,7 @@ impl Site {
         let url = format!("http://{}", addresses[1].replace("127.0.0.1", "localhost"));
         let (parent, people) = (tempfile::tempdir().unwrap(), Api::new(url, String::new()));
         let mut site = Self { process: None, parent, addresses, people };
-        fs::create_dir(site.path("page")).unwrap();
-        for name in ["page/index.html", "page/hundi.wasm", "page/keeper.js"] {
-            fs::write(site.path(name), "\"THE SET\"").unwrap();
-        }
+        write_stub_wallet(site.path("page").as_ref()).unwrap();
         init(&site.dir());
         site.start();
         site
@@ -67,12 +66,12 @@ impl Site {
             ("HUNDI_GATEWAY_WEBHOOK_NETWORKS", "127.0.0.1/32"),
             ("HUNDI_GATEWAY_PEOPLE_URL", self.people.base()),
         ];
-        self.process = Some(Process::start_with(&self.dir(), &flags, &settings));
+        self.process = Some(spawn_with(&self.dir(), &flags, &settings));
         self.bank().read("/v1/status");
     }
 
     fn stop(&mut self) {
-        assert_eq!(self.process.take().unwrap().stop(), Some(0));
+        assert_eq!(self.process.take().unwrap().terminate().unwrap(), Some(0));
     }
 
     fn back_up(&self) {

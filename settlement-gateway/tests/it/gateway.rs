@@ -3,7 +3,6 @@
 pub mod restore_check;
 
 use crate::client::Api;
-use crate::command_line::unused;
 use hundi_gateway::app::{self, Application};
 use hundi_gateway::base::clock::Clock;
 use hundi_gateway::base::time_zone::Zone;
@@ -14,6 +13,9 @@ use hundi_gateway::config::{BackOffice, Config, PublicListener};
 use hundi_gateway::keys::{self, Membership};
 use hundi_gateway::storage::journal::JournalLocation;
 use hundi_gateway::storage::journal::postgres::{self, Address, Postgres};
+use hundi_kit::files::{configure, copy_dir, write_stub_wallet};
+use hundi_kit::own_address;
+use hundi_kit::wait::wait_until;
 use hundi_ledger::id::BankNumber;
 use hundi_node::home::Home;
 use hundi_people::Person;
@@ -21,7 +23,6 @@ use hundi_transports::conformance::PATIENCE;
 use restore_check::Check;
 use serde_json::{Value, json};
 use std::cell::Cell;
-use std::net::SocketAddr;
 use std::path::Path;
 use std::sync::LazyLock;
 use std::time::{Duration, Instant, UNIX_EPOCH};
@@ -44,6 +45,7 @@ pub struct Running {
     stop: oneshot::Sender<()>,
     task: JoinHandle<()>,
     check: Option<Check>,
+    _dir: Option<tempfile::TempDir>,
 }
 
 pub fn init(dir: &Path) -> Home {
@@ -51,6 +53,14 @@ pub fn init(dir: &Path) -> Home {
     let (network, bank) = ("test".to_owned(), "Sahakari".to_owned());
     keys::init(&home, BankNumber(1), Membership::New { network, bank, peers: Vec::new() }).unwrap();
     home
+}
+
+/// Runs `test` against a new bank with default settings, and then audits it.
+pub fn at_a_bank(test: impl FnOnce(&Api, Api)) {
+    Setup::default().run(|bank, people| {
+        test(bank, people);
+        audited(bank);
+    });
 }
 
 /// Returns a time zone in which it was about noon when the tests began, so that no banking day,
@@ -63,117 +73,108 @@ pub fn midday_zone() -> Zone {
 
 /// Configures [`midday_zone`] for a gateway that runs as a process of its own.
 pub fn set_midday_zone(dir: &Path) {
-    let file = dir.join("gateway.toml");
-    let settings = std::fs::read_to_string(&file).unwrap();
-    std::fs::write(file, format!("time_zone = {:?}\n{settings}", midday_zone().name())).unwrap();
+    configure(dir, &format!("time_zone = {:?}", midday_zone().name())).unwrap();
 }
 
-impl Running {
-    pub async fn start(home: &Home) -> Self {
-        let desk = BackOffice { zone: midday_zone(), ..BackOffice::default() };
-        Self::start_with(home, None, desk, None, Clock::movable(), Options::default()).await
-    }
+/// The settings of a gateway with a public listener. Both its public and its back-office URL
+/// support passkeys.
+#[derive(Clone)]
+pub struct Setup {
+    pub desk: BackOffice,
+    /// The name of a compatibility API to serve.
+    pub compat: Option<&'static str>,
+    pub clock: Clock,
+    pub options: Options,
+}
 
-    /// Starts a gateway with a public listener and a stub web page. Both the public and the
-    /// back-office URL support passkeys.
-    pub async fn start_for_people(home: &Home) -> (Self, Api) {
-        Self::start_for_people_by(home, BackOffice::default()).await
-    }
+type Test<'a> = Box<dyn FnOnce(&Running, Api) + 'a>;
 
-    /// Like `start_for_people`, with custom back-office settings.
-    pub async fn start_for_people_by(home: &Home, desk: BackOffice) -> (Self, Api) {
-        Self::start_for(home, desk, None).await
+impl Default for Setup {
+    fn default() -> Self {
+        Self::with_desk(BackOffice::default())
     }
+}
 
-    /// Like `start_for_people_by`, and also serves the compatibility API named by `earlier`.
-    pub async fn start_for(home: &Home, desk: BackOffice, earlier: Option<&str>) -> (Self, Api) {
+impl Setup {
+    /// Uses [`midday_zone`] unless `desk` sets a zone, and lets customers' webhooks reach the same
+    /// networks as the bank's.
+    pub fn with_desk(desk: BackOffice) -> Self {
         let zone = if desk.zone == Zone::default() { midday_zone() } else { desk.zone.clone() };
-        Self::start_by(home, BackOffice { zone, ..desk }, earlier, Clock::movable()).await
-    }
-
-    /// Like `start_for`, with an injected clock and exactly the time zone of `desk`.
-    pub async fn start_by(
-        home: &Home,
-        desk: BackOffice,
-        earlier: Option<&str>,
-        clock: Clock,
-    ) -> (Self, Api) {
-        // Let customers' webhooks reach the same test networks as the bank's.
         let mut options = Options::default();
         options.webhooks.customer_networks.clone_from(&desk.programs.webhook_networks);
-        Self::start_public(home, desk, earlier, clock, options).await
+        Self { desk: BackOffice { zone, ..desk }, compat: None, clock: Clock::movable(), options }
     }
 
-    /// Like `start_for_people`, with settings for the Android app.
-    pub async fn start_android(home: &Home, settings: &[(&str, &str)]) -> (Self, Api) {
+    /// Takes the options from settings, named as in `gateway.toml`.
+    pub fn with_settings(settings: &[(&str, &str)]) -> Self {
         let raw = |&(key, text): &(&str, &str)| RawSetting {
             place: "test".to_owned(),
             key: key.to_owned(),
             text: text.to_owned(),
         };
         let settings = settings.iter().chain(&[("public", "127.0.0.1:0")]).map(raw).collect();
-        let options = Settings::gather(settings).unwrap().options().unwrap();
-        Self::start_public(home, BackOffice::default(), None, Clock::movable(), options).await
+        Self { options: Settings::gather(settings).unwrap().options().unwrap(), ..Self::default() }
     }
 
-    pub async fn start_public(
-        home: &Home,
-        desk: BackOffice,
-        earlier: Option<&str>,
-        clock: Clock,
-        options: Options,
-    ) -> (Self, Api) {
-        let page = home.dir().join("page");
-        std::fs::create_dir_all(&page).unwrap();
-        for (name, text) in [("index.html", ""), ("hundi.wasm", ""), ("keeper.js", "\"THE SET\"")] {
-            std::fs::write(page.join(name), text).unwrap();
-        }
-        let address: SocketAddr = unused().parse().unwrap();
+    /// Runs `test` against a new bank, with clients of its admin API and its public listener.
+    pub fn run(self, test: impl FnOnce(&Api, Api)) {
+        self.run_with(|gateway, people| test(&gateway.api, people));
+    }
+
+    /// Like [`Setup::run`], for a test that needs more of the gateway than its admin API.
+    pub fn run_with(self, test: impl FnOnce(&Running, Api)) {
+        let dir = tempfile::tempdir().unwrap();
+        self.run_in(&init(&dir.path().join("bank")), Box::new(test));
+    }
+
+    /// Like [`Setup::run_with`], for the bank in `home`. It is not generic, so that hundreds of
+    /// tests share one copy of the gateway's futures.
+    pub fn run_in(self, home: &Home, test: Test<'_>) {
+        let runtime = tokio::runtime::Runtime::new().unwrap();
+        let (gateway, people) = runtime.block_on(self.start(home));
+        let _context = runtime.enter();
+        test(&gateway, people);
+        runtime.block_on(gateway.stop());
+    }
+
+    /// Starts a new bank in a temporary directory. Also returns a client of the public listener.
+    pub async fn start_new(self) -> (Running, Api) {
+        let dir = tempfile::tempdir().unwrap();
+        let (running, people) = self.start(&init(&dir.path().join("bank"))).await;
+        (Running { _dir: Some(dir), ..running }, people)
+    }
+
+    /// Starts the bank in `home`. Also returns a client of the public listener.
+    pub async fn start(mut self, home: &Home) -> (Running, Api) {
+        let (address, page) = (own_address(), home.dir().join("page"));
+        write_stub_wallet(&page).unwrap();
         let url = Some(format!("http://localhost:{}", address.port()));
-        let desk = BackOffice { url: Some(DESK.to_owned()), ..desk };
-        let running = Self::start_with(
-            home,
-            Some(PublicListener { address, url, page }),
-            desk,
-            earlier,
-            clock,
-            options,
-        )
-        .await;
+        self.desk.url = Some(DESK.to_owned());
+        let running = self.start_checked(home, Some(PublicListener { address, url, page })).await;
         let people = Api::new(running.people.clone().unwrap(), String::new());
         (running, people)
     }
 
-    async fn start_with(
-        home: &Home,
-        people: Option<PublicListener>,
-        desk: BackOffice,
-        earlier: Option<&str>,
-        clock: Clock,
-        mut options: Options,
-    ) -> Self {
-        let check = Check::begin(home, (&desk, earlier), &mut options);
-        Self {
-            check,
-            ..Self::run(build(home, people, desk, earlier, &clock, options).await, clock)
-        }
+    async fn start_checked(mut self, home: &Home, people: Option<PublicListener>) -> Running {
+        let check = Check::begin(home, &mut self);
+        Running { check, ..Running::run(build(home, people, &self).await, self.clock) }
     }
 
-    /// Starts one of the two gateways that [`Check`] compares, without providers.
-    async fn start_copy(
-        home: &Home,
-        desk: BackOffice,
-        earlier: Option<&str>,
-        clock: Clock,
-    ) -> Self {
-        let (address, url) =
-            (unused().parse().unwrap(), Some("https://pay.example.org".to_owned()));
+    /// Starts one of the two gateways that [`Check`] compares.
+    async fn start_copy(mut self, home: &Home) -> Running {
+        let (address, url) = (own_address(), Some("https://pay.example.org".to_owned()));
         let page = Some(home.dir().join("page")).filter(|it| it.is_dir());
         let people = page.map(|page| PublicListener { address, url, page });
-        let desk = BackOffice { url: Some(DESK.to_owned()), ..desk };
-        let copy =
-            Self::run(build(home, people, desk, earlier, &clock, Options::default()).await, clock);
-        Self { people: copy.people.as_ref().map(|_| format!("http://{address}")), ..copy }
+        self.desk.url = Some(DESK.to_owned());
+        let copy = Running::run(build(home, people, &self).await, self.clock);
+        Running { people: copy.people.as_ref().map(|_| format!("http://{address}")), ..copy }
+    }
+}
+
+impl Running {
+    /// Starts the bank in `home` without a public listener.
+    pub async fn start(home: &Home) -> Self {
+        Setup::default().start_checked(home, None).await
     }
 
     /// Returns clients of the admin, public and compatibility listeners.
@@ -195,7 +196,7 @@ impl Running {
             };
             application.run(stopped).await.unwrap();
         });
-        Self { api, address, people, earlier, clock, stop, task, check: None }
+        Self { api, address, people, earlier, clock, stop, task, check: None, _dir: None }
     }
 
     pub async fn stop(self) {
@@ -213,7 +214,8 @@ impl Running {
         calls: impl FnOnce(&Api) -> T + Send + 'static,
     ) -> T {
         let api = self.api.clone();
-        tokio::task::spawn_blocking(move || calls(&api)).await.unwrap()
+        let calls: Box<dyn FnOnce() -> T + Send> = Box::new(move || calls(&api));
+        tokio::task::spawn_blocking(calls).await.unwrap()
     }
 }
 
@@ -259,23 +261,25 @@ pub async fn place(home: &Home) -> JournalLocation {
     place
 }
 
+/// Returns the home of a second gateway for a bank that has not started yet, if the journal is in
+/// PostgreSQL.
+pub async fn replica(home: &Home) -> Option<Home> {
+    let dir = home.dir().with_added_extension("replica");
+    (place(home).await != JournalLocation::Directory).then(|| {
+        copy_dir(home.dir(), &dir).unwrap();
+        Home::open(&dir).unwrap()
+    })
+}
+
 /// Builds the application, retrying while a previous run in this process is still closing its
 /// store. It uses `DIR.operations` as its operations file if that exists.
-async fn build(
-    home: &Home,
-    people: Option<PublicListener>,
-    desk: BackOffice,
-    earlier: Option<&str>,
-    clock: &Clock,
-    options: Options,
-) -> Application {
+async fn build(home: &Home, people: Option<PublicListener>, setup: &Setup) -> Application {
+    let Setup { desk, compat, clock, options } = setup;
     let store = place(home).await;
     loop {
         let (people, desk, store) = (people.clone(), desk.clone(), store.clone());
-        let earlier = earlier
-            .and_then(|it| CompatApi::at(&format!("{it}=127.0.0.1:0")))
-            .into_iter()
-            .collect();
+        let earlier =
+            compat.and_then(|it| CompatApi::at(&format!("{it}=127.0.0.1:0"))).into_iter().collect();
         let mut config = Config { people, earlier, desk, store, ..Config::new(home.clone()) };
         config.operations_file =
             Some(home.dir().with_extension("operations")).filter(|it| it.exists());
@@ -293,10 +297,7 @@ async fn build(
 
 /// Creates a device that is not yet enrolled at the bank.
 pub fn device(api: &Api, seed: u8) -> Person {
-    let status = api.read("/v1/status");
-    let network = status["network"].as_str().unwrap().parse().unwrap();
-    let sealing = status["sealing_key"].as_str().unwrap().parse().unwrap();
-    Person::new(network, sealing, seed)
+    hundi_kit::staff::person(&api.read("/v1/status"), seed).unwrap()
 }
 
 /// Opens an account with `fund` and enrols a device with a spending grant of `limit`, both in minor
@@ -349,27 +350,9 @@ pub fn audited(api: &Api) -> String {
 
 /// Polls `path` until the response satisfies `holds`, and returns that response.
 pub fn until(api: &Api, path: &str, holds: impl Fn(&Value) -> bool) -> Value {
-    let deadline = Instant::now() + PATIENCE;
-    loop {
-        let answer = api.read(path);
-        if holds(&answer) {
-            return answer;
-        }
-        assert!(Instant::now() < deadline, "{path}: {answer}");
-        std::thread::sleep(Duration::from_millis(20));
-    }
-}
-
-/// Polls `look` until it returns a value, and panics on timeout.
-pub fn wait_for<T>(what: &str, mut look: impl FnMut() -> Option<T>) -> T {
-    let begun = Instant::now();
-    loop {
-        if let Some(found) = look() {
-            return found;
-        }
-        assert!(begun.elapsed() < PATIENCE, "timed out waiting for: {what}");
-        std::thread::sleep(Duration::from_millis(200));
-    }
+    let (took, answer) = wait_until(|| Ok(api.read(path)), holds).unwrap();
+    assert!(took.is_some(), "{path}: {answer}");
+    answer
 }
 
 /// Repeats a request until it is rate limited, and checks that no more pass than the limit and its

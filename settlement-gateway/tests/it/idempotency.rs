@@ -4,9 +4,10 @@ use crate::client::Api;
 use crate::events::text;
 use crate::external::Customer;
 use crate::external::seeded::site::{Loss, Site};
-use crate::gateway::{audited, balance, device, wait_for};
+use crate::gateway::{audited, balance, device};
 use crate::policy::new_key;
 use hundi_gateway::base::clock::Clock;
+use hundi_kit::wait::wait_for;
 use serde_json::{Value, json};
 use std::collections::{BTreeMap, BTreeSet};
 

@@ -3,13 +3,11 @@
 use crate::client::Api;
 use crate::desk::newcomers::join;
 use crate::gateway::{
-    DAY, Running, advance, audited, device, init, keep_in_directory, open, place, until,
+    DAY, Setup, advance, audited, device, init, keep_in_directory, open, replica, until,
 };
-use hundi_gateway::storage::journal::JournalLocation;
 use hundi_node::home::Home;
 use hundi_people::Person;
 use serde_json::{Value, json};
-use std::process::Command;
 
 const PATH: &str = "/v1/account/integrity";
 const STRICT: &[(&str, &str)] = &[("integrity_restrict", "root, emulator")];
@@ -87,7 +85,7 @@ fn about(signals: &[&str]) -> String {
 
 /// Starts the gateway in `home`, runs a test against it and stops it.
 async fn run_in(home: &Home, settings: &[(&str, &str)], test: fn(&Bank)) {
-    let (gateway, public) = Running::start_android(home, settings).await;
+    let (gateway, public) = Setup::with_settings(settings).start(home).await;
     gateway.with(move |admin| test(&Bank { admin: admin.clone(), public })).await;
     gateway.with(audited).await;
     gateway.stop().await;
@@ -312,15 +310,12 @@ async fn backup_contains_integrity_report() {
 #[tokio::test(flavor = "multi_thread")]
 async fn gateways_that_share_a_database_share_restrictions() {
     let dir = tempfile::tempdir().unwrap();
-    let (home, replica) = (init(&dir.path().join("bank")), dir.path().join("bank.replica"));
-    if place(&home).await == JournalLocation::Directory {
-        return;
-    }
-    assert!(Command::new("cp").arg("-a").args([home.dir(), &replica]).status().unwrap().success());
-    let (first, public) = Running::start_android(&home, STRICT).await;
+    let home = init(&dir.path().join("bank"));
+    let Some(replica) = replica(&home).await else { return };
+    let (first, public) = Setup::with_settings(STRICT).start(&home).await;
     let one = Bank { admin: first.api.clone(), public };
     let (phone, _) = first.with(|admin| open(admin, "Asha", 11, 5_000, 100)).await;
-    let (second, public) = Running::start_android(&Home::open(&replica).unwrap(), STRICT).await;
+    let (second, public) = Setup::with_settings(STRICT).start(&replica).await;
     let (other, now) = (Bank { admin: second.api.clone(), public }, second.clock.now());
     let test = first.with(move |_| {
         let report = |bank: &Bank, signals: &[&str], at| {

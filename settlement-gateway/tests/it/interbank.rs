@@ -9,12 +9,13 @@ use crate::client::Api;
 use crate::command_line::json;
 use crate::events::text;
 use crate::external::Customer;
-use crate::gateway::{DAY, Running, advance, audited, balance, device, midday_zone, wait_for};
+use crate::gateway::{DAY, Running, Setup, advance, audited, balance, device};
 use axum::body::Bytes;
 use axum::http::StatusCode;
 use hundi_gateway::base::clock::Clock;
+use hundi_gateway::config::Options;
 use hundi_gateway::config::rails::Rails;
-use hundi_gateway::config::{BackOffice, Options};
+use hundi_kit::wait::wait_for;
 use hundi_ledger::id::BankNumber;
 use hundi_ledger::record::receipt::PayeeVerdict;
 use hundi_node::home::Home;
@@ -39,8 +40,7 @@ struct Wire {
 }
 
 fn deliver(url: &str, body: &[u8]) -> (StatusCode, Vec<u8>) {
-    let request = ureq::post(format!("{url}/v1/interbank")).config().http_status_as_error(false);
-    match request.build().send(body) {
+    match hundi_kit::http::agent().post(format!("{url}/v1/interbank")).send(body) {
         Ok(mut reply) => (reply.status(), reply.body_mut().read_to_vec().unwrap_or_default()),
         Err(_) => (StatusCode::BAD_GATEWAY, Vec::new()),
     }
@@ -76,9 +76,8 @@ struct Bank {
 fn start(runtime: &Runtime, dir: &Path, clock: &Clock) -> (Running, Api) {
     let mut options = Options::default();
     options.rails = Rails::read(&dir.with_file_name("rails.toml")).unwrap();
-    let desk = BackOffice { zone: midday_zone(), ..BackOffice::default() };
     let home = Home::open(dir).unwrap();
-    runtime.block_on(Running::start_public(&home, desk, None, clock.clone(), options))
+    runtime.block_on(Setup { clock: clock.clone(), options, ..Setup::default() }.start(&home))
 }
 
 /// Runs `test` against two banks that list each other with these settings.

@@ -2,7 +2,7 @@
 //! key files are allowed only in demos, and rotation keeps existing records valid. HSM tests are in
 //! `softhsm.rs`.
 
-use crate::command_line::{Process, command, connect, fails, init, json};
+use crate::command_line::{command, connect, fails, init, json, spawn, spawn_with};
 use crate::crowd::enrol;
 use crate::gateway::{open, until};
 use hundi_gateway::bank::archiver::load;
@@ -12,6 +12,7 @@ use hundi_gateway::storage::journal::JournalStore;
 use hundi_gateway::storage::journal::embedded::Embedded;
 use hundi_gateway::storage::paths::journal_dir;
 use hundi_journal::input::Input;
+use hundi_kit::process::Process;
 use hundi_ledger::id::{Hash, PublicKey, Signature};
 use hundi_ledger::record::item::Item;
 use hundi_ledger::replica::Replica;
@@ -115,8 +116,8 @@ fn file_based_keys_require_demo_profile() {
     std::fs::remove_file(dir.join("gateway.toml")).unwrap();
     fails(&dir, &["run"], 2, "for a demo");
     fails(&dir, &["key", "rotate", "settle"], 2, "for a demo");
-    let process = Process::start_with(&dir, &[], &[("HUNDI_GATEWAY_PROFILE", "demo")]);
-    assert_eq!(process.stop(), Some(0));
+    let process = spawn_with(&dir, &[], &[("HUNDI_GATEWAY_PROFILE", "demo")]);
+    assert_eq!(process.terminate().unwrap(), Some(0));
 }
 
 /// Loads the records signed by the gateway in `dir` into two device replicas: one in file order and
@@ -173,7 +174,7 @@ pub fn rotation(dir: &Path, start: impl Fn() -> Process, rotate: impl Fn(&str) -
     let made = &made["certificates"][0];
     assert_eq!((&made["number"], &made["honours"][0]["certificate"]), (&value!(3), &value!(2)));
     assert_eq!(pay_and_hear(dir, &mut payer, &payee), 2, "it goes on until it starts again");
-    assert_eq!(process.stop(), Some(0));
+    assert_eq!(process.terminate().unwrap(), Some(0));
     assert_eq!(rotate("issue")["certificates"][0]["number"], 4);
     let sealing = rotate("sealing")["sealing_key"].clone();
 
@@ -183,7 +184,7 @@ pub fn rotation(dir: &Path, start: impl Fn() -> Process, rotate: impl Fn(&str) -
     let (mut late, _) = open(&connect(dir), "Binu", 3, 1_000, 500);
     assert_eq!(pay_and_hear(dir, &mut late, &payer), 3, "enrolled under the next issuing key");
     assert_eq!(connect(dir).read("/v1/audit")["ok"], true);
-    assert_eq!(process.stop(), Some(0));
+    assert_eq!(process.terminate().unwrap(), Some(0));
 }
 
 #[test]
@@ -192,7 +193,7 @@ fn keys_rotate_between_payments() {
     let dir = parent.path().join("bank");
     init(&dir);
     let old = std::fs::read(dir.join("certificates")).unwrap();
-    rotation(&dir, || Process::start(&dir), |role| json(&dir, &["key", "rotate", role]));
+    rotation(&dir, || spawn(&dir), |role| json(&dir, &["key", "rotate", role]));
     let listed = json(&dir, &["key", "list"]);
     assert_eq!(listed["certificates"].as_array().unwrap().len(), 4);
 
@@ -212,7 +213,7 @@ fn certificate_installed_after_overlap_period_is_removed() {
     json(&dir, &["key", "rotate", "settle", "--overlap", "0s"]);
     let new = std::fs::read(&file).unwrap();
     std::fs::write(&file, &old).unwrap();
-    let process = Process::start(&dir);
+    let process = spawn(&dir);
     let api = connect(&dir);
     let (device, _) = open(&api, "Asha", 11, 10, 10);
     let freeze = value!({ "author": device.author.to_string() });
@@ -221,13 +222,13 @@ fn certificate_installed_after_overlap_period_is_removed() {
     for _ in 0..1_100 {
         api.ok("/v1/freezes", &freeze);
     }
-    assert_eq!(process.stop(), Some(0));
+    assert_eq!(process.terminate().unwrap(), Some(0));
     std::fs::write(&file, new).unwrap();
     fails(&dir, &["run", "--no-mdns"], 3, "The certificate was removed");
     assert_eq!(std::fs::read(&file).unwrap(), old);
-    assert_eq!(Process::start(&dir).stop(), Some(0), "it goes on with the key before it");
+    assert_eq!(spawn(&dir).terminate().unwrap(), Some(0), "it goes on with the key before it");
     json(&dir, &["key", "rotate", "settle"]);
-    assert_eq!(Process::start(&dir).stop(), Some(0));
+    assert_eq!(spawn(&dir).terminate().unwrap(), Some(0));
 }
 
 #[test]

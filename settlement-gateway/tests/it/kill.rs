@@ -2,7 +2,7 @@
 //! each restart, every acknowledged payment is present, none is settled twice and the audit passes.
 
 use crate::client::Api;
-use crate::command_line::{Process, connect, init, json};
+use crate::command_line::{connect, init, json, spawn};
 use crate::due::stored;
 use hundi_node::home::Home;
 use hundi_people::{Made, Person};
@@ -47,7 +47,7 @@ fn random_kills_neither_lose_nor_duplicate_payments() {
     let parent = tempfile::tempdir().unwrap();
     let dir = parent.path().join("bank");
     init(&dir);
-    let mut process = Process::start(&dir);
+    let mut process = spawn(&dir);
     let mut api = connect(&dir);
     let mut payer = customer(&dir, &api, 41);
     let payee = customer(&dir, &api, 42);
@@ -92,8 +92,7 @@ fn random_kills_neither_lose_nor_duplicate_payments() {
         // The kill may land before the first batch, between a commit and its response, or after the
         // last batch.
         std::thread::sleep(Duration::from_micros(rng.below(span)));
-        process.0.kill().unwrap();
-        process.0.wait().unwrap();
+        process.end().unwrap();
         for line in worker.join().unwrap() {
             let verdict = line["verdict"].as_str().unwrap();
             assert!(matches!(verdict, "accepted" | "duplicate"), "{line}");
@@ -104,7 +103,7 @@ fn random_kills_neither_lose_nor_duplicate_payments() {
             // Audit the data directory exactly as the kill left it.
             assert_eq!(json(&dir, &["audit"])["ok"], true);
         }
-        process = Process::start(&dir);
+        process = spawn(&dir);
         api = connect(&dir);
         let mut lost = Vec::new();
         for payment in handed_in.iter().flatten() {
@@ -150,7 +149,7 @@ fn random_kills_neither_lose_nor_duplicate_payments() {
         acknowledged.len(),
     );
     assert!(taken_unanswered > 0, "no kill fell between persist and answer");
-    assert_eq!(process.stop(), Some(0));
+    assert_eq!(process.terminate().unwrap(), Some(0));
     let ended = stored(&Home::open(&dir).unwrap(), &payer.device);
     let frontier = ended.newest.and_then(|checkpoint| checkpoint.frontier).unwrap();
     assert!(!ended.due, "what the kills left untold is told");

@@ -2,25 +2,21 @@
 
 use crate::client::Api;
 use crate::desk::{agree, deed, member};
-use crate::gateway::{DAY, Running, advance, audited, balance, init, open, until};
+use crate::gateway::{DAY, Setup, advance, audited, balance, open, until};
 use hundi_ledger::id::RequestId;
 use hundi_people::Payee;
 use serde_json::{Value, json};
 
-async fn at_a_bank(late_days: &str, test: fn(&Api)) {
-    let dir = tempfile::tempdir().unwrap();
-    let settings = [("late_payment_days", late_days)];
-    let (running, _) = Running::start_android(&init(&dir.path().join("bank")), &settings).await;
-    running.with(test).await;
-    running.stop().await;
+fn at_a_bank(late_days: &str, test: fn(&Api)) {
+    Setup::with_settings(&[("late_payment_days", late_days)]).run(|bank, _| test(bank));
 }
 
 fn column(list: &Value, field: &str) -> Value {
     list.as_array().unwrap().iter().map(|it| it[field].clone()).collect()
 }
 
-#[tokio::test(flavor = "multi_thread")]
-async fn short_account_owes_a_late_payment_until_money_arrives() {
+#[test]
+fn short_account_owes_a_late_payment_until_money_arrives() {
     at_a_bank("120", |bank| {
         let (mut asha, hers) = open(bank, "Asha", 1, 1_000, 1_000);
         let (ravi, his) = open(bank, "Ravi", 2, 1, 1);
@@ -59,12 +55,11 @@ async fn short_account_owes_a_late_payment_until_money_arrives() {
             to_both.map(|it| &it["type"]).eq(["payment.contested", "payment.settled"])
         });
         audited(bank);
-    })
-    .await;
+    });
 }
 
-#[tokio::test(flavor = "multi_thread")]
-async fn held_payments_are_decided_once_by_two_people() {
+#[test]
+fn held_payments_are_decided_once_by_two_people() {
     at_a_bank("90", |bank| {
         let (mut asha, hers) = open(bank, "Asha", 1, 1_000, 1_000);
         let (ravi, his) = open(bank, "Ravi", 2, 1, 1);
@@ -92,12 +87,11 @@ async fn held_payments_are_decided_once_by_two_people() {
         assert_eq!(bank.read("/v1/debts?status=rejected")["debts"], json!([]));
         assert_eq!([balance(bank, &hers), balance(bank, &his)], [880, 121]);
         audited(bank);
-    })
-    .await;
+    });
 }
 
-#[tokio::test(flavor = "multi_thread")]
-async fn refunds_are_decided_with_their_held_payment() {
+#[test]
+fn refunds_are_decided_with_their_held_payment() {
     at_a_bank("90", |bank| {
         let (mut asha, hers) = open(bank, "Asha", 1, 1_000, 1_000);
         let (mut ravi, his) = open(bank, "Ravi", 2, 100, 100);
@@ -116,12 +110,11 @@ async fn refunds_are_decided_with_their_held_payment() {
         assert_eq!(bank.read("/v1/debts")["debts"], json!([]));
         assert_eq!([balance(bank, &hers), balance(bank, &his)], [770, 330]);
         audited(bank);
-    })
-    .await;
+    });
 }
 
-#[tokio::test(flavor = "multi_thread")]
-async fn purchase_in_parts_is_decided_as_a_whole() {
+#[test]
+fn purchase_in_parts_is_decided_as_a_whole() {
     at_a_bank("90", |bank| {
         let (mut asha, _) = open(bank, "Asha", 1, 1_000, 1_000);
         let (ravi, _) = open(bank, "Ravi", 2, 1, 1);
@@ -132,6 +125,5 @@ async fn purchase_in_parts_is_decided_as_a_whole() {
         bank.submit(&parts.map(|it| it.item));
         bank.ok("/v1/debts/deny", &json!({ "entries": ids[..1] }));
         assert_eq!(column(&bank.read("/v1/debts")["debts"], "id"), json!(ids[2..]));
-    })
-    .await;
+    });
 }

@@ -1,7 +1,7 @@
 //! Self-renewing offline limits: setting, requesting, renewing and persistence across restarts.
 
 use crate::client::Api;
-use crate::gateway::{Running, audited, init, keep_in_directory, open, until};
+use crate::gateway::{Running, Setup, audited, init, keep_in_directory, open, until};
 use hundi_gateway::storage::journal::JournalStore;
 use hundi_gateway::storage::journal::embedded::Embedded;
 use hundi_journal::event::Change;
@@ -108,7 +108,7 @@ async fn the_configured_penalty_applies_to_manual_and_renewed_grants() {
     let dir = tempfile::tempdir().unwrap();
     let home = init(&dir.path().join("bank"));
     let settings = [("offline_penalty_percent", "2 %"), ("offline_penalty_floor_percent", "80")];
-    let (gateway, _) = Running::start_android(&home, &settings).await;
+    let (gateway, _) = Setup::with_settings(&settings).start(&home).await;
     let network = gateway
         .with(|api| {
             let (asha, _) = open(api, "Asha", 71, 5_000, 100);

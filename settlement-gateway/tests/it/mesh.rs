@@ -2,7 +2,7 @@
 //! back.
 
 use crate::client::Api;
-use crate::command_line::{self, Process, connect};
+use crate::command_line::{self, connect, spawn_with};
 use crate::desk::{deed, member};
 use crate::gateway::{Running, audited, balance, init, open, until};
 use hundi_ledger::id::AuthorId;
@@ -196,20 +196,19 @@ fn startup_compares_all_records_only_without_sync_cursor() {
     command_line::init(&dir);
     // Runs the gateway once, and returns the number of full record comparisons logged so far.
     let run = |seed: u8| {
-        let process = Process::start_with(&dir, &[], &[("RUST_LOG", "hundi_gateway::bank=info")]);
+        let process = spawn_with(&dir, &[], &[("RUST_LOG", "hundi_gateway::bank=info")]);
         let (api, frozen) = (connect(&dir), json!(seed));
         let (phone, _) = open(&api, "Asha", seed, 1_000, 900);
         api.ok("/v1/freezes", &json!({ "author": phone.author.to_string() }));
         until(&api, "/v1/status", |it| it["mesh"]["alerts"] == frozen);
-        assert_eq!(process.stop(), Some(0));
+        assert_eq!(process.terminate().unwrap(), Some(0));
         std::fs::read_to_string(dir.join("log")).unwrap().matches("comparing all records").count()
     };
     assert_eq!([run(1), run(2)], [1, 1]);
 
     // An older copy of the mesh store resumes from its own cursor, without a full comparison.
     let (store, copy) = (Home::open(&dir).unwrap().store(), parent.path().join("copy"));
-    let copied = std::process::Command::new("cp").arg("-a").arg(&store).arg(&copy).status();
-    assert!(copied.unwrap().success());
+    command_line::copy(&store, &copy);
     assert_eq!(run(3), 1);
     std::fs::remove_dir_all(&store).unwrap();
     std::fs::rename(&copy, &store).unwrap();

@@ -2,9 +2,10 @@
 //! case is in `testnet/tests/it/full_disk.rs`.
 
 use crate::client::Api;
-use crate::command_line::{Process, command, connect, fails, init, json};
+use crate::command_line::{command, connect, fails, init, json, spawn, spawn_with};
 use crate::gateway::restore_check::compare_rows;
 use crate::gateway::{audited, balance, device, open, until};
+use hundi_kit::process::Process;
 use hundi_node::home::Home;
 use serde_json::{Value, json};
 use std::path::{Path, PathBuf};
@@ -44,7 +45,7 @@ impl Bank {
     }
 
     fn start(&self) -> (Process, Api) {
-        (Process::start(&self.dir), connect(&self.dir))
+        (spawn(&self.dir), connect(&self.dir))
     }
 
     fn lose_directory(&self) {
@@ -124,7 +125,7 @@ fn kills_under_load_lose_nothing_even_without_data_directory() {
             json(&bank.dir, &["restore"]);
         }
     }
-    assert_eq!(bank.start().0.stop(), Some(0));
+    assert_eq!(bank.start().0.terminate().unwrap(), Some(0));
     compare_rows(&Home::open(&bank.dir).unwrap(), &bank.mirror);
 }
 
@@ -154,11 +155,11 @@ fn outdated_mirror_never_overwrites_newer_journal_and_needs_rebuild() {
     let bank = Bank::new().with_operations_file();
     let (process, api) = bank.start();
     let (_, account) = open(&api, "Asha", 11, 101, 1);
-    process.stop();
+    process.terminate().unwrap();
     bank.shell("cp disk/operations.mirror outdated");
     let (process, api) = bank.start();
     api.ok(&format!("/v1/accounts/{account}/fund"), &json!({ "amount_minor": 5 }));
-    process.stop();
+    process.terminate().unwrap();
     let outdated = bank.parent.path().join("outdated");
     fails(&bank.dir, &["restore", outdated.to_str().unwrap()], 2, "other mirror");
     fs::rename(outdated, &bank.mirror).unwrap();
@@ -179,7 +180,7 @@ fn failed_or_interrupted_restore_replaces_nothing() {
     let backup = bank.parent.path().join("backup").display().to_string();
     json(&bank.dir, &["backup", &backup]);
     let (_, account) = open(&api, "Asha", 11, 101, 1);
-    process.stop();
+    process.terminate().unwrap();
     bank.shell("cp -a disk earlier; mkdir bank/restoring bank/restore-dry-run");
     fails(&bank.dir, &["run", "--no-mdns", "--listen", "127.0.0.1:0"], 2, "interrupted");
     fails(&bank.dir, &["rebuild", "--from-backup", &backup], 2, "journal");
@@ -202,7 +203,7 @@ fn restore_moves_damaged_data_aside_and_backup_cannot_replace_mirror() {
     let backup = bank.parent.path().join("backup").display().to_string();
     json(&bank.dir, &["backup", &backup]);
     let (_, account) = open(&api, "Asha", 11, 101, 1);
-    process.stop();
+    process.terminate().unwrap();
     bank.shell("echo damaged > bank/register.sqlite");
     assert!(json(&bank.dir, &["restore"])["set_aside"].is_string());
     let (process, api) = bank.start();
@@ -215,7 +216,7 @@ fn restore_moves_damaged_data_aside_and_backup_cannot_replace_mirror() {
     fails(&bank.dir, &["restore"], 2, "no mirror here");
     json(&bank.dir, &["rebuild", "--from-backup", &backup]);
     json(&bank.dir, &["rebuild"]);
-    assert_eq!(bank.start().0.stop(), Some(0));
+    assert_eq!(bank.start().0.terminate().unwrap(), Some(0));
     compare_rows(&Home::open(&bank.dir).unwrap(), &bank.mirror);
 }
 
@@ -228,7 +229,7 @@ fn rebuild_without_mirror_records_debt_and_lists_staff_tasks() {
     init(&dir);
     assert!(command(&dir, &["restore"]).output().unwrap().stderr.ends_with(b"FILE`\n"));
     let setting = [("HUNDI_GATEWAY_OPERATIONS_FILE", operations.to_str().unwrap())];
-    let (process, api) = (Process::start_with(&dir, &[], &setting), connect(&dir));
+    let (process, api) = (spawn_with(&dir, &[], &setting), connect(&dir));
     assert!(json(&dir, &["status"])["protection"]["warnings"][0].to_string().contains("no mirror"));
     let ((mut asha, _), (_, shop)) =
         (open(&api, "Asha", 11, 5_000, 2_000), open(&api, "Shop", 12, 11, 1));
@@ -239,7 +240,7 @@ fn rebuild_without_mirror_records_debt_and_lists_staff_tasks() {
     until(&api, "/v1/status", |it| it["checkpoint_due"].is_null());
     let mut books = api.read("/v1/books")["currencies"].clone();
     books["INR"]["accounts"]["customer_loan"] = json!(0);
-    process.stop();
+    process.terminate().unwrap();
 
     // The second time, the operations file also has the first rebuild's postings.
     for is_last in [false, true] {
@@ -248,7 +249,7 @@ fn rebuild_without_mirror_records_debt_and_lists_staff_tasks() {
         json(&dir, &["rebuild", "--from-backup", backup.to_str().unwrap()]);
         let (exit, rebuilt) = report(&dir, &["rebuild", "--operations", setting[0].1]);
         assert_eq!((exit, &rebuilt["stopped"]), (Some(1), &json!(false)), "{rebuilt}");
-        let (process, api) = (Process::start_with(&dir, &[], &setting), connect(&dir));
+        let (process, api) = (spawn_with(&dir, &[], &setting), connect(&dir));
         let kinds = |tasks: &Value| {
             Vec::from_iter(tasks["tasks"].as_array().unwrap().iter().map(|it| it["kind"].clone()))
         };
@@ -269,7 +270,7 @@ fn rebuild_without_mirror_records_debt_and_lists_staff_tasks() {
             assert_eq!(api.read("/v1/restore-tasks")["total"], 0);
         }
         audited(&api);
-        process.stop();
+        process.terminate().unwrap();
     }
 }
 
@@ -286,7 +287,7 @@ fn rebuild_withdraws_open_invitations_and_defers_unpostable_operations() {
     open(&api, "Asha", 11, 101, 1);
     json(&bank.dir, &["invite", "Chitra", "--limit", "100", "--fund", "1000"]);
     json(&bank.dir, &["backup", &backup]);
-    process.stop();
+    process.terminate().unwrap();
     // Append an operation that withdraws guarantee funds which the journal has not yet received.
     let operation = json!({ "kind": "take_back", "currency": "INR", "amount_minor": 7 });
     let line = format!(r#"{{"event":99,"reference":"{:032}",{}"#, 1, &operation.to_string()[1..]);
@@ -296,7 +297,7 @@ fn rebuild_withdraws_open_invitations_and_defers_unpostable_operations() {
     let (exit, rebuilt) = report(&bank.dir, &["rebuild"]);
     assert_eq!((exit, &rebuilt["stopped"]), (Some(1), &json!(false)), "{rebuilt}");
 
-    assert_eq!(bank.start().0.stop(), Some(0));
+    assert_eq!(bank.start().0.terminate().unwrap(), Some(0));
     let (_process, api) = bank.start();
     let status = api.read("/v1/status");
     assert_eq!((&status["stopped"], &status["newer"]), (&json!(false), &Value::Null));
@@ -320,7 +321,7 @@ fn rebuild_without_operations_file_asks_staff_to_reenter_cash() {
     let backup = bank.parent.path().join("backup").display().to_string();
     json(&bank.dir, &["backup", &backup]);
     json(&bank.dir, &["account", "fund", &account, "555"]);
-    process.stop();
+    process.terminate().unwrap();
     bank.shell("rm disk/operations.mirror*");
     bank.lose_directory();
     json(&bank.dir, &["rebuild", "--from-backup", &backup]);

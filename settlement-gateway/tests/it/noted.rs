@@ -1,6 +1,6 @@
 //! Command-line operations are recorded in the audit log as change requests.
 
-use crate::command_line::{Process, command, connect, json as run};
+use crate::command_line::{command, connect, json as run, spawn};
 use serde_json::{Value, json};
 
 #[test]
@@ -8,7 +8,7 @@ fn audit_log_lists_operator_commands_with_their_reasons() {
     let dir = tempfile::tempdir().unwrap();
     let dir = &dir.path().join("bank");
     run(dir, &["init", "--network", "test", "--bank", "1", "--name", "Sahakari"]);
-    let _gateway = Process::start(dir);
+    let _gateway = spawn(dir);
     let api = connect(dir);
     let opened = run(dir, &["account", "open", "Asha", "--currency", "INR"]);
     let account = opened["account"].as_str().unwrap();

@@ -2,7 +2,7 @@
 
 use crate::client::Api;
 use crate::counter::customer;
-use crate::gateway::{DAY, Running, advance, audited, balance, init, open, until};
+use crate::gateway::{DAY, advance, at_a_bank, balance, open, until};
 use hundi_ledger::codec::List;
 use hundi_ledger::offer::Offer;
 use hundi_ledger::request::named::NamedRequest;
@@ -86,20 +86,15 @@ fn codes(entries: &[&Made]) -> Vec<String> {
 }
 
 /// Runs a test with the admin API, the merchant's login and the merchant's account.
-async fn with_shop(test: fn(&Api, &Api, &str)) {
-    let dir = tempfile::tempdir().unwrap();
-    let (gateway, people) = Running::start_for_people(&init(&dir.path().join("bank"))).await;
-    let run = gateway.with(move |bank| {
+fn with_shop(test: fn(&Api, &Api, &str)) {
+    at_a_bank(|bank, people| {
         let (shop, account) = customer(bank, &people, "Ravi's Tea", "98765 43210", 0);
         test(bank, &shop, &account);
-        audited(bank);
     });
-    run.await;
-    gateway.stop().await;
 }
 
-#[tokio::test(flavor = "multi_thread")]
-async fn offline_payment_pays_order_by_every_submission_route() {
+#[test]
+fn offline_payment_pays_order_by_every_submission_route() {
     with_shop(|bank, shop, account| {
         let (mut asha, _) = open(bank, "Asha", 11, 5_000, 5_000);
         let [page, till, sync] = ["page", "till", "sync"].map(|it| Sale::new(bank, shop, it));
@@ -131,12 +126,11 @@ async fn offline_payment_pays_order_by_every_submission_route() {
         let taken = shop.ok("/v1/offline-payments", &json!({ "codes": codes(&[&earlier]) }));
         assert_eq!([&taken["status"], &taken["order"]], ["paid", &till.id]);
         assert_eq!(balance(bank, account), 3_000);
-    })
-    .await;
+    });
 }
 
-#[tokio::test(flavor = "multi_thread")]
-async fn unwanted_offline_payment_counts_as_order_surplus_until_refunded() {
+#[test]
+fn unwanted_offline_payment_counts_as_order_surplus_until_refunded() {
     with_shop(|bank, shop, account| {
         let [(mut asha, hers), (mut dev, his)] =
             [11, 12].map(|it| open(bank, "Payer", it, 9_000, 9_000));
@@ -174,12 +168,11 @@ async fn unwanted_offline_payment_counts_as_order_surplus_until_refunded() {
         sales.iter().chain(&sales).for_each(Sale::return_surplus);
         assert_eq!([account, &hers, &his].map(|it| balance(bank, it)), [3_000, 4_000, 201]);
         assert_eq!(twice.expect("status", "paid")["refunded_minor"], 0);
-    })
-    .await;
+    });
 }
 
-#[tokio::test(flavor = "multi_thread")]
-async fn payer_who_pays_online_and_offline_is_charged_once() {
+#[test]
+fn payer_who_pays_online_and_offline_is_charged_once() {
     with_shop(|bank, shop, account| {
         let (mut phone, hers) = open(bank, "Asha", 11, 4_000, 2_000);
         let link =
@@ -199,12 +192,11 @@ async fn payer_who_pays_online_and_offline_is_charged_once() {
         assert_eq!(second.show(&[&second.sign(&mut phone, 1_000)]), "surplus");
         second.return_surplus();
         assert_eq!([account, &hers].map(|it| balance(bank, it)), [2_000, 2_000]);
-    })
-    .await;
+    });
 }
 
-#[tokio::test(flavor = "multi_thread")]
-async fn late_payment_pays_expired_order_but_double_spend_does_not() {
+#[test]
+fn late_payment_pays_expired_order_but_double_spend_does_not() {
     with_shop(|bank, shop, account| {
         let [(mut asha, _), (mut cheat, _)] =
             [11, 12].map(|it| open(bank, "Payer", it, 1_000, 1_000));
@@ -234,12 +226,11 @@ async fn late_payment_pays_expired_order_but_double_spend_does_not() {
         assert_eq!(reaches(&second, "expired")["last_payment_error"]["code"], "offline-rejected");
         assert_eq!(second.show(&[&again]), "rejected");
         assert_eq!(balance(bank, account), 2_000);
-    })
-    .await;
+    });
 }
 
-#[tokio::test(flavor = "multi_thread")]
-async fn refunds_never_exceed_an_offline_payment() {
+#[test]
+fn refunds_never_exceed_an_offline_payment() {
     with_shop(|bank, shop, account| {
         let (mut asha, hers) = open(bank, "Asha", 11, 2_000, 2_000);
         let [sale, other] = ["sale", "other"].map(|it| Sale::new(bank, shop, it));
@@ -277,6 +268,5 @@ async fn refunds_never_exceed_an_offline_payment() {
         let offline =
             methods.as_array().unwrap().iter().find(|it| it["payment_method"] == "offline");
         assert_eq!(offline.unwrap()["net_minor"], 1_000, "{methods}");
-    })
-    .await;
+    });
 }

@@ -3,14 +3,13 @@
 
 use crate::client::Api;
 use crate::desk::newcomers::join;
-use crate::gateway::{DAY, Running, advance, audited, balance, device, init, place, until};
-use hundi_gateway::storage::journal::JournalLocation;
+use crate::gateway::{
+    DAY, Setup, advance, at_a_bank, audited, balance, device, init, replica, until,
+};
 use hundi_ledger::id::Serial;
 use hundi_ledger::record::receipt::PayeeVerdict;
-use hundi_node::home::Home;
 use hundi_people::Person;
 use serde_json::{Value, json};
-use std::process::Command;
 
 const FUNDS: u64 = 1_000_000;
 const LIMIT: u64 = 10_000;
@@ -188,16 +187,12 @@ impl Family {
     }
 }
 
-async fn run(test: impl FnOnce(Family) + Send + 'static) {
-    let dir = tempfile::tempdir().unwrap();
-    let (gateway, public) = Running::start_for_people(&init(&dir.path().join("bank"))).await;
-    gateway.with(move |bank| test(Family::new(bank, &public))).await;
-    gateway.with(audited).await;
-    gateway.stop().await;
+fn run(test: impl FnOnce(Family)) {
+    at_a_bank(|bank, public| test(Family::new(bank, &public)));
 }
 
-#[tokio::test(flavor = "multi_thread")]
-async fn only_delegate_can_enrol_offline_key_within_policy_caps() {
+#[test]
+fn only_delegate_can_enrol_offline_key_within_policy_caps() {
     run(|mut family| {
         family.link("delegations", &caps(2_000, 5_000, 0));
         assert_eq!(family.invitation(RAVI)["code"], "no-offline-limit");
@@ -231,12 +226,11 @@ async fn only_delegate_can_enrol_offline_key_within_policy_caps() {
         assert_eq!(family.grants(&first)["frozen"], "decision");
         assert_eq!(balance(&family.bank, &family.accounts[0]), FUNDS - LIMIT - 2_000);
         assert_eq!(family.wait_for_spent(0)["left_today_minor"], 3_000);
-    })
-    .await;
+    });
 }
 
-#[tokio::test(flavor = "multi_thread")]
-async fn revoked_delegates_offline_payment_settles_and_unspent_reserve_returns() {
+#[test]
+fn revoked_delegates_offline_payment_settles_and_unspent_reserve_returns() {
     run(|mut family| {
         family.link("delegations", &caps(2_000, 5_000, 2_000));
         let (mut key, shop, [asha, _, till]) =
@@ -261,12 +255,11 @@ async fn revoked_delegates_offline_payment_settles_and_unspent_reserve_returns()
             FUNDS - 700
         );
         assert_eq!(family.grants(&key)["grants"][1]["reserved_minor"], 0);
-    })
-    .await;
+    });
 }
 
-#[tokio::test(flavor = "multi_thread")]
-async fn offline_policy_violation_is_paid_logged_and_stops_grant_renewal() {
+#[test]
+fn offline_policy_violation_is_paid_logged_and_stops_grant_renewal() {
     run(|mut family| {
         let mut phone = device(&family.bank, RAVI);
         family.link("minors", &json!({ "allow_categories": ["education"] }));
@@ -284,14 +277,16 @@ async fn offline_policy_violation_is_paid_logged_and_stops_grant_renewal() {
         assert_eq!(offline["reserved_minor"], 0);
         assert_eq!(balance(&family.bank, &family.accounts[2]), FUNDS + 1_000);
         let log = family.login(ASHA).read(&format!("{}/log", family.path));
-        assert_eq!(log["entries"].as_array().unwrap().iter().filter(|it| it["type"] == "violated").count(), 2);
+        assert_eq!(
+            log["entries"].as_array().unwrap().iter().filter(|it| it["type"] == "violated").count(),
+            2
+        );
         assert!(number(&family.set_policy(&policy)["offline"]["reserved_minor"]) > 0);
-    })
-    .await;
+    });
 }
 
-#[tokio::test(flavor = "multi_thread")]
-async fn offline_violations_are_detected_and_capped_by_offline_limit() {
+#[test]
+fn offline_violations_are_detected_and_capped_by_offline_limit() {
     for kind in ["delegations", "minors"] {
         for code in ["payee-denied", "payee-not-allowed", "area", "hours"] {
             run(move |mut family| {
@@ -316,14 +311,13 @@ async fn offline_violations_are_detected_and_capped_by_offline_limit() {
                 });
                 family.set_limit(&key);
                 assert_eq!(family.spend(&mut key, u64::MAX, &mut Vec::new()), 0, "{kind}: {code}");
-            })
-            .await;
+            });
         }
     }
 }
 
-#[tokio::test(flavor = "multi_thread")]
-async fn freezing_delegate_key_suspends_delegation_but_keeps_owner_session() {
+#[test]
+fn freezing_delegate_key_suspends_delegation_but_keeps_owner_session() {
     run(|mut family| {
         family.link("delegations", &caps(2_000, 5_000, 2_000));
         let (key, asha) = (family.enrol(), family.login(ASHA));
@@ -331,12 +325,11 @@ async fn freezing_delegate_key_suspends_delegation_but_keeps_owner_session() {
             .bank
             .ok("/v1/freezes", &json!({ "author": key.author.to_string(), "reason": "lost" }));
         assert_eq!(asha.read(&family.path)["suspended_for"], "lost_device");
-    })
-    .await;
+    });
 }
 
-#[tokio::test(flavor = "multi_thread")]
-async fn grants_predating_guardianship_follow_old_rules_and_allow_online_payments() {
+#[test]
+fn grants_predating_guardianship_follow_old_rules_and_allow_online_payments() {
     run(|mut family| {
         let mut phone = device(&family.bank, RAVI);
         family.set_limit(&phone);
@@ -348,14 +341,12 @@ async fn grants_predating_guardianship_follow_old_rules_and_allow_online_payment
         family.pay_offline(&mut phone, 600);
         assert!(!family.pay_online(&ravi, "second", 101));
         assert_eq!(family.wait_for_spent(900)["offline"]["stopped_for"], Value::Null);
-    })
-    .await;
+    });
 }
 
 #[tokio::test(flavor = "multi_thread")]
 async fn clock_skew_neither_increases_delegate_reserve_nor_blocks_revocation() {
-    let dir = tempfile::tempdir().unwrap();
-    let (gateway, public) = Running::start_for_people(&init(&dir.path().join("bank"))).await;
+    let (gateway, public) = Setup::default().start_new().await;
     let clock = gateway.clock.clone();
     let test = gateway.with(move |bank| {
         let skew = |days: i64| clock.offset().unwrap().set_skew(days * DAY.cast_signed());
@@ -386,19 +377,16 @@ async fn clock_skew_neither_increases_delegate_reserve_nor_blocks_revocation() {
 #[tokio::test(flavor = "multi_thread")]
 async fn two_gateways_enrol_and_fund_one_delegate_key() {
     let dir = tempfile::tempdir().unwrap();
-    let (home, replica) = (init(&dir.path().join("bank")), dir.path().join("bank.replica"));
-    if place(&home).await == JournalLocation::Directory {
-        return;
-    }
-    assert!(Command::new("cp").arg("-a").args([home.dir(), &replica]).status().unwrap().success());
-    let (first, public) = Running::start_for_people(&home).await;
+    let home = init(&dir.path().join("bank"));
+    let Some(replica) = replica(&home).await else { return };
+    let (first, public) = Setup::default().start(&home).await;
     let linked = first.with(move |bank| {
         let mut family = Family::new(bank, &public);
         family.link("delegations", &caps(2_000, 5_000, 2_000));
         family
     });
     let one = linked.await;
-    let (second, public) = Running::start_for_people(&Home::open(&replica).unwrap()).await;
+    let (second, public) = Setup::default().start(&replica).await;
     let other = Family { bank: second.api.clone(), public, ..one.clone() };
     let test = first.with(move |bank| {
         let invitation = one.invitation(RAVI);
@@ -466,15 +454,15 @@ fn spend_at_random(mut family: Family, kind: &str) {
     assert_eq!(balance(&family.bank, &family.accounts[2]), FUNDS + total);
 }
 
-#[tokio::test(flavor = "multi_thread")]
-async fn no_mix_of_online_and_offline_payments_exceeds_the_caps() {
+#[test]
+fn no_mix_of_online_and_offline_payments_exceeds_the_caps() {
     for kind in ["delegations", "minors"] {
-        run(move |family| spend_at_random(family, kind)).await;
+        run(move |family| spend_at_random(family, kind));
     }
 }
 
-#[tokio::test(flavor = "multi_thread")]
-async fn returning_unspent_offline_funds_frees_minors_daily_cap() {
+#[test]
+fn returning_unspent_offline_funds_frees_minors_daily_cap() {
     run(|mut family| {
         family.link("minors", &caps(1_000, 1_000, 600));
         let mut phone = device(&family.bank, RAVI);
@@ -491,6 +479,5 @@ async fn returning_unspent_offline_funds_frees_minors_daily_cap() {
         assert_eq!(ravi.move_by("first", "/v1/payments", &order).0, 200);
         assert_eq!(family.wait_for_spent(450)["balance_minor"], FUNDS - 450);
         assert!(!family.pay_online(&ravi, "second", 551));
-    })
-    .await;
+    });
 }

@@ -86,8 +86,8 @@ fn withdraw(api: &Api, payment: &str) -> String {
     crate::policy::act(api, &format!("/v1/holds/{payment}/cancel"))
 }
 
-#[tokio::test(flavor = "multi_thread")]
-async fn order_is_paid_once_and_allows_partial_refunds() {
+#[test]
+fn order_is_paid_once_and_allows_partial_refunds() {
     at_bank(|bank| {
         let [shop, asha, ravi] = bank.wallets(["Shop", "Asha", "Ravi"]);
         let items = json!([{ "name": "चाय", "quantity": 3, "amount_minor": 200 }, { "name": "Bun", "amount_minor": 400 }]);
@@ -95,16 +95,25 @@ async fn order_is_paid_once_and_allows_partial_refunds() {
         let created = shop.api.move_by("cart", "/v1/orders", &body);
         let order = Order { shop: shop.api.clone(), id: text(&created.1["id"]).to_owned() };
         let foreign = Order { shop: asha.api.clone(), id: order.id.clone() };
-        assert_eq!([foreign.cancel(), foreign.capture(None), foreign.refund("r", None)], ["no-order"; 3]);
+        assert_eq!(
+            [foreign.cancel(), foreign.capture(None), foreign.refund("r", None)],
+            ["no-order"; 3]
+        );
         assert_eq!([order.capture(None), order.refund("r", None)], ["order-unpaid"; 2]);
         assert_eq!(order.pay(&shop.api), "same-account");
 
         let paid = order.pay_with(&asha.api, "pay", &json!({}));
-        assert_eq!((paid.0, &paid.1["captured_minor"], &paid.1["metadata"]), (200, &json!(1_000), &json!({})));
+        assert_eq!(
+            (paid.0, &paid.1["captured_minor"], &paid.1["metadata"]),
+            (200, &json!(1_000), &json!({}))
+        );
         for key in ["pay", "page reopened"] {
             assert_eq!(order.pay_with(&asha.api, key, &json!({})), paid);
         }
-        assert_eq!(outcome(Order::new(&shop.api, "manual").pay_with(&asha.api, "pay", &json!({}))), "key-used");
+        assert_eq!(
+            outcome(Order::new(&shop.api, "manual").pay_with(&asha.api, "pay", &json!({}))),
+            "key-used"
+        );
         assert_eq!([order.pay(&ravi.api), order.cancel()], ["order-paid"; 2]);
         assert_eq!(bank.staff.read(&format!("/v1/orders/{}", order.id)), order.read());
         for (api, view) in [(&asha.api, paid.1), (&shop.api, order.read())] {
@@ -115,28 +124,48 @@ async fn order_is_paid_once_and_allows_partial_refunds() {
         }
 
         assert_eq!([0; 2].map(|_| order.refund("first", Some(300))), ["succeeded"; 2]);
-        assert_eq!([order.status(), order.refund("more", Some(701))], ["partially_refunded", "returned"]);
+        assert_eq!(
+            [order.status(), order.refund("more", Some(701))],
+            ["partially_refunded", "returned"]
+        );
         for (own, other, totals) in [(&shop, "Asha", [700, 0]), (&asha, "Shop", [0, 700])] {
             let view = own.api.read("/v1/statements/combined");
             let sums = &view["currencies"][0]["accounts"][0]["totals"];
             assert_eq!([&sums["income_minor"], &sums["spending_minor"]], totals, "{view}");
-            let statement = own.api.read(&format!("/v1/accounts/all/statements/{}_{}.json", text(&view["from"]), text(&view["to"])));
+            let statement = own.api.read(&format!(
+                "/v1/accounts/all/statements/{}_{}.json",
+                text(&view["from"]),
+                text(&view["to"])
+            ));
             let lines = statement["accounts"][0]["lines"].as_array().unwrap().iter();
-            assert_eq!(lines.filter(|it| it["memo"] == "INV-7" && it.to_string().contains(other)).count(), 2, "{statement}");
+            assert_eq!(
+                lines.filter(|it| it["memo"] == "INV-7" && it.to_string().contains(other)).count(),
+                2,
+                "{statement}"
+            );
         }
-        let rest = shop.api.move_by("rest", &format!("/v1/payments/{}/refunds", text(&order.read()["payment"])), &json!({})).1;
+        let rest = shop
+            .api
+            .move_by(
+                "rest",
+                &format!("/v1/payments/{}/refunds", text(&order.read()["payment"])),
+                &json!({}),
+            )
+            .1;
         let refund = asha.api.read(&format!("/v1/refunds/{}", text(&rest["refund_id"])));
-        assert_eq!([&refund["amount_minor"], &refund["payment_id"]], [&json!(700), &rest["payment_id"]]);
+        assert_eq!(
+            [&refund["amount_minor"], &refund["payment_id"]],
+            [&json!(700), &rest["payment_id"]]
+        );
         let refunds = shop.api.read(&format!("/v1/orders/{}/refunds", order.id));
         assert_eq!([0, 1].map(|it| text(&refunds["refunds"][it]["order"])), [order.id.as_str(); 2]);
         assert_eq!((&*order.status(), balance(&bank.staff, &asha.account)), ("refunded", FUNDS));
         assert_eq!(order.events(), ["created", "paid", "refunded", "refunded"]);
-    })
-    .await;
+    });
 }
 
-#[tokio::test(flavor = "multi_thread")]
-async fn only_merchant_can_capture_or_cancel_authorised_order() {
+#[test]
+fn only_merchant_can_capture_or_cancel_authorised_order() {
     at_bank(|bank| {
         let [shop, asha] = bank.wallets(["Shop", "Asha"]);
         let [taken, dropped] = [0; 2].map(|_| Order::new(&shop.api, "manual"));
@@ -196,12 +225,11 @@ async fn only_merchant_can_capture_or_cancel_authorised_order() {
             [&payment, &returned].map(|it| events(&asha.api, it)),
             [["held", "released"], ["held", "withdrawn"]]
         );
-    })
-    .await;
+    });
 }
 
-#[tokio::test(flavor = "multi_thread")]
-async fn orders_expire_in_background_and_ignore_clock_skew() {
+#[test]
+fn orders_expire_in_background_and_ignore_clock_skew() {
     at_bank(|bank| {
         let [shop, asha] = bank.wallets(["Shop", "Asha"]);
         let [unpaid, authorized] = [0; 2].map(|_| Order::new(&shop.api, "manual"));
@@ -230,12 +258,11 @@ async fn orders_expire_in_background_and_ignore_clock_skew() {
             (&*authorized.capture(None), balance(&bank.staff, &asha.account)),
             ("order-expired", FUNDS)
         );
-    })
-    .await;
+    });
 }
 
-#[tokio::test(flavor = "multi_thread")]
-async fn merchant_api_key_lists_orders_with_filters_and_pagination() {
+#[test]
+fn merchant_api_key_lists_orders_with_filters_and_pagination() {
     at_bank(|bank| {
         let (owner, _) = customer(&bank.staff, &bank.public, "Shop", "98765 43210", 0);
         let key =
@@ -269,12 +296,11 @@ async fn merchant_api_key_lists_orders_with_filters_and_pagination() {
         );
         // Reading an order is allowed more often than the rate limit of other routes permits.
         (0..70).for_each(|_| drop(first.read()));
-    })
-    .await;
+    });
 }
 
-#[tokio::test(flavor = "multi_thread")]
-async fn invalid_orders_are_rejected_with_specific_error_codes() {
+#[test]
+fn invalid_orders_are_rejected_with_specific_error_codes() {
     at_bank(|bank| {
         let [shop, asha] = bank.wallets(["Shop", "Asha"]);
         let items = |quantity: u32, minor: u64| json!([{ "name": "Tea", "quantity": quantity, "amount_minor": minor }]);
@@ -298,13 +324,15 @@ async fn invalid_orders_are_rejected_with_specific_error_codes() {
         }
         let order = Order::with(&shop.api, json!({ "payment_methods": ["qr"] }));
         assert_eq!(order.pay(&asha.api), "payment-method");
-        assert_eq!(order.pay_with(&asha.api, "k", &json!({ "payment_method": "qr" })).1["payment_method"], "qr");
-    })
-    .await;
+        assert_eq!(
+            order.pay_with(&asha.api, "k", &json!({ "payment_method": "qr" })).1["payment_method"],
+            "qr"
+        );
+    });
 }
 
-#[tokio::test(flavor = "multi_thread")]
-async fn null_amounts_and_captures_of_automatic_orders_are_refused() {
+#[test]
+fn null_amounts_and_captures_of_automatic_orders_are_refused() {
     at_bank(|bank| {
         let [shop, asha] = bank.wallets(["Shop", "Asha"]);
         let [held, paid] = ["manual", "automatic"].map(|it| Order::new(&shop.api, it));
@@ -318,12 +346,11 @@ async fn null_amounts_and_captures_of_automatic_orders_are_refused() {
         assert_eq!([held.capture(None), paid.capture(None)], ["paid", "order-paid"]);
         assert_eq!([held.refund("a", None), paid.refund("b", None)], ["succeeded"; 2]);
         assert_eq!([held.capture(None), paid.capture(None)], ["refunded", "order-paid"]);
-    })
-    .await;
+    });
 }
 
-#[tokio::test(flavor = "multi_thread")]
-async fn list_routes_validate_time_and_type_filters_and_paginate() {
+#[test]
+fn list_routes_validate_time_and_type_filters_and_paginate() {
     at_bank(|bank| {
         let [shop] = bank.wallets(["Shop"]).map(|it| it.api);
         Order::new(&shop, "automatic").cancel();
@@ -354,6 +381,5 @@ async fn list_routes_validate_time_and_type_filters_and_paginate() {
         assert_eq!(shop.read("/v1/tills"), json!({ "tills": paged, "next": null }));
         assert_eq!(outcome(shop.get("/v1/tills?limit=0")), "limit");
         assert_eq!(outcome(shop.get("/v1/tills?after=x")), "cursor");
-    })
-    .await;
+    });
 }

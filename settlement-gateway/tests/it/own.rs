@@ -3,7 +3,7 @@
 
 use crate::client::Api;
 use crate::counter::customer;
-use crate::gateway::{Running, audited, balance, init, until};
+use crate::gateway::{Running, Setup, audited, balance, init, until};
 use serde_json::{Value, json};
 use std::thread;
 
@@ -31,7 +31,7 @@ fn holds(bank: &Api, account: &str, minor: u64) {
 async fn sweep_and_top_up_rules_apply_and_survive_restart() {
     let dir = tempfile::tempdir().unwrap();
     let home = init(&dir.path().join("bank"));
-    let (gateway, people) = Running::start_for_people(&home).await;
+    let (gateway, people) = Setup::default().start(&home).await;
     let asked = gateway.with(move |bank| {
         let (asha, purse) = customer(bank, &people, "Asha", "+91 98765 43210", 100_000);
         let (ravi, shop) = customer(bank, &people, "Ravi", "+91 98765 43211", 0);
@@ -113,11 +113,9 @@ async fn sweep_and_top_up_rules_apply_and_survive_restart() {
     gateway.stop().await;
 }
 
-#[tokio::test(flavor = "multi_thread")]
-async fn concurrent_sweeps_and_payments_neither_lose_nor_duplicate_money() {
-    let dir = tempfile::tempdir().unwrap();
-    let (gateway, people) = Running::start_for_people(&init(&dir.path().join("bank"))).await;
-    let asked = gateway.with(move |bank| {
+#[test]
+fn concurrent_sweeps_and_payments_neither_lose_nor_duplicate_money() {
+    Setup::default().run(|bank, people| {
         let phone = "+91 98765 43210";
         let (asha, purse) = customer(bank, &people, "Asha", phone, 50_000);
         let (ravi, shop) = customer(bank, &people, "Ravi", "+91 98765 43211", 50_000);
@@ -159,15 +157,11 @@ async fn concurrent_sweeps_and_payments_neither_lose_nor_duplicate_money() {
         assert_eq!(all, 100_000);
         audited(bank);
     });
-    asked.await;
-    gateway.stop().await;
 }
 
-#[tokio::test(flavor = "multi_thread")]
-async fn payment_to_phone_number_credits_oldest_account_in_that_currency() {
-    let dir = tempfile::tempdir().unwrap();
-    let (gateway, people) = Running::start_for_people(&init(&dir.path().join("bank"))).await;
-    let asked = gateway.with(move |bank| {
+#[test]
+fn payment_to_phone_number_credits_oldest_account_in_that_currency() {
+    Setup::default().run(|bank, people| {
         let phones = ["+91 98765 43210", "+91 98765 43211"];
         let (asha, _) = customer(bank, &people, "Asha", phones[0], 0);
         let (ravi, rupees) = customer(bank, &people, "Ravi", phones[1], 0);
@@ -183,6 +177,4 @@ async fn payment_to_phone_number_credits_oldest_account_in_that_currency() {
             own["accounts"].as_array().unwrap().iter().map(|it| it["account"].as_str().unwrap());
         assert!(own.eq([&rupees].into_iter().chain(&dollars)));
     });
-    asked.await;
-    gateway.stop().await;
 }

@@ -2,7 +2,7 @@
 
 use crate::client::Api;
 use crate::counter::customer;
-use crate::gateway::{Running, init, open};
+use crate::gateway::{Setup, open};
 use serde_json::{Value, json};
 
 /// Fetches every row of a list, with a page size of one.
@@ -17,11 +17,9 @@ fn one_by_one(api: &Api, path: &str, name: &str) -> Vec<Value> {
     }
 }
 
-#[tokio::test(flavor = "multi_thread")]
-async fn paginated_lists_return_same_rows_as_unpaginated() {
-    let dir = tempfile::tempdir().unwrap();
-    let (gateway, people) = Running::start_for_people(&init(&dir.path().join("bank"))).await;
-    let asked = gateway.with(move |bank| {
+#[test]
+fn paginated_lists_return_same_rows_as_unpaginated() {
+    Setup::default().run(|bank, people| {
         let (asha, _) = customer(bank, &people, "Asha", "+91 98765 43210", 1_000);
         let (ravi, _) = customer(bank, &people, "Ravi", "+91 98765 43211", 0);
         for n in 1..4 {
@@ -54,6 +52,4 @@ async fn paginated_lists_return_same_rows_as_unpaginated() {
             assert_eq!(api.get(&format!("{path}?after=nobody")).0, 404);
         }
     });
-    asked.await;
-    gateway.stop().await;
 }

@@ -4,7 +4,7 @@
 use crate::client::Api;
 use crate::counter::customer;
 use crate::desk::member;
-use crate::gateway::{DESK, Running, init};
+use crate::gateway::{DESK, Running, Setup, init};
 use data_encoding::BASE64URL_NOPAD as BASE64;
 use p256::ecdsa::signature::Signer;
 use p256::ecdsa::{Signature, SigningKey};
@@ -127,11 +127,9 @@ fn inside(door: &Api, device: &mut Device) -> Api {
     door.with_token(login["token"].as_str().unwrap())
 }
 
-#[tokio::test(flavor = "multi_thread")]
-async fn passkey_login_accepts_owner_and_rejects_forgeries() {
-    let dir = tempfile::tempdir().unwrap();
-    let (gateway, people) = Running::start_for_people(&init(&dir.path().join("bank"))).await;
-    let asked = gateway.with(move |bank| {
+#[test]
+fn passkey_login_accepts_owner_and_rejects_forgeries() {
+    Setup::default().run(|bank, people| {
         let here = people.base().to_owned();
         assert_eq!(people.read("/v1/logins/passkey"), json!({ "origin": here }));
         let (asha, _) = customer(bank, &people, "Asha", "+91 98765 43210", 0);
@@ -196,15 +194,11 @@ async fn passkey_login_accepts_owner_and_rejects_forgeries() {
         asha.ok("/v1/logins/end", &json!({}));
         assert_eq!((by_phone.get("/v1/me").0, ravi.get("/v1/me").0), (401, 200));
     });
-    asked.await;
-    gateway.stop().await;
 }
 
-#[tokio::test(flavor = "multi_thread")]
-async fn staff_passkey_login_keeps_role_until_access_is_revoked() {
-    let dir = tempfile::tempdir().unwrap();
-    let (gateway, people) = Running::start_for_people(&init(&dir.path().join("bank"))).await;
-    let asked = gateway.with(move |bank| {
+#[test]
+fn staff_passkey_login_keeps_role_until_access_is_revoked() {
+    Setup::default().run(|bank, people| {
         let (meera, door) = (member(bank, "meera", "support"), bank.with_token(""));
         let mut key = Device::new(DESK, 3);
         assert_eq!(add(&meera, &mut key).0, 200);
@@ -227,8 +221,6 @@ async fn staff_passkey_login_keeps_role_until_access_is_revoked() {
         bank.ok("/v1/staff/meera/end", &json!({}));
         assert_eq!(log_in(&door, &mut key).1["code"], "no-login");
     });
-    asked.await;
-    gateway.stop().await;
 }
 
 #[tokio::test(flavor = "multi_thread")]

@@ -9,10 +9,8 @@ mod tokens;
 
 use crate::client::Api;
 use crate::events::text;
-use crate::gateway::{Running, audited, init};
+use crate::gateway::{Setup, audited};
 use data_encoding::HEXLOWER;
-use hundi_gateway::config::BackOffice;
-use hundi_transports::conformance::PATIENCE;
 use serde_json::{Value, json};
 use ureq::http::{HeaderMap, Request};
 
@@ -31,11 +29,7 @@ impl App {
 
     /// Sends a request and parses the response, which the app requires to be JSON for every status.
     fn send(&self, method: &str, path: &str, body: &str) -> (u16, Value, HeaderMap) {
-        let agent = ureq::Agent::config_builder()
-            .http_status_as_error(false)
-            .timeout_global(Some(PATIENCE))
-            .build()
-            .new_agent();
+        let agent = hundi_kit::http::agent();
         let mut request = Request::builder()
             .method(method)
             .uri(format!("{}{path}", self.base))
@@ -205,32 +199,35 @@ impl Bank {
 }
 
 /// Runs `test` against a bank with the payapp API, then audits the bank.
-async fn at_bank(test: impl FnOnce(&Bank) + Send + 'static) {
-    let dir = tempfile::tempdir().unwrap();
-    let home = init(&dir.path().join("bank"));
-    let (running, counter) = Running::start_for(&home, BackOffice::default(), Some("payapp")).await;
-    let app = App::at(running.earlier.as_ref().unwrap());
-    let tested = running.with(move |staff| {
-        test(&Bank { staff: staff.clone(), counter, app });
-        audited(staff);
+fn at_bank(test: impl FnOnce(&Bank)) {
+    Setup { compat: Some("payapp"), ..Setup::default() }.run_with(|gateway, counter| {
+        let app = App::at(gateway.earlier.as_ref().unwrap());
+        test(&Bank { staff: gateway.api.clone(), counter, app });
+        audited(&gateway.api);
     });
-    tested.await;
-    running.stop().await;
 }
 
-#[tokio::test(flavor = "multi_thread")]
-async fn payments_settle_when_payer_payee_or_both_are_offline() {
+#[test]
+fn payments_settle_when_payer_payee_or_both_are_offline() {
     at_bank(|bank| {
         let (asha, shop) = (bank.user("asha", 2_000), bank.shop("chai"));
         // Requests that the payer's and merchant's apps send on start-up.
         asha.post("/api/tokens/request", &json!({}));
-        shop.refused("/api/tokens/request", &json!({}), 403, "Only users can request offline tokens");
+        shop.refused(
+            "/api/tokens/request",
+            &json!({}),
+            403,
+            "Only users can request offline tokens",
+        );
         assert_eq!(asha.get("/api/user/offline-limit")["limit"], 500.0);
 
         // The payer is offline.
         let first = asha.blob(&shop, 120.5);
         let synced = asha.post("/api/offline/sync", &json!({ "blobs": [first] }));
-        assert_eq!(synced["results"], json!([{ "id": first["id"], "status": "accepted", "message": "Settled", "reason": "Settled" }]));
+        assert_eq!(
+            synced["results"],
+            json!([{ "id": first["id"], "status": "accepted", "message": "Settled", "reason": "Settled" }])
+        );
         assert_eq!(synced["new_offline_limit"], asha.get("/api/user/offline-limit")["limit"]);
         assert!((80_000..=86_400).contains(&ahead(&synced["limit_expiry"])));
         let seen = shop.get("/api/payments/credits")["credits"][0].clone();
@@ -238,46 +235,73 @@ async fn payments_settle_when_payer_payee_or_both_are_offline() {
 
         // The payee is offline.
         let paid = asha.pay(&shop, 30.0);
-        assert_eq!(paid, json!({ "status": "settled", "transaction_id": paid["transaction_id"], "receiver_credited": true, "message": "Payment sent" }));
+        assert_eq!(
+            paid,
+            json!({ "status": "settled", "transaction_id": paid["transaction_id"], "receiver_credited": true, "message": "Payment sent" })
+        );
         let waiting = shop.get(&format!("/api/payments/credits?after={}", text(&seen["id"])));
-        assert_eq!((waiting["credits"].as_array().unwrap().len(), &waiting["balance"]), (1, &json!(150.5)));
+        assert_eq!(
+            (waiting["credits"].as_array().unwrap().len(), &waiting["balance"]),
+            (1, &json!(150.5))
+        );
         assert_eq!(waiting["credits"][0]["id"], paid["transaction_id"]);
 
         // Payer and payee are both offline, and either may sync first.
         let [early, late] = [40.0, 9.5].map(|it| asha.blob(&shop, it));
-        assert_eq!([asha.sync(&early), shop.sync(&early)], ["accepted: Settled", "duplicate: Already processed"]);
+        assert_eq!(
+            [asha.sync(&early), shop.sync(&early)],
+            ["accepted: Settled", "duplicate: Already processed"]
+        );
         for _ in 0..2 {
             assert_eq!(shop.sync(&late), "pending: Waiting for the payer's phone to come online");
         }
         let board = shop.get("/api/dashboard/merchant");
-        assert_eq!([&board["pending_settlement_count"], &board["pending_settlement_amount"]], [&json!(1), &json!(9.5)]);
-        assert_eq!([asha.sync(&late), shop.sync(&late)], ["accepted: Settled", "duplicate: Already processed"]);
+        assert_eq!(
+            [&board["pending_settlement_count"], &board["pending_settlement_amount"]],
+            [&json!(1), &json!(9.5)]
+        );
+        assert_eq!(
+            [asha.sync(&late), shop.sync(&late)],
+            ["accepted: Settled", "duplicate: Already processed"]
+        );
 
         let board = shop.get("/api/dashboard/merchant");
-        assert_eq!((&board["pending_settlement_count"], &board["user"]["balance"]), (&json!(0), &json!(200.0)));
+        assert_eq!(
+            (&board["pending_settlement_count"], &board["user"]["balance"]),
+            (&json!(0), &json!(200.0))
+        );
         assert_eq!(board["total_received"], 200.0);
         // Use an upper bound, because midnight may have passed during the test.
         assert!(board["today_received"].as_f64().is_some_and(|it| it <= 200.0));
         let board = asha.get("/api/dashboard/user");
-        let sums = ["total_spent", "total_offline_spent", "offline_limit_remaining"].map(|it| board[it].as_f64().unwrap());
+        let sums = ["total_spent", "total_offline_spent", "offline_limit_remaining"]
+            .map(|it| board[it].as_f64().unwrap());
         assert_eq!((sums, &board["active_tokens_count"]), ([200.0, 170.0, 330.0], &json!(1)));
         let last = board["recent_transactions"].as_array().unwrap();
-        assert_eq!(last.iter().map(|it| it["amount"].as_f64().unwrap()).collect::<Vec<_>>(), [9.5, 40.0, 30.0, 120.5]);
-        assert!(last.iter().all(|it| it["status"] == "settled" && it["counterparty_name"] == "chai" && it["token_id"].is_string() && ahead(&it["settled_at"]) <= 0));
-        assert_eq!(asha.get("/api/sync/status"), json!({
-            "pending_transactions": 0, "settled_transactions": 4, "flagged_transactions": 0, "active_tokens": 1,
-            "offline_limit": 500.0, "offline_limit_used": 170.0, "balance": 1_800.0,
-        }));
+        assert_eq!(
+            last.iter().map(|it| it["amount"].as_f64().unwrap()).collect::<Vec<_>>(),
+            [9.5, 40.0, 30.0, 120.5]
+        );
+        assert!(last.iter().all(|it| it["status"] == "settled"
+            && it["counterparty_name"] == "chai"
+            && it["token_id"].is_string()
+            && ahead(&it["settled_at"]) <= 0));
+        assert_eq!(
+            asha.get("/api/sync/status"),
+            json!({
+                "pending_transactions": 0, "settled_transactions": 4, "flagged_transactions": 0, "active_tokens": 1,
+                "offline_limit": 500.0, "offline_limit_used": 170.0, "balance": 1_800.0,
+            })
+        );
         assert_eq!((bank.booked(&asha), bank.booked(&shop)), (130_000, 20_000));
         // The event feed, which webhooks deliver, also has all four payments.
         let events = crate::events::all(&bank.staff, "0", 500);
         assert_eq!(events.iter().filter(|it| it["type"] == "payment.settled").count(), 4);
-    })
-    .await;
+    });
 }
 
-#[tokio::test(flavor = "multi_thread")]
-async fn online_payment_is_idempotent_and_failures_report_cause() {
+#[test]
+fn online_payment_is_idempotent_and_failures_report_cause() {
     at_bank(|bank| {
         let (asha, shop, path) =
             (bank.user("asha", 100), bank.shop("chai"), "/api/payments/online");
@@ -345,12 +369,11 @@ async fn online_payment_is_idempotent_and_failures_report_cause() {
         }
         assert_eq!(shop.get("/api/payments/credits")["credits"].as_array().unwrap().len(), 31);
         asha.refused("/api/dashboard/merchant", &Value::Null, 403, "Merchant access only");
-    })
-    .await;
+    });
 }
 
-#[tokio::test(flavor = "multi_thread")]
-async fn risk_rules_hold_and_refuse_payapp_payments() {
+#[test]
+fn risk_rules_hold_and_refuse_payapp_payments() {
     at_bank(|bank| {
         let (asha, shop) = (bank.user("asha", 2_000), bank.shop("chai"));
         let rule = |action| {
@@ -401,12 +424,11 @@ async fn risk_rules_hold_and_refuse_payapp_payments() {
             [&board["total_spent"], &board["user"]["balance"], &shop.balance()],
             [150.0, 1_850.0, 150.0]
         );
-    })
-    .await;
+    });
 }
 
-#[tokio::test(flavor = "multi_thread")]
-async fn payapp_api_is_documented_and_has_no_demo_customers() {
+#[test]
+fn payapp_api_is_documented_and_has_no_demo_customers() {
     at_bank(|Bank { app, counter, .. }| {
         assert_eq!(app.get("/health"), json!({ "status": "healthy" }));
         assert!(
@@ -456,6 +478,5 @@ async fn payapp_api_is_documented_and_has_no_demo_customers() {
             (counter.get("/api/public-key").0, app.ask("GET", "/v1/bank", &Value::Null).0),
             (404, 404)
         );
-    })
-    .await;
+    });
 }

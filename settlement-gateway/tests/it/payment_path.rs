@@ -4,8 +4,7 @@ use crate::client::Api;
 use crate::counter::customer;
 use crate::desk::{deed, member};
 use crate::events::text;
-use crate::gateway::balance;
-use crate::risk::at_a_bank;
+use crate::gateway::{at_a_bank, balance};
 use serde_json::{Value, json};
 
 /// Makes a payment that a risk rule holds for review, and returns the review's API path.
@@ -20,15 +19,17 @@ fn held(bank: &Api, payer: &Api, to: &str, minor: u64) -> String {
     format!("/v1/reviews/{}", text(&paid["id"]))
 }
 
-#[tokio::test(flavor = "multi_thread")]
-async fn pause_blocks_new_debits_but_not_retries_or_issued_vouchers() {
+#[test]
+fn pause_blocks_new_debits_but_not_retries_or_issued_vouchers() {
     at_a_bank(|bank, people| {
         let (asha, hers) = customer(bank, &people, "Asha", "+91 98765 43210", 10_000);
         let (ravi, his) = customer(bank, &people, "Ravi", "+91 98765 43211", 100);
-        let received = ravi.move_by("a", "/v1/payments", &json!({ "to": hers, "amount_minor": 100 })).1;
+        let received =
+            ravi.move_by("a", "/v1/payments", &json!({ "to": hers, "amount_minor": 100 })).1;
         let voucher = asha.move_by("a", "/v1/vouchers", &json!({ "amount_minor": 500 })).1;
         let shares = json!([{ "from": hers, "amount_minor": 5 }]);
-        let bill = asha.ok("/v1/holds", &json!({ "reference": "b".repeat(32), "to": his, "shares": shares }));
+        let bill = asha
+            .ok("/v1/holds", &json!({ "reference": "b".repeat(32), "to": his, "shares": shares }));
         let review = held(bank, &asha, &his, 700);
         let cash = json!({ "kind": "withdraw", "account": hers, "amount_minor": 900, "reference": "c".repeat(32) });
         bank.ok("/v1/operations", &cash);
@@ -36,11 +37,27 @@ async fn pause_blocks_new_debits_but_not_retries_or_issued_vouchers() {
             (&asha, "/v1/payments".to_owned(), json!({ "to": his, "amount_minor": 5 })),
             (&asha, "/v1/vouchers".to_owned(), json!({ "amount_minor": 500 })),
             (&asha, format!("/v1/payments/{}/refunds", text(&received["id"])), json!({})),
-            (&asha, format!("/v1/requests/{}/accept", text(&bill["shares"][0]["request"])), json!({})),
+            (
+                &asha,
+                format!("/v1/requests/{}/accept", text(&bill["shares"][0]["request"])),
+                json!({}),
+            ),
             (bank, format!("{review}/clear"), json!({})),
-            (bank, "/v1/vouchers".to_owned(), json!({ "account": hers, "count": 1, "each_minor": 5 })),
-            (bank, "/v1/operations".to_owned(), json!({ "kind": "withdraw", "account": hers, "amount_minor": 5 })),
-            (bank, "/v1/operations".to_owned(), json!({ "kind": "transfer", "account": hers, "to": his, "amount_minor": 5 })),
+            (
+                bank,
+                "/v1/vouchers".to_owned(),
+                json!({ "account": hers, "count": 1, "each_minor": 5 }),
+            ),
+            (
+                bank,
+                "/v1/operations".to_owned(),
+                json!({ "kind": "withdraw", "account": hers, "amount_minor": 5 }),
+            ),
+            (
+                bank,
+                "/v1/operations".to_owned(),
+                json!({ "kind": "transfer", "account": hers, "to": his, "amount_minor": 5 }),
+            ),
         ];
         let all_refused = |code: &str| {
             for (who, path, body) in &debits {
@@ -49,19 +66,21 @@ async fn pause_blocks_new_debits_but_not_retries_or_issued_vouchers() {
             bank.ok("/v1/operations", &cash);
         };
         for way in ["online", "refunds", "transfers", "cash_out"] {
-            bank.ok("/v1/switches/off", &json!({ "way": way, "group": "everybody", "notice": "Soon" }));
+            bank.ok(
+                "/v1/switches/off",
+                &json!({ "way": way, "group": "everybody", "notice": "Soon" }),
+            );
         }
         all_refused("switched-off");
         bank.ok(&format!("/v1/accounts/{hers}/pause"), &json!({}));
         all_refused("paused");
         ravi.ok("/v1/vouchers/take", &json!({ "code": voucher["vouchers"][0]["code"] }));
         assert_eq!([balance(bank, &hers), balance(bank, &his)], [8_000, 500]);
-    })
-    .await;
+    });
 }
 
-#[tokio::test(flavor = "multi_thread")]
-async fn reports_show_real_parties_and_count_holds_only_when_paid() {
+#[test]
+fn reports_show_real_parties_and_count_holds_only_when_paid() {
     at_a_bank(|bank, people| {
         let (asha, hers) = customer(bank, &people, "Asha", "+91 98765 43210", 10_000);
         let (_, shop) = customer(bank, &people, "Shop", "+91 98765 43211", 0);
@@ -118,12 +137,11 @@ async fn reports_show_real_parties_and_count_holds_only_when_paid() {
             bank.read("/v1/books")["currencies"]["INR"]["accounts"],
             json!({ "customer": 9_200, "held": 800, "nostro": -10_000 })
         );
-    })
-    .await;
+    });
 }
 
-#[tokio::test(flavor = "multi_thread")]
-async fn closing_payee_account_refunds_shared_bill_contributions() {
+#[test]
+fn closing_payee_account_refunds_shared_bill_contributions() {
     at_a_bank(|bank, people| {
         let (asha, hers) = customer(bank, &people, "Asha", "+91 98765 43210", 100);
         let (_, shop) = customer(bank, &people, "Shop", "+91 98765 43211", 0);
@@ -138,6 +156,5 @@ async fn closing_payee_account_refunds_shared_bill_contributions() {
         );
         bank.ok(&format!("/v1/accounts/{shop}/close"), &json!({}));
         assert_eq!(balance(bank, &hers), 100);
-    })
-    .await;
+    });
 }

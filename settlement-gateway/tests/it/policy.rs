@@ -7,7 +7,7 @@ mod minors;
 
 use crate::client::Api;
 use crate::events::text;
-use crate::gateway::{DAY, Running, advance, audited, init, open};
+use crate::gateway::{DAY, Running, Setup, advance, audited, open};
 use crate::payapp::App;
 use hundi_gateway::base::clock::Clock;
 use hundi_gateway::base::time_zone::Zone;
@@ -35,20 +35,16 @@ pub struct Wallet {
     pub device: Person,
 }
 
-pub async fn at_bank(test: impl FnOnce(&Bank) + Send + 'static) {
-    let dir = tempfile::tempdir().unwrap();
+pub fn at_bank(test: impl FnOnce(&Bank)) {
     let desk = BackOffice { zone: Zone::named("Asia/Kolkata").unwrap(), ..BackOffice::default() };
-    let (running, public) =
-        Running::start_for(&init(&dir.path().join("bank")), desk, Some("payapp")).await;
-    let (clock, compat) = (running.clock.clone(), App::at(running.earlier.as_ref().unwrap()));
-    let tested = running.with(move |staff| {
+    Setup { compat: Some("payapp"), ..Setup::with_desk(desk) }.run_with(|gateway, public| {
+        let Running { api: staff, clock, earlier, .. } = gateway;
         let first_monday = 4 * DAY - 5 * HOUR;
         advance(staff, 7 * DAY - (clock.now() - first_monday) % (7 * DAY));
-        test(&Bank { staff: staff.clone(), public, clock, compat });
+        let compat = App::at(earlier.as_ref().unwrap());
+        test(&Bank { staff: staff.clone(), public, clock: clock.clone(), compat });
         audited(staff);
     });
-    tested.await;
-    running.stop().await;
 }
 
 impl Bank {

@@ -7,7 +7,7 @@ use crate::client::Api;
 use crate::counter::customer;
 use crate::desk::member;
 use crate::events::{all, text};
-use crate::gateway::{Running, balance, init, until};
+use crate::gateway::{Running, Setup, balance, init, until};
 use axum::Router;
 use axum::body::Bytes;
 use axum::extract::Path;
@@ -29,11 +29,9 @@ fn by(programs: ApiClientPolicy) -> BackOffice {
     BackOffice { programs, ..BackOffice::default() }
 }
 
-#[tokio::test(flavor = "multi_thread")]
-async fn api_key_is_limited_to_scopes_and_owner_until_revoked() {
-    let dir = tempfile::tempdir().unwrap();
-    let (gateway, people) = Running::start_for_people(&init(&dir.path().join("bank"))).await;
-    let asked = gateway.with(move |bank| {
+#[test]
+fn api_key_is_limited_to_scopes_and_owner_until_revoked() {
+    Setup::default().run(|bank, people| {
         let [(asha, from), (shop, to), (other, _)] = [0, 1, 2].map(|it| customer(bank, &people, "Asha", &format!("98765 4321{it}"), 1_000));
         let paid = asha.move_by("a", "/v1/payments", &json!({ "to": to, "amount_minor": 100 })).1;
         let refund = format!("/v1/payments/{}/refunds", text(&paid["id"]));
@@ -95,22 +93,17 @@ async fn api_key_is_limited_to_scopes_and_owner_until_revoked() {
         let asked = json!({ "path": "/v1/keys", "body": { "name": "mine", "rights": rights }, "reason": "why not" });
         assert_eq!(member(bank, "meera", "admin").ok("/v1/deeds", &asked)["state"], "refused");
     });
-    asked.await;
-    gateway.stop().await;
 }
 
-#[tokio::test(flavor = "multi_thread")]
-async fn responses_report_remaining_quota_and_restrict_cors_origins() {
-    let dir = tempfile::tempdir().unwrap();
+#[test]
+fn responses_report_remaining_quota_and_restrict_cors_origins() {
     let origins = vec!["https://shop.example.org".to_owned()];
     let rules = ApiClientPolicy {
         requests_per_hour: 2.try_into().unwrap(),
         origins,
         ..ApiClientPolicy::default()
     };
-    let (gateway, people) =
-        Running::start_for_people_by(&init(&dir.path().join("bank")), by(rules)).await;
-    let asked = gateway.with(move |bank| {
+    Setup::with_desk(by(rules)).run(|bank, people| {
         let (shop, _) = customer(bank, &people, "Tea", "98765 43210", 0);
         let key = shop.ok("/v1/keys", &json!({ "name": "till", "rights": ["read"] }));
         for url in [format!("{}/v1/bank", people.base()), format!("{}/health", bank.base())] {
@@ -148,8 +141,6 @@ async fn responses_report_remaining_quota_and_restrict_cors_origins() {
             [200; 3]
         );
     });
-    asked.await;
-    gateway.stop().await;
 }
 
 /// Starts a webhook receiver on loopback that responds with the current `status`, and never
@@ -185,7 +176,7 @@ async fn webhooks_are_signed_and_redelivered_after_receiver_outage() {
         ..ApiClientPolicy::default()
     };
     let (gateway, people) =
-        Running::start_for_people_by(&init(&dir.path().join("bank")), by(rules)).await;
+        Setup::with_desk(by(rules)).start(&init(&dir.path().join("bank"))).await;
     let asked = gateway.with(move |bank| {
         let [(asha, from), (shop, to)] = [0, 1].map(|it| customer(bank, &people, "Asha", &format!("98765 4321{it}"), 1_000));
         let silent = bank.ok("/v1/webhooks", &json!({ "url": format!("http://127.0.0.1:{port}/silent") }));

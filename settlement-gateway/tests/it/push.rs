@@ -5,7 +5,7 @@ mod family;
 use crate::client::Api;
 use crate::counter::customer;
 use crate::events::{all, text};
-use crate::gateway::{Running, init, open};
+use crate::gateway::{Setup, init, open};
 use axum::Router;
 use axum::body::Bytes;
 use axum::extract::Path;
@@ -21,7 +21,7 @@ use p256::ecdsa::{Signature, VerifyingKey};
 use serde_json::{Value, json};
 use std::sync::atomic::{AtomicBool, Ordering};
 use std::sync::{Arc, mpsc};
-use std::time::{Duration, Instant, SystemTime, UNIX_EPOCH};
+use std::time::{SystemTime, UNIX_EPOCH};
 use web_push_native::p256::SecretKey;
 use web_push_native::p256::elliptic_curve::sec1::ToEncodedPoint;
 
@@ -88,8 +88,7 @@ async fn subscribers_get_encrypted_push_for_payments_requests_and_refusals() {
         ..ApiClientPolicy::default()
     };
     let desk = BackOffice { programs, ..BackOffice::default() };
-    let (gateway, people) =
-        Running::start_for_people_by(&init(&dir.path().join("bank")), desk).await;
+    let (gateway, people) = Setup::with_desk(desk).start(&init(&dir.path().join("bank"))).await;
     let asked = gateway.with(move |bank| {
         let (asha, _) = customer(bank, &people, "Asha", "98765 43210", 1_000);
         let [(mut ravi, account), (mut kiran, _), others @ ..] = [11, 12, 13, 14, 15, 16].map(|seed| open(bank, "Ravi", seed, 10_000, 5_000));
@@ -135,11 +134,8 @@ async fn subscribers_get_encrypted_push_for_payments_requests_and_refusals() {
         assert_eq!(next(), json!(["asked", "Asha", 60]));
         let share = all(&meena, "0", 100).pop().unwrap();
         assert_eq!(meena.read(&format!("/v1/requests/{}", text(&share["id"])))["amount_minor"], 60);
-        let begun = Instant::now();
-        while wish(&people, &others[1].0, "").1["is_on"] != false {
-            assert!(begun.elapsed() < PATIENCE, "who is gone is not forgotten");
-            std::thread::sleep(Duration::from_millis(50));
-        }
+        let is_off = || wish(&people, &others[1].0, "").1["is_on"] == false;
+        hundi_kit::wait::until("a dead subscription is removed", is_off);
     });
     asked.await;
     gateway.stop().await;

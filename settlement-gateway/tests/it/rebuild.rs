@@ -2,25 +2,16 @@
 //! `rebuild` recovers the missing data.
 
 use crate::client::Api;
-use crate::command_line::{Process, command, connect, init, json};
+use crate::command_line::{command, connect, copy, init, json, spawn, spawn_with};
 use crate::gateway::{audited, balance, open, set_midday_zone, until};
+use hundi_kit::wait;
 use hundi_ledger::record::item::Item;
 use hundi_ledger::record::receipt::PayeeVerdict;
 use hundi_node::container;
 use hundi_people::Person;
-use hundi_transports::conformance::PATIENCE;
 use serde_json::{Value, json};
 use std::collections::BTreeSet;
 use std::path::{Path, PathBuf};
-use std::process::Command;
-use std::time::{Duration, Instant};
-
-/// Replaces the directory `to` with a copy of `from`.
-fn copy(from: &Path, to: &Path) {
-    drop(std::fs::remove_dir_all(to));
-    let copied = Command::new("cp").arg("-a").arg(from).arg(to).status().unwrap();
-    assert!(copied.success());
-}
 
 fn file(dir: &Path, name: &str, items: &[Vec<u8>]) -> String {
     let path = dir.join(name);
@@ -86,7 +77,7 @@ fn lost_journal_is_rebuilt_from_exported_records() {
     let parent = tempfile::tempdir().unwrap();
     let (dir, lost) = (parent.path().join("bank"), parent.path().join("lost"));
     init(&dir);
-    let process = Process::start(&dir);
+    let process = spawn(&dir);
     let api = connect(&dir);
     let mut little = Little::open(&api);
     for minor in [10, 20, 30] {
@@ -100,7 +91,7 @@ fn lost_journal_is_rebuilt_from_exported_records() {
     json(&dir, &["account", "export", accounts.to_str().unwrap()]);
     let records = container::read_file(&dir.join("records")).unwrap().items;
     let (before, balances) = (books(&api), little.balances(&api));
-    assert_eq!(process.stop(), Some(0));
+    assert_eq!(process.terminate().unwrap(), Some(0));
 
     // Simulate losing everything except the keys.
     let kept = file(parent.path(), "kept", &[&little.handed_in[..], &records].concat());
@@ -116,7 +107,7 @@ fn lost_journal_is_rebuilt_from_exported_records() {
     assert_eq!(rebuilt["missing"], json!([]));
     let again = json(&dir, &["rebuild", &kept, "--accounts", accounts.to_str().unwrap()]);
     assert_eq!(again["head"], rebuilt["head"], "the same again changes nothing");
-    let process = Process::start(&dir);
+    let process = spawn(&dir);
     let api = connect(&dir);
     assert_eq!((books(&api), little.balances(&api)), (before, balances));
     assert_eq!(api.read("/v1/status")["stopped"], false);
@@ -128,7 +119,7 @@ fn lost_journal_is_rebuilt_from_exported_records() {
     told(&api);
     assert!(newest_checkpoint(&dir, &little.asha) > number);
     audited(&api);
-    assert_eq!(process.stop(), Some(0));
+    assert_eq!(process.terminate().unwrap(), Some(0));
 
     // Rebuilding from the bank's own journal reproduces it exactly.
     lose_all();
@@ -142,25 +133,25 @@ fn lost_journal_is_rebuilt_from_exported_records() {
     assert_ne!(copied["head"], rebuilt["head"]);
     let output = command(&dir, &["rebuild", "--from-journal", lost.to_str().unwrap()]).output();
     assert_eq!(output.unwrap().status.code(), Some(2), "books are not copied over others");
-    let process = Process::start(&dir);
+    let process = spawn(&dir);
     let mut accounts_copied = connect(&dir).read("/v1/accounts");
     for account in accounts_copied["accounts"].as_array_mut().unwrap() {
         assert!(account["created_at"].take().is_u64(), "only a copy keeps creation times");
     }
     assert_eq!(accounts_copied.to_string(), names);
-    assert_eq!(process.stop(), Some(0));
+    assert_eq!(process.terminate().unwrap(), Some(0));
 
     // If only the journal is restored, without the customer database, every account is still
     // usable.
     std::fs::remove_file(dir.join("register.sqlite")).unwrap();
-    let process = Process::start(&dir);
+    let process = spawn(&dir);
     let numbers = |accounts: &Value| -> Vec<Value> {
         let rows = accounts["accounts"].as_array().unwrap().iter();
         rows.map(|row| json!([row["account"], row["balance_minor"]])).collect()
     };
     let names: Value = serde_json::from_str(&names).unwrap();
     assert_eq!(numbers(&connect(&dir).read("/v1/accounts")), numbers(&names));
-    assert_eq!(process.stop(), Some(0));
+    assert_eq!(process.terminate().unwrap(), Some(0));
 }
 
 /// Returns a daily report's payment count, total paid and total deposited, from the section
@@ -176,7 +167,7 @@ fn rebuild_keeps_closed_days_and_does_not_recount_payments() {
     let dir = parent.path().join("bank");
     init(&dir);
     set_midday_zone(&dir);
-    let process = Process::start(&dir);
+    let process = spawn(&dir);
     let api = connect(&dir);
     let mut little = Little::open(&api);
     little.pay(&api, 10);
@@ -192,7 +183,7 @@ fn rebuild_keeps_closed_days_and_does_not_recount_payments() {
     let mut accounts = export();
     json(&dir, &["records", dir.join("records").to_str().unwrap()]);
     let records = container::read_file(&dir.join("records")).unwrap().items;
-    assert_eq!(process.stop(), Some(0));
+    assert_eq!(process.terminate().unwrap(), Some(0));
 
     // Add a closed banking day to the accounts file.
     let closed = json!({
@@ -216,7 +207,7 @@ fn rebuild_keeps_closed_days_and_does_not_recount_payments() {
     let rebuilt = json(&dir, &["rebuild", &kept, "--accounts", file.to_str().unwrap()]);
     assert_eq!(rebuilt["missing"], json!([]));
 
-    let process = Process::start(&dir);
+    let process = spawn(&dir);
     let api = connect(&dir);
     assert_eq!(api.read("/v1/days/2026-12-01"), closed);
     little.pay(&api, 5);
@@ -234,7 +225,7 @@ fn rebuild_keeps_closed_days_and_does_not_recount_payments() {
     let sheet = String::from_utf8(api.download(&statement.replace(".json", ".csv"))).unwrap();
     assert_eq!(sheet.matches("Entered again").count(), 3, "{sheet}");
     assert_eq!(export()["days"], json!([closed]));
-    assert_eq!(process.stop(), Some(0));
+    assert_eq!(process.terminate().unwrap(), Some(0));
 }
 
 #[test]
@@ -243,14 +234,14 @@ fn stale_journal_copy_signs_nothing_until_rebuilt() {
     let (dir, old): (PathBuf, _) = (parent.path().join("bank"), parent.path().join("old"));
     init(&dir);
     set_midday_zone(&dir);
-    let process = Process::start(&dir);
+    let process = spawn(&dir);
     let api = connect(&dir);
     let mut little = Little::open(&api);
     little.pay(&api, 10);
     told(&api);
-    assert_eq!(process.stop(), Some(0));
+    assert_eq!(process.terminate().unwrap(), Some(0));
     copy(&dir.join("journal"), &old);
-    let process = Process::start(&dir);
+    let process = spawn(&dir);
     let api = connect(&dir);
     for minor in [20, 30] {
         little.pay(&api, minor);
@@ -258,10 +249,10 @@ fn stale_journal_copy_signs_nothing_until_rebuilt() {
     }
     let number = newest_checkpoint(&dir, &little.asha);
     let (before, balances) = (books(&api), little.balances(&api));
-    assert_eq!(process.stop(), Some(0));
+    assert_eq!(process.terminate().unwrap(), Some(0));
 
     copy(&old, &dir.join("journal"));
-    let process = Process::start(&dir);
+    let process = spawn(&dir);
     let api = connect(&dir);
     assert_eq!(api.read("/v1/status")["stopped"], true);
     let signed = api.read("/v1/status")["epoch"].clone();
@@ -274,7 +265,7 @@ fn stale_journal_copy_signs_nothing_until_rebuilt() {
     assert_eq!(api.read("/v1/limits")["limits"], json!([]), "what was refused is not kept");
     assert!(newest_checkpoint(&dir, &little.asha) < number, "nothing was signed");
     assert_eq!(api.read("/v1/status")["epoch"], signed);
-    assert_eq!(process.stop(), Some(0));
+    assert_eq!(process.terminate().unwrap(), Some(0));
 
     // The gateway's mesh node has the records that the bank signed, but not all the payments.
     let output = command(&dir, &["--json", "rebuild"]).output().unwrap();
@@ -284,7 +275,7 @@ fn stale_journal_copy_signs_nothing_until_rebuilt() {
     let settled = json!({ "what": "settled", "author": author, "serial": 1, "amount_minor": 50 });
     let entries = json!({ "what": "entries", "author": author, "first": 1, "last": 2 });
     assert_eq!(rebuilt["missing"], json!([entries, settled]));
-    let process = Process::start(&dir);
+    let process = spawn(&dir);
     let api = connect(&dir);
     assert_eq!(api.read("/v1/status")["stopped"], false);
     // Resubmitting the missing payments credits their payees.
@@ -297,7 +288,7 @@ fn stale_journal_copy_signs_nothing_until_rebuilt() {
     told(&api);
     assert!(newest_checkpoint(&dir, &little.asha) > number);
     audited(&api);
-    assert_eq!(process.stop(), Some(0));
+    assert_eq!(process.terminate().unwrap(), Some(0));
 }
 
 #[test]
@@ -305,14 +296,14 @@ fn stale_data_directory_copy_signs_nothing_until_rebuilt() {
     let parent = tempfile::tempdir().unwrap();
     let (dir, old): (PathBuf, _) = (parent.path().join("bank"), parent.path().join("old"));
     init(&dir);
-    let process = Process::start(&dir);
+    let process = spawn(&dir);
     let api = connect(&dir);
     let mut little = Little::open(&api);
     little.pay(&api, 10);
     told(&api);
-    assert_eq!(process.stop(), Some(0));
+    assert_eq!(process.terminate().unwrap(), Some(0));
     copy(&dir, &old);
-    let process = Process::start(&dir);
+    let process = spawn(&dir);
     let api = connect(&dir);
     assert_eq!(api.read("/v1/status")["stopped"], false, "it was copied, and is no copy");
     little.pay(&api, 20);
@@ -320,11 +311,11 @@ fn stale_data_directory_copy_signs_nothing_until_rebuilt() {
     let number = newest_checkpoint(&dir, &little.asha);
     let (before, balances) = (books(&api), little.balances(&api));
     let records = container::read_file(&dir.join("records")).unwrap().items;
-    assert_eq!(process.stop(), Some(0));
+    assert_eq!(process.terminate().unwrap(), Some(0));
 
     // Restore the whole directory, so that it has no trace of the records signed since the copy.
     copy(&old, &dir);
-    let process = Process::start(&dir);
+    let process = spawn(&dir);
     let api = connect(&dir);
     let status = api.read("/v1/status");
     assert_eq!(status["stopped"], true);
@@ -333,14 +324,14 @@ fn stale_data_directory_copy_signs_nothing_until_rebuilt() {
     assert_eq!((&answer["verdict"], &answer["reason"]), (&json!("retry"), &json!("bank_stopped")));
     assert!(newest_checkpoint(&dir, &little.asha) < number);
     assert_eq!(api.read("/v1/status")["epoch"], status["epoch"]);
-    assert_eq!(process.stop(), Some(0));
-    let process = Process::start(&dir);
+    assert_eq!(process.terminate().unwrap(), Some(0));
+    let process = spawn(&dir);
     assert_eq!(connect(&dir).read("/v1/status")["stopped"], true, "however often it is started");
-    assert_eq!(process.stop(), Some(0));
+    assert_eq!(process.terminate().unwrap(), Some(0));
 
     let kept = file(parent.path(), "kept", &[&little.handed_in[..], &records].concat());
     json(&dir, &["rebuild", &kept]);
-    let process = Process::start(&dir);
+    let process = spawn(&dir);
     let api = connect(&dir);
     assert_eq!(api.read("/v1/status")["stopped"], false);
     assert_eq!((books(&api), little.balances(&api)), (before, balances));
@@ -348,7 +339,7 @@ fn stale_data_directory_copy_signs_nothing_until_rebuilt() {
     told(&api);
     assert!(newest_checkpoint(&dir, &little.asha) > number);
     audited(&api);
-    assert_eq!(process.stop(), Some(0));
+    assert_eq!(process.terminate().unwrap(), Some(0));
 }
 
 #[test]
@@ -357,11 +348,11 @@ fn transfers_made_after_backup_are_recovered_from_operations_file() {
     let (dir, old) = (parent.path().join("bank"), parent.path().join("old"));
     let path = parent.path().join("operations");
     let path = path.to_str().unwrap();
-    let start = || Process::start_with(&dir, &[], &[("HUNDI_GATEWAY_OPERATIONS_FILE", path)]);
+    let start = || spawn_with(&dir, &[], &[("HUNDI_GATEWAY_OPERATIONS_FILE", path)]);
     init(&dir);
     let process = start();
     let little = Little::open(&connect(&dir));
-    assert_eq!(process.stop(), Some(0));
+    assert_eq!(process.terminate().unwrap(), Some(0));
     copy(&dir.join("journal"), &old);
     let process = start();
     let api = connect(&dir);
@@ -382,18 +373,13 @@ fn transfers_made_after_backup_are_recovered_from_operations_file() {
         accounts.as_array().unwrap().iter().map(of).collect::<BTreeSet<_>>()
     };
     let everybody = all(&api);
-    let deadline = Instant::now() + PATIENCE;
-    let is_written = || {
-        while !std::fs::read_to_string(path).is_ok_and(|lines| lines.contains(&reference)) {
-            assert!(Instant::now() < deadline, "it is not written");
-            std::thread::sleep(Duration::from_millis(20));
-        }
-    };
+    let has_line = || std::fs::read_to_string(path).is_ok_and(|lines| lines.contains(&reference));
+    let is_written = || wait::until("the operation is written", has_line);
     is_written();
     // The gateway recreates the operations file if it is deleted.
     std::fs::remove_file(path).unwrap();
     is_written();
-    assert_eq!(process.stop(), Some(0));
+    assert_eq!(process.terminate().unwrap(), Some(0));
 
     copy(&old, &dir.join("journal"));
     let process = start();
@@ -401,14 +387,14 @@ fn transfers_made_after_backup_are_recovered_from_operations_file() {
     assert_ne!(little.balances(&api), balances);
     let newer = api.read("/v1/status")["newer"].clone();
     assert_eq!((&newer["files"], &newer["moved"]), (&json!([path]), &json!({ "INR": 570 })));
-    assert_eq!(process.stop(), Some(0));
+    assert_eq!(process.terminate().unwrap(), Some(0));
     json(&dir, &["rebuild", "--operations", path]);
     let process = start();
     let api = connect(&dir);
     assert_eq!(little.balances(&api), balances);
     assert_eq!(balance(&api, &late), 300);
     assert_eq!(all(&api), everybody);
-    assert_eq!(process.stop(), Some(0));
+    assert_eq!(process.terminate().unwrap(), Some(0));
 }
 
 #[test]
@@ -416,19 +402,19 @@ fn restored_command_halts_bank_until_resumed() {
     let parent = tempfile::tempdir().unwrap();
     let dir = parent.path().join("bank");
     init(&dir);
-    assert_eq!(Process::start(&dir).stop(), Some(0));
+    assert_eq!(spawn(&dir).terminate().unwrap(), Some(0));
     json(&dir, &["restored"]);
-    let process = Process::start(&dir);
+    let process = spawn(&dir);
     let api = connect(&dir);
     assert_eq!(api.read("/v1/status")["stopped"], true);
     let refused = command(&dir, &["restored"]).output().unwrap();
     assert_eq!(refused.status.code(), Some(3), "a gateway runs there");
     json(&dir, &["resume"]);
     assert_eq!(api.read("/v1/status")["stopped"], false);
-    assert_eq!(process.stop(), Some(0));
-    let process = Process::start(&dir);
+    assert_eq!(process.terminate().unwrap(), Some(0));
+    let process = spawn(&dir);
     assert_eq!(connect(&dir).read("/v1/status")["stopped"], false, "it was said once");
-    assert_eq!(process.stop(), Some(0));
+    assert_eq!(process.terminate().unwrap(), Some(0));
 }
 
 #[test]
@@ -436,7 +422,7 @@ fn balances_and_statements_can_be_queried_for_any_date() {
     let parent = tempfile::tempdir().unwrap();
     let dir = parent.path().join("bank");
     init(&dir);
-    let process = Process::start(&dir);
+    let process = spawn(&dir);
     let api = connect(&dir);
     let mut little = Little::open(&api);
     little.pay(&api, 10);
@@ -467,5 +453,5 @@ fn balances_and_statements_can_be_queried_for_any_date() {
     assert_eq!(api.get(&format!("/v1/accounts/{account}/statement?limit=0")).0, 400);
     let usage = command(&dir, &["books", "--at", "noon"]).output().unwrap();
     assert_eq!(usage.status.code(), Some(2));
-    assert_eq!(process.stop(), Some(0));
+    assert_eq!(process.terminate().unwrap(), Some(0));
 }

@@ -3,14 +3,13 @@
 use crate::client::Api;
 use crate::counter::PASSWORD;
 use crate::events::text;
-use crate::gateway::{DAY, Running, advance, audited, balance, device, init, open, place, until};
+use crate::gateway::{DAY, Setup, advance, audited, balance, device, init, open, place, until};
 use crate::orders::Order;
 use crate::policy::{HOUR, Wallet, at_bank, caps, delegate, new_key, order, pay};
 use hundi_gateway::storage::journal::JournalLocation;
 use hundi_node::home::Home;
 use hundi_people::{Payee, Person};
 use serde_json::{Value, json};
-use std::process::Command;
 
 fn log_in(staff: &Api, public: &Api, account: &str, phone: &str) -> Api {
     let link = staff.ok("/v1/holders", &json!({ "account": account, "phone": phone, "tier": 1 }));
@@ -31,8 +30,8 @@ fn renew(staff: &Api, (device, account): (&Person, &str), minor: u64) -> u64 {
     balance(staff, account)
 }
 
-#[tokio::test(flavor = "multi_thread")]
-async fn funds_error_shows_phones_only_to_those_who_may_read_the_balance() {
+#[test]
+fn funds_error_shows_phones_only_to_those_who_may_read_the_balance() {
     at_bank(|bank| {
         let [ravi, shop] = bank.wallets(["Ravi", "Shop"]);
         let asha = all_offline(&bank.staff, &bank.public, 21, 900);
@@ -76,12 +75,11 @@ async fn funds_error_shows_phones_only_to_those_who_may_read_the_balance() {
         }
         let recall = ravi.api.post(&format!("/v1/devices/{author}/recall"), &json!({}));
         assert_eq!(recall.1["code"], "no-device");
-    })
-    .await;
+    });
 }
 
-#[tokio::test(flavor = "multi_thread")]
-async fn renewal_leaves_recent_sales_online_but_not_other_income() {
+#[test]
+fn renewal_leaves_recent_sales_online_but_not_other_income() {
     at_bank(|bank| {
         let [payer] = bank.wallets(["Payer"]);
         let [shop, friend] = [21, 22].map(|seed| all_offline(&bank.staff, &bank.public, seed, 100));
@@ -97,8 +95,7 @@ async fn renewal_leaves_recent_sales_online_but_not_other_income() {
         advance(&bank.staff, 2 * DAY);
         assert!((1_000..2_000).contains(&left(&shop)));
         assert_eq!(orders[0].refund("refund", None), "succeeded");
-    })
-    .await;
+    });
 }
 
 /// With PostgreSQL, a second gateway serves the phone and renews limits too.
@@ -106,8 +103,8 @@ async fn renewal_leaves_recent_sales_online_but_not_other_income() {
 async fn recall_releases_only_what_the_phone_signs_or_after_the_claim_deadline() {
     let dir = tempfile::tempdir().unwrap();
     let (home, copy) = (init(&dir.path().join("bank")), dir.path().join("bank.replica"));
-    assert!(Command::new("cp").arg("-a").args([home.dir(), &copy]).status().unwrap().success());
-    let (gateway, public) = Running::start_for_people(&home).await;
+    crate::command_line::copy(home.dir(), &copy);
+    let (gateway, public) = Setup::default().start(&home).await;
     let requested = gateway.with(move |staff| {
         let opened = staff.ok("/v1/accounts", &json!({ "name": "Asha", "currency": "INR" }));
         let (phone, account) = (device(staff, 21), text(&opened["account"]).to_owned());
@@ -126,10 +123,10 @@ async fn recall_releases_only_what_the_phone_signs_or_after_the_claim_deadline()
     let (mut asha, path) = requested.await;
     gateway.stop().await;
 
-    let (gateway, public) = Running::start_for_people(&home).await;
+    let (gateway, public) = Setup::default().start(&home).await;
     let mut replica = None;
     if place(&home).await != JournalLocation::Directory {
-        replica = Some(Running::start_for_people(&Home::open(&copy).unwrap()).await);
+        replica = Some(Setup::default().start(&Home::open(&copy).unwrap()).await);
     }
     let (other, clock) =
         (replica.as_ref().map_or(&public, |it| &it.1).clone(), gateway.clock.clone());

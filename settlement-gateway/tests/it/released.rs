@@ -5,7 +5,7 @@ use crate::client::Api;
 use crate::command_line::{command, json};
 use crate::desk::{agree, deed, member};
 use crate::events::text;
-use crate::gateway::{DAY, Running, advance, audited, balance, keep_in_directory};
+use crate::gateway::{DAY, Running, Setup, advance, audited, balance, keep_in_directory};
 use crate::orders::Order;
 use crate::payapp::App;
 use hundi_gateway::base::clock::Clock;
@@ -50,7 +50,8 @@ async fn start_at(time: i64, dir: &Path) -> (Running, Api) {
     clock.offset().unwrap().set_skew(time - clock.now().cast_signed());
     keep_in_directory();
     let (gateway, people) =
-        Running::start_by(&Home::open(dir).unwrap(), BackOffice::default(), Some("payapp"), clock)
+        Setup { desk: BackOffice::default(), compat: Some("payapp"), clock, ..Setup::default() }
+            .start(&Home::open(dir).unwrap())
             .await;
     gateway.with(|bank| bank.ok("/v1/resume", &json!({}))).await;
     (gateway, people)

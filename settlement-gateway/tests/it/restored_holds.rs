@@ -1,6 +1,6 @@
 //! Recovery, from the operations file, of escrow holds created after the last backup.
 
-use crate::command_line::{Process, command, connect, init, json};
+use crate::command_line::{command, connect, init, json, spawn};
 use crate::events::text;
 use crate::gateway::{audited, balance, until};
 use serde_json::json;
@@ -13,9 +13,8 @@ fn vouchers_need_writable_operations_file_and_survive_restore() {
     let (file, backup) = (disk.join("operations"), backup.to_str().unwrap());
     init(&dir);
     fs::create_dir(&disk).unwrap();
-    let settings = fs::read_to_string(dir.join("gateway.toml")).unwrap();
-    fs::write(dir.join("gateway.toml"), format!("operations_file = {file:?}\n{settings}")).unwrap();
-    let (process, bank) = (Process::start(&dir), connect(&dir));
+    hundi_kit::files::configure(&dir, &format!("operations_file = {file:?}")).unwrap();
+    let (process, bank) = (spawn(&dir), connect(&dir));
     let open = |name: &str| {
         let account =
             text(&bank.ok("/v1/accounts", &json!({ "name": name, "currency": "INR" }))["account"])
@@ -39,21 +38,20 @@ fn vouchers_need_writable_operations_file_and_survive_restore() {
     bank.ok(&format!("{lost}/cancel"), &json!({}));
     let print = format!("/v1/vouchers/{}/print", bank.ok("/v1/vouchers", &issue)["sheet"]);
     let printed = bank.ok(&print, &json!({}));
-    process.signal(rustix::process::Signal::KILL);
-    process.ended();
+    process.kill().unwrap();
 
     ["journal", "store"].iter().for_each(|gone| fs::remove_dir_all(dir.join(gone)).unwrap());
     ["", "-wal", "-shm"]
         .iter()
         .for_each(|end| drop(fs::remove_file(dir.join(format!("register.sqlite{end}")))));
     json(&dir, &["rebuild", "--from-backup", backup]);
-    let too_early = Process::start(&dir);
+    let too_early = spawn(&dir);
     let refused = connect(&dir).post(
         "/v1/vouchers/take",
         &json!({ "account": shop, "code": printed["vouchers"][0]["code"] }),
     );
     assert_eq!(refused.1["code"], "voucher-frozen", "a stopped bank gives no final refusal");
-    too_early.stop();
+    too_early.terminate().unwrap();
     let whole = fs::read(&file).unwrap();
     fs::write(&file, &whole[..whole.len() - 9]).unwrap();
     let cut = command(&dir, &["rebuild", "--dry-run"]).output().unwrap();
@@ -63,7 +61,7 @@ fn vouchers_need_writable_operations_file_and_survive_restore() {
     );
     fs::write(&file, whole.trim_ascii_end()).unwrap();
     assert_eq!(json(&dir, &["rebuild"])["unnamed_accounts"], json!([asha]));
-    let (_process, bank) = (Process::start(&dir), connect(&dir));
+    let (_process, bank) = (spawn(&dir), connect(&dir));
     for (place, code) in [(0, "code"), (1, "short_code")] {
         bank.ok(
             "/v1/vouchers/take",

@@ -2,25 +2,21 @@
 //! with money missing.
 
 use crate::client::Api;
-use crate::command_line::{Process, command, connect, init, json, json_with};
+use crate::command_line::{command, connect, copy, init, json, json_with, spawn_with};
 use crate::counter::customer;
 use crate::events::{all, text};
 use crate::gateway::{balance, open, until};
 use hundi_gateway::base::clock::Clock;
+use hundi_kit::files::write_stub_wallet;
+use hundi_kit::process::Process;
 use serde_json::{Value, json};
 use std::fs;
-use std::path::{Path, PathBuf};
-use std::process::Command;
+use std::path::PathBuf;
 use std::time::Duration;
 
 /// Number of random recovery sequences to try, each of `STEPS` steps.
 const ORDERS: u8 = 4;
 const STEPS: u8 = 7;
-
-fn copy(from: &Path, to: &Path) {
-    drop(fs::remove_dir_all(to));
-    assert!(Command::new("cp").arg("-a").arg(from).arg(to).status().unwrap().success());
-}
 
 /// A bank with one account, an older copy of it, and an operations file on a separate disk.
 struct Restored {
@@ -41,11 +37,11 @@ impl Restored {
         let opened = connect(&made.bank()).ok("/v1/accounts", &opening);
         made.account = opened["account"].as_str().unwrap().to_owned();
         made.pay_in(100);
-        assert_eq!(process.stop(), Some(0));
+        assert_eq!(process.terminate().unwrap(), Some(0));
         copy(&made.bank(), &made.path("copy"));
         let process = made.start(true);
         made.pay_in(500);
-        assert_eq!(process.stop(), Some(0));
+        assert_eq!(process.terminate().unwrap(), Some(0));
         made
     }
 
@@ -65,7 +61,7 @@ impl Restored {
     fn start(&self, knows: bool) -> Process {
         let file = self.operations();
         let file = if knows { file.to_str().unwrap() } else { "none" };
-        Process::start_with(&self.bank(), &[], &[("HUNDI_GATEWAY_OPERATIONS_FILE", file)])
+        spawn_with(&self.bank(), &[], &[("HUNDI_GATEWAY_OPERATIONS_FILE", file)])
     }
 
     /// Makes a deposit, which is in the operations file by the time the gateway has stopped.
@@ -125,7 +121,7 @@ fn no_recovery_sequence_resumes_bank_with_money_missing() {
                 5 => {
                     let process = bank.start(true);
                     connect(&bank.bank()).post("/v1/resume", &json!({}));
-                    assert_eq!(process.stop(), Some(0));
+                    assert_eq!(process.terminate().unwrap(), Some(0));
                 }
                 _ => {}
             }
@@ -134,20 +130,20 @@ fn no_recovery_sequence_resumes_bank_with_money_missing() {
                 reached += 1;
                 bank.pay_in(7);
             }
-            assert_eq!(process.stop(), Some(0));
+            assert_eq!(process.terminate().unwrap(), Some(0));
             if step % 3 == 0 {
                 // Once stale data has been detected, a gateway remembers it even without the
                 // operations file configured.
                 let process = bank.start(false);
                 bank.goes_on(&connect(&bank.bank()), &tried);
-                assert_eq!(process.stop(), Some(0));
+                assert_eq!(process.terminate().unwrap(), Some(0));
             }
         }
         // Whatever was tried before, a rebuild from the operations file must recover everything.
         bank.rebuild(&["--operations", bank.operations().to_str().unwrap()]);
         let process = bank.start(true);
         assert!(bank.goes_on(&connect(&bank.bank()), &tried), "{tried}");
-        assert_eq!(process.stop(), Some(0));
+        assert_eq!(process.terminate().unwrap(), Some(0));
     }
     assert!(reached > 0);
 }
@@ -174,7 +170,7 @@ fn restore_recovers_grants_issued_after_backup() {
         ["balance_minor", "reserved_minor"].map(|name| account[name].as_u64().unwrap())
     };
     assert_eq!(held(&api), [200, 790]);
-    assert_eq!(process.stop(), Some(0));
+    assert_eq!(process.terminate().unwrap(), Some(0));
     bank.lose_all();
     json(&dir, &["rebuild", "--from-backup", file.to_str().unwrap()]);
     let operations = bank.operations();
@@ -187,7 +183,7 @@ fn restore_recovers_grants_issued_after_backup() {
     // The phone resubmits the missing payment, which does not halt the bank.
     assert_ne!(api.submit(&[paid])[0]["verdict"], "rejected");
     assert_eq!((held(&api), &api.read("/v1/status")["stopped"]), ([200, 790], &json!(false)));
-    assert_eq!(process.stop(), Some(0));
+    assert_eq!(process.terminate().unwrap(), Some(0));
 }
 
 #[test]
@@ -197,7 +193,7 @@ fn rotated_operations_file_is_rewritten_in_full() {
     fs::rename(&file, file.with_file_name("operations.1")).unwrap();
     fs::write(&file, "").unwrap();
     bank.pay_in(30);
-    assert_eq!(process.stop(), Some(0));
+    assert_eq!(process.terminate().unwrap(), Some(0));
     assert_eq!(fs::read_to_string(&file).unwrap().lines().count(), 3);
     // Another bank's operations file is rejected without changing anything.
     let other = Restored::new();
@@ -208,7 +204,7 @@ fn rotated_operations_file_is_rewritten_in_full() {
     fs::write(&file, "").unwrap();
     let process = bank.start(true);
     assert!(!bank.goes_on(&connect(&bank.bank()), "an image"));
-    assert_eq!(process.stop(), Some(0));
+    assert_eq!(process.terminate().unwrap(), Some(0));
 }
 
 #[test]
@@ -222,7 +218,7 @@ fn lost_customer_database_is_restored_on_its_own() {
     let api = connect(&dir);
     assert!(bank.goes_on(&api, "the register"));
     assert_eq!(api.read("/v1/accounts")["accounts"][0]["name"], "Asha");
-    assert_eq!(process.stop(), Some(0));
+    assert_eq!(process.terminate().unwrap(), Some(0));
 }
 
 /// Returns the shell commands in `docs/operating/rebuild.md`, by section heading.
@@ -303,7 +299,7 @@ fn documented_recovery_procedures_work_after_failed_attempts() {
             write(&["records"], "port.hundi");
             write(&["account", "export"], "accounts.json");
             bank.pay_in(30);
-            assert_eq!(process.stop(), Some(0));
+            assert_eq!(process.terminate().unwrap(), Some(0));
             bank.suffer(heading);
             if !first.is_empty() {
                 // Before following the guide, the operator starts the gateway and may also try
@@ -312,7 +308,7 @@ fn documented_recovery_procedures_work_after_failed_attempts() {
                 if first == "hundi-gateway resume" {
                     connect(&bank.bank()).post("/v1/resume", &json!({}));
                 }
-                assert_eq!(process.stop(), Some(0));
+                assert_eq!(process.terminate().unwrap(), Some(0));
             }
             let mut running = None;
             for line in lines {
@@ -320,7 +316,7 @@ fn documented_recovery_procedures_work_after_failed_attempts() {
             }
             let order = format!("{heading}, after {first:?}");
             assert!(bank.goes_on(&connect(&bank.bank()), &order), "{order}");
-            assert_eq!(running.unwrap().stop(), Some(0));
+            assert_eq!(running.unwrap().terminate().unwrap(), Some(0));
         }
     }
 }
@@ -346,11 +342,11 @@ fn resuming_with_data_loss_requires_confirmation_number() {
     assert!(bank.goes_on(&api, "said"));
     // A new operations file is started, and the loss need not be confirmed again.
     bank.pay_in(9);
-    assert_eq!(process.stop(), Some(0));
+    assert_eq!(process.terminate().unwrap(), Some(0));
     let process = bank.start(true);
     assert!(bank.goes_on(&connect(&bank.bank()), "said before"));
     assert!(bank.path("disk/operations.lost-1").exists());
-    assert_eq!(process.stop(), Some(0));
+    assert_eq!(process.terminate().unwrap(), Some(0));
 }
 
 #[test]
@@ -363,12 +359,12 @@ fn missing_operations_file_prevents_resume() {
     let newer = api.read("/v1/status")["newer"].clone();
     assert!(newer["detail"].as_str().unwrap().contains("mount its disk"), "{newer}");
     assert_eq!(api.post("/v1/resume", &json!({})).0, 409);
-    assert_eq!(process.stop(), Some(0));
+    assert_eq!(process.terminate().unwrap(), Some(0));
     fs::rename(bank.path("unplugged"), bank.path("disk")).unwrap();
     assert_eq!(bank.rebuild(&[]), Some(0), "a gateway has noted where the file is");
     let process = bank.start(true);
     assert!(bank.goes_on(&connect(&bank.bank()), "plugged in"));
-    assert_eq!(process.stop(), Some(0));
+    assert_eq!(process.terminate().unwrap(), Some(0));
 }
 
 #[test]
@@ -385,7 +381,7 @@ fn incomplete_rebuild_keeps_time_of_backup() {
     let process = bank.start(true);
     let status = connect(&bank.bank()).read("/v1/status");
     assert!(status["known_until"].as_u64().unwrap() <= copied_by, "{status}");
-    assert_eq!(process.stop(), Some(0));
+    assert_eq!(process.terminate().unwrap(), Some(0));
 }
 
 /// An empty operations file may come from a gateway started before its disk was mounted, or from an
@@ -405,13 +401,13 @@ fn empty_operations_file_prevents_resume() {
     let api = connect(&bank.bank());
     assert_eq!(api.post("/v1/resume", &json!({})).0, 409);
     assert!(!bank.goes_on(&api, "empty"));
-    assert_eq!(process.stop(), Some(0));
+    assert_eq!(process.terminate().unwrap(), Some(0));
     fs::remove_dir_all(bank.path("disk")).unwrap();
     fs::rename(bank.path("unplugged"), bank.path("disk")).unwrap();
     assert_eq!(bank.rebuild(&[]), Some(0));
     let process = bank.start(true);
     assert!(bank.goes_on(&connect(&bank.bank()), "plugged in"));
-    assert_eq!(process.stop(), Some(0));
+    assert_eq!(process.terminate().unwrap(), Some(0));
 }
 
 #[test]
@@ -426,7 +422,7 @@ fn live_backup_restores_to_halted_bank() {
     until(&api, "/v1/status", |status| status["checkpoint_due"].is_null());
     bank.pay_in(7);
     let events = api.read("/v1/status")["events"].clone();
-    assert_eq!(process.stop(), Some(0));
+    assert_eq!(process.terminate().unwrap(), Some(0));
     bank.lose_all();
     let from = ["rebuild", "--from-backup", file.to_str().unwrap()];
     assert_eq!(json(&dir, &from)["stopped"], true);
@@ -434,11 +430,11 @@ fn live_backup_restores_to_halted_bank() {
     let api = connect(&dir);
     assert!(!bank.goes_on(&api, "from a backup"));
     assert!(api.read("/v1/accounts").to_string().contains("Asha"), "the register came with it");
-    assert_eq!(process.stop(), Some(0));
+    assert_eq!(process.terminate().unwrap(), Some(0));
     json(&dir, &["rebuild"]);
     let process = bank.start(true);
     assert!(bank.goes_on(&connect(&dir), "from a backup"));
-    assert_eq!(process.stop(), Some(0));
+    assert_eq!(process.terminate().unwrap(), Some(0));
 
     // A backup taken while the gateway is stopped is complete. A truncated backup is rejected.
     backup();
@@ -454,7 +450,7 @@ fn live_backup_restores_to_halted_bank() {
     json(&dir, &["resume"]);
     assert!(bank.goes_on(&connect(&dir), "the newest"));
     let _: Value = connect(&dir).read("/v1/books");
-    assert_eq!(process.stop(), Some(0));
+    assert_eq!(process.terminate().unwrap(), Some(0));
 }
 
 #[test]
@@ -462,15 +458,12 @@ fn restore_keeps_retries_idempotent_and_notifies_customers() {
     let parent = tempfile::tempdir().unwrap();
     let [dir, page, backup, operations] =
         ["bank", "page", "backup", "operations"].map(|it| parent.path().join(it));
-    fs::create_dir(&page).unwrap();
-    for name in ["index.html", "hundi.wasm", "keeper.js"] {
-        fs::write(page.join(name), "\"THE SET\"").unwrap();
-    }
+    write_stub_wallet(&page).unwrap();
     let [page, backup, operations] = [&page, &backup, &operations].map(|it| it.to_str().unwrap());
     let address = crate::command_line::unused();
     let settings =
         [("HUNDI_GATEWAY_OPERATIONS_FILE", operations), ("HUNDI_GATEWAY_PEOPLE_PAGE", page)];
-    let start = || Process::start_with(&dir, &["--people", &address], &settings);
+    let start = || spawn_with(&dir, &["--people", &address], &settings);
     init(&dir);
     let (process, bank) = (start(), connect(&dir));
     let people = Api::new(format!("http://{address}"), String::new());
@@ -497,7 +490,7 @@ fn restore_keeps_retries_idempotent_and_notifies_customers() {
         shop.move_by(key, &refunds, &json!({ "amount_minor": 10 })).1["returned_minor"].clone()
     };
     assert_eq!(refund("before"), 10);
-    assert_eq!(process.stop(), Some(0));
+    assert_eq!(process.terminate().unwrap(), Some(0));
     ["journal", "store"].iter().for_each(|gone| fs::remove_dir_all(dir.join(gone)).unwrap());
     fs::remove_file(dir.join("register.sqlite")).unwrap();
     json(&dir, &["rebuild", "--from-backup", backup]);

@@ -6,7 +6,7 @@ mod rules;
 
 use crate::client::Api;
 use crate::events::text;
-use crate::gateway::{Running, audited, device, init, open, place, until};
+use crate::gateway::{Setup, at_a_bank, audited, device, init, open, place, until};
 use hundi_gateway::keys;
 use hundi_gateway::storage::journal::{AccountRow, Unit, open_with_db};
 use hundi_gateway::storage::paths::{db_file, journal_dir};
@@ -81,24 +81,12 @@ async fn after(days: u64, every_h: usize, test: impl FnOnce(&Api, Api, Person) +
     let dir = tempfile::tempdir().unwrap();
     let home = init(&dir.path().join("bank"));
     let phone = lived(&home, days, every_h).await;
-    let (gateway, people) = Running::start_for_people(&home).await;
+    let (gateway, people) = Setup::default().start(&home).await;
     let ran = gateway.with(move |bank| {
         // A gateway halts on a directory journal that it did not create, treating it as a restored
         // copy.
         bank.post("/v1/resume", &json!({}));
         test(bank, people, phone);
-        audited(bank);
-    });
-    ran.await;
-    gateway.stop().await;
-}
-
-/// Runs `test` against a new bank, then audits the bank.
-pub(crate) async fn at_a_bank(test: impl FnOnce(&Api, Api) + Send + 'static) {
-    let dir = tempfile::tempdir().unwrap();
-    let (gateway, people) = Running::start_for_people(&init(&dir.path().join("bank"))).await;
-    let ran = gateway.with(move |bank| {
-        test(bank, people);
         audited(bank);
     });
     ran.await;
@@ -233,8 +221,8 @@ async fn risk_score_reaches_every_limit_tier_but_manual_limit_stays() {
     .await;
 }
 
-#[tokio::test(flavor = "multi_thread")]
-async fn limit_is_capped_by_balance_and_either_fixed_or_scored() {
+#[test]
+fn limit_is_capped_by_balance_and_either_fixed_or_scored() {
     at_a_bank(|bank, _| {
         let (phone, account) = open(bank, "Asha", 11, 20_000, 100);
         set(bank, &phone, None);
@@ -254,12 +242,11 @@ async fn limit_is_capped_by_balance_and_either_fixed_or_scored() {
         assert_eq!(bank.post("/v1/limits", &json!({ "author": author, "by_score": true })).0, 409);
         let says = bank.read(&format!("/v1/accounts/{account}/risk"))["says"].clone();
         assert!(text(&says).contains("1 stopped phone"), "{says}");
-    })
-    .await;
+    });
 }
 
-#[tokio::test(flavor = "multi_thread")]
-async fn switching_to_score_based_limit_keeps_owners_lower_limit() {
+#[test]
+fn switching_to_score_based_limit_keeps_owners_lower_limit() {
     at_a_bank(|bank, _| {
         let (mut phone, _) = open(bank, "Asha", 11, 500_000, 100);
         let half = newest(&set(bank, &phone, Some(100_000)));
@@ -272,12 +259,11 @@ async fn switching_to_score_based_limit_keeps_owners_lower_limit() {
             [&now["standing"]["limit_minor"], &now["standing"]["in_force_minor"]],
             [50_000, 20_000]
         );
-    })
-    .await;
+    });
 }
 
-#[tokio::test(flavor = "multi_thread")]
-async fn confirmed_fraud_flag_leaves_review_queue_but_lowers_limit() {
+#[test]
+fn confirmed_fraud_flag_leaves_review_queue_but_lowers_limit() {
     at_a_bank(|bank, _| {
         let (phone, account) = open(bank, "Asha", 11, 500_000, 100);
         set(bank, &phone, None);
@@ -295,6 +281,5 @@ async fn confirmed_fraud_flag_leaves_review_queue_but_lowers_limit() {
         let id = text(&flag["id"]);
         assert_eq!(bank.ok(&format!("/v1/reviews/{id}/confirm"), &json!({}))["state"], "confirmed");
         assert_eq!((limit(bank, &phone), &bank.read("/v1/reviews")["reviews"]), (100, &json!([])));
-    })
-    .await;
+    });
 }

@@ -3,7 +3,7 @@
 
 use crate::client::Api;
 use crate::counter::{PASSWORD, customer};
-use crate::gateway::{Running, audited, balance, device, init, open, until};
+use crate::gateway::{Setup, audited, balance, device, open, until};
 use hundi_gateway::config::BackOffice;
 use serde_json::{Value, json};
 use std::thread;
@@ -19,13 +19,10 @@ fn pay(who: &Api, key: &str, to: &str, minor: u64) -> (u16, Value) {
     who.move_by(key, "/v1/payments", &json!({ "to": to, "amount_minor": minor }))
 }
 
-#[tokio::test(flavor = "multi_thread")]
-async fn new_customer_pays_only_after_waiting_period_or_staff_approval() {
-    let dir = tempfile::tempdir().unwrap();
-    let home = init(&dir.path().join("bank"));
+#[test]
+fn new_customer_pays_only_after_waiting_period_or_staff_approval() {
     let desk = BackOffice { first_payment_after_h: 72, ..BackOffice::default() };
-    let (gateway, people) = Running::start_for_people_by(&home, desk).await;
-    let asked = gateway.with(move |bank| {
+    Setup::with_desk(desk).run(|bank, people| {
         let (asha, from) = customer(bank, &people, "Asha", "+91 98765 43210", 10_000);
         let (ravi, to) = customer(bank, &people, "Ravi", "+91 98765 43211", 0);
         let (status, refused) = pay(&asha, "a", &to, 100);
@@ -47,15 +44,11 @@ async fn new_customer_pays_only_after_waiting_period_or_staff_approval() {
         assert_eq!(pay(&ravi, "b", &from, 1).1["code"], "new-customer", "it was about Asha");
         assert_eq!(balance(bank, &to), 800);
     });
-    asked.await;
-    gateway.stop().await;
 }
 
-#[tokio::test(flavor = "multi_thread")]
-async fn payers_see_whether_shop_is_verified() {
-    let dir = tempfile::tempdir().unwrap();
-    let (gateway, people) = Running::start_for_people(&init(&dir.path().join("bank"))).await;
-    let asked = gateway.with(move |bank| {
+#[test]
+fn payers_see_whether_shop_is_verified() {
+    Setup::default().run(|bank, people| {
         let (asha, from) = customer(bank, &people, "Asha", "+91 98765 43210", 1_000_000);
         let (shop, to) = customer(bank, &people, "Ravi's Tea", "+91 98765 43211", 0);
         let payee = format!("/v1/payees/{to}");
@@ -72,15 +65,11 @@ async fn payers_see_whether_shop_is_verified() {
         let shown = bank.ok(&format!("/v1/accounts/{to}/uncheck"), &json!({}));
         assert_eq!((&shown["shop"], &asha.read(&payee)["is_shop"]), (&Value::Null, &json!(false)));
     });
-    asked.await;
-    gateway.stop().await;
 }
 
-#[tokio::test(flavor = "multi_thread")]
-async fn guardian_views_and_limits_ward_until_guardianship_ends() {
-    let dir = tempfile::tempdir().unwrap();
-    let (gateway, people) = Running::start_for_people(&init(&dir.path().join("bank"))).await;
-    let asked = gateway.with(move |bank| {
+#[test]
+fn guardian_views_and_limits_ward_until_guardianship_ends() {
+    Setup::default().run(|bank, people| {
         let [meera, tara, ravi, eve] = ["43210", "43211", "43212", "43213"].map(|end| {
             let name = format!("Customer {end}");
             customer(bank, &people, &name, &format!("+91 98765 {end}"), 100_000)
@@ -192,15 +181,11 @@ async fn guardian_views_and_limits_ward_until_guardianship_ends() {
         assert_eq!(next.get(&statement).0, 404);
         audited(bank);
     });
-    asked.await;
-    gateway.stop().await;
 }
 
-#[tokio::test(flavor = "multi_thread")]
-async fn payments_made_before_guardianship_count_towards_daily_limit() {
-    let dir = tempfile::tempdir().unwrap();
-    let (gateway, people) = Running::start_for_people(&init(&dir.path().join("bank"))).await;
-    let asked = gateway.with(move |bank| {
+#[test]
+fn payments_made_before_guardianship_count_towards_daily_limit() {
+    Setup::default().run(|bank, people| {
         let [(meera, _), (tara, purse), (ravi, shop)] = ["43210", "43211", "43212"].map(|end| {
             let name = format!("Customer {end}");
             customer(bank, &people, &name, &format!("+91 98765 {end}"), 100_000)
@@ -239,15 +224,11 @@ async fn payments_made_before_guardianship_count_towards_daily_limit() {
         assert_eq!(pay(&tara, "d", &shop, 1_000).0, 200);
         audited(bank);
     });
-    asked.await;
-    gateway.stop().await;
 }
 
-#[tokio::test(flavor = "multi_thread")]
-async fn offline_limit_is_capped_by_guardian_allowance() {
-    let dir = tempfile::tempdir().unwrap();
-    let (gateway, people) = Running::start_for_people(&init(&dir.path().join("bank"))).await;
-    let asked = gateway.with(move |bank| {
+#[test]
+fn offline_limit_is_capped_by_guardian_allowance() {
+    Setup::default().run(|bank, people| {
         let (meera, _) = customer(bank, &people, "Meera", "+91 98765 43210", 0);
         // Sets an offline limit of 4,000 for a new ward with this allowance, and checks how much is
         // actually granted.
@@ -289,15 +270,11 @@ async fn offline_limit_is_capped_by_guardian_allowance() {
         until(bank, &format!("/v1/accounts/{account}"), |it| it["reserved_minor"] == 400_000);
         audited(bank);
     });
-    asked.await;
-    gateway.stop().await;
 }
 
-#[tokio::test(flavor = "multi_thread")]
-async fn session_opened_before_guardianship_cannot_bypass_it() {
-    let dir = tempfile::tempdir().unwrap();
-    let (gateway, people) = Running::start_for_people(&init(&dir.path().join("bank"))).await;
-    let asked = gateway.with(move |bank| {
+#[test]
+fn session_opened_before_guardianship_cannot_bypass_it() {
+    Setup::default().run(|bank, people| {
         let (device, account) = open(bank, "Tara", 11, 10_000, 4_000);
         let (_, other) = open(bank, "Ravi", 12, 1_000, 500);
         customer(bank, &people, "Meera", "+91 98765 43210", 0);
@@ -317,6 +294,4 @@ async fn session_opened_before_guardianship_cannot_bypass_it() {
         assert_eq!(pay(&before, "b", &other, 1).0, 401);
         assert_eq!(log_in().read("/v1/guardian")["guardian"]["name"], "Meera");
     });
-    asked.await;
-    gateway.stop().await;
 }

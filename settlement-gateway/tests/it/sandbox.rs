@@ -3,32 +3,23 @@
 use crate::client::Api;
 use crate::command_line::{connect, fails, json as run};
 use crate::events::text;
-use crate::gateway::{DAY, Running, advance, audited, init, until, wait_for};
+use crate::gateway::{DAY, Setup, advance, audited, until};
 use crate::payapp::App;
-use rustix::process::{Pid, Signal, kill_process};
+use hundi_kit::Program;
+use hundi_kit::wait::wait_for;
+use rustix::process::Signal;
 use serde_json::{Value, json};
 use std::io::{BufRead, BufReader};
 use std::net::TcpListener;
 use std::path::Path;
-use std::process::{Child, Command, Stdio};
+use std::process::{Command, Stdio};
 
 const API_KEY: &str = "key-00000000000000000000000000000001-sandbox";
-
-/// A sandbox process that is killed on drop, including when a test fails.
-struct Sandbox(Child);
-
-impl Drop for Sandbox {
-    fn drop(&mut self) {
-        drop((self.0.kill(), self.0.wait()));
-    }
-}
 
 #[test]
 fn sandbox_has_demo_customers_and_cleans_up_on_exit() {
     let [page, temporary] = [0; 2].map(|_| tempfile::tempdir().unwrap());
-    for name in ["index.html", "hundi.wasm", "keeper.js"] {
-        std::fs::write(page.path().join(name), "\"THE SET\"").unwrap();
-    }
+    hundi_kit::files::write_stub_wallet(page.path()).unwrap();
     fails(page.path(), &["sandbox", "--people", "192.0.2.1:8000"], 2, "loopback");
     let mut command = Command::new(env!("CARGO_BIN_EXE_hundi-gateway"));
     command
@@ -39,9 +30,8 @@ fn sandbox_has_demo_customers_and_cleans_up_on_exit() {
     command.arg("--android-app").arg(release.path());
     // The sandbox must ignore a real bank's settings in the environment.
     command.env("TMPDIR", temporary.path()).env("HUNDI_GATEWAY_STORE", "postgres://nobody@/none");
-    let mut sandbox =
-        Sandbox(command.stdout(Stdio::null()).stderr(Stdio::piped()).spawn().unwrap());
-    let mut lines = BufReader::new(sandbox.0.stderr.take().unwrap()).lines();
+    let mut sandbox = Program::start(command.stderr(Stdio::piped())).unwrap();
+    let mut lines = BufReader::new(sandbox.child.stderr.take().unwrap()).lines();
     let said: Vec<String> =
         lines.by_ref().map(Result::unwrap).take_while(|it| !it.contains("account list")).collect();
     let people = said
@@ -102,8 +92,7 @@ fn sandbox_has_demo_customers_and_cleans_up_on_exit() {
     assert_eq!(logins[0].get("/v1/accounts").0, 401, "the login has expired");
     fails(dir, &["advance-clock", "401d"], 2, "at most 400 days");
     audited(&bank);
-    kill_process(Pid::from_child(&sandbox.0), Signal::HUP).unwrap();
-    assert!(sandbox.0.wait().unwrap().success());
+    assert!(sandbox.stop(Signal::HUP).unwrap());
     assert_eq!(temporary.path().read_dir().unwrap().count(), 0);
 }
 
@@ -116,17 +105,16 @@ fn sandbox_test_payers_give_documented_outcomes_with_printed_api_key() {
         .arg("--dir")
         .arg(temporary.path().join("ignored"))
         .env("TMPDIR", temporary.path());
-    let mut sandbox =
-        Sandbox(command.stdout(Stdio::piped()).stderr(Stdio::piped()).spawn().unwrap());
-    let mut lines = BufReader::new(sandbox.0.stderr.take().unwrap()).lines().map(Result::unwrap);
+    let mut sandbox = Program::start(command.stderr(Stdio::piped())).unwrap();
+    let mut lines =
+        BufReader::new(sandbox.child.stderr.take().unwrap()).lines().map(Result::unwrap);
     let printed: Vec<_> =
         lines.by_ref().take_while(|it| !it.contains("Try every request")).collect();
     assert!(
         printed.iter().all(|it| it.len() <= 80 || it.contains("HUNDI_GATEWAY_DIR")),
         "{printed:#?}"
     );
-    let ready = BufReader::new(sandbox.0.stdout.take().unwrap()).lines().next().unwrap().unwrap();
-    let ready: Value = serde_json::from_str(&ready).unwrap();
+    let ready: Value = serde_json::from_str(&sandbox.next_line().unwrap()).unwrap();
     assert_eq!(ready["api_key"], API_KEY);
     assert!(printed.iter().any(|it| it.contains("ignores --dir")));
     assert!(!temporary.path().join("ignored").exists());
@@ -263,7 +251,7 @@ fn sandbox_responds_503_until_open_and_throttles_on_request() {
     command
         .args(["sandbox", "--rate-limits", "--public", &address])
         .env("TMPDIR", temporary.path());
-    let _sandbox = Sandbox(command.stdout(Stdio::null()).stderr(Stdio::null()).spawn().unwrap());
+    let _sandbox = Program::start(command.stderr(Stdio::null())).unwrap();
     let shop = Api::new(format!("http://{address}"), API_KEY.to_owned());
     wait_for("the sandbox to open", || {
         let (status, body) = shop.try_post("/v1/sandbox/key", &json!({}))?;
@@ -278,11 +266,9 @@ fn sandbox_responds_503_until_open_and_throttles_on_request() {
     assert_eq!(codes[5], "locked");
 }
 
-#[tokio::test(flavor = "multi_thread")]
-async fn a_real_gateway_has_docs_but_no_sandbox_routes() {
-    let dir = tempfile::tempdir().unwrap();
-    let (gateway, public) = Running::start_for_people(&init(&dir.path().join("bank"))).await;
-    let checked = gateway.with(move |admin| {
+#[test]
+fn a_real_gateway_has_docs_but_no_sandbox_routes() {
+    Setup::default().run(|admin, public| {
         assert_eq!(public.get("/v1/sandbox/payers").0, 404);
         assert_eq!(public.get("/ready").0, 404);
         assert_eq!(public.post("/v1/sandbox/key", &json!({})).0, 404);
@@ -302,6 +288,4 @@ async fn a_real_gateway_has_docs_but_no_sandbox_routes() {
             assert!(text(&listener.get("/v1/events").1["detail"]).contains("API key"));
         }
     });
-    checked.await;
-    gateway.stop().await;
 }

@@ -2,14 +2,14 @@
 //! log, and neither contains names or amounts.
 
 use crate::client::Api;
-use crate::command_line::{Process, connect, init, json, unused};
+use crate::command_line::{connect, init, json, spawn_with, unused};
+use hundi_kit::http::agent;
+use hundi_kit::wait::wait_until;
 use hundi_node::container;
 use hundi_people::Person;
-use hundi_transports::conformance::PATIENCE;
 use serde_json::Value;
 use std::collections::BTreeMap;
 use std::path::Path;
-use std::time::{Duration, Instant};
 
 /// A name and amounts that are distinctive enough never to appear in the output by accident.
 const NAME: &str = "Zubeida Quartzmoor";
@@ -31,7 +31,7 @@ struct Answer {
 }
 
 fn ask(request: ureq::RequestBuilder<ureq::typestate::WithoutBody>) -> Answer {
-    read(request.config().http_status_as_error(false).build().call().unwrap())
+    read(request.call().unwrap())
 }
 
 fn read(mut answer: ureq::http::Response<ureq::Body>) -> Answer {
@@ -83,7 +83,7 @@ fn metrics_are_exact_and_contain_no_personal_data() {
     init(&dir);
     let monitoring = unused();
     let flags = ["--monitoring", &monitoring, "--log-format", "json", "--log-levels", LEVELS];
-    let process = Process::start_with(&dir, &flags, &[]);
+    let process = spawn_with(&dir, &flags, &[]);
     let api = connect(&dir);
     json(&dir, &["operate", "provision", "70000", "--currency", "INR"]);
     let mut payer = customer(&dir, &api, 61, &["--guarantee", "500.07"]);
@@ -92,19 +92,15 @@ fn metrics_are_exact_and_contain_no_personal_data() {
     let items: Vec<Vec<u8>> = made.iter().map(|it| it.item.clone()).collect();
     api.submit(&items);
     api.submit(&[items[0].clone(), vec![7, 7, 7]]);
-    let request = ureq::get(format!("{}/v1/entries/nonsense", api.base()));
+    let request = agent().get(format!("{}/v1/entries/nonsense", api.base()));
     let refused = ask(request.header("authorization", format!("Bearer {}", api.token())));
     assert_eq!(refused.status, 400);
 
     // The monitoring listener serves metrics without a token, unlike the admin API.
-    let scrape = || ask(ureq::get(format!("http://{monitoring}/metrics")));
-    let mut scraped = scrape();
-    let deadline = Instant::now() + PATIENCE;
+    let scrape = || ask(agent().get(format!("http://{monitoring}/metrics")));
     // Signed records are published to the mesh after the response, so wait for the queues to drain.
-    while scraped.status == 200 && is_busy(&scraped.body) && Instant::now() < deadline {
-        std::thread::sleep(Duration::from_millis(10));
-        scraped = scrape();
-    }
+    let is_idle = |it: &Answer| it.status != 200 || !is_busy(&it.body);
+    let (_, scraped) = wait_until(|| Ok(scrape()), is_idle).unwrap();
     assert_eq!(scraped.status, 200);
     assert!(scraped.kind.starts_with("application/openmetrics-text"), "{}", scraped.kind);
     assert_eq!(api.with_token("wrong").get("/metrics").0, 401);
@@ -167,10 +163,10 @@ fn metrics_are_exact_and_contain_no_personal_data() {
     assert_eq!((replaced.status, replaced.id.len()), (200, 32));
     assert!(replaced.id.bytes().all(|it| it.is_ascii_hexdigit()));
     assert_eq!(api.read("/health/detailed")["bank"]["contested"], 1);
-    let scraped = ask(ureq::get(format!("http://{monitoring}/metrics"))).body;
+    let scraped = ask(agent().get(format!("http://{monitoring}/metrics"))).body;
     assert_eq!(samples(&scraped)["reviews_open"], "1");
 
-    assert_eq!(process.stop(), Some(0));
+    assert_eq!(process.terminate().unwrap(), Some(0));
     let log = std::fs::read_to_string(dir.join("log")).unwrap();
     let lines: Vec<Value> = log.lines().map(|line| serde_json::from_str(line).unwrap()).collect();
     let says = |line: &Value, what: &str| {

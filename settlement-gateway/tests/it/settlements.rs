@@ -6,20 +6,14 @@ use crate::command_line;
 use crate::counter::{PASSWORD, code, customer};
 use crate::devices::ask_by;
 use crate::events::text;
-use crate::gateway::{DAY, Running, advance, device, init, keep_in_directory, midday_zone, open};
+use crate::gateway::{DAY, Setup, advance, device, init, keep_in_directory, open};
 use hundi_gateway::base::clock::Clock;
-use hundi_gateway::config::BackOffice;
 use hundi_people::Person;
 use serde_json::{Value, json};
 use std::time::{SystemTime, UNIX_EPOCH};
 
-async fn run(test: impl FnOnce(&Api, &Api) + Send + 'static) {
-    let dir = tempfile::tempdir().unwrap();
-    let config = BackOffice { zone: midday_zone(), ..BackOffice::default() };
-    let (gateway, public) =
-        Running::start_for_people_by(&init(&dir.path().join("bank")), config).await;
-    gateway.with(move |bank| test(bank, &public)).await;
-    gateway.stop().await;
+fn run(test: impl FnOnce(&Api, &Api)) {
+    Setup::default().run(|bank, public| test(bank, &public));
 }
 
 fn items(value: &Value) -> &[Value] {
@@ -105,8 +99,8 @@ fn add_phone(bank: &Api, (shop, account): (&Api, &str), seed: u8) -> (Person, St
     (phone, text(&till["id"]).to_owned())
 }
 
-#[tokio::test(flavor = "multi_thread")]
-async fn settlement_report_totals_each_till_and_matches_statement() {
+#[test]
+fn settlement_report_totals_each_till_and_matches_statement() {
     run(|bank, public| {
         let (shop, account) = customer(bank, public, "Shop", "98765 43210", 10_000);
         let (asha, asha_account) = customer(bank, public, "Asha", "98765 43211", 100_000);
@@ -190,12 +184,11 @@ async fn settlement_report_totals_each_till_and_matches_statement() {
             1_000,
             "money that returns to a buyer is not a sale"
         );
-    })
-    .await;
+    });
 }
 
-#[tokio::test(flavor = "multi_thread")]
-async fn tills_have_unique_names_and_are_archivable_and_private() {
+#[test]
+fn tills_have_unique_names_and_are_archivable_and_private() {
     run(|bank, public| {
         let (shop, account) = customer(bank, public, "Shop", "98765 43210", 100);
         let (other, _) = customer(bank, public, "Other", "98765 43211", 0);
@@ -252,8 +245,7 @@ async fn tills_have_unique_names_and_are_archivable_and_private() {
         ] {
             assert_eq!(other.get(&format!("/v1/settlements{path}")).1["code"], code, "{path}");
         }
-    })
-    .await;
+    });
 }
 
 #[tokio::test(flavor = "multi_thread")]
@@ -262,10 +254,9 @@ async fn rebuild_does_not_count_yesterdays_sales_today() {
     let dir = tempfile::tempdir().unwrap();
     let home = init(&dir.path().join("bank"));
     let [backup, export] = ["backup", "export"].map(|it| dir.path().join(it).display().to_string());
-    let (yesterday, config) =
-        (Clock::movable(), BackOffice { zone: midday_zone(), ..BackOffice::default() });
+    let yesterday = Clock::movable();
     yesterday.offset().unwrap().set_skew(-DAY.cast_signed());
-    let (gateway, public) = Running::start_by(&home, config, None, yesterday).await;
+    let (gateway, public) = Setup { clock: yesterday, ..Setup::default() }.start(&home).await;
     let (bank_dir, files) = (home.dir().to_owned(), [backup.clone(), export.clone()]);
     let shop = gateway.with(move |bank| {
         let (shop, _) = customer(bank, &public, "Shop", "98765 43210", 0);
@@ -287,7 +278,7 @@ async fn rebuild_does_not_count_yesterdays_sales_today() {
     std::fs::remove_dir_all(home.dir().join("journal")).unwrap();
     command_line::json(home.dir(), &["rebuild", "--from-backup", &backup]);
     command_line::json(home.dir(), &["rebuild", "--accounts", &export]);
-    let (gateway, public) = Running::start_for_people(&home).await;
+    let (gateway, public) = Setup::default().start(&home).await;
     let today = gateway.with(move |_| shop.at(&public).read("/v1/settlements/today")).await;
     assert_eq!((&today["gross_minor"], &today["closing_minor"]), (&json!(9), &json!(1_009)));
     gateway.stop().await;

@@ -1,10 +1,11 @@
 //! A bank whose keys are in an HSM, tested with SoftHSM. `testnet/test.sh` skips these tests if it
 //! is not installed.
 
-use crate::command_line::{Process, command, connect, fails_with, json, json_with};
+use crate::command_line::{command, connect, fails_with, json, json_with, spawn_with};
 use crate::deploy::docs;
 use crate::gateway::{balance, open};
 use crate::keys::rotation;
+use hundi_kit::process::Process;
 use serde_json::Value;
 use std::io::Write;
 use std::os::unix::fs::OpenOptionsExt;
@@ -81,7 +82,7 @@ impl Scene {
     fn start(&self) -> Process {
         let variables = self.variables();
         let variables = variables.each_ref().map(|(name, text)| (*name, text.as_str()));
-        Process::start_with(&self.dir, &[], &variables)
+        spawn_with(&self.dir, &[], &variables)
     }
 
     /// Simulates plugging in or unplugging the HSM.
@@ -107,7 +108,7 @@ fn hsm_bank_stores_no_online_keys_on_disk() {
     assert_eq!(files(&scene.dir.join("keys")), ["CACHEDIR.TAG", "root"]);
     std::fs::remove_dir_all(scene.dir.join("keys")).unwrap();
     let process = scene.start();
-    assert_eq!(process.stop(), Some(0), "it needs none");
+    assert_eq!(process.terminate().unwrap(), Some(0), "it needs none");
 
     scene.write_pin("4321");
     scene.fails(&["run", "--no-mdns"], 2, "rejected the PIN");
@@ -195,7 +196,7 @@ fn hsm_outage_stops_gateway_without_data_loss() {
     scene.connect(false);
     let frozen = serde_json::json!({ "author": payee.author.to_string(), "reason": "lost" });
     assert_eq!(api.post("/v1/freezes", &frozen).0, 503);
-    assert_eq!(process.ended(), Some(3));
+    assert_eq!(process.wait().unwrap(), Some(3));
     let log = std::fs::read_to_string(scene.dir.join("log")).unwrap();
     assert!(log.contains("uncommitted changes were discarded"), "{log}");
 
@@ -205,7 +206,7 @@ fn hsm_outage_stops_gateway_without_data_loss() {
     assert_eq!(api.read(&format!("/v1/grants/{}", payee.author))["frozen"], Value::Null);
     assert_eq!(balance(&api, &account), 510);
     assert_eq!(api.read("/v1/audit")["ok"], true);
-    assert_eq!(process.stop(), Some(0));
+    assert_eq!(process.terminate().unwrap(), Some(0));
 }
 
 #[test]
@@ -217,7 +218,7 @@ fn lost_hsm_is_replaced_by_rotating_all_keys() {
     let api = connect(&scene.dir);
     let (mut payer, _) = open(&api, "Asha", 1, 1_000, 500);
     let (payee, _) = open(&api, "Ravi", 2, 1_000, 500);
-    assert_eq!(process.stop(), Some(0));
+    assert_eq!(process.terminate().unwrap(), Some(0));
     // Replace the HSM token with an empty one.
     std::fs::remove_dir_all(scene.path("tokens")).unwrap();
     scene.make_token();
@@ -231,7 +232,7 @@ fn lost_hsm_is_replaced_by_rotating_all_keys() {
     let line = &api.submit(std::slice::from_ref(&made.item))[0];
     assert_eq!(line["reason"], "waits_for_receipt", "sealed to the key that is lost: {line}");
     open(&api, "Binu", 3, 1_000, 500);
-    assert_eq!(process.stop(), Some(0));
+    assert_eq!(process.terminate().unwrap(), Some(0));
 }
 
 #[test]
@@ -251,9 +252,9 @@ fn systemd_unit_starts_gateway_and_keeps_rotated_key() {
     let variables = [("SOFTHSM2_CONF", scene.path("softhsm.conf"))];
     let variables = variables.each_ref().map(|(name, text)| (*name, text.as_str()));
     let certificates = || {
-        let process = Process::start_with(&scene.dir, &words[4..], &variables);
+        let process = spawn_with(&scene.dir, &words[4..], &variables);
         assert_eq!(connect(&scene.dir).get("/ready").0, 200);
-        assert_eq!(process.stop(), Some(0));
+        assert_eq!(process.terminate().unwrap(), Some(0));
         let listed = json(&scene.dir, &["key", "list"]);
         listed["certificates"].as_array().unwrap().len()
     };

@@ -1,6 +1,6 @@
 //! Reserving spare bank numbers with `init`, and starting a spare later.
 
-use crate::command_line::{Process, command, fails, json};
+use crate::command_line::{command, fails, json, spawn};
 
 const INIT: [&str; 7] = ["init", "--network", "test", "--bank", "1", "--name", "Sahakari"];
 
@@ -21,7 +21,7 @@ fn spare_directory_becomes_a_running_bank() {
     std::fs::rename(spares[1]["dir"].as_str().unwrap(), &shard).unwrap();
     fails(&shard, &["init", "--genesis", genesis, "--bank", "2"], 2, "does not have the root");
     json(&shard, &["init", "--genesis", genesis, "--bank", "4"]);
-    let _running = Process::start(&shard);
+    let _running = spawn(&shard);
     let status = json(&shard, &["status"]);
     assert_eq!(status["network"], made["network"]);
     assert_eq!(status["bank"], 4);

@@ -6,17 +6,14 @@ mod gstr1;
 use crate::client::Api;
 use crate::counter::{PASSWORD, customer};
 use crate::devices::ask_by;
-use crate::gateway::{Running, advance, init, open};
+use crate::gateway::{Setup, advance, open};
 use hundi_gateway::base::time_zone::Zone;
 use hundi_gateway::config::BackOffice;
 use hundi_people::{Payee, Person};
 use serde_json::{Value, json};
 
-async fn run(test: impl FnOnce(&Api, &Api) + Send + 'static) {
-    let dir = tempfile::tempdir().unwrap();
-    let (gateway, public) = Running::start_for_people(&init(&dir.path().join("bank"))).await;
-    gateway.with(move |bank| test(bank, &public)).await;
-    gateway.stop().await;
+fn run(test: impl FnOnce(&Api, &Api)) {
+    Setup::default().run(|bank, public| test(bank, &public));
 }
 
 /// Creates a customer who has no password, and logs them in with their device key.
@@ -114,8 +111,8 @@ fn assert_reconciled(api: &Api) {
     }
 }
 
-#[tokio::test(flavor = "multi_thread")]
-async fn statement_totals_cover_offline_payments_vouchers_refunds_and_returned_funds() {
+#[test]
+fn statement_totals_cover_offline_payments_vouchers_refunds_and_returned_funds() {
     run(|bank, public| {
         let (asha, account, mut phone) = wallet(bank, public, "Asha", 11);
         let (shop, till, shop_phone) = wallet(bank, public, "Shop", 12);
@@ -166,12 +163,11 @@ async fn statement_totals_cover_offline_payments_vouchers_refunds_and_returned_f
         ] {
             assert_eq!(asha.get(&format!("/v1/statements/{path}")).1["code"], code, "{path}");
         }
-    })
-    .await;
+    });
 }
 
-#[tokio::test(flavor = "multi_thread")]
-async fn offline_refunds_reduce_the_totals_and_tags_of_their_payment() {
+#[test]
+fn offline_refunds_reduce_the_totals_and_tags_of_their_payment() {
     run(|bank, public| {
         let (asha, _, mut phone) = wallet(bank, public, "Asha", 11);
         let (shop, _, mut till) = wallet(bank, public, "Shop", 12);
@@ -187,12 +183,11 @@ async fn offline_refunds_reduce_the_totals_and_tags_of_their_payment() {
             assert_eq!(flows(&view["tags"][0])[..2], expected);
             assert_reconciled(api);
         }
-    })
-    .await;
+    });
 }
 
-#[tokio::test(flavor = "multi_thread")]
-async fn own_transfers_are_neither_income_nor_spending_and_currencies_stay_apart() {
+#[test]
+fn own_transfers_are_neither_income_nor_spending_and_currencies_stay_apart() {
     run(|bank, public| {
         let (asha, first) = customer(bank, public, "Asha", "98765 43210", 10_000);
         let [second, _] = ["INR", "JPY"].map(|currency| {
@@ -211,12 +206,11 @@ async fn own_transfers_are_neither_income_nor_spending_and_currencies_stay_apart
             assert_eq!(flows(&summary(&asha, view)), [0, 0, 4_000, 500, 0, 0]);
         }
         assert_reconciled(&asha);
-    })
-    .await;
+    });
 }
 
-#[tokio::test(flavor = "multi_thread")]
-async fn family_statement_includes_minors_account_but_not_delegates() {
+#[test]
+fn family_statement_includes_minors_account_but_not_delegates() {
     run(|bank, public| {
         let [(asha, ..), (ravi, delegate, _), (child, minor, _)] =
             [("Asha", 11), ("Ravi", 12), ("Mini", 13)]
@@ -238,17 +232,13 @@ async fn family_statement_includes_minors_account_but_not_delegates() {
         let paid = line(&asha, "family", -300);
         assert_eq!([&paid["flow"], &paid["line"]["memo"]], ["internal", "via Ravi"]);
         assert_eq!(items(&summary(&child, "family")["accounts"]).len(), 1);
-    })
-    .await;
+    });
 }
 
-#[tokio::test(flavor = "multi_thread")]
-async fn statement_month_ends_at_midnight_in_bank_time_zone() {
-    let dir = tempfile::tempdir().unwrap();
+#[test]
+fn statement_month_ends_at_midnight_in_bank_time_zone() {
     let config = BackOffice { zone: Zone::named("Asia/Kolkata").unwrap(), ..BackOffice::default() };
-    let (gateway, public) =
-        Running::start_for_people_by(&init(&dir.path().join("bank")), config).await;
-    let test = gateway.with(move |bank| {
+    Setup::with_desk(config).run(|bank, public| {
         let (_, account) = customer(bank, &public, "Asha", "98765 43210", 0);
         let now = jiff::Timestamp::now().in_tz("Asia/Kolkata").unwrap();
         let last_day = now.tomorrow().unwrap().last_of_month().unwrap().start_of_day().unwrap();
@@ -266,12 +256,10 @@ async fn statement_month_ends_at_midnight_in_bank_time_zone() {
         let cash: Vec<_> = items(&view["months"]).iter().map(|it| flows(it)[3]).collect();
         assert_eq!(cash, [0, 0, 0, 0, 100, 200]);
     });
-    test.await;
-    gateway.stop().await;
 }
 
-#[tokio::test(flavor = "multi_thread")]
-async fn multi_part_offline_payment_is_one_statement_line() {
+#[test]
+fn multi_part_offline_payment_is_one_statement_line() {
     run(|bank, public| {
         let (asha, account, mut phone) = wallet(bank, public, "Asha", 11);
         let (shop, _, shop_phone) = wallet(bank, public, "Shop", 12);
@@ -288,12 +276,11 @@ async fn multi_part_offline_payment_is_one_statement_line() {
             .map(|it| it["change_minor"].as_i64().unwrap());
         assert_eq!(changes.collect::<Vec<_>>(), [100_000, -750, -30]);
         [&asha, &shop].into_iter().for_each(assert_reconciled);
-    })
-    .await;
+    });
 }
 
-#[tokio::test(flavor = "multi_thread")]
-async fn group_debt_repayment_is_not_business_income_unless_labelled() {
+#[test]
+fn group_debt_repayment_is_not_business_income_unless_labelled() {
     run(|bank, public| {
         let [(asha, ..), (shop, till, _)] =
             [("Asha", 11), ("Shop", 12)].map(|(name, seed)| wallet(bank, public, name, seed));
@@ -307,12 +294,11 @@ async fn group_debt_repayment_is_not_business_income_unless_labelled() {
         assert_eq!(line(&asha, "business", -700)["flow"], "other");
         label(&shop, "business", &line(&shop, "business", 700), json!({ "treatment": "invoiced" }));
         assert_eq!(line(&shop, "business", 700)["flow"], "income");
-    })
-    .await;
+    });
 }
 
-#[tokio::test(flavor = "multi_thread")]
-async fn repeated_payment_problem_report_creates_one_complaint() {
+#[test]
+fn repeated_payment_problem_report_creates_one_complaint() {
     run(|bank, public| {
         let (asha, account, _) = wallet(bank, public, "Asha", 11);
         let path = format!("/v1/payments/{}/problems", "ab".repeat(32));
@@ -329,6 +315,5 @@ async fn repeated_payment_problem_report_creates_one_complaint() {
             assert!(report(&number.to_string()).1["id"].is_string());
         }
         assert_eq!(report("11").1["code"], "many-reports");
-    })
-    .await;
+    });
 }

@@ -14,9 +14,10 @@ use axum::Router;
 use axum::body::Bytes;
 use axum::http::HeaderMap;
 use axum::routing::post;
-use command_line::{Process, connect, init, unused};
+use command_line::{connect, init, spawn, spawn_with, unused};
 use data_encoding::HEXLOWER;
 use gateway::{open, until};
+use hundi_kit::process::Process;
 use hundi_node::container;
 use hundi_node::daemon::{Config, Daemon};
 use hundi_node::engine;
@@ -107,7 +108,7 @@ async fn trace_follows_request_to_commit_without_personal_data() {
     let dir = parent.path().join("bank");
     init(&dir);
     let (collector, heard) = collect().await;
-    let process = Process::start_with(&dir, &["--traces", &collector], &[]);
+    let process = spawn_with(&dir, &["--traces", &collector], &[]);
     let api = connect(&dir);
     let (mut payer, _) = open(&api, NAME, 71, FUNDED_MINOR, LIMIT_MINOR);
     let (payee, _) = open(&api, NAME, 72, FUNDED_MINOR, LIMIT_MINOR);
@@ -147,7 +148,7 @@ async fn trace_follows_request_to_commit_without_personal_data() {
     carrier.stop().await;
     task.await.unwrap().unwrap();
     let token = std::fs::read_to_string(dir.join("api.token")).unwrap();
-    assert_eq!(process.stop(), Some(0));
+    assert_eq!(process.terminate().unwrap(), Some(0));
 
     let export = heard.lock().unwrap().clone();
     let spans = spans(&export);
@@ -198,9 +199,9 @@ fn unreachable_trace_collector_does_not_affect_gateway() {
     let dir = parent.path().join("bank");
     init(&dir);
     let nobody = format!("http://{}", unused());
-    let process = Process::start_with(&dir, &["--traces", &nobody], &[]);
+    let process = spawn_with(&dir, &["--traces", &nobody], &[]);
     open(&connect(&dir), NAME, 73, FUNDED_MINOR, LIMIT_MINOR);
-    assert_eq!(process.stop(), Some(0));
+    assert_eq!(process.terminate().unwrap(), Some(0));
     let log = std::fs::read_to_string(dir.join("log")).unwrap();
     assert_eq!(log.matches("trace export failed").count(), 1, "{log}");
 }

@@ -2,7 +2,7 @@
 //! staff overview.
 
 use crate::client::Api;
-use crate::gateway::{DAY, Running, advance, audited, balance, init, open};
+use crate::gateway::{DAY, Running, Setup, advance, audited, balance, init, open};
 use hundi_ledger::record::checkpoint::Outcome;
 use hundi_ledger::record::item::Item;
 use hundi_node::container;
@@ -19,18 +19,14 @@ pub fn question(people: &Api, device: &Person, about: &str) -> Value {
 }
 
 pub fn hand_in(people: &Api, question: &Value, parcel: &[u8]) -> (u16, Vec<u8>) {
-    let agent: ureq::Agent =
-        ureq::Agent::config_builder().http_status_as_error(false).proxy(None).build().into();
-    let request = agent.post(format!("{}/v1/parcel", people.base()));
+    let request = hundi_kit::http::agent().post(format!("{}/v1/parcel", people.base()));
     let mut answer = request.header("hundi-question", question.to_string()).send(parcel).unwrap();
     (answer.status().as_u16(), answer.body_mut().read_to_vec().unwrap())
 }
 
-#[tokio::test(flavor = "multi_thread")]
-async fn courier_receives_records_only_for_payers_in_submitted_bundle() {
-    let dir = tempfile::tempdir().unwrap();
-    let (gateway, people) = Running::start_for_people(&init(&dir.path().join("bank"))).await;
-    let asked = gateway.with(move |bank| {
+#[test]
+fn courier_receives_records_only_for_payers_in_submitted_bundle() {
+    Setup::default().run(|bank, people| {
         let [(mut asha, _), (ravi, shop), (mut meera, _), (courier, _)] =
             [("Asha", 11), ("Ravi", 12), ("Meera", 13), ("Babu", 14)]
                 .map(|(name, seed)| open(bank, name, seed, 5_000, 4_000));
@@ -68,15 +64,11 @@ async fn courier_receives_records_only_for_payers_in_submitted_bundle() {
         assert_eq!(balance(bank, &shop), 1_700);
         audited(bank);
     });
-    asked.await;
-    gateway.stop().await;
 }
 
-#[tokio::test(flavor = "multi_thread")]
-async fn village_settings_set_hub_address_and_longer_grant_validity() {
-    let dir = tempfile::tempdir().unwrap();
-    let (gateway, people) = Running::start_for_people(&init(&dir.path().join("bank"))).await;
-    let asked = gateway.with(move |bank| {
+#[test]
+fn village_settings_set_hub_address_and_longer_grant_validity() {
+    Setup::default().run(|bank, people| {
         let (asha, account) = open(bank, "Asha", 11, 50_000, 100);
         let path = format!("/v1/accounts/{account}/village");
         let usual = json!({ "box": null, "payments": 10, "days": 3 });
@@ -108,15 +100,11 @@ async fn village_settings_set_hub_address_and_longer_grant_validity() {
             assert_eq!(json!([set["payments"], set["days"]]), json!(terms), "{body}");
         }
     });
-    asked.await;
-    gateway.stop().await;
 }
 
-#[tokio::test(flavor = "multi_thread")]
-async fn village_name_is_normalised_and_reported_to_phone() {
-    let dir = tempfile::tempdir().unwrap();
-    let (gateway, people) = Running::start_for_people(&init(&dir.path().join("bank"))).await;
-    let asked = gateway.with(move |bank| {
+#[test]
+fn village_name_is_normalised_and_reported_to_phone() {
+    Setup::default().run(|bank, people| {
         let [(asha, first), (_, second)] =
             [("Asha", 11), ("Ravi", 12)].map(|(name, seed)| open(bank, name, seed, 500, 100));
         let [first, second] = [first, second].map(|it| format!("/v1/accounts/{it}/village"));
@@ -142,8 +130,6 @@ async fn village_name_is_normalised_and_reported_to_phone() {
         assert_eq!((told(), &bank.read(path)["village"]["accounts"]), (Value::Null, &json!(1)));
         assert_eq!(bank.get("/v1/villages/Sitapur").0, 404);
     });
-    asked.await;
-    gateway.stop().await;
 }
 
 #[tokio::test(flavor = "multi_thread")]

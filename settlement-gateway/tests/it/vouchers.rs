@@ -6,8 +6,7 @@ use crate::client::Api;
 use crate::counter::customer;
 use crate::desk::{agree, deed, member};
 use crate::events::{all, text};
-use crate::gateway::{DAY, advance, balance, open, until};
-use crate::risk::at_a_bank;
+use crate::gateway::{DAY, advance, at_a_bank, balance, open, until};
 use hundi_ledger::id::NetworkId;
 use hundi_ledger::voucher::{Claim, Code, key_of};
 use hundi_people::Person;
@@ -45,8 +44,8 @@ fn sheet(bank: &Api, account: &str, count: u16) -> (String, Vec<Value>) {
     (path, printed["vouchers"].as_array().unwrap().clone())
 }
 
-#[tokio::test(flavor = "multi_thread")]
-async fn concurrent_voucher_claims_pay_one_shop_and_inform_both() {
+#[test]
+fn concurrent_voucher_claims_pay_one_shop_and_inform_both() {
     at_a_bank(|bank, people| {
         let (_, from) = customer(bank, &people, "Relief", "+91 98765 43210", 100_000);
         let shops = [("Ravi", 11), ("Meena", 12)].map(|(name, seed)| open(bank, name, seed, 1, 1));
@@ -91,35 +90,40 @@ async fn concurrent_voucher_claims_pay_one_shop_and_inform_both() {
         assert_eq!(hand_in(bank, &people, ravi, &[claim(bank, &vouchers[9], ravi)])[0], "stopped");
         assert_eq!([balance(bank, his), balance(bank, &from)], [before + 10_000, 10_000]);
         assert_eq!(bank.read("/v1/holds")["holds"], json!([]));
-    })
-    .await;
+    });
 }
 
-#[tokio::test(flavor = "multi_thread")]
+#[test]
 #[ignore = "quick: needs fonts"]
-async fn large_voucher_batch_needs_approval_and_only_issuer_prints() {
+fn large_voucher_batch_needs_approval_and_only_issuer_prints() {
     at_a_bank(|bank, people| {
         let (_, from) = customer(bank, &people, "Relief", "+91 98765 43210", 2_000_000);
         let [meera, sunil] = ["meera", "sunil"].map(|login| member(bank, login, "reviewer"));
-        let asked = deed(&meera, "/v1/vouchers", json!({ "account": from, "count": 150, "each_minor": 10_000 }), "Relief");
+        let asked = deed(
+            &meera,
+            "/v1/vouchers",
+            json!({ "account": from, "count": 150, "each_minor": 10_000 }),
+            "Relief",
+        );
         assert_eq!(asked["state"], "waits");
         let done = agree(&sunil, &asked).1;
         assert!(done["state"] == "done" && !done.to_string().contains("VOUCHER"), "{done}");
         let print = format!("/v1/vouchers/{}/print", done["answer"]["sheet"]);
         assert_eq!([&sunil, bank].map(|it| it.post(&print, &json!({})).0), [403; 2]);
         assert!(text(&meera.ok(&print, &json!({ "pdf": "hi" }))["pdf"]).starts_with("JVBERi"));
-        for (count, last_day, status) in [(51, Value::Null, 409), (0, Value::Null, 400), (1, json!("2020-01-01"), 400)] {
+        for (count, last_day, status) in
+            [(51, Value::Null, 409), (0, Value::Null, 400), (1, json!("2020-01-01"), 400)]
+        {
             let body = json!({ "account": from, "count": count, "each_minor": 10_000, "last_day": last_day });
             assert_eq!(bank.post("/v1/vouchers", &body).0, status, "{body}");
         }
         let sheets = bank.read(&format!("/v1/vouchers?account={from}"))["sheets"].clone();
         assert_eq!((sheets.as_array().unwrap().len(), balance(bank, &from)), (1, 500_000));
-    })
-    .await;
+    });
 }
 
-#[tokio::test(flavor = "multi_thread")]
-async fn voucher_short_code_pays_once_and_resists_guessing() {
+#[test]
+fn voucher_short_code_pays_once_and_resists_guessing() {
     at_a_bank(|bank, people| {
         let (_, from) = customer(bank, &people, "Relief", "+91 98765 43210", 30_000);
         let (asha, hers) = customer(bank, &people, "Asha", "+91 98765 43211", 0);
@@ -143,12 +147,11 @@ async fn voucher_short_code_pays_once_and_resists_guessing() {
         // Allow extra attempts, because the hourly rate limit may reset during the test.
         assert!((0..21).any(|_| take("0000-0000-0000")["code"] == "many-codes"));
         assert_eq!((at_desk(&vouchers[2]["code"], &hers).0, balance(bank, &hers)), (200, 30_000));
-    })
-    .await;
+    });
 }
 
-#[tokio::test(flavor = "multi_thread")]
-async fn customer_vouchers_are_capped_and_refunded_on_expiry() {
+#[test]
+fn customer_vouchers_are_capped_and_refunded_on_expiry() {
     at_a_bank(|bank, people| {
         let (asha, hers) = customer(bank, &people, "Asha", "+91 98765 43210", 200_000);
         let (ravi, _) = customer(bank, &people, "Ravi", "+91 98765 43211", 0);
@@ -177,12 +180,11 @@ async fn customer_vouchers_are_capped_and_refunded_on_expiry() {
         assert_eq!(bank.read(&format!("/v1/vouchers/{}", brief["sheet"]))["state"], "ended");
         let late = json!({ "code": brief["vouchers"][0]["code"], "account": hers });
         assert_eq!(bank.post("/v1/vouchers/take", &late).1["code"], "voucher-late");
-    })
-    .await;
+    });
 }
 
-#[tokio::test(flavor = "multi_thread")]
-async fn device_bound_voucher_needs_signature_and_double_signing_is_flagged() {
+#[test]
+fn device_bound_voucher_needs_signature_and_double_signing_is_flagged() {
     at_a_bank(|bank, people| {
         let [(asha, hers), (ravi, his), (meena, _)] = [("Asha", 10), ("Ravi", 11), ("Meena", 12)]
             .map(|(name, seed)| open(bank, name, seed, 10_001, 1));
@@ -228,24 +230,34 @@ async fn device_bound_voucher_needs_signature_and_double_signing_is_flagged() {
             (&bank.read("/v1/reviews")["reviews"][0]["account"], balance(bank, &his)),
             (&json!(hers), 15_000)
         );
-    })
-    .await;
+    });
 }
 
-#[tokio::test(flavor = "multi_thread")]
-async fn shop_can_claim_expired_voucher_for_seven_days() {
+#[test]
+fn shop_can_claim_expired_voucher_for_seven_days() {
     at_a_bank(|bank, people| {
-let (asha, hers) = customer(bank, &people, "Asha", "+91 98765 43210", 10_000);
-let (shop, its) = open(bank, "Ravi", 11, 1, 1);
-let made = ["a", "b"].map(|key| asha.move_by(key, "/v1/vouchers", &json!({ "amount_minor": 1_000, "expires_s": 600 })).1);
-let [first, second] = made.each_ref().map(|it| [claim(bank, &it["vouchers"][0], &shop)]);
-advance(bank, 601);
-let stopped = asha.ok(&format!("/v1/vouchers/{}/stop", made[0]["sheet"]), &json!({}));
-assert_eq!(json!([stopped["state"], stopped["returned_minor"]]), json!(["ended", 0]));
-assert_eq!(asha.post("/v1/vouchers/take", &json!({ "code": made[0]["vouchers"][0]["code"] })).1["code"], "voucher-late");
-advance(bank, 6 * DAY);
-assert_eq!((hand_in(bank, &people, &shop, &first), balance(bank, &its)), (vec!["paid"], 1_000));
-advance(bank, DAY);
-assert_eq!((hand_in(bank, &people, &shop, &second), balance(bank, &hers)), (vec!["late"], 9_000));
-}).await;
+        let (asha, hers) = customer(bank, &people, "Asha", "+91 98765 43210", 10_000);
+        let (shop, its) = open(bank, "Ravi", 11, 1, 1);
+        let made = ["a", "b"].map(|key| {
+            asha.move_by(key, "/v1/vouchers", &json!({ "amount_minor": 1_000, "expires_s": 600 })).1
+        });
+        let [first, second] = made.each_ref().map(|it| [claim(bank, &it["vouchers"][0], &shop)]);
+        advance(bank, 601);
+        let stopped = asha.ok(&format!("/v1/vouchers/{}/stop", made[0]["sheet"]), &json!({}));
+        assert_eq!(json!([stopped["state"], stopped["returned_minor"]]), json!(["ended", 0]));
+        assert_eq!(
+            asha.post("/v1/vouchers/take", &json!({ "code": made[0]["vouchers"][0]["code"] })).1["code"],
+            "voucher-late"
+        );
+        advance(bank, 6 * DAY);
+        assert_eq!(
+            (hand_in(bank, &people, &shop, &first), balance(bank, &its)),
+            (vec!["paid"], 1_000)
+        );
+        advance(bank, DAY);
+        assert_eq!(
+            (hand_in(bank, &people, &shop, &second), balance(bank, &hers)),
+            (vec!["late"], 9_000)
+        );
+    });
 }

@@ -1,7 +1,7 @@
 //! Health, status and metrics report a store that refuses writes, even without traffic, until it
 //! recovers. The full-disk case is in `testnet/tests/it/full_disk.rs`.
 
-use crate::command_line::{Process, connect, init};
+use crate::command_line::{connect, init, spawn};
 use crate::gateway::until;
 use hundi_gateway::storage::paths::db_file;
 use hundi_node::home::Home;
@@ -13,7 +13,7 @@ fn unwritable_customer_database_fails_readiness_until_it_recovers() {
     let parent = tempfile::tempdir().unwrap();
     let dir = parent.path().join("bank");
     init(&dir);
-    let process = Process::start(&dir);
+    let process = spawn(&dir);
     let api = connect(&dir);
     assert_eq!(api.get("/ready"), (200, json!({ "ready": true })));
     let register = Connection::open(db_file(&Home::open(&dir).unwrap())).unwrap();
@@ -30,5 +30,5 @@ fn unwritable_customer_database_fails_readiness_until_it_recovers() {
     register.execute_batch("DROP TRIGGER refuse").unwrap();
     until(&api, "/health/detailed", |it| it["ready"] == true);
     assert!(api.read("/v1/status").get("writes_refused").is_none());
-    assert_eq!(process.stop(), Some(0));
+    assert_eq!(process.terminate().unwrap(), Some(0));
 }

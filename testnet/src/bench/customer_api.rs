@@ -4,7 +4,7 @@
 
 use crate::town::expect::Expectations;
 use crate::town::paths::Binaries;
-use crate::town::process::{Process, check_interrupted, run_json};
+use crate::town::process::{Process, check_interrupted};
 use crate::town::progress::Progress;
 use crate::town::report::Report;
 use anyhow::{Context, Result, bail, ensure};
@@ -12,12 +12,14 @@ use clap::Args;
 use hundi_journal::account::CustomerId;
 use hundi_journal::bank::{Bank, Profile};
 use hundi_journal::input::{Input, Operation, OperationKind};
+use hundi_kit::files::{configure, write_stub_wallet};
+use hundi_kit::{Node, own_address, staff};
 use hundi_ledger::money::{Amount, Currency};
 use hundi_node::client::Client;
 use hundi_people::{BANK, Person};
 use serde_json::{Value, json};
 use std::io::{BufRead, BufReader, Read, Write};
-use std::net::{SocketAddr, TcpListener, TcpStream};
+use std::net::{SocketAddr, TcpStream};
 use std::path::Path;
 use std::thread;
 use std::time::{Duration, Instant, SystemTime, UNIX_EPOCH};
@@ -124,32 +126,19 @@ pub(super) fn hundredths(number: u64) -> Value {
 pub(super) fn open(dir: &Path, home: &Path) -> Result<(Process, SocketAddr)> {
     let binary = &Binaries::find()?.gateway;
     init(binary, dir, home, "")?;
-    start(binary, dir, home)
+    start(binary, home)
 }
 
 /// Creates a bank, and appends `settings` to its `gateway.toml`.
 pub(super) fn init(binary: &Path, dir: &Path, home: &Path, settings: &str) -> Result<()> {
-    let init = ["init", "--network", "counter", "--bank", "1", "--name", "Bank"];
-    let _made: Value = run_json(binary, home, &init)?;
-    // Stub files suffice, because no browser loads the web wallet here.
-    let page = dir.join("page");
-    std::fs::create_dir(&page)?;
-    for (name, text) in [("index.html", ""), ("hundi.wasm", ""), ("keeper.js", "\"THE SET\"")] {
-        std::fs::write(page.join(name), text)?;
-    }
-    let file = home.join("gateway.toml");
-    let before = std::fs::read_to_string(&file)?;
-    Ok(std::fs::write(&file, format!("{before}\npeople_page = {page:?}\n{settings}"))?)
+    Node::new(binary, home).init_bank("Bank", &[])?;
+    configure(home, &(write_stub_wallet(&dir.join("page"))? + settings))
 }
 
 /// Starts the gateway of an existing bank. Returns the process and its public HTTP address.
-pub(super) fn start(binary: &Path, dir: &Path, home: &Path) -> Result<(Process, SocketAddr)> {
-    let people = TcpListener::bind("127.0.0.1:0")?.local_addr()?;
-    let at = people.to_string();
-    let args = ["--listen", "127.0.0.1:0", "--no-mdns", "--reach", "none", "--people", &at];
-    let args = args.map(str::to_owned);
-    let gateway = Process::start(binary, home, &dir.join("bank.log"), &args)?;
-    Ok((gateway, people))
+pub(super) fn start(binary: &Path, home: &Path) -> Result<(Process, SocketAddr)> {
+    let public = own_address();
+    Ok((Node::new(binary, home).start(&["--reach=none", &format!("--public={public}")])?, public))
 }
 
 /// A logged-in customer's account and bearer token.
@@ -186,16 +175,8 @@ pub(super) fn add_customers(
         let mut person = person(&status, number)?;
         person.author.bank.0 = serde_json::from_value(status["bank"].clone())?;
         let author = person.author.to_string();
-        let opened = json!({ "name": format!("Customer {number}"), "currency": "INR" });
-        let opened: Value = bank.post("/v1/accounts", &opened)?;
-        let account = opened["account"].as_str().context("an account has a number")?.to_owned();
-        let fund = json!({ "amount_minor": FUND_MINOR });
-        let _funded: Value = bank.post(&format!("/v1/accounts/{account}/fund"), &fund)?;
-        let enrol = json!({
-            "account": account, "author": author, "limit_minor": 0,
-            "sealing_key": person.sealing.public().to_string(),
-        });
-        let _enrolled: Value = bank.post("/v1/grants", &enrol)?;
+        let account = staff::open_account(bank, &format!("Customer {number}"), FUND_MINOR)?;
+        staff::grant(bank, &account, &(&person).into(), json!({ "limit_minor": 0 }))?;
         let at = SystemTime::now().duration_since(UNIX_EPOCH)?.as_secs();
         let signature = person.inquire(&format!("http://{people}"), "login", at).to_string();
         let login = json!({ "author": author, "at": at, "signature": signature });

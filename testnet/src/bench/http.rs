@@ -56,7 +56,7 @@ impl Bank {
         let (dir, mut logins) = (tempfile::tempdir()?, Vec::new());
         let home = dir.path().join("bank");
         init(binary, dir.path(), &home, settings)?;
-        let (gateway, address) = start(binary, dir.path(), &home)?;
+        let (gateway, address) = start(binary, &home)?;
         add_customers(gateway.client(), address, &mut logins, customers.into())?;
         Ok(Self { gateway, address, logins, dir })
     }
@@ -81,7 +81,7 @@ impl Bank {
         let begun = Instant::now();
         let _report: Value = run_json(binary, &home, &["restore"])?;
         let took = begun.elapsed();
-        let after = books(&start(binary, self.dir.path(), &home)?.0)?;
+        let after = books(&start(binary, &home)?.0)?;
         Ok((took, after["currencies"] == before["currencies"]))
     }
 }

@@ -118,7 +118,7 @@ impl Bank {
         seed::fill(&home, customers)?;
         progress.say("starting their gateway");
         let ((gateway, people), mut logins) =
-            (customer_api::start(&Binaries::find()?.gateway, dir.path(), &home)?, Vec::new());
+            (customer_api::start(&Binaries::find()?.gateway, &home)?, Vec::new());
         let staff = gateway.client().patient();
         customer_api::add_customers(
             &staff,

@@ -5,12 +5,14 @@ use crate::harness::tcp_proxy::Road;
 use crate::town::process::{LOOK_EVERY, pause};
 use anyhow::{Context, Result, bail, ensure};
 use data_encoding::BASE64;
+use hundi_kit::Program;
+use hundi_kit::http::agent;
 use hundi_transports::conformance::PATIENCE;
 use serde_json::{Value, json};
 use std::fs;
-use std::io::{BufRead, BufReader};
+use std::io::BufRead;
 use std::path::Path;
-use std::process::{Child, ChildStdout, Command, Stdio};
+use std::process::{Command, Stdio};
 use std::sync::{Arc, Mutex, PoisonError, Weak};
 use std::time::Instant;
 
@@ -53,9 +55,7 @@ pub struct Driver {
 
 #[derive(Debug)]
 struct DriverProcess {
-    child: Child,
-    /// Kept open, because `chromedriver` exits when its output is closed.
-    _output: BufReader<ChildStdout>,
+    _program: Program,
     base: String,
 }
 
@@ -66,26 +66,16 @@ const START_ATTEMPTS: usize = 10;
 impl DriverProcess {
     /// Starts `chromedriver` on a free port.
     fn start(env: &[(&str, &str)]) -> Result<Self> {
-        let mut said = String::new();
-        for _ in 0..START_ATTEMPTS {
+        let attempt = || -> Result<Self> {
             let mut command = Command::new("chromedriver");
-            command.envs(env.iter().copied());
-            command.arg("--port=0").stdin(Stdio::null()).stdout(Stdio::piped());
-            crate::town::watchdog::adopt(&mut command)?;
-            let mut child =
-                command.stderr(Stdio::null()).spawn().context("cannot start chromedriver")?;
-            let output = child.stdout.take().context("chromedriver says nothing")?;
-            let (mut output, mut line) = (BufReader::new(output), String::new());
-            while output.read_line(&mut line)? > 0 {
-                if let Some((_, port)) = line.trim_end().rsplit_once(PORT_MARKER) {
-                    let base = format!("http://127.0.0.1:{}", port.trim_end_matches('.'));
-                    return Ok(Self { child, _output: output, base });
-                }
-                said = std::mem::take(&mut line);
-            }
-            child.wait()?;
-        }
-        bail!("chromedriver ends before it listens: {said}")
+            command.envs(env.iter().copied()).arg("--port=0");
+            let mut program = Program::start(command.stdin(Stdio::null()).stderr(Stdio::null()))?;
+            let line = program.line(PORT_MARKER)?;
+            let (_, port) = line.trim_end().rsplit_once(PORT_MARKER).unwrap_or_default();
+            let base = format!("http://127.0.0.1:{}", port.trim_end_matches('.'));
+            Ok(Self { _program: program, base })
+        };
+        (1..START_ATTEMPTS).fold(attempt(), |started, _| started.or_else(|_| attempt()))
     }
 }
 
@@ -122,9 +112,7 @@ impl Driver {
     }
 
     fn of(process: Arc<DriverProcess>) -> Self {
-        let config = ureq::Agent::config_builder().http_status_as_error(false).proxy(None);
-        let agent = config.timeout_global(Some(PATIENCE)).build().into();
-        Self { process, agent, uses_shell: Path::new(HEADLESS_SHELL).is_file() }
+        Self { process, agent: agent(), uses_shell: Path::new(HEADLESS_SHELL).is_file() }
     }
 
     /// Selects the full browser, because the headless shell lacks push messages and tab freezing.
@@ -224,13 +212,6 @@ impl Driver {
         let said = answer.body_mut().with_config().limit(64 << 20).read_json::<Value>()?;
         ensure!(answer.status().is_success(), "the browser refuses: {}", said["value"]["message"]);
         Ok(said["value"].clone())
-    }
-}
-
-impl Drop for DriverProcess {
-    fn drop(&mut self) {
-        drop(self.child.kill());
-        drop(self.child.wait());
     }
 }
 

@@ -2,14 +2,15 @@
 //! browsers.
 
 use crate::harness::browser::{Driver, Window};
-use crate::town::paths::{self, Binaries};
-use crate::town::process::{Process, run_json};
-use crate::town::world::own_address;
+use crate::town::paths::{self};
+use crate::town::process::Process;
 use anyhow::{Context, Result, ensure};
+use hundi_kit::files::configure;
+use hundi_kit::{Node, own_address};
 use hundi_node::client::Client;
 use serde_json::{Value, json};
 use std::net::SocketAddr;
-use std::path::{Path, PathBuf};
+use std::path::Path;
 use tempfile::TempDir;
 
 /// Viewport of a small phone, in CSS pixels.
@@ -23,9 +24,9 @@ const LIMIT_MINOR: u64 = 100_000;
 pub struct Counter {
     // Drop order: the gateway must stop before its directory is removed.
     pub(crate) gateway: Process,
-    /// Path of the genesis file, which defines the network for a new device.
-    pub(crate) genesis: PathBuf,
-    args: Vec<String>,
+    node: Node,
+    /// The same across restarts, because a wallet's storage is tied to its origin.
+    public: SocketAddr,
     dir: TempDir,
 }
 
@@ -37,25 +38,22 @@ impl Counter {
     pub fn open() -> Result<Self> {
         let page = paths::page()?.join("hundi.wasm");
         ensure!(page.is_file(), "{} is missing: run `hundi-testnet page`", page.display());
-        let (dir, binaries) = (tempfile::tempdir()?, Binaries::find()?);
-        let home = dir.path().join("bank");
-        let init = ["init", "--network", "village", "--bank", "1", "--name", "Saraswati Bank"];
-        let made: Value = run_json(&binaries.gateway, &home, &init)?;
-        let genesis = made["genesis"].as_str().context("a bank has a network")?.into();
-        // Keep one address across restarts, because a wallet's storage is tied to its origin.
-        let people = own_address().to_string();
-        let args = ["--listen", "127.0.0.1:0", "--no-mdns", "--people", &people].map(str::to_owned);
-        let gateway =
-            Process::start(&binaries.gateway, &home, &dir.path().join("bank.log"), &args)?;
-        Ok(Self { gateway, genesis, args: args.into(), dir })
+        let (dir, public) = (tempfile::tempdir()?, own_address());
+        let node = Node::gateway(dir.path().join("bank"))?.init_bank("Saraswati Bank", &[])?;
+        Ok(Self { gateway: node.start(&[&format!("--public={public}")])?, node, public, dir })
+    }
+
+    /// Returns the bank, for running commands.
+    pub fn node(&self) -> &Node {
+        &self.node
     }
 
     /// Returns the address of the public listener, to which phones connect.
     ///
     /// # Errors
-    /// Fails if the configured address cannot be parsed.
+    /// Never fails.
     pub fn people(&self) -> Result<SocketAddr> {
-        Ok(self.args.last().context("phones reach it")?.parse()?)
+        Ok(self.public)
     }
 
     /// Returns a client for the gateway's staff API.
@@ -81,8 +79,7 @@ impl Counter {
     /// # Errors
     /// Fails if the gateway does not start.
     pub fn reopen(&mut self) -> Result<()> {
-        let (home, log) = (self.dir.path().join("bank"), self.dir.path().join("bank.log"));
-        self.gateway = Process::start(&Binaries::find()?.gateway, &home, &log, &self.args)?;
+        self.gateway = self.node.start(&[&format!("--public={}", self.public)])?;
         Ok(())
     }
 
@@ -100,9 +97,7 @@ impl Counter {
     /// Fails if the gateway does not stop or start.
     pub fn set(&mut self, settings: &str) -> Result<()> {
         self.close()?;
-        let file = self.dir().join("bank/gateway.toml");
-        let before = std::fs::read_to_string(&file)?;
-        std::fs::write(&file, format!("{before}\n{settings}\n"))?;
+        configure(&self.node.dir, settings)?;
         self.reopen()
     }
 

@@ -2,18 +2,17 @@
 //! `hundi run --near` process that can be killed and restarted.
 
 use crate::harness::test_bank::Counter;
-use crate::town::paths::Binaries;
-use crate::town::process::{Process, run_json};
-use anyhow::{Context, Result};
+use crate::town::process::Process;
+use anyhow::Result;
+use hundi_kit::Node;
 use serde_json::Value;
-use std::path::PathBuf;
 
 /// A running village hub (box).
 #[derive(Debug)]
 pub struct VillageBox {
     /// The name by which phones connect to the hub.
     pub name: String,
-    dir: PathBuf,
+    node: Node,
     args: Vec<String>,
     process: Process,
 }
@@ -25,13 +24,13 @@ impl VillageBox {
     /// # Errors
     /// Fails if the hub does not start.
     pub fn start(bank: &Counter, near: &str, more: &[&str]) -> Result<Self> {
-        let (hundi, dir) = (Binaries::find()?.hundi, bank.dir().join(format!("box-{near}")));
-        let genesis = bank.genesis.to_str().context("a path is text")?;
-        let _made: Value = run_json(&hundi, &dir, &["init", "--genesis", genesis, "--bank", "1"])?;
+        let node = Node::device(bank.dir().join(format!("box-{near}")))?;
+        node.join(bank.node(), 1)?;
         let args = ["--near", near, "--no-mdns"].into_iter().chain(more.iter().copied());
         let args: Vec<String> = args.map(str::to_owned).collect();
-        let process = Process::start(&hundi, &dir, &dir.with_added_extension("log"), &args)?;
-        let mut started = Self { name: String::new(), dir, args, process };
+        let log = node.dir.with_added_extension("log");
+        let process = Process::start(&node.program, &node.dir, &log, &args)?;
+        let mut started = Self { name: String::new(), node, args, process };
         // The name may still be empty: a hub that listens on all addresses discovers them shortly
         // after starting.
         started.name = started.ask(&[])?["names"][0].as_str().unwrap_or_default().to_owned();
@@ -43,7 +42,7 @@ impl VillageBox {
     /// # Errors
     /// Fails if the command fails.
     pub fn ask(&self, args: &[&str]) -> Result<Value> {
-        run_json(&Binaries::find()?.hundi, &self.dir, &[&["box"], args].concat())
+        self.node.run(&[&["box"], args].concat())
     }
 
     /// Kills the hub's process, to simulate a power cut.
@@ -60,7 +59,7 @@ impl VillageBox {
     /// Fails if the hub does not start.
     pub fn power_on(&mut self) -> Result<()> {
         let log = self.process.log().to_owned();
-        self.process = Process::start(&Binaries::find()?.hundi, &self.dir, &log, &self.args)?;
+        self.process = Process::start(&self.node.program, &self.node.dir, &log, &self.args)?;
         Ok(())
     }
 }

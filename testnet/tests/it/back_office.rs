@@ -8,7 +8,6 @@ mod rails;
 mod risk;
 
 use crate::phones::save_screenshot;
-use crate::until;
 use hundi_gateway::keys;
 use hundi_gateway::storage::db::Database;
 use hundi_gateway::storage::db::sqlite::Sqlite;
@@ -18,6 +17,9 @@ use hundi_gateway::storage::paths::{db_file, journal_dir};
 use hundi_journal::account::CustomerId;
 use hundi_journal::bank::{Bank, Profile};
 use hundi_journal::input::{Input, Operation, OperationKind};
+use hundi_kit::files::configure;
+use hundi_kit::wait::until;
+use hundi_kit::{Node, init_banks, staff};
 use hundi_ledger::id::BankNumber;
 use hundi_ledger::money::{Amount, Currency};
 use hundi_ledger::record::receipt::PayeeVerdict::RefusedRequest;
@@ -27,8 +29,7 @@ use hundi_node::home::Home;
 use hundi_people::Person;
 use hundi_testnet::harness::browser::{Driver, Window};
 use hundi_testnet::harness::test_bank::Counter;
-use hundi_testnet::town::paths::Binaries;
-use hundi_testnet::town::process::{Process, run_json};
+use hundi_testnet::town::process::Process;
 use serde_json::{Value, json};
 use std::path::Path;
 use std::time::{Duration, SystemTime, UNIX_EPOCH};
@@ -46,6 +47,7 @@ const FUND_MINOR: u64 = 100_000;
 pub(crate) struct BackOffice {
     // Declared first, so that the process ends before its directory is deleted.
     gateway: Process,
+    node: Node,
     dir: TempDir,
     /// Last day of the previous month, fixed when the journal is seeded because the month may
     /// change during a test.
@@ -119,28 +121,19 @@ pub(crate) fn log_in_staff<'d>(
 impl BackOffice {
     /// Creates a bank with a seeded journal and starts its gateway.
     pub(crate) fn open() -> Self {
-        let (dir, binaries) = (tempfile::tempdir().unwrap(), Binaries::find().unwrap());
-        let home = dir.path().join("bank");
-        let other: Value =
-            run_json(&binaries.gateway, &dir.path().join("other"), &["root"]).unwrap();
-        let other = format!("2:{}:Lakshmi Bank", other["root"].as_str().unwrap());
-        let init = ["init", "--network", "desk", "--bank", "1", "--name", "Saraswati Bank"];
-        let init = [&init[..], &["--peer-bank", &other]].concat();
-        let _made: Value = run_json(&binaries.gateway, &home, &init).unwrap();
+        let dir = tempfile::tempdir().unwrap();
+        let [node, other] = ["bank", "other"].map(|it| Node::gateway(dir.path().join(it)).unwrap());
+        init_banks(&[(&node, "Saraswati Bank"), (&other, "Lakshmi Bank")], &[]).unwrap();
         let time = now() - 1;
-        seed_journal(&home, time);
+        seed_journal(&node.dir, time);
         // Run the gateway's periodic tasks every second, so that the deadline for claiming payments
         // takes effect promptly during the test.
-        let settings = home.join("gateway.toml");
-        let before = std::fs::read_to_string(&settings).unwrap();
-        std::fs::write(&settings, format!("{before}\ntick_s = 1\n")).unwrap();
-        let args = ["--listen", "127.0.0.1:0", "--no-mdns"].map(str::to_owned);
-        let log = dir.path().join("bank.log");
-        let gateway = Process::start(&binaries.gateway, &home, &log, &args).unwrap();
+        configure(&node.dir, "tick_s = 1").unwrap();
+        let gateway = node.start(&[]).unwrap();
         // The gateway treats a journal that it did not create as a restored backup, and signs
         // nothing until it is told to resume.
         let _resumed: Value = gateway.client().post("/v1/resume", &json!({})).unwrap();
-        Self { gateway, dir, end_of_last_month: end_of_last_month(time) }
+        Self { gateway, node, dir, end_of_last_month: end_of_last_month(time) }
     }
 
     /// Returns the client for the gateway's admin API.
@@ -162,23 +155,8 @@ impl BackOffice {
     /// Creates a funded account and a device with a ₹100 spending grant. Returns the device and the
     /// account ID.
     pub(crate) fn enrol_customer(&self, name: &str, seed: u8, claim_s: u32) -> (Person, String) {
-        let status: Value = self.client().get("/v1/status").unwrap();
-        let text = |name: &str| status[name].as_str().unwrap();
-        let (network, sealing) =
-            (text("network").parse().unwrap(), text("sealing_key").parse().unwrap());
-        let person = Person::new(network, sealing, seed);
-        let body = json!({ "name": name, "currency": "INR" });
-        let opened: Value = self.client().post("/v1/accounts", &body).unwrap();
-        let account = opened["account"].as_str().unwrap().to_owned();
-        let body = json!({ "amount_minor": FUND_MINOR });
-        let _paid: Value =
-            self.client().post(&format!("/v1/accounts/{account}/fund"), &body).unwrap();
-        let grant = json!({
-            "account": account, "author": person.author.to_string(), "limit_minor": 10_000,
-            "sealing_key": person.sealing.public().to_string(), "expires_s": claim_s, "claim_s": claim_s,
-        });
-        let _granted: Value = self.client().post("/v1/grants", &grant).unwrap();
-        (person, account)
+        let terms = json!({ "limit_minor": 10_000, "expires_s": claim_s, "claim_s": claim_s });
+        staff::add_customer(self.client(), (name, seed), FUND_MINOR, terms).unwrap()
     }
 
     pub(crate) fn submit(&self, items: &[Vec<u8>]) {
@@ -191,10 +169,7 @@ impl BackOffice {
 
     /// Runs a `hundi-gateway` command and ignores its exit status.
     fn command(&self, arguments: &[&str]) {
-        let gateway = Binaries::find().unwrap().gateway;
-        let mut command = std::process::Command::new(gateway);
-        let home = self.dir.path().join("bank");
-        command.arg("--dir").arg(home).args(arguments).output().unwrap();
+        self.node.command(arguments).output().unwrap();
     }
 
     /// Submits two payments from Asha to Ravi (₹12.50 and ₹7) and a double spend by a cloned phone,
@@ -323,8 +298,7 @@ fn staff_look_up_refusal_issue_grant_and_import_payments() {
     let (refused, carried) = (asha.pay(&ravi, 1_250), asha.pay(&ravi, 700));
     desk.submit(&[refused.item.clone(), ravi.receipt(&refused, RefusedRequest)]);
     let fund = ["account", "fund", &account, "100", "--reason", "A cheque, by the machine"];
-    let gateway = Binaries::find().unwrap().gateway;
-    let _paid: Value = run_json(&gateway, &desk.dir.path().join("bank"), &fund).unwrap();
+    desk.node.run(&fund).unwrap();
     for (login, dark) in [("meera", false), ("anil", true)] {
         let window = desk.log_in(&driver, login, "admin", dark);
         let screenshot = |name: &str| save_screenshot(&window, &format!("desk-{name}-{login}"));
@@ -346,12 +320,7 @@ fn staff_look_up_refusal_issue_grant_and_import_payments() {
 
         // Issue a spending grant to a key that is not enrolled at the bank (a bearer grant).
         let status: Value = desk.client().get("/v1/status").unwrap();
-        let text = |name: &str| status[name].as_str().unwrap().parse().unwrap();
-        let voucher = Person::new(
-            text("network"),
-            status["sealing_key"].as_str().unwrap().parse().unwrap(),
-            20 + u8::from(dark),
-        );
+        let voucher = staff::person(&status, 20 + u8::from(dark)).unwrap();
         open(&format!("customers/{account}/devices"));
         window.sees("New one-off grant").unwrap();
         screenshot("devices");

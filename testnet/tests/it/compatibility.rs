@@ -4,6 +4,7 @@
 pub(crate) mod network;
 mod outage;
 
+use hundi_kit::init_banks;
 use hundi_ledger::seal::SealingSecret;
 use hundi_ledger::sign::SecretKey;
 use hundi_testnet::town::world::own_address;
@@ -63,15 +64,12 @@ fn previous_release_devices_refuse_frozen_payer_among_901_freezes() {
 #[ignore = "compatibility: needs previous-release"]
 fn payments_settle_between_banks_running_different_releases() {
     let root = tempfile::tempdir().unwrap();
-    let [north, south] = ["north", "south"].map(|name| root.path().join(name));
-    let peer = format!("2:{}:South", text(&Current.gateway_command(&south, &["root"])["root"]));
-    let init = ["init", "--network=test", "--bank=1", "--name=North", "--peer-bank", &peer];
-    Previous.gateway_command(&north, &init);
-    let genesis = format!("--genesis={}", north.join("genesis").display());
-    Current.gateway_command(&south, &["init", &genesis, "--bank=2"]);
+    let north = Previous.gateway(root.path().join("north"));
+    let south = Current.gateway(root.path().join("south"));
+    init_banks(&[(&north, "North"), (&south, "South")], &[]).unwrap();
     let addresses = [own_address(), own_address()];
-    let north = Bank::start(north, Previous, 1, addresses[0], Some(addresses[1]));
-    let south = Bank::start(south, Current, 2, addresses[1], Some(addresses[0]));
+    let north = Bank::start(north, 1, addresses[0], Some(addresses[1]));
+    let south = Bank::start(south, 2, addresses[1], Some(addresses[0]));
 
     // Each device connects only to its own bank, so payments and their outcomes must cross the link
     // between the gateways.

@@ -2,10 +2,10 @@
 //! idle, keep serving reads, and recover by itself once there is space. Needs root and loop
 //! devices.
 
-use crate::until;
+use hundi_kit::Node;
+use hundi_kit::wait::until;
 use hundi_testnet::town::disk::Disk;
 use hundi_testnet::town::paths::Binaries;
-use hundi_testnet::town::process::{Process, run_json};
 use hundi_testnet::town::responses::{Account, Request, Signed};
 use hundi_testnet::town::world::{Place, World};
 use serde_json::{Value, json};
@@ -71,14 +71,11 @@ fn gateway_reports_full_disk_serves_reads_and_recovers() {
 fn gateway_refuses_writes_while_mirror_disk_is_full() {
     let (dir, own) = (tempfile::tempdir().unwrap(), tempfile::tempdir().unwrap());
     let disk = Disk::make(own.path(), 256 << 20).unwrap();
-    let (program, bank) = (Binaries::find().unwrap().gateway, dir.path().join("bank"));
-    let run = |args: &[&str]| run_json::<Value>(&program, &bank, args);
-    let mirror = disk.root().join("mirror").display().to_string();
-    run(&["init", "--network", "test", "--bank", "1", "--name", "Bank", "--mirror", &mirror])
-        .unwrap();
-    let args = ["--no-mdns", "--listen", "127.0.0.1:0"].map(str::to_owned);
-    let start = || Process::start(&program, &bank, &dir.path().join("log"), &args).unwrap();
-    let gateway = start();
+    let mirror = format!("--mirror={}", disk.root().join("mirror").display());
+    let bank =
+        Node::gateway(dir.path().join("bank")).unwrap().init_bank("Bank", &[&mirror]).unwrap();
+    let run = |args: &[&str]| bank.run(args);
+    let gateway = bank.start(&[]).unwrap();
     let opened = run(&["account", "open", "Asha", "--currency", "INR"]).unwrap();
     let account = opened["account"].as_str().unwrap();
     assert_eq!(run(&["status"]).unwrap()["protection"]["warnings"], json!([]));
@@ -94,8 +91,8 @@ fn gateway_refuses_writes_while_mirror_disk_is_full() {
     until("the warning ends", || run(&["status"]).unwrap()["writes_refused"].is_null());
 
     drop(gateway);
-    std::fs::remove_dir_all(bank.join("journal")).unwrap();
+    std::fs::remove_dir_all(bank.dir.join("journal")).unwrap();
     assert_eq!(run(&["restore"]).unwrap()["complete"], true);
-    let _gateway = start();
+    let _gateway = bank.start(&[]).unwrap();
     assert_eq!(run(&["account", "show", account]).unwrap()["balance_minor"], 200);
 }

@@ -1,16 +1,15 @@
 //! Runs the shell commands from the operator and user guides in order, against a real gateway and
 //! two devices.
 
-use crate::until;
+use hundi_kit::wait::until;
+use hundi_kit::{Node, staff};
 use hundi_testnet::town::paths::Binaries;
-use hundi_testnet::town::process::{Process, run_json};
+use hundi_testnet::town::process::{Process, first_listening};
 use hundi_testnet::town::responses::Balance;
-use hundi_transports::conformance::PATIENCE;
-use serde_json::Value;
+use serde_json::json;
 use std::collections::BTreeMap;
 use std::path::{Path, PathBuf};
 use std::process::{Command, Output};
-use std::time::Instant;
 
 /// Prefixes of commands that need more than one bank and two devices, such as other banks, a
 /// review, a database, an HSM, a web page or a radio. These run with `--help`, which only checks
@@ -99,15 +98,11 @@ impl GuideRunner {
             }
             _ if line.starts_with("hundi pay") => {
                 let id = out.lines().nth(1).unwrap().to_owned();
-                let until = Instant::now() + PATIENCE;
                 // Wait for the shop to receive the payment, which may arrive through the bank.
-                let is_there = || {
+                until("the shop has the payment", || {
                     let said = self.run("hundi history", "ravi").stdout;
                     String::from_utf8(said).unwrap().contains(&id)
-                };
-                while !is_there() {
-                    assert!(Instant::now() < until, "the shop hears nothing of {id}");
-                }
+                });
                 self.known.insert("PAYMENT", id.clone());
                 self.known.insert("payment ID", format!("payment {id}"));
             }
@@ -122,34 +117,16 @@ fn documented_commands_succeed() {
     let binaries = Binaries::find().unwrap();
     let temporary = tempfile::tempdir().unwrap();
     let dir = temporary.path().to_owned();
-    let bank = dir.join("bank");
-    let founding = ["init", "--network", "village", "--bank", "1", "--name", "Saraswati"];
-    let _made: Value = run_json(&binaries.gateway, &bank, &founding).unwrap();
-    let start = |program: &Path, name: &str, reach: &str| {
-        let args = ["--no-mdns", "--listen", "127.0.0.1:0", "--reach", reach].map(str::to_owned);
-        Process::start(program, &dir.join(name), &dir.join(name).with_extension("log"), &args)
-    };
-    let gateway = start(&binaries.gateway, "bank", "all").unwrap();
-    let at = hundi_testnet::town::process::first_listening(gateway.client()).unwrap().to_string();
-    let json = |program: &Path, name: &str, args: &[&str]| -> Value {
-        run_json(program, &dir.join(name), args).unwrap()
-    };
-    let genesis = bank.join("genesis");
-    let joining = ["init", "--genesis", genesis.to_str().unwrap(), "--bank", "1"];
-    let ids = ["asha", "ravi"].map(|name| json(&binaries.hundi, name, &joining));
-    let phones = ["asha", "ravi"].map(|name| start(&binaries.hundi, name, &at).unwrap());
-    let opened = json(&binaries.gateway, "bank", &["account", "open", "Ravi", "--currency", "INR"]);
-    let text = |value: &Value| value.as_str().unwrap().to_owned();
-    let (other, author, sealing) =
-        (text(&opened["account"]), text(&ids[1]["author"]), text(&ids[1]["sealing_key"]));
-    json(&binaries.gateway, "bank", &["account", "fund", &other, "5000"]);
-    let limit = ["limit", &author, "1000", "--account", &other, "--sealing", &sealing];
-    json(&binaries.gateway, "bank", &limit);
-    let known = BTreeMap::from([
-        ("OTHER", other),
-        ("AUTHOR", text(&ids[0]["author"])),
-        ("KEY", text(&ids[0]["sealing_key"])),
-    ]);
+    let bank = Node::gateway(dir.join("bank")).unwrap().init_bank("Saraswati", &[]).unwrap();
+    let gateway = bank.start(&[]).unwrap();
+    let at = first_listening(gateway.client()).unwrap().to_string();
+    let devices = ["asha", "ravi"].map(|name| Node::device(dir.join(name)).unwrap());
+    let [asha, ravi] = devices.each_ref().map(|it| it.init_device(&bank, 1).unwrap());
+    let phones = devices.map(|it| it.start(&["--reach", &at]).unwrap());
+    let other = staff::open_account(gateway.client(), "Ravi", 500_000).unwrap();
+    staff::set_limit(gateway.client(), &other, &ravi, json!({ "limit_minor": 100_000 })).unwrap();
+    let known =
+        BTreeMap::from([("OTHER", other), ("AUTHOR", asha.author), ("KEY", asha.sealing_key)]);
     let mut runner = GuideRunner { dir: dir.clone(), binaries: binaries.clone(), known };
     let pages = [
         "operating/start.md",

@@ -1,30 +1,24 @@
 //! Routing between the gateways of different banks, with real processes.
 
+use crate::compatibility::network::Bank;
 use crate::compatibility::network::Enrolment::Init;
 use crate::compatibility::network::Release::Current;
-use crate::compatibility::network::{Bank, text};
+use hundi_kit::init_banks;
 use hundi_testnet::town::expect::wait_until;
 use hundi_testnet::town::world::own_address;
 
 #[test]
 fn gateways_store_only_the_parties_to_interbank_payments() {
     let root = tempfile::tempdir().unwrap();
-    let [north, middle, south] = ["north", "middle", "south"].map(|name| root.path().join(name));
-    let [second, third] = [(2, &middle), (3, &south)].map(|(number, dir)| {
-        let key = Current.gateway_command(dir, &["root"]);
-        format!("--peer-bank={number}:{}:Bank{number}", text(&key["root"]))
-    });
-    let init = ["init", "--network=test", "--bank=1", "--name=North", &second, &third];
-    Current.gateway_command(&north, &init);
-    let genesis = format!("--genesis={}", north.join("genesis").display());
-    Current.gateway_command(&middle, &["init", &genesis, "--bank=2"]);
-    Current.gateway_command(&south, &["init", &genesis, "--bank=3"]);
+    let [north, middle, south] =
+        ["north", "middle", "south"].map(|it| Current.gateway(root.path().join(it)));
+    init_banks(&[(&north, "North"), (&middle, "Middle"), (&south, "South")], &[]).unwrap();
 
     // North and South are linked only through the bank in the middle.
     let hub = own_address();
-    let middle = Bank::start(middle, Current, 2, hub, None);
-    let north = Bank::start(north, Current, 1, own_address(), Some(hub));
-    let mut south = Bank::start(south, Current, 3, own_address(), Some(hub));
+    let middle = Bank::start(middle, 2, hub, None);
+    let north = Bank::start(north, 1, own_address(), Some(hub));
+    let mut south = Bank::start(south, 3, own_address(), Some(hub));
     let [asha, binu, chitra] = ["Asha", "Binu", "Chitra"].map(|it| north.enrol(it, Current, Init));
     let [lata, ravi] = ["Lata", "Ravi"].map(|it| south.enrol(it, Current, Init));
     binu.pay(&chitra).expect("settled");

@@ -2,18 +2,20 @@
 //! kubelet, with directories as volumes and free local ports, and uses the real gateway and
 //! PostgreSQL.
 
-use crate::until;
+use hundi_kit::files::write_stub_wallet;
+use hundi_kit::http::agent;
+use hundi_kit::wait::until;
+use hundi_kit::{Node, Program};
 use hundi_testnet::town::paths::{self, Binaries};
 use hundi_testnet::town::postgres::Server;
-use hundi_testnet::town::process::run_json;
-use rustix::process::{Pid, Signal, kill_process};
+use rustix::process::Signal;
 use serde_json::{Value, json};
 use std::collections::BTreeMap;
 use std::fs::{self, File, Permissions};
 use std::net::TcpListener;
 use std::os::unix::fs::PermissionsExt;
 use std::path::{Path, PathBuf};
-use std::process::{Child, Command, Output, Stdio};
+use std::process::{Command, Output};
 
 const MANIFEST: &str = include_str!("../../../docs/deploy/kubernetes.yml");
 const IMAGES: [&str; 2] = [
@@ -164,15 +166,6 @@ fn manifest_selectors_ports_and_timeouts_are_consistent() {
     assert!(pod["terminationGracePeriodSeconds"].as_u64().unwrap() > delay_s + drain_s * 5 / 4);
 }
 
-/// A container's process, killed when dropped.
-struct Container(Child);
-
-impl Drop for Container {
-    fn drop(&mut self) {
-        drop((self.0.kill(), self.0.wait()));
-    }
-}
-
 /// A pod of the StatefulSet. Each volume is a directory in `dir`.
 struct Pod<'a> {
     resources: &'a [Value],
@@ -234,16 +227,14 @@ impl Pod<'_> {
         command
     }
 
-    fn start(&self, container: &Value) -> Container {
+    fn start(&self, container: &Value) -> Program {
         let mut words: Vec<&str> = list(&container["command"]).iter().map(text).collect();
         if words.is_empty() {
             words.push("hundi-gateway");
         }
         words.extend(list(&container["args"]).iter().map(text));
         let log = File::options().create(true).append(true).open(self.dir.join("log")).unwrap();
-        Container(
-            self.command(container, &words).stdout(Stdio::null()).stderr(log).spawn().unwrap(),
-        )
+        Program::start(self.command(container, &words).stderr(log)).unwrap()
     }
 
     fn gateway(&self) -> &Value {
@@ -257,7 +248,7 @@ impl Pod<'_> {
     fn responds(&self, port: &Value, path: &str) -> bool {
         let variables = environment(self.resources, self.gateway(), self.store);
         let address = &self.local[listener(self.gateway(), &variables, port)];
-        ureq::get(format!("http://{address}{path}")).config().proxy(None).build().call().is_ok()
+        agent().get(format!("http://{address}{path}")).call().is_ok_and(|it| it.status() == 200)
     }
 
     fn passes(&self, probe: &str) -> bool {
@@ -275,19 +266,19 @@ impl Pod<'_> {
 }
 
 /// Starts the pods at the same time, and waits until they are ready.
-fn schedule(pods: &[Pod<'_>], bank: &Path) -> Vec<Container> {
+fn schedule(pods: &[Pod<'_>], bank: &Path) -> Vec<Program> {
     pods.iter().for_each(|pod| pod.mount(bank));
     for container in list(&pods[0].spec["initContainers"]) {
         let started: Vec<_> = pods.iter().map(|pod| pod.start(container)).collect();
         for (pod, mut init) in pods.iter().zip(started) {
-            assert!(init.0.wait().unwrap().success(), "{}", pod.log());
+            assert!(init.child.wait().unwrap().success(), "{}", pod.log());
         }
     }
     let mut running: Vec<_> = pods.iter().map(|pod| pod.start(pod.gateway())).collect();
     for (pod, gateway) in pods.iter().zip(&mut running) {
         for probe in ["startupProbe", "readinessProbe", "livenessProbe"] {
             until(probe, || {
-                assert!(gateway.0.try_wait().unwrap().is_none(), "{}", pod.log());
+                assert!(gateway.child.try_wait().unwrap().is_none(), "{}", pod.log());
                 pod.passes(probe)
             });
         }
@@ -295,9 +286,8 @@ fn schedule(pods: &[Pod<'_>], bank: &Path) -> Vec<Container> {
     running
 }
 
-fn terminate(pod: &Pod<'_>, mut gateway: Container) {
-    kill_process(Pid::from_child(&gateway.0), Signal::TERM).unwrap();
-    assert!(gateway.0.wait().unwrap().success(), "{}", pod.log());
+fn terminate(pod: &Pod<'_>, mut gateway: Program) {
+    assert!(gateway.stop(Signal::TERM).unwrap(), "{}", pod.log());
     assert!(!pod.passes("readinessProbe"));
 }
 
@@ -306,13 +296,8 @@ fn terminate(pod: &Pod<'_>, mut gateway: Container) {
 fn pods_migrate_start_and_survive_rolling_restart() {
     let (server, dir) = (Server::start(None).unwrap(), tempfile::tempdir().unwrap());
     let (bank, page) = (dir.path().join("bank"), dir.path().join("page"));
-    let program = Binaries::find().unwrap().gateway;
-    let init = ["init", "--network", "test", "--bank", "1", "--name", "Sahakari"];
-    let _made: Value = run_json(&program, &bank, &init).unwrap();
-    fs::create_dir(&page).unwrap();
-    for name in ["index.html", "hundi.wasm", "keeper.js"] {
-        fs::write(page.join(name), "\"THE SET\"").unwrap();
-    }
+    let node = Node::gateway(&bank).unwrap().init_bank("Sahakari", &[]).unwrap();
+    write_stub_wallet(&page).unwrap();
     let wallet = &image_variables()["HUNDI_GATEWAY_PUBLIC_PAGE"];
     assert!(IMAGES[1].contains(&format!(" . {wallet}\n")), "the image has no {wallet}");
 
@@ -341,7 +326,7 @@ fn pods_migrate_start_and_survive_rolling_restart() {
 
     pods[0].mount(&bank);
     let mut unprepared = pods[0].start(pods[0].gateway());
-    assert!(!unprepared.0.wait().unwrap().success(), "the init container is needed");
+    assert!(!unprepared.child.wait().unwrap().success(), "the init container is needed");
     fs::remove_file(pods[0].dir.join("log")).unwrap();
 
     let mut running = schedule(&pods, &bank);
@@ -350,7 +335,7 @@ fn pods_migrate_start_and_survive_rolling_restart() {
     pods[1].exec(&["account", "fund", account, "12.5"]);
 
     // Rotate a key, and roll it out with a rolling restart.
-    let _rotated: Value = run_json(&program, &bank, &["key", "rotate", "settle"]).unwrap();
+    node.run(&["key", "rotate", "settle"]).unwrap();
     for at in (0..pods.len()).rev() {
         terminate(&pods[at], running.remove(at));
         running.insert(at, schedule(&pods[at..=at], &bank).remove(0));

@@ -38,13 +38,6 @@ mod terminal;
 mod till;
 mod wallet_edge_cases;
 
-/// Polls a condition until it is true. Panics on timeout, naming `what`.
-fn until(what: &str, mut condition: impl FnMut() -> bool) {
-    let (took, _) =
-        hundi_testnet::town::expect::wait_until(|| Ok(condition()), |seen| *seen).unwrap();
-    assert!(took.is_some(), "never: {what}");
-}
-
 /// Returns a time zone in which it is about noon, so that the date does not change during a test.
 fn midday_zone() -> String {
     let hour = std::time::UNIX_EPOCH.elapsed().unwrap().as_secs() / 3_600 % 24;

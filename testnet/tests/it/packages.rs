@@ -1,7 +1,7 @@
 //! Builds the Debian packages from the current binaries, then installs, upgrades and purges them in
 //! a temporary root. Keys, money and the bank's journal must survive.
 
-use crate::until;
+use hundi_kit::wait::until;
 use hundi_testnet::town::paths::Binaries;
 use hundi_testnet::town::process::run_json;
 use hundi_testnet::town::responses::{Identity, Request, Signed};

@@ -1,12 +1,12 @@
 //! Browser tests of the wallet UI that a device's daemon serves, with real daemons and a real
 //! gateway. Also tests the multi-phone demo page.
 
+use hundi_kit::{Node, Program, staff};
 use hundi_node::client::{Client, ClientError};
 use hundi_testnet::harness::browser::{Driver, Window};
 use hundi_testnet::playground::Table;
 use hundi_testnet::town::paths::Binaries;
-use hundi_testnet::town::process::{Process, first_listening, run_json};
-use hundi_testnet::town::responses::Identity;
+use hundi_testnet::town::process::Process;
 use serde_json::{Value, json};
 use std::path::Path;
 use tempfile::TempDir;
@@ -15,48 +15,22 @@ use tempfile::TempDir;
 const PHONE: (u32, u32) = (360, 640);
 
 struct Fixture {
+    // Declared in the order in which they must end.
+    devices: [Process; 2],
+    _bank: Process,
     dir: TempDir,
-    // Declared first, so that the devices stop before the bank.
-    devices: Vec<Process>,
-    bank: Process,
-    binaries: Binaries,
 }
 
 impl Fixture {
     /// Starts a bank and two devices, each with an offline limit of ₹1,000.
     fn start() -> Self {
-        let (dir, binaries) = (tempfile::tempdir().unwrap(), Binaries::find().unwrap());
-        let at = |name: &str| dir.path().join(name);
-        let init = ["init", "--network", "village", "--bank", "1", "--name", "Saraswati"];
-        let _made: Value = run_json(&binaries.gateway, &at("bank"), &init).unwrap();
-        let args = ["--listen", "127.0.0.1:0", "--no-mdns"].map(str::to_owned);
-        let bank = Process::start(&binaries.gateway, &at("bank"), &at("bank.log"), &args);
-        let bank = bank.unwrap();
-        let address = first_listening(bank.client()).unwrap().to_string();
-        let mut village = Self { devices: Vec::new(), bank, binaries, dir };
-        for name in ["asha", "ravi"] {
-            let reach = ["--reach".to_owned(), address.clone()];
-            village.add(name, &[&args[..], &reach].concat());
-        }
-        village
-    }
-
-    fn add(&mut self, name: &str, args: &[String]) {
-        let (dir, genesis) = (self.dir.path().join(name), self.dir.path().join("bank/genesis"));
-        let init = ["init", "--genesis", genesis.to_str().unwrap(), "--bank", "1"];
-        let identity: Identity = run_json(&self.binaries.hundi, &dir, &init).unwrap();
-        let log = self.dir.path().join(format!("{name}.log"));
-        self.devices.push(Process::start(&self.binaries.hundi, &dir, &log, args).unwrap());
-        let bank = self.bank.client();
-        let account: Value =
-            bank.post("/v1/accounts", &json!({ "name": name, "currency": "INR" })).unwrap();
-        let path = format!("/v1/accounts/{}/fund", account["account"].as_str().unwrap());
-        let _funded: Value = bank.post(&path, &json!({ "amount_minor": 500_000 })).unwrap();
-        let limit = json!({
-            "author": identity.author, "sealing_key": identity.sealing_key,
-            "account": account["account"], "limit_minor": 100_000,
-        });
-        let _limited: Value = bank.post("/v1/limits", &limit).unwrap();
+        let dir = tempfile::tempdir().unwrap();
+        let node =
+            Node::gateway(dir.path().join("bank")).unwrap().init_bank("Saraswati", &[]).unwrap();
+        let bank = node.start(&[]).unwrap();
+        let terms = json!({ "limit_minor": 100_000 });
+        let add = |name| staff::add_device(&node, bank.client(), name, terms.clone()).unwrap().1;
+        Self { devices: ["asha", "ravi"].map(add), _bank: bank, dir }
     }
 
     /// Opens a device's wallet in a new browser window.
@@ -169,8 +143,7 @@ fn wallet_link_is_single_use_and_api_requires_login() {
     let client = fixture.devices[0].client();
     let opened: Value = client.post("/v1/page", &json!({})).unwrap();
     let (base, code) = opened["url"].as_str().unwrap().split_once("/#").unwrap();
-    let agent: ureq::Agent =
-        ureq::Agent::config_builder().http_status_as_error(false).build().into();
+    let agent = hundi_kit::http::agent();
     let enter = |host: &str| {
         let request = agent.post(format!("{base}/v1/page/session")).header("host", host);
         request.send_json(json!({ "code": code })).unwrap().status().as_u16()
@@ -355,9 +328,8 @@ fn network_page_shows_route_of_payment_and_opens_wallet() {
         "--boxes",
         "1",
     ]);
-    let mut up = up.env("TMPDIR", dir.path()).stdout(std::process::Stdio::piped()).spawn().unwrap();
-    let mut lines = serde_json::Deserializer::from_reader(up.stdout.take().unwrap()).into_iter();
-    let ready: Value = lines.next().unwrap().unwrap();
+    let mut up = Program::start(up.env("TMPDIR", dir.path())).unwrap();
+    let ready: Value = serde_json::from_str(&up.next_line().unwrap()).unwrap();
     let control = |args: &[&str]| {
         let mut command = std::process::Command::new(env!("CARGO_BIN_EXE_hundi-judges"));
         assert!(command.args(args).env("TMPDIR", dir.path()).output().unwrap().status.success());
@@ -379,5 +351,5 @@ fn network_page_shows_route_of_payment_and_opens_wallet() {
     window.enter(Some(0)).unwrap();
     window.sees("₹1,000 until").unwrap();
     control(&["down"]);
-    assert!(up.wait().unwrap().success());
+    assert!(up.child.wait().unwrap().success());
 }

@@ -23,7 +23,7 @@ mod updates;
 mod village;
 mod vouchers;
 
-use crate::until;
+use hundi_kit::wait::until;
 use hundi_testnet::harness::browser::{Driver, INSECURE, Window};
 use hundi_testnet::harness::camera::{film, film_blurred};
 use hundi_testnet::harness::tcp_proxy::Road;

@@ -1,12 +1,13 @@
 //! Tests a bank whose journal was restored from an old copy: phones automatically resubmit the
 //! payments that it lost.
 
-use crate::until;
+use hundi_kit::Node;
+use hundi_kit::wait::until;
 use hundi_testnet::town::paths::Binaries;
 use hundi_testnet::town::responses::{Request, Signed};
 use hundi_testnet::town::world::{Place, World, copy_dir};
 use serde_json::{Value, json};
-use std::process::{Command, Output};
+use std::process::Output;
 
 const TOWN: Place = Place::At("town");
 
@@ -31,7 +32,7 @@ fn turn_on(world: &mut World) {
 fn assert_lost_payment_recovers(goes_on: impl FnOnce(&mut World, &dyn Fn(&str) -> Output)) {
     let dir = tempfile::tempdir().unwrap();
     let (binaries, names) = (Binaries::find().unwrap(), ["Asha", "Ravi"].map(str::to_owned));
-    let program = binaries.gateway.clone();
+    let gateway = Node::new(&binaries.gateway, dir.path().join("bank"));
     let mut world = World::start(dir.path(), binaries, &names).unwrap();
     world.place(&[(0, TOWN), (1, TOWN)], Some(TOWN)).unwrap();
     let enrol = |device| world.gateway.enrol(&world.devices[device], 5_000, 2_000).unwrap();
@@ -48,9 +49,7 @@ fn assert_lost_payment_recovers(goes_on: impl FnOnce(&mut World, &dyn Fn(&str) -
     world.gateway.process().stop().unwrap();
     std::fs::remove_dir_all(bank.join("journal")).unwrap();
     copy_dir(&old, &bank.join("journal")).unwrap();
-    let run =
-        |line: &str| Command::new(&program).arg("--dir").arg(&bank).args(line.split(' ')).output();
-    goes_on(&mut world, &|line| run(line).unwrap());
+    goes_on(&mut world, &|line| gateway.command(&[]).args(line.split(' ')).output().unwrap());
     until("the shop has its money", || {
         world.gateway.account(&shop).unwrap().balance_minor == 4_500
     });

@@ -1,7 +1,7 @@
 //! Generates docs/reference/routes.md from the OpenAPI descriptions of running programs.
 
 use crate::released::surface::Running;
-use hundi_testnet::town::paths::Binaries;
+use hundi_kit::http::Http;
 use serde_json::Value;
 use std::collections::BTreeMap;
 
@@ -55,17 +55,12 @@ fn section(title: &str, description: &Value, has_scopes: bool) -> String {
 #[test]
 fn route_reference_matches_openapi() {
     let dir = tempfile::tempdir().unwrap();
-    let running = Running::start(&Binaries::find().unwrap(), dir.path());
-    let agent = ureq::Agent::config_builder().proxy(None).build().new_agent();
-    let public = agent.get(format!("http://{}{OPENAPI}", running.public)).call().unwrap();
+    let running = Running::start(dir.path());
+    let public = Http::new(format!("http://{}", running.public)).call(OPENAPI, None).unwrap();
     let page = [
         INTRODUCTION.to_owned(),
         section("Admin API", &running.gateway.client().get(OPENAPI).unwrap(), true),
-        section(
-            "Customer API",
-            &serde_json::from_reader(public.into_body().into_reader()).unwrap(),
-            true,
-        ),
+        section("Customer API", &public, true),
         section("Device API", &running.device.client().get(OPENAPI).unwrap(), false),
     ]
     .concat();

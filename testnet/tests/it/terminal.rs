@@ -1,25 +1,16 @@
 //! A user's shell in a temporary directory, for tests that type the commands of test networks.
 
+use hundi_kit::Program;
 use hundi_testnet::town::paths;
 use serde_json::Value;
-use std::io::{BufRead, BufReader};
 use std::path::{Path, PathBuf};
-use std::process::{Child, Command, Stdio};
+use std::process::{Command, Stdio};
 
 pub(crate) struct Terminal<'a> {
     /// The working directory. Commands find only the networks that were started in it.
     pub(crate) dir: &'a Path,
     /// The directory of the programs.
     pub(crate) programs: PathBuf,
-}
-
-/// A running network, killed on drop.
-pub(crate) struct Up(Child);
-
-impl Drop for Up {
-    fn drop(&mut self) {
-        drop((self.0.kill(), self.0.wait()));
-    }
 }
 
 impl<'a> Terminal<'a> {
@@ -49,10 +40,10 @@ impl<'a> Terminal<'a> {
     }
 
     /// Runs an `up` command until its network is ready.
-    pub(crate) fn up(&self, line: &str) -> Up {
-        let mut command = self.command(&format!("{line} --exit-with-parent"));
-        let mut up = Up(command.stdout(Stdio::piped()).spawn().unwrap());
-        assert!(BufReader::new(up.0.stdout.take().unwrap()).lines().next().is_some(), "{line}");
+    pub(crate) fn up(&self, line: &str) -> Program {
+        let mut up =
+            Program::start(&mut self.command(&format!("{line} --exit-with-parent"))).unwrap();
+        up.next_line().unwrap();
         up
     }
 }

@@ -3,61 +3,40 @@
 
 use crate::phones::feedback::MOCK_SPEECH;
 use crate::phones::{copy_codes, edit_page_file, paste, pay, request_payment, save_screenshot};
-use crate::until;
+use hundi_kit::wait::until;
+use hundi_kit::{Node, staff};
 use hundi_testnet::harness::browser::{Driver, Window};
 use hundi_testnet::harness::test_bank::{Counter, PHONE};
-use hundi_testnet::town::paths::{self, Binaries};
-use hundi_testnet::town::process::{Process, first_listening, run_json};
-use hundi_testnet::town::responses::{Balance, History, Identity, Request};
+use hundi_testnet::town::paths::{self};
+use hundi_testnet::town::process::Process;
+use hundi_testnet::town::responses::{Balance, History, Request};
 use hundi_testnet::town::world::copy_dir;
 use serde_json::{Value, json};
 use std::path::{Path, PathBuf};
-use std::process::Command;
 
 /// Starts a CLI device for the customer Sita, with a funded account and an offline limit.
-fn start_cli_device(bank: &Counter) -> Process {
-    let (hundi, dir) = (Binaries::find().unwrap().hundi, bank.dir().join("sita"));
-    let genesis = bank.dir().join("bank/genesis");
-    let init = ["init", "--genesis", genesis.to_str().unwrap(), "--bank", "1"];
-    let identity: Identity = run_json(&hundi, &dir, &init).unwrap();
-    let to_bank = first_listening(bank.client()).unwrap().to_string();
-    let args = ["--listen", "127.0.0.1:0", "--no-mdns", "--reach", &to_bank].map(str::to_owned);
-    let process = Process::start(&hundi, &dir, &bank.dir().join("sita.log"), &args).unwrap();
-    let opened = json!({ "name": "Sita", "currency": "INR" });
-    let opened: Value = bank.client().post("/v1/accounts", &opened).unwrap();
-    let account = &opened["account"];
-    let fund = format!("/v1/accounts/{}/fund", account.as_str().unwrap());
-    let _funded: Value = bank.client().post(&fund, &json!({ "amount_minor": 500_000 })).unwrap();
-    let limit = json!({
-        "author": identity.author, "sealing_key": identity.sealing_key, "account": account,
-        "limit_minor": 100_000, "show_name": true,
-    });
-    let _limited: Value = bank.client().post("/v1/limits", &limit).unwrap();
+fn start_cli_device(bank: &Counter) -> (Node, Process) {
+    let terms = json!({ "limit_minor": 100_000, "show_name": true });
+    let (device, process) = staff::add_device(bank.node(), bank.client(), "Sita", terms).unwrap();
     // Wait for the spending grants to reach the device over the mesh.
     let holds = || process.client().get::<Balance>("/v1/balance").unwrap().granted_minor > 0;
     until("Sita holds a limit", holds);
-    process
+    (device, process)
 }
 
 #[test]
 #[ignore = "quick: needs page"]
 fn cli_account_shows_online_payment() {
     let bank = Counter::open().unwrap();
-    let _sita = start_cli_device(&bank);
+    let (sita, _daemon) = start_cli_device(&bank);
     let accounts: Value = bank.client().get("/v1/accounts").unwrap();
-    let opened = json!({ "name": "Ravi", "currency": "INR" });
-    let ravi: Value = bank.client().post("/v1/accounts", &opened).unwrap();
-    let fund = format!("/v1/accounts/{}/fund", ravi["account"].as_str().unwrap());
-    let _funded: Value = bank.client().post(&fund, &json!({ "amount_minor": 500 })).unwrap();
+    let ravi = staff::open_account(bank.client(), "Ravi", 500).unwrap();
     let paid = json!({
-        "kind": "transfer", "account": ravi["account"], "to": accounts["accounts"][0]["account"],
+        "kind": "transfer", "account": ravi, "to": accounts["accounts"][0]["account"],
         "amount_minor": 450, "reference": "0e".repeat(16),
     });
     let _paid: Value = bank.client().post("/v1/operations", &paid).unwrap();
-    let (hundi, dir) = (Binaries::find().unwrap().hundi, bank.dir().join("sita"));
-    let ask = |at: &str| {
-        Command::new(&hundi).arg("--dir").arg(&dir).args(["account", at]).output().unwrap()
-    };
+    let ask = |at: &str| sita.command(&["account", at]).output().unwrap();
     let told = ask(&format!("http://{}/counter", bank.people().unwrap()));
     let text = String::from_utf8(told.stdout).unwrap();
     // The output also shows the money reserved for the offline limit.
@@ -72,13 +51,8 @@ fn cli_account_shows_online_payment() {
 fn browser_wallet_and_cli_pay_each_other() {
     let bank = Counter::open().unwrap();
     let driver = Driver::start().unwrap();
-    let sita = start_cli_device(&bank);
-    let hundi = Binaries::find().unwrap().hundi;
-    let command = |args: &[&str]| -> Value {
-        let mut args = args.to_vec();
-        args.push("--json");
-        run_json(&hundi, &bank.dir().join("sita"), &args).unwrap()
-    };
+    let (device, sita) = start_cli_device(&bank);
+    let command = |args: &[&str]| device.run(args).unwrap();
     let asha = bank.welcome(&driver, "Asha", false).unwrap();
 
     let asked = command(&["request", "12.50", "--memo", "milk"]);

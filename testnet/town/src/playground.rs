@@ -3,7 +3,7 @@
 
 use crate::town::paths::Binaries;
 use crate::town::process::run_json;
-use crate::town::responses::{Account, History};
+use crate::town::responses::History;
 use crate::town::world::{CURRENCY, Place, World, give_cover, own_address};
 use anyhow::{Context, Result};
 use axum::extract::State;
@@ -12,6 +12,7 @@ use axum::response::{IntoResponse, Response};
 use axum::routing::{get, post};
 use axum::{Json, Router};
 use hundi_api::cover::CoverStatus;
+use hundi_kit::staff;
 use serde::Deserialize;
 use serde_json::{Value, json};
 use std::net::SocketAddr;
@@ -230,16 +231,10 @@ impl PlaygroundState {
         };
         for device in &state.world.devices[..BOX] {
             let bank = state.world.gateway.client();
-            let account: Account =
-                bank.post("/v1/accounts", &json!({ "name": device.name, "currency": "INR" }))?;
-            let path = format!("/v1/accounts/{}/fund", account.account);
-            let _funded: Value = bank.post(&path, &json!({ "amount_minor": FUND_MINOR }))?;
-            let limit = json!({
-                "author": device.identity.author, "sealing_key": device.identity.sealing_key,
-                "account": account.account, "limit_minor": LIMIT_MINOR, "show_name": true,
-            });
-            let _limited: Value = bank.post("/v1/limits", &limit)?;
-            state.accounts.push((account.account, device.name.clone()));
+            let account = staff::open_account(bank, &device.name, FUND_MINOR)?;
+            let limit = json!({ "limit_minor": LIMIT_MINOR, "show_name": true });
+            staff::set_limit(bank, &account, &device.identity, limit)?;
+            state.accounts.push((account, device.name.clone()));
         }
         for shop in SHOPS {
             let author = &state.world.devices[shop].identity.author;

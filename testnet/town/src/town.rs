@@ -6,14 +6,12 @@
 pub mod disk;
 pub mod expect;
 pub mod postgres;
-pub mod process;
 pub mod progress;
 pub mod report;
-pub mod responses;
 pub mod tcp_proxy;
-pub mod watchdog;
 pub mod world;
 
+pub use hundi_kit::{process, responses, watchdog};
 pub use hundi_programs as paths;
 
 #[doc(hidden)]

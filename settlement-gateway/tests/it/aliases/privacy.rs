@@ -3,11 +3,12 @@
 
 use super::{create, pay, preview, revoke, rotate};
 use crate::client::Api;
-use crate::command_line::{Process, connect, init, unused};
+use crate::command_line::{connect, init, spawn_with, unused};
 use crate::counter::customer;
 use crate::events::text;
 use crate::passkeys::{self, Device};
 use crate::payapp::App;
+use hundi_kit::files::write_stub_wallet;
 use serde_json::json;
 use std::fs;
 
@@ -16,10 +17,7 @@ fn trace_level_telemetry_contains_no_aliases_or_phone_numbers() {
     let parent = tempfile::tempdir().unwrap();
     let (dir, page) = (parent.path().join("bank"), parent.path().join("page"));
     init(&dir);
-    fs::create_dir(&page).unwrap();
-    for name in ["index.html", "hundi.wasm", "keeper.js"] {
-        fs::write(page.join(name), "\"THE SET\"").unwrap();
-    }
+    write_stub_wallet(&page).unwrap();
     let (address, compat) = (unused(), unused());
     let url = format!("http://{}", address.replace("127.0.0.1", "localhost"));
     let settings = [
@@ -28,7 +26,7 @@ fn trace_level_telemetry_contains_no_aliases_or_phone_numbers() {
         ("HUNDI_GATEWAY_PEOPLE_URL", &url),
         ("HUNDI_GATEWAY_COMPAT", &format!("payapp={compat}")),
     ];
-    let process = Process::start_with(&dir, &["--people", &address], &settings);
+    let process = spawn_with(&dir, &["--people", &address], &settings);
     let (bank, public) = (connect(&dir), Api::new(url.clone(), String::new()));
     let phones = ["9876543210", "9876543211", "9876543212"];
     let [(payer, account), (payee, _)] =
@@ -71,7 +69,7 @@ fn trace_level_telemetry_contains_no_aliases_or_phone_numbers() {
 
     let metrics = String::from_utf8(bank.download("/metrics")).unwrap();
     let crashes = bank.read("/v1/crashes").to_string();
-    assert_eq!(process.stop(), Some(0));
+    assert_eq!(process.terminate().unwrap(), Some(0));
     let log = fs::read_to_string(dir.join("log")).unwrap();
     assert!(log.contains("TRACE") && metrics.contains("/v1/aliases/{id}/rotate"));
     for line in [log, metrics, crashes].concat().to_lowercase().lines() {

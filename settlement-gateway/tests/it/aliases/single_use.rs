@@ -4,11 +4,8 @@ use super::{create, customers, pay, preview, rotate, try_create};
 use crate::client::Api;
 use crate::counter::PASSWORD;
 use crate::events::text;
-use crate::gateway::{Running, audited, balance, init, place};
-use hundi_gateway::storage::journal::JournalLocation;
-use hundi_node::home::Home;
+use crate::gateway::{Setup, audited, balance, init, replica};
 use serde_json::{Value, json};
-use std::process::Command;
 use std::thread;
 
 fn race(both: [&Api; 2], call: impl Fn(&Api) -> Value + Sync) -> [Value; 2] {
@@ -20,12 +17,12 @@ fn race(both: [&Api; 2], call: impl Fn(&Api) -> Value + Sync) -> [Value; 2] {
 #[tokio::test(flavor = "multi_thread")]
 async fn exactly_one_customer_wins_race_for_alias() {
     let dir = tempfile::tempdir().unwrap();
-    let (home, replica) = (init(&dir.path().join("bank")), dir.path().join("bank.replica"));
-    assert!(Command::new("cp").arg("-a").args([home.dir(), &replica]).status().unwrap().success());
-    let (first, public) = Running::start_for_people(&home).await;
-    let second = match place(&home).await {
-        JournalLocation::Directory => None,
-        _ => Some(Running::start_for_people(&Home::open(&replica).unwrap()).await),
+    let home = init(&dir.path().join("bank"));
+    let replica = replica(&home).await;
+    let (first, public) = Setup::default().start(&home).await;
+    let second = match replica {
+        None => None,
+        Some(replica) => Some(Setup::default().start(&replica).await),
     };
     let other = second.as_ref().map_or(&public, |(_, it)| it).clone();
     let test = first.with(move |bank| {

@@ -6,7 +6,7 @@ use super::{
 };
 use crate::command_line::json;
 use crate::counter::customer;
-use crate::gateway::{balance, device, init, keep_in_directory, open, place, until, wait_for};
+use crate::gateway::{balance, device, init, keep_in_directory, open, place, until};
 use crate::offline_orders::Sale;
 use hundi_gateway::keys;
 use hundi_gateway::storage::journal::{AccountRow, JournalLocation, Unit};
@@ -14,6 +14,7 @@ use hundi_gateway::storage::paths::journal_dir;
 use hundi_journal::account::CustomerId;
 use hundi_journal::bank::{Bank, Profile};
 use hundi_journal::input::{GrantTerms, Input, Operation, OperationKind};
+use hundi_kit::wait::wait_for;
 use hundi_ledger::codec::Text;
 use hundi_ledger::id::{AuthorId, Serial};
 use hundi_ledger::record::item::Item;

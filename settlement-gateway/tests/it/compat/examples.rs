@@ -1,24 +1,18 @@
 //! Replays each legacy system's documented requests, in order, against one sandbox.
 
 use super::{Legacy, described_routes, vendor, wallet};
-use crate::command_line::{Process, connect};
+use crate::command_line::{connect, sandbox};
 use crate::events::text;
 use crate::gateway::audited;
 use serde_json::{Value, json};
-use std::io::{BufRead, BufReader};
 use std::path::Path;
-use std::process::{Command, Stdio};
 
 #[test]
 fn documented_legacy_requests_succeed_in_sandbox() {
-    let (temporary, systems) = (tempfile::tempdir().unwrap(), ["switch", "wallet", "vendor"]);
-    let mut command = Command::new(env!("CARGO_BIN_EXE_hundi-gateway"));
-    command.args(["--json", "sandbox", "--public", "127.0.0.1:0"]).env("TMPDIR", temporary.path());
-    command.args(systems.map(|it| format!("--compat={it}=127.0.0.1:0")));
-    let mut sandbox =
-        Process(command.stdout(Stdio::piped()).stderr(Stdio::null()).spawn().unwrap());
-    let ready = BufReader::new(sandbox.0.stdout.take().unwrap()).lines().next().unwrap().unwrap();
-    let ready: Value = serde_json::from_str(&ready).unwrap();
+    let systems = ["switch", "wallet", "vendor"];
+    let flags = systems.map(|it| format!("--compat={it}=127.0.0.1:0"));
+    let sandbox = sandbox(&flags.each_ref().map(String::as_str));
+    let ready = &sandbox.ready;
     let clients = systems.map(|it| Legacy::new(text(&ready["compat"][it])));
     assert!(clients.iter().all(|it| described_routes(it).len() > 15));
     // The first compatibility API is also served on the public listener.

@@ -3,24 +3,20 @@
 use super::{ALL_SCOPES, Legacy, Reply, api_key, switch, vendor};
 use crate::client::Api;
 use crate::events::text;
-use crate::gateway::{Running, audited, balance, init, place};
-use hundi_gateway::config::BackOffice;
-use hundi_gateway::storage::journal::JournalLocation;
-use hundi_node::home::Home;
+use crate::gateway::{Setup, audited, balance, init, replica};
 use serde_json::json;
-use std::process::Command;
 
-async fn at_two_gateways(system: &str, test: impl FnOnce(&Api, [Legacy; 2]) + Send + 'static) {
+async fn at_two_gateways(
+    system: &'static str,
+    test: impl FnOnce(&Api, [Legacy; 2]) + Send + 'static,
+) {
     let dir = tempfile::tempdir().unwrap();
-    let (home, replica) = (init(&dir.path().join("bank")), dir.path().join("bank.replica"));
-    assert!(Command::new("cp").arg("-a").args([home.dir(), &replica]).status().unwrap().success());
-    let mut homes = vec![home];
-    if !matches!(place(&homes[0]).await, JournalLocation::Directory) {
-        homes.push(Home::open(&replica).unwrap());
-    }
+    let home = init(&dir.path().join("bank"));
+    let replica = replica(&home).await;
+    let homes = Vec::from_iter([home].into_iter().chain(replica));
     let mut gateways = Vec::new();
     for home in &homes {
-        gateways.push(Running::start_for(home, BackOffice::default(), Some(system)).await.0);
+        gateways.push(Setup { compat: Some(system), ..Setup::default() }.start(home).await.0);
     }
     let bases = [0, homes.len() - 1].map(|at| gateways[at].earlier.clone().unwrap());
     let tested = gateways[0].with(move |staff| {

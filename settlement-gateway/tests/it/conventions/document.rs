@@ -1,7 +1,7 @@
 //! Rules for every list and object in the OpenAPI documents, including future ones.
 
 use crate::events::text;
-use crate::risk::at_a_bank;
+use crate::gateway::at_a_bank;
 use serde_json::{Map, Value};
 use std::collections::BTreeSet;
 
@@ -144,8 +144,8 @@ fn faults(document: &Value) -> Vec<String> {
     faults
 }
 
-#[tokio::test(flavor = "multi_thread")]
-async fn lists_page_and_objects_have_the_standard_fields() {
+#[test]
+fn lists_page_and_objects_have_the_standard_fields() {
     at_a_bank(|bank, public| {
         for api in [bank, &public] {
             let mut document = api.read("/v1/openapi.json");
@@ -161,6 +161,5 @@ async fn lists_page_and_objects_have_the_standard_fields() {
             let expected = "MoneyRequest.expires must be deprecated in favour of `expires_at`";
             assert_eq!(faults(&document), [expected]);
         }
-    })
-    .await;
+    });
 }

@@ -44,8 +44,8 @@ pub fn fetch_all(api: &Api) -> Vec<(Value, Value)> {
     all(api, "0", 1_000).into_iter().filter(|it| it["id"] != "").map(fetch).collect()
 }
 
-#[tokio::test(flavor = "multi_thread")]
-async fn event_objects_are_fetchable_and_expiries_are_announced_once() {
+#[test]
+fn event_objects_are_fetchable_and_expiries_are_announced_once() {
     at_bank(|bank| {
         let [mut asha, ravi, mut shop, stranger] = bank.wallets(["Asha", "Ravi", "Shop", "Other"]);
         let (staff, empty) = (&bank.staff, json!({}));
@@ -162,6 +162,5 @@ async fn event_objects_are_fetchable_and_expiries_are_announced_once() {
                 _ => {}
             }
         }
-    })
-    .await;
+    });
 }

@@ -6,8 +6,9 @@ use crate::client::Api;
 use crate::desk::{deed, member};
 use crate::events::text;
 use crate::external::{Bank, Customer, at_bank};
-use crate::gateway::{DAY, advance, wait_for};
+use crate::gateway::{DAY, advance};
 use crate::policy::{caps, new_key};
+use hundi_kit::wait::wait_for;
 use serde_json::{Value, json};
 use std::collections::BTreeMap;
 
@@ -148,8 +149,8 @@ fn check_lists(api: &Api, is_admin: bool, names: &Names) {
     assert!(long_lists >= 20, "only {long_lists} lists had a second page");
 }
 
-#[tokio::test(flavor = "multi_thread")]
-async fn every_list_gives_the_same_items_page_by_page() {
+#[test]
+fn every_list_gives_the_same_items_page_by_page() {
     at_bank(|bank| {
         let (own, names) = seed(bank);
         check_lists(&own, false, &names);
@@ -182,6 +183,5 @@ async fn every_list_gives_the_same_items_page_by_page() {
             STANDARD.map(|it| rename["answer"][it].clone()),
             [json!(names["OWN"]), json!("open"), opened]
         );
-    })
-    .await;
+    });
 }

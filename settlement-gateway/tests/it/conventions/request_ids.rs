@@ -2,9 +2,10 @@
 //! ID by which it is found in the log.
 
 use crate::client::Api;
-use crate::command_line::{Process, connect, init, unused};
+use crate::command_line::{connect, init, spawn_with, unused};
 use crate::counter::customer;
 use crate::events::text;
+use hundi_kit::files::{configure, write_stub_wallet};
 use hundi_transports::conformance::PATIENCE;
 use serde_json::Value;
 use std::collections::BTreeSet;
@@ -39,18 +40,10 @@ fn every_error_has_a_documented_code_and_a_logged_request_id() {
     let parent = tempfile::tempdir().unwrap();
     let (dir, page) = (parent.path().join("bank"), parent.path().join("page"));
     init(&dir);
-    std::fs::create_dir(&page).unwrap();
-    for (name, text) in [("index.html", ""), ("hundi.wasm", ""), ("keeper.js", "\"THE SET\"")] {
-        std::fs::write(page.join(name), text).unwrap();
-    }
-    let (public, legacy, file) = (unused(), unused(), dir.join("gateway.toml"));
-    let settings = format!(
-        "public = {public:?}\npublic_page = {page:?}\ncompat = ['vendor={legacy}']\n{}",
-        std::fs::read_to_string(&file).unwrap()
-    );
-    std::fs::write(file, settings).unwrap();
+    let (public, legacy, page) = (unused(), unused(), write_stub_wallet(&page).unwrap());
+    configure(&dir, &format!("{page}public = {public:?}\ncompat = ['vendor={legacy}']")).unwrap();
     let flags = ["--log-format", "json", "--log-levels", "hundi_gateway::http::request_id=info"];
-    let process = Process::start_with(&dir, &flags, &[]);
+    let process = spawn_with(&dir, &flags, &[]);
     let bank = connect(&dir);
     let [public, legacy] =
         [public, legacy].map(|it| Api::new(format!("http://{it}"), String::new()));
@@ -87,7 +80,7 @@ fn every_error_has_a_documented_code_and_a_logged_request_id() {
     let (status, success_id, _) = send(&shop, "GET /v1/me", "", "");
     assert_eq!((status, success_id.len()), (200, 32));
 
-    assert_eq!(process.stop(), Some(0));
+    assert_eq!(process.terminate().unwrap(), Some(0));
     let log = std::fs::read_to_string(dir.join("log")).unwrap();
     assert!(log.contains(&legacy_id) && !log.contains(&success_id), "{log}");
     for (id, problem) in &errors {

@@ -2,11 +2,11 @@
 
 use crate::counter::customer;
 use crate::events::text;
-use crate::risk::at_a_bank;
+use crate::gateway::at_a_bank;
 use serde_json::{Value, json};
 
-#[tokio::test(flavor = "multi_thread")]
-async fn openapi_states_scopes_or_that_keys_are_refused() {
+#[test]
+fn openapi_states_scopes_or_that_keys_are_refused() {
     at_a_bank(|bank, public| {
         let (shop, _) = customer(bank, &public, "Shop", "98765 43210", 0);
         for api in [bank, &shop] {
@@ -37,6 +37,5 @@ async fn openapi_states_scopes_or_that_keys_are_refused() {
                 }
             }
         }
-    })
-    .await;
+    });
 }

@@ -2,8 +2,8 @@
 
 use super::customer;
 use crate::client::Api;
-use crate::command_line::{Process, connect, json};
-use crate::gateway::{DAY, Running, advance, audited, balance, init, open, place, until};
+use crate::command_line::{connect, json, spawn};
+use crate::gateway::{DAY, Running, Setup, advance, audited, balance, init, open, place, until};
 use hundi_gateway::storage::db::collections::Collection;
 use hundi_gateway::storage::journal::open_with_db;
 use hundi_gateway::storage::paths::db_file;
@@ -53,11 +53,9 @@ fn newest((who, account): &(Api, String)) -> Value {
     who.read(&format!("/v1/accounts/{account}/payments"))["payments"][0].clone()
 }
 
-#[tokio::test(flavor = "multi_thread")]
-async fn shared_bill_refunds_on_decline_and_settles_when_fully_paid() {
-    let dir = tempfile::tempdir().unwrap();
-    let (gateway, people) = Running::start_for_people(&init(&dir.path().join("bank"))).await;
-    let asked = gateway.with(move |bank| {
+#[test]
+fn shared_bill_refunds_on_decline_and_settles_when_fully_paid() {
+    Setup::default().run(|bank, people| {
         let all = three(bank, &people);
         let ([(asha, _), (ravi, _), (meena, _)], path) = (&all, format!("/v1/holds/{DINNER}"));
         assert_eq!(asha.get(&path).1["code"], "no-hold");
@@ -136,15 +134,11 @@ async fn shared_bill_refunds_on_decline_and_settles_when_fully_paid() {
         assert_eq!(bank.read("/v1/holds")["holds"], json!([]));
         audited(bank);
     });
-    asked.await;
-    gateway.stop().await;
 }
 
-#[tokio::test(flavor = "multi_thread")]
-async fn invalid_shared_bill_is_rejected_with_specific_error() {
-    let dir = tempfile::tempdir().unwrap();
-    let (gateway, people) = Running::start_for_people(&init(&dir.path().join("bank"))).await;
-    let asked = gateway.with(move |bank| {
+#[test]
+fn invalid_shared_bill_is_rejected_with_specific_error() {
+    Setup::default().run(|bank, people| {
         let all = three(bank, &people);
         let [(asha, own), (ravi, account), _] = &all;
         let share = |from: &str, minor: u64| json!({ "from": from, "amount_minor": minor });
@@ -171,8 +165,6 @@ async fn invalid_shared_bill_is_rejected_with_specific_error() {
         );
         assert_eq!(ravi.read("/v1/requests")["requests"], json!([]));
     });
-    asked.await;
-    gateway.stop().await;
 }
 
 /// No request refers to the hold after the restart, so the gateway must find the held money in its
@@ -181,7 +173,7 @@ async fn invalid_shared_bill_is_rejected_with_specific_error() {
 async fn restarted_gateway_expires_holds_by_journal_not_customer_database() {
     let dir = tempfile::tempdir().unwrap();
     let home = init(&dir.path().join("bank"));
-    let (gateway, people) = Running::start_for_people(&home).await;
+    let (gateway, people) = Setup::default().start(&home).await;
     let accounts = gateway.with(move |bank| {
         let all = three(bank, &people);
         for reference in [DINNER, &"e".repeat(32), &"f".repeat(32)] {
@@ -226,7 +218,7 @@ async fn restarted_gateway_expires_holds_by_journal_not_customer_database() {
 async fn rebuilt_journal_keeps_paid_bills_and_open_holds() {
     let parent = tempfile::tempdir().unwrap();
     let (dir, file) = (parent.path().join("bank"), parent.path().join("accounts.json"));
-    let (gateway, people) = Running::start_for_people(&init(&dir)).await;
+    let (gateway, people) = Setup::default().start(&init(&dir)).await;
     let paid = gateway.with(move |bank| {
         let all = three(bank, &people);
         for (reference, payers) in [(DINNER, &all[1..]), (&"e".repeat(32), &all[2..])] {
@@ -250,7 +242,7 @@ async fn rebuilt_journal_keeps_paid_bills_and_open_holds() {
         let [records, file] = [&records, &file].map(|it| it.to_str().unwrap());
         let report = json(&dir, &["rebuild", records, "--accounts", file]);
         assert_eq!([&report["missing"], &report["frozen_holds"]], [&json!([]); 2]);
-        let (_process, bank) = (Process::start(&dir), connect(&dir));
+        let (_process, bank) = (spawn(&dir), connect(&dir));
         let open = &json(&dir, &["hold", "list"])["holds"][0];
         assert_eq!(
             json!([open["held_minor"], open["hold"]["reference"], open["hold"]["state"]]),
@@ -263,11 +255,9 @@ async fn rebuilt_journal_keeps_paid_bills_and_open_holds() {
     rebuilt.await.unwrap();
 }
 
-#[tokio::test(flavor = "multi_thread")]
-async fn gateway_stores_latest_sync_data_of_each_group_member() {
-    let dir = tempfile::tempdir().unwrap();
-    let (gateway, people) = Running::start_for_people(&init(&dir.path().join("bank"))).await;
-    let asked = gateway.with(move |bank| {
+#[test]
+fn gateway_stores_latest_sync_data_of_each_group_member() {
+    Setup::default().run(|bank, people| {
         let (device, _) = open(bank, "Asha", 11, 5_000, 4_000);
         let visit = |about: &str, body: &[u8]| {
             let at = SystemTime::now().duration_since(UNIX_EPOCH).unwrap().as_secs();
@@ -298,6 +288,4 @@ async fn gateway_stores_latest_sync_data_of_each_group_member() {
         assert_eq!(visit("groups", b"something"), Err(400));
         assert_eq!(visit("login", &codec::encode(&question(2, 1, 0))), Err(401));
     });
-    asked.await;
-    gateway.stop().await;
 }

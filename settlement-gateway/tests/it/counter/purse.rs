@@ -3,7 +3,7 @@
 
 use super::{PASSWORD, customer};
 use crate::client::Api;
-use crate::gateway::{Running, audited, balance, device, init, open};
+use crate::gateway::{Setup, audited, balance, device, open};
 use data_encoding::HEXLOWER;
 use hundi_people::{Made, Payee, Person};
 use serde_json::{Value, json};
@@ -30,11 +30,9 @@ fn order(to: &str, minor: u64, recalled: &[&Made]) -> Value {
     json!({ "to": to, "amount_minor": minor, "entries": entries })
 }
 
-#[tokio::test(flavor = "multi_thread")]
-async fn online_payment_using_offline_funds_counts_as_one_payment() {
-    let dir = tempfile::tempdir().unwrap();
-    let (gateway, people) = Running::start_for_people(&init(&dir.path().join("bank"))).await;
-    let asked = gateway.with(move |bank| {
+#[test]
+fn online_payment_using_offline_funds_counts_as_one_payment() {
+    Setup::default().run(|bank, people| {
         let (mut device, asha, from) = with_50(bank, &people, 11);
         let (_, to) = customer(bank, &people, "Ravi", "+91 98765 43211", 0);
         let pay = |body: &Value| asha.move_by("rice", "/v1/payments", body);
@@ -79,15 +77,11 @@ async fn online_payment_using_offline_funds_counts_as_one_payment() {
         assert_eq!(asha.get(&format!("/v1/accounts/{to}/payments")).0, 404);
         audited(bank);
     });
-    asked.await;
-    gateway.stop().await;
 }
 
-#[tokio::test(flavor = "multi_thread")]
-async fn returned_offline_funds_may_arrive_separately_and_guardian_limits_apply() {
-    let dir = tempfile::tempdir().unwrap();
-    let (gateway, people) = Running::start_for_people(&init(&dir.path().join("bank"))).await;
-    let asked = gateway.with(move |bank| {
+#[test]
+fn returned_offline_funds_may_arrive_separately_and_guardian_limits_apply() {
+    Setup::default().run(|bank, people| {
         let (mut device, asha, from) = with_50(bank, &people, 11);
         let (ravi, to) = customer(bank, &people, "Ravi", "+91 98765 43211", 0);
         // An offline payment that its payee has not yet submitted to the bank.
@@ -127,15 +121,11 @@ async fn returned_offline_funds_may_arrive_separately_and_guardian_limits_apply(
         assert_eq!(asha.move_by("x", "/v1/payments", &spoiled).1["code"], "entries");
         audited(bank);
     });
-    asked.await;
-    gateway.stop().await;
 }
 
-#[tokio::test(flavor = "multi_thread")]
-async fn anonymous_payer_name_is_visible_to_staff_only() {
-    let dir = tempfile::tempdir().unwrap();
-    let (gateway, people) = Running::start_for_people(&init(&dir.path().join("bank"))).await;
-    let asked = gateway.with(move |bank| {
+#[test]
+fn anonymous_payer_name_is_visible_to_staff_only() {
+    Setup::default().run(|bank, people| {
         let (shop, owner, account) = with_50(bank, &people, 11);
         let (mut payer, _) = open(bank, "Meera", 12, 1_000, 1_000);
         bank.submit(&[payer.pay(&shop, 700).item]);
@@ -145,15 +135,11 @@ async fn anonymous_payer_name_is_visible_to_staff_only() {
         assert_eq!(told["amount_minor"], 700);
         assert!(told["other_name"].is_null() && told["other_account"].is_null(), "{told}");
     });
-    asked.await;
-    gateway.stop().await;
 }
 
-#[tokio::test(flavor = "multi_thread")]
-async fn late_payment_to_closed_account_is_listed_for_staff() {
-    let dir = tempfile::tempdir().unwrap();
-    let (gateway, _people) = Running::start_for_people(&init(&dir.path().join("bank"))).await;
-    let asked = gateway.with(move |bank| {
+#[test]
+fn late_payment_to_closed_account_is_listed_for_staff() {
+    Setup::default().run(|bank, _people| {
         let (mut mala, _) = open(bank, "Mala", 11, 5_000, 4_000);
         let opened = bank.ok("/v1/accounts", &json!({ "name": "Zoya", "currency": "INR" }));
         let (zoya, account) = (device(bank, 12), opened["account"].as_str().unwrap());
@@ -176,15 +162,11 @@ async fn late_payment_to_closed_account_is_listed_for_staff() {
         );
         assert_eq!(holding(), json!([]));
     });
-    asked.await;
-    gateway.stop().await;
 }
 
-#[tokio::test(flavor = "multi_thread")]
-async fn qr_login_starts_on_scan_and_ends_on_device_freeze() {
-    let dir = tempfile::tempdir().unwrap();
-    let (gateway, people) = Running::start_for_people(&init(&dir.path().join("bank"))).await;
-    let asked = gateway.with(move |bank| {
+#[test]
+fn qr_login_starts_on_scan_and_ends_on_device_freeze() {
+    Setup::default().run(|bank, people| {
         let (device, asha, _) = with_50(bank, &people, 11);
         let made = people.ok("/v1/logins/code", &json!({}));
         let laptop = people.with_token(made["token"].as_str().unwrap());
@@ -208,6 +190,4 @@ async fn qr_login_starts_on_scan_and_ends_on_device_freeze() {
         asha.ok(&format!("/v1/devices/{}/freeze", device.author), &json!({}));
         assert_eq!(laptop.get("/v1/me").0, 401);
     });
-    asked.await;
-    gateway.stop().await;
 }

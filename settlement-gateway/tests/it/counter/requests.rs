@@ -2,7 +2,7 @@
 
 use super::customer;
 use crate::client::Api;
-use crate::gateway::{Running, audited, balance, init};
+use crate::gateway::{Setup, audited, balance};
 use serde_json::{Value, json};
 
 const ACCEPT: &str = "/v1/requests/{id}/accept";
@@ -14,11 +14,9 @@ fn answer(who: &Api, request: &Value, route: &str) -> (u16, Value) {
     who.post(&route.replace("{id}", request["id"].as_str().unwrap()), &json!({}))
 }
 
-#[tokio::test(flavor = "multi_thread")]
-async fn only_payer_can_decline_payment_request() {
-    let dir = tempfile::tempdir().unwrap();
-    let (gateway, people) = Running::start_for_people(&init(&dir.path().join("bank"))).await;
-    let asked = gateway.with(move |bank| {
+#[test]
+fn only_payer_can_decline_payment_request() {
+    Setup::default().run(|bank, people| {
         let (asha, from) = customer(bank, &people, "Asha", "+91 98765 43210", 1_000);
         let (ravi, to) = customer(bank, &people, "Ravi", "+91 98765 43211", 0);
         let (eve, _) = customer(bank, &people, "Eve", "+91 98765 43212", 0);
@@ -44,15 +42,11 @@ async fn only_payer_can_decline_payment_request() {
         assert_eq!(answer(&asha, &second, DECLINE).1["detail"], "this request was already paid");
         audited(bank);
     });
-    asked.await;
-    gateway.stop().await;
 }
 
-#[tokio::test(flavor = "multi_thread")]
-async fn expired_payment_request_cannot_be_paid() {
-    let dir = tempfile::tempdir().unwrap();
-    let (gateway, people) = Running::start_for_people(&init(&dir.path().join("bank"))).await;
-    let asked = gateway.with(move |bank| {
+#[test]
+fn expired_payment_request_cannot_be_paid() {
+    Setup::default().run(|bank, people| {
         let (asha, from) = customer(bank, &people, "Asha", "+91 98765 43210", 1_000);
         let (ravi, to) = customer(bank, &people, "Ravi", "+91 98765 43211", 0);
         let ask = |key: &str, expires: u64| {
@@ -81,6 +75,4 @@ async fn expired_payment_request_cannot_be_paid() {
         assert_eq!(balance(bank, &to), 700);
         audited(bank);
     });
-    asked.await;
-    gateway.stop().await;
 }

@@ -2,14 +2,12 @@
 //! bank since.
 
 use super::customer;
-use crate::gateway::{Running, init};
+use crate::gateway::Setup;
 use serde_json::{Value, json};
 
-#[tokio::test(flavor = "multi_thread")]
-async fn retry_returns_original_response_despite_later_changes() {
-    let dir = tempfile::tempdir().unwrap();
-    let (gateway, people) = Running::start_for_people(&init(&dir.path().join("bank"))).await;
-    let asked = gateway.with(move |bank| {
+#[test]
+fn retry_returns_original_response_despite_later_changes() {
+    Setup::default().run(|bank, people| {
         let (asha, own) = customer(bank, &people, "Asha", "+91 98765 40001", 100_000);
         let (ravi, shop) = customer(bank, &people, "Ravi", "+91 98765 40002", 5_000);
         let (_, stall) = customer(bank, &people, "Mina", "+91 98765 40003", 0);
@@ -124,6 +122,4 @@ async fn retry_returns_original_response_despite_later_changes() {
         let more = json!({ "amount_minor": 700, "reference": reference("c3") });
         assert_eq!(bank.post(&fund, &more).0, 409, "it is closed");
     });
-    asked.await;
-    gateway.stop().await;
 }

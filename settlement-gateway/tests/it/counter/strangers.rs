@@ -2,7 +2,7 @@
 //! customer.
 
 use super::{PASSWORD, customer};
-use crate::gateway::{Running, init, open};
+use crate::gateway::{Setup, open};
 use hundi_people::Person;
 use serde_json::{Value, json};
 use std::time::{SystemTime, UNIX_EPOCH};
@@ -15,11 +15,9 @@ fn same(answers: impl IntoIterator<Item = (u16, Value)>) -> (u16, Value) {
     answers.remove(0)
 }
 
-#[tokio::test(flavor = "multi_thread")]
-async fn responses_do_not_reveal_who_is_customer() {
-    let dir = tempfile::tempdir().unwrap();
-    let (gateway, people) = Running::start_for_people(&init(&dir.path().join("bank"))).await;
-    let asked = gateway.with(move |bank| {
+#[test]
+fn responses_do_not_reveal_who_is_customer() {
+    Setup::default().run(|bank, people| {
         customer(bank, &people, "Asha", "+91 98765 43210", 0);
         let (known, _) = open(bank, "Ravi", 11, 1_000, 500);
         let status = bank.read("/v1/status");
@@ -65,6 +63,4 @@ async fn responses_do_not_reveal_who_is_customer() {
             assert_eq!(same(answers).0, 401, "{path}");
         }
     });
-    asked.await;
-    gateway.stop().await;
 }

@@ -1,18 +1,16 @@
 //! Per-payment limits for each customer verification (KYC) tier.
 
 use super::customer;
-use crate::gateway::{Running, audited, balance, init};
+use crate::gateway::{Setup, audited, balance};
 use serde_json::{Value, json};
 
 /// Each verification tier, its payment limit in major units, and that limit as formatted in errors.
 const BOUNDS: [(u8, u64, &str); 3] =
     [(0, 500, "500.00 INR"), (1, 10_000, "10000.00 INR"), (2, 100_000, "100000.00 INR")];
 
-#[tokio::test(flavor = "multi_thread")]
-async fn each_verification_tier_enforces_and_reports_its_payment_limit() {
-    let dir = tempfile::tempdir().unwrap();
-    let (gateway, people) = Running::start_for_people(&init(&dir.path().join("bank"))).await;
-    let asked = gateway.with(move |bank| {
+#[test]
+fn each_verification_tier_enforces_and_reports_its_payment_limit() {
+    Setup::default().run(|bank, people| {
         let (asha, from) = customer(bank, &people, "Asha", "+91 98765 43210", 100_000_000);
         let (ravi, to) = customer(bank, &people, "Ravi", "+91 98765 43211", 0);
         let holder = bank.read("/v1/holders?phone=98765%2043210")["holders"][0].clone();
@@ -47,6 +45,4 @@ async fn each_verification_tier_enforces_and_reports_its_payment_limit() {
         assert_eq!(balance(bank, &to), paid + 20_000_001);
         audited(bank);
     });
-    asked.await;
-    gateway.stop().await;
 }

@@ -2,16 +2,14 @@
 //! expire.
 
 use super::{asked, customer};
-use crate::gateway::{Running, audited, balance, init, open};
+use crate::gateway::{Setup, audited, balance, open};
 use hundi_ledger::request::PaymentRequest;
 use serde_json::json;
 use std::time::{SystemTime, UNIX_EPOCH};
 
-#[tokio::test(flavor = "multi_thread")]
-async fn reusable_code_accepts_repeat_payments_on_its_last_day() {
-    let dir = tempfile::tempdir().unwrap();
-    let (gateway, people) = Running::start_for_people(&init(&dir.path().join("bank"))).await;
-    let tried = gateway.with(move |bank| {
+#[test]
+fn reusable_code_accepts_repeat_payments_on_its_last_day() {
+    Setup::default().run(|bank, people| {
         let (asha, _) = customer(bank, &people, "Asha", "+91 98765 43210", 1_000);
         let (kiran, _) = customer(bank, &people, "Kiran", "+91 98765 43211", 1_000);
         let (shop, to) = open(bank, "Ravi's Tea", 12, 100, 50);
@@ -42,6 +40,4 @@ async fn reusable_code_accepts_repeat_payments_on_its_last_day() {
         assert_eq!(balance(bank, &to), 50 + 3 * 35);
         audited(bank);
     });
-    tried.await;
-    gateway.stop().await;
 }

@@ -1,25 +1,36 @@
 //! The 12-digit account number works wherever an account ID does.
 
 use super::{deed, member};
-use crate::command_line::{Process, command, fails, init, json as run};
+use crate::command_line::{command, fails, init, json as run, spawn};
 use crate::counter::customer;
 use crate::events::text;
-use crate::gateway::balance;
-use crate::risk::at_a_bank;
+use crate::gateway::{at_a_bank, balance};
 use serde_json::json;
 
-#[tokio::test(flavor = "multi_thread")]
-async fn account_number_works_in_routes_and_approval_totals() {
+#[test]
+fn account_number_works_in_routes_and_approval_totals() {
     at_a_bank(|bank, people| {
         let (asha, id) = customer(bank, &people, "Asha", "+91 98765 43210", 10_000);
         let (ravi, other) = customer(bank, &people, "Ravi", "+91 98765 43211", 0);
-        let [number, his] = [&id, &other].map(|it| text(&bank.read(&format!("/v1/accounts/{it}"))["number"]).to_owned());
-        let pay = || asha.move_by("a", "/v1/payments", &json!({ "from": number, "to": his, "amount_minor": 5 })).0;
+        let [number, his] = [&id, &other]
+            .map(|it| text(&bank.read(&format!("/v1/accounts/{it}"))["number"]).to_owned());
+        let pay = || {
+            asha.move_by(
+                "a",
+                "/v1/payments",
+                &json!({ "from": number, "to": his, "amount_minor": 5 }),
+            )
+            .0
+        };
         assert_eq!((pay(), pay(), balance(bank, &other)), (200, 200, 5));
         ravi.ok("/v1/holds", &json!({ "reference": "5a".repeat(16), "to": his, "shares": [{ "from": number, "amount_minor": 7 }] }));
 
         let (rita, digits) = (member(bank, "rita", "reviewer"), number.replace(' ', ""));
-        let fund = |it: &str| deed(&rita, &format!("/v1/accounts/{it}/fund"), json!({ "amount_minor": 400_000 }), it)["state"].clone();
+        let fund = |it: &str| {
+            deed(&rita, &format!("/v1/accounts/{it}/fund"), json!({ "amount_minor": 400_000 }), it)
+                ["state"]
+                .clone()
+        };
         assert_eq!([fund(&number), fund(&id), fund(&digits)], ["done", "done", "waits"]);
         let cash = json!({ "kind": "withdraw", "account": number, "amount_minor": 400_000 });
         assert_eq!(deed(&rita, "/v1/operations", cash, "Cash")["state"], "waits");
@@ -44,13 +55,18 @@ async fn account_number_works_in_routes_and_approval_totals() {
         assert_eq!(ravi.get(&format!("/v1/accounts/{digits}/payments")).0, 404);
 
         let code = |number: &str| bank.get(&format!("/v1/accounts/{number}")).1["code"].clone();
-        assert_eq!(["849599914980", "849599914981"].map(code), ["no-account", "bad-account-number"]);
+        assert_eq!(
+            ["849599914980", "849599914981"].map(code),
+            ["no-account", "bad-account-number"]
+        );
         for twin in [0, 79_999_999_967].map(|it| u128::from_be_bytes([7; 16]) + it) {
-            bank.ok("/v1/accounts", &json!({ "name": "Twin", "currency": "INR", "reference": format!("{twin:032x}") }));
+            bank.ok(
+                "/v1/accounts",
+                &json!({ "name": "Twin", "currency": "INR", "reference": format!("{twin:032x}") }),
+            );
         }
         assert_eq!(code("849599914980"), "ambiguous-account");
-    })
-    .await;
+    });
 }
 
 #[test]
@@ -58,7 +74,7 @@ fn commands_accept_printed_account_number_and_output_fits_terminal() {
     let parent = tempfile::tempdir().unwrap();
     let dir = parent.path().join("bank");
     init(&dir);
-    let _process = Process::start(&dir);
+    let _process = spawn(&dir);
     run(&dir, &["account", "open", "Asha", "--currency", "INR", "--reference", &"07".repeat(16)]);
     let deposit = "0d".repeat(16);
     for (line, expected) in [

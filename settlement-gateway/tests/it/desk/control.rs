@@ -5,14 +5,12 @@ use super::tills::column;
 use super::{PASSWORD, agree, deed, member};
 use crate::client::Api;
 use crate::counter::customer;
-use crate::gateway::{Running, device, init, until};
+use crate::gateway::{Setup, device, until};
 use serde_json::{Value, json};
 
-#[tokio::test(flavor = "multi_thread")]
-async fn disabled_features_and_paused_accounts_refuse_with_recorded_reason() {
-    let dir = tempfile::tempdir().unwrap();
-    let (gateway, people) = Running::start_for_people(&init(&dir.path().join("bank"))).await;
-    let asked = gateway.with(move |bank| {
+#[test]
+fn disabled_features_and_paused_accounts_refuse_with_recorded_reason() {
+    Setup::default().run(|bank, people| {
         let [(asha, from), (shop, to)] = [("Asha", 0), ("Tea", 1)].map(|(name, end)| customer(bank, &people, name, &format!("98765 4321{end}"), 100_000));
         bank.ok(&format!("/v1/accounts/{to}/check"), &json!({}));
         let pay = |who: &Api, key: &str, to: &str| who.move_by(key, "/v1/payments", &json!({ "to": to, "amount_minor": 100 })).1;
@@ -91,15 +89,11 @@ async fn disabled_features_and_paused_accounts_refuse_with_recorded_reason() {
         assert_eq!(sita.read("/v1/calls")["calls"], json!([]));
         assert_eq!(sita.read("/v1/calls?all=true")["calls"][0]["answer"]["by"], "sita");
     });
-    asked.await;
-    gateway.stop().await;
 }
 
-#[tokio::test(flavor = "multi_thread")]
-async fn staff_fetch_own_invitations_change_passwords_and_report_crashes() {
-    let dir = tempfile::tempdir().unwrap();
-    let (gateway, people) = Running::start_for_people(&init(&dir.path().join("bank"))).await;
-    let asked = gateway.with(move |bank| {
+#[test]
+fn staff_fetch_own_invitations_change_passwords_and_report_crashes() {
+    Setup::default().run(|bank, people| {
         let [sita, ravi] = [("sita", "support"), ("ravi", "reviewer")]
             .map(|(login, role)| member(bank, login, role));
         let invited = deed(
@@ -157,6 +151,4 @@ async fn staff_fetch_own_invitations_change_passwords_and_report_crashes() {
         let counted = json!({ "visits": 9, "crashes": 5, "places": places });
         until(bank, "/v1/crashes/android", |it| *it == counted);
     });
-    asked.await;
-    gateway.stop().await;
 }

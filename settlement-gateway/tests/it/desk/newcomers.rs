@@ -3,18 +3,16 @@
 use super::{deed, member};
 use crate::client::Api;
 use crate::counter::customer;
-use crate::gateway::{Running, audited, init};
+use crate::gateway::{Setup, audited};
 use data_encoding::BASE32_NOPAD;
 use hundi_ledger::join::JoiningDevice;
 use hundi_ledger::sign::SecretKey;
 use hundi_people::Person;
 use serde_json::{Value, json};
 
-#[tokio::test(flavor = "multi_thread")]
-async fn declined_applicant_may_apply_again() {
-    let dir = tempfile::tempdir().unwrap();
-    let (gateway, people) = Running::start_for_people(&init(&dir.path().join("bank"))).await;
-    let asked = gateway.with(move |bank| {
+#[test]
+fn declined_applicant_may_apply_again() {
+    Setup::default().run(|bank, people| {
         let clerk = member(bank, "meera", "support");
         let decline = |holder: &Value| {
             let path = format!("/v1/holders/{}/decline", holder["holder"].as_str().unwrap());
@@ -53,8 +51,6 @@ async fn declined_applicant_may_apply_again() {
         assert_eq!(refused["problem"]["detail"], "Asha is already a customer");
         audited(bank);
     });
-    asked.await;
-    gateway.stop().await;
 }
 
 /// Joins with an invitation from a new phone. Returns the status, the response and the confirmation
@@ -78,11 +74,9 @@ pub fn join(bank: &Api, people: &Api, invited: &Value, seed: u8) -> (u16, Value,
     (status, answer, newcomer.digits())
 }
 
-#[tokio::test(flavor = "multi_thread")]
-async fn withdrawn_invitation_cannot_be_used_to_join() {
-    let dir = tempfile::tempdir().unwrap();
-    let (gateway, people) = Running::start_for_people(&init(&dir.path().join("bank"))).await;
-    let asked = gateway.with(move |bank| {
+#[test]
+fn withdrawn_invitation_cannot_be_used_to_join() {
+    Setup::default().run(|bank, people| {
         let clerk = member(bank, "meera", "support");
         let invite = |name: &str| {
             let body = json!({ "name": name, "limit_minor": 500 });
@@ -121,6 +115,4 @@ async fn withdrawn_invitation_cannot_be_used_to_join() {
         assert!(ravi["joined"].is_u64(), "{all}");
         audited(bank);
     });
-    asked.await;
-    gateway.stop().await;
 }

@@ -5,7 +5,7 @@ use super::tills::column;
 use super::{agree, deed, member};
 use crate::client::Api;
 use crate::counter::{PASSWORD, customer};
-use crate::gateway::{Running, audited, init};
+use crate::gateway::{Setup, audited};
 use serde_json::{Value, json};
 
 fn found(bank: &Api, text: &str) -> Value {
@@ -21,11 +21,9 @@ fn log_in(people: &Api, by: &str) -> Option<Api> {
     Some(people.with_token(login["token"].as_str()?))
 }
 
-#[tokio::test(flavor = "multi_thread")]
-async fn customers_with_same_name_are_distinguished_merged_and_erased() {
-    let dir = tempfile::tempdir().unwrap();
-    let (gateway, people) = Running::start_for_people(&init(&dir.path().join("bank"))).await;
-    let asked = gateway.with(move |bank| {
+#[test]
+fn customers_with_same_name_are_distinguished_merged_and_erased() {
+    Setup::default().run(|bank, people| {
         let name = "Lakshmi Devi";
         let [(first, a), (second, b)] = ["40002", "43211"].map(|end| customer(bank, &people, name, &format!("98765 {end}"), 10_000));
         let [sita, ravi, meera] = [("sita", "support"), ("ravi", "reviewer"), ("meera", "reviewer")].map(|(login, role)| member(bank, login, role));
@@ -108,6 +106,4 @@ async fn customers_with_same_name_are_distinguished_merged_and_erased() {
         let known = bank.read(&details(&c));
         assert_eq!([&known["email"], &known["phone"]], ["devi@example.org", "+919876566666"]);
     });
-    asked.await;
-    gateway.stop().await;
 }

@@ -3,7 +3,7 @@
 
 use crate::client::Api;
 use crate::devices::ask_by;
-use crate::gateway::{Running, audited, balance, init, open};
+use crate::gateway::{Setup, audited, balance, open};
 use hundi_ledger::record::receipt::PayeeVerdict::RefusedDeclined;
 use hundi_people::Person;
 use serde_json::{Value, json};
@@ -15,11 +15,9 @@ fn lines(people: &Api, device: &Person) -> Vec<(Value, Value)> {
     lines.map(|line| (line["what"].clone(), line["change_minor"].clone())).collect()
 }
 
-#[tokio::test(flavor = "multi_thread")]
-async fn payment_refused_by_payee_is_not_reported_as_paid() {
-    let dir = tempfile::tempdir().unwrap();
-    let (gateway, people) = Running::start_for_people(&init(&dir.path().join("bank"))).await;
-    let asked = gateway.with(move |bank| {
+#[test]
+fn payment_refused_by_payee_is_not_reported_as_paid() {
+    Setup::default().run(|bank, people| {
         let (mut asha, from) = open(bank, "Asha", 11, 10_000, 5_000);
         let (ravi, to) = open(bank, "Ravi", 12, 1_000, 500);
         let made = [1_250, 700].map(|minor| asha.pay(&ravi, minor));
@@ -49,6 +47,4 @@ async fn payment_refused_by_payee_is_not_reported_as_paid() {
         assert_eq!(paid.count(), 1, "{of_payer:?}");
         audited(bank);
     });
-    asked.await;
-    gateway.stop().await;
 }

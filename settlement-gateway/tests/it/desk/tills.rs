@@ -2,7 +2,7 @@
 
 use super::{agree, deed, member};
 use crate::client::Api;
-use crate::gateway::{Running, audited, balance, init, open};
+use crate::gateway::{Setup, audited, balance, open};
 use calamine::{Data, Reader, Xlsx};
 use hundi_gateway::config::BackOffice;
 use serde_json::{Value, json};
@@ -81,12 +81,10 @@ fn have_a_day(tara: &Api, ravi: &Api, other: &Api, account: &str) {
     assert_eq!(waits(tara, 49_000), "role", "the till is counted");
 }
 
-#[tokio::test(flavor = "multi_thread")]
-async fn teller_operations_appear_in_journal_postings_and_audit_export() {
-    let dir = tempfile::tempdir().unwrap();
+#[test]
+fn teller_operations_appear_in_journal_postings_and_audit_export() {
     let desk = BackOffice { teller_alone_up_to: Some(5_000), ..BackOffice::default() };
-    let (gateway, _) = Running::start_for_people_by(&init(&dir.path().join("bank")), desk).await;
-    let asked = gateway.with(|api| {
+    Setup::with_desk(desk).run(|api, _| {
         let ((mut asha, account), (shop, other)) = (open(api, "Asha", 11, 300_000, 5_000), open(api, "=Tea", 12, 1_000, 500));
         api.submit(&[asha.pay(&shop, 1_250).item]);
         let [tara, tom, ravi, audra] = [("tara", "teller"), ("tom", "teller"), ("ravi", "reviewer"), ("audra", "auditor")]
@@ -168,6 +166,4 @@ async fn teller_operations_appear_in_journal_postings_and_audit_export() {
         assert_eq!(deed(&ravi, &format!("/v1/accounts/{account}/correct"), late, "found")["state"], "done");
         assert_eq!(column(&ravi.read("/v1/journal?kind=difference")["totals"], &["count", "sum_minor"]), json!([[2, 0]]));
     });
-    asked.await;
-    gateway.stop().await;
 }

@@ -4,7 +4,7 @@ use super::{Bank, Providers, at_bank, behave, withdrawal};
 use crate::client::Api;
 use crate::desk::{agree, deed, member};
 use crate::events::text;
-use crate::gateway::{DAY, Running, advance, audited, keep_in_directory, midday_zone, until};
+use crate::gateway::{DAY, Setup, advance, audited, keep_in_directory, midday_zone, until};
 use crate::released::extract;
 use hundi_gateway::base::clock::Clock;
 use hundi_gateway::config::rails::Rails;
@@ -50,8 +50,8 @@ fn pay_out(bank: &Bank, minor: u64) {
     });
 }
 
-#[tokio::test(flavor = "multi_thread")]
-async fn lasting_difference_is_a_case_until_booked() {
+#[test]
+fn lasting_difference_is_a_case_until_booked() {
     at_bank(|bank| {
         let staff = &bank.staff;
         assert_eq!(refreshed(staff, "vtpass")["reading"]["difference_minor"], 0);
@@ -81,12 +81,11 @@ async fn lasting_difference_is_a_case_until_booked() {
             assert_eq!(refreshed(staff, "vtpass")["reading"]["difference_minor"], left);
         }
         assert!(open_cases(staff).is_empty());
-    })
-    .await;
+    });
 }
 
-#[tokio::test(flavor = "multi_thread")]
-async fn balance_below_daily_outflow_is_low_until_topped_up() {
+#[test]
+fn balance_below_daily_outflow_is_low_until_topped_up() {
     at_bank(|bank| {
         let (staff, provider) = (&bank.staff, &bank.providers.flutterwave);
         provider.top_up(naira(300_000));
@@ -99,12 +98,11 @@ async fn balance_below_daily_outflow_is_low_until_topped_up() {
         let account = refreshed(staff, "flutterwave");
         assert_eq!(account["is_low"], false);
         assert_eq!(account["reading"]["difference_minor"], 0);
-    })
-    .await;
+    });
 }
 
-#[tokio::test(flavor = "multi_thread")]
-async fn statements_add_up_and_carry_the_balance_forward() {
+#[test]
+fn statements_add_up_and_carry_the_balance_forward() {
     at_bank(|bank| {
         let (staff, provider) = (&bank.staff, &bank.providers.flutterwave);
         let today = || midday_zone().moment(bank.clock.now())[..10].to_owned();
@@ -170,12 +168,11 @@ async fn statements_add_up_and_carry_the_balance_forward() {
         for (query, status) in [("days=2999", 400), ("days=soon", 400), ("rail=other", 404)] {
             assert_eq!(staff.get(&format!("/v1/rail-statements?{query}")).0, status, "{query}");
         }
-    })
-    .await;
+    });
 }
 
-#[tokio::test(flavor = "multi_thread")]
-async fn value_date_adjusts_an_earlier_closing_balance() {
+#[test]
+fn value_date_adjusts_an_earlier_closing_balance() {
     at_bank(|bank| {
         let staff = &bank.staff;
         let today = || midday_zone().moment(bank.clock.now())[..10].to_owned();
@@ -217,12 +214,11 @@ async fn value_date_adjusts_an_earlier_closing_balance() {
         assert_eq!(dates, [Some(first.as_str()), Some(second.as_str()), None]);
         let postings = staff.download(&format!("/v1/postings/{}.csv", today()));
         assert!(String::from_utf8(postings).unwrap().contains(&format!("Value date {first}")));
-    })
-    .await;
+    });
 }
 
-#[tokio::test(flavor = "multi_thread")]
-async fn late_booking_reconciles_an_earlier_reading() {
+#[test]
+fn late_booking_reconciles_an_earlier_reading() {
     at_bank(|bank| {
         let staff = &bank.staff;
         let day = midday_zone().moment(bank.clock.now())[..10].to_owned();
@@ -240,8 +236,7 @@ async fn late_booking_reconciles_an_earlier_reading() {
             });
             assert_eq!(staff.read(&path)["statements"][0]["comparison"], expected);
         }
-    })
-    .await;
+    });
 }
 
 #[tokio::test(flavor = "multi_thread")]
@@ -258,8 +253,9 @@ async fn upgraded_bank_is_asked_to_move_earlier_balances() {
     options.rails = Rails::read(&providers.write_settings(dir, "")).unwrap();
     keep_in_directory();
     let home = Home::open(&dir.join("bank")).unwrap();
-    let (gateway, _) =
-        Running::start_public(&home, BackOffice::default(), None, clock, options).await;
+    let (gateway, _) = Setup { desk: BackOffice::default(), clock, options, ..Setup::default() }
+        .start(&home)
+        .await;
     let checked = gateway.with(move |staff| {
         staff.ok("/v1/resume", &json!({}));
         let all =

@@ -89,8 +89,8 @@ fn approve([maker, checker]: &[Api; 2], path: &str, body: Value) {
     assert_eq!(agree(checker, &request).1["state"], "done");
 }
 
-#[tokio::test(flavor = "multi_thread")]
-async fn staff_steps_and_bookings_post_once_or_are_refused_with_cause() {
+#[test]
+fn staff_steps_and_bookings_post_once_or_are_refused_with_cause() {
     at_bank(|bank| {
         let (staff, provider) = (&bank.staff, &bank.providers.flutterwave);
         let amina = bank.customer(&["NGN"]);
@@ -182,12 +182,11 @@ async fn staff_steps_and_bookings_post_once_or_are_refused_with_cause() {
             Vec::from_iter(listed.map(|it| text(&it["provider_reference"]))),
             ["L1", "C2", "C1", "S1", "T1-corrected", "T1"]
         );
-    })
-    .await;
+    });
 }
 
-#[tokio::test(flavor = "multi_thread")]
-async fn wrong_clock_neither_repeats_nor_reorders_steps_and_top_ups() {
+#[test]
+fn wrong_clock_neither_repeats_nor_reorders_steps_and_top_ups() {
     at_bank(|bank| {
         let (staff, provider) = (&bank.staff, &bank.providers.flutterwave);
         let (amina, now) = (bank.customer(&["NGN"]), bank.clock.now());
@@ -220,12 +219,11 @@ async fn wrong_clock_neither_repeats_nor_reorders_steps_and_top_ups() {
         );
         let times = shown["steps"].as_array().unwrap().iter().map(|it| it["created_at"].as_u64());
         assert!(times.is_sorted(), "{shown}");
-    })
-    .await;
+    });
 }
 
-#[tokio::test(flavor = "multi_thread")]
-async fn debtor_cannot_withdraw_until_debt_is_paid() {
+#[test]
+fn debtor_cannot_withdraw_until_debt_is_paid() {
     at_bank(|bank| {
         let (staff, provider) = (&bank.staff, &bank.providers.flutterwave);
         let amina = bank.customer(&["NGN"]);
@@ -243,12 +241,11 @@ async fn debtor_cannot_withdraw_until_debt_is_paid() {
         deposit(staff, provider, &amina);
         until(staff, "/v1/receivables", |it| it["receivables"] == json!([]));
         amina.reaches(&amina.execute(&new_key(), &order).1, "succeeded");
-    })
-    .await;
+    });
 }
 
-#[tokio::test(flavor = "multi_thread")]
-async fn won_chargeback_undoes_write_off_on_closed_account() {
+#[test]
+fn won_chargeback_undoes_write_off_on_closed_account() {
     at_bank(|bank| {
         let (staff, provider) = (&bank.staff, &bank.providers.flutterwave);
         let amina = bank.customer(&["NGN"]);
@@ -265,12 +262,11 @@ async fn won_chargeback_undoes_write_off_on_closed_account() {
         refresh(staff, &payment);
         assert_eq!(debits(staff, "NGN", accounts), [provider.balance("NGN"), 0]);
         assert_eq!(bank.balance(&amina), 0);
-    })
-    .await;
+    });
 }
 
-#[tokio::test(flavor = "multi_thread")]
-async fn staff_step_that_repeats_providers_refund_is_refused_or_a_case() {
+#[test]
+fn staff_step_that_repeats_providers_refund_is_refused_or_a_case() {
     at_bank(|bank| {
         let (staff, provider) = (&bank.staff, &bank.providers.flutterwave);
         let amina = bank.customer(&["NGN"]);
@@ -287,8 +283,7 @@ async fn staff_step_that_repeats_providers_refund_is_refused_or_a_case() {
 
         staff.ok(&route, &body);
         assert_eq!(bank.differences(), ["paid_at_provider_only"]);
-    })
-    .await;
+    });
 }
 
 #[test]
@@ -303,20 +298,19 @@ fn renamed_rail_imports_only_new_movements() {
     assert_eq!(debits(&site.staff(), "NGN", ["provider:instant", "provider:renamed"]), [900, 50]);
 }
 
-#[tokio::test(flavor = "multi_thread")]
-async fn unreadable_movement_does_not_block_the_others() {
+#[test]
+fn unreadable_movement_does_not_block_the_others() {
     at_bank(|bank| {
         for minor in [700, 1 << 48, 50] {
             bank.providers.instant.top_up(naira(minor));
         }
         bank.act("/v1/rail-accounts/refresh");
         assert_eq!(debits(&bank.staff, "NGN", ["provider:instant"]), [750]);
-    })
-    .await;
+    });
 }
 
-#[tokio::test(flavor = "multi_thread")]
-async fn unidentified_receipt_is_a_liability_until_refunded() {
+#[test]
+fn unidentified_receipt_is_a_liability_until_refunded() {
     at_bank(|bank| {
         let (staff, route) = (&bank.staff, "/v1/rail-bookings");
         let accounts = ["provider:vtpass", "unidentified_receipts", "provider_charges:vtpass"];
@@ -326,12 +320,11 @@ async fn unidentified_receipt_is_a_liability_until_refunded() {
         assert_eq!(debits(staff, "NGN", accounts), [12_437, -12_500, 63]);
         staff.ok(route, &booking("vtpass", "unidentified", -12_500, "U1-refund"));
         assert_eq!(debits(staff, "NGN", accounts), [-63, 0, 63]);
-    })
-    .await;
+    });
 }
 
-#[tokio::test(flavor = "multi_thread")]
-async fn bad_booking_is_refused_before_approval() {
+#[test]
+fn bad_booking_is_refused_before_approval() {
     at_bank(|bank| {
         bank.staff.ok("/v1/rail-bookings", &booking("vtpass", "settlement", 500, "TREASURY-7"));
         let maker = member(&bank.staff, "meera", "reviewer");
@@ -347,6 +340,5 @@ async fn bad_booking_is_refused_before_approval() {
             let request = json!({ "path": "/v1/rail-bookings", "body": body, "reason": "Fee" });
             assert_outcome(&body, &maker.post("/v1/deeds", &request), Some(refusal));
         }
-    })
-    .await;
+    });
 }

@@ -8,21 +8,17 @@ use crate::client::Api;
 use crate::command_line::{fails, json};
 use crate::desk::{deed, member};
 use crate::events::text;
-use crate::gateway::{
-    DAY, Running, advance, audited, balance, init, midday_zone, place, until, wait_for,
-};
+use crate::gateway::{DAY, Setup, advance, audited, balance, init, midday_zone, replica, until};
 use calamine::{Reader, Xlsx};
 use hundi_gateway::base::clock::Clock;
+use hundi_gateway::config::Options;
 use hundi_gateway::config::rails::Rails;
-use hundi_gateway::config::{BackOffice, Options};
-use hundi_gateway::storage::journal::JournalLocation;
-use hundi_node::home::Home;
+use hundi_kit::wait::wait_for;
 use hundi_rails::Status;
 use hundi_rails::simulator::Behaviour::{Normal, StayPending};
 use hundi_rails::simulator::Simulator;
 use serde_json::{Value, json};
 use std::io::Cursor;
-use std::process::Command;
 
 /// A deposit of 1,000 NGN with its fee, which is what the provider collects.
 const COLLECTED: u64 = 101_400;
@@ -77,8 +73,8 @@ fn duplicate(bank: &Bank) -> (Value, Value) {
     (payment, only_case(&bank.staff))
 }
 
-#[tokio::test(flavor = "multi_thread")]
-async fn chargeback_webhook_debits_customer_once() {
+#[test]
+fn chargeback_webhook_debits_customer_once() {
     at_bank(|bank| {
         let (amina, provider) = (bank.customer(&["NGN"]), &bank.providers.flutterwave);
         let payment = deposit(&bank.staff, &amina, provider);
@@ -91,12 +87,11 @@ async fn chargeback_webhook_debits_customer_once() {
         assert!(bank.differences().is_empty());
         assert_eq!(steps(&bank.refresh_after(1, &payment)), ["chargeback"]);
         assert_eq!(bank.balance(&amina), after);
-    })
-    .await;
+    });
 }
 
-#[tokio::test(flavor = "multi_thread")]
-async fn disputes_without_webhooks_are_found_and_polled() {
+#[test]
+fn disputes_without_webhooks_are_found_and_polled() {
     at_bank(|bank| {
         let (amina, provider) = (bank.customer(&["NGN"]), &bank.providers.flutterwave);
         let [lost, won] = [0; 2].map(|_| deposit(&bank.staff, &amina, provider));
@@ -116,24 +111,22 @@ async fn disputes_without_webhooks_are_found_and_polled() {
         assert!(steps(&bank.staff.read(&path(&won))).is_empty());
         let case = cases.iter().find(|it| it["payment"] == won["id"]).unwrap();
         assert_eq!(bank.staff.read(&case_path(case))["resolution"], "not_returned");
-    })
-    .await;
+    });
 }
 
-#[tokio::test(flavor = "multi_thread")]
-async fn staff_refresh_books_reversal() {
+#[test]
+fn staff_refresh_books_reversal() {
     at_bank(|bank| {
         let amina = bank.customer(&["NGN"]);
         let payment = amina.reaches(&amina.pay(&withdrawal(50_000), false), "succeeded");
         assert!(bank.providers.flutterwave.settle(reference(&payment), Status::Failed));
         assert_eq!(steps(&bank.refresh_after(1, &payment)), ["reversal"]);
         assert_eq!((bank.balance(&amina), bank.differences().len()), (FUNDS, 0));
-    })
-    .await;
+    });
 }
 
-#[tokio::test(flavor = "multi_thread")]
-async fn payout_retried_at_provider_is_debited_again() {
+#[test]
+fn payout_retried_at_provider_is_debited_again() {
     at_bank(|bank| {
         let (amina, provider) = (bank.customer(&["NGN"]), &bank.providers.flutterwave);
         let payment = pending_payout(bank, &amina, false);
@@ -146,12 +139,11 @@ async fn payout_retried_at_provider_is_debited_again() {
         assert!(bank.differences().is_empty());
         assert_eq!(steps(&amina.reaches(&payment, "succeeded")), ["reinstatement"]);
         assert_eq!(bank.balance(&amina), FUNDS - 51_075);
-    })
-    .await;
+    });
 }
 
-#[tokio::test(flavor = "multi_thread")]
-async fn retry_after_fallback_is_a_case_until_its_loss_is_booked() {
+#[test]
+fn retry_after_fallback_is_a_case_until_its_loss_is_booked() {
     at_bank(|bank| {
         let (amina, provider) = (bank.customer(&["NGN"]), &bank.providers.flutterwave);
         let payment = pending_payout(bank, &amina, true);
@@ -173,12 +165,11 @@ async fn retry_after_fallback_is_a_case_until_its_loss_is_booked() {
         assert_eq!(bank.staff.move_by("loss", "/v1/rail-bookings", &loss).0, 200);
         assert_eq!(bank.staff.read(&case_path(&case))["resolution"], "rail_booking");
         assert_eq!((bank.balance(&amina), bank.differences().len()), (before, 0));
-    })
-    .await;
+    });
 }
 
-#[tokio::test(flavor = "multi_thread")]
-async fn case_closes_with_reason_and_reopens_on_change() {
+#[test]
+fn case_closes_with_reason_and_reopens_on_change() {
     at_bank(|bank| {
         let (payment, case) = duplicate(bank);
         assert_eq!(bank.differences(), ["duplicate"]);
@@ -202,12 +193,11 @@ async fn case_closes_with_reason_and_reopens_on_change() {
         let reopened = only_case(&bank.staff);
         assert_eq!(reopened["id"], case["id"]);
         assert_eq!(reopened["provider_minor"], 3 * COLLECTED);
-    })
-    .await;
+    });
 }
 
-#[tokio::test(flavor = "multi_thread")]
-async fn erased_case_notes_stay_erased() {
+#[test]
+fn erased_case_notes_stay_erased() {
     at_bank(|bank| {
         let (payment, case) = duplicate(bank);
         let (account, close) = (text(&case["account"]), format!("{}/close", case_path(&case)));
@@ -229,24 +219,22 @@ async fn erased_case_notes_stay_erased() {
         assert_erased();
         assert_eq!(bank.staff.ok(&close, &json!({ "reason": "Repaid" }))["status"], "closed");
         assert_erased();
-    })
-    .await;
+    });
 }
 
-#[tokio::test(flavor = "multi_thread")]
-async fn refunded_duplicate_closes_its_case() {
+#[test]
+fn refunded_duplicate_closes_its_case() {
     at_bank(|bank| {
         let (payment, case) = duplicate(bank);
         assert!(bank.providers.flutterwave.refund(reference(&payment), COLLECTED));
         assert!(bank.differences().is_empty());
         assert_eq!(bank.staff.read(&case_path(&case))["resolution"], "returned");
         assert!(steps(&bank.staff.read(&path(&payment))).is_empty());
-    })
-    .await;
+    });
 }
 
-#[tokio::test(flavor = "multi_thread")]
-async fn day_close_and_workbook_name_open_cases() {
+#[test]
+fn day_close_and_workbook_name_open_cases() {
     at_bank(|bank| {
         let (_, case) = duplicate(bank);
         let day = midday_zone().moment(bank.clock.now())[..10].to_owned();
@@ -265,8 +253,7 @@ async fn day_close_and_workbook_name_open_cases() {
             ["Rails", "Rail cases"].map(|it| workbook.worksheet_range(it).unwrap());
         assert!(rails.rows().flatten().any(|it| it.to_string().contains("Closing balance")));
         assert!(sheet.rows().flatten().any(|it| it.to_string().contains(text(&case["id"]))));
-    })
-    .await;
+    });
 }
 
 #[test]
@@ -297,19 +284,16 @@ fn cases_survive_restore() {
 #[tokio::test(flavor = "multi_thread")]
 async fn racing_reconciliations_book_and_report_once() {
     let (dir, providers) = (tempfile::tempdir().unwrap(), Providers::start());
-    let (home, replica) = (init(&dir.path().join("bank")), dir.path().join("bank.replica"));
-    assert!(Command::new("cp").arg("-a").args([home.dir(), &replica]).status().unwrap().success());
-    let mut homes = vec![home];
-    if !matches!(place(&homes[0]).await, JournalLocation::Directory) {
-        homes.push(Home::open(&replica).unwrap());
-    }
+    let home = init(&dir.path().join("bank"));
+    let replica = replica(&home).await;
+    let homes = Vec::from_iter([home].into_iter().chain(replica));
     let (settings, clock) = (providers.write_settings(dir.path(), ""), Clock::movable());
     let mut gateways = Vec::new();
     for home in &homes {
         let mut options = Options::default();
         options.rails = Rails::read(&settings).unwrap();
-        let desk = BackOffice { zone: midday_zone(), ..BackOffice::default() };
-        gateways.push(Running::start_public(home, desk, None, clock.clone(), options).await);
+        gateways
+            .push(Setup { clock: clock.clone(), options, ..Setup::default() }.start(home).await);
     }
     let other = gateways[homes.len() - 1].0.with(Api::clone).await;
     let public = gateways[0].1.clone();

@@ -20,8 +20,8 @@ fn qr(code: &str) -> Value {
     json!({ "type": "qr", "code": code })
 }
 
-#[tokio::test(flavor = "multi_thread")]
-async fn merchant_qr_is_identified_and_paid_across_wallets_and_currencies() {
+#[test]
+fn merchant_qr_is_identified_and_paid_across_wallets_and_currencies() {
     at_bank(|bank| {
         let (siti, boost) = (bank.customer(&["MYR"]), code(Scheme::Boost, "M123", 1_250));
         let read =
@@ -64,12 +64,11 @@ async fn merchant_qr_is_identified_and_paid_across_wallets_and_currencies() {
             Money { currency: "SGD".to_owned(), minor: 1_000 }
         );
         assert!(bank.differences().is_empty());
-    })
-    .await;
+    });
 }
 
-#[tokio::test(flavor = "multi_thread")]
-async fn own_merchant_qr_is_paid_internally_or_through_provider() {
+#[test]
+fn own_merchant_qr_is_paid_internally_or_through_provider() {
     at_bank(|bank| {
         let (shop, ravi, siti) =
             (bank.customer(&["INR"]), bank.customer(&["INR"]), bank.customer(&["MYR"]));
@@ -111,8 +110,7 @@ async fn own_merchant_qr_is_paid_internally_or_through_provider() {
         }
         assert_eq!(bank.differences(), ["unknown_to_bank"; 2]);
         assert_eq!(bank.balance(&shop), FUNDS + 2 * 19_500 + 2 * 700);
-    })
-    .await;
+    });
 }
 
 fn link(terms: &str) -> Value {
@@ -124,8 +122,8 @@ fn with(mut body: Value, name: &str, value: impl Into<Value>) -> Value {
     body
 }
 
-#[tokio::test(flavor = "multi_thread")]
-async fn single_use_code_is_paid_once_unless_payment_fails_or_payer_insists() {
+#[test]
+fn single_use_code_is_paid_once_unless_payment_fails_or_payer_insists() {
     at_bank(|bank| {
         let (ravi, asha) = (bank.customer(&["INR"]), bank.customer(&["INR"]));
         let (rail, bill) = (&bank.providers.instant, link("tr=B1&am=25&mode=15"));
@@ -157,7 +155,10 @@ async fn single_use_code_is_paid_once_unless_payment_fails_or_payer_insists() {
         // A code without a reference may be another customer's equal purchase.
         let lunch = link("am=7&mode=15");
         ravi.reaches(&ravi.pay(&lunch, false), "succeeded");
-        assert_eq!([ravi.refusal(&lunch), asha.quote(&lunch)["total_minor"].to_string()], ["paid-before", "700"]);
+        assert_eq!(
+            [ravi.refusal(&lunch), asha.quote(&lunch)["total_minor"].to_string()],
+            ["paid-before", "700"]
+        );
 
         // A code of this bank is single-use only on request, and shows its merchant the bill number.
         for (is_single_use, refusal) in [(false, Value::Null), (true, json!("code-paid"))] {
@@ -166,15 +167,17 @@ async fn single_use_code_is_paid_once_unless_payment_fails_or_payer_insists() {
             });
             let own = qr(text(&ravi.api.ok("/v1/merchant-codes", &new)["code"]));
             let paid = asha.reaches(&asha.pay(&own, false), "succeeded");
-            assert_eq!(ravi.api.read(&format!("/v1/payments/{}", text(&paid["id"])))["memo"], "INV-7");
+            assert_eq!(
+                ravi.api.read(&format!("/v1/payments/{}", text(&paid["id"])))["memo"],
+                "INV-7"
+            );
             assert_eq!(bank.customer(&["INR"]).api.post("/v1/quotes", &own).1["code"], refusal);
         }
-    })
-    .await;
+    });
 }
 
-#[tokio::test(flavor = "multi_thread")]
-async fn terms_of_merchant_code_are_honoured_or_refused_with_cause() {
+#[test]
+fn terms_of_merchant_code_are_honoured_or_refused_with_cause() {
     // A Bharat QR code that asks for the payer's mobile number.
     const ASKS_MOBILE: &str =
         "00020101021126270010A0000005240109shop@bank53033565402105802IN5904Shop62050901M63041F11";
@@ -219,6 +222,5 @@ async fn terms_of_merchant_code_are_honoured_or_refused_with_cause() {
         advance(&bank.staff, 301);
         let refused = ravi.execute(&new_key(), &json!({ "quote": quote["id"] })).1;
         assert_eq!((text(&refused["code"]), bank.balance(&ravi)), ("quote-expired", FUNDS - 2_500));
-    })
-    .await;
+    });
 }

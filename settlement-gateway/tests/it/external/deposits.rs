@@ -12,8 +12,8 @@ fn deposit() -> Value {
     json!({ "type": "deposit", "amount_minor": 100_000 })
 }
 
-#[tokio::test(flavor = "multi_thread")]
-async fn deposit_is_credited_once_after_provider_confirms() {
+#[test]
+fn deposit_is_credited_once_after_provider_confirms() {
     at_bank(|bank| {
         let (amina, provider) = (bank.customer(&["NGN"]), &bank.providers.flutterwave);
         let payment = until(&amina.api, &path(&amina.pay(&deposit(), false)), |it| {
@@ -49,12 +49,11 @@ async fn deposit_is_credited_once_after_provider_confirms() {
             (bank.differences(), bank.balance(&amina)),
             (vec!["duplicate".to_owned()], FUNDS + 100_000)
         );
-    })
-    .await;
+    });
 }
 
-#[tokio::test(flavor = "multi_thread")]
-async fn deposit_with_wrong_amount_or_currency_needs_staff_review() {
+#[test]
+fn deposit_with_wrong_amount_or_currency_needs_staff_review() {
     at_bank(|bank| {
         let amina = bank.customer(&["NGN"]);
         for (currency, minor) in [("NGN", 100), ("NGN", 101_500), ("USD", 101_400)] {
@@ -72,12 +71,11 @@ async fn deposit_with_wrong_amount_or_currency_needs_staff_review() {
             (bank.balance(&amina), bank.differences()),
             (FUNDS, vec!["amount".to_owned(); 3])
         );
-    })
-    .await;
+    });
 }
 
-#[tokio::test(flavor = "multi_thread")]
-async fn late_deposit_is_credited_by_webhook_or_daily_reconciliation() {
+#[test]
+fn late_deposit_is_credited_by_webhook_or_daily_reconciliation() {
     at_bank(|bank| {
         let (amina, provider) = (bank.customer(&["NGN"]), &bank.providers.flutterwave);
         let [announced, silent] = [0; 2].map(|_| {
@@ -103,6 +101,5 @@ async fn late_deposit_is_credited_by_webhook_or_daily_reconciliation() {
         });
         until(&bank.staff, &path(&silent), |it| it["status"] == "succeeded");
         assert_eq!(bank.balance(&amina), FUNDS + 200_000);
-    })
-    .await;
+    });
 }

@@ -18,18 +18,22 @@ pub fn provide(bank: &Bank, currency: &str, minor: u64) {
     );
 }
 
-#[tokio::test(flavor = "multi_thread")]
-async fn exchange_uses_quoted_rate_and_posts_both_legs_atomically() {
+#[test]
+fn exchange_uses_quoted_rate_and_posts_both_legs_atomically() {
     at_bank(|bank| {
         let siti = bank.customer(&["USD", "MYR"]);
         let sell = |minor: u64| json!({ "type": "exchange", "to": siti.accounts[1], "amount_minor": minor });
         let balances = || [0, 1].map(|it| balance(&bank.staff, &siti.accounts[it]));
         assert_eq!(siti.refusal(&sell(10_001)), "no-liquidity");
         provide(bank, "MYR", 50_000);
-        let buy = siti.quote(&json!({ "type": "exchange", "to": siti.accounts[1], "receive_minor": 391 }));
+        let buy = siti
+            .quote(&json!({ "type": "exchange", "to": siti.accounts[1], "receive_minor": 391 }));
         assert_eq!(buy["total_minor"], 101);
         let quotes = [0; 4].map(|_| siti.quote(&sell(10_001)));
-        assert_eq!((&quotes[0]["receive_minor"], &quotes[0]["rate"]), (&json!(39_003), &json!("3.9000000")));
+        assert_eq!(
+            (&quotes[0]["receive_minor"], &quotes[0]["rate"]),
+            (&json!(39_003), &json!("3.9000000"))
+        );
 
         write_rates(&bank.dir, bank.clock.now(), "4.4");
         bank.act("/v1/rates/refresh");
@@ -50,12 +54,11 @@ async fn exchange_uses_quoted_rate_and_posts_both_legs_atomically() {
         assert_eq!(bank.staff.post(&close, &json!({})).1["code"], "house-account");
         let gift = json!({ "from": siti.accounts[1], "to": house, "amount_minor": 1 });
         assert_eq!(siti.api.move_by("gift", "/v1/payments", &gift).1["code"], "house-account");
-    })
-    .await;
+    });
 }
 
-#[tokio::test(flavor = "multi_thread")]
-async fn bad_rates_are_not_used_and_large_moves_need_approval() {
+#[test]
+fn bad_rates_are_not_used_and_large_moves_need_approval() {
     at_bank(|bank| {
         let siti = bank.customer(&["USD", "MYR"]);
         let body = json!({ "type": "exchange", "to": siti.accounts[1], "amount_minor": 100 });
@@ -122,12 +125,11 @@ async fn bad_rates_are_not_used_and_large_moves_need_approval() {
             ),
             "stale-rates"
         );
-    })
-    .await;
+    });
 }
 
-#[tokio::test(flavor = "multi_thread")]
-async fn rate_moves_add_up_across_windows() {
+#[test]
+fn rate_moves_add_up_across_windows() {
     at_bank(|bank| {
         let is_used_after = |seconds: u64, ringgit: &str| {
             advance(&bank.staff, seconds);
@@ -141,6 +143,5 @@ async fn rate_moves_add_up_across_windows() {
         assert!(is_used_after(1, "4.9"));
         assert!(!is_used_after(1, "6.1"));
         assert!(is_used_after(DAY, "6.1"));
-    })
-    .await;
+    });
 }

@@ -449,14 +449,14 @@ fn add_up<'a>(debits: impl Iterator<Item = (&'a str, &'a str, i64)>) -> Balances
     all
 }
 
-#[tokio::test(flavor = "multi_thread")]
-async fn books_of_seeded_week_equal_providers_and_posting_file() {
-    at_bank(|bank| drop(play(bank, 7))).await;
+#[test]
+fn books_of_seeded_week_equal_providers_and_posting_file() {
+    at_bank(|bank| drop(play(bank, 7)));
 }
 
-#[tokio::test(flavor = "multi_thread")]
+#[test]
 #[ignore = "long: needs hledger"]
-async fn books_of_seeded_month_equal_providers_and_hledger() {
+fn books_of_seeded_month_equal_providers_and_hledger() {
     at_bank(|bank| {
         let file = bank.dir.join("postings.csv");
         std::fs::write(&file, play(bank, 30)).unwrap();
@@ -473,6 +473,5 @@ async fn books_of_seeded_month_equal_providers_and_hledger() {
         });
         assert_eq!(add_up(balances), trial_balance(&bank.staff));
         println!("hledger reports:\n{report}");
-    })
-    .await;
+    });
 }

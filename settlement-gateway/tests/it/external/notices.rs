@@ -133,12 +133,11 @@ fn chargebacks_reduce_sales(bank: &Bank) {
     assert_eq!(events.iter().filter(|it| it["type"] == "payment.settled").count(), 1);
 }
 
-#[tokio::test(flavor = "multi_thread")]
-async fn steps_appear_in_lines_totals_events_and_debts() {
+#[test]
+fn steps_appear_in_lines_totals_events_and_debts() {
     at_bank(|bank| {
         chargeback_of_spent_deposit_leaves_debt(bank);
         reversed_airtime_frees_daily_limit(bank);
         chargebacks_reduce_sales(bank);
-    })
-    .await;
+    });
 }

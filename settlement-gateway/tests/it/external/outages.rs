@@ -2,8 +2,9 @@
 
 use super::{Bank, FUNDS, at_bank, behave, path, withdrawal};
 use crate::events::text;
-use crate::gateway::{advance, until, wait_for};
+use crate::gateway::{advance, until};
 use crate::policy::new_key;
+use hundi_kit::wait::wait_for;
 use hundi_rails::simulator::AccountRefusal::{AddressNotAllowed, ApprovalRequired, EmptyWallet};
 use hundi_rails::simulator::Behaviour::{LoseRequest, Normal};
 use serde_json::{Value, json};
@@ -17,8 +18,8 @@ fn mentions(message: &Value, words: &str) -> bool {
     message.as_str().is_some_and(|it| it.to_lowercase().contains(words))
 }
 
-#[tokio::test(flavor = "multi_thread")]
-async fn refusal_of_bank_account_stops_payouts_until_staff_or_trial_resume() {
+#[test]
+fn refusal_of_bank_account_stops_payouts_until_staff_or_trial_resume() {
     at_bank(|bank| {
         // A trial is due a minute after a failure, so only the test may move the clock.
         bank.clock.offset().unwrap().freeze();
@@ -78,6 +79,5 @@ async fn refusal_of_bank_account_stops_payouts_until_staff_or_trial_resume() {
         assert!(mentions(&bank.refresh_after(60, &held)["provider_message"], "http 504"));
         advance(&bank.staff, 60);
         assert_eq!(amina.quote(&withdrawal(10_000))["rail"], "instant");
-    })
-    .await;
+    });
 }

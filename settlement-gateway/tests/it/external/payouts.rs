@@ -16,8 +16,8 @@ fn rail_status(bank: &Bank, name: &str) -> Value {
         .clone()
 }
 
-#[tokio::test(flavor = "multi_thread")]
-async fn withdrawal_is_quoted_paid_once_and_booked_with_fee() {
+#[test]
+fn withdrawal_is_quoted_paid_once_and_booked_with_fee() {
     at_bank(|bank| {
         let (amina, stranger) = (bank.customer(&["NGN"]), bank.customer(&["NGN"]));
         assert_eq!(amina.api.read("/v1/payout-banks")["banks"][0]["code"], "044");
@@ -78,12 +78,11 @@ async fn withdrawal_is_quoted_paid_once_and_booked_with_fee() {
             text(&bank.refresh_after(1, &payment)["provider_message"])
                 .starts_with("reports failed, 500.00 NGN")
         );
-    })
-    .await;
+    });
 }
 
-#[tokio::test(flavor = "multi_thread")]
-async fn invalid_withdrawal_reports_cause_and_never_reaches_provider() {
+#[test]
+fn invalid_withdrawal_reports_cause_and_never_reaches_provider() {
     at_bank(|bank| {
         let (amina, ravi) = (bank.customer(&["NGN"]), bank.customer(&["INR"]));
         for (field, value, code) in [
@@ -112,17 +111,23 @@ async fn invalid_withdrawal_reports_cause_and_never_reaches_provider() {
         assert_eq!(amina.pay(&withdrawal(100), false)["code"], "paused");
         assert_eq!(bank.staff.read("/v1/external-payments")["payments"], json!([]));
         assert!(bank.providers.flutterwave.payments().is_empty());
-    })
-    .await;
+    });
 }
 
-#[tokio::test(flavor = "multi_thread")]
-async fn payout_with_unknown_outcome_is_held_requeried_and_escalated() {
+#[test]
+fn payout_with_unknown_outcome_is_held_requeried_and_escalated() {
     at_bank(|bank| {
         let (amina, provider) = (bank.customer(&["NGN"]), &bank.providers.flutterwave);
         behave(provider, StayPending, Normal);
         let [late, lost] = [0; 2].map(|_| amina.pay(&withdrawal(10_000), true));
-        let resolve = |it: &Value, outcome| bank.staff.post(&format!("/v1/external-payments/{}/resolve", text(&it["id"])), &json!({ "outcome": outcome })).1;
+        let resolve = |it: &Value, outcome| {
+            bank.staff
+                .post(
+                    &format!("/v1/external-payments/{}/resolve", text(&it["id"])),
+                    &json!({ "outcome": outcome }),
+                )
+                .1
+        };
         assert_eq!(resolve(&lost, "failed")["code"], "not-under-review");
         let cancel = format!("/v1/holds/{}/cancel", text(&late["id"]));
         assert_eq!(amina.api.post(&cancel, &json!({})).1["code"], "external-payment");
@@ -132,9 +137,15 @@ async fn payout_with_unknown_outcome_is_held_requeried_and_escalated() {
         }
         let listed = bank.staff.read("/v1/external-payments?status=needs_review&limit=1");
         assert_eq!(listed["payments"][0]["id"], lost["id"]);
-        let rest = bank.staff.read(&format!("/v1/external-payments?status=needs_review&after={}", text(&listed["next"])));
+        let rest = bank.staff.read(&format!(
+            "/v1/external-payments?status=needs_review&after={}",
+            text(&listed["next"])
+        ));
         assert_eq!((&rest["payments"][0]["id"], &rest["next"]), (&late["id"], &Value::Null));
-        assert_eq!((bank.balance(&amina), bank.differences()), (FUNDS - 25_000, vec!["unresolved".to_owned(); 2]));
+        assert_eq!(
+            (bank.balance(&amina), bank.differences()),
+            (FUNDS - 25_000, vec!["unresolved".to_owned(); 2])
+        );
 
         // The customer can still spend the rest of the balance.
         let airtime = json!({ "type": "airtime", "service": "mtn", "phone": "08031234567", "amount_minor": 5_000 });
@@ -151,12 +162,11 @@ async fn payout_with_unknown_outcome_is_held_requeried_and_escalated() {
         let steps = [&late, &lost].map(|it| amina.read(it)["steps"][0]["type"].clone());
         assert_eq!(steps, ["reversal", "reinstatement"]);
         assert_eq!(bank.balance(&amina), FUNDS - 11_075 - 5_000);
-    })
-    .await;
+    });
 }
 
-#[tokio::test(flavor = "multi_thread")]
-async fn rejected_retry_does_not_refund_payout_still_in_flight() {
+#[test]
+fn rejected_retry_does_not_refund_payout_still_in_flight() {
     at_bank(|bank| {
         let (amina, provider) = (bank.customer(&["NGN"]), &bank.providers.flutterwave);
         let mut script = [Delay].into_iter().chain(std::iter::repeat(Reject));
@@ -173,12 +183,11 @@ async fn rejected_retry_does_not_refund_payout_still_in_flight() {
         assert_eq!(amina.reaches(&payment, "succeeded")["actual_rail"], "flutterwave");
         assert_eq!((bank.balance(&amina), provider.payments()[0].submissions), (FUNDS - 11_075, 6));
         assert!(bank.providers.instant.payments().is_empty());
-    })
-    .await;
+    });
 }
 
-#[tokio::test(flavor = "multi_thread")]
-async fn fallback_to_other_provider_needs_consent_and_definite_failure() {
+#[test]
+fn fallback_to_other_provider_needs_consent_and_definite_failure() {
     at_bank(|bank| {
         let amina = bank.customer(&["NGN"]);
         let cases: [(Behaviour, bool, &str, &str, u64); 7] = [
@@ -205,12 +214,11 @@ async fn fallback_to_other_provider_needs_consent_and_definite_failure() {
         let lines = lines["payments"].as_array().unwrap();
         assert!(lines[0]["held_until"].is_u64(), "older wallets must not show it as paid");
         assert!(lines.iter().all(|it| it["direction"] == "out" || it["refund_of"].is_string()));
-    })
-    .await;
+    });
 }
 
-#[tokio::test(flavor = "multi_thread")]
-async fn disabled_rail_or_circuit_breaker_blocks_only_new_payments() {
+#[test]
+fn disabled_rail_or_circuit_breaker_blocks_only_new_payments() {
     at_bank(|bank| {
         let (amina, provider) = (bank.customer(&["NGN"]), &bank.providers.flutterwave);
         behave(provider, StayPending, Normal);
@@ -237,16 +245,20 @@ async fn disabled_rail_or_circuit_breaker_blocks_only_new_payments() {
         bank.act("/v1/rails/flutterwave/on");
         assert_eq!(rail_status(bank, "flutterwave"), "up");
         assert_eq!(bank.staff.post("/v1/rails/{name}/off", &json!({})).0, 404);
-    })
-    .await;
+    });
 }
 
-#[tokio::test(flavor = "multi_thread")]
-async fn airtime_purchases_count_towards_guardian_limit_unless_they_fail() {
+#[test]
+fn airtime_purchases_count_towards_guardian_limit_unless_they_fail() {
     at_bank(|bank| {
         let (ward, guardian) = (bank.customer(&["NGN"]), bank.customer(&["NGN"]));
-        bank.staff.ok(&format!("/v1/holders/{}/guard", ward.holder), &json!({ "phone": guardian.api.read("/v1/me")["phone"] }));
-        guardian.api.ok(&format!("/v1/wards/{}/allowance", ward.holder), &json!({ "day_max": 600 }));
+        bank.staff.ok(
+            &format!("/v1/holders/{}/guard", ward.holder),
+            &json!({ "phone": guardian.api.read("/v1/me")["phone"] }),
+        );
+        guardian
+            .api
+            .ok(&format!("/v1/wards/{}/allowance", ward.holder), &json!({ "day_max": 600 }));
         let services = ward.api.read("/v1/airtime-services");
         assert!(services["services"].as_array().unwrap().iter().any(|it| it["id"] == "mtn-data"));
         let data = json!({ "type": "airtime", "service": "mtn-data", "product": "mtn-1gb", "phone": "0803 123 4567" });
@@ -262,9 +274,11 @@ async fn airtime_purchases_count_towards_guardian_limit_unless_they_fail() {
         behave(&bank.providers.vtpass, Fail, Normal);
         ward.reaches(&ward.pay(&data, false), "failed");
         behave(&bank.providers.vtpass, Normal, Normal);
-        assert_eq!(ward.reaches(&ward.pay(&data, false), "succeeded")["to_detail"], "+2348031234567");
+        assert_eq!(
+            ward.reaches(&ward.pay(&data, false), "succeeded")["to_detail"],
+            "+2348031234567"
+        );
         assert_eq!(ward.pay(&data, false)["code"], "guardian-day");
         assert_eq!((bank.balance(&ward), bank.differences().len()), (FUNDS - 50_000, 0));
-    })
-    .await;
+    });
 }

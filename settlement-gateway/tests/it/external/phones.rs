@@ -7,8 +7,8 @@ use crate::policy;
 use hundi_rails::simulator::Behaviour::{LoseRequest, Normal, Reject};
 use serde_json::json;
 
-#[tokio::test(flavor = "multi_thread")]
-async fn sms_code_verifies_phone_number_with_rate_limits() {
+#[test]
+fn sms_code_verifies_phone_number_with_rate_limits() {
     at_bank(|bank| {
         let amina = bank.customer(&["NGN"]);
         let send = || amina.api.post("/v1/phone-verification", &json!({})).0;
@@ -40,12 +40,11 @@ async fn sms_code_verifies_phone_number_with_rate_limits() {
         assert!(confirm(&format!(" {} ", code()))["verified"].is_u64());
         let path = format!("/v1/accounts/{}/phone-verification", amina.accounts[0]);
         assert_eq!(bank.staff.read(&path), amina.api.read("/v1/phone-verification"));
-    })
-    .await;
+    });
 }
 
-#[tokio::test(flavor = "multi_thread")]
-async fn bank_without_providers_offers_only_internal_transfers() {
+#[test]
+fn bank_without_providers_offers_only_internal_transfers() {
     policy::at_bank(|bank| {
         let [asha] = bank.wallets(["Asha"]);
         let rails = asha.api.read("/v1/rails");
@@ -62,6 +61,5 @@ async fn bank_without_providers_offers_only_internal_transfers() {
         assert_eq!([&read["scheme_name"], &read["is_payable"]], [&json!("UPI"), &json!(false)]);
         bank.staff.ok("/v1/rails/clearing/off", &json!({}));
         assert_eq!(bank.staff.post("/v1/clearings/2", &json!({})).1["code"], "switched-off");
-    })
-    .await;
+    });
 }

@@ -3,10 +3,10 @@
 use super::{Bank, FUNDS, at_bank, at_bank_with, withdrawal};
 use crate::events::text;
 use crate::gateway::until;
+use hundi_kit::Program;
 use serde_json::{Value, json};
-use std::io::{BufRead, BufReader};
 use std::net::TcpListener;
-use std::process::{Child, Command, Stdio};
+use std::process::Command;
 
 /// Returns the plugin runs of the latest payment, each formatted as `plugin result`.
 fn last_runs(bank: &Bank) -> Vec<String> {
@@ -16,13 +16,15 @@ fn last_runs(bank: &Bank) -> Vec<String> {
     runs["runs"].as_array().unwrap().iter().map(line).collect()
 }
 
-#[tokio::test(flavor = "multi_thread")]
-async fn built_in_plugins_run_in_order_and_can_be_disabled() {
+#[test]
+fn built_in_plugins_run_in_order_and_can_be_disabled() {
     at_bank(|bank| {
         let (amina, friend) = (bank.customer(&["NGN", "USD"]), bank.customer(&["NGN"]));
-        let voucher = friend.api.move_by("gift", "/v1/vouchers", &json!({ "amount_minor": 50_000 })).1;
+        let voucher =
+            friend.api.move_by("gift", "/v1/vouchers", &json!({ "amount_minor": 50_000 })).1;
         let body = json!({ "quote": amina.quote(&withdrawal(FUNDS))["id"], "token": voucher["vouchers"][0]["code"] });
-        bank.staff.ok("/v1/risk/rule", &json!({ "rule": "new_payee", "action": "refuse", "above": 100 }));
+        bank.staff
+            .ok("/v1/risk/rule", &json!({ "rule": "new_payee", "action": "refuse", "above": 100 }));
         assert_eq!(amina.execute("a", &body).1["code"], "refused-by-rule");
         assert_eq!(last_runs(bank), ["exchange skipped", "risk denied"]);
         bank.act("/v1/plugins/risk/off");
@@ -36,14 +38,19 @@ async fn built_in_plugins_run_in_order_and_can_be_disabled() {
         super::exchange::provide(bank, "USD", 100);
         let exchange = json!({ "type": "exchange", "to": amina.accounts[1], "receive_minor": 1 });
         let body = json!({ "quote": amina.quote(&exchange)["id"] });
-        assert_eq!(bank.act("/v1/plugins/exchange/off")["plugins"], bank.staff.read("/v1/plugins")["plugins"]);
-        assert_eq!([amina.refusal(&exchange), text(&amina.execute("d", &body).1["code"]).to_owned()], ["exchange-off"; 2]);
-    })
-    .await;
+        assert_eq!(
+            bank.act("/v1/plugins/exchange/off")["plugins"],
+            bank.staff.read("/v1/plugins")["plugins"]
+        );
+        assert_eq!(
+            [amina.refusal(&exchange), text(&amina.execute("d", &body).1["code"]).to_owned()],
+            ["exchange-off"; 2]
+        );
+    });
 }
 
-#[tokio::test(flavor = "multi_thread")]
-async fn unresponsive_plugin_times_out_and_applies_its_failure_policy() {
+#[test]
+fn unresponsive_plugin_times_out_and_applies_its_failure_policy() {
     let silent = TcpListener::bind("127.0.0.1:0").unwrap();
     let plugin = |on_failure| {
         let address = silent.local_addr().unwrap();
@@ -61,26 +68,15 @@ async fn unresponsive_plugin_times_out_and_applies_its_failure_policy() {
         assert_eq!(amina.api.move_by("internal", "/v1/payments", &internal).0, 200);
         bank.act("/v1/plugins/deny/off");
         amina.reaches(&amina.pay(&withdrawal(100), false), "succeeded");
-    })
-    .await;
+    });
 }
 
-struct Example(Child);
-
-impl Drop for Example {
-    fn drop(&mut self) {
-        drop(self.0.kill().and(self.0.wait()));
-    }
-}
-
-#[tokio::test(flavor = "multi_thread")]
+#[test]
 #[ignore = "quick: needs shell-tools"]
-async fn the_example_plugin_screens_external_and_internal_payments() {
+fn the_example_plugin_screens_external_and_internal_payments() {
     let script = concat!(env!("CARGO_MANIFEST_DIR"), "/../docs/deploy/plugin.py");
-    let mut example = Example(
-        Command::new("python3").args([script, "0"]).stdout(Stdio::piped()).spawn().unwrap(),
-    );
-    let url = BufReader::new(example.0.stdout.take().unwrap()).lines().next().unwrap().unwrap();
+    let mut example = Program::start(Command::new("python3").args([script, "0"])).unwrap();
+    let url = example.next_line().unwrap();
     let plugin = format!(
         "[[plugins]]\nname = 'cap'\nurl = '{url}'\non_failure = 'deny'\ninternal = true\ntimeout_ms = 600000\n"
     );
@@ -103,6 +99,5 @@ async fn the_example_plugin_screens_external_and_internal_payments() {
         until(&bank.staff, "/v1/plugin-runs?result=denied&plugin=cap", |it| {
             it["runs"].as_array().unwrap().len() == 2
         });
-    })
-    .await;
+    });
 }

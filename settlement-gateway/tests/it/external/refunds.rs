@@ -5,9 +5,10 @@ use super::{FUNDS, at_bank, behave, path};
 use crate::client::Api;
 use crate::counter::PASSWORD;
 use crate::events::{all, text};
-use crate::gateway::{audited, balance, until, wait_for};
+use crate::gateway::{audited, balance, until};
 use crate::settlements::{reconciled, takings};
 use hundi_gateway::base::clock::Clock;
+use hundi_kit::wait::wait_for;
 use hundi_rails::simulator::Behaviour::{Normal, Reject, StayPending};
 use hundi_rails::{Money, Status};
 use serde_json::{Value, json};
@@ -25,8 +26,8 @@ fn announced(api: &Api, kind: &str) -> Vec<u64> {
     own.map(|it| it["amount_minor"].as_u64().unwrap()).collect()
 }
 
-#[tokio::test(flavor = "multi_thread")]
-async fn converted_payment_is_refunded_at_its_own_rate() {
+#[test]
+fn converted_payment_is_refunded_at_its_own_rate() {
     at_bank(|bank| {
         let (shop, siti) = (bank.customer(&["INR"]), bank.customer(&["MYR"]));
         super::exchange::provide(bank, "INR", 19_500);
@@ -79,8 +80,7 @@ async fn converted_payment_is_refunded_at_its_own_rate() {
             1_000
         );
         assert_eq!(takings(&reconciled(&shop.api)[0], ""), [19_500, 19_500]);
-    })
-    .await;
+    });
 }
 
 #[test]

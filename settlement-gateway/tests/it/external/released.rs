@@ -3,7 +3,7 @@
 use super::{FUNDS, Providers, behave};
 use crate::counter::PASSWORD;
 use crate::events::text;
-use crate::gateway::{Running, audited, balance, keep_in_directory, until};
+use crate::gateway::{Setup, audited, balance, keep_in_directory, until};
 use crate::released::extract;
 use hundi_gateway::base::clock::Clock;
 use hundi_gateway::config::rails::Rails;
@@ -27,7 +27,9 @@ async fn payments_from_old_release_load_and_pending_one_completes() {
     keep_in_directory();
     let home = Home::open(&dir.join("bank")).unwrap();
     let (gateway, public) =
-        Running::start_public(&home, BackOffice::default(), None, clock, options).await;
+        Setup { desk: BackOffice::default(), clock, options, ..Setup::default() }
+            .start(&home)
+            .await;
     let checked = gateway.with(move |bank| {
         bank.ok("/v1/resume", &json!({}));
         let login =

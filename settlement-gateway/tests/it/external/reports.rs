@@ -48,8 +48,8 @@ fn have_a_day(bank: &Bank) -> [Value; 2] {
     [payout, deposit]
 }
 
-#[tokio::test(flavor = "multi_thread")]
-async fn reports_name_providers_and_agree_with_each_other() {
+#[test]
+fn reports_name_providers_and_agree_with_each_other() {
     at_bank(|bank| {
         let [payout, deposit] = have_a_day(bank);
         bank.customer(&["USD"]);
@@ -150,6 +150,5 @@ async fn reports_name_providers_and_agree_with_each_other() {
         for account in BTreeSet::from_iter(accounts.map(text)) {
             bank.staff.read(&format!("/v1/accounts/{account}"));
         }
-    })
-    .await;
+    });
 }

@@ -18,14 +18,13 @@ use customer::{Client, Outcome, Run};
 use faults::{BEHAVIOURS, Faults, KINDS, Kill, ROUNDS, RUNS_PER_BATCH, WEBHOOK_FAULTS, derive_rng};
 use hundi_gateway::base::clock::Clock;
 use hundi_rails::Status;
-use hundi_transports::conformance::PATIENCE;
 use serde_json::{Value, json};
 use site::{Loss, Site};
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::atomic::Ordering::SeqCst;
 use std::sync::{Arc, Mutex};
 use std::thread;
-use std::time::{Duration, Instant};
+use std::time::Duration;
 
 /// Name of the test that a child process runs to act as the gateway.
 const HOST_TEST: &str = "external::seeded::the_bank_and_its_providers_agree_after_faults";
@@ -226,18 +225,6 @@ impl Batch {
             self.pass_time(REVIEW_SECONDS);
         }
         panic!("these payments are stranded: {:#?}", self.refresh_open());
-    }
-}
-
-/// Retries `attempt` until it returns a value, and panics on timeout.
-fn persist<T>(what: &str, mut attempt: impl FnMut() -> Option<T>) -> T {
-    let deadline = Instant::now() + PATIENCE;
-    loop {
-        if let Some(result) = attempt() {
-            return result;
-        }
-        assert!(Instant::now() < deadline, "timed out: {what}");
-        thread::sleep(Duration::from_millis(30));
     }
 }
 

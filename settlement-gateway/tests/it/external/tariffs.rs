@@ -27,8 +27,8 @@ webhook_secret = 'key'
 tariffs = [{ service = 'withdrawal', currency = 'GHS' }]
 ";
 
-#[tokio::test(flavor = "multi_thread")]
-async fn bands_price_by_amount_and_unsupported_tariff_is_ignored() {
+#[test]
+fn bands_price_by_amount_and_unsupported_tariff_is_ignored() {
     let [connector, flutterwave] =
         [Provider::Connector, Provider::Flutterwave].map(|it| Simulator::start(it).unwrap());
     let rails =
@@ -51,6 +51,5 @@ async fn bands_price_by_amount_and_unsupported_tariff_is_ignored() {
         let ghana = bank.rail("ghana");
         assert_eq!(ghana["tariffs"], json!([]));
         assert!(text(&ghana["ignored_tariffs"][0]).starts_with("withdrawal in GHS is not offered"));
-    })
-    .await;
+    });
 }

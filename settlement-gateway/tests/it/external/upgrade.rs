@@ -5,9 +5,7 @@ use super::{Customer, FUNDS, Providers, path, reference, withdrawal};
 use crate::cards::with_storage;
 use crate::client::Api;
 use crate::events::text;
-use crate::gateway::{
-    DAY, Running, audited, balance, init, keep_in_directory, midday_zone, place, until, wait_for,
-};
+use crate::gateway::{DAY, Setup, audited, balance, init, keep_in_directory, place, until};
 use crate::released::extract;
 use hundi_gateway::base::clock::Clock;
 use hundi_gateway::config::rails::Rails;
@@ -17,6 +15,7 @@ use hundi_gateway::storage::journal::{AccountRow, JournalLocation, Unit};
 use hundi_journal::account::CustomerId;
 use hundi_journal::bank::{Bank, Profile};
 use hundi_journal::input::Input;
+use hundi_kit::wait::wait_for;
 use hundi_node::home::Home;
 use hundi_people::rupees;
 use hundi_rails::Status;
@@ -100,8 +99,9 @@ async fn bank_from_format_6_upgrades_and_moves_its_balances() {
     options.rails = Rails::read(&providers.write_settings(dir, "")).unwrap();
     keep_in_directory();
     let home = Home::open(&dir.join("bank")).unwrap();
-    let (gateway, _) =
-        Running::start_public(&home, BackOffice::default(), None, clock, options).await;
+    let (gateway, _) = Setup { desk: BackOffice::default(), clock, options, ..Setup::default() }
+        .start(&home)
+        .await;
     gateway.with(move |staff| move_stored_balances(staff, &providers.flutterwave)).await;
     gateway.stop().await;
 }
@@ -140,9 +140,7 @@ async fn payments_settle_through_nostro_until_upgrade() {
     write_format_6(&home).await;
     let mut options = Options::default();
     options.rails = Rails::read(&providers.write_settings(dir.path(), "")).unwrap();
-    let desk = BackOffice { zone: midday_zone(), ..BackOffice::default() };
-    let (gateway, public) =
-        Running::start_public(&home, desk, None, Clock::movable(), options).await;
+    let (gateway, public) = Setup { options, ..Setup::default() }.start(&home).await;
     let checked = gateway.with(move |staff| {
         let (amina, provider) =
             (Customer::open(staff, &public, 0, &["NGN"]), &providers.flutterwave);

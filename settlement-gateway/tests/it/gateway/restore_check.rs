@@ -2,14 +2,15 @@
 //! (its live backup) is restored into an empty directory and must equal the original. Each
 //! feature's ordinary tests therefore also cover its recovery, and it needs no recovery code.
 
-use super::{Running, wait_for};
+use super::Setup;
 use crate::client::Api;
 use hundi_gateway::base::clock::Clock;
+use hundi_gateway::config::Options;
 use hundi_gateway::config::settings::{RawSetting, Settings};
-use hundi_gateway::config::{BackOffice, Options};
 use hundi_gateway::recovery::rebuild::Run;
 use hundi_gateway::recovery::restore::restore;
 use hundi_gateway::storage::paths::{db_file, journal_dir};
+use hundi_kit::wait::wait_for;
 use hundi_node::home::Home;
 use hundi_node::store::{Store, StoreOptions};
 use rusqlite::Connection;
@@ -71,8 +72,8 @@ pub fn record(base: &str, token: &str, path: &str) {
 pub struct Check {
     scratch: TempDir,
     home: Home,
-    desk: BackOffice,
-    earlier: Option<String>,
+    /// The copies' settings, which name no providers.
+    setup: Setup,
     is_finished: bool,
 }
 
@@ -85,17 +86,13 @@ impl Drop for Check {
 impl Check {
     /// Configures a new mirror for a gateway. Returns `None` outside the `restores` suite or if the
     /// test opted out.
-    pub fn begin(
-        home: &Home,
-        (desk, earlier): (&BackOffice, Option<&str>),
-        options: &mut Options,
-    ) -> Option<Self> {
+    pub fn begin(home: &Home, original: &mut Setup) -> Option<Self> {
         let scratch = (*IS_ENABLED && !IS_BYPASSED.get()).then(|| tempfile::tempdir().unwrap())?;
-        let (mut desk, earlier) = (desk.clone(), earlier.map(str::to_owned));
+        let mut setup = Setup { options: Options::default(), ..original.clone() };
         // The copies must not reach the test's webhook receivers.
-        desk.programs.webhook_networks.clear();
-        let check = Self { scratch, home: home.clone(), desk, earlier, is_finished: false };
-        options.mirror = Some(check.path("mirror"));
+        setup.desk.programs.webhook_networks.clear();
+        let check = Self { scratch, home: home.clone(), setup, is_finished: false };
+        original.options.mirror = Some(check.path("mirror"));
         Some(check)
     }
 
@@ -103,7 +100,7 @@ impl Check {
         self.scratch.path().join(name)
     }
 
-    /// Runs the check once the gateway has stopped. `listeners` are from [`Running::listeners`].
+    /// Runs the check once the gateway has stopped. `listeners` are from [`super::Running::listeners`].
     pub async fn finish(mut self, listeners: Vec<Api>, time: u64) {
         self.is_finished = true;
         let clock = Clock::movable();
@@ -116,8 +113,8 @@ impl Check {
         let (homes, check) = tokio::task::spawn_blocking(prepare).await.unwrap();
         let mut copies = Vec::new();
         for home in &homes {
-            let (desk, earlier) = (check.desk.clone(), check.earlier.as_deref());
-            copies.push(Running::start_copy(home, desk, earlier, clock.clone()).await);
+            copies
+                .push(Setup { clock: clock.clone(), ..check.setup.clone() }.start_copy(home).await);
         }
         let both = [copies[0].listeners(), copies[1].listeners()];
         let compare = move || {

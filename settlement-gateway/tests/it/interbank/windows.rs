@@ -2,8 +2,9 @@
 
 use super::{MEMBER, deliver, next_day, sync, with_banks};
 use crate::events::{all, text};
-use crate::gateway::{advance, wait_for};
+use crate::gateway::advance;
 use crate::villages::{hand_in, question};
+use hundi_kit::wait::wait_for;
 use hundi_ledger::record::receipt::PayeeVerdict::{Accepted, RefusedDeclined};
 use hundi_transports::container;
 use serde_json::json;

@@ -6,8 +6,8 @@ use crate::gateway::balance;
 use crate::policy::{FUNDS, at_bank};
 use serde_json::json;
 
-#[tokio::test(flavor = "multi_thread")]
-async fn ordinary_text_and_discounts_reach_checkout_previews_and_statements() {
+#[test]
+fn ordinary_text_and_discounts_reach_checkout_previews_and_statements() {
     at_bank(|bank| {
         let [shop, asha] = bank.wallets(["Tea & <Co>", "Asha"]);
         let longest = "क".repeat(2_048);
@@ -68,6 +68,5 @@ async fn ordinary_text_and_discounts_reach_checkout_previews_and_statements() {
         assert!(page(format!("/pay/{}", "0".repeat(32))).contains("<title>Checkout</title>"));
         deactivate(&shop.api, &link);
         assert!(page(format!("/pay/{}", id(&link))).contains("<title>Checkout</title>"));
-    })
-    .await;
+    });
 }

@@ -7,8 +7,8 @@ use crate::gateway::balance;
 use crate::policy::{FUNDS, act, at_bank, caps, delegate, link};
 use serde_json::json;
 
-#[tokio::test(flavor = "multi_thread")]
-async fn uncaptured_amount_no_longer_counts_towards_daily_limit() {
+#[test]
+fn uncaptured_amount_no_longer_counts_towards_daily_limit() {
     at_bank(|bank| {
         let [shop, minor] = bank.wallets(["Shop", "Tara"]);
         let (ward, holder) = customer(&bank.staff, &bank.public, "Ravi", "98765 43210", FUNDS);
@@ -28,12 +28,11 @@ async fn uncaptured_amount_no_longer_counts_towards_daily_limit() {
             );
             assert!(fourth.pay(payer).contains("day"));
         }
-    })
-    .await;
+    });
 }
 
-#[tokio::test(flavor = "multi_thread")]
-async fn capture_is_blocked_by_bank_pause_but_not_customer_pause() {
+#[test]
+fn capture_is_blocked_by_bank_pause_but_not_customer_pause() {
     at_bank(|bank| {
         let [shop] = bank.wallets(["Shop"]);
         let (payer, account) = customer(&bank.staff, &bank.public, "Ravi", "98765 43210", FUNDS);
@@ -43,12 +42,11 @@ async fn capture_is_blocked_by_bank_pause_but_not_customer_pause() {
         assert_eq!(first.capture(None), "paid");
         bank.staff.ok(&format!("/v1/accounts/{account}/pause"), &json!({}));
         assert_eq!(second.capture(None), "paused");
-    })
-    .await;
+    });
 }
 
-#[tokio::test(flavor = "multi_thread")]
-async fn owner_approval_pays_order_only_if_still_open() {
+#[test]
+fn owner_approval_pays_order_only_if_still_open() {
     at_bank(|bank| {
         let [shop, owner, helper] = bank.wallets(["Shop", "Asha", "Ravi"]);
         let body = json!({ "delegation": delegate(&owner, &helper, &caps(500, 5_000)) });
@@ -69,12 +67,11 @@ async fn owner_approval_pays_order_only_if_still_open() {
             assert_eq!([decided, outcome(pay())], expected);
             assert_eq!(balance(&bank.staff, &owner.account), FUNDS - 1_000);
         }
-    })
-    .await;
+    });
 }
 
-#[tokio::test(flavor = "multi_thread")]
-async fn delegate_retrying_checkout_sees_only_their_own_payment() {
+#[test]
+fn delegate_retrying_checkout_sees_only_their_own_payment() {
     at_bank(|bank| {
         let [shop, owner, helper] = bank.wallets(["Shop", "Asha", "Ravi"]);
         let body = json!({ "delegation": delegate(&owner, &helper, &caps(1_000, 5_000)) });
@@ -86,6 +83,5 @@ async fn delegate_retrying_checkout_sees_only_their_own_payment() {
         assert_eq!(other.pay(&owner.api), "paid");
         assert_eq!(outcome(other.pay_with(&helper.api, "c", &body)), "order-paid");
         assert_eq!(balance(&bank.staff, &owner.account), FUNDS - 2_000);
-    })
-    .await;
+    });
 }

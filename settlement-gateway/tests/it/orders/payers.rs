@@ -7,8 +7,8 @@ use crate::offline_orders::Sale;
 use crate::policy::{Wallet, act, at_bank, caps, delegate, new_key, pay};
 use serde_json::{Value, json};
 
-#[tokio::test(flavor = "multi_thread")]
-async fn order_names_its_payer_to_the_merchant_only() {
+#[test]
+fn order_names_its_payer_to_the_merchant_only() {
     at_bank(|bank| {
         let [shop, mut asha, ravi] = bank.wallets(["Shop", "Asha", "Ravi"]);
         let delegated = json!({ "delegation": delegate(&asha, &ravi, &caps(1_000, 5_000)) });
@@ -21,9 +21,7 @@ async fn order_names_its_payer_to_the_merchant_only() {
             let public = public + &String::from_utf8(page).unwrap();
             assert!(!public.contains("Asha") && !public.contains(&asha.account), "{public}");
         };
-        let named = |delegate: Option<&str>, account: Option<&str>| {
-            json!({ "name": "Asha", "delegate_name": delegate, "account": account })
-        };
+        let named = |delegate: Option<&str>, account: Option<&str>| json!({ "name": "Asha", "delegate_name": delegate, "account": account });
         for (method, api, body, status, by) in [
             ("automatic", &asha.api, json!({}), "paid", None),
             ("manual", &asha.api, json!({}), "authorized", None),
@@ -45,29 +43,37 @@ async fn order_names_its_payer_to_the_merchant_only() {
         let order = Order { shop: shop.api.clone(), id: sale.id };
         check(&order, "paid", json!({ "name": null, "delegate_name": null, "account": null }));
         let author = asha.device.author.to_string();
-        bank.staff.ok("/v1/limits", &json!({ "author": author, "limit_minor": 0, "show_name": true }));
+        bank.staff
+            .ok("/v1/limits", &json!({ "author": author, "limit_minor": 0, "show_name": true }));
         check(&order, "paid", named(None, None));
 
         // The order's payment ID also refunds an offline payment.
         assert_eq!(order.read()["payment_id"], entry.id.to_string());
         let path = format!("/v1/payments/{}/refunds", entry.id);
         assert_eq!(outcome(asha.api.move_by("r", &path, &json!({}))), "offline-payment");
-        assert_eq!([0; 2].map(|_| outcome(shop.api.move_by("r", &path, &json!({})))), ["succeeded"; 2]);
+        assert_eq!(
+            [0; 2].map(|_| outcome(shop.api.move_by("r", &path, &json!({})))),
+            ["succeeded"; 2]
+        );
         assert_eq!(order.read()["refunded_minor"], 100);
 
-        bank.staff.ok("/v1/risk/rule", &json!({ "rule": "new_payee", "action": "hold", "above": 0 }));
+        bank.staff
+            .ok("/v1/risk/rule", &json!({ "rule": "new_payee", "action": "hold", "above": 0 }));
         let order = Order::new(&shop.api, "automatic");
         let payment = order.payment(&ravi.api);
-        check(&order, "processing", json!({ "name": "Ravi", "delegate_name": null, "account": null }));
+        check(
+            &order,
+            "processing",
+            json!({ "name": "Ravi", "delegate_name": null, "account": null }),
+        );
         assert_eq!(shop.api.get(&format!("/v1/payments/{payment}")).0, 404);
         order.cancel();
         check(&order, "cancelled", Value::Null);
-    })
-    .await;
+    });
 }
 
-#[tokio::test(flavor = "multi_thread")]
-async fn answers_stay_with_the_payment_that_succeeds() {
+#[test]
+fn answers_stay_with_the_payment_that_succeeds() {
     at_bank(|bank| {
         let [shop, asha, ravi] = bank.wallets(["Shop", "Asha", "Ravi"]);
         let questions = json!({ "name": { "label": "छात्र का नाम", "required": true }, "note": { "label": null, "required": false } });
@@ -85,8 +91,16 @@ async fn answers_stay_with_the_payment_that_succeeds() {
             (&asha.api, json!({}), "answers"),
             (&asha.api, json!({ "answers": { "name": " ", "note": "Hello" } }), "answers"),
             (&asha.api, json!({ "answers": { "name": "a\u{202e}b" } }), "answers"),
-            (&asha.api, json!({ "answers": { "name": "Typo" }, "payment_method": "offline" }), "payment-method"),
-            (&ravi.api, json!({ "answers": { "name": "Kabir" }, "payment_method": "offline" }), "payment-method"),
+            (
+                &asha.api,
+                json!({ "answers": { "name": "Typo" }, "payment_method": "offline" }),
+                "payment-method",
+            ),
+            (
+                &ravi.api,
+                json!({ "answers": { "name": "Kabir" }, "payment_method": "offline" }),
+                "payment-method",
+            ),
             (&asha.api, paying.clone(), "paid"),
             (&ravi.api, losing, "order-paid"),
             (&asha.api, json!({ "answers": { "name": "Other" } }), "key-used"),
@@ -99,12 +113,11 @@ async fn answers_stay_with_the_payment_that_succeeds() {
         let public = bank.public.read(&format!("/v1/checkout/{}", order.id));
         assert_eq!(public["payment_visit"], her_visit);
         assert!(!public.to_string().contains("Tara"), "{public}");
-    })
-    .await;
+    });
 }
 
-#[tokio::test(flavor = "multi_thread")]
-async fn held_payments_and_their_refunds_have_one_id_for_both_parties() {
+#[test]
+fn held_payments_and_their_refunds_have_one_id_for_both_parties() {
     at_bank(|bank| {
         let [shop, asha, ravi, meera] = bank.wallets(["Shop", "Asha", "Ravi", "Meera"]);
         let check = |payer: &Wallet, payment: &str| {
@@ -163,6 +176,5 @@ async fn held_payments_and_their_refunds_have_one_id_for_both_parties() {
             pay(&ravi.api, &json!({ "to": shop.account, "amount_minor": 700, "may_wait": true })).1;
         assert_eq!(act(&bank.staff, &format!("/v1/reviews/{}/clear", id(&held))), "cleared");
         check(&ravi, id(&held));
-    })
-    .await;
+    });
 }

@@ -2,12 +2,9 @@
 
 use super::Order;
 use crate::counter::customer;
-use crate::gateway::{Running, audited, balance, init, place};
+use crate::gateway::{Setup, audited, balance, init, replica};
 use crate::policy::new_key;
-use hundi_gateway::storage::journal::JournalLocation;
-use hundi_node::home::Home;
 use serde_json::json;
-use std::process::Command;
 
 fn race(one: impl FnOnce() -> String, other: impl FnOnce() -> String + Send) -> [String; 2] {
     let mut both = std::thread::scope(|scope| {
@@ -21,12 +18,12 @@ fn race(one: impl FnOnce() -> String, other: impl FnOnce() -> String + Send) -> 
 #[tokio::test(flavor = "multi_thread")]
 async fn only_one_of_two_conflicting_order_requests_succeeds() {
     let dir = tempfile::tempdir().unwrap();
-    let (home, replica) = (init(&dir.path().join("bank")), dir.path().join("bank.replica"));
-    assert!(Command::new("cp").arg("-a").args([home.dir(), &replica]).status().unwrap().success());
-    let (first, here) = Running::start_for_people(&home).await;
-    let second = match place(&home).await {
-        JournalLocation::Directory => None,
-        _ => Some(Running::start_for_people(&Home::open(&replica).unwrap()).await),
+    let home = init(&dir.path().join("bank"));
+    let replica = replica(&home).await;
+    let (first, here) = Setup::default().start(&home).await;
+    let second = match replica {
+        None => None,
+        Some(replica) => Some(Setup::default().start(&replica).await),
     };
     let there = second.as_ref().map_or(&here, |(_, public)| public).clone();
     let test = first.with(move |bank| {

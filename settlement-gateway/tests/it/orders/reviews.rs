@@ -6,8 +6,8 @@ use crate::gateway::{DAY, advance, balance};
 use crate::policy::{FUNDS, act, at_bank};
 use serde_json::json;
 
-#[tokio::test(flavor = "multi_thread")]
-async fn failed_payment_leaves_order_payable() {
+#[test]
+fn failed_payment_leaves_order_payable() {
     for method in ["automatic", "manual"] {
         at_bank(move |bank| {
             let [shop, asha, ravi] = bank.wallets(["Shop", "Asha", "Ravi"]);
@@ -56,7 +56,6 @@ async fn failed_payment_leaves_order_payable() {
                 [&asha, &shop].map(|it| balance(&bank.staff, &it.account)),
                 [FUNDS, FUNDS + 1_000]
             );
-        })
-        .await;
+        });
     }
 }

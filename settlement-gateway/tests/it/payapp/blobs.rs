@@ -8,8 +8,8 @@ use serde_json::{Value, json};
 
 const SYNC: &str = "/api/offline/sync";
 
-#[tokio::test(flavor = "multi_thread")]
-async fn offline_sync_needs_payer_confirmation_and_never_pays_twice() {
+#[test]
+fn offline_sync_needs_payer_confirmation_and_never_pays_twice() {
     at_bank(|bank| {
         let (asha, bob, shop) = (bank.user("asha", 1_000), bank.user("bob", 10), bank.shop("chai"));
         assert!(bob.sync(&asha.blob(&bob, 77.0)).starts_with("pending"));
@@ -64,12 +64,11 @@ async fn offline_sync_needs_payer_confirmation_and_never_pays_twice() {
             asha.sync(&asha.blob(&shop, 500.01)),
             "rejected: The amount is more than the offline limit of 500.00 INR"
         );
-    })
-    .await;
+    });
 }
 
-#[tokio::test(flavor = "multi_thread")]
-async fn invalid_sync_item_does_not_affect_other_items() {
+#[test]
+fn invalid_sync_item_does_not_affect_other_items() {
     at_bank(|bank| {
         let (asha, shop) = (bank.user("asha", 1_000), bank.shop("chai"));
         assert_eq!(asha.post(SYNC, &json!({}))["results"], json!([]));
@@ -103,12 +102,11 @@ async fn invalid_sync_item_does_not_affect_other_items() {
             (200, [&["Settled"][..], &["Invalid amount"; 12], &rest].concat())
         );
         assert_eq!((bank.booked(&asha), bank.booked(&shop)), (98_371, 1_629));
-    })
-    .await;
+    });
 }
 
-#[tokio::test(flavor = "multi_thread")]
-async fn excess_items_are_deferred_and_oversized_body_gets_json_error() {
+#[test]
+fn excess_items_are_deferred_and_oversized_body_gets_json_error() {
     at_bank(|bank| {
         let (asha, shop) = (bank.user("asha", 1_000), bank.shop("chai"));
         let mut blobs = vec![asha.blob(&shop, 0.0); 1_999];
@@ -127,8 +125,7 @@ async fn excess_items_are_deferred_and_oversized_body_gets_json_error() {
                 "{path}"
             );
         }
-    })
-    .await;
+    });
 }
 
 fn signed(blob: &Value, key: &SigningKey) -> Value {
@@ -141,8 +138,8 @@ fn signed(blob: &Value, key: &SigningKey) -> Value {
     )
 }
 
-#[tokio::test(flavor = "multi_thread")]
-async fn payer_device_signature_is_accepted_until_logins_are_revoked() {
+#[test]
+fn payer_device_signature_is_accepted_until_logins_are_revoked() {
     at_bank(|bank| {
         let (asha, shop, keys) = (
             bank.user("asha", 1_000),
@@ -180,12 +177,11 @@ async fn payer_device_signature_is_accepted_until_logins_are_revoked() {
         let asha = bank.app.login("asha@example.org", "secret");
         assert_eq!(asha.sync(&signed(&asha.blob(&shop, 5.0), &keys[0])), "accepted: Settled");
         assert_eq!((bank.booked(&asha), bank.booked(&shop)), (97_000, 3_000));
-    })
-    .await;
+    });
 }
 
-#[tokio::test(flavor = "multi_thread")]
-async fn unconfirmed_payee_claim_and_idle_session_expire() {
+#[test]
+fn unconfirmed_payee_claim_and_idle_session_expire() {
     at_bank(|bank| {
         let (mut asha, mut shop) = (bank.user("asha", 100), bank.shop("chai"));
         let blob = asha.blob(&shop, 10.0);
@@ -198,6 +194,5 @@ async fn unconfirmed_payee_claim_and_idle_session_expire() {
 
         crate::gateway::advance(&bank.staff, 90 * crate::gateway::DAY);
         asha.refused("/api/auth/me", &Value::Null, 401, "Could not validate credentials");
-    })
-    .await;
+    });
 }

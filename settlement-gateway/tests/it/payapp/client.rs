@@ -6,8 +6,8 @@ use crate::events::text;
 use crate::gateway::{DAY, advance};
 use serde_json::{Value, json};
 
-#[tokio::test(flavor = "multi_thread")]
-async fn using_session_extends_its_expiry() {
+#[test]
+fn using_session_extends_its_expiry() {
     at_bank(|bank| {
         let (asha, shop) = (bank.user("asha", 1_000), bank.shop("chai"));
         for _ in 0..2 {
@@ -18,12 +18,11 @@ async fn using_session_extends_its_expiry() {
         shop.refused("/api/payments/online", &online(&asha, 1.0), 401, advice);
         bank.counter.with_token(&asha.token).ok("/v1/logins/end", &json!({}));
         asha.refused("/api/auth/me", &Value::Null, 401, "Could not validate credentials");
-    })
-    .await;
+    });
 }
 
-#[tokio::test(flavor = "multi_thread")]
-async fn temporary_failures_leave_payment_pending_instead_of_rejected() {
+#[test]
+fn temporary_failures_leave_payment_pending_instead_of_rejected() {
     at_bank(|bank| {
         let (asha, ravi, shop) = (bank.user("asha", 125), bank.user("ravi", 1), bank.shop("chai"));
         let rule =
@@ -63,12 +62,11 @@ async fn temporary_failures_leave_payment_pending_instead_of_rejected() {
         assert!(asha.sync(&last).starts_with("pending"));
         advance(&bank.staff, 30 * DAY);
         assert!(asha.sync(&last).starts_with("rejected"), "nothing is pending for ever");
-    })
-    .await;
+    });
 }
 
-#[tokio::test(flavor = "multi_thread")]
-async fn offline_limit_reported_by_any_route_is_honoured() {
+#[test]
+fn offline_limit_reported_by_any_route_is_honoured() {
     at_bank(|bank| {
         let shop = bank.shop("chai");
         for (name, method, path) in [
@@ -83,12 +81,11 @@ async fn offline_limit_reported_by_any_route_is_honoured() {
             assert_eq!(user.get("/api/user/offline-limit")["limit"], 0.0);
             assert_eq!(user.sync(&user.blob(&shop, 500.0)), "accepted: Settled", "{path}");
         }
-    })
-    .await;
+    });
 }
 
-#[tokio::test(flavor = "multi_thread")]
-async fn the_balance_that_the_app_shows_can_be_paid_online() {
+#[test]
+fn the_balance_that_the_app_shows_can_be_paid_online() {
     at_bank(|bank| {
         let (asha, shop) = (bank.user("asha", 1_000), bank.shop("chai"));
         for amount in [500.0, 10.0, 490.0] {
@@ -100,12 +97,11 @@ async fn the_balance_that_the_app_shows_can_be_paid_online() {
         }
         asha.refused("/api/payments/online", &online(&shop, 0.01), 400, "Insufficient balance");
         assert_eq!([asha.balance(), shop.balance()], [0.0, 1_000.0]);
-    })
-    .await;
+    });
 }
 
-#[tokio::test(flavor = "multi_thread")]
-async fn unreviewed_held_payment_is_rejected_after_thirty_days() {
+#[test]
+fn unreviewed_held_payment_is_rejected_after_thirty_days() {
     at_bank(|bank| {
         let (asha, shop) = (bank.user("asha", 100), bank.shop("chai"));
         bank.staff.ok("/v1/risk/large", &json!({ "action": "hold", "above": 5 }));
@@ -120,12 +116,11 @@ async fn unreviewed_held_payment_is_rejected_after_thirty_days() {
             "rejected: The bank did not review this payment within 30 days"
         );
         assert_eq!([asha.balance(), shop.balance()], [100.0, 0.0]);
-    })
-    .await;
+    });
 }
 
-#[tokio::test(flavor = "multi_thread")]
-async fn money_that_was_received_offline_can_be_spent_offline() {
+#[test]
+fn money_that_was_received_offline_can_be_spent_offline() {
     at_bank(|bank| {
         let (asha, ravi, shop) = (bank.user("asha", 300), bank.user("ravi", 1), bank.shop("chai"));
         let (received, spent) = (asha.blob(&ravi, 200.0), ravi.blob(&shop, 133.333));
@@ -134,6 +129,5 @@ async fn money_that_was_received_offline_can_be_spent_offline() {
         assert_eq!((&first["id"], text(&first["status"])), (&spent["id"], "pending"));
         assert_eq!([asha.sync(&received), ravi.sync(&spent)], ["accepted: Settled"; 2]);
         assert_eq!([ravi.balance(), shop.balance()], [67.67, 133.33]);
-    })
-    .await;
+    });
 }

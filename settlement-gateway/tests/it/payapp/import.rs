@@ -1,7 +1,7 @@
 //! The `import payapp` command, which migrates users from a legacy payapp database.
 
 use super::{App, new, online};
-use crate::command_line::{Process, command, connect, fails, init, unused};
+use crate::command_line::{command, connect, fails, init, spawn_with, unused};
 use crate::gateway::{audited, balance};
 use crate::risk::now;
 use data_encoding::BASE64URL_NOPAD;
@@ -96,8 +96,7 @@ async fn imported_users_keep_ids_passwords_balances_and_sessions() {
     let (dir, base) = (parent.path().join("bank"), format!("http://{address}"));
     let source = create_source(parent.path()).await;
     init(&dir);
-    let _process =
-        Process::start_with(&dir, &[], &[("HUNDI_GATEWAY_COMPAT", &format!("payapp={address}"))]);
+    let _process = spawn_with(&dir, &[], &[("HUNDI_GATEWAY_COMPAT", &format!("payapp={address}"))]);
     let (staff, app) = (connect(&dir), App::at(&base));
     app.register("taken", "user");
     fails(&dir, &["import", "payapp", "missing.db"], 2, "SQLite database");
@@ -205,8 +204,7 @@ fn token_synced_between_two_imports_is_charged_once() {
     old.execute_batch(&database()).unwrap();
     old.execute_batch("DELETE FROM users WHERE full_name IN ('Debt', 'Plain')").unwrap();
     init(&dir);
-    let _process =
-        Process::start_with(&dir, &[], &[("HUNDI_GATEWAY_COMPAT", &format!("payapp={address}"))]);
+    let _process = spawn_with(&dir, &[], &[("HUNDI_GATEWAY_COMPAT", &format!("payapp={address}"))]);
     let staff = connect(&dir);
     assert_eq!(import(&dir, source, &[]).0, 0);
     let before = balance(&staff, ALICE);

@@ -54,8 +54,8 @@ fn amounts(tokens: &[Value]) -> Vec<f64> {
     tokens.iter().map(|it| it["amount"].as_f64().unwrap()).collect()
 }
 
-#[tokio::test(flavor = "multi_thread")]
-async fn tokens_are_signed_and_funds_are_reserved_once() {
+#[test]
+fn tokens_are_signed_and_funds_are_reserved_once() {
     at_bank(|bank| {
         let (asha, shop) = (bank.user("asha", 2_000), bank.shop("chai"));
         let answer = asha.post(REQUEST, &json!({ "requested_amount": 385.5 }));
@@ -111,12 +111,11 @@ async fn tokens_are_signed_and_funds_are_reserved_once() {
         poor.pay(&shop, 100.0);
         assert_eq!(poor.sync(&poor.blob(&shop, 200.0)), "accepted: Settled");
         assert_eq!(poor.get("/api/dashboard/user")["total_spent"], 300.0);
-    })
-    .await;
+    });
 }
 
-#[tokio::test(flavor = "multi_thread")]
-async fn token_pays_once_whether_payer_or_payee_syncs_first() {
+#[test]
+fn token_pays_once_whether_payer_or_payee_syncs_first() {
     at_bank(|bank| {
         let (asha, shop, other) = (bank.user("asha", 2_000), bank.shop("chai"), bank.shop("store"));
         let tokens = asha.tokens(Some(450.0));
@@ -176,12 +175,11 @@ async fn token_pays_once_whether_payer_or_payee_syncs_first() {
             (asha.tokens(None).len(), &asha.get("/api/auth/me")["offline_limit_used"]),
             (1, &json!(0.0))
         );
-    })
-    .await;
+    });
 }
 
-#[tokio::test(flavor = "multi_thread")]
-async fn forged_or_inflated_token_claims_are_not_paid() {
+#[test]
+fn forged_or_inflated_token_claims_are_not_paid() {
     at_bank(|bank| {
         let (asha, bob, shop) = (bank.user("asha", 2_000), bank.user("bob", 10), bank.shop("chai"));
         let tokens = asha.tokens(Some(450.0));
@@ -202,28 +200,43 @@ async fn forged_or_inflated_token_claims_are_not_paid() {
             assert_eq!(shop.hand_in(item), *said);
         }
         assert_eq!(asha.hand_in(&with(&good, "receiver_id", new())), "failed: Receiver not found");
-        let answer = shop.post(SYNC, &json!({ "transactions": [wrong[0].0, "text", { "amount": null }, good, good] }));
-        assert_eq!((&answer["settled_count"], &answer["failed_count"], &answer["results"][4]["status"]), (&json!(1), &json!(3), &json!("duplicate")));
-        assert_eq!([json!({}), json!({ "transactions": [{}] }), json!({ "transactions": [] })].map(|it| shop.ask("POST", SYNC, &it).0), [422, 422, 200]);
+        let answer = shop.post(
+            SYNC,
+            &json!({ "transactions": [wrong[0].0, "text", { "amount": null }, good, good] }),
+        );
+        assert_eq!(
+            (&answer["settled_count"], &answer["failed_count"], &answer["results"][4]["status"]),
+            (&json!(1), &json!(3), &json!("duplicate"))
+        );
+        assert_eq!(
+            [json!({}), json!({ "transactions": [{}] }), json!({ "transactions": [] })]
+                .map(|it| shop.ask("POST", SYNC, &it).0),
+            [422, 422, 200]
+        );
 
         assert_eq!(asha.hand_in(&spent(&tokens[1], None, 1.0)), SETTLED);
         for _ in 0..2 {
-            assert_eq!(shop.hand_in(&spent(&tokens[1], Some(&shop), 200.0)), "fraud_flagged: Transaction flagged: the payer says 1.00 INR and the payee 200.00 INR; 1.00 INR was paid");
+            assert_eq!(
+                shop.hand_in(&spent(&tokens[1], Some(&shop), 200.0)),
+                "fraud_flagged: Transaction flagged: the payer says 1.00 INR and the payee 200.00 INR; 1.00 INR was paid"
+            );
         }
         assert_eq!(shop.hand_in(&spent(&tokens[2], Some(&shop), 50.0)), SETTLED);
         assert!(asha.hand_in(&spent(&tokens[2], None, 5.0)).starts_with("fraud_flagged"));
         // Conflicting reports from the payer alone do not flag anyone for fraud review.
         let last = &bob.tokens(Some(10.0))[0];
-        assert_eq!([bob.hand_in(&spent(last, Some(&asha), 2.0)), bob.hand_in(&spent(last, None, 1.0))], [SETTLED, DUPLICATE]);
+        assert_eq!(
+            [bob.hand_in(&spent(last, Some(&asha), 2.0)), bob.hand_in(&spent(last, None, 1.0))],
+            [SETTLED, DUPLICATE]
+        );
         assert_eq!(bob.hand_in(&spent(last, Some(&asha), 3.0)), CONSUMED);
         assert_eq!(bank.staff.read("/v1/reviews")["reviews"].as_array().unwrap().len(), 2);
         assert_eq!([asha.balance(), bob.balance(), shop.balance()], [1_941.0, 8.0, 61.0]);
-    })
-    .await;
+    });
 }
 
-#[tokio::test(flavor = "multi_thread")]
-async fn owner_and_staff_can_revoke_only_unspent_tokens() {
+#[test]
+fn owner_and_staff_can_revoke_only_unspent_tokens() {
     at_bank(|bank| {
         let (asha, shop) = (bank.user("asha", 2_000), bank.shop("chai"));
         let tokens = asha.tokens(Some(450.0));
@@ -255,12 +268,11 @@ async fn owner_and_staff_can_revoke_only_unspent_tokens() {
             (take(&tokens[0]), bank.booked(&asha)),
             ("failed: Token has been revoked".to_owned(), 193_000)
         );
-    })
-    .await;
+    });
 }
 
-#[tokio::test(flavor = "multi_thread")]
-async fn funds_of_spent_tokens_stay_reserved_for_payee() {
+#[test]
+fn funds_of_spent_tokens_stay_reserved_for_payee() {
     at_bank(|bank| {
         let (shop, other) = (bank.shop("chai"), bank.shop("store"));
         let spend_two = |user: &App, between: &dyn Fn()| {
@@ -330,12 +342,11 @@ async fn funds_of_spent_tokens_stay_reserved_for_payee() {
             [1, 0].map(|at| shop.hand_in(&spent(&tokens[at], Some(&shop), 70.0))),
             ["failed: Token has been revoked", COLLECTED]
         );
-    })
-    .await;
+    });
 }
 
-#[tokio::test(flavor = "multi_thread")]
-async fn merged_customer_revokes_tokens_of_both_accounts() {
+#[test]
+fn merged_customer_revokes_tokens_of_both_accounts() {
     at_bank(|bank| {
         let (both, shop) = (["asha", "again"].map(|it| bank.user(it, 1_000)), bank.shop("chai"));
         let tokens = both.each_ref().map(|it| it.tokens(Some(100.0)).remove(0));
@@ -348,13 +359,12 @@ async fn merged_customer_revokes_tokens_of_both_accounts() {
             );
             assert_eq!(bank.booked(user), 100_000);
         }
-    })
-    .await;
+    });
 }
 
-#[tokio::test(flavor = "multi_thread")]
+#[test]
 #[ignore = "long: a thousand tokens"]
-async fn outstanding_tokens_are_capped_at_one_thousand() {
+fn outstanding_tokens_are_capped_at_one_thousand() {
     at_bank(|bank| {
         let (asha, shop) = (bank.user("asha", 1_000), bank.shop("chai"));
         let ask = || asha.tokens(Some(385.0));
@@ -363,12 +373,11 @@ async fn outstanding_tokens_are_capped_at_one_thousand() {
         // The oldest token is still valid, and spending it allows new tokens to be issued.
         assert_eq!(shop.hand_in(&spent(&all[0], Some(&shop), 200.0)), SETTLED);
         assert_eq!(ask().len(), 4);
-    })
-    .await;
+    });
 }
 
-#[tokio::test(flavor = "multi_thread")]
-async fn blocked_account_has_pending_payments_and_zero_offline_limit() {
+#[test]
+fn blocked_account_has_pending_payments_and_zero_offline_limit() {
     at_bank(|bank| {
         let (asha, shop) = (bank.user("asha", 450), bank.shop("chai"));
         let (tokens, blob) = (asha.tokens(Some(450.0)), asha.blob(&shop, 10.0));
@@ -424,12 +433,11 @@ async fn blocked_account_has_pending_payments_and_zero_offline_limit() {
         assert_eq!(shop.sync(&blob), "duplicate: Already processed");
         assert!(shop.sync(&asha.blob(&shop, 5.0)).starts_with("pending"));
         assert_eq!(bank.booked(&shop), 10_000);
-    })
-    .await;
+    });
 }
 
-#[tokio::test(flavor = "multi_thread")]
-async fn customer_with_guardian_gets_capped_limit_and_no_tokens() {
+#[test]
+fn customer_with_guardian_gets_capped_limit_and_no_tokens() {
     at_bank(|bank| {
         let (mother, child, shop) =
             (bank.user("asha", 10), bank.user("ravi", 1_000), bank.shop("chai"));
@@ -453,12 +461,11 @@ async fn customer_with_guardian_gets_capped_limit_and_no_tokens() {
                 .sync(&child.blob(&shop, 101.0))
                 .starts_with("rejected: Your limit is 100.00 INR per payment")
         );
-    })
-    .await;
+    });
 }
 
-#[tokio::test(flavor = "multi_thread")]
-async fn unclaimed_token_funds_return_after_one_week_grace_period() {
+#[test]
+fn unclaimed_token_funds_return_after_one_week_grace_period() {
     at_bank(|bank| {
         let (mut asha, mut shop) = (bank.user("asha", 2_000), bank.shop("chai"));
         let mut tokens = asha.tokens(Some(450.0));
@@ -493,6 +500,5 @@ async fn unclaimed_token_funds_return_after_one_week_grace_period() {
             (&*take(&shop, &tokens[1]), asha.balance()),
             ("failed: Original token not found", json!(1_900.0))
         );
-    })
-    .await;
+    });
 }

@@ -16,8 +16,8 @@ fn request(delegate: &Api, key: &str, body: &Value) -> String {
     text(&answer["approval"]["id"]).to_owned()
 }
 
-#[tokio::test(flavor = "multi_thread")]
-async fn delegate_payment_is_made_once_and_only_if_approved() {
+#[test]
+fn delegate_payment_is_made_once_and_only_if_approved() {
     at_bank(|bank| {
         let [asha, ravi, shop] = bank.wallets(["Asha", "Ravi", "Shop"]);
         let mandate = delegate(&asha, &ravi, &caps(500, 900));
@@ -69,12 +69,11 @@ async fn delegate_payment_is_made_once_and_only_if_approved() {
         act(&asha.api, &format!("/v1/delegations/{mandate}/revoke"));
         assert_eq!(approve(&asha, &waiting[0]), "approval-cancelled");
         assert_eq!(balance(&bank.staff, &shop.account), FUNDS + 501);
-    })
-    .await;
+    });
 }
 
-#[tokio::test(flavor = "multi_thread")]
-async fn clock_skew_does_not_reset_daily_spending_total() {
+#[test]
+fn clock_skew_does_not_reset_daily_spending_total() {
     at_bank(|bank| {
         let [asha, ravi] = bank.wallets(["Asha", "Ravi"]);
         let all = order(Some(&delegate(&asha, &ravi, &caps(500, 500))), &ravi.account, 500);
@@ -82,8 +81,7 @@ async fn clock_skew_does_not_reset_daily_spending_total() {
             set_trusted_skew(&bank.staff, &bank.clock, days);
             assert_eq!(pay(&ravi.api, &all).0, status, "{days}");
         }
-    })
-    .await;
+    });
 }
 
 /// Follows the event feed from `cursor` until an event of this type arrives, and returns its ID.
@@ -97,9 +95,9 @@ fn await_event(api: &Api, cursor: &mut Value, kind: &str) -> String {
 }
 
 /// Measures the time from a delegate's request to their receipt, if the owner approves at once.
-#[tokio::test(flavor = "multi_thread")]
+#[test]
 #[ignore = "long: a bench"]
-async fn approval_delay() {
+fn approval_delay() {
     const ROUNDS: u64 = 25;
     at_bank(|bank| {
         let [shop, people @ ..] = &bank.wallets(["Customer"; 17]);
@@ -129,6 +127,5 @@ async fn approval_delay() {
         let [p50, p95, max] = [50, 95, 100].map(|it| delays[delays.len() * it / 100 - 1]);
         eprintln!("{} approvals: p50 {p50:.2?}, p95 {p95:.2?}, max {max:.2?}", delays.len());
         assert_eq!(balance(&bank.staff, &shop.account), FUNDS + 8 * ROUNDS);
-    })
-    .await;
+    });
 }

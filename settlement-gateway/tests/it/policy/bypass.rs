@@ -307,12 +307,15 @@ impl World {
     }
 }
 
-#[tokio::test(flavor = "multi_thread")]
-async fn no_payment_route_bypasses_spending_policy() {
+#[test]
+fn no_payment_route_bypasses_spending_policy() {
     at_bank(|bank| {
         let seed = std::env::var("HUNDI_SEED").ok();
-        let mut rng = SeededRng::from_key(*blake3::hash(seed.as_deref().unwrap_or("1").as_bytes()).as_bytes());
-        let (mut world, mut hour, mut spent, mut seen) = (World::new(bank), 0, [0; 2], BTreeSet::new());
+        let mut rng = SeededRng::from_key(
+            *blake3::hash(seed.as_deref().unwrap_or("1").as_bytes()).as_bytes(),
+        );
+        let (mut world, mut hour, mut spent, mut seen) =
+            (World::new(bank), 0, [0; 2], BTreeSet::new());
         for _ in 0..ROUNDS {
             let step = 1 + rng.index(7);
             advance(&bank.staff, step as u64 * HOUR);
@@ -323,17 +326,33 @@ async fn no_payment_route_bypasses_spending_policy() {
                     user.app = bank.compat.login(&user.email, "secret");
                 }
             }
-            let models = [("minors", &world.guardianship), ("delegations", &world.delegation)].map(|(kind, id)| {
-                let (model, parent) = (Model::random(&mut rng), &world.parent.api);
-                parent.ok(&format!("/v1/{kind}/{id}/policy"), &json!({ "policy": model.to_json(&world.payees) }));
-                act(parent, &format!("/v1/{kind}/{id}/{}", if model.is_suspended { "suspend" } else { "resume" }));
-                model
-            });
-            for route in ROUTES.into_iter().cycle().skip(rng.index(ROUTES.len())).take(ROUTES.len()) {
+            let models = [("minors", &world.guardianship), ("delegations", &world.delegation)].map(
+                |(kind, id)| {
+                    let (model, parent) = (Model::random(&mut rng), &world.parent.api);
+                    parent.ok(
+                        &format!("/v1/{kind}/{id}/policy"),
+                        &json!({ "policy": model.to_json(&world.payees) }),
+                    );
+                    act(
+                        parent,
+                        &format!(
+                            "/v1/{kind}/{id}/{}",
+                            if model.is_suspended { "suspend" } else { "resume" }
+                        ),
+                    );
+                    model
+                },
+            );
+            for route in ROUTES.into_iter().cycle().skip(rng.index(ROUTES.len())).take(ROUTES.len())
+            {
                 let (payee, amount) = (rng.index(4), [500, 600, 700, 701, 800][rng.index(5)]);
-                let side = usize::from(matches!(route, Route::Delegated | Route::DelegatedApiKey | Route::DelegatedOrder));
+                let side = usize::from(matches!(
+                    route,
+                    Route::Delegated | Route::DelegatedApiKey | Route::DelegatedOrder
+                ));
                 // Until a route has succeeded once, prefer a payee that the policy allows.
-                let allowed = (0..BAR).find(|it| models[side].allows(*it, amount, spent[side], hour));
+                let allowed =
+                    (0..BAR).find(|it| models[side].allows(*it, amount, spent[side], hour));
                 let payee = allowed.filter(|_| !seen.contains(&(route, true))).unwrap_or(payee);
                 let is_allowed = match route {
                     Route::Voucher | Route::Sweep | Route::Redelegated => false,
@@ -343,7 +362,12 @@ async fn no_payment_route_bypasses_spending_policy() {
                     _ => models[side].allows(payee, amount, spent[side], hour),
                 };
                 let (moved, response) = world.attempt(bank, route, &world.payees[payee], amount);
-                assert_eq!(moved, u64::from(is_allowed) * amount, "{route:?} of {amount} to {payee} at {hour} h after {spent:?}: {response}\n{:?}", models[side]);
+                assert_eq!(
+                    moved,
+                    u64::from(is_allowed) * amount,
+                    "{route:?} of {amount} to {payee} at {hour} h after {spent:?}: {response}\n{:?}",
+                    models[side]
+                );
                 if route != Route::Refund {
                     spent[side] += moved;
                 }
@@ -354,6 +378,5 @@ async fn no_payment_route_bypasses_spending_policy() {
         // With the default seed, every payment route is refused at least once, and fifteen also
         // succeed.
         assert!(seed.is_some() || seen.len() >= ROUTES.len() + 15, "{seen:?}");
-    })
-    .await;
+    });
 }

@@ -4,15 +4,12 @@ use super::{FUNDS, act, at_bank, caps, delegate, link, order, pay, types};
 use crate::client::Api;
 use crate::counter::{PASSWORD, code, customer};
 use crate::events::text;
-use crate::gateway::{DAY, Running, advance, balance, init, place};
-use hundi_gateway::storage::journal::JournalLocation;
-use hundi_node::home::Home;
+use crate::gateway::{DAY, Setup, advance, balance, init, replica};
 use serde_json::{Value, json};
-use std::process::Command;
 use std::thread;
 
-#[tokio::test(flavor = "multi_thread")]
-async fn delegate_pays_only_while_active_and_receipts_show_both_names() {
+#[test]
+fn delegate_pays_only_while_active_and_receipts_show_both_names() {
     at_bank(|bank| {
         let [asha, ravi, shop] = bank.wallets(["Asha", "Ravi", "Shop"]);
         let invitation = json!({ "to": ravi.account, "policy": caps(500, 900) });
@@ -22,7 +19,10 @@ async fn delegate_pays_only_while_active_and_receipts_show_both_names() {
         let tea = order(Some(id), &shop.account, 300);
         assert_eq!(pay(&ravi.api, &tea).1["code"], "policy-inactive");
         let accept = format!("/v1/delegations/{id}/accept");
-        assert_eq!([&asha, &shop, &ravi, &ravi].map(|it| act(&it.api, &accept)), ["not-spender", "no-mandate", "active", "active"]);
+        assert_eq!(
+            [&asha, &shop, &ravi, &ravi].map(|it| act(&it.api, &accept)),
+            ["not-spender", "no-mandate", "active", "active"]
+        );
 
         let paid = ravi.api.move_by("tea", "/v1/payments", &tea).1;
         let via = json!({ "delegation": id, "owner_name": "Asha", "delegate_name": "Ravi" });
@@ -31,23 +31,36 @@ async fn delegate_pays_only_while_active_and_receipts_show_both_names() {
         assert_eq!(ravi.api.read(&path), paid);
         for who in [&asha, &shop] {
             assert_eq!(who.api.read(&path), paid);
-            assert_eq!(who.api.read(&format!("/v1/accounts/{}/payments", who.account))["payments"][0]["via"], via);
-            assert_eq!(bank.public.ok("/v1/account", &bank.sign(&who.device, ""))["lines"][0]["via"], via);
+            assert_eq!(
+                who.api.read(&format!("/v1/accounts/{}/payments", who.account))["payments"][0]["via"],
+                via
+            );
+            assert_eq!(
+                bank.public.ok("/v1/account", &bank.sign(&who.device, ""))["lines"][0]["via"],
+                via
+            );
         }
         assert_eq!(ravi.api.read("/v1/delegations")["delegations"][0]["left_today_minor"], 600);
 
-        let (suspend, resume) = (format!("/v1/delegations/{id}/suspend"), format!("/v1/delegations/{id}/resume"));
+        let (suspend, resume) =
+            (format!("/v1/delegations/{id}/suspend"), format!("/v1/delegations/{id}/resume"));
         assert_eq!(act(&asha.api, &suspend), "suspended");
         assert_eq!(pay(&ravi.api, &tea).1["code"], "policy-suspended");
         assert_eq!([&ravi, &asha].map(|it| act(&it.api, &resume)), ["not-supervisor", "active"]);
-        let raise = |who: &Api| who.post(&format!("/v1/delegations/{id}/policy"), &json!({ "policy": caps(600, 900) })).0;
+        let raise = |who: &Api| {
+            who.post(&format!("/v1/delegations/{id}/policy"), &json!({ "policy": caps(600, 900) }))
+                .0
+        };
         assert_eq!([raise(&ravi.api), raise(&asha.api)], [403, 200]);
         assert_eq!(act(&ravi.api, &format!("/v1/delegations/{id}/revoke")), "revoked");
         assert_eq!([act(&asha.api, &resume), act(&ravi.api, &accept)], ["mandate-state"; 2]);
         assert_eq!(pay(&ravi.api, &tea).1["code"], "policy-inactive");
         assert_eq!(ravi.api.move_by("tea", "/v1/payments", &tea), (200, paid));
         let log = ravi.api.read(&format!("/v1/delegations/{id}/log"));
-        assert_eq!(types(&log["entries"]).join(" "), "revoked policy_changed resumed refused suspended paid accepted invited");
+        assert_eq!(
+            types(&log["entries"]).join(" "),
+            "revoked policy_changed resumed refused suspended paid accepted invited"
+        );
 
         let refund = |who: &Api| who.move_by("back", &format!("{path}/refunds"), &json!({})).0;
         assert_eq!([refund(&ravi.api), refund(&shop.api)], [403, 200]);
@@ -58,12 +71,11 @@ async fn delegate_pays_only_while_active_and_receipts_show_both_names() {
         let late = invite();
         advance(&bank.staff, 8 * DAY);
         assert_eq!(act(&ravi.api, &format!("/v1/delegations/{late}/accept")), "mandate-state");
-    })
-    .await;
+    });
 }
 
-#[tokio::test(flavor = "multi_thread")]
-async fn owner_limits_apply_to_delegate_but_are_not_disclosed() {
+#[test]
+fn owner_limits_apply_to_delegate_but_are_not_disclosed() {
     at_bank(|bank| {
         let [asha, ravi, shop, cafe] = bank.wallets(["Asha", "Ravi", "Shop", "Cafe"]);
         let id = delegate(&asha, &ravi, &caps(100 * FUNDS, 100 * FUNDS));
@@ -98,12 +110,11 @@ async fn owner_limits_apply_to_delegate_but_are_not_disclosed() {
         bank.staff.ok(&format!("/v1/accounts/{}/pause", asha.account), &json!({}));
         refused(&shop.account, 1, "paused");
         assert_eq!(ravi.api.read(&format!("/v1/delegations/{id}"))["spent_today_minor"], 40);
-    })
-    .await;
+    });
 }
 
-#[tokio::test(flavor = "multi_thread")]
-async fn reporting_phone_lost_suspends_delegations_created_with_it() {
+#[test]
+fn reporting_phone_lost_suspends_delegations_created_with_it() {
     at_bank(|bank| {
         let [stolen, accomplice, sleeper] = bank.wallets(["Asha", "Eve", "Mal"]);
         let active = delegate(&stolen, &accomplice, &caps(500, 900));
@@ -124,12 +135,11 @@ async fn reporting_phone_lost_suspends_delegations_created_with_it() {
                 "policy-suspended"
             );
         }
-    })
-    .await;
+    });
 }
 
-#[tokio::test(flavor = "multi_thread")]
-async fn a_password_reset_suspends_delegations_but_a_first_password_does_not() {
+#[test]
+fn a_password_reset_suspends_delegations_but_a_first_password_does_not() {
     at_bank(|bank| {
         let [asha, ravi] = bank.wallets(["Asha", "Ravi"]);
         let path = format!("/v1/delegations/{}", delegate(&asha, &ravi, &caps(500, 900)));
@@ -144,12 +154,11 @@ async fn a_password_reset_suspends_delegations_but_a_first_password_does_not() {
         let reset =
             bank.staff.ok(&format!("/v1/holders/{}/link", text(&first["holder"])), &json!({}));
         assert_eq!(state_after(&reset), "suspended");
-    })
-    .await;
+    });
 }
 
-#[tokio::test(flavor = "multi_thread")]
-async fn openapi_keeps_the_payment_schema_and_describes_error_params() {
+#[test]
+fn openapi_keeps_the_payment_schema_and_describes_error_params() {
     at_bank(|bank| {
         let document = bank.public.read("/v1/openapi.json");
         for (path, method) in [("/v1/payments", "post"), ("/v1/payments/{id}", "get")] {
@@ -161,12 +170,11 @@ async fn openapi_keeps_the_payment_schema_and_describes_error_params() {
         }
         let fields = &document["components"]["schemas"]["Problem"]["properties"];
         assert_eq!([&fields["detail"]["type"], &fields["params"]["type"]], ["string", "object"]);
-    })
-    .await;
+    });
 }
 
-#[tokio::test(flavor = "multi_thread")]
-async fn invalid_policies_are_refused_and_maximum_size_policy_is_stored() {
+#[test]
+fn invalid_policies_are_refused_and_maximum_size_policy_is_stored() {
     at_bank(|bank| {
         let [asha, ravi] = bank.wallets(["Asha", "Ravi"]);
         let open = |_| {
@@ -200,21 +208,19 @@ async fn invalid_policies_are_refused_and_maximum_size_policy_is_stored() {
         assert_eq!(invite(&asha.account, &largest)["code"], "own-account");
         assert_eq!(invite(&ravi.account, &largest)["policy"], largest);
         assert_eq!(invite(&ravi.account, &caps(1, 1))["code"], "mandate-exists");
-    })
-    .await;
+    });
 }
 
 /// In the suite `postgres-api`, half of the requests go to a second gateway.
 #[tokio::test(flavor = "multi_thread")]
 async fn concurrent_requests_neither_exceed_daily_cap_nor_approve_twice() {
     let dir = tempfile::tempdir().unwrap();
-    let (home, replica) = (init(&dir.path().join("bank")), dir.path().join("bank.replica"));
-    let is_shared = place(&home).await != JournalLocation::Directory;
-    assert!(Command::new("cp").arg("-a").args([home.dir(), &replica]).status().unwrap().success());
-    let (first, public) = Running::start_for_people(&home).await;
+    let home = init(&dir.path().join("bank"));
+    let replica = replica(&home).await;
+    let (first, public) = Setup::default().start(&home).await;
     let mut second = None;
-    if is_shared {
-        second = Some(Running::start_for_people(&Home::open(&replica).unwrap()).await);
+    if let Some(replica) = replica {
+        second = Some(Setup::default().start(&replica).await);
     }
     let gateways = [second.as_ref().map_or(&public, |it| &it.1).clone(), public];
     let test = first.with(move |bank| {
@@ -254,8 +260,8 @@ async fn concurrent_requests_neither_exceed_daily_cap_nor_approve_twice() {
     }
 }
 
-#[tokio::test(flavor = "multi_thread")]
-async fn delegated_payments_count_towards_the_delegates_own_allowance() {
+#[test]
+fn delegated_payments_count_towards_the_delegates_own_allowance() {
     at_bank(|bank| {
         let [owner, shop] = bank.wallets(["Asha", "Shop"]);
         let (ward, account) = customer(&bank.staff, &bank.public, "Ravi", "+91 98765 43210", 1_000);
@@ -273,6 +279,5 @@ async fn delegated_payments_count_towards_the_delegates_own_allowance() {
             );
         }
         assert_eq!(pay(&ward, &order(Some(&id), &shop.account, 200)).0, 200);
-    })
-    .await;
+    });
 }

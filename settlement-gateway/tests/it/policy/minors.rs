@@ -6,8 +6,8 @@ use crate::events::text;
 use crate::gateway::advance;
 use serde_json::{Value, json};
 
-#[tokio::test(flavor = "multi_thread")]
-async fn policy_template_restricts_minor_and_override_allows_one_payment() {
+#[test]
+fn policy_template_restricts_minor_and_override_allows_one_payment() {
     at_bank(|bank| {
         let [meera, tara, school, bus, bar] =
             bank.wallets(["Meera", "Tara", "School", "Bus", "Bar"]);
@@ -68,12 +68,11 @@ async fn policy_template_restricts_minor_and_override_allows_one_payment() {
         assert_eq!(act(&tara.api, &format!("/v1/minors/{id}/resume")), "not-supervisor");
         assert_eq!(act(&meera.api, &format!("/v1/minors/{id}/revoke")), "revoked");
         assert_eq!(buy(&school, 30_000).0, 200);
-    })
-    .await;
+    });
 }
 
-#[tokio::test(flavor = "multi_thread")]
-async fn only_staff_can_end_mandatory_guardianship() {
+#[test]
+fn only_staff_can_end_mandatory_guardianship() {
     at_bank(|bank| {
         let [meera, tara, friend] = bank.wallets(["Meera", "Tara", "Friend"]);
         let appoint = |body: Value| {
@@ -107,6 +106,5 @@ async fn only_staff_can_end_mandatory_guardianship() {
         );
         appoint(json!({ "guardian": null }));
         assert_eq!(tara.api.read("/v1/minors")["minors"][0]["lock_required"], false);
-    })
-    .await;
+    });
 }

@@ -2,7 +2,7 @@
 //! once.
 
 use super::receiver;
-use crate::command_line::{Process, connect, init, json};
+use crate::command_line::{connect, init, json, spawn_with};
 use crate::gateway::open;
 use hundi_transports::conformance::PATIENCE;
 use serde_json::{Value, json};
@@ -22,7 +22,7 @@ fn restore_changes_event_cursors_but_not_webhook_ids() {
         ("HUNDI_GATEWAY_OPERATIONS_FILE", operations),
         ("HUNDI_GATEWAY_WEBHOOK_NETWORKS", "127.0.0.1/32"),
     ];
-    let start = || Process::start_with(&dir, &[], &settings);
+    let start = || spawn_with(&dir, &[], &settings);
     // Expect eight events: two each for accounts, deposits, grants and payments.
     let received = || -> (BTreeSet<_>, Vec<_>) {
         let all = std::iter::repeat_with(|| told.recv_timeout(PATIENCE).unwrap());
@@ -46,7 +46,7 @@ fn restore_changes_event_cursors_but_not_webhook_ids() {
     }
     let (ids, cursors) = received();
     assert_eq!(ids.len(), 8);
-    assert_eq!(gateway.stop(), Some(0));
+    assert_eq!(gateway.terminate().unwrap(), Some(0));
 
     told.try_iter().for_each(drop);
     ["journal", "store"].iter().for_each(|gone| fs::remove_dir_all(dir.join(gone)).unwrap());
@@ -57,5 +57,5 @@ fn restore_changes_event_cursors_but_not_webhook_ids() {
     let again = received();
     assert_eq!(again.0, ids);
     assert_ne!(again.1, cursors);
-    assert_eq!(gateway.stop(), Some(0));
+    assert_eq!(gateway.terminate().unwrap(), Some(0));
 }

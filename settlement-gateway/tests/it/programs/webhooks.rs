@@ -3,8 +3,7 @@
 
 use crate::counter::customer;
 use crate::events::{all, text};
-use crate::gateway::{Running, advance, init, until};
-use hundi_gateway::base::clock::Clock;
+use crate::gateway::{Setup, advance, init, until};
 use hundi_gateway::config::{BackOffice, Options};
 use hundi_transports::conformance::PATIENCE;
 use serde_json::{Value, json};
@@ -65,8 +64,7 @@ async fn webhook_delivery_honours_network_allowlist_custom_ca_and_retry_after() 
         std::fs::write(dir.path().join("ca.pem"), CERTIFICATE).unwrap();
         options.webhooks.ca_file = is_trusted.then(|| dir.path().join("ca.pem"));
         let home = init(&dir.path().join("bank"));
-        let (gateway, public) =
-            Running::start_public(&home, desk, None, Clock::movable(), options).await;
+        let (gateway, public) = Setup { desk, options, ..Setup::default() }.start(&home).await;
         let tested = gateway.with(move |bank| {
             let (shop, account) = customer(bank, &public, "Shop", "98765 43210", 0);
             assert_eq!(shop.post("/v1/webhooks", &json!({ "url": url })).1["code"], "url");
@@ -100,7 +98,7 @@ async fn new_event_does_not_wait_for_an_old_retry() {
     let (port, received) = super::receiver(Arc::clone(&status)).await;
     let mut desk = BackOffice::default();
     desk.programs.webhook_networks = vec!["127.0.0.1/32".parse().unwrap()];
-    let (gateway, _) = Running::start_for_people_by(&init(&dir.path().join("bank")), desk).await;
+    let (gateway, _) = Setup::with_desk(desk).start(&init(&dir.path().join("bank"))).await;
     let tested = gateway.with(move |bank| {
         let opened = bank.ok("/v1/accounts", &json!({ "name": "Asha", "currency": "INR" }));
         let fund = format!("/v1/accounts/{}/fund", text(&opened["account"]));
@@ -144,7 +142,7 @@ async fn creating_identical_webhook_returns_existing_one_until_removed() {
     let (dir, url) = (tempfile::tempdir().unwrap(), busy_receiver().await);
     let settings = [("customer_webhook_networks", "127.0.0.1")];
     let (gateway, public) =
-        Running::start_android(&init(&dir.path().join("bank")), &settings).await;
+        Setup::with_settings(&settings).start(&init(&dir.path().join("bank"))).await;
     let tested = gateway.with(move |bank| {
         let (shop, _) = customer(bank, &public, "Shop", "98765 43210", 0);
         let body = json!({ "url": url, "types": ["payment", "refund"] });

@@ -3,14 +3,11 @@
 use super::{AUTH, secret, service, subscription, wish};
 use crate::client::Api;
 use crate::events::{all, text};
-use crate::gateway::{DAY, Running, advance, init, midday_zone, open, place, until};
+use crate::gateway::{DAY, Setup, advance, init, open, replica, until};
 use hundi_gateway::config::{ApiClientPolicy, BackOffice};
-use hundi_gateway::storage::journal::JournalLocation;
-use hundi_node::home::Home;
 use hundi_people::Person;
 use hundi_transports::conformance::PATIENCE;
 use serde_json::{Value, json};
-use std::process::Command;
 use std::time::Duration;
 
 fn signed(public: &Api, phone: &Person, about: &str) -> Value {
@@ -61,8 +58,7 @@ async fn a_guardian_is_notified_once_of_each_payment_refusal_and_request() {
     let webhook_networks = vec!["127.0.0.1/32".parse().unwrap()];
     let programs = ApiClientPolicy { webhook_networks, ..ApiClientPolicy::default() };
     let settings = BackOffice { programs, ..BackOffice::default() };
-    let (gateway, public) =
-        Running::start_for_people_by(&init(&dir.path().join("bank")), settings).await;
+    let (gateway, public) = Setup::with_desk(settings).start(&init(&dir.path().join("bank"))).await;
     let test = move |bank: &Api| {
         let mut family = Family::new(bank, &public);
         wish(&public, &family.asha, &subscription(&format!("{origin}/asha")));
@@ -106,13 +102,10 @@ async fn a_guardian_is_notified_once_of_each_payment_refusal_and_request() {
 #[tokio::test(flavor = "multi_thread")]
 async fn weekly_digest_totals_spending_and_is_announced_once() {
     let dir = tempfile::tempdir().unwrap();
-    let (home, replica) = (init(&dir.path().join("bank")), dir.path().join("bank.replica"));
-    assert!(Command::new("cp").arg("-a").args([home.dir(), &replica]).status().unwrap().success());
-    let mut homes = vec![home];
-    if place(&homes[0]).await != JournalLocation::Directory {
-        homes.push(Home::open(&replica).unwrap());
-    }
-    let (gateway, public) = Running::start_for_people(&homes[0]).await;
+    let home = init(&dir.path().join("bank"));
+    let replica = replica(&home).await;
+    let homes = Vec::from_iter([home].into_iter().chain(replica));
+    let (gateway, public) = Setup::default().start(&homes[0]).await;
     let clock = gateway.clock.clone();
     let spend = move |bank: &Api| {
         let family = Family::new(bank, &public);
@@ -141,8 +134,7 @@ async fn weekly_digest_totals_spending_and_is_announced_once() {
     for _restart in 0..2 {
         let mut running = Vec::new();
         for home in &homes {
-            let settings = BackOffice { zone: midday_zone(), ..BackOffice::default() };
-            running.push(Running::start_by(home, settings, None, clock.clone()).await);
+            running.push(Setup { clock: clock.clone(), ..Setup::default() }.start(home).await);
         }
         // Wait long enough for a duplicate announcement to appear.
         tokio::time::sleep(Duration::from_millis(2_300)).await;

@@ -43,8 +43,8 @@ fn heard(who: &Api, paid: &Value) -> Vec<Value> {
         .collect()
 }
 
-#[tokio::test(flavor = "multi_thread")]
-async fn held_payment_is_released_once_and_can_be_refunded() {
+#[test]
+fn held_payment_is_released_once_and_can_be_refunded() {
     at_a_bank(|bank, people| {
         let two = Two::new(bank, &people);
         let (status, refused) = two.pay("a", false);
@@ -63,11 +63,18 @@ async fn held_payment_is_released_once_and_can_be_refunded() {
         let path = format!("/v1/payments/{}", text(&held["id"]));
         assert_eq!((two.asha.get(&path).0, two.ravi.get(&path).0), (200, 404));
         let receipt = format!("/v1/payments/{}/receipt", text(&held["id"]));
-        assert_eq!((&two.asha.get(&receipt).1["code"], two.ravi.get(&receipt).0), (&json!("held"), 404));
+        assert_eq!(
+            (&two.asha.get(&receipt).1["code"], two.ravi.get(&receipt).0),
+            (&json!("held"), 404)
+        );
         // The payer cannot bypass the review by accepting the hold's share as a payment request.
-        let share =
-            CustomerId(EscrowId::new(&text(&held["id"]).parse::<CustomerId>().unwrap().0, 0).share(0));
-        assert_eq!(two.asha.read(&format!("/v1/holds/{}", text(&held["id"])))["shares"][0]["request"], Value::Null);
+        let share = CustomerId(
+            EscrowId::new(&text(&held["id"]).parse::<CustomerId>().unwrap().0, 0).share(0),
+        );
+        assert_eq!(
+            two.asha.read(&format!("/v1/holds/{}", text(&held["id"])))["shares"][0]["request"],
+            Value::Null
+        );
         assert_eq!(two.asha.post(&format!("/v1/requests/{share}/accept"), &json!({})).0, 404);
 
         let review = bank.read("/v1/reviews")["reviews"][0].clone();
@@ -76,7 +83,10 @@ async fn held_payment_is_released_once_and_can_be_refunded() {
             [&held["id"], &json!("Asha"), &json!("Ravi")]
         );
         let release = format!("/v1/reviews/{}/clear", text(&held["id"]));
-        assert_eq!(deed(&member(bank, "sunil", "support"), &release, json!({}), "She confirms it")["state"], "waits");
+        assert_eq!(
+            deed(&member(bank, "sunil", "support"), &release, json!({}), "She confirms it")["state"],
+            "waits"
+        );
         let done = deed(&member(bank, "meera", "reviewer"), &release, json!({}), "She confirms it");
         assert_eq!([&done["state"], &done["account"]], [&json!("done"), &json!(two.accounts[0])]);
         assert_eq!(
@@ -120,12 +130,11 @@ async fn held_payment_is_released_once_and_can_be_refunded() {
             ([10_000, 0], &json!([]))
         );
         assert_eq!(two.pay("b", true).0, 200, "the payee is known now");
-    })
-    .await;
+    });
 }
 
-#[tokio::test(flavor = "multi_thread")]
-async fn held_payment_is_refunded_when_declined_withdrawn_or_expired() {
+#[test]
+fn held_payment_is_refunded_when_declined_withdrawn_or_expired() {
     at_a_bank(|bank, people| {
         let two = Two::new(bank, &people);
         let [refused, withdrawn] = ["a", "b"].map(|key| two.pay(key, true).1);
@@ -172,12 +181,11 @@ async fn held_payment_is_refunded_when_declined_withdrawn_or_expired() {
             0,
             "it is no fraud flag"
         );
-    })
-    .await;
+    });
 }
 
-#[tokio::test(flavor = "multi_thread")]
-async fn held_payments_are_capped_and_only_one_concurrent_decision_wins() {
+#[test]
+fn held_payments_are_capped_and_only_one_concurrent_decision_wins() {
     at_a_bank(|bank, people| {
         let two = Two::new(bank, &people);
         let too_much = json!({ "to": two.accounts[1], "amount_minor": 10_001, "may_wait": true });
@@ -195,12 +203,11 @@ async fn held_payments_are_capped_and_only_one_concurrent_decision_wins() {
             released += u64::from(answers[0] == 200);
         }
         assert_eq!(two.balances(bank), [10_000 - released * 700, released * 700]);
-    })
-    .await;
+    });
 }
 
-#[tokio::test(flavor = "multi_thread")]
-async fn held_payment_does_not_bypass_account_safeguards() {
+#[test]
+fn held_payment_does_not_bypass_account_safeguards() {
     at_a_bank(|bank, people| {
         let two = Two::new(bank, &people);
         let on_payer = |what: &str, body: Value| {
@@ -238,6 +245,5 @@ async fn held_payment_does_not_bypass_account_safeguards() {
             (crate::desk::agree(&sita, &asked).0, two.balances(bank)),
             (200, [0, 2_000_000])
         );
-    })
-    .await;
+    });
 }

@@ -1,6 +1,6 @@
 //! Commands that train a risk scorecard, compare it, activate it and revert it.
 
-use crate::command_line::{Process, command, connect, fails, init, json};
+use crate::command_line::{command, connect, fails, init, json, spawn_with};
 use crate::desk::{deed, member};
 use crate::gateway::{open, until};
 use serde_json::json;
@@ -20,11 +20,8 @@ fn scorecard_is_trained_compared_activated_and_reverted() {
     let dir = tempfile::tempdir().unwrap();
     let home = dir.path().join("bank");
     init(&home);
-    let _gateway = Process::start_with(
-        &home,
-        &[],
-        &[("HUNDI_GATEWAY_LIMIT_TIERS", "0.1:900, 0.5:600, 1:300")],
-    );
+    let _gateway =
+        spawn_with(&home, &[], &[("HUNDI_GATEWAY_LIMIT_TIERS", "0.1:900, 0.5:600, 1:300")]);
     let (bank, [file, plot]) = (
         connect(&home),
         ["cases.csv", "plot.svg"].map(|it| dir.path().join(it).display().to_string()),

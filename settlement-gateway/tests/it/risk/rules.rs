@@ -29,8 +29,8 @@ fn pays(who: &Api, to: impl ToString, minor: u64) -> Value {
     met(who, to, minor, Value::Null)
 }
 
-#[tokio::test(flavor = "multi_thread")]
-async fn velocity_rule_counts_concurrent_payments() {
+#[test]
+fn velocity_rule_counts_concurrent_payments() {
     at_a_bank(|bank, people| {
         let (asha, _) = customer(bank, &people, "Asha", "+91 98765 43210", 10_000);
         let (_, to) = customer(bank, &people, "Ravi", "+91 98765 43211", 0);
@@ -46,8 +46,7 @@ async fn velocity_rule_counts_concurrent_payments() {
             (Value::Null, &json!(4.0))
         );
         assert_eq!(bank.post("/v1/risk/rule", &json!({ "rule": "score", "threshold": 90 })).0, 400);
-    })
-    .await;
+    });
 }
 
 #[tokio::test(flavor = "multi_thread")]
@@ -73,8 +72,8 @@ async fn amount_and_new_payee_rules_use_payers_own_history() {
     .await;
 }
 
-#[tokio::test(flavor = "multi_thread")]
-async fn risk_rules_also_cover_payment_requests_and_bill_shares() {
+#[test]
+fn risk_rules_also_cover_payment_requests_and_bill_shares() {
     at_a_bank(|bank, people| {
         let (asha, from) = customer(bank, &people, "Asha", "+91 98765 43210", 10_000);
         let (ravi, to) = customer(bank, &people, "Ravi", "+91 98765 43211", 0);
@@ -89,19 +88,23 @@ async fn risk_rules_also_cover_payment_requests_and_bill_shares() {
         mark(bank, &from, "dispute");
         assert_eq!(pays(&asha, &to, 100), json!(["score"]));
         rule(bank, json!({ "rule": "score", "action": "hold" }));
-        let (_, request) = ravi.move_by("r", "/v1/requests", &json!({ "from": from, "amount_minor": 700 }));
+        let (_, request) =
+            ravi.move_by("r", "/v1/requests", &json!({ "from": from, "amount_minor": 700 }));
         ravi.ok("/v1/holds", &json!({ "reference": "5a".repeat(16), "to": to, "shares": [{ "from": from, "amount_minor": 700 }] }));
-        let share = asha.read(&format!("/v1/holds/{}", "5a".repeat(16)))["shares"][0]["request"].clone();
+        let share =
+            asha.read(&format!("/v1/holds/{}", "5a".repeat(16)))["shares"][0]["request"].clone();
         for id in [&request["id"], &share] {
-            assert_eq!(asha.post(&format!("/v1/requests/{}/accept", text(id)), &json!({})).1["code"], "cannot-wait");
+            assert_eq!(
+                asha.post(&format!("/v1/requests/{}/accept", text(id)), &json!({})).1["code"],
+                "cannot-wait"
+            );
         }
         assert_eq!(balance(bank, &from), 9_900);
-    })
-    .await;
+    });
 }
 
-#[tokio::test(flavor = "multi_thread")]
-async fn double_spend_rule_blocks_online_payments_from_same_account() {
+#[test]
+fn double_spend_rule_blocks_online_payments_from_same_account() {
     at_a_bank(|bank, people| {
         let (asha, from) = customer(bank, &people, "Asha", "+91 98765 43210", 10_000);
         let (shop, to) = open(bank, "Ravi", 12, 100, 100);
@@ -115,13 +118,14 @@ async fn double_spend_rule_blocks_online_payments_from_same_account() {
         phone.log = copy;
         bank.submit(&[first, phone.pay(&shop, 300).item]);
         assert_eq!(pays(&asha, &to, 100), json!(["contradicted"]));
-        assert!(text(&bank.read(&format!("/v1/accounts/{from}/risk"))["says"]).contains("1 fraud flag"));
-    })
-    .await;
+        assert!(
+            text(&bank.read(&format!("/v1/accounts/{from}/risk"))["says"]).contains("1 fraud flag")
+        );
+    });
 }
 
-#[tokio::test(flavor = "multi_thread")]
-async fn distance_rule_applies_only_when_both_locations_are_known() {
+#[test]
+fn distance_rule_applies_only_when_both_locations_are_known() {
     at_a_bank(|bank, people| {
         let (asha, _) = customer(bank, &people, "Asha", "+91 98765 43210", 10_000);
         let (phone, to) = open(bank, "Ravi", 12, 100, 100);
@@ -161,8 +165,7 @@ async fn distance_rule_applies_only_when_both_locations_are_known() {
         );
         bank.ok(&place, &json!({}));
         assert_eq!((asked()[0], met(&asha, &to, 1, north(14.0))), (false, Value::Null));
-    })
-    .await;
+    });
 }
 
 #[tokio::test(flavor = "multi_thread")]
@@ -237,8 +240,8 @@ async fn risk_rule_is_backtested_on_last_month_of_payments() {
     .await;
 }
 
-#[tokio::test(flavor = "multi_thread")]
-async fn small_or_split_payments_do_not_bypass_new_payee_rule() {
+#[test]
+fn small_or_split_payments_do_not_bypass_new_payee_rule() {
     at_a_bank(|bank, people| {
         let (asha, _) = customer(bank, &people, "Asha", "+91 98765 43210", 100_000);
         let key =
@@ -255,8 +258,7 @@ async fn small_or_split_payments_do_not_bypass_new_payee_rule() {
         advance(bank, 86_400);
         assert_eq!(passes(&first, [15_000, 1_000, 1_001]), [false, true, false]);
         assert_eq!(passes(&second, [5_001, 5_000, 5_000]), [false, true, false]);
-    })
-    .await;
+    });
 }
 
 #[tokio::test(flavor = "multi_thread")]

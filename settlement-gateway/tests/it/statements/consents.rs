@@ -4,11 +4,8 @@ use super::{export, flows, items, label, line, pay, run, summary, text, wallet};
 use crate::client::Api;
 use crate::counter::customer;
 use crate::devices::ask_by;
-use crate::gateway::{DAY, Running, advance, init, place, set_trusted_skew};
-use hundi_gateway::storage::journal::JournalLocation;
-use hundi_node::home::Home;
+use crate::gateway::{DAY, Setup, advance, init, replica, set_trusted_skew};
 use serde_json::{Value, json};
-use std::process::Command;
 
 fn terms(role: &str, with: &str, scope: &str) -> Value {
     json!({ "role": role, "with": with, "scope": scope, "purpose": "Budget", "days": 1, "history_months": 1 })
@@ -22,8 +19,8 @@ fn members(api: &Api) -> usize {
     items(&summary(api, "family")["accounts"]).len()
 }
 
-#[tokio::test(flavor = "multi_thread")]
-async fn consent_is_requested_granted_used_and_withdrawn() {
+#[test]
+fn consent_is_requested_granted_used_and_withdrawn() {
     run(|bank, public| {
         let [(asha, hers, _), (ravi, his, _), (shop, till, _)] =
             [("Asha", 11), ("Ravi", 12), ("Shop", 13)]
@@ -72,12 +69,11 @@ async fn consent_is_requested_granted_used_and_withdrawn() {
         assert_eq!(label(&asha, "family", &shared, json!({}))["code"], "no-line");
         let csv = export(&asha, "family", "csv");
         assert!(csv.contains("Ravi,INR,Totals only,0.00,4.00") && !csv.contains("Shop"), "{csv}");
-    })
-    .await;
+    });
 }
 
-#[tokio::test(flavor = "multi_thread")]
-async fn statement_consent_expires_and_guardians_need_none() {
+#[test]
+fn statement_consent_expires_and_guardians_need_none() {
     run(|bank, public| {
         let [(asha, hers), (ravi, his), (child, ward)] =
             [0, 1, 2].map(|it| customer(bank, public, "Rao", &format!("98765 4321{it}"), 100));
@@ -98,12 +94,11 @@ async fn statement_consent_expires_and_guardians_need_none() {
         assert_eq!(asha.read("/v1/consents")["consents"], json!([]));
         bank.ok(&format!("/v1/holders/{ward}/unguard"), &json!({}));
         assert_eq!(members(&asha), 1);
-    })
-    .await;
+    });
 }
 
-#[tokio::test(flavor = "multi_thread")]
-async fn consent_request_by_alias_shows_in_wallet_until_answered() {
+#[test]
+fn consent_request_by_alias_shows_in_wallet_until_answered() {
     run(|bank, public| {
         let (asha, _, her_phone) = wallet(bank, public, "Asha", 11);
         let (ravi, _, his_phone) = wallet(bank, public, "Ravi", 12);
@@ -121,14 +116,12 @@ async fn consent_request_by_alias_shows_in_wallet_until_answered() {
             ravi.ok(&format!("/v1/consents/{}/{answer}", text(&request["id"])), &json!({}));
             assert_eq!(requesters(), json!([null, null]));
         }
-    })
-    .await;
+    });
 }
 
 #[tokio::test(flavor = "multi_thread")]
 async fn clock_jump_hides_consents_without_deleting_them() {
-    let dir = tempfile::tempdir().unwrap();
-    let (gateway, public) = Running::start_for_people(&init(&dir.path().join("bank"))).await;
+    let (gateway, public) = Setup::default().start_new().await;
     let clock = gateway.clock.clone();
     let test = gateway.with(move |bank| {
         let [(_, hers), (ravi, _), (mira, _)] =
@@ -150,8 +143,8 @@ async fn clock_jump_hides_consents_without_deleting_them() {
     gateway.stop().await;
 }
 
-#[tokio::test(flavor = "multi_thread")]
-async fn customer_erasure_deletes_given_and_received_consents() {
+#[test]
+fn customer_erasure_deletes_given_and_received_consents() {
     run(|bank, public| {
         let [(asha, hers), (ravi, his)] =
             [0, 1].map(|it| customer(bank, public, "Rao", &format!("98765 4321{it}"), 0));
@@ -162,21 +155,17 @@ async fn customer_erasure_deletes_given_and_received_consents() {
             bank.ok(&format!("/v1/accounts/{his}/{step}"), &json!({}));
         }
         assert_eq!(asha.read("/v1/consents")["consents"], json!([]));
-    })
-    .await;
+    });
 }
 
 /// Needs PostgreSQL, so it only has an effect in the suite `postgres-api`.
 #[tokio::test(flavor = "multi_thread")]
 async fn consent_withdrawal_applies_immediately_on_other_gateway() {
     let dir = tempfile::tempdir().unwrap();
-    let (home, replica) = (init(&dir.path().join("bank")), dir.path().join("bank.replica"));
-    if place(&home).await == JournalLocation::Directory {
-        return;
-    }
-    assert!(Command::new("cp").arg("-a").args([home.dir(), &replica]).status().unwrap().success());
-    let (first, one) = Running::start_for_people(&home).await;
-    let (second, other) = Running::start_for_people(&Home::open(&replica).unwrap()).await;
+    let home = init(&dir.path().join("bank"));
+    let Some(replica) = replica(&home).await else { return };
+    let (first, one) = Setup::default().start(&home).await;
+    let (second, other) = Setup::default().start(&replica).await;
     let test = first.with(move |bank| {
         let (asha, hers) = customer(bank, &other, "Asha", "98765 43210", 0);
         let (ravi, _) = customer(bank, &one, "Ravi", "98765 43211", 0);

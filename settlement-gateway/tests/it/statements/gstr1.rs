@@ -5,15 +5,19 @@ use serde_json::{Value, json};
 
 const GSTIN: &str = "27AAPFU0939F1ZV";
 
-#[tokio::test(flavor = "multi_thread")]
-async fn tax_return_reports_net_sales_by_state_and_rate() {
+#[test]
+fn tax_return_reports_net_sales_by_state_and_rate() {
     run(|bank, public| {
-        let [(asha, hers, _), (shop, till, _)] = [("Asha", 11), ("Shop", 12)].map(|(name, seed)| wallet(bank, public, name, seed));
+        let [(asha, hers, _), (shop, till, _)] =
+            [("Asha", 11), ("Shop", 12)].map(|(name, seed)| wallet(bank, public, name, seed));
         let month = text(&bank.read("/v1/days")["today"])[..7].to_owned();
         let gstr1 = |period: &str| shop.get(&format!("/v1/business/gstr1?period={period}")).1;
         assert_eq!(gstr1(&month)["code"], "no-gstin");
         for gstin in ["27AAPFU0939F1ZW", "27AAPFU9039F1ZV", "", "२७AAPFU0939"] {
-            assert_eq!(shop.post("/v1/business", &json!({ "gstin": gstin })).1["code"], "bad-gstin");
+            assert_eq!(
+                shop.post("/v1/business", &json!({ "gstin": gstin })).1["code"],
+                "bad-gstin"
+            );
         }
         assert_eq!(shop.post("/v1/business", &json!({ "gst_rate_bp": 18 })).1["code"], "bad-rate");
         shop.ok("/v1/business", &json!({ "gstin": " 27aapfu 0939f1zv", "gst_rate_bp": 1_800 }));
@@ -32,12 +36,28 @@ async fn tax_return_reports_net_sales_by_state_and_rate() {
         // Neither a supplier's refund nor a friend's share of a split bill counts as a sale.
         refund(&asha, &pay(&shop, &hers, 600), 600);
         let shares = [&hers, &till].map(|it| json!({ "from": it, "amount_minor": 250 }));
-        shop.ok("/v1/holds", &json!({ "reference": "d1".repeat(16), "to": till, "shares": shares }));
-        send(&asha, &format!("/v1/requests/{}/accept", text(&asha.read("/v1/requests")["requests"][0]["id"])), json!({}));
-        assert_eq!([&line(&shop, "business", 250)["flow"], &line(&asha, "combined", -250)["flow"]], ["other", "spending"]);
+        shop.ok(
+            "/v1/holds",
+            &json!({ "reference": "d1".repeat(16), "to": till, "shares": shares }),
+        );
+        send(
+            &asha,
+            &format!(
+                "/v1/requests/{}/accept",
+                text(&asha.read("/v1/requests")["requests"][0]["id"])
+            ),
+            json!({}),
+        );
+        assert_eq!(
+            [&line(&shop, "business", 250)["flow"], &line(&asha, "combined", -250)["flow"]],
+            ["other", "spending"]
+        );
 
         let report = gstr1(&month);
-        assert_eq!([&report["sales_minor"], &report["tax_minor"], &report["invoiced_minor"]], [13_181, 1_613, 3_920]);
+        assert_eq!(
+            [&report["sales_minor"], &report["tax_minor"], &report["invoiced_minor"]],
+            [13_181, 1_613, 3_920]
+        );
         let expected = json!({
             "gstin": GSTIN, "fp": format!("{}{}", &month[5..], &month[..4]), "version": "GST3.1.6", "hash": "hash",
             "b2cs": [
@@ -51,6 +71,5 @@ async fn tax_return_reports_net_sales_by_state_and_rate() {
         for period in ["2020", "2020-04-02", "2020-05-01_2020-07-31"] {
             assert_eq!(gstr1(period)["code"], "bad-period", "{period}");
         }
-    })
-    .await;
+    });
 }

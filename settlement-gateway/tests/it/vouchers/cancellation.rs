@@ -2,12 +2,12 @@
 //! offline.
 
 use super::{claim, hand_in, sheet};
-use crate::gateway::{DAY, advance, balance, open, until};
-use crate::risk::{at_a_bank, logged_in};
+use crate::gateway::{DAY, advance, at_a_bank, balance, open, until};
+use crate::risk::logged_in;
 use serde_json::json;
 
-#[tokio::test(flavor = "multi_thread")]
-async fn issuer_cannot_reclaim_voucher_that_shop_accepted_offline() {
+#[test]
+fn issuer_cannot_reclaim_voucher_that_shop_accepted_offline() {
     at_a_bank(|bank, people| {
         let [(asha, hers), (second_phone, second), (shop, its)] =
             [("Asha", 10), ("Asha", 11), ("Ravi", 12)]
@@ -43,12 +43,11 @@ async fn issuer_cannot_reclaim_voucher_that_shop_accepted_offline() {
         }
         assert_eq!(balance(bank, &hers) + balance(bank, &second), 16_500);
         assert_eq!(balance(bank, &its), 13_500);
-    })
-    .await;
+    });
 }
 
-#[tokio::test(flavor = "multi_thread")]
-async fn cancelled_voucher_batch_pays_only_offline_claims_then_refunds_rest() {
+#[test]
+fn cancelled_voucher_batch_pays_only_offline_claims_then_refunds_rest() {
     at_a_bank(|bank, people| {
         let [(asha, hers), (shop, its)] =
             [("Asha", 10), ("Ravi", 11)].map(|(name, seed)| open(bank, name, seed, 30_001, 1));
@@ -70,12 +69,11 @@ async fn cancelled_voucher_batch_pays_only_offline_claims_then_refunds_rest() {
         until(bank, &path, |it| it["returned_minor"] == 10_000 && it["state"] == "stopped");
         assert_eq!(submit(2), ["late"]);
         assert_eq!(bank.read(&path)["vouchers"][2]["again"][0]["name"], "Ravi");
-    })
-    .await;
+    });
 }
 
-#[tokio::test(flavor = "multi_thread")]
-async fn unpaid_voucher_claim_is_listed_and_opens_review_of_issuer() {
+#[test]
+fn unpaid_voucher_claim_is_listed_and_opens_review_of_issuer() {
     at_a_bank(|bank, people| {
         let (shop, _) = open(bank, "Ravi", 10, 1, 1);
         for (seed, outcome) in [(11, "stopped"), (12, "taken")] {
@@ -95,6 +93,5 @@ async fn unpaid_voucher_claim_is_listed_and_opens_review_of_issuer() {
             let own = reviews.as_array().unwrap().iter().filter(|it| it["account"] == account);
             assert_eq!(own.count(), 1);
         }
-    })
-    .await;
+    });
 }

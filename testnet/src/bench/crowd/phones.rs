@@ -7,6 +7,7 @@ use crate::town::process::check_interrupted;
 use anyhow::{Context, Result, bail};
 use futures::{SinkExt, StreamExt};
 use hundi_engine::{Config, Engine, Event, Input, Keys, LinkId, LinkKind, Output, Payload, Write};
+use hundi_kit::http::Http;
 use hundi_ledger::id::{AuthorId, Hash};
 use hundi_ledger::record::network::Network;
 use hundi_ledger::replica::Key;
@@ -17,7 +18,6 @@ use hundi_people::{BANK, Made};
 use hundi_transport_websocket::{Events, Handle};
 use hundi_transports::conformance::PATIENCE;
 use hundi_transports::link::{self, LinkEvent};
-use serde_json::Value;
 use std::collections::BTreeMap;
 use std::future::ready;
 use std::net::SocketAddr;
@@ -60,9 +60,7 @@ fn now_ms() -> Result<u64> {
 
 impl Phones {
     pub(super) async fn new(people: SocketAddr) -> Result<Self> {
-        let agent = ureq::Agent::from(ureq::Agent::config_builder().proxy(None).build());
-        let bank: Value =
-            agent.get(format!("http://{people}/v1/bank")).call()?.body_mut().read_json()?;
+        let bank = Http::new(format!("http://{people}")).call("/v1/bank", None)?;
         let genesis = bank["genesis"].as_str().context("a bank has a network")?;
         let network = Network::decode(&data_encoding::HEXLOWER.decode(genesis.as_bytes())?)?;
         let (links, events) =

@@ -12,7 +12,7 @@ use hundi_node::client::Client;
 use hundi_node::home::Home;
 use serde_json::{Value, json};
 use std::future::pending;
-use std::net::{SocketAddr, TcpListener};
+use std::net::SocketAddr;
 use tempfile::TempDir;
 use tokio::runtime::Runtime;
 
@@ -31,7 +31,7 @@ impl Bank {
         let home = dir.path().join("bank");
         customer_api::open(dir.path(), &home)?.0.stop()?;
         customers::seed(&home, customers)?;
-        let public = TcpListener::bind("127.0.0.1:0")?.local_addr()?;
+        let public = hundi_kit::own_address();
         let (origin, home) = (Meter::start(public)?, Home::open(&home)?);
         let (url, page) = (Some(format!("http://{}", origin.address)), dir.path().join("page"));
         let people = Some(PublicListener { address: public, url, page });

@@ -35,7 +35,7 @@ pub(super) fn run(
     let dir = tempfile::tempdir()?;
     let home = dir.path().join("bank");
     let devices = enrol(dir.path(), &home, count, count)?;
-    let (gateway, address) = customer_api::start(&Binaries::find()?.gateway, dir.path(), &home)?;
+    let (gateway, address) = customer_api::start(&Binaries::find()?.gateway, &home)?;
     let runtime = tokio::runtime::Builder::new_current_thread().enable_all().build()?;
     let [idle, peak, half] = runtime.block_on(async {
         progress.say("load: connecting");

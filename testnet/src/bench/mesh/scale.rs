@@ -83,7 +83,7 @@ pub(super) fn run(
 }
 
 fn start(dir: &TempDir) -> Result<(Process, SocketAddr)> {
-    customer_api::start(&Binaries::find()?.gateway, dir.path(), &dir.path().join("bank"))
+    customer_api::start(&Binaries::find()?.gateway, &dir.path().join("bank"))
 }
 
 /// Waits until the gateway has passed the pre-populated customers' signed records to its

@@ -6,6 +6,7 @@ use super::meter::Meter;
 use super::{PAYMENT_MINOR, wait_until};
 use anyhow::{Context, Result};
 use hundi_browser::call::{BANK, CallKind};
+use hundi_kit::http::Http;
 use hundi_node::daemon::Clock;
 use serde_json::{Value, json};
 use std::io::ErrorKind;
@@ -15,7 +16,7 @@ use tokio_tungstenite::tungstenite::{self, Message, WebSocket};
 pub(super) struct Wallet {
     device: Device,
     proxy: SocketAddr,
-    http: ureq::Agent,
+    http: Http,
     socket: Option<WebSocket<TcpStream>>,
     pub(super) alerts_after_first_session: u64,
 }
@@ -26,7 +27,7 @@ impl Wallet {
         let mut wallet = Self {
             device: Device::new(name)?,
             proxy: meter.address,
-            http: ureq::Agent::config_builder().proxy(None).build().into(),
+            http: Http::new(format!("http://{}", meter.address)),
             socket: None,
             alerts_after_first_session: 0,
         };
@@ -34,7 +35,7 @@ impl Wallet {
         let join =
             CallKind::Join { bank: serde_json::from_value(shown)?, origin: bank.url(), invitation };
         let join = wallet.call(join, &[])?;
-        wallet.http.post(format!("http://{}/v1/join", wallet.proxy)).send_json(join)?;
+        wallet.http.call("/v1/join", Some(&join))?;
         wallet.call(CallKind::Joined { confirmed: false }, &[])?;
         bank.confirm(&wallet.ask("/v1/phone", None)?["digits"])?;
         wallet.call(CallKind::Joined { confirmed: true }, &[])?;
@@ -62,8 +63,7 @@ impl Wallet {
     }
 
     fn sync_clock(&mut self) -> Result<Value> {
-        let url = format!("http://{}/v1/bank", self.proxy);
-        let bank: Value = self.http.get(url).call()?.body_mut().read_json()?;
+        let bank = self.http.call("/v1/bank", None)?;
         let bank_ms = bank["now_ms"].as_u64().context("a bank has a clock")?;
         self.call(CallKind::Clock { bank_ms }, &[]).map(|_| bank)
     }

@@ -5,12 +5,11 @@ use super::cluster::{Cluster, Shard};
 use super::{Customers, Party};
 use crate::bench::customer_api::{Login, add_customers};
 use anyhow::{Result, ensure};
+use hundi_kit::http::Http;
 use serde_json::{Value, json};
-use std::net::SocketAddr;
 
 pub(super) struct Logins {
     shards: Vec<Vec<Customer>>,
-    agent: ureq::Agent,
     /// The number of requests so far, which is the idempotency key.
     requests: u64,
 }
@@ -18,7 +17,7 @@ pub(super) struct Logins {
 struct Customer {
     login: Login,
     number: Value,
-    public: SocketAddr,
+    public: Http,
 }
 
 /// Creates and logs in `count` customers at each shard.
@@ -26,14 +25,14 @@ pub(super) fn log_in(cluster: &Cluster, count: usize) -> Result<Logins> {
     let shards = cluster.shards.iter().map(|Shard { gateway, public }| {
         let (staff, mut logins) = (gateway.client(), Vec::new());
         add_customers(staff, *public, &mut logins, count)?;
+        let http = Http::new(format!("http://{public}"));
         let customers = logins.into_iter().map(|login| {
             let mut account: Value = staff.get(&format!("/v1/accounts/{}", login.account))?;
-            Ok(Customer { login, number: account["number"].take(), public: *public })
+            Ok(Customer { login, number: account["number"].take(), public: http.clone() })
         });
         customers.collect::<Result<Vec<_>>>()
     });
-    let agent = ureq::Agent::config_builder().proxy(None).http_status_as_error(false);
-    Ok(Logins { shards: shards.collect::<Result<_>>()?, agent: agent.build().into(), requests: 0 })
+    Ok(Logins { shards: shards.collect::<Result<_>>()?, requests: 0 })
 }
 
 impl Logins {
@@ -41,11 +40,9 @@ impl Logins {
     fn post(&mut self, payer: Party, path: &str, body: &Value) -> Result<Value> {
         self.requests += 1;
         let Customer { login, public, .. } = &self.shards[payer.0][payer.1];
-        let request = self.agent.post(format!("http://{public}{path}"));
-        let request = request.header("authorization", format!("Bearer {}", login.token));
-        let mut response = request.header("idempotency-key", self.requests).send_json(body)?;
-        let answer: Value = response.body_mut().read_json()?;
-        ensure!(response.status().is_success() || answer["code"] == "no-payee", "{path}: {answer}");
+        let client = public.with_token(&login.token).with_key(Some(&self.requests.to_string()));
+        let (status, answer) = client.send(path, Some(body))?;
+        ensure!(status == 200 || answer["code"] == "no-payee", "{path}: {answer}");
         Ok(answer)
     }
 }

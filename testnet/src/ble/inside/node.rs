@@ -2,7 +2,7 @@
 //! line and local API.
 
 use crate::town::expect::wait_until;
-use crate::town::process::{Process, run_json};
+use crate::town::process::Process;
 use crate::town::responses::{History, Row};
 use anyhow::{Context, Result, ensure};
 use hundi_node::daemon::SEARCH_S;
@@ -10,15 +10,14 @@ use hundi_transports::conformance::PATIENCE;
 use serde::Deserialize;
 use serde_json::Value;
 use std::path::{Path, PathBuf};
-use std::process::{Command, Stdio};
+use std::process::Stdio;
 use std::time::{Duration, Instant};
 
 /// A running `hundi` daemon.
 #[derive(Debug)]
 pub(super) struct Node {
     pub(super) name: &'static str,
-    program: PathBuf,
-    dir: PathBuf,
+    node: hundi_kit::Node,
     process: Process,
 }
 
@@ -56,7 +55,7 @@ impl Node {
         let args: Vec<String> =
             fixed.iter().chain(args).map(|argument| (*argument).to_owned()).collect();
         let process = Process::start(program, &dir, &log, &args)?;
-        Ok(Self { name, program: program.to_owned(), dir, process })
+        Ok(Self { name, node: hundi_kit::Node::new(program, dir), process })
     }
 
     pub(super) fn log(&self) -> &Path {
@@ -121,15 +120,14 @@ impl Node {
     }
 
     fn create_request(&self, args: &[&str]) -> Result<String> {
-        let asked: RequestOutput = run_json(&self.program, &self.dir, args)?;
+        let asked: RequestOutput = serde_json::from_value(self.node.run(args)?)?;
         Ok(asked.uri)
     }
 
     /// Runs `hundi pay`. A refusal by the payee is a normal result, not an error.
     pub(super) fn pay(&self, uri: &str, wait_s: u64) -> Result<PayResult> {
         let start = Instant::now();
-        let mut command = Command::new(&self.program);
-        command.arg("--dir").arg(&self.dir).args(["--json", "pay", uri, "--wait"]);
+        let mut command = self.node.command(&["--json", "pay", uri, "--wait"]);
         let output = command.arg(wait_s.to_string()).stdin(Stdio::null()).output();
         let output = output.context("cannot start hundi")?;
         let took = start.elapsed();

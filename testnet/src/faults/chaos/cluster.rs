@@ -9,10 +9,9 @@ use crate::town::disk::Disk;
 use crate::town::expect::wait_until;
 use crate::town::paths::Binaries;
 use crate::town::process::run_json;
-use crate::town::responses::Account;
-use crate::town::world::{CURRENCY, Place, World};
+use crate::town::world::{Place, World};
 use anyhow::{Context, Result, anyhow, ensure};
-use hundi_ledger::id::{NetworkId, SealingKey};
+use hundi_kit::staff;
 use hundi_node::client::Client;
 use hundi_node::store::{Store, StoreOptions};
 use hundi_people::Person;
@@ -45,12 +44,6 @@ pub(super) struct Cluster {
     pub(super) accounts: Vec<String>,
     pub(super) phones: [Person; 2],
     pub(super) phone_accounts: [String; 2],
-}
-
-#[derive(Deserialize)]
-struct GatewayKeys {
-    network: String,
-    sealing_key: String,
 }
 
 #[derive(Deserialize)]
@@ -205,27 +198,16 @@ fn connect_all(world: &mut World) -> Result<()> {
 }
 
 fn phones(world: &World) -> Result<[Person; 2]> {
-    let keys: GatewayKeys = world.gateway.client().get("/v1/status")?;
-    let network: NetworkId = keys.network.parse().context("the network's id")?;
-    let sealing: SealingKey = keys.sealing_key.parse().context("the bank's sealing key")?;
-    Ok([41, 42].map(|seed| Person::new(network, sealing, seed)))
+    let status = world.gateway.client().get("/v1/status")?;
+    Ok([staff::person(&status, 41)?, staff::person(&status, 42)?])
 }
 
 /// Opens a funded account for a phone, with a spending grant.
 fn open_account(world: &World, phone: &Person) -> Result<String> {
     let client = world.gateway.client();
-    let account: Account =
-        client.post("/v1/accounts", &json!({ "name": "Somebody", "currency": CURRENCY }))?;
-    let path = format!("/v1/accounts/{}/fund", account.account);
-    let _funded: Account = client.post(&path, &json!({ "amount_minor": FUND_MINOR }))?;
-    let grant = json!({
-        "account": account.account,
-        "author": phone.author.to_string(),
-        "sealing_key": phone.sealing.public().to_string(),
-        "limit_minor": FUND_MINOR,
-    });
-    let _granted: serde_json::Value = client.post("/v1/grants", &grant)?;
-    Ok(account.account)
+    let account = staff::open_account(client, "Somebody", FUND_MINOR)?;
+    staff::grant(client, &account, &phone.into(), json!({ "limit_minor": FUND_MINOR }))?;
+    Ok(account)
 }
 
 /// Each account's limit must cover far more payments than any run makes.

@@ -9,6 +9,7 @@ use super::report::Results;
 use crate::town::process::{LOOK_EVERY, check_interrupted, tail};
 use crate::town::world::World;
 use anyhow::{Context, Result, bail, ensure};
+use hundi_kit::wait::poll;
 use hundi_seeded::SeededRng;
 use hundi_transports::conformance::PATIENCE;
 use std::path::Path;
@@ -264,14 +265,7 @@ type ExitedProcess = (String, Option<i32>, String);
 
 /// Waits until one process has exited, then briefly for any others.
 fn wait_for_exits(world: &mut World) -> Result<Vec<ExitedProcess>> {
-    let deadline = Clock::now() + PATIENCE;
-    while exited_processes(world)?.is_empty() {
-        check_interrupted()?;
-        if Clock::now() > deadline {
-            bail!("the disk is full, and no program has met it in {} s", PATIENCE.as_secs());
-        }
-        std::thread::sleep(LOOK_EVERY);
-    }
+    poll("an exit on the full disk", || Ok(exited_processes(world)?.pop()))?;
     std::thread::sleep(LOOK_EVERY * 20);
     exited_processes(world)
 }

@@ -3,84 +3,60 @@
 
 use super::{SCREEN, click_link, log_in_staff};
 use crate::phones::save_screenshot;
+use hundi_kit::files::configure_rails;
+use hundi_kit::{Node, init_banks, staff};
 use hundi_ledger::id::BankNumber;
 use hundi_ledger::log::Log;
 use hundi_ledger::record::entry::Class;
 use hundi_node::container;
 use hundi_people::Person;
 use hundi_testnet::harness::browser::Driver;
-use hundi_testnet::town::paths::Binaries;
-use hundi_testnet::town::process::{Process, run_json};
+use hundi_testnet::town::process::Process;
 use hundi_testnet::town::world::own_address;
 use serde_json::{Value, json};
-use std::fs;
-use std::path::{Path, PathBuf};
-use std::process::Command;
+use std::path::Path;
 
 struct Gateway {
     process: Process,
-    home: PathBuf,
-}
-
-fn run(home: &Path, args: &[&str]) -> Value {
-    run_json(&Binaries::find().unwrap().gateway, home, args).unwrap()
+    node: Node,
 }
 
 impl Gateway {
-    fn start(home: PathBuf, address: &str, members: &str) -> Self {
-        let (rails, settings) = (home.join("rails.toml"), home.join("gateway.toml"));
-        fs::write(&rails, members).unwrap();
-        let before = fs::read_to_string(&settings).unwrap();
-        fs::write(&settings, format!("{before}\nrails_file = {}\n", json!(rails))).unwrap();
-        let args =
-            ["--listen", "127.0.0.1:0", "--no-mdns", "--test-clock", "0", "--people", address];
-        let (program, log) = (Binaries::find().unwrap().gateway, home.join("log"));
-        let process = Process::start(&program, &home, &log, &args.map(str::to_owned)).unwrap();
-        Self { process, home }
+    fn start(node: Node, address: &str, members: &str) -> Self {
+        configure_rails(&node.dir, members).unwrap();
+        Self { process: node.start(&["--test-clock", "0", "--people", address]).unwrap(), node }
     }
 
-    fn post(&self, path: &str, body: &Value) -> Value {
-        self.process.client().post(path, body).unwrap()
-    }
-
-    /// Returns a command's text output.
     fn print(&self, args: &[&str]) -> String {
-        let mut command = Command::new(Binaries::find().unwrap().gateway);
-        let output = command.arg("--dir").arg(&self.home).args(args).output().unwrap();
-        assert!(output.status.success(), "{output:?}");
-        String::from_utf8(output.stdout).unwrap()
+        self.node.print(args).unwrap()
+    }
+
+    fn run(&self, args: &[&str]) -> Value {
+        self.node.run(args).unwrap()
     }
 
     /// Opens an account with ₹50,000, all of which its device may spend offline.
     fn enrol(&self, bank: u8) -> Person {
-        let status: Value = self.process.client().get("/v1/status").unwrap();
-        let text = |name: &str| status[name].as_str().unwrap();
-        let (network, sealing) = (text("network").parse(), text("sealing_key").parse());
-        let mut person = Person::new(network.unwrap(), sealing.unwrap(), bank);
+        let client = self.process.client();
+        let mut person = staff::person(&client.get("/v1/status").unwrap(), bank).unwrap();
         person.author.bank = BankNumber(bank.into());
         person.log = Log::new(person.author, Class::Money);
-        let opened = self.post("/v1/accounts", &json!({ "name": "Asha", "currency": "INR" }));
-        let account = opened["account"].as_str().unwrap();
-        self.post(&format!("/v1/accounts/{account}/fund"), &json!({ "amount_minor": 5_000_000 }));
-        let grant = json!({
-            "account": account, "author": person.author.to_string(), "limit_minor": 5_000_000,
-            "sealing_key": person.sealing.public().to_string(), "cap_minor": 5_000_000,
-            "expires_s": 86_400, "claim_s": 604_800,
+        let account = staff::open_account(client, "Asha", 5_000_000).unwrap();
+        let terms = json!({
+            "limit_minor": 5_000_000, "cap_minor": 5_000_000, "expires_s": 86_400, "claim_s": 604_800,
         });
-        self.post("/v1/grants", &grant);
+        staff::grant(client, &account, &(&person).into(), terms).unwrap();
         person
     }
 }
 
 /// Starts bank 1, its member bank 2 and its shard 3. Number 4 stays spare.
 fn start_network(dir: &Path) -> [Gateway; 3] {
-    let [own, other, shard] = ["own", "other", "own/spare-banks/3"].map(|it| dir.join(it));
-    let peer = format!("2:{}:Lakshmi Bank", run(&other, &["root"])["root"].as_str().unwrap());
-    let init = ["init", "--network", "desk", "--bank", "1", "--name", "Saraswati Bank"];
-    let made = run(&own, &[&init[..], &["--peer-bank", &peer, "--spare-banks", "2"]].concat());
-    for (home, bank) in [(&other, "2"), (&shard, "3")] {
-        run(home, &["init", "--genesis", made["genesis"].as_str().unwrap(), "--bank", bank]);
-    }
+    let [own, other, shard] =
+        ["own", "other", "own/spare-banks/3"].map(|it| Node::gateway(dir.join(it)).unwrap());
+    init_banks(&[(&own, "Saraswati Bank"), (&other, "Lakshmi Bank")], &["--spare-banks=2"])
+        .unwrap();
+    shard.join(&own, 3).unwrap();
     let addresses = [(); 3].map(|()| own_address().to_string());
     let member = |bank: usize, terms: &str| {
         format!("[[members]]\nbank = {bank}\nurl = \"http://{}\"\n{terms}\n", addresses[bank - 1])
@@ -112,7 +88,7 @@ fn staff_confirm_short_transfer_and_suspend_member() {
             gateway.print(&["clearing", "exchange", "--bank", bank]);
         }
     }
-    let open = run(&other.home, &["clearing", "settlements", "--bank", "1"]);
+    let open = other.run(&["clearing", "settlements", "--bank", "1"]);
     let id = open["settlements"][0]["id"].as_str().unwrap();
     assert!(other.print(&["status"]).contains(&format!("{id}: Transfer")));
     other.print(&["clearing", "confirm", id, "20000", "--statement-line", "out-1"]);
@@ -146,7 +122,7 @@ fn staff_confirm_short_transfer_and_suspend_member() {
         assert!(text.contains("INR") && text.lines().all(|it| it.chars().count() <= 80), "{text}");
     }
     for _attempt in 0..2 {
-        let rest = run(&own.home, &["clearing", "confirm", id, "5000", "--statement-line", "4412"]);
+        let rest = own.run(&["clearing", "confirm", id, "5000", "--statement-line", "4412"]);
         assert_eq!(rest["received_minor"], 2_000_000, "{rest}");
     }
     click_link(&ravi, "Interbank");
@@ -156,7 +132,7 @@ fn staff_confirm_short_transfer_and_suspend_member() {
     ravi.press("Settlement overdue").unwrap();
     ravi.press("Suspend member").unwrap();
     ravi.sees("Done").unwrap();
-    assert_eq!(run(&own.home, &["clearing", "members"])["members"][0]["status"], "suspended");
+    assert_eq!(own.run(&["clearing", "members"])["members"][0]["status"], "suspended");
 
     click_link(&ravi, "Books");
     click_link(&ravi, "All shards");

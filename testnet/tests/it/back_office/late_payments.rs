@@ -2,7 +2,7 @@
 
 use super::{BackOffice, click_link};
 use crate::phones::save_screenshot;
-use crate::until;
+use hundi_kit::wait::until;
 use hundi_testnet::harness::browser::Driver;
 use serde_json::{Value, json};
 

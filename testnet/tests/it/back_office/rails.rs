@@ -3,15 +3,12 @@
 
 use super::{SCREEN, click_link};
 use crate::phones::save_screenshot;
+use hundi_kit::Sandbox;
+use hundi_kit::http::Http;
 use hundi_testnet::harness::browser::{Driver, Window};
 use hundi_testnet::harness::test_bank::PHONE;
 use hundi_testnet::town::paths::{self, Binaries};
-use hundi_testnet::town::process::run_json;
 use serde_json::{Value, json};
-use std::io::{BufRead, BufReader};
-use std::path::Path;
-use std::process::{Child, Command, Stdio};
-use tempfile::TempDir;
 
 /// Script that drops the first successful response to an external payment, and records the
 /// idempotency keys of that request and later ones.
@@ -25,46 +22,20 @@ const LOSE_RESPONSE: &str = "
         return response;
     };";
 
-struct Sandbox {
-    child: Child,
-    ready: Value,
-    _dir: TempDir,
+fn start_sandbox() -> Sandbox {
+    let page = format!("--page={}", paths::page().unwrap().display());
+    Sandbox::start(&Binaries::find().unwrap().gateway, &[&page]).unwrap()
 }
 
-impl Sandbox {
-    fn start() -> Self {
-        let dir = tempfile::tempdir().unwrap();
-        let mut command = Command::new(Binaries::find().unwrap().gateway);
-        command.args(["--json", "sandbox", "--public", "127.0.0.1:0", "--page"]);
-        command.arg(paths::page().unwrap()).env("TMPDIR", dir.path());
-        let child = command.stdout(Stdio::piped()).stderr(Stdio::null()).spawn().unwrap();
-        let mut sandbox = Self { child, ready: Value::Null, _dir: dir };
-        let mut lines = BufReader::new(sandbox.child.stdout.as_mut().unwrap()).lines();
-        let ready = lines.find_map(|it| it.ok().filter(|it| it.contains("api_key"))).unwrap();
-        sandbox.ready = serde_json::from_str(&ready).unwrap();
-        sandbox
-    }
-
-    fn run(&self, args: &[&str]) -> Value {
-        let dir = Path::new(self.ready["dir"].as_str().unwrap());
-        run_json(&Binaries::find().unwrap().gateway, dir, args).unwrap()
-    }
-
-    fn admin<'d>(&self, driver: &'d Driver, login: &str) -> Window<'d> {
-        let added = self.run(&["staff", "add", login, "--name", login, "--role", "admin"]);
-        let window = driver.open(SCREEN, false).unwrap();
-        window.go(added["url"].as_str().unwrap()).unwrap();
-        window.write("input[type=password]", "correct horse battery").unwrap();
-        window.press("Save and log in").unwrap();
-        window.sees("Your tasks").unwrap();
-        window
-    }
-}
-
-impl Drop for Sandbox {
-    fn drop(&mut self) {
-        drop((self.child.kill(), self.child.wait()));
-    }
+fn log_in_admin<'d>(bank: &Sandbox, driver: &'d Driver, login: &str) -> Window<'d> {
+    let added =
+        bank.node.run(&["staff", "add", login, "--name", login, "--role", "admin"]).unwrap();
+    let window = driver.open(SCREEN, false).unwrap();
+    window.go(added["url"].as_str().unwrap()).unwrap();
+    window.write("input[type=password]", "correct horse battery").unwrap();
+    window.press("Save and log in").unwrap();
+    window.sees("Your tasks").unwrap();
+    window
 }
 
 /// Posts to the customer API with the portal's session.
@@ -94,9 +65,9 @@ fn exchange_until(window: &Window<'_>, text: &str) {
 #[test]
 #[ignore = "browser: needs chromium, page"]
 fn customer_exchanges_currency_and_admins_resolve_unconfirmed_payout() {
-    let (bank, driver) = (Sandbox::start(), Driver::start().unwrap());
+    let (bank, driver) = (start_sandbox(), Driver::start().unwrap());
     let amina = driver.open(PHONE, false).unwrap();
-    amina.go(&format!("{}/counter", bank.ready["url"].as_str().unwrap())).unwrap();
+    amina.go(&format!("{}/counter", bank.field("url"))).unwrap();
     amina.write("#phone", "amina@demo.com").unwrap();
     amina.write("#password", "password123").unwrap();
     amina.press("Log in").unwrap();
@@ -114,7 +85,7 @@ fn customer_exchanges_currency_and_admins_resolve_unconfirmed_payout() {
     let quote = post(&amina, "/v1/quotes", &payout);
     let payout = post(&amina, "/v1/external-payments", &json!({ "quote": quote["id"] }));
     assert_eq!(payout["status"], "pending", "{payout}");
-    bank.run(&["advance-clock", "2h"]);
+    bank.node.run(&["advance-clock", "2h"]).unwrap();
     amina.run(LOSE_RESPONSE).unwrap();
     amina.run("document.querySelector('.wide-first .do').click()").unwrap();
     amina.sees("The rate expired, so nothing was exchanged").unwrap();
@@ -125,7 +96,8 @@ fn customer_exchanges_currency_and_admins_resolve_unconfirmed_payout() {
     click_link(&amina, "Done");
     amina.sees("47,474.25").unwrap();
 
-    let (meera, ravi) = (bank.admin(&driver, "meera"), bank.admin(&driver, "ravi"));
+    let (meera, ravi) =
+        (log_in_admin(&bank, &driver, "meera"), log_in_admin(&bank, &driver, "ravi"));
     click_link(&meera, "external payment has an unknown outcome");
     click_link(&meera, "ADA OKAFOR");
     meera.press("Ask the provider again").unwrap();
@@ -157,10 +129,11 @@ fn customer_exchanges_currency_and_admins_resolve_unconfirmed_payout() {
 #[test]
 #[ignore = "browser: needs chromium, page"]
 fn admins_book_a_correction_and_read_the_providers_statement() {
-    let (bank, driver) = (Sandbox::start(), Driver::start().unwrap());
+    let (bank, driver) = (start_sandbox(), Driver::start().unwrap());
     let book = ["rail", "book", "vtpass", "top_up", "900", "NGN", "--reference", "T1"];
-    bank.run(&[&book[..], &["--reason", "Provider's statement"]].concat());
-    let (meera, ravi) = (bank.admin(&driver, "meera"), bank.admin(&driver, "ravi"));
+    bank.node.run(&[&book[..], &["--reason", "Provider's statement"]].concat()).unwrap();
+    let (meera, ravi) =
+        (log_in_admin(&bank, &driver, "meera"), log_in_admin(&bank, &driver, "ravi"));
     click_link(&meera, "Rails");
     click_link(&meera, "Provider accounts");
     meera.press("Read the balances now").unwrap();
@@ -187,7 +160,7 @@ fn admins_book_a_correction_and_read_the_providers_statement() {
     }
     click_link(&ravi, "Receivables");
     ravi.sees("No customer owes").unwrap();
-    let accounts = bank.run(&["rail", "accounts", "--refresh"]);
+    let accounts = bank.node.run(&["rail", "accounts", "--refresh"]).unwrap();
     let mut accounts = accounts["accounts"].as_array().unwrap().iter();
     assert_eq!(accounts.find(|it| it["rail"] == "vtpass").unwrap()["balance_minor"], 0);
 }
@@ -195,13 +168,12 @@ fn admins_book_a_correction_and_read_the_providers_statement() {
 #[test]
 #[ignore = "browser: needs chromium, page"]
 fn booking_form_warns_of_imported_top_up() {
-    let (bank, driver) = (Sandbox::start(), Driver::start().unwrap());
-    let url = format!("{}/top-up", bank.ready["simulators"]["flutterwave"].as_str().unwrap());
-    let request = ureq::post(url).header("authorization", "Bearer hundi-simulator-key");
-    let body = json!({ "amount_minor": 90_000, "currency": "NGN" }).to_string();
-    request.header("content-type", "application/json").send(body).unwrap();
-    bank.run(&["rail", "accounts", "--refresh"]);
-    let meera = bank.admin(&driver, "meera");
+    let (bank, driver) = (start_sandbox(), Driver::start().unwrap());
+    let provider = Http::new(bank.ready["simulators"]["flutterwave"].as_str().unwrap());
+    let body = json!({ "amount_minor": 90_000, "currency": "NGN" });
+    provider.with_token("hundi-simulator-key").call("/top-up", Some(&body)).unwrap();
+    bank.node.run(&["rail", "accounts", "--refresh"]).unwrap();
+    let meera = log_in_admin(&bank, &driver, "meera");
     meera.run("location.hash = '#/do/rail-booking?rail=flutterwave&currency=NGN&type=top_up&amount_minor=900'").unwrap();
     meera.sees("was imported in the last 7 days").unwrap();
 }

@@ -1,14 +1,15 @@
 //! Gateways and devices of either release, as real processes on loopback. Responses are read as plain JSON, because the current
 //! API types need not parse those of the previous release.
 
+use hundi_kit::files::{configure, write_stub_wallet};
+use hundi_kit::{Node, staff};
 use hundi_testnet::harness::tcp_proxy::Road;
 use hundi_testnet::town::expect::wait_until;
 use hundi_testnet::town::paths::{self, Binaries};
-use hundi_testnet::town::process::{Process, run_json, tail};
-use hundi_testnet::town::world::{CURRENCY, own_address, run_args};
+use hundi_testnet::town::process::{Process, tail};
+use hundi_testnet::town::world::{own_address, run_args};
 use serde_json::{Value, json};
 use std::cell::Cell;
-use std::fs;
 use std::net::SocketAddr;
 use std::path::{Path, PathBuf};
 use std::rc::Rc;
@@ -27,9 +28,8 @@ impl Release {
         Binaries { hundi: dir.join("hundi"), gateway: dir.join("hundi-gateway") }
     }
 
-    /// Runs a command of this release's `hundi-gateway`.
-    pub(crate) fn gateway_command(self, dir: &Path, args: &[&str]) -> Value {
-        run_json(&self.programs().gateway, dir, args).unwrap()
+    pub(crate) fn gateway(self, dir: impl Into<PathBuf>) -> Node {
+        Node::new(self.programs().gateway, dir)
     }
 }
 
@@ -44,8 +44,7 @@ pub(crate) enum Enrolment {
 
 pub(crate) struct Bank {
     process: Process,
-    release: Release,
-    dir: PathBuf,
+    node: Node,
     number: u16,
     mesh: SocketAddr,
     /// Proxy to the gateway's public listener. All devices enrolled with `hundi join` share it,
@@ -59,54 +58,51 @@ pub(crate) struct Bank {
 impl Bank {
     /// Creates the only bank of a network in `root`, and starts its gateway.
     pub(crate) fn create(root: &Path, release: Release) -> Self {
-        let dir = root.join("bank");
-        let init = ["init", "--network", "test", "--bank", "1", "--name", "North"];
-        release.gateway_command(&dir, &init);
-        Self::start(dir, release, 1, own_address(), None)
+        Self::start(
+            release.gateway(root.join("bank")).init_bank("North", &[]).unwrap(),
+            1,
+            own_address(),
+            None,
+        )
     }
 
     /// Starts the gateway of an initialised directory.
     pub(crate) fn start(
-        dir: PathBuf,
-        release: Release,
+        node: Node,
         number: u16,
         mesh: SocketAddr,
         peer: Option<SocketAddr>,
     ) -> Self {
-        // The public listener needs a web wallet. No browser loads it here, so a stub saves compiling two.
-        let page = dir.with_extension("page");
-        fs::create_dir(&page).unwrap();
-        for (name, text) in [("index.html", ""), ("hundi.wasm", ""), ("keeper.js", "\"THE SET\"")] {
-            fs::write(page.join(name), text).unwrap();
-        }
-        let settings = dir.with_extension("toml");
-        fs::write(&settings, format!("public_page = {}\n", json!(page))).unwrap();
-
+        configure(&node.dir, &write_stub_wallet(&node.dir.with_extension("page")).unwrap())
+            .unwrap();
         let public = Uplink::new(own_address());
         let mut args = vec![
             "--no-mdns".to_owned(),
-            format!("--config={}", settings.display()),
             format!("--listen={mesh}"),
             format!("--public={}", public.road.to),
             format!("--public-url=http://{}", public.road.from),
         ];
         args.extend(peer.map(|peer| format!("--peers={peer}")));
-        let process = start(&release.programs().gateway, &dir, &args);
-        Self { process, release, dir, number, mesh, public, args, ahead_s: 0 }
+        let process = start(&node, &args);
+        Self { process, node, number, mesh, public, args, ahead_s: 0 }
     }
 
     /// Stops the gateway, and starts the gateway binary of `release` on the same directory and
     /// addresses.
     pub(crate) fn restart_as(&mut self, release: Release) {
+        self.node.program = release.programs().gateway;
+        self.restart();
+    }
+
+    fn restart(&mut self) {
         self.process.stop().unwrap();
-        self.release = release;
-        self.process = start(&release.programs().gateway, &self.dir, &self.with_clock(&self.args));
+        self.process = start(&self.node, &self.with_clock(&self.args));
     }
 
     /// Advances the bank's clock. Devices follow when they are restarted.
     pub(crate) fn advance(&mut self, days: u32) {
         // Only a gateway that runs on a test clock allows this.
-        self.restart_as(self.release);
+        self.restart();
         self.post("/v1/clock/advance", &json!({ "seconds": days * 86_400 }));
         self.ahead_s += days * 86_400;
     }
@@ -116,7 +112,7 @@ impl Bank {
     }
 
     pub(crate) fn command(&self, args: &[&str]) -> Value {
-        self.release.gateway_command(&self.dir, args)
+        self.node.run(args).unwrap()
     }
 
     pub(crate) fn post(&self, path: &str, body: &Value) -> Value {
@@ -125,10 +121,7 @@ impl Bank {
 
     /// Opens an account with 5,000.00, and returns its number.
     pub(crate) fn open_account(&self, name: &str) -> String {
-        let opened = self.post("/v1/accounts", &json!({ "name": name, "currency": CURRENCY }));
-        let account = text(&opened["account"]);
-        self.post(&format!("/v1/accounts/{account}/fund"), &json!({ "amount_minor": 500_000 }));
-        account.to_owned()
+        staff::open_account(&self.process.client().patient(), name, 500_000).unwrap()
     }
 
     /// Enrols a device with an offline limit of 1,000.00. It reaches only this gateway.
@@ -144,18 +137,22 @@ impl Bank {
         enrolment: Enrolment,
         flags: &[&str],
     ) -> Device {
-        let (hundi, dir) = (release.programs().hundi, self.dir.with_file_name(name));
-        let command = |args: &[&str]| run_json::<Value>(&hundi, &dir, args).unwrap();
+        let node = Node::new(release.programs().hundi, self.node.dir.with_file_name(name));
         let address = own_address();
         let mut args = run_args(Some(address));
         args.extend(flags.iter().map(|flag| (*flag).to_owned()));
         let uplink = match enrolment {
             Enrolment::Init => {
-                let genesis = format!("--genesis={}", self.dir.join("genesis").display());
-                let keys = command(&["init", &genesis, &format!("--bank={}", self.number)]);
+                let keys = node.init_device(&self.node, self.number).unwrap();
                 let account = format!("--account={}", self.open_account(name));
-                let sealing = format!("--sealing={}", text(&keys["sealing_key"]));
-                self.command(&["limit", text(&keys["author"]), "1000", &account, &sealing]);
+                self.command(&[
+                    "limit",
+                    &keys.author,
+                    "1000",
+                    &account,
+                    "--sealing",
+                    &keys.sealing_key,
+                ]);
                 let uplink = Uplink::new(self.mesh);
                 args.push(format!("--peers={}", uplink.road.from));
                 uplink
@@ -163,14 +160,14 @@ impl Bank {
             Enrolment::Join => {
                 let invited = self.command(&["invite", name, "--limit=1000", "--fund=5000"]);
                 self.public.set_open(true);
-                let joined = command(&["join", text(&invited["url"])]);
+                let joined = node.run(&["join", text(&invited["url"])]).unwrap();
                 self.command(&["confirm", text(&joined["digits"])]);
                 Rc::clone(&self.public)
             }
         };
         let name = format!("{name} ({release:?}, {enrolment:?})");
-        let process = start(&hundi, &dir, &args);
-        let device = Device { process, release, dir, args, name, address, uplink };
+        let process = start(&node, &args);
+        let device = Device { process, node, args, name, address, uplink };
         device.wait_for("its limit", "/v1/balance", |balance| balance["left_minor"] == 100_000);
         device
     }
@@ -198,8 +195,7 @@ impl Uplink {
 
 pub(crate) struct Device {
     process: Process,
-    release: Release,
-    dir: PathBuf,
+    node: Node,
     args: Vec<String>,
     name: String,
     address: SocketAddr,
@@ -210,12 +206,12 @@ impl Device {
     /// Restarts the device with the program of `release`, on its bank's clock and without neighbours.
     pub(crate) fn restart_as(&mut self, release: Release, bank: &Bank) {
         self.process.stop().unwrap();
-        self.release = release;
-        self.process = start(&release.programs().hundi, &self.dir, &bank.with_clock(&self.args));
+        self.node.program = release.programs().hundi;
+        self.process = start(&self.node, &bank.with_clock(&self.args));
     }
 
     pub(crate) fn command(&self, args: &[&str]) -> Value {
-        run_json(&self.release.programs().hundi, &self.dir, args).unwrap()
+        self.node.run(args).unwrap()
     }
 
     pub(crate) fn author(&self) -> String {
@@ -290,7 +286,7 @@ impl Payment<'_> {
     }
 }
 
-fn start(program: &Path, dir: &Path, args: &[String]) -> Process {
+fn start(Node { program, dir, .. }: &Node, args: &[String]) -> Process {
     Process::start(program, dir, &dir.with_extension("log"), args).unwrap()
 }
 

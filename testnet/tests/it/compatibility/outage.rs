@@ -6,7 +6,7 @@ use super::network::Release::{Current, Previous};
 use super::network::{Bank, Device, text};
 use super::{expect_all, link_devices};
 use crate::terminal::{Terminal, column};
-use crate::until;
+use hundi_kit::wait::until;
 use serde_json::Value;
 use std::path::Path;
 

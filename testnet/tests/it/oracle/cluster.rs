@@ -4,12 +4,12 @@ use super::host::Gateway;
 use super::http::{Client, Request};
 use super::model::DAY;
 use anyhow::{Result, ensure};
+use hundi_kit::Node;
+use hundi_kit::files::{configure, copy_keys, write_stub_wallet};
 use hundi_ledger::sign::SecretKey;
-use hundi_testnet::town::paths::Binaries;
 use hundi_testnet::town::postgres::Server;
 use serde_json::{Value, json};
 use std::fs;
-use std::os::unix::fs::DirBuilderExt;
 use std::path::PathBuf;
 use std::process::Command;
 use std::time::{SystemTime, UNIX_EPOCH};
@@ -44,22 +44,16 @@ impl Cluster {
     pub(super) fn new(on_postgres: bool) -> Result<Self> {
         let mut cluster = Self {
             gateways: Vec::new(),
-            client: Client::new(),
+            client: Client::default(),
             ahead_s: DAY - system_time() % DAY,
             skew_s: 0,
             database: on_postgres.then(|| Server::start(None)).transpose()?,
             installations: 0,
             root: tempfile::tempdir()?,
         };
-        fs::create_dir(cluster.path("page")).and(fs::create_dir(cluster.path("disk")))?;
-        for (name, text) in [
-            ("page/index.html", ""),
-            ("page/hundi.wasm", ""),
-            ("page/keeper.js", "\"THE SET\""),
-            ("clock.c", include_str!("../../../clock.c")),
-        ] {
-            fs::write(cluster.path(name), text)?;
-        }
+        write_stub_wallet(&cluster.path("page"))?;
+        fs::create_dir(cluster.path("disk"))?;
+        fs::write(cluster.path("clock.c"), include_str!("../../../clock.c"))?;
         let mut compiler = Command::new("cc");
         compiler.args(["-shared", "-fPIC", "-o", "clock.so", "clock.c"]);
         ensure!(compiler.current_dir(&cluster.root).status()?.success(), "cannot compile clock.c");
@@ -90,19 +84,14 @@ impl Cluster {
     pub(super) fn install(&mut self) -> Result<()> {
         self.installations += 1;
         let store = self.create_store()?;
-        let initial = fs::read_to_string(self.path("safe/gateway.toml"))?;
         for gateway in 0..self.size() {
             let dir = self.dir(gateway);
-            fs::DirBuilder::new().mode(0o700).recursive(true).create(dir.join("keys"))?;
-            for file in ["genesis", "certificates", "keys/bank"] {
-                fs::copy(self.path("safe").join(file), dir.join(file))?;
-            }
+            copy_keys(&self.path("safe"), &dir)?;
             let (page, file) = (self.path("page"), self.path(&format!("operations-{gateway}")));
             let own =
                 format!("store = {store:?}\npeople_page = {page:?}\noperations_file = {file:?}");
             let mirror = if self.size() == 1 { self.path("disk/mirror") } else { "none".into() };
-            let all = format!("{initial}{SETTINGS}{own}\nmirror = {mirror:?}\n");
-            fs::write(dir.join("gateway.toml"), all)?;
+            configure(&dir, &format!("{SETTINGS}{own}\nmirror = {mirror:?}"))?;
         }
         if self.database.is_some() { self.command(&["migrate"]) } else { Ok(()) }
     }
@@ -137,9 +126,8 @@ impl Cluster {
     /// Runs `hundi-gateway` on the first gateway's directory, and fails unless it exits with 0.
     /// File names are relative to the test's root directory.
     pub(super) fn command(&self, args: &[&str]) -> Result<()> {
-        let mut command = Command::new(Binaries::find()?.gateway);
-        command.arg("--dir").arg(self.dir(0)).args(args).current_dir(&self.root);
-        command.env("LD_PRELOAD", self.path("clock.so"));
+        let mut command = Node::gateway(self.dir(0))?.command(args);
+        command.current_dir(&self.root).env("LD_PRELOAD", self.path("clock.so"));
         let output = command.env("CLOCK_AHEAD_S", self.ahead_s.to_string()).output()?;
         let [out, err] = [&output.stdout, &output.stderr].map(|it| String::from_utf8_lossy(it));
         ensure!(output.status.success(), "{args:?} ended with {}:\n{out}{err}", output.status);

@@ -9,11 +9,11 @@ use super::model::{CUSTOMERS, DAY, HOUR};
 use super::run::Run;
 use super::{FEATURES, offline, payments, requests, tokens, vouchers};
 use anyhow::{Result, ensure};
+use hundi_kit::wait::wait_until;
 use hundi_node::container;
-use hundi_transports::conformance::PATIENCE;
 use serde_json::{Value, json};
 use std::sync::Barrier;
-use std::time::{Duration, Instant};
+use std::time::Duration;
 use std::{fs, thread};
 
 pub(super) struct Fault {
@@ -240,15 +240,10 @@ fn rebuild(run: &mut Run, are_phones_late: bool) -> Result<()> {
         run.cluster.client.ok(0, &Request::upload("/v1/clearings", clearings))?;
     }
     offline::rebuild(&mut run.model, &run.backup);
-    let deadline = Instant::now() + PATIENCE;
-    loop {
-        let tasks = run.cluster.read("/v1/restore-tasks")?;
-        if list(&tasks["tasks"]).iter().all(|it| it["kind"] == "manual") {
-            return Ok(());
-        }
-        ensure!(Instant::now() < deadline, "tasks do not end by themselves: {tasks}");
-        thread::sleep(Duration::from_millis(100));
-    }
+    let are_manual = |it: &Value| list(&it["tasks"]).iter().all(|it| it["kind"] == "manual");
+    let (took, tasks) = wait_until(|| run.cluster.read("/v1/restore-tasks"), are_manual)?;
+    ensure!(took.is_some(), "tasks do not end by themselves: {tasks}");
+    Ok(())
 }
 
 fn lose_register(run: &mut Run) -> Result<bool> {

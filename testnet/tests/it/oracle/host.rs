@@ -2,15 +2,16 @@
 //! because the clock of `hundi-gateway run` cannot be moved. No other module of this test uses
 //! gateway code.
 
-use anyhow::{Context, Result, bail};
+use anyhow::{Context, Result};
 use hundi_gateway::app::build_with_options;
 use hundi_gateway::base::clock::Clock;
 use hundi_gateway::config::settings::{self, Settings};
+use hundi_kit::Program;
 use hundi_node::home::Home;
 use serde::{Deserialize, Serialize};
-use std::io::{BufRead, BufReader, Write};
+use std::io::{BufRead, Write};
 use std::path::Path;
-use std::process::{Child, ChildStdout, Command, Stdio};
+use std::process::{Command, Stdio};
 
 const DIR: &str = "HUNDI_ORACLE_CHILD_DIR";
 /// Prefix that distinguishes the child's replies from the test harness's output.
@@ -26,17 +27,15 @@ pub(super) struct Endpoints {
 
 pub(super) struct Gateway {
     pub(super) endpoints: Endpoints,
-    child: Child,
-    replies: BufReader<ChildStdout>,
+    program: Program,
 }
 
 impl Gateway {
     pub(super) fn start(dir: &Path, ahead_s: u64, skew_s: i64) -> Result<Self> {
         let mut command = Command::new(std::env::current_exe()?);
         command.args(["--exact", super::HOST_TEST, "--nocapture"]).env(DIR, dir);
-        let mut child = command.stdin(Stdio::piped()).stdout(Stdio::piped()).spawn()?;
-        let replies = BufReader::new(child.stdout.take().context("no pipe")?);
-        let mut gateway = Self { endpoints: Endpoints::default(), child, replies };
+        let program = Program::start(command.stdin(Stdio::piped()))?;
+        let mut gateway = Self { endpoints: Endpoints::default(), program };
         gateway.move_clock(ahead_s, skew_s)?;
         gateway.endpoints = serde_json::from_str(&gateway.reply()?)?;
         Ok(gateway)
@@ -45,31 +44,22 @@ impl Gateway {
     /// Advances the gateway's clock by `seconds` without running periodic tasks, and sets its
     /// wall-clock skew.
     pub(super) fn move_clock(&mut self, seconds: u64, skew_s: i64) -> Result<()> {
-        writeln!(self.child.stdin.as_ref().context("no pipe")?, "[{seconds}, {skew_s}]")?;
+        writeln!(self.program.child.stdin.as_ref().context("no pipe")?, "[{seconds}, {skew_s}]")?;
         self.reply().map(drop)
     }
 
     /// Shuts the gateway down gracefully: `wait` closes the child's stdin, which makes it exit.
     pub(super) fn stop(mut self) -> Result<()> {
-        let status = self.child.wait()?;
+        let status = self.program.child.wait()?;
         status.success().then_some(()).with_context(|| format!("the gateway ended with {status}"))
     }
 
     fn reply(&mut self) -> Result<String> {
-        for line in (&mut self.replies).lines() {
-            if let Some((_, reply)) = line?.split_once(REPLY) {
+        loop {
+            if let Some((_, reply)) = self.program.next_line()?.split_once(REPLY) {
                 return Ok(reply.to_owned());
             }
         }
-        bail!("the gateway has exited")
-    }
-}
-
-impl Drop for Gateway {
-    /// Kills the gateway process with SIGKILL.
-    fn drop(&mut self) {
-        drop(self.child.kill());
-        drop(self.child.wait());
     }
 }
 

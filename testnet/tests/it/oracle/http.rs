@@ -107,19 +107,13 @@ pub(super) fn credentials(customer: Customer) -> Value {
     json!({ "email": format!("customer{customer}@example.org"), "password": "secret" })
 }
 
+#[derive(Default)]
 pub(super) struct Client {
     pub(super) endpoints: Vec<Endpoints>,
-    agent: ureq::Agent,
     logins: [Mutex<String>; CUSTOMERS],
 }
 
 impl Client {
-    pub(super) fn new() -> Self {
-        let config = ureq::Agent::config_builder().http_status_as_error(false).proxy(None);
-        let agent = config.max_idle_connections(0).timeout_global(Some(PATIENCE)).build().into();
-        Self { endpoints: Vec::new(), agent, logins: Default::default() }
-    }
-
     pub(super) fn ok(&self, gateway: usize, request: &Request) -> Result<Value> {
         let response = self.send(gateway, request)?;
         ensure!(response.status == 200, "{request}: {response}");
@@ -157,12 +151,14 @@ impl Client {
         };
         let base = if request.path.starts_with("/api/") { &endpoints.app } else { base };
         let (url, bearer) = (format!("{base}{}", request.path), format!("Bearer {token}"));
-        let mut post = self.agent.post(&url).header("authorization", &bearer);
+        // A new agent has no connection to a gateway that was killed since.
+        let agent = hundi_kit::http::agent();
+        let mut post = agent.post(&url).header("authorization", &bearer);
         if let Some(key) = &request.key {
             post = post.header("idempotency-key", key);
         }
         let mut response = match &request.body {
-            Body::Json(Value::Null) => self.agent.get(&url).header("authorization", &bearer).call(),
+            Body::Json(Value::Null) => agent.get(&url).header("authorization", &bearer).call(),
             Body::Json(body) => post.send_json(body),
             Body::Bytes(bytes) => post.send(bytes.as_slice()),
             Body::Signed(sign) => post.send_json(sign(base)),

@@ -7,7 +7,6 @@ use super::http::{Request, credentials, text};
 use super::model::{CUSTOMERS, DAY, Model};
 use super::{payments, tokens};
 use anyhow::Result;
-use hundi_people::Person;
 use hundi_seeded::SeededRng;
 use serde_json::json;
 use std::sync::{Arc, Mutex};
@@ -41,11 +40,7 @@ pub(super) fn populate(cluster: &Cluster, seed: u64) -> Result<(Model, Draw)> {
             &format!("/v1/accounts/{account}/fund"),
             json!({ "amount_minor": model.owned[customer] }),
         )?;
-        let phone = Person::new(
-            draw.network,
-            text(&status["sealing_key"]).parse()?,
-            11 + u8::try_from(customer)?,
-        );
+        let phone = hundi_kit::staff::person(&status, 11 + u8::try_from(customer)?)?;
         let (author, sealing) = (phone.author.to_string(), phone.sealing.public().to_string());
         post(
             "/v1/grants",

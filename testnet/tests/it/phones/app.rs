@@ -4,8 +4,8 @@
 mod till;
 
 use super::village::{BOXES, Namespaces};
-use crate::until;
 use hundi_android::App;
+use hundi_kit::wait::until;
 use hundi_testnet::harness::test_bank::Counter;
 use hundi_testnet::harness::village::VillageBox;
 use hundi_testnet::town::paths::Binaries;
@@ -403,11 +403,9 @@ fn app_refuses_to_spend_voucher_twice_even_after_crash() {
 #[ignore = "quick: needs page"]
 fn audit_command_accepts_config_without_public_listen_address() {
     let bank = Counter::open().unwrap();
-    let dir = bank.dir().join("bank");
     let settings = "android_app = \"apk\"\npublic_url = \"https://pay.example.org\"\n";
-    std::fs::write(dir.join("gateway.toml"), settings).unwrap();
-    let audit: Value = run_json(&Binaries::find().unwrap().gateway, &dir, &["audit"]).unwrap();
-    assert_eq!(audit["ok"], true);
+    std::fs::write(bank.node().dir.join("gateway.toml"), settings).unwrap();
+    assert_eq!(bank.node().run(&["audit"]).unwrap()["ok"], true);
 }
 
 #[test]

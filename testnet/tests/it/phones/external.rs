@@ -1,13 +1,14 @@
 //! External payments in the wallet, against the sandbox's simulated providers.
 
 use super::{paste, save_screenshot, wait_until_cached};
-use crate::until;
+use hundi_kit::wait::until;
+use hundi_kit::{Node, Program};
 use hundi_testnet::harness::browser::{Driver, Window};
 use hundi_testnet::harness::test_bank::PHONE;
 use hundi_testnet::town::paths::{self, Binaries};
 use serde_json::json;
 use std::fs::File;
-use std::process::{Child, Command, Stdio};
+use std::process::Command;
 
 /// A reusable payment QR code for Pix, Brazil's instant payment system.
 const PIX: &str = "00020126580014br.gov.bcb.pix0136123e4567-e12b-12d1-a456-4266554400005204000053039865802BR5913Fulano de Tal6008BRASILIA62070503***63041D3D";
@@ -25,15 +26,6 @@ const HIDE_LIST: &str = "const post = Worker.prototype.postMessage; \
       if (!message.body?.path?.startsWith('/v1/external-payments?')) post.call(this, message); \
     }";
 
-/// Kills the sandbox when dropped.
-struct Sandbox(Child);
-
-impl Drop for Sandbox {
-    fn drop(&mut self) {
-        drop((self.0.kill(), self.0.wait()));
-    }
-}
-
 fn scan(phone: &Window<'_>, code: &str) {
     phone.sees("paste a link").unwrap();
     paste(phone, code);
@@ -46,8 +38,8 @@ fn wallet_deposits_retries_withdrawal_safely_and_pays_by_upi() {
     let log = dir.path().join("sandbox.log");
     let mut command = Command::new(&gateway);
     command.args(["sandbox", "--public", "127.0.0.1:0", "--page"]).arg(paths::page().unwrap());
-    command.env("TMPDIR", dir.path()).stdout(Stdio::null()).stderr(File::create(&log).unwrap());
-    let _sandbox = Sandbox(command.spawn().unwrap());
+    command.env("TMPDIR", dir.path()).stderr(File::create(&log).unwrap());
+    let _sandbox = Program::start(&mut command).unwrap();
     let instructions = || std::fs::read_to_string(&log).unwrap();
     until("the sandbox's instructions", || instructions().contains("Text messages"));
     let after = |label| {
@@ -60,9 +52,8 @@ fn wallet_deposits_retries_withdrawal_safely_and_pays_by_upi() {
     phone.press("Join").unwrap();
     phone.sees("Read this to your bank").unwrap();
     let digits = phone.run("return document.querySelector('.digits').textContent").unwrap();
-    let mut confirm = Command::new(&gateway);
-    confirm.args(["confirm", digits.as_str().unwrap(), "--dir", &after("HUNDI_GATEWAY_DIR=")]);
-    assert!(confirm.output().unwrap().status.success());
+    let bank = Node::new(&gateway, after("HUNDI_GATEWAY_DIR="));
+    bank.run(&["confirm", digits.as_str().unwrap()]).unwrap();
     wait_until_cached(&phone);
 
     // The provider's redirect passes through the service worker, and reopens the deposit.

@@ -3,7 +3,7 @@
 //! agree with who ends up with the money. `HUNDI_TILL_SEED` sets the seed.
 
 use super::{copy_codes, paste, request_payment, save_screenshot, wait_until_cached};
-use crate::until;
+use hundi_kit::wait::until;
 use hundi_testnet::harness::browser::{Driver, Window};
 use hundi_testnet::harness::tcp_proxy::Road;
 use hundi_testnet::harness::test_bank::{Counter, PHONE};

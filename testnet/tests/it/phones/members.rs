@@ -1,33 +1,27 @@
 //! Online payments to a member bank and to a shard, from the wallet and the portal, and suspension.
 
 use super::{copy_codes, paste, pay, request_payment, save_screenshot, wait_until_cached};
-use crate::until;
+use hundi_kit::files::configure_rails;
+use hundi_kit::wait::until;
+use hundi_kit::{Node, init_banks};
 use hundi_testnet::harness::browser::{Driver, Window};
 use hundi_testnet::harness::test_bank::PHONE;
-use hundi_testnet::town::paths::Binaries;
-use hundi_testnet::town::process::{Process, run_json};
+use hundi_testnet::town::process::Process;
 use hundi_testnet::town::world::own_address;
 use serde_json::{Value, json};
 use std::path::Path;
 
 const MEMBER: &str = "Lakshmi Mahila Nagari Sahakari Bank";
 
-fn command(dir: &Path, bank: usize, args: &[&str]) -> Value {
-    run_json(&Binaries::find().unwrap().gateway, &dir.join(bank.to_string()), args).unwrap()
+fn node(dir: &Path, bank: usize) -> Node {
+    Node::gateway(dir.join(bank.to_string())).unwrap()
 }
 
 /// Starts bank 1, its member bank 2 and its shard 3. With `is_linked`, 1 and 2 are mesh peers.
 fn start_banks(dir: &Path, cap: u64, is_linked: bool) -> [Process; 3] {
-    let [member, shard] = [(2, MEMBER), (3, "Saraswati")].map(|(bank, name)| {
-        let root = command(dir, bank, &["root"]);
-        format!("--peer-bank={bank}:{}:{name}", root["root"].as_str().unwrap())
-    });
-    let init = ["init", "--network=village", "--bank=1", "--name=Saraswati", &member, &shard];
-    let made = command(dir, 1, &init);
-    for bank in [2, 3] {
-        let genesis = made["genesis"].as_str().unwrap();
-        command(dir, bank, &["init", "--genesis", genesis, "--bank", &bank.to_string()]);
-    }
+    let nodes = [1, 2, 3].map(|bank| node(dir, bank));
+    init_banks(&[(&nodes[0], "Saraswati"), (&nodes[1], MEMBER), (&nodes[2], "Saraswati")], &[])
+        .unwrap();
     let addresses = [1, 2, 3].map(|_| own_address().to_string());
     let mesh = [1, 2, 3].map(|_| own_address().to_string());
     let entry = |bank: usize, terms| {
@@ -36,17 +30,11 @@ fn start_banks(dir: &Path, cap: u64, is_linked: bool) -> [Process; 3] {
     let (capped, shard) =
         (&*format!("cap = {{ INR = {cap} }}"), "shard = true\ncurrencies = ['INR']");
     let rails = [entry(2, capped) + &entry(3, shard), entry(1, capped), entry(1, shard)];
-    [1, 2, 3].map(|bank| {
-        let home = dir.join(bank.to_string());
-        let (file, settings) = (home.join("rails.toml"), home.join("gateway.toml"));
-        std::fs::write(&file, &rails[bank - 1]).unwrap();
-        let before = std::fs::read_to_string(&settings).unwrap();
-        let peers = if is_linked && bank == 2 { mesh[0].as_str() } else { "none" };
-        std::fs::write(settings, format!("rails_file = {file:?}\npeers = {peers:?}\n{before}"))
-            .unwrap();
-        let args = ["--listen", &mesh[bank - 1], "--no-mdns", "--people", &addresses[bank - 1]];
-        let (gateway, log) = (Binaries::find().unwrap().gateway, home.with_extension("log"));
-        Process::start(&gateway, &home, &log, &args.map(str::to_owned)).unwrap()
+    [0, 1, 2].map(|at| {
+        configure_rails(&nodes[at].dir, &rails[at]).unwrap();
+        let peers = if is_linked && at == 1 { mesh[0].as_str() } else { "none" };
+        let flags = ["--listen", &mesh[at], "--peers", peers, "--people", &addresses[at]];
+        nodes[at].start(&flags).unwrap()
     })
 }
 
@@ -154,7 +142,7 @@ fn customers_pay_across_banks_until_suspension() {
     asha.write("#sum", "6").unwrap();
     asha.press("Continue").unwrap();
     asha.sees("Pay ₹6 to Ravi").unwrap();
-    command(dir.path(), 2, &["rail", "off", "bank-1"]);
+    node(dir.path(), 2).run(&["rail", "off", "bank-1"]).unwrap();
     asha.press("Pay ₹6 to Ravi").unwrap();
     asha.sees("Their bank declined it").unwrap();
     save_screenshot(&asha, "declined-by-member");
@@ -220,7 +208,9 @@ fn payment_above_cap_is_pending_until_credited_and_counts_once() {
     save_screenshot(&ravi, "cap-pending");
 
     for (bank, kind, other) in [(1, "settle-window", "2"), (2, "receive-window", "1")] {
-        command(dir.path(), bank, &["operate", kind, "600", "--currency", "INR", "--bank", other]);
+        node(dir.path(), bank)
+            .run(&["operate", kind, "600", "--currency", "INR", "--bank", other])
+            .unwrap();
     }
     let is_credited = || Ok(!ravi.text()?.to_lowercase().contains("pending"));
     ravi.until(is_credited, "the credit").unwrap();

@@ -3,7 +3,7 @@
 use super::{paste, request_payment, wait_until_cached};
 use crate::compatibility::network::text;
 use crate::terminal::{Terminal, column};
-use crate::until;
+use hundi_kit::wait::until;
 use hundi_testnet::harness::browser::{Driver, Window};
 use hundi_testnet::harness::test_bank::PHONE;
 use serde_json::{Value, json};

@@ -4,7 +4,7 @@
 
 use super::{pay, request_payment, save_screenshot, wait_until_cached};
 use crate::accessibility::AxeChecker;
-use crate::until;
+use hundi_kit::wait::until;
 use hundi_testnet::harness::browser::{Driver, Window};
 use hundi_testnet::harness::tcp_proxy::Road;
 use hundi_testnet::harness::test_bank::{Counter, PHONE};

@@ -4,7 +4,6 @@
 
 use super::block_on;
 use super::proxy::Proxy;
-use crate::until;
 use hundi_gateway::app::{self, BuildError};
 use hundi_gateway::config::settings::{RawSetting, Settings};
 use hundi_gateway::conformance::fixtures::{Person, SeededRng, founding, network};
@@ -22,6 +21,7 @@ use hundi_gateway::storage::journal::postgres::{Address, Options, Postgres};
 use hundi_gateway::storage::journal::{JournalStore, StoreError, Unit};
 use hundi_journal::event::{Change, Event};
 use hundi_journal::output::Verdict;
+use hundi_kit::wait::until;
 use hundi_ledger::id::{BankNumber, NetworkId, PublicKey};
 use hundi_ledger::money::Amount;
 use hundi_ledger::record::checkpoint::Outcome;

@@ -7,23 +7,24 @@ use super::compatible_databases::run;
 use super::engine::url;
 use super::proxy::Proxy;
 use super::replication::{BARRIERS, CANCEL, count, require_standby};
-use crate::until;
 use data_encoding::BASE64;
+use hundi_kit::files::{configure, copy_keys, write_stub_wallet};
+use hundi_kit::http::Http;
+use hundi_kit::wait::{until, wait_for};
+use hundi_kit::{Node, staff};
 use hundi_ledger::record::receipt::PayeeVerdict::Accepted;
 use hundi_node::client::{Client, ClientError};
 use hundi_node::container;
 use hundi_node::home::Home;
 use hundi_people::{Made, Payee, Person};
-use hundi_testnet::town::paths::Binaries;
 use hundi_testnet::town::postgres::Server;
-use hundi_testnet::town::process::{Process, Starting, first_listening, pause, run_json};
-use hundi_testnet::town::responses::{Account, Audit, Identity};
+use hundi_testnet::town::process::{Process, Starting, first_listening, pause};
+use hundi_testnet::town::responses::{Account, Audit};
 use hundi_testnet::town::world::own_address;
 use hundi_transports::conformance::PATIENCE;
 use serde_json::{Value, json};
 use std::fs;
 use std::io::Write;
-use std::os::unix::fs::DirBuilderExt;
 use std::path::{Path, PathBuf};
 use std::sync::atomic::{AtomicUsize, Ordering};
 use std::sync::mpsc::{Receiver, TryRecvError, channel};
@@ -31,11 +32,9 @@ use tempfile::TempDir;
 use tokio::time::timeout;
 
 const NAMES: [&str; 2] = ["a", "b"];
-/// Files that are identical in both gateways' directories. Everything else is per gateway.
-const SHARED: [&str; 4] = ["genesis", "certificates", "keys/bank", "gateway.toml"];
 /// Gateway settings with a short database timeout and periodic task interval, so that an idle
 /// gateway soon notices a lost database.
-const SETTINGS: &[u8] = b"store_timeout_s = 20\ntick_s = 1\n";
+const SETTINGS: &str = "store_timeout_s = 20\ntick_s = 1";
 const FUND_MINOR: u64 = 1_000_000;
 const EACH_MINOR: u64 = 5;
 /// Number of payments submitted in one request.
@@ -46,28 +45,17 @@ const RESUBMIT_BATCH: usize = 500;
 /// A bank with two gateway directories and an empty, migrated database.
 struct Bank {
     server: Server,
-    binaries: Binaries,
     dir: TempDir,
 }
 
 impl Bank {
     fn create() -> Self {
-        let (server, binaries) = (Server::start(None).unwrap(), Binaries::find().unwrap());
-        let bank = Self { server, binaries, dir: tempfile::tempdir().unwrap() };
-        let [a, b] = NAMES.map(|name| bank.dir(name));
-        let args = ["init", "--network", "test", "--bank", "1", "--name", "Sahakari"];
-        let _made: Value = run_json(&bank.binaries.gateway, &a, &args).unwrap();
-        let settings = fs::OpenOptions::new().append(true).open(a.join("gateway.toml"));
-        settings.unwrap().write_all(SETTINGS).unwrap();
-        let mut private = fs::DirBuilder::new();
-        private.mode(0o700).recursive(true).create(b.join("keys")).unwrap();
-        for file in SHARED {
-            fs::copy(a.join(file), b.join(file)).unwrap();
-        }
+        let bank = Self { server: Server::start(None).unwrap(), dir: tempfile::tempdir().unwrap() };
+        let a = bank.node("a").init_bank("Sahakari", &[]).unwrap();
+        configure(&a.dir, SETTINGS).and_then(|()| copy_keys(&a.dir, &bank.dir("b"))).unwrap();
         let migrate = ["migrate", "--store", &url(bank.server.dir())];
         for expected in [json!([1, 2, 3, 4, 5, 6, 7, 8, 9]), json!([])] {
-            let done: Value = run_json(&bank.binaries.gateway, &a, &migrate).unwrap();
-            assert_eq!(done["migrations"], expected);
+            assert_eq!(a.run(&migrate).unwrap()["migrations"], expected);
         }
         bank
     }
@@ -76,12 +64,14 @@ impl Bank {
         self.dir.path().join(name)
     }
 
+    fn node(&self, name: &str) -> Node {
+        Node::gateway(self.dir(name)).unwrap()
+    }
+
     /// Spawns a gateway on the database whose socket is in `store`, without waiting for it to be
     /// ready.
     fn begin(&self, name: &str, store: &Path, reach: &str) -> Starting {
-        let args = [&daemon_args(reach)[..], &["--store".to_owned(), url(store)]].concat();
-        let log = self.dir(&format!("{name}.log"));
-        Starting::begin(&self.binaries.gateway, &self.dir(name), &log, &args).unwrap()
+        self.node(name).begin(&["--reach", reach, "--store", &url(store)]).unwrap()
     }
 
     fn start(&self, name: &str) -> Process {
@@ -90,45 +80,22 @@ impl Bank {
 
     /// Starts both gateways, and returns them with their public addresses.
     fn start_for_people(&self) -> ([Process; 2], [String; 2]) {
-        let (addresses, page) = (NAMES.map(|_| own_address().to_string()), self.dir("page"));
-        fs::create_dir_all(&page).unwrap();
-        for name in ["index.html", "hundi.wasm", "keeper.js"] {
-            fs::write(page.join(name), "\"THE SET\"").unwrap();
-        }
+        let addresses = NAMES.map(|_| own_address().to_string());
+        let page = write_stub_wallet(&self.dir("page")).unwrap();
         let gateways = [0, 1].map(|at| {
-            let settings = self.dir(NAMES[at]).join("gateway.toml");
-            let people = format!("people = \"{}\"\npeople_page = {page:?}\n", addresses[at]);
-            fs::write(&settings, fs::read_to_string(&settings).unwrap() + &people).unwrap();
+            configure(&self.dir(NAMES[at]), &format!("{page}public = {:?}", addresses[at]))
+                .unwrap();
             self.start(NAMES[at])
         });
         (gateways, addresses)
     }
 }
 
-/// Returns the flags for a loopback-only daemon that may connect to the peers in `reach`.
-fn daemon_args(reach: &str) -> Vec<String> {
-    ["--listen", "127.0.0.1:0", "--no-mdns", "--reach", reach].map(str::to_owned).into()
-}
-
 /// Creates a funded account and a phone with a spending grant. Returns the phone and the account
 /// ID.
 fn enrol(client: &Client, seed: u8) -> (Person, String) {
-    let status: Value = client.get("/v1/status").unwrap();
-    let key = |name: &str| status[name].as_str().unwrap().to_owned();
-    let (network, sealing) = (key("network").parse().unwrap(), key("sealing_key").parse().unwrap());
-    let phone = Person::new(network, sealing, seed);
-    let opened = client.post("/v1/accounts", &json!({ "name": "Somebody", "currency": "INR" }));
-    let Account { account, .. } = opened.unwrap();
-    let path = format!("/v1/accounts/{account}/fund");
-    let _funded: Value = client.post(&path, &json!({ "amount_minor": FUND_MINOR })).unwrap();
-    let grant = json!({
-        "account": account,
-        "author": phone.author.to_string(),
-        "sealing_key": phone.sealing.public().to_string(),
-        "limit_minor": FUND_MINOR,
-    });
-    let _granted: Value = client.post("/v1/grants", &grant).unwrap();
-    (phone, account)
+    let terms = json!({ "limit_minor": FUND_MINOR });
+    staff::add_customer(client, ("Somebody", seed), FUND_MINOR, terms).unwrap()
 }
 
 /// Returns the HTTP status of the gateway's `/ready` endpoint.
@@ -226,12 +193,7 @@ fn payments_settle_once_across_database_and_gateway_kills() {
 
     for (gateway, dir) in gateways.iter().zip(&dirs) {
         for payments in made.chunks(RESUBMIT_BATCH) {
-            let mut answer = None;
-            until("they are answered", || {
-                answer = submit_payments(dir, payments);
-                answer.is_some()
-            });
-            let lines = answer.unwrap();
+            let lines = wait_for("they are answered", || submit_payments(dir, payments));
             let known =
                 |line: &Value| line["verdict"] == "duplicate" && line["outcome"] == "settled";
             assert!(lines.len() == payments.len() && lines.iter().all(known), "{lines:?}");
@@ -244,7 +206,7 @@ fn payments_settle_once_across_database_and_gateway_kills() {
     }
     // The audit command exits with an error if it has any findings.
     let args = ["audit", "--store", &url(bank.server.dir())];
-    let audit: Audit = run_json(&bank.binaries.gateway, &dirs[1], &args).unwrap();
+    let audit: Audit = serde_json::from_value(bank.node("b").run(&args).unwrap()).unwrap();
     assert_eq!((audit.findings, audit.settled), (Vec::new(), made.len() as u64));
 }
 
@@ -259,10 +221,8 @@ fn payment_sent_to_both_gateways_pays_once() {
     let staff = gateways[0].client();
     let [(mut phone, from), (_, to)] = [9, 10].map(|seed| enrol(staff, seed));
     let post = |at: usize, path: &str, token: &str, body: &Value| -> Value {
-        let asked = ureq::post(format!("http://{}{path}", addresses[at]));
-        let asked = asked.header("authorization", format!("Bearer {token}"));
-        let answer = asked.header("idempotency-key", "rice").send_json(body);
-        answer.unwrap().body_mut().read_json().unwrap()
+        let client = Http::new(format!("http://{}", addresses[at])).with_token(token);
+        client.with_key(Some("rice")).call(path, Some(body)).unwrap()
     };
     let holder = json!({ "account": from, "phone": "+91 98765 43210", "tier": 1 });
     let link: Value = staff.post("/v1/holders", &holder).unwrap();
@@ -329,8 +289,8 @@ fn claim_sent_to_both_gateways_at_once_pays_once() {
         let origin = format!("http://{address}");
         let signature = shop.inquire(&origin, &about, at).to_string();
         let query = json!({ "author": shop.author.to_string(), "at": at, "about": about, "signature": signature });
-        let response = ureq::post(format!("{origin}/v1/account/cover")).send_json(query);
-        response.unwrap().body_mut().read_json::<Value>().unwrap()["claims"][0]["code"].to_string()
+        Http::new(origin).call("/v1/account/cover", Some(&query)).unwrap()["claims"][0]["code"]
+            .to_string()
     };
     let mut codes = std::thread::scope(|scope| {
         addresses.each_ref().map(|it| scope.spawn(move || send(it))).map(|it| it.join().unwrap())
@@ -346,9 +306,7 @@ fn claim_sent_to_both_gateways_at_once_pays_once() {
 fn webhook_delivery_fails_over_to_other_gateway() {
     let (bank, receiver) = (Bank::create(), crate::receiver::Receiver::start());
     for name in NAMES {
-        let settings =
-            fs::OpenOptions::new().append(true).open(bank.dir(name).join("gateway.toml"));
-        settings.unwrap().write_all(b"webhook_networks = [\"127.0.0.1/32\"]\n").unwrap();
+        configure(&bank.dir(name), "webhook_networks = ['127.0.0.1/32']").unwrap();
     }
     let a = bank.start("a");
     let _made: Value = a.client().post("/v1/webhooks", &json!({ "url": receiver.url })).unwrap();
@@ -380,14 +338,9 @@ fn concurrent_offline_limit_requests_issue_grants_once() {
     let _funded: Value =
         gateways[1].client().post(&path, &json!({ "amount_minor": FUND_MINOR })).unwrap();
     let status: Value = gateways[0].client().get("/v1/status").unwrap();
-    let key = |name: &str| status[name].as_str().unwrap().to_owned();
-    let (network, sealing) = (key("network").parse().unwrap(), key("sealing_key").parse().unwrap());
-    let second = Person::new(network, sealing, 10);
-    let enrolment = json!({
-        "account": account, "author": second.author.to_string(), "limit_minor": 0,
-        "sealing_key": second.sealing.public().to_string(),
-    });
-    let _enrolled: Value = gateways[0].client().post("/v1/grants", &enrolment).unwrap();
+    let second = staff::person(&status, 10).unwrap();
+    let terms = json!({ "limit_minor": 0 });
+    staff::grant(gateways[0].client(), &account, &(&second).into(), terms).unwrap();
     assert_ne!(first.author, second.author);
     let limit = json!({ "author": second.author.to_string(), "limit_minor": 1_000 });
     std::thread::scope(|scope| {
@@ -415,11 +368,9 @@ fn records_signed_by_one_gateway_reach_devices_connected_to_another() {
     let freeze = |author: &str| {
         let _frozen: Value = a.client().post("/v1/freezes", &json!({ "author": author })).unwrap();
     };
-    let (dir, log) = (bank.dir("device"), bank.dir("device.log"));
-    let genesis = bank.dir("a").join("genesis").display().to_string();
-    let init = ["init", "--genesis", &genesis, "--bank", "1"];
-    let _made: Identity = run_json(&bank.binaries.hundi, &dir, &init).unwrap();
-    let device = Process::start(&bank.binaries.hundi, &dir, &log, &daemon_args("none")).unwrap();
+    let device = Node::device(bank.dir("device")).unwrap();
+    device.join(&bank.node("a"), 1).unwrap();
+    let device = device.start(&["--reach=none"]).unwrap();
     let address = first_listening(device.client()).unwrap().to_string();
     let wait_for_freeze = |what: &str, author: &str| {
         until(what, || {
@@ -538,10 +489,7 @@ fn bank_halts_after_database_rollback_until_operator_resumes_it() {
     until("the bank stops", || status(&a)["stopped"] == true);
     a.stop().unwrap();
     let rebuild = ["rebuild", "--store", &url(bank.server.dir())];
-    assert!(
-        run_json::<Value>(&bank.binaries.gateway, &bank.dir("a"), &rebuild).is_err(),
-        "it has nothing to take"
-    );
+    assert!(bank.node("a").run(&rebuild).is_err(), "it has nothing to take");
     let mut a = bank.start("a");
     let newer = status(&a)["newer"].clone();
     assert!(newer["detail"].as_str().unwrap().contains("the database has lost events"), "{newer}");

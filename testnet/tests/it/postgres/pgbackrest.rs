@@ -3,29 +3,29 @@
 
 use super::block_on;
 use super::engine::url;
-use crate::until;
+use hundi_kit::files::{configure, copy_keys};
+use hundi_kit::wait::until;
+use hundi_kit::{Node, staff};
 use hundi_people::Person;
-use hundi_testnet::town::paths::Binaries;
 use hundi_testnet::town::postgres::Server;
-use hundi_testnet::town::process::{Process, run_json};
+use hundi_testnet::town::process::Process;
 use serde_json::{Value, json};
 use std::fs;
 use std::os::unix::fs::{MetadataExt, chown};
 use std::os::unix::process::CommandExt;
-use std::path::{Path, PathBuf};
+use std::path::Path;
 use std::process::Command;
 use tempfile::TempDir;
 
 const CONFIG: &str = include_str!("../../../../docs/deploy/pgbackrest.conf");
 const ARCHIVE: &str = include_str!("../../../../docs/deploy/postgresql-archive.conf");
-const GATEWAYS: [&str; 2] = ["a", "b"];
 
 struct Drill {
     server: Server,
     /// Directory that simulates the backup host's disk.
     backups: TempDir,
-    gateways: TempDir,
-    program: PathBuf,
+    gateways: [Node; 2],
+    _dir: TempDir,
 }
 
 fn append(file: &Path, text: &str) {
@@ -34,18 +34,15 @@ fn append(file: &Path, text: &str) {
 
 impl Drill {
     fn new() -> Self {
-        let [backups, gateways] = [(); 2].map(|()| tempfile::tempdir().unwrap());
-        let (server, program) = (Server::start(None).unwrap(), Binaries::find().unwrap().gateway);
-        let mut drill = Self { server, backups, gateways, program };
+        let [backups, dir] = [(); 2].map(|()| tempfile::tempdir().unwrap());
+        let [a, b] = ["a", "b"].map(|name| Node::gateway(dir.path().join(name)).unwrap());
+        let (server, a) = (Server::start(None).unwrap(), a.init_bank("Sahakari", &[]).unwrap());
+        configure(&a.dir, &format!("store = {:?}", url(server.dir()))).unwrap();
+        copy_keys(&a.dir, &b.dir).unwrap();
+        configure(&a.dir, &format!("operations_file = {:?}", dir.path().join("operations")))
+            .unwrap();
+        let mut drill = Self { server, backups, gateways: [a, b], _dir: dir };
         drill.configure_archiving();
-        drill.gateway(&["init", "--network", "test", "--bank", "1", "--name", "Sahakari"]).unwrap();
-        let [a, b] = GATEWAYS.map(|name| drill.gateways.path().join(name));
-        append(&a.join("gateway.toml"), &format!("store = {:?}\n", url(drill.server.dir())));
-        assert!(Command::new("cp").arg("-a").args([&a, &b]).status().unwrap().success());
-        append(
-            &a.join("gateway.toml"),
-            &format!("operations_file = {:?}\n", a.with_extension("log")),
-        );
         drill.gateway(&["migrate"]).unwrap();
         drill
     }
@@ -84,15 +81,11 @@ impl Drill {
     }
 
     fn gateway(&self, args: &[&str]) -> anyhow::Result<Value> {
-        run_json(&self.program, &self.gateways.path().join(GATEWAYS[0]), args)
+        self.gateways[0].run(args)
     }
 
     fn start(&self) -> [Process; 2] {
-        let args = ["--no-mdns", "--listen", "127.0.0.1:0"].map(str::to_owned);
-        GATEWAYS.map(|name| {
-            let dir = self.gateways.path().join(name);
-            Process::start(&self.program, &dir, &dir.with_extension("out"), &args).unwrap()
-        })
+        self.gateways.each_ref().map(|node| node.start(&[]).unwrap())
     }
 
     fn is_true(&self, query: &str) -> bool {
@@ -123,19 +116,8 @@ fn get(gateway: &Process, path: &str) -> Value {
 
 /// Opens an account with 5,000 minor units, and enrols a phone with an offline limit of 2,000.
 fn open(gateway: &Process, seed: u8) -> (Person, String) {
-    let status = get(gateway, "/v1/status");
-    let text = |value: &Value| value.as_str().unwrap().to_owned();
-    let (network, sealing) = (text(&status["network"]), text(&status["sealing_key"]));
-    let phone = Person::new(network.parse().unwrap(), sealing.parse().unwrap(), seed);
-    let opened =
-        post(gateway, "/v1/accounts", json!({ "name": format!("No. {seed}"), "currency": "INR" }));
-    let account = text(&opened["account"]);
-    post(gateway, &format!("/v1/accounts/{account}/fund"), json!({ "amount_minor": 5_000 }));
-    let (author, key) = (phone.author.to_string(), phone.sealing.public().to_string());
-    let grant =
-        json!({ "account": account, "author": author, "sealing_key": key, "limit_minor": 2_000 });
-    post(gateway, "/v1/grants", grant);
-    (phone, account)
+    let (name, terms) = (format!("No. {seed}"), json!({ "limit_minor": 2_000 }));
+    staff::add_customer(gateway.client(), (&name, seed), 5_000, terms).unwrap()
 }
 
 #[test]

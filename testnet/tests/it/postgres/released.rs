@@ -5,10 +5,9 @@ use super::block_on;
 use super::engine::url;
 use crate::released::releases;
 use crate::released::world::{World, unpack};
+use hundi_kit::Node;
 use hundi_node::client::ClientError;
-use hundi_testnet::town::paths::Binaries;
 use hundi_testnet::town::postgres::Server;
-use hundi_testnet::town::process::{Process, run_json};
 use serde_json::{Value, json};
 
 #[test]
@@ -30,20 +29,16 @@ fn old_journal_format_blocks_escrow_but_allows_deposits() {
     let release = releases("holds.json").into_iter().find(|it| it.ends_with("2026-12-27")).unwrap();
     let stored: Value =
         serde_json::from_slice(&std::fs::read(release.join("holds.json")).unwrap()).unwrap();
-    let (server, dir, gateway) = (
-        Server::start(None).unwrap(),
-        tempfile::tempdir().unwrap(),
-        Binaries::find().unwrap().gateway,
-    );
+    let (server, dir) = (Server::start(None).unwrap(), tempfile::tempdir().unwrap());
     unpack(&release.join("holds.tar.xz"), dir.path());
     let (bank, store) = (dir.path().join("bank"), url(server.dir()));
     std::fs::write(bank.join("gateway.toml"), format!("profile = \"demo\"\nstore = {store:?}\n"))
         .unwrap();
-    let run = |args: &[&str]| run_json::<Value>(&gateway, &bank, args).unwrap();
+    let gateway = Node::gateway(&bank).unwrap();
+    let run = |args: &[&str]| gateway.run(args).unwrap();
     run(&["migrate"]);
     run(&["rebuild", "--from-journal", bank.to_str().unwrap()]);
-    let alone = ["--no-mdns", "--listen", "127.0.0.1:0", "--reach", "none"].map(str::to_owned);
-    let mut process = Process::start(&gateway, &bank, &dir.path().join("log"), &alone).unwrap();
+    let mut process = gateway.start(&["--reach=none"]).unwrap();
     let (client, shop) = (process.client(), &stored["accounts"]["shop"]);
     let take = || {
         client.post::<Value>(

@@ -5,10 +5,10 @@
 use super::block_on;
 use super::compatible_databases::{commit_initial_events, run};
 use super::engine::{options, server};
-use crate::until;
 use hundi_gateway::conformance::fixtures::network;
 use hundi_gateway::storage::journal::postgres::Postgres;
 use hundi_gateway::storage::journal::{JournalStore, Unit};
+use hundi_kit::wait::until;
 use hundi_testnet::town::postgres::Server;
 
 const WAITING: &str = "SELECT count(*) FROM pg_stat_activity WHERE wait_event = 'SyncRep'";

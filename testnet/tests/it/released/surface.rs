@@ -1,13 +1,15 @@
 //! Checks that every command, argument, flag, route and setting of earlier releases still exists.
 //! Additions are allowed; removals are not.
 
+use hundi_kit::Node;
+use hundi_kit::files::write_stub_wallet;
 use hundi_node::client::{Client, ClientError};
 use hundi_testnet::town::paths::Binaries;
-use hundi_testnet::town::process::{Process, run_json};
+use hundi_testnet::town::process::Process;
 use hundi_testnet::town::world::own_address;
 use serde_json::{Value, json};
 use std::collections::BTreeSet;
-use std::path::{Path, PathBuf};
+use std::path::Path;
 use std::process::Command;
 
 /// Placeholder ID for route parameters.
@@ -81,12 +83,11 @@ fn is_taken(client: &Client, method: &str, path: &str) -> bool {
 
 /// Returns the settings in `names` that the gateway does not recognise. It reports all unknown
 /// settings in one run.
-fn unknown<'a>(gateway: &Path, bank: &Path, names: &[&'a str]) -> Vec<&'a str> {
-    let file = bank.join("try.toml");
+fn unknown<'a>(bank: &Node, names: &[&'a str]) -> Vec<&'a str> {
+    let file = bank.dir.join("try.toml");
     let all = names.iter().chain(&["no_such_setting"]);
     std::fs::write(&file, all.map(|name| format!("{name} = []\n")).collect::<String>()).unwrap();
-    let run =
-        Command::new(gateway).arg("--dir").arg(bank).args(["run", "--config"]).arg(&file).output();
+    let run = bank.command(&["run", "--config"]).arg(&file).output();
     let said = String::from_utf8(run.unwrap().stderr).unwrap();
     let likeness = |line: &str| line.replace(|letter: char| letter.is_ascii_digit(), "");
     let said: BTreeSet<String> = said.lines().map(likeness).collect();
@@ -100,7 +101,7 @@ fn unknown<'a>(gateway: &Path, bank: &Path, names: &[&'a str]) -> Vec<&'a str> {
 
 /// A running gateway and device, for probing their routes.
 pub(crate) struct Running {
-    bank: PathBuf,
+    bank: Node,
     pub(crate) gateway: Process,
     pub(crate) device: Process,
     /// The address of the public listener.
@@ -108,26 +109,14 @@ pub(crate) struct Running {
 }
 
 impl Running {
-    pub(crate) fn start(binaries: &Binaries, dir: &Path) -> Self {
-        let [bank, phone] = ["bank", "phone"].map(|name| dir.join(name));
-        let founding = ["init", "--network", "surface", "--bank", "1", "--name", "Bank"];
-        let _made: Value = run_json(&binaries.gateway, &bank, &founding).unwrap();
-        let genesis = bank.join("genesis");
-        let joining = ["init", "--genesis", genesis.to_str().unwrap(), "--bank", "1"];
-        let _made: Value = run_json(&binaries.hundi, &phone, &joining).unwrap();
-        let alone = ["--no-mdns", "--listen", "127.0.0.1:0", "--reach", "none"].map(str::to_owned);
-        let start = |program, of: &Path| {
-            Process::start(program, of, &of.with_extension("log"), &alone).unwrap()
-        };
-        // Write a stub web wallet, so that the real one need not be built.
-        let (public, page) = (own_address().to_string(), dir.join("page"));
-        std::fs::create_dir(&page).unwrap();
-        for (name, text) in [("index.html", ""), ("hundi.wasm", ""), ("keeper.js", "\"THE SET\"")] {
-            std::fs::write(page.join(name), text).unwrap();
-        }
-        let settings = format!("profile = 'demo'\npublic = {public:?}\npublic_page = {page:?}");
-        std::fs::write(bank.join("gateway.toml"), settings).unwrap();
-        let (gateway, device) = (start(&binaries.gateway, &bank), start(&binaries.hundi, &phone));
+    pub(crate) fn start(dir: &Path) -> Self {
+        let bank = Node::gateway(dir.join("bank")).unwrap().init_bank("Bank", &[]).unwrap();
+        let (phone, public) = (Node::device(dir.join("phone")).unwrap(), own_address().to_string());
+        phone.join(&bank, 1).unwrap();
+        let page = write_stub_wallet(&dir.join("page")).unwrap();
+        let settings = format!("profile = 'demo'\npublic = {public:?}\n{page}");
+        std::fs::write(bank.dir.join("gateway.toml"), settings).unwrap();
+        let [gateway, device] = [&bank, &phone].map(|it| it.start(&["--reach=none"]).unwrap());
         Self { bank, gateway, device, public }
     }
 }
@@ -146,12 +135,12 @@ fn released_commands_routes_and_settings_still_exist() {
         commands(program, &mut Vec::new(), &mut named);
     }
     let dir = tempfile::tempdir().unwrap();
-    let running = Running::start(&binaries, dir.path());
+    let running = Running::start(dir.path());
     for release in super::releases("surface.txt") {
         let surface = std::fs::read_to_string(release.join("surface.txt")).unwrap();
         let settings: Vec<&str> =
             surface.lines().filter_map(|line| line.strip_prefix("setting ")).collect();
-        let unknown = unknown(&binaries.gateway, &running.bank, &settings);
+        let unknown = unknown(&running.bank, &settings);
         let is_there = |line: &&str| match line.split(' ').collect::<Vec<_>>()[..] {
             ["setting", name] => !unknown.contains(&name),
             [method @ ("GET" | "POST"), path, "(hundi)"] => {

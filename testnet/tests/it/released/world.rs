@@ -1,10 +1,10 @@
 //! Opens a bank and its devices as an earlier release stored them. Balances and payment histories
 //! must be unchanged, and new payments must settle.
 
-use crate::until;
-use hundi_testnet::town::paths::Binaries;
-use hundi_testnet::town::process::{Process, first_listening, run_json};
-use hundi_testnet::town::responses::{Identity, Request};
+use hundi_kit::Node;
+use hundi_kit::wait::until;
+use hundi_testnet::town::process::{Process, first_listening};
+use hundi_testnet::town::responses::Identity;
 use serde_json::{Map, Value, json};
 use std::path::{Path, PathBuf};
 use std::process::Command;
@@ -28,7 +28,6 @@ pub(crate) fn unpack(archive: &Path, into: &Path) {
 pub(crate) struct World {
     dir: TempDir,
     expected: Value,
-    binaries: Binaries,
 }
 
 fn pick(of: &Value, fields: &[&str]) -> Value {
@@ -63,33 +62,30 @@ fn differences(expected: &Value, found: &Value, path: &str, differ: &mut Vec<Str
     }
 }
 
+fn start(node: &Node, flags: &[&str]) -> Process {
+    node.start(&[&["--reach=none"], flags].concat()).unwrap()
+}
+
 impl World {
     pub(crate) fn unpack(release: &Path) -> Self {
         let dir = tempfile::tempdir().unwrap();
         unpack(&release.join("world.tar.xz"), dir.path());
         let expected = std::fs::read(release.join("world.json")).unwrap();
         let expected = serde_json::from_slice(&expected).unwrap();
-        Self { dir, expected, binaries: Binaries::find().unwrap() }
+        Self { dir, expected }
     }
 
-    fn bank(&self) -> PathBuf {
-        self.dir.path().join("world/bank")
+    fn bank(&self) -> Node {
+        Node::gateway(self.dir.path().join("world/bank")).unwrap()
     }
 
-    /// Returns the devices' directories, sorted by name.
-    fn devices(&self) -> Vec<PathBuf> {
+    /// Returns the devices, sorted by name.
+    fn devices(&self) -> Vec<Node> {
         let all = std::fs::read_dir(self.dir.path().join("world/devices")).unwrap();
         let all = all.map(|device| device.unwrap().path()).filter(|device| device.is_dir());
         let mut all: Vec<PathBuf> = all.collect();
         all.sort();
-        all
-    }
-
-    fn start(&self, program: &Path, dir: &Path, more: &[&str]) -> Process {
-        let alone = ["--no-mdns", "--listen", "127.0.0.1:0", "--reach", "none"];
-        let args: Vec<String> = alone.iter().chain(more).map(|arg| (*arg).to_owned()).collect();
-        let log = self.dir.path().join(dir.file_name().unwrap()).with_extension("log");
-        Process::start(program, dir, &log, &args).unwrap()
+        all.into_iter().map(|dir| Node::device(dir).unwrap()).collect()
     }
 
     /// Asserts that the state matches what the release reported, and that a new payment settles.
@@ -102,9 +98,9 @@ impl World {
     }
 
     fn look(&self, more: &[&str]) -> Value {
-        let (gateway, dir) = (&self.binaries.gateway, self.bank());
-        let ask = |args: &[&str]| run_json::<Value>(gateway, &dir, args).unwrap();
-        let mut process = self.start(gateway, &dir, more);
+        let bank = self.bank();
+        let ask = |args: &[&str]| bank.run(args).unwrap();
+        let mut process = start(&bank, more);
         let limits: Value = process.client().get("/v1/limits").unwrap();
         let accounts = ask(&["account", "list"])["accounts"].clone();
         let cases = ask(&["case", "list"])["cases"].clone();
@@ -121,10 +117,10 @@ impl World {
         process.stop().unwrap();
         let mut devices = Map::new();
         for device in self.devices() {
-            let mut process = self.start(&self.binaries.hundi, &device, &[]);
-            let history: Value = run_json(&self.binaries.hundi, &device, &["history"]).unwrap();
+            let mut process = start(&device, &[]);
+            let history = device.run(&["history"]).unwrap();
             let rows = by("id", &history["payments"], |row| pick(row, &OF_PAYMENT));
-            devices.insert(device.file_name().unwrap().to_str().unwrap().to_owned(), rows);
+            devices.insert(device.dir.file_name().unwrap().to_str().unwrap().to_owned(), rows);
             process.stop().unwrap();
         }
         seen["devices"] = Value::Object(devices);
@@ -134,29 +130,28 @@ impl World {
     /// Issues new spending grants to two honest customers, and checks that a payment between them
     /// settles.
     fn goes_on(&self, more: &[&str]) {
-        let (gateway, bank) = (&self.binaries.gateway, self.bank());
-        let hundi = &self.binaries.hundi;
-        let cheats = |dir: &PathBuf| {
+        let bank = self.bank();
+        let cheats = |Node { dir, .. }: &Node| {
             ["mallory", "clone"].iter().any(|name| dir.to_str().unwrap().ends_with(name))
         };
-        let people: Vec<PathBuf> =
+        let people: Vec<Node> =
             self.devices().into_iter().filter(|dir| !cheats(dir)).take(2).collect();
         let [payee, payer] = [&people[0], &people[1]];
-        let mut processes = vec![self.start(gateway, &bank, more)];
-        processes.extend(people.iter().map(|dir| self.start(hundi, dir, &[])));
+        let mut processes = vec![start(&bank, more)];
+        processes.extend(people.iter().map(|phone| start(phone, &[])));
         let places: Vec<_> =
             processes.iter().map(|one| first_listening(one.client()).unwrap()).collect();
         for process in &processes {
             let reach = json!({ "reach": places });
             let _taken: Value = process.client().post("/v1/reach", &reach).unwrap();
         }
-        let ask = |args: &[&str]| run_json::<Value>(gateway, &bank, args).unwrap();
+        let ask = |args: &[&str]| bank.run(args).unwrap();
         // A gateway started from a copied directory signs nothing until it is told to resume,
         // because another copy might be running. Ignore the error if it is already signing.
-        drop(run_json::<Value>(gateway, &bank, &["resume"]));
+        drop(bank.run(&["resume"]));
         let accounts = ask(&["account", "list"])["accounts"].clone();
-        for dir in &people {
-            let me: Identity = run_json(hundi, dir, &["id"]).unwrap();
+        for phone in &people {
+            let me: Identity = serde_json::from_value(phone.run(&["id"]).unwrap()).unwrap();
             let is_mine = |account: &&Value| {
                 account["devices"].as_array().unwrap().iter().any(|it| *it == me.author.as_str())
             };
@@ -168,14 +163,15 @@ impl World {
         }
         let mut paid = Value::Null;
         until("one pays the other", || {
-            let request: Request = run_json(hundi, payee, &["request", "1.00"]).unwrap();
+            let request = payee.run(&["request", "1.00"]).unwrap();
             // The payment fails until the payer has received its new grant.
-            paid =
-                run_json(hundi, payer, &["pay", &request.uri, "--wait", "60"]).unwrap_or_default();
+            paid = payer
+                .run(&["pay", request["uri"].as_str().unwrap(), "--wait", "60"])
+                .unwrap_or_default();
             matches!(paid["state"].as_str(), Some("received" | "settled"))
         });
         until("the payee sees that it is settled", || {
-            let history: Value = run_json(hundi, payee, &["history"]).unwrap();
+            let history = payee.run(&["history"]).unwrap();
             let mut rows = history["payments"].as_array().unwrap().iter();
             rows.any(|row| row["id"] == paid["id"] && row["state"] == "settled")
         });

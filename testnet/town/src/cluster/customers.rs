@@ -2,11 +2,12 @@
 
 use super::gateways::{Gateways, PUBLIC_PORT};
 use super::network::{Host, Network};
-use crate::town::process::check_interrupted;
-use anyhow::{Context, Result, bail, ensure};
+use anyhow::{Context, Result, bail};
+use hundi_kit::http::Http;
+use hundi_kit::wait::poll;
 use hundi_transports::conformance::PATIENCE;
 use serde_json::{Value, json};
-use std::time::{Duration, Instant};
+use std::time::Duration;
 
 /// Opening balance of every account, in minor units. More than a failover drill can spend.
 pub(super) const OPENING_MINOR: u64 = 1_000_000_000;
@@ -31,15 +32,14 @@ pub(super) struct Request<'r> {
 
 #[derive(Clone, Debug)]
 pub(super) struct Api {
-    agent: ureq::Agent,
+    gateways: [Http; 3],
     urls: [String; 3],
 }
 
 impl Api {
     pub(super) fn new(network: &Network) -> Self {
-        let config = ureq::Agent::config_builder().http_status_as_error(false).proxy(None);
         let urls = Host::GATEWAYS.map(|host| format!("http://{}:{PUBLIC_PORT}", network.ip(host)));
-        Self { agent: config.build().into(), urls }
+        Self { gateways: urls.clone().map(Http::new), urls }
     }
 
     pub(super) fn url(&self, gateway: usize) -> &str {
@@ -54,39 +54,25 @@ impl Api {
         request: &Request<'_>,
         timeout: Duration,
     ) -> Result<Option<Value>> {
-        let url = format!("{}{}", self.urls[gateway], request.path);
-        let method = if request.body.is_some() { "POST" } else { "GET" };
-        let mut head = ureq::http::Request::builder().method(method).uri(&url);
-        head = head.header("authorization", format!("Bearer {}", request.token));
-        if let Some(key) = &request.key {
-            head = head.header("idempotency-key", key);
-        }
-        let body = request.body.as_ref().map(Value::to_string).unwrap_or_default();
-        let message = head.header("content-type", "application/json").body(body)?;
-        let message = self.agent.configure_request(message).timeout_global(Some(timeout)).build();
-        let Ok(mut response) = self.agent.run(message) else { return Ok(None) };
-        let Ok(body) = response.body_mut().read_json::<Value>() else { return Ok(None) };
+        let Request { path, token, key, body } = request;
+        let client = self.gateways[gateway].with_token(token).with_key(key.as_deref());
+        let Ok((status, body)) = client.with_timeout(Some(timeout)).send(path, body.as_ref())
+        else {
+            return Ok(None);
+        };
         // A `stopped` error means that the bank has lost journal events and needs an operator, so a
         // retry cannot succeed.
         let is_stopped = matches!(body["code"].as_str(), Some("stopped" | "bank-stopped"));
-        match response.status().as_u16() {
+        match status {
             200 => Ok(Some(body)),
             _ if body["retryable"] == true && !is_stopped => Ok(None),
-            status => bail!("{method} {url} was rejected with {status}: {body}"),
+            _ => bail!("{}{path} was rejected with {status}: {body}", self.urls[gateway]),
         }
     }
 
     /// Retries a request at one gateway until it succeeds.
     pub(super) fn send(&self, gateway: usize, request: &Request<'_>) -> Result<Value> {
-        let deadline = Instant::now() + PATIENCE;
-        loop {
-            if let Some(body) = self.attempt(gateway, request, PATIENCE)? {
-                return Ok(body);
-            }
-            check_interrupted()?;
-            ensure!(Instant::now() < deadline, "{} does not respond", self.urls[gateway]);
-            std::thread::sleep(RETRY_DELAY);
-        }
+        poll(&self.urls[gateway], || self.attempt(gateway, request, PATIENCE))
     }
 }
 

@@ -8,6 +8,7 @@ use crate::town::postgres::{User, check_traversable, unprivileged_user};
 use crate::town::process::{LOOK_EVERY, check_interrupted, tail};
 use crate::town::watchdog::{self, Watchdog};
 use anyhow::{Context, Result, bail, ensure};
+use hundi_kit::wait::poll;
 use hundi_transports::conformance::PATIENCE;
 use rustix::process::{Pid, Signal, kill_process};
 use serde_json::Value;
@@ -153,14 +154,9 @@ impl<'n> Database<'n> {
 
     /// Waits until a server other than `former` has become the primary.
     pub(super) fn wait_for_promotion(&self, former: usize) -> Result<()> {
-        let deadline = Instant::now() + PATIENCE;
         let is_primary = |at| self.connect(at, "postgres")?.query("SELECT NOT pg_is_in_recovery()");
-        while !(0..3).any(|at| at != former && is_primary(at).is_ok_and(|it| it == ["t"])) {
-            check_interrupted()?;
-            ensure!(Instant::now() < deadline, "no standby was promoted");
-            std::thread::sleep(POLL_INTERVAL);
-        }
-        Ok(())
+        let is_promoted = |at: &usize| *at != former && is_primary(*at).is_ok_and(|it| it == ["t"]);
+        poll("a standby's promotion", || Ok((0..3).find(is_promoted))).map(drop)
     }
 
     /// Creates the bank's role and database, and returns the gateways' `store` setting.

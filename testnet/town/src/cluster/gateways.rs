@@ -3,18 +3,16 @@
 
 use super::network::{Host, Network};
 use crate::town::paths::{self, Binaries};
-use crate::town::process::{Process, run_json, tail};
+use crate::town::process::{Process, tail};
 use anyhow::{Context, Result, bail};
+use hundi_kit::Node;
+use hundi_kit::files::{configure, copy_keys};
 use hundi_node::client::Client;
 use serde_json::Value;
-use std::fs::DirBuilder;
-use std::os::unix::fs::DirBuilderExt;
 use std::path::{Path, PathBuf};
 
 /// The port of the public listener.
 pub(super) const PUBLIC_PORT: u16 = 18_090;
-/// The configuration and key files that all gateways of the bank have in common.
-const SHARED_FILES: [&str; 4] = ["genesis", "certificates", "keys/bank", "gateway.toml"];
 
 pub(super) struct Gateways<'n> {
     network: &'n Network,
@@ -28,27 +26,16 @@ impl<'n> Gateways<'n> {
     pub(super) fn start(network: &'n Network, dir: &Path, store: &str) -> Result<Self> {
         let (program, processes) = (Binaries::find()?.gateway, [None, None, None]);
         let mut gateways = Self { network, program, dir: dir.to_owned(), processes };
-        gateways
-            .command(0, &["init", "--network", "cluster", "--bank", "1", "--name", "Saraswati"])?;
-        for at in 1..3 {
-            DirBuilder::new()
-                .recursive(true)
-                .mode(0o700)
-                .create(gateways.data_dir(at).join("keys"))?;
-            for file in SHARED_FILES {
-                std::fs::copy(gateways.data_dir(0).join(file), gateways.data_dir(at).join(file))?;
-            }
-        }
+        gateways.node(0).init_bank("Saraswati", &[])?;
+        (1..3).try_for_each(|at| copy_keys(&gateways.node(0).dir, &gateways.node(at).dir))?;
         let page = wallet_dir(dir)?;
         for at in 0..3 {
-            let (file, ip) =
-                (gateways.data_dir(at).join("gateway.toml"), network.ip(Host::Gateway(at)));
+            let ip = network.ip(Host::Gateway(at));
             let settings = format!(
-                "{}store = {store:?}\npublic = \"{ip}:{PUBLIC_PORT}\"\npublic_page = {page:?}\n\
-                 listen = [\"{ip}:0\"]\nmdns = false\n",
-                std::fs::read_to_string(&file)?
+                "store = {store:?}\npublic = \"{ip}:{PUBLIC_PORT}\"\npublic_page = {page:?}\n\
+                 listen = [\"{ip}:0\"]\nmdns = false"
             );
-            std::fs::write(file, settings)?;
+            configure(&gateways.node(at).dir, &settings)?;
         }
         gateways.command(0, &["migrate"])?;
         (0..3).try_for_each(|at| gateways.start_one(at))?;
@@ -56,7 +43,7 @@ impl<'n> Gateways<'n> {
     }
 
     pub(super) fn start_one(&mut self, at: usize) -> Result<()> {
-        let (host, home) = (Host::Gateway(at), self.data_dir(at));
+        let (host, home) = (Host::Gateway(at), self.node(at).dir);
         let start = || Process::start(&self.program, &home, &home.with_extension("log"), &[]);
         self.processes[at] = Some(self.network.on(host, start)?);
         Ok(())
@@ -79,7 +66,7 @@ impl<'n> Gateways<'n> {
 
     /// Runs a `hundi-gateway` command on a gateway's host, and returns its JSON output.
     pub(super) fn command(&self, at: usize, args: &[&str]) -> Result<Value> {
-        self.network.on(Host::Gateway(at), || run_json(&self.program, &self.data_dir(at), args))
+        self.network.on(Host::Gateway(at), || self.node(at).run(args))
     }
 
     /// Calls a gateway's admin API, which listens only on its host's loopback address.
@@ -104,8 +91,8 @@ impl<'n> Gateways<'n> {
         self.processes[at].as_ref().context("the gateway is not running")
     }
 
-    fn data_dir(&self, at: usize) -> PathBuf {
-        self.dir.join(Host::Gateway(at).to_string())
+    fn node(&self, at: usize) -> Node {
+        Node::new(&self.program, self.dir.join(Host::Gateway(at).to_string()))
     }
 }
 
@@ -117,10 +104,7 @@ fn wallet_dir(dir: &Path) -> Result<PathBuf> {
         return Ok(built);
     }
     let page = dir.join("page");
-    std::fs::create_dir(&page)?;
     let hint = "Build the web wallet with `hundi-testnet page`, then restart the cluster.";
-    for (name, text) in [("index.html", hint), ("hundi.wasm", ""), ("keeper.js", "\"THE SET\"")] {
-        std::fs::write(page.join(name), text)?;
-    }
+    hundi_node::pages::write_placeholder(&page, hint)?;
     Ok(page)
 }

@@ -3,12 +3,11 @@
 use super::script::{Act, Counts, Script, Village};
 use super::{CURRENCY, Progress};
 use crate::town::expect::{Expectations, wait_until};
-use crate::town::process::pause;
 use crate::town::responses::{Request, Row, Signed};
 use crate::town::world::{Device, World};
-use anyhow::{Context, Result, bail};
+use anyhow::{Context, Result};
+use hundi_kit::wait::poll;
 use hundi_node::client::ClientError;
-use hundi_transports::conformance::PATIENCE;
 use serde_json::json;
 use std::time::{Duration, Instant};
 
@@ -173,17 +172,10 @@ pub(super) fn pay(payer: &Device, request: &Request) -> Result<Row> {
 
 /// Polls a payment or refund until the payee has accepted or refused it.
 fn wait_for_receipt(device: &Device, id: &str) -> Result<Row> {
-    let begun = Instant::now();
-    loop {
+    poll(&format!("the receipt of {}'s payment {id}", device.name), || {
         let row: Row = device.client()?.get(&format!("/v1/payments/{id}"))?;
-        if !matches!(row.state.as_str(), "signed" | "delivered") {
-            return Ok(row);
-        }
-        if begun.elapsed() > PATIENCE {
-            bail!("{}'s payment {id} is still {}", device.name, row.state);
-        }
-        pause()?;
-    }
+        Ok(Some(row).filter(|row| !matches!(row.state.as_str(), "signed" | "delivered")))
+    })
 }
 
 /// Returns the replica digest and entry count of each of `devices`.

@@ -5,6 +5,7 @@ use super::{conflict, invalid, registry};
 use crate::town::report::Table;
 use anyhow::{Context, Result, anyhow};
 use clap::{ArgMatches, Args, FromArgMatches, Subcommand};
+use hundi_kit::http::Http;
 use serde_json::Value;
 use std::io::Write;
 use std::path::PathBuf;
@@ -74,12 +75,10 @@ impl Control {
 fn send(network: &registry::Entry, action: &Action) -> Result<Value> {
     let action = serde_json::to_value(action)?;
     let (name, fields) = action.as_object().and_then(|it| it.iter().next()).context("no action")?;
-    let request = ureq::post(format!("{}/v1/{name}", network.url)).config();
-    let request = request.proxy(None).http_status_as_error(false).build();
-    let request = request.header("authorization", format!("Bearer {}", network.token));
-    let mut response = request.send_json(fields).context("the network does not answer")?;
-    let body: Value = response.body_mut().with_config().limit(u64::MAX).read_json()?;
-    match response.status().as_u16() {
+    let client = Http::new(&network.url).with_token(&network.token).with_timeout(None);
+    let response = client.send(&format!("/v1/{name}"), Some(fields));
+    let (status, body) = response.context("the network does not answer")?;
+    match status {
         200 => Ok(body),
         400 => Err(invalid(text(&body["detail"]))),
         409 => Err(conflict(text(&body["detail"]))),

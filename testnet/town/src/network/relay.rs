@@ -72,9 +72,7 @@ impl Relay {
     pub(super) fn start() -> Result<Self> {
         let runtime = Builder::new_multi_thread().worker_threads(1).enable_all().build()?;
         let listener = runtime.block_on(TcpListener::bind((Ipv4Addr::LOCALHOST, 0)))?;
-        let agent = ureq::Agent::config_builder().proxy(None).http_status_as_error(false);
-        let agent = agent.timeout_global(Some(TIMEOUT)).build().into();
-        let proxy = Arc::new(Proxy { rules: Mutex::default(), agent });
+        let proxy = Arc::new(Proxy { rules: Mutex::default(), agent: hundi_kit::http::agent() });
         let routes = Router::new().route("/{from}/{to}/v1/interbank", post(handle));
         let routes = routes.layer(DefaultBodyLimit::disable()).with_state(Arc::clone(&proxy));
         let address = listener.local_addr()?;
@@ -155,6 +153,7 @@ impl Proxy {
 
     fn send(&self, address: SocketAddr, body: &[u8]) -> Option<Response> {
         let request = self.agent.post(format!("http://{address}/v1/interbank"));
+        let request = request.config().timeout_global(Some(TIMEOUT)).build();
         let mut reply = request.content_type("application/json").send(body).ok()?;
         let body = reply.body_mut().with_config().limit(u64::MAX).read_to_vec().ok()?;
         Some((reply.status(), [(header::CONTENT_TYPE, "application/json")], body).into_response())

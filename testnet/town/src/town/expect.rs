@@ -1,13 +1,13 @@
 //! Expectations: named checks with expected and observed values. Waits poll until the check passes
 //! or the shared test timeout expires.
 
-use super::process::pause;
 use anyhow::Result;
-use hundi_transports::conformance::PATIENCE;
 use serde::Serialize;
 use std::fmt::{self, Debug};
-use std::time::{Duration, Instant};
+use std::time::Duration;
 use thiserror::Error;
+
+pub use hundi_kit::wait::wait_until;
 
 /// The result of one named check.
 #[derive(Clone, Debug, Serialize)]
@@ -128,28 +128,6 @@ impl fmt::Display for Expectations {
             0 => write!(out, "All {} expectations held", self.all.len()),
             _ => write!(out, "{failed} of {} expectations did not hold", self.all.len()),
         }
-    }
-}
-
-/// Polls `look` until its value satisfies `enough` or the timeout expires. Returns the time taken
-/// (`None` on timeout) and the last value.
-///
-/// # Errors
-/// Fails if `look` fails, or on interruption.
-pub fn wait_until<T>(
-    mut look: impl FnMut() -> Result<T>,
-    enough: impl Fn(&T) -> bool,
-) -> Result<(Option<Duration>, T)> {
-    let start = Instant::now();
-    loop {
-        let seen = look()?;
-        if enough(&seen) {
-            return Ok((Some(start.elapsed()), seen));
-        }
-        if start.elapsed() > PATIENCE {
-            return Ok((None, seen));
-        }
-        pause()?;
     }
 }
 

@@ -2,24 +2,19 @@
 //! moving a node updates every node's peer allowlist at run time.
 
 use crate::town::paths::Binaries;
-use crate::town::process::{Process, Starting, first_listening, run_json};
+use crate::town::process::{Process, Starting, first_listening};
 use crate::town::responses::{Account, Balance, History, Identity, Intake, Status};
 use anyhow::{Context, Result};
+use hundi_kit::{Node, staff};
 use hundi_node::client::Client;
-use serde::Deserialize;
 use serde_json::{Value, json};
-use std::collections::BTreeMap;
-use std::fs;
-use std::net::{SocketAddr, TcpListener};
-use std::os::linux::net::SocketAddrExt;
-use std::os::unix::fs::DirBuilderExt;
-use std::os::unix::net::{self, UnixListener};
+use std::net::SocketAddr;
 use std::path::{Path, PathBuf};
-use std::sync::atomic::{AtomicU32, Ordering};
-use std::sync::{Mutex, PoisonError};
 
-/// The currency of all accounts in the cluster.
-pub const CURRENCY: &str = "INR";
+pub use hundi_kit::files::copy_dir;
+pub(crate) use hundi_kit::files::make_dir;
+pub use hundi_kit::own_address;
+pub use hundi_kit::staff::CURRENCY;
 
 /// A node's simulated location, which determines the peers that it can connect to.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -144,17 +139,8 @@ impl Gateway {
     /// # Errors
     /// Fails if the bank rejects a request.
     pub fn enrol_on(&self, device: &Device, fund_minor: u64, terms: &Value) -> Result<String> {
-        let client = self.client();
-        let body = json!({ "name": device.name, "currency": CURRENCY });
-        let opened: Account = client.post("/v1/accounts", &body)?;
-        let account = opened.account;
-        let path = format!("/v1/accounts/{account}/fund");
-        let _funded: Account = client.post(&path, &json!({ "amount_minor": fund_minor }))?;
-        let mut grant = terms.clone();
-        grant["account"] = json!(account);
-        grant["author"] = json!(device.identity.author);
-        grant["sealing_key"] = json!(device.identity.sealing_key);
-        let _granted: Value = client.post("/v1/grants", &grant)?;
+        let account = staff::open_account(self.client(), &device.name, fund_minor)?;
+        staff::grant(self.client(), &account, &device.identity, terms.clone())?;
         Ok(account)
     }
 
@@ -179,11 +165,6 @@ pub struct World {
     pub gateway: Gateway,
     /// The devices in creation order. Methods identify a device by its index here.
     pub devices: Vec<Device>,
-}
-
-#[derive(Deserialize)]
-struct Genesis {
-    genesis: PathBuf,
 }
 
 impl World {
@@ -219,25 +200,22 @@ impl World {
         for part in ["logs", "devices"] {
             make_dir(&dir.join(part))?;
         }
-        let bank = dir.join("bank");
-        let args = ["init", "--network", "demo", "--bank", "1", "--name", "Sahakari Bank"];
-        let genesis: Genesis = run_json(&binaries.gateway, &bank, &args)?;
+        let bank =
+            Node::new(&binaries.gateway, dir.join("bank")).init_bank("Sahakari Bank", &[])?;
         let run = [&run_args(None)[..], gateway_args].concat();
-        let gateway = Starting::begin(&binaries.gateway, &bank, &log_path(dir, "gateway"), &run)?;
+        let gateway = Starting::begin(&bank.program, &bank.dir, &log_path(dir, "gateway"), &run)?;
         let mut starting = Vec::new();
         for (at, name) in names.iter().enumerate() {
             let label = label(at, name);
             let home = dir.join("devices").join(&label);
-            let genesis = genesis.genesis.display().to_string();
-            let args = ["init", "--genesis", &genesis, "--bank", "1"];
-            let identity: Identity = run_json(&binaries.hundi, &home, &args)?;
+            let identity = Node::new(&binaries.hundi, &home).init_device(&bank, 1)?;
             let run = [&run_args(None)[..], device_args].concat();
             let process = Starting::begin(&binaries.hundi, &home, &log_path(dir, &label), &run)?;
             starting.push((name.clone(), home, identity, process));
         }
         let process = gateway.finish()?;
         let address = first_listening(process.client())?;
-        let gateway = Gateway { dir: bank, address, place: Place::Nowhere, process };
+        let gateway = Gateway { dir: bank.dir, address, place: Place::Nowhere, process };
         let mut devices = Vec::new();
         for (name, dir, identity, process) in starting {
             let process = process.finish()?;
@@ -410,32 +388,6 @@ pub fn run_args(listen: Option<SocketAddr>) -> Vec<String> {
     args.map(str::to_owned).to_vec()
 }
 
-/// Returns a free loopback address that a node can reuse after a restart. The port is below the
-/// ephemeral range, so the OS does not assign it to another socket in the meantime.
-pub fn own_address() -> SocketAddr {
-    const PORTS: u32 = 12_000;
-    static NEXT: AtomicU32 = AtomicU32::new(0);
-    let begin = std::process::id().wrapping_mul(97);
-    let mut addresses = (0..PORTS).map(|_| {
-        let next = begin.wrapping_add(NEXT.fetch_add(1, Ordering::Relaxed));
-        let port = 20_000 + u16::try_from(next % PORTS).unwrap_or_default();
-        SocketAddr::from(([127, 0, 0, 1], port))
-    });
-    let free =
-        addresses.find(|address| claim_ports(address.port()) && TcpListener::bind(address).is_ok());
-    free.unwrap_or(SocketAddr::from(([127, 0, 0, 1], 0)))
-}
-
-/// Claims the block of 32 ports around `port` until this program exits, so that parallel networks do
-/// not pick a port that is free only while its node starts. Returns `false` if another has it.
-fn claim_ports(port: u16) -> bool {
-    static CLAIMS: Mutex<BTreeMap<u16, UnixListener>> = Mutex::new(BTreeMap::new());
-    let (block, mut claims) = (port / 32, CLAIMS.lock().unwrap_or_else(PoisonError::into_inner));
-    let name = net::SocketAddr::from_abstract_name(format!("hundi-testnet-ports-{block}"));
-    claims.extend(name.and_then(|it| UnixListener::bind_addr(&it)).map(|claim| (block, claim)));
-    claims.contains_key(&block)
-}
-
 fn log_path(dir: &Path, label: &str) -> PathBuf {
     dir.join("logs").join(format!("{label}.log"))
 }
@@ -444,30 +396,4 @@ fn log_path(dir: &Path, label: &str) -> PathBuf {
 fn label(at: usize, name: &str) -> String {
     let word = name.split_whitespace().next().unwrap_or("device").to_lowercase();
     format!("{:02}-{word}", at + 1)
-}
-
-/// Creates a directory and its parents, accessible only to their owner.
-pub(crate) fn make_dir(dir: &Path) -> Result<()> {
-    let made = fs::DirBuilder::new().recursive(true).mode(0o700).create(dir);
-    made.with_context(|| format!("cannot create {}", dir.display()))
-}
-
-/// Copies a directory recursively, preserving file permissions.
-///
-/// # Errors
-/// Fails on any I/O error.
-pub fn copy_dir(from: &Path, to: &Path) -> Result<()> {
-    make_dir(to)?;
-    let entries = fs::read_dir(from).with_context(|| format!("cannot read {}", from.display()))?;
-    for entry in entries {
-        let entry = entry?;
-        let target = to.join(entry.file_name());
-        if entry.file_type()?.is_dir() {
-            copy_dir(&entry.path(), &target)?;
-        } else {
-            let copied = fs::copy(entry.path(), &target);
-            copied.with_context(|| format!("cannot copy {}", entry.path().display()))?;
-        }
-    }
-    Ok(())
 }

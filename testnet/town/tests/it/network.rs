@@ -6,14 +6,16 @@ mod debts;
 mod uplinks;
 
 use crate::assert_no_process_remains;
+use hundi_kit::Program;
+use hundi_kit::http::agent;
 use hundi_node::client::Client;
 use hundi_node::home::Home;
 use hundi_town::town::expect::wait_until;
 use hundi_town::town::paths::Binaries;
 use serde_json::{Value, json};
-use std::io::{BufRead, BufReader};
+use std::io::BufRead;
 use std::path::Path;
-use std::process::{Child, Command, Output, Stdio};
+use std::process::{Command, Output};
 use tempfile::TempDir;
 
 const PROGRAM: &str = env!("CARGO_BIN_EXE_hundi-town");
@@ -24,14 +26,8 @@ struct User(TempDir);
 
 /// A running network, killed on drop.
 struct Up {
-    process: Child,
+    program: Program,
     ready: Value,
-}
-
-impl Drop for Up {
-    fn drop(&mut self) {
-        drop((self.process.kill(), self.process.wait()));
-    }
 }
 
 impl User {
@@ -86,9 +82,8 @@ impl User {
 }
 
 fn start(mut command: Command) -> Up {
-    let mut process = command.stdout(Stdio::piped()).spawn().unwrap();
-    let line = BufReader::new(process.stdout.take().unwrap()).lines().next().unwrap().unwrap();
-    Up { process, ready: serde_json::from_str(&line).unwrap_or_default() }
+    let mut program = Program::start(&mut command).unwrap();
+    Up { ready: serde_json::from_str(&program.next_line().unwrap()).unwrap_or_default(), program }
 }
 
 fn succeed(mut command: Command) -> Value {
@@ -107,8 +102,7 @@ fn client(node: &Value) -> Client {
 
 /// Posts `body` to a route of the node or network `to`, and returns the status.
 fn post(to: &Value, path: &str, body: &str) -> u16 {
-    let request = ureq::post(format!("{}{path}", to["url"].as_str().unwrap())).config();
-    let request = request.proxy(None).http_status_as_error(false).build();
+    let request = agent().post(format!("{}{path}", to["url"].as_str().unwrap()));
     let request =
         request.header("authorization", format!("Bearer {}", to["token"].as_str().unwrap()));
     request.content_type("application/json").send(body).unwrap().status().as_u16()
@@ -232,7 +226,7 @@ fn directory_keeps_network_across_sigkill_and_seed_fixes_ids() {
     assert!(ids(&other).iter().zip(&first_ids).all(|(one, other)| one != other));
     user.fails("status", 2, "several networks");
     user.run("down --dir kept");
-    assert!(reopened.process.wait().unwrap().success());
+    assert!(reopened.program.child.wait().unwrap().success());
 }
 
 #[test]
@@ -349,7 +343,7 @@ fn device_on_another_machine_joins_over_https_and_pays() {
     let link = invitation["url"].as_str().unwrap();
     assert!(link.starts_with("https://10.78.0.1:8441/"), "{link}");
     control("confirm", json!({ "digits": succeed(device(&format!("join {link}")))["digits"] }));
-    let _daemon = Up { process: device("run --no-mdns").spawn().unwrap(), ready: Value::Null };
+    let _daemon = Program::start(&mut device("run --no-mdns")).unwrap();
     let balance =
         || Ok(serde_json::from_slice(&device("balance").output()?.stdout).unwrap_or_default());
     wait_until(balance, |it: &Value| it["can_pay_now_minor"].as_u64() > Some(0)).unwrap();

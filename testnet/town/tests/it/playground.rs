@@ -1,20 +1,18 @@
 //! Tests of the playground (`try`) that need no browser.
 
-use hundi_town::town::expect::wait_until;
-use hundi_town::town::paths::Binaries;
-use hundi_town::town::process::run_json;
-use rustix::process::{Pid, Signal, kill_process};
-use serde_json::Value;
-use std::io::{BufRead, BufReader};
+use hundi_kit::http::Http;
+use hundi_kit::wait::{until, wait_until};
+use hundi_kit::{Node, Program};
+use rustix::process::Signal;
 use std::path::Path;
-use std::process::{Child, Command, Stdio};
+use std::process::Command;
 
 /// Starts the playground with its files in `temporary`, and returns it with its URL.
-fn start(temporary: &Path) -> (Child, String) {
+fn start(temporary: &Path) -> (Program, String) {
     let mut command = Command::new(env!("CARGO_BIN_EXE_hundi-town"));
     command.args(["try", "--no-browser"]).env("TMPDIR", temporary);
-    let mut table = command.stdout(Stdio::piped()).spawn().unwrap();
-    let line = BufReader::new(table.stdout.as_mut().unwrap()).lines().next().unwrap().unwrap();
+    let mut table = Program::start(&mut command).unwrap();
+    let line = table.next_line().unwrap();
     (table, line[line.find("http://127.0.0.1:").unwrap()..].to_owned())
 }
 
@@ -23,27 +21,23 @@ fn playground_exits_on_signal_and_removes_files() {
     for signal in [Signal::TERM, Signal::INT, Signal::HUP] {
         let temporary = tempfile::tempdir().unwrap();
         let (mut table, _) = start(temporary.path());
-        kill_process(Pid::from_child(&table), signal).unwrap();
-        assert!(table.wait().unwrap().success(), "{signal:?}");
+        assert!(table.stop(signal).unwrap(), "{signal:?}");
         assert_eq!(temporary.path().read_dir().unwrap().count(), 0, "{signal:?}");
     }
 }
 
 #[test]
 fn limit_request_is_not_counted_as_a_payment() {
-    let (temporary, binaries) = (tempfile::tempdir().unwrap(), Binaries::find().unwrap());
-    let (mut table, url) = start(temporary.path());
+    let temporary = tempfile::tempdir().unwrap();
+    let (_table, url) = start(temporary.path());
     let dir = temporary.path().read_dir().unwrap().next().unwrap().unwrap().path();
-    let phone = dir.join("devices/02-saraswati");
+    let (phone, bank) = (dir.join("devices/02-saraswati"), dir.join("bank"));
+    let (phone, bank) = (Node::device(phone).unwrap(), Node::gateway(bank).unwrap());
     // The phone refuses until its first limit has arrived.
-    let request = || Ok(run_json::<Value>(&binaries.hundi, &phone, &["limit", "800"]).is_ok());
-    assert!(wait_until(request, |is_sent| *is_sent).unwrap().1);
-    let status = || run_json::<Value>(&binaries.gateway, &dir.join("bank"), &["status"]);
+    until("the request is sent", || phone.run(&["limit", "800"]).is_ok());
+    let status = || bank.run(&["status"]);
     let entries = wait_until(status, |it| it["settled"] != 0).unwrap().1["settled"].as_u64();
-    let mut state = ureq::get(url + "state").config().proxy(None).build().call().unwrap();
-    let state: Value = state.body_mut().read_json().unwrap();
-    kill_process(Pid::from_child(&table), Signal::TERM).unwrap();
-    table.wait().unwrap();
+    let state = Http::new(url).call("state", None).unwrap();
     assert!(entries > Some(0));
     assert_eq!(state["settled"], 0);
 }

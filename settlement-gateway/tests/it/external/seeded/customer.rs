@@ -1,12 +1,13 @@
 //! The simulated customer of one seed, who pays and retries, and the provider webhooks for those
 //! payments.
 
+use super::Counts;
 use super::faults::{Checkout, Faults, Kind, Plan, ROUNDS, RUNS_PER_BATCH, WebhookFault};
 use super::site::Site;
-use super::{Counts, persist};
 use crate::counter::PASSWORD;
 use crate::events::text;
 use crate::external::{FUNDS, Providers};
+use hundi_kit::wait::wait_for;
 use hundi_qr::{MerchantAccount, MerchantCode, Scheme};
 use hundi_rails::simulator::{Simulator, Webhook};
 use hundi_rails::{Money, Status};
@@ -57,10 +58,9 @@ impl Client {
 
     fn post(&self, path: &str, headers: &[(String, String)], body: &[u8]) -> (u16, Value) {
         let mut is_cut = false;
-        let response = persist(path, || {
+        let response = wait_for(path, || {
             assert!(!self.is_abandoned.load(SeqCst), "the batch has failed");
-            let request = ureq::post(format!("{}{path}", self.base));
-            let request = request.config().http_status_as_error(false).build();
+            let request = hundi_kit::http::agent().post(format!("{}{path}", self.base));
             let request = headers.iter().fold(request, |it, (name, value)| it.header(name, value));
             let response = request
                 .send(body)
@@ -176,7 +176,7 @@ impl Run {
     /// Quotes and executes a payment, with a new quote after a restore or a long wait. Returns the
     /// quote, the request and the payment.
     fn quote_and_execute(&self, client: &Client, plan: &Plan) -> [Value; 3] {
-        persist("a quote that lasts", || {
+        wait_for("a quote that lasts", || {
             let quote = self.post(client, "/v1/quotes", None, &self.quote_request(plan));
             assert!(quote["id"].is_string(), "{plan:?}: {quote}");
             let request = json!({ "quote": quote["id"], "allow_fallback": plan.allows_fallback });

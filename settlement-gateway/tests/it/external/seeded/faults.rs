@@ -2,8 +2,8 @@
 
 use super::Counts;
 use super::site::Site;
-use crate::command_line::Process;
 use crate::external::Providers;
+use hundi_kit::process::Process;
 use hundi_rails::simulator::Behaviour::{self, *};
 use hundi_rails::simulator::{Call, CallKind, SimulatedPayment};
 use hundi_seeded::SeededRng;

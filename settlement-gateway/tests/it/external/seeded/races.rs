@@ -3,18 +3,15 @@
 use crate::client::Api;
 use crate::external::books::{booking, debits, refresh, steps};
 use crate::external::{Customer, FUNDS, Providers, path, post_webhook, reference, withdrawal};
-use crate::gateway::{Running, advance, audited, balance, init, midday_zone, place, until};
+use crate::gateway::{Setup, advance, audited, balance, init, replica, until};
 use crate::policy::new_key;
 use hundi_gateway::base::clock::Clock;
+use hundi_gateway::config::Options;
 use hundi_gateway::config::rails::Rails;
-use hundi_gateway::config::{BackOffice, Options};
-use hundi_gateway::storage::journal::JournalLocation;
-use hundi_node::home::Home;
 use hundi_rails::Status;
 use hundi_rails::simulator::Behaviour::{Fail, LoseReply, LoseRequest, Normal, Reject};
 use hundi_rails::simulator::CallKind;
 use serde_json::{Value, json};
-use std::process::Command;
 
 /// Runs `work` for both gateways at once.
 fn race<T: Send>(work: impl Fn(usize) -> T + Sync) -> [T; 2] {
@@ -107,19 +104,18 @@ fn pay_at_both(staff: &[Api; 2], public: &[Api; 2], providers: &Providers) {
 async fn racing_requests_webhooks_and_workers_pay_once() {
     let (dir, providers, clock) =
         (tempfile::tempdir().unwrap(), Providers::start(), Clock::movable());
-    let (home, replica) = (init(&dir.path().join("bank")), dir.path().join("bank.replica"));
-    assert!(Command::new("cp").arg("-a").args([home.dir(), &replica]).status().unwrap().success());
+    let home = init(&dir.path().join("bank"));
+    let replica = replica(&home).await;
     let mut options = Options::default();
     options.rails = Rails::read(&providers.write_settings(dir.path(), "")).unwrap();
-    let mut homes = vec![home];
-    if !matches!(place(&homes[0]).await, JournalLocation::Directory) {
-        homes.push(Home::open(&replica).unwrap());
-    }
+    let homes = Vec::from_iter([home].into_iter().chain(replica));
     let mut gateways = Vec::new();
     for home in &homes {
-        let desk = BackOffice { zone: midday_zone(), ..BackOffice::default() };
-        gateways
-            .push(Running::start_public(home, desk, None, clock.clone(), options.clone()).await);
+        gateways.push(
+            Setup { clock: clock.clone(), options: options.clone(), ..Setup::default() }
+                .start(home)
+                .await,
+        );
     }
     let pair = [0, gateways.len() - 1];
     let staff = pair.map(|at| gateways[at].0.api.clone());

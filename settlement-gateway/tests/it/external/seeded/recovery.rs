@@ -1,7 +1,6 @@
 //! Hand-written restore and restart scenarios for external payments, run on the real gateway
 //! binary.
 
-use super::persist;
 use super::site::{Loss, Site};
 use crate::command_line::json;
 use crate::counter::PASSWORD;
@@ -12,6 +11,7 @@ use crate::gateway::{audited, balance, until};
 use hundi_gateway::base::clock::Clock;
 use hundi_gateway::storage::journal::JournalStore;
 use hundi_gateway::storage::journal::embedded::Embedded;
+use hundi_kit::wait::wait_for;
 use hundi_node::home::Home;
 use hundi_rails::simulator::Behaviour::{Normal, Reject, StayPending};
 use hundi_rails::simulator::{Provider, Simulator};
@@ -188,7 +188,7 @@ fn restore_does_not_retry_second_provider_after_third_paid() {
     behave(&site.providers.flutterwave, StayPending, Normal);
     behave(&site.providers.instant, Reject, Normal);
     let payment = amina.pay(&withdrawal(50_000), true);
-    persist("the submission", || site.providers.flutterwave.payments().pop());
+    wait_for("the submission", || site.providers.flutterwave.payments().pop());
     site.back_up();
     site.providers.flutterwave.settle(reference(&payment), Status::Failed);
     let finish = |site: &Site| {

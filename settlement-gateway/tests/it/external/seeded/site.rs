@@ -4,20 +4,25 @@
 //! application in a child process of this test binary. Backups and rebuilds always use the real
 //! commands.
 
-use super::{HOST_TEST, persist};
+use super::HOST_TEST;
 use crate::client::Api;
-use crate::command_line::{Process, connect, init, json, unused};
+use crate::command_line::{connect, init, json, spawn_with, unused};
 use crate::events::text;
 use crate::external::{Customer, Providers};
 use crate::gateway::{midday_zone, set_midday_zone};
 use hundi_gateway::app::build_with_options;
 use hundi_gateway::base::clock::Clock;
 use hundi_gateway::config::settings::{self, Settings};
+use hundi_kit::files::write_stub_wallet;
+use hundi_kit::http::Http;
+use hundi_kit::process::Process;
+use hundi_kit::process::Starting;
+use hundi_kit::wait::wait_for;
 use hundi_node::home::Home;
 use serde_json::{Value, json};
 use std::fs;
 use std::path::{Path, PathBuf};
-use std::process::{Command, Stdio};
+use std::process::Command;
 use std::sync::{Arc, Mutex};
 
 const CHILD_DIR: &str = "HUNDI_EXTERNAL_CHILD_DIR";
@@ -59,10 +64,7 @@ impl Site {
         let mut site =
             Self { process: Arc::default(), providers: providers.into(), clock, public, parent };
         site.edit("rails.toml", |file| format!("review_after_minutes = 10\n{file}"));
-        fs::create_dir(site.path("page")).unwrap();
-        for name in ["page/index.html", "page/hundi.wasm", "page/keeper.js"] {
-            fs::write(site.path(name), "\"THE SET\"").unwrap();
-        }
+        write_stub_wallet(site.path("page").as_ref()).unwrap();
         init(&site.dir());
         set_midday_zone(&site.dir());
         let mut own = format!(
@@ -98,26 +100,18 @@ impl Site {
     fn start(&mut self) {
         let rails = [("HUNDI_GATEWAY_RAILS_FILE", &*self.path("rails.toml"))];
         let process = match self.clock.offset() {
-            None => Process::start_with(&self.dir(), &[], &rails),
+            None => spawn_with(&self.dir(), &[], &rails),
             Some(_) => self.start_child(rails),
         };
         *self.process.lock().unwrap() = Some(process);
     }
 
     fn start_child(&self, rails: [(&str, &str); 1]) -> Process {
-        let ready = self.dir().join("api.json");
-        drop(fs::remove_file(&ready));
         let ahead = self.clock.now().saturating_sub(Clock::system().now());
         let mut command = Command::new(std::env::current_exe().unwrap());
         command.args(["--exact", HOST_TEST, "--include-ignored", "--nocapture"]).envs(rails);
         command.env(CHILD_DIR, self.dir()).env(CHILD_AHEAD, ahead.to_string());
-        let mut process =
-            Process(command.stdin(Stdio::piped()).stdout(Stdio::null()).spawn().unwrap());
-        persist("the gateway's start", || {
-            assert_eq!(process.0.try_wait().unwrap(), None, "the gateway has exited");
-            ready.is_file().then_some(())
-        });
-        process
+        Starting::spawn(command, &self.dir(), &self.dir().join("log")).unwrap().finish().unwrap()
     }
 
     pub fn kill(&self) {
@@ -165,9 +159,7 @@ impl Site {
 
     fn try_post(&self, path: &str, body: &Value) {
         let token = fs::read_to_string(self.dir().join("api.token")).unwrap();
-        let request = ureq::post(format!("{}{path}", self.staff().base()));
-        let request = request.header("authorization", format!("Bearer {token}"));
-        drop(request.send_json(body));
+        drop(Http::new(self.staff().base()).with_token(&token).send(path, Some(body)));
     }
 
     pub fn customer(&self, number: u32, currencies: &[&str]) -> Customer {
@@ -205,7 +197,7 @@ impl Site {
     /// clock while a circuit breaker is open.
     pub fn reconcile(&self) -> Vec<Value> {
         let day = json!({ "day": &midday_zone().moment(self.clock.now())[..10] });
-        persist("a complete reconciliation", || {
+        wait_for("a complete reconciliation", || {
             let all = self.staff().ok("/v1/rail-reconciliations", &day);
             let all = all["reconciliations"].as_array().unwrap();
             if let Some(failed) = all.iter().find(|it| !it["error"].is_null()) {
@@ -227,8 +219,7 @@ impl Drop for Site {
     }
 }
 
-/// If this process was spawned by [`Site`], runs the gateway until standard input closes and then
-/// exits.
+/// If this process was spawned by [`Site`], runs the gateway until it is killed.
 pub fn serve_if_child() {
     let Some(dir) = std::env::var_os(CHILD_DIR) else { return };
     let (home, clock) = (Home::open(Path::new(&dir)).unwrap(), Clock::movable());
@@ -238,10 +229,6 @@ pub fn serve_if_child() {
     let settings = Settings::gather(given).unwrap();
     let mut options = settings.options().unwrap();
     options.rails = settings.rails().unwrap();
-    std::thread::spawn(|| {
-        drop(std::io::stdin().lines().next());
-        std::process::exit(0)
-    });
     hundi_node::runtime::start().unwrap().block_on(async {
         let application = build_with_options(settings.config(home), clock, options).await.unwrap();
         application.run(std::future::pending()).await.unwrap();

@@ -2,7 +2,7 @@
 //! the shop's own device verifies the payment, or no money moves.
 
 use super::{BOXES, Namespaces, Phone, admin, invite};
-use crate::until;
+use hundi_kit::wait::until;
 use hundi_testnet::harness::tcp_proxy::Road;
 use hundi_testnet::harness::test_bank::Counter;
 use hundi_testnet::harness::village::VillageBox;

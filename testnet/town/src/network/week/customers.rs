@@ -6,11 +6,11 @@ use crate::network::topology::Kind;
 use crate::network::{in_parallel, payments};
 use crate::town::responses::{Balance, Request};
 use anyhow::{Context, Result, ensure};
+use hundi_kit::http::Http;
 use hundi_ledger::device_request::DeviceRequest;
 use hundi_node::daemon::Clock;
 use hundi_node::device;
 use hundi_node::home::Home;
-use hundi_transports::conformance::PATIENCE;
 use serde_json::{Value, json};
 
 /// The largest payment, in minor units. It is small, so that nobody runs out of money.
@@ -97,23 +97,9 @@ pub(super) fn log_in(network: &Network) -> Result<Vec<Customer>> {
 impl Customer {
     /// Calls the customer API. A quote's id is the idempotency key of its execution.
     fn call(&self, network: &Network, path: &str, body: Option<&Value>) -> Result<Value> {
-        let agent = ureq::Agent::config_builder().proxy(None).http_status_as_error(false);
-        let agent = agent.timeout_global(Some(PATIENCE)).build().new_agent();
-        let (url, bearer) =
-            (network.public_url(self.bank)? + path, format!("Bearer {}", self.token));
-        let mut response = match body {
-            None => agent.get(url).header("authorization", bearer).call()?,
-            Some(body) => {
-                let mut request = agent.post(url).header("authorization", bearer);
-                if let Some(key) = body["quote"].as_str() {
-                    request = request.header("idempotency-key", key);
-                }
-                request.send_json(body)?
-            }
-        };
-        let answer: Value = response.body_mut().read_json()?;
-        ensure!(response.status().is_success(), "{path} tells {}: {}", self.name, answer["detail"]);
-        Ok(answer)
+        let client = Http::new(network.public_url(self.bank)?).with_token(&self.token);
+        let client = client.with_key(body.and_then(|it| it["quote"].as_str()));
+        client.call(path, body).with_context(|| format!("{}'s request failed", self.name))
     }
 }
 

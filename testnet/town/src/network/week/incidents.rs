@@ -69,9 +69,7 @@ pub(in crate::network) fn protect(dir: &Path) -> Result<()> {
     // A JSON string is also a TOML string.
     let [mirror, operations] =
         ["mirror/mirror.sqlite", "operations"].map(|it| Value::from(second_disk(dir, it)));
-    let path = dir.join("gateway.toml");
-    let before = fs::read_to_string(&path)?;
-    Ok(fs::write(path, format!("{before}\nmirror = {mirror}\noperations_file = {operations}\n"))?)
+    hundi_kit::files::configure(dir, &format!("mirror = {mirror}\noperations_file = {operations}"))
 }
 
 pub(super) fn back_up(network: &Network) -> Result<()> {

@@ -23,12 +23,15 @@ static SHARED: Mutex<Option<Watchdog>> = Mutex::new(None);
 
 /// A process group that is killed on drop, or when this program dies.
 #[derive(Debug)]
-pub(crate) struct Watchdog(Child);
+pub struct Watchdog(Child);
 
 impl Watchdog {
     /// Starts an empty group. `postmaster` is the pid file of a PostgreSQL server that will leave
     /// the group. It is stopped when this program dies, but not on drop.
-    pub(crate) fn start(postmaster: Option<&Path>) -> Result<Self> {
+    ///
+    /// # Errors
+    /// Fails if the shell does not start.
+    pub fn start(postmaster: Option<&Path>) -> Result<Self> {
         let mut shell = Command::new("/bin/sh");
         shell.args(["-c", SCRIPT, "watchdog"]).args(postmaster).process_group(0).current_dir("/");
         shell.stdin(Stdio::piped()).stdout(Stdio::null()).stderr(Stdio::null());
@@ -37,7 +40,7 @@ impl Watchdog {
 
     /// Makes `command` start in the group. Ctrl-C then reaches only this program, which stops its
     /// children in order.
-    pub(crate) fn adopt(&self, command: &mut Command) {
+    pub fn adopt(&self, command: &mut Command) {
         command.process_group(self.0.id().cast_signed());
     }
 }
@@ -62,7 +65,7 @@ pub fn adopt(command: &mut Command) -> Result<()> {
 }
 
 /// Lets the children passed to [`adopt`] so far outlive this program.
-pub(super) fn dismiss() {
+pub(crate) fn dismiss() {
     let Some(mut watchdog) = SHARED.lock().unwrap_or_else(PoisonError::into_inner).take() else {
         return;
     };

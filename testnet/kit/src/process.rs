@@ -1,11 +1,12 @@
 //! Child process management. Each process has a log file and a local API client, and is killed on
 //! drop or when this program dies.
 
-use crate::town::responses::Status;
-use crate::town::watchdog;
+use crate::responses::Status;
+use crate::wait::poll;
+use crate::watchdog;
 use anyhow::{Context, Result, bail};
-use hundi_node::client::Client;
-use hundi_node::home::Home;
+use hundi_node_runtime::client::Client;
+use hundi_node_runtime::home::Home;
 use hundi_transports::conformance::PATIENCE;
 use rustix::process::{Pid, Signal, kill_process};
 use serde::de::DeserializeOwned;
@@ -163,7 +164,28 @@ impl Process {
         self.signal(Signal::CONT)
     }
 
-    fn signal(&self, signal: Signal) -> Result<()> {
+    /// Sends SIGTERM, and returns the exit code.
+    ///
+    /// # Errors
+    /// See [`Process::stop`].
+    pub fn terminate(mut self) -> Result<Option<i32>> {
+        self.stop()?;
+        self.wait()
+    }
+
+    /// Waits for the process to exit, and returns its exit code.
+    ///
+    /// # Errors
+    /// Fails if the process cannot be reaped.
+    pub fn wait(mut self) -> Result<Option<i32>> {
+        Ok(self.child.wait()?.code())
+    }
+
+    /// Sends a signal.
+    ///
+    /// # Errors
+    /// Fails if the signal cannot be sent.
+    pub fn signal(&self, signal: Signal) -> Result<()> {
         kill_process(Pid::from_child(&self.child), signal).context("cannot signal a process")
     }
 
@@ -212,7 +234,10 @@ impl Starting {
     }
 
     /// Spawns `command`, which runs a daemon on the data directory `dir`.
-    pub(crate) fn spawn(mut command: Command, dir: &Path, log: &Path) -> Result<Self> {
+    ///
+    /// # Errors
+    /// See [`Starting::begin`].
+    pub fn spawn(mut command: Command, dir: &Path, log: &Path) -> Result<Self> {
         let open = || OpenOptions::new().create(true).append(true).open(log);
         let file: File = open().with_context(|| format!("cannot write {}", log.display()))?;
         let errors = file.try_clone().context("cannot write a log")?;
@@ -278,15 +303,7 @@ pub fn tail(log: &Path) -> String {
 /// # Errors
 /// Fails if the daemon does not listen in time or the status request fails.
 pub fn first_listening(client: &Client) -> Result<SocketAddr> {
-    let deadline = Instant::now() + PATIENCE;
-    loop {
-        let status: Status = client.get("/v1/status")?;
-        if let Some(address) = status.listen.first() {
-            return Ok(*address);
-        }
-        if Instant::now() > deadline {
-            bail!("a daemon does not listen for other nodes");
-        }
-        pause()?;
-    }
+    poll("a daemon to listen for other nodes", || {
+        Ok(client.get::<Status>("/v1/status")?.listen.first().copied())
+    })
 }
