@@ -171,7 +171,7 @@ fn customers_pay_across_banks_until_suspension() {
     asha.press("Pay ₹600").unwrap();
     ravi.press("Scan their screen").unwrap();
     paste(&ravi, &copy_codes(&asha));
-    ravi.sees("no payments from the payer's bank").unwrap();
+    ravi.sees("their bank is suspended").unwrap();
     save_screenshot(&ravi, "suspended-bank");
     asha.press("Scan their receipt").unwrap();
     paste(&asha, &copy_codes(&ravi));
