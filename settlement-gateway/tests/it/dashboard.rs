@@ -8,7 +8,6 @@ use hundi_kit::wait::wait_for;
 use hundi_kit::{Program, Sandbox};
 use serde_json::{Value, json};
 use std::collections::{BTreeMap, BTreeSet};
-use std::io::BufRead;
 use std::path::PathBuf;
 use std::process::Command;
 

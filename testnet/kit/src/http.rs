@@ -4,8 +4,7 @@ use anyhow::{Result, ensure};
 use hundi_transports::conformance::PATIENCE;
 use serde_json::Value;
 use std::time::Duration;
-use ureq::Agent;
-use ureq::http::Request;
+use ureq::{Agent, RequestBuilder};
 
 /// Returns an agent that uses no proxy, follows no redirect and treats no status as an error.
 pub fn agent() -> Agent {
@@ -52,19 +51,22 @@ impl Http {
         client
     }
 
+    fn prepare<T>(&self, request: RequestBuilder<T>) -> RequestBuilder<T> {
+        let request = request.config().timeout_global(self.timeout).build();
+        self.headers.iter().fold(request, |it, (name, value)| it.header(*name, value))
+    }
+
     /// Sends a POST request, or without a body a GET. Returns the status and the response.
     ///
     /// # Errors
     /// Fails if there is no JSON response.
     pub fn send(&self, path: &str, body: Option<&Value>) -> Result<(u16, Value)> {
-        let head = Request::builder().method(if body.is_some() { "POST" } else { "GET" });
-        let head = self.headers.iter().fold(head, |it, (name, value)| it.header(*name, value));
-        let head = head.uri(format!("{}{path}", self.base));
-        let request = head
-            .header("content-type", "application/json")
-            .body(body.map(Value::to_string).unwrap_or_default())?;
-        let request = self.agent.configure_request(request).timeout_global(self.timeout);
-        let (head, body) = self.agent.run(request.build())?.into_parts();
+        let url = format!("{}{path}", self.base);
+        let response = match body {
+            Some(body) => self.prepare(self.agent.post(url)).send_json(body),
+            None => self.prepare(self.agent.get(url)).call(),
+        };
+        let (head, body) = response?.into_parts();
         Ok((head.status.as_u16(), body.into_with_config().limit(u64::MAX).read_json()?))
     }
 

@@ -1,13 +1,13 @@
 //! A child process without a daemon's local API, such as a broker, a shell or `hundi-testnet up`.
 
+use crate::wait::poll;
 use crate::watchdog::Watchdog;
-use anyhow::{Context, Result};
-use hundi_transports::conformance::PATIENCE;
+use anyhow::{Context, Result, ensure};
 use rustix::process::{Pid, Signal, kill_process};
+use std::collections::VecDeque;
 use std::io::{BufRead, BufReader};
 use std::process::{Child, Command, Stdio};
-use std::sync::mpsc::{Receiver, channel};
-use std::sync::{Mutex, PoisonError};
+use std::sync::{Arc, Mutex, PoisonError};
 
 /// A program and its standard output. It is killed with its children on drop, or when this program
 /// dies.
@@ -17,8 +17,8 @@ pub struct Program {
     pub child: Child,
     /// The lines read so far.
     pub output: Vec<String>,
-    /// The mutex only makes the type `Sync`.
-    lines: Mutex<Receiver<String>>,
+    /// Filled by a thread, which drops its handle when the output ends.
+    unread: Arc<Mutex<VecDeque<String>>>,
     _group: Watchdog,
 }
 
@@ -33,11 +33,14 @@ impl Program {
         let child = command.stdout(Stdio::piped()).spawn();
         let mut child = child.with_context(|| format!("cannot start {command:?}"))?;
         let stdout = BufReader::new(child.stdout.take().context("no pipe")?);
-        let (sender, lines) = channel();
+        let unread = Arc::<Mutex<VecDeque<_>>>::default();
+        let queue = Arc::clone(&unread);
         std::thread::spawn(move || {
-            stdout.lines().map_while(Result::ok).try_for_each(|line| sender.send(line))
+            for line in stdout.lines().map_while(Result::ok) {
+                queue.lock().unwrap_or_else(PoisonError::into_inner).push_back(line);
+            }
         });
-        Ok(Self { child, output: Vec::new(), lines: lines.into(), _group: group })
+        Ok(Self { child, output: Vec::new(), unread, _group: group })
     }
 
     /// Waits for the next line of output.
@@ -45,8 +48,12 @@ impl Program {
     /// # Errors
     /// Fails on timeout, or if the output ends.
     pub fn next_line(&mut self) -> Result<String> {
-        let lines = self.lines.get_mut().unwrap_or_else(PoisonError::into_inner);
-        let line = lines.recv_timeout(PATIENCE);
+        let line = poll("a line", || {
+            let is_open = Arc::strong_count(&self.unread) > 1;
+            let line = self.unread.lock().unwrap_or_else(PoisonError::into_inner).pop_front();
+            ensure!(is_open || line.is_some(), "the output has ended");
+            Ok(line)
+        });
         let line = line.with_context(|| format!("no more output after {:#?}", self.output))?;
         self.output.push(line.clone());
         Ok(line)

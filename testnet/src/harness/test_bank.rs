@@ -2,7 +2,7 @@
 //! browsers.
 
 use crate::harness::browser::{Driver, Window};
-use crate::town::paths::{self};
+use crate::town::paths;
 use crate::town::process::Process;
 use anyhow::{Context, Result, ensure};
 use hundi_kit::files::configure;

@@ -9,7 +9,6 @@ use hundi_testnet::harness::browser::Driver;
 use hundi_testnet::town::expect::wait_until;
 use hundi_testnet::town::paths::{self, Binaries};
 use serde_json::{Value, json};
-use std::io::BufRead;
 use std::process::{Command, Stdio};
 
 const ROOT: &str = concat!(env!("CARGO_MANIFEST_DIR"), "/..");

@@ -7,7 +7,7 @@ use hundi_kit::wait::until;
 use hundi_kit::{Node, staff};
 use hundi_testnet::harness::browser::{Driver, Window};
 use hundi_testnet::harness::test_bank::{Counter, PHONE};
-use hundi_testnet::town::paths::{self};
+use hundi_testnet::town::paths;
 use hundi_testnet::town::process::Process;
 use hundi_testnet::town::responses::{Balance, History, Request};
 use hundi_testnet::town::world::copy_dir;

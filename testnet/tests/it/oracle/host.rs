@@ -9,7 +9,7 @@ use hundi_gateway::config::settings::{self, Settings};
 use hundi_kit::Program;
 use hundi_node::home::Home;
 use serde::{Deserialize, Serialize};
-use std::io::{BufRead, Write};
+use std::io::Write;
 use std::path::Path;
 use std::process::{Command, Stdio};
 

@@ -24,7 +24,6 @@ use hundi_testnet::town::world::own_address;
 use hundi_transports::conformance::PATIENCE;
 use serde_json::{Value, json};
 use std::fs;
-use std::io::Write;
 use std::path::{Path, PathBuf};
 use std::sync::atomic::{AtomicUsize, Ordering};
 use std::sync::mpsc::{Receiver, TryRecvError, channel};

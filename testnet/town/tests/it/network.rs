@@ -13,7 +13,6 @@ use hundi_node::home::Home;
 use hundi_town::town::expect::wait_until;
 use hundi_town::town::paths::Binaries;
 use serde_json::{Value, json};
-use std::io::BufRead;
 use std::path::Path;
 use std::process::{Command, Output};
 use tempfile::TempDir;
@@ -279,7 +278,8 @@ fn network_stops_with_its_parent_if_asked() {
     let user = User::new();
     let mut shell = user.command("sh", "-c");
     shell.args([r#""$0" up --json --phones 1 --exit-with-parent & wait"#, PROGRAM]);
-    drop(start(shell));
+    let mut parent = start(shell);
+    parent.program.child.kill().unwrap();
     let files = wait_until(|| Ok(user.0.path().read_dir()?.count()), |count| *count == 0);
     assert_eq!(files.unwrap().1, 0);
     assert_no_process_remains(user.0.path());
