@@ -1,5 +1,5 @@
-//! What a clerk does for a new customer, through a gateway's admin API. Each function fails if the
-//! bank refuses a request.
+//! Customer onboarding through a gateway's admin API. Each function fails if the bank refuses a
+//! request.
 
 use crate::Node;
 use crate::process::{Process, first_listening};

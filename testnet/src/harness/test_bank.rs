@@ -25,7 +25,7 @@ pub struct Counter {
     // Drop order: the gateway must stop before its directory is removed.
     pub(crate) gateway: Process,
     node: Node,
-    /// The same across restarts, because a wallet's storage is tied to its origin.
+    /// Public address, fixed across restarts because a wallet's storage is tied to its origin.
     public: SocketAddr,
     dir: TempDir,
 }
