@@ -63,9 +63,15 @@ fn old_stuck_phone_pays_again_and_shows_nothing_unpaid_as_settled() {
     for count in DELETED {
         let root = tempfile::tempdir().unwrap();
         let (mut bank, [mut asha, mut ravi]) = strand(root.path(), count);
-        // The bank skips the gap at a renewal request, which can be 12 hours away.
-        bank.advance(1);
-        asha.restart_as(Previous, &bank);
+        // The bank skips the gap at a renewal request, which can be 12 hours away. A grant that
+        // it issues just before that request makes no room for the gap, so wait for a second one.
+        for _ in 0..2 {
+            let requests = |history: &Value| count_rows(history, "grant request", "settled");
+            let before = requests(&asha.get("/v1/history"));
+            bank.advance(1);
+            asha.restart_as(Previous, &bank);
+            asha.wait_for("a renewal", "/v1/history", |it| requests(it) > before);
+        }
         ravi.restart_as(Previous, &bank);
         pay_again(&asha, &ravi);
         assert_paid(&bank, 1);
@@ -99,7 +105,8 @@ fn strand(root: &Path, count: u64) -> (Bank, [Device; 2]) {
     }
     link_devices(&phones[0], &phones[1], [true, true]);
     phones[0].wait_for("a new grant", "/v1/balance", |it| it["granted_minor"] != 0);
-    assert_eq!(phones[0].get("/v1/balance")["payments_left"], 10 - count);
+    // A renewal request that the phone has signed meanwhile counts as unsettled too.
+    assert!(phones[0].get("/v1/balance")["payments_left"].as_u64().unwrap() <= 10 - count);
     assert_paid(&bank, 0);
     bank.restart_as(Current);
     bank.command(&["upgrade"]);
@@ -117,8 +124,12 @@ fn pay_again(asha: &Device, ravi: &Device) {
 }
 
 fn in_state(history: &Value, state: &str) -> u64 {
+    count_rows(history, "payment", state)
+}
+
+fn count_rows(history: &Value, kind: &str, state: &str) -> u64 {
     let rows = history["payments"].as_array().unwrap().iter();
-    rows.filter(|row| row["kind"] == "payment" && row["state"] == state).count() as u64
+    rows.filter(|row| row["kind"] == kind && row["state"] == state).count() as u64
 }
 
 /// Asserts that the bank has moved exactly `count` payments from Asha to Ravi.
