@@ -107,3 +107,25 @@ pub fn delete_expired(db: &dyn Database, now: u64) -> Result<(), StoreError> {
         }
     }
 }
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::db::sqlite::Sqlite;
+
+    #[test]
+    fn undecodable_message_is_an_error_until_cleanup_deletes_it() {
+        let dir = tempfile::tempdir().unwrap();
+        let db = Sqlite::open_unsynced(&dir.path().join("db")).unwrap();
+        let (group, sender): (GroupId, MemberId) = Default::default();
+        for collection in [LABELS, PARCELS] {
+            let damaged = EncodedRecord { at: 0, bytes: "AA==".to_owned() };
+            collection.add(&db, &id(&group, &sender), Some(group), damaged).unwrap();
+        }
+        let board = AccountBoard { register: &db, account: CustomerId([1; 16]) };
+        assert!(board.pinned(&group).is_err() && board.parcel(&group, &sender).is_err());
+        delete_expired(&db, 0).unwrap();
+        assert!(board.pinned(&group).unwrap().is_empty());
+        assert!(board.parcel(&group, &sender).unwrap().is_none());
+    }
+}
