@@ -3,10 +3,12 @@
 
 use crate::home::{Home, HomeError};
 pub use hundi_api::Problem;
-use serde::Serialize;
-use serde::de::DeserializeOwned;
+use serde::de::{DeserializeOwned, Error as _};
+use serde::{Deserialize, Deserializer, Serialize, Serializer};
+use serde_json::Value;
 use std::io::{self, Write};
 use std::net::TcpStream;
+use std::ops::Deref;
 use std::path::{Path, PathBuf};
 use std::thread;
 use std::time::{Duration, Instant};
@@ -129,6 +131,24 @@ impl Client {
         json(&self.read(path)?)
     }
 
+    /// Reads all pages of a list, and returns them as one whose array `field` has all rows.
+    ///
+    /// # Errors
+    /// See [`ClientError`].
+    pub fn get_all<T: DeserializeOwned>(&self, path: &str, field: &str) -> Result<T, ClientError> {
+        let (mut all, separator) =
+            (self.get::<Value>(path)?, if path.contains('?') { '&' } else { '?' });
+        while let Some(after) = all["next"].as_str() {
+            let mut page: Value = self.get(&format!("{path}{separator}after={after}"))?;
+            if let (Value::Array(rows), Value::Array(more)) = (&mut all[field], page[field].take())
+            {
+                rows.extend(more);
+            }
+            all["next"] = page["next"].take();
+        }
+        serde_json::from_value(all).map_err(|error| ClientError::Answer(error.to_string()))
+    }
+
     /// Sends a `GET` request and returns the raw response body.
     ///
     /// # Errors
@@ -208,6 +228,35 @@ impl Client {
             Err(_) => String::from_utf8_lossy(&body).into_owned(),
         };
         Err(ClientError::Refused { status: status.as_u16(), detail })
+    }
+}
+
+/// A typed response that serialises as it was received, with the fields that `T` lacks. Commands print
+/// it for `--json`.
+#[derive(Clone, Debug)]
+pub struct Response<T> {
+    typed: T,
+    received: Value,
+}
+
+impl<T> Deref for Response<T> {
+    type Target = T;
+
+    fn deref(&self) -> &T {
+        &self.typed
+    }
+}
+
+impl<T> Serialize for Response<T> {
+    fn serialize<S: Serializer>(&self, serializer: S) -> Result<S::Ok, S::Error> {
+        self.received.serialize(serializer)
+    }
+}
+
+impl<'de, T: DeserializeOwned> Deserialize<'de> for Response<T> {
+    fn deserialize<D: Deserializer<'de>>(deserializer: D) -> Result<Self, D::Error> {
+        let received = Value::deserialize(deserializer)?;
+        Ok(Self { typed: T::deserialize(&received).map_err(D::Error::custom)?, received })
     }
 }
 

@@ -5,7 +5,7 @@ use hundi_api::Problem;
 use hundi_api::phone_wallet::{Account, Bank, Line};
 use hundi_api::wallet::{History, Payment};
 use hundi_node::bank::Membership;
-use hundi_node::client::Client;
+use hundi_node::client::{Client, Response};
 use hundi_node::command_line::{Failure, Report};
 use hundi_node::device;
 use hundi_node::duration::in_words;
@@ -14,10 +14,9 @@ use hundi_node::money::{parse_currency, show};
 use hundi_node::origin::origin;
 use hundi_node::pasted::pasted;
 use hundi_service::enrolment::Enrolment;
+use serde::Deserialize;
 use serde::de::DeserializeOwned;
-use serde::{Deserialize, Serialize};
 use std::time::Duration;
-use ureq::http::Response;
 use ureq::{Agent, Body};
 
 /// Maximum number of transactions in the text output. The JSON output includes all.
@@ -31,15 +30,12 @@ const REQUEST_TIMEOUT: Duration = Duration::from_secs(30);
 const PENDING: &str = "from other banks is pending and cannot be spent yet";
 
 /// The response to `POST /v1/account`.
-#[derive(Serialize, Deserialize)]
+#[derive(Deserialize)]
 struct AccountResponse {
     #[serde(flatten)]
     account: Account,
-    #[serde(default, skip_serializing_if = "Option::is_none")]
     interbank_pending_minor: Option<u64>,
-    #[serde(default, skip_serializing_if = "Option::is_none")]
     late_owed_minor: Option<u64>,
-    #[serde(default, skip_serializing_if = "Option::is_none")]
     late_due_minor: Option<u64>,
 }
 
@@ -72,7 +68,7 @@ pub(super) fn account(home: &Home, bank: Option<&str>) -> Result<Report, Failure
         Some(bank) => parse_bank_origin(bank)?,
         None => Membership::origin(home)?.ok_or_else(unknown)?,
     };
-    let (response, at): (AccountResponse, _) = ask(home, &origin, "/v1/account", None)?;
+    let (response, at): (Response<AccountResponse>, _) = ask(home, &origin, "/v1/account", None)?;
     // Only a running daemon knows the payments that the bank has yet to hear of.
     let history = Client::find(home).ok().and_then(|it| it.get::<History>("/v1/history").ok());
     let unheard = signed_away(&history.unwrap_or_default(), at);
@@ -122,7 +118,7 @@ fn agent(origin: &str) -> Agent {
 
 fn parse_response<T: DeserializeOwned>(
     origin: &str,
-    answered: Result<Response<Body>, ureq::Error>,
+    answered: Result<ureq::http::Response<Body>, ureq::Error>,
 ) -> Result<T, Failure> {
     let silent = || format!("your bank does not answer at {origin}: is this its address?");
     let mut answered = answered.with_context(silent).map_err(Failure::lacks)?;

@@ -6,7 +6,7 @@ use clap::{Args, ValueEnum};
 use hundi_api::Done;
 use hundi_api::cover::{CoverRequest, CoverResponse, CoverStatus};
 use hundi_node::bank::Membership;
-use hundi_node::client::Client;
+use hundi_node::client::{Client, Response};
 use hundi_node::command_line::{Failure, Report, paragraph};
 use hundi_node::duration::in_words;
 use hundi_node::home::Home;
@@ -44,7 +44,7 @@ pub(super) fn execute(home: &Home, args: &CoverArgs) -> Result<Report, Failure> 
         // The stored cover is shown if the bank does not answer.
         drop(client.post::<Value>(ROUTE, &Done {}));
     }
-    let status: CoverStatus = client.get("/v1/cover")?;
+    let status: Response<CoverStatus> = client.get("/v1/cover")?;
     let mut shown = render(&status, daemon_time(&client));
     if !has_joined && args.bank.is_none() {
         shown += &paragraph(

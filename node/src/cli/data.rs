@@ -1,7 +1,7 @@
 //! The `data` command: shows and sets the use of mobile data.
 
 use hundi_api::mesh::{DataPlanChange, DataUse, Metered};
-use hundi_node::client::Client;
+use hundi_node::client::{Client, Response};
 use hundi_node::command_line::{Failure, Report, paragraph};
 
 const PATH: &str = "/v1/data-plan";
@@ -31,7 +31,7 @@ pub(super) fn execute(client: &Client, args: &DataArgs) -> Result<Report, Failur
         "no" => Metered::No,
         _ => Metered::Auto,
     });
-    let data: DataUse = match change == DataPlanChange::default() {
+    let data: Response<DataUse> = match change == DataPlanChange::default() {
         true => client.get(PATH)?,
         false => client.post(PATH, &change)?,
     };

@@ -3,7 +3,7 @@
 use super::wallet::{currency_of, daemon_time, parse};
 use hundi_api::wallet::{Balance, History, Limit, Payment, Signed};
 use hundi_ledger::money::Currency;
-use hundi_node::client::Client;
+use hundi_node::client::{Client, Response};
 use hundi_node::command_line::{EXIT_REFUSED, Failure, Report};
 use hundi_node::duration::in_words;
 use hundi_node::money::show;
@@ -14,7 +14,7 @@ const WAIT: Duration = Duration::from_secs(3);
 const POLL_INTERVAL: Duration = Duration::from_millis(100);
 
 pub(super) fn limit(client: &Client, amount: Option<&str>) -> Result<Report, Failure> {
-    let balance: Balance = client.get("/v1/balance")?;
+    let balance: Response<Balance> = client.get("/v1/balance")?;
     let Ok(currency) = currency_of(&balance) else {
         let shown = "your bank has not enrolled this device yet: give it the output of `hundi id`.\n\
                      If you already have, try again in a few seconds\n";
@@ -40,8 +40,8 @@ pub(super) fn limit(client: &Client, amount: Option<&str>) -> Result<Report, Fai
     let asked: Signed = client.post("/v1/limit", &Limit { limit_minor })?;
     let until = Instant::now() + WAIT;
     loop {
-        let request: Payment = client.get(&format!("/v1/payments/{}", asked.id))?;
-        let balance: Balance = client.get("/v1/balance")?;
+        let request: Response<Payment> = client.get(&format!("/v1/payments/{}", asked.id))?;
+        let balance: Response<Balance> = client.get("/v1/balance")?;
         let waits = request.state == "signed" || balance.asked_minor.is_some();
         if waits && Instant::now() < until {
             std::thread::sleep(POLL_INTERVAL);

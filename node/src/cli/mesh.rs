@@ -2,7 +2,7 @@
 
 use anyhow::Context;
 use hundi_api::mesh::{Bluetooth, Imported, NodeStatus, Peer, Peers};
-use hundi_node::client::{Client, ClientError};
+use hundi_node::client::{Client, ClientError, Response};
 use hundi_node::command_line::{EXIT_REFUSED, Failure, Report, limits_reached, paragraph};
 use hundi_transports::container;
 use serde_json::json;
@@ -10,7 +10,7 @@ use std::path::Path;
 use std::time::{Duration, UNIX_EPOCH};
 
 pub(super) fn peers(client: &Client) -> Result<Report, Failure> {
-    let answer: Peers = client.get("/v1/peers")?;
+    let answer: Response<Peers> = client.get("/v1/peers")?;
     let line = |peer: &Peer| {
         let sync = match peer.in_sync {
             Some(true) => "in sync",
@@ -33,7 +33,7 @@ pub(super) fn peers(client: &Client) -> Result<Report, Failure> {
 }
 
 pub(super) fn status(client: &Client) -> Result<Report, Failure> {
-    let whole: NodeStatus = client.get("/v1/status")?;
+    let whole: Response<NodeStatus> = client.get("/v1/status")?;
     let (status, mesh) = (&whole.base, &whole.mesh);
     let listen: Vec<String> = status.listen.iter().map(ToString::to_string).collect();
     let mut shown = format!(
@@ -132,7 +132,7 @@ pub(super) fn import(client: &Client, file: &Path) -> Result<Report, Failure> {
     let container = std::fs::read(file)
         .with_context(|| format!("cannot read {}", file.display()))
         .map_err(Failure::usage)?;
-    let done: Imported = client.write("/v1/import", &container)?;
+    let done: Response<Imported> = client.write("/v1/import", &container)?;
     let mut shown = format!("{} new, {} known, {} refused\n", done.new, done.known, done.refused);
     if done.refused > 0 {
         shown += "Refused records are outdated, invalid, or lack their bank's grant.\n\

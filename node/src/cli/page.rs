@@ -2,7 +2,7 @@
 
 use hundi_api::Done;
 use hundi_api::page::PageLink;
-use hundi_node::client::Client;
+use hundi_node::client::{Client, Response};
 use hundi_node::command_line::{Failure, Report};
 use std::process::{Command, Stdio};
 
@@ -10,7 +10,7 @@ use std::process::{Command, Stdio};
 const OPENER: &str = "xdg-open";
 
 pub(super) fn page(client: &Client, in_browser: bool) -> Result<Report, Failure> {
-    let opened: PageLink = client.post("/v1/page", &Done {})?;
+    let opened: Response<PageLink> = client.post("/v1/page", &Done {})?;
     let has_display =
         ["WAYLAND_DISPLAY", "DISPLAY"].iter().any(|it| std::env::var_os(it).is_some());
     let begun = in_browser && has_display && open(&opened.url);

@@ -6,7 +6,7 @@ use hundi_api::Done;
 use hundi_api::codes::{Code, ReceiptCode, VerifiedReceipt};
 use hundi_api::customer::Login;
 use hundi_api::wallet::{DecodedRequest, Link, Withdraw, Withdrawn};
-use hundi_node::client::Client;
+use hundi_node::client::{Client, Response};
 use hundi_node::command_line::{Failure, Report};
 use hundi_node::pasted::{pasted_whole, without_dashes};
 use hundi_node::{duration, money, qr};
@@ -33,7 +33,7 @@ pub(super) fn receipt(
 fn show(client: &Client, id: &str) -> Result<Report, Failure> {
     let login: Login = client.post("/v1/logins/device", &Done {})?;
     let call = json!({ "path": format!("/v1/payments/{id}/receipt"), "token": login.token });
-    let receipt: ReceiptCode = client.post("/v1/counter", &call)?;
+    let receipt: Response<ReceiptCode> = client.post("/v1/counter", &call)?;
     let picture = qr::for_reader(&receipt.code, client.dir());
     let picture =
         picture.map_err(|error| Failure::lacks(anyhow!("cannot make a QR code: {error}")))?;
@@ -41,7 +41,7 @@ fn show(client: &Client, id: &str) -> Result<Report, Failure> {
 }
 
 fn accept(client: &Client, text: &str, request: Option<String>) -> Result<Report, Failure> {
-    let receipt: VerifiedReceipt =
+    let receipt: Response<VerifiedReceipt> =
         client.post("/v1/receipts/verify", &Code { text: text.to_owned() })?;
     let summary = summary(&receipt)?;
     let refuse = |why: &str| Err(Failure::refused(anyhow!("{why} ({summary})")));

@@ -9,7 +9,7 @@ use hundi_api::wallet::{
 };
 use hundi_ledger::money::Currency;
 use hundi_ledger::request::PaymentRequest;
-use hundi_node::client::Client;
+use hundi_node::client::{Client, Response};
 use hundi_node::command_line::{EXIT_REFUSED, Failure, Report, tell};
 use hundi_node::daemon::Clock;
 use hundi_node::duration;
@@ -53,7 +53,7 @@ pub(super) fn request(
         ble: *ble,
         ..NewPaymentRequest::default()
     };
-    let request: Request = client.post("/v1/requests", &ask)?;
+    let request: Response<Request> = client.post("/v1/requests", &ask)?;
     let mut shown = String::new();
     if qr {
         let code = hundi_node::qr::for_reader(&request.uri, client.dir());
@@ -133,11 +133,11 @@ fn is_open(state: &str) -> bool {
     matches!(state, "signed" | "delivered")
 }
 
-fn await_receipt(client: &Client, id: &str, wait: Duration) -> Result<Payment, Failure> {
+fn await_receipt(client: &Client, id: &str, wait: Duration) -> Result<Response<Payment>, Failure> {
     // A wait that overflows `Instant` means no timeout.
     let until = Instant::now().checked_add(wait);
     loop {
-        let row: Payment = client.get(&format!("/v1/payments/{id}"))?;
+        let row: Response<Payment> = client.get(&format!("/v1/payments/{id}"))?;
         if !is_open(&row.state) || until.is_some_and(|until| Instant::now() >= until) {
             return Ok(row);
         }
@@ -178,7 +178,7 @@ pub(super) fn refund(
         returned_minor: before,
         ..Refund::default()
     };
-    let signed: Signed = client.post("/v1/refunds", &refund)?;
+    let signed: Response<Signed> = client.post("/v1/refunds", &refund)?;
     let left = original.amount_minor.saturating_sub(before);
     let sum = minor.unwrap_or(left);
     let rest = match left.saturating_sub(sum) {
@@ -190,7 +190,7 @@ pub(super) fn refund(
 }
 
 pub(super) fn close(client: &Client) -> Result<Report, Failure> {
-    let signed: Signed = client.post("/v1/close", &Done {})?;
+    let signed: Response<Signed> = client.post("/v1/close", &Done {})?;
     let shown = format!(
         "your limit has ended: the bank returns the unspent funds. For a new limit, ask \
          its staff\n{}\n",
@@ -200,7 +200,7 @@ pub(super) fn close(client: &Client) -> Result<Report, Failure> {
 }
 
 pub(super) fn balance(client: &Client) -> Result<Report, Failure> {
-    let balance: Balance = client.get("/v1/balance")?;
+    let balance: Response<Balance> = client.get("/v1/balance")?;
     let Ok(currency) = currency_of(&balance) else {
         let shown = "your bank has not enrolled this device yet: give it the output of `hundi id`\n\
              If you used `hundi join`, check the log of `hundi run`.\n";
@@ -228,7 +228,7 @@ fn received_contested(history: &History) -> u64 {
 }
 
 pub(super) fn history(client: &Client) -> Result<Report, Failure> {
-    let history: CoveredHistory = client.get("/v1/history")?;
+    let history: Response<CoveredHistory> = client.get("/v1/history")?;
     let mut shown = String::new();
     let now = daemon_time(client);
     let own = client.get::<Status>("/v1/status")?.author.unwrap_or_default();

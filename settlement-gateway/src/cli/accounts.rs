@@ -18,7 +18,7 @@ use hundi_gateway::dto::accounts::{
 };
 use hundi_gateway::dto::cash::{CashReceipt, CorrectCash};
 use hundi_ledger::money::Currency;
-use hundi_node::client::Client;
+use hundi_node::client::{Client, Response};
 use hundi_node::command_line::{Failure, Report};
 use hundi_node::home::replace_private;
 use hundi_node::money::{parse_amount, parse_currency, show};
@@ -253,7 +253,7 @@ pub(super) fn operate(client: &Client, args: &OperateArgs) -> Result<Report, Fai
         slip: args.written.slip.clone(),
     };
     let client = &args.why.attach_to(client);
-    let operated: OperationResponse =
+    let operated: Response<OperationResponse> =
         post_idempotent(client, "/v1/operations", args.reference.clone(), body)?;
     Ok(Report::answered(format!("{}\n", show(amount.minor(), currency)), &operated))
 }
@@ -264,7 +264,7 @@ pub(super) fn execute(client: &Client, command: AccountCommand) -> Result<Report
             let client = &why.attach_to(client);
             get(client, &account)?;
             let body = LinkAccounts { account: other.clone() };
-            let linked: LinkedAccounts =
+            let linked: Response<LinkedAccounts> =
                 client.post(&format!("/v1/accounts/{account}/links"), &body)?;
             Ok(Report::answered(format!("linked: {account} {other}\n"), &linked))
         }
@@ -272,7 +272,8 @@ pub(super) fn execute(client: &Client, command: AccountCommand) -> Result<Report
             let client = &why.attach_to(client);
             let currency = parse_currency(&currency).map_err(Failure::usage)?.code();
             let body = |reference| OpenAccount { name, currency, reference };
-            let opened: OpenedAccount = post_idempotent(client, "/v1/accounts", reference, body)?;
+            let opened: Response<OpenedAccount> =
+                post_idempotent(client, "/v1/accounts", reference, body)?;
             Ok(Report::answered(format!("{}\n", opened.account), &opened))
         }
         AccountCommand::Fund { account, amount, reference, written, why } => {
@@ -281,7 +282,7 @@ pub(super) fn execute(client: &Client, command: AccountCommand) -> Result<Report
             let amount = parse_amount(&amount, currency).map_err(Failure::usage)?;
             let path = format!("/v1/accounts/{account}/fund");
             let body = |reference| Fund { amount_minor: amount.minor(), reference, memo, slip };
-            let account: Account = post_idempotent(client, &path, reference, body)?;
+            let account: Response<Account> = post_idempotent(client, &path, reference, body)?;
             let Report { text, .. } = account_report(&account)?;
             let paid_in = show(amount.minor(), currency);
             Ok(Report::answered(format!("paid in  {paid_in}\n{text}"), &account))
@@ -290,7 +291,7 @@ pub(super) fn execute(client: &Client, command: AccountCommand) -> Result<Report
             let currency = currency_of(client, &account)?;
             let corrected_minor = parse_amount(&amount, currency).map_err(Failure::usage)?.minor();
             let body = CorrectCash { of, corrected_minor, memo, reference: None };
-            let receipt: CashReceipt =
+            let receipt: Response<CashReceipt> =
                 why.attach_to(client).post(&format!("/v1/accounts/{account}/correct"), &body)?;
             let mut shown = format!("corrected to {}\n", show(corrected_minor, currency));
             if receipt.owed_minor > 0 {
@@ -301,7 +302,7 @@ pub(super) fn execute(client: &Client, command: AccountCommand) -> Result<Report
         }
         AccountCommand::Show { account, at: Some(at) } => {
             let part = format!("?at={}", at.last);
-            let then: PastBalance = get_subresource(&client.patient(), &account, &part)?;
+            let then: Response<PastBalance> = get_subresource(&client.patient(), &account, &part)?;
             let currency = parse_currency(&then.currency).map_err(Failure::lacks)?;
             let shown = format!(
                 "account  {}\nname     {}\nbalance  {}\nas at    {}\n",
@@ -364,7 +365,7 @@ pub(super) fn execute(client: &Client, command: AccountCommand) -> Result<Report
         AccountCommand::Close { account, why } => {
             let client = &why.attach_to(client);
             get(client, &account)?;
-            let closed: Account =
+            let closed: Response<Account> =
                 client.post(&format!("/v1/accounts/{account}/close"), &json!({}))?;
             Ok(Report::answered(format!("closed: {}\n", closed.name), &closed))
         }
@@ -375,9 +376,11 @@ pub(super) fn execute(client: &Client, command: AccountCommand) -> Result<Report
             let done: Done = client.post(&format!("/v1/devices/{author}/label"), &body)?;
             Ok(Report::answered(format!("{author}  {}\n", body.label), &done))
         }
-        AccountCommand::Show { account, at: None } => account_report(&get(client, &account)?),
+        AccountCommand::Show { account, at: None } => {
+            account_report(&get_subresource(client, &account, "")?)
+        }
         AccountCommand::List => {
-            let accounts: Accounts = client.get("/v1/accounts")?;
+            let accounts: Response<Accounts> = client.get("/v1/accounts")?;
             let mut lines = String::new();
             for row in &accounts.accounts {
                 let currency = parse_currency(&row.currency).map_err(Failure::lacks)?;
@@ -445,7 +448,7 @@ fn page_query(
     format!("limit={limit}{from}{to}{before}")
 }
 
-fn statement(statement: &Statement) -> Result<Report, Failure> {
+fn statement(statement: &Response<Statement>) -> Result<Report, Failure> {
     let currency = parse_currency(&statement.currency).map_err(Failure::lacks)?;
     let mut shown = String::new();
     for StatementLine { at, what, of, change_minor, balance_minor, .. } in &statement.lines {
@@ -460,7 +463,7 @@ fn statement(statement: &Statement) -> Result<Report, Failure> {
     Ok(Report::answered(shown, statement))
 }
 
-fn account_report(account: &Account) -> Result<Report, Failure> {
+fn account_report(account: &Response<Account>) -> Result<Report, Failure> {
     let currency = parse_currency(&account.currency).map_err(Failure::lacks)?;
     let device = |author: &String| {
         let label = account.labels.get(author).map_or(String::new(), |label| format!("  {label}"));

@@ -22,7 +22,7 @@ use hundi_gateway::storage::journal::postgres::Postgres;
 use hundi_gateway::storage::journal::{self, JournalLocation, StoreError};
 use hundi_gateway::storage::paths::journal_dir;
 use hundi_ledger::money::Currency;
-use hundi_node::client::{Client, ClientError};
+use hundi_node::client::{Client, ClientError, Response};
 use hundi_node::command_line::{EXIT_OK, EXIT_REFUSED, Failure, Report, paragraph, tell};
 use hundi_node::container;
 use hundi_node::home::{Home, HomeError};
@@ -181,7 +181,7 @@ pub(super) fn books(
 /// Shows one trial balance for all shards of this bank.
 pub(super) fn consolidated(client: &Client, at: Option<TimeSpan>) -> Result<Report, Failure> {
     let query = at.map_or_else(String::new, |at| format!("?at={}", at.last));
-    let books: ConsolidatedBooks =
+    let books: Response<ConsolidatedBooks> =
         client.patient().get(&format!("/v1/books/consolidated{query}"))?;
     let mut shown = trial_balance(&books.lines, None)?;
     let shards = Vec::from_iter(books.shards.iter().map(ToString::to_string));
@@ -295,7 +295,8 @@ pub(super) fn submit(client: &Client, file: &Path) -> Result<Report, Failure> {
 const CLOCK_SKEW_SECONDS_MAX: u64 = 60;
 
 pub(super) fn status(client: &Client) -> Result<Report, Failure> {
-    let FullStatus { base: status, mesh, protection, .. } = client.get("/v1/status")?;
+    let response: Response<FullStatus> = client.get("/v1/status")?;
+    let FullStatus { base: status, mesh, protection, .. } = &*response;
     let listen: Vec<String> = status.listen.iter().map(SocketAddr::to_string).collect();
     let mut shown = format!(
         "bank      {}\nnetwork   {}\nepoch     {}\ndigest    {}\nlistening {}\nlinks     {}\nauthors   {}\n\
@@ -315,9 +316,9 @@ pub(super) fn status(client: &Client) -> Result<Report, Failure> {
         status.proofs.join(", "),
         status.frozen.join(", "),
     );
-    shown += &super::mesh::describe(&mesh);
+    shown += &super::mesh::describe(mesh);
     let tasks = client.get::<RestoreTasks>("/v1/restore-tasks");
-    shown += &super::restore::describe(&protection, tasks.as_ref().ok());
+    shown += &super::restore::describe(protection, tasks.as_ref().ok());
     shown += &super::rails::tasks::describe(client);
     let (members, interbank) = super::interbank::status(client);
     shown += &members;
@@ -399,11 +400,9 @@ pub(super) fn status(client: &Client) -> Result<Report, Failure> {
         }
     }
     let exit = if status.stopped { EXIT_REFUSED } else { EXIT_OK };
-    let mut report = Report { exit, ..Report::answered(shown, &status) };
+    let mut report = Report { exit, ..Report::answered(shown, &response) };
     report.json["upgrade"] = json!(upgrade);
     report.json["interbank"] = interbank;
-    report.json["mesh"] = json!(mesh);
-    report.json["protection"] = json!(protection);
     report.json["restore_tasks"] = json!(tasks.map_or(0, |it| it.total));
     Ok(report)
 }

@@ -6,7 +6,7 @@ use clap::{Args, Subcommand};
 use hundi_gateway::base::format::show_moment;
 use hundi_gateway::dto::cases::{Case, CaseDetails, Cases, CloseCase};
 use hundi_gateway::dto::covers::CaseLiability;
-use hundi_node::client::Client;
+use hundi_node::client::{Client, Response};
 use hundi_node::command_line::{Failure, Report};
 use hundi_node::money::{parse_currency, show};
 
@@ -53,7 +53,7 @@ pub(crate) struct Finding {
 pub(super) fn execute(client: &Client, command: CaseCommand) -> Result<Report, Failure> {
     match command {
         CaseCommand::List => {
-            let cases: Cases = client.get("/v1/cases")?;
+            let cases: Response<Cases> = client.get("/v1/cases")?;
             let mut shown: String = cases.cases.iter().map(format_summary).collect();
             if shown.is_empty() {
                 shown.push_str("no cases\n");
@@ -81,7 +81,7 @@ fn record(client: &Client, verb: &str, Finding { case, why }: &Finding) -> Resul
     report(client, &client.get(&path)?)
 }
 
-fn report(client: &Client, details: &CaseDetails) -> Result<Report, Failure> {
+fn report(client: &Client, details: &Response<CaseDetails>) -> Result<Report, Failure> {
     let (case, mut shown) = (&details.case, format_case(details));
     // A gateway of an earlier release has no such route.
     if let Ok(it) = client.get::<CaseLiability>(&format!("/v1/cases/{}/liability", case.case)) {

@@ -10,7 +10,7 @@ use clap::Subcommand;
 use hundi_api::Done;
 use hundi_gateway::dto::clearings::{Clearing, Clearings};
 use hundi_ledger::record::clearing::CLEARING_TAG;
-use hundi_node::client::Client;
+use hundi_node::client::{Client, Response};
 use hundi_node::command_line::{Failure, Report};
 use hundi_node::container::{self, Ending};
 use hundi_node::money::parse_currency;
@@ -74,7 +74,7 @@ fn export_file(
 ) -> Result<Report, Failure> {
     let from = from.map_or(String::new(), |from| format!("?from={from}"));
     let path = format!("/v1/clearings/{bank}{from}");
-    let exported: Clearings = client.post(&path, &Done {})?;
+    let exported: Response<Clearings> = client.post(&path, &Done {})?;
     if exported.clearings.is_empty() {
         return Ok(Report::answered(format!("there is nothing new for bank {bank}\n"), &exported));
     }

@@ -4,6 +4,7 @@ use super::Client;
 use hundi_gateway::base::format::show_moment;
 use hundi_gateway::dto::clock::{AdvanceClock, ClockTime};
 use hundi_gateway::dto::status::Status;
+use hundi_node::client::Response;
 use hundi_node::command_line::{Failure, Report};
 use std::time::Duration;
 
@@ -13,7 +14,7 @@ pub(super) fn parse_duration(text: &str) -> Result<Duration, &'static str> {
 }
 
 pub(super) fn advance(client: &Client, by: Duration) -> Result<Report, Failure> {
-    let now: ClockTime =
+    let now: Response<ClockTime> =
         client.patient().post("/v1/clock/advance", &AdvanceClock { seconds: by.as_secs() })?;
     Ok(Report::answered(format!("It is now {} in the sandbox.\n", show_moment(now.time)), &now))
 }

@@ -6,7 +6,7 @@ use clap::Args;
 use hundi_gateway::base::format::show_moment;
 use hundi_gateway::dto::covers::{DeviceCover, DeviceCovers};
 use hundi_gateway::dto::grants::Device;
-use hundi_node::client::Client;
+use hundi_node::client::{Client, Response};
 use hundi_node::command_line::{Failure, Report};
 use hundi_node::money::{parse_amount, parse_currency, show};
 use serde_json::json;
@@ -27,7 +27,7 @@ pub(crate) struct CoverArgs {
 pub(super) fn execute(client: &Client, args: &CoverArgs) -> Result<Report, Failure> {
     let Some(author) = &args.author else { return list(client) };
     let author = parse_author(author)?;
-    let cover: DeviceCover = match &args.ceiling {
+    let cover: Response<DeviceCover> = match &args.ceiling {
         None => client.get(&format!("/v1/covers/{author}"))?,
         Some(ceiling) => {
             let device: Device = client.get(&format!("/v1/grants/{author}"))?;
@@ -53,12 +53,7 @@ pub(super) fn execute(client: &Client, args: &CoverArgs) -> Result<Report, Failu
 }
 
 fn list(client: &Client) -> Result<Report, Failure> {
-    let mut all: DeviceCovers = client.get("/v1/covers")?;
-    while let Some(after) = all.next.take() {
-        let page: DeviceCovers = client.get(&format!("/v1/covers?after={after}"))?;
-        all.covers.extend(page.covers);
-        all.next = page.next;
-    }
+    let all: Response<DeviceCovers> = client.get_all("/v1/covers", "covers")?;
     let mut shown = String::from_iter(all.covers.iter().map(format_cover));
     if all.covers.is_empty() {
         shown += "no device has cover\n";

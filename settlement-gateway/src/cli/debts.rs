@@ -4,7 +4,7 @@ use super::why::AuditReason;
 use clap::{Args, Subcommand};
 use hundi_gateway::base::format::show_moment;
 use hundi_gateway::dto::debts::{DECIDED_MAX, PaymentDebt, PaymentDebts};
-use hundi_node::client::Client;
+use hundi_node::client::{Client, Response};
 use hundi_node::command_line::{Failure, Report};
 use hundi_node::money::{parse_currency, show};
 use serde_json::json;
@@ -51,7 +51,7 @@ struct Payments {
 pub(super) fn execute(client: &Client, command: DebtsCommand) -> Result<Report, Failure> {
     let ([verb, done], payments, why) = match command.decision {
         None => {
-            let all = list(client, if command.rejected { "status=rejected&" } else { "" })?;
+            let all = list(client, if command.rejected { "?status=rejected" } else { "" })?;
             let mut shown: String = all.debts.iter().map(format_debt).collect();
             if all.debts.is_empty() {
                 shown += if command.rejected {
@@ -64,9 +64,10 @@ pub(super) fn execute(client: &Client, command: DebtsCommand) -> Result<Report, 
             return Ok(Report::answered(shown, &all));
         }
         Some(Decision::Charge { overdue: true, why, .. }) => {
-            let held = list(client, "status=held&")?.debts.into_iter();
-            let overdue = held.filter(|it| it.hold_reason.as_deref() == Some("overdue"));
-            (["charge", "charged"], overdue.map(|it| it.id).collect(), why)
+            let held = list(client, "?status=held")?;
+            let overdue =
+                held.debts.iter().filter(|it| it.hold_reason.as_deref() == Some("overdue"));
+            (["charge", "charged"], overdue.map(|it| it.id.clone()).collect(), why)
         }
         Some(Decision::Charge { payments, why, .. }) => (["charge", "charged"], payments, why),
         Some(Decision::Deny(it)) => (["deny", "denied"], it.payments, it.why),
@@ -99,14 +100,8 @@ fn next_step(debts: &[PaymentDebt]) -> &'static str {
     }
 }
 
-fn list(client: &Client, filter: &str) -> Result<PaymentDebts, Failure> {
-    let (mut all, mut next) = (PaymentDebts::default(), Some("0".to_owned()));
-    while let Some(after) = next {
-        let page: PaymentDebts = client.get(&format!("/v1/debts?{filter}after={after}"))?;
-        all.debts.extend(page.debts);
-        next = page.next;
-    }
-    Ok(all)
+fn list(client: &Client, query: &str) -> Result<Response<PaymentDebts>, Failure> {
+    Ok(client.get_all(&format!("/v1/debts{query}"), "debts")?)
 }
 
 /// Says how much is owed, and what happens next.

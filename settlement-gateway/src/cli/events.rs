@@ -68,7 +68,7 @@ pub(super) fn execute(home: &Home, args: &EventsArgs, json: bool) -> Result<Repo
         }
         return Ok(Report::answered(
             "",
-            &Client::find_started(home)?.get::<Events>(&args.path(&after)?)?,
+            &Client::find_started(home)?.get::<serde_json::Value>(&args.path(&after)?)?,
         ));
     }
     let (mut client, mut last_error) = (None, String::new());

@@ -11,7 +11,7 @@ use hundi_gateway::dto::grants::{
 use hundi_gateway::dto::guardians::Allowance;
 use hundi_ledger::id::{AuthorId, SealingKey};
 use hundi_ledger::money::Currency;
-use hundi_node::client::Client;
+use hundi_node::client::{Client, Response};
 use hundi_node::command_line::{Failure, Report};
 use hundi_node::money::{decimals, parse_amount, parse_currency, show};
 use hundi_node::pasted;
@@ -99,7 +99,7 @@ fn issue(client: &Client, args: &IssueArgs) -> Result<Report, Failure> {
         bearer: args.bearer,
     };
     let issued = args.why.attach_to(client).post("/v1/grants", &body);
-    let issued: IssuedGrant = issued.map_err(|error| {
+    let issued: Response<IssuedGrant> = issued.map_err(|error| {
         let advice = format!("check `grant show {author}` before you issue it again");
         with_retry_advice(error.into(), &advice)
     })?;
@@ -118,7 +118,7 @@ pub(super) fn show_author(client: &Client, author: AuthorId) -> Result<Report, F
 }
 
 /// Formats a device's status, its offline limit and the spending allowances (grants) issued to it.
-pub(super) fn render(client: &Client, device: &Device) -> Result<Report, Failure> {
+pub(super) fn render(client: &Client, device: &Response<Device>) -> Result<Report, Failure> {
     let currency = parse_currency(&device.currency).map_err(Failure::lacks)?;
     let mut shown = format!(
         "author  {}\naccount {}\nfrozen  {}\nproven  {}\n",
@@ -214,7 +214,7 @@ pub(super) fn freeze(
     reason: FreezeReason,
 ) -> Result<Report, Failure> {
     let author = parse_author(author)?;
-    let frozen: FrozenDevice =
+    let frozen: Response<FrozenDevice> =
         client.post("/v1/freezes", &Freeze { author: author.to_string(), reason })?;
     let shown = format!("{author} is frozen: payees reject it once they receive the freeze\n");
     Ok(Report::answered(shown, &frozen))

@@ -6,7 +6,7 @@ use clap::Subcommand;
 use hundi_gateway::base::format::show_moment;
 use hundi_gateway::dto::holds::{EscrowBalance, EscrowBalances, VoidedHold};
 use hundi_journal::account::CustomerId;
-use hundi_node::client::Client;
+use hundi_node::client::{Client, Response};
 use hundi_node::command_line::{Failure, Report};
 use hundi_node::money::{parse_currency, show};
 use hundi_node::pasted;
@@ -38,7 +38,7 @@ pub(crate) enum HoldCommand {
 pub(super) fn execute(client: &Client, command: HoldCommand) -> Result<Report, Failure> {
     match command {
         HoldCommand::List => {
-            let all: EscrowBalances = client.get("/v1/holds")?;
+            let all: Response<EscrowBalances> = client.get("/v1/holds")?;
             let lines: String = all.holds.iter().map(line).collect::<Result<_, _>>()?;
             Ok(Report::answered(
                 if lines.is_empty() { "No money is held.\n".to_owned() } else { lines },
@@ -47,7 +47,7 @@ pub(super) fn execute(client: &Client, command: HoldCommand) -> Result<Report, F
         }
         HoldCommand::Void { account, reason } => {
             let path = format!("/v1/holds/{account}/void");
-            let voided: VoidedHold =
+            let voided: Response<VoidedHold> =
                 why::with_reason(client, Some(&reason)).post(&path, &json!({}))?;
             let lines =
                 voided.returned.iter().map(|it| format!("Returned to account {}\n", it.account));

@@ -14,7 +14,7 @@ use hundi_gateway::dto::invitations::{
 };
 use hundi_gateway::dto::staff::CurrentStaff;
 use hundi_ledger::money::Currency;
-use hundi_node::client::Client;
+use hundi_node::client::{Client, Response};
 use hundi_node::command_line::{Failure, Report};
 use hundi_node::home::replace_private;
 use hundi_node::money::{parse_amount, parse_currency, show};
@@ -83,12 +83,12 @@ pub(super) fn invite(client: &Client, args: &InviteArgs) -> Result<Report, Failu
             .with_context(|| format!("{}: name a new file for each invitation", file.display()))
             .map_err(Failure::usage)?;
     }
-    let invited: InvitationLink =
+    let invited: Response<InvitationLink> =
         args.why.attach_to(client).post("/v1/invitations", &body).inspect_err(|_| {
             // Remove the empty file created above.
             args.paper.iter().for_each(|file| drop(std::fs::remove_file(file)));
         })?;
-    let InvitationLink { invitation, bank, url } = &invited;
+    let InvitationLink { invitation, bank, url } = &*invited;
     // Show the expiry in the bank's time zone. Fall back to UTC rather than fail, because the
     // invitation already exists.
     let zone = client.get::<CurrentStaff>("/v1/me").ok().and_then(|me| Zone::named(&me.time_zone));
@@ -129,7 +129,7 @@ fn format_limit(of: &Invitation, currency: Currency) -> String {
 }
 
 pub(super) fn list(client: &Client, withdraw: Option<&str>) -> Result<Report, Failure> {
-    let answer: Invitations = match withdraw {
+    let answer: Response<Invitations> = match withdraw {
         Some(name) => client
             .post("/v1/invitations/withdraw", &WithdrawInvitation { name: name.to_owned() })?,
         None => client.get("/v1/invitations")?,
@@ -164,7 +164,7 @@ pub(super) fn list(client: &Client, withdraw: Option<&str>) -> Result<Report, Fa
 pub(super) fn confirm(client: &Client, digits: &[String]) -> Result<Report, Failure> {
     let body = Confirm { digits: digits.concat() };
     let confirmed = client.post("/v1/invitations/confirm", &body);
-    let invitation: Invitation = confirmed.map_err(|error| {
+    let invitation: Response<Invitation> = confirmed.map_err(|error| {
         with_retry_advice(error.into(), "repeat the command, which never deposits twice")
     })?;
     let currency = parse_currency(&invitation.currency).map_err(Failure::lacks)?;

@@ -6,7 +6,7 @@ use clap::Args;
 use hundi_gateway::dto::grants::Device;
 use hundi_gateway::dto::limits::{Limits, SetLimit};
 use hundi_ledger::money::Currency;
-use hundi_node::client::{Client, ClientError};
+use hundi_node::client::{Client, ClientError, Response};
 use hundi_node::command_line::{Failure, Report};
 use hundi_node::money::{parse_amount, parse_currency, show};
 
@@ -71,7 +71,7 @@ pub(super) fn parse_limit(typed: &str, currency: Currency) -> Result<Option<u64>
 }
 
 fn list(client: &Client) -> Result<Report, Failure> {
-    let limits: Limits = client.get("/v1/limits")?;
+    let limits: Response<Limits> = client.get("/v1/limits")?;
     let mut shown = String::new();
     for row in &limits.limits {
         let currency = parse_currency(&row.currency).map_err(Failure::lacks)?;

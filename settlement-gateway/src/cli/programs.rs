@@ -7,7 +7,7 @@ use hundi_gateway::dto::integrations::{
     AddKey, AddWebhook, ApiScope, Key, Keys, Replay, RotateKey, Webhook, Webhooks,
 };
 use hundi_journal::account::CustomerId;
-use hundi_node::client::Client;
+use hundi_node::client::{Client, Response};
 use hundi_node::command_line::{Failure, Report};
 use serde_json::json;
 
@@ -102,11 +102,12 @@ pub(super) fn key(client: &Client, command: ApiKeyCommand) -> Result<Report, Fai
                 .post(&format!("/v1/keys/{id}/rotate"), &RotateKey { overlap_s })?
         }
         ApiKeyCommand::End { id, why } => {
-            let key: Key = why.attach_to(client).post(&format!("/v1/keys/{id}/end"), &json!({}))?;
+            let key: Response<Key> =
+                why.attach_to(client).post(&format!("/v1/keys/{id}/end"), &json!({}))?;
             return Ok(Report::answered(format!("revoked the key {}\n", key.name), &key));
         }
         ApiKeyCommand::List => {
-            let all: Keys = client.get("/v1/keys")?;
+            let all: Response<Keys> = client.get("/v1/keys")?;
             return Ok(Report::answered(
                 format_list(all.keys.iter().map(show_key), "api-key add"),
                 &all,
@@ -125,12 +126,12 @@ pub(super) fn webhook(client: &Client, command: WebhookCommand) -> Result<Report
             why.attach_to(client).post(&format!("/v1/webhooks/{id}/replay"), &Replay { after })?
         }
         WebhookCommand::Remove { id, why } => {
-            let hook: Webhook =
+            let hook: Response<Webhook> =
                 why.attach_to(client).post(&format!("/v1/webhooks/{id}/remove"), &json!({}))?;
             return Ok(Report::answered(format!("removed the webhook for {}\n", hook.url), &hook));
         }
         WebhookCommand::List => {
-            let all: Webhooks = client.get("/v1/webhooks")?;
+            let all: Response<Webhooks> = client.get("/v1/webhooks")?;
             return Ok(Report::answered(
                 format_list(all.webhooks.iter().map(show_webhook), "webhook add"),
                 &all,

@@ -14,7 +14,7 @@ use hundi_gateway::dto::risk::{
     ChangeRule, Risk, RiskSettings, SetPlace, SetRule, Trial, TrialCount,
 };
 use hundi_ledger::money::Currency;
-use hundi_node::client::Client;
+use hundi_node::client::{Client, Response};
 use hundi_node::command_line::{Failure, Report, paragraph};
 use hundi_node::money::{parse_currency, show};
 use hundi_risk::rules::{Action, Kind, Rule};
@@ -197,7 +197,7 @@ pub(super) fn execute(client: &Client, command: RiskCommand) -> Result<Report, F
         RiskCommand::Try(rule) => backtest(client, &rule),
         RiskCommand::Place { account, place } => {
             let place = Some(place.join(" ")).filter(|it| it != "none");
-            let risk: Risk =
+            let risk: Response<Risk> =
                 client.post(&format!("/v1/accounts/{account}/place"), &SetPlace { place })?;
             Ok(Report::answered(
                 format!("place  {}\n", risk.place.as_deref().unwrap_or("none")),
@@ -228,7 +228,7 @@ pub(super) fn execute(client: &Client, command: RiskCommand) -> Result<Report, F
     }
 }
 
-fn render(risk: &Risk) -> Result<Report, Failure> {
+fn render(risk: &Response<Risk>) -> Result<Report, Failure> {
     let currency = parse_currency(&risk.why.currency).map_err(Failure::lacks)?;
     let mut shown = format!("score   {}, by {}\n", risk.score, models::name(risk.model));
     shown += &format!("limit   {}\n", show(risk.why.limit_minor, currency));
@@ -301,7 +301,7 @@ fn follow(client: &Client, accounts: &[String]) -> Result<Report, Failure> {
     Ok(Report::new(shown, json!({ "devices": changed })))
 }
 
-fn rules(settings: &RiskSettings) -> Report {
+fn rules(settings: &Response<RiskSettings>) -> Report {
     let line = |SetRule { rule, text }: &SetRule| {
         paragraph(
             &format!("{:14}{:8}", rule.name(), json!(rule.action).as_str().unwrap_or_default()),
@@ -322,7 +322,7 @@ fn backtest(client: &Client, args: &RuleArgs) -> Result<Report, Failure> {
     ];
     let query: String =
         given.iter().filter_map(|(name, value)| Some(format!("&{name}={}", (*value)?))).collect();
-    let trial: Trial =
+    let trial: Response<Trial> =
         client.patient().get(&format!("/v1/risk/trial?rule={}{query}", args.rule.rule.name()))?;
     let mut shown = paragraph(&format!("{}: ", args.rule.name()), &trial.rule.text);
     shown += "\nlast 30 days   payments  disputed   matched  of those disputed  accounts\n";

@@ -4,7 +4,7 @@ use super::why::AuditReason;
 use clap::Subcommand;
 use hundi_gateway::base::format::show_moment;
 use hundi_gateway::dto::staff::{AddMember, LoginLink, MemberState, Role, Staff};
-use hundi_node::client::Client;
+use hundi_node::client::{Client, Response};
 use hundi_node::command_line::{Failure, Report};
 use serde_json::json;
 
@@ -66,14 +66,14 @@ fn path_segment(login: &str) -> String {
     login.trim().chars().map(|it| if letter(it) { it.to_ascii_lowercase() } else { '_' }).collect()
 }
 
-fn link(link: &LoginLink) -> Result<Report, Failure> {
+fn link(link: &Response<LoginLink>) -> Result<Report, Failure> {
     let until = show_moment(link.ends);
     let shown =
         format!("{}\none-time link, valid until {until}: deliver it personally\n", link.url);
     Ok(Report::answered(shown, link))
 }
 
-fn list(staff: &Staff) -> Result<Report, Failure> {
+fn list(staff: &Response<Staff>) -> Result<Report, Failure> {
     let mut shown = format!("the back office is at {}\n", staff.url);
     for member in &staff.staff {
         let state = match member.state {

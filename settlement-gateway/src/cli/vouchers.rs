@@ -12,7 +12,7 @@ use hundi_gateway::dto::staff::CurrentStaff;
 use hundi_gateway::dto::vouchers::{
     IssueSheet, PrintSheet, RedeemVoucher, RedeemedVoucher, RedemptionAttempt, Sheet, Sheets, State,
 };
-use hundi_node::client::Client;
+use hundi_node::client::{Client, Response};
 use hundi_node::command_line::{Failure, Report, paragraph};
 use hundi_node::home::replace_private;
 use hundi_node::money::{parse_amount, parse_currency, plain_digit, show};
@@ -143,7 +143,7 @@ pub(super) fn execute(client: &Client, command: VoucherCommand) -> Result<Report
         VoucherCommand::Print { sheet, paper } => one(print(client, &paper, || Ok(sheet))?),
         VoucherCommand::List { account } => {
             let query = account.map(|it| format!("?account={it}")).unwrap_or_default();
-            let answer: Sheets = client.get(&format!("/v1/vouchers{query}"))?;
+            let answer: Response<Sheets> = client.get(&format!("/v1/vouchers{query}"))?;
             let shown = answer
                 .sheets
                 .iter()
@@ -160,7 +160,7 @@ pub(super) fn execute(client: &Client, command: VoucherCommand) -> Result<Report
             one(why.attach_to(client).post(&format!("/v1/vouchers/{sheet}/stop"), &json!({}))?)
         }
         VoucherCommand::Take { account, code } => {
-            let redemption: RedeemedVoucher = client.post(
+            let redemption: Response<RedeemedVoucher> = client.post(
                 "/v1/vouchers/take",
                 &RedeemVoucher { code: code.join(" "), account: Some(account) },
             )?;

@@ -2,7 +2,7 @@
 
 use anyhow::{Context, anyhow};
 use hundi_gateway::dto::risk::{Comparison, Model, Policy, TierComparison, UseModel};
-use hundi_node::client::Client;
+use hundi_node::client::{Client, Response};
 use hundi_node::command_line::{Failure, Report, paragraph};
 use hundi_node::home::replace_private;
 use hundi_node::pasted::text_of;
@@ -152,7 +152,7 @@ fn format_scorecard(card: &Card) -> String {
     )
 }
 
-pub(super) fn list(policy: &Policy) -> Report {
+pub(super) fn list(policy: &Response<Policy>) -> Report {
     let mark = |model| if model == policy.model { "in use" } else { "" };
     let mut shown = format!("0  {:8}{}\n", mark(0), name(0));
     for Model { model, at, learned: TrainedScorecard { cases, figures, before, .. } } in
@@ -174,7 +174,7 @@ pub(super) fn list(policy: &Policy) -> Report {
 }
 
 pub(super) fn compare(client: &Client, model: u32) -> Result<Report, Failure> {
-    let answer: Comparison = client.patient().get(&format!("/v1/risk/models/{model}"))?;
+    let answer: Response<Comparison> = client.patient().get(&format!("/v1/risk/models/{model}"))?;
     let mut shown = format!(
         "{}\n     limit  accounts now  by {}\n",
         format_scorecard(&answer.card),
@@ -192,7 +192,7 @@ pub(super) fn compare(client: &Client, model: u32) -> Result<Report, Failure> {
 
 pub(super) fn switch(client: &Client, model: u32) -> Result<Report, Failure> {
     let before = client.get::<Policy>("/v1/risk")?.model;
-    let policy: Policy = client.post("/v1/risk/use", &UseModel { model })?;
+    let policy: Response<Policy> = client.post("/v1/risk/use", &UseModel { model })?;
     let back =
         if before == model { String::new() } else { format!(" `risk use {before}` goes back.") };
     Ok(Report::answered(format!("Scores follow {}.{back}\n", name(model)), &policy))

@@ -6,7 +6,7 @@ use clap::Args;
 use hundi_gateway::base::format::show_moment;
 use hundi_gateway::dto::risk::{FlagRequest, Review, ReviewCause, Reviews, State};
 use hundi_journal::account::CustomerId;
-use hundi_node::client::Client;
+use hundi_node::client::{Client, Response};
 use hundi_node::command_line::{Failure, Report, paragraph};
 use hundi_node::money::{parse_currency, show};
 use hundi_node::pasted;
@@ -35,7 +35,7 @@ pub(crate) struct CloseArgs {
 
 pub(super) fn list(client: &Client, account: Option<String>) -> Result<Report, Failure> {
     let query = account.map(|it| format!("?account={it}")).unwrap_or_default();
-    let answer: Reviews = client.get(&format!("/v1/reviews{query}"))?;
+    let answer: Response<Reviews> = client.get(&format!("/v1/reviews{query}"))?;
     let shown = answer.reviews.iter().map(render).collect::<Result<Vec<_>, _>>()?.join("\n");
     Ok(Report::answered(if shown.is_empty() { "no reviews\n" } else { &shown }, &answer))
 }
