@@ -38,7 +38,7 @@ export function Detail({ payment: before, list, own, balance, isAway, isNear, is
     const timer = setTimeout(() => setSealed(false), delivery?.waitMs ?? ((isAway || showsProof) && (payment.slot || !isNear) ? SEALED_AWAY : SEALED));
     return () => clearTimeout(timer);
   }, []);
-  // The bank's list does not mark a payment from a member bank, which cannot be refunded. Its external payment does.
+  // The bank's list does not mark a payment from a member bank, whose refund can stay pending. Its external payment does.
   useEffect(() => {
     if (direction === "in" && payment.ref?.length === OF_COUNTER && memberRails("member", "shard").length > 0) externalFeature?.update(payment.ref, false).catch(() => {});
   }, []);

@@ -16,7 +16,7 @@ import { money, readSum, say } from "/desk/words.js";
 const [LIMIT, EVERY_MS] = [50, 10_000];
 /** So many others are shown where nothing fits, on other days or of other sums: people remember them wrongly. */
 const OTHERS = 5;
-/** Digits by which payments from another bank are told apart: there is nothing else to see of them here. */
+/** The length of a clearing's ID, which payments from another bank have in this list. */
 const CLEARING = 12;
 
 /** The sum that was typed in minor units, or why it is none. */
@@ -59,7 +59,11 @@ export function Payments({ owner, place }) {
     setText("");
     refine(place.path);
   };
-  const rows = (payments) => html`<${Table} label=${say("part-payments")} rows=${payments} columns=${columns} href=${(it) => it.voucher ? to(["vouchers", it.voucher]) : it.id.length > CLEARING && to(["payments", hasReturned(it) ? it.refund_of : it.id], { caller: account })} />`;
+  const href = (it) => {
+    const id = hasReturned(it) ? it.refund_of : it.id.length > CLEARING ? it.id : it.refund_id ?? it.payment_id;
+    return it.voucher ? to(["vouchers", it.voucher]) : id.length > CLEARING && to(["payments", id], { caller: account });
+  };
+  const rows = (payments) => html`<${Table} label=${say("part-payments")} rows=${payments} columns=${columns} href=${href} />`;
   // What is not in the list has not reached the bank: that is an answer for the caller, too.
   const none = html`<div class="note"><p><b>${say(isFiltered ? "no-such-payment" : "no-payments", { name, wanted })}</b></p>
     ${day && minor !== undefined && html`<p><a href=${to(place.path, { day })} onClick=${() => setText("")}>${say("all-of-day", { day: weekday(day) })}</a></p>`}

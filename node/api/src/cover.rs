@@ -1,5 +1,6 @@
 //! Shop cover: the bank's guarantee for a device's offline sales, and claims under it.
 
+use crate::payment::{self, PaymentStatus};
 use crate::wallet::Payment;
 use alloc::string::String;
 use alloc::vec::Vec;
@@ -91,12 +92,18 @@ pub struct CoveredPayment {
     /// Its cover.
     #[serde(flatten)]
     pub cover: PaymentCover,
+    /// The same as `payment_status`, because a device lists whole payments.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub status: Option<PaymentStatus>,
+    /// The whole payment. Absent for limit requests, closes and recalls.
+    #[serde(flatten)]
+    pub whole: Option<payment::Payment>,
 }
 
 impl CoveredPayment {
     /// Joins the two.
     pub fn new(payment: Payment, cover: PaymentCover) -> Self {
-        Self { payment, cover }
+        Self { payment, cover, status: None, whole: None }
     }
 }
 
@@ -154,17 +161,21 @@ pub struct ClaimAnswer {
 /// Generated clients depend on the schema's name, and on its being a plain object.
 #[cfg(feature = "describe")]
 mod schema {
-    use super::{CoveredPayment, Payment, PaymentCover};
-    use utoipa::openapi::{RefOr, Schema};
+    use super::{CoveredPayment, Payment, PaymentCover, PaymentStatus, payment};
+    use utoipa::openapi::{Ref, RefOr, Schema};
     use utoipa::{PartialSchema, ToSchema};
 
     impl PartialSchema for CoveredPayment {
         fn schema() -> RefOr<Schema> {
             let mut schema = Payment::schema();
-            if let (RefOr::T(Schema::Object(all)), RefOr::T(Schema::Object(cover))) =
-                (&mut schema, PaymentCover::schema())
-            {
-                all.properties.extend(cover.properties);
+            if let RefOr::T(Schema::Object(all)) = &mut schema {
+                for more in [PaymentCover::schema(), payment::Payment::schema()] {
+                    if let RefOr::T(Schema::Object(more)) = more {
+                        all.properties.extend(more.properties);
+                    }
+                }
+                let status = Ref::from_schema_name(PaymentStatus::name());
+                all.properties.insert("status".to_owned(), status.into());
             }
             schema
         }
@@ -173,6 +184,10 @@ mod schema {
     impl ToSchema for CoveredPayment {
         fn name() -> std::borrow::Cow<'static, str> {
             Payment::name()
+        }
+
+        fn schemas(schemas: &mut Vec<(String, RefOr<Schema>)>) {
+            payment::Payment::schemas(schemas);
         }
     }
 }

@@ -14,6 +14,7 @@ pub mod cover;
 pub mod customer;
 pub mod mesh;
 pub mod page;
+pub mod payment;
 pub mod phone_wallet;
 pub mod routing;
 pub mod wallet;

@@ -17,6 +17,7 @@ mod multi_part;
 pub mod online;
 pub mod origin;
 pub mod pasted;
+pub mod payment;
 mod payment_route;
 mod reason;
 mod receipts;

@@ -31,17 +31,6 @@ pub(crate) fn merge_parts(engine: &Engine, shelf: &dyn Shelf, entry: PaymentView
     PaymentView { id, sum, refund, ..last }
 }
 
-/// Returns the total of the parts that [`merge_parts`] has left out of `merged`, if any.
-pub(crate) fn shortfall_minor(
-    engine: &Engine,
-    shelf: &dyn Shelf,
-    merged: &PaymentView,
-) -> Option<u64> {
-    let parts = merged.parts.iter().filter_map(|id| engine.payment(id, shelf));
-    let whole: u64 = parts.map(|part| part.sum.minor()).sum();
-    whole.checked_sub(merged.sum.minor()).filter(|it| *it > 0)
-}
-
 /// Ranks a part by its progress towards settlement, or returns `None` if it has failed.
 fn progress(part: &PaymentView) -> Option<u8> {
     match (part.state, part.sureness) {

@@ -16,15 +16,13 @@ const OWED: &str = "owed: it reached the bank late, and waits for funds or staff
 /// Explains a payment's state, or returns `None` if the state needs no explanation. `is_proven`
 /// says whether the payer is a proven double spender.
 pub(crate) fn reason(view: &PaymentView, is_proven: bool) -> Option<String> {
-    // A refund of a late payment waits with it, whatever its own deadline.
-    let is_debt = view.outcome_at >= Some(view.claim_until) || view.is_unpromised;
     let decided = match view.state {
         PaymentState::Delivered if view.lacks_part => Some("a part of it has not arrived yet"),
         // The payer's bank has yet to hear of the refusal.
         PaymentState::Settled if view.verdict == Some(PayeeVerdict::RefusedDeclined) => {
             view.verdict.and_then(explain_payee_verdict)
         }
-        PaymentState::Contested if !is_proven && is_debt => Some(OWED),
+        PaymentState::Contested if !is_proven && is_debt(view) => Some(OWED),
         PaymentState::Settled => return None,
         PaymentState::Refused => view.verdict.and_then(explain_payee_verdict),
         PaymentState::Signed | PaymentState::Delivered | PaymentState::Received
@@ -38,6 +36,12 @@ pub(crate) fn reason(view: &PaymentView, is_proven: bool) -> Option<String> {
     let by_bank = if asks { explain_limit_outcome } else { explain_payment_outcome };
     let decided = decided.or_else(|| view.outcome.and_then(by_bank));
     decided.map(str::to_owned).or_else(|| view.not_now.map(|reason| reason.to_string()))
+}
+
+/// Whether a contested entry is late. A refund of a late payment waits with it, whatever its own
+/// deadline.
+pub(crate) fn is_debt(view: &PaymentView) -> bool {
+    view.outcome_at >= Some(view.claim_until) || view.is_unpromised
 }
 
 /// Formats a payment error for the user, with amounts in major units and the next step.

@@ -1,8 +1,9 @@
 //! Wallet operations: payment requests, payments, refunds, limits, balance and history.
 
 use crate::money::in_major_units;
-use crate::multi_part::{merge_parts, shortfall_minor};
+use crate::multi_part::merge_parts;
 use crate::pasted;
+use crate::payment::{self, first_part, is_payer_proven};
 use crate::reason::{pay_error_code, pay_error_message, reason, request_error_code};
 use crate::village_box::BoxName;
 use crate::{Refusal, cover};
@@ -120,7 +121,7 @@ pub fn history(engine: &Engine, shelf: &dyn Shelf) -> History {
 /// Like [`history`], with each payment's cover.
 pub fn covered_history(engine: &Engine, shelf: &dyn Shelf) -> CoveredHistory {
     let firsts = engine.history(shelf).into_iter();
-    let firsts = firsts.filter(|it| it.parts.first().is_none_or(|first| *first == it.id));
+    let firsts = firsts.filter(|it| first_part(it) == it.id);
     let mut history = CoveredHistory::default();
     history.payments =
         firsts.map(|it| covered_row(engine, shelf, &merge_parts(engine, shelf, it))).collect();
@@ -398,8 +399,7 @@ fn payments_of(engine: &Engine, shelf: &dyn Shelf, request: RequestId) -> Vec<Ha
         view.outgoing
             && matches!(view.purpose, Purpose::Payment { request: of, .. } if of == request)
     };
-    let first = |view: &PaymentView| view.parts.first().copied().unwrap_or(view.id);
-    engine.history(shelf).iter().filter(is_it).map(first).collect()
+    engine.history(shelf).iter().filter(is_it).map(first_part).collect()
 }
 
 fn find(engine: &Engine, shelf: &dyn Shelf, id: Hash) -> Result<PaymentView, Refusal> {
@@ -411,16 +411,19 @@ fn find(engine: &Engine, shelf: &dyn Shelf, id: Hash) -> Result<PaymentView, Ref
 fn covered_row(engine: &Engine, shelf: &dyn Shelf, view: &PaymentView) -> CoveredPayment {
     let ((mut cover, refusal), mut row) =
         (cover::of_payment(engine, view), history_row(engine, view));
-    cover.shortfall_minor = shortfall_minor(engine, shelf, view);
+    let whole = payment::of_entry(engine, shelf, view);
+    let left_out = whole.as_ref().and_then(|it| it.total_minor.checked_sub(row.amount_minor));
+    cover.shortfall_minor = left_out.filter(|it| *it > 0);
     if let Some(refusal) = refusal.filter(|_| row.state != "settled") {
         row.reason = Some(format!("the bank refused the claim: {refusal}"));
     }
-    CoveredPayment::new(row, cover)
+    let mut covered = CoveredPayment::new(row, cover);
+    (covered.status, covered.whole) = (whole.as_ref().map(|it| it.payment_status), whole);
+    covered
 }
 
 /// Converts a payment to its API representation.
 fn history_row(engine: &Engine, view: &PaymentView) -> Payment {
-    let payer = if view.outgoing { engine.own_author() } else { view.party };
     let (unsure, carried_by) = match view.sureness {
         PaymentAssurance::Unsure => (true, None),
         PaymentAssurance::Carried(by) => (false, Some(by)),
@@ -453,7 +456,7 @@ fn history_row(engine: &Engine, view: &PaymentView) -> Payment {
             Purpose::GrantRequest { limit } => Some(limit.minor()),
             _ => None,
         },
-        reason: reason(view, payer.is_some_and(|it| engine.replica().is_proven(&it))),
+        reason: reason(view, is_payer_proven(engine, view)),
         verdict: view.verdict.map(|verdict| format!("{verdict:?}")),
         outcome: view.outcome.map(|outcome| format!("{outcome:?}")),
     }

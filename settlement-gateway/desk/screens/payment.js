@@ -59,6 +59,7 @@ function Signed({ place }) {
   const [, id = ""] = place.path;
   const asked = useData(at(["entries", id]), EVERY_MS);
   const entry = asked.data;
+  const whole = useData(at(["payments", id]), EVERY_MS);
   const sender = useData(entry ? at(["grants", entry.author]) : null);
   const device = sender.data;
   const payer = useOwner({ account: device?.account }).data;
@@ -70,11 +71,35 @@ function Signed({ place }) {
   // Whoever is answered at once is answered right.
   const isKnown = payer && (!entry.payee || payee.data || payee.isStranger) && (!isContested || debt.data || debt.problem);
   const sum = entry && device && money(entry.sum_minor, device.currency);
+  if (asked.problem?.status === 404 && whole.problem?.status !== 404) return given(whole, (paid) => html`<${Cleared} paid=${paid} />`);
   return html`<${Title} text=${sum ? say("payment-of", { sum }) : say("payment")} />
-    ${given(asked, () => given(sender, () => isKnown && html`<${Answer} entry=${entry} debt=${isContested && debt.data} payout=${payout} device=${device} payer=${payer} payee=${payee.data} caller=${place.query.caller} />`))}`;
+    ${given(asked, () => given(sender, () => isKnown && html`<${Answer} entry=${entry} whole=${whole.data} debt=${isContested && debt.data} payout=${payout} device=${device} payer=${payer} payee=${payee.data} caller=${place.query.caller} />`))}`;
 }
 
-function Answer({ entry, debt, payout, device, payer, payee, caller }) {
+/** The facts of the whole payment, if `paid` is one of several parts or is only partly paid. */
+const wholeFacts = (paid) => (paid?.legs ? [
+  [say("whole-payment"), money(paid.total_minor, paid.currency)],
+  ...["paid", "pending", "unpaid"].map((it) => [say(`whole-${it}`), paid[`${it}_minor`] > 0 && money(paid[`${it}_minor`], paid.currency)]),
+] : []);
+
+/** An offline payment that another bank has cleared. Only that bank holds its entry. */
+function Cleared({ paid }) {
+  const sum = (minor) => money(minor, paid.currency);
+  return html`<${Title} text=${say(paid.refund_id ? "refund-of" : "payment-of", { sum: sum(paid.amount_minor) })} />
+    <p class="where"><${Standing} of=${paid.standing} /></p>
+    <p class="lead">${say(`cleared-${paid.standing}`, { bank: paid.from })}</p>
+    <${Facts} of=${[
+      [say("from"), paid.from],
+      [say("to"), paid.to.length === ONLINE ? html`<${Customer} account=${paid.to} />` : say("the-payee")],
+      [say("when"), html`<${Moment} at=${paid.at} />`],
+      ...wholeFacts(paid),
+      [say("refunded"), paid.returned_minor > 0 && sum(paid.returned_minor)],
+      [say("original"), paid.refund_of && html`<a href=${to(["payments", paid.refund_of])}>${say("the-original")}</a>`],
+      [say("payment-id"), html`<${Exact} text=${paid.id} copies />`],
+    ]} />`;
+}
+
+function Answer({ entry, whole, debt, payout, device, payer, payee, caller }) {
   const standing = debt ? (debt.hold_reason ? "owed_held" : "owed") : entry.standing;
   const until = device.grants.find(({ serial }) => serial === entry.serial)?.claim_until;
   const names = { payer: payer?.name ?? say("the-payer"), payee: payee?.name ?? say("the-payee") };
@@ -101,6 +126,7 @@ function Answer({ entry, debt, payout, device, payer, payee, caller }) {
       [say("from"), payer ? html`<${Customer} account=${payer.account} />` : names.payer],
       [say("to"), payee ? html`<${Customer} account=${payee.account} />` : names.payee],
       [say("signed"), html`<${Moment} at=${entry.time} />`],
+      ...wholeFacts(whole),
       [say("claims-until"), isOpen(standing) && until && html`<${Moment} at=${until} />`],
       [say("refunded"), entry.refunded_minor > 0 && money(entry.refunded_minor, device.currency)],
       [say("original"), entry.original && html`<a href=${to(["payments", entry.original])}>${say("the-original")}</a>`],

@@ -1,5 +1,5 @@
 //! A customer's offline payment history, newest first, read from the events. Incoming payments from
-//! other banks appear only on the [statement](crate::statement).
+//! other banks are not entries here: their clearings are among [`Payments::next_event`].
 
 use crate::bank::Bank;
 use crate::books::account::CustomerId;
@@ -87,11 +87,7 @@ impl Iterator for Payments {
 
     fn next(&mut self) -> Option<Payment> {
         loop {
-            let Self { past, network, streams, .. } = self;
-            let newest = streams.iter_mut().filter_map(|it| it.next(past, network)).max()?;
-            let is_it = |event: &mut Event| event.number == newest;
-            let event = streams.iter_mut().filter_map(|it| it.read.pop_front_if(is_it)).last()?;
-            if let Some(found) = self.found_by(&event) {
+            if let (_, Some(found)) = self.next_event()? {
                 return Some(found);
             }
         }
@@ -99,6 +95,17 @@ impl Iterator for Payments {
 }
 
 impl Payments {
+    /// Returns the next event about the customer's online balance or devices, and the offline payment
+    /// that it lists, if any.
+    pub fn next_event(&mut self) -> Option<(Event, Option<Payment>)> {
+        let Self { past, network, streams, .. } = self;
+        let newest = streams.iter_mut().filter_map(|it| it.next(past, network)).max()?;
+        let is_it = |event: &mut Event| event.number == newest;
+        let event = streams.iter_mut().filter_map(|it| it.read.pop_front_if(is_it)).last()?;
+        let found = self.found_by(&event);
+        Some((event, found))
+    }
+
     /// The payment to list for this event, if any. Exactly one event lists each payment for its
     /// payer, and one for its payee.
     fn found_by(&self, event: &Event) -> Option<Payment> {

@@ -8,10 +8,11 @@ use crate::bank::Bank;
 use crate::books::account::CustomerId;
 use crate::debt::HoldReason;
 use crate::fact;
+use crate::past::EventHistory;
 use crate::record::derive_id;
 use crate::state::event::Change;
 use borsh::{BorshDeserialize, BorshSerialize};
-use hundi_ledger::id::{AuthorId, Hash, PublicKey};
+use hundi_ledger::id::{AuthorId, Hash, NetworkId, PublicKey};
 use hundi_ledger::money::{Amount, Currency};
 
 /// Prefix of the references of payouts and reimbursements. Other references are random or hashes.
@@ -112,6 +113,13 @@ impl Bank {
 
     /// A payment's payout as it was opened, even if it has been closed since.
     pub fn first_payout(&self, entry: &Hash) -> Option<Payout> {
-        Payout::of(&self.past.record(&self.network.id(), opening_id(entry))?.change)
+        self.past.first_payout(&self.network.id(), entry)
+    }
+}
+
+impl EventHistory {
+    /// See [`Bank::first_payout`].
+    pub fn first_payout(&self, network: &NetworkId, entry: &Hash) -> Option<Payout> {
+        Payout::of(&self.record(network, opening_id(entry))?.change)
     }
 }

@@ -15,3 +15,4 @@ pub mod payments;
 pub mod plugins;
 pub mod policy;
 pub mod risk;
+pub mod view;

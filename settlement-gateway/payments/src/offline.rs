@@ -13,6 +13,7 @@ pub mod liability;
 pub mod limits;
 pub mod online_floor;
 pub mod recalls;
+pub mod remittances;
 pub mod renewal;
 pub mod settlement_status;
 pub mod supervised;

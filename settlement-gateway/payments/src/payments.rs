@@ -2,7 +2,6 @@
 
 pub mod activity;
 pub mod aliases;
-pub mod cleared;
 pub mod complaints;
 pub mod contacts;
 pub mod detail;

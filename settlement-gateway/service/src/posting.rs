@@ -8,7 +8,6 @@ pub mod lookup;
 pub mod order_log;
 pub mod post;
 pub mod review_holds;
-pub mod status;
 pub mod toggles;
 pub mod transfer;
 pub mod versioned;

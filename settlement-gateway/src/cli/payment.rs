@@ -1,29 +1,37 @@
 //! Payment lookup commands: `payment` and `account payments`.
 
 use hundi_api::customer::{Payment, PaymentReviewState};
+use hundi_api::payment::{self as model, PaymentStatus, StatusReason};
 use hundi_gateway::base::format::{show_moment, wallet_refusal_text};
 use hundi_gateway::base::payment_id::PaymentId;
 use hundi_gateway::dto::accounts::Account;
 use hundi_gateway::dto::entries::Entry;
 use hundi_gateway::dto::grants::Device;
-use hundi_gateway::dto::payments::Payments;
+use hundi_gateway::dto::payments::Payment as ListedPayment;
 use hundi_ledger::id::Hash;
 use hundi_ledger::money::Currency;
-use hundi_node::client::Client;
+use hundi_node::client::{Client, Response};
 use hundi_node::command_line::{Failure, Report};
 use hundi_node::money::{parse_currency, show as show_money};
 use hundi_node::pasted;
+use serde::{Deserialize, Serialize};
+use serde_json::json;
 
 pub(super) fn show(client: &Client, id: &str) -> Result<Report, Failure> {
     if let Ok(id) = pasted::parse::<PaymentId>(id) {
-        return online_report(client, &client.get(&format!("/v1/operations/{id}"))?);
+        return booked_report(client, &client.get(&format!("/v1/operations/{id}"))?);
     }
     let id: Hash = pasted::parse(id).map_err(|error| {
         Failure::usage(anyhow::anyhow!(
             "{id:?} is not a valid payment ID (see `hundi history`): {error}"
         ))
     })?;
-    let entry: Entry = client.get(&format!("/v1/entries/{id}"))?;
+    // A limit request is only an entry, and a payment from another bank is none.
+    let booked = client.get::<Response<Booked>>(&format!("/v1/payments/{id}"));
+    let entry: Response<Entry> = match (client.get(&format!("/v1/entries/{id}")), &booked) {
+        (Err(_), Ok(cleared)) => return booked_report(client, cleared),
+        (entry, _) => entry?,
+    };
     let payer: Device = client.get(&format!("/v1/grants/{}", entry.author))?;
     let currency = parse_currency(&payer.currency).map_err(Failure::lacks)?;
     let mut shown = format!(
@@ -39,8 +47,8 @@ pub(super) fn show(client: &Client, id: &str) -> Result<Report, Failure> {
     if let Some(original) = &entry.original {
         shown += &format!("returns  {original}\n");
     }
-    if let Some(refunded) = entry.refunded_minor.filter(|minor| *minor > 0) {
-        shown += &format!("returned {}\n", show_money(refunded, currency));
+    if let Ok(booked) = &booked {
+        shown += &describe_whole(booked, currency);
     }
     if entry.standing == "contested"
         && let Ok(debt) = client.get(&format!("/v1/debts/{id}"))
@@ -56,67 +64,117 @@ pub(super) fn show(client: &Client, id: &str) -> Result<Report, Failure> {
     Ok(Report::answered(shown, &entry))
 }
 
-/// Describes the state of a payment held for fraud review. Returns `None` if it was never held or
-/// has been released.
-fn hold_status(state: Option<PaymentReviewState>) -> Option<&'static str> {
-    match state? {
-        PaymentReviewState::Released => None,
-        PaymentReviewState::Held => Some("held"),
-        PaymentReviewState::Declined
-        | PaymentReviewState::Withdrawn
-        | PaymentReviewState::Expired => Some("held and returned"),
-    }
+/// The response to `GET /v1/payments/ID`.
+#[derive(Deserialize)]
+struct Booked {
+    #[serde(flatten)]
+    line: Payment,
+    /// A gateway of an earlier release sends none.
+    #[serde(flatten)]
+    whole: Option<model::Payment>,
 }
 
-/// Formats an online payment, which settles immediately unless it is held for review.
-fn online_report(client: &Client, paid: &Payment) -> Result<Report, Failure> {
+/// The response to `GET /v1/accounts/ID/payments`.
+#[derive(Deserialize)]
+pub(super) struct Page {
+    payments: Vec<Row>,
+    next: Option<u64>,
+}
+
+#[derive(Deserialize)]
+struct Row {
+    #[serde(flatten)]
+    line: ListedPayment,
+    status: PaymentStatus,
+}
+
+/// Says what has become of a whole payment, unless its one line says it all.
+fn describe_whole(Booked { line, whole }: &Booked, currency: Currency) -> String {
+    let (mut shown, sum) = (String::new(), |minor| show_money(minor, currency));
+    if line.returned_minor > 0 {
+        shown += &format!("returned {}\n", sum(line.returned_minor));
+    }
+    let Some(whole) = whole else { return shown };
+    if let Some(minor) = whole.covered_minor {
+        shown += &format!("covered  {} by the shop's cover\n", sum(minor));
+    }
+    if !whole.legs.is_empty() {
+        shown += &format!("total    {}\n", sum(whole.total_minor));
+    }
+    for leg in &whole.legs {
+        let why = leg.status_reason.map_or_else(|| "paid".to_owned(), describe_reason);
+        shown += &format!("  {:>14}  {why}  {:.12}\n", sum(leg.amount_minor), leg.id);
+    }
+    shown
+}
+
+/// Formats a reason with its status, such as "pending: double spend".
+fn describe_reason(reason: StatusReason) -> String {
+    let [status, why] = [word(reason.status()), word(reason)];
+    if status == why { status } else { format!("{status}: {why}") }
+}
+
+fn word(value: impl Serialize) -> String {
+    json!(value).as_str().unwrap_or_default().replace('_', " ")
+}
+
+/// Formats an online payment, or an offline one from another bank.
+fn booked_report(client: &Client, booked: &Response<Booked>) -> Result<Report, Failure> {
+    let paid = &booked.line;
     let currency = parse_currency(&paid.currency).map_err(Failure::lacks)?;
-    let payer: Account = client.get(&format!("/v1/accounts/{}", paid.from))?;
+    let state = match booked.whole.as_ref().filter(|it| it.paid_minor == 0 || it.pending_minor > 0)
+    {
+        Some(model::Payment { status_reason: Some(reason), .. }) => describe_reason(*reason),
+        _ => "settled".to_owned(),
+    };
+    let (way, payer) = match paid.id.parse::<Hash>() {
+        Ok(_) => ("offline", paid.from.clone()),
+        Err(_) => {
+            let payer: Account = client.get(&format!("/v1/accounts/{}", paid.from))?;
+            ("online", format!("{}, {}", payer.name, paid.from))
+        }
+    };
     let mut shown = format!(
-        "{}  {}, online\npaid     {}\nfrom     {}, {}\nto       {}, {}\n",
+        "{}  {state}, {way}\npaid     {}\nfrom     {payer}\nto       {}, {}\n",
         show_money(paid.amount_minor, currency),
-        hold_status(paid.review.as_ref().map(|it| it.state)).unwrap_or("settled"),
         show_moment(paid.at),
-        payer.name,
-        paid.from,
         paid.to_name,
         paid.to,
     );
     if let Some(memo) = &paid.memo {
         shown += &format!("for      {memo}\n");
     }
-    if paid.returned_minor > 0 {
-        shown += &format!("returned {}\n", show_money(paid.returned_minor, currency));
-    }
-    Ok(Report::answered(shown, paid))
+    Ok(Report::answered(shown + &describe_whole(booked, currency), booked))
 }
 
 /// Formats an account's sent and received payments.
-pub(super) fn list(payments: &Payments, currency: Currency) -> Result<Report, Failure> {
+pub(super) fn list(page: &Response<Page>, currency: Currency) -> Result<Report, Failure> {
     let mut shown = String::new();
-    for payment in &payments.payments {
-        let at = show_moment(payment.at);
-        let direction = if payment.direction == "out" { "to" } else { "from" };
-        let other = payment.other_name.as_ref().or(payment.other.as_ref());
+    for Row { line, status } in &page.payments {
+        let at = show_moment(line.at);
+        let direction = if line.direction == "out" { "to" } else { "from" };
+        let other = line.other_name.as_ref().or(line.other.as_ref());
         let other = other.map_or(String::new(), |other| format!("  {direction} {other}"));
-        let amount = show_money(payment.amount_minor, currency);
-        let (standing, kind, other) = match hold_status(
-            payment.review.or(payment.held_until.map(|_| PaymentReviewState::Held)),
-        ) {
-            Some(_) if direction == "from" => {
-                ("settled".to_owned(), "returned by the bank", String::new())
-            }
-            held => (held.unwrap_or(&payment.standing).replace('_', " "), &*payment.kind, other),
+        let amount = show_money(line.amount_minor, currency);
+        let is_release = line.direction == "in"
+            && line.review.is_some_and(|it| it != PaymentReviewState::Released);
+        let (kind, other) =
+            if is_release { ("returned by the bank", "") } else { (&*line.kind, &*other) };
+        let state = match status {
+            PaymentStatus::Succeeded => "settled".to_owned(),
+            // An entry's standing says more.
+            _ if line.standing != "settled" => line.standing.replace('_', " "),
+            other => word(other),
         };
-        shown += &format!("{at}  {amount:>14}  {standing}  {kind}{other}\n  {}\n", payment.id);
+        shown += &format!("{at}  {amount:>14}  {state}  {kind}{other}\n  {}\n", line.id);
     }
-    if payments.payments.is_empty() {
+    if page.payments.is_empty() {
         shown += "no such payment\n";
     }
-    if let Some(next) = payments.next {
+    if let Some(next) = page.next {
         shown += &format!("there may be more: add --before {next}\n");
     }
-    Ok(Report::answered(shown, payments))
+    Ok(Report::answered(shown, page))
 }
 
 /// Returns the account holder's name and the device ID. Returns only the ID if the lookup fails, as

@@ -4,9 +4,10 @@ use super::holds::FROZEN_ADVICE;
 use anyhow::anyhow;
 use hundi_gateway::dto::status::Status;
 use hundi_gateway::dto::upgrade::Upgrade;
+use hundi_journal::cover::COVER_FORMAT;
 use hundi_journal::debt::DEBTS_FORMAT;
 use hundi_journal::event::CARDS_FORMAT;
-use hundi_node::client::{Client, ClientError};
+use hundi_node::client::{Client, ClientError, Response};
 use hundi_node::command_line::{Failure, Report, paragraph};
 use serde_json::json;
 
@@ -19,7 +20,7 @@ pub(super) fn execute(client: &Client) -> Result<Report, Failure> {
         }
         answer => answer?,
     };
-    let after: Upgrade = client.clone().patient().post("/v1/upgrade", &json!({}))?;
+    let after: Response<Upgrade> = client.clone().patient().post("/v1/upgrade", &json!({}))?;
     let mut shown = match before.is_pending {
         true => format!("Journal format {} is active. Take a backup now.\n", after.format),
         false => format!("Journal format {} is already active.\n", after.format),
@@ -38,6 +39,8 @@ pub(super) fn execute(client: &Client) -> Result<Report, Failure> {
 pub(super) fn advice(upgrade: &Upgrade) -> Option<&'static str> {
     upgrade.is_pending.then_some(if upgrade.format == 1 {
         "pending: changes to vouchers, tokens, shared bills and held payments get 503. Replace all gateways, then run `hundi-gateway upgrade`"
+    } else if (COVER_FORMAT..upgrade.supported).contains(&upgrade.format) {
+        "pending: refunds from other banks are refused or count as sales. Replace all gateways, then run `hundi-gateway upgrade`"
     } else if (DEBTS_FORMAT..upgrade.supported).contains(&upgrade.format) {
         "pending: shops get no cover, and double spenders are not charged. Replace all gateways, then run `hundi-gateway upgrade`"
     } else if (DEBTS_FORMAT - 1..upgrade.supported).contains(&upgrade.format) {

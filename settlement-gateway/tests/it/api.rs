@@ -390,6 +390,8 @@ async fn staff_find_a_payment_by_customer_and_amount() {
             "amount_minor": 1_250, "standing": "settled", "other": binu.author.to_string(),
             "other_account": to, "other_name": "Binu's \"Tea\"", "request": "0101010101010101",
             "status": "succeeded", "created_at": found[0]["at"], "payment_id": made[0].id.to_string(),
+            "method": "offline", "payment_status": "succeeded", "total_minor": 1_250,
+            "paid_minor": 1_250, "pending_minor": 0, "unpaid_minor": 0,
         });
         assert_eq!(found[0], expected);
         let got = payments(&to, "amount_minor=1250");

@@ -6,7 +6,7 @@ use crate::desk::{agree, deed, member};
 use crate::gateway::{audited, open};
 use hundi_kit::process::Process;
 use hundi_kit::{Node, init_banks};
-use hundi_ledger::id::BankNumber;
+use hundi_ledger::id::{BankNumber, RequestId};
 use hundi_people::Person;
 use serde_json::json;
 use std::path::Path;
@@ -18,7 +18,7 @@ pub fn init(first: &Path, second: &Path) {
     init_banks(&[(&first, "Saraswati"), (&second, "Lakshmi")], &[]).unwrap();
 }
 
-/// Starts two banks, and pays 20.00 from a customer of the first to a customer of the second. Also
+/// Starts two banks, and pays 20.00 in two parts from a customer of the first to a customer of the second. Also
 /// returns the API path of the payee's account.
 fn have_paid(first: &Path, second: &Path) -> ([Process; 2], [Api; 2], String) {
     init(first, second);
@@ -43,7 +43,8 @@ fn have_paid(first: &Path, second: &Path) -> ([Process; 2], [Api; 2], String) {
     });
     there.ok("/v1/grants", &grant);
 
-    let paid = [payer.pay(&payee, 1_250), payer.pay(&payee, 750)];
+    let request = RequestId([1; 8]).in_parts();
+    let paid = [1_500, 500].map(|minor| payer.pay_request(1, (&payee).into(), request, minor));
     let lines = here.submit(&paid.map(|paid| paid.item));
     assert!(lines.iter().all(|line| line["outcome"] == "settled"), "{lines:?}");
     (processes, [here, there], path)
@@ -106,6 +107,7 @@ fn interbank_payments_are_cleared_and_settled() {
         (2_000, &json!("Saraswati")),
         "{found}"
     );
+    assert_eq!(found["payments"][0]["total_minor"], 2_000, "the file's advice joins the parts");
     let given = json(&first, &["clearing", "give", "--bank", "2", file]);
     assert_eq!(given["clearings"], json!([]), "what is paid for is not listed again");
     let again = json(&first, &["clearing", "give", "--bank", "2", "--from", "1", file]);

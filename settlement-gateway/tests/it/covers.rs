@@ -69,6 +69,12 @@ fn cover_needs_the_pool_and_pays_each_claim_once() {
         let codes = claim(people, &sita, &[&second, &second, &first, &forged]);
         assert_eq!(codes, json!(["paid", "already_paid", "not_payee", "forged"]));
         assert_eq!([balance(bank, &hers), balance(bank, &to_sita)], [0, 500]);
+        let [covered, plain] =
+            [&second, &first].map(|it| bank.read(&format!("/v1/payments/{}", it.id)));
+        assert_eq!(
+            json!([covered["paid_minor"], covered["covered_minor"], plain["covered_minor"]]),
+            json!([500, 500, null])
+        );
         let debt = &bank.read("/v1/debts")["debts"][0];
         let shown = ["paid_by", "owed_minor", "set_aside_minor", "case"].map(|it| &debt[it]);
         assert_eq!(json!(shown), json!(["cover", 400, 100, asha.author.to_string()]));

@@ -324,6 +324,9 @@ async fn statement_and_daily_report_show_customer_payments() {
     let asked = gateway.with(|api| {
         let (mut asha, from) = open(api, "Asha", 11, 10_000, 5_000);
         let (binu, to) = open(api, "=Binu", 12, 1_000, 500);
+        let named =
+            json!({ "author": binu.author.to_string(), "limit_minor": 500, "show_name": true });
+        api.ok("/v1/limits", &named);
         let made = [1_250, 750].map(|minor| asha.pay(&binu, minor));
         api.submit(&made.each_ref().map(|made| made.item.clone()));
         let days = api.read("/v1/days");

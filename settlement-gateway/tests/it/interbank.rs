@@ -2,6 +2,7 @@
 
 mod online;
 mod recovery;
+mod refunds;
 mod released;
 mod windows;
 

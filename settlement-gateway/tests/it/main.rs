@@ -56,6 +56,7 @@ mod passkeys;
 mod patience;
 mod payapp;
 mod payment_path;
+mod payments;
 mod policy;
 mod programs;
 mod push;

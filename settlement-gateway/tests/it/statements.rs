@@ -264,17 +264,18 @@ fn multi_part_offline_payment_is_one_statement_line() {
         let (asha, account, mut phone) = wallet(bank, public, "Asha", 11);
         let (shop, _, shop_phone) = wallet(bank, public, "Shop", 12);
         let [first, second] = [1, 2].map(|it| hundi_ledger::id::RequestId([it; 8]).in_parts());
-        let entries = [(first, 500), (first, 250), (second, 30)]
+        // A wallet splits only an amount that its grant does not allow in one entry.
+        let entries = [(first, 4_000), (first, 250), (second, 30)]
             .map(|(id, minor)| phone.pay_request(1, Payee::from(&shop_phone), id, minor).item);
         bank.submit(&entries);
-        assert_eq!(line(&shop, "combined", 750)["line"]["balance_minor"], 100_750);
+        assert_eq!(line(&shop, "combined", 4_250)["line"]["balance_minor"], 104_250);
         assert_eq!(line(&shop, "combined", 30)["flow"], "income");
         let month = text(&bank.read("/v1/days")["today"])[..7].to_owned();
         let file = asha.read(&format!("/v1/accounts/{account}/statements/{month}.json"));
         let changes = items(&file["accounts"][0]["lines"])
             .iter()
             .map(|it| it["change_minor"].as_i64().unwrap());
-        assert_eq!(changes.collect::<Vec<_>>(), [100_000, -750, -30]);
+        assert_eq!(changes.collect::<Vec<_>>(), [100_000, -4_250, -30]);
         [&asha, &shop].into_iter().for_each(assert_reconciled);
     });
 }

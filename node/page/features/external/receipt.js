@@ -154,7 +154,7 @@ export function ExternalReceipt({ id, isFresh, sale, own, account, balance, go }
         ${!sure && html`<p>${reason} ${text} ${canPay && expires && say("ext-pay-by", { time: clock(expires) })}</p>`}</div>
       <${Problem} text=${problem || (payment.checkout_url && !checkout && say("ext-unsafe-checkout"))} />
       ${isWaiting && !account && html`<p class="soft small">${say("ext-stale")}</p>`}<${Rows} rows=${rows} /></${Slip}>
-    <div class="links">${type === "collection" && !isMember && sure && account && html`<${RefundLink} payment=${payment} name=${name} go=${go} />`}
+    <div class="links">${type === "collection" && sure && account && html`<${RefundLink} payment=${payment} name=${name} go=${go} />`}
       ${sale && status === "failed" && (payment.reason === "unavailable" ? html`<${PayOffline} sale=${sale} />`
         : html`<button class="text" onClick=${() => replace("Confirm", sale)}>${say("groups-again")}</button>`)}
       <${ReportLink} go=${go}

@@ -2,6 +2,7 @@
 
 use super::outline;
 use hundi_gateway_payments::policy::offline_review;
+use hundi_gateway_payments::view::names;
 use hundi_gateway_service::Service;
 use hundi_gateway_service::error::Problem;
 use hundi_gateway_storage::db::mandates;
@@ -9,8 +10,7 @@ use hundi_gateway_storage::db::orders::payers::{self, INPUTS};
 use hundi_gateway_storage::db::orders::{Order, Payment, Source};
 use hundi_gateway_types::dto::orders::{OrderPayer, OrderResponse};
 use hundi_journal::account::CustomerId;
-use hundi_ledger::id::{Hash, PublicKey};
-use std::collections::BTreeSet;
+use hundi_ledger::id::Hash;
 
 /// Builds the merchant's view of each order, reading their payers in batches.
 pub(super) async fn render_all(
@@ -77,15 +77,13 @@ async fn named_entries(app: &Service, payments: &[Payment]) -> Result<Vec<[u8; 3
         return Ok(entries);
     }
     let (past, network) = (app.bank.ask(|bank| bank.past().clone()).await?, app.network);
-    app.with_journal(move |journal| {
+    let signers = app.with_journal(move |journal| {
         let signer = |id| Some((id, past.entry(&network, &Hash(id))?.header.header.author.key));
-        let (entries, keys): (Vec<[u8; 32]>, Vec<PublicKey>) =
-            entries.into_iter().filter_map(signer).unzip();
-        let standings = journal.standings(Some(&keys))?.into_iter();
-        let named: BTreeSet<PublicKey> =
-            standings.filter(|it| it.1.is_named).map(|it| it.0).collect();
-        let entries = entries.into_iter().zip(keys).filter(|(_, key)| named.contains(key));
-        journal.sound().map(|()| entries.map(|(id, _)| id).collect())
-    })
-    .await
+        let signers = Vec::from_iter(entries.into_iter().filter_map(signer));
+        journal.sound().map(|()| signers)
+    });
+    let mut signers = signers.await?;
+    let owners = names::owners(app, signers.iter().map(|(_, key)| *key).collect()).await?;
+    signers.retain(|(_, key)| owners.get(key).is_some_and(|it| it.shows_name));
+    Ok(signers.into_iter().map(|(id, _)| id).collect())
 }

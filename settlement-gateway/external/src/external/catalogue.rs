@@ -200,8 +200,13 @@ pub async fn account_name(
 ) -> Result<String, Problem> {
     let members = payees::chosen(app, Some(bank));
     if !members.is_empty() {
-        let credit =
-            Credit { payee: account.to_owned(), code: None, currency: currency.code(), minor: 1 };
+        let credit = Credit {
+            payee: account.to_owned(),
+            code: None,
+            currency: currency.code(),
+            minor: 1,
+            refund_of: None,
+        };
         return Ok(payees::find(app, members, &credit).await?.1.name);
     }
     let usable = quotes::usable_rails(app, "withdrawal", currency).await?;

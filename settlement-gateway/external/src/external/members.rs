@@ -1,8 +1,10 @@
 //! Online payments to customers of member banks. Each member is a rail, so such a payment is an
-//! ordinary withdrawal. `payees` finds its payee, and `incoming` is the receiving bank's side.
+//! ordinary withdrawal. `payees` finds its payee, and `incoming` is the receiving bank's side. A
+//! refund travels the same way, and `refunds` finds its payee.
 
 pub mod incoming;
 pub(super) mod payees;
+mod refunds;
 
 use super::driver;
 use crate::interbank::link::{self, Credit, Link, Request};
@@ -18,8 +20,8 @@ use hundi_gateway_types::dto::rails::Tariff;
 use hundi_journal::account::CustomerId;
 use hundi_ledger::money::Currency;
 use hundi_rails::{
-    Adapter, CallError, Destination, Direction, Lookup, Money, Report, Status, Submitted,
-    WebhookError,
+    Adapter, CallError, Destination, Direction, Lookup, Money, REFUND_SCHEME, Report, Status,
+    Submitted, WebhookError,
 };
 use incoming::CreditedPayments;
 use std::collections::BTreeMap;
@@ -30,7 +32,8 @@ const PAGES_MAX: usize = 100_000;
 
 /// Builds the members' rails.
 pub fn rails(interbank: &Interbank, bank_name: &str) -> Vec<Rail> {
-    let tariff = |currency: &Currency| Tariff::free("withdrawal", currency.code());
+    let tariffs =
+        |of: &Currency| ["withdrawal", REFUND_SCHEME].map(|it| Tariff::free(it, of.code()));
     let rail = |peer: &Arc<Peer>| Rail {
         name: peer.rail(),
         title: peer.title(bank_name).to_owned(),
@@ -41,7 +44,7 @@ pub fn rails(interbank: &Interbank, bank_name: &str) -> Vec<Rail> {
             bank_name: bank_name.to_owned(),
             outcomes: Mutex::default(),
         }),
-        tariffs: peer.member.currencies.iter().map(tariff).collect(),
+        tariffs: peer.member.currencies.iter().flat_map(tariffs).collect(),
         ignored_tariffs: Vec::new(),
         warnings: Vec::new(),
         low_balances: BTreeMap::new(),
@@ -103,12 +106,16 @@ pub(super) async fn resubmit_if_lost(app: &Service, state: &State) -> Result<(),
 }
 
 fn credit(destination: Destination, Money { currency, minor }: Money) -> Option<Credit> {
-    let (payee, code) = match destination {
-        Destination::BankAccount { account, .. } => (account, None),
-        Destination::Merchant { id, code, .. } => (id, Some(code)),
+    let (payee, code, refund_of) = match destination {
+        Destination::BankAccount { account, .. } => (account, None, None),
+        // An earlier release ignores `refund_of`, and refuses the empty code.
+        Destination::Merchant { scheme, id, code, .. } if scheme == REFUND_SCHEME => {
+            (String::new(), Some(code), Some(id))
+        }
+        Destination::Merchant { id, code, .. } => (id, Some(code), None),
         _ => return None,
     };
-    Some(Credit { payee, code, currency, minor })
+    Some(Credit { payee, code, currency, minor, refund_of })
 }
 
 #[derive(Debug)]

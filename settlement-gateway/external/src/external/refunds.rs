@@ -67,9 +67,13 @@ pub async fn credit_of(app: &Service, id: [u8; 16]) -> Result<Option<PaymentId>,
     Ok(find(app, id).await?.and_then(|it| it.refundable_credit()).map(PaymentId))
 }
 
-async fn refund_payment(call: Call, body: NewRefund) -> Result<PaymentDetail, Problem> {
+async fn refund_payment(mut call: Call, body: NewRefund) -> Result<PaymentDetail, Problem> {
     let found = match parse::<PaymentId>(&call.at, "payment").ok() {
-        Some(id) if !call.by.reach.refund_orders_only => find(&call.app, id.0).await?,
+        Some(id) if !call.by.reach.refund_orders_only => {
+            let id = lookup::local_id(&call.app, id).await?;
+            call.at = id.to_string();
+            find(&call.app, id.0).await?
+        }
         _ => None,
     };
     let own = call.by.all_accounts();

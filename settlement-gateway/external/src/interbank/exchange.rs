@@ -6,8 +6,9 @@
 
 use super::link::{self, Bytes, Request};
 use super::logs::{self, History, Log, with_history};
-use super::{LinkState, Peer};
+use super::{Interbank, LinkState, Peer};
 use hundi_gateway_payments::accounts::trial_balance::saturating_i64;
+use hundi_gateway_payments::offline::remittances::{self, Received};
 use hundi_gateway_runtime::config::rails::Member;
 use hundi_gateway_service::Service;
 use hundi_gateway_service::error::Problem;
@@ -66,6 +67,9 @@ pub struct Reply {
     logs: [Tail; 4],
     mode: Mode,
     dues: Dues,
+    /// The remittance advice for the replier's clearings in `logs`. Earlier releases send none.
+    #[serde(default)]
+    remittances: Vec<Bytes>,
 }
 
 /// The part of a log that the requester lacks.
@@ -130,7 +134,10 @@ pub async fn answer(app: &Service, peer: &Peer, theirs: [u32; 4]) -> Result<Repl
         Ok(tails)
     });
     let (logs, dues) = (logs.await?, dues(&positions(app, peer).await?));
-    Ok(Reply { logs, mode: Mode::of(&peer.member), dues })
+    let own_clearings = Vec::from_iter(logs[1].records.iter().map(|it| it.0.clone()));
+    let remittances =
+        remittances::sign(app, &own_clearings).await?.into_iter().map(Bytes).collect();
+    Ok(Reply { logs, mode: Mode::of(&peer.member), dues, remittances })
 }
 
 /// Imports all records that the member holds and this bank lacks, including this bank's own.
@@ -138,7 +145,7 @@ pub(super) async fn pull(app: &Service, peer: &Arc<Peer>) -> Result<Summary, Fai
     let all = Log::all(app.number, peer.member.bank);
     let mut own = logs::numbers(app, peer).await?;
     for _ in 0..PAGES_MAX {
-        let Reply { logs: tails, mode, dues } =
+        let Reply { logs: tails, mode, dues, remittances } =
             link::call(app, peer, Request::Exchange { numbers: own }).await?;
         let numbers = tails.each_ref().map(|it| it.last);
         let hashes = tails.each_ref().map(|it| it.hash.clone());
@@ -156,9 +163,14 @@ pub(super) async fn pull(app: &Service, peer: &Arc<Peer>) -> Result<Summary, Fai
             return Err(Failure(LinkState::Conflict, detail));
         }
         if tails.iter().any(|it| !it.records.is_empty()) {
+            let link = &app.domain::<Interbank>().link;
+            let certificates =
+                [app.number, peer.member.bank].map(|it| link.certificates(it)).concat();
+            let advice = Vec::from_iter(remittances.into_iter().map(|it| it.0));
+            let received = Received::verify(app, &advice, certificates);
             for ((log, last), tail) in all.into_iter().zip(own).zip(tails) {
                 for (number, Bytes(record)) in (last + 1..=last + PAGE).zip(tail.records) {
-                    logs::import(app, peer, (log, number), record).await?;
+                    logs::import(app, peer, (log, number), record, &received).await?;
                 }
             }
             own = logs::numbers(app, peer).await?;

@@ -25,7 +25,7 @@ use std::sync::{Arc, Mutex};
 
 /// Fits a payment code and all of a bank's certificates.
 pub const REQUEST_BYTES_MAX: usize = 65_536;
-/// Fits a page of full clearings in each direction.
+/// Fits a page of full clearings in each direction, with remittance advice for all their entries.
 const REPLY_BYTES_MAX: u64 = 4 << 20;
 /// The lifetime of a request, which is also the tolerated difference between two banks' clocks.
 const LIFETIME_SECONDS: u64 = 300;
@@ -75,6 +75,9 @@ pub struct Credit {
     pub code: Option<String>,
     pub currency: String,
     pub minor: u64,
+    /// For a refund, the reference of the payment that it returns, which also determines the payee.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub refund_of: Option<String>,
 }
 
 /// Binary data, as Base64.

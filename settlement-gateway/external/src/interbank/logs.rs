@@ -5,6 +5,7 @@ use super::windows::{Advice, Content, OWN, THEIRS, Windows};
 use super::{Peer, lock};
 use crate::interbank::Interbank;
 use borsh::BorshSerialize;
+use hundi_gateway_payments::offline::remittances::Received;
 use hundi_gateway_service::error::Problem;
 use hundi_gateway_service::posting::versioned;
 use hundi_gateway_service::safety::projection;
@@ -169,6 +170,7 @@ pub(super) async fn import(
     peer: &Peer,
     (log, number): (Log, u32),
     record: Vec<u8>,
+    received: &Received,
 ) -> Result<(), Problem> {
     let link = &app.domain::<Interbank>().link;
     let misplaced = || Problem::conflict(format!("the member sent the wrong {}", log.kind));
@@ -176,9 +178,7 @@ pub(super) async fn import(
         log.clearing_number(&app.network, &record)
             .filter(|it| *it == number)
             .ok_or_else(misplaced)?;
-        let certificates = link.certificates(log.from);
-        app.bank.handle(vec![Input::TakeClearing { record, certificates }]).await?;
-        return Ok(());
+        return received.import(app, record).await.map(drop);
     }
     let advice: Signed<Advice> = link.verify(&record).map_err(Problem::conflict)?;
     if (advice.bank, advice.to, advice.number) != (log.from, log.to, number) {

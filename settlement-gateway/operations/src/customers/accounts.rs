@@ -3,8 +3,7 @@
 use hundi_api::customer::{Account, Accounts};
 use hundi_gateway_payments::accounts::debts;
 use hundi_gateway_payments::dto::debts::LateTotals;
-use hundi_gateway_payments::payments::list::{PaymentFilter, list_for_owner};
-use hundi_gateway_payments::policy::via::{self, LabelledPayments};
+use hundi_gateway_payments::payments::list::{self, PaymentFilter};
 use hundi_gateway_service::Service;
 use hundi_gateway_service::account_ref;
 use hundi_gateway_service::command::{find, read, read_page};
@@ -68,9 +67,9 @@ async fn show(Call { app, by: me, at, .. }: Call) -> Result<Extended<Account, St
 async fn payments(
     Call { app, by: me, at, .. }: Call,
     requested: PaymentFilter,
-) -> Result<LabelledPayments, Problem> {
+) -> Result<list::Page, Problem> {
     let (account, row) = me.account(Some(&at))?;
-    via::label(&app, list_for_owner(&app, (*account, row.currency), requested).await?).await
+    list::list_for_owner(&app, (*account, row.currency), requested).await
 }
 
 /// Builds the customer-facing view of accounts and their balances.

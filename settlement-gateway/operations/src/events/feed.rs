@@ -50,6 +50,7 @@ pub const RESTORED: &str = "books.restored";
 #[rustfmt::skip]
 pub(crate) const TYPES: &[&str] = &[
     "payment.settled", "payment.rejected", "payment.contested", "payment.provisional", "payment.returned",
+    "payment.pending", "refund.pending", "voucher.paid",
     "payment.held", "payment.released", "payment.declined", "payment.withdrawn", "payment.expired",
     "refund.settled", "refund.rejected", "refund.contested", "refund.provisional", "refund.returned",
     "request.created", "request.paid", "request.declined", "request.withdrawn", "share.held", "rule.applied",

@@ -2,7 +2,7 @@
 //! zone.
 
 pub(super) mod classify;
-mod parts;
+mod payments;
 
 use axum::http::{HeaderValue, header};
 use axum::response::{IntoResponse, Response};
@@ -10,14 +10,18 @@ use hundi_gateway_payments::accounts::cash_slips;
 use hundi_gateway_payments::accounts::recovered::RecoveryHistory;
 use hundi_gateway_payments::accounts::trial_balance::saturating_i64;
 use hundi_gateway_payments::policy::offline_review;
+use hundi_gateway_payments::view;
+use hundi_gateway_payments::view::names::{self, Counterparty, Reader};
 use hundi_gateway_service::error::Problem;
 use hundi_gateway_service::period::DateRange;
 use hundi_gateway_service::posting::lookup;
 use hundi_gateway_service::safety::projection;
 use hundi_gateway_service::{Service, blocking};
-use hundi_gateway_storage::db::external::{self, step_lines};
+use hundi_gateway_storage::db::external::step_lines;
 use hundi_gateway_storage::db::orders::offline;
-use hundi_gateway_storage::db::{change_requests, holds, mandates, notes, payments, slips};
+use hundi_gateway_storage::db::{
+    change_requests, holds, mandates, notes, payments as transfers, slips,
+};
 use hundi_gateway_storage::journal::AccountRow;
 use hundi_gateway_types::base::house::is_house;
 use hundi_gateway_types::base::payment_id::PaymentId;
@@ -28,7 +32,7 @@ use hundi_journal::input::is_part;
 use hundi_journal::movements::{Movement, Period};
 use hundi_journal::rebuild::is_advance;
 use hundi_journal::transaction::Key;
-use hundi_ledger::id::{AuthorId, BankNumber, PublicKey};
+use hundi_ledger::id::AuthorId;
 use hundi_node_runtime::api::openapi::{DescribeResponse, File, Schemas};
 use hundi_statement::{Account as StatementAccount, Day, Format, Kind, Language, Line, Statement};
 use serde::Deserialize;
@@ -131,15 +135,14 @@ pub(crate) async fn build_statement(
     let mut rendered = Vec::with_capacity(accounts.len());
     for (customer, row) in accounts {
         let currency = row.currency;
-        let query = app.bank.ask(move |it| (it.movements(customer, currency), it.past().clone()));
-        let ((movements, past), network) = (query.await?, app.network);
+        let movements = app.bank.ask(move |it| it.movements(customer, currency)).await?;
         // Read the journal on a worker thread, so that a long statement does not block settlement.
         let period = app.with_journal(move |journal| {
-            let mut period = movements.between(from, to);
-            parts::merge(&mut period, &past, &network);
+            let period = movements.between(from, to);
             journal.sound().map(|()| period)
         });
-        let period = period.await?;
+        let mut period = period.await?;
+        payments::regroup(app, customer, &mut period).await?;
         let names = StatementContext::load(app, customer, &period, language).await?;
         rendered.push(render(app, (customer, &row), &period, &names, &recovered));
     }
@@ -183,11 +186,11 @@ fn render(
     recovered: &RecoveryHistory,
 ) -> StatementAccount {
     let zone = &app.state.config.zone;
-    let line = |movement: &Movement| Line {
+    let line = |(movement, other): (&Movement, &String)| Line {
         date: zone.day(movement.at).to_string(),
         time: zone.time(movement.at),
         kind: names.kind(movement),
-        other: names.name(movement),
+        other: other.clone(),
         memo: names.memo(movement),
         slip: names.slip(movement),
         by_bank: matches!(movement.key, Key::Operation(reference) if names.by_bank.contains(&reference)),
@@ -195,13 +198,9 @@ fn render(
         refund_of: names.returned(movement).unwrap_or_default(),
         change_minor: saturating_i64(movement.change),
         balance_minor: saturating_i64(movement.balance),
-        id: match movement.is_instalment() {
-            // Accounting software drops lines with duplicate IDs.
-            true => format!("{:.16}-{}", id(&movement.key), movement.event),
-            false => id(&movement.key),
-        },
+        id: line_id(movement),
     };
-    let lines: Vec<Line> = period.movements.iter().map(line).collect();
+    let lines: Vec<Line> = period.movements.iter().zip(&names.others).map(line).collect();
     let mut days: Vec<Day> = Vec::new();
     for line in &lines {
         if days.last().is_none_or(|day| day.date != line.date) {
@@ -258,6 +257,17 @@ fn kind(movement: &Movement) -> Kind {
     }
 }
 
+/// Returns a line's ID, which must be unique: accounting software drops lines with duplicate IDs.
+pub(crate) fn line_id(movement: &Movement) -> String {
+    match (movement.key, movement.entry) {
+        _ if movement.is_instalment() => format!("{:.16}-{}", id(&movement.key), movement.event),
+        (Key::ClearingPaid(..), Some((_, place @ 1..))) => {
+            format!("{}-{}", id(&movement.key), place + 1)
+        }
+        _ => id(&movement.key),
+    }
+}
+
 /// Formats the transaction reference shown on statements, by which the bank can look the
 /// transaction up.
 pub(crate) fn id(key: &Key) -> String {
@@ -273,7 +283,7 @@ pub(crate) fn id(key: &Key) -> String {
             author.key.to_string()
         }
         Key::Clearing(bank, number) | Key::ClearingPaid(bank, number) => {
-            format!("{:04x}{number:08x}", bank.0)
+            view::cleared::clearing_id(*bank, *number)
         }
     }
 }
@@ -281,18 +291,12 @@ pub(crate) fn id(key: &Key) -> String {
 /// Counterparty names, memos and slip numbers for the lines of a statement.
 #[derive(Debug, Default)]
 struct StatementContext {
-    /// Names of all banks in the network, including this one.
-    banks: BTreeMap<BankNumber, String>,
-    own_bank: String,
-    customers: BTreeMap<CustomerId, String>,
-    owners: BTreeMap<PublicKey, CustomerId>,
+    /// The other party of each line, in order.
+    others: Vec<String>,
     memos: BTreeMap<[u8; 16], String>,
     slips: BTreeMap<[u8; 16], String>,
     /// References of transfers made by staff.
     by_bank: BTreeSet<[u8; 16]>,
-    /// The real counterparty of each currency exchange payment, by reference. The ledger shows only
-    /// the bank's exchange account.
-    converted: BTreeMap<[u8; 16], String>,
     /// Maps each refund's reference to that of the original payment.
     returned: BTreeMap<[u8; 16], String>,
 }
@@ -304,21 +308,7 @@ impl StatementContext {
         period: &Period,
         language: Language,
     ) -> Result<Self, Problem> {
-        let others: Vec<Account> = period.movements.iter().filter_map(|it| it.other).collect();
-        let devices: BTreeSet<PublicKey> =
-            others.iter().filter_map(device).map(|it| it.key).collect();
-        let mut customers: BTreeSet<CustomerId> = others.iter().filter_map(customer).collect();
-        let number = app.number;
-        let lookup = app.bank.ask(move |bank| {
-            let owner = |key: PublicKey| Some((key, bank.authors().get(&key)?.customer));
-            let banks = bank.network().definition().banks.iter();
-            let banks: BTreeMap<_, _> =
-                banks.map(|other| (other.number, other.name.to_string())).collect();
-            (devices.into_iter().filter_map(owner).collect::<BTreeMap<_, _>>(), banks)
-        });
-        let (owners, banks) = lookup.await?;
-        let own_bank = banks.get(&number).cloned().unwrap_or_default();
-        customers.extend(owners.values());
+        let others = counterparties(app, own, &period.movements).await?;
         let operation = |movement: &Movement| match movement.key {
             Key::Operation(reference) => Some((reference, payer(own, movement))),
             _ => None,
@@ -334,21 +324,16 @@ impl StatementContext {
         }
         let zone = app.state.config.zone.clone();
         let named = app.with_db(move |db| {
-            let mut context = Self { owners, banks, own_bank, ..Self::default() };
+            let mut context = Self { others, ..Self::default() };
             for leg in legs {
-                context.converted.extend(external::name_behind_leg(db, &leg)?.map(|it| (leg, it)));
                 if let Some(step) = step_lines::find(db, &leg)? {
                     context.memos.insert(leg, step_lines::describe(&step, &zone, language));
                     context.returned.extend(step.refund_of().map(|it| (leg, it)));
                 }
             }
-            for customer in customers {
-                let name = holds::counterparty_name(db, &customer, &own)?;
-                context.customers.extend(name.map(|name| (customer, name)));
-            }
             for (reference, payer) in operations {
                 if is_part(&reference) {
-                    let returned = match payments::refunded_transfer(db, &reference)? {
+                    let returned = match transfers::refunded_transfer(db, &reference)? {
                         Some(transfer) => Some(PaymentId(transfer).to_string()),
                         None => offline::REFUNDS
                             .get(db, &reference)?
@@ -357,8 +342,8 @@ impl StatementContext {
                     context.returned.extend(returned.map(|returned| (reference, returned)));
                 }
                 let memo = match &payer {
-                    Some(payer) => payments::memo_of(db, &reference, payer)?,
-                    None => payments::memo(db, &reference)?,
+                    Some(payer) => transfers::memo_of(db, &reference, payer)?,
+                    None => transfers::memo(db, &reference)?,
                 };
                 if payer.is_some() && change_requests::exists(db, &reference)? {
                     context.by_bank.insert(reference);
@@ -399,26 +384,48 @@ impl StatementContext {
     fn memo(&self, movement: &Movement) -> String {
         reference(movement).and_then(|it| self.memos.get(&it)).cloned().unwrap_or_default()
     }
+}
 
-    fn name(&self, movement: &Movement) -> String {
-        let Some(other) = movement.other else { return String::new() };
-        if let Some(name) = reference(movement).and_then(|it| self.converted.get(&it)) {
-            return name.clone();
-        }
-        let owner = customer(&other);
-        let owner = owner.or_else(|| self.owners.get(&device(&other)?.key).copied());
-        if let Some(name) = owner.and_then(|owner| self.customers.get(&owner)) {
-            return name.clone();
-        }
-        match other {
-            // Cash has no counterparty; the line's kind already identifies it.
-            Account::Nostro if matches!(movement.key, Key::Operation(_)) => String::new(),
-            Account::DueTo(bank) | Account::DueFrom(bank) => {
-                self.banks.get(&bank).cloned().unwrap_or_else(|| bank.to_string())
-            }
-            other => device(&other).map_or_else(|| self.own_bank.clone(), |it| it.to_string()),
-        }
-    }
+/// Names the other party of each line, as the account's holder may see it.
+async fn counterparties(
+    app: &Service,
+    own: CustomerId,
+    movements: &[Movement],
+) -> Result<Vec<String>, Problem> {
+    let (past, movements) = (app.bank.ask(|bank| bank.past().clone()).await?, movements.to_vec());
+    let (network, bank) = (app.network, app.number);
+    let found = app.with_journal(move |journal| {
+        let party = |movement: &Movement| {
+            let entry = || past.entry(&network, &view::entry_id(&movement.key)?);
+            let other = movement.other?;
+            Some(match (movement.key, other) {
+                // Cash has no counterparty; the line's kind already identifies it.
+                (Key::Operation(_), Account::Nostro) => return None,
+                (_, Account::DueTo(bank) | Account::DueFrom(bank)) => names::Party::Bank(bank),
+                (Key::Operation(reference), _) if customer(&other).is_some() => {
+                    names::Party::Account { other: customer(&other)?, reference }
+                }
+                _ => match (entry(), device(&other)) {
+                    (Some(entry), _) => names::Party::of_entry(&entry),
+                    (None, Some(device)) => names::Party::Device(device),
+                    (None, None) => names::Party::Bank(bank),
+                },
+            })
+        };
+        let parties = Vec::from_iter(movements.iter().map(party));
+        journal.sound().map(|()| parties)
+    });
+    let parties = found.await?;
+    let known = parties.iter().flatten().copied().collect();
+    let mut others = names::resolve(app, (own, Reader::Customer), known).await?.into_iter();
+    let name = |party: Option<_>| match party.and_then(|_| others.next()) {
+        Some(Counterparty { name: Some(name), .. }) => name,
+        // A wallet shows the same for a device without a name.
+        Some(Counterparty { device: Some(device), .. }) => format!("{:.10}…", device.to_string()),
+        Some(_) => app.state.bank_name.clone(),
+        None => String::new(),
+    };
+    Ok(parties.into_iter().map(name).collect())
 }
 
 /// Returns the reference by which to look up a payment's memo, and the delegate who made it for the

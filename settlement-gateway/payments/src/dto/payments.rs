@@ -3,8 +3,7 @@
 use serde::{Deserialize, Serialize};
 use utoipa::ToSchema;
 
-/// A page of an account's sent and received payments, newest first. For payments from other banks'
-/// customers, see the statement.
+/// A page of an account's sent and received payments, newest first.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
 pub struct Payments {
     /// The account ID.

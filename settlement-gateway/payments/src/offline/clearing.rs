@@ -6,6 +6,7 @@ use crate::dto::clearings::{
     Clearing as ClearingResponse, Clearings, ClearingsPreview, Due, ImportClearings, OtherBank,
     OtherBanks,
 };
+use crate::offline::remittances::{self, ADVICE_TAG, Received};
 use crate::offline::uploads::PendingUploads;
 use hundi_gateway_runtime::config::rails::CLEARING;
 use hundi_gateway_service::access::MANAGE_FUNDS;
@@ -24,6 +25,7 @@ use hundi_journal::event::Change;
 use hundi_journal::input::Input;
 use hundi_journal::limits::CLEARINGS_AT_ONCE;
 use hundi_ledger::id::{BankNumber, NetworkId};
+use hundi_ledger::limits::ITEM_BYTES_MAX;
 use hundi_ledger::record::Signed;
 use hundi_ledger::record::clearing::{CLEARING_TAG, Clearing};
 use hundi_ledger::record::item::Item;
@@ -137,8 +139,8 @@ async fn issue(
     Ok(render_all(&app, &clearings))
 }
 
-/// Exports the signed payment batches (clearings) for another bank as a file, with the certificates
-/// needed to verify them.
+/// Exports the signed payment batches (clearings) for another bank as a file, with their remittance
+/// advice and the certificates needed to verify them.
 async fn export(
     Call { app, at: bank, .. }: Call,
     filter: ClearingFilter,
@@ -146,13 +148,21 @@ async fn export(
     let to = BankNumber(parse(&bank, "bank")?);
     let clearings = load_issued(&app, to, filter).await?;
     let certificates = app.bank.ask(|bank| bank.certificates().to_vec()).await?;
+    let mut advice = remittances::sign(&app, &clearings).await?;
+    if advice.len() > ADVICE_RECORDS_MAX {
+        tracing::warn!(%to, "a clearing file is too long for all of its remittance advice: clear more often");
+        advice.truncate(ADVICE_RECORDS_MAX);
+    }
     let tagged = |tag: u8, records: Vec<Vec<u8>>| {
         records.into_iter().map(move |record| [&[tag], &record[..]].concat())
     };
-    let items: Vec<Vec<u8>> =
-        tagged(CERTIFICATE_TAG, certificates).chain(tagged(CLEARING_TAG, clearings)).collect();
+    let items = tagged(CERTIFICATE_TAG, certificates).chain(tagged(CLEARING_TAG, clearings));
+    let items = Vec::from_iter(items.chain(tagged(ADVICE_TAG, advice)));
     container::encode(items.iter().map(Vec::as_slice)).map_err(Problem::conflict)
 }
+
+/// `clearing take` sends all of a file's advice with each request, which must hold some clearings too.
+const ADVICE_RECORDS_MAX: usize = SUBMIT_BYTES_MAX / ITEM_BYTES_MAX * 3 / 4;
 
 /// The tag byte that marks an encoded [`Item`] as a certificate.
 const CERTIFICATE_TAG: u8 = 1;
@@ -238,15 +248,16 @@ fn decode_file(file: &[u8]) -> Result<ClearingFile, Problem> {
 /// `known` in the response.
 async fn import_file(app: &Service, file: &[u8]) -> Result<Clearings, Problem> {
     let contents = decode_file(file)?;
-    let certificates = certificates(app, contents.others).await?;
+    let advice = contents.others.iter().filter_map(|it| it.strip_prefix(&[ADVICE_TAG]));
+    let advice = Vec::from_iter(advice.map(<[u8]>::to_vec));
+    let received = Received::verify(app, &advice, certificates(app, contents.others).await?);
     let mut response = render_all(app, &contents.clearings);
     for (at, record) in contents.clearings.into_iter().enumerate() {
         // Submit one payment batch at a time, so that other requests can run in between. Each batch
         // blocks them while its payments are looked up in the journal.
-        let certificates = certificates.clone();
-        let taken = app.bank.handle(vec![Input::TakeClearing { record, certificates }]).await?;
+        let is_new = received.import(app, record).await?;
         if let Some(clearing) = response.clearings.get_mut(at) {
-            clearing.known = taken.iter().all(|outputs| outputs.events.is_empty());
+            clearing.known = !is_new;
         }
     }
     Ok(response)

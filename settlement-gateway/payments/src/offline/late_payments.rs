@@ -2,9 +2,9 @@
 //! collects them by itself, except those that it holds for a decision.
 
 use super::double_spends::name_of;
-use super::settlement_status::purchase;
 use crate::accounts::debts::outstanding_minor;
 use crate::dto::debts::{DECIDED_MAX, DecideDebts, PaymentDebt, PaymentDebts};
+use crate::view::offline::purchase;
 use hundi_gateway_service::access::MANAGE_FUNDS;
 use hundi_gateway_service::command::{Call, Command, change, find_page, read};
 use hundi_gateway_service::error::Problem;

@@ -1,6 +1,7 @@
 //! Settlement status of signed offline payments (entries): the result of submitting one, and lookup
 //! by ID.
 
+use crate::view::offline;
 use data_encoding::HEXLOWER;
 use hundi_gateway_service::command::{Call, Command, read};
 use hundi_gateway_service::error::Problem;
@@ -14,7 +15,7 @@ use hundi_journal::output::{RetryReason, Verdict};
 use hundi_journal::refunds::Refunds;
 use hundi_journal::state::{EntryContent, EntryState, EntryStatus};
 use hundi_journal::verdict::refusal;
-use hundi_ledger::id::{AuthorId, Hash, RequestId};
+use hundi_ledger::id::Hash;
 use std::sync::Arc;
 
 pub fn commands() -> Vec<Command> {
@@ -72,17 +73,13 @@ fn render(id: &Hash, entry: &EntryState) -> Entry {
         Some(EntryContent::Refund { payee, original, .. }) => (Some(payee), Some(original)),
         None => (None, None),
     };
-    let moves = match entry.opened {
-        Some(EntryContent::Refund { sum, .. }) => sum,
-        _ => header.amount,
-    };
     Entry {
         id: id.to_string(),
         author: header.author.to_string(),
         sequence: header.sequence(),
         serial: header.serial.0,
         amount_minor: header.amount.minor(),
-        sum_minor: moves.minor(),
+        sum_minor: offline::amount_minor(entry),
         time: u64::from(header.time),
         standing: standing_name(&entry.standing).to_owned(),
         outcome: entry.standing.outcome().map(|it| format::outcome(it).to_owned()),
@@ -93,18 +90,6 @@ fn render(id: &Hash, entry: &EntryState) -> Entry {
         verdict: None,
         refunded_minor: (entry.refunds != Refunds::None).then(|| entry.refunds.total().minor()),
     }
-}
-
-/// Identifies the purchase that a partial offline payment belongs to: payer, payee, request ID and,
-/// for a reusable QR code, the signing time.
-pub type Purchase = (AuthorId, AuthorId, RequestId, Option<u32>);
-
-/// Returns an entry's purchase, if its request may be paid in parts.
-pub fn purchase(entry: &EntryState) -> Option<Purchase> {
-    let EntryContent::Payment { payee, request } = entry.opened? else { return None };
-    let header = &entry.header.header;
-    let time = request.is_standing().then_some(header.time);
-    (request == request.in_parts()).then_some((header.author, payee, request, time))
 }
 
 pub(crate) fn standing_name(standing: &EntryStatus) -> &'static str {

@@ -2,26 +2,31 @@
 
 use super::pay;
 use crate::offline::settlement_status::standing_name;
-use crate::policy::{offline_review, via};
-use hundi_api::customer::Payment;
+use crate::policy::via;
+use crate::view::cleared::Cleared;
+use crate::view::names::{self, Party, Reader};
+use crate::view::{self, Source, Transfer, View, offline};
+use hundi_api::customer::{Payment, PaymentReviewState};
+use hundi_api::payment::{self as model, Leg, Method, PaymentStatus, StatusReason};
 use hundi_gateway_service::command::{Call, Caller, Command, read};
 use hundi_gateway_service::current_customer::Customer;
 use hundi_gateway_service::error::Problem;
-use hundi_gateway_service::posting::{lookup, review_holds, status};
+use hundi_gateway_service::posting::lookup;
+use hundi_gateway_service::safety::projection;
 use hundi_gateway_service::{Service, parse};
-use hundi_gateway_storage::db::{external, holds, orders, payments};
+use hundi_gateway_storage::db::{external, orders, remittances};
 use hundi_gateway_types::base::house::is_house;
 use hundi_gateway_types::base::payment_id::PaymentId;
 use hundi_gateway_types::dto::bookings::StepLine;
 use hundi_gateway_types::dto::extended::Extended;
 use hundi_gateway_types::dto::integrations::ApiScope::Read;
 use hundi_gateway_types::dto::mandates::Via;
-use hundi_gateway_types::dto::refunds::PaymentStatus;
 use hundi_journal::account::CustomerId;
 use hundi_journal::hold::EscrowId;
-use hundi_journal::input::{OperationKind, is_part};
-use hundi_journal::state::EntryContent;
+use hundi_journal::input::is_part;
+use hundi_journal::state::EntryStatus;
 use hundi_ledger::id::{AuthorId, Hash};
+use hundi_ledger::record::checkpoint::Outcome;
 use serde::Serialize;
 use utoipa::ToSchema;
 
@@ -37,9 +42,14 @@ pub type PaymentDetail = Extended<Payment, Details>;
 
 #[derive(Debug, Serialize, ToSchema)]
 pub struct Details {
+    /// The status of this entry or transfer. That of the whole payment is `payment_status`.
     pub status: PaymentStatus,
-    /// The payment's ID, the same for payer and payee. For a refund, that of the refunded payment.
-    pub payment_id: String,
+    #[serde(flatten)]
+    #[schema(inline)]
+    pub payment: model::Payment,
+    /// For a payment in parts, the sum of `returned_minor` over all of them.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    total_returned_minor: Option<u64>,
     /// For a refund, or in the response that creates one, the refund's ID, the same for both parties.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub refund_id: Option<String>,
@@ -51,7 +61,7 @@ pub struct Details {
     #[serde(skip_serializing_if = "Option::is_none")]
     is_refundable: Option<bool>,
     /// For an offline payment, its settlement state, such as `settled` or `rejected_late`. The other
-    /// party in `from` or `to` is then a device.
+    /// party in `from` or `to` is then a device, or the name of the payer's bank if that is another.
     #[serde(skip_serializing_if = "Option::is_none")]
     standing: Option<&'static str>,
     #[serde(skip_serializing_if = "Option::is_none")]
@@ -69,28 +79,37 @@ pub struct Details {
     created_at: u64,
 }
 
+fn render(base: Payment, view: View) -> PaymentDetail {
+    let View { payment, status, refund_of, refund_id, capture_before, step, .. } = view;
+    let extra = Details {
+        status,
+        payment,
+        total_returned_minor: None,
+        refund_id,
+        refund_of,
+        is_refundable: None,
+        standing: None,
+        via: None,
+        order: None,
+        capture_before,
+        step,
+        created_at: base.at,
+    };
+    Extended { base, extra }
+}
+
 /// Builds the detailed response for an ordinary payment that was just made, without reading
-/// storage.
+/// storage. A retry may find that its review has ended.
 pub(crate) fn of_new(base: Payment) -> PaymentDetail {
-    let created_at = base.at;
-    let status = status::of_review(base.review.as_ref().map(|it| it.state));
-    let payment_id = base.id.clone();
-    Extended {
-        base,
-        extra: Details {
-            status,
-            payment_id,
-            refund_id: None,
-            refund_of: None,
-            is_refundable: None,
-            standing: None,
-            via: None,
-            order: None,
-            capture_before: None,
-            step: None,
-            created_at,
-        },
-    }
+    let state = base.review.as_ref().map_or(PaymentReviewState::Released, |it| it.state);
+    let leg = Leg::new(
+        base.id.clone(),
+        base.amount_minor,
+        view::hold_reason(state, StatusReason::Review),
+    );
+    let view =
+        View::new(&base.id, model::Payment::new(base.id.clone(), Method::Account, vec![leg]));
+    render(base, view)
 }
 
 async fn show<By: Caller>(Call { app, by, at, .. }: Call<By>) -> Result<PaymentDetail, Problem> {
@@ -103,10 +122,13 @@ pub async fn find(
     reader: Option<&Customer>,
     id: &str,
 ) -> Result<PaymentDetail, Problem> {
-    let payment = match (parse(id, "payment"), reader) {
-        (Ok(entry), _) => return offline(app, reader, entry).await,
-        (_, Some(me)) => pay::read_own_payment(app, me, id).await?.0,
-        (_, None) => lookup::read(app, parse(id, "payment")?).await?,
+    if let Ok(entry) = parse(id, "payment") {
+        return Box::pin(offline(app, reader, entry)).await;
+    }
+    let id = lookup::local_id(app, parse(id, "payment")?).await?;
+    let payment = match reader {
+        Some(me) => pay::read_own_payment(app, me, &id.to_string()).await?.0,
+        None => lookup::read(app, id).await?,
     };
     online(app, reader, payment).await
 }
@@ -118,130 +140,186 @@ pub(crate) async fn online(
     payment: Payment,
 ) -> Result<PaymentDetail, Problem> {
     let PaymentId(reference) = parse(&payment.id, "payment")?;
-    let Extended { mut base, mut extra } = of_new(payment);
     let posted = lookup::find_posted(app, reference).await?;
-    if let Some(OperationKind::Transfer { from, to }) = posted.map(|(it, _)| it.kind) {
-        if is_part(&reference) {
-            let original = app.with_db(move |db| payments::refunded_transfer(db, &reference));
-            let original = original.await?.or_else(|| holds::refunded_share(&from, &reference));
-            extra.refund_of = original.map(|it| PaymentId(it).to_string());
-            if let Some(attempt) = app.with_db(move |db| orders::attempt(db, &reference)).await?
-                && let orders::Source::Offline { entry } = attempt.payment.source
-            {
-                extra.refund_of = Some(Hash(entry).to_string());
-                extra.order = Some(attempt.order.to_string());
-            }
-        } else if base.review.is_none() {
-            extra.status = status::of_transfer(app, &to).await?;
-        }
-        if is_house(&from) {
-            let paid = app.with_db(move |db| external::of_posting(db, &reference)).await?;
-            extra.is_refundable = Some(paid.is_some_and(|it| {
-                let tariff = app.rails.refund_tariff(&it.route().rail, &it.terms.currency, 1);
-                it.refundable_credit().is_some() && (it.terms.payee.is_some() || tariff.is_some())
-            }));
-        }
-        extra.step = lookup::find_step(app, reference, [from, to]).await?;
-        if let Some(step) = &extra.step {
-            extra.refund_of = step.refund_of();
-        }
-        let [payment_id, movement] =
-            review_holds::payer_ids(app, reference, [from, to]).await?.unwrap_or_else(|| {
-                [extra.refund_of.as_ref().unwrap_or(&base.id).clone(), base.id.clone()]
-            });
-        extra.payment_id = payment_id;
-        extra.refund_id = (is_part(&reference) || extra.refund_of.is_some()).then_some(movement);
-        if let Some(escrow) = [from, to].into_iter().find(|it| EscrowId::of(it).is_some())
-            && let Some(attempt) = app.with_db(move |db| orders::attempt(db, &escrow.0)).await?
-        {
-            let is_authorized =
-                matches!(extra.status, PaymentStatus::Pending) && !attempt.payment.needs_review;
-            extra.order = Some(attempt.order.to_string());
-            extra.capture_before =
-                base.review.as_ref().filter(|_| is_authorized).map(|it| it.until);
-        }
-    }
-    extra.via = via::find(app, vec![Some(reference)]).await?.pop().flatten();
-    if let Some(review) = &mut base.review
-        && reader.is_some_and(|me| !pay::owns_account(me, &base.from))
+    let mut paid = match posted.and_then(|(it, _)| Transfer::of(it)) {
+        Some(transfer) => of_transfer(app, payment, transfer).await?,
+        None => of_new(payment),
+    };
+    paid.extra.via = via::find(app, vec![Some(reference)]).await?.pop().flatten();
+    if let Some(review) = &mut paid.base.review
+        && reader.is_some_and(|me| !pay::owns_account(me, &paid.base.from))
     {
         // Hide the fraud review's reasons from the payee and from a delegate: they describe the
         // account owner's other payments.
         review.reasons.clear();
     }
-    Ok(Extended { base, extra })
+    Ok(paid)
 }
 
-/// Builds the details of an offline payment. A customer never sees the other party's account, and
-/// sees the payee's name only if the payee has chosen to show it.
+async fn of_transfer(
+    app: &Service,
+    base: Payment,
+    transfer: Transfer,
+) -> Result<PaymentDetail, Problem> {
+    let Transfer { reference, from, to, .. } = transfer;
+    let mut paid = render(base, view::load(app, Source::Transfer(transfer)).await?);
+    if is_house(&from) {
+        let state = app.with_db(move |db| external::of_posting(db, &reference)).await?;
+        paid.extra.is_refundable = Some(state.is_some_and(|it| {
+            let tariff = app.rails.refund_tariff(&it.route().rail, &it.terms.currency, 1);
+            it.refundable_credit().is_some() && (it.terms.payee.is_some() || tariff.is_some())
+        }));
+    }
+    // An order knows an online payment by its escrow account, and the refund of an offline one by its
+    // reference.
+    let escrow = [from, to].into_iter().find(|it| EscrowId::of(it).is_some());
+    if let Some(key) = escrow.map(|it| it.0).or(is_part(&reference).then_some(reference)) {
+        let attempt = app.with_db(move |db| orders::attempt(db, &key)).await?;
+        paid.extra.order = attempt.map(|it| it.order.to_string());
+    }
+    Ok(paid)
+}
+
+/// Builds the details of an offline payment. A customer never sees the other party's account.
 async fn offline(
     app: &Service,
     reader: Option<&Customer>,
     id: Hash,
 ) -> Result<PaymentDetail, Problem> {
     let found = app.bank.ask(move |bank| {
-        let entry = bank.entry(&id)?;
+        let entry = bank.entry(&id).filter(|it| offline::is_payment(&it.header.header))?;
         let owner = |it: AuthorId| bank.authors().get(&it.key).filter(|_| it.bank == bank.number());
         let payer = owner(entry.header.header.author)?;
         let payee = entry.opened.and_then(|it| owner(it.payee())).map(|it| it.customer);
-        Some((entry, payer.currency, Some(payer.customer), payee))
+        Some((entry, payer.currency, payer.customer, payee))
     });
-    let (entry, currency, payer, payee) = found.await?.ok_or_else(lookup::no_payment)?;
-    let is_visible = |it: &CustomerId| reader.is_none_or(|me| me.all_accounts().contains(it));
-    let [from, to] = [payer, payee].map(|it| it.filter(is_visible).map(|it| it.to_string()));
-    if from.is_none() && to.is_none() {
-        return Err(lookup::no_payment());
-    }
-    let (header, device) = (&entry.header.header, entry.opened.map(|it| it.payee()));
-    let (keys, event) = (Vec::from_iter(device.map(|it| it.key)), entry.durable);
-    let stored = app.with_journal(move |journal| {
-        let is_named = journal.standings(Some(&keys))?.into_iter().any(|(_, it)| it.is_named);
-        Ok((is_named, journal.event(event)?.map(|it| it.at)))
-    });
-    let (is_named, received_at) = stored.await?;
-    let named = payee.filter(|_| is_named || to.is_some());
-    let row = app.with_db(move |db| named.map_or(Ok(None), |it| db.account(&it))).await?;
-    let (amount, refund_of) = match entry.opened {
-        Some(EntryContent::Refund { original, sum, .. }) => (sum, Some(original.to_string())),
-        _ => (header.amount, None),
+    let Some((entry, currency, payer, payee)) = found.await? else {
+        return cleared(app, reader, id).await;
     };
-    let refunds = app.with_db(move |db| orders::offline::refunds_of(db, &id.0)).await?;
+    let [from, to] = [Some(payer), payee].map(|it| it.filter(|it| may_read(reader, it)));
+    let own = to.or(from).ok_or_else(lookup::no_payment)?;
+    let (header, device) = (&entry.header.header, entry.opened.map(|it| it.payee()));
+    let event = entry.durable;
+    let received_at = app.with_journal(move |journal| Ok(journal.event(event)?.map(|it| it.at)));
     let base = Payment {
         id: id.to_string(),
-        at: received_at.unwrap_or(header.time.into()),
-        from: from.unwrap_or_else(|| header.author.to_string()),
-        to: to.or(device.map(|it| it.to_string())).unwrap_or_default(),
-        to_name: row.map(|it| it.name).unwrap_or_default(),
+        at: received_at.await?.unwrap_or(header.time.into()),
+        from: from.map_or_else(|| header.author.to_string(), |it| it.to_string()),
+        to: to.map(|it| it.to_string()).or(device.map(|it| it.to_string())).unwrap_or_default(),
+        to_name: name(app, device.map(|it| (own, it))).await?,
         currency: currency.code(),
-        amount_minor: amount.minor(),
-        returned_minor: refunds
-            .iter()
-            .map(|it| it.minor)
-            .fold(entry.refunds.total().minor(), u64::saturating_add),
+        amount_minor: offline::amount_minor(&entry),
+        returned_minor: returned_minor(app, id).await?,
         memo: None,
         refund: None,
         is_shared: false,
         review: None,
     };
-    let via = via::find(app, vec![Some(offline_review::reference(&id))]).await?.pop().flatten();
-    let order =
-        app.with_db(move |db| orders::attempt(db, &id.0)).await?.map(|it| it.order.to_string());
-    let (standing, created_at) = (standing_name(&entry.standing), base.at);
-    let status = status::of_standing(standing);
-    Ok(Extended {
-        base,
-        extra: Details {
-            status,
-            payment_id: refund_of.clone().unwrap_or_else(|| id.to_string()),
-            refund_id: refund_of.is_some().then(|| id.to_string()),
-            refund_of,
-            is_refundable: None,
-            standing: Some(standing),
-            via,
-            order,
-            capture_before: None,
-            step: None,
-            created_at,
-        },
+    let (standing, source) = (standing_name(&entry.standing), Source::Entry(entry.into()));
+    let via = via::find(app, vec![source.reference()]).await?.pop().flatten();
+    let order = app.with_db(move |db| orders::attempt(db, &id.0)).await?;
+    let mut paid = with_total_returned(app, render(base, view::load(app, source).await?)).await?;
+    (paid.extra.standing, paid.extra.via) = (Some(standing), via);
+    paid.extra.order = order.map(|it| it.order.to_string());
+    Ok(paid)
+}
+
+/// Builds the details of an offline payment from another bank's customer.
+async fn cleared(
+    app: &Service,
+    reader: Option<&Customer>,
+    id: Hash,
+) -> Result<PaymentDetail, Problem> {
+    let (past, network) = (app.bank.ask(|bank| bank.past().clone()).await?, app.network);
+    let found = app.with_journal(move |journal| {
+        let found = Cleared::find(&past, &network, &id);
+        journal.sound().map(|()| found)
+    });
+    let (cleared, taken) = found.await?.ok_or_else(lookup::no_payment)?;
+    let payee = AuthorId { bank: app.number, key: cleared.payment.payee };
+    let own = app.bank.ask(move |bank| Some(bank.authors().get(&payee.key)?.customer)).await?;
+    // Only staff can read a payment to a device that is not enrolled.
+    if !own.map_or(reader.is_none(), |it| may_read(reader, &it)) {
+        return Err(lookup::no_payment());
+    }
+    let base = Payment {
+        id: id.to_string(),
+        at: taken.at,
+        from: names::of_bank(&app.genesis, cleared.debtor),
+        to: own.map_or_else(|| payee.to_string(), |it| it.to_string()),
+        to_name: name(app, own.map(|it| (it, payee))).await?,
+        currency: cleared.currency.code(),
+        amount_minor: cleared.payment.amount.minor(),
+        returned_minor: returned_minor(app, id).await?,
+        memo: None,
+        refund: None,
+        is_shared: false,
+        review: None,
+    };
+    let view = view::load(app, Source::Cleared(cleared)).await?;
+    let standing = view::cleared::standing(&view);
+    let mut paid = with_total_returned(app, render(base, view)).await?;
+    paid.extra.standing = Some(standing);
+    Ok(paid)
+}
+
+fn may_read(reader: Option<&Customer>, account: &CustomerId) -> bool {
+    reader.is_none_or(|me| me.all_accounts().contains(account))
+}
+
+/// Returns the name of a device's owner, if the holder of the given account may see it.
+async fn name(app: &Service, named: Option<(CustomerId, AuthorId)>) -> Result<String, Problem> {
+    let Some((own, device)) = named else { return Ok(String::new()) };
+    let mut found =
+        names::resolve(app, (own, Reader::Customer), vec![Party::Device(device)]).await?;
+    Ok(found.pop().and_then(|it| it.name).unwrap_or_default())
+}
+
+async fn with_total_returned(
+    app: &Service,
+    mut paid: PaymentDetail,
+) -> Result<PaymentDetail, Problem> {
+    let mut parts =
+        Vec::from_iter(paid.extra.payment.legs.iter().filter_map(|it| it.id.parse::<Hash>().ok()));
+    parts.dedup();
+    if parts.len() > 1 {
+        let mut total = 0;
+        for part in parts {
+            total += returned_minor(app, part).await?;
+        }
+        paid.extra.total_returned_minor = Some(total);
+    }
+    Ok(paid)
+}
+
+async fn returned_minor(app: &Service, entry: Hash) -> Result<u64, Problem> {
+    Ok(refunds_of(app, entry).await?.iter().map(|(_, minor)| minor).sum())
+}
+
+/// Lists the IDs and amounts of an entry's refunds that have not failed, oldest first: those signed at
+/// this bank, those cleared by another, and those of its order.
+pub(super) async fn refunds_of(app: &Service, id: Hash) -> Result<Vec<(String, u64)>, Problem> {
+    let (past, network) = (app.bank.ask(|bank| bank.past().clone()).await?, app.network);
+    let signed = app.with_journal(move |journal| {
+        let mut all = Vec::new();
+        if let Some(entry) = past.entry(&network, &id) {
+            all.extend(entry.refunds.standing().map(|(id, sum)| (id.to_string(), sum.minor())));
+        } else if let Some((cleared, taken)) = Cleared::find(&past, &network, &id) {
+            let mut refunds = cleared.refunds(&past, &network, taken.number);
+            refunds.retain(|it| it.standing == EntryStatus::Decided(Outcome::Settled));
+            all.extend(
+                refunds.iter().map(|it| (it.claim.id.to_string(), offline::amount_minor(it))),
+            );
+        }
+        journal.sound().map(|()| all)
+    });
+    let mut all = signed.await?;
+    projection::with_db(app, move |db| {
+        let cleared = remittances::refunds_of(db, &id.0)?.into_iter();
+        all.extend(cleared.filter_map(|it| Some((Hash(it.entry).to_string(), it.amount_minor()?))));
+        let of_order = orders::offline::refunds_of(db, &id.0)?.into_iter();
+        all.extend(of_order.map(|it| (PaymentId(it.reference()).to_string(), it.minor)));
+        Ok(all)
     })
+    .await
 }

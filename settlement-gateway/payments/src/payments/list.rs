@@ -1,27 +1,40 @@
 //! Payment history: an account's online and offline payments in one list, for the back office,
-//! phones and API clients.
+//! phones and API clients. `history` finds the lines, and [`crate::view`] their payments.
 
-use super::online_history::{OnlineHistory, OnlinePayment};
+mod history;
+
+use super::payment_codes;
 use crate::accounts::manage::find;
-use crate::dto::payments::{Payment as PaymentResponse, Payments};
+use crate::dto::payments::Payment as Line;
 use crate::offline::settlement_status::standing_name;
-use crate::policy::via::{self, LabelledPayments};
+use crate::policy::via;
+use crate::view::names::{self, Counterparty, Reader};
+use crate::view::{self, Source, Transfer, View, cleared};
+use history::Item;
+use hundi_api::payment::{Payment, PaymentStatus};
 use hundi_gateway_service::Service;
 use hundi_gateway_service::command::{Call, Command, find as search};
 use hundi_gateway_service::error::Problem;
 use hundi_gateway_service::paging::numeric_cursor;
+use hundi_gateway_service::posting::lookup;
+use hundi_gateway_service::posting::review_holds::{reads_as_held, review_state};
+use hundi_gateway_storage::db::holds::convert;
+use hundi_gateway_storage::db::{change_requests, if_migrated, payments};
 use hundi_gateway_types::base::bounds::STATEMENT_LINES_MAX;
-use hundi_gateway_types::base::terminal_key;
+use hundi_gateway_types::base::payment_id::PaymentId;
+use hundi_gateway_types::dto::bookings::StepLine;
+use hundi_gateway_types::dto::extended::Extended;
 use hundi_gateway_types::dto::integrations::ApiScope::Read;
+use hundi_gateway_types::dto::mandates::Via;
 use hundi_journal::account::CustomerId;
-use hundi_journal::bank::Bank;
-use hundi_journal::payments::Payment;
+use hundi_journal::hold::{Hold, Purpose};
+use hundi_journal::input::is_part;
 use hundi_journal::state::EntryContent;
-use hundi_ledger::id::{AuthorId, PublicKey};
 use hundi_ledger::money::Currency;
-use serde::Deserialize;
-use std::collections::{BTreeMap, BTreeSet};
-use utoipa::IntoParams;
+use hundi_ledger::record::clearing::ClearedPayment;
+use hundi_risk::DAY;
+use serde::{Deserialize, Serialize};
+use utoipa::{IntoParams, ToSchema};
 
 pub fn commands() -> Vec<Command> {
     vec![search("/v1/accounts/{id}/payments", "List an account's payments", list).scopes(&[Read])]
@@ -30,15 +43,56 @@ pub fn commands() -> Vec<Command> {
 /// How many of an account's newest payments are searched for a payment ID. One is not enough: other
 /// payments may have arrived while the wanted one was waiting to settle.
 const RECENT_SEARCH_MAX: usize = 200;
-/// How many payments are searched for one page of refunds.
-const REFUND_SEARCH_MAX: usize = 20_000;
+
+/// A page of an account's sent and received payments, newest first.
+#[derive(Debug, Serialize, ToSchema)]
+#[schema(as = Payments)]
+pub struct Page {
+    account: String,
+    currency: String,
+    pub payments: Vec<Row>,
+    /// The cursor for older results, if there may be any. Pass it as `after`.
+    pub next: Option<u64>,
+}
+
+pub type Row = Extended<Line, Labels>;
+
+#[derive(Debug, Serialize, ToSchema)]
+pub struct Labels {
+    /// The status of this line. That of the whole payment is `payment_status`.
+    pub status: PaymentStatus,
+    #[serde(flatten)]
+    #[schema(inline)]
+    pub payment: Payment,
+    /// For a refund, its ID, the same for both parties.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    refund_id: Option<String>,
+    /// While the payment authorizes an order: the time at which the money returns to the payer.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    capture_before: Option<u64>,
+    #[serde(skip_serializing_if = "Option::is_none")]
+    via: Option<Via>,
+    /// The step, if this line reverses or reinstates an external payment, or collects its debt.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    step: Option<StepLine>,
+    /// When the payment reached the bank, in Unix seconds.
+    created_at: u64,
+    /// For an offline payment from another bank, its entry, because `id` is that of the clearing.
+    #[serde(skip)]
+    pub cleared: Option<ClearedPayment>,
+}
+
+/// Returns the ID of a row's entry or transfer.
+pub fn line_id(row: &Row) -> String {
+    row.extra.cleared.map_or_else(|| row.base.id.clone(), |it| it.entry.to_string())
+}
 
 /// Filter and pagination parameters for an account's payments.
 #[derive(Default, Deserialize, IntoParams)]
 #[serde(deny_unknown_fields)]
 pub struct PaymentFilter {
     /// Only payments of exactly this amount, in minor units.
-    pub amount_minor: Option<u64>,
+    amount_minor: Option<u64>,
     /// Only payments that reached the bank at or after this time, in Unix seconds.
     from: Option<u64>,
     /// Only payments that reached the bank at or before this time, in Unix seconds.
@@ -53,6 +107,9 @@ pub struct PaymentFilter {
     is_out: Option<bool>,
     #[serde(skip)]
     only_refunds: bool,
+    /// Leaves out other banks' payments until they are credited.
+    #[serde(skip)]
+    only_credited: bool,
 }
 
 impl PaymentFilter {
@@ -73,46 +130,31 @@ impl PaymentFilter {
     }
 }
 
-async fn list(
-    Call { app, at: account, .. }: Call,
-    wanted: PaymentFilter,
-) -> Result<LabelledPayments, Problem> {
+async fn list(Call { app, at: account, .. }: Call, wanted: PaymentFilter) -> Result<Page, Problem> {
     let (customer, row) = find(&app, &account).await?;
-    via::label(&app, load_page(&app, (customer, row.currency), wanted).await?).await
+    load_page(&app, (customer, row.currency), Reader::Staff, wanted).await
 }
 
-/// Lists payments for the account's owner. For offline payments, hides the counterparty's account,
-/// and also their name unless they have chosen to show it.
+/// Lists payments for the account's owner.
 pub async fn list_for_owner(
     app: &Service,
     account: (CustomerId, Currency),
     wanted: PaymentFilter,
-) -> Result<Payments, Problem> {
-    let mut list = load_page(app, account, wanted).await?;
-    let device = |it: &PaymentResponse| Some(it.other.as_ref()?.parse::<AuthorId>().ok()?.key);
-    let devices: Vec<PublicKey> = list.payments.iter().filter_map(device).collect();
-    if devices.is_empty() {
-        return Ok(list);
-    }
-    let mut terminals = devices.clone();
-    let terminals = app.bank.ask(move |bank| {
-        terminals.retain(|key| terminal_key::is_terminal(bank, key));
-        terminals
-    });
-    let terminals = terminals.await?;
-    let standings = app.with_journal(move |journal| journal.standings(Some(&devices))).await?;
-    let named: BTreeSet<PublicKey> = standings
-        .into_iter()
-        .filter(|(_, device_status)| device_status.is_named)
-        .map(|(key, _)| key)
-        .chain(terminals)
-        .collect();
-    for payment in &mut list.payments {
-        let Some(key) = device(payment) else { continue };
-        payment.other_account = None;
-        payment.other_name.take_if(|_| !named.contains(&key));
-    }
-    Ok(list)
+) -> Result<Page, Problem> {
+    load_page(app, account, Reader::Customer, wanted).await
+}
+
+/// Lists payments for one of the account's phones. A wallet knows another bank's payment by its
+/// entry, and takes any that is listed as credited.
+pub async fn list_for_phone(
+    app: &Service,
+    account: (CustomerId, Currency),
+    wanted: PaymentFilter,
+) -> Result<Page, Problem> {
+    let mut page =
+        list_for_owner(app, account, PaymentFilter { only_credited: true, ..wanted }).await?;
+    page.payments.iter_mut().for_each(|row| row.base.id = line_id(row));
+    Ok(page)
 }
 
 /// Finds a payment by ID among the most recent ones up to journal event `event`, in the account
@@ -122,7 +164,7 @@ pub async fn find_recent(
     account: (CustomerId, Currency),
     event: u64,
     id: &str,
-) -> Result<Option<PaymentResponse>, Problem> {
+) -> Result<Option<Line>, Problem> {
     // The payment is usually the newest, so try a page of one first.
     for limit in [1, RECENT_SEARCH_MAX] {
         let wanted = PaymentFilter {
@@ -130,10 +172,9 @@ pub async fn find_recent(
             limit: Some(limit),
             ..PaymentFilter::default()
         };
-        if let Some(found) =
-            list_for_owner(app, account, wanted).await?.payments.into_iter().find(|it| it.id == id)
-        {
-            return Ok(Some(found));
+        let rows = list_for_owner(app, account, wanted).await?.payments;
+        if let Some(found) = rows.into_iter().find(|it| it.base.id == id) {
+            return Ok(Some(found.base));
         }
     }
     Ok(None)
@@ -141,170 +182,113 @@ pub async fn find_recent(
 
 async fn load_page(
     app: &Service,
-    (customer, currency): (CustomerId, Currency),
+    (account, currency): (CustomerId, Currency),
+    reader: Reader,
     wanted: PaymentFilter,
-) -> Result<Payments, Problem> {
-    let PaymentFilter { amount_minor, from, to, before, limit, is_out, only_refunds } = wanted;
-    let limit = limit.unwrap_or(STATEMENT_LINES_MAX);
+) -> Result<Page, Problem> {
+    let limit = wanted.limit.unwrap_or(STATEMENT_LINES_MAX);
     if !(1..=STATEMENT_LINES_MAX).contains(&limit) {
         let detail = format!("the page size must be from 1 to {STATEMENT_LINES_MAX} payments");
         return Err(Problem::input(detail));
     }
-    let (from, to) = (from.unwrap_or(0), to.unwrap_or(u64::MAX));
-    let before = before.unwrap_or(u64::MAX);
-    let read = move |bank: &Bank| {
-        let online = OnlineHistory::snapshot(bank, customer, currency, before);
-        (bank.payments(customer, before), online)
-    };
-    let (signed, online) = app.bank.ask(read).await?;
-    // Reading payments from storage is slow, so keep it off the single thread that posts to the
-    // ledger.
-    let found = app.with_journal(move |journal| {
-        let mut signed = signed.map(|it| HistoryItem::Offline(Box::new(it))).peekable();
-        let mut online = online.lines(from).map(HistoryItem::Online).peekable();
-        // Merge the offline and online payments, both already sorted newest first.
-        let both = std::iter::from_fn(|| {
-            let next =
-                signed.peek().map(HistoryItem::event) > online.peek().map(HistoryItem::event);
-            if next { signed.next() } else { online.next() }
-        });
-        let in_time = both.skip_while(|it| it.at() > to).take_while(|it| it.at() >= from);
-        let matches_filter = |it: &HistoryItem| {
-            amount_minor.is_none_or(|minor| it.minor() == minor)
-                && is_out.is_none_or(|is_out| it.is_out() == is_out)
-                && (!only_refunds || it.is_refund())
-        };
-        let (mut found, mut next) = (Vec::new(), None);
-        for (searched, item) in in_time.enumerate() {
-            // A clearing's payments share one event, which the cursor cannot split.
-            let event = item.event();
-            if next.is_some_and(|last| last != event) {
-                break;
-            }
-            found.extend(Some(item).filter(matches_filter));
-            if found.len() == limit || only_refunds && searched >= REFUND_SEARCH_MAX {
-                next = Some(event);
-            }
-        }
-        journal.sound().map(|()| (found, next))
-    });
-    let (found, next) = found.await?;
-    let devices = found.iter().filter_map(|it| match it {
-        HistoryItem::Offline(payment) => counterparty_device(payment),
-        HistoryItem::Online(_) => None,
-    });
-    let owners = device_owners(app, devices.collect()).await?;
-    let mut payments = Vec::with_capacity(found.len());
-    for found in found {
-        payments.push(match found {
-            HistoryItem::Offline(payment) => render(&payment, &owners),
-            HistoryItem::Online(paid) => paid.render(app).await?,
-        });
+    let (items, next) = history::read(app, (account, currency), wanted, limit).await?;
+    let sources = Vec::from_iter(items.iter().map(|it| it.source.clone()));
+    let views = view::load_all(app, &sources).await?;
+    let parties = sources.iter().map(|it| it.counterparty(account)).collect();
+    let others = names::resolve(app, (account, reader), parties).await?;
+    let delegates = via::find(app, sources.iter().map(Source::reference).collect()).await?;
+    let notes = transfer_notes(app, sources).await?;
+    let mut payments = Vec::with_capacity(items.len());
+    for ((item, view), (other, (via, notes))) in
+        items.into_iter().zip(views).zip(others.into_iter().zip(delegates.into_iter().zip(notes)))
+    {
+        let (memo, by_bank) = notes;
+        let memo = view.step.as_ref().map(|it| lookup::step_memo(app, it)).or(memo);
+        let base = Line { memo, by_bank, ..render(&item, &view, other, app.clock.now()) };
+        let View { payment, status, refund_id, capture_before, step, .. } = view;
+        let cleared = if let Source::Cleared(it) = item.source { Some(it.payment) } else { None };
+        let created_at = item.at;
+        let extra =
+            Labels { status, payment, refund_id, capture_before, via, step, created_at, cleared };
+        payments.push(Extended { base, extra });
     }
-    Ok(Payments { account: customer.to_string(), currency: currency.code(), payments, next })
+    Ok(Page { account: account.to_string(), currency: currency.code(), payments, next })
 }
 
-/// An item of the payment history: a device-signed offline payment or an online payment.
-enum HistoryItem {
-    Offline(Box<Payment>),
-    Online(OnlinePayment),
-}
-
-impl HistoryItem {
-    fn event(&self) -> u64 {
-        match self {
-            HistoryItem::Offline(payment) => payment.event,
-            HistoryItem::Online(paid) => paid.event,
-        }
-    }
-
-    fn at(&self) -> u64 {
-        match self {
-            HistoryItem::Offline(payment) => payment.at,
-            HistoryItem::Online(paid) => paid.at,
-        }
-    }
-
-    fn is_out(&self) -> bool {
-        match self {
-            HistoryItem::Offline(payment) => payment.outgoing,
-            HistoryItem::Online(paid) => paid.is_out,
-        }
-    }
-
-    fn is_refund(&self) -> bool {
-        match self {
-            HistoryItem::Offline(it) => {
-                matches!(it.entry.opened, Some(EntryContent::Refund { .. }))
-            }
-            HistoryItem::Online(paid) => paid.is_refund(),
-        }
-    }
-
-    fn minor(&self) -> u64 {
-        match self {
-            HistoryItem::Offline(payment) => payment.sum().minor(),
-            HistoryItem::Online(paid) => paid.minor,
-        }
-    }
-}
-
-/// Returns the payee's device for an outgoing offline payment, or the payer's for an incoming one.
-fn counterparty_device(payment: &Payment) -> Option<AuthorId> {
-    match payment.outgoing {
-        true => payment.entry.opened.map(|opened| opened.payee()),
-        false => Some(payment.entry.header.header.author),
-    }
-}
-
-/// Maps each device of this bank to its account and the account holder's name.
-async fn device_owners(
+/// Returns each line's memo, and whether staff made it. The memos of offline payments are encrypted.
+async fn transfer_notes(
     app: &Service,
-    devices: Vec<AuthorId>,
-) -> Result<BTreeMap<AuthorId, (CustomerId, String)>, Problem> {
-    let of_bank = app.bank.ask(move |bank| {
-        let own = devices.into_iter().filter(|device| device.bank == bank.number());
-        let owned = own.filter_map(|it| Some((it, bank.authors().get(&it.key)?.customer)));
-        owned.collect::<BTreeMap<AuthorId, CustomerId>>()
-    });
-    let of_bank = of_bank.await?;
-    let named = app.with_db(move |db| {
-        let mut owners = BTreeMap::new();
-        for (device, customer) in of_bank {
-            let row = db.account(&customer)?;
-            owners.extend(row.map(|row| (device, (customer, row.name))));
-        }
-        Ok(owners)
-    });
-    named.await
+    sources: Vec<Source>,
+) -> Result<Vec<(Option<String>, bool)>, Problem> {
+    app.with_db(move |db| {
+        let notes = sources.iter().map(|source| {
+            let Source::Transfer(Transfer { reference, from, to, .. }) = source else {
+                return Ok((None, false));
+            };
+            // For a refund, the original payer is the account being credited.
+            let payer = if is_part(reference) { to } else { from };
+            let memo = if_migrated(payments::memo_of(db, reference, payer))?;
+            Ok((memo, change_requests::exists(db, reference)?))
+        });
+        notes.collect()
+    })
+    .await
 }
 
-fn render(payment: &Payment, owners: &BTreeMap<AuthorId, (CustomerId, String)>) -> PaymentResponse {
-    let other = counterparty_device(payment);
-    let owner = other.as_ref().and_then(|device| owners.get(device));
-    let (request, refund_of) = match payment.entry.opened {
-        Some(EntryContent::Payment { request, .. }) => (Some(request.to_string()), None),
-        Some(EntryContent::Refund { original, .. }) => (None, Some(original.to_string())),
-        None => (None, None),
+fn render(item: &Item, view: &View, other: Counterparty, now: u64) -> Line {
+    let (id, standing, request) = match &item.source {
+        Source::Entry(entry) => {
+            let request = match entry.opened {
+                Some(EntryContent::Payment { request, .. }) => Some(request),
+                _ => None,
+            };
+            (entry.claim.id.to_string(), standing_name(&entry.standing), request)
+        }
+        Source::Transfer(Transfer { reference, .. }) => {
+            (PaymentId(*reference).to_string(), "settled", payment_codes::request(reference))
+        }
+        Source::Cleared(cleared::Cleared { debtor, number, .. })
+        | Source::Clearing { debtor, number, .. } => {
+            (cleared::clearing_id(*debtor, *number), cleared::standing(view), None)
+        }
     };
-    PaymentResponse {
-        id: payment.id.to_string(),
-        at: payment.at,
-        direction: if payment.outgoing { "out" } else { "in" }.to_owned(),
-        kind: if refund_of.is_some() { "refund" } else { "payment" }.to_owned(),
-        amount_minor: payment.sum().minor(),
-        standing: standing_name(&payment.entry.standing).to_owned(),
-        other: other.map(|device| device.to_string()),
-        other_account: owner.map(|(customer, _)| customer.to_string()),
-        other_name: owner.map(|(_, name)| name.clone()),
-        // The bank cannot read the memos of offline payments, which are encrypted.
+    let mut line = Line {
+        id,
+        at: item.at,
+        direction: if item.is_out { "out" } else { "in" }.to_owned(),
+        kind: if view.refund_id.is_some() { "refund" } else { "payment" }.to_owned(),
+        amount_minor: item.source.amount_minor(),
+        standing: standing.to_owned(),
+        other: other.device.map(|it| it.to_string()),
+        other_account: other.account.map(|it| it.to_string()),
+        other_name: other.name,
         memo: None,
         by_bank: false,
-        request,
-        refund_of,
+        request: request.map(|it| it.to_string()),
+        refund_of: view.refund_of.clone(),
         hold: None,
         held_until: None,
         review: None,
         voucher: None,
+    };
+    if let Some(hold) = &view.hold {
+        add_hold(&mut line, hold, view, now);
     }
+    line
+}
+
+fn add_hold(line: &mut Line, hold: &Hold, view: &View, now: u64) {
+    let (terms, is_external) = (&hold.terms, hold.terms.purpose == convert::EXTERNAL);
+    match terms.purpose {
+        Purpose::Shares { .. } => line.hold = Some(PaymentId(terms.reference).to_string()),
+        // A pending external payment or an uncaptured order payment is not under review, so it gets
+        // only `held_until`.
+        _ if is_external && hold.end.is_none() || view.capture_before.is_some() => {}
+        Purpose::Payment { .. } => line.review = reads_as_held(hold).then(|| review_state(hold)),
+        Purpose::Sheet(_) | Purpose::Cover { .. } => line.voucher = terms.number(),
+    }
+    // An external payment has no deadline, so report one a day ahead: older wallets show a payment
+    // without a deadline as completed.
+    let is_held = line.direction == "out" && hold.end.is_none() && line.voucher.is_none();
+    line.held_until = terms.deadline.or(is_external.then_some(now + DAY)).filter(|_| is_held);
 }

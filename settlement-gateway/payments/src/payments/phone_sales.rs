@@ -3,8 +3,9 @@
 //! The journal shows this for offline payments and single-use QR codes. For vouchers and for
 //! reusable codes that were paid online, only the database does.
 
+use super::list::Row;
 use super::payment_codes;
-use crate::dto::payments::Payment as ListedPayment;
+use crate::view::cleared::Cleared;
 use hundi_gateway_service::Service;
 use hundi_gateway_service::error::Problem;
 use hundi_gateway_service::posting::lookup::find_posted_in;
@@ -56,12 +57,11 @@ pub async fn record_code(
 pub async fn taken_elsewhere(
     app: &Service,
     (account, phone): (CustomerId, PublicKey),
-    payments: &[ListedPayment],
-    known_payees: BTreeMap<String, PublicKey>,
+    payments: &[Row],
 ) -> Result<BTreeMap<String, &'static str>, Problem> {
-    let escrow = |it: &ListedPayment| EscrowId::of(&it.other_account.as_ref()?.parse().ok()?);
-    let sales = payments.iter().filter(|it| it.direction == "in" && it.kind == "payment");
-    let sales: Vec<_> = sales.map(|it| (it.id.clone(), escrow(it))).collect();
+    let escrow = |it: &Row| EscrowId::of(&it.base.other_account.as_ref()?.parse().ok()?);
+    let sales = payments.iter().filter(|it| it.base.direction == "in" && it.base.kind == "payment");
+    let sales = Vec::from_iter(sales.map(|it| (it.base.id.clone(), escrow(it), it.extra.cleared)));
     let mut labels = BTreeMap::new();
     if sales.is_empty() {
         return Ok(labels);
@@ -72,9 +72,9 @@ pub async fn taken_elsewhere(
         return Ok(labels);
     }
     app.with_journal(move |journal| {
-        for (id, escrow) in sales {
-            let taker = match known_payees.get(&id) {
-                Some(payee) => finder.phones.contains_key(payee).then_some(*payee),
+        for (id, escrow, cleared) in sales {
+            let taker = match cleared {
+                Some(it) => Some(it.payee).filter(|it| finder.phones.contains_key(it)),
                 None => finder.find(&*db, &id, escrow)?,
             };
             if taker != Some(phone) {
@@ -133,7 +133,10 @@ impl PhoneFinder {
     }
 
     fn of_entry(&self, entry: &Hash) -> Option<PublicKey> {
-        Some(self.past.entry(&self.network, entry)?.opened?.payee().key)
+        match self.past.entry(&self.network, entry) {
+            Some(entry) => Some(entry.opened?.payee().key),
+            None => Some(Cleared::find(&self.past, &self.network, entry)?.0.payment.payee),
+        }
     }
 
     fn of_single_use_code(&self, reference: [u8; 16]) -> Option<PublicKey> {

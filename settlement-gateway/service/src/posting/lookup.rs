@@ -10,7 +10,7 @@ use crate::posting::versioned;
 use crate::safety::projection;
 use hundi_api::customer::Payment;
 use hundi_gateway_storage::db::external::bookings::{BOOKINGS, Booked};
-use hundi_gateway_storage::db::external::{PAYMENTS, State, step_lines};
+use hundi_gateway_storage::db::external::{self, PAYMENTS, State, step_lines};
 use hundi_gateway_storage::db::holds::{self, convert};
 use hundi_gateway_storage::db::payments;
 use hundi_gateway_types::base::error_code::ErrorCode;
@@ -54,6 +54,16 @@ pub fn find_posted_in(
         past.about(network, &Topic::Operation(reference), u64::MAX, 1).into_iter().next()?;
     let mut moved = event.transactions.iter().filter_map(Operation::of);
     moved.find(|it| it.reference == reference).map(|it| (it, event.at))
+}
+
+/// Returns the reference of a payment or refund at this bank, given the ID that both banks use if it
+/// came from a member bank. A member chooses its IDs, so they never hide one of this bank's.
+pub async fn local_id(app: &Service, id: PaymentId) -> Result<PaymentId, Problem> {
+    if find_posted(app, id.0).await?.is_some() {
+        return Ok(id);
+    }
+    let local = projection::with_db(app, move |db| external::local_id(db, &id.0));
+    Ok(Box::pin(local).await?.map_or(id, PaymentId))
 }
 
 /// Lists a transfer's refunds as pairs of refund index and amount in minor units.

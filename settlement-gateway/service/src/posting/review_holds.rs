@@ -10,7 +10,6 @@ use hundi_gateway_storage::journal::StoreError;
 use hundi_gateway_types::base::payment_id::PaymentId;
 use hundi_journal::account::CustomerId;
 use hundi_journal::hold::{Actor, Ending, EscrowId, Hold, HoldTerms, Purpose};
-use hundi_journal::input::{PARTS_MAX, is_part, part_of};
 
 pub fn is_review(hold: &Hold) -> bool {
     [convert::REVIEW, convert::ORDER_REVIEW].contains(&hold.terms.purpose)
@@ -24,27 +23,6 @@ pub(crate) async fn find_for_transfer(
 ) -> Result<Option<Hold>, Problem> {
     let Some(pot) = ends.iter().find_map(EscrowId::of) else { return Ok(None) };
     Ok(find(app, pot).await?.filter(|it| matches!(it.terms.purpose, Purpose::Payment { .. })))
-}
-
-/// A held payment, and each of its refunds, is two transfers: one on the payer's statement and one
-/// on the payee's. Given either, returns the payer's IDs of the payment and of that same movement,
-/// which both parties use. Returns `None` for any other transfer.
-pub async fn payer_ids(
-    app: &Service,
-    reference: [u8; 16],
-    ends: [CustomerId; 2],
-) -> Result<Option<[String; 2]>, Problem> {
-    // The hold of a refund through a rail is not a payment.
-    let hold = find_for_transfer(app, ends).await?.filter(|it| !is_part(&it.terms.reference));
-    let Some(hold) = hold else { return Ok(None) };
-    let (payment, credit) = (hold.terms.reference, hold.terms.pot().sum());
-    let movement = if is_part(&reference) {
-        let part = (0..PARTS_MAX).find(|part| part_of(&credit, *part) == reference);
-        part.map_or(reference, |part| part_of(&payment, part))
-    } else {
-        payment
-    };
-    Ok(Some([payment, movement].map(|it| PaymentId(it).to_string())))
 }
 
 /// Whether the API reports this escrow hold in the payment's `review` field. That includes an

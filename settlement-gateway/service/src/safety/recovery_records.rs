@@ -23,6 +23,7 @@ use hundi_gateway_storage::db::orders::offline::Terminal;
 use hundi_gateway_storage::db::payments::RefundKey;
 use hundi_gateway_storage::db::projection::{OUTBOX, VERSIONS, set_version_stmts};
 use hundi_gateway_storage::db::rails::{AcceptedRate, Component};
+use hundi_gateway_storage::db::remittances::Remittance;
 use hundi_gateway_storage::db::revocations::Credential;
 use hundi_gateway_storage::db::{Database, external, orders, staff};
 use hundi_gateway_storage::journal::StoreError;
@@ -201,6 +202,13 @@ pub enum Fact {
     },
     /// The decision on a member's online payment, from which the record's ID derives.
     InterbankOutcome(interbank::Outcome),
+    /// Another bank's information about a cleared entry. The record's ID derives from both.
+    Remittance(Remittance),
+    /// Statements list each payment of this and later clearings from the bank that the record's ID
+    /// derives from. Earlier clearings stay one line, as customers have downloaded them.
+    ItemisedFrom {
+        clearing: u32,
+    },
 }
 
 /// The assignment of an account to a customer login.
@@ -276,6 +284,8 @@ impl Fact {
             | Self::Advice { .. }
             | Self::SettlementChanged { .. }
             | Self::InterbankOutcome(_)
+            | Self::Remittance(_)
+            | Self::ItemisedFrom { .. }
             | Self::RefundKey(_) => return None,
         };
         Some([name.as_bytes(), b":", &id].concat())
@@ -324,6 +334,8 @@ impl Fact {
             | Self::Advice { .. }
             | Self::SettlementChanged { .. }
             | Self::InterbankOutcome(_)
+            | Self::Remittance(_)
+            | Self::ItemisedFrom { .. }
             | Self::External(_) => false,
         }
     }

@@ -19,13 +19,14 @@ use axum::{Json, Router};
 use data_encoding::HEXLOWER;
 use ed25519_dalek::{Signature, Signer, SigningKey, VerifyingKey};
 use hundi_api::customer::PaymentReviewState;
+use hundi_api::payment::{PaymentStatus, StatusReason};
 use hundi_gateway_commerce::vouchers::token_terms;
 use hundi_gateway_commerce::vouchers::token_terms::OFFLINE_LIFETIME;
 use hundi_gateway_compat::auth::{self, JWT};
 use hundi_gateway_compat::offline_payments::{self, Batch, ReportedPayment};
 use hundi_gateway_compat::tokens::{self, SpendReport, TokenOutcome};
 use hundi_gateway_compat::{AppAccount, import, legacy_sessions, profile, summary};
-use hundi_gateway_payments::dto::payments::Payment;
+use hundi_gateway_payments::payments::list::Row;
 use hundi_gateway_service::auth::customer_login::{self, authenticate_token};
 use hundi_gateway_service::current_customer::CurrentCustomer;
 use hundi_gateway_service::error::Problem;
@@ -35,6 +36,7 @@ use hundi_gateway_storage::db::compat::Token;
 use hundi_gateway_storage::db::holders::Holder;
 use hundi_gateway_types::base::decimal;
 use hundi_gateway_types::base::error_code::ErrorCode;
+use hundi_gateway_types::dto::extended::Extended;
 use hundi_gateway_types::dto::risk::Risk;
 use hundi_journal::account::CustomerId;
 use hundi_ledger::money::Currency;
@@ -623,25 +625,31 @@ fn payment_id(text: &str) -> String {
     id(text).map_or_else(|| text.to_owned(), |it| uuid(&it))
 }
 
-fn list_json(payments: &[Payment], currency: Currency) -> Vec<Value> {
-    let told = |it: &Payment| {
-        let status = match (it.review, &*it.standing) {
-            (Some(PaymentReviewState::Held), _) | (_, "contested") => "fraud_flagged",
-            (None | Some(PaymentReviewState::Released), "settled") if it.held_until.is_none() => {
-                "settled"
+/// Lists payments in payapp's form. One in parts is a single item, unless their statuses differ.
+fn list_json(rows: &[Row], currency: Currency) -> Vec<Value> {
+    let told = |Extended { base, extra }: &Row| {
+        let whole = &extra.payment;
+        let is_merged = base.kind == "payment"
+            && base.other.is_some()
+            && whole.legs.iter().all(|it| it.status == extra.status)
+            && rows.iter().any(|it| it.base.id == whole.payment_id);
+        if is_merged && base.id != whole.payment_id {
+            return None;
+        }
+        // Held money that has returned to its payer was never a payment.
+        let is_returned = base.review.is_some_and(|it| it != PaymentReviewState::Released);
+        let status = match (extra.status, whole.status_reason) {
+            (PaymentStatus::Pending, Some(StatusReason::Review | StatusReason::DoubleSpend)) => {
+                "fraud_flagged"
             }
-            (None, "settled" | "header_only" | "submitted" | "provisional") => "synced",
+            (PaymentStatus::Pending, _) => "synced",
+            (PaymentStatus::Succeeded, _) if !is_returned => "settled",
             _ => "failed",
         };
-        item(
-            payment_id(&it.id),
-            status,
-            major(it.amount_minor, currency),
-            it.other_name.as_deref(),
-            it.at,
-        )
+        let amount = major(if is_merged { whole.total_minor } else { base.amount_minor }, currency);
+        Some(item(payment_id(&base.id), status, amount, base.other_name.as_deref(), base.at))
     };
-    payments.iter().map(told).collect()
+    rows.iter().filter_map(told).collect()
 }
 
 fn item(id: String, status: &str, amount: Value, other: Option<&str>, at: u64) -> Value {

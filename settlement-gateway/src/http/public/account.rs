@@ -21,9 +21,9 @@ use hundi_gateway_payments::offline::grants::freeze_lost;
 use hundi_gateway_payments::offline::{covers, integrity, limits, recalls, supervised};
 use hundi_gateway_payments::payments::activity::{MovementSnapshot, list_movements};
 use hundi_gateway_payments::payments::contacts::CONTACTS_MAX;
-use hundi_gateway_payments::payments::{cleared, list, payment_codes, phone_sales, requests};
-use hundi_gateway_payments::policy::via::{self, LabelledPayments};
+use hundi_gateway_payments::payments::{list, payment_codes, phone_sales, requests};
 use hundi_gateway_payments::risk;
+use hundi_gateway_payments::view::cleared;
 use hundi_gateway_service::error::Problem;
 use hundi_gateway_service::input::{Body, query};
 use hundi_gateway_service::posting::{kill_switches, toggles};
@@ -152,7 +152,7 @@ pub(super) async fn account(
 #[derive(Serialize)]
 pub(super) struct PhonePayments {
     #[serde(flatten)]
-    page: LabelledPayments,
+    page: list::Page,
     /// For accounts with several phones: the IDs of incoming payments that this phone did not
     /// receive, each mapped to `other` (another phone did) or `none` (no phone did).
     #[serde(skip_serializing_if = "BTreeMap::is_empty")]
@@ -166,16 +166,11 @@ pub(super) async fn payments(
 ) -> Result<Json<PhonePayments>, Problem> {
     let (phone, customer) = authenticate_device(&public, &signed_query).await?;
     let wanted: list::PaymentFilter = query(signed_query.about.unwrap_or_default().as_bytes())?;
-    let only_minor = wanted.amount_minor;
     let currency = load_account(&public, customer).await?.currency;
-    let mut page = list::list_for_owner(&public.app, (customer, currency), wanted).await?;
-    let (payments, payees) =
-        cleared::itemise(&public.app, customer, page.payments, only_minor).await?;
-    page.payments = payments;
+    let page = list::list_for_phone(&public.app, (customer, currency), wanted).await?;
     let elsewhere =
-        phone_sales::taken_elsewhere(&public.app, (customer, phone.key), &page.payments, payees)
-            .await?;
-    Ok(Json(PhonePayments { page: via::label(&public.app, page).await?, elsewhere }))
+        phone_sales::taken_elsewhere(&public.app, (customer, phone.key), &page.payments).await?;
+    Ok(Json(PhonePayments { page, elsewhere }))
 }
 
 /// Lists the pending payment requests addressed to the account. During a recall, `recall_grants`
@@ -420,7 +415,7 @@ async fn account_response(
             .filter(|kind| !kind.is_empty());
     }
     let devices = devices.into_iter().map(|(_, device)| device).collect();
-    let (lines, labels) = list_movements(app, known).await?;
+    let lines = list_movements(app, known).await?;
     let owed = debts::list(app, customer).await?;
     let (name, currency) = (row.name, currency.code());
     let account = customer.to_string();
@@ -444,7 +439,7 @@ async fn account_response(
         currency,
         balance_minor,
         devices,
-        lines,
+        lines: Vec::new(),
         near,
         off,
         pace,
@@ -454,14 +449,7 @@ async fn account_response(
     if let Some(village) = village {
         response["village"] = json!(village);
     }
-    for (index, (via, step)) in labels.iter().enumerate() {
-        if via.is_some() {
-            response["lines"][index]["via"] = json!(via);
-        }
-        if step.is_some() {
-            response["lines"][index]["step"] = json!(step);
-        }
-    }
+    response["lines"] = json!(lines);
     if pending_minor > 0 {
         response["interbank_pending_minor"] = json!(pending_minor);
     }

@@ -42,6 +42,9 @@ pub const REVIEWS: Collection<ExternalPaymentId> = Collection::of("external revi
 /// IDs of currency-converted payments within this bank, keyed by the reference of their second
 /// posting (exchange account to payee).
 const SECOND_LEGS: Collection<ExternalPaymentId> = Collection::of("exchange leg");
+/// The sending bank's ID of each payment from a member, keyed by its ID at this bank. The sender's ID
+/// is also the secondary key.
+const SENDER_IDS: Collection<[u8; 16]> = Collection::of("member payment id");
 /// Price quotes. A quote's ID begins with its expiry time, so that old ones can be deleted by
 /// range.
 pub const QUOTES: Collection<Quote> = Collection::of("quote");
@@ -52,7 +55,7 @@ pub const QUOTES: Collection<Quote> = Collection::of("quote");
 pub struct State {
     pub id: ExternalPaymentId,
     pub version: u32,
-    /// The ID of the quote. A collection has its own ID here, and a refund that of its collection.
+    /// The ID of the quote. A collection has its own ID here, and a refund that of its payment.
     pub quote: [u8; 16],
     pub created_micros: u64,
     pub changed_micros: u64,
@@ -267,7 +270,7 @@ impl State {
     /// who cannot refund it by an ordinary transfer.
     pub fn refundable_credit(&self) -> Option<[u8; 16]> {
         match self.terms.kind {
-            Kind::Collection => Some(self.id.0),
+            Kind::Collection if self.refund_of().is_none() => Some(self.id.0),
             Kind::Qr if self.terms.payee.is_some() && self.terms.is_converted() => {
                 Some(self.settlement_reference())
             }
@@ -275,7 +278,8 @@ impl State {
         }
     }
 
-    /// Returns the ID of the collection that this payment refunds, if any.
+    /// Returns the ID of the payment that this one refunds, if any: a collection, or a payment to a
+    /// member bank.
     pub fn refund_of(&self) -> Option<ExternalPaymentId> {
         is_part(&self.id.0).then_some(ExternalPaymentId(self.quote))
     }
@@ -320,6 +324,11 @@ pub fn version_stmts(
     if state.terms.payee.is_some() && state.terms.is_converted() {
         all.push(SECOND_LEGS.adding(&state.settlement_reference(), None, &id)?);
     }
+    if let Some(sent) = hundi_rails::payment_id(&state.route().reference)
+        && state.is_from_member()
+    {
+        all.push(SENDER_IDS.adding(&id.0, Some(sent), &sent)?);
+    }
     let first_check = queue::Task::first(state);
     if !state.status.is_open() {
         all.push(first_check.delete_stmt());
@@ -350,7 +359,9 @@ pub fn version_stmts(
             Status::Failed if state.reason != Some(Reason::NotFunded) => Some("refund.rejected"),
             _ => None,
         };
-        if let Some(kind) = outcome.filter(|_| state.refund_of().is_some()) {
+        // An incoming refund is announced by its posting.
+        let is_sent_refund = state.refund_of().is_some() && !state.terms.kind.is_inbound();
+        if let Some(kind) = outcome.filter(|_| is_sent_refund) {
             statements.push(Notice { kind: kind.to_owned(), ..notice.clone() }.insert_stmt()?);
         }
         if let Some(payee) = state.terms.payee.filter(|_| state.terms.is_converted())
@@ -377,14 +388,31 @@ pub fn of_posting(db: &dyn Database, reference: &[u8; 16]) -> Result<Option<Stat
     PAYMENTS.get(db, &id.0)
 }
 
+/// Returns the ID under which both banks know a payment or refund from a member bank. Any other ID is
+/// returned unchanged.
+pub fn shared_id(db: &dyn Database, id: [u8; 16]) -> Result<[u8; 16], StoreError> {
+    Ok(SENDER_IDS.get(db, &id)?.unwrap_or(id))
+}
+
+/// Finds this bank's ID of the payment or refund that a member bank knows as `shared`.
+pub fn local_id(db: &dyn Database, shared: &[u8; 16]) -> Result<Option<[u8; 16]>, StoreError> {
+    Ok(SENDER_IDS.ids(db, shared)?.into_iter().find_map(|it| it.try_into().ok()))
+}
+
+/// Returns a payment's status after its later steps, such as a reversal.
+pub fn booked_status(db: &dyn Database, state: &State) -> Result<Status, StoreError> {
+    let mut bookings = BOOKINGS.about(db, &state.id.0)?;
+    bookings.sort_by_key(|it| it.step.map(|step| step.number));
+    Ok(Booked::of(state, &bookings).status(state))
+}
+
 /// Returns the type of the external payment to which a posting belongs.
 pub fn kind_of(db: &dyn Database, reference: &[u8; 16]) -> Result<Option<Kind>, StoreError> {
     Ok(of_posting(db, reference)?.map(|it| it.terms.kind))
 }
 
-/// Returns the name of the real payer or payee for one of the two postings of a currency-converted
-/// payment or of its refund, or for a step of an external payment. These otherwise show the bank's
-/// own account.
+/// Returns the name of the real payer or payee for a posting of an external payment, of its refund or
+/// of one of its steps. These otherwise show the bank's own account.
 pub fn name_behind_leg(db: &dyn Database, leg: &[u8; 16]) -> Result<Option<String>, StoreError> {
     if let Some(step) = BOOKINGS.get(db, leg)?.and_then(|it| it.step) {
         return Ok(party_name(db, &step.payment.0)?.filter(|it| !it.is_empty()));
@@ -393,9 +421,11 @@ pub fn name_behind_leg(db: &dyn Database, leg: &[u8; 16]) -> Result<Option<Strin
     let leg = refunded.as_ref().unwrap_or(leg);
     let first = SECOND_LEGS.get(db, leg)?;
     let terms = PAYMENTS.get(db, &first.map_or(*leg, |it| it.0))?.map(|it| it.terms);
-    let terms = terms.filter(|it| it.kind != Kind::Exchange);
-    let party = terms.and_then(|it| if first.is_some() { Some(it.account) } else { it.payee });
-    party.map_or(Ok(None), |it| Ok(db.account(&CustomerId(it))?.map(|row| row.name)))
+    let Some(terms) = terms.filter(|it| it.kind != Kind::Exchange) else { return Ok(None) };
+    match if first.is_some() { Some(terms.account) } else { terms.payee } {
+        Some(party) => Ok(db.account(&CustomerId(party))?.map(|row| row.name)),
+        None => Ok(party_name(db, leg)?.filter(|it| !it.is_empty())),
+    }
 }
 
 /// Returns the name of a payment's other party.
@@ -413,9 +443,7 @@ pub(crate) fn released(
     let mut released = BTreeMap::new();
     for state in PAYMENTS.about_any(db, references)? {
         if matches!(state.status, Status::Succeeded | Status::Failed) {
-            let mut bookings = BOOKINGS.about(db, &state.id.0)?;
-            bookings.sort_by_key(|it| it.step.map(|step| step.number));
-            let is_paid = Booked::of(&state, &bookings).status(&state) == Status::Succeeded;
+            let is_paid = booked_status(db, &state)? == Status::Succeeded;
             let paid_minor = if is_paid { state.route().total_minor } else { 0 };
             released.insert(state.id.0, state.held_minor() - paid_minor);
         }

@@ -86,8 +86,8 @@ pub struct Step {
     /// part of its history, for example in a restore from backup.
     pub lost_from: Option<u64>,
     pub numbered: Vec<(Notice, Event)>,
-    /// Feed events for the escrow-to-payer transfers of refunds that pass through escrow. Such a
-    /// refund is one journal event, from which the feed serves only the payee-to-escrow transfer.
+    /// Feed events that follow the one which the feed derives from a journal event, such as one for
+    /// each payment of a clearing.
     pub legs: Vec<Event>,
     /// Events to store in an affected account's feed, because searching the journal by that account
     /// would not find them.

@@ -200,8 +200,10 @@ fn wallets_get_cleared_payments_by_entry_and_pending_total() {
         let [here, there] = [here, there].map(|it| it.id.to_string());
         assert_eq!(json!(lines), json!([[here, 300], [there, 400]]));
         assert_eq!(list["elsewhere"], json!({ there: "other" }));
-        let page = format!("/v1/accounts/{}/payments?limit=1", two.customer.accounts[0]);
+        let page = format!("/v1/accounts/{}/payments?limit=2", two.customer.accounts[0]);
         let page = two.staff.read(&page);
-        assert_eq!(page["payments"].as_array().unwrap().len(), 2, "a page never splits a clearing");
+        let statuses = page["payments"].as_array().unwrap().iter().map(|it| &it["status"]);
+        let expected = ["pending", "succeeded", "succeeded"];
+        assert_eq!(Vec::from_iter(statuses), expected, "a page never splits a clearing");
     });
 }

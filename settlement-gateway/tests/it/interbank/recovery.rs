@@ -15,12 +15,12 @@ use std::process::Command;
 const ID: &str = "HUNDI-1-2-2-INR";
 
 impl Bank {
-    fn back_up(&self) {
+    pub(super) fn back_up(&self) {
         fs::write(self.dir.with_extension("backup"), self.staff.download("/v1/backup")).unwrap();
     }
 
     /// Loses the journal and the customer database, and rebuilds without an operations file.
-    fn rebuild(&mut self) {
+    pub(super) fn rebuild(&mut self) {
         self.stop();
         self.restore_backup();
         self.command(&["rebuild"]);
@@ -40,7 +40,7 @@ impl Bank {
         });
     }
 
-    fn reconcile(&self) -> Value {
+    pub(super) fn reconcile(&self) -> Value {
         let report = self.staff.ok("/v1/rail-reconciliations", &json!({ "day": "today" }));
         report["reconciliations"][0]["differences"].clone()
     }

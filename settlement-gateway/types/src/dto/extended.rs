@@ -65,9 +65,14 @@ macro_rules! extend_schema {
 pub(super) use extend_schema;
 
 fn merge(mut base: RefOr<Schema>, extra: RefOr<Schema>) -> RefOr<Schema> {
-    if let (RefOr::T(Schema::Object(base)), RefOr::T(Schema::Object(extra))) = (&mut base, extra) {
-        base.properties.extend(extra.properties);
-        base.required.extend(extra.required);
+    match (&mut base, extra) {
+        (RefOr::T(Schema::Object(base)), RefOr::T(Schema::Object(extra))) => {
+            base.properties.extend(extra.properties);
+            base.required.extend(extra.required);
+        }
+        // The schema of a type with a flattened, inline field.
+        (_, RefOr::T(Schema::AllOf(all))) => return all.items.into_iter().fold(base, merge),
+        _ => {}
     }
     base
 }

@@ -1,5 +1,6 @@
 //! Refund requests and responses, and the status type shared by payments and refunds.
 
+pub use hundi_api::payment::PaymentStatus;
 use serde::{Deserialize, Serialize};
 use std::collections::BTreeMap;
 use utoipa::ToSchema;
@@ -7,19 +8,7 @@ use utoipa::ToSchema;
 /// A merchant's own keys and values, which the payer never sees.
 pub type Metadata = BTreeMap<String, String>;
 
-/// The status of a payment or refund. `pending` money is held or not yet settled. A refunded
-/// payment stays `succeeded`.
-#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, ToSchema)]
-#[serde(rename_all = "snake_case")]
-pub enum PaymentStatus {
-    Pending,
-    Succeeded,
-    Failed,
-    Cancelled,
-    Expired,
-}
-
-/// Maps an offline payment's settlement state (`standing`) to its API status.
+/// Maps an entry's settlement state (`standing`) to the `status` of `GET /v1/entries/ID`.
 pub fn of_standing(standing: &str) -> PaymentStatus {
     match standing {
         "settled" => PaymentStatus::Succeeded,

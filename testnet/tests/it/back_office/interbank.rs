@@ -76,8 +76,8 @@ fn staff_confirm_short_transfer_and_suspend_member() {
     let (dir, driver) = (tempfile::tempdir().unwrap(), Driver::start().unwrap());
     let [own, other, shard] = start_network(dir.path());
     let (payee, _) = (own.enrol(1), shard.enrol(3));
-    let payment = other.enrol(2).pay(&payee, 2_000_000).item;
-    let file = container::encode([payment.as_slice()]).unwrap();
+    let payment = other.enrol(2).pay(&payee, 2_000_000);
+    let file = container::encode([payment.item.as_slice()]).unwrap();
     let _submitted: Value = other.process.client().write("/v1/entries", &file).unwrap();
     // A payment without a receipt is cleared after a day, and falls into the next day's window.
     for _day in 0..2 {
@@ -97,6 +97,10 @@ fn staff_confirm_short_transfer_and_suspend_member() {
     let log_in = |login| log_in_staff(own.process.client(), &driver, login, SCREEN, false);
     let (meera, ravi) = (log_in(("meera", "admin")), log_in(("ravi", "admin")));
     meera.sees("member has reached its cap").unwrap();
+    meera.run(&format!("location.hash = '#/payments/{}'", payment.id)).unwrap();
+    meera.sees("credited once that bank has transferred").unwrap();
+    save_screenshot(&meera, "desk-cleared-payment");
+    click_link(&meera, "Today");
     click_link(&meera, "interbank transfer is expected");
     click_link(&meera, "Confirm receipt");
     meera.write("#field-amount_minor", "15000").unwrap();

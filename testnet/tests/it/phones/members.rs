@@ -79,7 +79,7 @@ fn customers_pay_across_banks_until_suspension() {
         until("a link", || post(bank, &path, &json!({}))["link"] == "up");
     }
 
-    // A sale is paid online, closes at the till, and cannot be paid again or refunded.
+    // A sale is paid online, closes at the till, can be refunded, and cannot be paid again.
     let code = dir.path().join("code.png");
     request_payment(&ravi, "700", "rice", &code);
     pay(&asha, &code, "Pay ₹700 from your account");
@@ -92,9 +92,12 @@ fn customers_pay_across_banks_until_suspension() {
     ravi.sees("from Saraswati").unwrap();
     ravi.press("All payments").unwrap();
     ravi.press("Saraswati").unwrap();
-    let has_no_refund =
-        || ravi.text().map(|it| it.contains("Their bank") && !it.contains("Give it"));
-    ravi.until(has_no_refund, "a receipt without a refund").unwrap();
+    ravi.sees("Their bank").unwrap();
+    ravi.press("Give it back").unwrap();
+    ravi.write("input.large", "100").unwrap();
+    ravi.press("Give ₹100 back").unwrap();
+    ravi.sees("The money was given back").unwrap();
+    save_screenshot(&ravi, "refund-to-member");
     ravi.reload().unwrap();
     asha.reload().unwrap();
     pay(&asha, &code, "Look at the payment");
@@ -131,7 +134,7 @@ fn customers_pay_across_banks_until_suspension() {
     asha.press("Continue").unwrap();
     asha.press("Pay ₹5 to Ravi").unwrap();
     asha.sees("They have it now").unwrap();
-    assert_eq!([&own, &member, &shard].map(|it| customer(it).1), [421_500, 574_500, 4_000]);
+    assert_eq!([&own, &member, &shard].map(|it| customer(it).1), [431_500, 564_500, 4_000]);
 
     // A suspension between quote and payment is explained.
     asha.run("location.hash = '#/'").unwrap();

@@ -49,7 +49,7 @@ fn old_journal_format_blocks_escrow_but_allows_deposits() {
 
     assert_eq!(
         run(&["status"])["upgrade"],
-        json!({ "format": 1, "supported": 9, "is_pending": true })
+        json!({ "format": 1, "supported": 10, "is_pending": true })
     );
     assert_eq!(run(&["hold", "list"]), stored["holds"]);
     assert!(matches!(take(), Err(ClientError::Refused { status: 503, .. })));
@@ -57,7 +57,10 @@ fn old_journal_format_blocks_escrow_but_allows_deposits() {
     assert!(matches!(large, Err(ClientError::Refused { status: 503, .. })));
     run(&["account", "fund", shop.as_str().unwrap(), "5"]);
     for _ in 0..2 {
-        assert_eq!(run(&["upgrade"]), json!({ "format": 9, "supported": 9, "is_pending": false }));
+        assert_eq!(
+            run(&["upgrade"]),
+            json!({ "format": 10, "supported": 10, "is_pending": false })
+        );
     }
     assert_eq!(run(&["hold", "list"]), stored["holds"]);
     assert_eq!(take().unwrap()["amount_minor"], 10_000);

@@ -1,6 +1,7 @@
 //! Online payments from members' customers. Each gets one final outcome in the journal: credited as a
 //! collection, or refused for good.
 
+use super::refunds;
 use crate::external::{books, create, driver};
 use crate::interbank::Peer;
 use crate::interbank::link::{Bytes, Credit};
@@ -9,11 +10,13 @@ use hundi_gateway_payments::accounts::cash_slips;
 use hundi_gateway_payments::payments::{payees, payment_codes, phone_sales};
 use hundi_gateway_runtime::bank::handle::AskBankError;
 use hundi_gateway_service::Service;
+use hundi_gateway_service::current_customer::find_open_account;
 use hundi_gateway_service::error::Problem;
 use hundi_gateway_service::posting::{lookup, versioned};
 use hundi_gateway_service::safety::recovery_records::Fact;
 use hundi_gateway_service::safety::{durability, projection};
 use hundi_gateway_storage::db::external::{Details, INDEX, PAYMENTS, State};
+use hundi_gateway_storage::db::payments::RefundKey;
 use hundi_gateway_types::base::error_code::ErrorCode;
 use hundi_gateway_types::base::house::is_house;
 use hundi_gateway_types::base::id::ExternalPaymentId;
@@ -22,7 +25,7 @@ use hundi_gateway_types::dto::external::Status;
 use hundi_journal::account::{Account, CustomerId};
 use hundi_journal::bank::Bank;
 use hundi_journal::hold::Actor;
-use hundi_journal::input::Input;
+use hundi_journal::input::{Input, Refund};
 use hundi_ledger::money::{Amount, Currency};
 use hundi_ledger::request::PaymentRequest;
 use hundi_rails::Money;
@@ -54,19 +57,43 @@ struct Resolved {
     code: Option<PaymentRequest>,
     /// The reference of a single-use code, under which any payment of it is posted.
     sale: Option<[u8; 16]>,
+    /// Set if the credit refunds a payment to the member.
+    refund: Option<Refund>,
 }
 
 impl Resolved {
     /// Returns the ID of the collection, given that of its outcome's record.
     fn id(&self, outcome: [u8; 16]) -> ExternalPaymentId {
-        ExternalPaymentId(self.sale.unwrap_or(outcome))
+        ExternalPaymentId(self.refund.map(|it| it.key).or(self.sale).unwrap_or(outcome))
     }
 }
 
-async fn resolve(app: &Service, credit: &Credit) -> Result<Result<Resolved, Refusal>, Problem> {
+/// Finds the payee of a credit. `reference` is that of its payment, or empty for a mere lookup.
+async fn resolve(
+    app: &Service,
+    peer: &Peer,
+    reference: &str,
+    credit: &Credit,
+) -> Result<Result<Resolved, Refusal>, Problem> {
     let currency = parse_currency(&credit.currency).map_err(Problem::input)?;
     let amount = Some(Amount::new(credit.minor)?).filter(|it| !it.is_zero());
     let amount = amount.ok_or_else(|| Problem::input("the amount must be greater than zero"))?;
+    if let Some(original) = &credit.refund_of {
+        let found =
+            Box::pin(refunds::resolve(app, peer, [original, reference], (amount, currency)));
+        let Some((account, refund)) = found.await? else { return Ok(Err(Refusal::CodeInvalid)) };
+        let open = find_open_account(app, account).await?.ok_or(Refusal::NoPayee);
+        let (code, sale, refund) = (None, None, Some(refund));
+        return Ok(open.map(|row| Resolved {
+            account,
+            name: row.name,
+            currency,
+            amount,
+            code,
+            sale,
+            refund,
+        }));
+    }
     let code = match credit.code.as_deref().map(|it| payees::decode_payment_code(app, it)) {
         None => None,
         Some(Ok(code)) if code.amount.is_none_or(|it| it == amount) => Some(code),
@@ -82,7 +109,7 @@ async fn resolve(app: &Service, credit: &Credit) -> Result<Result<Resolved, Refu
         return Ok(Err(Refusal::OtherCurrency));
     }
     let sale = code.as_ref().and_then(|it| payment_codes::single_use_reference(app, it));
-    Ok(Ok(Resolved { account, name: row.name, currency, amount, code, sale }))
+    Ok(Ok(Resolved { account, name: row.name, currency, amount, code, sale, refund: None }))
 }
 
 /// Returns a test of whether the member's debt, with this payment, stays within its cap.
@@ -128,7 +155,7 @@ pub async fn look_up(
     if is_refused(app, peer).await? {
         return Ok(Err(Refusal::Suspended));
     }
-    Ok(match resolve(app, credit).await? {
+    Ok(match resolve(app, peer, "", credit).await? {
         Ok(found) => match check(app, peer, &found).await? {
             None => Ok(Payee { account: found.account.to_string(), name: found.name }),
             Some(why) => Err(why),
@@ -183,7 +210,7 @@ pub async fn cancel(
     credit: Option<&Credit>,
 ) -> Result<Outcome, Problem> {
     if let Some(credit) = credit
-        && let Ok(found) = resolve(app, credit).await?
+        && let Ok(found) = resolve(app, peer, reference, credit).await?
         && is_begun(app, peer, reference, found.id(outcome_id(peer, reference)?)).await?
     {
         return pay(app, peer, reference, (credit, None)).await;
@@ -199,10 +226,19 @@ async fn is_begun(
     reference: &str,
     id: ExternalPaymentId,
 ) -> Result<bool, Problem> {
+    Ok(booked_reference(app, peer, id).await?.is_some_and(|it| it == reference))
+}
+
+/// Returns the reference of the member's payment that is booked as the collection `id`, if any.
+pub(super) async fn booked_reference(
+    app: &Service,
+    peer: &Peer,
+    id: ExternalPaymentId,
+) -> Result<Option<String>, Problem> {
     let booking = books::step_id(id, 0).0;
     Ok(match with_history(app, move |history, _| Ok(history.fact(booking))).await? {
-        Some(Fact::Booked(it)) => it.reference == reference && it.rail == peer.rail(),
-        _ => false,
+        Some(Fact::Booked(it)) if it.rail == peer.rail() => Some(it.reference),
+        _ => None,
     })
 }
 
@@ -219,7 +255,7 @@ pub async fn pay(
             return Ok(Some(outcome));
         }
         durability::check_writable(app)?;
-        match resolve(app, credit).await? {
+        match resolve(app, peer, reference, credit).await? {
             Ok(found) => try_credit(app, peer, reference, (found, memo.clone())).await,
             Err(why) => {
                 let why = if is_refused(app, peer).await? { Refusal::Suspended } else { why };
@@ -253,13 +289,16 @@ async fn try_credit(
         (Money { currency: currency.clone(), minor }, (peer.rail(), reference.to_owned()));
     let state = State {
         status: Status::Succeeded,
+        quote: credit.refund.map_or(id.0, |it| it.transfer),
         ..State::collection(id, credit.account, &money, route, app.clock.micros())
     };
     let memo = memo.or_else(|| credit.code.as_ref().and_then(payees::memo));
     let to_name = peer.title(&app.state.bank_name).to_owned();
     create::save_details(app, &state, Details { to_name, memo, ..Details::default() }).await?;
     let outcome = Outcome::Credited { currency, minor };
-    let mut inputs = driver::settlement(app, &state, Actor::Bank, None).await?;
+    let key = |it: Refund| Fact::RefundKey(RefundKey::of(&it)).encode(it.key, app.clock.micros());
+    let mut inputs = Vec::from_iter(credit.refund.map(key).map(Input::Note));
+    inputs.extend(driver::settlement(app, &state, Actor::Bank, None).await?);
     inputs.extend([driver::note(&state), note(app, record, outcome.clone())]);
     let (fits, network) = (fits_cap(peer, &credit), app.network);
     let is_allowed = move |bank: &Bank| {

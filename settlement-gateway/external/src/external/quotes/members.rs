@@ -37,7 +37,7 @@ pub(super) async fn plan<'a>(query: &Query<'a>) -> Result<Option<(Plan<'a>, Code
             let payee = required(&body.account_number, "account_number")?;
             let payee = validate::line(payee, "account_number", PAYEE_CHARS_MAX)?;
             let minor = amount(body.amount_minor)?;
-            (peers, Credit { payee, code: None, currency: currency.code(), minor })
+            (peers, Credit { payee, code: None, currency: currency.code(), minor, refund_of: None })
         }
     };
     require_format(app, Feature::Interbank).await?;
@@ -135,5 +135,8 @@ async fn by_code(
     }
     // Send only the code, not the message that it may have been pasted with.
     let (payee, code) = (code.payee.to_string(), Some(code.to_uri()));
-    Ok((vec![Arc::clone(peer)], Credit { payee, code, currency: currency.code(), minor }))
+    Ok((
+        vec![Arc::clone(peer)],
+        Credit { payee, code, currency: currency.code(), minor, refund_of: None },
+    ))
 }

@@ -8,16 +8,20 @@ use hundi_gateway_payments::accounts::cash_slips;
 use hundi_gateway_payments::accounts::device_owners::DeviceOwners;
 use hundi_gateway_payments::accounts::recovered::RecoveryHistory;
 use hundi_gateway_payments::accounts::trial_balance::saturating_i64;
+use hundi_gateway_payments::view::Transfer;
+use hundi_gateway_payments::view::cleared::Cleared;
+use hundi_gateway_payments::view::offline::is_payment;
 use hundi_gateway_service::Service;
 use hundi_gateway_service::error::Problem;
 use hundi_gateway_service::posting::lookup;
 use hundi_gateway_types::base::general_ledger::GeneralLedger;
 use hundi_gateway_types::base::house::is_settlement;
+use hundi_gateway_types::base::payment_id::PaymentId;
 use hundi_gateway_types::base::terminal_key;
 use hundi_gateway_types::dto::events::{Event, Posting};
 use hundi_journal::account::{Account, CustomerId};
 use hundi_journal::event::{Change, Event as JournalEvent};
-use hundi_journal::hold::EscrowId;
+use hundi_journal::hold::{Ending, EscrowId};
 use hundi_journal::input::{Operation, OperationKind, is_part};
 use hundi_journal::past::{EventHistory, Topic};
 use hundi_journal::rebuild::is_advance;
@@ -59,12 +63,46 @@ impl JournalSnapshot {
         self.build_event(refund_leg(event, 0).as_ref().unwrap_or(event), with_postings)
     }
 
-    /// Builds the feed event for a refund's second transfer, from escrow to the original payer. Its
-    /// sequence number directly follows that of the first transfer, from the payee into escrow.
-    pub(super) fn second_leg(&self, event: &JournalEvent) -> Option<Event> {
-        let feed_event = self.build_event(&refund_leg(event, 1)?, true)?;
-        let cursor = Cursor { sequence: feed_event.sequence + 1, at: event.at };
-        Some(Event { sequence: cursor.sequence, cursor: cursor.to_string(), ..feed_event })
+    /// Builds the feed events that directly follow a journal event's own: for a refund's second
+    /// transfer, from escrow to the original payer; for each payment of an incoming clearing; and for
+    /// vouchers that are all redeemed.
+    pub(super) fn further_events(&self, event: &JournalEvent) -> Vec<Event> {
+        let announce = |kind: &str, id: String, account: Option<CustomerId>| Event {
+            accounts: Vec::from_iter(account.map(|it| it.to_string())),
+            recovered: self.recovered.is_rebuilt(event.number),
+            ..Cursor::from_journal_event(event).event(kind, id, event.at)
+        };
+        let of_cleared = |all: Vec<Cleared>, state: &str| {
+            let each = all.iter().filter(|it| it.debtor != self.bank).map(|it| {
+                let what = it.refund_of(&self.past, &self.network).map_or("payment", |_| "refund");
+                let payee = self.owners.device_owner(&it.payment.payee);
+                announce(&format!("{what}.{state}"), it.payment.entry.to_string(), payee)
+            });
+            Vec::from_iter(each)
+        };
+        let mut all = match event.change {
+            Change::ClearingTaken { ref record } => {
+                of_cleared(Cleared::decode(&self.network, record), "pending")
+            }
+            Change::ClearingPaid { bank, to, number } if to == self.bank => of_cleared(
+                Cleared::of_clearing(&self.past, &self.network, [bank, to], number),
+                "settled",
+            ),
+            Change::HoldEnded { pot, ending: Ending::Captured, .. } => {
+                let bought = self.past.operation(&self.network, pot.filling());
+                let bought = bought.and_then(|it| Transfer::of(Operation::of(&it)?));
+                let paid = |it: Transfer| {
+                    announce("voucher.paid", PaymentId(it.reference).to_string(), Some(it.from))
+                };
+                Vec::from_iter(bought.map(paid))
+            }
+            _ => Vec::from_iter(refund_leg(event, 1).and_then(|it| self.build_event(&it, true))),
+        };
+        for (offset, further) in (1..).zip(&mut all) {
+            let cursor = Cursor { sequence: further.sequence + offset, at: event.at };
+            (further.sequence, further.cursor) = (cursor.sequence, cursor.to_string());
+        }
+        all
     }
 
     fn build_event(&self, event: &JournalEvent, with_postings: bool) -> Option<Event> {
@@ -134,14 +172,18 @@ impl JournalSnapshot {
             Some((kind.to_owned(), AuthorId { bank: self.bank, key }.to_string(), vec![key]))
         };
         match &event.change {
+            // A recall returns part of the offline limit to the account.
+            Change::Paid { header, opened, .. } if opened.payee() == header.header.author => {
+                of_device("limit.released", header.header.author.key)
+            }
             Change::Paid { entry, header, opened, .. } => {
                 Some(classify_entry(entry, Some(header.header.author.key), Some(opened), "settled"))
             }
             Change::Decided { entry, outcome, .. } => {
-                Some(self.classify_deferred(event, entry, outcome_suffix(*outcome)))
+                self.classify_deferred(event, entry, outcome_suffix(*outcome))
             }
             Change::PaidProvisionally { entry, .. } => {
-                Some(self.classify_deferred(event, entry, "provisional"))
+                self.classify_deferred(event, entry, "provisional")
             }
             Change::CustomerOpened { customer } if EscrowId::of(customer).is_none() => {
                 Some(("account.opened".to_owned(), customer.to_string(), Vec::new()))
@@ -184,13 +226,13 @@ impl JournalSnapshot {
 
     /// Builds the feed event type and recipients for an offline payment that did not settle on
     /// arrival. The ledger event with its outcome names neither payer nor payee, so they are looked
-    /// up in the payment's earlier events.
+    /// up in the payment's earlier events. A limit request or a close has no event.
     fn classify_deferred(
         &self,
         event: &JournalEvent,
         entry: &Hash,
         outcome: &str,
-    ) -> Classification {
+    ) -> Option<Classification> {
         let (mut payer, mut body) = (None, None);
         for earlier in
             self.past.about(&self.network, &Topic::Entry(*entry), event.number, usize::MAX)
@@ -200,13 +242,16 @@ impl JournalSnapshot {
                     (payer, body) = (Some(header.header.author.key), Some(opened))
                 }
                 Change::HeaderReceived { header } | Change::EntryReceived { header, .. } => {
+                    if !is_payment(&header.header) && event.transactions.is_empty() {
+                        return None;
+                    }
                     payer = Some(header.header.author.key);
                 }
                 Change::EntryOpened { opened, .. } => body = Some(opened),
                 _ => {}
             }
         }
-        classify_entry(entry, payer, body.as_ref(), outcome)
+        Some(classify_entry(entry, payer, body.as_ref(), outcome))
     }
 }
 

@@ -132,7 +132,7 @@ fn sequence_batch(
         journal.read(head.journal_number() + 1, &mut |event| {
             head = Cursor::from_journal_event(&event);
             step.own.extend(books.unindexed_events(&event));
-            if let Some(leg) = books.second_leg(&event) {
+            for leg in books.further_events(&event) {
                 head = Cursor::from_event(&leg);
                 step.own.extend(
                     leg.accounts.iter().filter_map(|it| Some((it.parse().ok()?, leg.clone()))),

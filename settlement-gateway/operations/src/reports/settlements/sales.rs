@@ -8,8 +8,9 @@ use hundi_gateway_payments::accounts::recovered::RecoveryHistory;
 use hundi_gateway_payments::payments::phone_sales::PhoneFinder;
 use hundi_gateway_service::Service;
 use hundi_gateway_service::error::Problem;
-use hundi_gateway_storage::db::{Database, change_requests, holds, orders};
+use hundi_gateway_storage::db::{Database, change_requests, external, holds, orders};
 use hundi_gateway_storage::journal::StoreError;
+use hundi_gateway_types::base::house::is_house;
 use hundi_gateway_types::base::id::OrderId;
 use hundi_gateway_types::base::payment_id::PaymentId;
 use hundi_gateway_types::dto::orders::PaymentMethod;
@@ -28,7 +29,8 @@ pub(super) struct Row {
 
 pub(super) struct Sale {
     pub(super) payment: String,
-    /// The payment's ID for both parties. It differs from `payment` if the money was held.
+    /// The payment's ID for both parties. It differs from `payment` if the money was held, or came
+    /// online from a member bank.
     pub(super) payment_id: String,
     pub(super) order: Option<OrderId>,
     pub(super) reference: Option<String>,
@@ -116,7 +118,13 @@ fn find_sale(
         Ok(_) => "account",
     };
     let hold = escrow.map_or(Ok(None), |it| holds::find(db, &it))?.filter(|it| it.is_payment);
-    let payment_id = hold.map_or_else(|| payment.clone(), |it| PaymentId(it.reference).to_string());
+    let payment_id = match (hold, payment.parse()) {
+        (Some(hold), _) => PaymentId(hold.reference).to_string(),
+        (None, Ok(PaymentId(id))) if class.party.is_some_and(|it| is_house(&it)) => {
+            PaymentId(external::shared_id(db, id)?).to_string()
+        }
+        (None, _) => payment.clone(),
+    };
     Ok(Some(Sale {
         payment,
         payment_id,

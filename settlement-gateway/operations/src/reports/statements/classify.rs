@@ -1,7 +1,7 @@
 //! Classifies an account's statement lines as income, spending or neither, from the journal alone.
 //! Names and memos cost database queries, so [`describe`] adds them only to lines that are shown.
 
-use super::{StatementContext, customer, device, id, parts, render};
+use super::{StatementContext, customer, device, id, render};
 use crate::reports::later_events::LaterEventsCache;
 use hundi_gateway_payments::accounts::recovered::RecoveryHistory;
 use hundi_gateway_service::Service;
@@ -20,7 +20,6 @@ use hundi_journal::hold::{EscrowId, History, Purpose};
 use hundi_journal::input::is_part;
 use hundi_journal::movements::{Movement, Period};
 use hundi_journal::past::{EventHistory, Topic};
-use hundi_journal::state::EntryContent;
 use hundi_journal::transaction::Key;
 use hundi_ledger::id::{Hash, NetworkId};
 use hundi_statement::{Kind, Language};
@@ -70,15 +69,19 @@ pub(crate) async fn read(
     let (movements, past) =
         app.bank.ask(move |bank| (bank.movements(own, currency), bank.past().clone())).await?;
     let read = app.with_journal(move |journal| {
-        let (mut period, later) = movements.between_skipping(range.start, to, known);
-        parts::merge(&mut period, &past, &network);
-        let mut classifier = Classifier { own, past, network, escrows: BTreeMap::new() };
-        let classes: Vec<Class> =
-            period.movements.iter().map(|it| classifier.classify(it)).collect();
-        journal.sound().map(|()| (period, classes, later))
+        let found = movements.between_skipping(range.start, to, known);
+        journal.sound().map(|()| found)
     });
-    let (period, mut classes, later) = read.await?;
+    let (mut period, later) = read.await?;
     app.domain::<LaterEventsCache>().insert(own, to, later);
+    let offline_ids = super::payments::regroup(app, own, &mut period).await?;
+    let read = app.with_journal(move |journal| {
+        let mut classifier = Classifier { own, past, network, escrows: BTreeMap::new() };
+        let lines = period.movements.iter().zip(offline_ids);
+        let classes = Vec::from_iter(lines.map(|(it, id)| classifier.classify(it, id)));
+        journal.sound().map(|()| (period, classes))
+    });
+    let (period, mut classes) = read.await?;
     // First update the database from the journal, so that it has the latest refunds and orders.
     projection::catch_up(app).await?;
     let devices: BTreeSet<_> =
@@ -144,7 +147,7 @@ struct Classifier {
 }
 
 impl Classifier {
-    fn classify(&mut self, movement: &Movement) -> Class {
+    fn classify(&mut self, movement: &Movement, offline_id: Option<Hash>) -> Class {
         let (kind, is_credit) = (StatementContext::default().kind(movement), movement.change > 0);
         let flow = match kind {
             Kind::Counter => Flow::Cash,
@@ -156,8 +159,8 @@ impl Classifier {
         // The customer is not their own counterparty. That would otherwise happen for money
         // released after review, which comes from their own pending account.
         let party = movement.other.as_ref().and_then(customer).filter(|it| *it != self.own);
-        let class =
-            Class { flow, party, payment: self.payment_id(movement), is_reimbursement: false };
+        let payment = offline_id.map_or_else(|| id(&movement.key), |it| it.to_string());
+        let class = Class { flow, party, payment, is_reimbursement: false };
         let (Some(escrow), Key::Operation(reference)) =
             (party.as_ref().and_then(EscrowId::of), movement.key)
         else {
@@ -179,16 +182,6 @@ impl Classifier {
         }
         let flow = if parties.payees.is_empty() { Flow::Held } else { Flow::Spending };
         Class { flow, party: sole(&parties.payees), ..class }
-    }
-
-    fn payment_id(&self, movement: &Movement) -> String {
-        if let (true, Key::Settle(entry) | Key::Refund(entry)) = (movement.is_refund, movement.key)
-            && let Some(EntryContent::Refund { original, .. }) =
-                self.past.entry(&self.network, &entry).and_then(|it| it.opened)
-        {
-            return original.to_string();
-        }
-        id(&movement.key)
     }
 }
 

@@ -89,7 +89,7 @@ pub(super) async fn set(
         .movements
         .iter()
         .zip(classes)
-        .find(|(it, _)| statements::id(&it.key) == body.id)
+        .find(|(it, _)| [statements::line_id(it), statements::id(&it.key)].contains(&body.id))
         .ok_or_else(no_line)?;
     let line_key = key(source, class.payment.as_bytes());
     let mut targets = vec![(line_key, source.label_scope)];

@@ -48,7 +48,7 @@ pub(super) async fn list(call: Call, query: RefundQuery) -> Result<Refunds, Prob
     })?;
     let filter = PaymentFilter::refunds(before, limit);
     let page = list::list_for_owner(&call.app, (*account, row.currency), filter).await?;
-    let ids = page.payments.into_iter().map(|it| it.id).collect();
+    let ids = page.payments.iter().map(list::line_id).collect();
     let refunds = find_all(&call.app, &call.by, ids).await?;
     Ok(Refunds { refunds, next: page.next.map(|it| it.to_string()) })
 }
@@ -61,12 +61,8 @@ pub(super) async fn list_for_payment(
     let id = detail::find(&app, Some(&by), &at).await?.base.id;
     let mut refunds = match id.parse::<Hash>() {
         Ok(id) => {
-            let entry = app.bank.ask(move |bank| bank.entry(&id)).await?;
-            let ids = entry.iter().flat_map(|it| it.refunds.standing());
-            let mut ids: Vec<_> = ids.map(|(id, _)| id.to_string()).collect();
-            let of_order = app.with_db(move |db| offline::refunds_of(db, &id.0)).await?;
-            ids.extend(of_order.iter().map(|it| PaymentId(it.reference()).to_string()));
-            ids.reverse();
+            let ids =
+                detail::refunds_of(&app, id).await?.into_iter().rev().map(|it| it.0).collect();
             find_all(&app, &by, ids).await?
         }
         Err(_) => of_payment(&app, &by, parse(&id, "payment")?).await?,
@@ -115,7 +111,7 @@ pub async fn find(app: &Service, reader: Option<&Customer>, id: &str) -> Result<
     let is_maker = reader.is_some_and(|me| pay::owns_account(me, &base.from));
     Ok(Refund {
         refund_id: extra.refund_id.unwrap_or_else(|| base.id.clone()),
-        payment_id: (extra.payment_id != base.id).then_some(extra.payment_id),
+        payment_id: Some(extra.payment.payment_id).filter(|it| *it != base.id),
         id: base.id,
         status: extra.status,
         is_release,

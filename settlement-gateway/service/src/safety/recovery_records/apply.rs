@@ -60,6 +60,8 @@ impl Fact {
             | Self::Advice { .. }
             | Self::SettlementChanged { .. }
             | Self::InterbankOutcome(_)
+            | Self::Remittance(_)
+            | Self::ItemisedFrom { .. }
             | Self::Toggled { .. } => false,
         }
     }
@@ -113,9 +115,11 @@ impl Fact {
             | Self::Booked(_)
             | Self::SettlementChanged { .. } => Vec::new(),
             // Read from the journal by their IDs.
-            Self::BillClaimed { .. } | Self::Advice { .. } | Self::InterbankOutcome(_) => {
-                Vec::new()
-            }
+            Self::BillClaimed { .. }
+            | Self::Advice { .. }
+            | Self::InterbankOutcome(_)
+            | Self::ItemisedFrom { .. } => Vec::new(),
+            Self::Remittance(ref remittance) => remittance.store_stmts()?,
             Self::Toggled { ref component, is_on } => vec![component.toggle_stmt(is_on)?],
             Self::RailCase(ref case) => case.store_stmts()?,
             Self::Till(ref till) => till.statements(db)?,

@@ -25,6 +25,8 @@ pub enum Feature {
     ProviderAccounts,
     /// Automatic clearing, settlement windows and online payments with member banks.
     Interbank,
+    /// Remittance information for cleared payments, and refunds of online payments to member banks.
+    InterbankRefunds,
 }
 
 impl Feature {
@@ -36,6 +38,7 @@ impl Feature {
             Self::Orders | Self::CashDebts | Self::LargeRule => 4,
             Self::ExternalPayments => 5,
             Self::ProviderAccounts | Self::Interbank => GENERAL_LEDGER_FORMAT,
+            Self::InterbankRefunds => 10,
         }
     }
 }
@@ -78,6 +81,7 @@ impl Fact {
             Self::Advice { .. } | Self::SettlementChanged { .. } | Self::InterbankOutcome(_) => {
                 Feature::Interbank
             }
+            Self::Remittance(_) | Self::ItemisedFrom { .. } => Feature::InterbankRefunds,
         };
         feature.min_format()
     }
