@@ -256,6 +256,7 @@ struct StoreWriterArgs {
 const GROUPS: &help::Groups = &[
     ("Local networks", &["up", "try", "demo", "page", "postgres"]),
     ("Control a network started by `up`", &hundi_town::town::paths::CONTROLS),
+    ("Act for its customers", hundi_town::town::paths::CUSTOMER_CONTROLS),
     ("Settle between its banks", hundi_town::town::paths::SETTLEMENT_CONTROLS),
     ("Fault injection and conformance", &["sim", "chaos", "power-cut", "ble", "sync-peer"]),
     ("Measurements", &["bench", "limits", "risk"]),

@@ -40,7 +40,7 @@ pub(super) struct RunArgs {
     framed_by: Option<String>,
     /// Run this far ahead of the system clock, as a phone of `hundi-testnet up`.
     #[arg(long, value_name = "SECONDS", default_value_t = 0, hide = true)]
-    test_clock: u32,
+    test_clock: i64,
     /// Reach the bank through this TCP proxy, as a phone of `hundi-testnet up`.
     #[arg(long, value_name = "ADDRESS", hide = true)]
     test_proxy: Option<SocketAddr>,
@@ -52,7 +52,7 @@ const LINKS: usize = 64;
 
 pub(super) fn run(home: &Home, args: RunArgs) -> Result<Report, Failure> {
     hundi_node::telemetry::start();
-    Clock::set_test_offset(args.test_clock);
+    Clock::set_signed_test_offset(args.test_clock);
     let runtime = hundi_node::runtime::start();
     let runtime = runtime.context("cannot start the runtime").map_err(Failure::lacks)?;
     runtime.block_on(serve(home, args))

@@ -25,6 +25,8 @@ pub const CONTROLS: [&str; 21] = [
 ];
 /// The commands that settle between the banks of such a network.
 pub const SETTLEMENT_CONTROLS: &[&str] = &["transfers", "settle"];
+/// The commands that act for a customer of such a network.
+pub const CUSTOMER_CONTROLS: &[&str] = &["add", "refund", "skew", "token"];
 
 /// Error returned when a binary cannot be located or built.
 #[derive(Debug)]
@@ -84,7 +86,7 @@ pub fn known_by(command: &OsStr) -> (&'static str, &'static [&'static str]) {
     match command.to_str() {
         Some("try" | "demo" | "cluster" | "up") => (TOWN, &[HUNDI, GATEWAY]),
         Some(name)
-            if [&["page", "postgres"], &CONTROLS[..], SETTLEMENT_CONTROLS]
+            if [&["page", "postgres"], &CONTROLS[..], CUSTOMER_CONTROLS, SETTLEMENT_CONTROLS]
                 .concat()
                 .contains(&name) =>
         {

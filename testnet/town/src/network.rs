@@ -6,10 +6,12 @@
 //! `payments` with their `routes`. `up` and `client` are the command line, which finds a
 //! network in the `registry`. `tls` exposes one beyond loopback. Banks are `members` that call
 //! each other through the `relay` and settle by `transfers`, which a seeded `week` tests. Phones
-//! live in their banks' `villages`, and reach them through `uplinks`.
+//! live in their banks' `villages`, and reach them through `uplinks`. Their `customers` use the
+//! banks' customer API.
 
 mod action;
 mod client;
+mod customers;
 mod members;
 mod nodes;
 mod payments;

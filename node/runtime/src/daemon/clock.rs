@@ -1,11 +1,11 @@
 //! The device's clock, corrected by its measured offset from the bank's clock.
 
 use std::sync::Arc;
-use std::sync::atomic::{AtomicI64, AtomicU32, Ordering};
-use std::time::{Duration, SystemTime, UNIX_EPOCH};
+use std::sync::atomic::{AtomicI64, Ordering};
+use std::time::{SystemTime, UNIX_EPOCH};
 
 /// Seconds by which a test network runs ahead of the system clock.
-static TEST_OFFSET_S: AtomicU32 = AtomicU32::new(0);
+static TEST_OFFSET_S: AtomicI64 = AtomicI64::new(0);
 
 /// System time minus an offset that all clones share.
 #[derive(Clone, Debug, Default)]
@@ -15,13 +15,19 @@ impl Clock {
     /// Uncorrected system time, in Unix milliseconds.
     pub fn system_ms() -> u64 {
         let since = SystemTime::now().duration_since(UNIX_EPOCH).unwrap_or_default();
-        let since = since + Duration::from_secs(TEST_OFFSET_S.load(Ordering::Relaxed).into());
-        u64::try_from(since.as_millis()).unwrap_or(u64::MAX)
+        let offset_ms = TEST_OFFSET_S.load(Ordering::Relaxed).saturating_mul(1_000);
+        u64::try_from(since.as_millis()).unwrap_or(u64::MAX).saturating_add_signed(offset_ms)
     }
 
     /// Adds `seconds` to the system time that this process sees. For test networks only.
     #[doc(hidden)]
     pub fn set_test_offset(seconds: u32) {
+        Self::set_signed_test_offset(seconds.into());
+    }
+
+    /// Like [`Clock::set_test_offset`], but also for a clock that is behind.
+    #[doc(hidden)]
+    pub fn set_signed_test_offset(seconds: i64) {
         TEST_OFFSET_S.store(seconds, Ordering::Relaxed);
     }
 

@@ -3,7 +3,10 @@
 
 use super::nodes::Network;
 use super::topology::{Kind, Node, Topology};
-use super::{conflict, in_parallel, invalid, members, payments, status, transfers, villages};
+use super::{
+    conflict, customers, in_parallel, invalid, members, payments, setup, status, transfers,
+    villages,
+};
 use crate::town::expect::wait_until;
 use crate::town::process::{interrupt, pause};
 use crate::town::responses::{Balance, Intake, Status};
@@ -31,7 +34,7 @@ const QUIET_POLLS_MIN: u32 = 50;
 pub(super) enum Action {
     /// Show the nodes and their balances.
     Status {},
-    /// Make an offline payment, face to face.
+    /// Make a payment: offline and face to face, or online.
     Pay {
         /// The payer's phone.
         from: String,
@@ -45,6 +48,45 @@ pub(super) enum Action {
         /// Note to the payee.
         #[arg(long)]
         memo: Option<String>,
+        /// Pay from the account, through the bank's customer API.
+        #[arg(long)]
+        #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+        online: bool,
+    },
+    /// Refund all or part of a payment, the way it came.
+    Refund {
+        /// The phone of the payment's payee.
+        phone: String,
+        /// The payment's id.
+        id: String,
+        /// Amount, such as 12.50 [default: all that is left].
+        amount: Option<String>,
+        #[arg(skip)]
+        amount_minor: Option<u64>,
+    },
+    /// Add a phone, enrolled and funded.
+    Add {
+        /// Its owner's name.
+        name: String,
+        /// Its bank [default: the first].
+        #[arg(long)]
+        bank: Option<String>,
+        /// Its village [default: the first].
+        #[arg(long)]
+        village: Option<String>,
+    },
+    /// Set one phone's clock wrong, and restart it.
+    Skew {
+        /// The phone.
+        phone: String,
+        /// How far it is ahead, such as 2h, or behind, such as -3d. 0s corrects it.
+        #[arg(allow_hyphen_values = true)]
+        by: String,
+    },
+    /// Print a customer's token for the bank's customer API.
+    Token {
+        /// The customer's phone.
+        phone: String,
     },
     /// List payments with their states and routes.
     Payments {},
@@ -203,9 +245,23 @@ impl Shared {
         }
         match action {
             Action::Status {} => {}
-            Action::Pay { from, to, amount, amount_minor, memo } => {
-                let memo = memo.unwrap_or_default();
-                return pay(&mut self.lock(), [&from, &to], (amount, amount_minor), &memo);
+            Action::Pay { from, to, amount, amount_minor, memo, online } => {
+                let network = &mut self.lock();
+                let amount_minor = parse_amount(network, amount, amount_minor)?;
+                return pay(network, [&from, &to], amount_minor, &memo.unwrap_or_default(), online);
+            }
+            Action::Refund { phone, id, amount, amount_minor } => {
+                let network = &mut self.lock();
+                let amount_minor = parse_amount(network, amount, amount_minor)?;
+                return refund(network, &phone, &id, amount_minor);
+            }
+            Action::Add { name, bank, village } => {
+                self.change(|network| add(network, name, bank.as_deref(), village.as_deref()))?;
+            }
+            Action::Skew { phone, by } => self.change(|network| skew(network, &phone, &by))?,
+            Action::Token { phone } => {
+                let network = self.lock();
+                return customers::log_in(&network, network.topology.find_phone(&phone)?);
             }
             Action::Payments {} => {
                 return Ok(json!({ "payments": payments::list(&mut self.lock())? }));
@@ -379,25 +435,96 @@ fn has_expired_limit_nearby(network: &Network, at: usize) -> Result<bool> {
     Ok(in_parallel(payers, granted)?.contains(&0))
 }
 
+const ONE_AMOUNT: &str = r#"give either amount_minor, or an amount such as "12.50""#;
+
+fn parse_amount(
+    network: &Network,
+    text: Option<String>,
+    minor: Option<u64>,
+) -> Result<Option<u64>> {
+    let currency = money::parse_currency(&network.topology.currency)?;
+    match (text, minor) {
+        (Some(text), None) => {
+            Ok(Some(money::parse_amount(&text, currency).map_err(invalid)?.minor()))
+        }
+        (Some(_), Some(_)) => Err(invalid(ONE_AMOUNT)),
+        (None, minor) => Ok(minor),
+    }
+}
+
 fn pay(
     network: &mut Network,
     [from, to]: [&str; 2],
-    amount: (Option<String>, Option<u64>),
+    amount_minor: Option<u64>,
     memo: &str,
+    is_online: bool,
 ) -> Result<Value> {
     let phones = [network.topology.find_phone(from)?, network.topology.find_phone(to)?];
-    let currency = money::parse_currency(&network.topology.currency)?;
-    let amount_minor = match amount {
-        (Some(text), None) => money::parse_amount(&text, currency).map_err(invalid)?.minor(),
-        (None, Some(minor)) => minor,
-        _ => return Err(invalid(r#"give either amount_minor, or an amount such as "12.50""#)),
-    };
+    let amount_minor = amount_minor.ok_or_else(|| invalid(ONE_AMOUNT))?;
     if amount_minor == 0 || phones[0] == phones[1] {
         return Err(invalid("a payment needs two different phones and an amount above 0"));
     }
+    if is_online {
+        return customers::pay(network, phones, amount_minor, memo);
+    }
     let id = payments::pay(network, phones, amount_minor, memo)?;
+    listed(network, &id)
+}
+
+fn refund(
+    network: &mut Network,
+    phone: &str,
+    id: &str,
+    amount_minor: Option<u64>,
+) -> Result<Value> {
+    let (at, id) = (network.topology.find_phone(phone)?, id.trim());
+    if let Ok(entry) = id.parse() {
+        let id = payments::refund(network, at, entry, amount_minor)?;
+        return listed(network, &id);
+    }
+    if id.len() != 32 || !id.bytes().all(|it| it.is_ascii_hexdigit()) {
+        return Err(invalid("expected a payment's id: `pay` and `payments --json` print it"));
+    }
+    customers::refund(network, at, id, amount_minor)
+}
+
+fn listed(network: &mut Network, id: &str) -> Result<Value> {
     let payment = payments::list(network)?.into_iter().find(|it| it.id == id);
     Ok(json!(payment.context("the payer does not list the payment")?))
+}
+
+fn add(
+    network: &mut Network,
+    name: String,
+    bank: Option<&str>,
+    village: Option<&str>,
+) -> Result<()> {
+    let topology = &network.topology;
+    topology.check_new_node(&name)?;
+    let village = village.map(|it| topology.find_village(it)).transpose()?;
+    let village = village.or(topology.villages().first().copied()).map(str::to_owned);
+    let [opening_balance_minor, limit_minor] =
+        super::scenario::defaults(money::parse_currency(&topology.currency)?);
+    let (bank, online) = (find_bank(topology, bank)?, true);
+    setup::add_phone(
+        network,
+        Node { name, bank, village, online, opening_balance_minor, limit_minor, ..Node::default() },
+    )
+}
+
+/// Stops a phone, so that it restarts with a wrong clock.
+fn skew(network: &mut Network, phone: &str, by: &str) -> Result<()> {
+    let at = network.topology.find_phone(phone)?;
+    let (sign, size) = by.strip_prefix('-').map_or((1, by.trim_start_matches('+')), |it| (-1, it));
+    network.topology.nodes[at].skew_s = sign * i64::from(parse_seconds(size)?);
+    network.shut_down([at])
+}
+
+fn parse_seconds(text: &str) -> Result<u32> {
+    let seconds = humantime::parse_duration(text).ok().and_then(|it| it.as_secs().try_into().ok());
+    seconds.filter(|it| *it <= ADVANCE_DAYS_MAX * 86_400).ok_or_else(|| {
+        invalid(format!("expected a duration such as 90s, 12h or 30d, up to {ADVANCE_DAYS_MAX}d"))
+    })
 }
 
 fn clone(
@@ -423,10 +550,7 @@ fn clone(
 
 /// Advances the banks' clocks while the other nodes are off. Those restart with the new offset.
 fn advance(network: &mut Network, by: &str) -> Result<()> {
-    let seconds = humantime::parse_duration(by).ok().and_then(|it| it.as_secs().try_into().ok());
-    let seconds: u32 = seconds.filter(|it| *it <= ADVANCE_DAYS_MAX * 86_400).ok_or_else(|| {
-        invalid(format!("expected a duration such as 90s, 12h or 30d, up to {ADVANCE_DAYS_MAX}d"))
-    })?;
+    let seconds = parse_seconds(by)?;
     let offset = network.topology.clock_offset_s.checked_add(seconds);
     let offset = offset.ok_or_else(|| invalid("the clock is at its end: start a new network"))?;
     // A stopped bank runs meanwhile, or it would distrust its clock at the next start.
@@ -491,9 +615,14 @@ fn invite(
 }
 
 fn ask_bank(network: &Network, bank: Option<&str>, path: &str, body: &Value) -> Result<Value> {
-    let at = bank.map_or(Ok(0), |name| network.topology.find(name))?;
-    if network.topology.nodes[at].kind != Kind::Bank {
-        return Err(invalid(format!("{} is not a bank", network.topology.nodes[at].name)));
+    network.client(find_bank(&network.topology, bank)?)?.post(path, body).map_err(conflict)
+}
+
+/// Returns the index of the bank called `name`, or of the first.
+fn find_bank(topology: &Topology, name: Option<&str>) -> Result<usize> {
+    let at = name.map_or(Ok(0), |name| topology.find(name))?;
+    if topology.nodes[at].kind != Kind::Bank {
+        return Err(invalid(format!("{} is not a bank", topology.nodes[at].name)));
     }
-    network.client(at)?.post(path, body).map_err(conflict)
+    Ok(at)
 }

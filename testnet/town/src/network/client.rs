@@ -6,6 +6,7 @@ use crate::town::report::Table;
 use anyhow::{Context, Result, anyhow};
 use clap::{ArgMatches, Args, FromArgMatches, Subcommand};
 use hundi_kit::http::Http;
+use hundi_node::duration::in_words;
 use serde_json::Value;
 use std::io::Write;
 use std::path::PathBuf;
@@ -89,7 +90,19 @@ fn send(network: &registry::Entry, action: &Action) -> Result<Value> {
 fn render(network: &registry::Entry, action: &Action, result: &Value) -> Result<String> {
     let payments = |payments| Ok(render_payments(payments, &send(network, &Action::Status {})?));
     Ok(match action {
-        Action::Pay { .. } => return payments(std::slice::from_ref(result)),
+        Action::Pay { .. } | Action::Refund { .. } => {
+            let status = send(network, &Action::Status {})?;
+            let shown = match result["to_name"].as_str() {
+                Some(to) => {
+                    let (amount, state) =
+                        (amount(&result["amount_minor"], &status), text(&result["status"]));
+                    format!("{amount} {} to {to}, online: {state}\n", text(&status["currency"]))
+                }
+                None => render_payments(std::slice::from_ref(result), &status),
+            };
+            format!("{shown}id {}", text(&result["id"]))
+        }
+        Action::Token { .. } => text(&result["token"]).to_owned(),
         Action::Payments {} | Action::Wait { .. } => return payments(list(&result["payments"])),
         Action::Transfers {} | Action::Settle { .. } => {
             render_transfers(list(&result["transfers"]), &send(network, &Action::Status {})?)
@@ -151,11 +164,18 @@ pub(super) fn render_status(status: &Value) -> String {
         let (name, pending) = (text(&it["name"]), amount(&it["pending_minor"], status));
         output += &format!("{name} has {pending} more pending, until the banks settle it.\n");
     }
+    for it in list(&status["phones"]) {
+        if let Some(skew) = it["skew_s"].as_i64().filter(|it| *it != 0) {
+            let (by, way) =
+                (in_words(skew.unsigned_abs()), if skew > 0 { "ahead" } else { "behind" });
+            output += &format!("The clock of {} is {by} {way}.\n", text(&it["name"]));
+        }
+    }
     for group in list(&status["partition"]) {
         output += &format!("Cut off: {}\n", join(group, ", "));
     }
     if let Some(offset) = status["clock_offset_s"].as_u64().filter(|it| *it > 0) {
-        output += &format!("The clocks are {} ahead.\n", hundi_node::duration::in_words(offset));
+        output += &format!("The clocks are {} ahead.\n", in_words(offset));
     }
     output
 }

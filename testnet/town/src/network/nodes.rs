@@ -241,7 +241,8 @@ impl Network {
         command.env("RUST_LOG", format!("{levels},hundi_route=debug"));
         command.args(["run", "--no-mdns", "--reach", "none"]);
         command.args(["--listen", &mesh.to_string(), "--api", &api.to_string()]);
-        command.args(["--test-clock", &self.topology.clock_offset_s.to_string()]);
+        command
+            .arg(format!("--test-clock={}", i64::from(self.topology.clock_offset_s) + node.skew_s));
         match node.kind {
             Kind::Bank => command
                 .args(["--public", &public.to_string(), "--public-url", &self.public_url(at)?])

@@ -9,6 +9,8 @@ use crate::town::responses::{Request, Row, Signed};
 use anyhow::{Context, Result};
 use hundi_api::codes::Codes;
 use hundi_api::cover::{CoveredHistory, CoveredPayment};
+use hundi_ledger::id::Hash;
+use hundi_node::client::Client;
 use serde::Serialize;
 use serde_json::{Value, json};
 use std::cmp::Reverse;
@@ -23,6 +25,9 @@ pub(super) struct Payment {
     pub(super) from: String,
     pub(super) to: String,
     amount_minor: u64,
+    /// The whole payment, as the phone that knows most shows it.
+    #[serde(flatten)]
+    whole: Option<hundi_api::payment::Payment>,
     memo: String,
     time: u64,
     state: String,
@@ -60,6 +65,31 @@ pub(super) fn pay(
     let name = &network.topology.nodes[from].name;
     let Signed { id, .. } =
         paid.map_err(|error| conflict(format!("{name} cannot pay: {error}")))?;
+    scan_codes([payer, payee], &id)?;
+    Ok(id)
+}
+
+/// Refunds an offline payment that the phone `at` has received, face to face if its payer is running.
+/// Returns the refund's id.
+pub(super) fn refund(
+    network: &Network,
+    at: usize,
+    id: Hash,
+    amount_minor: Option<u64>,
+) -> Result<String> {
+    let phone = network.client(at)?;
+    let paid: Row = phone.get(&format!("/v1/payments/{id}")).map_err(conflict)?;
+    let refund = json!({ "payment": paid.id, "amount_minor": amount_minor, "returned_minor": paid.returned_minor });
+    let Signed { id, .. } = phone.post("/v1/refunds", &refund).map_err(conflict)?;
+    let payer = network.topology.nodes.iter().position(|it| it.author == paid.counterparty);
+    if let Some(payer) = payer.and_then(|it| network.client(it).ok()) {
+        scan_codes([phone, payer], &id)?;
+    }
+    Ok(id)
+}
+
+/// Lets the payee scan an entry, and the payer the answer.
+fn scan_codes([payer, payee]: [&Client; 2], id: &str) -> Result<()> {
     for (screen, camera) in [(payer, payee), (payee, payer)] {
         // A payee has nothing to show if it ignored the payment.
         let shown = screen.get::<Codes>(&format!("/v1/payments/{id}/codes")).unwrap_or_default();
@@ -67,7 +97,7 @@ pub(super) fn pay(
             camera.post::<Value>("/v1/codes", &json!({ "text": text }))?;
         }
     }
-    Ok(id)
+    Ok(())
 }
 
 /// Lists the payments and refunds in the phones' histories, newest first. A stopped phone counts
@@ -115,7 +145,8 @@ fn describe(
     let rows = Vec::from_iter(covered.iter().map(|(at, it)| (*at, &it.payment)));
     let nodes = &network.topology.nodes;
     let is_decided = |row: &Row| DECIDED.contains(&&*row.state);
-    let (_, row) = rows.iter().max_by_key(|(_, row)| (is_decided(row), row.direction == "in"))?;
+    let (best, row) =
+        rows.iter().max_by_key(|(_, row)| (is_decided(row), row.direction == "in"))?;
     let party = |direction: &str| {
         let own = rows.iter().find(|(_, row)| row.direction == direction).map(|(at, _)| *at);
         own.or_else(|| {
@@ -139,6 +170,7 @@ fn describe(
         from: name_or_stranger(payer).unwrap_or_default(),
         to: name_or_stranger(party("in")).unwrap_or_default(),
         amount_minor: row.amount_minor,
+        whole: covered.iter().find(|(at, _)| at == best).and_then(|(_, it)| it.whole.clone()),
         memo: row.memo.clone(),
         time: row.time,
         state: row.state.clone(),

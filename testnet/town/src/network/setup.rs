@@ -1,7 +1,7 @@
 //! Creates a network: its genesis file, keys and accounts, all derived from a seed. Only the banks'
 //! online keys and the API tokens are random.
 
-use super::nodes::Network;
+use super::nodes::{Network, remove_dir};
 use super::topology::{Kind, Node};
 use super::{in_parallel, villages};
 use crate::town::expect::wait_until;
@@ -64,6 +64,25 @@ pub(super) fn create(network: &mut Network, seed: &Seed) -> Result<()> {
     for_each_phone(network, true, await_limit)?;
     network.topology.nodes.iter_mut().zip(online).for_each(|(node, online)| node.online = online);
     network.apply()
+}
+
+/// Adds a phone to a running network, enrolled and funded, with random keys.
+pub(super) fn add_phone(network: &mut Network, phone: Node) -> Result<()> {
+    network.check_space()?;
+    network.client(phone.bank)?;
+    let (at, genesis) = (network.topology.nodes.len(), std::fs::read(network.genesis_path())?);
+    network.topology.nodes.push(phone);
+    let enrolled = remove_dir(&network.node_dir(at)).and_then(|()| {
+        let genesis = genesis::Network::decode(&genesis)?;
+        network.topology.nodes[at] = initialise(network, at, &genesis, &Seed::random()?)?;
+        enrol(network, at)
+    });
+    enrolled.inspect_err(|_| network.topology.nodes.truncate(at))?;
+    // It fetches its limit even if a partition cuts its village off.
+    network.topology.nodes[at].travelling = true;
+    let granted = network.apply().and_then(|()| await_limit(network, at));
+    network.topology.nodes[at].travelling = false;
+    granted
 }
 
 /// Takes all devices online or offline, and then performs a step of every phone's enrolment.

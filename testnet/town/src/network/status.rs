@@ -77,6 +77,7 @@ fn node(network: &Network, at: usize, caught: &[Value]) -> Result<Value> {
     fields["author"] = json!(node.author);
     fields["bank"] = json!(network.topology.nodes[node.bank].name);
     fields["village"] = json!(node.village);
+    fields["skew_s"] = json!(node.skew_s);
     let Some(account) = &node.account else {
         let status = client.map(|it| it.get::<Status>("/v1/status")).transpose()?;
         fields["carrying"] = json!(status.map(|it| it.entries));

@@ -42,6 +42,9 @@ pub(super) struct Node {
     /// The ceiling of the phone's shop cover.
     #[serde(default)]
     pub(super) cover_minor: u64,
+    /// How far the device's own clock is ahead of the network's.
+    #[serde(default)]
+    pub(super) skew_s: i64,
     pub(super) author: Option<String>,
     pub(super) account: Option<String>,
     /// The bearer token of the node's API.

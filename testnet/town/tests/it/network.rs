@@ -2,6 +2,7 @@
 
 mod clearing;
 mod cover;
+mod customers;
 mod debts;
 mod uplinks;
 
