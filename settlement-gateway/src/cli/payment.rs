@@ -72,6 +72,8 @@ struct Booked {
     /// A gateway of an earlier release sends none.
     #[serde(flatten)]
     whole: Option<model::Payment>,
+    total_returned_minor: Option<u64>,
+    refund_of: Option<String>,
 }
 
 /// The response to `GET /v1/accounts/ID/payments`.
@@ -89,12 +91,13 @@ struct Row {
 }
 
 /// Says what has become of a whole payment, unless its one line says it all.
-fn describe_whole(Booked { line, whole }: &Booked, currency: Currency) -> String {
+fn describe_whole(booked: &Booked, currency: Currency) -> String {
     let (mut shown, sum) = (String::new(), |minor| show_money(minor, currency));
-    if line.returned_minor > 0 {
-        shown += &format!("returned {}\n", sum(line.returned_minor));
+    let returned = booked.total_returned_minor.unwrap_or(booked.line.returned_minor);
+    if returned > 0 {
+        shown += &format!("returned {}\n", sum(returned));
     }
-    let Some(whole) = whole else { return shown };
+    let Some(whole) = &booked.whole else { return shown };
     if let Some(minor) = whole.covered_minor {
         shown += &format!("covered  {} by the shop's cover\n", sum(minor));
     }
@@ -141,6 +144,9 @@ fn booked_report(client: &Client, booked: &Response<Booked>) -> Result<Report, F
         paid.to_name,
         paid.to,
     );
+    if let Some(original) = &booked.refund_of {
+        shown += &format!("returns  {original}\n");
+    }
     if let Some(memo) = &paid.memo {
         shown += &format!("for      {memo}\n");
     }

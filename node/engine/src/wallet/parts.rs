@@ -156,7 +156,12 @@ impl Wallet {
         let refunds = refunds.filter_map(|id| self.records.get(id));
         let mut refunds: Vec<&Record> = refunds.filter(|it| signed(it) == signed(record)).collect();
         refunds.order_by(|refund| refund.sequence());
-        refunds
+        // One refund is consecutive entries, each for another part.
+        let mut each = refunds.chunk_by(|one, next| {
+            next.sequence() - one.sequence() == 1 && one.purpose != next.purpose
+        });
+        let own = each.find(|refund| refund.iter().any(|it| it.id == record.id));
+        own.map_or_else(|| alloc::vec![record], <[_]>::to_vec)
     }
 }
 

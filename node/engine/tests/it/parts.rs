@@ -254,3 +254,19 @@ fn refund_can_span_parts_of_split_payment() {
     refund(&mut world, None, 600).unwrap();
     assert_eq!(incoming(&world, 0), [(500, "received"), (100, "received"), (200, "received")]);
 }
+
+#[test]
+fn refunds_signed_in_the_same_second_stay_separate() {
+    let (mut world, _, [payment, _]) = undelivered_payment();
+    world.meet(0, 1, 60);
+    let refunds = [(600, 0), (50, 600), (20, 650)].map(|(sum, returned)| {
+        let (sum, returned, memo) = (Some(amount(sum)), amount(returned), Text::default());
+        let answer = world.command(1, ask::Refund { payment, sum, returned, memo }.into());
+        ask::Refund::read(answer).unwrap().unwrap()
+    });
+    world.meet(0, 1, 60);
+    for device in [0, 1] {
+        let parts = refunds.map(|id| world.view(device, &id).parts.len().max(1));
+        assert_eq!(parts, [2, 1, 1]);
+    }
+}

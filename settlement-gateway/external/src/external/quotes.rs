@@ -98,7 +98,7 @@ pub async fn create_on_books(
     store(&query, Plan { sell_minor, ..plan }, CodeTerms::default()).await
 }
 
-/// Returns the fee of the first payment provider that offers `service` to users of this e-wallet.
+/// Returns the fee for `service` to users of this e-wallet, by the tariff nearest to the amount.
 pub fn fee(
     app: &Service,
     service: &str,

@@ -85,7 +85,7 @@ pub(super) fn refund(
     if let Some(payer) = payer.and_then(|it| network.client(it).ok()) {
         scan_codes([phone, payer], &id)?;
     }
-    Ok(id)
+    Ok(phone.get::<Row>(&format!("/v1/payments/{id}"))?.id)
 }
 
 /// Lets the payee scan an entry, and the payer the answer.
