@@ -94,9 +94,10 @@ fn customers_pay_across_banks_until_suspension() {
     ravi.press("Saraswati").unwrap();
     ravi.sees("Their bank").unwrap();
     ravi.press("Give it back").unwrap();
-    ravi.write("input.large", "100").unwrap();
+    ravi.sees("How much").unwrap();
+    ravi.run("const sum = document.querySelector('input'); sum.value = '100'; sum.dispatchEvent(new Event('input'))").unwrap();
     ravi.press("Give ₹100 back").unwrap();
-    ravi.sees("The money was given back").unwrap();
+    ravi.sees("●●● Given back").unwrap();
     save_screenshot(&ravi, "refund-to-member");
     ravi.reload().unwrap();
     asha.reload().unwrap();

@@ -51,7 +51,7 @@ fn old_journal_format_blocks_escrow_but_allows_deposits() {
         run(&["status"])["upgrade"],
         json!({ "format": 1, "supported": 10, "is_pending": true })
     );
-    assert_eq!(run(&["hold", "list"]), stored["holds"]);
+    assert_eq!(known_fields(&run(&["hold", "list"]), &stored["holds"]), stored["holds"]);
     assert!(matches!(take(), Err(ClientError::Refused { status: 503, .. })));
     let large = client.post::<Value>("/v1/risk/large", &json!({ "action": "hold" }));
     assert!(matches!(large, Err(ClientError::Refused { status: 503, .. })));
@@ -62,8 +62,22 @@ fn old_journal_format_blocks_escrow_but_allows_deposits() {
             json!({ "format": 10, "supported": 10, "is_pending": false })
         );
     }
-    assert_eq!(run(&["hold", "list"]), stored["holds"]);
+    assert_eq!(known_fields(&run(&["hold", "list"]), &stored["holds"]), stored["holds"]);
     assert_eq!(take().unwrap()["amount_minor"], 10_000);
     assert_eq!(run(&["audit"])["ok"], true);
     process.stop().unwrap();
+}
+
+/// Returns `value` without the fields that were added since `earlier` was recorded.
+fn known_fields(value: &Value, earlier: &Value) -> Value {
+    match (value, earlier) {
+        (Value::Object(fields), Value::Object(known)) => {
+            let kept = fields.iter().filter(|(name, _)| known.contains_key(*name));
+            kept.map(|(name, it)| (name.clone(), known_fields(it, &earlier[name]))).collect()
+        }
+        (Value::Array(items), _) => {
+            items.iter().enumerate().map(|(at, it)| known_fields(it, &earlier[at])).collect()
+        }
+        _ => value.clone(),
+    }
 }
