@@ -219,7 +219,12 @@ impl PlaygroundState {
         let names: Vec<String> = PEOPLE.into_iter().chain(["Box"]).map(str::to_owned).collect();
         let framed = ["--framed-by".to_owned(), format!("http://{address}")];
         let public = own_address();
-        let listens = ["--public".to_owned(), public.to_string()];
+        // The phones serve their own pages, so the bank must not need a built web wallet.
+        let (page, settings) = (dir.join("page"), dir.join("gateway.toml"));
+        hundi_node::pages::write_placeholder(&page, "The playground has no web wallet.")?;
+        std::fs::write(&settings, format!("public_page = {}\n", json!(page)))?;
+        let listens = ["--public", &public.to_string(), "--config", &settings.to_string_lossy()];
+        let listens = listens.map(str::to_owned);
         let world = World::start_configured(dir, Binaries::find()?, &names, [&framed, &listens])?;
         let mut state = Self {
             world,

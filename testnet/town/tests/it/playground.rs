@@ -9,8 +9,13 @@ use std::process::Command;
 
 /// Starts the playground with its files in `temporary`, and returns it with its URL.
 fn start(temporary: &Path) -> (Program, String) {
-    let mut command = Command::new(env!("CARGO_BIN_EXE_hundi-town"));
-    command.args(["try", "--no-browser"]).env("TMPDIR", temporary);
+    hundi_programs::Binaries::find().unwrap();
+    start_program(Path::new(env!("CARGO_BIN_EXE_hundi-town")), temporary)
+}
+
+fn start_program(town: &Path, temporary: &Path) -> (Program, String) {
+    let mut command = Command::new(town);
+    command.args(["try", "--no-browser"]).env("TMPDIR", temporary).env_remove("CARGO");
     let mut table = Program::start(&mut command).unwrap();
     let line = table.next_line().unwrap();
     (table, line[line.find("http://127.0.0.1:").unwrap()..].to_owned())
@@ -24,6 +29,18 @@ fn playground_exits_on_signal_and_removes_files() {
         assert!(table.stop(signal).unwrap(), "{signal:?}");
         assert_eq!(temporary.path().read_dir().unwrap().count(), 0, "{signal:?}");
     }
+}
+
+#[test]
+fn playground_starts_without_a_built_web_wallet() {
+    let built = hundi_programs::Binaries::find().unwrap();
+    let programs = tempfile::tempdir_in(env!("CARGO_TARGET_TMPDIR")).unwrap();
+    for program in [&built.hundi, &built.gateway, Path::new(env!("CARGO_BIN_EXE_hundi-town"))] {
+        std::fs::hard_link(program, programs.path().join(program.file_name().unwrap())).unwrap();
+    }
+    let temporary = tempfile::tempdir().unwrap();
+    let (_table, url) = start_program(&programs.path().join("hundi-town"), temporary.path());
+    assert_eq!(Http::new(url).call("state", None).unwrap()["settled"], 0);
 }
 
 #[test]
