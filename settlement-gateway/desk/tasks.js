@@ -45,7 +45,7 @@ export function useTasks(me) {
   const deeds = useData(at(["deeds"], { state: "waits", limit: MOST }), EVERY_MS);
   const unclear = useData(at(["deeds"], { state: "unclear", limit: MOST }), EVERY_MS);
   const holders = useData(at(["holders"]), EVERY_MS);
-  const guests = useData(at(["invitations"]), EVERY_MS);
+  const guests = useData(at(["invitations"], { unconfirmed: true }), EVERY_MS);
   const limits = useData(at(["limits"], { limit: MOST }), EVERY_MS);
   const reviews = useCases(EVERY_MS);
   const looked = useData(at(["reviews"]), EVERY_MS).data?.reviews;

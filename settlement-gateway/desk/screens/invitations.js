@@ -5,12 +5,12 @@ import { at, to } from "/desk/address.js";
 import { useData } from "/desk/data.js";
 import { DeedForm } from "/desk/deed-form.js";
 import { Moment, Offer, Title, given } from "/desk/parts.js";
-import { Table } from "/desk/table.js";
+import { Parts, Table } from "/desk/table.js";
 import { isGuest } from "/desk/tasks.js";
 import { now } from "/desk/when.js";
 import { money, say } from "/desk/words.js";
 
-const EVERY_MS = 5_000;
+const [LIMIT, EVERY_MS] = [200, 5_000];
 
 const isOpen = (it) => !it.joined && it.expires > now();
 
@@ -22,8 +22,10 @@ function Stage({ of }) {
   return html`${say(isOpen(of) ? "paper-open" : "paper-ended")} <${Moment} at=${of.expires} />`;
 }
 
-export function Invitations({ me }) {
-  const asked = useData(at(["invitations"]), EVERY_MS);
+export function Invitations({ me, place }) {
+  const asked = useData(at(["invitations"], { after: place.query.after, limit: LIMIT }), EVERY_MS);
+  const guests = useData(place.query.after ? null : at(["invitations"], { unconfirmed: true }), EVERY_MS).data?.invitations ?? [];
+  const withGuests = (page) => [...page, ...guests.filter((guest) => !page.some((it) => it.id === guest.id))];
   // Who waits comes first.
   const rank = (it) => (isGuest(it) ? 0 : isOpen(it) ? 1 : 2);
   const sorted = (all) => all.map((it, id) => ({ ...it, id })).sort((a, b) => rank(a) - rank(b) || b.expires - a.expires);
@@ -36,6 +38,7 @@ export function Invitations({ me }) {
   ];
   return html`<${Title} text=${say("screen-invitations")}><p class="buttons"><${Offer} main kind="invitations" /></p></${Title}>
     <section class="card narrow"><h2>${say("deed-invitations-confirm")}</h2><${DeedForm} kind="invitations-confirm" query=${{}} me=${me} /></section>
-    ${given(asked, ({ invitations }) => html`<${Table} label=${say("screen-invitations")} rows=${sorted(invitations)} columns=${columns}
-      href=${(it) => it.account && to(["customers", it.account])} empty=${say("no-invitations")} />`)}`;
+    ${given(asked, ({ invitations, next }) => html`<${Table} label=${say("screen-invitations")} rows=${sorted(withGuests(invitations))} columns=${columns}
+      href=${(it) => it.account && to(["customers", it.account])} empty=${say("no-invitations")} />
+      <${Parts} place=${place} next=${next} cursor="after" />`)}`;
 }

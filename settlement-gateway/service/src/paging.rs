@@ -184,6 +184,24 @@ pub fn cut_or_not_found<T>(
     Ok(if wants_none { (Vec::new(), None) } else { (items, next) })
 }
 
+/// Returns the size of a page that can be read directly from the store, because it has a `limit` and
+/// its start `is_known`. Other requests go to [`cut_or_not_found`], which knows older cursors too.
+pub fn seek_size(limit: Option<usize>, is_known: bool) -> Option<usize> {
+    limit.filter(|it| *it > 0 && is_known).map(|it| it.min(UNLIMITED))
+}
+
+/// Keeps the first `size` items. If there are more, the last one's key is the next cursor.
+pub fn first<T>(
+    mut items: Vec<T>,
+    size: usize,
+    key: impl Fn(&T) -> String,
+) -> (Vec<T>, Option<String>) {
+    let has_more = items.len() > size;
+    items.truncate(size);
+    let next = items.last().filter(|_| has_more).map(key);
+    (items, next)
+}
+
 /// Decodes the cursor of a newest-first list whose storage keys begin with a time.
 pub fn key_before(after: Option<&str>) -> Result<Vec<u8>, Problem> {
     after.map_or(Ok(vec![u8::MAX; 17]), |it| {

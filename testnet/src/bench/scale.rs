@@ -88,6 +88,8 @@ pub fn run(args: &ScaleArgs) -> Result<Report> {
         ("payment", "us", medians(0)),
         ("voucher_list", "us", medians(1)),
         ("number_lookup", "us", medians(2)),
+        ("account_list", "us", medians(3)),
+        ("payment_list", "us", medians(4)),
         ("idle_cpu", "us_per_s", idle),
     ] {
         let percent = (large * 100).div_ceil(small.max(1));
@@ -133,9 +135,9 @@ impl Bank {
         Ok(Self { gateway, people, logins, customers, _dir: dir })
     }
 
-    /// Times one payment, one voucher list request and one payee look-up, in microseconds. Each
-    /// value of `round` selects a different payee.
-    fn round(&self, round: u32, people: &mut Connection) -> Result<[u64; 3]> {
+    /// Times one payment, the voucher list, a payee look-up, a page of accounts and an account's
+    /// payments, in microseconds. Each value of `round` selects a different payee.
+    fn round(&self, round: u32, people: &mut Connection) -> Result<[u64; 5]> {
         let (staff, token) =
             (self.gateway.client(), &self.logins[round as usize / ROUNDS_PER_LOGIN].token);
         let payee = seed::customer(round * 7_919 % self.customers).to_string();
@@ -152,7 +154,12 @@ impl Bank {
         );
         let (lookup, found) = timed(|| people.get(&format!("/v1/payees/{number}"), token))?;
         ensure!(found["account"] == payee, "{number} finds {found}");
-        Ok([payment, list, lookup])
+        let (accounts, _) =
+            timed(|| Ok(staff.read(&format!("/v1/accounts?limit=50&after={payee}"))?))?;
+        let (payments, page) =
+            timed(|| Ok(staff.read(&format!("/v1/accounts/{payee}/payments?limit=50"))?))?;
+        ensure!(page["payments"][0]["amount_minor"] == 1, "the list lacks the newest payment");
+        Ok([payment, list, lookup, accounts, payments])
     }
 
     fn backup_kb(&self) -> Result<u64> {

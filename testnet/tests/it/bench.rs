@@ -134,7 +134,7 @@ fn scale_bench_compares_small_and_large_bank() {
     let report: Value = serde_json::from_slice(&output.stdout).expect(&progress);
     // The ratios depend on the machine, so they are not asserted. The benchmark itself checks the
     // responses.
-    assert_eq!(report["expectations"].as_array().map(Vec::len), Some(5), "{report}");
+    assert_eq!(report["expectations"].as_array().map(Vec::len), Some(7), "{report}");
 }
 
 #[test]

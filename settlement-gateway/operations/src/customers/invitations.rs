@@ -8,7 +8,7 @@ use hundi_gateway_payments::offline::limits;
 use hundi_gateway_service::access::MANAGE_FUNDS;
 use hundi_gateway_service::command::{Call, Command, change, find};
 use hundi_gateway_service::error::Problem;
-use hundi_gateway_service::paging::cut_or_not_found;
+use hundi_gateway_service::paging::{self, cut_or_not_found};
 use hundi_gateway_service::posting::instruction::Instruction;
 use hundi_gateway_service::{Service, amount, validate};
 use hundi_gateway_storage::db::created::{self, Subject};
@@ -27,9 +27,11 @@ use hundi_ledger::join::INVITATION_BYTES;
 use hundi_ledger::money::Currency;
 use hundi_node_runtime::api::pagination::Pagination;
 use hundi_service::money::{parse_currency, plain_digit};
+use serde::Deserialize;
 use serde::Serialize;
 use serde_json::Value;
 use std::collections::{BTreeMap, BTreeSet};
+use utoipa::IntoParams;
 use utoipa::ToSchema;
 
 pub fn commands() -> Vec<Command> {
@@ -167,13 +169,39 @@ pub(crate) async fn default_currency(app: &Service) -> Result<Currency, Problem>
     }
 }
 
-async fn list(Call { app, .. }: Call, window: Pagination) -> Result<Invitations, Problem> {
-    read(&app, window).await
+/// Filter and pagination parameters for the list of invitations.
+#[derive(Default, Deserialize, IntoParams)]
+#[serde(deny_unknown_fields)]
+struct InvitationFilter {
+    /// Cursor: the `next` value of the previous page.
+    after: Option<String>,
+    /// Maximum number of items to return.
+    limit: Option<usize>,
+    /// Only those whose device has joined, and waits for staff to confirm its digits.
+    #[serde(default)]
+    unconfirmed: bool,
 }
 
-async fn read(app: &Service, window: Pagination) -> Result<Invitations, Problem> {
-    let stored = app.with_db(|db| db.invitations()).await?;
-    let (stored, next) = cut_or_not_found(window, stored, |it| HEXLOWER.encode(&it.id.0))?;
+async fn list(Call { app, .. }: Call, filter: InvitationFilter) -> Result<Invitations, Problem> {
+    read(&app, filter).await
+}
+
+async fn read(app: &Service, filter: InvitationFilter) -> Result<Invitations, Problem> {
+    let InvitationFilter { after, limit, unconfirmed } = filter;
+    let key = |it: &Invitation| HEXLOWER.encode(&it.id.0);
+    let id = after.as_ref().and_then(|it| HEXLOWER.decode(it.as_bytes()).ok()?.try_into().ok());
+    let last =
+        app.with_db(move |db| id.map_or(Ok(None), |id| invitations::find(db, &InvitationId(id))));
+    let last = last.await?;
+    let size = paging::seek_size(limit, after.is_none() || last.is_some());
+    let most = size.map_or(i32::MAX as u64, |it| it as u64 + 1);
+    let read = app.with_db(move |db| {
+        invitations::page(db, last.filter(|_| size.is_some()).as_ref(), unconfirmed, most)
+    });
+    let (stored, next) = match size {
+        Some(size) => paging::first(read.await?, size, key),
+        None => cut_or_not_found(Pagination { after, limit }, read.await?, key)?,
+    };
     let context = load_context(app, &stored).await?;
     let invitations = stored.iter().map(|it| render(app, it, &context)).collect();
     Ok(Invitations { invitations, next })
@@ -194,7 +222,7 @@ async fn withdraw(
     }
     let withdrawn = move |db: &dyn Database| open.iter().try_for_each(|id| db.withdraw(id, at));
     app.with_db(withdrawn).await?;
-    read(&app, Pagination::default()).await
+    read(&app, InvitationFilter::default()).await
 }
 
 /// Confirms an invitation by the six-digit code on the invitee's phone, then posts its initial
@@ -269,10 +297,11 @@ async fn load_context(app: &Service, stored: &[Invitation]) -> Result<Invitation
     let subjects: Vec<Subject> = stored.iter().map(|it| Subject::Invitation(it.id)).collect();
     let times = app.with_db(move |db| created::find_all(db, &subjects)).await?;
     let created = stored.iter().zip(times).filter_map(|(it, time)| Some((it.id, time?))).collect();
+    let ids = Vec::from_iter(stored.iter().map(|it| it.id));
     Ok(InvitationContext {
         created,
         frozen: stopped.await?,
-        by_score: app.with_db(risk::scored_invitations).await?,
+        by_score: app.with_db(move |db| risk::scored_invitations(db, &ids)).await?,
     })
 }
 

@@ -7,12 +7,13 @@ use hundi_gateway_service::Service;
 use hundi_gateway_service::account_ref;
 use hundi_gateway_service::command::{Call, Command, find};
 use hundi_gateway_service::error::Problem;
-use hundi_gateway_service::paging::cut_or_not_found;
+use hundi_gateway_service::paging::{self, cut_or_not_found};
 use hundi_gateway_storage::db::customer_details::DetailsIndex;
 use hundi_gateway_storage::db::holders::{self, Phone};
 use hundi_gateway_storage::db::{if_migrated, notes};
-use hundi_gateway_storage::journal::AccountRow;
+use hundi_gateway_storage::journal::{AccountRow, StoreError};
 use hundi_gateway_types::base::account_number::AccountNumber;
+use hundi_gateway_types::base::bounds::DB_PAGE_ROWS;
 use hundi_gateway_types::base::name_search::NameQuery;
 use hundi_gateway_types::dto::accounts::{Account, Accounts};
 use hundi_gateway_types::dto::customer_details::Details;
@@ -22,6 +23,7 @@ use hundi_node_runtime::api::pagination::Pagination;
 use hundi_service::pasted;
 use serde::Deserialize;
 use std::collections::BTreeSet;
+use std::ops::Bound;
 use utoipa::IntoParams;
 
 pub fn commands() -> Vec<Command> {
@@ -60,14 +62,21 @@ type Matches = (Vec<(MatchKind, String, CustomerId, AccountRow)>, DetailsIndex);
 async fn list(Call { app, .. }: Call, filter: AccountFilter) -> Result<Accounts, Problem> {
     let AccountFilter { search, similar, after, limit } = filter;
     let search = search.map(|search| pasted::pasted(&search).to_lowercase()).unwrap_or_default();
-    let (mut found, details_index) = match by_index(&app, &search).await? {
-        Some(found) => found,
-        None => by_scan(&app, search, similar).await?,
+    let window = Pagination { after, limit };
+    let page = if search.is_empty() { by_order(&app, &window).await? } else { None };
+    let ((mut found, details_index), page_end) = match page {
+        Some((found, next)) => (found, Some(next)),
+        None => match by_index(&app, &search).await? {
+            Some(found) => (found, None),
+            None => (by_scan(&app, search, similar).await?, None),
+        },
     };
     let shown = app.bank.ask(move |bank| {
         found.retain(|(_, _, customer, _)| bank.customers().contains_key(customer));
-        let (found, next) =
-            cut_or_not_found(Pagination { after, limit }, found, |(_, number, ..)| number.clone())?;
+        let (found, next) = match page_end {
+            Some(next) => (found, next),
+            None => cut_or_not_found(window, found, |(_, number, ..)| number.clone())?,
+        };
         let shown = found.into_iter().map(|(by, _, customer, row)| {
             let similar = by == MatchKind::Similar;
             (customer, Account { similar, ..render(bank, &customer, &row) })
@@ -79,9 +88,12 @@ async fn list(Call { app, .. }: Call, filter: AccountFilter) -> Result<Accounts,
     let noted = app.with_db(move |db| {
         let customers: Vec<CustomerId> = shown.iter().map(|(customer, _)| *customer).collect();
         let mut phones = if_migrated(holders::phones(db, &customers))?;
-        let closed = match customers[..] {
-            [only] => notes::closed(db, &only)?.map(|at| (only, at)).into_iter().collect(),
-            _ => notes::all_closed(db)?,
+        // For a long list, one scan is cheaper than a query for each account.
+        let closed = if customers.len() > DB_PAGE_ROWS {
+            notes::all_closed(db)?
+        } else {
+            let closed = customers.iter().map(|it| Ok(notes::closed(db, it)?.map(|at| (*it, at))));
+            closed.filter_map(Result::transpose).collect::<Result<_, StoreError>>()?
         };
         let noted = |(customer, account): (CustomerId, Account)| Account {
             owes_minor: account.owes_minor + debts.get(&account.account).unwrap_or(&0),
@@ -99,6 +111,25 @@ async fn list(Call { app, .. }: Call, filter: AccountFilter) -> Result<Accounts,
     Ok(Accounts { accounts: noted.await?, next })
 }
 
+/// Reads one page of all accounts, and the next cursor. Returns `None` if that takes a scan.
+async fn by_order(
+    app: &Service,
+    window: &Pagination,
+) -> Result<Option<(Matches, Option<String>)>, Problem> {
+    let after = window.after.as_ref().map(|it| it.parse::<CustomerId>().ok());
+    let limit = window.limit.filter(|it| *it <= DB_PAGE_ROWS);
+    let page = app.bank.ask(move |bank| {
+        let is_known =
+            after.is_none_or(|it| it.is_some_and(|it| bank.customers().contains_key(&it)));
+        let size = paging::seek_size(limit, is_known)?;
+        let start = after.flatten().map_or(Bound::Unbounded, Bound::Excluded);
+        let accounts = bank.customers().range((start, Bound::Unbounded)).map(|(id, _)| *id);
+        Some(paging::first(accounts.take(size + 1).collect(), size, CustomerId::to_string))
+    });
+    let Some((accounts, next)) = page.await? else { return Ok(None) };
+    Ok(Some((load(app, accounts).await?, next)))
+}
+
 /// Fast path: looks up a complete account ID or short number without a scan. Returns `None` if
 /// nothing matches.
 async fn by_index(app: &Service, search: &str) -> Result<Option<Matches>, Problem> {
@@ -106,14 +137,17 @@ async fn by_index(app: &Service, search: &str) -> Result<Option<Matches>, Proble
         Some(number) => account_ref::find_by_number(app, number).await?,
         None => search.parse().into_iter().collect(),
     };
+    Ok(Some(load(app, accounts).await?).filter(|(found, _)| !found.is_empty()))
+}
+
+async fn load(app: &Service, accounts: Vec<CustomerId>) -> Result<Matches, Problem> {
     app.with_db(move |db| {
         let mut found = Vec::new();
         for account in &accounts {
             let row = db.account(account)?;
             found.extend(row.map(|row| (MatchKind::Person, account.to_string(), *account, row)));
         }
-        let details_index = DetailsIndex::for_accounts(db, &accounts)?;
-        Ok((!found.is_empty()).then_some((found, details_index)))
+        Ok((found, DetailsIndex::for_accounts(db, &accounts)?))
     })
     .await
 }

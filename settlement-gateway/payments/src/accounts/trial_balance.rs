@@ -95,7 +95,7 @@ pub(super) async fn report(
 }
 
 /// Builds each currency's trial balance, with one total for each kind of account.
-pub(crate) fn by_kind(balances: &Balances) -> BTreeMap<String, TrialBalance> {
+fn by_kind(balances: &Balances) -> BTreeMap<String, TrialBalance> {
     let mut currencies: BTreeMap<String, BTreeMap<&'static str, i128>> = BTreeMap::new();
     let mut dues: BTreeMap<(String, bool), BTreeMap<String, i64>> = BTreeMap::new();
     for (&(currency, kind, account), &minor) in balances {

@@ -1,7 +1,7 @@
 //! Interbank clearing: export and import of the files that banks exchange to settle. Each clearing
 //! in a file is a signed, numbered batch of payments from one bank's customers to the other's.
 
-use crate::accounts::trial_balance::{add_up, by_kind, saturating_i64};
+use crate::accounts::trial_balance::saturating_i64;
 use crate::dto::clearings::{
     Clearing as ClearingResponse, Clearings, ClearingsPreview, Due, ImportClearings, OtherBank,
     OtherBanks,
@@ -20,6 +20,7 @@ use hundi_gateway_types::base::bounds::SUBMIT_BYTES_MAX;
 use hundi_gateway_types::base::error_code::ErrorCode;
 use hundi_gateway_types::dto::integrations::ApiScope::Read;
 use hundi_gateway_types::dto::staff::Role::Admin;
+use hundi_journal::account::Account;
 use hundi_journal::bank::Bank;
 use hundi_journal::event::Change;
 use hundi_journal::input::Input;
@@ -31,7 +32,6 @@ use hundi_ledger::record::clearing::{CLEARING_TAG, Clearing};
 use hundi_ledger::record::item::Item;
 use hundi_transports::container::{self, Ending};
 use serde::Deserialize;
-use std::collections::BTreeMap;
 use utoipa::IntoParams;
 
 pub fn commands() -> Vec<Command> {
@@ -85,7 +85,6 @@ async fn list(Call { app, .. }: Call) -> Result<OtherBanks, Problem> {
 }
 
 fn interbank_balances(bank: &Bank) -> Vec<OtherBank> {
-    let books = by_kind(&add_up(bank.books()));
     let untold = |number, currency: &str| -> u64 {
         let untold = bank.correspondents().get(&number).into_iter().flat_map(|it| &it.untold);
         let untold = untold.filter(|((held, _), _)| held.code() == currency);
@@ -94,12 +93,13 @@ fn interbank_balances(bank: &Bank) -> Vec<OtherBank> {
     let banks =
         bank.network().definition().banks.iter().filter(|other| other.number != bank.number());
     let other = |other: &hundi_ledger::record::network::Bank| {
-        let number = other.number.to_string();
-        let due = |of: &BTreeMap<String, i64>| of.get(&number).copied().unwrap_or_default();
-        let dues = books.iter().map(|(currency, held)| {
-            let untold_minor = i64::try_from(untold(other.number, currency)).unwrap_or(i64::MAX);
-            let (owed_minor, owes_minor) = (due(&held.due_to), due(&held.due_from));
-            (currency.clone(), Due { owed_minor, untold_minor, owes_minor })
+        let dues = bank.books().currencies().map(|currency| {
+            let due = |account| saturating_i64(bank.books().balance(account, currency).abs());
+            let untold_minor =
+                i64::try_from(untold(other.number, &currency.code())).unwrap_or(i64::MAX);
+            let [owed_minor, owes_minor] =
+                [Account::DueTo, Account::DueFrom].map(|it| due(it(other.number)));
+            (currency.code(), Due { owed_minor, untold_minor, owes_minor })
         });
         let dues = dues.filter(|(_, due)| *due != Due::default()).collect();
         OtherBank { bank: other.number.0, name: other.name.to_string(), dues }

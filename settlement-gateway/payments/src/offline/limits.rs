@@ -15,6 +15,7 @@ use hundi_gateway_service::{Service, amount, parse_author};
 use hundi_gateway_storage::db::{guardians, if_migrated};
 use hundi_gateway_storage::journal::AccountRow;
 use hundi_gateway_storage::journal::JournalStore;
+use hundi_gateway_types::base::bounds::DB_PAGE_ROWS;
 use hundi_gateway_types::dto::grants::{Device, StandingLimit};
 use hundi_gateway_types::dto::guardians::Allowance;
 use hundi_gateway_types::dto::integrations::ApiScope::Read;
@@ -27,7 +28,7 @@ use hundi_ledger::id::AuthorId;
 use hundi_ledger::money::{Amount, Currency};
 use hundi_node_runtime::api::pagination::Pagination;
 use hundi_service::money::parse_currency;
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 
 pub fn commands() -> Vec<Command> {
     vec![
@@ -149,38 +150,53 @@ pub async fn show_name(
 /// Lists all devices with an offline limit, starting with those that have a pending request for an
 /// increase.
 async fn list(Call { app, .. }: Call, window: Pagination) -> Result<Limits, Problem> {
-    let rows = load_limits(&app, None).await?;
-    let by_score = auto_limits::score_based_bulk(&app, &rows).await?;
-    let lookup =
-        app.with_db(|db| Ok((db.accounts()?, if_migrated(guardians::all_allowances(db))?)));
-    let (accounts, allowances) = lookup.await?;
-    let names: BTreeMap<_, _> = accounts.into_iter().map(|(of, row)| (of, row.name)).collect();
-    let number = app.number;
-    let shown = app.bank.ask(move |bank| {
-        let mut limits = Vec::new();
-        for (key, standing) in rows {
-            let Some(author) = bank.authors().get(&key) else { continue };
-            let has_request = standing.unanswered().is_some() && author.freeze.is_none();
-            let limit = Limit {
-                author: AuthorId { bank: number, key }.to_string(),
-                account: author.customer.to_string(),
-                name: names.get(&author.customer).cloned(),
-                currency: author.currency.code(),
-                frozen: author.freeze.is_some(),
-                limit: render(
-                    &standing,
-                    allowances.get(&author.customer),
-                    author.currency,
-                    by_score.contains(&key),
-                ),
-            };
-            limits.push((!has_request, limit));
-        }
-        limits.sort_by_key(|(answered, _)| *answered);
-        limits.into_iter().map(|(_, row)| row).collect()
+    let (number, mut rows) = (app.number, load_limits(&app, None).await?);
+    // Settlement waits while the bank is asked, so ask only about the requests and the page.
+    let asking =
+        Vec::from_iter(rows.iter().filter(|it| it.1.unanswered().is_some()).map(|it| it.0));
+    let asking = app.bank.ask(move |bank| {
+        let is_live = |key: &_| bank.authors().get(key).is_some_and(|it| it.freeze.is_none());
+        BTreeSet::from_iter(asking.into_iter().filter(is_live))
     });
-    let (mut limits, next) =
-        cut_or_not_found(window, shown.await?, |row: &Limit| row.author.clone())?;
+    let asking = asking.await?;
+    rows.sort_by_key(|(key, _)| !asking.contains(key));
+    let author = move |key| AuthorId { bank: number, key }.to_string();
+    let (rows, next) = cut_or_not_found(window, rows, |(key, _)| author(*key))?;
+    let is_long = rows.len() > DB_PAGE_ROWS;
+    let by_score = match is_long {
+        true => auto_limits::score_based_bulk(&app, &rows).await?,
+        false => auto_limits::score_based(&app, &rows).await?,
+    };
+    let devices = app.bank.ask(move |bank| {
+        let device = |(key, standing)| {
+            let it = bank.authors().get(&key)?;
+            Some((key, standing, it.customer, it.currency, it.freeze.is_some()))
+        };
+        Vec::from_iter(rows.into_iter().filter_map(device))
+    });
+    let devices = devices.await?;
+    let shown = app.with_db(move |db| {
+        let (mut names, mut allowances) = (BTreeMap::new(), BTreeMap::new());
+        if is_long {
+            names.extend(db.accounts()?);
+            allowances = if_migrated(guardians::all_allowances(db))?;
+        }
+        for (_, _, customer, ..) in devices.iter().filter(|_| !is_long) {
+            names.extend(db.account(customer)?.map(|it| (*customer, it)));
+            let allowance = if_migrated(guardians::allowance_for(db, customer))?;
+            allowances.extend(allowance.map(|it| (*customer, it)));
+        }
+        let limits = devices.into_iter().map(|(key, standing, customer, currency, frozen)| Limit {
+            author: author(key),
+            account: customer.to_string(),
+            name: names.get(&customer).map(|it| it.name.clone()),
+            currency: currency.code(),
+            frozen,
+            limit: render(&standing, allowances.get(&customer), currency, by_score.contains(&key)),
+        });
+        Ok(Vec::from_iter(limits))
+    });
+    let mut limits = shown.await?;
     for row in &mut limits {
         let currency = parse_currency(&row.currency).map_err(Problem::internal)?;
         row.limit = within_maximum(&app, row.limit.clone(), currency);

@@ -38,6 +38,12 @@ const LIST: &str = "SELECT id, asked, who, path, body, reason, state, answer, co
      AND ($4 = '' OR account = $4 OR path LIKE '%' || $4 || '%' OR body LIKE '%' || $4 || '%') AND asked >= $5 \
      AND ($6 = '' OR who = $6 OR colleague = $6 OR ($6 = '-' AND who = '')) \
      ORDER BY asked DESC LIMIT $7";
+/// [`LIST`] for one state. An index cannot serve an optional condition.
+pub(super) const LIST_IN_STATE: &str = "SELECT id, asked, who, path, body, reason, state, answer, colleague, colleague_reason, decided, account \
+     FROM deed WHERE asked < $1 AND state = $2 AND ($3 = '' OR who = $3 OR ($3 = '-' AND who = '')) \
+     AND ($4 = '' OR account = $4 OR path LIKE '%' || $4 || '%' OR body LIKE '%' || $4 || '%') AND asked >= $5 \
+     AND ($6 = '' OR who = $6 OR colleague = $6 OR ($6 = '-' AND who = '')) \
+     ORDER BY asked DESC LIMIT $7";
 const IN_PERIOD: &str = "SELECT id, asked, who, path, body, reason, state, answer, colleague, colleague_reason, decided, account \
      FROM deed WHERE (decided = 0 OR decided >= $1) AND asked < $2 ORDER BY asked";
 const ANSWERED_WITH: &str = "SELECT id, asked, who, path, body, reason, state, answer, colleague, colleague_reason, decided, account \
@@ -197,7 +203,7 @@ pub fn list(
         with.as_str().into(),
         (*limit).into(),
     ];
-    select_all(db, &(LIST, of), read)
+    select_all(db, &(if state.is_empty() { LIST } else { LIST_IN_STATE }, of), read)
 }
 
 /// Records a checker's decision. Returns false if the request is no longer pending.

@@ -92,9 +92,15 @@ pub fn keeps_invitations(open: &(dyn Fn() -> Box<dyn Database> + Sync)) {
     must(db.withdraw(&first.id, 8));
     must(db.withdraw(&late.id, 400));
     let late = Invitation { expires: 400, ..late };
+    let page = |after, only_unconfirmed, limit| {
+        must(super::invitations::page(&*db, after, only_unconfirmed, limit))
+    };
+    let pages = [page(None, false, 1), page(Some(&joined), false, 9), page(None, true, 9)];
+    assert_eq!(pages, [[joined.clone()], [late.clone()], [joined.clone()]]);
     must(db.confirm(&late.id, 7));
     must(db.confirm(&first.id, 1_001));
     must(db.confirm(&first.id, 2_000));
+    assert_eq!(page(None, true, 9), []);
     let confirmed = Invitation { confirmed: Some(1_001), ..joined };
     assert_eq!(must(open().invitations()), [confirmed, late]);
 }

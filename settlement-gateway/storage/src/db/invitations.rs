@@ -1,8 +1,8 @@
 //! Invitations: single-use offers of an account, an offline limit and an opening balance, claimed
 //! by a device.
 
-use super::Database;
-use super::rows::{Columns, Value, select_all};
+use super::rows::{Columns, Value, select_all, select_one};
+use super::{Database, sql};
 use crate::journal::StoreError;
 use hundi_journal::account::CustomerId;
 use hundi_ledger::id::{PublicKey, SealingKey};
@@ -126,6 +126,32 @@ const WITH_DIGITS: &str = "SELECT id, name, currency, limit_minor, fund_minor, s
 /// Finds the invitations claimed by a device with this verification code, newest first.
 pub fn with_digits(db: &dyn Database, digits: &str) -> Result<Vec<Invitation>, StoreError> {
     select_all(db, &(WITH_DIGITS, vec![digits.into()]), Invitation::read)
+}
+
+pub(super) const PAGE: &str = "SELECT id, name, currency, limit_minor, fund_minor, shows_name, expires, account, author, sealing, \
+     digits, joined, confirmed FROM invitation WHERE expires <= $1 AND (expires < $1 OR id > $2) \
+     ORDER BY expires DESC, id LIMIT $3";
+pub(super) const UNCONFIRMED_PAGE: &str = "SELECT id, name, currency, limit_minor, fund_minor, shows_name, expires, account, author, sealing, \
+     digits, joined, confirmed FROM invitation WHERE expires <= $1 AND (expires < $1 OR id > $2) \
+     AND confirmed IS NULL AND author IS NOT NULL ORDER BY expires DESC, id LIMIT $3";
+
+/// Reads one invitation.
+pub fn find(db: &dyn Database, id: &InvitationId) -> Result<Option<Invitation>, StoreError> {
+    select_one(db, &(sql::READ_INVITATION, vec![id.0.into()]), Invitation::read)
+}
+
+/// Lists up to `limit` invitations that follow `after`, newest first. `only_unconfirmed` selects
+/// those whose device waits for staff.
+pub fn page(
+    db: &dyn Database,
+    after: Option<&Invitation>,
+    only_unconfirmed: bool,
+    limit: u64,
+) -> Result<Vec<Invitation>, StoreError> {
+    let (expires, id) =
+        after.map_or((i64::MAX.unsigned_abs(), [0; 32]), |it| (it.expires, it.id.0));
+    let query = if only_unconfirmed { UNCONFIRMED_PAGE } else { PAGE };
+    select_all(db, &(query, vec![expires.into(), id.into(), limit.into()]), Invitation::read)
 }
 
 const GUEST: &str = "SELECT confirmed FROM invitation WHERE author = $1";

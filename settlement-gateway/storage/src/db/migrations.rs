@@ -15,9 +15,10 @@ pub(crate) struct Migration {
     pub(crate) statements: fn() -> Vec<&'static str>,
 }
 
-static MIGRATIONS: [Migration; 2] = [
+static MIGRATIONS: [Migration; 3] = [
     Migration { number: 1, min_compatible: 1, statements: baseline },
     Migration { number: 2, min_compatible: 1, statements: look_up_indexes },
+    Migration { number: 3, min_compatible: 1, statements: list_indexes },
 ];
 
 /// Creates the table of applied migrations.
@@ -64,6 +65,16 @@ fn look_up_indexes() -> Vec<&'static str> {
         "CREATE INDEX IF NOT EXISTS holder_state ON holder (state, since)",
         "CREATE INDEX IF NOT EXISTS withdrawn_sale_since ON withdrawn_sale (since)",
         "CREATE INDEX IF NOT EXISTS deed_asked ON deed (asked)",
+    ]
+}
+
+/// Adds indexes, without which a page of a staff list would scan its table.
+fn list_indexes() -> Vec<&'static str> {
+    vec![
+        "CREATE INDEX IF NOT EXISTS invitation_expires ON invitation (expires DESC, id)",
+        "CREATE INDEX IF NOT EXISTS invitation_unconfirmed ON invitation (expires DESC, id) \
+         WHERE confirmed IS NULL AND author IS NOT NULL",
+        "CREATE INDEX IF NOT EXISTS deed_state ON deed (state, asked)",
     ]
 }
 
@@ -119,6 +130,9 @@ mod tests {
             ("DELETE FROM login WHERE who = $1 OR ends <= $2", "login_ends"),
             ("SELECT id FROM invitation WHERE replace(digits, ' ', '') = $1", "invitation_digits"),
             (crate::db::sql::CURRENCY_BOUNDS, "account_currency"),
+            (crate::db::invitations::PAGE, "invitation_expires"),
+            (crate::db::invitations::UNCONFIRMED_PAGE, "invitation_unconfirmed"),
+            (crate::db::change_requests::LIST_IN_STATE, "deed_state"),
         ] {
             let mut explain = connection.prepare(&format!("EXPLAIN QUERY PLAN {query}")).unwrap();
             let plan: String =

@@ -5,6 +5,7 @@ use super::feed::Notice;
 use super::rows::SqlStatement;
 use super::{Database, InvitationId};
 use crate::journal::StoreError;
+use hundi_gateway_types::base::bounds::DB_PAGE_ROWS;
 use hundi_gateway_types::dto::risk::{Model, Review, ReviewCause, State};
 use hundi_journal::account::CustomerId;
 use hundi_risk::card::Card;
@@ -150,9 +151,17 @@ pub fn mark_invitation_scored(db: &dyn Database, id: &InvitationId) -> Result<()
     INVITED.add(db, &id.0, None, true).map(drop)
 }
 
-/// Lists the invitations that grant a score-based offline limit.
-pub fn scored_invitations(db: &dyn Database) -> Result<BTreeSet<[u8; 32]>, StoreError> {
-    INVITED.rest(db, &[])?.into_iter().map(|(id, _)| INVITED.sized_id(id)).collect()
+/// Returns which of these invitations grant a score-based offline limit. It may add others.
+pub fn scored_invitations(
+    db: &dyn Database,
+    ids: &[InvitationId],
+) -> Result<BTreeSet<[u8; 32]>, StoreError> {
+    // For a long list, one scan is cheaper than a query for each.
+    if ids.len() > DB_PAGE_ROWS {
+        return INVITED.rest(db, &[])?.into_iter().map(|(id, _)| INVITED.sized_id(id)).collect();
+    }
+    let scored = ids.iter().map(|id| Ok(INVITED.get(db, &id.0)?.map(|_| id.0)));
+    scored.filter_map(Result::transpose).collect()
 }
 
 pub fn review(db: &dyn Database, id: &str) -> Result<Option<Review>, StoreError> {
