@@ -1,7 +1,9 @@
 //! Mesh policy: the driver's configuration of the node's role, links and data budget, and the status
 //! that the engine reports.
 
-use crate::input::LinkId;
+use crate::input::{Command, LinkId};
+use alloc::boxed::Box;
+use alloc::string::String;
 use alloc::vec::Vec;
 use borsh::{BorshDeserialize, BorshSerialize};
 use hundi_ledger::cover::ClaimError;
@@ -125,6 +127,23 @@ pub enum Control {
     GuaranteedOnly {
         /// Whether to refuse them.
         is_on: bool,
+    },
+    /// Persists [notes](crate::notes), all or none.
+    Notes {
+        /// Each note's name and text. `None` deletes it.
+        writes: Vec<(String, Option<String>)>,
+        /// The IDs of the payments to add to the change log.
+        changed: Vec<String>,
+    },
+    /// Executes a payment or refund like [`crate::Input::Command`]. If it succeeds, persists a
+    /// [note](crate::notes) of it together with its entries.
+    Noted {
+        /// A driver-chosen id, echoed in [`crate::Output::Answer`].
+        id: u64,
+        /// The command to execute.
+        command: Box<Command>,
+        /// The note's name, and the start of its text. The payment's ID is appended.
+        note: (String, String),
     },
 }
 

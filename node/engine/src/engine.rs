@@ -26,6 +26,7 @@ use crate::links::{Interbank, Links, Neighbours};
 use crate::mailbox::Mailbox;
 use crate::mesh_state::MeshState;
 use crate::message::TAG_OFFER;
+use crate::notes::Notes;
 use crate::outbox::Outbox;
 use crate::output::{Acceptance, Answer, Output, Outputs, Published};
 use crate::relay::Relay;
@@ -33,6 +34,7 @@ use crate::retention::Retention;
 use crate::step::{Step, StoreOverlay};
 use crate::wallet::{Wallet, WalletUnavailable};
 use alloc::borrow::Cow;
+use alloc::string::ToString;
 use alloc::vec::Vec;
 use hundi_ledger::id::{Hash, PublicKey, Signature};
 use hundi_ledger::offer::Offer;
@@ -53,6 +55,7 @@ pub struct Engine {
     mailbox: Option<Mailbox>,
     retention: Retention,
     outbox: Outbox,
+    notes: Notes,
     /// In-memory copy of the mesh status that is persisted, such as today's mobile data usage.
     mesh_state: MeshState,
     caps: CapCounters,
@@ -70,6 +73,7 @@ pub(crate) struct StoredComponents {
     mesh_state: MeshState,
     retention: Retention,
     outbox: Outbox,
+    notes: Notes,
     interbank: Interbank,
     neighbours: Neighbours,
 }
@@ -82,6 +86,7 @@ impl StoredComponents {
             mesh_state: MeshState::take(state)?,
             retention: Retention::take(state)?,
             outbox: Outbox::take(state)?,
+            notes: Notes::take(state)?,
             interbank: Interbank::take(state)?,
             neighbours: Neighbours::take(state)?,
         })
@@ -101,6 +106,7 @@ impl Engine {
             mesh_state,
             mut retention,
             outbox,
+            notes,
             interbank,
             neighbours,
         } = components;
@@ -119,6 +125,7 @@ impl Engine {
             mailbox: post,
             retention,
             outbox,
+            notes,
             mesh_state,
             caps: CapCounters::default(),
             stored,
@@ -221,6 +228,9 @@ impl Engine {
         }
         act(self, &mut step);
         self.evict(&mut step);
+        for id in step.changed_payments() {
+            self.notes.log_change(&mut step, id.to_string());
+        }
         let usage = self.links.carrier.usage;
         self.mesh_state.update(&mut step, MeshState { usage, ..self.mesh_state });
         self.caps.add(step.caps.drain(..));

@@ -266,6 +266,7 @@ mod loader;
 mod mailbox;
 mod mesh_state;
 mod message;
+pub mod notes;
 mod offer;
 mod outbox;
 pub mod output;

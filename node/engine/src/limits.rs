@@ -342,6 +342,12 @@ pub(crate) const EVICTION_PAUSE_S: u32 = 24 * 3600;
 /// Maximum number of entries that wait for a grant from another bank, normally for one round trip.
 pub(crate) const AWAITING_GRANT_MAX: usize = 1024;
 
+/// Maximum size of a [note](crate::notes) with its name, in bytes: half of a store's largest value.
+pub const NOTE_BYTES_MAX: usize = 32 * 1024;
+/// Number of payment changes that a wallet logs. At three for each sale, a shop with 200 sales a day
+/// keeps a month of them, in about 3 MB.
+pub const CHANGES_MAX: usize = 20_000;
+
 /// Upper bound on the number of outputs of one engine call, excluding deletions.
 ///
 /// It covers the largest response in a sync session, or the largest publish command forwarded on

@@ -216,6 +216,16 @@ impl<'a> Step<'a> {
         self.outputs.push(Output::Event { after: 0, event });
     }
 
+    /// Returns the IDs of the wallet's entries that this call has changed, each once.
+    pub(crate) fn changed_payments(&self) -> Vec<Hash> {
+        let mut seen = BTreeSet::new();
+        let changed = self.outputs.iter().filter_map(|output| match output {
+            Output::Event { event: Event::PaymentChanged { id, .. }, .. } => Some(*id),
+            _ => None,
+        });
+        changed.filter(|id| seen.insert(*id)).collect()
+    }
+
     /// Returns the number of outputs queued so far.
     pub(crate) fn outputs_len(&self) -> usize {
         self.outputs.len()

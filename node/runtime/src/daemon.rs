@@ -298,6 +298,21 @@ impl Daemon {
         answer.await.map_err(|_| Stopped)
     }
 
+    /// Like [`Daemon::carry_out`], but persists a note of the payment with it ([`Control::Noted`]).
+    ///
+    /// # Errors
+    /// Fails if the daemon has stopped.
+    pub async fn carry_out_noted(
+        &self,
+        command: Command,
+        note: (String, String),
+    ) -> Result<Answer, Stopped> {
+        let (reply, answer) = oneshot::channel();
+        let request = Request::Noted { command: Box::new(command), note, reply };
+        self.requests.send(request).await.map_err(|_| Stopped)?;
+        answer.await.map_err(|_| Stopped)
+    }
+
     /// Sends a mesh control instruction to the engine. Later requests see its effect.
     ///
     /// # Errors

@@ -3,7 +3,8 @@
 use super::Engine;
 use crate::control::{Control, MeshStatus, UplinkDemand};
 use crate::input::LinkId;
-use crate::output::Outputs;
+use crate::notes::Notes;
+use crate::output::{Answer, Outputs};
 use crate::step::Step;
 use alloc::collections::BTreeSet;
 use alloc::vec::Vec;
@@ -71,6 +72,17 @@ impl Engine {
             Control::GuaranteedOnly { is_on } => {
                 self.with_wallet(step, |wallet, step, _| wallet.set_guaranteed_only(step, is_on));
             }
+            Control::Notes { writes, changed } => {
+                writes.into_iter().for_each(|(name, text)| self.notes.write(step, name, text));
+                changed.into_iter().for_each(|id| self.notes.log_change(step, id));
+            }
+            Control::Noted { id, command, note: (name, text) } => {
+                let answer = self.command(step, *command);
+                if let Answer::Pay(Ok(entry)) | Answer::Refund(Ok(entry)) = &answer {
+                    self.notes.write(step, name, Some(alloc::format!("{text}{entry}")));
+                }
+                step.answer(id, answer);
+            }
             Control::SuspendedBanks { banks } => {
                 if let Some(wallet) = &mut self.wallet {
                     wallet.set_suspended(step, banks.into_iter().collect());
@@ -100,6 +112,11 @@ impl Engine {
     /// [`Control::BankCursor`]. The value survives a restart.
     pub fn bank_cursor(&self) -> Option<&[u8]> {
         self.outbox.cursor()
+    }
+
+    /// Returns the notes that [`Control::Notes`] has stored, and the log of changed payments.
+    pub fn notes(&self) -> &Notes {
+        &self.notes
     }
 
     /// Returns whether this node forwards gossip.

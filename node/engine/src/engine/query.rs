@@ -10,7 +10,7 @@ use alloc::collections::BTreeSet;
 use alloc::string::String;
 use alloc::vec::Vec;
 use hundi_ledger::id::{AuthorId, Hash, NetworkId, RequestId};
-use hundi_ledger::money::Amount;
+use hundi_ledger::money::{Amount, Currency};
 use hundi_ledger::record::Signed;
 use hundi_ledger::record::grant::Grant;
 use hundi_ledger::replica::author::Author;
@@ -50,6 +50,11 @@ impl Engine {
     /// Returns the identity that this device signs as, or `None` if it has no wallet.
     pub fn own_author(&self) -> Option<AuthorId> {
         self.wallet.as_ref().map(Wallet::author)
+    }
+
+    /// Returns the wallet's currency, or `None` until its bank has enrolled it.
+    pub fn currency(&self, shelf: &dyn Shelf) -> Option<Currency> {
+        self.wallet.as_ref()?.currency(self.replica(), &self.view(shelf))
     }
 
     pub(crate) fn wallet(&self) -> Option<&Wallet> {

@@ -64,6 +64,7 @@ pub(crate) fn is_summary(key: &[u8]) -> bool {
     // The length tells them apart: only a summary's key parses as an author id.
     let is_other = key.starts_with(DISPOSABLE_PREFIX)
         || key.starts_with(NEIGHBOUR_PREFIX)
+        || key.starts_with(crate::notes::PREFIX)
         || crate::wallet::is_wallet_key(key);
     key.starts_with(PREFIX) && (!is_other || author_of(key).is_some())
 }

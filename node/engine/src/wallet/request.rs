@@ -122,7 +122,7 @@ impl Wallet {
     }
 
     /// Returns the wallet's currency, or `None` until it holds a grant.
-    pub(super) fn currency(&self, replica: &Replica, shelf: &dyn Shelf) -> Option<Currency> {
+    pub(crate) fn currency(&self, replica: &Replica, shelf: &dyn Shelf) -> Option<Currency> {
         let author = replica.author(&self.keys.author, shelf)?;
         author.grants().next().map(|grant| grant.currency)
     }

@@ -63,6 +63,7 @@ pub(super) type DeferredReply = Box<dyn FnOnce() + Send>;
 /// A request to the daemon's task.
 pub(super) enum Request {
     Command { command: Box<Command>, reply: oneshot::Sender<Answer> },
+    Noted { command: Box<Command>, note: (String, String), reply: oneshot::Sender<Answer> },
     Control(Control),
     Query(EngineQuery),
     Items { reply: oneshot::Sender<Vec<Vec<u8>>> },
@@ -302,6 +303,11 @@ impl Driver {
                 self.commands += 1;
                 self.answers.insert(self.commands, reply);
                 self.input(Input::Command { id: self.commands, command: *command }).await;
+            }
+            Request::Noted { command, note, reply } => {
+                self.commands += 1;
+                self.answers.insert(self.commands, reply);
+                self.control(Control::Noted { id: self.commands, command, note }).await;
             }
             Request::Control(control) => self.control(control).await,
             Request::Query(question) => {

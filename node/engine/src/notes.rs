@@ -1,0 +1,146 @@
+//! Durable state that the wallet API keeps in the device's store: named texts, which are opaque to
+//! the engine, and a log of the payments that have changed.
+//!
+//! Both are written in the same batch as the entries that they refer to. An idempotency key
+//! therefore exists exactly if its payment does, and no change is missed after a crash.
+
+use crate::error::LoadError;
+use crate::limits::{CHANGES_MAX, NOTE_BYTES_MAX};
+use crate::step::{Step, take_rows};
+use alloc::collections::BTreeMap;
+use alloc::string::String;
+use alloc::vec::Vec;
+use core::ops::Bound;
+use hundi_ledger::codec;
+
+/// After a downgrade, earlier releases delete the rows with this prefix as damaged author
+/// summaries. Any other unknown key would stop their wallets from opening.
+pub(crate) const PREFIX: &[u8] = b"author/notes/";
+const TEXT_PREFIX: &[u8] = b"author/notes/text/";
+const CHANGE_PREFIX: &[u8] = b"author/notes/change/";
+
+/// The notes and the change log, from [`crate::Engine::notes`].
+#[derive(Debug, Default)]
+pub struct Notes {
+    texts: BTreeMap<String, String>,
+    /// The ID of each changed payment, by consecutive cursors.
+    changes: BTreeMap<u64, String>,
+}
+
+impl Notes {
+    /// Returns the text of a note.
+    pub fn get(&self, name: &str) -> Option<&str> {
+        self.texts.get(name).map(String::as_str)
+    }
+
+    /// Returns the texts of the notes whose names begin with `prefix`, in order of name.
+    pub fn below<'a>(&'a self, prefix: &'a str) -> impl Iterator<Item = &'a str> {
+        let from = self.texts.range::<str, _>((Bound::Included(prefix), Bound::Unbounded));
+        from.take_while(move |(name, _)| name.starts_with(prefix)).map(|(_, text)| text.as_str())
+    }
+
+    /// Returns the cursor of the latest change, or 0 if there was none.
+    pub fn cursor(&self) -> u64 {
+        self.changes.last_key_value().map_or(0, |(cursor, _)| *cursor)
+    }
+
+    /// Returns the changes after `cursor`, oldest first, each with its cursor and payment ID.
+    /// Returns `None` if the log no longer has all of them, or never issued that cursor.
+    pub fn changes_after(&self, cursor: u64) -> Option<impl Iterator<Item = (u64, &str)>> {
+        let is_complete = match cursor {
+            0 => self.changes.len() < CHANGES_MAX,
+            _ => [cursor, cursor.saturating_add(1)].iter().any(|it| self.changes.contains_key(it)),
+        };
+        let later = self.changes.range(cursor.saturating_add(1)..);
+        is_complete.then(|| later.map(|(cursor, id)| (*cursor, id.as_str())))
+    }
+
+    pub(crate) fn take(state: &mut Vec<(Vec<u8>, Vec<u8>)>) -> Result<Self, LoadError> {
+        let texts = take_rows(state, TEXT_PREFIX)?;
+        Ok(Self { texts, changes: take_rows(state, CHANGE_PREFIX)? })
+    }
+
+    /// Stores or deletes a note. One that the store could not hold is ignored.
+    pub(crate) fn write(&mut self, step: &mut Step<'_>, name: String, text: Option<String>) {
+        let size = name.len() + text.as_ref().map_or(0, String::len);
+        if size > NOTE_BYTES_MAX || self.texts.get(&name) == text.as_ref() {
+            return;
+        }
+        let key = [TEXT_PREFIX, blake3::hash(name.as_bytes()).as_bytes()].concat();
+        step.write_row(key, text.as_ref().map(|text| codec::encode(&(&name, text))));
+        match text {
+            Some(text) => self.texts.insert(name, text),
+            None => self.texts.remove(&name),
+        };
+    }
+
+    pub(crate) fn log_change(&mut self, step: &mut Step<'_>, id: String) {
+        let key = |cursor: u64| [CHANGE_PREFIX, &cursor.to_be_bytes()].concat();
+        // Starting at the time keeps a cursor of another log, such as one that a downgrade has
+        // deleted, from being valid in this one.
+        let cursor = if self.changes.is_empty() { step.now_ms } else { self.cursor() } + 1;
+        step.write_row(key(cursor), Some(codec::encode(&(cursor, &id))));
+        self.changes.insert(cursor, id);
+        if self.changes.len() > CHANGES_MAX
+            && let Some((oldest, _)) = self.changes.pop_first()
+        {
+            step.delete_state(key(oldest));
+        }
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::output::{Output, Write};
+    use crate::step::StoreOverlay;
+    use alloc::string::ToString;
+    use hundi_ledger::id::NetworkId;
+
+    /// Changes empty notes at the time 1,000, and loads them again from their writes.
+    fn reloaded(change: impl FnOnce(&mut Notes, &mut Step<'_>)) -> Notes {
+        let (shelf, mut rows) = (BTreeMap::new(), BTreeMap::new());
+        let mut step =
+            Step::new(1_000, [0; 32], NetworkId([0; 32]), &shelf, StoreOverlay::default(), 0);
+        change(&mut Notes::default(), &mut step);
+        for output in step.finish().0 {
+            let Output::Persist { writes, .. } = output else { continue };
+            for write in writes {
+                match write {
+                    Write::State { key, bytes } => rows.insert(key, bytes),
+                    Write::DeleteState { key } => rows.remove(&key),
+                    _ => None,
+                };
+            }
+        }
+        assert!(!rows.keys().any(|key| crate::relay::is_summary(key) || key.len() > 64));
+        Notes::take(&mut Vec::from_iter(rows)).unwrap()
+    }
+
+    #[test]
+    fn notes_survive_restart_unless_deleted_or_too_long() {
+        let long = "x".repeat(NOTE_BYTES_MAX);
+        let writes = [("a/2", Some("two")), ("a/1", Some("one")), ("b", Some("")), ("b", None)];
+        let notes = reloaded(|notes, step| {
+            for (name, text) in writes.into_iter().chain([("a/3", Some(&*long))]) {
+                notes.write(step, name.into(), text.map(String::from));
+            }
+        });
+        assert_eq!(
+            (Vec::from_iter(notes.below("a/")), notes.get("b")),
+            (["one", "two"].into(), None)
+        );
+    }
+
+    #[test]
+    fn cursor_is_refused_once_later_changes_are_dropped() {
+        let log = |count: usize| {
+            reloaded(|it, step| (0..count).for_each(|id| it.log_change(step, id.to_string())))
+        };
+        let count = |notes: &Notes, cursor| notes.changes_after(cursor).map(Iterator::count);
+        let (short, full) = (log(2), log(CHANGES_MAX + 1));
+        let counts = [0, 7, 1_001, 1_002, 1_003].map(|cursor| count(&short, cursor));
+        assert_eq!(counts, [Some(2), None, Some(1), Some(0), None]);
+        assert_eq!([0, 1_000, 1_001].map(|it| count(&full, it)), [None, None, Some(CHANGES_MAX)]);
+    }
+}
