@@ -2,10 +2,9 @@
 
 import { html } from "/page/vendor/preact.js";
 import { Problem } from "/page/codes.js";
-import { forgetListed } from "/page/credited.js";
 import { beginAgain } from "/page/device.js";
 import { Back, Dock } from "/page/parts.js";
-import { LAST_BALANCE } from "/page/purse.js";
+import { keepUnanswered } from "/page/wallet.js";
 import { money, say } from "/page/words.js";
 
 /** @param {{ invitation: string, payments: any[], balance: any, go: import("./platform.js").Go }} props */
@@ -13,8 +12,8 @@ export function Again({ invitation, payments, balance, go }) {
   // Unsettled incoming payments would be lost with the key.
   const waits = payments.filter((it) => it.direction === "in" && it.state === "received").reduce((sum, it) => sum + it.amount_minor, 0);
   const begin = () => {
-    forgetListed();
-    ["aliases", "contacts", "external-payments", "external-sales", LAST_BALANCE].forEach((key) => localStorage.removeItem(key));
+    keepUnanswered();
+    ["aliases", "contacts", "external-payments", "external-sales"].forEach((key) => localStorage.removeItem(key));
     import("/page/vouchers.js").then((it) => it.forgetVouchers()).finally(() => beginAgain(invitation));
   };
   return html`<section class="screen"><div class="middle"><h1 class="name">${say("again-sure")}</h1><p class="soft">${say("again-why")}</p>

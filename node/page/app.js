@@ -6,7 +6,7 @@ import { Toast, useArrived } from "/page/arrived.js";
 import { Ask, Collect, Poster } from "/page/ask.js";
 import { useClaims } from "/page/claims.js";
 import { isPayment as isPaymentCode } from "/page/codes.js";
-import { markUncredited, useBank } from "/page/credited.js";
+import { useBank } from "/page/credited.js";
 import { Detail, Refund } from "/page/detail.js";
 import { ask, brought, enter, onNews, phone, table, watch } from "/page/device.js";
 import { familyFeature, offlineFeature, useFamily } from "/page/family.js";
@@ -22,7 +22,6 @@ import { Asked, Confirm, Pay } from "/page/pay.js";
 import { bankNow, isPayment, noteClock, tellApart, waitsForPayee } from "/page/payment.js";
 import { tellBank } from "/page/people.js";
 import { platform } from "/page/platform.js";
-import { signedAway, useLastBalance } from "/page/purse.js";
 import { useExternal } from "/page/rails.js";
 import { CheckReceipt, ShowReceipt } from "/page/receipts.js";
 import { inferRole } from "/page/role.js";
@@ -33,6 +32,7 @@ import { guardTaps } from "/page/tap-guard.js";
 import { Village, callBoxes, learn } from "/page/village.js";
 import { withVouchers } from "/page/voucher-sale.js";
 import { Waiting } from "/page/waiting.js";
+import { onChange, readWallet, restoreUnanswered, wallet } from "/page/wallet.js";
 import { language, say, setHomeCurrency, speak } from "/page/words.js";
 
 /** How often the device is asked what is new, milliseconds. */
@@ -86,9 +86,8 @@ function Wallet() {
   const freshness = useFreshness(known?.alerts, Boolean(known?.own) && !isAway);
   const credits = useMemo(() => withVouchers(bank.credits, claims, known?.balance?.currency), [bank.credits, claims, known?.balance?.currency]);
   /** All payments, whichever way they went, the newest first. */
-  const list = useMemo(() => [...markUncredited(known?.payments ?? []).filter(isPayment), ...credits, ...(familyFeature?.approvedPayments(credits) ?? [])]
+  const list = useMemo(() => [...(known?.payments ?? []).filter(isPayment), ...credits, ...(familyFeature?.approvedPayments(credits) ?? [])]
     .sort((one, other) => other.time - one.time), [known?.payments, credits, Boolean(bank.account), familyFeature && family]);
-  const lastBalance = useLastBalance(bank.account, known ?? {});
   const look = useCallback(async () => {
     try {
       const own = await phone();
@@ -97,21 +96,23 @@ function Wallet() {
         setKnown({ own });
         return;
       }
+      if (own?.joined && !own.frozen) await restoreUnanswered();
       const optional = (path) => ask(path).catch(() => {});
-      const [balance, { payments }, alerts, cover] = await Promise.all([ask("/v1/balance"), ask("/v1/history"), optional("/v1/alerts"), optional("/v1/cover"), loadEssentials()]);
-      balance.signed_away_minor = signedAway(payments);
-      balance.returning_minor = offlineFeature?.returning(payments);
-      payments.push(...(await offlineFeature?.refreshKeys(own)) ?? []);
+      const [alerts, cover] = await Promise.all([optional("/v1/alerts"), optional("/v1/cover"), readWallet(), loadEssentials()]);
+      const ofKeys = (await offlineFeature?.refreshKeys(own)) ?? [];
+      const { balance, fromAccount, cursor } = wallet;
+      const payments = [...wallet.payments, ...ofKeys];
       tellApart(payments);
       setHomeCurrency(balance.currency);
       // What has not changed is not looked through again.
       const said = JSON.stringify(payments);
-      setKnown((before) => ({ own, balance, alerts, cover, said, payments: before?.said === said ? before.payments : payments }));
+      setKnown((before) => ({ own, balance, fromAccount, cursor, alerts, cover, said, payments: before?.said === said ? before.payments : payments }));
       setProblem(null);
     } catch (refused) {
       setProblem(refused);
     }
   }, []);
+  onChange(look);
   useEffect(() => watch(setDevice), []);
   useEffect(() => {
     // Whoever closed the page in the middle of paying goes on there.
@@ -157,7 +158,7 @@ function Wallet() {
   const later = () => { setPutOff(true); go("Home"); };
   // The first screen keeps what is typed; all others begin anew with each visit.
   const key = at.screen === "Home" ? language : `${language} ${at.visit}`;
-  const all = { ...bank, ...known, ...news, ...at, route: at, list, lastBalance, family, claims, freshness, isAway, isNear: known.own?.boxes.length > 0, go, look, later };
+  const all = { ...bank, ...known, ...news, ...at, route: at, list, family, claims, freshness, isAway, isNear: known.own?.boxes.length > 0, go, look, later };
   return html`<${Toast} arrived=${Screen !== Home && !news.arrived?.stays && news.arrived} list=${list} /><${Screen} key=${key} ...${all} />
     ${platform.Overlay && html`<${platform.Overlay} key="overlay" ...${all} />`}`;
 }

@@ -101,13 +101,13 @@ export function Poster({ own: phone, request, memo, freshness, go }) {
 const last = {};
 
 /** Reads a payment, or its receipt, off the other phone's screen. */
-export function Collect({ own, balance, payments, freshness, received, go, look, scanned, isPayer, slot, isForSale, addScanned }) {
+export function Collect({ own, balance, payments, freshness, received, go, look, scanned, isPayer, slot, isForSale }) {
   const [part, setPart] = useState("");
   const [codes] = useState(new Set());
   const read = async (text) => {
     if (isVoucher(text)) return takeScanned(text, { own, balance, go, isForSale });
     if (own && isShort(text)) return go("ShortCode", { typed: text.trim(), isForSale });
-    if (isReceipt(text)) return takeReceipt(text, { addScanned, received, go });
+    if (isReceipt(text)) return takeReceipt(text, { received, look, go });
     if (!isPayment(text)) {
       // Whoever wanted to pay still may.
       if (isPayer) return go("Pay", { scanned: text });

@@ -6,17 +6,17 @@ import { ask } from "/page/device.js";
 import { billOf } from "/page/groups.js";
 import { unlock } from "/page/lock.js";
 import { back } from "/page/navigation.js";
-import { atCounter } from "/page/online.js";
 import { Bar, Dock, Gap, Icon, Marks, ReportLink, Small, Sum, Yet } from "/page/parts.js";
 import { payAgain, payeeOf } from "/page/payees.js";
-import { bankNow, called, isAccepted, latest, memoOf, paidVia, shortfallOf, sureness, waitsForPayee, why } from "/page/payment.js";
+import { called, isAccepted, latest, memoOf, paidVia, shortfallOf, sureness, waitsForPayee, why } from "/page/payment.js";
 import { useShare } from "/page/picture.js";
 import { platform } from "/page/platform.js";
-import { owedHint, payFromPurse } from "/page/purse.js";
+import { owedHint, spend } from "/page/purse.js";
 import { externalFeature, memberRails } from "/page/rails.js";
 import { ReceiptLink } from "/page/receipts.js";
 import { openSale, putAway } from "/page/sale.js";
 import { Paid, Sealed, Slip } from "/page/slip.js";
+import { asPayment, change } from "/page/wallet.js";
 import { clock, day, decimals, money, readSum, say, sign } from "/page/words.js";
 
 /** So long the seal is shown before the code is: where an answer may come by itself, and where none will. Milliseconds. */
@@ -89,7 +89,7 @@ export function Detail({ payment: before, list, own, balance, isAway, isNear, is
  * Gives back all of a payment, or a part. What was returned before is that of the moment when it was opened: two taps return once.
  * `rail` is set for a payment from another system, whose refund is an external payment and can stay pending.
  */
-export function Refund({ payment, rail, list, account, balance, settle, look, go }) {
+export function Refund({ payment, rail, list, account, balance, look, go }) {
   const { id, ref, currency, returned_minor: before } = payment;
   const left = payment.amount_minor - before;
   const [text, setText] = useState((left / 10 ** decimals(currency)).toFixed(left % 10 ** decimals(currency) ? decimals(currency) : 0));
@@ -110,16 +110,11 @@ export function Refund({ payment, rail, list, account, balance, settle, look, go
     return refund;
   };
   const key = `back-${ref}-${before}-${minor}${rail?.failures ? `-${rail.failures}` : ""}`;
-  const post = () => payFromPurse({ amount_minor: minor }, (order) => atCounter(`/v1/payments/${ref}/refunds`, order, key));
-  const byBank = async () => {
-    const made = await post();
-    const refund = { ...payment, ref: made.refund, refund_of: ref, direction: "out", kind: "refund", amount_minor: minor, returned_minor: 0, time: Math.floor(bankNow()), request: undefined };
-    settle(refund);
-    return refund;
-  };
+  const post = () => spend(`/v1/payments/${ref}/refunds`, { amount_minor: minor }, key);
+  const byBank = async () => asPayment((await change("refunds", { payment: ref, amount_minor: minor, key })).payment);
   const give = () => {
     setState({ isBusy: true });
-    const failed = ({ status, message }) => setState({ problem: status === 0 ? say("refund-silent") : message });
+    const failed = ({ status, code, message }) => setState({ problem: status === 0 || code === "outcome-unknown" ? say("refund-silent") : message });
     if (rail) unlock(minor).then(post).then((made) => rail.show(made.refund), failed);
     else unlock(minor).then(id ? byPhone : byBank).then((refund) => go("Detail", { payment: refund, isSigned: true }), failed);
   };

@@ -24,8 +24,8 @@ import { language, money, readSum, say, switchLanguage, typing, weekday } from "
 const [SHOWN, RECENT] = [8, 4];
 
 /** The one number: all that its owner has, as the bank last told it. Without that, what can be paid now. */
-function Purse({ own, balance, account, lastBalance, isAway, isNear, go }) {
-  const { currency, expiry, can_pay_in_parts_minor: now } = balance;
+function Purse({ own, balance, account, isAway, isNear, go }) {
+  const { currency, expiry, can_pay_in_parts_minor: now, last_known_minor: lastBalance } = balance;
   const open = (...parts) => html`<button class="purse" onClick=${() => go(own?.digits ? "Digits" : "Limit")}>${parts.flatMap((it) => [it, " "])}</button>`;
   const line = (text) => html`<span>${text}</span>`;
   if (own?.digits) return open(line(say("your-bank")), html`<${Sum} text=${own.digits} />`);
@@ -34,7 +34,7 @@ function Purse({ own, balance, account, lastBalance, isAway, isNear, go }) {
   const offline = day ? say("of-it", { sum: money(now, currency), day }) : say("none-offline");
   if (!account && lastBalance) return open(line(say(!isAway ? "last-known" : isNear ? "near-last-known" : "away-last-known")), html`<${Sum} minor=${lastBalance} currency=${currency} />`, line(offline));
   if (!account) return open(line(say(!isAway ? "can-pay" : isNear ? "near-can-pay" : "away-can-pay")), html`<${Sum} minor=${now} currency=${currency} />`, line(say(day ? (now < balance.left_minor ? "until-at-once" : "until") : "no-limit", { day, left: money(balance.left_minor, currency) })));
-  const all = spendable(account, balance);
+  const all = spendable(balance);
   return open(line(say("you-have")), html`<${Sum} minor=${all} currency=${currency} />`, line((day || all > 0) && offline));
 }
 
@@ -110,7 +110,7 @@ export function Home(all) {
       <div class="body">${own && html`<${Shortcuts} screens=${EVERYDAY} go=${go} />`}</div>${status}
       <div class="body"><${Problem} text=${problem} />${waits}<${RecentPayees} payees=${own ? recentPayees(list, RECENT) : []} go=${go} />
         ${isAway && html`<p class="away"><${Icon} name=${isNear ? "box" : "off"} />${say(`${isNear ? "near" : "away"}${balance.can_pay_in_parts_minor > 0 ? "" : "-empty"}`)}</p>`}
-        ${list.length === 0 && !isAway && html`<${Ways} isEmpty=${(account ? spendable(account, balance) : balance.left_minor) === 0} />`}
+        ${list.length === 0 && !isAway && html`<${Ways} isEmpty=${(account ? spendable(balance) : balance.left_minor) === 0} />`}
         <div><div class="head"><h2>${list.length > 0 && say("last")}<span class="unseen">${list.length === 0 && say("last")}</span></h2>${history}</div>
           ${list.slice(0, SHOWN).map((it) => html`<${Row} payment=${it} go=${go} isDated />`)}</div></div>
       <${Dock}>${getPaid("or", () => go("Home", { keypad: true }))}${pay("do")}</${Dock}></section>`;

@@ -36,7 +36,7 @@ export function Limit({ own, balance, account, payments, cover, go, look }) {
       setProblem(refused.message);
     }
   };
-  const all = account && spendable(account, balance);
+  const all = account && spendable(balance);
   const leads = (screen, text, more) => html`<button class="leads" onClick=${() => go(screen)}><span>${text}</span><span class="soft">${more}</span><${Icon} name="next" /></button>`;
   const onlineOnly = !stopped && offlineFeature?.whyOnlineOnly();
   const none = balance.ended ? "limit-ended" : all === 0 ? "no-money-why" : "no-limit-why";

@@ -5,36 +5,36 @@ import { lazyPart } from "/page/lazy.js";
 import { Problem } from "/page/codes.js";
 import { ask } from "/page/device.js";
 import { lazyScreen } from "/page/lazy.js";
-import { sendOnce } from "/page/once.js";
 import { Back, Bar, Dock, Sum, Yet } from "/page/parts.js";
 import { bankNow, called, memoOf } from "/page/payment.js";
 import { payFromPurse } from "/page/purse.js";
 import { ReceiptLink, ShowReceipt, readsReceipts } from "/page/receipts.js";
 import { Paid, Sealed, Slip } from "/page/slip.js";
+import { refresh, wallet } from "/page/wallet.js";
 import { clock, day, has, say } from "/page/words.js";
 
-const KEPT = "online";
+const PAYMENTS = "/v1/payments";
 const FamilyOutcome = lazyScreen("family", "Outcome");
 
 const LogIn = lazyPart("/page/account.js", "LogIn");
 
-/** Payments that were sent and have no answer. Each is kept with its key, by which it is paid once however often it is sent. */
-export const unanswered = () => JSON.parse(localStorage.getItem(KEPT) ?? "[]");
-const others = ({ key }) => unanswered().filter((it) => it.key !== key);
-const save = (payments) => localStorage.setItem(KEPT, JSON.stringify(payments));
+/** A payment as the device keeps it until the bank has answered. What only screens need is its `context`. */
+export const toSubmission = ({ key, path = PAYMENTS, order, amount_minor, request, counterparty, name, memo, held_until, to, isOlder, hold, target, link }) =>
+  ({ key, path, order, amount_minor, request, counterparty, name, memo, held_until, context: { to, isOlder, hold, target, link } });
+
+/** Payments that were sent and have no answer, also those of the `hundi` command. Each is paid once however often it is sent. */
+export const unanswered = () => wallet.submissions.filter(({ path }) => !/\/(external-payments|refunds)$/.test(path)).map(({ context, path, ...sent }) =>
+  ({ ...sent, ...context, path: path === PAYMENTS ? undefined : path, currency: wallet.balance.currency, returned_minor: 0, direction: "out", kind: "payment", state: "signed" }));
 
 /** Finds a payment in the list. The bank knows a sale by its request, and nobody's code on a wall. */
 const among = (all, { key }) => all.find((it) => it.direction === "out" && [it.key ?? it.request, it.ref].includes(key));
-
-/** The bank has told what was paid: that waits for no answer. */
-export const answer = (told) => save(unanswered().filter((it) => !among(told, it)));
 
 /** The account, while more is to be paid than this phone can promise: undefined until the bank has answered, null if it does not. */
 export function useAccount(isWanted) {
   const [account, setAccount] = useState(undefined);
   useEffect(() => {
     setAccount(undefined);
-    if (isWanted) ask("/v1/account", {}).then(setAccount, () => setAccount(null));
+    if (isWanted) refresh("account").then(setAccount, () => setAccount(null));
   }, [isWanted]);
   return account;
 }
@@ -71,38 +71,16 @@ export const why = ({ code, detail }) => (has(`counter-${code}`) ? say(`counter-
 
 /** Sends it and tells what came of it: `{ paid }`, what is `wrong` with it, or nothing where nobody knows yet. */
 async function send(payment) {
-  const kept = unanswered().find((it) => it.key === payment.key);
-  let login;
-  try {
-    login = await ask("/v1/logins/device", {});
-  } catch (refused) {
-    if (kept) return { problem: refused.status ? why(refused) : "" };
-    return { wrong: refused.status ? why(refused) : say("not-reached"), isBarred: refused.code === "no-login" };
-  }
-  const keep = (sent) => save([...others(payment), ...(sent ? [sent] : [])]);
-  // A gateway of an earlier release knows no shares, also none that another one has taken.
-  const unknown = (refused) => Promise.reject(kept?.held_until > bankNow() && refused.status === 404 ? { status: 0 } : refused);
-  const order = ({ key, order, path = "/v1/payments", amount_minor: minor }) => payFromPurse(order, (order) => ask("/v1/counter", { path, token: login.token, key, order }), minor).catch(unknown);
-  // What cannot be kept could not be asked for again.
-  const { done, refused, isClear, isFull } = await sendOnce({ kept, fresh: payment, keep, send: order }).catch(() => ({ isFull: true }));
-  if (isFull) return { wrong: say("device-full") };
-  if (refused?.isUnsaved) {
-    // This attempt was not sent, but an earlier one may have been paid.
-    if (kept) return { problem: refused.message };
-    keep(undefined);
-    return { wrong: refused.message };
-  }
-  if (refused) return isClear ? { wrong: why(refused), code: refused.code, canWait: refused.code === "needs-review" } : {};
-  // A payment that waits for approval stays unanswered, so that it survives closing the wallet.
-  keep(done.approval && { ...(kept ?? payment), approval: done.approval });
-  if (done.approval) return done;
-  if (payment.target) return { order: done };
-  const waits = done.review?.state === "held" && { review: "held", held_until: done.review.until };
-  return { paid: { ...payment, ...waits, order: undefined, approval: undefined, via: done.via, ref: done.id, name: done.to_name, time: done.at, state: payment.hold || waits ? "held" : "settled" } };
+  const { status, response, payment: paid, problem } = await payFromPurse(toSubmission(payment));
+  if (status === "unknown") return { problem: [401, 403, 429].includes(problem.status) ? why(problem) : "" };
+  if (problem?.status === 0 || problem?.code === "no-login") return { wrong: problem.status ? why(problem) : say("not-reached"), isBarred: Boolean(problem.status) };
+  if (problem) return { wrong: why(problem), code: problem.code, canWait: problem.code === "needs-review" };
+  if (response.approval) return response;
+  return { paid, order: payment.target && response };
 }
 
 /** Sends one such payment, for the first time or once more. */
-export function Online({ payment, credits, own, balance, showsProof, go, settle, answered }) {
+export function Online({ payment, credits, own, balance, showsProof, go, answered }) {
   const [{ isBusy, wrong, problem, isBarred, canWait, ...state }, setState] = useState({ isBusy: true });
   const paid = state.paid ?? among(credits, payment);
   const { target } = payment;
@@ -111,9 +89,8 @@ export function Online({ payment, credits, own, balance, showsProof, go, settle,
     setState({ isBusy: true });
     const came = await send({ ...payment, order: { ...payment.order, ...more } });
     // An order has its own screens for the outcome.
-    if (came.order) return go("OrderPaid", { ...came, payment, target });
+    if (came.order) return go("OrderPaid", { row: came.paid, target });
     if (target && came.wrong && !isForFamily(came)) return go("Order", { target, refusal: { ...came, message: came.wrong } });
-    if (came.paid) settle(came.paid);
     if (came.paid) answered({ id: payment.key });
     setState(came);
   };

@@ -2,7 +2,7 @@
 
 import { html } from "/page/vendor/preact.js";
 import { back } from "/page/navigation.js";
-import { called, memoOf, paidVia, shortfallOf, sureness } from "/page/payment.js";
+import { called, isUncredited, memoOf, paidVia, shortfallOf, sureness } from "/page/payment.js";
 import { clock, money, say, shortDay } from "/page/words.js";
 
 const ICONS = {
@@ -86,7 +86,7 @@ export function Row({ payment, go, isDated }) {
   const what = payment.external?.what ? payment.external.what : kind === "refund" ? say(pending ? "not-returned" : "refund") : returned > 0 ? `${say("refund")}: ${money(returned, currency)}` : memoOf(payment);
   return html`<button class="entry" onClick=${() => (payment.claim ? go("Taken", { id: payment.claim }) : payment.external ? go("ExternalReceipt", { id: payment.step?.external_payment ?? payment.ref }) : go("Detail", { payment }))}><b class="initial" aria-hidden="true">${initial(called(payment))}</b>
     <span class="who">${called(payment)}</span><b class="much ${isGone ? "gone" : ""}">${direction === "in" ? "+" : "−"} ${money(minor, currency)}</b>
-    <span class="who soft small">${[isDated ? shortDay(time) : clock(time), payment.isUncredited && label, shortfallOf(payment), paidVia(payment), what].filter(Boolean).join(" · ")}</span><${Marks} payment=${payment} /></button>`;
+    <span class="who soft small">${[isDated ? shortDay(time) : clock(time), isUncredited(payment) && label, shortfallOf(payment), paidVia(payment), what].filter(Boolean).join(" · ")}</span><${Marks} payment=${payment} /></button>`;
 }
 
 /** Something to read and, where that helps, a command to type. */

@@ -8,18 +8,20 @@ import { family, familyFeature, offlineFeature } from "/page/family.js";
 import { billOf, isInvitation } from "/page/groups.js";
 import { isLocked, unlock } from "/page/lock.js";
 import { go, replace } from "/page/navigation.js";
+import { newKey } from "/page/once.js";
 import { draft, draftAsked, isOfBank, unanswered, useAccount } from "/page/online.js";
 import { Back, Bar, Dock, Gap, Icon, Sum } from "/page/parts.js";
 import { rememberWallCode } from "/page/payees.js";
 import { bankNow, called, dayOf, sureness, waitsForPayee } from "/page/payment.js";
 import { isFull, keep, ownName, renewLink } from "/page/people.js";
 import { platform } from "/page/platform.js";
-import { spendable, unpromised } from "/page/purse.js";
+import { spendable } from "/page/purse.js";
 import { externalFeature, foreignCodeIn, isUpiId, memberRail } from "/page/rails.js";
 import { isReceipt, readsReceipts } from "/page/receipts.js";
 import { Slip } from "/page/slip.js";
 import { isShort, takeScanned } from "/page/taken.js";
 import { isBox, learn } from "/page/village.js";
+import { asPayment, change } from "/page/wallet.js";
 import { where } from "/page/where.js";
 import { clock, date, money, readSum, say, sign, typing } from "/page/words.js";
 
@@ -68,7 +70,7 @@ export function Sign({ minor, text, pay, failed }) {
   return html`<button class="do sign" disabled=${isBusy} onClick=${sign}>${isLocked(minor) && html`<${Icon} name="lock" />`}${text}</button>`;
 }
 
-export const Have = ({ account, balance }) => account && html`<span class="soft small">${say("have", { sum: money(spendable(account, balance), balance.currency) })}</span>`;
+export const Have = ({ account, balance }) => account && html`<span class="soft small">${say("have", { sum: money(spendable(balance), balance.currency) })}</span>`;
 
 /** Drops the clock correction. A browser cannot always tell that its clock was set, and offline it cannot ask the bank. */
 export const ResetClock = ({ own, look }) => Boolean(own?.can_reset_clock) &&
@@ -79,8 +81,8 @@ export function Asked({ request, account, balance, go }) {
   const [problem, setProblem] = useState("");
   const { name, amount_minor: minor, currency, hold } = request;
   const memo = billOf(hold?.reference)?.title ?? request.memo;
-  const lacks = account && minor > spendable(account, balance);
-  const hint = !account ? say("not-reached") : lacks && say("above-account", { sum: money(spendable(account, balance), currency) });
+  const lacks = account && minor > spendable(balance);
+  const hint = !account ? say("not-reached") : lacks && say("above-account", { sum: money(spendable(balance), currency) });
   return html`<section class="screen"><${Bar} title=${say("pay-it")}><${Have} account=${account} balance=${balance} /></${Bar}>
     <${Slip} name=${name} checked=${say("name-checked")}><${Sum} minor=${minor} currency=${currency} /><p>${memo}</p>
       ${hold && html`<p class="soft small">${say("held", { day: date(request.expires) })}</p>`}
@@ -130,6 +132,7 @@ export function Confirm({ own, uri, asked, typed, balance, payments, credits, ac
   const [problem, setProblem] = useState("");
   const [another, setAnother] = useState(false);
   const [keeps, setKeeps] = useState(false);
+  const [key] = useState(newKey);
   const member = externalFeature && memberRail(`bank-${asked.payee.split("-")[0]}`);
   const [memberRefusal, setMemberRefusal] = useState(isOfflineOnly && "down");
   const isShown = useRef(true);
@@ -155,7 +158,7 @@ export function Confirm({ own, uri, asked, typed, balance, payments, credits, ac
     amount_minor: entered,
     is_connected: Boolean(own?.online && !own.digits && !own.frozen && !balance.barred && !isOver && !asked.is_own && !paid),
     is_member_bank: (member && !memberRefusal) || undefined,
-    account: account ? { balance_minor: Math.max(0, unpromised(account, balance)), spendable_minor: spendable(account, balance) } : null,
+    account: account ? balance.online : null,
     guardian: !isMinor ? null : forbidden ? "online_only" : offlineFeature.needsReserve(entered) ? "offline_first" : "online_first",
   }, balance);
   useEffect(() => setWantsAccount(Boolean(choice.wants_account)), [choice.wants_account]);
@@ -193,10 +196,8 @@ export function Confirm({ own, uri, asked, typed, balance, payments, credits, ac
     } else if (isOnline) {
       go("Online", { payment: await draftOnline() });
     } else {
-      const { id, search_s: searchSeconds } = await ask("/v1/payments", order);
-      const payment = await ask(`/v1/payments/${id}`);
-      await look();
-      go("Detail", { payment, isFresh: true, isSigned: true, searchSeconds });
+      const { payment, search_s: searchSeconds } = await change("payments", { ...order, route: "offline", key: isPoster ? key : undefined });
+      go("Detail", payment.source === "device" ? { payment, isFresh: true, isSigned: true, searchSeconds } : { payment: asPayment(payment) });
     }
     // Last: a full memory refuses it, and the payment was made.
     if (own) learn(asked.box);
@@ -205,7 +206,7 @@ export function Confirm({ own, uri, asked, typed, balance, payments, credits, ac
   };
   const isKept = ownName(asked.payee) !== undefined;
   const isAsking = choice.isPending || (choice.wants_account && !choice.hasAccount && fresh !== null && (isMinor || minor > most));
-  const lacks = choice.wants_account && account && say("above-account", { sum: money(spendable(account, balance), currency) });
+  const lacks = choice.wants_account && account && say("above-account", { sum: money(spendable(balance), currency) });
   const unseen = member && known && choice.shows_proof && most > 0 && minor > most && say("ext-member-offline", { sum: money(most, currency) });
   const obstacle = choice.route === "none" && !isAsking && (lacks || unseen || (most > 0 && forbidden) || whyNot({ own, balance, asked, minor, most, account }));
   let hint = wrong || (sum.trim() && entered === 0 ? say("type-sum") : obstacle);

@@ -72,26 +72,29 @@ const ENTRY_ID_LENGTH = 64;
 export const isCleared = ({ ref, direction, counterparty, voucher }) => direction === "in" && ref?.length === ENTRY_ID_LENGTH && !counterparty && !voucher;
 
 /** Whether the bank has a late payment, and the payer's account has yet to pay it in full. */
-const isOwed = ({ state, reason }) => state === "contested" && reason?.startsWith("owed:");
+const isOwed = (payment) => payment.state === "contested" && [payment, ...payment.legs ?? []].some((it) => it.status_reason === "debt");
+
+/** Whether another bank has settled this device's sale, and its own bank has yet to credit it. */
+export const isUncredited = ({ id, status_reason: reason }) => Boolean(id) && reason === "interbank";
 
 /** Whether a payment is undecided past its deadline, so that the bank no longer reserves its money. */
 export const isLate = ({ state, claim_until: until }) => ["signed", "delivered", "received"].includes(state) && until > 0 && until < bankNow();
 
 /** How sure a payment is: marks, whether that is good, and the words for it. */
 export function sureness(payment) {
-  const { state, direction, carried_by: by, unsure, verdict } = payment;
+  const { state, direction, carried_by: by, unsure } = payment;
   const side = direction === "in" ? "in" : "out";
   if (payment.external) return payment.external;
   // What its payee has refused is nobody's income, whatever the bank did before it heard of that.
-  if (verdict?.startsWith("Refused")) return { marks: "✕", text: say("nothing"), ended: true };
+  if (payment.id && payment.payment_status === "failed" && payment.status_reason === "refused") return { marks: "✕", text: say("nothing"), ended: true };
   if (payment.hold && payment.returned_minor > 0) return { marks: "✕", text: say("share-back"), ended: true };
   if (isBack(payment.review) && side === "out") return { marks: "✕", text: say("review-back"), ended: true };
-  if (payment.isUncredited) return { marks: "●●○", sure: true, label: say("uncredited-short"), text: say("uncredited") };
+  if (isUncredited(payment)) return { marks: "●●○", sure: true, label: say("uncredited-short"), text: say("uncredited") };
   if (state === "settled") return { marks: "●●●", sure: true, text: say(payment.claim_status === "paid" ? "guaranteed-paid" : `settled-${side}`) };
   if (isGuaranteed(payment)) return { marks: "●●○", sure: true, guaranteed: true, text: say(payment.claim_status === "due" ? "guaranteed-due" : "guaranteed", { day: date(payment.present_by) }) };
   if (state === "held") return { marks: "◔", text: say(payment.review ? "review-held" : payment.hold ? "held" : "authorized", { day: date(payment.held_until) }) };
   if (isOwed(payment)) return { marks: "◔", owed: true, text: say(`owed-${side}`, { name: called(payment) }) };
-  // The bank's list does not say whether a payment is owed or was spent twice.
+  // An earlier gateway's list does not say whether a payment is owed or was spent twice.
   if (state === "contested" && !payment.id) return { marks: "!", disputed: true, text: say("contested-listed") };
   if (state === "contested" || unsure) return { marks: "!", disputed: true, text: say("contested") };
   // A lost phone can still sign such a refund after it has left the list of stopped phones. The bank rejects it.

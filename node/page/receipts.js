@@ -98,18 +98,19 @@ const when = ({ time }) => `${day(time)}, ${clock(time)}`;
  * @param {string} text
  * @param {any} wallet The properties of the current screen.
  */
-export async function takeReceipt(text, { addScanned, received, go }) {
+export async function takeReceipt(text, { received, look, go }) {
   const { payment: ref, pays_request: paysRequest, age_s: age, name, ...fields } = await ask("/v1/receipts/verify", { text });
   // A sale that was paid in time may have expired since.
   const sale = fields.request === storedSale()?.request.request ? storedSale() : openSale();
   const isForSale = fields.request === sale?.request.request;
   const memo = isForSale ? sale.memo : "";
   const payment = { ...fields, ref, name: name ?? undefined, memo, direction: "in", kind: "payment", state: "settled", returned_minor: 0 };
-  const isNew = addScanned(payment);
   markTold(ref);
+  const { was_listed: isSeen } = await ask("/v1/wallet/receipts", { text, memo });
+  look();
   if (paysRequest && isForSale) return closeSale(sale, payment, received);
   const doubt = Object.entries({
-    "seen": !isNew,
+    "seen": isSeen,
     "other-sale": fields.request && !isForSale && (sale || !paysRequest),
     "earlier": age > FRESH_S,
     "too-little": payment.amount_minor < sale?.request.amount_minor,

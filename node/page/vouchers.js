@@ -9,7 +9,7 @@ import { atCounter } from "/page/online.js";
 import { Back, Bar, Dock, Icon, Sum } from "/page/parts.js";
 import { bankNow, called } from "/page/payment.js";
 import { platform } from "/page/platform.js";
-import { owedHint, payFromPurse } from "/page/purse.js";
+import { owedHint, spend } from "/page/purse.js";
 import { Slip } from "/page/slip.js";
 import { ClaimRow, lastMoment, refusal } from "/page/taken.js";
 import { OWN, SIGNED, stored } from "/page/voucher-store.js";
@@ -83,7 +83,7 @@ export function NewVoucher({ balance, balance: { currency }, account, go }) {
       if (hint) return setState({ problem: hint });
       await unlock(minor);
       const order = { from: account.account, amount_minor: minor, expires_s: days * 86_400, bound_to: isBound ? author : undefined };
-      const sheet = await payFromPurse(order, (order) => atCounter("/v1/vouchers", order, key));
+      const sheet = await spend("/v1/vouchers", order, key);
       await keep(sheet);
       sheet.vouchers ? go("Voucher", { sheet }) : go("Vouchers");
     } catch (refused) {

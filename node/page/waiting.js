@@ -69,7 +69,7 @@ const ofDebts = (account, go) => (account?.debts ?? []).map(({ id, owed_minor: m
     ${step && externalFeature && html`<button class="or" onClick=${() => go("ExternalReceipt", { id })}>${say("look")}</button>`}</${Card}>`);
 
 /** Late payments that the customer owes or is owed. The bank knows of instalments; without it, the phone knows only the whole sums. */
-function ofLate(account, { currency, signed_away_minor: unheard = 0 }, payments) {
+function ofLate(account, { currency, unreported_minor: unheard = 0 }, payments) {
   const owed = (direction) => payments.filter((it) => it.direction === direction && sureness(it).owed).reduce((sum, it) => sum + it.amount_minor, 0);
   const card = (text, direction, atBank, more) => {
     const minor = more + (atBank ?? owed(direction));

@@ -3,6 +3,7 @@
 
 mod bank;
 mod embedded;
+mod flow;
 pub mod guard;
 mod mesh;
 pub mod page;
@@ -22,7 +23,8 @@ use axum::response::{IntoResponse, Response};
 use axum::{Json, Router};
 use hundi_api::Problem;
 use hundi_ledger::id::{AuthorId, NetworkId, SealingKey};
-use hundi_service::{Refusal, codes, routes};
+use hundi_service::flow::Session;
+use hundi_service::{Refusal, codes, general_code, routes};
 use object::Object;
 use openapi::{DescribeRequest, Routes, Schemas};
 use serde::de::DeserializeOwned;
@@ -70,13 +72,15 @@ struct ApiState {
     token: Option<blake3::Hash>,
     page_auth: page::PageAuth,
     codes: Arc<Mutex<codes::Reader>>,
+    session: Session,
 }
 
 impl ApiState {
     /// Creates a state without a bearer token, so no HTTP client can authenticate.
     fn new(Device { daemon, network, identity, bank }: Device) -> Self {
         let page_auth = page::PageAuth::new(SocketAddr::from(([127, 0, 0, 1], 0)), None);
-        Self { daemon, network, identity, bank, token: None, page_auth, codes: Arc::default() }
+        let (codes, session) = Default::default();
+        Self { daemon, network, identity, bank, token: None, page_auth, codes, session }
     }
 }
 
@@ -162,7 +166,7 @@ fn router(shared: Arc<ApiState>) -> Router {
         "Exchange a login code for a session",
         page::create_session,
     );
-    let all = guarded.merge(login).finish::<Problem>("hundi device API", ABOUT);
+    let all = guarded.merge(login).finish::<ErrorBody>("hundi device API", ABOUT);
     // The page's static files need no authentication; all private data comes from the routes above.
     all.merge(page::files()).layer(middleware::from_fn(guard::read_whole)).with_state(shared)
 }
@@ -200,13 +204,31 @@ impl<T: ToSchema> DescribeRequest for Body<T> {
     }
 }
 
+/// An error response (RFC 9457, `application/problem+json`).
+#[derive(ToSchema)]
+#[schema(as = Problem)]
+#[allow(dead_code, reason = "it only describes `RelayedProblem`")]
+struct ErrorBody {
+    /// A short name of the kind of problem.
+    title: String,
+    /// The HTTP status.
+    status: u16,
+    /// The cause, the affected item and the next step.
+    detail: String,
+    /// Stable error code.
+    code: Option<String>,
+    /// Whether to send the same request again. Absent means no.
+    retryable: Option<bool>,
+    /// For some of the bank's codes, the values from which to build a message.
+    params: Option<serde_json::Value>,
+}
+
 /// An error response, serialised as `application/problem+json` (RFC 9457).
 pub(crate) struct ApiError(RelayedProblem);
 
 impl ApiError {
     pub(crate) fn new(status: StatusCode, detail: impl Into<String>) -> Self {
-        Problem { title: String::new(), status: status.as_u16(), detail: detail.into(), code: None }
-            .into()
+        Refusal { status: status.as_u16(), detail: detail.into(), code: None }.into()
     }
 
     /// Sets the error code and marks the request as safe to retry.
@@ -228,7 +250,8 @@ impl ApiError {
 
 impl From<Refusal> for ApiError {
     fn from(refusal: Refusal) -> Self {
-        Problem::from(refusal).into()
+        let code = refusal.code.unwrap_or_else(|| general_code(refusal.status));
+        Problem::from(refusal.because(Some(code))).into()
     }
 }
 

@@ -259,8 +259,19 @@ impl BankLink {
         })
     }
 
+    /// Like [`Self::request`], but gives up after `timeout`.
+    pub(crate) async fn request_within(
+        &self,
+        route: &str,
+        body: &Value,
+        timeout: Duration,
+    ) -> Result<Value, RelayedProblem> {
+        let response = tokio::time::timeout(timeout, self.request(route, body)).await;
+        response.unwrap_or_else(|_| Err(self.membership.client.unreachable("timed out").into()))
+    }
+
     /// Sends an online operation to the bank, and tells the engine what it needs of the response.
-    async fn request(&self, route: &str, body: &Value) -> Result<Value, RelayedProblem> {
+    pub(crate) async fn request(&self, route: &str, body: &Value) -> Result<Value, RelayedProblem> {
         let response = self.membership.request(route, body).await?;
         for control in online::controls_for(route, &response) {
             // If the daemon has stopped, it asks the bank again after its next start.

@@ -3,6 +3,7 @@
 mod account;
 mod cover;
 mod data;
+mod history;
 mod join;
 mod limit;
 mod mesh;
@@ -14,6 +15,7 @@ mod village_box;
 mod wallet;
 
 use clap::{Parser, Subcommand};
+use hundi_api::app::RoutePreference;
 use hundi_node::client::Client;
 use hundi_node::command_line::{Failure, Report, default_dir};
 use hundi_node::help::Groups;
@@ -88,6 +90,8 @@ enum Command {
         no_qr: bool,
     },
     /// Pay a request.
+    ///
+    /// It is paid from the offline limit or, if that is too low, from your account.
     Pay {
         /// The payee's request link (HUNDI:…).
         uri: String,
@@ -97,6 +101,12 @@ enum Command {
         /// Time to wait for the payee's receipt [default: 2, or 30 when searching over Bluetooth].
         #[arg(long, value_name = "SECONDS")]
         wait: Option<u64>,
+        /// Pay only from the offline limit.
+        #[arg(long)]
+        offline: bool,
+        /// Pay only from the account at your bank.
+        #[arg(long, conflicts_with = "offline")]
+        online: bool,
     },
     /// Accept or show the bank's receipt for an online payment.
     ///
@@ -136,7 +146,11 @@ enum Command {
     /// this device claims it by itself, the next time that it reaches the bank.
     Cover(cover::CoverArgs),
     /// List payments and their status, newest first.
-    History,
+    History {
+        /// With --json, also list the account's payments, as the text does.
+        #[arg(long)]
+        all: bool,
+    },
     /// Show your bank account's balance and transactions.
     ///
     /// Includes online payments. Requires a connection to the bank.
@@ -218,8 +232,13 @@ fn with_client(client: &Client, command: Command) -> Result<Report, Failure> {
             let asked = wallet::RequestOptions { amount, currency, memo, expires, ble };
             wallet::request(client, &asked, !no_qr)
         }
-        Command::Pay { uri, amount, wait } => {
-            wallet::pay(client, &uri, amount.as_deref(), wait.map(Duration::from_secs))
+        Command::Pay { uri, amount, wait, offline, online } => {
+            let route = match (offline, online) {
+                (true, _) => RoutePreference::Offline,
+                (_, true) => RoutePreference::Online,
+                _ => RoutePreference::Auto,
+            };
+            wallet::pay(client, (&uri, amount.as_deref()), route, wait.map(Duration::from_secs))
         }
         Command::Refund { payment, amount, again } => {
             wallet::refund(client, &payment, amount.as_deref(), again)
@@ -228,7 +247,7 @@ fn with_client(client: &Client, command: Command) -> Result<Report, Failure> {
         Command::Close => wallet::close(client),
         Command::Balance => wallet::balance(client),
         Command::Limit { amount } => limit::limit(client, amount.as_deref()),
-        Command::History => wallet::history(client),
+        Command::History { all } => history::history(client, all),
         Command::Page { no_browser } => page::page(client, !no_browser),
         Command::Box(args) => village_box::execute(client, &args),
         Command::Data(args) => data::execute(client, &args),

@@ -508,19 +508,20 @@ class Interruptions(WalletTest):
         asha.paste("input", "100")
         asha.press("Set the lock")
         asha.sees("Your money")
-        asha.run(LOSE_ANSWERS, "/v1/counter", "/v1/account/payments")
-        # A poster can be paid many times, so only the stored key prevents a second payment.
+        # The node has the bank's response, even though the page never gets it.
+        asha.run(LOSE_ANSWERS, '"order"')
         asha.phone.scan(ravi.phone.call("/v1/requests", {"amount_minor": 150_000, "standing": True})["uri"])
         asha.press("Pay ₹1,500 from your account")
         wait_for("the payment", lambda: self.world.bank.gains()["Asha"] == -150_000)
+        asha.sees("They have it now")
         asha.phone.set_online(False)
-        asha.command("/back", {})
+        asha.press("Done")
         asha.sees("Pay somebody")
         asha.phone.scan(voucher)
         asha.sees("Signature, amount and date are right")
 
         asha.restart_wiped()
-        asha.sees("₹1,500 to Ravi")
+        asha.sees("− ₹1,500")
         asha.press("₹1,000", "Lock")
         asha.sees("Take the lock off")
         asha.press("Back", "Groups", "Friday", "Dinner")
@@ -528,13 +529,10 @@ class Interruptions(WalletTest):
         for screen in ("New bill", "New group", "Your money", "Pay somebody"):
             asha.command("/back", {})
             asha.sees(screen)
-        asha.run(LOSE_ANSWERS, "/v1/account/payments")
         asha.phone.set_online(True)
-        asha.press("Ask again")
-        asha.sees("They have it now")
         wait_for("the voucher's money", lambda: self.world.bank.gains()["Asha"] == -145_000)
 
-    def test_failing_storage_sends_nothing_and_loses_nothing(self) -> None:
+    def test_failing_storage_loses_nothing(self) -> None:
         asha, ravi = self.app(self.world.customer("Asha")), self.world.customer("Ravi")
         asha.press("You have", "Lock")
         asha.run(FAIL_WRITES)
@@ -543,10 +541,11 @@ class Interruptions(WalletTest):
         asha.sees("could not be saved")
         asha.press("Back")
         asha.sees("Lock\noff")
+        # A payment is stored by the node, not with the page's records.
         asha.phone.scan(ravi.request(200_000))
         asha.press("Pay ₹2,000 from your account")
-        asha.sees("could not be saved")
-        self.assertEqual(self.world.bank.gains(), {"Asha": 0, "Ravi": 0})
+        asha.sees("They have it now")
+        self.assertEqual(self.world.bank.gains(), {"Asha": -200_000, "Ravi": 200_000})
 
         asha.devtools("Page.addScriptToEvaluateOnNewDocument", source="window.portalStorage = window.origin === 'null' || localStorage")
         asha.open(asha.phone.url)

@@ -4,6 +4,7 @@
 use crate::schedule::Carry;
 use hundi_api::cover::{CoveredHistory, CoveredPayment};
 use hundi_api::customer::Requests;
+use hundi_api::payment::PaymentStatus;
 use hundi_api::phone_wallet::Account;
 use hundi_node::home::replace_private;
 use hundi_node::pages::{WALLET, Words};
@@ -74,9 +75,8 @@ pub(crate) struct Notice {
 
 /// Returns notices for received and failed offline payments, newest first.
 pub(crate) fn of_history(history: &CoveredHistory) -> Vec<Notice> {
-    let notice = |CoveredPayment { payment, cover, .. }: &CoveredPayment| {
-        let is_refused = payment.verdict.as_ref().is_some_and(|it| it.starts_with("Refused"));
-        let is_failed = is_refused || matches!(&*payment.state, "refused" | "rejected" | "lapsed");
+    let notice = |CoveredPayment { payment, cover, status, .. }: &CoveredPayment| {
+        let is_failed = *status == Some(PaymentStatus::Failed);
         // Distrust a payment without a deadline for reaching the bank. It is signed under the grant
         // issued at enrolment, which never expires, so a lost key could sign such refunds
         // indefinitely.

@@ -9,6 +9,7 @@
 
 extern crate alloc;
 
+pub mod app;
 pub mod codes;
 pub mod cover;
 pub mod customer;

@@ -20,7 +20,7 @@ pub enum PaymentStatus {
     Expired,
 }
 
-/// What pending money waits for, or why money was not paid.
+/// The reason that money is pending or unpaid.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[cfg_attr(feature = "describe", derive(utoipa::ToSchema))]
 #[serde(rename_all = "snake_case")]

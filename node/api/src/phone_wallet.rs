@@ -8,6 +8,8 @@ use serde::{Deserialize, Serialize};
 
 /// Public information about a bank (`GET /v1/bank` on the gateway's public listener).
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[cfg_attr(feature = "describe", derive(utoipa::ToSchema))]
+#[cfg_attr(feature = "describe", schema(as = BankInfo))]
 pub struct Bank {
     /// The bank's number.
     pub bank: u16,
@@ -35,6 +37,7 @@ pub struct Join {
 
 /// Response to a successful enrolment request.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[cfg_attr(feature = "describe", derive(utoipa::ToSchema))]
 pub struct Joined {
     /// Whether bank staff have checked the enrolment verification digits. Until then, the device
     /// has no name, funds or offline limit.
@@ -44,6 +47,8 @@ pub struct Joined {
 /// A wallet's enrolment and connection status (`GET /v1/phone`). Served by the device itself, not
 /// by the bank.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[cfg_attr(feature = "describe", derive(utoipa::ToSchema))]
+#[cfg_attr(feature = "describe", schema(as = PhoneStatus))]
 pub struct Phone {
     /// Whether the device has generated keys, which it does when it first joins a bank.
     pub has_keys: bool,
@@ -70,6 +75,7 @@ pub struct Phone {
 /// An account query authenticated by a device's signature (`POST /v1/account` and
 /// `POST /v1/account/lost`).
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[cfg_attr(feature = "describe", derive(utoipa::ToSchema))]
 #[serde(deny_unknown_fields)]
 pub struct SignedQuery {
     /// Author ID of the querying device.
@@ -85,6 +91,8 @@ pub struct SignedQuery {
 
 /// A customer's account, as reported to one of their devices.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[cfg_attr(feature = "describe", derive(utoipa::ToSchema))]
+#[cfg_attr(feature = "describe", schema(as = WalletAccount))]
 pub struct Account {
     /// Account number, as used for online payments in the customer API.
     #[serde(default)]
@@ -138,6 +146,8 @@ pub struct PushStatus {
 
 /// A device of the customer.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[cfg_attr(feature = "describe", derive(utoipa::ToSchema))]
+#[cfg_attr(feature = "describe", schema(as = AccountDevice))]
 pub struct Device {
     /// The device's author ID.
     pub author: String,
@@ -160,6 +170,8 @@ pub struct Device {
 
 /// One transaction on the account.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[cfg_attr(feature = "describe", derive(utoipa::ToSchema))]
+#[cfg_attr(feature = "describe", schema(as = AccountLine))]
 pub struct Line {
     /// Transaction time, in Unix seconds.
     pub at: u64,

@@ -223,7 +223,7 @@ pub struct DecodedRequest {
     pub memo: String,
     /// Expiry time, in Unix seconds.
     pub expires: u64,
-    /// Payment ID, if this device has already paid the request.
+    /// Payment ID, if this device has paid the request, or knows that its account has.
     pub paid: Option<String>,
     /// Whether this device created the request.
     #[serde(default)]

@@ -158,8 +158,8 @@ const syncClock = () => askBank("/v1/bank").then(({ now_ms }) => {
 }, () => { isClockStale = true; });
 
 /** Asks the bank's gateway itself. */
-async function askBank(path, body, headers = {}) {
-  const request = { headers, signal: AbortSignal.timeout(PATIENCE) };
+async function askBank(path, body, headers = {}, patience = PATIENCE) {
+  const request = { headers, signal: AbortSignal.timeout(patience) };
   if (body) Object.assign(request, { method: "POST", headers: { "content-type": "application/json", ...headers }, body: JSON.stringify(body) });
   const answer = await fetch(path, request);
   const said = await answer.json();
@@ -287,7 +287,21 @@ async function tendCover() {
   }
 }
 
-async function answer({ path, body }) {
+/** An error as the page and the device read it. Without a status the bank was not reached. */
+const refusalOf = ({ status = 0, message, code, params }) => ({ status, detail: message, code: status ? code : undefined, params });
+
+/** Asks the device, and does for it what it waits for: a request to the bank, or a pause. */
+async function askDevice(path, body) {
+  let reply = tell({ ask: { path, body } });
+  while (reply.wait) {
+    const { id, path, body, ms } = reply.wait;
+    const outcome = await (path ? answer({ path, body }, ms ?? PATIENCE) : pause(ms)).catch((error) => ({ refused: refusalOf(error) }));
+    reply = tell({ ask: { path: "/v1/flow", body: { id, ...outcome } } });
+  }
+  return { answer: reply.answer, refused: reply.refused };
+}
+
+async function answer({ path, body }, patience) {
   if (path === "/v1/phone") return { answer: { ...phone(), trips: trips().filter((it) => carries && lines.has(it.box)) } };
   if (path === "/v1/clock/reset") return { answer: resetClock().answer };
   if (path === "/v1/boxes") {
@@ -300,14 +314,15 @@ async function answer({ path, body }) {
     if (isClockStale) syncClock();
     const { answer, refused } = tell({ ask: { path: "/v1/bank/request", body: { path, body } } });
     if (refused) return { refused };
-    const response = await askBank(answer.path, answer.body, answer.headers);
+    const response = await askBank(answer.path, answer.body, answer.headers, patience);
     // The device needs only these fields of a response, which can be long.
-    const news = path === COVER ? response : { suspended_banks: response?.suspended_banks, cover_number: response?.cover_number };
+    const news = path === COVER ? response : { suspended_banks: response?.suspended_banks, cover_number: response?.cover_number, recall_grants: response?.recall_grants };
     tell({ ask: { path: "/v1/bank/response", body: { path, body: news } } });
     return { answer: response };
   }
   if (path === "/v1/join") return { answer: await join(body.invitation) };
-  const { answer, refused } = tell(path === "/v1/question" ? { question: body } : { ask: { path, body } });
+  if (path !== "/v1/question") return askDevice(path, body);
+  const { answer, refused } = tell({ question: body });
   return { answer, refused };
 }
 
@@ -338,7 +353,6 @@ onmessage = async ({ data }) => {
   try {
     postMessage({ id: data.id, ...(await answer(data)) });
   } catch (error) {
-    // Without a status the bank was not reached.
-    postMessage({ id: data.id, refused: { status: error.status ?? 0, detail: error.message, code: error.code, params: error.params } });
+    postMessage({ id: data.id, refused: refusalOf(error) });
   }
 };

@@ -99,10 +99,28 @@ pub struct Reply {
     pub answer: Option<Value>,
     /// The error for the page, on failure.
     pub refused: Option<Problem>,
+    /// Set if the page's request needs the bank or a pause before it has a response.
+    #[serde(default)]
+    pub wait: Option<Wait>,
     /// When to send the next tick, in Unix milliseconds by the phone's clock.
     pub wake_ms: Option<u64>,
     #[serde(skip)]
     bytes: Vec<u8>,
+}
+
+/// What a request below `/v1/wallet` waits for. The worker continues it by asking `/v1/flow`, with
+/// the `id` and the bank's `answer`, or its error as `refused`.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[non_exhaustive]
+pub struct Wait {
+    /// Identifies the request.
+    pub id: u64,
+    /// The online route to send to the bank. `None` for a pause.
+    pub path: Option<String>,
+    /// The route's body.
+    pub body: Value,
+    /// The length of the pause, or a shorter timeout for the bank, in milliseconds.
+    pub ms: Option<u64>,
 }
 
 /// A write to one of the two log files.

@@ -351,6 +351,21 @@ impl DeviceState {
         tell(answer, &self.engine, store.store)
     }
 
+    /// Executes one command, and stores any `note` with its entries.
+    pub(crate) fn command(
+        &mut self,
+        at: &mut CallContext,
+        command: Box<Command>,
+        note: Option<(String, String)>,
+        log: &mut StoreWriter<'_>,
+        reply: &mut Reply,
+    ) -> Option<Answer> {
+        match note {
+            Some(note) => self.control(at, Control::Noted { id: 0, command, note }, log, reply),
+            None => self.handle(at, Input::Command { id: 0, command: *command }, log, reply),
+        }
+    }
+
     /// Passes an instruction to the engine.
     pub(crate) fn control(
         &mut self,
@@ -358,9 +373,9 @@ impl DeviceState {
         control: Control,
         log: &mut StoreWriter<'_>,
         reply: &mut Reply,
-    ) {
+    ) -> Option<Answer> {
         let outputs = self.engine.control(at.now_ms, at.random_bytes(), control, log.store);
-        self.perform(at, outputs, log, reply);
+        self.perform(at, outputs, log, reply)
     }
 
     /// Passes one input to the engine, and adds the resulting actions to `reply` for the worker.

@@ -10,6 +10,7 @@
 pub mod call;
 mod device_state;
 pub mod exports;
+mod flows;
 pub mod log;
 mod memory_store;
 pub mod phone;

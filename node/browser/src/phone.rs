@@ -3,6 +3,7 @@
 
 use crate::call::{Call, CallKind, Reply, Write as Piece};
 use crate::device_state::{CallContext, DeviceState, Identity, StoreWriter};
+use crate::flows::Flows;
 use crate::log::{self, Contents, LogError};
 use crate::memory_store::Store;
 use crate::routes::{Device, json_response};
@@ -10,6 +11,7 @@ use borsh::{BorshDeserialize, BorshSerialize};
 use data_encoding::HEXLOWER_PERMISSIVE;
 use hundi_api::phone_wallet::{Bank, Join, Phone as Shown, SignedQuery};
 use hundi_engine::Write;
+use hundi_service::app::requested_recall;
 use hundi_service::enrolment::{self, Enrolment};
 use hundi_service::village_box::BoxName;
 use hundi_service::{Refusal, codes, online, vouchers};
@@ -39,6 +41,7 @@ pub struct Phone {
     member: Option<DeviceState>,
     clock_ahead_ms: i64,
     codes: codes::Reader,
+    flows: Flows,
     /// Index of the log file being appended to.
     file: usize,
     generation: u32,
@@ -100,6 +103,7 @@ impl Phone {
             CallKind::Tick => self.with_device(|member, log| member.tick(&mut at, log, &mut reply)),
         };
         match answer {
+            Ok(_) if reply.refused.is_some() || reply.wait.is_some() => {}
             Ok(answer) => reply.answer = Some(answer),
             Err(refusal) => reply.set_error(refusal),
         }
@@ -190,7 +194,12 @@ impl Phone {
             let route = call["path"].as_str().unwrap_or_default();
             let controls = online::controls_for(route, &call["body"]).into_iter();
             return self.with_device(|member, log| {
-                controls.for_each(|control| member.control(at, control, log, reply));
+                controls.for_each(|control| drop(member.control(at, control, log, reply)));
+                let grants = &call["body"]["recall_grants"];
+                if let Some(recall) = requested_recall(member.engine(), log.store, at.now(), grants)
+                {
+                    member.command(at, Box::new(recall.into()), None, log, reply);
+                }
             });
         }
         let member = self.member.as_mut().ok_or_else(Refusal::not_joined)?;
@@ -208,7 +217,8 @@ impl Phone {
         let mut fresh = Vec::new();
         let log = StoreWriter { store: &mut self.store, fresh: &mut fresh };
         let origin = self.identity.as_ref().map_or("", |it| &it.enrolment.origin);
-        let device = Device { member, log, codes: &mut self.codes, origin, at, reply };
+        let (codes, flows) = (&mut self.codes, &mut self.flows);
+        let device = Device { member, log, codes, flows, origin, at, reply };
         let answer = device.dispatch(path, body);
         self.pending.extend(fresh.into_iter().map(Entry::Write));
         answer

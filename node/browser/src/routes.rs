@@ -2,14 +2,17 @@
 
 use crate::call::Reply;
 use crate::device_state::{CallContext, DeviceState, StoreWriter};
+use crate::flows::{Flows, RESUME};
+use hundi_api::app::ListQuery;
 use hundi_api::codes::Code;
 use hundi_api::wallet::Request;
 use hundi_api::{Done, Typed};
 use hundi_engine::Control;
+use hundi_service::flow::{FlowHandler, Task};
 use hundi_service::routes::{self, DeviceView, Driver, DriverRoute, QueryHandler, named};
 use hundi_service::village_box::BoxName;
 use hundi_service::wallet::{self, Order};
-use hundi_service::{Refusal, codes};
+use hundi_service::{Refusal, app, codes};
 use serde::Serialize;
 use serde::de::DeserializeOwned;
 use serde_json::Value;
@@ -19,6 +22,7 @@ pub(crate) struct Device<'a> {
     pub(crate) member: &'a mut DeviceState,
     pub(crate) log: StoreWriter<'a>,
     pub(crate) codes: &'a mut codes::Reader,
+    pub(crate) flows: &'a mut Flows,
     /// Origin of the bank's wallet page.
     pub(crate) origin: &'a str,
     pub(crate) at: &'a mut CallContext,
@@ -29,17 +33,22 @@ pub(crate) struct Device<'a> {
 struct RouteDispatch<'a> {
     device: Device<'a>,
     path: &'a str,
+    query: &'a str,
     body: Option<Value>,
     answer: Option<Result<Value, Refusal>>,
 }
 
 impl<'a> Device<'a> {
-    pub(crate) fn dispatch(self, path: &'a str, body: Option<Value>) -> Result<Value, Refusal> {
-        let asked = routes::all(RouteDispatch { device: self, path, body, answer: None });
+    pub(crate) fn dispatch(mut self, path: &'a str, body: Option<Value>) -> Result<Value, Refusal> {
+        if path == RESUME {
+            return self.resume_flow(body.unwrap_or_default());
+        }
+        let (path, query) = path.split_once('?').unwrap_or((path, ""));
+        let asked = routes::all(RouteDispatch { device: self, path, query, body, answer: None });
         asked.answer.unwrap_or_else(|| Err(Refusal::missing(format!("this phone has no {path}"))))
     }
 
-    fn view<'b>(&'b self, at: &'b str) -> DeviceView<'b> {
+    pub(crate) fn view<'b>(&'b self, at: &'b str) -> DeviceView<'b> {
         DeviceView { engine: self.member.engine(), shelf: self.log.store, now: self.at.now(), at }
     }
 
@@ -58,8 +67,9 @@ impl<'a> Device<'a> {
                 json_response(&Request { uri, ..wallet::shown(&request, false) })
             }
             DriverRoute::Pay => {
-                let (_, order) = wallet::pay(engine, store, parse_body(body)?, self.at.now())?;
-                json_response(&self.execute_order(order)?)
+                // This route responds within the call, so it cannot ask the bank first.
+                let body = parse_body(body)?;
+                self.start_flow(false, |host| as_json(app::pay_offline(host, body)))
             }
             DriverRoute::Code => {
                 let hearing = self.codes.take(&parse_body::<Code>(body)?.text, engine, store)?;
@@ -121,11 +131,34 @@ impl Driver for RouteDispatch<'_> {
         })
     }
 
+    fn list<A: Typed>(self, path: &str, _: &str, look: QueryHandler<ListQuery, A>) -> Self {
+        let query = self.query;
+        self.route(false, path, |device, at, _| {
+            let pairs = query.split('&').filter_map(|pair| pair.split_once('='));
+            let typed = pairs.map(|(name, text)| match text.parse::<u64>() {
+                Ok(number) if name == "limit" => (name, Value::from(number)),
+                _ => (name, text.into()),
+            });
+            json_response(&look(&device.view(at), parse_body(typed.collect())?)?)
+        })
+    }
+
+    fn flow<B: Typed, A: Typed>(self, path: &str, _: &str, start: FlowHandler<B, A>) -> Self {
+        self.route(true, path, |device, _, body| {
+            let body = parse_body(body)?;
+            device.start_flow(device.member.is_online(), |host| as_json(start(host, body)))
+        })
+    }
+
     fn own(self, path: &str, _: &str, which: DriverRoute) -> Self {
         self.route(which != DriverRoute::History, path, |device, _, body| {
             device.handle_driver_route(which, body)
         })
     }
+}
+
+fn as_json<A: Typed>(task: Task<A>) -> Task<Value> {
+    Box::pin(async move { Ok(json_response(&task.await?)?) })
 }
 
 pub(crate) fn json_response(answer: &impl Serialize) -> Result<Value, Refusal> {

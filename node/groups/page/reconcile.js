@@ -3,7 +3,6 @@
 // A settle-up payment carries its settlement's ID in its memo, and the payer's and payee's wallets both record it from their payment
 // lists. Nothing is recorded before money moves, so closing the page at any moment neither loses nor repeats a settlement.
 
-import { bankPayments } from "/page/credited.js";
 import { ask, phone } from "/page/device.js";
 import { reportHolds } from "/page/groups/hold.js";
 import { labelSettleUps } from "/page/groups/labels.js";
@@ -11,6 +10,7 @@ import { publishNotices } from "/page/groups/notices.js";
 import { act, snapshots } from "/page/groups/store.js";
 import { accountOf, total } from "/page/groups/summary.js";
 import { newKey } from "/page/once.js";
+import { readWallet } from "/page/wallet.js";
 import { bankNow, sureness } from "/page/payment.js";
 
 /**
@@ -32,10 +32,8 @@ export const newMemo = (from, to) => memoPrefix(from, to) + newKey().slice(0, 8)
 
 /** @returns {Promise<WalletPayment[]>} */
 async function settleUpPayments() {
-  /** @type {{ payments: WalletPayment[] }} */
-  const { payments } = await ask("/v1/history");
-  const online = bankPayments(new Set(payments.flatMap((it) => it.parts ?? it.id)));
-  return [...payments, ...online].filter((it) => it.kind === "payment" && MEMO.test(it.memo));
+  const { payments, fromAccount } = await readWallet();
+  return [...payments, ...fromAccount].filter((it) => it.kind === "payment" && MEMO.test(it.memo));
 }
 
 /** @type {Map<string, string>} The last report of each settlement, to avoid reopening groups. */

@@ -123,7 +123,7 @@ export function Repay(props) {
     await look();
     go("Detail", { payment, isFresh: true, isSigned: true, searchSeconds: signed.search_s });
   });
-  const most = account ? spendable(account, balance) : balance.can_pay_in_parts_minor;
+  const most = account ? spendable(balance) : balance.can_pay_in_parts_minor;
   // Offline, only this wallet can check a guardian's rules.
   const forbidden = !account && family().lock_required
     && (offlineFeature?.minorRefusal({ payee: payee.device, minor, now: bankNow(own) }) ?? say("minor-needs-network"));

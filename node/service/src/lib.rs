@@ -2,15 +2,18 @@
 //! requests to engine commands, and engine results to responses.
 //!
 //! [`routes`] lists the endpoints; [`wallet`] and [`codes`] have one function for each. The caller
-//! executes the commands and persists their effects before responding. [`money`] and [`duration`]
+//! executes the commands and persists their effects before responding. [`app`] has the money rules
+//! that span the device and its account, as operations that [`flow`] runs. [`money`] and [`duration`]
 //! convert values to and from text for users. [`enrolment`] joins a bank, [`online`] builds the
 //! requests that go to it, and [`vouchers`] verifies and signs vouchers.
 #![cfg_attr(test, allow(clippy::unwrap_used))]
 
+pub mod app;
 pub mod codes;
 pub mod cover;
 pub mod duration;
 pub mod enrolment;
+pub mod flow;
 pub mod link;
 pub mod money;
 mod multi_part;
@@ -47,6 +50,26 @@ impl From<Refusal> for hundi_api::Problem {
     }
 }
 
+impl From<Refusal> for hundi_api::app::WalletError {
+    fn from(Refusal { status, detail, code }: Refusal) -> Self {
+        let mut error = Self::default();
+        (error.status, error.detail) = (status, detail);
+        error.code = Some(code.unwrap_or_else(|| general_code(status)).to_owned());
+        error
+    }
+}
+
+/// Returns the code of a device's error that has no more specific one.
+pub fn general_code(status: u16) -> &'static str {
+    match status {
+        401 | 403 => "unauthorized",
+        404 => "not-found",
+        409 => "conflict",
+        500.. => "unavailable",
+        _ => "invalid-request",
+    }
+}
+
 impl Refusal {
     /// Creates a 400 error for an invalid request.
     pub fn input(detail: impl ToString) -> Self {
@@ -65,7 +88,7 @@ impl Refusal {
 
     /// Creates the error for a request that requires the device to have joined a bank.
     pub fn not_joined() -> Self {
-        Self::conflict("this phone has not joined a bank yet")
+        Self::conflict("this phone has not joined a bank yet").because(Some("not-joined"))
     }
 
     /// Sets the stable error code.

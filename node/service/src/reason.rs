@@ -10,7 +10,7 @@ use hundi_ledger::record::receipt::PayeeVerdict;
 use hundi_ledger::request::named::ReadRequestError;
 use hundi_ledger::request::{ParseRequestError, PaymentRequest};
 
-/// The reason for a late payment that is the payer's debt. The wallet page looks for its first word.
+/// The reason for a late payment that is the payer's debt. Earlier wallet pages look for its first word.
 const OWED: &str = "owed: it reached the bank late, and waits for funds or staff";
 
 /// Explains a payment's state, or returns `None` if the state needs no explanation. `is_proven`
@@ -78,7 +78,7 @@ pub(crate) fn pay_error_message(error: &PayError, request: &PaymentRequest, now:
     }
 }
 
-/// Returns the stable code of a payment error, if the wallet page has its own translation for it.
+/// Returns the stable code of a payment error, if it has one of its own.
 pub(crate) fn pay_error_code(error: &PayError) -> Option<&'static str> {
     Some(match error {
         PayError::Own => "own",
@@ -89,6 +89,8 @@ pub(crate) fn pay_error_code(error: &PayError) -> Option<&'static str> {
         PayError::Sign(SignError::NoGrant) => "no-limit",
         PayError::Barred | PayError::Sign(SignError::Stopped) => "stopped",
         PayError::Policy => "not-allowed",
+        PayError::Expired => "request-over",
+        PayError::AmountMissing | PayError::AmountDiffers { .. } | PayError::ZeroAmount => "amount",
         _ => return None,
     })
 }

@@ -1,8 +1,10 @@
 //! Wallet API route table. A route added here is served by both the daemon and the browser wallet.
 
+use crate::flow::FlowHandler;
 use crate::wallet::Order;
-use crate::{Refusal, codes, cover, payment_route, receipts, wallet};
+use crate::{Refusal, app, codes, cover, payment_route, receipts, wallet};
 use hundi_api::Typed;
+use hundi_api::app::ListQuery;
 use hundi_api::codes::Code;
 use hundi_engine::{Control, Engine};
 use hundi_ledger::replica::Shelf;
@@ -31,7 +33,7 @@ pub enum DriverRoute {
     History,
     /// [`wallet::request`], with hints on how the payer can reach this device.
     Request,
-    /// [`wallet::pay`], plus connecting to the payee.
+    /// [`app::pay_offline`].
     Pay,
     /// [`codes::Reader::take`], which parses a scanned QR code, plus passing its data to the
     /// engine.
@@ -69,6 +71,19 @@ pub trait Driver: Sized {
         self
     }
 
+    /// Registers a `GET` route with a query string. By default, the route is not served.
+    #[must_use]
+    fn list<A: Typed>(self, _path: &str, _what: &str, _look: QueryHandler<ListQuery, A>) -> Self {
+        self
+    }
+
+    /// Registers a `POST` route that runs a [flow](crate::flow). By default, the route is not
+    /// served.
+    #[must_use]
+    fn flow<B: Typed, A: Typed>(self, _path: &str, _what: &str, _start: FlowHandler<B, A>) -> Self {
+        self
+    }
+
     /// Registers a route that the driver implements itself.
     #[must_use]
     fn own(self, path: &str, what: &str, which: DriverRoute) -> Self;
@@ -76,7 +91,7 @@ pub trait Driver: Sized {
 
 /// Registers every wallet route with `driver`.
 pub fn all<D: Driver>(driver: D) -> D {
-    driver
+    app::routes(driver)
         .read("/v1/balance", "Get the offline limit and payment totals", |it, ()| {
             wallet::balance(it.engine, it.shelf, it.now)
         })
@@ -97,9 +112,12 @@ pub fn all<D: Driver>(driver: D) -> D {
         .change("/v1/requests/withdraw", "Cancel an unpaid request", |_, request| {
             wallet::withdraw(&request)
         })
-        .own("/v1/payments", "Pay a request", DriverRoute::Pay)
+        .own("/v1/payments", "Pay a request from the offline limit", DriverRoute::Pay)
         .read("/v1/payments/{id}", "Get a payment", |it, ()| {
+            // `paid` of a decoded request can name a payment from the account.
+            let from_account = || app::find(it.engine, it.shelf, it.now, it.at).map(|it| it.row);
             wallet::covered_payment(it.engine, it.shelf, it.at)
+                .or_else(|error| from_account().map_err(|_| error))
         })
         .read("/v1/payments/{id}/codes", "Get a payment's QR codes", |it, ()| {
             codes::codes(it.engine, it.shelf, it.at)

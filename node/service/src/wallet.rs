@@ -6,7 +6,7 @@ use crate::pasted;
 use crate::payment::{self, first_part, is_payer_proven};
 use crate::reason::{pay_error_code, pay_error_message, reason, request_error_code};
 use crate::village_box::BoxName;
-use crate::{Refusal, cover};
+use crate::{Refusal, app, cover};
 use data_encoding::HEXLOWER;
 use hundi_api::cover::{CoveredHistory, CoveredPayment};
 use hundi_api::mesh::Alerts;
@@ -31,6 +31,8 @@ use hundi_ledger::trust::VerifiedItem;
 const BLE_HINT: &str = "ble:";
 /// Prefix of a Bluetooth session in a link's query string.
 const BLE_PARAMETER: &str = "ble=";
+
+pub(crate) const NOT_REFUNDABLE: &str = "only a payment that you received can be refunded";
 
 /// Engine commands to execute, and a function that turns their result into an API response once it
 /// is durable.
@@ -165,7 +167,8 @@ pub fn read_request(
     body: &Link,
 ) -> Result<DecodedRequest, Refusal> {
     let named::NamedRequest { request: asked, grant } = read_link(engine, &body.uri)?;
-    let paid = payments_of(engine, shelf, asked.request).first().copied();
+    let paid = payments_of(engine, shelf, asked.request).first().map(Hash::to_string);
+    let paid = paid.or_else(|| app::paid_from_account(engine, &asked).map(|it| it.id));
     // Use the payee's name from the link only if the bank's signature on it verifies.
     let trust = engine.replica().trust();
     let signed = grant.and_then(|grant| trust.verify(Item::Grant(grant)).ok());
@@ -181,7 +184,7 @@ pub fn read_request(
         currency: asked.currency.code(),
         memo: asked.memo.to_string(),
         expires: asked.expires.into(),
-        paid: paid.map(|id| id.to_string()),
+        paid,
         is_own: engine.own_author() == Some(asked.payee),
         standing: asked.request.is_standing(),
         takes_parts: asked.takes_parts(),
@@ -346,11 +349,17 @@ pub fn refund(body: Refund) -> Result<Order<Signed>, Refusal> {
             Ok(Signed { id: id.to_string(), state: Some(state) })
         }
         Err(error) => {
-            let refunded = matches!(error, RefundError::Already { .. }).then_some("refunded");
             let original = engine.payment(&payment, shelf);
-            let said = error.to_string();
+            let (said, code) = match error {
+                RefundError::Already { .. } => (error.to_string(), Some("refunded")),
+                RefundError::Sum { .. } => (error.to_string(), Some("amount")),
+                RefundError::Unknown if original.is_some() => {
+                    (NOT_REFUNDABLE.to_owned(), Some("not-refundable"))
+                }
+                _ => (error.to_string(), None),
+            };
             let said = original.map_or(said.clone(), |it| in_major_units(&said, it.currency));
-            Err(Refusal::conflict(said).because(refunded))
+            Err(Refusal::conflict(said).because(code))
         }
     }))
 }

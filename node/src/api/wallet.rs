@@ -1,21 +1,22 @@
-//! Wallet endpoints: the daemon's implementation of [`hundi_service::routes`], including payee
-//! discovery.
+//! Wallet endpoints: the daemon's implementation of [`hundi_service::routes`].
 
+use super::flow::{self, IdempotencyKey};
 use super::openapi::Routes;
 use super::pagination::Pagination;
 use super::{ApiError, ApiState, App, Body};
-use crate::daemon::{Daemon, NoBluetooth, SEARCH_S};
+use crate::daemon::{Daemon, NoBluetooth};
 use crate::phone_listener::BoxName;
 use axum::Json;
 use axum::extract::rejection::QueryRejection;
 use axum::extract::{Path, Query, State};
 use axum::http::StatusCode;
+use hundi_api::app::ListQuery;
 use hundi_api::codes::{Code, ScanProgress};
 use hundi_api::cover::CoveredHistory;
 use hundi_api::wallet::{NewPaymentRequest, Paid, Pay, Request};
 use hundi_api::{Done, Typed};
 use hundi_engine::{Control, ask};
-use hundi_ledger::request::PaymentRequest;
+use hundi_service::flow::FlowHandler;
 use hundi_service::routes::{DeviceView, Driver, DriverRoute, QueryHandler};
 use hundi_service::wallet::{self, Order};
 use std::sync::{Arc, PoisonError};
@@ -67,6 +68,28 @@ impl Driver for WalletRoutes {
             app.daemon.control(run_query(&app.daemon, Vec::new(), order, body).await?).await?;
             Ok::<_, ApiError>(Json(Done {}))
         }))
+    }
+
+    fn list<A: Typed>(self, path: &str, what: &str, look: QueryHandler<ListQuery, A>) -> Self {
+        Self(self.0.get(
+            path,
+            what,
+            async move |State(app): App, query: Result<Query<ListQuery>, QueryRejection>| {
+                let Query(query) =
+                    query.map_err(|it| ApiError::new(it.status(), it.body_text()))?;
+                run_query(&app.daemon, Vec::new(), look, query).await.map(Json)
+            },
+        ))
+    }
+
+    fn flow<B: Typed, A: Typed>(self, path: &str, what: &str, start: FlowHandler<B, A>) -> Self {
+        Self(self.0.post(
+            path,
+            what,
+            async move |State(app): App, key: IdempotencyKey, Body(body): Body<B>| {
+                flow::run(app, key, move |host| start(host, body)).await.map(Json)
+            },
+        ))
     }
 
     fn own(self, path: &str, what: &str, which: DriverRoute) -> Self {
@@ -141,16 +164,12 @@ impl From<NoBluetooth> for ApiError {
     }
 }
 
-async fn pay(State(app): App, Body(body): Body<Pay>) -> Result<Json<Paid>, ApiError> {
-    let now = app.daemon.clock().now_s();
-    let order = app.daemon.ask(move |engine, shelf| wallet::pay(engine, shelf, body, now));
-    let (request, order) = order.await??;
-    dial_hints(&app.daemon, &request).await;
-    let mut paid = execute_order(&app.daemon, order).await?;
-    let id = paid.id.parse().map_err(ApiError::conflict)?;
-    let nearby = app.daemon.pay_nearby(&request, id).await?;
-    paid.search_s = nearby.then_some(SEARCH_S);
-    Ok(Json(paid))
+async fn pay(
+    State(app): App,
+    key: IdempotencyKey,
+    Body(body): Body<Pay>,
+) -> Result<Json<Paid>, ApiError> {
+    flow::run(app, key, move |host| hundi_service::app::pay_offline(host, body)).await.map(Json)
 }
 
 async fn read_code(
@@ -166,17 +185,6 @@ async fn read_code(
     app.daemon.command(ask::Publish { items: hearing.items.clone() }).await?;
     app.daemon.hear(hearing.messages.clone()).await?;
     Ok(Json(app.daemon.ask(move |engine, shelf| hearing.tell(engine, shelf)).await?))
-}
-
-/// Dials the payee's addresses listed in the payment request. Best effort: the mesh relays the
-/// payment anyway.
-async fn dial_hints(daemon: &Daemon, request: &PaymentRequest) {
-    for hint in request.hints.iter() {
-        let Ok(address) = hint.parse() else { continue };
-        if let Err(error) = daemon.transport().dial(address).await {
-            tracing::debug!(%error, "failed to dial the payee");
-        }
-    }
 }
 
 /// Executes the engine commands of one wallet API request (an `Order`), and returns its result once

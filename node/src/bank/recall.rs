@@ -3,8 +3,7 @@
 
 use super::{BankLink, POLL_INTERVAL, RelayedProblem};
 use crate::daemon::{Daemon, Stopped};
-use hundi_engine::ask;
-use hundi_ledger::money::Amount;
+use hundi_service::app::requested_recall;
 use serde_json::Value;
 use std::sync::{PoisonError, Weak};
 use std::time::{Duration, Instant};
@@ -18,24 +17,18 @@ const CHECK_INTERVAL: Duration = Duration::from_secs(15 * 60);
 pub(super) async fn fetch_requests(link: &BankLink, body: &Value) -> Result<Value, RelayedProblem> {
     *link.recall_checked.lock().unwrap_or_else(PoisonError::into_inner) = Some(Instant::now());
     let mut response = link.request(REQUESTS, body).await?;
-    let grants = response.as_object_mut().and_then(|it| it.remove("recall_grants"));
-    if let Some(serials) = grants.and_then(|it| serde_json::from_value(it).ok()) {
+    if let Some(grants) = response.as_object_mut().and_then(|it| it.remove("recall_grants")) {
         // If the daemon has stopped, the bank repeats the recall after the next start.
-        _ = return_unspent(&link.daemon, serials).await;
+        _ = return_unspent(&link.daemon, grants).await;
     }
     Ok(response)
 }
 
-async fn return_unspent(daemon: &Daemon, serials: Vec<u16>) -> Result<(), Stopped> {
+async fn return_unspent(daemon: &Daemon, grants: Value) -> Result<(), Stopped> {
     let now = daemon.clock().now_s();
-    let unspent = daemon.ask(move |engine, shelf| {
-        let grants = engine.balance(now, shelf).map(|it| it.grants).unwrap_or_default();
-        let recalled = grants.iter().filter(|it| serials.contains(&it.serial.0));
-        Amount::new(recalled.map(|it| it.left.minor()).sum()).unwrap_or_default()
-    });
-    let amount = unspent.await?;
-    if !amount.is_zero()
-        && let Err(error) = daemon.command(ask::Recall { amount }).await?
+    let recall = daemon.ask(move |engine, shelf| requested_recall(engine, shelf, now, &grants));
+    if let Some(recall) = recall.await?
+        && let Err(error) = daemon.command(recall).await?
     {
         tracing::warn!(%error, "cannot return the recalled offline money");
     }

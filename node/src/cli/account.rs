@@ -2,8 +2,8 @@
 
 use anyhow::{Context, anyhow};
 use hundi_api::Problem;
+use hundi_api::app::WalletBalance;
 use hundi_api::phone_wallet::{Account, Bank, Line};
-use hundi_api::wallet::{History, Payment};
 use hundi_node::bank::Membership;
 use hundi_node::client::{Client, Response};
 use hundi_node::command_line::{Failure, Report};
@@ -16,6 +16,7 @@ use hundi_node::pasted::pasted;
 use hundi_service::enrolment::Enrolment;
 use serde::Deserialize;
 use serde::de::DeserializeOwned;
+use serde_json::json;
 use std::time::Duration;
 use ureq::{Agent, Body};
 
@@ -70,8 +71,8 @@ pub(super) fn account(home: &Home, bank: Option<&str>) -> Result<Report, Failure
     };
     let (response, at): (Response<AccountResponse>, _) = ask(home, &origin, "/v1/account", None)?;
     // Only a running daemon knows the payments that the bank has yet to hear of.
-    let history = Client::find(home).ok().and_then(|it| it.get::<History>("/v1/history").ok());
-    let unheard = signed_away(&history.unwrap_or_default(), at);
+    let wallet = Client::find(home).ok().and_then(|it| it.get("/v1/wallet/balance").ok());
+    let unheard = wallet.map_or(0, |it: WalletBalance| it.unreported_minor);
     let notes = [
         (
             response.late_owed_minor.unwrap_or(0).saturating_add(unheard),
@@ -80,18 +81,13 @@ pub(super) fn account(home: &Home, bank: Option<&str>) -> Result<Report, Failure
         (response.late_due_minor.unwrap_or(0), "is owed to you for offline sales"),
         (response.interbank_pending_minor.unwrap_or(0), PENDING),
     ];
-    Ok(Report::answered(render(&response.account, &notes, at)?, &response))
-}
-
-/// Returns the total of the undecided outgoing payments whose reserve has returned to the account.
-fn signed_away(history: &History, now: u64) -> u64 {
-    let is_late = |it: &&Payment| {
-        it.direction == "out"
-            && it.counterparty.is_some()
-            && it.claim_until < now
-            && matches!(&*it.state, "signed" | "delivered" | "received")
-    };
-    history.payments.iter().filter(is_late).map(|it| it.amount_minor).fold(0, u64::saturating_add)
+    let (mut account, sent) = (response.account.clone(), json!(response));
+    for (at, line) in account.lines.iter_mut().enumerate() {
+        if sent["lines"][at]["is_refund"] == true {
+            "refund".clone_into(&mut line.what);
+        }
+    }
+    Ok(Report::answered(render(&account, &notes, at)?, &response))
 }
 
 /// Extracts the bank's origin from pasted text: an origin, the URL of any of its pages, or a bare

@@ -1,8 +1,10 @@
 //! The `receipt` command: shows the bank's receipt for an online payment, or accepts a payer's.
 
 use super::account::{TEXT_MAX, sanitise};
-use anyhow::{Context, anyhow};
+use super::wallet::{ONLINE_ID_DIGITS, is_earlier_daemon};
+use anyhow::anyhow;
 use hundi_api::Done;
+use hundi_api::app::RecordedReceipt;
 use hundi_api::codes::{Code, ReceiptCode, VerifiedReceipt};
 use hundi_api::customer::Login;
 use hundi_api::wallet::{DecodedRequest, Link, Withdraw, Withdrawn};
@@ -11,14 +13,9 @@ use hundi_node::command_line::{Failure, Report};
 use hundi_node::pasted::{pasted_whole, without_dashes};
 use hundi_node::{duration, money, qr};
 use serde_json::json;
-use std::fs::{self, File};
-use std::io::{self, ErrorKind};
-use std::path::Path;
 
-/// Folder with one empty file per accepted payment, named by its ID.
+/// Folder in which earlier releases kept one empty file per accepted payment, named by its ID.
 const ACCEPTED: &str = "receipts";
-/// Hexadecimal digits in the ID of an online payment.
-const ID_DIGITS: usize = 32;
 
 pub(super) fn receipt(
     client: &Client,
@@ -26,7 +23,7 @@ pub(super) fn receipt(
     request: Option<String>,
 ) -> Result<Report, Failure> {
     let id = without_dashes(&pasted_whole(text));
-    let is_id = id.len() == ID_DIGITS && id.bytes().all(|it| it.is_ascii_hexdigit());
+    let is_id = id.len() == ONLINE_ID_DIGITS && id.bytes().all(|it| it.is_ascii_hexdigit());
     if is_id && request.is_none() { show(client, &id) } else { accept(client, text, request) }
 }
 
@@ -54,10 +51,15 @@ fn accept(client: &Client, text: &str, request: Option<String>) -> Result<Report
             );
         }
     }
-    let dir = client.dir().join(ACCEPTED);
-    let is_new = record(&dir, &receipt.payment)
-        .with_context(|| format!("cannot write to {}", dir.display()));
-    if !is_new.map_err(Failure::lacks)? {
+    let recorded: RecordedReceipt = match client
+        .post("/v1/wallet/receipts", &json!({ "text": text }))
+    {
+        Err(error) if is_earlier_daemon(&error) => {
+            return Err(Failure::lacks(anyhow!("the daemon is of an earlier release: restart it")));
+        }
+        result => result?,
+    };
+    if recorded.is_replay || client.dir().join(ACCEPTED).join(&receipt.payment).exists() {
         return refuse("you already accepted this receipt: nothing new was paid");
     }
     let note = match receipt.request.clone() {
@@ -81,15 +83,4 @@ fn summary(receipt: &VerifiedReceipt) -> Result<String, Failure> {
     let (amount, age) =
         (money::show(receipt.amount_minor, currency), duration::in_words(receipt.age_s));
     Ok(format!("{amount}{}, {age} ago", payer.unwrap_or_default()))
-}
-
-/// Durably records a payment, and returns whether it is new. Of concurrent calls for one payment,
-/// only one returns `true`.
-fn record(dir: &Path, payment: &str) -> io::Result<bool> {
-    fs::create_dir_all(dir)?;
-    match File::create_new(dir.join(payment)) {
-        Ok(_) => File::open(dir)?.sync_all().map(|()| true),
-        Err(error) if error.kind() == ErrorKind::AlreadyExists => Ok(false),
-        Err(error) => Err(error),
-    }
 }

@@ -1,18 +1,19 @@
-//! Wallet commands: `request`, `pay`, `refund`, `close`, `balance` and `history`.
+//! Wallet commands: `request`, `pay`, `refund`, `close` and `balance`.
 
+use super::history;
 use super::limit::describe_expiry;
 use hundi_api::Done;
-use hundi_api::cover::{CoveredHistory, CoveredPayment};
-use hundi_api::mesh::{DeviceTime, Status};
+use hundi_api::app::{NewPayment, NewRefund, PaymentResult, RoutePreference, WalletBalance};
+use hundi_api::mesh::DeviceTime;
+use hundi_api::payment::StatusReason;
 use hundi_api::wallet::{
     self, Balance, History, Link, NewPaymentRequest, Paid, Pay, Payment, Refund, Request, Signed,
 };
 use hundi_ledger::money::Currency;
 use hundi_ledger::request::PaymentRequest;
-use hundi_node::client::{Client, Response};
+use hundi_node::client::{Client, ClientError, Response};
 use hundi_node::command_line::{EXIT_REFUSED, Failure, Report, tell};
 use hundi_node::daemon::Clock;
-use hundi_node::duration;
 use hundi_node::money::{self, ParseMoneyError};
 use std::time::{Duration, Instant};
 
@@ -21,6 +22,9 @@ const WAIT: Duration = Duration::from_secs(2);
 
 /// Period in which an identical refund is treated as an accidental retry and rejected.
 const DUPLICATE_REFUND_WINDOW: Duration = Duration::from_secs(600);
+
+/// Hexadecimal digits in the ID of an online payment.
+pub(super) const ONLINE_ID_DIGITS: usize = 32;
 
 /// Prefix of a payment request's hint that the payee is reachable over Bluetooth.
 const BLE_HINT: &str = "ble:";
@@ -74,22 +78,34 @@ pub(super) fn request(
 
 pub(super) fn pay(
     client: &Client,
-    uri: &str,
-    amount: Option<&str>,
+    (uri, amount): (&str, Option<&str>),
+    route: RoutePreference,
     wait: Option<Duration>,
 ) -> Result<Report, Failure> {
     let (currency, nearby) = inspect_request(client, uri)?;
     let typed = amount.map(|amount| parse(amount, currency)).transpose()?;
-    let pay = Pay { uri: uri.to_owned(), amount_minor: typed, ..Pay::default() };
-    let paid: Paid = client.post("/v1/payments", &pay)?;
-    let search = paid.search_s.map(Duration::from_secs);
+    let mut order = NewPayment::default();
+    (order.uri, order.amount_minor, order.route) = (uri.to_owned(), typed, route);
+    let (id, search_s, is_resumed) = match client
+        .post::<PaymentResult>("/v1/wallet/payments", &order)
+    {
+        Err(error) if is_earlier_daemon(&error) && route != RoutePreference::Online => {
+            let pay = Pay { uri: order.uri, amount_minor: typed, ..Pay::default() };
+            client.post("/v1/payments", &pay).map(|it: Paid| (it.id, it.search_s, it.resumed))?
+        }
+        result => result.map(|it| (it.payment.row.payment.id, it.search_s, it.resumed))?,
+    };
+    let search = search_s.map(Duration::from_secs);
     if search.is_some() {
         tell("looking for the payee by Bluetooth…");
     }
-    let row = await_receipt(client, &paid.id, wait.or(search).unwrap_or(WAIT))?;
+    let row = await_receipt(client, &id, wait.or(search).unwrap_or(WAIT))?;
     let state = row.state.as_str();
     let sum = money::show(row.amount_minor, currency);
     let mut shown = format!("{sum}  {state}\n{}\n", row.id);
+    if is_resumed {
+        shown.push_str("This is your earlier payment of this request: you pay only once.\n");
+    }
     let why = row.reason.as_deref();
     if is_open(state) {
         shown.push_str(&format!(
@@ -97,6 +113,8 @@ pub(super) fn pay(
              pay the same request: you never pay twice.\n",
             why.unwrap_or("the payee has not answered")
         ));
+    } else if state == "held" {
+        shown.push_str("Your bank holds the money, and the payee does not have it yet.\n");
     } else if state == "refused" {
         let why = why.map(|why| format!(" ({why})")).unwrap_or_default();
         shown.push_str(&format!("The payee's device refused it{why}: nothing is paid.\n"));
@@ -151,17 +169,27 @@ pub(super) fn refund(
     amount: Option<&str>,
     again: bool,
 ) -> Result<Report, Failure> {
+    let is_online = payment.len() == ONLINE_ID_DIGITS;
+    if is_online {
+        // Only the bank knows how much of it was refunded.
+        history::refresh(client);
+    }
     let original: Payment = client.get(&format!("/v1/payments/{payment}"))?;
     let currency = money::parse_currency(&original.currency).map_err(Failure::usage)?;
     let minor = amount.map(|amount| parse(amount, currency)).transpose()?;
     let before = original.returned_minor;
     if before > 0 && !again {
         // A user who saw no response may repeat the command, so reject a recent identical refund.
-        let history: History = client.get("/v1/history")?;
+        let history: History =
+            client.get(if is_online { "/v1/wallet/payments" } else { "/v1/history" })?;
         let since = daemon_time(client).saturating_sub(DUPLICATE_REFUND_WINDOW.as_secs());
         let is_same = |it: &Payment| {
             (it.kind == "refund" && it.direction == "out" && it.time >= since)
-                && it.counterparty == original.counterparty
+                && if is_online {
+                    it.name == original.name
+                } else {
+                    it.counterparty == original.counterparty
+                }
                 && Some(it.amount_minor) == minor
         };
         if let Some(same) = history.payments.iter().find(|it| is_same(it)) {
@@ -172,13 +200,6 @@ pub(super) fn refund(
             )));
         }
     }
-    let refund = Refund {
-        payment: payment.to_owned(),
-        amount_minor: minor,
-        returned_minor: before,
-        ..Refund::default()
-    };
-    let signed: Response<Signed> = client.post("/v1/refunds", &refund)?;
     let left = original.amount_minor.saturating_sub(before);
     let sum = minor.unwrap_or(left);
     let rest = match left.saturating_sub(sum) {
@@ -186,7 +207,32 @@ pub(super) fn refund(
         rest => format!("you can still refund {}\n", money::show(rest, currency)),
     };
     let sum = money::show(sum, currency);
-    Ok(Report::answered(format!("refunded {sum}\n{}\n{rest}", signed.id), &signed))
+    let shown = |id: &str| format!("refunded {sum}\n{id}\n{rest}");
+    if is_online {
+        let mut refund = NewRefund::default();
+        refund.key = Some(format!("refund/{payment}/{before}/{}", minor.unwrap_or(left)));
+        (refund.payment, refund.amount_minor) = (original.id, minor);
+        let made: Response<PaymentResult> = client.post("/v1/wallet/refunds", &refund)?;
+        let row = &made.payment.row.payment;
+        let shown = match (made.resumed, row.state.as_str()) {
+            (true, _) => {
+                format!("this repeats an earlier refund, which is paid once\n{}\n", row.id)
+            }
+            (_, "held") => {
+                shown(&row.id) + "It is on its way: `history` shows when it has arrived.\n"
+            }
+            _ => shown(&row.id),
+        };
+        return Ok(Report::answered(shown, &made));
+    }
+    let refund = Refund {
+        payment: payment.to_owned(),
+        amount_minor: minor,
+        returned_minor: before,
+        ..Refund::default()
+    };
+    let signed: Response<Signed> = client.post("/v1/refunds", &refund)?;
+    Ok(Report::answered(shown(&signed.id), &signed))
 }
 
 pub(super) fn close(client: &Client) -> Result<Report, Failure> {
@@ -206,98 +252,37 @@ pub(super) fn balance(client: &Client) -> Result<Report, Failure> {
              If you used `hundi join`, check the log of `hundi run`.\n";
         return Ok(Report::answered(shown, &balance));
     };
+    let is_fresh = history::refresh(client);
+    let wallet = client.get::<WalletBalance>("/v1/wallet/balance").unwrap_or_default();
+    let whole = match wallet.online.filter(|_| is_fresh) {
+        Some(funds) => Some(("you have", funds.spendable_minor)),
+        None => wallet.last_known_minor.map(|minor| ("you have, last known", minor)),
+    };
+    let received = history::list(client)?;
+    let waiting_for = |reasons: &[StatusReason]| history::pending_minor(&received, reasons);
+    let uncredited = waiting_for(&[StatusReason::Interbank]);
     let rows = [
         ("can pay now", balance.can_pay_in_parts_minor.max(balance.can_pay_now_minor)),
         ("left of your limit", balance.left_minor),
         ("sent, not settled", balance.promised_unsettled_minor),
         ("received, verified", balance.received_verified_minor),
-        ("received, settled", balance.received_settled_minor),
+        ("received, settled", balance.received_settled_minor.saturating_sub(uncredited)),
     ];
-    let contested = ("received, contested", received_contested(&client.get("/v1/history")?));
-    let rows = rows.into_iter().chain(Some(contested).filter(|(_, minor)| *minor > 0));
+    let pending = [
+        ("received, not credited", uncredited),
+        ("received, contested", waiting_for(&[StatusReason::Debt, StatusReason::DoubleSpend])),
+    ];
+    let rows = whole.into_iter().chain(rows).chain(pending.into_iter().filter(|it| it.1 > 0));
     let shown = String::from_iter(rows.map(|(name, minor)| {
         format!("{name:<24}{:>16} {currency}\n", money::show_number(minor, currency))
     }));
     Ok(Report::answered(shown + &describe_expiry(client, &balance), &balance))
 }
 
-/// Returns the total of the incoming payments that are still owed, or under review.
-fn received_contested(history: &History) -> u64 {
-    let open = history.payments.iter().filter(|it| it.direction == "in" && it.state == "contested");
-    open.map(|it| it.amount_minor).fold(0, u64::saturating_add)
-}
-
-pub(super) fn history(client: &Client) -> Result<Report, Failure> {
-    let history: Response<CoveredHistory> = client.get("/v1/history")?;
-    let mut shown = String::new();
-    let now = daemon_time(client);
-    let own = client.get::<Status>("/v1/status")?.author.unwrap_or_default();
-    // Hide the entries that the device signs automatically to renew its offline limit.
-    for covered in history.payments.iter().filter(|it| it.payment.asked_minor != Some(0)) {
-        let row = &covered.payment;
-        let currency = money::parse_currency(&row.currency).map_err(Failure::usage)?;
-        let direction = if row.direction == "in" { "from" } else { "to" };
-        let about = match &row.counterparty {
-            Some(party) => format!("{:<7} {direction} {party:.20}…  {}", row.kind, row.memo),
-            None if row.asked_minor.is_none() => row.kind.clone(),
-            None => "limit request".to_owned(),
-        };
-        let (state, note) = describe_state(row, &own);
-        let notes =
-            note.map(str::to_owned).into_iter().chain(describe_cover(covered, currency, now));
-        shown.push_str(&format!(
-            "{:>14} {currency}  {state:<10}{} {about}\n  {}\n  {} ago{}\n",
-            money::show_number(row.asked_minor.unwrap_or(row.amount_minor), currency),
-            if row.unsure && !covered.cover.guaranteed { " (unsure)" } else { "" },
-            row.id,
-            duration::in_words(now.saturating_sub(row.time)),
-            String::from_iter(notes.map(|why| format!("\n  {why}"))),
-        ));
-    }
-    if shown.is_empty() {
-        shown.push_str("no payments yet\n");
-    }
-    Ok(Report::answered(shown, &history))
-}
-
-/// Says whether the bank guarantees a sale, and what is missing from a payment in parts.
-fn describe_cover(covered: &CoveredPayment, currency: Currency, now: u64) -> Vec<String> {
-    let CoveredPayment { payment, cover, .. } = covered;
-    let is_sale = payment.direction == "in" && payment.kind == "payment";
-    let left = cover.present_by.and_then(|until| until.checked_sub(now));
-    let guarantee = match (payment.state.as_str(), left) {
-        ("settled", _) => (cover.claim_status.as_deref() == Some("paid"))
-            .then(|| "paid by your bank's guarantee".to_owned()),
-        ("received" | "contested" | "rejected", Some(left)) => Some(format!(
-            "guaranteed by your bank, if this device reaches it within {}",
-            duration::in_words(left)
-        )),
-        ("received", None) if is_sale => Some("not guaranteed until the bank has paid".to_owned()),
-        _ => None,
-    };
-    let shortfall = cover.shortfall_minor.map(|minor| {
-        let whole = money::show(payment.amount_minor.saturating_add(minor), currency);
-        format!("{} of {whole} was not paid", money::show(minor, currency))
-    });
-    guarantee.into_iter().chain(shortfall).collect()
-}
-
-/// Returns the state to show for a payment of the device `own`, and any explanation.
-fn describe_state<'a>(row: &'a Payment, own: &str) -> (&'a str, Option<&'a str>) {
-    let is_other_bank = |party: &str| party.split('-').next() != own.split('-').next();
-    let reason = row.reason.as_deref();
-    match row.state.as_str() {
-        // The bank has processed the limit request, but may not have granted it.
-        "settled" if row.asked_minor.is_some() => ("processed", reason),
-        // The bank returns the money once it has the refusal.
-        "settled" if row.verdict.as_deref() == Some("RefusedDeclined") => ("refused", reason),
-        "settled"
-            if row.direction == "in" && row.counterparty.as_deref().is_some_and(is_other_bank) =>
-        {
-            ("settled", Some("from another bank: not spendable until `hundi account` lists it"))
-        }
-        state => (state, reason),
-    }
+/// Whether an error comes from a daemon of an earlier release, which lacks the routes below
+/// `/v1/wallet`. It keeps running until its owner restarts it.
+pub(super) fn is_earlier_daemon(error: &ClientError) -> bool {
+    matches!(error, ClientError::Refused { status: 404, detail } if detail.starts_with("no such resource"))
 }
 
 /// Returns the daemon's corrected time, in Unix seconds. Falls back to the system clock, because a
@@ -323,25 +308,4 @@ pub(super) fn currency_of(balance: &Balance) -> Result<Currency, Failure> {
 pub(super) fn parse(amount: &str, currency: Currency) -> Result<u64, Failure> {
     let parsed: Result<_, ParseMoneyError> = money::parse_amount(amount, currency);
     parsed.map(|amount| amount.minor()).map_err(Failure::usage)
-}
-
-#[cfg(test)]
-#[allow(clippy::unwrap_used)]
-mod tests {
-    use super::{Payment, describe_state};
-    use serde_json::json;
-
-    #[test]
-    fn history_qualifies_declined_and_interbank_payments() {
-        let row = json!({
-            "id": "", "direction": "in", "kind": "payment", "state": "settled", "unsure": false,
-            "carried_by": 0, "amount_minor": 1, "returned_minor": 0, "currency": "INR",
-            "counterparty": "1-aa", "memo": "", "time": 0, "claim_until": 0, "sequence": 0,
-        });
-        let mut row: Payment = serde_json::from_value(row).unwrap();
-        assert_eq!(describe_state(&row, "1-bb"), ("settled", None));
-        assert!(describe_state(&row, "12-bb").1.unwrap().contains("not spendable"));
-        row.verdict = Some("RefusedDeclined".to_owned());
-        assert_eq!(describe_state(&row, "12-bb"), ("refused", None));
-    }
 }

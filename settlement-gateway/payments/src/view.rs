@@ -26,7 +26,7 @@ use hundi_ledger::id::{BankNumber, Hash};
 use names::Party;
 use offline::Entries;
 
-/// What the books hold of one line of a payment.
+/// The books' record of one line of a payment.
 #[derive(Clone, Debug)]
 pub enum Source {
     Entry(Box<EntryState>),

@@ -4,6 +4,7 @@
 
 mod codes;
 mod gateway;
+mod online;
 mod phone;
 mod recovery;
 mod released;

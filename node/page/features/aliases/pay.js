@@ -79,7 +79,7 @@ function checkAmount(text, { account: to, currency }, { account, balance }) {
   if (currency !== balance.currency) return { obstacle: say("alias-currency", { currency }) };
   if (!text.trim()) return {};
   try {
-    const [minor, available] = [readSum(text, currency), spendable(account, balance)];
+    const [minor, available] = [readSum(text, currency), spendable(balance)];
     if (minor > available) return { minor, obstacle: say("above-account", { sum: money(available, currency) }) };
     return minor > 0 ? { minor } : { obstacle: say("type-sum") };
   } catch (error) {

@@ -1,9 +1,9 @@
 // Calls to the bank, the offline copy of the account's external payments, and the requests that still await a reply.
 
 import { ask } from "/page/device.js";
-import { sendOnce } from "/page/once.js";
 import { payFromPurse } from "/page/purse.js";
 import { offer, redraw } from "/page/rails.js";
+import { change, wallet } from "/page/wallet.js";
 import { clock, day, has, money, say } from "/page/words.js";
 
 /**
@@ -22,12 +22,12 @@ import { clock, day, has, money, say } from "/page/words.js";
  *   A code of a member bank's customer, as the props of `Confirm`.
  * @typedef {{ key: string, query: object, quote: Quote, order: { quote: string, allow_fallback: boolean, memo?: string, place?: unknown }, sale?: Sale }} Submission
  *   `query` produced the quote, and `order` executes it under the idempotency `key`.
- * @typedef {{ status?: number, code?: string, message: string, params?: any, isUnsaved?: boolean }} Refusal
+ * @typedef {{ status?: number, code?: string, message: string, params?: any }} Refusal
  * @typedef {{ own: any, balance: any, account: any, go: import("../../platform.js").Go }} ScreenProps
  */
 
 const PATH = "/v1/external-payments";
-const [PAYMENTS, UNANSWERED] = ["external-payments", "external-unanswered"];
+const PAYMENTS = "external-payments";
 /** About 300 KB of the browser's storage. Older payments appear as the bank's plain lines. */
 const PAYMENTS_MAX = 500;
 const FOLLOW_MS = 10_000;
@@ -162,42 +162,37 @@ async function syncSteps(credits, debts) {
  */
 export function follow({ account, pace, debts = [] }, credits) {
   let isSynced = false;
-  const look = () => sync(account).then(() => syncSteps(credits, debts)).then(() => { isSynced = true; }, ({ status }) => { isSynced = status === 404; });
+  const look = () => sync(account).then(discardAnswered).then(() => syncSteps(credits, debts)).then(() => { isSynced = true; }, ({ status }) => { isSynced = status === 404; });
   look();
   const timer = setInterval(() => !document.hidden && (!isSynced || payments.some(isOpen)) && look(), FOLLOW_MS * (pace || 1));
   return () => clearInterval(timer);
 }
 
-/** @returns {Submission[]} A downloaded payment answers the request for its quote. */
-export const unanswered = () => JSON.parse(localStorage.getItem(UNANSWERED) ?? "[]")
-  .filter((/** @type {Submission} */ { order }) => !payments.some((it) => it.quote === order.quote));
+/** @returns {Submission[]} */
+const submitted = () => wallet.submissions.filter((it) => it.path === PATH).map(({ key, order, context }) => ({ ...context, key, order }));
+
+/** @param {Submission} submission A downloaded payment answers the request for its quote. */
+const isAnswered = ({ order }) => payments.some((it) => it.quote === order.quote);
+
+export const unanswered = () => submitted().filter((it) => it.quote && !isAnswered(it));
+
+const discardAnswered = () => Promise.all(submitted().filter(isAnswered).map(({ key }) => change("submissions/discard", { key })));
 
 /**
- * Executes a quote, or repeats that request. It is stored before it is sent, and until the bank's reply settles what became of it.
+ * Executes a quote, or repeats that request. The device keeps it until the bank's reply settles what became of it.
  * @param {Submission} submission
  * @returns {Promise<{ payment?: Payment, refusal?: Refusal }>} Neither, if the outcome is unknown.
  */
 export async function submit(submission) {
-  const { key, quote, order } = submission;
-  const kept = unanswered().find((it) => it.key === key);
-  /** @param {Submission} [sent] */
-  const keep = (sent) => {
-    if (sent) rememberSale(sent);
-    localStorage.setItem(UNANSWERED, JSON.stringify([...unanswered().filter((it) => it.key !== key), ...(sent ? [sent] : [])]));
-  };
-  const barred = await logIn().catch((error) => error);
-  if (barred) return kept ? {} : { refusal: barred };
-  // An older gateway's 404 says nothing about an earlier attempt.
-  const post = (/** @type {object} */ order) => ask("/v1/counter", { path: PATH, token, key, order })
-    .catch((error) => Promise.reject(kept && error.status === 404 ? { status: 0 } : error));
-  const send = () => payFromPurse(order, post, heldMinor(quote, order.allow_fallback));
-  /** @type {{ done?: Payment, refused?: any, isClear?: boolean }} */
-  const { done, refused, isClear } = await sendOnce({ kept, fresh: submission, keep, send })
-    .catch(() => ({ refused: { message: say("device-full") }, isClear: !kept }));
-  if (isClear) return { refusal: refused };
-  // These errors prove that this attempt paid nothing, which settles the matter only if it was the first.
-  if (!done && (kept || !(refused.isUnsaved || ["rail-unavailable", "upgrade-pending"].includes(refused.code)))) return {};
-  if (done) remember([done]);
-  keep();
-  return { payment: done, refusal: refused };
+  const { key, order, ...context } = submission;
+  try {
+    rememberSale(submission);
+  } catch {
+    return { refusal: { message: say("device-full") } };
+  }
+  const { request: sale, payee } = context.sale?.asked ?? {};
+  const amount = heldMinor(context.quote, order.allow_fallback);
+  const { status, response, problem } = await payFromPurse({ key, path: PATH, order, amount_minor: amount, request: sale, counterparty: payee, context });
+  if (response) remember([response]);
+  return status === "unknown" ? {} : { payment: response, refusal: problem };
 }

@@ -27,7 +27,7 @@ export function ExternalConfirm(wallet) {
   const [allowsFallback, setAllowsFallback] = useState(false);
   const [problem, setProblem] = useState("");
   const [isDeposit, held, total] = [type === "deposit", heldMinor(quote, allowsFallback), money(quote.total_minor, currency)];
-  const available = account && spendable(account, balance);
+  const available = account && spendable(balance);
   const obstacle = whyUnreachable(wallet) || (!isDeposit && held > available && say("above-account", { sum: money(available, currency) }));
   const asksPlace = !isDeposit && account?.asks_place;
   const [key] = useState(newKey);

@@ -10,7 +10,7 @@ import { loadFeature } from "/page/lazy.js";
 import { unlock } from "/page/lock.js";
 import { money, say } from "/page/words.js";
 
-export { refreshKeys, returning } from "/page/features/offline-key/keys.js";
+export { refreshKeys } from "/page/features/offline-key/keys.js";
 
 /** @typedef {import("../family/model.js").Mandate} Mandate */
 

@@ -94,10 +94,6 @@ async function returnExcess(mandate, slot) {
   if (excess > 0) await askKey(slot, "/v1/recall", { amount_minor: excess });
 }
 
-/** @param {any[]} history Returns the amount on its way from the offline limit back to the account. */
-export const returning = (history) =>
-  history.filter((it) => it.kind === "recall" && UNDECIDED.includes(it.state)).reduce((sum, it) => sum + it.amount_minor, 0);
-
 /** @param {Key} key */
 async function maintainKey(key) {
   const { phone, payments = [] } = readings.get(key.slot) ?? {};

@@ -32,7 +32,7 @@ export function Order({ text, ...opened }) {
     return html`<${Missed} text=${say("missed", { sum: money(pending.amount_minor, pending.currency), name: pending.name })}
       why=${say("no-answer-why")} button=${say("ask-again")} go=${() => leave(props)} open=${() => go("Online", { payment: pending })} />`;
   }
-  const isForOrder = (/** @type {any} */ it) => it.key === target.id || (asked && it.request === asked.request);
+  const isForOrder = (/** @type {any} */ it) => [it.orderId, it.key].includes(target.id) || (asked && it.request === asked.request);
   const paid = list.find((it) => it.direction === "out" && isForOrder(it) && !sureness(it).ended);
   if (view) return html`<${ConfirmOnline} ...${props} target=${{ ...target, code }} view=${view} asked=${asked} paid=${paid} />`;
   const isOffline = asked && failure && isUnreachable(failure);
@@ -94,7 +94,7 @@ function ConfirmOnline(props) {
 
   const closed = paid ? "paid-before" : !isOpen ? CLOSED[view.status] ?? "order-paid" : own.frozen ? "stopped-why"
     : !method && !(target.isLink && view.payment_methods?.includes("offline")) && "order-error-payment-method";
-  const available = account ? spendable(account, balance) : Infinity;
+  const available = account ? spendable(balance) : Infinity;
   const obstacle = closed ? say(closed) : wrong ?? (currency !== balance.currency ? say("order-currency", { currency })
     : minor > available && say("above-account", { sum: money(available, currency) }));
   // A link's order is created only now, so that merely looking at a link leaves nothing behind.

@@ -155,13 +155,16 @@ impl MovementSnapshot {
     }
 }
 
-/// What a line says beyond a [`Line`], which cannot gain fields.
+/// The fields of a line beyond those of [`Line`], which cannot gain any.
 #[derive(Debug, Default, Serialize)]
 pub struct Labels {
     #[serde(skip_serializing_if = "Option::is_none")]
     payment_id: Option<String>,
     #[serde(skip_serializing_if = "Option::is_none")]
     status: Option<PaymentStatus>,
+    /// Whether it is a refund. `what` says so only for an offline one.
+    #[serde(skip_serializing_if = "std::ops::Not::not")]
+    is_refund: bool,
     /// The delegate who made the payment for the owner.
     #[serde(skip_serializing_if = "Option::is_none")]
     via: Option<Via>,
@@ -196,8 +199,9 @@ pub async fn list_movements(
             "refund".clone_into(&mut base.what);
         }
         let (payment_id, status) = (view.payment.payment_id, view.payment.payment_status);
-        let extra =
-            Labels { payment_id: Some(payment_id), status: Some(status), via, step: view.step };
+        let (payment_id, status, is_refund) =
+            (Some(payment_id), Some(status), view.refund_of.is_some());
+        let extra = Labels { payment_id, status, is_refund, via, step: view.step };
         Extended { base, extra }
     };
     Ok(lines.into_iter().map(label).collect())

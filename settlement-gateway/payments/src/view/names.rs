@@ -54,7 +54,7 @@ pub enum Reader {
     Customer,
 }
 
-/// What a reader may know of the other party.
+/// The other party, as far as the reader may know it.
 #[derive(Clone, Debug, Default)]
 pub struct Counterparty {
     pub device: Option<AuthorId>,

@@ -12,11 +12,15 @@ use std::process::Command;
 
 /// A reusable payment QR code for Pix, Brazil's instant payment system.
 const PIX: &str = "00020126580014br.gov.bcb.pix0136123e4567-e12b-12d1-a456-4266554400005204000053039865802BR5913Fulano de Tal6008BRASILIA62070503***63041D3D";
-/// Script that delivers the next payment to the bank, but hides the reply from the page.
+/// Script that delivers the next payment to the bank, and then leaves it unanswered on the device.
 const LOSE_REPLY: &str = "const post = Worker.prototype.postMessage; \
     Worker.prototype.postMessage = function (message) { \
       if (!message.body?.key) return post.call(this, message); \
-      this.addEventListener('message', ({ data }) => { window.isLost ||= data.id === -1; }); \
+      const unanswered = { id: -2, path: '/v1/wallet/import', body: { submissions: [message.body] } }; \
+      this.addEventListener('message', ({ data }) => { \
+        if (data.id === -1) post.call(this, unanswered); \
+        window.isLost ||= data.id === -2; \
+      }); \
       post.call(this, { ...message, id: -1 }); \
     }";
 /// Script that blocks requests for the external payment list, which would otherwise resolve the

@@ -98,20 +98,16 @@ fn village_settles_and_trades_again_after_45_days() {
     assert_eq!(run(&format!("{GATEWAY} audit"))["ok"], true);
 }
 
-/// Checks the page's arithmetic for an account of ₹1,000 and a reserve of ₹100, when the bank holds
-/// a debt of ₹300 and has yet to hear of the wallet's ₹250.
+/// Checks that the wallet's late payment of ₹250 is owed before the bank has heard of it, and that
+/// the page offers only the rest.
 fn assert_late_payments_are_not_offered(wallet: &Window<'_>) {
-    let payments = &ask(wallet, "/v1/history")["payments"];
-    let script = format!(
-        "return import('/page/purse.js').then(({{ owedHint, signedAway, spendable }}) => {{
-          const devices = [{{ is_this: true, reserved_minor: 10000 }}];
-          const account = {{ balance_minor: 100000, late_owed_minor: 30000, devices }};
-          const balance = {{ currency: 'INR', left_minor: 10000, signed_away_minor: signedAway({payments}) }};
-          return [spendable(account, balance), ...[55000, 55001].map((it) => owedHint(it, account, balance))];
-        }})"
-    );
-    let expected = json!([55_000, false, "You have ₹550. That is not enough for this."]);
-    assert_eq!(wallet.run(&script).unwrap(), expected);
+    assert_eq!(ask(wallet, "/v1/wallet/balance")["unreported_minor"], 25_000);
+    let script = "return import('/page/purse.js').then(({ owedHint }) => {
+          const balance = { currency: 'INR', owed_minor: 25000, online: { spendable_minor: 55000 } };
+          return [55000, 55001].map((it) => owedHint(it, {}, balance));
+        })";
+    let expected = json!([false, "You have ₹550. That is not enough for this."]);
+    assert_eq!(wallet.run(script).unwrap(), expected);
 }
 
 /// Checks the page's words for the wallet's sale of ₹40, as if it were a debt with ₹10 unpaid.
@@ -121,7 +117,7 @@ fn assert_only_the_bank_knows_instalments(wallet: &Window<'_>) {
     let script = format!(
         "return Promise.all(['waiting', 'payment'].map((it) => import(`/page/${{it}}.js`))).then(([{{ cards }}, {{ takings }}]) => {{
           const sale = {history}.payments.find((it) => it.direction === 'in');
-          const payments = [{{ ...sale, state: 'contested', reason: 'owed: late' }}];
+          const payments = [{{ ...sale, state: 'contested', status_reason: 'debt' }}];
           const known = {{ own: {own}, balance: {balance}, payments, claims: [], list: [], requests: [] }};
           const due = (account) => cards({{ ...known, account }}).find((it) => it?.key === 'late-due').props.text.split(' for ')[0];
           return [due(undefined), due({{ late_due_minor: 1000 }}), takings(payments).waits, takings(payments).owed];

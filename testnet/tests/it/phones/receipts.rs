@@ -43,7 +43,8 @@ fn offline_shop_counts_payment_from_online_customer_only_once() {
     ravi.press("Back").unwrap();
     ravi.press("Cancel").unwrap();
     roads[0].reopen();
-    let is_reported = || Ok(ravi.run("return /rice/.test(localStorage.listed)")? == true);
+    let is_listed = "return import('/page/wallet.js').then((it) => it.refresh('payments')).then(() => true, () => false)";
+    let is_reported = || Ok(ravi.run(is_listed)? == true);
     ravi.until(is_reported, "the bank's report").unwrap();
     ravi.sees("today ₹800").unwrap();
 

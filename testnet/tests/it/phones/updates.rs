@@ -105,3 +105,32 @@ fn wallet_never_caches_files_from_different_releases_together() {
     let load = "return import('/page/lazy.js').then((it) => it.loadFeature('statements')).then((it) => typeof it.Statements)";
     assert_eq!(ravi.run(load).unwrap(), "function");
 }
+
+#[test]
+#[ignore = "browser: needs chromium, page"]
+fn earlier_pages_unanswered_payment_and_receipts_move_to_the_device() {
+    let (bank, driver) = (Counter::open().unwrap(), Driver::start().unwrap());
+    let [ravi, asha] = ["Ravi", "Asha"].map(|name| bank.welcome(&driver, name, false).unwrap());
+    let poster =
+        "return import('/page/device.js').then((it) => it.ask('/v1/requests', { standing: true }))";
+    let poster = ravi.run(poster).unwrap();
+    // The bank has paid, but its response never reached the page.
+    let script = format!(
+        "const {{ uri, request }} = {poster};
+        const row = {{ currency: 'INR', time: Math.floor(Date.now() / 1000), returned_minor: 0, kind: 'payment' }};
+        const sent = {{ ...row, key: `${{request}}-1`, order: {{ to: uri, amount_minor: 70000 }}, request, name: 'Ravi', amount_minor: 70000, direction: 'out', state: 'signed' }};
+        return import('/page/online.js').then((it) => it.atCounter('/v1/payments', sent.order, sent.key)).then(() => {{
+          localStorage.online = JSON.stringify([sent]);
+          localStorage['scanned-receipts'] = JSON.stringify([{{ ...row, ref: 'ab'.repeat(16), name: 'Meena', amount_minor: 4200, direction: 'in', state: 'settled' }}]);
+        }})"
+    );
+    asha.run(&script).unwrap();
+    asha.reload().unwrap();
+    asha.sees("+ ₹42").unwrap();
+    asha.press("Ask again").unwrap();
+    asha.sees("They have it now").unwrap();
+    asha.press("Done").unwrap();
+    asha.sees("₹4,300").unwrap();
+    let left = "return import('/page/wallet.js').then((it) => [localStorage.online ?? null, it.wallet.submissions, it.wallet.fromAccount.filter((it) => it.direction === 'out').length])";
+    assert_eq!(asha.run(left).unwrap(), json!([null, [], 1]));
+}

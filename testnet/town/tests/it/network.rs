@@ -5,6 +5,7 @@ mod cover;
 mod customers;
 mod debts;
 mod uplinks;
+mod wallet_api;
 
 use crate::assert_no_process_remains;
 use hundi_kit::Program;

@@ -114,7 +114,7 @@ fn voucher_spent_twice_pays_only_first_shop() {
         asha.sees("Somebody else has handed this voucher in first").unwrap();
         roads[0].reopen();
         shop.until(|| Ok(balance(&bank, "Ravi") == before + 90_000), "nine vouchers").unwrap();
-        let listed = "return JSON.parse(localStorage.listed).filter((it) => it.voucher).length";
+        let listed = "return import('/page/wallet.js').then((it) => it.wallet.fromAccount.filter((it) => it.voucher).length)";
         shop.until(|| Ok(shop.run(listed)? == 9), "the bank's list").unwrap();
         shop.press("today ₹900").unwrap();
         shop.sees("Sales: 3").unwrap();

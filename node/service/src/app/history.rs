@@ -1,0 +1,268 @@
+//! The one history: the device's own payments and the account's, each once, and their events.
+
+use super::{lines, text};
+use crate::Refusal;
+use crate::routes::DeviceView;
+use crate::wallet;
+use hundi_api::app::{
+    AccountDetails, ListQuery, Source, WalletEvent, WalletEvents, WalletPayment, WalletPayments,
+};
+use hundi_api::cover::{CoveredPayment, PaymentCover};
+use hundi_api::payment::{self, Leg, Method, PaymentStatus, StatusReason};
+use hundi_api::wallet::Payment;
+use hundi_engine::Engine;
+use hundi_ledger::replica::Shelf;
+use hundi_ledger::request::PaymentRequest;
+use hundi_ledger::sort::OrderBy;
+use serde_json::Value;
+use std::cmp::Reverse;
+use std::collections::{BTreeMap, BTreeSet};
+
+/// Changes per page of events, unless the request sets a limit.
+const EVENTS: usize = 200;
+/// The start of the ID of a single-use request that may be paid in parts.
+const SALE_IN_PARTS: &str = "707274";
+
+/// Lists the payments (`GET /v1/wallet/payments`).
+pub(super) fn list(device: &DeviceView<'_>, query: ListQuery) -> Result<WalletPayments, Refusal> {
+    let mut page = WalletPayments::default();
+    let rows = &mut page.payments;
+    if query.source != Some(Source::Account) {
+        let own = wallet::covered_history(device.engine, device.shelf).payments;
+        rows.extend(own.into_iter().map(|row| device_row(device, row)));
+    }
+    if query.source != Some(Source::Device) {
+        rows.extend(account_rows(device, lines::mentioning(device.engine, "")));
+    }
+    if query.source.is_none() {
+        rows.order_by(|it| Reverse(it.row.payment.time));
+    }
+    if let Some(after) = &query.after {
+        let stale = || bad_cursor("this cursor is not in the list: start at the first page");
+        rows.drain(..=rows.iter().position(|it| it.row.payment.id == *after).ok_or_else(stale)?);
+    }
+    if let Some(limit) = limit(&query)?.filter(|it| *it < rows.len()) {
+        rows.truncate(limit);
+        page.next = rows.last().map(|it| it.row.payment.id.clone());
+    }
+    page.cursor = device.engine.notes().cursor().to_string();
+    Ok(page)
+}
+
+/// Lists the payments that have changed after a cursor (`GET /v1/wallet/events`).
+pub(super) fn events(device: &DeviceView<'_>, query: ListQuery) -> Result<WalletEvents, Refusal> {
+    let after = query.after.as_deref().map_or(Ok(0), str::parse);
+    let after = after.map_err(|_| bad_cursor("send the cursor of an earlier response"))?;
+    let mut changes = device.engine.notes().changes_after(after).ok_or_else(|| {
+        let detail = "this cursor has expired: list the payments, and continue from their cursor";
+        Refusal { status: 410, ..Refusal::input(detail).because(Some("cursor-expired")) }
+    })?;
+    let changed = Vec::from_iter(changes.by_ref().take(limit(&query)?.unwrap_or(EVENTS)));
+    let (mut page, mut seen, mut account) = (WalletEvents::default(), BTreeSet::new(), None);
+    for (_, id) in changed.iter().rev() {
+        let payment = own_row(device, id).or_else(|| {
+            let all = || account_rows(device, lines::mentioning(device.engine, ""));
+            account.get_or_insert_with(all).iter().find(|it| has_part(it, id)).cloned()
+        });
+        let mut event = WalletEvent::default();
+        event.id = payment.as_ref().map_or(*id, |it| &it.row.payment.id).to_owned();
+        // Limit requests, closes and recalls are nobody's payments.
+        let is_wanted = payment.as_ref().is_none_or(|it| {
+            it.row.whole.is_some() && query.source.is_none_or(|source| source == it.source)
+        });
+        if is_wanted && seen.insert(event.id.clone()) {
+            event.payment = payment;
+            page.events.push(event);
+        }
+    }
+    page.events.reverse();
+    page.cursor = changed.last().map_or(after, |(cursor, _)| *cursor).to_string();
+    page.has_more = changes.next().is_some();
+    Ok(page)
+}
+
+fn limit(query: &ListQuery) -> Result<Option<usize>, Refusal> {
+    if query.limit == Some(0) {
+        Err(bad_cursor("the limit must be 1 or more"))
+    } else {
+        Ok(query.limit)
+    }
+}
+
+fn bad_cursor(detail: &str) -> Refusal {
+    Refusal::input(detail).because(Some("bad-page"))
+}
+
+/// Returns the payment that has the ID as its own, a part's or its `payment_id`.
+pub(crate) fn find(
+    engine: &Engine,
+    shelf: &dyn Shelf,
+    now: u32,
+    id: &str,
+) -> Result<WalletPayment, Refusal> {
+    let device = DeviceView { engine, shelf, now, at: id };
+    let from_account = || {
+        let is_it = |it: &Value| it["kind"] == "payment" && it["payment_id"] == id;
+        let by_payment_id = || lines::mentioning(engine, id).into_iter().find(is_it);
+        let line = lines::get(engine, id).or_else(by_payment_id)?;
+        // Unless it has parts, only the lines that mention it are needed, for its refunds.
+        let (id, has_parts) = (lines::id(&line), line["request"].as_str().is_some_and(is_in_parts));
+        let related = lines::mentioning(engine, if has_parts { "" } else { id });
+        account_rows(&device, related).into_iter().find(|it| has_part(it, id))
+    };
+    own_row(&device, id).or_else(from_account).ok_or_else(|| {
+        Refusal::missing(format!("payment {id} was not found on this device: see its history"))
+    })
+}
+
+/// Returns the account's payment of a request as one leg, unless it has failed.
+pub(crate) fn paid_from_account(engine: &Engine, request: &PaymentRequest) -> Option<Leg> {
+    let (id, payee) = (request.request.to_string(), request.payee.to_string());
+    let mut paid = lines::mentioning(engine, &id);
+    paid.retain(|line| {
+        let status = whole(line).payment_status;
+        (line["direction"] == "out" && line["kind"] == "payment" && line["request"] == id)
+            && (line["other"].is_null() || line["other"] == payee)
+            && matches!(status, PaymentStatus::Pending | PaymentStatus::Succeeded)
+    });
+    let (line, whole) = paid.first().map(|line| (line, whole(line)))?;
+    let waits_for = whole.status_reason.filter(|_| whole.payment_status == PaymentStatus::Pending);
+    Some(Leg::new(lines::id(line).to_owned(), whole.total_minor, waits_for))
+}
+
+fn has_part(row: &WalletPayment, id: &str) -> bool {
+    row.row.payment.id == id || row.row.payment.parts.iter().any(|it| it == id)
+}
+
+fn is_in_parts(request: &str) -> bool {
+    request.starts_with(SALE_IN_PARTS)
+}
+
+fn own_row(device: &DeviceView<'_>, id: &str) -> Option<WalletPayment> {
+    wallet::covered_payment(device.engine, device.shelf, id).ok().map(|it| device_row(device, it))
+}
+
+/// A payment that another bank has settled is pending until this device's bank has credited it.
+fn device_row(device: &DeviceView<'_>, mut row: CoveredPayment) -> WalletPayment {
+    if let Some(whole) = row.whole.as_ref().filter(|_| is_uncredited(device, &row.payment)) {
+        let id = || row.payment.id.clone();
+        let pending = Leg::new(id(), whole.paid_minor, Some(StatusReason::Interbank));
+        let unpaid = whole.legs.iter().filter(|it| it.status != PaymentStatus::Succeeded).cloned();
+        let legs = [pending].into_iter().chain(unpaid).collect();
+        let whole = payment::Payment::new(whole.payment_id.clone(), whole.method, legs);
+        (row.status, row.whole) = (Some(whole.payment_status), Some(whole));
+    }
+    WalletPayment::new(row, None)
+}
+
+fn is_uncredited(device: &DeviceView<'_>, payment: &Payment) -> bool {
+    let is_other_bank = |party: &str| {
+        let own = device.engine.own_author().map(|it| it.bank.to_string());
+        party.split('-').next() != own.as_deref()
+    };
+    let is_credited = |id: &String| lines::get(device.engine, id).is_some();
+    // The copy of the bank's list is surely complete only as far as it is read again.
+    (payment.direction == "in" && payment.state == "settled")
+        && payment.time + lines::REREAD_S > device.now.into()
+        && payment.counterparty.as_deref().is_some_and(is_other_bank)
+        && lines::itemised_after(device.engine).is_some_and(|it| payment.time > it)
+        && !(is_credited(&payment.id) && payment.parts.iter().all(is_credited))
+}
+
+/// Converts lines to rows, newest first, without the payments that the device has itself. Each row
+/// has its refunds, and the parts of another device's payment are one row.
+fn account_rows(device: &DeviceView<'_>, mut all: Vec<Value>) -> Vec<WalletPayment> {
+    all.order_by(|it| Reverse((lines::time(it), it["position"].as_u64().unwrap_or(u64::MAX))));
+    let mut returned = BTreeMap::new();
+    for line in all.iter().filter(|it| lines::state(it) == "settled") {
+        if let Some(original) = line["refund_of"].as_str() {
+            let sum: &mut u64 = returned.entry(original).or_default();
+            *sum = sum.saturating_add(line["amount_minor"].as_u64().unwrap_or(0));
+        }
+    }
+    let currency = device.engine.currency(device.shelf).map(|it| it.code()).unwrap_or_default();
+    let (mut rows, mut sales) = (Vec::<WalletPayment>::new(), BTreeMap::new());
+    for line in all.iter().filter(|it| !lines::is_own(device, it)) {
+        let row = account_row(line, &currency, returned.get(lines::id(line)).copied().unwrap_or(0));
+        let part = &row.row.payment;
+        let sale =
+            line["other"].as_str().zip(line["request"].as_str().filter(|it| is_in_parts(it)));
+        let sale = sale.filter(|_| row.details.key.is_none()).map(|it| (it, lines::state(line)));
+        let at = sale.map_or(rows.len(), |it| *sales.entry(it).or_insert(rows.len()));
+        let Some(whole) = rows.get_mut(at).map(|it| &mut it.row.payment) else {
+            rows.push(row);
+            continue;
+        };
+        if whole.parts.is_empty() {
+            whole.parts.push(whole.id.clone());
+        }
+        whole.parts.insert(0, part.id.clone());
+        whole.id.clone_from(&part.id);
+        whole.amount_minor = whole.amount_minor.saturating_add(part.amount_minor);
+        whole.returned_minor = whole.returned_minor.saturating_add(part.returned_minor);
+    }
+    rows
+}
+
+fn account_row(line: &Value, currency: &str, returned_minor: u64) -> WalletPayment {
+    let word = |field: &str| text(&line[field]);
+    let value = |field: &str| Some(line[field].clone()).filter(|it| !it.is_null());
+    let payment = Payment {
+        id: lines::id(line).to_owned(),
+        parts: Vec::new(),
+        direction: word("direction").unwrap_or_default(),
+        // A clearing is no new sale: its payments were counted when a device took them.
+        kind: if lines::is_clearing(line) {
+            "clearing".to_owned()
+        } else {
+            word("kind").unwrap_or_default()
+        },
+        state: lines::state(line).to_owned(),
+        unsure: false,
+        request: word("request"),
+        carried_by: None,
+        amount_minor: line["amount_minor"].as_u64().unwrap_or(0),
+        returned_minor,
+        currency: currency.to_owned(),
+        counterparty: word("other"),
+        name: word("other_name"),
+        memo: word("memo").unwrap_or_default(),
+        time: lines::time(line),
+        claim_until: 0,
+        sequence: 0,
+        asked_minor: None,
+        reason: None,
+        verdict: None,
+        outcome: None,
+    };
+    let (mut row, whole) = (CoveredPayment::new(payment, PaymentCover::default()), whole(line));
+    (row.status, row.whole) = (Some(whole.payment_status), Some(whole));
+    let mut details = AccountDetails::default();
+    (details.refund_of, details.hold) = (word("refund_of"), word("hold"));
+    (details.held_until, details.voucher) = (line["held_until"].as_u64(), line["voucher"].as_u64());
+    // An order's authorization is held too, but not for a review.
+    details.review = word("review").filter(|_| line["capture_before"].is_null());
+    (details.via, details.step, details.elsewhere) =
+        (value("via"), value("step"), word("elsewhere"));
+    (details.key, details.context) = (word("key"), value("context"));
+    WalletPayment::new(row, Some(details))
+}
+
+/// Returns the bank's model of a line's payment. One that the bank has yet to list, or that an
+/// earlier gateway lists, has only its state to go by.
+fn whole(line: &Value) -> payment::Payment {
+    serde_json::from_value(line.clone()).unwrap_or_else(|_| {
+        let reason = match lines::state(line) {
+            "settled" => None,
+            "held" if line["review"] == "held" => Some(StatusReason::Review),
+            "held" | "delivered" => Some(StatusReason::Bank),
+            "contested" => Some(StatusReason::DoubleSpend),
+            _ => Some(StatusReason::Declined),
+        };
+        let (id, minor) = (lines::id(line), line["amount_minor"].as_u64().unwrap_or(0));
+        let is_entry = id.parse::<hundi_ledger::id::Hash>().is_ok();
+        let method = if is_entry { Method::Offline } else { Method::Account };
+        let original = text(&line["refund_of"]).unwrap_or_else(|| id.to_owned());
+        payment::Payment::new(original, method, vec![Leg::new(id.to_owned(), minor, reason)])
+    })
+}

@@ -1,0 +1,151 @@
+//! The `history` command: the device's and the account's payments in one list.
+
+use super::account::{TEXT_MAX, sanitise};
+use super::wallet::{daemon_time, is_earlier_daemon};
+use hundi_api::Done;
+use hundi_api::cover::{CoveredHistory, CoveredPayment};
+use hundi_api::payment::{PaymentStatus, StatusReason};
+use hundi_api::phone_wallet::Phone;
+use hundi_ledger::money::Currency;
+use hundi_node::client::{Client, Response};
+use hundi_node::command_line::{Failure, Report};
+use hundi_node::{duration, money};
+
+/// The longest name that is shown, in characters, so that a line fits in a terminal.
+const NAME_MAX: usize = 30;
+
+/// Has the daemon fetch the account, if it is connected to its bank. Returns whether it did.
+pub(super) fn refresh(client: &Client) -> bool {
+    let phone = client.get::<Option<Phone>>("/v1/phone").ok().flatten();
+    phone.is_some_and(|it| it.online) && client.post::<Done>("/v1/wallet/refresh", &Done {}).is_ok()
+}
+
+/// Returns all payments that the daemon knows of.
+pub(super) fn list(client: &Client) -> Result<Response<CoveredHistory>, Failure> {
+    Ok(match client.get("/v1/wallet/payments") {
+        Err(error) if is_earlier_daemon(&error) => client.get("/v1/history")?,
+        result => result?,
+    })
+}
+
+/// Returns the total of the device's incoming money that waits for one of the `reasons`.
+pub(super) fn pending_minor(history: &CoveredHistory, reasons: &[StatusReason]) -> u64 {
+    // Only an entry that the device holds has a deadline.
+    let own = history.payments.iter().filter(|it| it.payment.claim_until > 0);
+    let received = own.filter(|it| it.payment.direction == "in").filter_map(|it| it.whole.as_ref());
+    let waiting = received.filter(|it| it.status_reason.is_some_and(|it| reasons.contains(&it)));
+    waiting.map(|it| it.pending_minor).fold(0, u64::saturating_add)
+}
+
+/// `--json` lists the account's payments only with `all`, because scripts expect the device's own.
+pub(super) fn history(client: &Client, all: bool) -> Result<Report, Failure> {
+    refresh(client);
+    let (history, now, mut shown) = (list(client)?, daemon_time(client), String::new());
+    // Hide the entries that the device signs automatically to renew its offline limit.
+    for covered in history.payments.iter().filter(|it| it.payment.asked_minor != Some(0)) {
+        let row = &covered.payment;
+        let currency = money::parse_currency(&row.currency).map_err(Failure::usage)?;
+        let direction = if row.direction == "in" { "from" } else { "to" };
+        let party = match (&row.name, &row.counterparty) {
+            (Some(name), _) => Some(sanitise(name, NAME_MAX)),
+            (None, Some(party)) => Some(format!("{party:.20}…")),
+            (None, None) => covered.whole.as_ref().map(|_| "the bank".to_owned()),
+        };
+        let about = match party {
+            Some(party) => {
+                format!("{:<7} {direction} {party}  {}", row.kind, sanitise(&row.memo, TEXT_MAX))
+            }
+            None if row.asked_minor.is_none() => row.kind.clone(),
+            None => "limit request".to_owned(),
+        };
+        let (state, note) = describe_state(covered);
+        let refunded = (row.returned_minor > 0)
+            .then(|| format!("{} refunded", money::show(row.returned_minor, currency)));
+        let notes = note.map(str::to_owned).into_iter().chain(refunded);
+        let notes = notes.chain(describe_cover(covered, currency, now));
+        shown.push_str(&format!(
+            "{:>14} {currency}  {state:<10}{} {}\n  {}\n  {} ago{}\n",
+            money::show_number(row.asked_minor.unwrap_or(row.amount_minor), currency),
+            if row.unsure && !covered.cover.guaranteed { " (unsure)" } else { "" },
+            about.trim_end(),
+            row.id,
+            duration::in_words(now.saturating_sub(row.time)),
+            String::from_iter(notes.map(|why| format!("\n  {why}"))),
+        ));
+    }
+    if shown.is_empty() {
+        shown.push_str("no payments yet\n");
+    }
+    Ok(Report::answered(shown, &if all { history } else { client.get("/v1/history")? }))
+}
+
+/// Says whether the bank guarantees a sale, and what is missing from a payment in parts.
+fn describe_cover(covered: &CoveredPayment, currency: Currency, now: u64) -> Vec<String> {
+    let CoveredPayment { payment, cover, .. } = covered;
+    let is_sale = payment.direction == "in" && payment.kind == "payment";
+    let left = cover.present_by.and_then(|until| until.checked_sub(now));
+    let guarantee = match (payment.state.as_str(), left) {
+        ("settled", _) => (cover.claim_status.as_deref() == Some("paid"))
+            .then(|| "paid by your bank's guarantee".to_owned()),
+        ("received" | "contested" | "rejected", Some(left)) => Some(format!(
+            "guaranteed by your bank, if this device reaches it within {}",
+            duration::in_words(left)
+        )),
+        ("received", None) if is_sale => Some("not guaranteed until the bank has paid".to_owned()),
+        _ => None,
+    };
+    let shortfall = cover.shortfall_minor.map(|minor| {
+        let whole = money::show(payment.amount_minor.saturating_add(minor), currency);
+        format!("{} of {whole} was not paid", money::show(minor, currency))
+    });
+    guarantee.into_iter().chain(shortfall).collect()
+}
+
+/// Returns the state to show for a payment, and any explanation.
+fn describe_state(covered: &CoveredPayment) -> (&str, Option<&str>) {
+    let (row, whole) = (&covered.payment, covered.whole.as_ref());
+    let reason = row.reason.as_deref();
+    match (row.state.as_str(), whole.map(|it| (it.payment_status, it.status_reason))) {
+        // The bank has processed the limit request, but may not have granted it.
+        ("settled", None) if row.asked_minor.is_some() => ("processed", reason),
+        // The bank returns the money once it has the refusal.
+        ("settled", Some((PaymentStatus::Failed, Some(StatusReason::Refused)))) => {
+            ("refused", reason)
+        }
+        ("settled", Some((PaymentStatus::Pending, Some(StatusReason::Interbank)))) => {
+            ("pending", Some("the two banks have yet to clear it: it is not spendable"))
+        }
+        ("settled", Some((PaymentStatus::Pending, _))) => ("pending", reason),
+        ("settled", Some((status, _))) if status != PaymentStatus::Succeeded => {
+            ("returned", reason)
+        }
+        (state, _) => (state, reason),
+    }
+}
+
+#[cfg(test)]
+#[allow(clippy::unwrap_used)]
+mod tests {
+    use super::*;
+    use hundi_api::payment::{Leg, Method, Payment};
+    use serde_json::json;
+
+    #[test]
+    fn settled_entry_is_shown_with_the_status_of_its_payment() {
+        let row = json!({
+            "id": "", "direction": "in", "kind": "payment", "state": "settled", "unsure": false,
+            "amount_minor": 1, "currency": "INR", "memo": "", "time": 0, "sequence": 0,
+        });
+        let mut row: CoveredPayment = serde_json::from_value(row).unwrap();
+        for (reason, state) in [
+            (None, "settled"),
+            (Some(StatusReason::Interbank), "pending"),
+            (Some(StatusReason::Refused), "refused"),
+            (Some(StatusReason::Expired), "returned"),
+        ] {
+            let legs = vec![Leg::new(String::new(), 1, reason)];
+            row.whole = Some(Payment::new(String::new(), Method::Offline, legs));
+            assert_eq!(describe_state(&row).0, state);
+        }
+    }
+}
