@@ -134,8 +134,8 @@ async fn phone_reported_lost_gets_no_payment_notifications() {
     let (mut payer, payee) = gateway
         .with(|api| (open(api, "Asha", PAYER, 1_000, 900).0, open(api, "Binu", PAYEE, 500, 500).0))
         .await;
-    let author = payee.author.to_string();
-    gateway.with(move |api| api.ok("/v1/freezes", &json!({ "author": author }))).await;
+    let report = json!({ "author": payee.author.to_string(), "reason": "lost" });
+    gateway.with(move |api| api.ok("/v1/freezes", &report)).await;
     let made = payer.pay(&payee, 7).item;
     gateway.with(move |api| api.submit(&[made])).await;
     let phone = Phone::on(&home, dir.path(), &payee, &gateway).await;
