@@ -20,9 +20,6 @@ use hundi_ledger::record::Signed;
 use hundi_ledger::record::clearing::{ClearedPayment, Clearing};
 use hundi_ledger::record::entry::Kind;
 
-/// How many of a device's later entries are searched for refunds: years of a shop's renewals.
-const REFUND_SEARCH_MAX: usize = 4_096;
-
 /// One entry of an incoming clearing.
 #[derive(Clone, Copy, Debug)]
 pub struct Cleared {
@@ -79,8 +76,7 @@ impl Cleared {
 
     /// Lists the refunds that its payee has signed since the event `taken`.
     pub fn refunds(&self, past: &EventHistory, network: &NetworkId, taken: u64) -> Vec<EntryState> {
-        let events =
-            past.since(network, &Topic::Author(self.payment.payee), taken, REFUND_SEARCH_MAX);
+        let events = past.since(network, &Topic::Author(self.payment.payee), taken, usize::MAX);
         let refunds = events.into_iter().filter_map(|event| match event.change {
             Change::Paid { header, .. } | Change::EntryReceived { header, .. }
                 if header.header.kind == Kind::REFUND =>
