@@ -22,7 +22,7 @@ pub struct WalletBalance {
     /// The spendable amount at the last refresh, less what the device has paid since, and at least
     /// the rest of the offline limit. Null before the first refresh.
     pub last_known_minor: Option<u64>,
-    /// What late offline payments will take from the account. It is not spendable.
+    /// The amount that late offline payments will take from the account. It is not spendable.
     pub owed_minor: u64,
     /// The part of `owed_minor` that the bank has yet to hear of.
     pub unreported_minor: u64,
@@ -51,7 +51,7 @@ pub struct WalletPayment {
     pub row: CoveredPayment,
     /// Where the device has it from.
     pub source: Source,
-    /// What only a payment from the account has.
+    /// The fields of a payment from the account.
     #[serde(flatten)]
     pub details: AccountDetails,
 }
@@ -315,7 +315,7 @@ pub struct DiscardSubmission {
     pub key: String,
 }
 
-/// What became of a submission.
+/// The status of a submission.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 #[cfg_attr(feature = "describe", derive(utoipa::ToSchema))]
 #[serde(rename_all = "snake_case")]
@@ -335,7 +335,7 @@ pub enum SubmissionStatus {
 #[cfg_attr(feature = "describe", derive(utoipa::ToSchema))]
 #[non_exhaustive]
 pub struct SubmissionResult {
-    /// What became of it.
+    /// Its status.
     pub status: SubmissionStatus,
     /// The bank's response, if it has answered.
     pub response: Option<Value>,

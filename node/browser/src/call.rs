@@ -108,7 +108,7 @@ pub struct Reply {
     bytes: Vec<u8>,
 }
 
-/// What a request below `/v1/wallet` waits for. The worker continues it by asking `/v1/flow`, with
+/// A suspended request below `/v1/wallet`. The worker resumes it by asking `/v1/flow`, with
 /// the `id` and the bank's `answer`, or its error as `refused`.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[non_exhaustive]

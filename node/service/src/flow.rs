@@ -31,7 +31,7 @@ pub type FlowHandler<B, A> = fn(Host, B) -> Task<A>;
 /// A query of the device, which keeps its own result.
 pub type Query = Box<dyn FnOnce(&DeviceView<'_>) + Send>;
 
-/// What a driver must do for an operation. Earlier writes must be durable before anything leaves
+/// An operation's next step for its driver. Earlier writes must be durable before anything leaves
 /// the device, including the operation's result.
 #[non_exhaustive]
 pub enum Effect {
