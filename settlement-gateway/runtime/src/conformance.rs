@@ -15,7 +15,7 @@ use hundi_journal::input::Input;
 use hundi_journal::news::Cursor;
 use hundi_journal::past::Topic;
 use hundi_journal::renewal::RenewalSettings;
-use hundi_ledger::id::{Hash, Serial};
+use hundi_ledger::id::{Hash, PublicKey, Serial};
 use hundi_ledger::money::Amount;
 use hundi_ledger::record::freeze::FreezeReason;
 use hundi_ledger::record::item::Item;
@@ -239,6 +239,31 @@ fn check_standing_limits(journal: &dyn JournalStore) {
     assert_eq!(all, [(key(2), requested), (key(1), limit(7))]);
     journal.change_standing(&key(2), |it| it.allow(Amount::ZERO, 0)).unwrap();
     assert_eq!([1, 2].map(|it| journal.refused(&key(it))), [Amount::ZERO, Amount::MAX]);
+    check_standing_pages(journal);
+}
+
+/// Checks that pages of limits and of unanswered requests agree with the whole list.
+fn check_standing_pages(journal: &dyn JournalStore) {
+    assert_eq!(journal.standings_after(None, true, 9).unwrap(), []);
+    // The amounts differ in different bytes, and the keys fill several pages of an index.
+    let amounts = [0, 255, 256, 70_000, 1 << 40].map(|it| Amount::new(it).unwrap());
+    for number in 0..250 {
+        let [limit, wish, refused] = [1, 5, 25].map(|it| amounts[usize::from(number / it % 5)]);
+        let to = RenewalSettings { limit, wish, refused, ..RenewalSettings::default() };
+        assert!(journal.set_standing(&PublicKey([number; 32]), None, to).unwrap());
+    }
+    for only_requests in [false, true] {
+        let mut expected = journal.standings(None).unwrap();
+        expected.retain(|(_, it)| !only_requests || it.unanswered().is_some());
+        expected.sort_unstable_by_key(|(key, _)| *key);
+        let mut read: Vec<(PublicKey, RenewalSettings)> = Vec::new();
+        for chunk in expected.chunks(7).chain([&[][..]]) {
+            let after = read.last().map(|(key, _)| *key);
+            let page = journal.standings_after(after.as_ref(), only_requests, 7).unwrap();
+            assert_eq!(page, chunk);
+            read.extend(page);
+        }
+    }
 }
 
 /// Commits several megabytes at once, as happens when a large bank's lost journal is rebuilt.

@@ -450,6 +450,24 @@ pub trait JournalStore: Archive + Debug + Send + Sync {
         of: Option<&[PublicKey]>,
     ) -> Result<Vec<(PublicKey, RenewalSettings)>, StoreError>;
 
+    /// Returns the first `limit` of [`JournalStore::standings`] by key, after the device `after`.
+    /// With `only_requests`, it skips the devices without an unanswered request.
+    ///
+    /// # Errors
+    /// See [`StoreError`].
+    fn standings_after(
+        &self,
+        after: Option<&PublicKey>,
+        only_requests: bool,
+        limit: usize,
+    ) -> Result<Vec<(PublicKey, RenewalSettings)>, StoreError> {
+        let mut rows = self.standings(None)?;
+        rows.retain(|(key, it)| Some(key) > after && (!only_requests || it.unanswered().is_some()));
+        rows.sort_unstable_by_key(|(key, _)| *key);
+        rows.truncate(limit);
+        Ok(rows)
+    }
+
     /// Sets a device's offline spending limit if it still equals `from` (compare-and-swap). Returns
     /// whether it was set.
     ///

@@ -232,6 +232,21 @@ pub(super) fn pages(
     })
 }
 
+/// Iterates over a subject's pages, from the one that covers `key`.
+pub(super) fn pages_from(
+    db: &sled::Db,
+    subject: &[u8],
+    key: &[u8],
+) -> Result<impl Iterator<Item = Result<Page, IndexError>> + use<>, IndexError> {
+    let prefix = page_key(subject, &[]);
+    let first = find_page(db, subject, key)?.map_or_else(|| prefix.clone(), |it| it.0.to_vec());
+    let is_in_subject = move |entry: &sled::Result<(sled::IVec, sled::IVec)>| !matches!(entry, Ok((key, _)) if !key.starts_with(&prefix));
+    Ok(db.range(first..).take_while(is_in_subject).map(|entry| {
+        let (key, bytes) = entry?;
+        Ok(Page::decode(&key, &bytes).ok_or(IndexError::Damaged)?.0)
+    }))
+}
+
 /// Calls `visit(subject, item)` for all entries, or those of one subject, and returns the sum of
 /// the page checksums. Unlike [`pages`], it does not copy the entries.
 pub(super) fn each_item(

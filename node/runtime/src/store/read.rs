@@ -48,6 +48,26 @@ impl Store {
         Ok(values)
     }
 
+    /// Returns the first `limit` of a subject's live keys that sort after `after`.
+    pub fn keys_after(
+        &self,
+        subject: &[u8],
+        after: &[u8],
+        limit: usize,
+    ) -> Result<Vec<Vec<u8>>, ReadError> {
+        let mut keys = Vec::new();
+        let pages = index::pages_from(self.index.db(), subject, after);
+        for page in pages.map_err(|error| self.index_error(error))? {
+            let items = page.map_err(|error| self.index_error(error))?.items.into_iter();
+            let live = items.filter(|item| item.deleted.is_none() && *item.key > *after);
+            keys.extend(live.map(|item| item.key).take(limit - keys.len()));
+            if keys.len() == limit {
+                break;
+            }
+        }
+        Ok(keys)
+    }
+
     /// Calls `visit(subject, key, value)` for every entry in a consistent snapshot of the store.
     /// Entries come in disk order, which is the fastest but has no other meaning. A damaged record
     /// causes an error; in salvage mode it is skipped, and [`Store::check`] reports it.

@@ -53,16 +53,17 @@ async fn list(
     window: Pagination,
     only_covered: bool,
 ) -> Result<Cases, Problem> {
-    let rows = app.bank.ask(move |bank| {
-        let row = |(key, case): (&_, &CaseState)| {
-            summary(bank, &AuthorId { bank: bank.number(), key: *key }, case)
-        };
+    let page = app.bank.ask(move |bank| {
+        let author = |key: &_| AuthorId { bank: bank.number(), key: *key };
         let is_listed = |(key, case): &(&_, &CaseState)| {
             !only_covered || case.closed.is_none() && bank.is_case_covered(key, &[])
         };
-        bank.cases().iter().filter(is_listed).map(row).collect::<Vec<_>>()
+        let cases = bank.cases().iter().filter(is_listed).collect();
+        let (cases, next) = cut_or_not_found(window, cases, |(key, _)| author(key).to_string())?;
+        let rows = cases.into_iter().map(|(key, case)| summary(bank, &author(key), case));
+        Ok::<_, Problem>((Vec::from_iter(rows), next))
     });
-    let (rows, next) = cut_or_not_found(window, rows.await?, |row| row.case.clone())?;
+    let (rows, next) = page.await??;
     let named = app.with_db(|db| {
         let name = |mut row: Case| {
             row.name = name_of(db, row.account.as_deref())?;

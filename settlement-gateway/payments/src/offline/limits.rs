@@ -1,16 +1,17 @@
 //! Standing offline limits: per-device spending limits that renew automatically until changed.
 
+mod page;
+
 use super::online_floor::OnlineFloor;
 use super::renewal::{build_renewal, guardian_cap};
 use super::{cards, grants, integrity, liability, supervised};
 use crate::accounts::manage;
 use crate::dto::limits::{Limit, Limits, SetLimit};
 use crate::risk;
-use crate::risk::auto_limits::{self, load_limits};
+use crate::risk::auto_limits;
 use hundi_gateway_service::access::MANAGE_FUNDS;
 use hundi_gateway_service::command::{Call, Command, change, find};
 use hundi_gateway_service::error::Problem;
-use hundi_gateway_service::paging::cut_or_not_found;
 use hundi_gateway_service::{Service, amount, parse_author};
 use hundi_gateway_storage::db::{guardians, if_migrated};
 use hundi_gateway_storage::journal::AccountRow;
@@ -28,7 +29,7 @@ use hundi_ledger::id::AuthorId;
 use hundi_ledger::money::{Amount, Currency};
 use hundi_node_runtime::api::pagination::Pagination;
 use hundi_service::money::parse_currency;
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::BTreeMap;
 
 pub fn commands() -> Vec<Command> {
     vec![
@@ -150,18 +151,9 @@ pub async fn show_name(
 /// Lists all devices with an offline limit, starting with those that have a pending request for an
 /// increase.
 async fn list(Call { app, .. }: Call, window: Pagination) -> Result<Limits, Problem> {
-    let (number, mut rows) = (app.number, load_limits(&app, None).await?);
-    // Settlement waits while the bank is asked, so ask only about the requests and the page.
-    let asking =
-        Vec::from_iter(rows.iter().filter(|it| it.1.unanswered().is_some()).map(|it| it.0));
-    let asking = app.bank.ask(move |bank| {
-        let is_live = |key: &_| bank.authors().get(key).is_some_and(|it| it.freeze.is_none());
-        BTreeSet::from_iter(asking.into_iter().filter(is_live))
-    });
-    let asking = asking.await?;
-    rows.sort_by_key(|(key, _)| !asking.contains(key));
+    let number = app.number;
     let author = move |key| AuthorId { bank: number, key }.to_string();
-    let (rows, next) = cut_or_not_found(window, rows, |(key, _)| author(*key))?;
+    let (rows, next) = page::read(&app, window).await?;
     let is_long = rows.len() > DB_PAGE_ROWS;
     let by_score = match is_long {
         true => auto_limits::score_based_bulk(&app, &rows).await?,

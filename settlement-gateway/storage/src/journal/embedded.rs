@@ -31,6 +31,7 @@ use hundi_ledger::replica::key::subject_bytes;
 use hundi_node_runtime::store::{OpenReport, Store, StoreOptions, VALUE_BYTES_MAX, Write};
 use std::collections::BTreeSet;
 use std::fmt;
+use std::ops::Bound;
 use std::path::Path;
 use std::sync::atomic::{AtomicBool, Ordering};
 use std::sync::{Arc, Mutex, PoisonError, RwLock, RwLockReadGuard, RwLockWriteGuard};
@@ -87,8 +88,9 @@ pub struct Embedded {
     chunks: RwLock<BTreeSet<u64>>,
     topics: RwLock<TopicIndex>,
     reads_ok: AtomicBool,
-    /// Serialises compare-and-swap updates of offline limits.
-    limits_lock: Mutex<()>,
+    /// The devices with an unanswered request for a limit, once they have been listed. Its lock also
+    /// serialises compare-and-swap updates of offline limits.
+    limit_requests: Mutex<Option<BTreeSet<PublicKey>>>,
 }
 
 /// Snapshot metadata: the last event covered, and how many stored values the snapshot is split
@@ -142,7 +144,7 @@ impl Embedded {
             chunks: RwLock::default(),
             topics: RwLock::new(topics),
             reads_ok: AtomicBool::new(true),
-            limits_lock: Mutex::default(),
+            limit_requests: Mutex::default(),
         };
         journal.clear_unfinished(head)?;
         let chunks = journal.store.keys(EVENTS)?.iter().filter_map(|key| number_of(key)).collect();
@@ -471,6 +473,8 @@ impl JournalStore for Embedded {
     }
 
     fn restore_standings(&self, rows: &[(PublicKey, RenewalSettings)]) -> Result<(), StoreError> {
+        let mut requests = self.limit_requests.lock().unwrap_or_else(PoisonError::into_inner);
+        *requests = None;
         let rows =
             rows.iter().map(|(author, to)| put(STANDINGS, author.0.to_vec(), codec::encode(to)));
         self.commit_in_parts(rows, BACKGROUND_BYTES_MAX)
@@ -522,13 +526,42 @@ impl JournalStore for Embedded {
         from: Option<RenewalSettings>,
         to: RenewalSettings,
     ) -> Result<bool, StoreError> {
-        let _guard = self.limits_lock.lock().unwrap_or_else(PoisonError::into_inner);
+        let mut requests = self.limit_requests.lock().unwrap_or_else(PoisonError::into_inner);
         let current = self.store.get(STANDINGS, &author.0)?;
         if current.map(|row| decode_standing(author, &row)).transpose()? != from {
             return Ok(false);
         }
         self.store.commit(&[put(STANDINGS, author.0.to_vec(), codec::encode(&to))])?;
+        if let Some(requests) = &mut *requests {
+            requests.remove(author);
+            requests.extend(to.unanswered().map(|_| *author));
+        }
         Ok(true)
+    }
+
+    fn standings_after(
+        &self,
+        after: Option<&PublicKey>,
+        only_requests: bool,
+        limit: usize,
+    ) -> Result<Vec<(PublicKey, RenewalSettings)>, StoreError> {
+        if !only_requests {
+            let keys = self.store.keys_after(STANDINGS, after.map_or(&[], |it| &it.0), limit)?;
+            let keys = keys.into_iter().filter_map(|key| key.try_into().ok().map(PublicKey));
+            return self.standings(Some(&Vec::from_iter(keys)));
+        }
+        let mut requests = self.limit_requests.lock().unwrap_or_else(PoisonError::into_inner);
+        if requests.is_none() {
+            let mut found = BTreeSet::new();
+            self.scan_standings(&mut |(key, standing)| {
+                found.extend(standing.unanswered().map(|_| key));
+                Ok(())
+            })?;
+            *requests = Some(found);
+        }
+        let start = after.map_or(Bound::Unbounded, Bound::Excluded);
+        let keys = requests.iter().flat_map(|it| it.range((start, Bound::Unbounded)));
+        self.standings(Some(&Vec::from_iter(keys.take(limit).copied())))
     }
 
     fn account(&self, customer: &CustomerId) -> Result<Option<AccountRow>, StoreError> {

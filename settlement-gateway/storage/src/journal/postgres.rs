@@ -153,6 +153,7 @@ impl Postgres {
             }
             ensure_table(session, cursors::PROBE, cursors::TABLE, "told").await?;
             ensure_table(session, standing_limits::PROBE, standing_limits::TABLE, "standing").await?;
+            standing_limits::ensure_index(session).await?;
             let whole = ROW_TABLES.iter().map(|whole| &whole.table);
             for Table { name, probe: probe_sql, create: create_sql } in TABLES.iter().chain(whole) {
                 ensure_table(session, probe_sql, create_sql, name).await?;
@@ -471,6 +472,17 @@ impl JournalStore for Postgres {
         of: Option<&[PublicKey]>,
     ) -> Result<Vec<(PublicKey, RenewalSettings)>, StoreError> {
         self.with_retry(async |session| standing_limits::read(session, of).await)
+    }
+
+    fn standings_after(
+        &self,
+        after: Option<&PublicKey>,
+        only_requests: bool,
+        limit: usize,
+    ) -> Result<Vec<(PublicKey, RenewalSettings)>, StoreError> {
+        self.with_retry(async |session| {
+            standing_limits::read_after(session, after, only_requests, limit).await
+        })
     }
 
     fn set_standing(

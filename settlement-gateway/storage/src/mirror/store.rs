@@ -60,6 +60,15 @@ impl MirroredStore {
         self.store.keys(subject)
     }
 
+    pub(crate) fn keys_after(
+        &self,
+        subject: &[u8],
+        after: &[u8],
+        limit: usize,
+    ) -> Result<Vec<Vec<u8>>, ReadError> {
+        self.store.keys_after(subject, after, limit)
+    }
+
     pub(crate) fn values(&self, subject: &[u8]) -> Result<Values, ReadError> {
         self.store.values(subject)
     }

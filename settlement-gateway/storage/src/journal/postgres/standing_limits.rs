@@ -17,6 +17,39 @@ const PUT: &str = "INSERT INTO standing (author, terms) SELECT * FROM unnest($1:
      ON CONFLICT (author) DO UPDATE SET terms = excluded.terms";
 const CHANGE: &str = "UPDATE standing SET terms = $2 WHERE author = $1 AND terms = $3";
 
+/// Builds the condition of [`RenewalSettings::unanswered`]. `terms` begins with three little-endian
+/// amounts of six bytes, which compare as numbers once they are reversed.
+fn is_request() -> String {
+    let [limit, wish, refused] = [0, 6, 12].map(|start| {
+        let bytes = (1..=6).rev().map(|at| format!("substr(terms, {}, 1)", start + at));
+        format!("({})", Vec::from_iter(bytes).join(" || "))
+    });
+    format!("{wish} > {limit} AND ({refused} = '\\x000000000000' OR {wish} < {refused})")
+}
+
+/// Creates the index of unanswered requests, unless it exists. Without the right to, the database
+/// filters the table instead.
+pub(super) async fn ensure_index(session: &mut Session) -> Result<(), PgError> {
+    if !session.try_execute("SELECT 'standing_requests'::regclass").await? {
+        let index = "CREATE INDEX IF NOT EXISTS standing_requests ON standing (author)";
+        session.try_execute(&format!("{index} WHERE {}", is_request())).await?;
+    }
+    Ok(())
+}
+
+pub(super) async fn read_after(
+    session: &mut Session,
+    after: Option<&PublicKey>,
+    only_requests: bool,
+    limit: usize,
+) -> Result<Vec<(PublicKey, RenewalSettings)>, PgError> {
+    let filter = if only_requests { is_request() } else { "TRUE".to_owned() };
+    let query = format!("{ALL} WHERE author > $1 AND {filter} ORDER BY author LIMIT $2");
+    let (after, limit) = (after.map_or(&[][..], |it| &it.0), limit.try_into().unwrap_or(i64::MAX));
+    let rows = session.within(session.client.query(&query, &[&after, &limit])).await?;
+    Ok(rows.iter().filter_map(|row| decode_standing_or_skip(row.get(0), row.get(1))).collect())
+}
+
 pub(super) async fn read(
     session: &mut Session,
     of: Option<&[PublicKey]>,
