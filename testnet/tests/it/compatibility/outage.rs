@@ -64,13 +64,14 @@ fn old_stuck_phone_pays_again_and_shows_nothing_unpaid_as_settled() {
         let root = tempfile::tempdir().unwrap();
         let (mut bank, [mut asha, mut ravi]) = strand(root.path(), count);
         // The bank skips the gap at a renewal request, which can be 12 hours away. A grant that
-        // it issues just before that request makes no room for the gap, so wait for a second one.
+        // it issues just before that request makes no room for the gap, so it may take two.
+        let requests = |it: &Device| count_rows(&it.get("/v1/history"), "grant request", "settled");
+        let can_pay = |it: &Device| it.get("/v1/balance")["can_pay_now_minor"] != 0;
         for _ in 0..2 {
-            let requests = |history: &Value| count_rows(history, "grant request", "settled");
-            let before = requests(&asha.get("/v1/history"));
+            let before = requests(&asha);
             bank.advance(1);
             asha.restart_as(Previous, &bank);
-            asha.wait_for("a renewal", "/v1/history", |it| requests(it) > before);
+            until("a renewal", || requests(&asha) > before || before > 0 && can_pay(&asha));
         }
         ravi.restart_as(Previous, &bank);
         pay_again(&asha, &ravi);
