@@ -109,12 +109,12 @@ fn incomplete_invitation() -> Refusal {
     Refusal::input("the invitation is incomplete: open the link on the paper again")
 }
 
-/// Parses the secret that follows `#join=` in an invitation link.
+/// Parses the secret that follows `#join=` in an invitation link. A recovery code has dashes.
 ///
 /// # Errors
 /// Fails if the secret is truncated or mistyped.
 pub fn parse_invitation(text: &str) -> Result<Invitation, Refusal> {
-    let secret = BASE32_NOPAD.decode(text.trim().to_ascii_uppercase().as_bytes());
+    let secret = BASE32_NOPAD.decode(text.trim().replace('-', "").to_ascii_uppercase().as_bytes());
     secret.ok().and_then(|it| it.try_into().ok()).ok_or_else(incomplete_invitation)
 }
 

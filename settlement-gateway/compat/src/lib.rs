@@ -291,6 +291,7 @@ pub fn is_retryable(refused: &Problem) -> bool {
     ];
     let of_payer = [
         ErrorCode::Paused,
+        ErrorCode::CoolingOff,
         ErrorCode::NewCustomer,
         ErrorCode::GuardianDay,
         ErrorCode::GuardianStopped,

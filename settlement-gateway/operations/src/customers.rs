@@ -11,4 +11,5 @@ pub mod kyc_onboarding;
 pub mod merge;
 pub mod phone_verification;
 pub mod profile;
+pub mod recovery_codes;
 pub mod search;

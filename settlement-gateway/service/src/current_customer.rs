@@ -4,6 +4,7 @@ use crate::access::Access;
 use crate::cache::TokenHash;
 use crate::command::{self, Caller};
 use crate::error::Problem;
+use crate::posting::instruction::PauseCheck;
 use crate::rbac::PasskeyUser;
 use crate::reach::Reach;
 use crate::{Service, account_ref};
@@ -127,6 +128,11 @@ impl Customer {
         self.restrictions.delegate.as_ref().map_or(self, |(_, delegate)| delegate)
     }
 
+    /// Fails if payments are paused, or wait for the end of a cooling-off period.
+    pub fn check_unpaused(&self, app: &Service) -> Result<(), Problem> {
+        PauseCheck::of_session(self).check_session(app)
+    }
+
     /// Returns the IDs of all the customer's accounts, including closed ones.
     pub fn all_accounts(&self) -> Vec<CustomerId> {
         self.accounts.iter().chain(&self.closed).map(|(account, _)| *account).collect()
@@ -217,6 +223,9 @@ pub async fn find_open_account(
 pub struct PaymentRestrictions {
     /// The time at which a new customer's waiting period ends and payments are allowed.
     pub pays_from: Option<u64>,
+    /// The end of the cooling-off period after a wallet's replacement. It does not bind logins by
+    /// password, passkey or API key.
+    pub cooling_off_until: Option<u64>,
     pub guardian: Option<Guardian>,
     /// For a minor, the ID of the guardianship whose spending policy applies.
     pub guardianship: Option<MandateId>,

@@ -39,6 +39,8 @@ pub(super) fn execute(client: &Client) -> Result<Report, Failure> {
 pub(super) fn advice(upgrade: &Upgrade) -> Option<&'static str> {
     upgrade.is_pending.then_some(if upgrade.format == 1 {
         "pending: changes to vouchers, tokens, shared bills and held payments get 503. Replace all gateways, then run `hundi-gateway upgrade`"
+    } else if (COVER_FORMAT + 1..upgrade.supported).contains(&upgrade.format) {
+        "pending: wallets get no recovery codes. Replace all gateways, then run `hundi-gateway upgrade`"
     } else if (COVER_FORMAT..upgrade.supported).contains(&upgrade.format) {
         "pending: refunds from other banks are refused or count as sales. Replace all gateways, then run `hundi-gateway upgrade`"
     } else if (DEBTS_FORMAT..upgrade.supported).contains(&upgrade.format) {

@@ -124,6 +124,7 @@ pub(crate) fn router(public: Arc<PublicListener>) -> Router {
         .route("/v1/account/vouchers", post(account::vouchers))
         .route("/v1/account/login", post(logins::by_code))
         .route("/v1/account/lost", post(account::report_lost))
+        .route("/v1/account/recovery", post(account::recovery))
         .route("/v1/account/contacts", post(account::contacts))
         .route("/v1/account/withdrawn", post(account::cancel_request))
         .route("/v1/account/push", post(account::push))

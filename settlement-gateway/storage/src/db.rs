@@ -49,6 +49,7 @@ pub mod projection;
 pub mod push;
 pub mod rails;
 pub mod recoveries;
+pub mod recovery_codes;
 pub mod remittances;
 pub mod revocations;
 pub mod risk;

@@ -5,6 +5,7 @@ mod aliases;
 mod offline_orders;
 mod orders;
 mod payment_links;
+mod recovery_codes;
 mod settlements;
 
 use crate::client::Api;

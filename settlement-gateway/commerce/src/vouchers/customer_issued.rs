@@ -71,7 +71,7 @@ async fn create_voucher(call: Call, body: MakeVoucher) -> Result<SheetResponse, 
         ("bound_to", bound_to.map(|it| it.0) == sheet.bound_to),
     ];
     keyed::compare("voucher", sheet.sheet, &fields)?;
-    with_code(&app, &sheet, sheet_response(&app, sheet.clone()).await?).await
+    with_code(&app, &me, &sheet, sheet_response(&app, sheet.clone()).await?).await
 }
 
 async fn issue(
@@ -172,10 +172,14 @@ async fn count_vouchers(
 
 async fn with_code(
     app: &Service,
+    me: &Customer,
     sheet: &Sheet,
     response: SheetResponse,
 ) -> Result<SheetResponse, Problem> {
-    let vouchers = if response.state == State::Open && sheet.by.is_none() && !sheet.is_cover {
+    // A stolen recovery code must not reveal them.
+    let is_cooling_off = me.restrictions.cooling_off_until > Some(app.clock.now());
+    let is_own = sheet.by.is_none() && !sheet.is_cover;
+    let vouchers = if response.state == State::Open && is_own && !is_cooling_off {
         codes::sign_vouchers(app, sheet).await?
     } else {
         Vec::new()
@@ -195,8 +199,11 @@ async fn list(
     for (sheet, response) in own {
         // Anyone with a voucher's code can spend it, so hide the codes from API keys, which may be
         // read-only.
-        let response =
-            if me.api_key.is_some() { response } else { with_code(&app, &sheet, response).await? };
+        let response = if me.api_key.is_some() {
+            response
+        } else {
+            with_code(&app, &me, &sheet, response).await?
+        };
         sheets.push(SheetResponse { by: response.by.map(|_| String::new()), ..response });
     }
     Ok(paged(Sheets { sheets }, next))

@@ -15,7 +15,6 @@ use hundi_gateway_service::current_customer::AccessLevel::Authenticated;
 use hundi_gateway_service::current_customer::{Call, Command, Customer};
 use hundi_gateway_service::error::Problem;
 use hundi_gateway_service::paging::{Page, Paged, paged};
-use hundi_gateway_service::posting::post::paused;
 use hundi_gateway_service::reach::Reach;
 use hundi_gateway_service::safety::projection;
 use hundi_gateway_storage::db::deadlines::{self, Deadline, Subject};
@@ -239,8 +238,8 @@ async fn decide(
         if decision == Decision::Cancelled { Role::Spender } else { Role::Supervisor },
     )?;
     if render(&app, &approval, &mandate, role).await?.state == "pending" {
-        if decision == Decision::Approved && me.is_paused {
-            return Err(paused());
+        if decision == Decision::Approved {
+            me.check_unpaused(&app)?;
         }
         changes::record(&app, &mandate, Change::Decided(approval.spend(), decision)).await?;
         if decision == Decision::Approved {

@@ -12,7 +12,6 @@ use hundi_gateway_service::current_customer::{Call, Command, Customer};
 use hundi_gateway_service::error::Problem;
 use hundi_gateway_service::idempotency::IdempotencyScope;
 use hundi_gateway_service::paging::{Page, Paged, paged};
-use hundi_gateway_service::posting::post::paused;
 use hundi_gateway_service::safety::recovery_records::{Feature, require_format};
 use hundi_gateway_service::{Service, random};
 use hundi_gateway_storage::db::deadlines::{self, Deadline, Subject};
@@ -253,7 +252,8 @@ async fn check_can_be_ward(app: &Service, me: &Customer, mandate: &Mandate) -> R
 /// access. Suspending and revoking skip this, so that a thief cannot use up the rate limit to
 /// prevent them.
 fn check_may_grant(app: &Service, me: &Customer) -> Result<(), Problem> {
-    if me.is_paused { Err(paused()) } else { app.cache.check_update_rate(&me.key) }
+    me.check_unpaused(app)?;
+    app.cache.check_update_rate(&me.key)
 }
 
 async fn set_policy(

@@ -13,7 +13,6 @@ use hundi_gateway_service::current_customer::Customer;
 use hundi_gateway_service::error::Problem;
 use hundi_gateway_service::idempotency::keyed;
 use hundi_gateway_service::posting::lookup;
-use hundi_gateway_service::posting::post::paused;
 use hundi_gateway_service::safety::projection;
 use hundi_gateway_service::{Service, parse};
 use hundi_gateway_storage::db::holders;
@@ -195,9 +194,9 @@ async fn pay_under(
         if is_blocked {
             return Err(blocked());
         }
-        if payer.is_paused {
-            return Err(paused());
-        }
+        // The owner's session was checked when it approved.
+        payer.restrictions.cooling_off_until.take_if(|_| approved.is_some());
+        payer.check_unpaused(app)?;
     }
     payer.restrictions.requests_approval = asks;
     payer.restrictions.approved = approved;

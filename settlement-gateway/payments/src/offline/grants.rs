@@ -14,9 +14,11 @@ use hundi_gateway_service::access::MANAGE_FUNDS;
 use hundi_gateway_service::auth::staff_login::revoke_owner_sessions;
 use hundi_gateway_service::command::{Call, Command, change, read};
 use hundi_gateway_service::error::Problem;
+use hundi_gateway_service::safety::recovery_records::{Fact, record};
 use hundi_gateway_service::{Service, amount, parse, parse_author};
 use hundi_gateway_storage::db::delegate_keys::KEYS;
 use hundi_gateway_storage::db::guardians;
+use hundi_gateway_storage::db::recovery_codes::{self, RecoveryCode};
 use hundi_gateway_storage::db::{devices, if_migrated, mandates};
 use hundi_gateway_types::base::error_code::ErrorCode;
 use hundi_gateway_types::dto::grants::{
@@ -231,7 +233,26 @@ async fn freeze(Call { app, .. }: Call, body: Freeze) -> Result<FrozenDevice, Pr
 /// schedule, so that payees learn of the freeze sooner.
 async fn freeze_now(app: &Service, author: PublicKey, reason: FreezeReason) -> Result<(), Problem> {
     app.bank.handle(vec![Input::Freeze { author, reason }, Input::Bulletin]).await?;
-    Ok(())
+    void_recovery_code(app, author, reason).await
+}
+
+/// Voids a frozen device's recovery code. After a loss, one that already works stays valid: only one
+/// that still waits can be the thief's.
+async fn void_recovery_code(
+    app: &Service,
+    author: PublicKey,
+    reason: FreezeReason,
+) -> Result<(), Problem> {
+    let owner = app.bank.ask(move |bank| Some(bank.authors().get(&author)?.customer)).await?;
+    let Some(owner) = owner else { return Ok(()) };
+    let code = app.with_db(move |db| recovery_codes::of_device(db, &owner, &author)).await?;
+    match code.filter(|it| reason != FreezeReason::Lost || it.usable_from > app.clock.now()) {
+        Some(code) if code.usable_from != RecoveryCode::NEVER => {
+            let void = RecoveryCode { usable_from: RecoveryCode::NEVER, ..code };
+            record(app, Fact::RecoveryCode(void)).await
+        }
+        _ => Ok(()),
+    }
 }
 
 /// Freezes a lost device and revokes its owner's sessions, except the session `but`. A device

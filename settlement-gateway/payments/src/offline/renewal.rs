@@ -5,7 +5,7 @@ use super::{integrity, liability};
 use hundi_gateway_runtime::bank::handle::AskBankError;
 use hundi_gateway_service::Service;
 use hundi_gateway_storage::db::{
-    Database, guardians, holders, if_migrated, kill_switches, villages,
+    Database, guardians, holders, if_migrated, kill_switches, recovery_codes, villages,
 };
 use hundi_gateway_storage::journal::StoreError;
 use hundi_gateway_types::base::display_name::truncate_name;
@@ -24,17 +24,22 @@ use std::sync::Arc;
 /// sign names separately.
 ///
 /// The KYC tier, the bank's maximums and any guardian's spending limits cap the amount. An account pause,
-/// a kill switch or a failed device integrity check reduces it to zero.
+/// a kill switch or a failed device integrity check reduces it to zero. During a cooling-off period,
+/// all of a device's grants together stay within its limit.
 pub async fn build_renewal(
     app: &Service,
     author: PublicKey,
     mut standing: RenewalSettings,
     is_here: bool,
 ) -> Result<RenewRequest, AskBankError> {
-    let of = move |bank: &Bank| bank.authors().get(&author).map(|it| (it.customer, it.currency));
+    let of = move |bank: &Bank| {
+        let known = bank.authors().get(&author)?;
+        let granted = known.grants.values().map(|it| it.grant.limit.minor());
+        Some((known.customer, known.currency, granted.fold(0, u64::saturating_add)))
+    };
     let (mut name, mut payment_max) = (None, Amount::MAX);
-    if let Some((customer, currency)) = app.bank.ask(of).await? {
-        let db = Arc::clone(&app.db);
+    if let Some((customer, currency, granted)) = app.bank.ask(of).await? {
+        let (db, now) = (Arc::clone(&app.db), app.clock.now());
         let read = tokio::task::spawn_blocking(move || {
             let row = if standing.is_named { db.account(&customer) } else { Ok(None) };
             let guardian = match kill_switches::stops_limits(&*db, &customer) {
@@ -43,9 +48,12 @@ pub async fn build_renewal(
                     stops.map(|is_stopped| Some(Allowance { is_stopped, ..Allowance::default() }))
                 }
             };
-            (row, guardian, villages::for_account(&*db, &customer), kyc_tier(&*db, &customer))
+            let cooling_off = recovery_codes::cooling_off_of(&*db, &author, now);
+            let village = villages::for_account(&*db, &customer);
+            (row, guardian, village, kyc_tier(&*db, &customer), cooling_off)
         });
-        let (row, guardian, village, tier) = read.await.map_err(|_| AskBankError::Stopping)?;
+        let (row, guardian, village, tier, cooling_off) =
+            read.await.map_err(|_| AskBankError::Stopping)?;
         // The name is optional, so a failed lookup does not block the renewal.
         name = row.ok().flatten().map(|row| truncate_name(&row.name));
         if let Ok(Village { payments, days, .. }) = village {
@@ -60,6 +68,10 @@ pub async fn build_renewal(
         standing.limit = most.map_or(standing.limit, |most| standing.limit.min(most));
         let limits = app.state.limits.of(currency);
         standing.limit = standing.limit.min(limits.offline_limit_max(currency));
+        if !matches!(cooling_off, Ok(None)) {
+            let rest = standing.limit.minor().saturating_sub(granted);
+            standing.limit = Amount::new(rest).unwrap_or_default();
+        }
         payment_max = tier.map_or(Amount::ZERO, |tier| limits.offline_payment_max(tier, currency));
         if payment_max.is_zero() {
             standing.limit = Amount::ZERO;

@@ -101,6 +101,7 @@ fn usable_tier(db: &dyn Database, account: CustomerId, now: u64) -> Result<Optio
     let Some(customer) = load_customer(db, key, now)? else { return Ok(None) };
     let rules = &customer.restrictions;
     let is_barred = customer.is_paused
+        || rules.cooling_off_until.is_some()
         || rules.guardian.is_some()
         || rules.guardianship.is_some()
         || rules.pays_from.is_some_and(|from| from > now)

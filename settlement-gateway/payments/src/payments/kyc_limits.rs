@@ -107,9 +107,7 @@ pub(crate) async fn check(app: &Service, me: &Customer, paid: &Transfer) -> Resu
 /// Fails if the customer cannot pay any amount now: the account is paused or too new, or a kill
 /// switch or guardian blocks payments.
 pub async fn check_can_pay(app: &Service, me: &Customer, from: CustomerId) -> Result<(), Problem> {
-    if me.is_paused {
-        return Err(hundi_gateway_service::posting::post::paused());
-    }
+    me.check_unpaused(app)?;
     kill_switches::check(app, from, PaymentFeature::Online).await?;
     check_waiting_period(app, me)?;
     me.restrictions.guardian.as_ref().map_or(Ok(()), check_guardian_allows)

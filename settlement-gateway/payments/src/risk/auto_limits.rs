@@ -45,7 +45,7 @@ pub(crate) async fn disable(app: &Service, device: PublicKey) -> Result<(), Prob
 }
 
 /// Returns the devices in `limits` whose limit is score-based, with one lookup per device.
-pub(crate) async fn score_based(
+pub async fn score_based(
     app: &Service,
     limits: &[(PublicKey, RenewalSettings)],
 ) -> Result<BTreeSet<PublicKey>, Problem> {

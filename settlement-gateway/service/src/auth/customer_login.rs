@@ -11,6 +11,7 @@ use crate::reach::Reach;
 use crate::validate::email;
 use blake3::Hash;
 use hundi_gateway_storage::db::holders::{self, Holder, Phone, State as HolderState};
+use hundi_gateway_storage::db::recovery_codes;
 use hundi_gateway_storage::db::{Database, customer_details, logins, mandates, notes};
 use hundi_gateway_storage::journal::{AccountRow, StoreError};
 use hundi_gateway_types::base::error_code::ErrorCode;
@@ -118,6 +119,9 @@ pub async fn authenticate_token(
         }
         let Some(customer) = load_customer(db, key, now)? else { return Ok(None) };
         let mut customer = Customer { login: token, is_owner, ..customer };
+        if is_owner || api_key.is_some() {
+            customer.restrictions.cooling_off_until = None;
+        }
         if let Some((stored, ends)) = api_key {
             customer.narrow_to(stored, ends);
         }
@@ -159,6 +163,8 @@ pub fn load_customer(
     let mut is_paused = false;
     for (account, _) in &accounts {
         is_paused |= customer_details::paused(db, account)?.is_some();
+        let until = recovery_codes::cooling_off(db, account, now)?.map(|it| it.until);
+        bounds.cooling_off_until = bounds.cooling_off_until.max(until);
     }
     Ok(Some(Customer {
         key,

@@ -29,6 +29,17 @@ const LOCKED_SECONDS: u64 = 15 * 60;
 /// Records a login attempt and fails if `name` is locked out. Unknown names are locked out too, so
 /// that a lockout does not reveal which users exist.
 pub async fn record_attempt(app: &Service, name: &str, now: u64) -> Result<(), Problem> {
+    record_attempt_with(app, name, now, "passwords", "or ask for a new link").await
+}
+
+/// Like [`record_attempt`], with the words for the kind of secret and for the other way in.
+pub async fn record_attempt_with(
+    app: &Service,
+    name: &str,
+    now: u64,
+    secrets: &str,
+    advice: &str,
+) -> Result<(), Problem> {
     if !app.state.is_throttled {
         return Ok(());
     }
@@ -38,8 +49,7 @@ pub async fn record_attempt(app: &Service, name: &str, now: u64) -> Result<(), P
     let begun = move |db: &dyn Database| login_attempts::begin(db, name, when, FAILURES_MAX);
     let Some(last) = app.with_db(begun).await? else { return Ok(()) };
     let wait = (last + LOCKED_SECONDS).saturating_sub(now).max(1);
-    let detail =
-        format!("too many wrong passwords: try again in {}, or ask for a new link", in_words(wait));
+    let detail = format!("too many wrong {secrets}: try again in {}, {advice}", in_words(wait));
     let locked = Problem::new(StatusCode::UNAUTHORIZED, detail).with_code(ErrorCode::Locked);
     Err(locked.with_retry_after(Duration::from_secs(wait)))
 }

@@ -50,12 +50,22 @@ pub enum PauseCheck {
     /// Skip the check for a paused account, as when no customer is debited or the funds are already
     /// in escrow.
     Exempt,
-    /// Use the paused flag from the logged-in customer's session.
-    Session(bool),
+    /// Use the state of the logged-in customer's session.
+    Session { is_paused: bool, cooling_off_until: Option<u64> },
     /// Look up in the database whether this account is paused.
     Account(CustomerId),
     /// Like `Account`, but ignore a pause that the customer set.
     ByBank(CustomerId),
+}
+
+impl PauseCheck {
+    /// The check for a payment between a customer's own accounts.
+    const UNRESTRICTED: Self = Self::Session { is_paused: false, cooling_off_until: None };
+
+    pub(crate) fn of_session(me: &Customer) -> Self {
+        let cooling_off_until = me.restrictions.cooling_off_until;
+        Self::Session { is_paused: me.is_paused, cooling_off_until }
+    }
 }
 
 impl Instruction {
@@ -119,7 +129,11 @@ impl Instruction {
         let routed = if let Target::Routed(routed) = &paid.target { Some(routed) } else { None };
         let leaves_customer = !me.owns(&paid.to());
         Self {
-            pause: PauseCheck::Session(leaves_customer && me.is_paused),
+            pause: if leaves_customer {
+                PauseCheck::of_session(me)
+            } else {
+                PauseCheck::UNRESTRICTED
+            },
             switches: leaves_customer.then_some((from, features)),
             payee: paid.payee(),
             recalled: paid.recalled.clone(),
@@ -134,7 +148,7 @@ impl Instruction {
     /// Builds a refund from the original payee (`from`) to the original payer (`to`).
     pub fn refund(me: &Customer, refund: Refund, [from, to]: [CustomerId; 2]) -> Self {
         Self {
-            pause: PauseCheck::Session(me.is_paused),
+            pause: PauseCheck::of_session(me),
             switches: Some((from, &[PaymentFeature::Refunds])),
             payee: Some(to),
             ..Self::unchecked(part_of(&refund.transfer, refund.part), Input::Refund(refund))
@@ -151,7 +165,7 @@ impl Instruction {
     ) -> Self {
         let kind = OperationKind::Transfer { from, to };
         Self {
-            pause: PauseCheck::Session(me.is_paused),
+            pause: PauseCheck::of_session(me),
             switches: Some((from, &[PaymentFeature::Refunds])),
             payee: Some(to),
             ..Self::unchecked(

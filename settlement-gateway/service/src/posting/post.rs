@@ -26,6 +26,28 @@ pub fn paused() -> Problem {
         .with_code(ErrorCode::Paused)
 }
 
+/// The refusal during a cooling-off period that lasts `until` then.
+pub fn cooling_off(app: &Service, until: u64) -> Problem {
+    let (day, time) = (app.state.config.zone.day(until), app.state.config.zone.time(until));
+    let detail = format!(
+        "your wallet was just replaced: until {day}, {time}, it pays only from its offline limit. Log in with your password, or ask your bank"
+    );
+    let refused = Problem::forbidden(detail).with_code(ErrorCode::CoolingOff);
+    refused.with_params(serde_json::json!({ "until": until }))
+}
+
+impl PauseCheck {
+    pub(crate) fn check_session(self, app: &Service) -> Result<(), Problem> {
+        match self {
+            Self::Session { is_paused: true, .. } => Err(paused()),
+            Self::Session { cooling_off_until: Some(until), .. } if until > app.clock.now() => {
+                Err(cooling_off(app, until))
+            }
+            _ => Ok(()),
+        }
+    }
+}
+
 impl Instruction {
     /// Checks and posts the instruction. The outer error is a failed check; the inner one comes
     /// from the journal.
@@ -49,7 +71,7 @@ impl Instruction {
 
     async fn run_checks(&self, app: &Service) -> Result<(), Problem> {
         match self.pause {
-            PauseCheck::Session(true) => return Err(paused()),
+            PauseCheck::Session { .. } => self.pause.check_session(app)?,
             PauseCheck::Account(payer)
                 if app.with_db(move |it| customer_details::paused(it, &payer)).await?.is_some() =>
             {
@@ -75,7 +97,7 @@ impl Instruction {
         match self.payee {
             // Customers may not pay the bank's internal (house) accounts. `PauseCheck::Session`
             // identifies a customer's own request.
-            Some(payee) if is_house(&payee) && matches!(self.pause, PauseCheck::Session(_)) => {
+            Some(payee) if is_house(&payee) && matches!(self.pause, PauseCheck::Session { .. }) => {
                 let detail =
                     "this money would go to the bank's own account: pay the person directly";
                 Err(Problem::conflict(detail).with_code(ErrorCode::HouseAccount))

@@ -23,6 +23,7 @@ use hundi_gateway_storage::db::orders::offline::Terminal;
 use hundi_gateway_storage::db::payments::RefundKey;
 use hundi_gateway_storage::db::projection::{OUTBOX, VERSIONS, set_version_stmts};
 use hundi_gateway_storage::db::rails::{AcceptedRate, Component};
+use hundi_gateway_storage::db::recovery_codes::{CoolingOff, RecoveryCode};
 use hundi_gateway_storage::db::remittances::Remittance;
 use hundi_gateway_storage::db::revocations::Credential;
 use hundi_gateway_storage::db::{Database, external, orders, staff};
@@ -209,6 +210,10 @@ pub enum Fact {
     ItemisedFrom {
         clearing: u32,
     },
+    /// A device's recovery code, by its hash. It replaces the device's earlier one.
+    RecoveryCode(RecoveryCode),
+    /// A device has joined by a recovery code.
+    CoolingOff(CoolingOff),
 }
 
 /// The assignment of an account to a customer login.
@@ -259,6 +264,7 @@ impl Fact {
             Self::RailCase(case) => ("rail case", case.id.0.to_vec()),
             Self::Toggled { component, .. } => ("toggle", codec::encode(component)),
             Self::RateAccepted(rate) => ("rate", rate.key()),
+            Self::RecoveryCode(code) => ("recovery code", code.device.to_vec()),
             Self::Closed { .. }
             | Self::External(_)
             | Self::Booked(_)
@@ -286,6 +292,7 @@ impl Fact {
             | Self::InterbankOutcome(_)
             | Self::Remittance(_)
             | Self::ItemisedFrom { .. }
+            | Self::CoolingOff(_)
             | Self::RefundKey(_) => return None,
         };
         Some([name.as_bytes(), b":", &id].concat())
@@ -314,6 +321,8 @@ impl Fact {
             | Self::Category { .. }
             | Self::AliasRevoked { .. }
             | Self::ConsentEnded { .. }
+            | Self::RecoveryCode(_)
+            | Self::CoolingOff(_)
             | Self::Toggled { .. } => true,
             Self::Till(_)
             | Self::TillExplained { .. }

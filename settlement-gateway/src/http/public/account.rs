@@ -13,6 +13,7 @@ use hundi_api::cover::CoverResponse;
 use hundi_api::phone_wallet::{Account, Contact, Contacts, PushStatus, SignedQuery};
 use hundi_gateway_commerce::vouchers::redeem;
 use hundi_gateway_operations::customers::devices;
+use hundi_gateway_operations::customers::recovery_codes::{self, RecoveryStatus};
 use hundi_gateway_operations::events::family::{self, FamilyQuery, FamilyView};
 use hundi_gateway_operations::events::push::{self, SubscriptionAction};
 use hundi_gateway_payments::accounts::debts;
@@ -26,8 +27,9 @@ use hundi_gateway_payments::risk;
 use hundi_gateway_payments::view::cleared;
 use hundi_gateway_service::error::Problem;
 use hundi_gateway_service::input::{Body, query};
-use hundi_gateway_service::posting::{kill_switches, toggles};
+use hundi_gateway_service::posting::{kill_switches, post, toggles};
 use hundi_gateway_service::{parse, validate};
+use hundi_gateway_storage::db::recovery_codes::{cooling_off, cooling_off_of};
 use hundi_gateway_storage::db::{Database, customer_details, invitations, villages};
 use hundi_gateway_storage::journal::{AccountRow, StoreError};
 use hundi_gateway_types::base::error_code::ErrorCode;
@@ -294,6 +296,11 @@ pub(super) async fn report_lost(
     let (author, customer) = authenticate_device(&public, &signed_query).await?;
     let about = signed_query.about.as_deref().unwrap_or_default();
     let lost: AuthorId = parse(about, "author")?;
+    // Whoever has stolen a recovery code must not block the owner's other phones.
+    let until = public.app.with_db_at(move |db, now| cooling_off_of(db, &author.key, now)).await?;
+    if let Some(until) = until {
+        return Err(post::cooling_off(&public.app, until));
+    }
     let lookup = public.app.bank.ask(move |bank| {
         let enrolled = |author: AuthorId| {
             let stored =
@@ -314,6 +321,21 @@ pub(super) async fn report_lost(
     }
     freeze_lost(&public.app, lost.key, None).await?;
     account_response(&public, author, customer).await
+}
+
+/// Says whether the device has a recovery code. If the request's `about` field is `new-recovery-code`,
+/// creates one first.
+pub(super) async fn recovery(
+    State(public): PublicState,
+    Body(signed_query): Body<SignedQuery>,
+) -> Result<Json<RecoveryStatus>, Problem> {
+    let (author, customer) = authenticate_device(&public, &signed_query).await?;
+    Ok(Json(match signed_query.about.as_deref() {
+        Some("new-recovery-code") => {
+            recovery_codes::create(&public.app, customer, author.key).await?
+        }
+        _ => recovery_codes::status(&public.app, customer, author.key).await?,
+    }))
 }
 
 /// Records that the device has cancelled one of its payment requests.
@@ -450,6 +472,10 @@ async fn account_response(
         response["village"] = json!(village);
     }
     response["lines"] = json!(lines);
+    if let Some(period) = app.with_db_at(move |db, now| cooling_off(db, &customer, now)).await? {
+        let is_this = period.device == author.key.0;
+        response["cooling_off"] = json!({ "until": period.until, "is_this": is_this });
+    }
     if pending_minor > 0 {
         response["interbank_pending_minor"] = json!(pending_minor);
     }

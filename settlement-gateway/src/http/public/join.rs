@@ -2,7 +2,7 @@
 //!
 //! The first device to redeem an invitation is linked to its account and can receive payments at
 //! once. It gets its name, funds and offline limit after staff have checked the verification code
-//! that it displays ([`crate::http::admin`]).
+//! that it displays ([`crate::http::admin`]). A recovery code needs no such check.
 
 use super::PublicState;
 use axum::Json;
@@ -10,6 +10,7 @@ use axum::extract::State;
 use axum::http::{HeaderMap, header};
 use data_encoding::BASE32_NOPAD;
 use hundi_api::phone_wallet::{Join, Joined};
+use hundi_gateway_operations::customers::recovery_codes;
 use hundi_gateway_payments::mandates::offline;
 use hundi_gateway_payments::offline::grants;
 use hundi_gateway_service::error::Problem;
@@ -49,11 +50,14 @@ pub(super) async fn join(
     let id = InvitationId::of(&invitation);
     let (digits, joined) = (newcomer.digits(), app.clock.now());
     let guest = Guest { author: author.key, sealing, digits, joined };
-    let stored = app.with_db(move |db| db.claim(&id, &guest)).await?;
-    if stored.is_none() && offline::redeem(app, id, author.key, sealing).await? {
-        return Ok(Json(Joined { confirmed: true }));
-    }
-    let stored = stored.ok_or_else(unknown)?;
+    let claimant = guest.clone();
+    let stored = match app.with_db(move |db| db.claim(&id, &claimant)).await? {
+        Some(stored) => stored,
+        None if offline::redeem(app, id, author.key, sealing).await? => {
+            return Ok(Json(Joined { confirmed: true }));
+        }
+        None => recovery_codes::redeem(app, &invitation, guest).await?.ok_or_else(unknown)?,
+    };
     match &stored.guest {
         Some(guest) if guest.author == author.key => {}
         Some(guest) => {
@@ -71,12 +75,16 @@ pub(super) async fn join(
             .with_code(ErrorCode::InvitationOver));
         }
     }
+    let recovery_code = match stored.confirmed {
+        None => recovery_codes::behind(app, &stored, author.key).await?,
+        Some(_) => None,
+    };
     let customer = stored.customer();
     let mut inputs = vec![Input::OpenCustomer { customer }];
     let sealing = sealing.to_string();
     inputs.extend(grants::enrol(app, customer, stored.currency, author, Some(&sealing)).await?);
     let device = Device { kind: device_kind(&headers).to_owned(), joined };
-    let row = AccountRow { name: stored.name, currency: stored.currency };
+    let row = AccountRow { name: stored.name.clone(), currency: stored.currency };
     let is_new = stored.account.is_none();
     let write = app.with_db(move |db| {
         // Apply the name on the invitation only to a new account: adding a device must not rename
@@ -88,7 +96,10 @@ pub(super) async fn join(
     });
     write.await?;
     app.bank.handle(inputs).await?;
-    Ok(Json(Joined { confirmed: stored.confirmed.is_some() }))
+    if let Some(code) = recovery_code {
+        recovery_codes::complete(app, code, &stored, author).await?;
+    }
+    Ok(Json(Joined { confirmed: stored.confirmed.is_some() || recovery_code.is_some() }))
 }
 
 /// Infers the device type from `User-Agent`, to help customers tell their devices apart. Returns an

@@ -116,6 +116,8 @@ pub enum ErrorCode {
     Conflict,
     /// A consent or a request for one is already open with this customer.
     ConsentExists,
+    /// The wallet was just replaced, and pays only from its limit until `params.until`.
+    CoolingOff,
     /// Somebody else has just corrected the transaction. Reload it.
     CorrectedMeanwhile,
     /// The sandbox's test payers have no account in this currency.
@@ -501,6 +503,10 @@ pub enum ErrorCode {
     QuoteUsed,
     /// The provider is unavailable. Nothing was paid.
     RailUnavailable,
+    /// The recovery code works only from `params.usable_from`.
+    RecoveryEarly,
+    /// The recovery code was used, or the bank has blocked its phone or account.
+    RecoveryVoid,
     /// The reference is too long or contains control characters.
     Reference,
     /// The `reference` was used for a different operation.

@@ -30,6 +30,7 @@ impl Fact {
             | Self::TokensRevoked { .. }
             | Self::Mandate(_)
             | Self::Order(_)
+            | Self::RecoveryCode(_)
             | Self::External(_) => true,
             Self::Pause { .. }
             | Self::Booked(_)
@@ -62,6 +63,7 @@ impl Fact {
             | Self::InterbankOutcome(_)
             | Self::Remittance(_)
             | Self::ItemisedFrom { .. }
+            | Self::CoolingOff(_)
             | Self::Toggled { .. } => false,
         }
     }
@@ -119,6 +121,8 @@ impl Fact {
             | Self::Advice { .. }
             | Self::InterbankOutcome(_)
             | Self::ItemisedFrom { .. } => Vec::new(),
+            Self::RecoveryCode(code) => code.store_stmts(db)?,
+            Self::CoolingOff(period) => vec![period.store_stmt()?],
             Self::Remittance(ref remittance) => remittance.store_stmts()?,
             Self::Toggled { ref component, is_on } => vec![component.toggle_stmt(is_on)?],
             Self::RailCase(ref case) => case.store_stmts()?,

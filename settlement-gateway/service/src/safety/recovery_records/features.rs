@@ -27,6 +27,8 @@ pub enum Feature {
     Interbank,
     /// Remittance information for cleared payments, and refunds of online payments to member banks.
     InterbankRefunds,
+    /// Recovery codes, and the cooling-off period after their use.
+    RecoveryCodes,
 }
 
 impl Feature {
@@ -39,6 +41,7 @@ impl Feature {
             Self::ExternalPayments => 5,
             Self::ProviderAccounts | Self::Interbank => GENERAL_LEDGER_FORMAT,
             Self::InterbankRefunds => 10,
+            Self::RecoveryCodes => 11,
         }
     }
 }
@@ -82,6 +85,7 @@ impl Fact {
                 Feature::Interbank
             }
             Self::Remittance(_) | Self::ItemisedFrom { .. } => Feature::InterbankRefunds,
+            Self::RecoveryCode(_) | Self::CoolingOff(_) => Feature::RecoveryCodes,
         };
         feature.min_format()
     }
