@@ -175,7 +175,7 @@ impl BankLink {
         self.delegate_keys.reconnect();
     }
 
-    /// Reconnects if the device has slept or its clock was set.
+    /// Reconnects if the clock was set, or if a link has missed keep-alives while the device slept.
     pub fn resume(&self) {
         let jump = self.time.lock().unwrap_or_else(PoisonError::into_inner).advance(Reading::now());
         if jump == Some(Jump::ClockSet) {
@@ -183,9 +183,14 @@ impl BankLink {
             // sync with the bank.
             self.membership.set_clock_offset(0, None);
             self.sync_now();
-        }
-        if jump.is_some() {
             self.reconnect();
+        } else if jump == Some(Jump::Slept) {
+            let uplinks = self.uplinks();
+            let dead = Vec::from_iter(uplinks.iter().filter(|(_, it)| !it.is_healthy()));
+            dead.iter().for_each(|(_, uplink)| uplink.reconnect());
+            if dead.iter().any(|(remote, _)| *remote == Remote::Bank) {
+                self.delegate_keys.reconnect();
+            }
         }
     }
 

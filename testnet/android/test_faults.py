@@ -145,6 +145,18 @@ class Bearers(Scenario):
         self.assertEqual(asha.count("unit") + ravi.count("unit"), 0)
         self.settle({asha: -700, ravi: 700})
 
+    def test_android_10_opens_its_channel_beside_a_gatt_client(self) -> None:
+        asha, ravi = self.offline("Asha", sdk=29), self.peripheral("Ravi", l2cap="ok")
+        self.pay(asha, ravi, 1_000)
+        self.assertGreater(asha.count("unit"), 0)
+        self.settle({asha: -1_000, ravi: 1_000})
+
+    def test_unanswered_mtu_request_is_left_out(self) -> None:
+        asha, ravi = self.offline("Asha", mtu=0), self.peripheral("Ravi", l2cap="none")
+        self.pay(asha, ravi, 1_000)
+        self.assertGreater(asha.count("mtu_unanswered"), 0)
+        self.settle({asha: -1_000, ravi: 1_000})
+
     def test_status_133(self) -> None:
         asha, ravi = self.offline("Asha", room="home"), self.peripheral("Ravi", l2cap="none")
         uri = ravi.request(1_000)

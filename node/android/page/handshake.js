@@ -9,3 +9,6 @@ Object.assign(window, {
     });
   }),
 });
+
+// Without Google's services, any use of the detector kills the app. The page's own decoder reads the codes.
+Reflect.deleteProperty(window, "BarcodeDetector");

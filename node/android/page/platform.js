@@ -15,7 +15,7 @@ import { attachScanner, useTaps } from "/page/taps.js";
 import { language, say, wordFolders } from "/page/words.js";
 
 /** Screens that block screenshots. So do joining, scanners and secret codes. */
-const SECRET_SCREENS = ["Again", "Digits", "Laptop", "NewVoucher", "ShortCode", "Voucher"];
+const SECRET_SCREENS = ["Again", "Digits", "Laptop", "NewVoucher", "Recovery", "ShortCode", "Voucher"];
 /** Delay before the QR code appears: while Bluetooth looks for the payee, and otherwise (the seal's animation). */
 const [BLUETOOTH_WAIT_MS, SEAL_MS] = [5000, 400];
 const SETUP_SHOWN = "app-setup-shown";

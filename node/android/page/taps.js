@@ -87,7 +87,7 @@ export function useTaps(screen, go) {
     router = (texts) => {
       const scanned = texts.join("\n");
       const isMoney = isPayment(scanned) || isReceipt(scanned) || isVoucher(scanned);
-      if (IDLE.includes(screen) || (isMoney && SHOWING.includes(screen))) go(isMoney ? "Collect" : "Pay", { scanned: (lastOpened = scanned) });
+      if (IDLE.includes(screen) || (isMoney && SHOWING.includes(screen))) go("Scan", { scanned: (lastOpened = scanned), collects: isMoney });
       else if (scanned !== lastOpened) setIgnored(Date.now());
     };
     deliver();

@@ -45,6 +45,8 @@ pub(crate) struct Facts {
     pub(crate) keystore: String,
     /// Android's handle of the Wi-Fi network. For all network handles, 0 means none.
     wifi_network: u64,
+    /// Whether the phone runs a Wi-Fi hotspot, which has no handle.
+    hotspot: bool,
     default_network: u64,
     /// Handle of a mobile data network with internet access, while the app requests one.
     cellular_network: u64,
@@ -123,13 +125,13 @@ impl Facts {
     }
 
     pub(crate) fn has_wifi(&self) -> bool {
-        self.wifi_network != 0
+        self.wifi_network != 0 || self.hotspot
     }
 
     /// Returns whether mobile data must be requested explicitly. That is the case when the user has
     /// kept a Wi-Fi network without internet access as the default.
     pub(crate) fn needs_cellular(&self) -> bool {
-        self.unvalidated && self.has_wifi() && self.default_network == self.wifi_network
+        self.unvalidated && self.wifi_network != 0 && self.default_network == self.wifi_network
     }
 
     pub(crate) fn uses_cellular(&self) -> bool {
@@ -174,7 +176,7 @@ impl Facts {
     pub(crate) fn has_same_networks(&self, other: &Self) -> bool {
         let networks =
             |it: &Self| (it.wifi_network, it.default_network, it.bank_network(), it.has_internet());
-        networks(self) == networks(other)
+        networks(self) == networks(other) && self.hotspot == other.hotspot
     }
 
     /// Returns the device integrity report, for the `about` field of `POST /v1/account/integrity`.
@@ -235,6 +237,14 @@ mod tests {
         assert_eq!(routes(1, 0), (true, None));
         assert_eq!(routes(1, 1), (false, None));
         assert_eq!(routes(0, 2), (false, None));
+    }
+
+    #[test]
+    fn own_hotspot_counts_as_wifi_but_changes_no_route() {
+        let facts = Facts { hotspot: true, unvalidated: true, ..Facts::default() };
+        assert!(facts.has_wifi() && !facts.problems(false, &[]).contains(&"wifi-off"));
+        assert!(!facts.binds_wifi() && !facts.needs_cellular());
+        assert!(!facts.has_same_networks(&Facts { hotspot: false, ..facts.clone() }));
     }
 
     #[test]

@@ -3,6 +3,7 @@
 use nix::sys::time::TimeValLike;
 use nix::time::ClockId;
 use serde::{Deserialize, Serialize};
+use std::sync::atomic::{AtomicI64, Ordering};
 
 /// Sleep longer than this, in seconds, misses a keep-alive, so the peer has probably closed the
 /// link.
@@ -42,6 +43,32 @@ impl Reading {
         let jump = is_set.then_some(Jump::ClockSet).or(has_slept.then_some(Jump::Slept))?;
         *self = now;
         Some(jump)
+    }
+}
+
+/// When a link last received a frame, on the clock that counts sleep. It shows whether the link has
+/// survived sleep, as it does if each keep-alive wakes the device.
+#[derive(Default)]
+pub(super) struct LastFrame(AtomicI64);
+
+impl LastFrame {
+    pub(super) fn now_s() -> i64 {
+        seconds(ClockId::CLOCK_BOOTTIME)
+    }
+
+    pub(super) fn opened(&self, now_s: i64) {
+        self.0.store(now_s, Ordering::Relaxed);
+    }
+
+    /// A frame after a long gap proves nothing: it may have waited in the kernel.
+    pub(super) fn received(&self, now_s: i64) {
+        if self.is_recent(now_s) {
+            self.opened(now_s);
+        }
+    }
+
+    pub(super) fn is_recent(&self, now_s: i64) -> bool {
+        now_s - self.0.load(Ordering::Relaxed) <= SLEEP_S_MAX
     }
 }
 
@@ -101,6 +128,18 @@ mod tests {
                 now.booted_at_s
             );
         }
+    }
+
+    #[test]
+    fn link_is_healthy_only_while_frames_arrive_without_gap() {
+        let last = LastFrame::default();
+        last.opened(1_000);
+        let is_healthy_after_frame = |at_s| {
+            last.received(at_s);
+            last.is_recent(at_s + 1)
+        };
+        let frames = [1_025, 1_050, 1_075, 1_400, 1_425].map(is_healthy_after_frame);
+        assert_eq!(frames, [true, true, true, false, false]);
     }
 
     #[test]

@@ -2,6 +2,7 @@
 //! reconnecting with backoff.
 
 use super::data_plan::{Connectivity, Schedule};
+use super::time_jumps::LastFrame;
 use super::{BankClient, Membership};
 use crate::daemon::{Daemon, Remote};
 use futures::StreamExt;
@@ -32,6 +33,7 @@ struct LinkStatus {
     is_waking: AtomicBool,
     /// Whether a connection is being made or is up.
     is_active: AtomicBool,
+    last_frame: LastFrame,
 }
 
 impl Uplink {
@@ -57,6 +59,10 @@ impl Uplink {
 
     pub(super) fn is_active(&self) -> bool {
         self.status.is_active.load(Ordering::Relaxed)
+    }
+
+    pub(super) fn is_healthy(&self) -> bool {
+        self.is_active() && self.status.last_frame.is_recent(LastFrame::now_s())
     }
 
     /// Abandons the current connection or backoff, and connects at once if the link is needed.
@@ -106,7 +112,9 @@ async fn run(
             opened = open => match opened {
                 Ok(socket) => {
                     last_failure.clear();
-                    let since = Instant::now();
+                    let (since, heard) = (Instant::now(), Arc::clone(&status));
+                    status.last_frame.opened(LastFrame::now_s());
+                    let socket = socket.inspect(move |_| heard.last_frame.received(LastFrame::now_s()));
                     let end = async {
                         let idle = OptionFuture::from(schedule.as_mut().map(Schedule::idle));
                         tokio::select! {

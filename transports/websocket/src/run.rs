@@ -9,8 +9,13 @@ use hundi_transports::link::{CloseReason, HandshakeHash, LinkEvent, LinkId, Link
 use hundi_transports::socket::{End, Event};
 use std::future::pending;
 use std::sync::{Mutex, MutexGuard, PoisonError};
-use tokio::sync::{mpsc, watch};
+use std::time::{Duration, SystemTime};
+use tokio::sync::{Notify, mpsc, watch};
 use tokio::time::timeout;
+
+/// A frame is answered by a keep-alive if nothing was sent for this long. A sleeping phone's timers
+/// stand still, and only the peer's keep-alives wake it.
+const ANSWER_AFTER: Duration = KEEP_ALIVE.saturating_sub(Duration::from_secs(5));
 
 pub(crate) async fn carry<S>(
     shared: &Shared,
@@ -32,11 +37,11 @@ pub(crate) async fn carry<S>(
     let info = LinkInfo { link, handshake_hash, initiator, message_bytes_max };
     // Sending fails only if the event receiver was dropped.
     if shared.events.send(LinkEvent::Up(info)).await.is_ok() {
-        let end = Mutex::new(end);
+        let (end, arrivals) = (Mutex::new(end), Notify::new());
         let reason = tokio::select! {
             biased;
-            reason = read(shared, link, &end, &mut stream) => reason,
-            reason = write(&end, &mut sink, messages, closing) => reason,
+            reason = read(shared, link, &end, &mut stream, &arrivals) => reason,
+            reason = write(&end, &mut sink, messages, closing, &arrivals) => reason,
         };
         shared.remove_link(link);
         // Ignore a dropped event receiver.
@@ -89,6 +94,7 @@ async fn read(
     link: LinkId,
     end: &Mutex<End>,
     stream: &mut (impl Stream<Item = Vec<u8>> + Unpin),
+    arrivals: &Notify,
 ) -> CloseReason {
     loop {
         let frame = match timeout(SILENT, stream.next()).await {
@@ -96,6 +102,7 @@ async fn read(
             Ok(None) => return CloseReason::Cut,
             Err(_) => return CloseReason::Silent,
         };
+        arrivals.notify_one();
         let taken = lock(end).take(&frame);
         match taken.event {
             Some(Event::Message(bytes)) => {
@@ -114,6 +121,7 @@ async fn write<S>(
     sink: &mut SplitSink<S, Vec<u8>>,
     mut messages: mpsc::Receiver<Vec<u8>>,
     mut closing: watch::Receiver<bool>,
+    arrivals: &Notify,
 ) -> CloseReason
 where
     S: Sink<Vec<u8>> + Unpin,
@@ -141,7 +149,7 @@ where
                         }
                     }
                 }
-                () = tokio::time::sleep(KEEP_ALIVE) => {
+                () = keep_alive_due(arrivals) => {
                     let frame = lock(end).keep_alive();
                     match send_frame(sink, frame).await {
                         Some(reason) => return reason,
@@ -168,6 +176,18 @@ where
         reason = writing => reason,
         () = flush_timeout => CloseReason::ClosedHere,
     }
+}
+
+/// Waits until a link that has just sent something must send a keep-alive.
+async fn keep_alive_due(arrivals: &Notify) {
+    // Unlike the timer's clock, the system's counts sleep.
+    let sent_at = SystemTime::now();
+    let is_overdue = async {
+        while !sent_at.elapsed().is_ok_and(|idle| idle >= ANSWER_AFTER) {
+            arrivals.notified().await;
+        }
+    };
+    drop(timeout(KEEP_ALIVE, is_overdue).await);
 }
 
 /// Sends a frame. Returns `Exhausted` if `frame` is `None`, and never completes if the socket

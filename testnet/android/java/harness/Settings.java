@@ -31,7 +31,7 @@ public final class Settings {
 
     private static final Map<String, String> FAULTS = Map.ofEntries(
             Map.entry("room", "market"), // Phones hear each other if they are in the same room.
-            Map.entry("mtu", "517"), // The largest that this phone requests as a central.
+            Map.entry("mtu", "517"), // The largest that this phone requests as a central. With 0 it never answers.
             Map.entry("l2cap", "ok"), // Or "none" (listen and connect fail), or "silent" (channels carry nothing).
             Map.entry("mute", "false"), // Whether all outgoing values are lost.
             Map.entry("status_133", "0"), // This and the next three: how many of the coming calls fail.

@@ -22,6 +22,8 @@ const SILENT_CHANNEL_MS: u64 = 2_000;
 /// Time for which only GATT is used after an L2CAP channel fails. Applies to all peers, because
 /// their addresses rotate.
 const GATT_ONLY_MS: u64 = 600_000;
+/// A failure this close to an attempt's timeout counts as one.
+const HOST_MARGIN_MS: u64 = 1_000;
 
 /// The largest ATT MTU. A connection that carries longer values must be an L2CAP channel.
 const MTU_MAX: usize = 517;
@@ -74,8 +76,13 @@ impl Connections {
         }
     }
 
-    pub(super) fn failed(&mut self, address: Address) -> Option<Input> {
-        self.attempt.take_if(|attempt| attempt.address == address)?;
+    pub(super) fn failed(&mut self, now_ms: u64, address: Address) -> Option<Input> {
+        let attempt = self.attempt.take_if(|attempt| attempt.address == address)?;
+        // The host gives up just before the node would.
+        let has_timed_out = !attempt.cancelled && now_ms + HOST_MARGIN_MS >= attempt.until_ms;
+        if has_timed_out && attempt.psm.is_some() {
+            self.gatt_only_until_ms = now_ms + GATT_ONLY_MS;
+        }
         Some(Input::ConnectFailed { address })
     }
 
@@ -134,7 +141,7 @@ impl Connections {
         }
         let attempt = self.attempt.as_ref().filter(|attempt| now_ms >= attempt.until_ms)?;
         if attempt.cancelled {
-            return self.failed(attempt.address);
+            return self.failed(now_ms, attempt.address);
         }
         if attempt.psm.is_some() {
             self.gatt_only_until_ms = now_ms + GATT_ONLY_MS;

@@ -185,7 +185,7 @@ impl Driver {
                 None
             }
             Report::Connected(connected) => self.connections.connected(now_ms, connected),
-            Report::ConnectFailed(address) => self.connections.failed(address),
+            Report::ConnectFailed(address) => self.connections.failed(now_ms, address),
             Report::BytesMax { connection, bytes_max } => {
                 self.connections.resized(connection, bytes_max)
             }

@@ -22,6 +22,7 @@ public final class BluetoothGatt {
 
     private static final int GATT_ERROR = 133;
     private static final Set<BluetoothGatt> FAILED_AND_OPEN = ConcurrentHashMap.newKeySet();
+    private static final Set<BluetoothGatt> OPEN = ConcurrentHashMap.newKeySet();
 
     private final String id = Air.newId();
     private final BluetoothDevice device;
@@ -41,9 +42,14 @@ public final class BluetoothGatt {
             FAILED_AND_OPEN.add(this);
             Air.BINDER.execute(() -> onEvent(new Air.Event("failed", List.of())));
         } else {
+            OPEN.add(this);
             Air.register(id, this::onEvent);
             begin("connect", device.getAddress());
         }
+    }
+
+    static boolean isConnectedTo(BluetoothDevice device) {
+        return OPEN.stream().anyMatch(gatt -> gatt.device.equals(device));
     }
 
     public boolean requestConnectionPriority(int priority) {
@@ -54,6 +60,11 @@ public final class BluetoothGatt {
     public synchronized boolean requestMtu(int wanted) {
         Rules.check(!mtuRequested, "second MTU request");
         mtuRequested = true;
+        if (Settings.number("mtu") == 0) {
+            Rules.count("mtu_unanswered");
+            pending = "mtu";
+            return true;
+        }
         return begin("mtu", Math.min(wanted, Settings.number("mtu")));
     }
 
@@ -92,6 +103,7 @@ public final class BluetoothGatt {
 
     public void close() {
         FAILED_AND_OPEN.remove(this);
+        OPEN.remove(this);
         Air.release("close", id);
         Rules.requirePermission();
     }

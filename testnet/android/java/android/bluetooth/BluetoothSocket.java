@@ -37,6 +37,8 @@ public final class BluetoothSocket implements Closeable {
     public synchronized void connect() throws IOException {
         Rules.requirePermission();
         requireOpen();
+        // Android 10 would dial the wrong address type, and Android 10 to 12 would never close the link.
+        Rules.check(Settings.number("sdk") > 32 || BluetoothGatt.isConnectedTo(device), "channel without a GATT client");
         closed = Settings.get("l2cap").equals("none") || !Air.send("dial", id, device.getAddress(), psm);
         while (unitBytes == 0) {
             requireOpen();

@@ -51,6 +51,7 @@ public final class MeshService extends Service {
         super.onCreate();
         IntentFilter filter = new IntentFilter(BluetoothAdapter.ACTION_STATE_CHANGED);
         filter.addAction(LocationManager.MODE_CHANGED_ACTION);
+        filter.addAction(Networks.HOTSPOT_CHANGED);
         filter.addAction(NfcAdapter.ACTION_ADAPTER_STATE_CHANGED);
         filter.addAction(PowerManager.ACTION_DEVICE_IDLE_MODE_CHANGED);
         filter.addAction(PowerManager.ACTION_POWER_SAVE_MODE_CHANGED);

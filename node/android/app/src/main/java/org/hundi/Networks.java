@@ -1,5 +1,7 @@
 package org.hundi;
 
+import android.content.Intent;
+import android.content.IntentFilter;
 import android.net.ConnectivityManager;
 import android.net.Network;
 import android.net.NetworkCapabilities;
@@ -9,8 +11,12 @@ import android.os.Handler;
 import android.util.Log;
 import org.json.JSONObject;
 
-/** Tracks the default network, Wi-Fi with or without internet, and mobile data on request. */
+/** Tracks the default network, Wi-Fi with or without internet, the hotspot, and mobile data on request. */
 final class Networks {
+    /** A sticky broadcast. The SDK names neither it nor its state, and has no other way to see the phone's own hotspot. */
+    static final String HOTSPOT_CHANGED = "android.net.wifi.WIFI_AP_STATE_CHANGED";
+    private static final int HOTSPOT_ENABLED = 13;
+
     private final App app;
     private final Handler handler;
     private final Tracker wifi = new Tracker();
@@ -54,6 +60,7 @@ final class Networks {
     void describe(JSONObject facts) {
         Json.put(facts,
                 "wifi_network", wifi.handle(),
+                "hotspot", hasHotspot(),
                 "default_network", defaultNetwork.handle(),
                 "cellular_network", cellular != null && cellular.validated ? cellular.handle() : 0,
                 "unvalidated", !defaultNetwork.validated,
@@ -73,7 +80,7 @@ final class Networks {
         } else {
             bind(answer.optBoolean("bind_wifi") ? wifi.current : null);
         }
-        boolean listens = active && wifi.current != null && answer.optBoolean("multicast");
+        boolean listens = active && (wifi.current != null || hasHotspot()) && answer.optBoolean("multicast");
         if (multicast == null || multicast.isHeld() == listens) {
             return;
         }
@@ -82,6 +89,11 @@ final class Networks {
         } else {
             multicast.release();
         }
+    }
+
+    private boolean hasHotspot() {
+        Intent state = app.registerReceiver(null, new IntentFilter(HOTSPOT_CHANGED));
+        return state != null && state.getIntExtra(WifiManager.EXTRA_WIFI_STATE, 0) == HOTSPOT_ENABLED;
     }
 
     private void bind(Network network) {

@@ -4,6 +4,7 @@ import android.app.Activity;
 import android.content.Intent;
 import android.content.pm.PackageInfo;
 import android.net.Uri;
+import android.nfc.NfcAdapter;
 import android.os.Build;
 import android.os.Bundle;
 import android.os.SystemClock;
@@ -271,7 +272,8 @@ public final class WalletActivity extends Activity {
     }
 
     private void receive(Intent intent) {
-        if (Intent.ACTION_VIEW.equals(intent.getAction())) {
+        // Before Android 16, a tag that starts the app has an action of its own.
+        if (Intent.ACTION_VIEW.equals(intent.getAction()) || NfcAdapter.ACTION_NDEF_DISCOVERED.equals(intent.getAction())) {
             String url = app.links.toWalletUrl(intent.getDataString());
             if (url == null) {
                 showNotice(R.string.link_refused);

@@ -1,6 +1,7 @@
 package org.hundi.radio;
 
 import android.bluetooth.BluetoothDevice;
+import android.os.Build;
 import android.util.Log;
 import java.io.IOException;
 import java.util.concurrent.Future;
@@ -12,12 +13,18 @@ final class Attempt {
     private static final long CHANNEL_TIMEOUT_MS = 4_000;
     private static final long RETRY_DELAY_MS = 200;
     private static final int GATT_TRIES_MAX = 3;
+    /**
+     * Before Android 14, a channel needs a GATT client beside it. Alone, Android 10 dials a random address as a public
+     * one, and Android 10 to 12 never close the link.
+     */
+    private static final int DIRECT_CHANNEL_SDK = 34;
 
     private final Station station;
     private final BluetoothDevice device;
     private final long address;
     private boolean gattOnly;
     private int gattTries;
+    private boolean requestsMtu = true;
     private GattClient client;
     private L2capChannel channel;
     private Future<?> timeout;
@@ -41,7 +48,7 @@ final class Attempt {
                 fail();
             }
         });
-        if (!openChannel(psm)) {
+        if (Build.VERSION.SDK_INT < DIRECT_CHANNEL_SDK || !openChannel(psm)) {
             useGatt();
         }
     }
@@ -51,6 +58,11 @@ final class Attempt {
         if (!openChannel(Profile.psmOf(info))) {
             useGatt();
         }
+    }
+
+    /** The phone has not answered the MTU request, and accepts no other operation from that client. */
+    void onMtuTimeout() {
+        requestsMtu = false;
     }
 
     void onBearerFailed(Connection bearer) {
@@ -121,6 +133,6 @@ final class Attempt {
         }
         gattTries++;
         client = new GattClient(station, device, this);
-        client.connect();
+        client.connect(requestsMtu);
     }
 }

@@ -7,11 +7,15 @@ import android.bluetooth.BluetoothGattCharacteristic;
 import android.bluetooth.BluetoothGattDescriptor;
 import android.bluetooth.BluetoothGattService;
 import android.bluetooth.BluetoothProfile;
+import java.util.concurrent.Future;
 
 /** A GATT connection as the central. Android allows one operation at a time, so each step awaits its callback. */
 @SuppressWarnings("deprecation") // The replacements for getValue and setValue need Android 13.
 final class GattClient extends Connection {
     private enum Step { CONNECT, MTU, DISCOVER, READ_INFO, IDLE, SUBSCRIBE, OPEN }
+
+    /** Some phones never answer an MTU request. */
+    private static final long MTU_TIMEOUT_MS = 2_000;
 
     private Step step = Step.CONNECT;
     private BluetoothGatt gatt;
@@ -19,12 +23,15 @@ final class GattClient extends Connection {
     private BluetoothGattCharacteristic notify;
     private int mtu = Profile.MTU_MIN;
     private byte[] info = Frame.EMPTY;
+    private boolean requestsMtu;
+    private Future<?> mtuTimer;
 
     GattClient(Station station, BluetoothDevice device, Attempt attempt) {
         super(station, device, attempt);
     }
 
-    void connect() {
+    void connect(boolean withMtuRequest) {
+        requestsMtu = withMtuRequest;
         gatt = device.connectGatt(station.radio.context, false, new Callback(), BluetoothDevice.TRANSPORT_LE);
         require(gatt != null);
     }
@@ -52,6 +59,7 @@ final class GattClient extends Connection {
 
     @Override
     public void close() {
+        Station.cancel(mtuTimer);
         if (gatt == null) {
             return;
         }
@@ -74,11 +82,14 @@ final class GattClient extends Connection {
             case CONNECT:
                 step = Step.MTU;
                 gatt.requestConnectionPriority(BluetoothGatt.CONNECTION_PRIORITY_HIGH);
-                if (!gatt.requestMtu(Profile.MTU_MAX)) {
+                if (requestsMtu && gatt.requestMtu(Profile.MTU_MAX)) {
+                    awaitMtu();
+                } else {
                     advance(null);
                 }
                 break;
             case MTU:
+                Station.cancel(mtuTimer);
                 step = Step.DISCOVER;
                 require(gatt.discoverServices());
                 break;
@@ -102,6 +113,16 @@ final class GattClient extends Connection {
             default:
                 break;
         }
+    }
+
+    private void awaitMtu() {
+        mtuTimer = station.schedule(MTU_TIMEOUT_MS, new Runnable() {
+            @Override
+            public void run() {
+                attempt.onMtuTimeout();
+                end();
+            }
+        });
     }
 
     private boolean readInfo(BluetoothGattService service) {
