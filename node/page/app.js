@@ -2,10 +2,9 @@
 
 import { html, render, useCallback, useEffect, useMemo, useState } from "/page/vendor/preact.js";
 import { useFreshness } from "/page/alerts.js";
-import { Toast, useArrived } from "/page/arrived.js";
-import { Ask, Collect, Poster } from "/page/ask.js";
+import { Toast, isSelling, useArrived } from "/page/arrived.js";
+import { Ask, Poster } from "/page/ask.js";
 import { useClaims } from "/page/claims.js";
-import { isPayment as isPaymentCode } from "/page/codes.js";
 import { useBank } from "/page/credited.js";
 import { Detail, Refund } from "/page/detail.js";
 import { ask, brought, enter, onNews, phone, table, watch } from "/page/device.js";
@@ -18,14 +17,16 @@ import { Lock } from "/page/lock.js";
 import { go, useRoute } from "/page/navigation.js";
 import { Online } from "/page/online.js";
 import { Message } from "/page/parts.js";
-import { Asked, Confirm, Pay } from "/page/pay.js";
-import { bankNow, isPayment, noteClock, tellApart, waitsForPayee } from "/page/payment.js";
+import { Asked, Confirm } from "/page/pay.js";
+import { isPayment, noteClock, tellApart } from "/page/payment.js";
 import { tellBank } from "/page/people.js";
 import { platform } from "/page/platform.js";
 import { useExternal } from "/page/rails.js";
-import { CheckReceipt, ShowReceipt } from "/page/receipts.js";
+import { ShowReceipt } from "/page/receipts.js";
 import { inferRole } from "/page/role.js";
-import { isPutAway, openSale, tellWithdrawn } from "/page/sale.js";
+import { CheckPayment } from "/page/sale-check.js";
+import { interrupted, openSale, tellWithdrawn } from "/page/sale.js";
+import { Scan } from "/page/scan-screen.js";
 import { LAZY_SCREENS, loadEssentials } from "/page/screens.js";
 import { ShortCode, Taken } from "/page/taken.js";
 import { guardTaps } from "/page/tap-guard.js";
@@ -39,22 +40,20 @@ import { language, say, setHomeCurrency, speak } from "/page/words.js";
 const LOOK_EVERY = 1000;
 /** News come in a row: so long the rest is waited for, milliseconds. */
 const NEWS_TOGETHER = 15;
-/** For how long after paying somebody is still at it, seconds. */
-const SAME_PURCHASE_S = 600;
 /** So long a line may take to come, or to come back, before anybody reads that there is none; milliseconds. */
 const AWAY_AFTER = 3000;
 /** The same for a link that has rested to save mobile data, and is reopening. */
 const REOPEN_TIMEOUT_MS = 15_000;
 
 const Newcomer = lazyPart("/page/newcomer.js", "Newcomer");
-const SCREENS = { Ask, Asked, CheckReceipt, Collect, Confirm, Detail, Digits, Home, Lock, Online, Pay, Poster, Refund, ShortCode, ShowReceipt, Taken, Village, Waiting, ...LAZY_SCREENS, ...platform.screens };
+const SCREENS = { Ask, Asked, CheckPayment, Confirm, Detail, Digits, Home, Lock, Online, Poster, Refund, Scan, ShortCode, ShowReceipt, Taken, Village, Waiting, ...LAZY_SCREENS, ...platform.screens };
 
 /** Screens at which somebody waits for a payment. */
-const AWAITING = ["Ask", "Collect", "Poster", "Online"];
+const AWAITING = ["Ask", "Poster", "Online"];
 
 /** Where somebody was, or wants to go. */
 function beginning() {
-  if (brought.request) return { screen: "Pay", scanned: brought.request };
+  if (brought.request) return { screen: "Scan", scanned: brought.request };
   const resumed = screenToResume();
   if (resumed) return resumed;
   const sale = openSale();
@@ -78,7 +77,7 @@ function Wallet() {
   const [putOff, setPutOff] = useState(false);
   const [, redraw] = useState(0);
   const at = useRoute(beginning, Boolean(known));
-  const bank = useExternal(useBank(known ?? {}, AWAITING.includes(at.screen)));
+  const bank = useExternal(useBank(known ?? {}, AWAITING.includes(at.screen) || Boolean(at.collects)));
   const family = useFamily(bank.account);
   const news = useArrived({ ...bank, payments: known?.payments }, at, go);
   const claims = useClaims(device.state === "open" && Boolean(known?.own?.joined));
@@ -116,8 +115,8 @@ function Wallet() {
   useEffect(() => watch(setDevice), []);
   useEffect(() => {
     // Whoever closed the page in the middle of paying goes on there.
-    const last = known?.payments?.find(waitsForPayee);
-    if (last && !isPutAway(last.id) && at.screen === "Home" && last.time > bankNow() - SAME_PURCHASE_S) go("Detail", { payment: last, isFresh: true });
+    const last = interrupted(known?.payments ?? []);
+    if (last && at.screen === "Home") go("Detail", { payment: last, isFresh: true });
   }, [Boolean(known?.payments)]);
   useEffect(() => {
     // Before the digits were compared, the bank says nothing of the account.
@@ -139,7 +138,7 @@ function Wallet() {
   useEffect(() => learn(bank.account?.box), [bank.account?.box]);
   useEffect(() => {
     // On a table another phone's code is held to this one's camera.
-    const hear = ({ origin, data }) => origin === table && data.scanned && go(isPaymentCode(data.scanned) ? "Collect" : "Pay", { scanned: data.scanned });
+    const hear = ({ origin, data }) => origin === table && data.scanned && go("Scan", { scanned: data.scanned });
     addEventListener("message", hear);
     return () => removeEventListener("message", hear);
   }, []);
@@ -159,7 +158,7 @@ function Wallet() {
   // The first screen keeps what is typed; all others begin anew with each visit.
   const key = at.screen === "Home" ? language : `${language} ${at.visit}`;
   const all = { ...bank, ...known, ...news, ...at, route: at, list, family, claims, freshness, isAway, isNear: known.own?.boxes.length > 0, go, look, later };
-  return html`<${Toast} arrived=${Screen !== Home && !news.arrived?.stays && news.arrived} list=${list} /><${Screen} key=${key} ...${all} />
+  return html`<${Toast} arrived=${Screen !== Home && !news.arrived?.stays && news.arrived} list=${list} isSaleShown=${isSelling(at)} /><${Screen} key=${key} ...${all} />
     ${platform.Overlay && html`<${platform.Overlay} key="overlay" ...${all} />`}`;
 }
 

@@ -5,7 +5,9 @@ import { Icon, Marks, Seal, Small, Sum, Yet } from "/page/parts.js";
 import { called, guaranteeOf, isCleared, isPayment, isUnguaranteed, latest, memoOf, paidVia, shortfallOf, spoken, sureness, why } from "/page/payment.js";
 import { sells } from "/page/role.js";
 import { unexpected } from "/page/sale-cards.js";
-import { close, end, isOtherSale, openSale, pays } from "/page/sale.js";
+import { warning } from "/page/sale-check.js";
+import { idOf, matchSale } from "/page/sale-match.js";
+import { complete, noteArrivals, openSale } from "/page/sale.js";
 import { announce, speakAloud } from "/page/sound.js";
 import { clock, money, say } from "/page/words.js";
 
@@ -20,7 +22,6 @@ const TOLD = "told";
 /** The ids that were told, in any window, and the sources that were listened to before: what a source has at first is no news. */
 const told = new Set();
 const recollect = () => JSON.parse(localStorage.getItem(TOLD) ?? "[]").forEach((id) => told.add(id));
-const idOf = (payment) => payment.id ?? payment.ref;
 /** A phone has many, and half of a hash is enough. */
 const short = (id) => id.slice(0, 32);
 
@@ -61,8 +62,8 @@ const aloud = (payment) => (payment.step ? `${sumOf(payment)} ${who(payment)}` :
 const iconOf = (payment) => (payment.step ? "back" : sureness(payment).guaranteed ? "shield" : "tick");
 
 /**
- * `arrived` is the payment that is being told, one at a time. That of a sale is `received`: it leads to the keypad, and `stays` there
- * until it is `seen` or the next one comes.
+ * `arrived` is the payment that is being told, one at a time. One that the shop waits for is `received`, with the sale that it ends: it
+ * leads to the keypad, and `stays` there until it is `seen` or the next one comes.
  */
 export function useArrived({ payments, credits, isHeard, account }, at, go) {
   const [lines, setLines] = useState([]);
@@ -76,40 +77,34 @@ export function useArrived({ payments, credits, isHeard, account }, at, go) {
     if (come.length === 0) return;
     const fresh = come.length > APART_MAX ? [together(come)] : come;
     change((before) => [...before, ...fresh]);
-    announce(...fresh.map(aloud));
+    // The chime must not pass for that of the sale on the screen.
+    const cautions = fresh.map((it) => isSelling(at) && saleCaution(it, true));
+    if (cautions.some(Boolean)) speakAloud(...fresh.map((it, index) => [cautions[index], aloud(it)].filter(Boolean).join(". ")));
+    else announce(...fresh.map(aloud));
   };
-  const received = (payment) => {
+  const received = (payment, sale) => {
     const others = waiting.current.filter((it) => idOf(it) !== idOf(payment));
     if (others.length === waiting.current.length && sureness(payment).sure) announce(spoken(sumOf(payment), payment));
-    if (openSale() && pays(payment, openSale().request)) end();
+    if (sale) complete(sale, payment);
     change(() => [{ ...payment, stays: true }, ...others.filter((it) => !isOver(it))]);
     go("Home", { keypad: !sells() });
   };
   useEffect(() => {
     if (!payments) return;
-    const sale = at.screen === "Ask" ? at : openSale();
-    const come = news("device", payments);
-    const sold = sale && come.find((it) => pays(it, sale.request));
-    if (sold) end();
-    // Whoever holds up the code, or scans for its payment, waits for just this.
-    const isAwaited = sold && ["Ask", "Collect"].includes(at.screen);
-    if (isAwaited) received(sold);
-    tell(come.filter((it) => !isAwaited || it !== sold));
-  }, [payments]);
-  const sold = useRef(null);
-  useEffect(() => {
-    if (!isHeard) return;
-    const sale = openSale();
-    const paid = sale && credits.find((it) => it.direction === "in" && !it.counterparty && pays(it, sale.request));
-    if (paid && sold.current !== paid.ref) {
-      sold.current = paid.ref;
-      markTold(paid.ref);
-      close(sale);
-      received(paid);
-    }
     // What a phone has promised is told by the device that is paid, when that has judged it. A voucher was told when it was taken.
-    tell(news("bank", credits.filter((it) => !it.counterparty && !isCleared(it) && !it.voucher)));
-  }, [credits, isHeard]);
+    const online = isHeard ? credits.filter((it) => !it.counterparty && !isCleared(it) && !it.voucher) : [];
+    const come = [...news("device", payments), ...(isHeard ? news("bank", online) : [])];
+    const sale = at.screen === "Ask" ? at : openSale();
+    const answers = sale ? [...payments, ...online].filter((it) => it.direction === "in" && it.state !== "delivered" && matchSale(it, sale) === "paid") : [];
+    // Of two who pay at the same moment one is refused, and the sale is paid.
+    const paid = answers.find((it) => sureness(it).sure) ?? (at.screen === "Ask" && answers.find((it) => it.verdict !== "RefusedRequest"));
+    // Whoever holds up the code, or scans for its payment, waits for just this.
+    const isAwaited = paid && (at.screen === "Ask" || at.collects);
+    if (isAwaited) received(paid, sale);
+    else if (paid) complete(sale, paid);
+    else noteArrivals(come);
+    tell(come.filter((it) => !isAwaited || it !== paid));
+  }, [payments, credits, isHeard, at.screen === "Ask" && at.visit]);
   useEffect(() => { if (account) tell(news("cash", paidIn(account))); }, [account]);
   const seen = () => change((all) => all.slice(1));
   useEffect(() => {
@@ -123,29 +118,41 @@ export function useArrived({ payments, credits, isHeard, account }, at, go) {
   return { arrived, received, seen };
 }
 
+/** Whether a route shows a sale that waits for its payment. */
+export const isSelling = (at) => at.screen === "Ask" || Boolean(at.isForSale);
+
 /** Warns of money that must not pass for the current customer's. */
-function Caution({ payment, list }) {
+function saleCaution(payment, isSaleShown) {
+  const sale = openSale();
+  if (!sale || payment.who) return sale && isSaleShown && say("match-open");
+  const verdict = matchSale(payment, sale, { isKnown: isSaleShown });
+  return (isSaleShown || verdict === "other-sale") && warning(verdict, payment, sale);
+}
+
+function cautionOf(payment, list, isSaleShown) {
   const word = unexpected(list).find((it) => idOf(it.payment) === idOf(payment))?.word;
-  const isEarlier = payment.kind === "payment" && openSale() && isOtherSale(payment, openSale());
-  const text = word || isEarlier ? say(word ? `${word}-short` : "earlier-sale") : shortfallOf(payment);
-  return text && html`<${Yet}>! ${text}</${Yet}>`;
+  return word ? say(`${word}-short`) : saleCaution(payment, isSaleShown) || shortfallOf(payment);
 }
 
 /** Above any other screen, and above a sum that is being typed. It is pressed through: whoever types goes on. */
-export const Toast = ({ arrived, list }) => html`<div role="status">${arrived && html`<div class="arrived"><${Icon} name=${iconOf(arrived)} />
-  <div><b>${sumOf(arrived)}</b> ${[who(arrived), guaranteeOf(latest(list, arrived))].filter(Boolean).join(" · ")}<${Caution} payment=${arrived} list=${list} /></div></div>`}</div>`;
+export function Toast({ arrived, list, isSaleShown }) {
+  const caution = arrived && cautionOf(arrived, list, isSaleShown);
+  return html`<div role="status">${arrived && html`<div class="arrived ${caution ? "doubted" : ""}"><${Icon} name=${caution ? "warning" : iconOf(arrived)} />
+    <div><b>${sumOf(arrived)}</b> ${[who(arrived), guaranteeOf(latest(list, arrived))].filter(Boolean).join(" · ")}${caution && html`<p class="lead">${caution}</p>`}</div></div>`}</div>`;
+}
 
 /** The money is there. It takes the place of the cover; the keypad stays. */
 export function Received({ arrived, list, name, cover, go, children }) {
   const payment = latest(list, arrived);
   const { sure, ended, text } = sureness(payment);
-  return html`<header key=${idOf(arrived)} class="got ${sure ? "green" : ""}"><div class="bar"><h1>${name}</h1>${children}</div>
+  const caution = cautionOf(payment, list);
+  return html`<header key=${idOf(arrived)} class="got ${sure && !caution ? "green" : ""}"><div class="bar"><h1>${name}</h1>${children}</div>
     <div class="came" role="status">${sure ? html`<${Seal} kind="live ${payment.state === "settled" ? "solid" : ""}"><${Icon} name=${iconOf(payment)} /></${Seal}>` : html`<${Yet}>${say(ended ? "nothing" : "under-review")}</${Yet}>`}
       <p class="stacked"><${Sum} text=${sumOf(payment)} kind=${ended ? "gone" : ""} /> <b class=${who(payment).length > 32 ? "small" : "name"}>${who(payment)}</b></p></div>
-    <${Caution} payment=${payment} list=${list} />
+    ${caution && html`<${Yet}>! ${caution}</${Yet}>`}
     ${sure && cover?.ceiling_minor > 0 && isUnguaranteed(payment) && html`<${Yet}>! ${say("cover-outside")}</${Yet}>`}
     <div class="how"><p><${Marks} payment=${payment} /> ${[clock(payment.time), memoOf(payment), ended ? why(payment) : text].filter(Boolean).join(" · ")}</p>
       <${Small} kind="" icon="say" text=${say("again")} onClick=${() => speakAloud(aloud(payment))} /></div>
     <div class="head"><button class="text" onClick=${() => go("History")}>${say("history")}</button>
-      ${payment.id && !sureness(payment).disputed && payment.state !== "settled" && html`<button class="text" onClick=${() => go("Detail", { payment, shown: true })}>${say("receipt-code")}</button>`}</div></header>`;
+      ${payment.id && !sureness(payment).disputed && (arrived.isScanned || payment.state !== "settled") && html`<button class="text" onClick=${() => go("Detail", { payment, shown: true })}>${say("receipt-code")}</button>`}</div></header>`;
 }

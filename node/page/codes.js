@@ -79,13 +79,14 @@ export function Handover({ id, slot, state, text, children }) {
     <p class="lead">${text}</p><div class="links"><${Copy} text=${codes.join("\n")} label=${say("copy-text")} /></div>`;
 }
 
-/** Gives whatever is read to `read`, with all that came together and whether the camera saw it, which says whether that was enough. With `start` the camera needs no tap. */
+/** Gives whatever is read to `read`, with whether the camera saw it. That says whether it was enough. With `start` the camera needs no tap. */
 export function Scanner({ read, begin, scanned, start, links, children }) {
   const video = useRef(null);
   const [on, setOn] = useState(false);
   const [problem, setProblem] = useState("");
   const [camera, setCamera] = useState("");
   const [torch, setTorch] = useState(null);
+  const [lens, setLens] = useState(null);
   const going = useRef(null);
   const stop = () => {
     going.current?.();
@@ -93,12 +94,12 @@ export function Scanner({ read, begin, scanned, start, links, children }) {
     setOn(false);
   };
   // A camera sees the same code many times: what was read is read once, and nothing more when that was enough.
-  const seen = useRef({ text: "", done: false });
-  const take = async (text, { isSeen, all = text } = {}) => {
-    if (seen.current.done || (isSeen && seen.current.text === text)) return;
-    seen.current.text = text;
+  const seen = useRef({ text: "", done: false, isBusy: false });
+  const take = async (text, isSeen) => {
+    if (seen.current.done || (isSeen && (seen.current.text === text || seen.current.isBusy))) return;
+    Object.assign(seen.current, { text, isBusy: true });
     try {
-      if (await read(text, all, isSeen)) {
+      if (await read(text, isSeen)) {
         seen.current.done = true;
         stop();
       }
@@ -106,13 +107,14 @@ export function Scanner({ read, begin, scanned, start, links, children }) {
     } catch (refused) {
       setProblem(refused.message);
     }
+    seen.current.isBusy = false;
   };
   const scan = async () => {
     setCamera("");
     setOn(true);
     try {
       const last = { at: Date.now() };
-      const ends = await lookThroughCamera(video.current, (text) => { last.at = Date.now(); take(text, { isSeen: true }); }, (set) => setTorch({ set, isOn: false }));
+      const ends = await lookThroughCamera(video.current, (text) => { last.at = Date.now(); take(text, true); }, (set) => setTorch(set && { set, isOn: false }), (next) => setLens({ next }));
       // Whoever has left while the camera began leaves it dark.
       if (seen.current.done) return ends();
       const timer = setInterval(() => setCamera(Date.now() - last.at > DARK ? say("brighter") : ""), 1000);
@@ -126,7 +128,7 @@ export function Scanner({ read, begin, scanned, start, links, children }) {
     seen.current.done = true;
     going.current?.();
   }, []);
-  const takeAll = async (texts) => { for (const text of texts) await take(text, { all: texts.join("\n") }); };
+  const takeAll = async (texts) => { for (const text of texts) await take(text); };
   useEffect(() => { if (scanned) takeAll(scanned.split("\n")); }, [scanned]);
   const latest = useRef(null);
   latest.current = takeAll;
@@ -147,10 +149,12 @@ export function Scanner({ read, begin, scanned, start, links, children }) {
   };
   const file = html`<label class="button text">${say("picture")}<input type="file" accept="image/*" onChange=${picture} /></label>`;
   return html`<div class="middle"><div class="finder" hidden=${!on}><video ref=${video} playsinline muted></video>
+        ${lens && html`<${Small} icon="lens" kind="or lens" text=${say("lens")} onClick=${lens.next} />`}
         ${torch && html`<${Small} icon="torch" text=${say("torch")} aria-pressed=${torch.isOn}
           onClick=${() => torch.set(!torch.isOn).then(() => setTorch({ ...torch, isOn: !torch.isOn }), () => setTorch(null))} />`}</div>
+      ${table && !problem && html`<p class="soft">${say("scan-playground")}</p>`}
       ${problem ? html`<${Problem} text=${problem} />` : camera && html`<p class="soft" role="status">${camera}</p>`}
       <label class="small">${say("paste")}<textarea rows="1" spellcheck="false" autocapitalize="off" onInput=${paste}></textarea></label></div>
     <div class="links">${links}${file}</div>
-    <${Dock}>${children}${on ? html`<${Gap} />` : html`<button class="do" onClick=${scan}><${Icon} name="scan" />${begin}</button>`}</${Dock}>`;
+    <${Dock}>${children}${on || table ? html`<${Gap} />` : html`<button class="do" onClick=${scan}><${Icon} name="scan" />${begin}</button>`}</${Dock}>`;
 }

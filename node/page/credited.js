@@ -3,6 +3,7 @@
 import { useEffect, useMemo, useState } from "/page/vendor/preact.js";
 import { ask } from "/page/device.js";
 import { billOf } from "/page/groups.js";
+import { noteAccount } from "/page/recovery-cards.js";
 import { refresh } from "/page/wallet.js";
 import { language, say } from "/page/words.js";
 
@@ -51,6 +52,7 @@ export function useBank({ own, balance, fromAccount, cursor }, isWaiting) {
   useEffect(() => {
     const heard = (said) => {
       pace = said.pace || 1;
+      noteAccount(said);
       setAccount(said);
     };
     if (isThere && !isSilent) return again(ASK_SELDOM, () => refresh("account"), heard);

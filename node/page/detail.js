@@ -1,6 +1,6 @@
 // One payment and its life: its code while the other phone needs that, its receipt, and giving it back.
 
-import { html, useEffect, useState } from "/page/vendor/preact.js";
+import { html, useEffect, useLayoutEffect, useState } from "/page/vendor/preact.js";
 import { Handover, Problem } from "/page/codes.js";
 import { ask } from "/page/device.js";
 import { billOf } from "/page/groups.js";
@@ -8,7 +8,7 @@ import { unlock } from "/page/lock.js";
 import { back } from "/page/navigation.js";
 import { Bar, Dock, Gap, Icon, Marks, ReportLink, Small, Sum, Yet } from "/page/parts.js";
 import { payAgain, payeeOf } from "/page/payees.js";
-import { called, isAccepted, latest, memoOf, paidVia, shortfallOf, sureness, waitsForPayee, why } from "/page/payment.js";
+import { called, isAccepted, latest, madeAt, memoOf, paidVia, shortfallOf, sureness, waitsForPayee, why } from "/page/payment.js";
 import { useShare } from "/page/picture.js";
 import { platform } from "/page/platform.js";
 import { owedHint, spend } from "/page/purse.js";
@@ -43,24 +43,23 @@ export function Detail({ payment: before, list, own, balance, isAway, isNear, is
     if (direction === "in" && payment.ref?.length === OF_COUNTER && memberRails("member", "shard").length > 0) externalFeature?.update(payment.ref, false).catch(() => {});
   }, []);
   const waits = waitsForPayee(payment);
+  // However its payer leaves the code, the next start does not return to it.
+  useLayoutEffect(() => (waits && !isSealed ? () => putAway(id) : undefined), [waits && !isSealed]);
   if (waits && isSealed) return html`<${Sealed} payment=${payment} mine=${balance.name} text=${delivery?.sending}>
     ${delivery?.skip && html`<button class="or" onClick=${() => setSealed(false)}>${delivery.skip}</button>`}</${Sealed}>`;
-  const time = `${day(payment.time)}, ${clock(payment.time)}`;
+  const time = `${day(madeAt(payment))}, ${clock(madeAt(payment))}`;
   const parties = `${money(minor, currency)} ${say(direction === "in" ? "from" : "to", { name: called(payment) })}`;
   const isUnseen = showsProof && isFresh && sure && !isAccepted(payment);
   if (waits || given || isUnseen) {
     const how = ended ? "show-refusal" : isUnseen ? "show-paid" : waits && isNear && !payment.slot ? "show-near" : direction === "out" ? "show-payee" : "show-payer";
     // The sale that this was held up for is still open.
     const sale = again && openSale();
-    const done = () => {
-      sale ? go("Ask", sale) : go("Home");
-      putAway(id);
-    };
+    const done = () => (sale ? go("Ask", sale) : go("Home"));
     const stands = waits ? html`<${Yet}><${Icon} name="wait" />${say("sent")}</${Yet}>` : html`<b><${Marks} payment=${payment} /> ${(ended || isUnseen) && text}</b>`;
     return html`<section class="screen"><${Bar} title=${parties} />
       <div class="middle" role="status">${again && html`<p class="note problem">${say("had-before", { time: clock(payment.time) })}</p>`}
         <${Handover} id=${id} slot=${payment.slot} state=${payment.state} text=${(waits && delivery?.fallback) || say(how, { name: called(payment) })}>${stands}${ended && html`<p class="small">${why(payment)}</p>`}</${Handover}></div>
-      <${Dock}>${waits && html`<button class="or" onClick=${() => go("Collect", { isPayer: true, slot: payment.slot })}>${say("scan-answer")}</button>`}
+      <${Dock}>${waits && html`<button class="or" onClick=${() => go("Scan", { isPayer: true, slot: payment.slot })}>${say("scan-answer")}</button>`}
         <button key="done" class="do" onClick=${done}>${say("done")}</button></${Dock}></section>`;
   }
   const bill = billOf(payment.hold) && html`<button class="text" onClick=${() => go("Groups", { reference: payment.hold })}>${say("to-bill")}</button>`;
@@ -89,10 +88,11 @@ export function Detail({ payment: before, list, own, balance, isAway, isNear, is
  * Gives back all of a payment, or a part. What was returned before is that of the moment when it was opened: two taps return once.
  * `rail` is set for a payment from another system, whose refund is an external payment and can stay pending.
  */
-export function Refund({ payment, rail, list, account, balance, look, go }) {
+export function Refund({ payment, initial, rail, list, account, balance, look, go }) {
   const { id, ref, currency, returned_minor: before } = payment;
   const left = payment.amount_minor - before;
-  const [text, setText] = useState((left / 10 ** decimals(currency)).toFixed(left % 10 ** decimals(currency) ? decimals(currency) : 0));
+  const [offered, unit] = [initial ?? left, 10 ** decimals(currency)];
+  const [text, setText] = useState((offered / unit).toFixed(offered % unit ? decimals(currency) : 0));
   const [{ isBusy, problem }, setState] = useState({});
   let [minor, wrong] = [0, ""];
   try {

@@ -7,7 +7,7 @@ import { back } from "/page/navigation.js";
 import { Dock, Icon, Small, Sum } from "/page/parts.js";
 import { bankNow, dayOf, ownTill, takings } from "/page/payment.js";
 import { useShare } from "/page/picture.js";
-import { restRequests } from "/page/sale.js";
+import { partPayments, restRequests } from "/page/sale.js";
 import { paidTowards } from "/page/voucher-sale.js";
 import { date, day, money, say } from "/page/words.js";
 
@@ -26,10 +26,10 @@ function Tally({ count }) {
 export function Evening({ own, claims, list, balance, account, go }) {
   const now = bankNow(own);
   const [today, sum] = [dayOf(now), (minor) => money(minor, balance.currency)];
-  const saleIds = new Map([...restRequests(), ...claims.map((it) => [it.id, it.sale?.id])]);
+  const saleIds = new Map([...restRequests(), ...partPayments(), ...claims.map((it) => [it.id, it.sale?.id])]);
   const [shop, yesterday] = [list.filter((it) => it.time >= today), list.filter((it) => dayOf(it.time) === dayOf(today - 1))];
   const till = ownTill(shop);
-  const sold = (till || shop).map((it) => ({ ...it, sale: saleIds.get(it.claim ?? it.request) }));
+  const sold = (till || shop).map((it) => ({ ...it, sale: saleIds.get(it.id ?? it.ref) ?? saleIds.get(it.request) }));
   const [all, before] = [sold, ownTill(yesterday) || yesterday].map(takings);
   const earned = ({ settled, waits, owed }) => settled + waits + owed;
   const timeOf = ({ time }) => TIMES.find(([, ends]) => new Date(time * 1000).getHours() < ends)[0];

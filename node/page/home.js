@@ -5,9 +5,11 @@ import { Received, Toast } from "/page/arrived.js";
 import { Problem } from "/page/codes.js";
 import { CoverLeft } from "/page/cover.js";
 import { brought } from "/page/device.js";
-import { Keys, typed, useKeyboard } from "/page/keypad.js";
+import { dropInvitation } from "/page/join.js";
+import { Keys, termsOf, typedWithPlus, useKeyboard } from "/page/keypad.js";
 import { toNext } from "/page/languages.js";
 import { back } from "/page/navigation.js";
+import { FEW_PAYMENTS, OfflineSummary, incoming } from "/page/offline.js";
 import { Dock, Icon, Row, Small, Sum } from "/page/parts.js";
 import { RecentPayees, recentPayees } from "/page/payees.js";
 import { bankNow, dayOf, ownTill, takings } from "/page/payment.js";
@@ -18,30 +20,37 @@ import { sells as isSeller } from "/page/role.js";
 import { begin } from "/page/sale.js";
 import { EVERYDAY, Shortcuts } from "/page/shortcuts.js";
 import { cards } from "/page/waiting.js";
-import { language, money, readSum, say, switchLanguage, typing, weekday } from "/page/words.js";
+import { decimals, language, money, readSum, say, switchLanguage, typing, weekday } from "/page/words.js";
 
 /** So many payments and recent payees are on a customer's first screen. */
 const [SHOWN, RECENT] = [8, 4];
 
 /** The one number: all that its owner has, as the bank last told it. Without that, what can be paid now. */
-function Purse({ own, balance, account, isAway, isNear, go }) {
+function Purse({ own, balance, account, list, isAway, isNear, go }) {
   const { currency, expiry, can_pay_in_parts_minor: now, last_known_minor: lastBalance } = balance;
   const open = (...parts) => html`<button class="purse" onClick=${() => go(own?.digits ? "Digits" : "Limit")}>${parts.flatMap((it) => [it, " "])}</button>`;
-  const line = (text) => html`<span>${text}</span>`;
+  const line = (text, kind) => html`<span class=${kind}>${text}</span>`;
   if (own?.digits) return open(line(say("your-bank")), html`<${Sum} text=${own.digits} />`);
   if (own?.frozen || balance.barred) return open(html`<b class="name">${say("stopped")}</b>`, line(say("stopped-yours")));
   const day = expiry && weekday(expiry);
-  const offline = day ? say("of-it", { sum: money(now, currency), day }) : say("none-offline");
-  if (!account && lastBalance) return open(line(say(!isAway ? "last-known" : isNear ? "near-last-known" : "away-last-known")), html`<${Sum} minor=${lastBalance} currency=${currency} />`, line(offline));
-  if (!account) return open(line(say(!isAway ? "can-pay" : isNear ? "near-can-pay" : "away-can-pay")), html`<${Sum} minor=${now} currency=${currency} />`, line(say(day ? (now < balance.left_minor ? "until-at-once" : "until") : "no-limit", { day, left: money(balance.left_minor, currency) })));
+  const few = day && isAway && balance.payments_left <= FEW_PAYMENTS ? ` · ${say("few-payments", { count: balance.payments_left })}` : "";
+  const offline = day ? say("of-it", { sum: money(now, currency), day }) + few : say("none-offline");
+  // Without it, a refund would make both sides look poorer.
+  const minor = account ? 0 : incoming(list);
+  const coming = minor > 0 && line(say("coming", { sum: money(minor, currency) }), "coming");
+  if (!account && lastBalance) return open(line(say(!isAway ? "last-known" : isNear ? "near-last-known" : "away-last-known")), html`<${Sum} minor=${lastBalance} currency=${currency} />`, line(offline), coming);
+  if (!account) return open(line(say(!isAway ? "can-pay" : isNear ? "near-can-pay" : "away-can-pay")), html`<${Sum} minor=${now} currency=${currency} />`, line(say(day ? (now < balance.left_minor ? "until-at-once" : "until") : "no-limit", { day, left: money(balance.left_minor, currency) }) + few), coming);
   const all = spendable(balance);
   return open(line(say("you-have")), html`<${Sum} minor=${all} currency=${currency} />`, line((day || all > 0) && offline));
 }
 
+/** Adds up the keypad's amounts. Fails with what to correct. */
+const totalOf = (text, currency) => termsOf(text).reduce((sum, it) => sum + readSum(it, currency), 0);
+
 /** The sum on the keypad, or 0 while it is none. */
 function typedMinor(text, currency) {
   try {
-    return readSum(text, currency);
+    return totalOf(text, currency);
   } catch {
     return 0;
   }
@@ -60,7 +69,7 @@ export function Home(all) {
   const [invitation] = useState(brought.invitation);
   useEffect(() => {
     if (!invitation) return;
-    delete brought.invitation;
+    dropInvitation();
     // A paper for another phone, or the same one once more.
     own?.frozen ? go("Again", { invitation }) : setProblem(say("joined-before"));
   }, [own?.frozen]);
@@ -71,12 +80,12 @@ export function Home(all) {
     if (arrived && !text) seen();
     if (!types) go("Home", { keypad: true });
     setProblem("");
-    setText((before) => typed(before, key, currency));
+    setText((before) => typedWithPlus(before, key, currency));
   };
   useKeyboard(press);
   const show = async () => {
     try {
-      go("Ask", await begin(readSum(text || "0", currency), memo));
+      go("Ask", await begin(totalOf(text, currency), memo));
     } catch (refused) {
       setProblem(refused.message);
     }
@@ -102,14 +111,17 @@ export function Home(all) {
   const told = isTold && html`<${Received} ...${all} name=${name}>${evening}</${Received}>`;
   const status = platform.Status && html`<${platform.Status} ...${all} />`;
   const history = link("History", "history");
-  const pay = (kind) => html`<button class=${kind} onClick=${() => go("Pay", { typed: types && { sum: text, memo } })}><${Icon} name="scan" />${say("pay")}</button>`;
+  const [isAdding, minor] = [text.includes("+"), typedMinor(text, currency)];
+  const sum = isAdding ? String(minor / 10 ** decimals(currency)) : text;
+  const pay = (kind) => html`<button class="${kind} scans" onClick=${() => go("Scan", { typed: types && { sum, memo } })}><${Icon} name="scan" /><span>${say("pay")}</span></button>`;
   const getPaid = (kind, then) => html`<button class=${kind} onClick=${then}><${Icon} name="code" />${say("get-paid")}</button>`;
   // Whatever comes and goes is below the buttons, so that none changes its place.
   if (!types) {
     return html`<section class="screen home payer"><${Toast} arrived=${!arrived?.stays && arrived} list=${list} />${cover}
       <div class="body">${own && html`<${Shortcuts} screens=${EVERYDAY} go=${go} />`}</div>${status}
-      <div class="body"><${Problem} text=${problem} />${waits}<${RecentPayees} payees=${own ? recentPayees(list, RECENT) : []} go=${go} />
-        ${isAway && html`<p class="away"><${Icon} name=${isNear ? "box" : "off"} />${say(`${isNear ? "near" : "away"}${balance.can_pay_in_parts_minor > 0 ? "" : "-empty"}`)}</p>`}
+      <div class="body"><${Problem} text=${problem} />${waits}
+        ${isAway && !balance.barred && html`<div class="steps"><h2 class="unseen">${say("your-limit")}</h2><${OfflineSummary} ...${all} /></div>`}
+        <${RecentPayees} payees=${own ? recentPayees(list, RECENT) : []} go=${go} />
         ${list.length === 0 && !isAway && html`<${Ways} isEmpty=${(account ? spendable(balance) : balance.left_minor) === 0} />`}
         <div><div class="head"><h2>${list.length > 0 && say("last")}<span class="unseen">${list.length === 0 && say("last")}</span></h2>${history}</div>
           ${list.slice(0, SHOWN).map((it) => html`<${Row} payment=${it} go=${go} isDated />`)}</div></div>
@@ -129,9 +141,10 @@ export function Home(all) {
   return html`<section class="screen till">${!isTold && html`<${Toast} arrived=${arrived} list=${list} />`}
     <div class="above">${told || html`${cover}
       <div class="body"><div class="head">${latest}${history}</div>${waits[0] || entryPoints}</div>${status}
-      <div class="middle ${text || memo || problem ? "" : "unused"}"><${Sum} as="h1" text=${typing(text, currency)} aria-live="polite" />
+      <div class="middle ${text || memo || problem ? "" : "unused"}">${isAdding && html`<p class="terms soft"><bdi>${text.replaceAll("+", " + ")}</bdi></p>`}
+        <${Sum} as="h1" text=${isAdding ? money(minor, currency) : typing(text, currency)} aria-live="polite" />
         <input class="plain" aria-label=${say("what-for")} placeholder=${say("what-for")} maxlength="60" value=${memo} onInput=${(it) => setMemo(it.target.value)} />
-        ${problem ? html`<${Problem} text=${problem} />` : html`<${CoverLeft} cover=${all.cover} minor=${typedMinor(text, currency)} />`}</div>`}</div>
-    <${Keys} press=${press} />
+        ${problem ? html`<${Problem} text=${problem} />` : html`<${CoverLeft} cover=${all.cover} minor=${minor} />`}</div>`}</div>
+    <${Keys} press=${press} adds />
     <${Dock}>${sells ? [pay("or"), main] : [main, pay("or")]}</${Dock}></section>`;
 }

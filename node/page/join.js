@@ -8,14 +8,14 @@ import { go } from "/page/navigation.js";
 import { Bar, Dock, Seal, Sum } from "/page/parts.js";
 import { platform } from "/page/platform.js";
 import { RoleChoice, setRole } from "/page/role.js";
-import { language, say, switchLanguage } from "/page/words.js";
+import { clock, date, has, language, say, switchLanguage } from "/page/words.js";
 
 /** The enrolment can arrive through the mesh before the join response, which brings the digits. */
 export let isJoining = false;
 
 /** Why a device does not answer, and what to do. */
 export function Unusable({ state, detail }) {
-  if (state === "opening") return html`<section class="screen" aria-busy="true"></section>`;
+  if (state === "opening") return html`<section class="screen" aria-busy="true"><p class="opening">${say("device-opening")}</p></section>`;
   return html`<section class="screen"><div class="middle" role="alert">
     <h1 class="name">${say(`device-${state}`)}</h1><p class="soft">${say(`device-${state}-why`)}</p>
     ${detail && state !== "full" && html`<p class="note small">${detail}</p>`}</div>
@@ -25,8 +25,22 @@ export function Unusable({ state, detail }) {
 /** How often a bank that does not answer is asked who it is, milliseconds. */
 const MEET_EVERY = 3000;
 
+/** A recovery code has seven groups. People write 0, 1 and 8 for the letters that it has instead. */
+const recoveryCodeIn = (text) => text.match(/\b([a-z0-8]{4}[- ]){6}[a-z0-8]{2}\b/i)?.[0].replace(/[ 018]/g, (it) => ({ " ": "-", 0: "O", 1: "I", 8: "B" })[it]);
+
 /** Reads the secret out of whatever people bring. */
-const invitationIn = (text) => text.match(/(?:join=|\b)([a-z2-7]{26})\b/i)?.[1];
+const invitationIn = (text) => text.match(/(?:join=|\b)([a-z2-7]{26})\b/i)?.[1] ?? recoveryCodeIn(text);
+
+/** Until this, the invitation stays in the address, so that a reload or "Open in browser" keeps it. */
+export function dropInvitation() {
+  delete brought.invitation;
+  history.replaceState(history.state, "", "/");
+}
+
+function whyNotRecovered({ code, params, message }) {
+  const from = params?.usable_from;
+  return from ? say("recovery-from", { day: date(from), time: clock(from) }) : has(`recovery-${code}`) ? say(`recovery-${code}`) : message;
+}
 
 /** Joins a bank: nothing happens before somebody taps. */
 export function Join({ own, invitation, isPrivate, look, redraw }) {
@@ -41,6 +55,7 @@ export function Join({ own, invitation, isPrivate, look, redraw }) {
     const timer = !bank && setInterval(meet, MEET_EVERY);
     return () => clearInterval(timer);
   }, [bank]);
+  const isRecovery = secret?.includes("-");
   const join = async () => {
     setBusy(true);
     setProblem("");
@@ -48,13 +63,13 @@ export function Join({ own, invitation, isPrivate, look, redraw }) {
       stay();
       isJoining = true;
       await ask("/v1/join", { invitation: secret });
-      delete brought.invitation;
+      dropInvitation();
       if (wantsLock) go("Lock");
       await look();
     } catch (refused) {
       isJoining = false;
       // Without a connection the invitation is as good as before.
-      setProblem(refused.status === 0 ? say("join-offline") : refused.message);
+      setProblem(refused.status === 0 ? say("join-offline") : isRecovery ? whyNotRecovered(refused) : refused.message);
       if (refused.status !== 0) setSecret(null);
     }
     setBusy(false);
@@ -73,12 +88,12 @@ export function Join({ own, invitation, isPrivate, look, redraw }) {
     return html`<section class="screen">${top}<div class="middle" role="status"><p class="name">${say("joining")}</p><p class="soft">${say("joining-why")}</p></div></section>`;
   }
   // An iPhone keeps a tab's wallet apart from that of its icon, and deletes it after a week without a visit.
-  const unsafe = navigator.standalone === false ? "tab" : isPrivate && "private";
+  const unsafe = platform.isInApp ? "in-app" : navigator.standalone === false ? "tab" : isPrivate && "private";
   if (secret) {
     const joinAs = (sells) => html`<button class="do" disabled=${busy} onClick=${() => { setRole(sells); join(); }}>${say(sells ? "join-sell" : "join-pay")}</button>`;
     const link = `${location.origin}/#join=${secret}`;
     return html`<section class="screen home"><div class="cover">${top}
-        <div class="hello">${!unsafe && html`<${Seal} name=${bank} kind="sewn" />`}<p class="name">${bank && say("invited", { bank })}</p>${!unsafe && html`<p>${say("invited-why")}</p>`}</div></div>
+        <div class="hello">${!unsafe && !isRecovery && html`<${Seal} name=${bank} kind="sewn" />`}<p class="name">${isRecovery ? say("replace") : bank && say("invited", { bank })}</p>${(!unsafe || isRecovery) && html`<p>${say(isRecovery ? "replace-why" : "invited-why")}</p>`}</div></div>
       <div class="body">${platform.Invitation && !busy && html`<${platform.Invitation} link=${link} />`}${unsafe
         ? html`<div class="note problem" role="alert"><b>${say(`join-${unsafe}`)}</b><p>${say(`join-${unsafe}-why`)}</p><${Copy} text=${link} label=${say("copy-invitation")} /></div>`
         : html`<label class="tick"><input type="checkbox" checked=${wantsLock} onChange=${() => setWantsLock(!wantsLock)} />${say("join-lock")}</label>`}

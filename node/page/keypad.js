@@ -4,7 +4,7 @@ import { html, useLayoutEffect, useRef } from "/page/vendor/preact.js";
 import { Icon } from "/page/parts.js";
 import { decimals, say } from "/page/words.js";
 
-const DELETE = "⌫";
+const [DELETE, PLUS] = ["⌫", "+"];
 
 /** What is typed after one more key. */
 export function typed(before, key, currency) {
@@ -14,6 +14,16 @@ export function typed(before, key, currency) {
   return new RegExp(`^(\\d,?){1,9}(\\.\\d{0,${decimals(currency)}})?$`).test(next) ? next : before;
 }
 
+/** The same on a keypad that adds: amounts are joined by a plus sign. */
+export function typedWithPlus(before, key, currency) {
+  if (key === PLUS) return /\d\.?$/.test(before) ? before + PLUS : before;
+  const at = key === DELETE ? 0 : before.lastIndexOf(PLUS) + 1;
+  return before.slice(0, at) + typed(before.slice(at), key, currency);
+}
+
+/** The amounts that are being added. */
+export const termsOf = (text) => text.split(PLUS).filter(Boolean);
+
 /** Gives `press` the keys of a keyboard that belong to a sum. */
 export function useKeyboard(press) {
   const latest = useRef();
@@ -22,7 +32,7 @@ export function useKeyboard(press) {
   useLayoutEffect(() => {
     const type = ({ key, target, ctrlKey, altKey, metaKey }) => {
       if (target.tagName === "INPUT" || ctrlKey || altKey || metaKey) return;
-      if (/^[\d.,]$/.test(key)) latest.current(key);
+      if (/^[\d.,+]$/.test(key)) latest.current(key);
       if (key === "Backspace") latest.current(DELETE);
     };
     addEventListener("keydown", type);
@@ -30,6 +40,7 @@ export function useKeyboard(press) {
   }, []);
 }
 
-export const Keys = ({ press }) => html`<div class="keys">
+export const Keys = ({ press, adds }) => html`<div class="keys ${adds ? "adds" : ""}">
   ${[..."123456789.0"].map((key) => html`<button class=${key === "." ? "bare" : ""} onClick=${() => press(key)}>${key}</button>`)}
-  <button class="bare" aria-label=${say("delete")} onClick=${() => press(DELETE)}><${Icon} name="delete" /><span hidden>${DELETE}</span></button></div>`;
+  <button class="bare" aria-label=${say("delete")} onClick=${() => press(DELETE)}><${Icon} name="delete" /><span hidden>${DELETE}</span></button>
+  ${adds && html`<button aria-label=${say("add")} onClick=${() => press(PLUS)}>${PLUS}</button>`}</div>`;

@@ -7,17 +7,18 @@ import { ask } from "/page/device.js";
 import { offlineFeature } from "/page/family.js";
 import { isLocked } from "/page/lock.js";
 import { isNotified } from "/page/notify.js";
-import { Back, Bar, Dock, Icon, Sum } from "/page/parts.js";
+import { OfflineSummary } from "/page/offline.js";
+import { Back, Bar, Dock, Icon } from "/page/parts.js";
 import { ResetClock } from "/page/pay.js";
 import { platform } from "/page/platform.js";
 import { spendable } from "/page/purse.js";
 import { RoleChoice } from "/page/role.js";
 import { Shortcuts } from "/page/shortcuts.js";
 import { whyLimit } from "/page/why.js";
-import { day, duration, money, readSum, say, sign } from "/page/words.js";
+import { duration, money, readSum, say, sign } from "/page/words.js";
 
 /** What can be promised, until when, and how to have more. */
-export function Limit({ own, balance, account, payments, cover, go, look }) {
+export function Limit({ own, balance, account, payments, list, cover, isNear, go, look }) {
   const { currency, expiry, left_minor: left, can_pay_in_parts_minor: once, asked_minor: asked } = balance;
   const [sum, setSum] = useState("");
   const [problem, setProblem] = useState("");
@@ -42,11 +43,11 @@ export function Limit({ own, balance, account, payments, cover, go, look }) {
   const none = balance.ended ? "limit-ended" : all === 0 ? "no-money-why" : "no-limit-why";
   return html`<section class="screen"><${Bar} title=${say("your-money")}>${account && html`<b>${money(all, currency)}</b>`}</${Bar}>
     <div class="body grows">${own && html`<${Shortcuts} go=${go} />`}
-      <div class="steps"><h2>${say("your-limit")}</h2><${Sum} minor=${left} currency=${currency} kind="less" />
-        <p>${onlineOnly || (stopped ? say("stopped-why") : expiry ? say(once < left ? "limit-once" : "limit-until", { day: day(expiry), once: money(once, currency) }) : say(none))}</p>
+      <div class="steps"><h2>${say("your-limit")}</h2>${!stopped && !onlineOnly && html`<${OfflineSummary} ...${{ own, balance, list, isNear }} />`}
+        ${(onlineOnly || stopped || !expiry) && html`<p>${onlineOnly || say(stopped ? "stopped-why" : none)}</p>`}
         ${!stopped && expiry && once < left && html`<p class="small">${say("limit-penalty")}</p>`}
         ${told?.why && !stopped && !onlineOnly && html`<p class="small">${whyLimit(told.why, told.is_less, left > told.why.limit_minor)} ${left > told.why.limit_minor && say("why-stays")}</p>`}
-        ${!onlineOnly && html`<p class="soft small">${say(stopped ? "stopped-again" : "limit-renews")}</p>`}
+        ${stopped && html`<p class="soft small">${say("stopped-again")}</p>`}
         ${own?.clock_ahead_s ? html`<p class="soft small">${say(own.clock_ahead_s > 0 ? "clock-ahead" : "clock-behind", { duration: duration(Math.abs(own.clock_ahead_s)) })}</p><${ResetClock} own=${own} look=${look} />` : null}
         ${asked && html`<p><b>${say("asked", { sum: money(asked, currency) })}</b></p>`}
         ${!stopped && !onlineOnly && html`<div class="field"><label class="small">${say("other-limit", { currency: sign(currency) })}<input inputmode="decimal" value=${sum} onInput=${(it) => setSum(it.target.value)} /></label>
@@ -54,6 +55,7 @@ export function Limit({ own, balance, account, payments, cover, go, look }) {
         <${Problem} text=${problem || (!asked && last?.reason)} /></div>
       <${CoverSettings} cover=${cover} look=${look} />
       ${own && html`<div>${leads("Account", say("account"), account && money(account.balance_minor, currency))}${(!platform.isLoopback || isLocked()) && leads("Lock", say("lock"), say(isLocked() ? "on" : "off"))}
+        ${!stopped && leads("Recovery", say("recovery"), platform.isStorageAtRisk?.() && say("storage-risk-short"))}
         ${leads("Village", say("box"), own.boxes.length > 0 && say("box-in-reach"))}
         ${!platform.isLoopback && leads("Notify", say("notify"), say(isNotified() ? "on" : "off"))}
         ${platform.Menu && html`<${platform.Menu} leads=${leads} />`}</div>`}

@@ -11,8 +11,8 @@ import { useEffect, useLayoutEffect, useState } from "/page/vendor/preact.js";
 const OUTCOMES = ["ExternalSend", "Online", "OrderCollected", "OrderPaid", "OrderSigned"];
 /** Screens whose job is done once they have led on. */
 const TRANSIENT = new Set([
-  "CheckReceipt", "Collect", "Digits", "ExternalSend", "FamilyApprove", "FamilyCode", "FamilyInvite", "FamilyRules", "Laptop", "NewAlias",
-  "NewVoucher", "Online", "Person", "RotateAlias", "Setup", "ShortCode", "StatementConsent",
+  "CheckPayment", "Digits", "ExternalSend", "FamilyApprove", "FamilyCode", "FamilyInvite", "FamilyRules", "Laptop", "NewAlias",
+  "NewVoucher", "Online", "Person", "Recovery", "RotateAlias", "Setup", "ShortCode", "StatementConsent",
   ...["Amounts", "Cash", "Collect", "Enter", "NewBill", "NewRefund", "Shop"].map((page) => `Groups ${page}`),
 ]);
 

@@ -1,63 +1,28 @@
 // Paying: whom, how much, and why not where it cannot be.
 
 import { html, useEffect, useRef, useState } from "/page/vendor/preact.js";
-import { isVoucher } from "/page/claims.js";
-import { Problem, Scanner, isPayment, orderIn } from "/page/codes.js";
+import { Problem } from "/page/codes.js";
 import { ask } from "/page/device.js";
 import { family, familyFeature, offlineFeature } from "/page/family.js";
-import { billOf, isInvitation } from "/page/groups.js";
+import { billOf } from "/page/groups.js";
+import { Keys, typed as afterKey, useKeyboard } from "/page/keypad.js";
 import { isLocked, unlock } from "/page/lock.js";
-import { go, replace } from "/page/navigation.js";
 import { newKey } from "/page/once.js";
 import { draft, draftAsked, isOfBank, unanswered, useAccount } from "/page/online.js";
 import { Back, Bar, Dock, Gap, Icon, Sum } from "/page/parts.js";
 import { rememberWallCode } from "/page/payees.js";
 import { bankNow, called, dayOf, sureness, waitsForPayee } from "/page/payment.js";
 import { isFull, keep, ownName, renewLink } from "/page/people.js";
-import { platform } from "/page/platform.js";
 import { spendable } from "/page/purse.js";
-import { externalFeature, foreignCodeIn, isUpiId, memberRail } from "/page/rails.js";
-import { isReceipt, readsReceipts } from "/page/receipts.js";
+import { externalFeature, memberRail } from "/page/rails.js";
+import { readsReceipts } from "/page/receipts.js";
+import { coolingOffText } from "/page/recovery-cards.js";
+import { SAME_PURCHASE_S } from "/page/sale.js";
 import { Slip } from "/page/slip.js";
-import { isShort, takeScanned } from "/page/taken.js";
-import { isBox, learn } from "/page/village.js";
+import { learn } from "/page/village.js";
 import { asPayment, change } from "/page/wallet.js";
 import { where } from "/page/where.js";
-import { clock, date, money, readSum, say, sign, typing } from "/page/words.js";
-
-const isLogin = (text) => /^\s*HUNDI-LOGIN:/.test(text);
-
-/** Whether a text holds an alias, or is a phone or account number. A long code beside a mention takes precedence. */
-const isAliasOrNumber = (text) => /(^|\W)[@＠]|pay=%40|^(tel:)?([^\p{L}\p{Nd}]*\p{Nd}){8}\P{L}*$/u.test(text) && !/[\w-]{40}|hundi\*|join=/i.test(text);
-
-/** Finds a payee's request. What was `scanned` has come as a link, or from a table. */
-export function Pay({ own, balance, scanned, typed }) {
-  // Back returns to the scanner from what it has found, but not to a link, which would be read again.
-  const next = scanned ? replace : go;
-  const read = async (text, all, isSeen) => {
-    // Whoever has sent a link, a text or a picture is not let in by it.
-    if (isLogin(text) && !(isSeen && own)) throw new Error(say("laptop-link"));
-    if (text.startsWith("WIFI:")) throw new Error(say("box-wifi-code"));
-    if (isVoucher(text)) return takeScanned(text, { own, balance, go });
-    const invitation = text.match(/#join=([a-z2-7]{26})\b/i)?.[1];
-    // A UPI ID that is still being typed looks complete.
-    if (isUpiId(text) && own) next("PayTo", { who: text, typed });
-    else if (foreignCodeIn(text)) next("ForeignCode", { code: foreignCodeIn(text), values: typed?.sum && { amount: typed.sum } });
-    else if (own && orderIn(text)) replace("Order", { text });
-    else if (own && isAliasOrNumber(text)) next("PayTo", { who: text, typed });
-    else if (own && isShort(text)) replace("ShortCode", { typed: text.trim() });
-    else if (own?.frozen && invitation && !platform.isLoopback) replace("Again", { invitation });
-    else if (isLogin(text)) replace("Laptop", { code: text.trim() });
-    else if (isPayment(text) || isReceipt(text)) replace("Collect", { scanned: all, isPayer: true });
-    else if (own && isInvitation(text)) replace("Groups", { invitation: text, start: { page: "Enter" } });
-    else if (own && isBox(text)) replace("Village", { scanned: text });
-    else next("Confirm", { uri: text, typed, asked: await ask("/v1/requests/read", { uri: text }) });
-    return true;
-  };
-  const link = (screen, word) => own && html`<button class="text" onClick=${() => go(screen, { typed })}>${say(word)}</button>`;
-  return html`<section class="screen"><${Bar} title=${say("pay")}>${typed?.sum && html`<b>${typing(typed.sum, balance.currency)}</b>`}</${Bar}>
-    <${Scanner} read=${read} begin=${say("scan")} scanned=${scanned} links=${[link("PayTo", "number"), link("People", "payees")]} start><${Back} go=${go} /></${Scanner}></section>`;
-}
+import { clock, date, money, readSum, say, sign } from "/page/words.js";
 
 /** The one button that lets money out. Above its owner's sum the phone's lock is asked first. */
 export function Sign({ minor, text, pay, failed }) {
@@ -131,6 +96,10 @@ export function Confirm({ own, uri, asked, typed, balance, payments, credits, ac
   const [wantsAccount, setWantsAccount] = useState(false);
   const [problem, setProblem] = useState("");
   const [another, setAnother] = useState(false);
+  const [hasPressed, setPressed] = useState(false);
+  const press = (key) => asked.amount_minor || setSum((before) => afterKey(before, key, currency));
+  useKeyboard(press);
+  useEffect(() => { if (sum) document.querySelector("input.large")?.scrollIntoView({ block: "nearest" }); }, [sum]);
   const [keeps, setKeeps] = useState(false);
   const [key] = useState(newKey);
   const member = externalFeature && memberRail(`bank-${asked.payee.split("-")[0]}`);
@@ -156,7 +125,7 @@ export function Confirm({ own, uri, asked, typed, balance, payments, credits, ac
   const choice = useRouteChoice({
     uri,
     amount_minor: entered,
-    is_connected: Boolean(own?.online && !own.digits && !own.frozen && !balance.barred && !isOver && !asked.is_own && !paid),
+    is_connected: Boolean(own?.online && !own.digits && !own.frozen && !balance.barred && !isOver && !asked.is_own && !paid && !known?.cooling_off),
     is_member_bank: (member && !memberRefusal) || undefined,
     account: account ? balance.online : null,
     guardian: !isMinor ? null : forbidden ? "online_only" : offlineFeature.needsReserve(entered) ? "offline_first" : "online_first",
@@ -174,10 +143,14 @@ export function Confirm({ own, uri, asked, typed, balance, payments, credits, ac
   }
   unfinished.current ??= externalFeature?.unfinishedSale(asked, { isPoster, go, another: () => setAnother(true) });
   if (unfinished.current && !another) return unfinished.current;
-  const waits = !paid && payments.find((it) => waitsForPayee(it) && it.counterparty === asked.payee);
+  const sent = payments.filter((it) => !paid && waitsForPayee(it) && it.counterparty === asked.payee);
+  const sentToday = sent.find((it) => dayOf(it.time) === dayOf(now));
+  // The same amount to the same shop may be a sale that was rung up again. A typed amount is judged when Pay is pressed.
+  const twin = !another && sent.find((it) => it.amount_minor === entered && it.time > now - SAME_PURCHASE_S);
   // Whoever reads this while the answer comes is told so, and does not find another "Pay" under the finger.
-  missed.current = waits || payments.find((it) => it.id === missed.current?.id && !sureness(it).ended);
+  missed.current = ((asked.amount_minor || hasPressed) && twin) || payments.find((it) => it.id === missed.current?.id && !sureness(it).ended);
   if (missed.current && !another) {
+    const waits = waitsForPayee(missed.current);
     const arrived = waits ? "" : "-arrived";
     return html`<${Missed} text=${say(`missed${arrived}`, about(missed.current))} why=${say(`missed-why${arrived}`)} button=${say(waits ? "show-again" : "see-payment")} go=${go}
       open=${() => go("Detail", { payment: missed.current, isFresh: true })} another=${() => setAnother(true)} />`;
@@ -187,6 +160,7 @@ export function Confirm({ own, uri, asked, typed, balance, payments, credits, ac
   const draftOnline = async () => draft({ ...asked, note: memo }, uri, minor, account, isPoster, account.asks_place ? await where() : undefined);
   const pay = async () => {
     if (minor !== entered) return;
+    if (twin) return setPressed(true);
     if (isOnline && member) {
       const next = await externalFeature.quoteCode({ uri, asked, typed: { sum, memo: note } }, { minor, memo: memo ?? (asked.memo || undefined), account });
       // A payer who left while the bank was quoting may have paid another way.
@@ -208,7 +182,7 @@ export function Confirm({ own, uri, asked, typed, balance, payments, credits, ac
   const isAsking = choice.isPending || (choice.wants_account && !choice.hasAccount && fresh !== null && (isMinor || minor > most));
   const lacks = choice.wants_account && account && say("above-account", { sum: money(spendable(balance), currency) });
   const unseen = member && known && choice.shows_proof && most > 0 && minor > most && say("ext-member-offline", { sum: money(most, currency) });
-  const obstacle = choice.route === "none" && !isAsking && (lacks || unseen || (most > 0 && forbidden) || whyNot({ own, balance, asked, minor, most, account }));
+  const obstacle = choice.route === "none" && !isAsking && ((known?.cooling_off && coolingOffText(known.cooling_off)) || lacks || unseen || (most > 0 && forbidden) || whyNot({ own, balance, asked, minor, most, account }));
   let hint = wrong || (sum.trim() && entered === 0 ? say("type-sum") : obstacle);
   // Nothing is known before the sum is: the account may pay it.
   if (minor === 0 && !sum.trim() && known && !own.frozen) hint = "";
@@ -223,25 +197,27 @@ export function Confirm({ own, uri, asked, typed, balance, payments, credits, ac
   const halves = (balance.grants ?? []).map((it) => it.left_minor);
   const from = halves.findIndex((left) => left >= minor);
   const after = !known && from > 0 && minor <= balance.can_pay_now_minor && say("left-after", { sum: money(halves.slice(from).reduce((sum, left) => sum + left, 0) - minor, currency) });
-  const payFrom = familyFeature && account && isOfBank(account, asked.payee) && !(wrong || isOver || paid) &&
+  const payFrom = familyFeature && account && isOfBank(account, asked.payee) && !(wrong || isOver || paid || twin) &&
     html`<${familyFeature.PayFrom} minor=${minor} currency=${currency} isOnly=${Boolean(hint)} go=${go} draft=${draftOnline} />`;
-  const payOffline = offlineFeature && !(wrong || isOver || paid || isSuspended) &&
+  const payOffline = offlineFeature && !(wrong || isOver || paid || twin || isSuspended) &&
     html`<${offlineFeature.PayOffline} ...${{ asked, order, minor, now, look, go }} isOnline=${Boolean(payFrom)} isOnly=${Boolean(hint)} />`;
   const canPay = !hint && !isAsking && choice.route !== "none" && (!isOnline || account);
-  return html`<section class="screen"><${Bar} title=${say("pay-it")}><${Have} account=${account} balance=${balance} /></${Bar}>
+  return html`<section class="screen ${asked.amount_minor ? "" : "typing"}"><${Bar} title=${say("pay-it")}><${Have} account=${account} balance=${balance} /></${Bar}>
     <${Slip} name=${called(asked)} checked=${asked.name && say("name-checked")}
       about=${[member?.title, asked.name ? isKept && asked.name !== called(asked) && asked.name : say(isKept ? "own-name" : "name-unknown")].filter(Boolean).join(" · ")}>
       ${asked.amount_minor
         ? html`<${Sum} minor=${asked.amount_minor} currency=${currency} />`
-        : html`<label>${say("how-much", { currency: sign(currency) })}<input class="large" inputmode="decimal" value=${sum} onInput=${(it) => setSum(it.target.value)} /></label>`}
+        : html`<label>${say("how-much", { currency: sign(currency) })}<input class="large" inputmode="none" value=${sum} onInput=${(it) => setSum(it.target.value)} /></label>`}
       ${asked.memo && html`<p>${asked.memo}</p>`}
       ${isPoster && html`<input name="note" aria-label=${say("what-for")} placeholder=${say("what-for")} maxlength="60" value=${note} onInput=${(it) => setNote(it.target.value)} />`}
       ${isPoster && !isKept && !isFull() && html`<label class="tick"><input type="checkbox" checked=${keeps} onChange=${(it) => setKeeps(it.target.checked)} />${say("keep")}</label>`}
       <p class="soft small">${isAsking ? !choice.isPending && say("joining") : isOnline ? !(isMinor && readsReceipts(uri)) && say(readsReceipts(uri) && !(member && isPoster) ? "online-why" : "online-older") : canPay && after} ${isOnline && account?.asks_place && say("place-why")}</p>
       ${memberRefusal && !isSuspended && !paid && html`<p class="note" role="status">${say(`ext-member-${memberRefusal}`)} ${canPay && say(memberRefusal === "down" ? "ext-member-fallback" : "ext-member-fallback-pending")}</p>`}
-      <${Problem} text=${problem || hint} />${isOver && html`<${ResetClock} own=${own} look=${look} />`}${payFrom}${payOffline}</${Slip}>
+      <${Problem} text=${problem || hint} />${isOver && html`<${ResetClock} own=${own} look=${look} />`}${payFrom}${payOffline}
+      ${sentToday && !another && html`<button class="text soft" onClick=${() => go("Detail", { payment: sentToday, isFresh: true })}>${say("sent-before", { ...about(sentToday), time: clock(sentToday.time) })}</button>`}</${Slip}>
+    ${!asked.amount_minor && html`<${Keys} press=${press} />`}
     <${Dock}><${Back} go=${go} text=${say("not-now")} />
       ${paid && html`<button class="do" onClick=${() => (paid.external ? go("ExternalReceipt", { id: paid.ref }) : go("Detail", { payment: paid }))}>${say("see-payment")}</button>`}
-      ${!paid && !canPay && html`<${Gap} />`}
+      ${!paid && !canPay && (twin ? html`<button class="do" onClick=${() => setPressed(true)}>${say("look")}</button>` : html`<${Gap} />`)}
       ${canPay && html`<${Sign} minor=${minor} text=${say(isOnline ? "pay-online" : "pay-sum", { sum: money(minor, currency) })} pay=${pay} failed=${setProblem} />`}</${Dock}></section>`;
 }

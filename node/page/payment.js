@@ -56,6 +56,9 @@ export const spoken = (sum, payment) =>
 export const shortfallOf = ({ shortfall_minor: short, amount_minor: minor, currency }) =>
   short > 0 && say("shortfall", { sum: money(short, currency), whole: money(minor + short, currency) });
 
+/** When a payment was made. The time of an incoming one is that of its arrival, which can be months later. */
+export const madeAt = (payment) => payment.signed_at ?? payment.time;
+
 /** When the day of a moment begins, seconds. */
 export const dayOf = (seconds) => new Date(seconds * 1000).setHours(0, 0, 0, 0) / 1000;
 

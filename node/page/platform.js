@@ -16,6 +16,9 @@
  * @typedef {object} Platform
  * @property {boolean} [isMeshNode] A native node connects to the bank and to boxes, and carries payments without parcels.
  * @property {boolean} [isLoopback] The origin is a loopback address, which has no push, passkeys or customer portal.
+ * @property {boolean} [isInApp] The browser is part of another app, which may clear its storage.
+ * @property {() => boolean} [isStorageAtRisk] The browser has not promised to keep the wallet.
+ * @property {Component} [StorageAdvice] Says how to make it promise.
  * @property {Record<string, Component>} [screens] Additional screens.
  * @property {Component} [Overlay] Stays mounted beside every screen of a joined wallet.
  * @property {Component} [Status] A line on the home screen.

@@ -6,10 +6,10 @@ import { Code, Copy, Problem } from "/page/codes.js";
 import { ask } from "/page/device.js";
 import { storage } from "/page/fallback-storage.js";
 import { atCounter } from "/page/online.js";
-import { Back, Bar, Dock, Marks, Sum, Yet } from "/page/parts.js";
-import { bankNow, called, sureness } from "/page/payment.js";
-import { close, openSale, storedSale } from "/page/sale.js";
-import { Slip } from "/page/slip.js";
+import { Back, Bar, Dock, Marks, Sum } from "/page/parts.js";
+import { bankNow, called } from "/page/payment.js";
+import { FRESH_S } from "/page/sale-match.js";
+import { storedSale } from "/page/sale.js";
 import { clock, day, has, say } from "/page/words.js";
 
 /** @typedef {{ ref: string, code: string, amount_minor: number, currency: string }} Receipt */
@@ -17,8 +17,6 @@ import { clock, day, has, say } from "/page/words.js";
 /** The storage key of the payer's latest receipts. */
 const STORED = "receipts";
 const STORED_MAX = 30;
-/** An older payment is not the purchase that is being made now. */
-const FRESH_S = 600;
 /** Ends the link of a wallet that reads receipts. Every parser of links stops at the dot. */
 const READS_RECEIPTS = ".R";
 /** Follows that while the wallet is offline, so that the payer's wallet shows its proof. */
@@ -94,51 +92,15 @@ export function ShowReceipt(/** @type {any} */ { payment, own, showsProof, go })
 const when = ({ time }) => `${day(time)}, ${clock(time)}`;
 
 /**
- * Verifies a scanned receipt and records its payment. Only a new payment for this purchase turns the screen green.
+ * Verifies a scanned receipt and adds its payment to the list. `isForeign` says that it pays a request that this device did not make.
  * @param {string} text
- * @param {any} wallet The properties of the current screen.
  */
-export async function takeReceipt(text, { received, look, go }) {
+export async function recordReceipt(text) {
   const { payment: ref, pays_request: paysRequest, age_s: age, name, ...fields } = await ask("/v1/receipts/verify", { text });
-  // A sale that was paid in time may have expired since.
-  const sale = fields.request === storedSale()?.request.request ? storedSale() : openSale();
-  const isForSale = fields.request === sale?.request.request;
-  const memo = isForSale ? sale.memo : "";
+  const sale = storedSale();
+  const memo = sale && fields.request === sale.request.request ? sale.memo : "";
   const payment = { ...fields, ref, name: name ?? undefined, memo, direction: "in", kind: "payment", state: "settled", returned_minor: 0 };
   markTold(ref);
-  const { was_listed: isSeen } = await ask("/v1/wallet/receipts", { text, memo });
-  look();
-  if (paysRequest && isForSale) return closeSale(sale, payment, received);
-  const doubt = Object.entries({
-    "seen": isSeen,
-    "other-sale": fields.request && !isForSale && (sale || !paysRequest),
-    "earlier": age > FRESH_S,
-    "too-little": payment.amount_minor < sale?.request.amount_minor,
-    "no-sale": sale,
-  }).find(([, applies]) => applies)?.[0];
-  if (doubt) go("CheckReceipt", { payment, doubt });
-  else received(payment);
-  return true;
-}
-
-/** @type {(sale: any, payment: object, received: (payment: object) => void) => true} */
-function closeSale(sale, payment, received) {
-  close(sale);
-  received(payment);
-  return true;
-}
-
-/** The shop's screen for a genuine receipt that may not pay for this purchase. */
-export function CheckReceipt(/** @type {any} */ { payment, doubt, received, go }) {
-  const sale = openSale();
-  const canUse = sale && doubt === "no-sale";
-  return html`<section class="screen"><${Bar} title=${when(payment)} />
-    <${Slip} name=${say("from", { name: called(payment) })} seal=${called(payment)}>
-      <div class="lines" role="alert"><${Yet}>! ${say(`receipt-${doubt}`)}</${Yet}>
-        <${Sum} minor=${payment.amount_minor} currency=${payment.currency} />
-        <p>${doubt === "seen" ? say("had-before", { time: clock(payment.time) }) : payment.state === "settled" ? say("receipt-recorded") : sureness(payment).text}</p>
-        ${sale && html`<p class="lead">${say("receipt-sale-open")}</p>`}</div></${Slip}>
-    <${Dock}><button class=${canUse ? "or" : "do"} onClick=${() => (sale ? go("Ask", sale) : go("Home"))}>${say("back")}</button>
-      ${canUse && html`<button class="do" onClick=${() => closeSale(sale, payment, received)}>${say("receipt-use")}</button>`}
-    </${Dock}></section>`;
+  const { was_listed: isKnown } = await ask("/v1/wallet/receipts", { text, memo });
+  return { payment, isKnown, isOld: age > FRESH_S, isForeign: Boolean(fields.request) && !paysRequest };
 }

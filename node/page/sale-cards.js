@@ -3,7 +3,8 @@
 import { html } from "/page/vendor/preact.js";
 import { storage } from "/page/fallback-storage.js";
 import { bankNow, called, sureness } from "/page/payment.js";
-import { cancelled, isForOneSale, leftSales, pays, resume } from "/page/sale.js";
+import { idOf, isForOneSale } from "/page/sale-match.js";
+import { cancelled, isPartPayment, leftSales, resume } from "/page/sale.js";
 import { Card } from "/page/waiting.js";
 import { clock, money, say } from "/page/words.js";
 
@@ -24,14 +25,14 @@ export function unexpected(list) {
     const isSecond = isForOneSale(payment) && paid.has(payment.request);
     paid.add(payment.request);
     const word = unwanted.includes(payment.request) ? "was-cancelled" : isSecond && "paid-twice";
-    return word && !decided.includes(payment.id ?? payment.ref) ? [{ payment, word }] : [];
+    return word && !decided.includes(idOf(payment)) && !isPartPayment(idOf(payment)) ? [{ payment, word }] : [];
   });
 }
 
 /** @type {(list: any[], go: import("./platform.js").Go) => unknown[]} */
 export function saleCards(list, go) {
   const asking = unexpected(list).map(({ payment, word }) => {
-    const id = payment.id ?? payment.ref;
+    const id = idOf(payment);
     const keep = () => {
       storage.setItem(KEPT, JSON.stringify([...kept(), id].slice(-KEPT_MAX)));
       go("Home");
@@ -42,7 +43,7 @@ export function saleCards(list, go) {
         : html`<button class="or" onClick=${() => go("Refund", { payment })}>${say("give-back")}</button>`}</${Card}>`;
   });
   const isUnpaid = (/** @type {any} */ { request, time }) =>
-    time > bankNow() - UNPAID_S && !list.some((it) => it.direction === "in" && pays(it, request) && sureness(it).sure);
+    time > bankNow() - UNPAID_S && !list.some((it) => it.direction === "in" && it.request === request.request && it.amount_minor >= request.amount_minor && sureness(it).sure);
   const waiting = leftSales().filter(isUnpaid).map((/** @type {any} */ sale) => html`<${Card} key=${sale.request.request} mark="◔"
     text=${say("sale-unseen", { sum: money(sale.request.amount_minor, sale.request.currency), time: clock(sale.time) })}>
     <button class="or" onClick=${() => go("Ask", resume(sale))}>${say("look")}</button></${Card}>`);

@@ -2,7 +2,8 @@
 
 import { ask, phone } from "/page/device.js";
 import { storage } from "/page/fallback-storage.js";
-import { bankNow } from "/page/payment.js";
+import { bankNow, waitsForPayee } from "/page/payment.js";
+import { idOf } from "/page/sale-match.js";
 
 const KEPT = "sale";
 
@@ -27,9 +28,10 @@ export async function createRequest(terms) {
   return /^hundi:/i.test(request.uri) ? { ...request, ...(await ask("/v1/requests/name", { uri: request.uri })) } : request;
 }
 
-/** Asks for a sum, which may be the rest of a `whole` sale. */
-export async function begin(minor, memo, whole) {
-  const sale = { request: await createRequest({ amount_minor: minor || null, memo }), memo, whole, time: bankNow() };
+/** Asks for a sum, which may be the rest of a `whole` sale. It inherits the `earlier` arrivals that were not counted. */
+export async function begin(minor, memo, whole, earlier = []) {
+  const arrivals = earlier.filter((it) => !isPartPayment(it));
+  const sale = { request: await createRequest({ amount_minor: minor || null, memo }), memo, whole, arrivals, time: bankNow() };
   leave();
   // The request expires by the bank's clock.
   sale.ahead = (await phone())?.clock_ahead_s;
@@ -38,15 +40,36 @@ export async function begin(minor, memo, whole) {
   return sale;
 }
 
-/** Whether a payment is that of a request: whoever pays less by its number has not paid it. */
-export const pays = (payment, request) => payment.request === request.request && payment.amount_minor >= (request.amount_minor ?? 0);
+const ARRIVALS_MAX = 20;
 
-/** How the ID of a request for one sale begins. A code on the wall has another beginning. */
-const ONE_SALE = "707274";
-export const isForOneSale = (payment) => Boolean(payment.request?.startsWith(ONE_SALE));
-export const isOtherSale = (payment, sale) => isForOneSale(payment) && payment.request !== sale.request.request;
+/** Notes payments that arrive during the sale. They may be meant for it. */
+export function noteArrivals(payments) {
+  const sale = storedSale();
+  if (sale && payments.length > 0) storage.setItem(KEPT, JSON.stringify({ ...sale, arrivals: [...sale.arrivals ?? [], ...payments.map(idOf)].slice(-ARRIVALS_MAX) }));
+}
 
-export const end = () => storage.removeItem(KEPT);
+const PARTS = "sale-parts";
+
+/** The latest payments that paid only a part of a sale, each as its ID, the sale's ID and its amount. */
+export const partPayments = () => JSON.parse(storage.getItem(PARTS) ?? "[]");
+
+export const isPartPayment = (id) => partPayments().some(([other]) => other === id);
+
+/** Counts a payment towards a `whole` sale, once. */
+export function countTowards(whole, payment) {
+  const others = partPayments().filter(([id]) => id !== idOf(payment));
+  storage.setItem(PARTS, JSON.stringify([...others, [idOf(payment), whole.id, payment.amount_minor]].slice(-RESTS_MAX)));
+}
+
+/** Ends a sale that a payment has paid. The bank is told, unless the device has taken a payment for this very request. */
+export function complete(sale, payment) {
+  const isAddressed = payment.request === sale.request.request;
+  if (sale.whole && !isAddressed) countTowards(sale.whole, payment);
+  if (payment.id && isAddressed) forget(sale);
+  else close(sale);
+}
+
+const end = () => storage.removeItem(KEPT);
 
 /** Records that its code was shown offline, so that a customer may pay it unseen. */
 export const markOffline = () => storedSale() && storage.setItem(KEPT, JSON.stringify({ ...storedSale(), isOffline: true }));
@@ -72,10 +95,14 @@ export function resume(sale) {
   return sale;
 }
 
-/** Ends it, and has the bank refuse further online payments. The device still accepts offline ones: sale-cards.js asks about them. */
-export function close(sale) {
+function forget(sale) {
   end();
   storage.setItem(LEFT, JSON.stringify(otherLeft(sale)));
+}
+
+/** Ends it, and has the bank refuse further online payments. The device still accepts offline ones: sale-cards.js asks about them. */
+function close(sale) {
+  forget(sale);
   storage.setItem(WITHDRAWN, JSON.stringify([...withdrawn(), sale.request.request]));
   tellWithdrawn();
 }
@@ -111,4 +138,12 @@ const PUT_AWAY = "put-away";
 
 /** Whoever has put a code away does not find it again at the next start. */
 export const putAway = (payment) => storage.setItem(PUT_AWAY, payment);
-export const isPutAway = (payment) => storage.getItem(PUT_AWAY) === payment;
+
+/** For how long after paying somebody is still at the counter, seconds. */
+export const SAME_PURCHASE_S = 600;
+
+/** The payment that was just made, if its payer has not left its code yet. */
+export function interrupted(payments) {
+  const last = payments.find(waitsForPayee);
+  return last && last.id !== storage.getItem(PUT_AWAY) && last.time > bankNow() - SAME_PURCHASE_S ? last : undefined;
+}

@@ -1,5 +1,7 @@
 // Reading a payee's code: with the camera, or from a picture.
 
+import { storage } from "/page/fallback-storage.js";
+
 let loading;
 let failures = 0;
 
@@ -14,8 +16,25 @@ const CAMERA = { facingMode: "environment", width: { ideal: 1280 }, height: { id
 /** Delay between attempts to reopen a camera that is still unavailable. */
 const REOPEN_MS = 1000;
 
-/** Looks through the camera and tells of every code that it sees. Returns what ends that; fails where there is no camera. `hasTorch` gets the torch's switch, if there is one. */
-export async function look(video, found, hasTorch) {
+/** The storage key of the camera that its owner has chosen, or that was found to focus. */
+const LENS = "camera";
+
+function chosenLens() {
+  try {
+    return storage.getItem(LENS) ?? undefined;
+  } catch {
+    return undefined; // The checkout also runs where storage is blocked.
+  }
+}
+
+/** The cameras on the back. Browsers name them only after the permission was given. */
+const backLenses = async () => ((await navigator.mediaDevices.enumerateDevices?.()) ?? [])
+  .filter((it) => it.kind === "videoinput" && it.getCapabilities?.().facingMode?.includes("environment"));
+
+const focuses = (it) => it.getCapabilities?.().focusMode?.includes("continuous");
+
+/** Looks through the camera and tells of every code that it sees. Returns what ends that; fails where there is no camera. `hasTorch` gets the torch's switch, and `hasLenses` that to the next camera, if there is one. */
+export async function look(video, found, hasTorch, hasLenses) {
   let [stream, going] = [null, true];
   const release = () => stream?.getTracks().forEach((track) => track.stop());
   const stop = () => {
@@ -23,7 +42,8 @@ export async function look(video, found, hasTorch) {
     release();
   };
   const open = async () => {
-    stream = await navigator.mediaDevices.getUserMedia({ video: CAMERA });
+    // A camera that is gone is ignored, because the constraint is not exact.
+    stream = await navigator.mediaDevices.getUserMedia({ video: { ...CAMERA, deviceId: chosenLens() } });
     if (!going) return release();
     video.srcObject = stream;
     await video.play().catch((error) => {
@@ -31,7 +51,17 @@ export async function look(video, found, hasTorch) {
       throw error;
     });
     const [track] = stream.getVideoTracks();
-    if (track.getCapabilities?.().torch) hasTorch?.((torch) => track.applyConstraints({ ...CAMERA, advanced: [...CAMERA.advanced, { torch }] }));
+    hasTorch?.(track.getCapabilities?.().torch && ((torch) => track.applyConstraints({ ...CAMERA, advanced: [...CAMERA.advanced, { torch }] })));
+    const lenses = await backLenses().catch(() => []);
+    const at = lenses.findIndex((it) => it.deviceId === track.getSettings().deviceId);
+    // The loop below reopens a camera that has ended.
+    const use = (lens) => {
+      storage.setItem(LENS, lens.deviceId);
+      release();
+    };
+    if (lenses.length > 1) hasLenses?.(() => use(lenses[(at + 1) % lenses.length]));
+    // Some phones give the wide-angle camera, which cannot focus on a code.
+    if (!chosenLens() && !focuses(track) && lenses.some(focuses)) use(lenses.find(focuses));
   };
   const { decode } = await loadDecoder();
   await open();

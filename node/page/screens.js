@@ -13,6 +13,7 @@ const FEATURES = {
   "/page/laptop.js": ["Laptop"],
   "/page/limit.js": ["Limit"],
   "/page/notify.js": ["Notify"],
+  "/page/recovery.js": ["Recovery"],
   "/page/report.js": ["Report"],
   "/page/saved-payees.js": ["People", "Person"],
   "/page/vouchers.js": ["NewVoucher", "Voucher", "Vouchers"],

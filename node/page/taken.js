@@ -7,7 +7,7 @@ import { atCounter, why } from "/page/online.js";
 import { Back, Bar, Dock, Icon, Sum, Yet } from "/page/parts.js";
 import { bankNow } from "/page/payment.js";
 import { openSale, storedSale } from "/page/sale.js";
-import { paidTowards, requestRest, wholeOf } from "/page/voucher-sale.js";
+import { paidInParts, paidTowards, requestRest, wholeOf } from "/page/voucher-sale.js";
 import { OWN, stored } from "/page/voucher-store.js";
 import { clock, day, has, money, say, shortDay } from "/page/words.js";
 
@@ -48,10 +48,11 @@ export const ClaimRow = ({ claim, currency, go }) => html`<button class="line" o
   <span class="who soft small">${shortDay(claim.time)} · ${say(`claim-${stateOf(claim)}`)}</span><span class="marks much ${isPaid(claim) ? "sure" : ""}">${marks(claim)}</span></button>`;
 
 /** The sale's total, the vouchers' part, and the rest or the change. */
-function SaleSummary({ total, paid, currency, isAtTill }) {
+function SaleSummary({ sale, paid, currency, isAtTill }) {
+  const { total } = sale;
   const sum = money(Math.abs(total - paid), currency);
   return html`<dl class="sale"><dt>${say("sale-total")}</dt><dd>${money(total, currency)}</dd>
-      <dt>${say("vouchers")}</dt><dd>${money(paid, currency)}</dd></dl>
+      <dt>${say(paidInParts(sale) > 0 ? "claim-paid" : "vouchers")}</dt><dd>${money(paid, currency)}</dd></dl>
     ${isAtTill && html`<p class="name">${say(paid < total ? "sale-due" : paid > total ? "sale-change" : "sale-covered", { sum })}</p>`}<hr />`;
 }
 
@@ -77,10 +78,10 @@ export function Taken({ claims, id, again, isAtTill, balance: { currency }, go }
       ${isPaid(claim) && !again ? html`<p class="lead checked"><${Icon} name="tick" />${say(`claim-${state}`)}</p>`
         : html`<${Yet}>${again ? `✕ ${say("claim-had")}` : `${marks(claim)} ${say(`claim-${state}`)}`}</${Yet}>`}
       <${Sum} minor=${claim.amount_minor} currency=${currency} kind=${again || !counts(claim) ? "gone" : ""} />
-      ${sale?.total > 0 && html`<${SaleSummary} total=${sale.total} paid=${paid} currency=${currency} isAtTill=${isAtTill} />`}
+      ${sale?.total > 0 && html`<${SaleSummary} sale=${sale} paid=${paid} currency=${currency} isAtTill=${isAtTill} />`}
       ${again ? html`<p class="lead">${say("claim-before", { time: shortDay(claim.time) })}</p>`
         : state === "open" ? html`<${Pending} claim=${claim} />` : html`<p>${say(`claim-${state}-why`)}</p>`}</div><${Problem} text=${problem} /></div>
-    <${Dock}><button class="or" onClick=${leave(() => go("Collect"))}>${say("voucher-next")}</button>
+    <${Dock}><button class="or" onClick=${leave(() => go("Scan", { collects: true }))}>${say("voucher-next")}</button>
       <button class="do" onClick=${leave(() => (openSale() ? go("Ask", openSale()) : go("Home")))}>
         ${due > 0 ? say("sale-ask", { sum: money(due, currency) }) : say("done")}</button></${Dock}></section>`;
 }

@@ -99,7 +99,7 @@ export function Village({ own, balance, scanned, offered, go }) {
     return screen(html`<p class="lead">${say("box-why")}</p><div class="steps">${way("box", "box-wifi")}${answer !== "granted" && way("tick", "box-question")}${way("shield", "box-sees")}</div>`,
       html`<button class="do" onClick=${use}>${say("box-use")}</button>`);
   }
-  const scan = html`<button class="do" onClick=${() => go("Pay")}><${Icon} name="scan" />${say("box-scan")}</button>`;
+  const scan = html`<button class="do" onClick=${() => go("Scan")}><${Icon} name="scan" />${say("box-scan")}</button>`;
   if (used().length === 0) return screen(html`<p class="lead">${say("box-why")}</p><p>${say("box-none")}</p>`, scan);
   const isHere = own.boxes.length > 0;
   const state = isHere ? "here" : answer === "denied" ? "refused" : own.replaced.length > 0 ? "other" : answer === "prompt" ? "asks" : "away";

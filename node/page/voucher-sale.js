@@ -5,7 +5,7 @@
 
 import { html, useEffect } from "/page/vendor/preact.js";
 import { counts, isPaid } from "/page/claims.js";
-import { begin, cancel, openSale, storedSale } from "/page/sale.js";
+import { begin, cancel, openSale, partPayments, storedSale } from "/page/sale.js";
 import { money, say } from "/page/words.js";
 
 /**
@@ -17,9 +17,13 @@ import { money, say } from "/page/words.js";
 /** @type {(sale: any) => Whole | undefined} */
 export const wholeOf = (sale) => sale?.whole ?? (sale && { id: sale.request.request, total: sale.request.amount_minor ?? 0, memo: sale.memo });
 
+/** @param {Whole} whole Sums the payments, other than vouchers, that were counted towards it. */
+export const paidInParts = (whole) =>
+  partPayments().reduce((/** @type {number} */ sum, /** @type {[string, string, number]} */ [, id, minor]) => sum + (id === whole.id ? minor : 0), 0);
+
 /** @type {(claims: Claim[], whole: Whole) => number} */
 export const paidTowards = (claims, whole) =>
-  claims.filter((it) => it.sale?.id === whole.id && counts(it)).reduce((sum, it) => sum + it.amount_minor, 0);
+  claims.filter((it) => it.sale?.id === whole.id && counts(it)).reduce((sum, it) => sum + it.amount_minor, paidInParts(whole));
 
 /**
  * Makes the open sale ask for the rest, or ends it. Reopens it if a voucher that had completed it was refused.
@@ -33,11 +37,11 @@ export const requestRest = (whole, paid) => navigator.locks.request("sale", asyn
     if ((sale.request.amount_minor ?? 0) === due) return null;
     cancel(sale);
   }
-  return due > 0 && !openSale() ? begin(due, whole.memo, whole) : null;
+  return due > 0 && !openSale() ? begin(due, whole.memo, whole, wholeOf(sale)?.id === whole.id ? sale.arrivals : []) : null;
 });
 
 /**
- * The part of the open sale that vouchers have paid. Keeps the code on screen up to date.
+ * The part of the open sale that is paid. Keeps the code on screen up to date.
  * @param {{ sale: any, claims: Claim[], go: import("./platform.js").Go }} props
  */
 export function PaidInPart({ sale, claims, go }) {
@@ -48,7 +52,7 @@ export function PaidInPart({ sale, claims, go }) {
     go("Taken", { id: (scanned.find((it) => !counts(it)) ?? scanned[0]).id, isAtTill: true });
   }, [paid, scanned.length]);
   const [sum, total] = [paid, whole.total].map((minor) => money(minor, sale.request.currency));
-  return paid > 0 && html`<p class="small">${say("sale-in-part", { sum, total })}</p>`;
+  return paid > 0 && html`<p class="small">${say(paidInParts(whole) > 0 ? "sale-paid-in-part" : "sale-in-part", { sum, total })}</p>`;
 }
 
 /** @param {any} credit A redemption's reference is "vouch", the voucher's position in two bytes, and the sheet's hold. */

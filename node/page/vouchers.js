@@ -63,7 +63,7 @@ export function Vouchers({ own, balance, claims, go }) {
     <div class="body grows"><${Problem} text=${problem} /><p>${say("vouchers-why")}</p>
       ${open.length > 0 && html`<div><h2>${say("vouchers-own")}</h2>${open.map(row)}</div>`}
       ${returning.length > 0 && html`<div><h2>${say("vouchers-returning")}</h2>${returning}</div><p class="soft small">${say("vouchers-returning-why")}</p>`}
-      <div class="links"><button class="text" onClick=${() => go("Collect")}>${say("voucher-scan")}</button><button class="text" onClick=${() => go("ShortCode")}>${say("short-type")}</button></div>
+      <div class="links"><button class="text" onClick=${() => go("Scan", { collects: true })}>${say("voucher-scan")}</button><button class="text" onClick=${() => go("ShortCode")}>${say("short-type")}</button></div>
       ${taken.length > 0 && html`<div><h2>${say("vouchers-taken")}</h2>${taken.slice(0, LISTED).map((it) => html`<${ClaimRow} claim=${it} currency=${balance.currency} go=${go} />`)}</div>`}</div>
     <${Dock}><${Back} go=${go} /><button class="do" onClick=${() => go("NewVoucher")}>${say("voucher-make")}</button></${Dock}></section>`;
 }

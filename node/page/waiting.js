@@ -6,8 +6,9 @@ import { family, familyFeature } from "/page/family.js";
 import { NOTICES, billOf } from "/page/groups.js";
 import { atCounter, unanswered } from "/page/online.js";
 import { Back, Bar, Dock, Icon, Seal } from "/page/parts.js";
-import { bankNow, called, isLate, isUrgent, needsClaim, sureness, waitsForPayee } from "/page/payment.js";
+import { bankNow, called, isLate, isUrgent, needsClaim, sureness } from "/page/payment.js";
 import { externalFeature } from "/page/rails.js";
+import { recoveryCards } from "/page/recovery-cards.js";
 import { saleCards } from "/page/sale-cards.js";
 import { isNews, lastMoment } from "/page/taken.js";
 import { carries, choose, counted, unasked } from "/page/village.js";
@@ -123,7 +124,6 @@ export function cards({ own, account, balance, payments, claims, list, requests,
     ...saleCards(list, go),
     ...silent.filter((it) => !(it.approval && familyFeature)).map(card("no-answer-to", "ask-again", (payment) => go("Online", { payment }))),
     ...(externalFeature?.cards(go) ?? []),
-    ...payments.filter(waitsForPayee).slice(0, 2).map(card("unanswered", "show-short", detail)),
     ...ofGuaranteed(payments, balance),
     ...(urgent ? [urgent] : []).map(card(urgent && isLate(urgent) ? "urgent-late" : "urgent", "look", detail, "!")),
     ...payments.filter((it) => it.direction === "in" && sureness(it).disputed).slice(0, 1).map(card("disputed", "look", detail, "!")),
@@ -138,6 +138,6 @@ export function cards({ own, account, balance, payments, claims, list, requests,
     ...ofGroups(balance.currency, go),
     ...(own ? ofVillage(own, go) : []),
     ...(isTill ? ofAlerts(freshness) : []),
-    ...(account ? ofPending(account) : []),
+    ...(account ? [...ofPending(account), ...recoveryCards(account, go)] : []),
   ];
 }

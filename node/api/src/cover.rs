@@ -80,6 +80,9 @@ pub struct PaymentCover {
     /// The total of a multi-part payment's failed parts, which `amount_minor` leaves out.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub shortfall_minor: Option<u64>,
+    /// When the payer signed it, by their clock, if that was over an hour before it arrived.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub signed_at: Option<u64>,
 }
 
 /// A [`Payment`] with its cover, as the API returns it.

@@ -64,7 +64,7 @@ function start() {
     }
     if (data.state === "open" && !keeping) {
       // Until now the page may have had to be loaded again, with what it was opened with.
-      if (brought.request || brought.invitation || location.search) history.replaceState(null, "", "/");
+      if (!brought.invitation && (brought.request || location.search)) history.replaceState(null, "", "/");
       keeping = keep();
     }
     state = data;
@@ -109,7 +109,7 @@ let touched = Boolean(brought.request || brought.invitation);
 /** Whether a newer page has taken over: this one goes on with what it has, and is loaded anew before it needs more. */
 let stale = false;
 
-/** Keeps the page for times without a network. A newer one begins at a start, before anybody has touched anything. */
+/** Keeps the page for times without a network. A newer one begins at the next start (start.js). */
 async function keep() {
   const keeper = navigator.serviceWorker;
   if (!keeper) return;
@@ -117,14 +117,15 @@ async function keep() {
   // A first installation fails on a broken connection or during a rolling upgrade, and browsers do not retry it.
   const retry = setInterval(register, REGISTER_AGAIN);
   keeper.ready.then(() => clearInterval(retry));
-  const kept = await register();
-  if (!kept) return;
+  await register();
   const hadOne = keeper.controller !== null;
   keeper.addEventListener("controllerchange", () => {
     stale = hadOne;
-    if (stale && !touched) location.reload();
+    // Chromium may never finish a page load that begins while the new worker is activating.
+    const reload = () => stale && !touched && keeper.controller.state === "activated" && location.reload();
+    keeper.controller.addEventListener("statechange", reload);
+    reload();
   });
-  if (kept.waiting && hadOne && !touched) kept.waiting.postMessage("begin");
 }
 
 /** Opens the device. Returns whether the page may talk to it, which it always may. */

@@ -1,9 +1,11 @@
-// The web page's platform: the browser's behaviour throughout, and on Android an offer of the bank's app.
+// The web page's platform: advice about the browser's storage, and on Android an offer of the bank's app.
 
 import { html, useEffect, useState } from "/page/vendor/preact.js";
+import { isInApp } from "/page/browser-check.js";
 import { Problem } from "/page/codes.js";
 import { ask } from "/page/device.js";
 import { Back, Bar, Dock } from "/page/parts.js";
+import { StorageAdvice, isStorageAtRisk } from "/page/persistence.js";
 import { say } from "/page/words.js";
 
 /** @typedef {{ url: string, bytes: number, package?: string }} Apk */
@@ -48,4 +50,9 @@ function MoveToApp({ go, balance }) {
 }
 
 /** @type {import("../../page/platform.js").Platform} */
-export const platform = /Android/.test(navigator.userAgent) ? { Invitation, Menu, screens: { MoveToApp } } : {};
+export const platform = {
+  isInApp: isInApp(),
+  isStorageAtRisk,
+  StorageAdvice,
+  ...(/Android/.test(navigator.userAgent) && { Invitation, Menu, screens: { MoveToApp } }),
+};

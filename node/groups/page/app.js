@@ -62,7 +62,7 @@ function List({ balance: { currency }, open, go }) {
   return html`<${Screen} title=${say("groups")} problem=${failed?.message} back=${goBack} button=${html`<button class="do" onClick=${() => open("Enter")}>${say("g-new")}</button>`}>
     ${totals.length > 0 && html`<div class="totals">${totals.map((minor) => html`<${Balance} minor=${minor} currency=${currency} />`)}</div>`}
     ${groups?.length === 0 ? html`<p class="lead">${say("g-why")}</p><div class="steps">${[["code", "g-why-invite"], ["cash", "g-why-split"], ["shield", "g-why-held"]].map(way)}</div>` : html`<div>${groups?.map(row)}</div>`}
-    <div class="links"><button class="text" onClick=${() => go("Pay")}>${say("g-scan")}</button></div></${Screen}>`;
+    <div class="links"><button class="text" onClick=${() => go("Scan")}>${say("g-scan")}</button></div></${Screen}>`;
 }
 
 /** Begins a group, or joins that of an `invitation`. */

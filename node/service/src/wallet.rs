@@ -417,12 +417,16 @@ fn find(engine: &Engine, shelf: &dyn Shelf, id: Hash) -> Result<PaymentView, Ref
     engine.payment(&id, shelf).map(|it| merge_parts(engine, shelf, it)).ok_or_else(missing)
 }
 
+/// How far behind a payer's clock may be before its payment counts as an old one.
+const CLOCK_ERROR_SECONDS: u64 = 3_600;
+
 fn covered_row(engine: &Engine, shelf: &dyn Shelf, view: &PaymentView) -> CoveredPayment {
     let ((mut cover, refusal), mut row) =
         (cover::of_payment(engine, view), history_row(engine, view));
     let whole = payment::of_entry(engine, shelf, view);
     let left_out = whole.as_ref().and_then(|it| it.total_minor.checked_sub(row.amount_minor));
     cover.shortfall_minor = left_out.filter(|it| *it > 0);
+    cover.signed_at = Some(view.signed_at.into()).filter(|at| at + CLOCK_ERROR_SECONDS < row.time);
     if let Some(refusal) = refusal.filter(|_| row.state != "settled") {
         row.reason = Some(format!("the bank refused the claim: {refusal}"));
     }

@@ -69,7 +69,7 @@ pub(super) fn history(client: &Client, all: bool) -> Result<Report, Failure> {
             if row.unsure && !covered.cover.guaranteed { " (unsure)" } else { "" },
             about.trim_end(),
             row.id,
-            duration::in_words(now.saturating_sub(row.time)),
+            duration::in_words(now.saturating_sub(covered.cover.signed_at.unwrap_or(row.time))),
             String::from_iter(notes.map(|why| format!("\n  {why}"))),
         ));
     }

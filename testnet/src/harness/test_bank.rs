@@ -140,6 +140,8 @@ impl Counter {
     /// # Errors
     /// Fails if an expected screen does not appear, or the bank rejects the code.
     pub fn confirm(&self, window: &Window<'_>, look: impl FnOnce(&Window<'_>)) -> Result<()> {
+        // Declines the offer of a recovery code, whose card would be on every first screen.
+        window.run("localStorage.setItem('recovery-offered', 'yes')")?;
         window.press("Join")?;
         window.sees("Read this to your bank")?;
         look(window);

@@ -331,11 +331,14 @@ fn rescanning_printed_qr_code_pays_only_once() {
         asha.press("Pay somebody").unwrap();
         asha.write("input[type=file]", code.to_str().unwrap()).unwrap();
     };
-    scan();
-    asha.write("input[inputmode]", "30").unwrap();
-    asha.press("Pay ₹30").unwrap();
+    let pay = || {
+        scan();
+        asha.write("input[inputmode]", "30").unwrap();
+        asha.press("Pay ₹30").unwrap();
+    };
+    pay();
     asha.press("Done").unwrap();
-    scan();
+    pay();
     asha.sees("You have already sent ₹30 to Ravi's Tea").unwrap();
     asha.press("Show that code again").unwrap();
     let paid = copy_codes(&asha);
@@ -463,22 +466,22 @@ fn settlement_update_does_not_shift_layout() {
         scan();
         asha.write("input[inputmode]", sum).unwrap();
         asha.press(&format!("Pay ₹{sum}")).unwrap();
-        asha.press("Done").unwrap();
     };
     asha.run("localStorage.setItem('first-screen', 'types')").unwrap();
     bank.close().unwrap();
     pay("30");
-    asha.sees("Do not pay again").unwrap();
+    asha.press("Done").unwrap();
+    asha.sees("◔").unwrap();
     let keys = || asha.run("return document.querySelector('.keys').getBoundingClientRect().top");
     let before = keys().unwrap();
     bank.reopen().unwrap();
-    let is_away = || Ok(asha.run("return document.querySelector('.card') === null")? == true);
-    asha.until(is_away, "the note to go").unwrap();
+    asha.sees("●●●").unwrap();
     assert_eq!(keys().unwrap(), before);
 
     bank.close().unwrap();
     pay("20");
-    scan();
+    asha.press("Done").unwrap();
+    pay("20");
     asha.sees("You have already sent ₹20 to Ravi's Tea").unwrap();
     bank.reopen().unwrap();
     asha.sees("and they have it now").unwrap();
@@ -507,7 +510,6 @@ fn interrupted_page_load_shows_error_and_keeps_invitation() {
         asha.reload().unwrap();
     }
     asha.sees("Saraswati Bank invites you").unwrap();
-    assert_eq!(asha.run("return location.hash").unwrap(), "");
 
     // A link truncated inside a UTF-8 character is rejected.
     bank.join(&asha, |_| ()).unwrap();

@@ -47,7 +47,7 @@ export function PayTo({ who: initial = "", name, typed, account, isAway, go }) {
   });
   const find = (/** @type {string} */ text) => {
     if (isUpiId(text)) go("ForeignCode", { code: `upi://pay?pa=${text.trim()}`, values: typed?.sum && { amount: typed.sum } });
-    else if (PAYMENT_CODE.test(text) || orderIn(text) || foreignCodeIn(text)) go("Pay", { scanned: text, typed });
+    else if (PAYMENT_CODE.test(text) || orderIn(text) || foreignCodeIn(text)) go("Scan", { scanned: text, typed });
     else run(lookUp(text), (open) => open());
   };
   useLayoutEffect(() => { if (!isAutomatic) document.querySelector("input")?.focus(); }, []);
@@ -56,7 +56,7 @@ export function PayTo({ who: initial = "", name, typed, account, isAway, go }) {
   if (name) {
     return html`<section class="screen" aria-busy=${!problem}><${Bar} title=${say("pay-it")} />
       <div class="middle"><p class="name">${name}</p><${Problem} text=${problem} /></div>
-      <${Dock}>${backButton}${problem ? html`<button class="do" onClick=${() => replace("Pay", { typed })}>${say("scan")}</button>` : html`<${Gap} />`}</${Dock}></section>`;
+      <${Dock}>${backButton}${problem ? html`<button class="do" onClick=${() => replace("Scan", { typed })}>${say("scan")}</button>` : html`<${Gap} />`}</${Dock}></section>`;
   }
   return html`<${FormScreen} submit=${() => find(who)}><${Bar} title=${say("pay")} />
     <div class="body grows"><${Field} name="who" label=${say(paysCodes() ? "alias-who-upi" : "alias-who")} value=${who} set=${setWho} />

@@ -201,7 +201,7 @@ export function ForeignCode(wallet) {
     return html`<section class="screen"><${Bar} title=${say("pay")} />
       <div class="middle" role="status"><p class="name">${named}</p>${data && html`<p>${data.name}</p>`}<p class="soft">${why}</p></div>
       <${Dock}><${Back} go=${go} />${canRetry ? html`<button class="do" onClick=${retry}>${say("groups-again")}</button>`
-        : html`<${Back} kind="do" go=${go} to="Pay" text=${say("ext-scan-another")} />`}</${Dock}></section>`;
+        : html`<${Back} kind="do" go=${go} to="Scan" text=${say("ext-scan-another")} />`}</${Dock}></section>`;
   }
   const { currency, amount_minor: minor } = data;
   const isFixed = Boolean(minor) && !data.is_amount_editable;

@@ -1,7 +1,10 @@
 //! Seeded test of sales between two wallets. For each combination of online and offline, the shop
-//! ends its sale in every possible way and both sides press the optional buttons. Every screen must
-//! agree with who ends up with the money. `HUNDI_TILL_SEED` sets the seed.
+//! ends its sale in every possible way and both sides press the optional buttons. Then come wall
+//! codes with right and wrong amounts, and a replaced wallet. Every screen must agree with who ends up
+//! with the money. `HUNDI_TILL_SEED` sets the seed.
 
+use super::recovery::make_code;
+use super::sale::{pay_wall, shows, wall_link};
 use super::{copy_codes, paste, request_payment, save_screenshot, wait_until_cached};
 use hundi_kit::wait::until;
 use hundi_testnet::harness::browser::{Driver, Window};
@@ -27,10 +30,6 @@ struct Till<'d> {
     promised: u64,
     /// The QR code text of the last payment that the shop scanned.
     old_proof: Option<String>,
-}
-
-fn shows(phone: &Window<'_>, selector: &str) -> bool {
-    phone.run(&format!("return document.querySelector('{selector}') !== null")).unwrap() == true
 }
 
 fn wait_for(phone: &Window<'_>, selector: &str) {
@@ -176,6 +175,45 @@ impl Till<'_> {
         self.payer.press("Done").unwrap();
     }
 
+    /// Pays a wall code offline, and has the shop scan that payment.
+    fn scan_wall_payment(&mut self, wall: &str, rupees: u64) {
+        pay_wall(&self.payer, wall, rupees);
+        let proof = copy_codes(&self.payer);
+        self.payer.press("Done").unwrap();
+        self.shop.press("Scan their screen").unwrap();
+        paste(&self.shop, &proof);
+        self.promised += rupees;
+    }
+
+    /// Rings up `asked`, which the customer pays to the wall code as `paid`.
+    fn sell_by_wall_code(&mut self, wall: &str, asked: u64, paid: u64) {
+        request_payment(&self.shop, &asked.to_string(), "tea", &self.bank.dir().join("code.png"));
+        self.scan_wall_payment(wall, paid);
+        let difference = asked.abs_diff(paid);
+        if paid != asked {
+            let word = if paid < asked { "less" } else { "more" };
+            self.shop.sees(&format!("₹{difference} {word} than you asked for")).unwrap();
+            assert!(!shows(&self.shop, ".green"), "₹{paid} passes for ₹{asked}");
+        }
+        if paid > asked {
+            // The first press offers the refund, and the second signs it.
+            self.shop.press(&format!("Give ₹{difference} back")).unwrap();
+            self.shop.sees("For a part").unwrap();
+            self.shop.press(&format!("Give ₹{difference} back")).unwrap();
+            self.shop.press("Done").unwrap();
+            self.promised -= difference;
+        } else {
+            if paid < asked {
+                self.shop.press(&format!("Ask for ₹{difference}")).unwrap();
+                self.scan_wall_payment(wall, difference);
+            }
+            wait_for(&self.shop, ".got.green");
+            self.shop.press("Next customer").unwrap();
+        }
+        wait_for(&self.shop, ".purse");
+        assert!(!offers(&self.shop, "no payment has reached"), "₹{asked} is still open");
+    }
+
     /// With both phones online again, checks that every sale settles and that the shop is asked
     /// whether to refund the cancelled one.
     fn settle(&mut self, cancelled: Option<u64>, gives_back: bool) {
@@ -253,6 +291,36 @@ fn payer_and_shop_screens_agree_with_actual_payment_outcome() {
     let total = till.promised;
     let is_shown = || Ok(till.shop.text()?.replace(',', "").contains(&format!("today ₹{total}")));
     till.shop.until(is_shown, "the day's takings").unwrap();
-    till.pay_after_sale_closed("Next customer", "For an earlier sale, not this one");
+    till.pay_after_sale_closed("Next customer", "For another sale, not this one");
     till.pay_after_sale_closed("Cancel", "For a sale that you cancelled");
+    till.promised += 60;
+    till.settle(Some(30), false);
+
+    let wall = wall_link(&till.shop);
+    set_links(&mut till, [false; 2]);
+    let mut differences = [-9, 0, 7];
+    differences.sort_by_key(|it| *blake3::hash(format!("{seed}{it}").as_bytes()).as_bytes());
+    for (asked, difference) in [40_u64, 60, 80].into_iter().zip(differences) {
+        till.sell_by_wall_code(&wall, asked, asked.saturating_add_signed(difference));
+    }
+    set_links(&mut till, [true; 2]);
+    till.settle(None, false);
+
+    // The shop replaces its wallet. The old wall code still pays it, online and offline.
+    ["More", "Recovery code"].into_iter().for_each(|it| till.shop.press(it).unwrap());
+    let (code, origin) = make_code(&till.shop);
+    till.shop = driver.open_by(PHONE, &roads[0]).unwrap();
+    till.shop.go(&format!("{origin}/#join={code}")).unwrap();
+    till.shop.press("Join to sell").unwrap();
+    till.shop.sees("you can pay only your offline limit").unwrap();
+    pay_wall(&till.payer, &wall, 21);
+    till.promised += 21;
+    till.payer.press("Done").unwrap();
+    until("the bank has paid the old code", || till.takings() == till.promised);
+    set_links(&mut till, [false; 2]);
+    till.shop.press("Get paid").unwrap();
+    till.scan_wall_payment(&wall, 22);
+    till.shop.sees("If they paid the code of your earlier or other phone").unwrap();
+    roads[1].reopen();
+    until("the bank has paid it offline too", || till.takings() == till.promised);
 }

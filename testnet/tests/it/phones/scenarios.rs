@@ -64,8 +64,7 @@ fn shop_partly_refunds_payment_split_across_several_qr_codes() {
     ravi.press("Show them a receipt").unwrap();
     let receipt = copy_codes(&ravi);
     asha.press("Done").unwrap();
-    asha.sees("₹30 sent to Ravi's Tea").unwrap();
-    asha.press("Show again").unwrap();
+    asha.press("− ₹30").unwrap();
     asha.press("Scan their receipt").unwrap();
     paste(&asha, &receipt);
     asha.sees("Accepted by Ravi's Tea").unwrap();
@@ -227,8 +226,7 @@ fn large_payments_and_laptop_login_require_unlocking_wallet() {
     ravi.press("Cancel").unwrap();
     set_unlock_result(false);
     request_payment(&ravi, "100", "rice", &code);
-    pay(&asha, &code, "This is another purchase");
-    asha.press("Pay ₹100").unwrap();
+    pay(&asha, &code, "Pay ₹100");
     asha.sees("Sent. Do not pay again").unwrap();
 }
 

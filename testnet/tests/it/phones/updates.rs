@@ -49,10 +49,11 @@ fn wait_for_activation(phone: &Window<'_>) {
 
 #[test]
 #[ignore = "browser: needs chromium, page"]
-fn wallet_update_activates_on_next_page_load() {
+fn wallet_update_activates_on_next_page_load_even_offline() {
     let (mut bank, driver) = (Counter::open().unwrap(), Driver::start().unwrap());
     let ravi = bank.welcome(&driver, "Ravi's Tea", false).unwrap();
     fetch_next(&mut bank, &ravi);
+    bank.close().unwrap();
     ravi.run("document.body.replaceChildren(); location.reload()").unwrap();
     ravi.sees("₹1,000 until").unwrap();
     wait_for_activation(&ravi);
@@ -65,9 +66,9 @@ fn wallet_update_activates_on_next_page_load() {
 fn wallet_update_keeps_scanned_payment_link_on_screen() {
     let (mut bank, driver) = (Counter::open().unwrap(), Driver::start().unwrap());
     let ravi = bank.welcome(&driver, "Ravi's Tea", false).unwrap();
-    fetch_next(&mut bank, &ravi);
     ravi.run("location.hash = 'scanned'").unwrap();
     ravi.sees("This is not a request for money").unwrap();
+    fetch_next(&mut bank, &ravi);
     // Activate the new version, as another tab would.
     let begin = "navigation.onnavigate = () => { window.isLeft = true; };
         navigator.serviceWorker.oncontrollerchange = () => { window.stays = !window.isLeft; };

@@ -1,0 +1,77 @@
+// Reads money off another phone's screen: an offline payment, its payee's receipt, or the bank's receipt for an online payment.
+
+import { useState } from "/page/vendor/preact.js";
+import { markTold } from "/page/arrived.js";
+import { askKey } from "/page/family.js";
+import { loadFeature } from "/page/lazy.js";
+import { spoken, sureness } from "/page/payment.js";
+import { isReceipt, recordReceipt } from "/page/receipts.js";
+import { hasOtherPhones } from "/page/recovery-cards.js";
+import { warning } from "/page/sale-check.js";
+import { idOf, matchSale } from "/page/sale-match.js";
+import { noteArrivals, openSale, storedSale } from "/page/sale.js";
+import { speakAloud } from "/page/sound.js";
+import { money, say } from "/page/words.js";
+
+/** @type {{ text?: string, payment?: any }} The last code that was read, and its payment. */
+const last = {};
+
+/**
+ * Returns `read`, which takes one code and says whether that was enough, and a text about its `progress`.
+ * @param {any} props The wallet's state. With `isForSale`, the open sale counts even if its code has expired. `slot` names a delegate key.
+ * @param {import("./platform.js").Go} go
+ */
+export function useCollect({ own, payments, received, look, slot, isForSale }, go) {
+  const [progress, setProgress] = useState("");
+  const [codes] = useState(() => new Set());
+  const [known] = useState(() => new Set(payments.filter((/** @type {any} */ it) => it.direction === "in" && sureness(it).sure).map(idOf)));
+
+  /** @type {(payment: any, sales: any[], facts: object) => void} */
+  const present = (payment, [stored, open], facts) => {
+    // A sale that was paid in time may have expired since.
+    const sale = isForSale || payment.request === stored?.request.request ? stored : open;
+    const verdict = matchSale(payment, sale, { ...facts, isScanned: true });
+    if (verdict === "paid" || verdict === "no-sale") return received({ ...payment, isScanned: true }, verdict === "paid" && sale);
+    // Its payer may only want the receipt.
+    if (verdict === "seen" && payment.id) return go("Detail", { payment, again: true });
+    if (verdict.startsWith("too-")) noteArrivals([payment]);
+    if (verdict !== "seen") speakAloud(`${warning(verdict, payment, sale)}. ${spoken(money(payment.amount_minor, payment.currency), payment)}`);
+    go("CheckPayment", { payment, verdict, sale });
+  };
+
+  /** @param {string} text */
+  const read = async (text) => {
+    const sales = [storedSale(), openSale()];
+    if (isReceipt(text)) {
+      const { payment, ...facts } = await recordReceipt(text);
+      look();
+      present(payment, sales, facts);
+      return true;
+    }
+    const { payment: id, read: count, of } = await askKey(slot, "/v1/codes", { text });
+    codes.add(text);
+    const payment = id && (await askKey(slot, `/v1/payments/${id}`));
+    // The other parts of a payment, and what explains it, are in the codes that follow.
+    const isDecided = payment?.kind === "payment" && (sureness(payment).sure || (sureness(payment).ended && !payment.parts));
+    if (count < of && !isDecided) {
+      setProgress(say("part", { read: count, of }));
+      return false;
+    }
+    if (!payment) {
+      // A receipt says nothing new when it is read once more.
+      const collected = last.text !== text && own?.online && await loadFeature("orders").then((it) => it.submitCodes(codes)).catch(() => {});
+      if (last.text === text) go("Detail", { payment: last.payment, isFresh: true });
+      else if (collected?.order) go("OrderCollected", collected);
+      else throw new Error(say(hasOtherPhones() ? "for-other-phone" : "for-others"));
+      return true;
+    }
+    Object.assign(last, { text, payment });
+    const isIncome = payment.direction === "in" && sureness(payment).sure;
+    if (isIncome) markTold(id);
+    await look();
+    if (isIncome) present(payment, sales, { isKnown: known.has(id) });
+    else go("Detail", { payment, isFresh: true });
+    return true;
+  };
+  return { read, progress };
+}

@@ -1,0 +1,44 @@
+// Decides what an incoming payment means for the open sale. Every screen and every route asks here, so that only the money that was
+// asked for turns the till green.
+
+/**
+ * @typedef {{ id?: string, ref?: string, kind: string, request?: string | null, amount_minor: number, returned_minor?: number,
+ *   time?: number, signed_at?: number }} Payment
+ * @typedef {{ request: { request: string, amount_minor?: number | null }, time?: number, arrivals?: string[] }} Sale `arrivals` are the IDs of the
+ *   payments that arrived while it was open.
+ * @typedef {"paid" | "no-sale" | "unconfirmed" | "too-little" | "too-much" | "other-sale" | "earlier" | "seen" | "refund"} Verdict
+ */
+
+/** How the ID of a request for one sale begins. A code on the wall has another beginning. */
+const ONE_SALE = "707274";
+/** An older payment is not for the purchase that is being made now. */
+export const FRESH_S = 600;
+
+/** @param {Payment} payment */
+export const isForOneSale = (payment) => Boolean(payment.request?.startsWith(ONE_SALE));
+
+/** @param {Payment} payment The device's payments have an `id`, and the account's a `ref`. */
+export const idOf = (payment) => payment.id ?? payment.ref ?? "";
+
+/**
+ * A payment to a wall code or a number names no sale. It counts if the shop has scanned it off this customer's screen, and is
+ * `unconfirmed` if it arrived by itself, because anybody may have sent it.
+ * @param {Payment} payment
+ * @param {Sale | null | undefined} sale
+ * @param {{ isScanned?: boolean, isKnown?: boolean, isOld?: boolean, isForeign?: boolean }} facts `isKnown` if the shop had it before
+ *   this scan, `isOld` if the bank's receipt says so, and `isForeign` if it pays a request of another till.
+ * @returns {Verdict}
+ */
+export function matchSale(payment, sale, { isScanned = false, isKnown = false, isOld = false, isForeign = false } = {}) {
+  const isAddressed = Boolean(sale) && payment.request === sale?.request.request;
+  const asked = sale?.request.amount_minor;
+  if (!isAddressed) {
+    if (payment.returned_minor || (isKnown && !sale?.arrivals?.includes(idOf(payment)))) return "seen";
+    if (payment.kind === "refund") return asked ? "refund" : "no-sale";
+    if (isForeign || (sale && isForOneSale(payment))) return "other-sale";
+    if (isOld || payment.signed_at || Number(payment.time) < Number(sale?.time) - FRESH_S) return "earlier";
+    if (!sale) return "no-sale";
+  }
+  if (asked && payment.amount_minor !== asked) return payment.amount_minor < asked ? "too-little" : "too-much";
+  return isAddressed || isScanned ? "paid" : "unconfirmed";
+}

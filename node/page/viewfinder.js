@@ -1,0 +1,44 @@
+// A small camera beside a sale's code, so that the shop reads the payment without a tap.
+
+import { html, useEffect, useRef, useState } from "/page/vendor/preact.js";
+import { look } from "/page/scan.js";
+
+/** How long it stays on. A forgotten sale must not drain the battery. */
+const ON_MS = 120_000;
+
+/**
+ * Runs only if the camera is already allowed, so that no question covers the code.
+ * @param {{ read: (text: string) => Promise<unknown> }} props Gets one code at a time, and returns true when it has had enough.
+ */
+export function Viewfinder({ read }) {
+  const video = useRef(null);
+  const [isOn, setOn] = useState(false);
+  useEffect(() => {
+    let [isWanted, isBusy, previous, stop] = [true, false, "", () => {}];
+    const end = () => {
+      isWanted = false;
+      stop();
+      setOn(false);
+    };
+    const found = async (/** @type {string} */ text) => {
+      if (isBusy || text === previous) return;
+      [isBusy, previous] = [true, text];
+      if (await read(text)) end();
+      isBusy = false;
+    };
+    const start = async () => {
+      const { state } = await navigator.permissions.query({ name: /** @type {PermissionName} */ ("camera") });
+      if (state !== "granted" || !isWanted) return;
+      setOn(true);
+      stop = await look(video.current, found);
+      if (!isWanted) stop();
+    };
+    start().catch(end);
+    const timer = setTimeout(end, ON_MS);
+    return () => {
+      clearTimeout(timer);
+      end();
+    };
+  }, []);
+  return html`<div class="viewfinder" hidden=${!isOn}><video ref=${video} playsinline muted></video></div>`;
+}

@@ -1,0 +1,65 @@
+//! Replacing a wallet with its recovery code. The bank's rules are tested through its API, in
+//! `settlement-gateway/tests/it/facts/recovery_codes.rs`.
+
+use super::{paste, pay, request_payment, save_screenshot};
+use crate::accessibility::AxeChecker;
+use hundi_testnet::harness::browser::{Driver, Window};
+use hundi_testnet::harness::test_bank::{Counter, PHONE};
+
+/// Makes a code on the recovery screen, and returns it with the wallet's address.
+pub(super) fn make_code(phone: &Window<'_>) -> (String, String) {
+    phone.press("Make my code").unwrap();
+    phone.sees("It is shown only now").unwrap();
+    save_screenshot(phone, "recovery-code");
+    let [code, origin] = ["document.querySelector('code').textContent", "location.origin"]
+        .map(|it| phone.run(&format!("return {it}")).unwrap().as_str().unwrap().to_owned());
+    phone.press("I have kept it").unwrap();
+    (code, origin)
+}
+
+#[test]
+#[ignore = "browser: needs chromium, page, axe"]
+fn customer_replaces_wiped_wallet_without_staff() {
+    let (axe, bank, driver) =
+        (AxeChecker::new(), Counter::open().unwrap(), Driver::start().unwrap());
+    let old = bank.welcome(&driver, "Asha", false).unwrap();
+    let shop = bank.welcome(&driver, "Ravi", false).unwrap();
+    old.run("localStorage.removeItem('recovery-offered')").unwrap();
+    old.reload().unwrap();
+    // Headless Chromium refuses to keep the files.
+    old.sees("This browser may delete your wallet. Make a recovery code").unwrap();
+    old.press("Look").unwrap();
+    old.sees("Add this page to your home screen").unwrap();
+    axe.assert_accessible(&old, "recovery");
+    let (code, origin) = make_code(&old);
+
+    let new = driver.open(PHONE, true).unwrap();
+    new.go(&origin).unwrap();
+    new.sees("scan or type its recovery code").unwrap();
+    let mistyped = format!("{}{}", if code.starts_with('A') { 'C' } else { 'A' }, &code[1..]);
+    paste(&new, &mistyped);
+    new.press("Join to sell").unwrap();
+    new.sees("Check each letter").unwrap();
+    paste(&new, &code.replace('O', "0").replace('I', "1").replace('-', " ").to_lowercase());
+    new.sees("Your earlier phone is stopped for good").unwrap();
+    save_screenshot(&new, "recovery-replace");
+    new.press("Join to sell").unwrap();
+    new.sees("you can pay only your offline limit").unwrap();
+    new.sees("₹1,000 until").unwrap();
+    old.sees("This phone is stopped").unwrap();
+    new.press("more waiting").unwrap();
+    new.sees("What your stopped phone did not pay of ₹1,000 comes back by").unwrap();
+    save_screenshot(&new, "recovery-cards");
+    new.press("Back").unwrap();
+
+    let picture = bank.dir().join("code.png");
+    request_payment(&shop, "1500", "rice", &picture);
+    new.press("Pay somebody").unwrap();
+    new.write("input[type=file]", picture.to_str().unwrap()).unwrap();
+    new.sees("you can pay only your offline limit").unwrap();
+    new.press("Not now").unwrap();
+    shop.press("Cancel").unwrap();
+    request_payment(&shop, "700", "rice", &picture);
+    pay(&new, &picture, "Pay ₹700");
+    shop.sees("₹700 from Asha").unwrap();
+}
