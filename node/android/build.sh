@@ -200,7 +200,8 @@ publish() {
         echo "warning: the key or app id has changed, so this APK cannot update the previous one" >&2
     fi
     # A gateway may be serving this folder, so each file is replaced in one step.
-    for name in hundi.apk assetlinks.json; do
+    echo "${option[version-code]}" >"$work/version-code"
+    for name in hundi.apk assetlinks.json version-code; do
         install -m 644 "$work/$name" "$out/.$name.new"
         mv "$out/.$name.new" "$out/$name"
         echo "Wrote $out/$name"

@@ -13,6 +13,7 @@ import { Back, Bar, Dock, Gap, Icon, Sum } from "/page/parts.js";
 import { rememberWallCode } from "/page/payees.js";
 import { bankNow, called, dayOf, sureness, waitsForPayee } from "/page/payment.js";
 import { isFull, keep, ownName, renewLink } from "/page/people.js";
+import { platform } from "/page/platform.js";
 import { spendable } from "/page/purse.js";
 import { externalFeature, memberRail } from "/page/rails.js";
 import { readsReceipts } from "/page/receipts.js";
@@ -112,6 +113,7 @@ export function Confirm({ own, uri, asked, typed, balance, payments, credits, ac
   useEffect(() => { if (isPoster && !isOver) renewLink(asked, uri, now); }, []);
   const online = credits.find((it) => it.direction === "out" && it.request === asked.request);
   const paid = !isPoster && (payments.find((it) => it.id === asked.paid || (it.slot && it.request === asked.request && it.counterparty === asked.payee)) ?? online);
+  useEffect(() => (isOver || paid || asked.is_own ? undefined : platform.approach?.(uri)), []);
   let [entered, wrong] = [asked.amount_minor ?? 0, ""];
   try {
     if (sum.trim()) entered = readSum(sum, currency);

@@ -25,6 +25,7 @@
  * @property {Component} [Menu] Additional menu entries.
  * @property {Component} [Invitation] Shown with an unused invitation.
  * @property {(request: any, own: any) => string | undefined} [requestHint] Tells the payee how the payment will arrive.
+ * @property {(uri: string) => () => void} [approach] Connects to the payee while the payer reads the confirmation. Returns its cleanup.
  * @property {(payment: any, own: any, searchSeconds?: number) => Delivery} [delivery]
  * @property {(text: string, kind: "request" | "voucher" | "invitation") => () => void} [showCode] Returns its cleanup.
  * @property {(read: (texts: string[]) => void) => () => void} [attachScanner] Adds a source of codes. Returns its cleanup.

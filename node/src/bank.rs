@@ -35,6 +35,10 @@ use std::time::{Duration, Instant};
 use time_jumps::{Jump, Reading};
 use uplink::Uplink;
 
+/// The `about` field by which a phone that sleeps asks for signals on its link.
+#[doc(hidden)]
+pub const SIGNALS: &str = "signals";
+
 /// Interval between checks for clock jumps, and between polls for the bank's confirmation of a
 /// pending enrolment.
 const POLL_INTERVAL: Duration = Duration::from_secs(2);
@@ -164,8 +168,18 @@ impl BankLink {
 
     pub(crate) fn set_data_plan(&self, change: &DataPlanChange) -> Result<(), RelayedProblem> {
         self.membership.update(|stored| stored.data_plan.apply(change))?;
+        let slept_connected = self.connectivity.state().sleeps_connected();
         self.connectivity.update(|state| state.plan = self.membership.stored().data_plan);
+        if self.connectivity.state().sleeps_connected() && !slept_connected {
+            self.reconnect();
+        }
         Ok(())
+    }
+
+    /// Waits until the bank signals that the account has something to announce. Only a phone whose
+    /// link stays open while it sleeps gets signals.
+    pub async fn signalled(&self) {
+        self.connectivity.signal.notified().await;
     }
 
     /// Replaces all connections, after the network has changed.
@@ -185,12 +199,12 @@ impl BankLink {
             self.sync_now();
             self.reconnect();
         } else if jump == Some(Jump::Slept) {
-            let uplinks = self.uplinks();
-            let dead = Vec::from_iter(uplinks.iter().filter(|(_, it)| !it.is_healthy()));
-            dead.iter().for_each(|(_, uplink)| uplink.reconnect());
-            if dead.iter().any(|(remote, _)| *remote == Remote::Bank) {
-                self.delegate_keys.reconnect();
+            for (remote, uplink) in self.uplinks().iter() {
+                if uplink.resume() && *remote == Remote::Bank {
+                    self.delegate_keys.reconnect();
+                }
             }
+            self.daemon.sockets().probe();
         }
     }
 

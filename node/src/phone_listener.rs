@@ -15,6 +15,7 @@ use axum::http::StatusCode;
 use axum::response::{IntoResponse, Response};
 use axum::routing::get;
 use futures::future::BoxFuture;
+use futures::stream::BoxStream;
 use futures::{Sink, SinkExt, Stream, StreamExt};
 use group_relay::ParcelStore;
 use hundi_engine::board::{Board, MESSAGE_BYTES_MAX, Question};
@@ -81,12 +82,28 @@ impl PhoneListener {
         upgrade: WebSocketUpgrade,
         end: BoxFuture<'static, ()>,
     ) -> Option<Response> {
+        self.carry_with(upgrade, end, None)
+    }
+
+    /// Like [`Self::carry_until`]. With `signals`, the peer is a phone that sleeps: it gets few
+    /// keep-alives, and is woken by each signal.
+    #[doc(hidden)]
+    pub fn carry_with(
+        &self,
+        upgrade: WebSocketUpgrade,
+        end: BoxFuture<'static, ()>,
+        signals: Option<BoxStream<'static, ()>>,
+    ) -> Option<Response> {
         let place = (Arc::clone(&self.slots).try_acquire_owned().ok()?, serve::socket_place()?);
         let sockets = self.daemon.sockets().clone();
         Some(websocket::accept(upgrade, LINK_LIMITS, move |socket| {
             Box::pin(async move {
                 let _place = place;
-                sockets.carry(frames_until(socket, end), false).await;
+                let frames = frames_until(socket, end);
+                match signals {
+                    Some(signals) => sockets.respond_to_sleeper(frames, signals).await,
+                    None => sockets.carry(frames, false).await,
+                }
             })
         }))
     }

@@ -95,6 +95,7 @@ class Proxy:
     def __init__(self, target_port: int, port: int = 0) -> None:
         self.target_port = target_port
         self.enabled = True
+        self.packets = 0  # Data and closes from the server.
         self.clients: set[socket.socket] = set()
         self.listener = socket.create_server(("127.0.0.1", port))
         self.port: int = self.listener.getsockname()[1]
@@ -120,16 +121,17 @@ class Proxy:
         with client, contextlib.suppress(OSError):
             if self.enabled:
                 with socket.create_connection(("127.0.0.1", self.target_port)) as server:
-                    replies = threading.Thread(target=self._copy, args=[server, client], daemon=True)
+                    replies = threading.Thread(target=self._copy, args=[server, client, 1], daemon=True)
                     replies.start()
-                    self._copy(client, server)
+                    self._copy(client, server, 0)
                     replies.join()
         self.clients.remove(client)
 
-    @staticmethod
-    def _copy(source: socket.socket, sink: socket.socket) -> None:
+    def _copy(self, source: socket.socket, sink: socket.socket, count: int) -> None:
         with contextlib.suppress(OSError):
             sink.setsockopt(socket.IPPROTO_TCP, socket.TCP_NODELAY, 1)
             while data := source.recv(65536):
+                self.packets += count
                 sink.sendall(data)
+        self.packets += count
         shut_down(sink)

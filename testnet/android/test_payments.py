@@ -1,5 +1,6 @@
 """Joining, paying online and offline, carrying other people's payments, and double spending."""
 
+import json
 import shutil
 
 from testnet.android.harness import FUNDS_MINOR, LIMIT_MINOR, Phone, Refused
@@ -60,6 +61,44 @@ class Connectivity(Scenario):
         self.assertEqual(ravi.call("/v1/balance")["received_verified_minor"], 700)
         self.assertEqual(self.world.bank.gains(), {"Asha": 0, "Ravi": 0})
         self.settle({asha: -700, ravi: 700})
+
+
+class Preparation(Scenario):
+    def test_the_payer_connects_while_reading_the_confirmation(self) -> None:
+        # The shop cannot scan, so every connection is the payer's.
+        asha, ravi = self.offline("Asha"), self.offline("Ravi", scan_failures=1_000_000)
+        uri, dials = ravi.request(1_000), asha.count("dial")
+        asha.call("/app/approach", {"uri": uri})
+        wait_for("a connection", lambda: asha.count("dial") > dials)
+        self.assertEqual(ravi.payments(), {})
+        self.await_accepted(asha.pay(uri), asha, ravi)
+        self.settle({asha: -1_000, ravi: 1_000})
+
+
+class ClosedWallet(Scenario):
+    def test_the_bank_signals_a_payment_from_an_account(self) -> None:
+        asha, ravi = self.world.customer("Asha"), self.world.customer("Ravi")
+        order = {"to": ravi.request(150_000), "amount_minor": 150_000}
+        ravi.call("/app/preferences", {"language": "en", "notify": True})
+        ravi.set(foreground=False)
+        token = asha.call("/v1/logins/device", {})["token"]
+        asha.call("/v1/counter", {"path": "/v1/payments", "token": token, "key": "rent-for-march", "order": order})
+        # Only a signal asks for this wake lock; a poll would find the payment too, but later.
+        wait_for("the signal", lambda: {"awake": True} in ravi.events())
+        wait_for("the notification", lambda: "₹1,500 has arrived" in json.dumps(ravi.events(), ensure_ascii=False))
+
+    def test_a_newer_app_is_announced(self) -> None:
+        release = self.world.dir / "release"
+        release.mkdir()
+        target = {"namespace": "android_app", "package_name": "org.hundi.wallet", "sha256_cert_fingerprints": ["00"]}
+        (release / "assetlinks.json").write_text(json.dumps([{"target": target}]))
+        (release / "hundi.apk").write_bytes(b"PK\x03\x04PK\x05\x06" + bytes(18))
+        (release / "version-code").write_text("1001\n")
+        self.world.bank.configure(f'android_app = "{release}"')
+        asha = self.world.customer("Asha")
+        wait_for("the notice", lambda: "update" in asha.call("/v1/phone")["mesh"]["problems"])
+        asha.set(version_code=1_001)
+        self.assertNotIn("update", asha.call("/v1/phone")["mesh"]["problems"])
 
 
 class Carrying(Scenario):

@@ -33,9 +33,10 @@ const FIXES = {
   "nfc-off": "fix-on",
   "camera": "fix-allow",
   "screen-lock": "fix-settings",
+  "update": "fix-download",
 };
 /** Everyday states: they come last and have no warning mark. */
-const MINOR = ["battery-saver", "wifi-off", "nfc-off"];
+const MINOR = ["update", "battery-saver", "wifi-off", "nfc-off"];
 /** Past events, which stay until the owner dismisses them. */
 const INCIDENTS = ["stopped", "crashed"];
 

@@ -2,7 +2,7 @@
 
 import { html, useEffect, useLayoutEffect } from "/page/vendor/preact.js";
 import { Battery } from "/page/battery.js";
-import { callHost } from "/page/bridge.js";
+import { callHost, callNode } from "/page/bridge.js";
 import { hold, showCode } from "/page/display.js";
 import { share, speak, verify } from "/page/host.js";
 import { MobileData } from "/page/mobile-data.js";
@@ -45,6 +45,11 @@ export const platform = {
   Status,
   Menu: ({ leads }) => leads("Nearby", say("nearby")),
   requestHint: (request, own) => (request.ble && own.mesh.bluetooth && !own.mesh.problems.includes("advertising-failed") ? say("ble-request") : undefined),
+  approach(uri) {
+    const begun = callNode("/app/approach", { uri });
+    begun.catch(() => {});
+    return () => void begun.then(() => callNode("/app/approach", { uri, leave: true })).catch(() => {});
+  },
   delivery(payment, own, searchSeconds) {
     if (!searchSeconds || !own.mesh.bluetooth || !own.mesh.can_scan) return { waitMs: SEAL_MS };
     const fallback = bankNow(own) < payment.time + searchSeconds ? say("ble-fallback") : undefined;

@@ -13,6 +13,7 @@ use hundi_node::engine::Event;
 use hundi_service::online::BankRequest;
 use serde_json::{Value, json};
 use std::collections::HashSet;
+use std::sync::atomic::Ordering;
 use std::sync::{Arc, Mutex};
 use std::time::Duration;
 use tokio::time::{Instant, sleep, sleep_until};
@@ -24,6 +25,8 @@ const POLL_INTERVAL: Duration = Duration::from_secs(60);
 /// Seconds before retrying a rejected crash report. In data-saving mode, also the minimum interval
 /// between identical integrity reports.
 const REPORT_EVERY_S: u32 = 6 * 3_600;
+/// Interval between checks for a newer app, in seconds.
+const UPDATE_CHECK_S: u32 = 24 * 3_600;
 /// Overlap between consecutive account polls, in seconds, to allow for slow commits and clock skew.
 const POLL_OVERLAP_S: u64 = 15 * 60;
 
@@ -41,6 +44,8 @@ struct Polls {
     started: Option<Instant>,
     /// When the bank last rejected a crash report, in Unix seconds. Older gateways reject them all.
     refused: Option<u32>,
+    /// When the bank last said which app it offers, in Unix seconds.
+    update_checked: Option<u32>,
 }
 
 struct State {
@@ -88,7 +93,7 @@ pub(crate) async fn start(node: &Arc<Node>, device: &Arc<Device>, listener: List
         tokio::select! {
             () = watch_payments(&node, &device, listener) => {}
             () = watch_bank_link(&node, &device) => {}
-            () = watch_family(&node, &device) => {}
+            () = watch_signals(&node, &device) => {}
             () = watch_pending_work(&node, &device) => {}
         }
     });
@@ -153,38 +158,24 @@ async fn watch_bank_link(node: &Node, device: &Device) {
     }
 }
 
-/// Long-polls the bank for notices about spending by delegates and minors while the wallet UI is
-/// closed, because one of them may be waiting for approval. In data-saving mode, polls once per
-/// connection instead.
-async fn watch_family(node: &Node, device: &Device) {
+/// Polls the bank whenever it signals a change of the account.
+async fn watch_signals(node: &Node, device: &Device) {
     loop {
-        let (mut cursor, mut pause) = (None, TICK);
-        while !node.facts().foreground && device.bank.is_online() {
-            cursor = poll_family(node, device, cursor).await;
-            if cursor.is_none() || device.bank.saves_data() {
-                pause = POLL_INTERVAL;
-                break;
-            }
+        device.bank.signalled().await;
+        if !node.facts().foreground {
+            node.shared.events.set_awake(true);
+            poll_bank(node, device, Instant::now()).await;
+            node.client.close_idle_connections();
+            node.shared.events.set_awake(false);
         }
-        sleep(pause).await;
     }
 }
 
-/// Fetches and shows new notices about spending by delegates and minors. Returns the next poll's
-/// cursor, if there is one.
-pub(crate) async fn poll_family(
-    node: &Node,
-    device: &Device,
-    after: Option<String>,
-) -> Option<String> {
-    if !Preferences::load(&node.settings.dir).wants_any() {
-        return None;
+/// Shows new notices about spending by delegates and minors.
+async fn poll_family(node: &Node, device: &Device, since: u64) {
+    if let Ok(view) = device.api.call("/v1/account/family", Some(json!({}))).await {
+        notify(node, device, notifications::of_family(&view, since));
     }
-    let query = json!({ "about": after.map(|it| format!("after={it}")) });
-    let view = device.api.call("/v1/account/family", Some(query)).await.ok()?;
-    let since = lock(&device.background.state).since;
-    notify(node, device, notifications::of_family(&view, since));
-    view["cursor"].as_str().map(str::to_owned)
 }
 
 /// Sends the device integrity report, and returns whether the bank accepted it.
@@ -203,7 +194,7 @@ async fn offline_notices(device: &Device) -> Vec<Notice> {
     history.await.map(|it| notifications::of_history(&it)).unwrap_or_default()
 }
 
-/// Polls the account and sends any due crash report. Does nothing if another poll began after
+/// Polls the account, checks for a newer app, and sends any due crash report. Does nothing if another poll began after
 /// `since`.
 pub(crate) async fn poll_bank(node: &Node, device: &Device, since: Instant) {
     let mut polls = device.background.polls.lock().await;
@@ -214,6 +205,14 @@ pub(crate) async fn poll_bank(node: &Node, device: &Device, since: Instant) {
     poll_account(node, device).await;
 
     let now = device.daemon.clock().now_s();
+    if polls.update_checked.is_none_or(|at| now.abs_diff(at) >= UPDATE_CHECK_S)
+        && let Ok(offer) = node.client.send::<Value>(BankRequest::new("/v1/app", None)).await
+    {
+        polls.update_checked = Some(now);
+        node.offered_version
+            .store(offer["android"]["version_code"].as_u64().unwrap_or(0), Ordering::Relaxed);
+        node.shared.events.refresh_page();
+    }
     let may_report = polls.refused.is_none_or(|at| now.abs_diff(at) >= REPORT_EVERY_S);
     let Some(report) = node.incidents().report(now).filter(|_| may_report) else { return };
     let request = BankRequest::new("/v1/crashes/android/reports", Some(json!(report)));
@@ -234,6 +233,7 @@ async fn poll_account(node: &Node, device: &Device) {
         let state = lock(&device.background.state);
         (state.since, state.polled)
     };
+    poll_family(node, device, since).await;
     let now = u64::from(device.daemon.clock().now_s());
     let credits_since = since.max(polled.min(now).saturating_sub(POLL_OVERLAP_S));
     let query = json!({ "about": format!("credits_since={credits_since}") });

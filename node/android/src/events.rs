@@ -38,6 +38,11 @@ impl Events {
         self.push(json!({ "refresh": true }));
     }
 
+    /// Asks Java to hold or release a wake lock, which times out after one poll of the bank.
+    pub(crate) fn set_awake(&self, is_awake: bool) {
+        self.push(json!({ "awake": is_awake }));
+    }
+
     /// Blocks until there is an event.
     pub(crate) fn next(&self) -> Value {
         let queue = self.queue.lock().unwrap_or_else(PoisonError::into_inner);

@@ -21,6 +21,7 @@ use serde_json::{Value, json};
 use std::fs;
 use std::net::SocketAddr;
 use std::path::PathBuf;
+use std::sync::atomic::{AtomicU64, Ordering};
 use std::sync::{Arc, Mutex, MutexGuard};
 use tokio::net::TcpStream;
 
@@ -44,6 +45,8 @@ pub(crate) struct Node {
     pub(crate) client: BankClient,
     pub(crate) shared: Arc<Shared>,
     pub(crate) schedule: Mutex<Schedule>,
+    /// Version code of the app that the bank offers, or 0.
+    pub(crate) offered_version: AtomicU64,
     incidents: Mutex<Incidents>,
     /// The running device, if any. The lock also guards creating, opening and removing the wallet's
     /// directory, and access to the UI's stored records.
@@ -81,7 +84,16 @@ impl Node {
         let client = BankClient::with_dialer(settings.origin.clone(), dialer);
         let incidents = Incidents::load(&settings.dir, system_s()).into();
         let (schedule, device) = (Mutex::default(), tokio::sync::Mutex::default());
-        Self { settings, key, client, shared, schedule, incidents, device }
+        Self {
+            settings,
+            key,
+            client,
+            shared,
+            schedule,
+            offered_version: AtomicU64::new(0),
+            incidents,
+            device,
+        }
     }
 
     pub(crate) fn incidents(&self) -> MutexGuard<'_, Incidents> {
@@ -106,12 +118,18 @@ impl Node {
             .collect()
     }
 
-    /// Returns the storage, Bluetooth and process failures to show on the Nearby screen.
+    /// Returns the storage, Bluetooth and process failures, and any update, to show on the Nearby screen.
     pub(crate) fn failures(&self) -> Vec<&'static str> {
         let is_full =
             disk::free_bytes(&self.settings.dir).is_some_and(|free| free < LOW_DISK_BYTES);
         let storage = Vec::from_iter(is_full.then_some("storage-full"));
-        [storage, self.radio_failures(), self.incidents().problems(system_s())].concat()
+        let is_outdated =
+            (1..self.offered_version.load(Ordering::Relaxed)).contains(&self.facts().version_code);
+        let (incidents, update) = (
+            self.incidents().problems(system_s()),
+            Vec::from_iter(is_outdated.then_some("update")),
+        );
+        [storage, self.radio_failures(), incidents, update].concat()
     }
 
     pub(crate) fn facts(&self) -> Facts {
@@ -184,6 +202,16 @@ impl Node {
             ("/app/unsettled", Some(_)) => Ok(json!({ "count": self.count_unsettled().await? })),
             ("/app/sync", Some(_)) => {
                 self.joined_device().await?.bank.sync_now();
+                Ok(json!({}))
+            }
+            ("/app/approach", Some(body)) => {
+                let link = body["uri"].as_str().unwrap_or_default().to_owned();
+                let daemon = &self.joined_device().await?.daemon;
+                let request = daemon.ask(move |engine, _| wallet::read_with_session(engine, &link));
+                daemon
+                    .approach(&request.await.map_err(Refusal::conflict)??, body["leave"] == true)
+                    .await
+                    .map_err(Refusal::conflict)?;
                 Ok(json!({}))
             }
             ("/app/self-test", Some(_)) => Ok(self_test::run(self).await),

@@ -28,6 +28,7 @@ pub(crate) struct Facts {
     /// The manufacturer's name, followed by the model's.
     pub(crate) model: String,
     pub(crate) app_version: String,
+    pub(crate) version_code: u64,
     /// Whether the wallet UI is visible.
     pub(crate) foreground: bool,
     bluetooth_supported: bool,

@@ -64,6 +64,7 @@ pub(crate) async fn run(node: &Arc<Node>) -> u64 {
     if !node.facts().foreground {
         let is_mesh_round = lock(&node.schedule).begin_round();
         drop(timeout(ROUND_MAX, round(node, &device, is_mesh_round)).await);
+        node.client.close_idle_connections();
         let has_reached_bank = device.bank.is_online() || device.bank.is_resting();
         lock(&node.schedule).end_round(is_mesh_round, has_reached_bank);
         if !has_reached_bank {
@@ -91,7 +92,6 @@ async fn round(node: &Node, device: &Device, is_mesh_round: bool) {
         sleep(POLL_INTERVAL).await;
         if bank.is_online() && !has_polled {
             background::poll_bank(node, device, started).await;
-            background::poll_family(node, device, None).await;
             has_polled = true;
         }
         let awaits_bank = if bank.is_online() {

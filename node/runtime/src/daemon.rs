@@ -492,14 +492,30 @@ impl Daemon {
     /// # Errors
     /// Fails if the daemon has stopped.
     pub async fn pay_nearby(&self, request: &PaymentRequest, id: Hash) -> Result<bool, Stopped> {
-        let mut hints = request.hints.iter();
-        let session = hints.find_map(|hint| hint::decode(hint).ok());
-        let usable = !matches!(self.bluetooth(), None | Some(Adapter::Off(_)));
-        let Some(session) = session.filter(|_| usable) else { return Ok(false) };
+        let Some(session) = self.reachable_session(request) else { return Ok(false) };
         let (reply, answer) = oneshot::channel();
         let request = Request::PayNearby { session, id, reply };
         self.requests.send(request).await.map_err(|_| Stopped)?;
         answer.await.map_err(|_| Stopped)
+    }
+
+    /// Connects to the payee over Bluetooth before the payment is signed, and sends nothing until
+    /// [`Daemon::pay_nearby`]. With `is_leaving`, gives that connection up.
+    ///
+    /// # Errors
+    /// Fails if the daemon has stopped.
+    pub async fn approach(
+        &self,
+        request: &PaymentRequest,
+        is_leaving: bool,
+    ) -> Result<(), Stopped> {
+        let Some(session) = self.reachable_session(request) else { return Ok(()) };
+        self.requests.send(Request::Approach { session, is_leaving }).await.map_err(|_| Stopped)
+    }
+
+    fn reachable_session(&self, request: &PaymentRequest) -> Option<hint::Session> {
+        let usable = !matches!(self.bluetooth(), None | Some(Adapter::Off(_)));
+        request.hints.iter().find_map(|hint| hint::decode(hint).ok()).filter(|_| usable)
     }
 
     /// Returns the libp2p handle, for dialling peers and setting the allowlist.

@@ -268,6 +268,15 @@ pub fn name_request(engine: &Engine, shelf: &dyn Shelf, body: Link) -> Result<Li
     Ok(named.map_or(body, |named| Link { uri: format!("{named}#{}", request.to_uri()) }))
 }
 
+/// Reads a payment link, with its Bluetooth hint.
+///
+/// # Errors
+/// Fails if the text is not a payment request link.
+#[doc(hidden)]
+pub fn read_with_session(engine: &Engine, link: &str) -> Result<PaymentRequest, Refusal> {
+    Ok(with_session(read_link(engine, link)?.request, link))
+}
+
 /// Restores the Bluetooth hint that [`link`] moved into the query.
 fn with_session(mut request: PaymentRequest, link: &str) -> PaymentRequest {
     let mut parameters = link.rsplit(['?', '&', '#']);

@@ -9,7 +9,7 @@ use axum::http::{Request, StatusCode, Uri, header};
 use futures::future::BoxFuture;
 use futures::{Sink, SinkExt, Stream, StreamExt};
 use hundi_api::Problem;
-use hundi_api::phone_wallet::Bank;
+use hundi_api::phone_wallet::{Bank, SignedQuery};
 use hundi_service::Refusal;
 use hundi_service::online::BankRequest;
 use hundi_transport_websocket::SOCKET_BYTES_MAX;
@@ -30,6 +30,7 @@ use tokio_rustls::client::TlsStream;
 use tokio_rustls::rustls::pki_types::pem::PemObject;
 use tokio_rustls::rustls::pki_types::{CertificateDer, ServerName};
 use tokio_rustls::rustls::{self, ClientConfig, RootCertStore};
+use tokio_tungstenite::tungstenite::client::IntoClientRequest;
 use tokio_tungstenite::tungstenite::protocol::WebSocketConfig;
 use tokio_tungstenite::tungstenite::{self, Message};
 use tokio_util::either::Either;
@@ -185,7 +186,8 @@ impl BankClient {
         pool.pop().map(|(_, sender)| sender)
     }
 
-    pub(super) fn close_idle_connections(&self) {
+    /// Closes pooled connections, as before sleep: the bank would otherwise wake the phone to do so.
+    pub fn close_idle_connections(&self) {
         self.pool().clear();
     }
 
@@ -202,16 +204,24 @@ impl BankClient {
         Ok(Either::Left(TLS.clone()?.connect(ServerName::try_from(host)?, stream).await?))
     }
 
-    /// Opens the WebSocket of a mesh link, as a stream and sink of binary messages.
+    /// Opens the WebSocket of a mesh link, as a stream and sink of binary messages. A phone that
+    /// sleeps passes its signed request for signals.
     pub(super) async fn open_link(
         &self,
+        sleeper: Option<SignedQuery>,
     ) -> Result<impl Stream<Item = Vec<u8>> + Sink<Vec<u8>> + Send + use<>, Problem> {
         let url = format!("{}/v1/link", self.origin.replacen("http", "ws", 1));
         let limit = Some(SOCKET_BYTES_MAX);
         let config = Some(WebSocketConfig::default().max_message_size(limit).max_frame_size(limit));
         let handshake = async {
+            let mut request = url.into_client_request()?;
+            if let Some(query) = sleeper {
+                request
+                    .headers_mut()
+                    .insert("hundi-question", serde_json::to_string(&query)?.try_into()?);
+            }
             let stream = self.connect().await?;
-            Ok(tokio_tungstenite::client_async_with_config(url, stream, config).await?.0)
+            Ok(tokio_tungstenite::client_async_with_config(request, stream, config).await?.0)
         };
         let socket = self.within_timeout(handshake).await?;
         Ok(socket

@@ -61,6 +61,8 @@ impl DataPlan {
 pub(super) struct Connectivity {
     state: Mutex<State>,
     changed: Notify,
+    /// The bank has signalled a change of the account.
+    pub(super) signal: Notify,
 }
 
 #[derive(Clone, Copy, Debug, Default)]
@@ -80,6 +82,11 @@ impl State {
             Metered::No => false,
             _ => self.platform.map_or_else(has_mobile_route, |(is_metered, _)| is_metered),
         }
+    }
+
+    /// Returns whether this is a phone whose link stays open while it sleeps.
+    pub(super) fn sleeps_connected(&self) -> bool {
+        self.platform.is_some() && (!self.is_metered() || self.plan.stay_connected)
     }
 
     /// Returns whether the link to the bank should stay open even when idle.

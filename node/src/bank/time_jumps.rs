@@ -1,5 +1,6 @@
 //! Detects sleep and changes of the system clock, neither of which tokio's timers notice.
 
+use hundi_transport_websocket::SLEEPER_SILENT;
 use nix::sys::time::TimeValLike;
 use nix::time::ClockId;
 use serde::{Deserialize, Serialize};
@@ -47,28 +48,51 @@ impl Reading {
 }
 
 /// When a link last received a frame, on the clock that counts sleep. It shows whether the link has
-/// survived sleep, as it does if each keep-alive wakes the device.
+/// survived sleep.
 #[derive(Default)]
-pub(super) struct LastFrame(AtomicI64);
+pub(super) struct LastFrame {
+    at_s: AtomicI64,
+    /// The silence after which the peer has probably closed the link.
+    gap_s_max: AtomicI64,
+}
+
+#[derive(Debug, PartialEq, Eq)]
+pub(super) enum Health {
+    Alive,
+    /// The peer may be quiet on purpose, or a router may have forgotten the connection.
+    Unknown,
+    Dead,
+}
 
 impl LastFrame {
     pub(super) fn now_s() -> i64 {
         seconds(ClockId::CLOCK_BOOTTIME)
     }
 
-    pub(super) fn opened(&self, now_s: i64) {
-        self.0.store(now_s, Ordering::Relaxed);
+    pub(super) fn opened(&self, now_s: i64, is_sleeper: bool) {
+        let gap_s_max =
+            if is_sleeper { SLEEPER_SILENT.as_secs().cast_signed() } else { SLEEP_S_MAX };
+        self.gap_s_max.store(gap_s_max, Ordering::Relaxed);
+        self.at_s.store(now_s, Ordering::Relaxed);
     }
 
     /// A frame after a long gap proves nothing: it may have waited in the kernel.
     pub(super) fn received(&self, now_s: i64) {
-        if self.is_recent(now_s) {
-            self.opened(now_s);
+        if self.health(now_s) != Health::Dead {
+            self.at_s.store(now_s, Ordering::Relaxed);
         }
     }
 
-    pub(super) fn is_recent(&self, now_s: i64) -> bool {
-        now_s - self.0.load(Ordering::Relaxed) <= SLEEP_S_MAX
+    pub(super) fn at_s(&self) -> i64 {
+        self.at_s.load(Ordering::Relaxed)
+    }
+
+    pub(super) fn health(&self, now_s: i64) -> Health {
+        match now_s - self.at_s() {
+            ..=SLEEP_S_MAX => Health::Alive,
+            gap_s if gap_s <= self.gap_s_max.load(Ordering::Relaxed) => Health::Unknown,
+            _ => Health::Dead,
+        }
     }
 }
 
@@ -133,13 +157,22 @@ mod tests {
     #[test]
     fn link_is_healthy_only_while_frames_arrive_without_gap() {
         let last = LastFrame::default();
-        last.opened(1_000);
+        last.opened(1_000, false);
         let is_healthy_after_frame = |at_s| {
             last.received(at_s);
-            last.is_recent(at_s + 1)
+            last.health(at_s + 1) == Health::Alive
         };
         let frames = [1_025, 1_050, 1_075, 1_400, 1_425].map(is_healthy_after_frame);
         assert_eq!(frames, [true, true, true, false, false]);
+    }
+
+    #[test]
+    fn sleepers_link_is_in_doubt_until_peer_would_have_closed_it() {
+        let last = LastFrame::default();
+        last.opened(0, true);
+        last.received(330);
+        let health = [380, 381, 715, 716].map(|at_s| last.health(at_s));
+        assert_eq!(health, [Health::Alive, Health::Unknown, Health::Unknown, Health::Dead]);
     }
 
     #[test]

@@ -2,12 +2,13 @@
 //! reconnecting with backoff.
 
 use super::data_plan::{Connectivity, Schedule};
-use super::time_jumps::LastFrame;
-use super::{BankClient, Membership};
+use super::time_jumps::{Health, LastFrame};
+use super::{BankClient, Membership, SIGNALS};
 use crate::daemon::{Daemon, Remote};
 use futures::StreamExt;
 use futures::future::OptionFuture;
 use hundi_service::village_box;
+use std::future::ready;
 use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};
 use std::time::Duration;
@@ -18,6 +19,8 @@ const RETRY_MIN: Duration = Duration::from_millis(500);
 const RETRY_MAX: Duration = Duration::from_secs(10);
 /// Maximum backoff on a metered network while no user is waiting, since each attempt costs data.
 const METERED_RETRY_MAX: Duration = Duration::from_secs(120);
+/// Time awake within which a link must answer the keep-alive that follows sleep.
+const PROBE_TIMEOUT: Duration = Duration::from_secs(5);
 
 /// Controls the task of one link. Dropping it closes the link.
 pub(super) struct Uplink {
@@ -61,8 +64,23 @@ impl Uplink {
         self.status.is_active.load(Ordering::Relaxed)
     }
 
-    pub(super) fn is_healthy(&self) -> bool {
-        self.is_active() && self.status.last_frame.is_recent(LastFrame::now_s())
+    /// Replaces the connection unless it has survived sleep. Returns whether it did so at once.
+    pub(super) fn resume(&self) -> bool {
+        let health = self.status.last_frame.health(LastFrame::now_s());
+        let is_dead = !self.is_active() || health == Health::Dead;
+        if is_dead {
+            self.reconnect();
+        } else if health == Health::Unknown {
+            let (control, status) = (self.control.clone(), Arc::clone(&self.status));
+            let heard = status.last_frame.at_s();
+            tokio::spawn(async move {
+                tokio::time::sleep(PROBE_TIMEOUT).await;
+                if status.last_frame.at_s() == heard {
+                    control.send_replace(());
+                }
+            });
+        }
+        is_dead
     }
 
     /// Abandons the current connection or backoff, and connects at once if the link is needed.
@@ -105,16 +123,25 @@ async fn run(
             if remote == Remote::Bank {
                 membership.sync_clock().await?;
             }
-            client.open_link().await
+            let is_sleeper = remote == Remote::Bank && connectivity.state().sleeps_connected();
+            let query = is_sleeper.then(|| membership.sign(Some(SIGNALS.to_owned())));
+            client.open_link(query).await.map(|socket| (socket, is_sleeper))
         };
         tokio::select! {
             _ = interrupt.changed() => {}
             opened = open => match opened {
-                Ok(socket) => {
+                Ok((socket, is_sleeper)) => {
                     last_failure.clear();
-                    let (since, heard) = (Instant::now(), Arc::clone(&status));
-                    status.last_frame.opened(LastFrame::now_s());
-                    let socket = socket.inspect(move |_| heard.last_frame.received(LastFrame::now_s()));
+                    let since = Instant::now();
+                    status.last_frame.opened(LastFrame::now_s(), is_sleeper);
+                    let socket = socket.filter(|frame| {
+                        status.last_frame.received(LastFrame::now_s());
+                        let is_signal = is_sleeper && frame.is_empty();
+                        if is_signal {
+                            connectivity.signal.notify_one();
+                        }
+                        ready(!is_signal)
+                    });
                     let end = async {
                         let idle = OptionFuture::from(schedule.as_mut().map(Schedule::idle));
                         tokio::select! {

@@ -3,5 +3,6 @@
 pub mod family;
 pub mod feed;
 pub mod push;
+pub mod signals;
 pub mod subjects;
 pub mod webhooks;

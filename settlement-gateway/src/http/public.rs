@@ -12,6 +12,7 @@ mod customer_api;
 mod group_board;
 mod interbank;
 mod join;
+mod link;
 mod rail_webhooks;
 mod wallet_files;
 
@@ -21,7 +22,6 @@ pub use wallet_files::{Page, PageError};
 use super::admin::health;
 use super::middleware::{admit, measured, reject_if_store_stalled};
 use super::rate_limit;
-use axum::extract::ws::WebSocketUpgrade;
 use axum::extract::{DefaultBodyLimit, Request, State};
 use axum::http::{HeaderName, HeaderValue, Method, StatusCode, Uri, header};
 use axum::middleware::{self, Next};
@@ -32,7 +32,6 @@ use customer_api::logins;
 use data_encoding::HEXLOWER;
 use hundi_api::phone_wallet::Bank;
 use hundi_gateway_external::interbank::link::REQUEST_BYTES_MAX;
-use hundi_gateway_operations::system::sandbox::SandboxState;
 use hundi_gateway_service::Service;
 use hundi_gateway_service::auth::passkeys::Passkeys;
 use hundi_gateway_service::error::Problem;
@@ -159,7 +158,7 @@ pub(crate) fn router(public: Arc<PublicListener>) -> Router {
         .route("/v1/app", get(android_app::describe))
         .route(android_app::APK_PATH, get(android_app::download))
         .route("/.well-known/assetlinks.json", get(android_app::asset_links))
-        .route("/v1/link", get(open_link))
+        .route("/v1/link", get(link::open))
         .merge(phones)
         .merge(sandbox_probes(&public.app))
         .merge(checkout::pages())
@@ -228,21 +227,6 @@ async fn bank_info(State(public): PublicState) -> Json<Bank> {
         genesis: HEXLOWER.encode(&public.network.encode()),
         now_ms: public.app.clock.for_devices().millis(),
     })
-}
-
-/// Opens the WebSocket over which a web wallet exchanges offline payments with the gateway.
-async fn open_link(
-    State(public): PublicState,
-    upgrade: WebSocketUpgrade,
-) -> Result<Response, Problem> {
-    let full = || Problem::unavailable("too many phones are connected: yours will retry soon");
-    if public.app.clock.offset().is_none() {
-        return public.wallet_sockets.carry(upgrade).ok_or_else(full);
-    }
-    // Every wallet reads the bank's time when it connects, so ending its link corrects its clock.
-    let mut advances = public.app.domain::<SandboxState>().clock_advances.subscribe();
-    let advanced = async move { _ = advances.changed().await };
-    public.wallet_sockets.carry_until(upgrade, Box::pin(advanced)).ok_or_else(full)
 }
 
 #[cfg(test)]

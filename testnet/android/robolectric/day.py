@@ -1,6 +1,6 @@
 """A simulated day of a closed wallet that carries its neighbours' payments and is paid itself.
 
-The phone sleeps whenever the app holds no wake lock, and all clocks then jump to its next alarm. Time with a wake lock
+The phone sleeps whenever the app holds no wake lock, and all clocks then jump towards its next alarm. Time with a wake lock
 passes in real time, so a slow machine can only make the result worse.
 """
 
@@ -11,11 +11,13 @@ from testnet.android.robolectric.phone import AppPhone, AppWorld
 from testnet.android.support import wait_for
 
 AWAKE_S_MAX = 30 * 60
+WAKEUPS_MAX = 400
 HOUR_S = 3_600
 NETWORKS: dict[str, dict[str, object]] = {
     "offline": {"wifi": "none"},
     "wifi": {"wifi": "kept"},  # Without internet.
     "mobile": {"wifi": "none", "cellular": True},
+    "online": {"wifi": "online"},  # The link to the bank stays open, as with Stay connected.
 }
 # The hours at which a neighbour comes by with a new payment, and whether it is to the phone's owner.
 VISITS = {8: False, 9: True, 11: False, 13: True, 15: False, 17: True, 19: False, 20: False}
@@ -50,7 +52,7 @@ def simulate(network: str, hours: int, visits: dict[int, bool], sdk: int = 36) -
         ravi.command("swipeAway")
         started_s, before = world.now_s(), ravi.command("observe")
         for hour, is_own in visits.items():
-            ravi.sleep(started_s + hour * HOUR_S - world.now_s())
+            ravi.sleep_lightly(started_s + hour * HOUR_S - world.now_s())
             asha.start().set(room="market")
             payment = asha.pay(links[hour])
             if is_own:
@@ -62,13 +64,13 @@ def simulate(network: str, hours: int, visits: dict[int, bool], sdk: int = 36) -
             ravi.await_seen("awake", False)
             asha.set(room="home")
             asha.kill()
-        ravi.sleep(started_s + hours * HOUR_S - world.now_s())
+        ravi.sleep_lightly(started_s + hours * HOUR_S - world.now_s())
         after = ravi.command("observe")
 
         paid = sum(amounts.values())
         own = sum(amounts[hour] for hour, is_own in visits.items() if is_own)
         gains = {"Asha": -paid, "Ravi": own, "Lata": paid - own}
-        if network != "mobile":
+        if network in ("offline", "wifi"):
             assert set(world.bank.gains().values()) == {0}
             ravi.set(cellular=True)
             ravi.sleep(HOUR_S)
@@ -77,7 +79,7 @@ def simulate(network: str, hours: int, visits: dict[int, bool], sdk: int = 36) -
         assert status["mesh"]["problems"] in ([], ["wifi-off"]) and status["clock_ahead_s"] == 0, status
         world.audit()
     counts = {name: after["counts"].get(name, 0) - before["counts"].get(name, 0) for name in ("alarm", "scan")}
-    return {"awake_s": after["awake_s"] - before["awake_s"], **counts}
+    return {"awake_s": after["awake_s"] - before["awake_s"], "packet": ravi.packet_wakeups, **counts}
 
 
 def main() -> int:
@@ -86,7 +88,9 @@ def main() -> int:
     ratio = day["awake_s"] / AWAKE_S_MAX
     print(f"{network}: wake locks held {day['awake_s'] / 60:.1f} min, {ratio:.2f} of the limit of 30")
     print(f"  {day['alarm']} rounds, {day['scan']} scans; {sum(VISITS.values())} payments announced, all {len(VISITS)} settled")
-    return 0 if ratio <= 1 else 1
+    wakeups = day["alarm"] + day["packet"]
+    print(f"  {wakeups} wake-ups, {day['packet']} of them by the bank's packets: {wakeups / WAKEUPS_MAX:.2f} of the limit of {WAKEUPS_MAX}")
+    return 0 if ratio <= 1 and wakeups <= WAKEUPS_MAX else 1
 
 
 if __name__ == "__main__":

@@ -21,6 +21,9 @@ from testnet.android.harness import Refused, Wallet, World
 from testnet.android.robolectric import build
 from testnet.android.support import Proxy, wait_for
 
+# The step is no longer than the shortest keep-alive. A phone stays up for a moment after its last wake lock, and the
+# gateway needs a moment to notice that its clock has jumped.
+STEP_S, LINGER_S, GATEWAY_TICK_S = 25, 0.2, 0.1
 NEARBY = {29: ["ACCESS_FINE_LOCATION"], 36: ["BLUETOOTH_SCAN", "BLUETOOTH_ADVERTISE", "BLUETOOTH_CONNECT"]}
 OTHER_PERMISSIONS = ["ACCESS_BACKGROUND_LOCATION", "CAMERA", "POST_NOTIFICATIONS"]
 SETTINGS: dict[str, Any] = {
@@ -104,6 +107,7 @@ class AppPhone(Wallet):
         self.settings: dict[str, Any] = SETTINGS | {"permissions": permissions} | settings
         self.booted_at_s = world.now_s()
         self.ids = itertools.count(1)
+        self.packet_wakeups = 0
 
     def start(self) -> Self:
         """Starts a process, in which nothing happens until the app is launched or gets a broadcast."""
@@ -213,6 +217,21 @@ class AppPhone(Wallet):
         while (left_s := until_s - self.world.now_s()) > 0:
             if self.command("sleep", round(left_s * 1000)) < 0:
                 time.sleep(0.05)
+
+    def sleep_lightly(self, seconds: float) -> None:
+        """Sleeps in steps, and counts those in which the bank sends a packet, as it would wake the phone."""
+        until_s, front, was_awake = self.world.now_s() + seconds, self.world.front, True
+        if not front.enabled:
+            return self.sleep(seconds)
+        while (left_s := until_s - self.world.now_s()) > 0:
+            if was_awake:
+                time.sleep(LINGER_S)
+            packets = front.packets
+            slept_ms = self.command("sleep", round(min(left_s, STEP_S) * 1000))
+            was_awake = slept_ms < STEP_S * 1000 or self.command("sleep", 1) <= 0
+            if not was_awake:
+                time.sleep(GATEWAY_TICK_S)
+                self.packet_wakeups += front.packets > packets
 
     def screenshot(self, name: str) -> None:
         if "PICTURES" in os.environ:

@@ -21,6 +21,7 @@ pub(crate) enum Command {
     Hold([u8; 32]),
     Await(Option<u32>),
     Invite(Option<(Session, LinkKey)>),
+    Approach { session: Session, within_ms: u64 },
     Pay { session: Session, first: Vec<u8>, within_ms: u64 },
     StopPaying,
     Close { link: LinkId },
@@ -101,6 +102,14 @@ impl Handle {
     /// Returns [`AskError`] if the transport has stopped.
     pub async fn invite(&self, session: Option<(Session, LinkKey)>) -> Result<(), AskError> {
         self.send_command(Command::Invite(session)).await
+    }
+
+    /// Connects to a payee ahead of [`Handle::pay`], for up to `within_ms`, and sends nothing.
+    ///
+    /// # Errors
+    /// Returns [`AskError`] if the transport has stopped.
+    pub async fn approach(&self, session: Session, within_ms: u64) -> Result<(), AskError> {
+        self.send_command(Command::Approach { session, within_ms }).await
     }
 
     /// Searches for a payee for up to `within_ms` and sends it `first`, retrying until it responds.

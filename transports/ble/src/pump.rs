@@ -174,6 +174,10 @@ impl Pump {
                 Input::Await(newest)
             }
             Command::Invite(invited) => Input::Invite(invited),
+            Command::Approach { session, within_ms } => {
+                self.radio.approach(now_ms, session, now_ms.saturating_add(within_ms));
+                Input::Time
+            }
             Command::Pay { session, first, within_ms } => {
                 Input::Pay { session, first, until_ms: now_ms.saturating_add(within_ms) }
             }

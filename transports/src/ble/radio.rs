@@ -28,7 +28,7 @@ pub use interface::{Config, ConnectionId, Input, Output, Role};
 
 use attempt::Attempt;
 use connection::Connection;
-use search::Search;
+use search::{Parked, Search};
 
 /// All-zero value sent in the handshake in place of this node's advertised id when that must stay
 /// hidden.
@@ -66,6 +66,7 @@ pub struct Radio {
     /// Time until which a payer is expected, which suspends mesh scans and connection attempts.
     expecting_until_ms: Option<u64>,
     search: Option<Search>,
+    parked: Option<Parked>,
     connecting: Option<Attempt>,
     connections: BTreeMap<ConnectionId, Connection>,
     links: u64,
@@ -95,6 +96,7 @@ impl Radio {
             invited: None,
             expecting_until_ms: None,
             search: None,
+            parked: None,
             connecting: None,
             connections: BTreeMap::new(),
             links: 0,
@@ -133,6 +135,7 @@ impl Radio {
         // Skip planning for data inputs, which are frequent and do not affect peer selection.
         let planned = !matches!(input, Input::Received { .. } | Input::Sent { .. });
         self.apply_input(now_ms, input, &mut outputs);
+        self.use_parked(now_ms, &mut outputs);
         let ended = self.run_links(now_ms, &mut outputs);
         if planned || ended {
             self.plan(now_ms, &mut outputs);
@@ -211,6 +214,8 @@ impl Radio {
             Input::BytesMax { connection, bytes_max } => {
                 if let Some(connection) = self.connections.get_mut(&connection) {
                     connection.bytes_max = clamp_fragment_size(bytes_max);
+                } else if let Some(parked) = self.parked.as_mut().filter(|it| it.id == connection) {
+                    parked.bytes_max = bytes_max;
                 }
             }
             Input::Received { connection, bytes } => self.received(now_ms, connection, &bytes),
@@ -226,6 +231,7 @@ impl Radio {
                     // Re-advertise, because a connection stops legacy advertising.
                     self.advertised = None;
                 }
+                self.lose_parked(now_ms, connection);
             }
             Input::ScanLost => self.scan.lost(),
             Input::Hold(held) => self.digest = held,
@@ -235,7 +241,7 @@ impl Radio {
                 self.invited = invited;
             }
             Input::Pay { session, first, until_ms } => {
-                self.begin_search(now_ms, Search::new(session, first, until_ms));
+                self.begin_search(now_ms, Search::new(session, Some(first), until_ms));
             }
             Input::StopPaying => self.search = None,
             Input::Pause(link) | Input::Resume(link) => {
@@ -268,7 +274,7 @@ impl Radio {
         }
         self.powered = powered;
         // Any power change ends all advertising, scanning and connections.
-        (self.advertised, self.connecting) = (None, None);
+        (self.advertised, self.connecting, self.parked) = (None, None, None);
         self.scan.lost();
         self.contacts.forget_connections();
         for connection in self.connections.values_mut() {
@@ -288,37 +294,30 @@ impl Radio {
         beacon: Option<Beacon>,
         outputs: &mut Vec<Output>,
     ) {
-        let obsolete = self.obsolete_attempt().is_some();
         let asked =
             self.connecting.take_if(|asked| role == Role::Central && asked.address == address);
-        let pays = asked.is_some_and(|asked| asked.session.is_some());
+        if let Some(session) = asked.and_then(|asked| asked.session) {
+            self.parked = Some(Parked { id, address, bytes_max, session });
+            return;
+        }
         let entropy = self.entropy.next();
         let greeting = self.greeting();
         let setting = Setting { network: &self.config.network, greeting, entropy };
-        let link = match (role, &self.search) {
-            (Role::Peripheral, _) => Link::respond(now_ms, &setting, self.invited.clone()),
-            (Role::Central, Some(search)) if pays && !obsolete => {
-                Link::initiate(now_ms, &setting, search.callee())
-            }
-            // The payment was cancelled or replaced while connecting.
-            (Role::Central, _) if pays => {
-                self.contacts.left(address);
-                return outputs.push(Output::Disconnect { connection: id });
-            }
-            (Role::Central, _) => {
+        let link = match role {
+            Role::Peripheral => Link::respond(now_ms, &setting, self.invited.clone()),
+            Role::Central => {
                 self.contacts.connected(now_ms, address);
                 Link::initiate(now_ms, &setting, Callee::Stranger)
             }
         };
-        let mut connection = Connection::new(now_ms, address, role, link, pays);
+        let mut connection = Connection::new(now_ms, address, role, link, false);
         connection.bytes_max = clamp_fragment_size(bytes_max);
-        let kept = usize::from(!pays && self.invited.is_none());
+        let kept = usize::from(self.invited.is_none());
         let full = self.occupied() + kept >= self.config.connections_max;
         let own = self.local_state();
-        let same = beacon.is_some_and(|beacon| {
-            !pays && self.contacts.is_left_in_sync(now_ms, &own, address, &beacon)
-        });
-        let turned_away = full && role == Role::Peripheral || self.blocks_search(role, pays);
+        let same = beacon
+            .is_some_and(|beacon| self.contacts.is_left_in_sync(now_ms, &own, address, &beacon));
+        let turned_away = full && role == Role::Peripheral || self.blocks_search(role);
         if turned_away || same {
             outputs.push(Output::Disconnect { connection: id });
             match role {
@@ -372,6 +371,7 @@ impl Radio {
     /// Returns the number of connection slots in use.
     fn occupied(&self) -> usize {
         self.connections.values().filter(|connection| !connection.gone).count()
+            + usize::from(self.parked.is_some())
     }
 
     /// Runs every link's timers, transmissions and events. Returns whether any link ended.

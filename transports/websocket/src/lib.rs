@@ -7,14 +7,16 @@
 
 mod run;
 
+use futures::stream::BoxStream;
 use futures::{Sink, Stream};
 use hundi_transports::limits::{FRAME_BYTES_MAX, MESSAGE_BYTES_MAX};
 use hundi_transports::link::{LinkEvent, LinkId, SendError, check_message};
+use run::Role;
 use std::collections::HashMap;
 use std::sync::atomic::{AtomicU64, Ordering};
 use std::sync::{Arc, PoisonError, RwLock};
 use std::time::Duration;
-use tokio::sync::{mpsc, watch};
+use tokio::sync::{Notify, mpsc, watch};
 
 /// Maximum size of a WebSocket message, in bytes.
 pub const SOCKET_BYTES_MAX: usize = FRAME_BYTES_MAX;
@@ -27,6 +29,11 @@ const EVENTS_MAX: usize = 256;
 pub const KEEP_ALIVE: Duration = Duration::from_secs(25);
 /// Receive timeout: a link that receives nothing for this long is closed.
 pub const SILENT: Duration = Duration::from_secs(80);
+/// [`KEEP_ALIVE`] towards a phone that sleeps, because each frame wakes it. Longer than the five
+/// minutes after which the phone wakes anyway and [probes](Handle::probe) the link.
+pub const SLEEPER_KEEP_ALIVE: Duration = Duration::from_secs(330);
+/// [`SILENT`] towards a phone that sleeps.
+pub const SLEEPER_SILENT: Duration = Duration::from_secs(385);
 /// Timeout for the handshake, and for flushing a closing link.
 const OPEN_CLOSE_TIMEOUT: Duration = Duration::from_secs(10);
 
@@ -35,6 +42,8 @@ const OPEN_CLOSE_TIMEOUT: Duration = Duration::from_secs(10);
 struct LinkControl {
     messages: mpsc::Sender<Vec<u8>>,
     closing: watch::Sender<bool>,
+    /// Makes the link check whether a keep-alive is overdue.
+    wakeup: Arc<Notify>,
 }
 
 #[derive(Debug)]
@@ -74,7 +83,17 @@ impl Handle {
     where
         S: Stream<Item = Vec<u8>> + Sink<Vec<u8>> + Unpin + Send,
     {
-        run::carry(&self.0, socket, initiator, drop).await;
+        let role = if initiator { Role::Initiator } else { Role::Responder };
+        run::carry(&self.0, socket, role, drop).await;
+    }
+
+    /// Runs a link as the responder to a phone that sleeps, with [`SLEEPER_KEEP_ALIVE`]. Each item
+    /// of `signals` is sent as an empty message, which the phone removes before its link reads it.
+    pub async fn respond_to_sleeper<S>(&self, socket: S, signals: BoxStream<'static, ()>)
+    where
+        S: Stream<Item = Vec<u8>> + Sink<Vec<u8>> + Unpin + Send,
+    {
+        run::carry(&self.0, socket, Role::ResponderToSleeper(signals), drop).await;
     }
 
     /// Runs a link as the initiator, like [`Handle::carry`]. `on_up` receives the link's id before
@@ -83,7 +102,13 @@ impl Handle {
     where
         S: Stream<Item = Vec<u8>> + Sink<Vec<u8>> + Unpin + Send,
     {
-        run::carry(&self.0, socket, true, on_up).await;
+        run::carry(&self.0, socket, Role::Initiator, on_up).await;
+    }
+
+    /// Sends the keep-alives that became due while the device slept. Peers answer them.
+    pub fn probe(&self) {
+        let links = self.0.links.read().unwrap_or_else(PoisonError::into_inner);
+        links.values().for_each(|link| link.wakeup.notify_one());
     }
 
     /// Queues a message on a link, waiting while its send queue is full.
@@ -138,12 +163,15 @@ impl Shared {
     }
 
     /// Registers a new link. Returns its id and the receivers of its send queue and close request.
-    fn register_link(&self) -> (LinkId, mpsc::Receiver<Vec<u8>>, watch::Receiver<bool>) {
+    fn register_link(
+        &self,
+        wakeup: Arc<Notify>,
+    ) -> (LinkId, mpsc::Receiver<Vec<u8>>, watch::Receiver<bool>) {
         let link = LinkId(self.next.fetch_add(1, Ordering::Relaxed));
         let (messages, inbox) = mpsc::channel(WINDOW_MAX);
         let (closing, close_requested) = watch::channel(false);
         let mut links = self.links.write().unwrap_or_else(PoisonError::into_inner);
-        links.insert(link, LinkControl { messages, closing });
+        links.insert(link, LinkControl { messages, closing, wakeup });
         self.count.send_replace(links.len());
         (link, inbox, close_requested)
     }

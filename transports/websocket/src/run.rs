@@ -1,14 +1,15 @@
 //! Per-socket link task. After the handshake, the reader and writer run concurrently, so a peer
 //! that reads slowly does not block incoming messages.
 
-use crate::{KEEP_ALIVE, OPEN_CLOSE_TIMEOUT, SILENT, Shared};
-use futures::stream::SplitSink;
+use crate::{KEEP_ALIVE, OPEN_CLOSE_TIMEOUT, SILENT, SLEEPER_KEEP_ALIVE, SLEEPER_SILENT, Shared};
+use futures::stream::{self, BoxStream, SplitSink};
 use futures::{Sink, SinkExt, Stream, StreamExt};
 use hundi_transports::limits::MESSAGE_BYTES_MAX;
 use hundi_transports::link::{CloseReason, HandshakeHash, LinkEvent, LinkId, LinkInfo};
 use hundi_transports::socket::{End, Event};
 use std::future::pending;
-use std::sync::{Mutex, MutexGuard, PoisonError};
+use std::pin::pin;
+use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 use std::time::{Duration, SystemTime};
 use tokio::sync::{Notify, mpsc, watch};
 use tokio::time::timeout;
@@ -17,31 +18,39 @@ use tokio::time::timeout;
 /// stand still, and only the peer's keep-alives wake it.
 const ANSWER_AFTER: Duration = KEEP_ALIVE.saturating_sub(Duration::from_secs(5));
 
-pub(crate) async fn carry<S>(
-    shared: &Shared,
-    socket: S,
-    initiator: bool,
-    on_up: impl FnOnce(LinkId),
-) where
+pub(crate) enum Role {
+    Initiator,
+    Responder,
+    ResponderToSleeper(BoxStream<'static, ()>),
+}
+
+pub(crate) async fn carry<S>(shared: &Shared, socket: S, role: Role, on_up: impl FnOnce(LinkId))
+where
     S: Stream<Item = Vec<u8>> + Sink<Vec<u8>> + Unpin + Send,
 {
+    let initiator = matches!(role, Role::Initiator);
+    let (keep_alive, silent, signals) = match role {
+        Role::ResponderToSleeper(signals) => (SLEEPER_KEEP_ALIVE, SLEEPER_SILENT, signals),
+        Role::Initiator | Role::Responder => (KEEP_ALIVE, SILENT, stream::empty().boxed()),
+    };
     let (mut sink, mut stream) = socket.split();
     let opening = open(shared, &mut sink, &mut stream, initiator);
     // A failed handshake produces no events.
     let Ok(Some((end, handshake_hash))) = timeout(OPEN_CLOSE_TIMEOUT, opening).await else {
         return;
     };
-    let (link, messages, closing) = shared.register_link();
+    let wakeup = Arc::new(Notify::new());
+    let (link, messages, closing) = shared.register_link(Arc::clone(&wakeup));
     on_up(link);
     let message_bytes_max = MESSAGE_BYTES_MAX;
     let info = LinkInfo { link, handshake_hash, initiator, message_bytes_max };
     // Sending fails only if the event receiver was dropped.
     if shared.events.send(LinkEvent::Up(info)).await.is_ok() {
-        let (end, arrivals) = (Mutex::new(end), Notify::new());
+        let (end, due) = (Mutex::new(end), || keep_alive_due(keep_alive, &wakeup));
         let reason = tokio::select! {
             biased;
-            reason = read(shared, link, &end, &mut stream, &arrivals) => reason,
-            reason = write(&end, &mut sink, messages, closing, &arrivals) => reason,
+            reason = read(shared, link, &end, &mut stream, silent, &wakeup) => reason,
+            reason = write(&end, &mut sink, messages, closing, signals, due) => reason,
         };
         shared.remove_link(link);
         // Ignore a dropped event receiver.
@@ -94,15 +103,16 @@ async fn read(
     link: LinkId,
     end: &Mutex<End>,
     stream: &mut (impl Stream<Item = Vec<u8>> + Unpin),
-    arrivals: &Notify,
+    silent: Duration,
+    wakeup: &Notify,
 ) -> CloseReason {
     loop {
-        let frame = match timeout(SILENT, stream.next()).await {
+        let frame = match timeout(silent, stream.next()).await {
             Ok(Some(frame)) => frame,
             Ok(None) => return CloseReason::Cut,
             Err(_) => return CloseReason::Silent,
         };
-        arrivals.notify_one();
+        wakeup.notify_one();
         let taken = lock(end).take(&frame);
         match taken.event {
             Some(Event::Message(bytes)) => {
@@ -116,12 +126,13 @@ async fn read(
     }
 }
 
-async fn write<S>(
+async fn write<S, F: Future<Output = ()>>(
     end: &Mutex<End>,
     sink: &mut SplitSink<S, Vec<u8>>,
     mut messages: mpsc::Receiver<Vec<u8>>,
     mut closing: watch::Receiver<bool>,
-    arrivals: &Notify,
+    signals: BoxStream<'static, ()>,
+    keep_alive_due: impl Fn() -> F,
 ) -> CloseReason
 where
     S: Sink<Vec<u8>> + Unpin,
@@ -134,7 +145,10 @@ where
             tokio::time::sleep(OPEN_CLOSE_TIMEOUT).await;
         }
     };
+    let mut signals = signals.fuse();
     let writing = async {
+        // Signals do not postpone it, because the peer's link never sees them.
+        let mut due = pin!(keep_alive_due());
         loop {
             let message = tokio::select! {
                 biased;
@@ -149,7 +163,12 @@ where
                         }
                     }
                 }
-                () = keep_alive_due(arrivals) => {
+                Some(()) = signals.next() => {
+                    send_frame(sink, Some(Vec::new())).await;
+                    continue;
+                }
+                () = &mut due => {
+                    due.set(keep_alive_due());
                     let frame = lock(end).keep_alive();
                     match send_frame(sink, frame).await {
                         Some(reason) => return reason,
@@ -158,6 +177,7 @@ where
                 }
             };
             let Some(message) = message else { return CloseReason::Stopped };
+            due.set(keep_alive_due());
             let frame = lock(end).message(&message);
             let Some(frame) = frame else { return CloseReason::Exhausted };
             // Messages that are queued together share a system call.
@@ -179,15 +199,15 @@ where
 }
 
 /// Waits until a link that has just sent something must send a keep-alive.
-async fn keep_alive_due(arrivals: &Notify) {
+async fn keep_alive_due(keep_alive: Duration, wakeup: &Notify) {
     // Unlike the timer's clock, the system's counts sleep.
     let sent_at = SystemTime::now();
     let is_overdue = async {
         while !sent_at.elapsed().is_ok_and(|idle| idle >= ANSWER_AFTER) {
-            arrivals.notified().await;
+            wakeup.notified().await;
         }
     };
-    drop(timeout(KEEP_ALIVE, is_overdue).await);
+    drop(timeout(keep_alive, is_overdue).await);
 }
 
 /// Sends a frame. Returns `Exhausted` if `frame` is `None`, and never completes if the socket

@@ -108,6 +108,7 @@ impl AdvertisedSession {
 /// A command for the Bluetooth transport.
 pub(super) enum BleCommand {
     Invite(Option<Invitation>),
+    Approach { session: Session, is_leaving: bool },
     Pay { session: Session, first: Vec<u8> },
 }
 
@@ -163,6 +164,7 @@ async fn forward_commands(
                     let shown = invitation.map(|shown| (shown.session, shown.key));
                     handle.invite(shown).await
                 }
+                Some(BleCommand::Approach { session, is_leaving }) => handle.approach(session, if is_leaving { 0 } else { SEARCH_S * 1_000 }).await,
                 Some(BleCommand::Pay { session, first }) => {
                     handle.pay(session, first, SEARCH_S * 1_000).await
                 }

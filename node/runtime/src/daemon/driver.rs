@@ -72,6 +72,7 @@ pub(super) enum Request {
     Listening { reply: oneshot::Sender<Vec<SocketAddr>> },
     Scanned { messages: Vec<Vec<u8>>, reply: oneshot::Sender<()> },
     Advertise(AdvertisedSession),
+    Approach { session: Session, is_leaving: bool },
     PayNearby { session: Session, id: Hash, reply: oneshot::Sender<bool> },
     Stop(oneshot::Sender<Infallible>),
 }
@@ -329,6 +330,9 @@ impl Driver {
                 self.reply_when_durable(Box::new(|| reply.send(()).unwrap_or_default()));
             }
             Request::Advertise(shown) => self.advertise_session(shown),
+            Request::Approach { session, is_leaving } => {
+                self.send_ble_command(BleCommand::Approach { session, is_leaving })
+            }
             Request::PayNearby { session, id, reply } => {
                 let looks = self.pay_nearby(session, &id);
                 let _ = reply.send(looks);

@@ -60,14 +60,22 @@ pub(super) async fn authenticate_device(
         return Err(Problem::unauthorised("this was signed for /v1/account/integrity only"));
     }
     let (author, customer) = authenticate_enrolled(public, signed_query).await?;
-    // A thief could have enrolled this device with a stolen invitation. Deny access until
-    // staff have confirmed the six-digit code that it displays with the customer.
+    check_confirmed(public, author).await?;
+    Ok((author, customer))
+}
+
+/// A thief could have enrolled a device with a stolen invitation. It has no access until staff have
+/// confirmed the six-digit code that it displays with the customer.
+pub(super) async fn check_confirmed(
+    public: &PublicListener,
+    author: AuthorId,
+) -> Result<(), Problem> {
     let is_guest = move |db: &dyn Database| invitations::is_unconfirmed_device(db, &author.key);
     if public.app.with_db(is_guest).await? {
         let detail = "first read the six digits on this phone to your bank";
         return Err(Problem::new(StatusCode::FORBIDDEN, detail).with_code(ErrorCode::Digits));
     }
-    Ok((author, customer))
+    Ok(())
 }
 
 /// Returns the device integrity report in a request's `about` field, if any. Signatures do not
@@ -78,7 +86,7 @@ fn integrity_payload(signed_query: &SignedQuery) -> Option<Value> {
 }
 
 /// Checks that a request is fresh and signed by an enrolled device that is not blocked.
-async fn authenticate_enrolled(
+pub(super) async fn authenticate_enrolled(
     public: &PublicListener,
     signed_query: &SignedQuery,
 ) -> Result<(AuthorId, CustomerId), Problem> {

@@ -15,7 +15,11 @@ pub(super) const APK_PATH: &str = "/app/hundi.apk";
 
 pub(super) async fn describe(State(public): PublicState) -> Json<Value> {
     let android = public.app.android.release.as_ref().map(|it| {
-        json!({ "url": APK_PATH, "bytes": it.apk.len(), "sha256": it.sha256, "package": it.package })
+        let mut app = json!({ "url": APK_PATH, "bytes": it.apk.len(), "sha256": it.sha256, "package": it.package });
+        if let Some(code) = it.version_code {
+            app["version_code"] = json!(code);
+        }
+        app
     });
     Json(json!({ "android": android }))
 }

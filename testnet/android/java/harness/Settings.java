@@ -11,6 +11,7 @@ public final class Settings {
             Map.entry("sdk", "34"),
             Map.entry("model", "Desktop JVM"),
             Map.entry("app_version", "test"),
+            Map.entry("version_code", "1000"),
             Map.entry("foreground", "true"),
             Map.entry("bluetooth_supported", "true"),
             Map.entry("bluetooth_on", "true"),

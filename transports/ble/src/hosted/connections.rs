@@ -37,6 +37,8 @@ pub(super) struct Connections {
 
 struct Open {
     role: Role,
+    /// Whether this is an outgoing L2CAP channel on which nothing was sent yet.
+    is_unused_channel: bool,
     /// Time at which an outgoing L2CAP channel is closed if it has received nothing.
     silent_at_ms: Option<u64>,
 }
@@ -86,12 +88,12 @@ impl Connections {
         Some(Input::ConnectFailed { address })
     }
 
-    pub(super) fn connected(&mut self, now_ms: u64, connected: Connected) -> Option<Input> {
+    pub(super) fn connected(&mut self, connected: Connected) -> Option<Input> {
         let Connected { connection, address, role, bytes_max, info } = connected;
         if self.open.contains_key(&connection) {
             return None;
         }
-        let mut silent_at_ms = None;
+        let mut is_unused_channel = false;
         if role == Role::Central {
             let Some(attempt) = self.attempt.take_if(|attempt| attempt.address == address) else {
                 self.host.send(Command::Disconnect(connection));
@@ -99,10 +101,9 @@ impl Connections {
             };
             // The host application uses L2CAP whenever that is allowed and a PSM is known.
             let psm = info.map_or(attempt.psm, |info| info.psm);
-            silent_at_ms =
-                (psm.is_some() && !attempt.gatt_only).then_some(now_ms + SILENT_CHANNEL_MS);
+            is_unused_channel = psm.is_some() && !attempt.gatt_only;
         }
-        self.open.insert(connection, Open { role, silent_at_ms });
+        self.open.insert(connection, Open { role, is_unused_channel, silent_at_ms: None });
         let (bytes_max, beacon) = (limit(role, bytes_max), info.and_then(|info| info.beacon));
         Some(Input::Connected { connection, address, role, bytes_max, beacon })
     }
@@ -110,6 +111,15 @@ impl Connections {
     pub(super) fn resized(&self, connection: ConnectionId, bytes_max: usize) -> Option<Input> {
         let bytes_max = limit(self.open.get(&connection)?.role, bytes_max);
         Some(Input::BytesMax { connection, bytes_max })
+    }
+
+    pub(super) fn send(&mut self, now_ms: u64, connection: ConnectionId, bytes: Vec<u8>) {
+        if let Some(open) = self.open.get_mut(&connection)
+            && std::mem::take(&mut open.is_unused_channel)
+        {
+            open.silent_at_ms = Some(now_ms + SILENT_CHANNEL_MS);
+        }
+        self.host.send(Command::Send { connection, bytes });
     }
 
     pub(super) fn received(&mut self, connection: ConnectionId, bytes: Vec<u8>) -> Option<Input> {

@@ -184,7 +184,7 @@ impl Driver {
                 self.host.send(Command::Disconnect(connected.connection));
                 None
             }
-            Report::Connected(connected) => self.connections.connected(now_ms, connected),
+            Report::Connected(connected) => self.connections.connected(connected),
             Report::ConnectFailed(address) => self.connections.failed(now_ms, address),
             Report::BytesMax { connection, bytes_max } => {
                 self.connections.resized(connection, bytes_max)
@@ -252,7 +252,7 @@ impl Driver {
                 self.connections.connect(now_ms, address, psm, self.channels);
             }
             Output::Write { connection, bytes } | Output::Notify { connection, bytes } => {
-                self.host.send(Command::Send { connection, bytes });
+                self.connections.send(now_ms, connection, bytes);
             }
             Output::Disconnect { connection } => self.connections.disconnect(connection),
             // `Pump` delivers these outputs to the caller as events.

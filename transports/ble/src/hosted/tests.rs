@@ -29,10 +29,19 @@ fn message(event: &Event) -> Option<u8> {
 
 /// Makes phone 0 pay phone 1, and returns the milliseconds until the response.
 fn pay(pair: &mut Pair, number: u8) -> u64 {
+    let session = invite(pair, number);
+    deliver(pair, session, number)
+}
+
+fn invite(pair: &mut Pair, number: u8) -> Session {
     let key = LinkKey::from_bytes([number; 32]);
     let session = Session { uuid: [number; 16], key: key.public(), psm: Some(129) };
-    let (started_ms, offer) = (pair.now_ms, vec![number; 1_496]);
     pair.input(1, Input::Invite(Some((session, key))));
+    session
+}
+
+fn deliver(pair: &mut Pair, session: Session, number: u8) -> u64 {
+    let (started_ms, offer) = (pair.now_ms, vec![number; 1_496]);
     pair.input(0, Input::Pay { session, first: offer.clone(), until_ms: started_ms + 30_000 });
     let link = pair.until(1, |event| match event {
         Event::First { link, bytes } if *bytes == offer => Some(*link),
@@ -78,6 +87,49 @@ fn repeated_payments_stay_fast_without_exceeding_scan_rate_limit() {
         pair.run(40_000);
         assert!(pair.phones[0].times(b'E').len() >= starts.len(), "the shared scan ends");
     }
+}
+
+fn approach(pair: &mut Pair, session: Session) {
+    pair.phones[0].driver.pump.radio.approach(pair.now_ms, session, pair.now_ms + 30_000);
+    pair.input(0, Input::Time);
+}
+
+#[test]
+fn approached_payee_is_connected_but_gets_nothing_before_payment() {
+    let cold_ms = pay(&mut Pair::new(), 1);
+    // The payee closes a silent connection after ten seconds.
+    for reading_ms in [3_000, 14_000] {
+        let mut pair = Pair::new();
+        let session = invite(&mut pair, 1);
+        approach(&mut pair, session);
+        pair.run(reading_ms);
+        assert_eq!(pair.phones[1].events.iter().filter_map(up).count(), 0);
+        let connects = pair.phones[0].times(b'C').len();
+        assert!(deliver(&mut pair, session, 1) < cold_ms);
+        assert_eq!(pair.phones[0].times(b'C').len(), connects);
+    }
+}
+
+#[test]
+fn abandoned_approach_ends_quietly_and_yields_to_payment() {
+    let mut pair = Pair::new();
+    let session = invite(&mut pair, 1);
+    approach(&mut pair, session);
+    pair.run(31_000);
+    assert_eq!(pair.phones[0].driver.pump.radio.searched_session(), None);
+    assert!(!pair.phones[0].events.iter().any(|it| matches!(it, Event::NoAnswer)));
+    approach(&mut pair, session);
+    pair.run(3_000);
+    assert!(pay(&mut pair, 2) <= 1_000);
+
+    let session = invite(&mut pair, 3);
+    approach(&mut pair, session);
+    pair.run(3_000);
+    let closed = pair.phones[0].times(b'D').len();
+    pair.phones[0].driver.pump.radio.approach(pair.now_ms, session, 0);
+    pair.input(0, Input::Time);
+    pair.tick();
+    assert_eq!(pair.phones[0].times(b'D').len(), closed + 1);
 }
 
 #[test]

@@ -6,9 +6,9 @@ use crate::ble::scan::{Step, Want};
 
 impl Radio {
     pub(super) fn plan(&mut self, now_ms: u64, outputs: &mut Vec<Output>) {
-        if self.search.as_ref().is_some_and(|search| now_ms >= search.until_ms) {
-            self.search = None;
-            outputs.push(Output::NoAnswer);
+        if let Some(search) = self.search.take_if(|search| now_ms >= search.until_ms) {
+            outputs.extend(search.callee().map(|_| Output::NoAnswer));
+            self.use_parked(now_ms, outputs);
         }
         self.expecting_until_ms.take_if(|until_ms| now_ms >= *until_ms);
         if !self.powered {
@@ -47,7 +47,7 @@ impl Radio {
         let kept = usize::from(self.invited.is_none());
         let full = self.occupied() + kept >= self.config.connections_max;
         // Stop advertising while inbound connections would be refused.
-        if full || self.blocks_search(Role::Peripheral, false) {
+        if full || self.blocks_search(Role::Peripheral) {
             if self.advertised.take().is_some() {
                 outputs.push(Output::StopAdvertising);
             }
@@ -87,6 +87,7 @@ impl Radio {
     /// Returns whether a connection to the payee exists or is being made.
     fn has_payee_connection(&self) -> bool {
         self.is_connecting_to_payee()
+            || self.parked.is_some()
             || self.connections.values().any(|connection| connection.is_payment && !connection.gone)
     }
 

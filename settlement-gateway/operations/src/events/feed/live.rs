@@ -46,6 +46,7 @@ pub struct Subscribers {
 struct Registry {
     /// The position up to which events have been broadcast. `None` while there are no subscribers.
     broadcast_cursor: Option<Cursor>,
+    /// Number of subscribers with a connection of their own.
     count: u64,
     /// Subscriber buffers by account. The `None` key holds bank-wide subscribers.
     inboxes: BTreeMap<Option<CustomerId>, Vec<Arc<Inbox>>>,
@@ -141,7 +142,8 @@ pub struct Subscriber {
     /// The initial `socket.opened` event, which gives a client that starts at `now` a cursor to
     /// reconnect with.
     first: Option<Event>,
-    _permit: SemaphorePermit<'static>,
+    /// The connection's place, unless the subscription shares a wallet's link.
+    place: Option<SemaphorePermit<'static>>,
 }
 
 impl Subscriber {
@@ -151,11 +153,27 @@ impl Subscriber {
         wanted: EventFilter,
         after: StartPosition,
     ) -> Result<Self, Problem> {
+        Self::subscribe(app, wanted, after, true).await
+    }
+
+    /// Subscribes from now on, for a wallet's link, which has its place among the connections.
+    pub async fn on_link(app: Arc<Service>, wanted: EventFilter) -> Result<Self, Problem> {
+        Self::subscribe(app, wanted, StartPosition::Now, false).await
+    }
+
+    async fn subscribe(
+        app: Arc<Service>,
+        wanted: EventFilter,
+        after: StartPosition,
+        needs_place: bool,
+    ) -> Result<Self, Problem> {
         let (head, inbox) = (head(&app).await?, Arc::new(Inbox::default()));
         let mut all = locked(&app.domain::<Feed>().subscribers.registry);
-        let place = socket_place().filter(|_| all.count < open_files() / FILE_LIMIT_DIVISOR);
-        let _place = place
-            .ok_or_else(|| Problem::unavailable("too many connections: try again in a minute"))?;
+        let take_place = || {
+            let place = socket_place().filter(|_| all.count < open_files() / FILE_LIMIT_DIVISOR);
+            place.ok_or_else(|| Problem::unavailable("too many connections: try again in a minute"))
+        };
+        let place = needs_place.then(take_place).transpose()?;
         let is_full = |it: &CustomerId| {
             all.inboxes.get(&Some(*it)).is_some_and(|it| it.len() >= PER_ACCOUNT_MAX)
         };
@@ -164,7 +182,7 @@ impl Subscriber {
                 format!("this account already has {PER_ACCOUNT_MAX} open event streams: close one");
             return Err(Problem::conflict(detail));
         }
-        all.count += 1;
+        all.count += u64::from(needs_place);
         all.broadcast_cursor.get_or_insert(head);
         for key in keys(&wanted) {
             all.inboxes.entry(key).or_default().push(Arc::clone(&inbox));
@@ -173,7 +191,7 @@ impl Subscriber {
         let first = (after == StartPosition::Now)
             .then(|| head.event("socket.opened", String::new(), head.at));
         let after = if after == StartPosition::Now { StartPosition::Cursor(head) } else { after };
-        Ok(Self { app, filter: wanted, after, inbox, is_behind: false, first, _permit: _place })
+        Ok(Self { app, filter: wanted, after, inbox, is_behind: false, first, place })
     }
 
     /// Waits for the next events. Cancel-safe: dropping the future loses no events.
@@ -227,8 +245,8 @@ impl Drop for Subscriber {
             others.retain(|it| !Arc::ptr_eq(it, &self.inbox));
             all.inboxes.extend(Some((key, others)).filter(|(_, others)| !others.is_empty()));
         }
-        all.count -= 1;
-        if all.count == 0 {
+        all.count -= u64::from(self.place.is_some());
+        if all.inboxes.is_empty() {
             all.broadcast_cursor = None;
         }
     }

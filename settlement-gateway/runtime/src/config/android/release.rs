@@ -9,6 +9,8 @@ use tokio_util::bytes::Bytes;
 
 const APK: &str = "hundi.apk";
 const ASSET_LINKS: &str = "assetlinks.json";
+/// Optional, because earlier builds did not write it.
+const VERSION_CODE: &str = "version-code";
 /// Maximum size of either file, because both are held in memory.
 const FILE_BYTES_MAX: u64 = 256 << 20;
 /// Maximum size of the record that ends a ZIP archive, including its comment.
@@ -28,6 +30,9 @@ pub struct Release {
     /// The Android application id.
     #[doc(hidden)]
     pub package: String,
+    /// Android's version code, by which installed apps notice an update.
+    #[doc(hidden)]
+    pub version_code: Option<u32>,
 }
 
 /// A file of the release is missing or invalid.
@@ -66,7 +71,12 @@ impl Release {
             ReleaseError::new(&links_path, "it names no Android package with a certificate")
         })?;
         let sha256 = HEXLOWER.encode(&Sha256::digest(&apk));
-        Ok(Self { apk, sha256, asset_links, package: package.to_owned() })
+        let code_path = dir.join(VERSION_CODE);
+        let code = fs::read_to_string(&code_path).ok().map(|text| text.trim().parse());
+        let version_code = code
+            .transpose()
+            .map_err(|_| ReleaseError::new(&code_path, "it is not a whole number"))?;
+        Ok(Self { apk, sha256, asset_links, package: package.to_owned(), version_code })
     }
 }
 

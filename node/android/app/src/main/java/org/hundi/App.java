@@ -2,6 +2,7 @@ package org.hundi;
 
 import android.app.Application;
 import android.content.Context;
+import android.content.pm.PackageInfo;
 import android.content.pm.PackageManager;
 import android.os.Bundle;
 import android.os.Handler;
@@ -23,11 +24,14 @@ public final class App extends Application implements Bridge.Listener {
 
     private static final String ORIGIN_KEY = "org.hundi.BANK_ORIGIN";
     private static final long NOTICE_AWAKE_MS = 500;
+    /** Enough for three requests on a slow network. */
+    private static final long POLL_AWAKE_MS = 5_000;
 
     Links links;
     Node node;
     Speech speech;
     String version;
+    long versionCode;
     /** The wallet while it is visible, else null. */
     volatile WalletActivity visibleWallet;
     /** The wallet while it exists but is not visible, else null. Main thread only. */
@@ -47,7 +51,9 @@ public final class App extends Application implements Bridge.Listener {
             PackageManager packages = getPackageManager();
             Bundle metaData = packages.getApplicationInfo(getPackageName(), PackageManager.GET_META_DATA).metaData;
             links = new Links(metaData.getString(ORIGIN_KEY));
-            version = String.valueOf(packages.getPackageInfo(getPackageName(), 0).versionName);
+            PackageInfo info = packages.getPackageInfo(getPackageName(), 0);
+            version = String.valueOf(info.versionName);
+            versionCode = info.getLongVersionCode();
         } catch (PackageManager.NameNotFoundException error) {
             throw new IllegalStateException(error);
         }
@@ -62,6 +68,11 @@ public final class App extends Application implements Bridge.Listener {
         final JSONObject event = Json.parse(text);
         if (event.optBoolean("refresh")) {
             node.refresh();
+        }
+        if (event.optBoolean("awake")) {
+            awake.hold(POLL_AWAKE_MS);
+        } else if (event.has("awake")) {
+            awake.releaseIn(NOTICE_AWAKE_MS);
         }
         if (event.has("notify")) {
             awake.hold(NOTICE_AWAKE_MS);

@@ -74,6 +74,9 @@ final class Fix {
             case "screen-lock":
                 open(new Intent(DevicePolicyManager.ACTION_SET_NEW_PASSWORD));
                 break;
+            case "update":
+                open(new Intent(Intent.ACTION_VIEW, Uri.parse(App.of(activity).links.origin + "/app/hundi.apk")));
+                break;
             default:
                 reply.refuse("unsupported", "no setting fixes this problem");
         }

@@ -27,6 +27,7 @@ final class Platform {
                 "sdk", Build.VERSION.SDK_INT,
                 "model", Build.MANUFACTURER + " " + Build.MODEL,
                 "app_version", app.version,
+                "version_code", app.versionCode,
                 // The node leaves announcements to a foreground wallet, and the counter makes none.
                 "foreground", app.visibleWallet != null && !app.node.isCounterVisible(),
                 "bluetooth_supported", app.getPackageManager().hasSystemFeature(PackageManager.FEATURE_BLUETOOTH_LE),
