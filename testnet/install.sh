@@ -12,6 +12,7 @@ DENY_VERSION=0.19.0
 # It must read the JSON format of the toolchain's rustdoc.
 SEMVER_CHECKS_VERSION=0.51.0
 AXE_VERSION=4.14.1
+GECKODRIVER_VERSION=0.37.1
 SCHEMATHESIS=schemathesis==4.32.5
 KUBERNETES_VALIDATE=kubernetes-validate==1.37.0
 BROKER_CLIENTS=(pika==1.5.2 nats-py==2.17.0)
@@ -83,6 +84,14 @@ fetch_deny() {
     rm -rf "$tools/build"
 }
 
+fetch_geckodriver() {
+    if command -v micromamba >/dev/null && micromamba create -y -q -p "$1" -c conda-forge --no-deps "geckodriver=$GECKODRIVER_VERSION"; then
+        return 0
+    fi
+    rm -rf "$1"
+    cargo install --locked --debug --root "$1" --version "$GECKODRIVER_VERSION" geckodriver
+}
+
 # Its own debug profile optimises all dependencies, which takes longer than it saves.
 build_semver_checks() {
     CARGO_PROFILE_DEV_DEBUG=0 CARGO_INCREMENTAL=0 CARGO_TARGET_DIR="$tools/build" cargo install --locked --debug \
@@ -136,6 +145,8 @@ install_brokers() {
 for need; do
     case $need in
     chromium) packages chromium chromium-driver chromium-headless-shell ;;
+    firefox) packages firefox-esr && tool geckodriver "$GECKODRIVER_VERSION" fetch_geckodriver ;;
+    webkit) packages webkit2gtk-driver gir1.2-webkit2-4.1 python3-gi xvfb ;;
     page) rust_target wasm32-unknown-unknown ;;
     axe) npm_tool axe "axe-core@$AXE_VERSION" ;;
     fonts) packages fonts-noto-core ;;

@@ -7,9 +7,11 @@ use anyhow::{Context, Result, bail, ensure};
 use data_encoding::BASE64;
 use hundi_kit::Program;
 use hundi_kit::http::agent;
+use hundi_kit::wait::until;
 use hundi_transports::conformance::PATIENCE;
 use serde_json::{Value, json};
 use std::fs;
+use std::net::TcpListener;
 use std::path::Path;
 use std::process::{Command, Stdio};
 use std::sync::{Arc, Mutex, PoisonError, Weak};
@@ -110,6 +112,19 @@ impl Driver {
         Ok(Self::of(Arc::new(DriverProcess::start(env)?)))
     }
 
+    /// Starts another browser's WebDriver server, which takes `--port` and serves one session.
+    ///
+    /// # Errors
+    /// Fails if the server does not start.
+    pub fn of_other_browser(command: &mut Command) -> Result<Self> {
+        let port = TcpListener::bind("127.0.0.1:0")?.local_addr()?.port();
+        let program = Program::start(command.arg(format!("--port={port}")).stdin(Stdio::null()))?;
+        let base = format!("http://127.0.0.1:{port}");
+        let driver = Self::of(Arc::new(DriverProcess { _program: program, base }));
+        until("the driver answers", || driver.request("/status", None).is_ok());
+        Ok(driver)
+    }
+
     fn of(process: Arc<DriverProcess>) -> Self {
         Self { process, agent: agent(), uses_shell: Path::new(HEADLESS_SHELL).is_file() }
     }
@@ -193,9 +208,16 @@ impl Driver {
         if self.uses_shell {
             options["binary"] = json!(HEADLESS_SHELL);
         }
+        self.open_session(json!({ "goog:chromeOptions": options }))
+    }
+
+    /// Opens a window with the given WebDriver capabilities.
+    ///
+    /// # Errors
+    /// Fails if the browser does not start.
+    pub fn open_session(&self, mut always: Value) -> Result<Window<'_>> {
         // Use a long script timeout, for heavily loaded machines.
-        let timeouts = json!({ "script": PATIENCE.as_millis() });
-        let always = json!({ "goog:chromeOptions": options, "timeouts": timeouts });
+        always["timeouts"] = json!({ "script": PATIENCE.as_millis() });
         let wanted = json!({ "capabilities": { "alwaysMatch": always } });
         let session = self.request("/session", Some(&wanted))?;
         let id = session["sessionId"].as_str().context("a session has an id")?;
@@ -209,7 +231,8 @@ impl Driver {
             None => self.agent.get(url).call()?,
         };
         let said = answer.body_mut().with_config().limit(64 << 20).read_json::<Value>()?;
-        ensure!(answer.status().is_success(), "the browser refuses: {}", said["value"]["message"]);
+        let (error, message) = (&said["value"]["error"], &said["value"]["message"]);
+        ensure!(answer.status().is_success(), "the browser refuses: {message} ({error})");
         Ok(said["value"].clone())
     }
 }

@@ -22,6 +22,12 @@ pub(crate) static NEEDS: &[Need] = &[
     need("chromium", "packages chromium-driver and chromium-headless-shell", |_| {
         on_path("chromedriver")
     }),
+    need("firefox", "package firefox-esr, and geckodriver", |tools| {
+        on_path("firefox-esr") && tools.join("geckodriver/.versions").is_file()
+    }),
+    need("webkit", "packages webkit2gtk-driver, gir1.2-webkit2-4.1, python3-gi and xvfb", |_| {
+        on_path("WebKitWebDriver") && on_path("Xvfb") && shell("/usr/bin/python3 -c 'import gi'")
+    }),
     need("page", "rustup target add wasm32-unknown-unknown", |_| {
         has_target("wasm32-unknown-unknown")
     }),

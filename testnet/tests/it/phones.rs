@@ -5,6 +5,7 @@
 mod alerts;
 mod aliases;
 mod app;
+mod engines;
 mod external;
 mod family;
 pub(crate) mod feedback;
