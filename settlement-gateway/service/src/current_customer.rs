@@ -4,7 +4,6 @@ use crate::access::Access;
 use crate::cache::TokenHash;
 use crate::command::{self, Caller};
 use crate::error::Problem;
-use crate::posting::instruction::PauseCheck;
 use crate::rbac::PasskeyUser;
 use crate::reach::Reach;
 use crate::{Service, account_ref};
@@ -126,11 +125,6 @@ impl Customer {
     /// their account.
     pub fn actor(&self) -> &Self {
         self.restrictions.delegate.as_ref().map_or(self, |(_, delegate)| delegate)
-    }
-
-    /// Fails if payments are paused, or wait for the end of a cooling-off period.
-    pub fn check_unpaused(&self, app: &Service) -> Result<(), Problem> {
-        PauseCheck::of_session(self).check_session(app)
     }
 
     /// Returns the IDs of all the customer's accounts, including closed ones.

@@ -136,7 +136,7 @@ mod tests {
     #[test]
     fn malformed_ignore_reasons_are_rejected() {
         for text in
-            ["", "flaky", "later: too slow", "browser: needs firefox", "browser: needs page,axe"]
+            ["", "flaky", "later: too slow", "browser: needs netscape", "browser: needs page,axe"]
         {
             assert!(parse_declaration(text).is_err(), "{text:?}");
         }

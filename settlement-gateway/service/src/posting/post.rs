@@ -3,7 +3,7 @@
 use super::instruction::{Instruction, PauseCheck};
 use super::{kill_switches, lookup};
 use crate::Service;
-use crate::current_customer::find_open_account;
+use crate::current_customer::{Customer, find_open_account};
 use crate::error::Problem;
 use crate::safety::projection;
 use hundi_gateway_runtime::bank::handle::AskBankError;
@@ -36,8 +36,15 @@ pub fn cooling_off(app: &Service, until: u64) -> Problem {
     refused.with_params(serde_json::json!({ "until": until }))
 }
 
+impl Customer {
+    /// Fails if payments are paused, or wait for the end of a cooling-off period.
+    pub fn check_unpaused(&self, app: &Service) -> Result<(), Problem> {
+        PauseCheck::of_session(self).check_session(app)
+    }
+}
+
 impl PauseCheck {
-    pub(crate) fn check_session(self, app: &Service) -> Result<(), Problem> {
+    fn check_session(self, app: &Service) -> Result<(), Problem> {
         match self {
             Self::Session { is_paused: true, .. } => Err(paused()),
             Self::Session { cooling_off_until: Some(until), .. } if until > app.clock.now() => {
