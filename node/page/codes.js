@@ -23,7 +23,7 @@ export const orderIn = (text) => text.match(/(order=|checkout[=/]|\/pay\/)([\da-
 export const Problem = ({ text }) => text && html`<p class="note problem" role="alert">${sentence(text)}</p>`;
 
 /** Keeps the screen on: one that has gone dark is no code. Browsers let go of it whenever the page is not seen. */
-function stayLit() {
+export function stayLit() {
   let lock;
   const light = () => { if (!document.hidden) lock = navigator.wakeLock?.request("screen").catch(() => null); };
   light();

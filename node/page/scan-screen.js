@@ -59,9 +59,10 @@ export function Scan(props) {
   };
   /** @type {(screen: string, word: string) => unknown} */
   const link = (screen, word) => own && !collects && !isPayer && html`<button class="text" onClick=${() => go(screen, { typed })}>${say(word)}</button>`;
+  const bySound = own && collects && html`<button class="text" onClick=${() => go("HearVoucher", { isForSale })}>${say("by-sound")}</button>`;
   const purpose = collects ? "scan-payer" : isPayer && "scan-answer";
   return html`<section class="screen"><${Bar} title=${say(purpose || "pay")}><span class="soft small" role="status">${progress}</span>
       ${typed?.sum && html`<b>${typing(typed.sum, balance.currency)}</b>`}</${Bar}>
     ${collects && html`<${AlertsAge} freshness=${freshness} />`}
-    <${Scanner} read=${read} begin=${say(purpose || "scan")} scanned=${scanned} links=${[link("PayTo", "number"), link("People", "payees")]} start><${Back} go=${go} /></${Scanner}></section>`;
+    <${Scanner} read=${read} begin=${say(purpose || "scan")} scanned=${scanned} links=${[link("PayTo", "number"), link("People", "payees"), bySound]} start><${Back} go=${go} /></${Scanner}></section>`;
 }

@@ -27,6 +27,8 @@ const FEATURES = {
 
   orders: ["Order", "OrderCollected", "OrderPaid", "OrderSigned"],
 
+  sound: ["HearVoucher", "PlayVoucher"],
+
   statements: ["Statements", "StatementBusiness", "StatementConsent", "StatementFiles", "StatementSharing"],
 };
 

@@ -40,8 +40,18 @@ const kept = () => lists[OWN];
 const isKept = (it) => (it.state === "open" && it.vouchers) || isReturning(it);
 const keep = (sheet) => update(OWN, (all) => [sheet, ...all.filter((it) => it.sheet !== sheet.sheet)].filter(isKept));
 
-/** The `code` that this phone has signed of a bound one, and the `name` of its shop. No list makes it forget: a second signature is fraud. */
-const signedOf = ({ sheet }, all = lists[SIGNED]) => all.find((it) => it.sheet === sheet);
+/** The `code` that this phone has signed of one, and the `name` of its shop. No list makes it forget: a second signature is fraud. */
+export const signedOf = ({ sheet }, all = lists[SIGNED]) => all.find((it) => it.sheet === sheet);
+
+/** Signs a voucher over to a shop, once. */
+export async function signOver(sheet, own, payee, name) {
+  if (sheet.until <= bankNow(own)) throw new Error(say("refused-voucher-over"));
+  const { code } = await ask("/v1/vouchers/sign", { text: sheet.vouchers[0].code, payee });
+  // Another window may have signed it meanwhile.
+  await update(SIGNED, (all) => (signedOf(sheet, all) ? all : [{ sheet: sheet.sheet, code, name }, ...all].slice(0, SIGNED_MAX)));
+}
+
+const BySound = ({ sheet, go }) => html`<button class="text" onClick=${() => go("PlayVoucher", { sheet })}>${say("by-sound")}</button>`;
 
 export const forgetVouchers = () => update(OWN, () => []);
 
@@ -113,29 +123,21 @@ function SignOver({ sheet, own, go }) {
     setShop(asked);
     return true;
   };
-  const signOver = async () => {
-    try {
-      if (sheet.until <= bankNow(own)) throw new Error(say("refused-voucher-over"));
-      const { code } = await ask("/v1/vouchers/sign", { text: sheet.vouchers[0].code, payee: shop.payee });
-      // Another window may have signed it meanwhile.
-      await update(SIGNED, (all) => (signedOf(sheet, all) ? all : [{ sheet: sheet.sheet, code, name: called(shop) }, ...all].slice(0, SIGNED_MAX)));
-      go("Voucher", { sheet });
-    } catch ({ message }) {
-      setProblem(message);
-    }
-  };
+  const confirmed = () => signOver(sheet, own, shop.payee, called(shop)).then(() => go("Voucher", { sheet }), ({ message }) => setProblem(message));
   const back = html`<${Back} go=${go} to="Vouchers" />`;
   const sum = money(sheet.each_minor, sheet.currency);
-  if (!shop) return html`<section class="screen"><${Bar} title=${say("voucher-shop", { sum })} /><${Scanner} read=${read} begin=${say("scan")}>${back}</${Scanner}></section>`;
+  if (!shop) return html`<section class="screen"><${Bar} title=${say("voucher-shop", { sum })} /><${Scanner} read=${read} begin=${say("scan")} links=${html`<${BySound} sheet=${sheet} go=${go} />`}>${back}</${Scanner}></section>`;
   return html`<section class="screen"><${Bar} title=${say("pay-it")} />
     <${Slip} name=${called(shop)} checked=${shop.name && say("name-checked")}><${Sum} text=${sum} /><p>${say("voucher-sign-why")}</p><${Problem} text=${problem} /></${Slip}>
-    <${Dock}>${back}<button class="do sign" onClick=${signOver}>${say("voucher-sign")}</button></${Dock}></section>`;
+    <${Dock}>${back}<button class="do sign" onClick=${confirmed}>${say("voucher-sign")}</button></${Dock}></section>`;
 }
 
 export function Voucher({ sheet, own, go }) {
   const [problem, setProblem] = useState("");
-  const [{ number, code, short_code: short }] = sheet.vouchers;
+  const [{ number, code, short_code: shortCode }] = sheet.vouchers;
   const signed = signedOf(sheet);
+  // The short code would still pay whoever reads it.
+  const short = !signed && shortCode;
   if (sheet.bound_to && !signed) return html`<${SignOver} sheet=${sheet} own=${own} go=${go} />`;
   const stop = async () => {
     if (!confirm(say("voucher-stop-sure", returnsOn(sheet)))) return;
@@ -154,7 +156,7 @@ export function Voucher({ sheet, own, go }) {
           <p class="small">${signed ? say("to", signed) : own.bank} · ${say("voucher-until", { time: lastMoment(sheet.until) })}</p></div>
         <${Code} text=${text} kind="voucher" name=${say("voucher-number", { number })} />${short && html`<p class="lead"><code>${short}</code></p>`}</div>
       <p class="small">${say(signed ? "voucher-show" : "voucher-cash")}</p><${Problem} text=${problem} />
-      <div class="links"><${Copy} text=${message} label=${say("copy-text")} />${short && html`<button class="text" onClick=${() => (platform.print ?? print)()}>${say("print")}</button>
-        <button class="text" onClick=${stop}>${say("voucher-stop")}</button>`}</div></div>
+      <div class="links"><${BySound} sheet=${sheet} go=${go} /><${Copy} text=${message} label=${say("copy-text")} />${short && html`<button class="text" onClick=${() => (platform.print ?? print)()}>${say("print")}</button>`}
+        ${shortCode && html`<button class="text" onClick=${stop}>${say("voucher-stop")}</button>`}</div></div>
     <${Dock}><${Back} kind="do" go=${go} to="Vouchers" text=${say("done")} /></${Dock}></section>`;
 }

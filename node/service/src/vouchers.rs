@@ -3,8 +3,11 @@
 
 use crate::Refusal;
 use hundi_engine::{Engine, Keys};
+use hundi_ledger::id::AuthorId;
 use hundi_ledger::money::Currency;
-use hundi_ledger::voucher::{Claim, Code, Shop, VoucherCodeError};
+use hundi_ledger::record::Signed;
+use hundi_ledger::sign::SecretKey;
+use hundi_ledger::voucher::{Claim, Code, Shop, Voucher, VoucherCodeError, key_of};
 use serde::Deserialize;
 use serde_json::{Value, json};
 
@@ -35,7 +38,7 @@ fn refused(why: VoucherCodeError) -> Refusal {
 }
 
 /// Handles a voucher action and returns the code's details. `take` creates a claim from a scanned
-/// voucher, `sign` signs a voucher bound to this device over to a shop, and `read` verifies a claim
+/// voucher, `sign` signs a paper voucher, or one bound to this device, over to a shop, and `read` verifies a claim
 /// or bank response before it is relayed.
 ///
 /// # Errors
@@ -50,6 +53,13 @@ pub fn answer(
     let VoucherRequest { text, currency, payee } =
         serde_json::from_value(body).map_err(Refusal::input)?;
     let (replica, network, author) = (engine.replica(), engine.replica().network(), keys.author);
+    let sign = |voucher: Signed<Voucher>, key: &SecretKey| {
+        let payee: AuthorId = payee.unwrap_or_default().parse().map_err(Refusal::input)?;
+        if payee.bank != voucher.bank {
+            return Err(refused(VoucherCodeError::OtherBank));
+        }
+        Ok(Code::Claim(Claim::sign(&network, voucher, payee, key)))
+    };
     let code = match (what, Code::read(&network, &text).map_err(refused)?) {
         ("take", code) => {
             let currency = Currency::new(&currency.unwrap_or_default()).map_err(Refusal::input)?;
@@ -57,13 +67,9 @@ pub fn answer(
             Code::Claim(code.take(replica.trust(), &shop).map_err(refused)?)
         }
         ("sign", Code::Bound(voucher)) if voucher.key == author.key => {
-            let payee: hundi_ledger::id::AuthorId =
-                payee.unwrap_or_default().parse().map_err(Refusal::input)?;
-            if payee.bank != voucher.bank {
-                return Err(refused(VoucherCodeError::OtherBank));
-            }
-            Code::Claim(Claim::sign(&network, voucher, payee, &keys.signing))
+            sign(voucher, &keys.signing)?
         }
+        ("sign", Code::Paper(voucher, secret)) => sign(voucher, &key_of(&secret))?,
         ("read", code) => {
             code.verify(replica.trust(), author.bank).map(|()| code).map_err(refused)?
         }

@@ -187,13 +187,13 @@ class OpenWallet(AppCase):
         def ask(what: str, origin: str = BANK) -> None:
             ravi.command("ask", what, origin, "Forget Asha?")
 
-        ask("microphone")
+        ravi.answer_permissions(ravi.opens(lambda: ask("microphone")), "granted")
         ask("camera", "https://example.net")
         ask("location", "https://example.net")
         ravi.answer_permissions(ravi.opens(lambda: ask("camera")), "refused")
         ravi.answer_permissions(ravi.opens(lambda: ask("camera")), "granted")
         ravi.answer_permissions(ravi.opens(lambda: ask("location")), "granted")
-        self.assertEqual(ravi.see("answers"), [False, False, False, False, True, True])
+        self.assertEqual(ravi.see("answers"), [True, False, False, False, True, True])
         for uri in "content://photos/1", "file:///data/key", "content://org.hundi.wallet.share/1":
             ravi.command("finishActivity", ravi.opens(lambda: ask("file"))["request"], True, uri)
         for button in "OK", "Cancel":

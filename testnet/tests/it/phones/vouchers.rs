@@ -1,6 +1,7 @@
 //! Browser tests of vouchers: redeeming them in offline shops, and creating them in the wallet and
 //! the back office.
 
+mod sound;
 mod till;
 
 use super::village::{BOXES, Namespaces};

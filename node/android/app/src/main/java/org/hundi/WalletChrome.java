@@ -20,7 +20,7 @@ import java.util.Arrays;
 import java.util.HashSet;
 import java.util.Set;
 
-/** Gives pages of the bank's origin the camera, the position, a file chooser and confirmation dialogs. */
+/** Gives pages of the bank's origin the camera, the microphone, the position, a file chooser and confirmation dialogs. */
 final class WalletChrome extends WebChromeClient {
     /** The prompt by which webview-patches.js asks to print. */
     private static final String PRINT = "hundi:print";
@@ -28,7 +28,7 @@ final class WalletChrome extends WebChromeClient {
     private final WalletActivity activity;
     private final WalletClient client;
     private final Links links;
-    private final Set<PermissionRequest> cameraRequests = new HashSet<>();
+    private final Set<PermissionRequest> captureRequests = new HashSet<>();
     private AlertDialog dialog;
 
     WalletChrome(WalletActivity activity, WalletClient client) {
@@ -46,30 +46,33 @@ final class WalletChrome extends WebChromeClient {
 
     @Override
     public void onPermissionRequest(final PermissionRequest request) {
-        final String[] camera = {PermissionRequest.RESOURCE_VIDEO_CAPTURE};
-        if (!links.isBank(request.getOrigin().toString()) || !Arrays.equals(request.getResources(), camera)) {
+        final String[] resources = request.getResources();
+        boolean isCamera = Arrays.equals(resources, new String[] {PermissionRequest.RESOURCE_VIDEO_CAPTURE});
+        boolean isMicrophone = Arrays.equals(resources, new String[] {PermissionRequest.RESOURCE_AUDIO_CAPTURE});
+        final String permission = isCamera ? Manifest.permission.CAMERA : Manifest.permission.RECORD_AUDIO;
+        if (!links.isBank(request.getOrigin().toString()) || !(isCamera || isMicrophone)) {
             request.deny();
             return;
         }
-        cameraRequests.add(request);
+        captureRequests.add(request);
         activity.prompts.request(new Runnable() {
             @Override
             public void run() {
-                if (!cameraRequests.remove(request) || client.isDestroyed()) {
+                if (!captureRequests.remove(request) || client.isDestroyed()) {
                     return;
                 }
-                if (Prompts.granted(activity, Manifest.permission.CAMERA)) {
-                    request.grant(camera);
+                if (Prompts.granted(activity, permission)) {
+                    request.grant(resources);
                 } else {
                     request.deny();
                 }
             }
-        }, Manifest.permission.CAMERA);
+        }, permission);
     }
 
     @Override
     public void onPermissionRequestCanceled(PermissionRequest request) {
-        cameraRequests.remove(request);
+        captureRequests.remove(request);
     }
 
     @Override
