@@ -20,6 +20,7 @@ use futures::{Sink, SinkExt, Stream, StreamExt};
 use group_relay::ParcelStore;
 use hundi_engine::board::{Board, MESSAGE_BYTES_MAX, Question};
 use hundi_ledger::codec;
+use hundi_ledger::sync::TAG_ITEM;
 pub use hundi_service::village_box::{BoxName, BoxNameError, PORT, is_near};
 use hundi_transport_websocket::SOCKET_BYTES_MAX;
 use std::future::{pending, ready};
@@ -101,11 +102,22 @@ impl PhoneListener {
                 let _place = place;
                 let frames = frames_until(socket, end);
                 match signals {
-                    Some(signals) => sockets.respond_to_sleeper(frames, signals).await,
+                    Some(signals) => {
+                        sockets.respond_to_sleeper(frames, signals, bank_of_bulletin).await
+                    }
                     None => sockets.carry(frames, false).await,
                 }
             })
         }))
+    }
+}
+
+/// Banks sign a bulletin every minute, which a sleeping phone needs only when it wakes.
+fn bank_of_bulletin(message: &[u8]) -> Option<u16> {
+    const TAG_BULLETIN: u8 = 5;
+    match *message {
+        [TAG_ITEM, TAG_BULLETIN, _version, low, high, ..] => Some(u16::from_le_bytes([low, high])),
+        _ => None,
     }
 }
 

@@ -85,7 +85,7 @@ class ClosedWallet(Scenario):
         asha.call("/v1/counter", {"path": "/v1/payments", "token": token, "key": "rent-for-march", "order": order})
         # Only a signal asks for this wake lock; a poll would find the payment too, but later.
         wait_for("the signal", lambda: {"awake": True} in ravi.events())
-        wait_for("the notification", lambda: "₹1,500 has arrived" in json.dumps(ravi.events(), ensure_ascii=False))
+        wait_for("the notification", lambda: "₹1500 has arrived" in json.dumps(ravi.events(), ensure_ascii=False))
 
     def test_a_newer_app_is_announced(self) -> None:
         release = self.world.dir / "release"

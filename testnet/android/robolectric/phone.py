@@ -9,7 +9,9 @@
 
 import itertools
 import json
+import math
 import os
+import signal
 import struct
 import subprocess
 import time
@@ -219,19 +221,26 @@ class AppPhone(Wallet):
                 time.sleep(0.05)
 
     def sleep_lightly(self, seconds: float) -> None:
-        """Sleeps in steps, and counts those in which the bank sends a packet, as it would wake the phone."""
-        until_s, front, was_awake = self.world.now_s() + seconds, self.world.front, True
+        """Sleeps with the process stopped, until an alarm or a packet from the bank wakes it. Counts the packets."""
+        until_s, front = self.world.now_s() + seconds, self.world.front
         if not front.enabled:
             return self.sleep(seconds)
         while (left_s := until_s - self.world.now_s()) > 0:
-            if was_awake:
-                time.sleep(LINGER_S)
-            packets = front.packets
-            slept_ms = self.command("sleep", round(min(left_s, STEP_S) * 1000))
-            was_awake = slept_ms < STEP_S * 1000 or self.command("sleep", 1) <= 0
-            if not was_awake:
+            self.await_seen("awake", False)
+            time.sleep(LINGER_S)
+            seen = self.command("observe")
+            if seen["awake"]:
+                continue
+            due_s, slept_s, packets = math.ceil(min(left_s, seen["alarm_in_s"])), 0, front.packets
+            self.process.child.send_signal(signal.SIGSTOP)
+            while slept_s < due_s and front.packets == packets:
+                step_s = min(STEP_S, due_s - slept_s)
+                self.world.skip(step_s)
+                slept_s += step_s
                 time.sleep(GATEWAY_TICK_S)
-                self.packet_wakeups += front.packets > packets
+            self.packet_wakeups += front.packets > packets
+            self.process.child.send_signal(signal.SIGCONT)
+            self.command("setUptime", slept_s * 1000)
 
     def screenshot(self, name: str) -> None:
         if "PICTURES" in os.environ:

@@ -11,7 +11,7 @@ use futures::stream::BoxStream;
 use futures::{Sink, Stream};
 use hundi_transports::limits::{FRAME_BYTES_MAX, MESSAGE_BYTES_MAX};
 use hundi_transports::link::{LinkEvent, LinkId, SendError, check_message};
-use run::Role;
+use run::{Extras, Role};
 use std::collections::HashMap;
 use std::sync::atomic::{AtomicU64, Ordering};
 use std::sync::{Arc, PoisonError, RwLock};
@@ -89,11 +89,19 @@ impl Handle {
 
     /// Runs a link as the responder to a phone that sleeps, with [`SLEEPER_KEEP_ALIVE`]. Each item
     /// of `signals` is sent as an empty message, which the phone removes before its link reads it.
-    pub async fn respond_to_sleeper<S>(&self, socket: S, signals: BoxStream<'static, ()>)
-    where
+    ///
+    /// A message for which `topic` returns a value is not worth waking the phone. It waits for the
+    /// next message or keep-alive, and is replaced by a newer one of that topic.
+    pub async fn respond_to_sleeper<S>(
+        &self,
+        socket: S,
+        signals: BoxStream<'static, ()>,
+        topic: fn(&[u8]) -> Option<u16>,
+    ) where
         S: Stream<Item = Vec<u8>> + Sink<Vec<u8>> + Unpin + Send,
     {
-        run::carry(&self.0, socket, Role::ResponderToSleeper(signals), drop).await;
+        run::carry(&self.0, socket, Role::ResponderToSleeper(Extras { signals, topic }), drop)
+            .await;
     }
 
     /// Runs a link as the initiator, like [`Handle::carry`]. `on_up` receives the link's id before

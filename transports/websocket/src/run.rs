@@ -7,6 +7,7 @@ use futures::{Sink, SinkExt, Stream, StreamExt};
 use hundi_transports::limits::MESSAGE_BYTES_MAX;
 use hundi_transports::link::{CloseReason, HandshakeHash, LinkEvent, LinkId, LinkInfo};
 use hundi_transports::socket::{End, Event};
+use std::collections::BTreeMap;
 use std::future::pending;
 use std::pin::pin;
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
@@ -21,7 +22,13 @@ const ANSWER_AFTER: Duration = KEEP_ALIVE.saturating_sub(Duration::from_secs(5))
 pub(crate) enum Role {
     Initiator,
     Responder,
-    ResponderToSleeper(BoxStream<'static, ()>),
+    ResponderToSleeper(Extras),
+}
+
+/// See [`crate::Handle::respond_to_sleeper`].
+pub(crate) struct Extras {
+    pub(crate) signals: BoxStream<'static, ()>,
+    pub(crate) topic: fn(&[u8]) -> Option<u16>,
 }
 
 pub(crate) async fn carry<S>(shared: &Shared, socket: S, role: Role, on_up: impl FnOnce(LinkId))
@@ -29,9 +36,11 @@ where
     S: Stream<Item = Vec<u8>> + Sink<Vec<u8>> + Unpin + Send,
 {
     let initiator = matches!(role, Role::Initiator);
-    let (keep_alive, silent, signals) = match role {
-        Role::ResponderToSleeper(signals) => (SLEEPER_KEEP_ALIVE, SLEEPER_SILENT, signals),
-        Role::Initiator | Role::Responder => (KEEP_ALIVE, SILENT, stream::empty().boxed()),
+    let (keep_alive, silent, extras) = match role {
+        Role::ResponderToSleeper(extras) => (SLEEPER_KEEP_ALIVE, SLEEPER_SILENT, extras),
+        Role::Initiator | Role::Responder => {
+            (KEEP_ALIVE, SILENT, Extras { signals: stream::empty().boxed(), topic: |_| None })
+        }
     };
     let (mut sink, mut stream) = socket.split();
     let opening = open(shared, &mut sink, &mut stream, initiator);
@@ -50,7 +59,7 @@ where
         let reason = tokio::select! {
             biased;
             reason = read(shared, link, &end, &mut stream, silent, &wakeup) => reason,
-            reason = write(&end, &mut sink, messages, closing, signals, due) => reason,
+            reason = write(&end, &mut sink, messages, closing, extras, due) => reason,
         };
         shared.remove_link(link);
         // Ignore a dropped event receiver.
@@ -131,7 +140,7 @@ async fn write<S, F: Future<Output = ()>>(
     sink: &mut SplitSink<S, Vec<u8>>,
     mut messages: mpsc::Receiver<Vec<u8>>,
     mut closing: watch::Receiver<bool>,
-    signals: BoxStream<'static, ()>,
+    Extras { signals, topic }: Extras,
     keep_alive_due: impl Fn() -> F,
 ) -> CloseReason
 where
@@ -145,7 +154,7 @@ where
             tokio::time::sleep(OPEN_CLOSE_TIMEOUT).await;
         }
     };
-    let mut signals = signals.fuse();
+    let (mut signals, mut deferred) = (signals.fuse(), BTreeMap::new());
     let writing = async {
         // Signals do not postpone it, because the peer's link never sees them.
         let mut due = pin!(keep_alive_due());
@@ -169,6 +178,7 @@ where
                 }
                 () = &mut due => {
                     due.set(keep_alive_due());
+                    feed_deferred(end, sink, &mut deferred).await;
                     let frame = lock(end).keep_alive();
                     match send_frame(sink, frame).await {
                         Some(reason) => return reason,
@@ -177,7 +187,14 @@ where
                 }
             };
             let Some(message) = message else { return CloseReason::Stopped };
+            if let Some(topic) = topic(&message) {
+                deferred.insert(topic, message);
+                // An earlier message may have counted on this one to flush it.
+                drop(sink.flush().await);
+                continue;
+            }
             due.set(keep_alive_due());
+            feed_deferred(end, sink, &mut deferred).await;
             let frame = lock(end).message(&message);
             let Some(frame) = frame else { return CloseReason::Exhausted };
             // Messages that are queued together share a system call.
@@ -195,6 +212,20 @@ where
     tokio::select! {
         reason = writing => reason,
         () = flush_timeout => CloseReason::ClosedHere,
+    }
+}
+
+/// Queues the deferred messages ahead of a frame, whose sending meets any failure again.
+async fn feed_deferred<S>(
+    end: &Mutex<End>,
+    sink: &mut SplitSink<S, Vec<u8>>,
+    deferred: &mut BTreeMap<u16, Vec<u8>>,
+) where
+    S: Sink<Vec<u8>> + Unpin,
+{
+    while let Some((_, message)) = deferred.pop_first() {
+        let Some(frame) = lock(end).message(&message) else { return };
+        drop(sink.feed(frame).await);
     }
 }
 

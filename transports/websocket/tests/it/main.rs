@@ -110,3 +110,29 @@ impl Rig for SocketRig {
 }
 
 conformance_tests!(SocketRig);
+
+#[tokio::test]
+async fn sleeper_gets_only_newest_deferred_message_and_only_with_another() {
+    let ((bank, mut at_bank), (phone, mut at_phone)) = (start(b"sleep"), start(b"sleep"));
+    let listener = TcpListener::bind("127.0.0.1:0").await.unwrap();
+    let stream = TcpStream::connect(listener.local_addr().unwrap()).await.unwrap();
+    let serving = bank.clone();
+    tokio::spawn(async move {
+        let socket = frames(accept_async(listener.accept().await.unwrap().0).await.unwrap());
+        let topic = |message: &[u8]| message.get(1).map(|it| u16::from(*it));
+        serving.respond_to_sleeper(socket, futures::stream::empty().boxed(), topic).await;
+    });
+    let (socket, _) = client_async("ws://127.0.0.1/", stream).await.unwrap();
+    tokio::spawn(async move { phone.carry(frames(socket), true).await });
+    let Some(LinkEvent::Up(info)) = at_bank.next().await else { panic!("no link") };
+    for message in [vec![1, 7], vec![2, 8], vec![3, 7], vec![4]] {
+        bank.send(info.link, message).await.unwrap();
+    }
+    let mut received = Vec::new();
+    while received.last() != Some(&4) {
+        if let LinkEvent::Message { bytes, .. } = at_phone.next().await.unwrap() {
+            received.push(bytes[0]);
+        }
+    }
+    assert_eq!(received, [3, 2, 4]);
+}
