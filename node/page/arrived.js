@@ -89,11 +89,14 @@ export function useArrived({ payments, credits, isHeard, account }, at, go) {
     change(() => [{ ...payment, stays: true }, ...others.filter((it) => !isOver(it))]);
     go("Home", { keypad: !sells() });
   };
+  // Offline payments to a stopped phone's codes are told by the one phone that is left.
+  const isSuccessor = isHeard && account?.devices.length > 1 && account.devices.every((it) => it.is_this !== it.frozen);
   useEffect(() => {
     if (!payments) return;
     // What a phone has promised is told by the device that is paid, when that has judged it. A voucher was told when it was taken.
     const online = isHeard ? credits.filter((it) => !it.counterparty && !isCleared(it) && !it.voucher) : [];
-    const come = [...news("device", payments), ...(isHeard ? news("bank", online) : [])];
+    const come = [...news("device", payments), ...(isHeard ? news("bank", online) : []),
+      ...(isSuccessor ? news("stopped-phone", credits.filter((it) => it.counterparty)) : [])];
     const sale = at.screen === "Ask" ? at : openSale();
     const answers = sale ? [...payments, ...online].filter((it) => it.direction === "in" && it.state !== "delivered" && matchSale(it, sale) === "paid") : [];
     // Of two who pay at the same moment one is refused, and the sale is paid.
@@ -104,7 +107,7 @@ export function useArrived({ payments, credits, isHeard, account }, at, go) {
     else if (paid) complete(sale, paid);
     else noteArrivals(come);
     tell(come.filter((it) => !isAwaited || it !== paid));
-  }, [payments, credits, isHeard, at.screen === "Ask" && at.visit]);
+  }, [payments, credits, isHeard, isSuccessor, at.screen === "Ask" && at.visit]);
   useEffect(() => { if (account) tell(news("cash", paidIn(account))); }, [account]);
   const seen = () => change((all) => all.slice(1));
   useEffect(() => {

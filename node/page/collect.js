@@ -57,6 +57,7 @@ export function useCollect({ own, payments, received, look, slot, isForSale }, g
       setProgress(say("part", { read: count, of }));
       return false;
     }
+    setProgress("");
     if (!payment) {
       // A receipt says nothing new when it is read once more.
       const collected = last.text !== text && own?.online && await loadFeature("orders").then((it) => it.submitCodes(codes)).catch(() => {});

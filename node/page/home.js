@@ -84,6 +84,7 @@ export function Home(all) {
   };
   useKeyboard(press);
   const show = async () => {
+    if (own?.frozen) return setProblem(say("stopped-sale"));
     try {
       go("Ask", await begin(totalOf(text, currency), memo));
     } catch (refused) {

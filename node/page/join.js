@@ -55,14 +55,14 @@ export function Join({ own, invitation, isPrivate, look, redraw }) {
     const timer = !bank && setInterval(meet, MEET_EVERY);
     return () => clearInterval(timer);
   }, [bank]);
-  const isRecovery = secret?.includes("-");
+  const [isRecovery, setRecovery] = useState(Boolean(invitation?.includes("-")));
   const join = async () => {
     setBusy(true);
     setProblem("");
     try {
       stay();
       isJoining = true;
-      await ask("/v1/join", { invitation: secret });
+      await ask("/v1/join", { invitation: (isRecovery && recoveryCodeIn(secret)) || secret });
       dropInvitation();
       if (wantsLock) go("Lock");
       await look();
@@ -70,7 +70,7 @@ export function Join({ own, invitation, isPrivate, look, redraw }) {
       isJoining = false;
       // Without a connection the invitation is as good as before.
       setProblem(refused.status === 0 ? say("join-offline") : isRecovery ? whyNotRecovered(refused) : refused.message);
-      if (refused.status !== 0) setSecret(null);
+      if (refused.status !== 0 && !isRecovery) setSecret(null);
     }
     setBusy(false);
   };
@@ -78,6 +78,7 @@ export function Join({ own, invitation, isPrivate, look, redraw }) {
     const found = invitationIn(text);
     if (!found) throw new Error(say("no-invitation"));
     setProblem("");
+    setRecovery(found.includes("-"));
     setSecret(found);
     return true;
   };
@@ -89,15 +90,17 @@ export function Join({ own, invitation, isPrivate, look, redraw }) {
   }
   // An iPhone keeps a tab's wallet apart from that of its icon, and deletes it after a week without a visit.
   const unsafe = platform.isInApp ? "in-app" : navigator.standalone === false ? "tab" : isPrivate && "private";
-  if (secret) {
+  if (secret !== null) {
     const joinAs = (sells) => html`<button class="do" disabled=${busy} onClick=${() => { setRole(sells); join(); }}>${say(sells ? "join-sell" : "join-pay")}</button>`;
+    const typed = isRecovery && html`<label class="small">${say("recovery")}<textarea rows="2" spellcheck="false" value=${secret} onInput=${(it) => setSecret(it.target.value)}></textarea></label>
+      <div class="links"><button class="text" disabled=${busy} onClick=${() => { setSecret(null); setProblem(""); }}>${say("back")}</button></div>`;
     const link = `${location.origin}/#join=${secret}`;
     return html`<section class="screen home"><div class="cover">${top}
         <div class="hello">${!unsafe && !isRecovery && html`<${Seal} name=${bank} kind="sewn" />`}<p class="name">${isRecovery ? say("replace") : bank && say("invited", { bank })}</p>${(!unsafe || isRecovery) && html`<p>${say(isRecovery ? "replace-why" : "invited-why")}</p>`}</div></div>
       <div class="body">${platform.Invitation && !busy && html`<${platform.Invitation} link=${link} />`}${unsafe
         ? html`<div class="note problem" role="alert"><b>${say(`join-${unsafe}`)}</b><p>${say(`join-${unsafe}-why`)}</p><${Copy} text=${link} label=${say("copy-invitation")} /></div>`
         : html`<label class="tick"><input type="checkbox" checked=${wantsLock} onChange=${() => setWantsLock(!wantsLock)} />${say("join-lock")}</label>`}
-        ${trouble}${unsafe ? html`<${RoleChoice} />` : html`<p class="lead">${say("first")}</p>`}</div>
+        ${trouble}${typed}${unsafe ? html`<${RoleChoice} />` : html`<p class="lead">${say("first")}</p>`}</div>
       <${Dock}>${unsafe ? html`<button class="or" disabled=${busy} onClick=${join}>${say("join-anyway")}</button>` : [true, false].map(joinAs)}</${Dock}></section>`;
   }
   const order = orderIn(brought.request ?? "");

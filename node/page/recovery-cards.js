@@ -36,9 +36,11 @@ export function recoveryCards(account, go) {
   const period = account.cooling_off;
   const stopped = account.devices.findLast((/** @type {any} */ it) => it.frozen && it.reserved_minor > 0);
   const reserve = stopped && { sum: money(stopped.reserved_minor, account.currency), day: date(stopped.back_by) };
+  // A till has room for one card.
+  const ofNewWallet = () => [coolingOffText(period), reserve && say("stopped-reserve", reserve)].filter(Boolean).join(" ");
   return [
-    period && html`<${Card} key="cooling-off" mark="!" text=${period.is_this ? coolingOffText(period) : say("replaced-elsewhere")} />`,
-    stopped && storage.getItem(READ) !== stopped.author && html`<${Card} key="stopped" mark="◔" text=${say("stopped-reserve", reserve)}>
+    period && html`<${Card} key="cooling-off" mark="!" text=${period.is_this ? ofNewWallet() : say("replaced-elsewhere")} />`,
+    stopped && !period?.is_this && storage.getItem(READ) !== stopped.author && html`<${Card} key="stopped" mark="◔" text=${say("stopped-reserve", reserve)}>
       ${dismiss("ok", () => storage.setItem(READ, stopped.author))}</${Card}>`,
     lacksCode && !storage.getItem(OFFERED) && html`<${Card} key="recovery" mark="!" text=${say(platform.isStorageAtRisk?.() ? "recovery-offer-urgent" : "recovery-offer")}>
       ${dismiss("later", stopOffering)}<button class="or" onClick=${() => go("Recovery")}>${say("look")}</button></${Card}>`,

@@ -52,7 +52,7 @@ export function CheckPayment(/** @type {any} */ { payment: scanned, verdict, sal
   const action = verdict === "too-little" ? html`<button class="do" onClick=${askForRest}>${say("sale-ask", { sum })}</button>`
     : verdict === "too-much" && canRefund && html`<button class="do" onClick=${giveChange}>${say("refund-do", { sum })}</button>`;
   const asked = sale?.request.amount_minor;
-  return html`<section class="screen"><${Bar} title="${day(time)}, ${clock(time)}" />
+  return html`<section class="screen check"><${Bar} title="${day(time)}, ${clock(time)}" />
     <${Slip} name=${say("from", { name: called(payment) })} seal=${called(payment)}>
       <div class="lines" role="alert"><${Yet}>! ${warning(verdict, payment, sale)}</${Yet}>
         <${Sum} minor=${payment.amount_minor} currency=${payment.currency} />

@@ -1,6 +1,7 @@
 //! Replacing a wallet with its recovery code. The bank's rules are tested through its API, in
 //! `settlement-gateway/tests/it/facts/recovery_codes.rs`.
 
+use super::sale::{pay_wall, shows, wall_link};
 use super::{paste, pay, request_payment, save_screenshot};
 use crate::accessibility::AxeChecker;
 use hundi_testnet::harness::browser::{Driver, Window};
@@ -31,7 +32,7 @@ fn customer_replaces_wiped_wallet_without_staff() {
     old.press("Look").unwrap();
     old.sees("Add this page to your home screen").unwrap();
     axe.assert_accessible(&old, "recovery");
-    let (code, origin) = make_code(&old);
+    let ((code, origin), wall) = (make_code(&old), wall_link(&old));
 
     let new = driver.open(PHONE, true).unwrap();
     new.go(&origin).unwrap();
@@ -42,15 +43,19 @@ fn customer_replaces_wiped_wallet_without_staff() {
     new.sees("Check each letter").unwrap();
     paste(&new, &code.replace('O', "0").replace('I', "1").replace('-', " ").to_lowercase());
     new.sees("Your earlier phone is stopped for good").unwrap();
+    axe.assert_accessible(&new, "replace");
     save_screenshot(&new, "recovery-replace");
     new.press("Join to sell").unwrap();
     new.sees("you can pay only your offline limit").unwrap();
     new.sees("₹1,000 until").unwrap();
     old.sees("This phone is stopped").unwrap();
-    new.press("more waiting").unwrap();
-    new.sees("What your stopped phone did not pay of ₹1,000 comes back by").unwrap();
+    old.press("Get paid").unwrap();
+    old.sees("Sell on your new phone").unwrap();
+    new.sees("Your earlier phone had ₹1,000 set aside. What is unspent returns by").unwrap();
     save_screenshot(&new, "recovery-cards");
-    new.press("Back").unwrap();
+    pay_wall(&shop, &wall, 15);
+    shop.press("Done").unwrap();
+    new.until(|| Ok(shows(&new, ".got.green")), "the payment to the old wall code").unwrap();
 
     let picture = bank.dir().join("code.png");
     request_payment(&shop, "1500", "rice", &picture);
