@@ -165,6 +165,8 @@ pub mod seal;
 pub mod sign;
 #[doc(hidden)]
 pub mod sort;
+#[doc(hidden)]
+pub mod sorted;
 pub mod sync;
 pub mod trust;
 pub mod verdict;

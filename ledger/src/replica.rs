@@ -45,6 +45,7 @@ use crate::record::item::{Item, Subject};
 use crate::record::network::Network;
 use crate::record::proof::{Claim, Proof};
 use crate::record::{BankRecord, Record, Signed, Verified};
+use crate::sorted::{SortedMap, SortedSet};
 use crate::trust::{Trust, VerifiedItem};
 use accumulator::Accumulator;
 use alerts::Alerts;
@@ -173,7 +174,7 @@ pub struct Overflows {
 #[derive(Clone, Debug)]
 pub struct Replica {
     trust: Trust,
-    bulletins: BTreeMap<BankNumber, Verified<Signed<Bulletin>>>,
+    bulletins: SortedMap<BankNumber, Verified<Signed<Bulletin>>>,
     /// The range of author-id hashes that this replica is responsible for. Other authors are only
     /// cached.
     scope: Range,
@@ -191,23 +192,23 @@ pub struct Replica {
     /// Authors currently loaded in memory, in load order.
     loaded: RefCell<VecDeque<AuthorId>>,
     /// Freeze and double-spend status of each author that has either.
-    evidence: BTreeMap<AuthorId, Evidence>,
+    evidence: SortedMap<AuthorId, Evidence>,
     alerts: Alerts,
     overflows: Overflows,
     /// Per author, the ids of the log entries in the best-effort cache.
-    cached: BTreeMap<AuthorId, Vec<Hash>>,
-    receipts: BTreeMap<AuthorId, VecDeque<Hash>>,
+    cached: SortedMap<AuthorId, Vec<Hash>>,
+    receipts: SortedMap<AuthorId, VecDeque<Hash>>,
     /// The number of ids in `cached` and `receipts`.
     cached_len: usize,
     /// The ids of expired receipts, each with the time (by the bank's clock) until which the
     /// replica refuses it.
-    tombstones: BTreeMap<Hash, u32>,
+    tombstones: SortedMap<Hash, u32>,
     /// Authors whose expired grants have yet to be removed. `None` unless expiry is processed in
     /// batches.
     lapsing: Option<Vec<AuthorId>>,
     /// XOR of the state hashes of all authors that have a spending grant or an unsettled entry.
     members: Hash,
-    bank_elements: BTreeMap<BankNumber, Hash>,
+    bank_elements: SortedMap<BankNumber, Hash>,
     core: Accumulator,
     head: Accumulator,
     core_len: usize,
@@ -215,7 +216,7 @@ pub struct Replica {
     marks: DomainSeparators,
     /// Authors whose restart snapshot has changed since [`Replica::take_summaries`] last returned
     /// it.
-    changed: BTreeSet<AuthorId>,
+    changed: SortedSet<AuthorId>,
 }
 
 impl Replica {
@@ -239,23 +240,23 @@ impl Replica {
             marks: DomainSeparators::new(&network.id()),
             slots: Slots::new(&network.id()),
             trust: Trust::new(network),
-            bulletins: BTreeMap::new(),
+            bulletins: SortedMap::new(),
             loaded: RefCell::default(),
-            evidence: BTreeMap::new(),
+            evidence: SortedMap::new(),
             alerts: Alerts::default(),
             overflows: Overflows::default(),
-            cached: BTreeMap::new(),
-            receipts: BTreeMap::new(),
+            cached: SortedMap::new(),
+            receipts: SortedMap::new(),
             cached_len: 0,
-            tombstones: BTreeMap::new(),
+            tombstones: SortedMap::new(),
             lapsing: None,
             members: Hash([0; 32]),
-            bank_elements: BTreeMap::new(),
+            bank_elements: SortedMap::new(),
             core: Accumulator::default(),
             head: Accumulator::default(),
             core_len: 0,
             entries_len: 0,
-            changed: BTreeSet::new(),
+            changed: SortedSet::new(),
         }
     }
 

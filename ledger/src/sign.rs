@@ -7,8 +7,8 @@
 
 use crate::hash_map::DeterministicMap;
 use crate::id::{Hash, PublicKey, Signature};
+use crate::sorted::SortedSet;
 use alloc::boxed::Box;
-use alloc::collections::BTreeSet;
 use alloc::string::String;
 use alloc::vec::Vec;
 use curve25519_dalek::edwards::CompressedEdwardsY;
@@ -107,14 +107,14 @@ pub struct Verifier {
     ahead: DeterministicMap<Hash, (PublicKey, Signature)>,
     /// Cache of every signature verified so far. It is `None` unless the verifier was created by
     /// [`Verifier::remembering`].
-    verified: Option<BTreeSet<(Hash, PublicKey, Signature)>>,
+    verified: Option<SortedSet<(Hash, PublicKey, Signature)>>,
 }
 
 impl Verifier {
     /// Creates a verifier that caches every valid signature, without a size limit. It is meant for
     /// simulations in which many nodes in one process verify the same records.
     pub fn remembering() -> Self {
-        Self { verified: Some(BTreeSet::new()), ..Self::default() }
+        Self { verified: Some(SortedSet::new()), ..Self::default() }
     }
 
     /// Verifies signatures in advance as one batch, and caches them so that later calls to

@@ -43,8 +43,9 @@ use crate::codec::DecodeError;
 use crate::id::{AuthorId, BankNumber, Hash};
 use crate::replica::range::Range;
 use crate::replica::{Key, Replica, Shelf};
+use crate::sorted::{SortedMap, SortedSet};
 use alerts::PendingAlerts;
-use alloc::collections::{BTreeMap, BTreeSet, VecDeque};
+use alloc::collections::{BTreeSet, VecDeque};
 use alloc::vec::Vec;
 use entry_limiter::EntryLimiter;
 use have::{QueuedItem, SentVector};
@@ -239,7 +240,7 @@ pub struct Session {
     /// send ranges in ascending order, without overlap.
     ranges_from: Option<u64>,
     /// Ranges of authors whose combined hashes are yet to be sent to the peer for comparison.
-    ranges: BTreeSet<Range>,
+    ranges: SortedSet<Range>,
     /// Authors whose locally stored records are yet to be listed for the peer. Each tuple holds a
     /// hash range that contains the author, its short id, and its full id if known.
     pending_vectors: VecDeque<(Range, u64, Option<AuthorId>)>,
@@ -252,17 +253,17 @@ pub struct Session {
     work: VecDeque<Work>,
     /// The peer's list of stored records for each author for which it has a newer bank checkpoint
     /// (signed settlement outcomes). Entries are compared once that checkpoint arrives.
-    awaiting_checkpoint: BTreeMap<AuthorId, AuthorInventory>,
+    awaiting_checkpoint: SortedMap<AuthorId, AuthorInventory>,
     /// Authors for which the peer delivered an awaited bank checkpoint (signed settlement outcomes)
     /// in this turn.
-    checkpoints_received: BTreeSet<AuthorId>,
+    checkpoints_received: SortedSet<AuthorId>,
     /// The send queue, in priority order.
-    due: BTreeSet<QueuedItem>,
-    evidence_sent: BTreeSet<Key>,
-    suspects: BTreeSet<AuthorId>,
+    due: SortedSet<QueuedItem>,
+    evidence_sent: SortedSet<Key>,
+    suspects: SortedSet<AuthorId>,
     /// Banks whose locally stored records are yet to be listed for the peer. The flag is `true` if
     /// the list answers one from the peer.
-    banks: BTreeSet<(bool, BankNumber)>,
+    banks: SortedSet<(bool, BankNumber)>,
     head_ask: Vec<u64>,
     cache_ask: Vec<u64>,
     offers: Option<Offers>,
@@ -334,18 +335,18 @@ impl Session {
             receiver: Receiver::default(),
             sketched: false,
             ranges_from: Some(0),
-            ranges: BTreeSet::new(),
+            ranges: SortedSet::new(),
             pending_vectors: VecDeque::new(),
             sent_vectors: Vec::new(),
             vectors_received: 0,
             wants: Vec::new(),
             work: VecDeque::new(),
-            awaiting_checkpoint: BTreeMap::new(),
-            checkpoints_received: BTreeSet::new(),
-            due: BTreeSet::new(),
-            evidence_sent: BTreeSet::new(),
-            suspects: BTreeSet::new(),
-            banks: BTreeSet::new(),
+            awaiting_checkpoint: SortedMap::new(),
+            checkpoints_received: SortedSet::new(),
+            due: SortedSet::new(),
+            evidence_sent: SortedSet::new(),
+            suspects: SortedSet::new(),
+            banks: SortedSet::new(),
             head_ask: Vec::new(),
             cache_ask: Vec::new(),
             offers: None,

@@ -19,7 +19,7 @@ use crate::record::proof::Proof;
 use crate::record::receipt::Receipt;
 use crate::record::{BankRecord, Record, Signed, Verified};
 use crate::sign::{SignatureError, Verifier};
-use alloc::collections::BTreeMap;
+use crate::sorted::SortedMap;
 use thiserror::Error;
 
 /// The reason why a record failed verification. Only `UnknownCertificate` is worth a retry.
@@ -79,13 +79,13 @@ pub enum VerifiedItem {
 #[derive(Clone, Debug)]
 pub struct Trust {
     network: Network,
-    certificates: BTreeMap<(BankNumber, u16), Verified<Signed<Certificate>>>,
+    certificates: SortedMap<(BankNumber, u16), Verified<Signed<Certificate>>>,
 }
 
 impl Trust {
     /// Creates a trust store with the network's root keys and no certificates.
     pub fn new(network: Network) -> Self {
-        Self { network, certificates: BTreeMap::new() }
+        Self { network, certificates: SortedMap::new() }
     }
 
     /// Returns the network definition.

@@ -6,6 +6,7 @@ use super::network::Network;
 use super::{BankRecord, Record, VERSION, rule};
 use crate::codec::DecodeError;
 use crate::id::{BankNumber, Hash, NetworkId, hash_in};
+use crate::sort::OrderBy;
 use alloc::vec::Vec;
 use borsh::{BorshDeserialize, BorshSerialize};
 
@@ -44,7 +45,7 @@ impl Bulletin {
 
 /// Returns the digest of a bank's freeze records, given their ids in any order.
 pub fn freezes_digest(network: &NetworkId, mut ids: Vec<Hash>) -> Hash {
-    ids.sort_unstable();
+    ids.order_by(|id| *id);
     let parts: Vec<&[u8]> = ids.iter().map(|id| &id.0[..]).collect();
     hash_in("hundi v1 freezes digest", network, &parts)
 }

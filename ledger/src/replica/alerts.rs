@@ -11,14 +11,14 @@ use super::slots::bounds;
 use super::{Key, Replica};
 use crate::id::{AuthorId, Hash};
 use crate::record::item::Subject;
-use alloc::collections::BTreeMap;
+use crate::sorted::SortedMap;
 
 /// Index of a replica's alerts: freezes and double-spend proofs against authors that still have an
 /// unexpired spending grant.
 #[derive(Clone, Debug, Default)]
 pub(super) struct Alerts {
     /// Hash of each alert (freeze or double-spend proof), keyed by its author's id hash and id.
-    elements: BTreeMap<(u64, AuthorId), Hash>,
+    elements: SortedMap<(u64, AuthorId), Hash>,
     /// Order-independent hash of all alerts and of the banks' own records.
     pub(super) sum: Accumulator,
     version: u64,

@@ -14,8 +14,8 @@ use crate::record::proof::{Claim, Proof};
 use crate::record::{BankRecord, Signed, Verified};
 use crate::sign::Verifier;
 use crate::sort::OrderBy;
+use crate::sorted::SortedMap;
 use crate::trust::Trust;
-use alloc::collections::BTreeMap;
 use alloc::vec::Vec;
 
 /// A replica's state for one author: its grants, latest settlement outcomes (checkpoint), freeze,
@@ -25,12 +25,12 @@ pub struct Author {
     /// Whether this author's entries are only cached, because the replica stores only some authors
     /// and this is not one of them.
     outside: bool,
-    pub(super) grants: BTreeMap<Serial, Verified<Signed<Grant>>>,
+    pub(super) grants: SortedMap<Serial, Verified<Signed<Grant>>>,
     pub(super) checkpoint: Option<Verified<Signed<Checkpoint>>>,
     pub(super) freeze: Option<Verified<Signed<Freeze>>>,
     pub(super) proof: Option<Verified<Proof>>,
-    pub(super) entries: BTreeMap<(Class, u32, Hash), Claim>,
-    pub(super) cached: BTreeMap<Hash, Claim>,
+    pub(super) entries: SortedMap<(Class, u32, Hash), Claim>,
+    pub(super) cached: SortedMap<Hash, Claim>,
 }
 
 /// The reason why an entry is excluded from the state that all replicas share (the core).

@@ -4,7 +4,7 @@
 use super::{Change, Replica, Shelf};
 use crate::id::AuthorId;
 use crate::limits::{OUTSIDE_AUTHORS_MAX, OUTSIDE_CARRIED_MIN};
-use alloc::collections::BTreeSet;
+use crate::sorted::SortedSet;
 use alloc::vec::Vec;
 
 impl Replica {
@@ -55,7 +55,7 @@ impl Replica {
         let (pay, idle): (Vec<AuthorId>, Vec<AuthorId>) =
             others.partition(|held| has_cached_items(held));
         let too_many = (pay.len() + idle.len()).saturating_sub(OUTSIDE_AUTHORS_MAX);
-        let gone: BTreeSet<AuthorId> = idle.into_iter().chain(pay).take(too_many).collect();
+        let gone: SortedSet<AuthorId> = idle.into_iter().chain(pay).take(too_many).collect();
         outside.retain(|held| !gone.contains(held));
         gone.into_iter().flat_map(|gone| self.forget(gone, shelf)).collect()
     }

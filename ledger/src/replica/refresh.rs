@@ -8,8 +8,8 @@ use super::slot::Slot;
 use super::{Change, Key, Replica, Shelf};
 use crate::id::{AuthorId, BankNumber};
 use crate::sign::Verifier;
+use crate::sorted::SortedMap;
 use crate::trust::Trust;
-use alloc::collections::BTreeMap;
 use alloc::vec::Vec;
 
 /// Number of authors with expired grants to process per batch. A batch takes tens of milliseconds,
@@ -70,7 +70,7 @@ impl Replica {
     /// batch of authors is processed, and the caller continues with [`Replica::lapse_page`]. After
     /// an outage, a large bank can have more changes than a store can write atomically.
     pub fn lapse_in_pages(&mut self) {
-        let times: BTreeMap<BankNumber, u32> =
+        let times: SortedMap<BankNumber, u32> =
             self.bulletins.keys().map(|bank| (*bank, self.bank_time(*bank))).collect();
         let due = self.slots.iter().filter(|(it, slot)| Some(&slot.lapses) < times.get(&it.bank));
         self.lapsing = Some(due.map(|(author, _)| *author).collect());

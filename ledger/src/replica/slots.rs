@@ -4,19 +4,19 @@
 use super::range::{Positions, Range};
 use super::slot::Slot;
 use crate::id::{AuthorId, NetworkId, PublicKey};
-use alloc::collections::BTreeMap;
+use crate::sorted::SortedMap;
 use core::ops::RangeInclusive;
 
 /// The in-memory index records (slots) of all authors, ordered by the hash of the author's id.
 #[derive(Clone, Debug)]
 pub(super) struct Slots {
     positions: Positions,
-    slots: BTreeMap<(u64, AuthorId), Slot>,
+    slots: SortedMap<(u64, AuthorId), Slot>,
 }
 
 impl Slots {
     pub(super) fn new(network: &NetworkId) -> Self {
-        Self { positions: Positions::new(network), slots: BTreeMap::new() }
+        Self { positions: Positions::new(network), slots: SortedMap::new() }
     }
 
     pub(super) fn positions(&self) -> &Positions {

@@ -16,7 +16,7 @@ use crate::id::AuthorId;
 use crate::record::item::Subject;
 use crate::replica::Replica;
 use crate::replica::range::Range;
-use alloc::collections::BTreeSet;
+use crate::sorted::SortedSet;
 use alloc::vec::Vec;
 use core::cmp::Reverse;
 
@@ -32,8 +32,8 @@ const ALERT_REQUESTS_MAX: usize = 4 * PER_MESSAGE_MAX;
 /// The freezes and double-spend proofs that a session has yet to compare or send.
 #[derive(Debug, Default)]
 pub(super) struct PendingAlerts {
-    ranges: BTreeSet<Range>,
-    due: BTreeSet<(Reverse<u32>, AuthorId)>,
+    ranges: SortedSet<Range>,
+    due: SortedSet<(Reverse<u32>, AuthorId)>,
 }
 
 impl PendingAlerts {

@@ -7,7 +7,7 @@ use crate::record::entry::Entry;
 use crate::record::proof::Claim;
 use crate::replica::author::Refusal;
 use crate::replica::{Replica, Shelf};
-use alloc::collections::BTreeMap;
+use crate::sorted::SortedMap;
 
 /// Maximum number of valid-looking entries verified per author in one session. An honest peer
 /// cannot send more: it stores at most `CARRY_WINDOW` for each of the author's two logs (payments
@@ -25,10 +25,10 @@ const AUTHORS_MAX: usize = 1024;
 /// verification.
 #[derive(Debug, Default)]
 pub(super) struct EntryLimiter {
-    admissible: BTreeMap<AuthorId, u32>,
+    admissible: SortedMap<AuthorId, u32>,
     /// Per author, the number of received entries that look invalid: the bank's records rule them
     /// out, or they conflict with a stored entry.
-    suspicious: BTreeMap<AuthorId, u32>,
+    suspicious: SortedMap<AuthorId, u32>,
     uncertified: u32,
 }
 

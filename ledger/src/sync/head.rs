@@ -10,7 +10,7 @@ use crate::id::{AuthorId, Hash};
 use crate::record::item::Subject;
 use crate::replica::range::Range;
 use crate::replica::{Key, Replica, Shelf};
-use alloc::collections::BTreeSet;
+use crate::sorted::SortedSet;
 use alloc::vec::Vec;
 
 impl Session {
@@ -81,7 +81,7 @@ impl Session {
     /// authors examined.
     pub(super) fn handle_head_ask(
         &mut self,
-        tags: &BTreeSet<u64>,
+        tags: &SortedSet<u64>,
         replica: &Replica,
         shelf: &dyn Shelf,
     ) -> u64 {

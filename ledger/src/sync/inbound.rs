@@ -16,7 +16,7 @@ use crate::id::AuthorId;
 use crate::record::item::{Item, Subject};
 use crate::replica::range::Range;
 use crate::replica::{Key, Replica, Shelf};
-use alloc::collections::BTreeMap;
+use crate::sorted::SortedMap;
 use alloc::vec::Vec;
 
 /// Number of symbols after which set reconciliation with a peer on an older release is given up,
@@ -196,7 +196,7 @@ impl Session {
         replica: &Replica,
         shelf: &dyn Shelf,
     ) {
-        let mut found: BTreeMap<u64, i64> =
+        let mut found: SortedMap<u64, i64> =
             found.iter().map(|one| (one.author, one.delta)).collect();
         if found.is_empty() {
             return;
@@ -305,7 +305,7 @@ impl Session {
         replica: &Replica,
         shelf: &dyn Shelf,
     ) -> Result<(), SyncError> {
-        let mut by_tag: BTreeMap<u64, (u16, Vector)> = BTreeMap::new();
+        let mut by_tag: SortedMap<u64, (u16, Vector)> = SortedMap::new();
         for vector in vectors {
             let index = self.vectors_received;
             self.vectors_received = self.vectors_received.saturating_add(1);

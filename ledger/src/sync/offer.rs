@@ -14,7 +14,9 @@ use crate::id::{AuthorId, Hash};
 use crate::limits::PROVEN_VERIFICATIONS_PER_SESSION_MAX;
 use crate::replica::range::Range;
 use crate::replica::{Key, Replica, Shelf};
-use alloc::collections::{BTreeMap, BTreeSet};
+use crate::sort::OrderBy;
+use crate::sorted::{SortedMap, SortedSet};
+use alloc::collections::BTreeSet;
 use alloc::vec::Vec;
 
 /// Number of leading bits of an author's id hash that are sent to help the peer find the author,
@@ -27,7 +29,7 @@ const ITEMS_PER_ROUND: u32 = PROVEN_VERIFICATIONS_PER_SESSION_MAX;
 
 /// Keys of the cached records that this session has offered to the peer but not sent.
 #[derive(Debug, Default)]
-pub(super) struct Offers(BTreeSet<Key>);
+pub(super) struct Offers(SortedSet<Key>);
 
 impl Offers {
     pub(super) fn len(&self) -> usize {
@@ -123,7 +125,7 @@ impl Session {
     /// holds whatever it did not request.
     pub(super) fn complete_offers(&mut self) {
         if let Some(Offers(open)) = &mut self.offers {
-            self.config.offered.append(open);
+            self.config.offered.extend(core::mem::take(open));
         }
     }
 
@@ -151,10 +153,10 @@ impl Session {
             Key::Entry(author, _) if !replica.is_proven(author) => Some(*author),
             _ => None,
         });
-        let (mut listed, inside): (BTreeSet<_>, BTreeSet<_>) =
+        let (mut listed, inside): (SortedSet<_>, SortedSet<_>) =
             payers.partition(|id| replica.is_outside(id));
         listed.extend(authors.into_iter().chain(core::mem::take(&mut self.listings.ours)));
-        let mut in_vectors: BTreeSet<Hash> = BTreeSet::new();
+        let mut in_vectors: SortedSet<Hash> = SortedSet::new();
         // Late entries are only offered by author, because the peer may lack the author's records.
         for id in inside {
             for claim in replica.peek(&id, shelf).iter().flat_map(|known| known.late()) {
@@ -193,7 +195,7 @@ impl Session {
         let is_own = |key: &Key| key.author().is_some_and(|author| own.contains(&author));
         let (mut chosen, mut others): (Vec<_>, Vec<_>) =
             fresh.into_iter().partition(|(key, _)| is_own(key));
-        others.sort_unstable();
+        others.order_by(|it| *it);
         let mut from = match offered.iter().rev().find(|key| !is_own(key)) {
             Some(last) => others.partition_point(|(key, _)| key <= last),
             None => (self.keys.start % (others.len() as u64).max(1)) as usize,
@@ -211,10 +213,10 @@ impl Session {
     }
 
     pub(super) fn handle_cache_offer(&mut self, offered: &[u64], replica: &Replica) {
-        let offered_tags: BTreeSet<u64> = offered.iter().copied().collect();
+        let offered_tags: SortedSet<u64> = offered.iter().copied().collect();
         let ids = replica.cached().map(|(_, id)| id).chain(replica.tombstones().copied());
         let tags = ids.map(|id| self.keys.wide_tag(&id));
-        let held: BTreeSet<u64> = tags.filter(|tag| offered_tags.contains(tag)).collect();
+        let held: SortedSet<u64> = tags.filter(|tag| offered_tags.contains(tag)).collect();
         self.ask_for_cached(offered.iter().filter(|tag| !held.contains(tag)));
     }
 
@@ -231,10 +233,10 @@ impl Session {
         replica: &Replica,
         shelf: &dyn Shelf,
     ) -> Result<(), SyncError> {
-        let asked: BTreeSet<u64> = asked.iter().copied().collect();
+        let asked: SortedSet<u64> = asked.iter().copied().collect();
         let asked_for = |(_, id): &(Key, Hash)| asked.contains(&self.keys.wide_tag(id));
-        let mut entries: BTreeMap<AuthorId, BTreeSet<Hash>> = BTreeMap::new();
-        let mut receipts: BTreeMap<AuthorId, u32> = BTreeMap::new();
+        let mut entries: SortedMap<AuthorId, SortedSet<Hash>> = SortedMap::new();
+        let mut receipts: SortedMap<AuthorId, u32> = SortedMap::new();
         let mut due = Vec::new();
         for (key, id) in replica.cached().filter(asked_for) {
             if let Key::Entry(author, _) = key {

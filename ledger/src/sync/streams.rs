@@ -10,7 +10,8 @@ use super::SYMBOLS_PER_TURN_MAX;
 use super::message::Stream;
 use super::symbols::{Decoder, Difference, STREAM_SYMBOLS_MAX, Symbol};
 use crate::replica::range::Range;
-use alloc::collections::BTreeMap;
+use crate::sort::OrderBy;
+use crate::sorted::SortedMap;
 use alloc::vec::Vec;
 
 /// Number of set-reconciliation symbols in the first batch sent to find which authors differ. If
@@ -109,9 +110,9 @@ pub(super) struct Sender {
     plan: Option<Plan>,
     /// The first set-reconciliation symbol of each stream sent in the last turn. It sums the whole
     /// set, so it reveals whether the set has changed since.
-    first_symbols: BTreeMap<Stream, Symbol>,
+    first_symbols: SortedMap<Stream, Symbol>,
     /// The previous value of `first_symbols`, while a turn is being built.
-    previous_first_symbols: BTreeMap<Stream, Symbol>,
+    previous_first_symbols: SortedMap<Stream, Symbol>,
 }
 
 impl Sender {
@@ -151,7 +152,7 @@ impl Sender {
         let number = |position: u64| (position << whole.bits()) >> (64 - bits);
         let own = own.iter().copied().filter(|position| whole.contains(*position));
         let mut first: Vec<u64> = own.map(number).collect();
-        first.sort_unstable();
+        first.order_by(|it| *it);
         first.dedup();
         let differ = (differ >> bits).max(1);
         self.plan = Some(Plan {
@@ -250,7 +251,7 @@ struct UndecodedStream {
 /// Buffer for incoming streams of set-reconciliation symbols.
 #[derive(Clone, Debug, Default)]
 pub(super) struct Receiver {
-    open: BTreeMap<Stream, UndecodedStream>,
+    open: SortedMap<Stream, UndecodedStream>,
 }
 
 /// The result of adding received set-reconciliation symbols to a stream.

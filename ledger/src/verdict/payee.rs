@@ -11,7 +11,7 @@ use crate::record::proof::Claim;
 use crate::record::receipt::PayeeVerdict;
 use crate::replica::author::Author;
 use crate::replica::{Replica, Shelf};
-use alloc::collections::BTreeSet;
+use crate::sorted::SortedSet;
 use borsh::{BorshDeserialize, BorshSerialize};
 use thiserror::Error;
 
@@ -392,7 +392,7 @@ fn check_known_entries(
     let live = checkpoint.and_then(|it| it.live(header.serial));
     let mut promised = header.amount.minor() + live.map_or(0, |live| live.settled.minor());
     let in_force = |serial| author.grant(serial).filter(|grant| clock <= grant.expiry);
-    let mut counted = BTreeSet::from([case.entry.id()]);
+    let mut counted = SortedSet::from_iter([case.entry.id()]);
     for claim in author.entries().chain(author.cached()).chain(held) {
         let counts = claim.kind.class() == Class::Money && in_force(claim.serial).is_some();
         if !counts || !counted.insert(claim.id) {

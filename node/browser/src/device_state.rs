@@ -17,6 +17,7 @@ use hundi_ledger::record::network::Network;
 use hundi_ledger::replica::Shelf;
 use hundi_ledger::seal::SealingSecret;
 use hundi_ledger::sign::{SecretKey, Verifier};
+use hundi_ledger::sorted::{SortedMap, SortedSet};
 use hundi_ledger::sync::TAG_ITEM;
 use hundi_service::Refusal;
 use hundi_service::codes::ScannedCode;
@@ -25,7 +26,6 @@ use hundi_service::village_box::BoxName;
 use hundi_service::wallet::Order;
 use hundi_transports::container;
 use hundi_transports::socket::{End, Event};
-use std::collections::{BTreeMap, BTreeSet};
 use thiserror::Error;
 
 /// Prefix length of the range of authors to replicate, in bits. 64 selects a single author, so a
@@ -108,8 +108,8 @@ pub(crate) struct DeviceState {
     pub(crate) network: Network,
     engine: Engine,
     /// Names of the hub connections on which an unexpected key authenticated.
-    pub(crate) replaced: BTreeSet<String>,
-    connections: BTreeMap<String, Link>,
+    pub(crate) replaced: SortedSet<String>,
+    connections: SortedMap<String, Link>,
     last_link_id: u64,
     last_batch: u64,
     wake_ms: Option<u64>,

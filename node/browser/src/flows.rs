@@ -5,10 +5,10 @@ use crate::call::Wait;
 use crate::routes::Device;
 use hundi_api::Problem;
 use hundi_api::app::WalletError;
+use hundi_ledger::sorted::SortedMap;
 use hundi_service::Refusal;
 use hundi_service::flow::{Effect, Flow, Host, Outcome, Session, Task};
 use serde_json::Value;
-use std::collections::BTreeMap;
 use std::ops::ControlFlow;
 use std::sync::{Mutex, PoisonError};
 
@@ -19,12 +19,12 @@ pub(crate) const RESUME: &str = "/v1/flow";
 pub(crate) struct Flows {
     session: Session,
     /// The mutex only keeps [`crate::phone::Phone`] `Sync`.
-    suspended: Mutex<BTreeMap<u64, Flow<Value>>>,
+    suspended: Mutex<SortedMap<u64, Flow<Value>>>,
     last_id: u64,
 }
 
 impl Flows {
-    fn suspended(&mut self) -> &mut BTreeMap<u64, Flow<Value>> {
+    fn suspended(&mut self) -> &mut SortedMap<u64, Flow<Value>> {
         self.suspended.get_mut().unwrap_or_else(PoisonError::into_inner)
     }
 }

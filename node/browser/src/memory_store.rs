@@ -4,13 +4,13 @@ use hundi_engine::Write;
 use hundi_ledger::id::AuthorId;
 use hundi_ledger::record::item::Subject;
 use hundi_ledger::replica::{Key, Shelf};
-use std::collections::BTreeMap;
+use hundi_ledger::sorted::SortedMap;
 
 #[derive(Debug, Default)]
 pub(crate) struct Store {
-    authors: BTreeMap<AuthorId, BTreeMap<Key, Vec<u8>>>,
-    banks: BTreeMap<Key, Vec<u8>>,
-    state: BTreeMap<Vec<u8>, Vec<u8>>,
+    authors: SortedMap<AuthorId, SortedMap<Key, Vec<u8>>>,
+    banks: SortedMap<Key, Vec<u8>>,
+    state: SortedMap<Vec<u8>, Vec<u8>>,
 }
 
 impl Store {
@@ -23,7 +23,7 @@ impl Store {
         }
     }
 
-    fn subject_items_mut(&mut self, key: &Key) -> &mut BTreeMap<Key, Vec<u8>> {
+    fn subject_items_mut(&mut self, key: &Key) -> &mut SortedMap<Key, Vec<u8>> {
         match key.subject() {
             Subject::Author(author) => self.authors.entry(author).or_default(),
             Subject::Bank(_) => &mut self.banks,
@@ -65,6 +65,6 @@ impl Shelf for Store {
     }
 
     fn items(&self, author: &AuthorId) -> Vec<Vec<u8>> {
-        self.authors.get(author).into_iter().flat_map(BTreeMap::values).cloned().collect()
+        self.authors.get(author).into_iter().flat_map(SortedMap::values).cloned().collect()
     }
 }

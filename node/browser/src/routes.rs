@@ -15,7 +15,7 @@ use hundi_service::wallet::{self, Order};
 use hundi_service::{Refusal, app, codes};
 use serde::Serialize;
 use serde::de::DeserializeOwned;
-use serde_json::Value;
+use serde_json::{Value, json};
 
 /// The device state and call context needed to handle one wallet API request.
 pub(crate) struct Device<'a> {
@@ -134,12 +134,14 @@ impl Driver for RouteDispatch<'_> {
     fn list<A: Typed>(self, path: &str, _: &str, look: QueryHandler<ListQuery, A>) -> Self {
         let query = self.query;
         self.route(false, path, |device, at, _| {
-            let pairs = query.split('&').filter_map(|pair| pair.split_once('='));
-            let typed = pairs.map(|(name, text)| match text.parse::<u64>() {
-                Ok(number) if name == "limit" => (name, Value::from(number)),
-                _ => (name, text.into()),
-            });
-            json_response(&look(&device.view(at), parse_body(typed.collect())?)?)
+            let mut typed = json!({});
+            for (name, text) in query.split('&').filter_map(|pair| pair.split_once('=')) {
+                typed[name] = match text.parse::<u64>() {
+                    Ok(number) if name == "limit" => number.into(),
+                    _ => text.into(),
+                };
+            }
+            json_response(&look(&device.view(at), parse_body(typed)?)?)
         })
     }
 

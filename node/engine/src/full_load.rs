@@ -10,13 +10,14 @@ use crate::loader::new_replica;
 use crate::relay::{Faults, Relay, author_of, is_marker_key, is_summary};
 use crate::step::StoreOverlay;
 use crate::wallet::{Keys, Wallet};
-use alloc::collections::{BTreeMap, BTreeSet};
+use alloc::collections::BTreeMap;
 use alloc::vec::Vec;
 use hundi_ledger::record::item::Item;
 use hundi_ledger::record::network::Network;
 use hundi_ledger::replica::{Change, Key};
 use hundi_ledger::sign::Verifier;
 use hundi_ledger::sort::OrderBy;
+use hundi_ledger::sorted::SortedSet;
 
 impl Engine {
     /// Loads an engine from the full contents of its store, verifying every item with `verifier`.
@@ -55,7 +56,7 @@ impl Engine {
         // Sort the items so that the banks' signed timestamps (bulletins) are applied last.
         // Otherwise which records expire would depend on the load order.
         decoded.order_by(rank);
-        let mut held = BTreeSet::new();
+        let mut held = SortedSet::new();
         for item in decoded {
             // Skip items that no stored certificate validates. The first write deletes them.
             let Ok(verified) = replica.trust().verify_with(item, verifier) else { continue };

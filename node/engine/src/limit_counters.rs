@@ -1,9 +1,9 @@
 //! Counters of how often each resource limit was reached, so that operators can see degraded
 //! service.
 
-use alloc::collections::BTreeMap;
 use alloc::vec::Vec;
 use hundi_ledger::replica::Replica;
+use hundi_ledger::sorted::SortedMap;
 
 /// A resource limit beyond which work is dropped or deferred.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
@@ -53,7 +53,7 @@ impl Cap {
 }
 
 #[derive(Debug, Default)]
-pub(crate) struct CapCounters(BTreeMap<Cap, u64>);
+pub(crate) struct CapCounters(SortedMap<Cap, u64>);
 
 impl CapCounters {
     pub(crate) fn add(&mut self, reached: impl IntoIterator<Item = Cap>) {

@@ -39,7 +39,6 @@ use crate::limits::{CROWD_MAX, LINKS_MAX};
 use crate::message::{KeyProof, Message, PaymentAck, Reply, TAG_SYNC_LAST};
 use crate::output::{CloseReason, Event, Output, Payload, Published};
 use crate::step::Step;
-use alloc::collections::BTreeSet;
 use alloc::vec::Vec;
 use data_budget::Carrier;
 use fan_out::LinkTable;
@@ -47,6 +46,7 @@ use hundi_ledger::id::{AuthorId, BankNumber, Hash, NetworkId};
 use hundi_ledger::offer::Offer;
 use hundi_ledger::replica::Replica;
 use hundi_ledger::seal::card::SEALED_BYTES;
+use hundi_ledger::sorted::SortedSet;
 use hundi_ledger::sync::{Out, TAG_ITEM};
 use hundi_ledger::verdict::payee::DeferReason;
 use undelivered::Undelivered;
@@ -117,7 +117,7 @@ pub(crate) struct Links {
     pub(crate) neighbours: Neighbours,
     /// A minute since 1970 with the bank's time, and the authors that this gateway has checked for
     /// renewal since either changed.
-    reported: ((u32, u32), BTreeSet<AuthorId>),
+    reported: ((u32, u32), SortedSet<AuthorId>),
     undelivered: Undelivered,
     interbank: Interbank,
     /// When this gateway's bank was last restored from a backup, in Unix seconds.

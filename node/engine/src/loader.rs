@@ -11,7 +11,7 @@ use crate::error::LoadError;
 use crate::relay::{Faults, Relay, author_of, is_marker_key, is_summary, marker_matches};
 use crate::step::StoreOverlay;
 use crate::wallet::{Keys, Wallet};
-use alloc::collections::{BTreeMap, BTreeSet};
+use alloc::collections::BTreeMap;
 use alloc::vec::Vec;
 use hundi_ledger::id::AuthorId;
 use hundi_ledger::record::item::{Item, Subject};
@@ -19,6 +19,7 @@ use hundi_ledger::record::network::Network;
 use hundi_ledger::replica::range::{Positions, Range};
 use hundi_ledger::replica::{Change, Key, Replica, Shelf};
 use hundi_ledger::sort::OrderBy;
+use hundi_ledger::sorted::SortedSet;
 
 /// Loads an engine from stored per-author summaries, without reading or verifying every item.
 ///
@@ -104,7 +105,7 @@ impl EngineLoader {
         if let Some(wallet) = &mut wallet {
             // Reload these authors from the store, because entries that were kept only for the
             // wallet may have become eligible for replication. A full load would pick them up too.
-            for author in wallet.authors().collect::<BTreeSet<AuthorId>>() {
+            for author in wallet.authors().collect::<SortedSet<AuthorId>>() {
                 replica.reread(author, shelf);
             }
             wallet.restore_acceptances(shelf);

@@ -7,11 +7,11 @@
 use crate::error::LoadError;
 use crate::limits::{CHANGES_MAX, NOTE_BYTES_MAX};
 use crate::step::{Step, take_rows};
-use alloc::collections::BTreeMap;
 use alloc::string::String;
 use alloc::vec::Vec;
 use core::ops::Bound;
 use hundi_ledger::codec;
+use hundi_ledger::sorted::SortedMap;
 
 /// After a downgrade, earlier releases delete the rows with this prefix as damaged author
 /// summaries. Any other unknown key would stop their wallets from opening.
@@ -22,9 +22,9 @@ const CHANGE_PREFIX: &[u8] = b"author/notes/change/";
 /// The notes and the change log, from [`crate::Engine::notes`].
 #[derive(Debug, Default)]
 pub struct Notes {
-    texts: BTreeMap<String, String>,
+    texts: SortedMap<String, String>,
     /// The ID of each changed payment, by consecutive cursors.
-    changes: BTreeMap<u64, String>,
+    changes: SortedMap<u64, String>,
 }
 
 impl Notes {
@@ -99,7 +99,7 @@ mod tests {
 
     /// Changes empty notes at the time 1,000, and loads them again from their writes.
     fn reloaded(change: impl FnOnce(&mut Notes, &mut Step<'_>)) -> Notes {
-        let (shelf, mut rows) = (BTreeMap::new(), BTreeMap::new());
+        let (shelf, mut rows) = (SortedMap::new(), SortedMap::new());
         let mut step =
             Step::new(1_000, [0; 32], NetworkId([0; 32]), &shelf, StoreOverlay::default(), 0);
         change(&mut Notes::default(), &mut step);

@@ -1,7 +1,6 @@
 //! Construction of payment offers, which bundle a payment with the records needed to validate it.
 //! Payers build them, as do hubs and gateways that forward payments.
 
-use alloc::collections::BTreeSet;
 use alloc::vec::Vec;
 use hundi_ledger::codec::List;
 use hundi_ledger::id::Serial;
@@ -9,6 +8,7 @@ use hundi_ledger::offer::Offer;
 use hundi_ledger::record::entry::{Header, SignedHeader};
 use hundi_ledger::record::item::Item;
 use hundi_ledger::replica::{Replica, Shelf};
+use hundi_ledger::sorted::SortedSet;
 
 /// Builds the payment offer for an encoded entry, by bundling it with the payer's newest records.
 pub(crate) fn compose(
@@ -20,7 +20,7 @@ pub(crate) fn compose(
 ) -> Option<Offer> {
     let (payer, trust) = (header.author, replica.trust());
     let author = replica.author(&payer, shelf)?;
-    let mut certificates = BTreeSet::new();
+    let mut certificates = SortedSet::new();
     let mut records: Vec<Item> = Vec::new();
     let grants = [Serial::ENROLMENT, header.serial];
     for grant in author.grants().filter(|grant| grants.contains(&grant.serial)) {

@@ -10,10 +10,10 @@ use crate::input::Source;
 use crate::limit_counters::Cap;
 use crate::limits::OUTBOX_ITEMS_MAX;
 use crate::step::{Step, take_rows};
-use alloc::collections::BTreeMap;
 use alloc::vec::Vec;
 use hundi_ledger::codec;
 use hundi_ledger::replica::Key;
+use hundi_ledger::sorted::SortedMap;
 
 const PREFIX: &[u8] = b"author/~outbox/";
 const CURSOR_KEY: &[u8] = b"author/~bank_cursor";
@@ -21,7 +21,7 @@ const CURSOR_KEY: &[u8] = b"author/~bank_cursor";
 #[derive(Debug, Default)]
 pub(crate) struct Outbox {
     pub(crate) is_enabled: bool,
-    keys: BTreeMap<Key, ()>,
+    keys: SortedMap<Key, ()>,
     cursor: Option<Vec<u8>>,
     /// Whether the outbox was full and dropped an item. If so, no cursor is stored from then on,
     /// which makes the next start-up compare the node's and the bank's stores in full.
@@ -95,7 +95,7 @@ mod tests {
             |number: usize| Key::Certificate(BankNumber((number >> 16) as u16), number as u16);
         let keys = (1..OUTBOX_ITEMS_MAX).map(|number| (key(number), ())).collect();
         let mut outbox = Outbox { is_enabled: true, keys, ..Outbox::default() };
-        let shelf = BTreeMap::new();
+        let shelf = SortedMap::new();
         let mut step =
             Step::new(0, [0; 32], NetworkId([0; 32]), &shelf, StoreOverlay::default(), 0);
         outbox.set_cursor(&mut step, Some(b"first".into()));

@@ -9,13 +9,13 @@ use crate::engine::Engine;
 use crate::limits::PARCEL_BYTES_MAX;
 use crate::links::{entitles, is_late, lacks_limit, newer_grants};
 use crate::message::{Message, TAG_PARCEL_END, TAG_PARCEL_ITEM};
-use alloc::collections::{BTreeMap, BTreeSet};
 use alloc::vec::Vec;
 use hundi_ledger::codec::List;
 use hundi_ledger::id::{AuthorId, Hash};
 use hundi_ledger::record::entry::Header;
 use hundi_ledger::record::item::Item;
 use hundi_ledger::replica::{Key, Shelf};
+use hundi_ledger::sorted::{SortedMap, SortedSet};
 use hundi_ledger::trust::Trust;
 
 /// A batch of items that an offline village hub gives to a phone to carry to the bank.
@@ -72,11 +72,11 @@ impl ParcelReceiver {
 /// An index, by author, of a batch of items carried from a village hub to the bank. It lists the
 /// entries of each author that has at least one verified item in the batch.
 #[derive(Clone, Debug, Default)]
-pub struct ParcelSubjects(BTreeMap<AuthorId, Subject>);
+pub struct ParcelSubjects(SortedMap<AuthorId, Subject>);
 
 #[derive(Clone, Debug, Default)]
 struct Subject {
-    entries: BTreeSet<Hash>,
+    entries: SortedSet<Hash>,
     /// The id and header of this author's verified entry under the newest grant, which is the last
     /// to expire.
     newest: Option<(Hash, Header)>,
@@ -86,7 +86,7 @@ impl ParcelSubjects {
     /// Indexes a batch of items from a village hub by author. To save work, it verifies only enough
     /// signatures to show that the hub may receive each author's records.
     pub fn read(trust: &Trust, items: &[Vec<u8>]) -> Self {
-        let mut about: BTreeMap<AuthorId, Subject> = BTreeMap::new();
+        let mut about: SortedMap<AuthorId, Subject> = SortedMap::new();
         for item in items.iter().filter_map(|it| Item::decode(&trust.network().id(), it).ok()) {
             let Some(author) = Key::of(&item).author() else { continue };
             let entry = match &item {

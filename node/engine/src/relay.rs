@@ -13,7 +13,6 @@ pub(crate) use summary::{author_of, is_marker_key, is_summary, marker_matches};
 
 use crate::output::Published;
 use crate::step::Step;
-use alloc::collections::BTreeSet;
 use alloc::vec::Vec;
 use hundi_ledger::id::{AuthorId, Hash};
 use hundi_ledger::record::entry::{Entry, SignedHeader};
@@ -25,6 +24,7 @@ use hundi_ledger::replica::author::Refusal;
 use hundi_ledger::replica::bank::Fault;
 use hundi_ledger::replica::{Applied, Key, Replica, Shelf, Status};
 use hundi_ledger::sign::Verifier;
+use hundi_ledger::sorted::SortedSet;
 use hundi_ledger::trust::{VerifiedItem, VerifyError};
 
 pub(crate) struct Relay {
@@ -43,7 +43,7 @@ pub(crate) struct Relay {
     /// the marker row that declares the summaries complete.
     stale: Vec<Vec<u8>>,
     /// Authors whose personal data was erased. Grants that contain their names are rejected.
-    erased: BTreeSet<AuthorId>,
+    erased: SortedSet<AuthorId>,
 }
 
 impl From<Status> for Published {
@@ -75,7 +75,7 @@ impl Relay {
     pub(crate) fn new(replica: Replica, faults: Faults, summarised: bool, intake: bool) -> Self {
         let (superfluous, stale) = (Vec::new(), Vec::new());
         let verifier = Verifier::default();
-        let erased = BTreeSet::new();
+        let erased = SortedSet::new();
         Self { replica, verifier, faults, intake, summarised, superfluous, stale, erased }
     }
 

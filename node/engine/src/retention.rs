@@ -13,12 +13,12 @@ use crate::limits::{
     TOMBSTONES_MAX, VILLAGE_KEPT_S,
 };
 use crate::step::{Step, take_rows};
-use alloc::collections::{BTreeMap, BTreeSet};
 use alloc::vec::Vec;
 use borsh::{BorshDeserialize, BorshSerialize};
 use hundi_ledger::codec;
 use hundi_ledger::id::{AuthorId, BankNumber, Hash};
 use hundi_ledger::replica::{Key, Replica};
+use hundi_ledger::sorted::{SortedMap, SortedSet};
 
 const AGE_PREFIX: &[u8] = b"author/~age/";
 const TOMBSTONE_PREFIX: &[u8] = b"author/~tombstones/";
@@ -71,10 +71,10 @@ pub(crate) struct Retention {
     policy: Option<Policy>,
     /// The node's own bank.
     bank: Option<BankNumber>,
-    ages: BTreeMap<AuthorId, Age>,
+    ages: SortedMap<AuthorId, Age>,
     /// The stored batches of deleted receipts' ids. The ids themselves are moved into the replica
     /// at start-up.
-    tombstones: BTreeMap<TombstoneRow, Vec<Hash>>,
+    tombstones: SortedMap<TombstoneRow, Vec<Hash>>,
     /// The number of the time interval in which the last cleanup sweep began, or `None` if there
     /// has been none since start-up.
     swept: Option<u32>,
@@ -140,11 +140,11 @@ impl Retention {
         if bank_time == 0 || core::mem::replace(&mut self.swept, period) == period {
             return;
         }
-        let mut due: BTreeSet<AuthorId> = match policy {
+        let mut due: SortedSet<AuthorId> = match policy {
             Policy::Village => {
                 replica.authors().filter(|it| !replica.is_member(it)).copied().collect()
             }
-            Policy::Gateway => BTreeSet::new(),
+            Policy::Gateway => SortedSet::new(),
         };
         due.extend(replica.signers().chain(self.ages.keys()));
         self.due = due.into_iter().collect();
@@ -257,7 +257,7 @@ mod tests {
     #[test]
     fn receipt_tombstones_beyond_limit_are_dropped_and_counted() {
         let mut replica = Replica::new(hundi_people::Issuer::new("test").network);
-        let shelf = BTreeMap::new();
+        let shelf = SortedMap::new();
         let mut step = Step::new(0, [0; 32], replica.network(), &shelf, StoreOverlay::default(), 0);
         let mut retention = Retention::default();
         retention.set_policy(Some(Policy::Village), None);

@@ -7,27 +7,27 @@ use crate::error::LoadError;
 use crate::input::LinkId;
 use crate::limit_counters::Cap;
 use crate::output::{Answer, Event, Output, Payload, Write};
-use alloc::collections::{BTreeMap, BTreeSet};
 use alloc::vec::Vec;
 use borsh::{BorshDeserialize, BorshSerialize};
 use hundi_ledger::codec;
 use hundi_ledger::id::{AuthorId, Hash, NetworkId};
 use hundi_ledger::record::item::{Item, Subject};
 use hundi_ledger::replica::{Change, Key, Shelf};
+use hundi_ledger::sorted::{SortedMap, SortedSet};
 
 /// Pending writes for one bank or author: each key's batch number and bytes, or `None` for a
 /// deletion.
-type Writes = BTreeMap<Key, (u64, Option<Vec<u8>>)>;
+type Writes = SortedMap<Key, (u64, Option<Vec<u8>>)>;
 
 /// The engine's in-memory overlay on the driver's store: writes that are not durable yet, and
 /// stored entries to hide from the replica.
 #[derive(Debug, Default)]
 pub(crate) struct StoreOverlay {
     /// Writes that were issued but are not durable yet, by bank or author.
-    pending: BTreeMap<Subject, Writes>,
+    pending: SortedMap<Subject, Writes>,
     /// Keys of entries that the replica has dropped but that stay stored for the wallet. They are
     /// hidden from the replica.
-    wallet_only: BTreeSet<Key>,
+    wallet_only: SortedSet<Key>,
 }
 
 impl StoreOverlay {
@@ -96,7 +96,7 @@ impl Shelf for View<'_> {
 pub(crate) fn take_rows<K: Ord, V>(
     state: &mut Vec<(Vec<u8>, Vec<u8>)>,
     prefix: &[u8],
-) -> Result<BTreeMap<K, V>, LoadError>
+) -> Result<SortedMap<K, V>, LoadError>
 where
     (K, V): BorshSerialize + BorshDeserialize,
 {
@@ -218,7 +218,7 @@ impl<'a> Step<'a> {
 
     /// Returns the IDs of the wallet's entries that this call has changed, each once.
     pub(crate) fn changed_payments(&self) -> Vec<Hash> {
-        let mut seen = BTreeSet::new();
+        let mut seen = SortedSet::new();
         let changed = self.outputs.iter().filter_map(|output| match output {
             Output::Event { event: Event::PaymentChanged { id, .. }, .. } => Some(*id),
             _ => None,

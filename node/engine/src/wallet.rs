@@ -49,7 +49,7 @@ use crate::input::LinkId;
 use crate::key_proof;
 use crate::limits::SHARED_SECRETS_MAX;
 use crate::message::KeyProof;
-use alloc::collections::{BTreeMap, BTreeSet, VecDeque};
+use alloc::collections::VecDeque;
 use alloc::vec::Vec;
 use hundi_ledger::body::Plaintext;
 use hundi_ledger::id::{AuthorId, BankNumber, Hash, NetworkId, RequestId};
@@ -62,6 +62,7 @@ use hundi_ledger::replica::Key;
 use hundi_ledger::seal::shared::SharedSecrets;
 use hundi_ledger::seal::{ContentKey, DecryptedBody, SealingSecret};
 use hundi_ledger::sign::SecretKey;
+use hundi_ledger::sorted::{SortedMap, SortedSet};
 use names::Names;
 use parts::Sale;
 use record::{OpenRequest, Record};
@@ -111,50 +112,50 @@ pub(crate) struct Wallet {
     keys: Keys,
     log: Log,
     /// The history of every entry that this device signed or received, by entry id.
-    records: BTreeMap<Hash, Record>,
+    records: SortedMap<Hash, Record>,
     /// The ids of each payment's refunds, including failed ones.
-    refunds: BTreeMap<Hash, BTreeSet<Hash>>,
+    refunds: SortedMap<Hash, SortedSet<Hash>>,
     /// The ids of this device's own entries, by sequence number.
-    own: BTreeMap<u32, Hash>,
+    own: SortedMap<u32, Hash>,
     /// Ids of the entries for which this device still has something to deliver to the bank or the
     /// payee. See `Record::is_open`.
-    open: BTreeSet<Hash>,
+    open: SortedSet<Hash>,
     /// Ids of the entries that the bank has processed. They stay stored until their settlement
     /// deadline, in case the bank loses them.
-    kept: BTreeSet<Hash>,
+    kept: SortedSet<Hash>,
     /// Ids of the entries that the bank once processed but, according to its newer records, has
     /// lost. They must be resubmitted.
-    lost: BTreeSet<Hash>,
+    lost: SortedSet<Hash>,
     /// Outgoing payments that their payee has not yet accepted or refused, by sequence number.
-    unanswered: BTreeMap<u32, Hash>,
+    unanswered: SortedMap<u32, Hash>,
     /// Vouchers whose deadline for reaching the bank passed without a known outcome.
-    lapsed: BTreeSet<Hash>,
+    lapsed: SortedSet<Hash>,
     /// Entries that were loaded as lapsed, which an earlier release may have deleted.
     to_repair: Vec<Hash>,
-    requests: BTreeMap<RequestId, OpenRequest>,
+    requests: SortedMap<RequestId, OpenRequest>,
     /// The multi-part payment that each entry belongs to, by entry id. `sales` is the reverse
     /// index.
-    parts: BTreeMap<Hash, Sale>,
-    sales: BTreeMap<Sale, BTreeSet<Hash>>,
-    waiting: BTreeMap<Hash, PendingPayment>,
+    parts: SortedMap<Hash, Sale>,
+    sales: SortedMap<Sale, SortedSet<Hash>>,
+    waiting: SortedMap<Hash, PendingPayment>,
     /// When the timer last revalidated the `waiting` payments, in Unix milliseconds.
     validated_ms: u64,
     /// Ids of the receipts for payments that still have to reach the bank or the payee. These
     /// receipts stay stored even if the replica drops them.
-    receipts: BTreeSet<Hash>,
+    receipts: SortedSet<Hash>,
     /// Ids of the receipts for finished payments. These receipts are ignored if they arrive again.
-    receipts_done: BTreeSet<Hash>,
+    receipts_done: SortedSet<Hash>,
     /// The bank checkpoints (signed payment outcomes) most recently received on links, including
     /// superseded ones.
     recent_checkpoints: VecDeque<Signed<Checkpoint>>,
     /// The banks whose customers' payments are declined.
-    suspended: BTreeSet<BankNumber>,
+    suspended: SortedSet<BankNumber>,
     coverage: cover::Coverage,
     names: Names,
     shared: SharedSecrets,
     /// The encryption key of each unfinished outgoing payment, by entry id. It is needed to decrypt
     /// the payee's receipt.
-    content: BTreeMap<Hash, ContentKey>,
+    content: SortedMap<Hash, ContentKey>,
     /// Effects queued for the engine to execute.
     effects: Vec<WalletEffect>,
 }
@@ -166,28 +167,28 @@ impl Wallet {
             network,
             keys,
             log,
-            records: BTreeMap::new(),
-            refunds: BTreeMap::new(),
-            own: BTreeMap::new(),
-            open: BTreeSet::new(),
-            kept: BTreeSet::new(),
-            lost: BTreeSet::new(),
-            unanswered: BTreeMap::new(),
-            lapsed: BTreeSet::new(),
+            records: SortedMap::new(),
+            refunds: SortedMap::new(),
+            own: SortedMap::new(),
+            open: SortedSet::new(),
+            kept: SortedSet::new(),
+            lost: SortedSet::new(),
+            unanswered: SortedMap::new(),
+            lapsed: SortedSet::new(),
             to_repair: Vec::new(),
-            requests: BTreeMap::new(),
-            parts: BTreeMap::new(),
-            sales: BTreeMap::new(),
-            waiting: BTreeMap::new(),
+            requests: SortedMap::new(),
+            parts: SortedMap::new(),
+            sales: SortedMap::new(),
+            waiting: SortedMap::new(),
             validated_ms: 0,
-            receipts: BTreeSet::new(),
-            receipts_done: BTreeSet::new(),
+            receipts: SortedSet::new(),
+            receipts_done: SortedSet::new(),
             recent_checkpoints: VecDeque::new(),
-            suspended: BTreeSet::new(),
+            suspended: SortedSet::new(),
             coverage: cover::Coverage::default(),
             names: Names::default(),
             shared: SharedSecrets::new(SHARED_SECRETS_MAX),
-            content: BTreeMap::new(),
+            content: SortedMap::new(),
             effects: Vec::new(),
         }
     }

@@ -11,6 +11,7 @@ use hundi_ledger::id::{Hash, NetworkId};
 use hundi_ledger::offer::Offer;
 use hundi_ledger::record::item::Item;
 use hundi_ledger::replica::Shelf;
+use hundi_ledger::sort::OrderBy;
 use hundi_ledger::sync::TAG_ITEM;
 use hundi_transports::code;
 
@@ -86,7 +87,7 @@ impl Reader {
         let mut items: Vec<Vec<u8>> = items.iter().map(|message| message[1..].to_vec()).collect();
         // Items start with their type tag, so sorting puts certificates before the records that
         // they certify.
-        items.sort_unstable();
+        items.order_by(Vec::clone);
         Ok(ScannedCode { items, messages, about, read: progress.read, of: progress.of })
     }
 }

@@ -11,8 +11,8 @@ use hundi_api::app::WalletError;
 use hundi_engine::{Answer, Command, Control};
 use hundi_ledger::id::Hash;
 use hundi_ledger::request::PaymentRequest;
+use hundi_ledger::sorted::SortedSet;
 use serde_json::Value;
-use std::collections::BTreeSet;
 use std::future::poll_fn;
 use std::ops::ControlFlow;
 use std::pin::Pin;
@@ -77,7 +77,7 @@ pub struct Session(Arc<Mutex<Memory>>);
 
 #[derive(Debug, Default)]
 pub(crate) struct Memory {
-    locks: BTreeSet<String>,
+    locks: SortedSet<String>,
     /// When the app last refreshed the account's payments, in Unix seconds.
     pub(crate) refreshed_at: Option<u32>,
     /// When the undecided ones were last read again.

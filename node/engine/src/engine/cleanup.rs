@@ -8,11 +8,11 @@ use crate::mailbox::Mailbox;
 use crate::retention::{Policy, take_page};
 use crate::step::Step;
 use crate::wallet::Wallet;
-use alloc::collections::BTreeSet;
 use alloc::vec::Vec;
 use hundi_ledger::id::AuthorId;
 use hundi_ledger::replica::Key;
 use hundi_ledger::sort::OrderBy;
+use hundi_ledger::sorted::SortedSet;
 
 impl Engine {
     /// Selects the retention policy for this node's role: gateway, member of a village (a named
@@ -92,7 +92,7 @@ impl Engine {
 
     /// Returns the authors that must not be evicted: this device, its payers, its peers and the
     /// mailbox's users.
-    fn pinned(&self) -> BTreeSet<AuthorId> {
+    fn pinned(&self) -> SortedSet<AuthorId> {
         let of_wallet = self.wallet.iter().flat_map(Wallet::authors);
         let of_box = self.mailbox.iter().flat_map(Mailbox::authors);
         of_wallet.chain(of_box).chain(self.links.proven_keys()).collect()

@@ -6,10 +6,10 @@ use crate::input::LinkId;
 use crate::notes::Notes;
 use crate::output::{Answer, Outputs};
 use crate::step::Step;
-use alloc::collections::BTreeSet;
 use alloc::vec::Vec;
 use hundi_ledger::id::Hash;
 use hundi_ledger::replica::{Key, Shelf};
+use hundi_ledger::sorted::SortedSet;
 
 impl Engine {
     /// Applies a mesh policy instruction. The other arguments and the outputs are as for
@@ -180,7 +180,7 @@ impl Engine {
     }
 
     /// Returns the keys of the entries and receipts that this device must deliver to the bank.
-    pub(super) fn own_keys(&self) -> BTreeSet<Key> {
+    pub(super) fn own_keys(&self) -> SortedSet<Key> {
         self.wallet.iter().flat_map(|wallet| wallet.own_keys()).collect()
     }
 }

@@ -12,12 +12,12 @@ use crate::message::Message;
 use crate::output::{Payload, Published};
 use crate::step::Step;
 use crate::wallet::renew::Contact;
-use alloc::collections::BTreeSet;
 use alloc::vec::Vec;
 use hundi_ledger::id::{AuthorId, Serial};
 use hundi_ledger::offer::Offer;
 use hundi_ledger::record::item::Item;
 use hundi_ledger::replica::Key;
+use hundi_ledger::sorted::SortedSet;
 use hundi_ledger::sync::Out;
 
 impl Engine {
@@ -203,7 +203,7 @@ impl Engine {
     /// sync session, and records completion once no batch is left.
     fn push_to_bank(&mut self, step: &mut Step<'_>, id: LinkId) {
         let (replica, Some(wallet)) = (self.relay.replica(), &self.wallet) else { return };
-        let mut own: BTreeSet<Key> = wallet.keys_for_bank(replica, step).into_iter().collect();
+        let mut own: SortedSet<Key> = wallet.keys_for_bank(replica, step).into_iter().collect();
         let restore = self.links.announced_restore(id);
         let restore = restore.filter(|at| *at != self.mesh_state.resubmitted_for);
         own.extend(restore.iter().flat_map(|_| wallet.kept_keys()));

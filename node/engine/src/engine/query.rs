@@ -6,7 +6,6 @@ use crate::links::Peer;
 use crate::mailbox::Mailbox;
 use crate::step::View;
 use crate::wallet::{Balance, PaymentView, Wallet, named_grant};
-use alloc::collections::BTreeSet;
 use alloc::string::String;
 use alloc::vec::Vec;
 use hundi_ledger::id::{AuthorId, Hash, NetworkId, RequestId};
@@ -15,6 +14,7 @@ use hundi_ledger::record::Signed;
 use hundi_ledger::record::grant::Grant;
 use hundi_ledger::replica::author::Author;
 use hundi_ledger::replica::{Key, Replica, Shelf};
+use hundi_ledger::sorted::SortedSet;
 
 /// A snapshot of the engine's state, from [`Engine::status`].
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -124,9 +124,9 @@ impl Engine {
             keys.extend(author.cached().map(|claim| Key::Entry(*id, claim.id)));
         });
         keys.extend(self.replica().receipts().map(|(signer, id)| Key::Receipt(*signer, *id)));
-        let held: BTreeSet<Key> = keys.iter().copied().collect();
+        let held: SortedSet<Key> = keys.iter().copied().collect();
         let wallet = self.wallet.iter();
-        let own: BTreeSet<Key> = wallet
+        let own: SortedSet<Key> = wallet
             .flat_map(|wallet| wallet.own_keys().into_iter().chain(wallet.kept_keys()))
             .collect();
         keys.extend(own.difference(&held));

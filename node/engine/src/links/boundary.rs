@@ -17,12 +17,12 @@ use crate::limits::FOREIGN_PAYERS_MAX;
 use crate::message::Message;
 use crate::output::Payload;
 use crate::step::Step;
-use alloc::collections::BTreeSet;
 use alloc::vec::Vec;
 use hundi_ledger::id::{AuthorId, Serial};
 use hundi_ledger::record::item::Item;
 use hundi_ledger::replica::range::Range;
 use hundi_ledger::replica::{Key, Replica};
+use hundi_ledger::sorted::SortedSet;
 use hundi_ledger::sync::{CACHE_OFFERS_MAX, Terms, VillageHint};
 
 /// The village id of nodes without a village.
@@ -49,7 +49,7 @@ pub(super) struct PeerVillage {
     is_announced: bool,
     /// Keys of the records sent outside syncing since the last sync session ended, so that each is
     /// sent only once. They belong to authors that syncing does not cover.
-    sent: BTreeSet<Key>,
+    sent: SortedSet<Key>,
 }
 
 impl Links {
@@ -190,7 +190,7 @@ impl Links {
         step: &mut Step<'_>,
         replica: &Replica,
         id: LinkId,
-        own: &BTreeSet<Key>,
+        own: &SortedSet<Key>,
     ) {
         let listed = self.next_listed(replica, id);
         let Some(link) = self.links.get_mut(&id) else { return };

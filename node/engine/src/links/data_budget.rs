@@ -10,12 +10,12 @@ use crate::limits::{
     CARRIED_PER_AUTHOR_BYTES_MAX, CARRY_ESTIMATE_BYTES, CARRY_RETRY_S, RECEIPT_ESTIMATE_BYTES,
 };
 use crate::step::Step;
-use alloc::collections::{BTreeMap, BTreeSet};
 use alloc::vec::Vec;
 use borsh::{BorshDeserialize, BorshSerialize};
 use hundi_ledger::id::{AuthorId, Hash};
 use hundi_ledger::replica::{Key, Replica};
 use hundi_ledger::sort::OrderBy;
+use hundi_ledger::sorted::{SortedMap, SortedSet};
 
 const DAY_S: u32 = 24 * 3_600;
 
@@ -54,11 +54,11 @@ pub(crate) struct Carrier {
     budget: Option<u32>,
     pub(crate) usage: Usage,
     /// Bytes spent on each author on the day of `usage`.
-    spent: BTreeMap<AuthorId, u32>,
-    pending: BTreeMap<AuthorId, Pending>,
+    spent: SortedMap<AuthorId, u32>,
+    pending: SortedMap<AuthorId, Pending>,
     /// Keys of other people's cached receipts and entries that this device has already offered to
     /// the bank.
-    pub(super) reported: BTreeSet<Key>,
+    pub(super) reported: SortedSet<Key>,
 }
 
 impl Carrier {
@@ -75,7 +75,7 @@ impl Carrier {
     }
 
     /// Returns the number of other payers whose entries are due for upload but exceed the budget.
-    pub(crate) fn waiting(&self, now: u32, replica: &Replica, own: &BTreeSet<Key>) -> usize {
+    pub(crate) fn waiting(&self, now: u32, replica: &Replica, own: &SortedSet<Key>) -> usize {
         if !self.is_metered() {
             return 0;
         }
@@ -163,7 +163,7 @@ impl Carrier {
         &self,
         now: u32,
         replica: &Replica,
-        own: &BTreeSet<Key>,
+        own: &SortedSet<Key>,
     ) -> Option<UplinkDemand> {
         let own = payers(own);
         let demands = self.due(now, replica).filter_map(|author| match own.contains(author) {
@@ -180,7 +180,7 @@ impl Carrier {
         &mut self,
         step: &mut Step<'_>,
         undecided: Vec<(AuthorId, Hash)>,
-        own: &BTreeSet<AuthorId>,
+        own: &SortedSet<AuthorId>,
         is_on_link: impl Fn(&AuthorId, &Hash) -> bool,
         count: usize,
     ) -> Vec<(AuthorId, Hash)> {
@@ -229,7 +229,7 @@ impl Carrier {
 }
 
 /// Returns the authors of the entries among `keys`.
-pub(super) fn payers(keys: &BTreeSet<Key>) -> BTreeSet<AuthorId> {
+pub(super) fn payers(keys: &SortedSet<Key>) -> SortedSet<AuthorId> {
     let entries = keys.iter().filter(|key| matches!(key, Key::Entry(..)));
     entries.filter_map(Key::author).collect()
 }

@@ -8,12 +8,12 @@
 use super::Links;
 use crate::input::{LinkId, LinkKind};
 use crate::limits::{CERTIFIED_OF_EIGHT, CHOSEN_OF_EIGHT};
-use alloc::collections::BTreeSet;
 use alloc::vec::Vec;
 use core::cmp::Reverse;
 use hundi_ledger::id::AuthorId;
 use hundi_ledger::replica::Replica;
 use hundi_ledger::sort::OrderBy;
+use hundi_ledger::sorted::SortedSet;
 
 /// The properties of a link that decide whether it is evicted.
 #[derive(Clone, Copy, Debug)]
@@ -52,7 +52,7 @@ fn least_useful(mut places: Vec<EvictionCandidate>) -> Option<LinkId> {
     places.order_by(|place| Reverse(place.useful));
     let [certified_max, chosen_max] =
         [CERTIFIED_OF_EIGHT, CHOSEN_OF_EIGHT].map(|of_eight| places.len() * of_eight / 8);
-    let (mut certified, mut chosen) = (BTreeSet::new(), 0);
+    let (mut certified, mut chosen) = (SortedSet::new(), 0);
     let mut gone = None;
     for place in places {
         let is_protected = match place.author {

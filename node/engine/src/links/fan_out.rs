@@ -13,26 +13,26 @@ use crate::limit_counters::Cap;
 use crate::limits::CROWD_STRANGERS_MAX;
 use crate::output::{CloseReason, Output};
 use crate::step::Step;
-use alloc::collections::{BTreeMap, BTreeSet};
 use alloc::vec::Vec;
 use core::cmp::Reverse;
 use hundi_ledger::id::AuthorId;
 use hundi_ledger::replica::{Key, Replica};
+use hundi_ledger::sorted::{SortedMap, SortedSet};
 
 /// All open links. Those in `front` are pushed every new item, and the low-priority ones in `crowd`
 /// only the items that concern them.
 #[derive(Default)]
 pub(super) struct LinkTable {
     /// The links that are pushed every new item. Only a gateway has any others.
-    pub(super) front: BTreeMap<LinkId, Link>,
-    crowd: BTreeMap<LinkId, Link>,
+    pub(super) front: SortedMap<LinkId, Link>,
+    crowd: SortedMap<LinkId, Link>,
     /// Index of the low-priority links (`crowd`) by the peer's authenticated key.
-    keys: BTreeSet<(AuthorId, LinkId)>,
+    keys: SortedSet<(AuthorId, LinkId)>,
     /// The low-priority links to evict first: those whose peer has no bank-certified key, or has
     /// opened a newer link.
-    strangers: BTreeSet<LinkId>,
+    strangers: SortedSet<LinkId>,
     /// Index of links by the authors that they subscribe to.
-    pub(super) followers: BTreeSet<(AuthorId, LinkId)>,
+    pub(super) followers: SortedSet<(AuthorId, LinkId)>,
 }
 
 impl LinkTable {
@@ -113,7 +113,7 @@ impl LinkTable {
 }
 
 fn links_of(
-    index: &BTreeSet<(AuthorId, LinkId)>,
+    index: &SortedSet<(AuthorId, LinkId)>,
     author: AuthorId,
 ) -> impl Iterator<Item = LinkId> {
     index.range((author, LinkId(0))..=(author, LinkId(u64::MAX))).map(|(_, id)| *id)

@@ -12,7 +12,6 @@ use crate::limits::OWN_PUSHES_MAX;
 use crate::message::{GatewayProof, Message};
 use crate::step::Step;
 use crate::{key_proof, offer};
-use alloc::collections::BTreeSet;
 use alloc::vec::Vec;
 use hundi_ledger::id::{AuthorId, Hash, Signature};
 use hundi_ledger::offer::Offer;
@@ -21,6 +20,7 @@ use hundi_ledger::record::entry::{Entry, Kind};
 use hundi_ledger::record::item::Item;
 use hundi_ledger::replica::Replica;
 use hundi_ledger::sign;
+use hundi_ledger::sorted::SortedSet;
 
 impl Link {
     /// Returns whether the peer is a gateway, or an archive node that can verify a gateway's proof.
@@ -146,7 +146,7 @@ impl Links {
         };
         let direct = self.links.front.iter().filter(|(_, link)| is_due(link)).map(|(id, _)| *id);
         let gateways = direct.chain(self.next_hop(payee.bank));
-        let gateways: BTreeSet<LinkId> = gateways.filter(|id| Some(*id) != from).collect();
+        let gateways: SortedSet<LinkId> = gateways.filter(|id| Some(*id) != from).collect();
         if !self.deliver(step, payee, &offer) && gateways.is_empty() {
             self.keep_answer(step, replica, entry.header().author);
             self.undelivered.push(step, payee, offer.entry.to_vec());

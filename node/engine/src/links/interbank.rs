@@ -21,21 +21,21 @@ use crate::limit_counters::Cap;
 use crate::message::interbank::{Distances, InterbankMessage};
 use crate::message::{GatewayProof, Message};
 use crate::step::Step;
-use alloc::collections::BTreeMap;
 use alloc::vec::Vec;
 use core::ops::RangeInclusive;
 use hundi_ledger::id::{AuthorId, BankNumber, PublicKey};
 use hundi_ledger::replica::Replica;
+use hundi_ledger::sorted::SortedMap;
 
 /// A gateway's routing state. Only the list of receipts is persisted: the first sweep finds the
 /// undecided entries in the replica.
 #[derive(Default)]
 pub(crate) struct Interbank {
     pub(super) routes: routes::Routes,
-    authors: BTreeMap<AuthorId, subscriptions::RemoteAuthor>,
+    authors: SortedMap<AuthorId, subscriptions::RemoteAuthor>,
     awaiting_grant: Vec<entries::AwaitingGrant>,
     /// The payer's bank of each receipt that no next hop has acknowledged.
-    receipts: BTreeMap<receipts::ReceiptId, BankNumber>,
+    receipts: SortedMap<receipts::ReceiptId, BankNumber>,
     sweep: sweep::Sweep,
 }
 

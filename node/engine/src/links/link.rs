@@ -11,10 +11,11 @@ use crate::control::LinkRole;
 use crate::input::LinkKind;
 use crate::limits::SYNC_STALL_MS;
 use crate::message::Watched;
-use alloc::collections::{BTreeMap, BTreeSet};
+use alloc::collections::BTreeSet;
 use alloc::vec::Vec;
 use hundi_ledger::id::AuthorId;
 use hundi_ledger::replica::Key;
+use hundi_ledger::sorted::{SortedMap, SortedSet};
 use hundi_ledger::sync::{PeerTraits, Session};
 
 pub(crate) struct Link {
@@ -40,7 +41,7 @@ pub(crate) struct Link {
     /// moved into the session.
     pub(super) offered: BTreeSet<Key>,
     /// This device's own items already pushed on this link.
-    pub(super) pushed: BTreeSet<Key>,
+    pub(super) pushed: SortedSet<Key>,
     pub(super) proven: Option<AuthorId>,
     pub(super) misbehaviour: Misbehaviour,
     pub(super) stranger_items: UncertifiedPeerBudget,
@@ -58,10 +59,10 @@ pub(crate) struct Link {
     /// earlier release that cannot send freezes separately.
     pub(super) needs_whole_core: bool,
     pub(super) carrying: UploadState,
-    pub(super) follows: BTreeMap<AuthorId, Follow>,
+    pub(super) follows: SortedMap<AuthorId, Follow>,
     /// When the peer last uploaded an entry of each author, in Unix seconds. Lists only the authors
     /// that it is subscribed to because of such an upload.
-    pub(super) submitted_at: BTreeMap<AuthorId, u32>,
+    pub(super) submitted_at: SortedMap<AuthorId, u32>,
     pub(super) village: PeerVillage,
     pub(super) listed: Listed,
     /// Entries that the running session's limiter has skipped.
@@ -102,7 +103,7 @@ impl Link {
             synced_value: None,
             scan_budget: ComparisonBudget::new(now_ms),
             offered: BTreeSet::new(),
-            pushed: BTreeSet::new(),
+            pushed: SortedSet::new(),
             proven: None,
             misbehaviour: Misbehaviour::new(now_ms),
             stranger_items: UncertifiedPeerBudget::new(now_ms),
@@ -113,8 +114,8 @@ impl Link {
             alerts_sent: None,
             needs_whole_core: false,
             carrying: UploadState::default(),
-            follows: BTreeMap::new(),
-            submitted_at: BTreeMap::new(),
+            follows: SortedMap::new(),
+            submitted_at: SortedMap::new(),
             village: PeerVillage::default(),
             listed: Listed::default(),
             skipped_entries: 0,
@@ -133,7 +134,7 @@ impl Link {
     pub(super) fn end_session(&mut self) {
         if let Some(session) = self.session.take() {
             self.scan_budget.spend(session.looks());
-            self.offered.append(&mut session.into_offered());
+            self.offered.extend(session.into_offered());
         }
     }
 

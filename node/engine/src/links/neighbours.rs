@@ -11,12 +11,12 @@ use crate::error::LoadError;
 use crate::input::{LinkId, LinkKind};
 use crate::limits::{ABSENT_KEPT_S, LISTED_AUTHORS_MAX, NEIGHBOURS_MAX, OUTAGE_S};
 use crate::step::{Step, take_rows};
-use alloc::collections::{BTreeMap, BTreeSet};
 use alloc::vec::Vec;
 use borsh::{BorshDeserialize, BorshSerialize};
 use hundi_ledger::codec;
 use hundi_ledger::id::{AuthorId, Serial};
 use hundi_ledger::replica::{Replica, Shelf};
+use hundi_ledger::sorted::{SortedMap, SortedSet};
 
 /// Key prefix of the state rows. After a downgrade, earlier releases delete them as damaged author
 /// summaries.
@@ -37,12 +37,12 @@ struct Neighbour {
 
 #[derive(Debug, Default)]
 pub(crate) struct Neighbours {
-    all: BTreeMap<AuthorId, Neighbour>,
-    unsaved: BTreeSet<AuthorId>,
+    all: SortedMap<AuthorId, Neighbour>,
+    unsaved: SortedSet<AuthorId>,
     /// When each author's grants were last requested on mobile data, in Unix seconds.
-    pub(super) asked: BTreeMap<AuthorId, u32>,
+    pub(super) asked: SortedMap<AuthorId, u32>,
     /// Payers whose entries came from another village. They are not passed on to a third.
-    imported: BTreeSet<AuthorId>,
+    imported: SortedSet<AuthorId>,
 }
 
 impl Neighbours {
@@ -176,7 +176,7 @@ impl Links {
         let Some(link) = self.links.get(&id).filter(|_| !self.filters()) else { return Vec::new() };
         let is_nearby = matches!(link.kind, LinkKind::Mesh | LinkKind::Gossip)
             && !(link.is_scoped_to_self() || self.is_earlier_release || replica.is_scoped());
-        let mut authors = BTreeSet::new();
+        let mut authors = SortedSet::new();
         match self.relation(link) {
             // Digests do not cover these authors, so every session asks a visitor for news.
             Relation::Foreign if is_nearby && self.has_village() => {

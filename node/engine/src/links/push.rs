@@ -8,10 +8,10 @@ use crate::limit_counters::Cap;
 use crate::limits::OWN_PUSHES_MAX;
 use crate::output::{Output, Payload};
 use crate::step::Step;
-use alloc::collections::BTreeSet;
 use alloc::vec::Vec;
 use hundi_ledger::id::AuthorId;
 use hundi_ledger::replica::{Key, Replica};
+use hundi_ledger::sorted::SortedSet;
 
 impl Links {
     /// Gossips an item, and pushes it on the links that gossip does not reach.
@@ -107,7 +107,7 @@ impl Links {
         step: &mut Step<'_>,
         replica: &Replica,
         id: LinkId,
-        own: &BTreeSet<Key>,
+        own: &SortedSet<Key>,
     ) -> bool {
         if own.is_empty() {
             return false;

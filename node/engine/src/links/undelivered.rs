@@ -5,17 +5,17 @@
 use crate::limit_counters::Cap;
 use crate::limits::{UNDELIVERED_BYTES_MAX, UNDELIVERED_KEPT_S};
 use crate::step::Step;
-use alloc::collections::BTreeMap;
 use alloc::vec::Vec;
 use core::ops::RangeInclusive;
 use hundi_ledger::id::AuthorId;
+use hundi_ledger::sorted::SortedMap;
 
 #[derive(Debug, Default)]
 pub(super) struct Undelivered {
     /// Encoded entries, by payee and arrival number.
-    entries: BTreeMap<(AuthorId, u64), Vec<u8>>,
+    entries: SortedMap<(AuthorId, u64), Vec<u8>>,
     /// The payee and arrival time of each entry, by arrival number.
-    arrivals: BTreeMap<u64, (AuthorId, u32)>,
+    arrivals: SortedMap<u64, (AuthorId, u32)>,
     next: u64,
     bytes: usize,
 }
@@ -69,7 +69,7 @@ mod tests {
     /// Queues one entry for each `(arrival time, size)` pair. Returns the indices of those still
     /// queued, and how many evictions were reported.
     fn queue(entries: &[(u32, usize)]) -> (Vec<u8>, usize) {
-        let (mut queue, shelf, mut evictions) = (Undelivered::default(), BTreeMap::new(), 0);
+        let (mut queue, shelf, mut evictions) = (Undelivered::default(), SortedMap::new(), 0);
         for (position, (at, bytes)) in (0..).zip(entries) {
             let (now_ms, network) = (u64::from(*at) * 1_000, NetworkId([0; 32]));
             let mut step = Step::new(now_ms, [0; 32], network, &shelf, StoreOverlay::default(), 0);

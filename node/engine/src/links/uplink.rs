@@ -14,12 +14,12 @@ use crate::limits::{
 use crate::message::{Message, Watched};
 use crate::output::Payload;
 use crate::step::Step;
-use alloc::collections::{BTreeMap, BTreeSet};
 use alloc::vec::Vec;
 use hundi_ledger::codec::List;
 use hundi_ledger::id::{AuthorId, Hash, Serial};
 use hundi_ledger::record::item::Item;
 use hundi_ledger::replica::{Key, Replica, Shelf};
+use hundi_ledger::sorted::{SortedMap, SortedSet};
 use hundi_ledger::sync::CACHE_OFFERS_MAX;
 
 /// Size of one author in a grant subscription message, in bytes.
@@ -32,11 +32,11 @@ pub(super) struct UploadState {
     pub(super) chosen: Option<Vec<(AuthorId, Hash)>>,
     /// For each author with pending entries, a hash of its records when they were last offered to
     /// the gateway, and the time of that offer.
-    offered: BTreeMap<AuthorId, (Hash, u32)>,
+    offered: SortedMap<AuthorId, (Hash, u32)>,
     /// Receipt signers whose enrolment grant has been sent to the gateway, which needs it to verify
     /// their receipts.
-    introduced: BTreeSet<AuthorId>,
-    pub(super) watched: BTreeSet<AuthorId>,
+    introduced: SortedSet<AuthorId>,
+    pub(super) watched: SortedSet<AuthorId>,
 }
 
 impl UploadState {
@@ -88,7 +88,7 @@ impl Links {
         step: &mut Step<'_>,
         replica: &Replica,
         id: LinkId,
-        own: &BTreeSet<Key>,
+        own: &SortedSet<Key>,
     ) {
         if self.is_foreign(id) {
             return self.choose_for_foreign(step, replica, id, own);
@@ -97,7 +97,7 @@ impl Links {
         let (is_uplink, carrier) = (link.is_uplink(), &mut self.carrier);
         let undecided: Vec<_> =
             replica.undecided().map(|(author, state)| (*author, state)).collect();
-        let held: BTreeMap<AuthorId, Hash> = undecided.iter().copied().collect();
+        let held: SortedMap<AuthorId, Hash> = undecided.iter().copied().collect();
         let offered = &mut link.carrying.offered;
         offered.retain(|author, (state, at)| {
             held.get(author) == Some(state) && step.now().abs_diff(*at) < OFFER_AGAIN_S

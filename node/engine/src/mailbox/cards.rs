@@ -3,18 +3,18 @@
 
 use crate::error::LoadError;
 use crate::step::{Step, take_rows};
-use alloc::collections::BTreeMap;
 use alloc::vec::Vec;
 use hundi_ledger::codec;
 use hundi_ledger::id::AuthorId;
 use hundi_ledger::seal::card::SEALED_BYTES;
+use hundi_ledger::sorted::SortedMap;
 
 const PREFIX: &[u8] = b"card/";
 
 /// A payer and a payee.
 type Pair = (AuthorId, AuthorId);
 
-pub(super) struct SealedCards(BTreeMap<Pair, [u8; SEALED_BYTES]>);
+pub(super) struct SealedCards(SortedMap<Pair, [u8; SEALED_BYTES]>);
 
 impl SealedCards {
     /// Removes the rows that hold payers' encrypted names from `state`, and decodes them.

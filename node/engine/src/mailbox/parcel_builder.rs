@@ -7,19 +7,19 @@ use crate::limit_counters::Cap;
 use crate::limits::{PARCEL_BYTES_MAX, PARCEL_OTHERS_BYTES_MAX};
 use crate::parcel::{self, Parcel};
 use crate::wallet::Wallet;
-use alloc::collections::BTreeSet;
 use alloc::vec::Vec;
 use hundi_ledger::id::{AuthorId, Serial};
 use hundi_ledger::limits::HALF_AGE_AWAY_SECONDS;
 use hundi_ledger::record::entry::Kind;
 use hundi_ledger::replica::author::Author;
 use hundi_ledger::replica::{Key, Shelf};
+use hundi_ledger::sorted::SortedSet;
 
 /// A partly built bundle of items (parcel) for a phone to carry to the bank.
 #[derive(Default)]
 struct ParcelBuilder {
     parcel: Parcel,
-    packed: BTreeSet<[u8; 32]>,
+    packed: SortedSet<[u8; 32]>,
     /// The time of packing, in Unix seconds.
     now: u32,
     /// Remaining capacity, in bytes.
@@ -68,11 +68,11 @@ impl Mailbox {
     /// a hub that has synced with a gateway may hold a whole bank's payments.
     fn pack(&self, context: &MailboxContext<'_, '_>, own: Option<&Wallet>) -> ParcelBuilder {
         let (replica, shelf) = (context.replica, &*context.step);
-        let devices: BTreeSet<AuthorId> =
+        let devices: SortedSet<AuthorId> =
             context.links.neighbours().chain(context.links.neighbours.cut_off()).collect();
         let payers = self.letters.iter().map(|(address, _)| address.payer);
         let village = payers.chain(self.villagers.iter()).chain(devices.iter().copied());
-        let village: BTreeSet<AuthorId> = village.chain(own.map(Wallet::author)).collect();
+        let village: SortedSet<AuthorId> = village.chain(own.map(Wallet::author)).collect();
         let mut packing = ParcelBuilder {
             now: context.now(),
             room: PARCEL_BYTES_MAX,
@@ -100,7 +100,7 @@ impl Mailbox {
         // which payment. Include their newest receipts instead.
         let waiting = || self.letters.iter().filter(|(_, letter)| letter.payment.is_some());
         let silent = waiting().filter_map(|(address, _)| address.payee).chain(devices);
-        for payee in silent.filter(|it| !self.villagers.contains(it)).collect::<BTreeSet<_>>() {
+        for payee in silent.filter(|it| !self.villagers.contains(it)).collect::<SortedSet<_>>() {
             let owed = waiting().filter(|(address, _)| address.payee == Some(payee)).count();
             let signed = replica.receipts().filter(|(signer, _)| **signer == payee);
             let signed: Vec<Key> = signed.map(|(_, id)| Key::receipt(payee, *id)).collect();

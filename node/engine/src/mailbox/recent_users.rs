@@ -5,17 +5,17 @@ use crate::error::LoadError;
 use crate::limit_counters::Cap;
 use crate::limits::{LETTER_KEPT_S, VILLAGERS_MAX};
 use crate::step::{Step, take_rows};
-use alloc::collections::BTreeMap;
 use alloc::vec::Vec;
 use hundi_ledger::codec;
 use hundi_ledger::id::AuthorId;
+use hundi_ledger::sorted::SortedMap;
 
 const PREFIX: &[u8] = b"villager/";
 /// Minimum interval between updates of a user's stored last-visit time, in seconds.
 const REFRESH_INTERVAL_S: u32 = 24 * 3600;
 
 /// The time of each user's last recorded visit, in Unix seconds.
-pub(super) struct RecentUsers(BTreeMap<AuthorId, u32>);
+pub(super) struct RecentUsers(SortedMap<AuthorId, u32>);
 
 impl RecentUsers {
     /// Removes the users' rows from `state` and decodes them.

@@ -8,12 +8,12 @@ use crate::limits::{
     LETTERS_MAX, LETTERS_PER_PAYEE_MAX, LETTERS_PER_PAYER_MAX, LETTERS_TO_WHOMEVER_MAX,
 };
 use crate::step::{Step, take_rows};
-use alloc::collections::BTreeMap;
 use alloc::vec::Vec;
 use borsh::{BorshDeserialize, BorshSerialize};
 use hundi_ledger::codec;
 use hundi_ledger::id::{AuthorId, Hash};
 use hundi_ledger::record::entry::SignedHeader;
+use hundi_ledger::sorted::SortedMap;
 
 const PREFIX: &[u8] = b"letter/";
 
@@ -74,7 +74,7 @@ impl Quota {
     }
 }
 
-pub(super) struct Letters(BTreeMap<Address, Letter>);
+pub(super) struct Letters(SortedMap<Address, Letter>);
 
 impl Letters {
     /// Removes the mailbox slots' rows from `state` and decodes them.

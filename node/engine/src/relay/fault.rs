@@ -4,16 +4,16 @@ use crate::error::LoadError;
 use crate::limits::FAULTS_MAX;
 use crate::output::Event;
 use crate::step::Step;
-use alloc::collections::BTreeSet;
 use alloc::vec::Vec;
 use hundi_ledger::id::Hash;
 use hundi_ledger::replica::bank::Fault;
+use hundi_ledger::sorted::SortedSet;
 
 const PREFIX: &[u8] = b"fault/";
 
 /// The stored conflicts between a bank's own signed records, each identified by the id of the
 /// record that was held first.
-pub(crate) struct Faults(BTreeSet<Hash>);
+pub(crate) struct Faults(SortedSet<Hash>);
 
 impl Faults {
     /// Removes the rows that record conflicting bank records from `state`, and reads their ids.

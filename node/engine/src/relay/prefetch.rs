@@ -5,13 +5,13 @@
 //! changes how an item is handled.
 
 use super::Relay;
-use alloc::collections::BTreeMap;
 use alloc::vec::Vec;
 use hundi_ledger::id::{AuthorId, Hash, PublicKey, Signature};
 use hundi_ledger::record::item::Item;
 use hundi_ledger::record::proof::Claim;
 use hundi_ledger::record::{BankRecord, Record, Signed};
 use hundi_ledger::replica::{Key, Shelf};
+use hundi_ledger::sorted::SortedMap;
 
 impl Relay {
     /// Returns the signatures of these encoded items, for batch verification. It omits those that
@@ -22,7 +22,7 @@ impl Relay {
         items: impl IntoIterator<Item = &'a [u8]>,
         shelf: &dyn Shelf,
     ) -> Vec<(PublicKey, Hash, Signature)> {
-        let mut coming: BTreeMap<AuthorId, Vec<Claim>> = BTreeMap::new();
+        let mut coming: SortedMap<AuthorId, Vec<Claim>> = SortedMap::new();
         let network = self.replica.network();
         let items = items.into_iter().filter_map(|bytes| Item::decode(&network, bytes).ok());
         let signatures =

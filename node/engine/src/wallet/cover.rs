@@ -11,7 +11,6 @@ use super::{PaymentState, Purpose, Wallet};
 use crate::cover::{CoverExchange, CoverView, Guarantee, GuaranteeStatus};
 use crate::output::Event;
 use crate::step::Step;
-use alloc::collections::{BTreeMap, BTreeSet};
 use alloc::vec::Vec;
 use borsh::{BorshDeserialize, BorshSerialize};
 use hundi_ledger::cover::{CLAIMS_PER_REQUEST_MAX, ClaimError, Cover, CoverClaim};
@@ -21,6 +20,7 @@ use hundi_ledger::record::checkpoint::Outcome;
 use hundi_ledger::record::item::Subject;
 use hundi_ledger::record::receipt::PayeeVerdict;
 use hundi_ledger::replica::{Key, Replica, Shelf};
+use hundi_ledger::sorted::{SortedMap, SortedSet};
 use hundi_ledger::verdict::payee::Judgement;
 
 /// Key of the settings' row, and prefix of each mark's. Like `SUSPENDED_KEY`, it lets an earlier
@@ -30,12 +30,12 @@ pub(crate) const COVER_KEY: &[u8] = b"author/cover/";
 #[derive(Default)]
 pub(super) struct Coverage {
     settings: Settings,
-    marks: BTreeMap<Hash, Mark>,
+    marks: SortedMap<Hash, Mark>,
     /// The marked entries that count against the cover.
-    pending: BTreeSet<Hash>,
+    pending: SortedSet<Hash>,
     /// The claims that the bank has postponed since this cover arrived. They are sent last, so
     /// that they cannot fill every request.
-    postponed: BTreeSet<Hash>,
+    postponed: SortedSet<Hash>,
     /// The cover's number as the bank last reported it.
     announced: Option<u64>,
 }

@@ -9,7 +9,6 @@ use super::suspension::SUSPENDED_KEY;
 use super::{Keys, PendingPayment, Wallet};
 use crate::error::LoadError;
 use crate::step::StoreOverlay;
-use alloc::collections::BTreeSet;
 use alloc::vec::Vec;
 use borsh::BorshDeserialize;
 use hundi_ledger::id::{AuthorId, Hash, NetworkId};
@@ -17,6 +16,7 @@ use hundi_ledger::log::Log;
 use hundi_ledger::record::item::Item;
 use hundi_ledger::replica::{Key, Replica, Shelf};
 use hundi_ledger::seal;
+use hundi_ledger::sorted::SortedSet;
 
 impl Wallet {
     /// Loads the wallet from its state rows, in any order. Returns `None` without `keys`.
@@ -81,7 +81,7 @@ impl Wallet {
         stored: &mut StoreOverlay,
     ) {
         let kept: Vec<Key> = self.kept_keys().collect();
-        let payers: BTreeSet<AuthorId> = kept.iter().filter_map(Key::author).collect();
+        let payers: SortedSet<AuthorId> = kept.iter().filter_map(Key::author).collect();
         payers.iter().for_each(|payer| self.detect_lost(replica, shelf, payer));
         let open: Vec<Record> = self.open_records().cloned().collect();
         let entries = open.iter().map(|record| Key::entry(record.author(), record.id));

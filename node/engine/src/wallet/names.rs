@@ -8,7 +8,7 @@ use crate::error::LoadError;
 use crate::limits::HEARD_CARDS_MAX;
 use crate::message::Message;
 use crate::step::Step;
-use alloc::collections::{BTreeMap, BTreeSet, VecDeque};
+use alloc::collections::VecDeque;
 use alloc::string::String;
 use alloc::vec::Vec;
 use hundi_ledger::codec;
@@ -20,16 +20,17 @@ use hundi_ledger::record::item::Item;
 use hundi_ledger::record::receipt::PayeeVerdict;
 use hundi_ledger::replica::{Replica, Shelf};
 use hundi_ledger::seal::card::{self, SEALED_BYTES};
+use hundi_ledger::sorted::{SortedMap, SortedSet};
 
 pub(super) const NAME_PREFIX: &[u8] = b"name/";
 
 #[derive(Default)]
 pub(super) struct Names {
-    stored: BTreeMap<AuthorId, Signed<Grant>>,
+    stored: SortedMap<AuthorId, Signed<Grant>>,
     /// Recently received name records (cards) of authors who are not counterparties yet, in case a
     /// payment follows.
     unmatched: VecDeque<Signed<Grant>>,
-    parties: BTreeSet<AuthorId>,
+    parties: SortedSet<AuthorId>,
     /// Parties whose names have yet to be looked up.
     new_parties: Vec<AuthorId>,
 }

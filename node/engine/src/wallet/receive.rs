@@ -7,7 +7,6 @@ use crate::input::LinkId;
 use crate::limits::{UNDECIDED_PER_PAYER_MAX, WAITING_MAX};
 use crate::output::Event;
 use crate::step::Step;
-use alloc::collections::BTreeMap;
 use core::cmp::Reverse;
 use hundi_ledger::body::Plaintext;
 use hundi_ledger::id::{AuthorId, Hash, Serial};
@@ -18,6 +17,7 @@ use hundi_ledger::record::item::{Item, Subject};
 use hundi_ledger::record::proof::Claim;
 use hundi_ledger::replica::{Key, Replica, Shelf};
 use hundi_ledger::seal::{self, DecryptedBody};
+use hundi_ledger::sorted::SortedMap;
 use hundi_ledger::verdict::payee::DeferReason;
 
 /// How an incoming entry concerns the wallet, determined before its signature is verified.
@@ -154,7 +154,7 @@ impl Wallet {
     /// Frees a slot in the queue of payments awaiting validation, by dropping the oldest one of the
     /// payer that has the most. That payment is validated if it is sent again.
     fn drop_waiting(&mut self, step: &mut Step<'_>, replica: &Replica) {
-        let mut by_author: BTreeMap<AuthorId, (usize, Reverse<(u32, Hash)>)> = BTreeMap::new();
+        let mut by_author: SortedMap<AuthorId, (usize, Reverse<(u32, Hash)>)> = SortedMap::new();
         for (id, waiting) in &self.waiting {
             let at = self.records.get(id).map_or(0, |record| record.first_at);
             let oldest = Reverse((at, *id));

@@ -3,9 +3,9 @@
 
 use super::{PendingPayment, Wallet};
 use crate::step::Step;
-use alloc::collections::BTreeSet;
 use hundi_ledger::body::Plaintext;
 use hundi_ledger::id::BankNumber;
+use hundi_ledger::sorted::SortedSet;
 use hundi_ledger::verdict::payee::{DeferReason, Judgement};
 
 /// Key of the state row. After a downgrade, earlier releases delete it as a damaged author summary.
@@ -14,7 +14,7 @@ pub(crate) const SUSPENDED_KEY: &[u8] = b"author/suspended_banks";
 
 impl Wallet {
     /// Replaces the set of suspended banks, and persists it if it has changed.
-    pub(crate) fn set_suspended(&mut self, step: &mut Step<'_>, banks: BTreeSet<BankNumber>) {
+    pub(crate) fn set_suspended(&mut self, step: &mut Step<'_>, banks: SortedSet<BankNumber>) {
         if banks == self.suspended {
             return;
         }

@@ -14,9 +14,9 @@ use hundi_engine::Engine;
 use hundi_ledger::replica::Shelf;
 use hundi_ledger::request::PaymentRequest;
 use hundi_ledger::sort::OrderBy;
+use hundi_ledger::sorted::{SortedMap, SortedSet};
 use serde_json::Value;
 use std::cmp::Reverse;
-use std::collections::{BTreeMap, BTreeSet};
 
 /// Changes per page of events, unless the request sets a limit.
 const EVENTS: usize = 200;
@@ -58,7 +58,7 @@ pub(super) fn events(device: &DeviceView<'_>, query: ListQuery) -> Result<Wallet
         Refusal { status: 410, ..Refusal::input(detail).because(Some("cursor-expired")) }
     })?;
     let changed = Vec::from_iter(changes.by_ref().take(limit(&query)?.unwrap_or(EVENTS)));
-    let (mut page, mut seen, mut account) = (WalletEvents::default(), BTreeSet::new(), None);
+    let (mut page, mut seen, mut account) = (WalletEvents::default(), SortedSet::new(), None);
     for (_, id) in changed.iter().rev() {
         let payment = own_row(device, id).or_else(|| {
             let all = || account_rows(device, lines::mentioning(device.engine, ""));
@@ -173,7 +173,7 @@ fn is_uncredited(device: &DeviceView<'_>, payment: &Payment) -> bool {
 /// has its refunds, and the parts of another device's payment are one row.
 fn account_rows(device: &DeviceView<'_>, mut all: Vec<Value>) -> Vec<WalletPayment> {
     all.order_by(|it| Reverse((lines::time(it), it["position"].as_u64().unwrap_or(u64::MAX))));
-    let mut returned = BTreeMap::new();
+    let mut returned = SortedMap::new();
     for line in all.iter().filter(|it| lines::state(it) == "settled") {
         if let Some(original) = line["refund_of"].as_str() {
             let sum: &mut u64 = returned.entry(original).or_default();
@@ -181,7 +181,7 @@ fn account_rows(device: &DeviceView<'_>, mut all: Vec<Value>) -> Vec<WalletPayme
         }
     }
     let currency = device.engine.currency(device.shelf).map(|it| it.code()).unwrap_or_default();
-    let (mut rows, mut sales) = (Vec::<WalletPayment>::new(), BTreeMap::new());
+    let (mut rows, mut sales) = (Vec::<WalletPayment>::new(), SortedMap::new());
     for line in all.iter().filter(|it| !lines::is_own(device, it)) {
         let row = account_row(line, &currency, returned.get(lines::id(line)).copied().unwrap_or(0));
         let part = &row.row.payment;

@@ -8,8 +8,8 @@ use crate::routes::DeviceView;
 use hundi_api::app::{NewReceipt, RecordedReceipt, WalletError};
 use hundi_engine::Engine;
 use hundi_ledger::sort::OrderBy;
+use hundi_ledger::sorted::SortedSet;
 use serde_json::{Value, json};
-use std::collections::BTreeSet;
 
 const PREFIX: &str = "line/";
 /// The note with the time of the newest line, that of the newest clearing, and the number of lines
@@ -124,10 +124,13 @@ pub(super) async fn fetch_new(host: &Host) -> Result<(), WalletError> {
     });
     let (now, is_due, mut known, from) = plan.await?;
     let listed = fetch(host, from, LINES_MAX, None).await?;
-    let ids = BTreeSet::from_iter(listed.iter().map(id));
+    let ids = SortedSet::from_iter(listed.iter().map(id));
     // A delegate's payments are on the owner's list, and a receipt can be newer than the list.
     let is_gone = |it: &Value| {
-        time(it) >= from && !ids.contains(id(it)) && it["key"].is_null() && it["is_receipt"] != true
+        time(it) >= from
+            && !ids.contains(&id(it))
+            && it["key"].is_null()
+            && it["is_receipt"] != true
     };
     let gone = Vec::from_iter(known.extract_if(.., |it| is_gone(it)));
     known.order_by(time);

@@ -6,7 +6,6 @@ use crate::input::{LinkId, Source};
 use crate::links::{Link, Links};
 use crate::message::interbank::InterbankMessage;
 use crate::step::{Step, take_rows};
-use alloc::collections::BTreeMap;
 use alloc::vec::Vec;
 use hundi_ledger::codec::{self, List};
 use hundi_ledger::id::{AuthorId, BankNumber, Hash};
@@ -14,6 +13,7 @@ use hundi_ledger::record::Signed;
 use hundi_ledger::record::item::Item;
 use hundi_ledger::record::receipt::Receipt;
 use hundi_ledger::replica::{Key, Replica, Shelf, Status};
+use hundi_ledger::sorted::SortedMap;
 
 const PREFIX: &[u8] = b"author/~routed/";
 
@@ -23,7 +23,7 @@ pub(super) type ReceiptId = (AuthorId, Hash);
 /// Removes the rows of the unacknowledged receipts from `state` and decodes them.
 pub(super) fn take(
     state: &mut Vec<(Vec<u8>, Vec<u8>)>,
-) -> Result<BTreeMap<ReceiptId, BankNumber>, LoadError> {
+) -> Result<SortedMap<ReceiptId, BankNumber>, LoadError> {
     take_rows(state, PREFIX)
 }
 

@@ -8,16 +8,16 @@ use crate::limits::{ROUTE_HOPS_MAX, ROUTE_UPDATE_MS};
 use crate::links::{Link, Links};
 use crate::message::interbank::InterbankMessage;
 use crate::step::Step;
-use alloc::collections::{BTreeMap, BTreeSet};
 use alloc::vec::Vec;
 use hundi_ledger::codec::List;
 use hundi_ledger::id::BankNumber;
 use hundi_ledger::replica::Replica;
+use hundi_ledger::sorted::{SortedMap, SortedSet};
 
 #[derive(Default)]
 pub(in crate::links) struct Routes {
     /// The distance and first link of the shortest route to each bank.
-    best: BTreeMap<BankNumber, (u8, LinkId)>,
+    best: SortedMap<BankNumber, (u8, LinkId)>,
     pub(super) is_stale: bool,
     pause: Pause,
 }
@@ -44,11 +44,11 @@ impl Links {
         &mut self,
         step: &mut Step<'_>,
         replica: &Replica,
-    ) -> BTreeSet<BankNumber> {
+    ) -> SortedSet<BankNumber> {
         if self.interbank.routes.due_ms(step.now_ms) != Some(step.now_ms) {
-            return BTreeSet::new();
+            return SortedSet::new();
         }
-        let mut best = BTreeMap::new();
+        let mut best = SortedMap::new();
         for (id, link) in &self.links.front {
             for (bank, hops) in distances(replica, link) {
                 if hops <= ROUTE_HOPS_MAX && self.is_remote(replica, bank) {

@@ -9,15 +9,15 @@ use crate::limits::{
 use crate::links::{Link, Links};
 use crate::message::interbank::{InterbankMessage, Interest};
 use crate::step::Step;
-use alloc::collections::BTreeSet;
 use alloc::vec::Vec;
 use hundi_ledger::codec::List;
 use hundi_ledger::id::{AuthorId, BankNumber};
 use hundi_ledger::replica::Replica;
+use hundi_ledger::sorted::SortedSet;
 
 #[derive(Default)]
 pub(super) struct Sweep {
-    due: BTreeSet<Task>,
+    due: SortedSet<Task>,
     /// The pause until the next page of `due`.
     pace: Pause,
     /// The pause until the next full pass.
