@@ -1,55 +1,23 @@
-// The wallet: what the device says, looked at again and again, and the screen that a person is at.
+// Starts the wallet, polls the device, and shows the screens that come before joining. joined.js has the others.
 
-import { html, render, useCallback, useEffect, useMemo, useState } from "/page/vendor/preact.js";
-import { useFreshness } from "/page/alerts.js";
-import { Toast, isSelling, useArrived } from "/page/arrived.js";
-import { Ask, Poster } from "/page/ask.js";
-import { useClaims } from "/page/claims.js";
-import { useBank } from "/page/credited.js";
-import { Detail, Refund } from "/page/detail.js";
-import { ask, brought, enter, onNews, phone, table, watch } from "/page/device.js";
-import { familyFeature, offlineFeature, useFamily } from "/page/family.js";
-import { tendGroups } from "/page/groups.js";
-import { Home } from "/page/home.js";
-import { Digits, Join, Unusable, isJoining } from "/page/join.js";
-import { lazyPart, screenToResume } from "/page/lazy.js";
-import { Lock } from "/page/lock.js";
-import { go, useRoute } from "/page/navigation.js";
-import { Online } from "/page/online.js";
+import { html, render, useCallback, useEffect, useState } from "/page/vendor/preact.js";
+import { brought, enter, onNews, phone, watch } from "/page/device.js";
+import { Join, Unusable, isJoining } from "/page/join.js";
+import { lazyPart, loadFeature, screenToResume } from "/page/lazy.js";
+import { useRoute } from "/page/navigation.js";
 import { Message } from "/page/parts.js";
-import { Asked, Confirm } from "/page/pay.js";
-import { isPayment, noteClock, tellApart } from "/page/payment.js";
-import { tellBank } from "/page/people.js";
+import { noteClock } from "/page/payment.js";
 import { platform } from "/page/platform.js";
-import { useExternal } from "/page/rails.js";
-import { ShowReceipt } from "/page/receipts.js";
-import { inferRole } from "/page/role.js";
-import { CheckPayment } from "/page/sale-check.js";
-import { interrupted, openSale, tellWithdrawn } from "/page/sale.js";
-import { Scan } from "/page/scan-screen.js";
-import { LAZY_SCREENS, loadEssentials } from "/page/screens.js";
-import { ShortCode, Taken } from "/page/taken.js";
+import { openSale } from "/page/sale.js";
 import { guardTaps } from "/page/tap-guard.js";
-import { Village, callBoxes, learn } from "/page/village.js";
-import { withVouchers } from "/page/voucher-sale.js";
-import { Waiting } from "/page/waiting.js";
-import { onChange, readWallet, restoreUnanswered, wallet } from "/page/wallet.js";
-import { language, say, setHomeCurrency, speak } from "/page/words.js";
+import { language, say, speak } from "/page/words.js";
 
 /** How often the device is asked what is new, milliseconds. */
 const LOOK_EVERY = 1000;
 /** News come in a row: so long the rest is waited for, milliseconds. */
 const NEWS_TOGETHER = 15;
-/** So long a line may take to come, or to come back, before anybody reads that there is none; milliseconds. */
-const AWAY_AFTER = 3000;
-/** The same for a link that has rested to save mobile data, and is reopening. */
-const REOPEN_TIMEOUT_MS = 15_000;
 
 const Newcomer = lazyPart("/page/newcomer.js", "Newcomer");
-const SCREENS = { Ask, Asked, CheckPayment, Confirm, Detail, Digits, Home, Lock, Online, Poster, Refund, Scan, ShortCode, ShowReceipt, Taken, Village, Waiting, ...LAZY_SCREENS, ...platform.screens };
-
-/** Screens at which somebody waits for a payment. */
-const AWAITING = ["Ask", "Poster", "Online"];
 
 /** Where somebody was, or wants to go. */
 function beginning() {
@@ -60,33 +28,21 @@ function beginning() {
   return sale ? { screen: "Ask", ...sale } : { screen: "Home" };
 }
 
-/** Whether the bank has not been reached for a while. */
-function useAway(isSilent, isReopening) {
-  const [isAway, setAway] = useState(false);
-  useEffect(() => {
-    const timer = setTimeout(() => setAway(isSilent), !isSilent ? 0 : isReopening ? REOPEN_TIMEOUT_MS : AWAY_AFTER);
-    return () => clearTimeout(timer);
-  }, [isSilent, isReopening]);
-  return isAway;
-}
+let joined = null;
+let hasFailed = false;
+
+/** Loads all that a phone needs only once it has keys. Browsers never retry a failed import, so a failure needs a reload. */
+const loadJoined = () => loadFeature("/page/joined.js").then((it) => (joined = it), (error) => {
+  hasFailed = true;
+  throw error;
+});
 
 function Wallet() {
   const [known, setKnown] = useState(null);
   const [problem, setProblem] = useState(null);
   const [device, setDevice] = useState({ state: "opening" });
-  const [putOff, setPutOff] = useState(false);
   const [, redraw] = useState(0);
   const at = useRoute(beginning, Boolean(known));
-  const bank = useExternal(useBank(known ?? {}, AWAITING.includes(at.screen) || Boolean(at.collects)));
-  const family = useFamily(bank.account);
-  const news = useArrived({ ...bank, payments: known?.payments }, at, go);
-  const claims = useClaims(device.state === "open" && Boolean(known?.own?.joined));
-  const isAway = useAway(Boolean(known?.own) && !known.own.frozen && (!known.own.online || bank.isSilent), known?.own?.reopening);
-  const freshness = useFreshness(known?.alerts, Boolean(known?.own) && !isAway);
-  const credits = useMemo(() => withVouchers(bank.credits, claims, known?.balance?.currency), [bank.credits, claims, known?.balance?.currency]);
-  /** All payments, whichever way they went, the newest first. */
-  const list = useMemo(() => [...(known?.payments ?? []).filter(isPayment), ...credits, ...(familyFeature?.approvedPayments(credits) ?? [])]
-    .sort((one, other) => other.time - one.time), [known?.payments, credits, Boolean(bank.account), familyFeature && family]);
   const look = useCallback(async () => {
     try {
       const own = await phone();
@@ -95,36 +51,16 @@ function Wallet() {
         setKnown({ own });
         return;
       }
-      if (own?.joined && !own.frozen) await restoreUnanswered();
-      const optional = (path) => ask(path).catch(() => {});
-      const [alerts, cover] = await Promise.all([optional("/v1/alerts"), optional("/v1/cover"), readWallet(), loadEssentials()]);
-      const ofKeys = (await offlineFeature?.refreshKeys(own)) ?? [];
-      const { balance, fromAccount, cursor } = wallet;
-      const payments = [...wallet.payments, ...ofKeys];
-      tellApart(payments);
-      setHomeCurrency(balance.currency);
+      const { payments, ...state } = await (await loadJoined()).readState(own);
       // What has not changed is not looked through again.
       const said = JSON.stringify(payments);
-      setKnown((before) => ({ own, balance, fromAccount, cursor, alerts, cover, said, payments: before?.said === said ? before.payments : payments }));
+      setKnown((before) => ({ own, ...state, said, payments: before?.said === said ? before.payments : payments }));
       setProblem(null);
     } catch (refused) {
       setProblem(refused);
     }
   }, []);
-  onChange(look);
   useEffect(() => watch(setDevice), []);
-  useEffect(() => {
-    // Whoever closed the page in the middle of paying goes on there.
-    const last = interrupted(known?.payments ?? []);
-    if (last && at.screen === "Home") go("Detail", { payment: last, isFresh: true });
-  }, [Boolean(known?.payments)]);
-  useEffect(() => {
-    // Before the digits were compared, the bank says nothing of the account.
-    if (!known?.own?.online || known.own.digits) return;
-    tellBank();
-    tellWithdrawn();
-  }, [known?.own?.online, known?.own?.digits]);
-  useEffect(() => { if (known?.own?.online && !known.own.digits) import("/page/notify.js").then((it) => it.keepNotified(), () => {}); }, [known?.own?.online, language]);
   useEffect(() => {
     if (device.state !== "open") return;
     look();
@@ -133,37 +69,26 @@ function Wallet() {
     onNews(() => { soon ??= setTimeout(() => { soon = null; look(); }, NEWS_TOGETHER); });
     return () => clearInterval(timer);
   }, [device.state]);
-  useEffect(() => { if (device.state === "open" && known?.own?.joined) callBoxes(); }, [device, known?.own?.joined]);
-  useEffect(() => { if (known?.own?.joined) tendGroups(); }, [known?.own?.joined]);
-  useEffect(() => learn(bank.account?.box), [bank.account?.box]);
-  useEffect(() => {
-    // On a table another phone's code is held to this one's camera.
-    const hear = ({ origin, data }) => origin === table && data.scanned && go("Scan", { scanned: data.scanned });
-    addEventListener("message", hear);
-    return () => removeEventListener("message", hear);
-  }, []);
-  // A device that is opened again, after its owner has looked at something else, takes nothing off the screen.
-  if (device.state !== "open" && !(known && device.state === "opening")) return html`<${Unusable} ...${device} />`;
-  if (problem?.status === 401) return html`<${Message} text=${say("closed")} command="hundi page" />`;
-  if (problem?.status === 0 && (!known?.own || platform.isLoopback)) return html`<${Message} text=${say("silent")} command="hundi run" />`;
-  if (!known) return problem && html`<${Message} text=${problem.message} />`;
-  if (known.own && (!known.balance?.currency || (isJoining && !known.own.joined))) {
-    return html`<${Join} key=${language} own=${known.own} isPrivate=${device.isPrivate} invitation=${brought.invitation} look=${look} redraw=${() => redraw((it) => it + 1)} />`;
-  }
-  if (!known.balance.currency) return html`<${Newcomer} />`;
-  inferRole(list);
-  const reads = known.own?.digits && !putOff && at.screen === "Home";
-  const Screen = SCREENS[reads ? "Digits" : at.screen];
-  const later = () => { setPutOff(true); go("Home"); };
-  // The first screen keeps what is typed; all others begin anew with each visit.
-  const key = at.screen === "Home" ? language : `${language} ${at.visit}`;
-  const all = { ...bank, ...known, ...news, ...at, route: at, list, family, claims, freshness, isAway, isNear: known.own?.boxes.length > 0, go, look, later };
-  return html`<${Toast} arrived=${Screen !== Home && !news.arrived?.stays && news.arrived} list=${list} isSaleShown=${isSelling(at)} /><${Screen} key=${key} ...${all} />
-    ${platform.Overlay && html`<${platform.Overlay} key="overlay" ...${all} />`}`;
+  /** Returns the screen that comes before the wallet's own, or undefined. */
+  const gate = () => {
+    if (hasFailed) return html`<${Unusable} state="unloaded" />`;
+    // A device that is opened again, after its owner has looked at something else, takes nothing off the screen.
+    if (device.state !== "open" && !(known && device.state === "opening")) return html`<${Unusable} ...${device} />`;
+    if (problem?.status === 401) return html`<${Message} text=${say("closed")} command="hundi page" />`;
+    if (problem?.status === 0 && (!known?.own || platform.isLoopback)) return html`<${Message} text=${say("silent")} command="hundi run" />`;
+    if (!known) return problem ? html`<${Message} text=${problem.message} />` : null;
+    if (known.own && (!known.balance?.currency || (isJoining && !known.own.joined))) {
+      return html`<${Join} key=${language} own=${known.own} isPrivate=${device.isPrivate} invitation=${brought.invitation} look=${look} redraw=${() => redraw((it) => it + 1)} />`;
+    }
+    if (!known.balance.currency) return html`<${Newcomer} />`;
+  };
+  const before = gate();
+  return html`${before}${joined && html`<${joined.Joined} known=${known} device=${device} at=${at} look=${look} isShown=${before === undefined} />`}`;
 }
 
 guardTaps();
-await speak();
+// A cached wallet loads whole, before an update can take over.
+await Promise.all([speak(), navigator.serviceWorker?.controller && loadJoined()]);
 const app = document.getElementById("app");
 app.replaceChildren();
 try {

@@ -2,7 +2,7 @@
 
 import { html, useEffect, useState } from "/page/vendor/preact.js";
 import { AlertsAge } from "/page/alerts.js";
-import { Code, Copy, Problem, isPayment } from "/page/codes.js";
+import { Copy, Problem, isPayment } from "/page/codes.js";
 import { useCollect } from "/page/collect.js";
 import { CoverLeft } from "/page/cover.js";
 import { ask, shows } from "/page/device.js";
@@ -11,6 +11,7 @@ import { replace } from "/page/navigation.js";
 import { Back, Bar, Dock, Icon, Sum } from "/page/parts.js";
 import { bankNow, called } from "/page/payment.js";
 import { useShare } from "/page/picture.js";
+import { Code } from "/page/qr-code.js";
 import encodeQR from "/page/vendor/qr.js";
 import { platform } from "/page/platform.js";
 import { isReceipt, tillLink } from "/page/receipts.js";

@@ -1,16 +1,12 @@
-// Codes between two screens: shown one after another, and read by the camera, from a picture, or by paste.
+// Reads codes by the camera, from a picture, or by paste.
 
-import { html, useEffect, useLayoutEffect, useMemo, useRef, useState } from "/page/vendor/preact.js";
-import { looks, shows, table } from "/page/device.js";
-import { askKey } from "/page/family.js";
+import { html, useEffect, useLayoutEffect, useRef, useState } from "/page/vendor/preact.js";
+import { looks, table } from "/page/device.js";
 import { Dock, Gap, Icon, Small } from "/page/parts.js";
 import { platform } from "/page/platform.js";
 import { look as lookThroughCamera, readPicture } from "/page/scan.js";
-import encodeQR from "/page/vendor/qr.js";
 import { say, sentence } from "/page/words.js";
 
-/** How long each code of several is shown, milliseconds: five pictures of a slow camera. */
-const EACH = 180;
 /** After so long without a code something is said, milliseconds. */
 const DARK = 5000;
 
@@ -47,36 +43,6 @@ export function Copy({ text, label }) {
   };
   if (state === "refused") return html`<label class="small" role="alert">${say("no-copy")}<textarea rows="1" readonly value=${text} onFocus=${(it) => it.target.select()}></textarea></label>`;
   return html`<button class="text" onClick=${copy}>${state ? say("copied") : label}</button>`;
-}
-
-export function Code({ text, kind, name = say("code") }) {
-  useEffect(platform.keepAwake ?? stayLit, []);
-  useLayoutEffect(() => kind && platform.showCode?.(text, kind), [text]);
-  const { size, path } = useMemo(() => {
-    const rows = encodeQR(text, "raw", { ecc: "low", border: 1 });
-    const path = rows.map((row, y) => row.map((dark, x) => (dark ? `M${x} ${y}h1v1h-1z` : "")).join("")).join("");
-    return { size: rows.length, path };
-  }, [text]);
-  return html`<div class="code"><svg viewBox="0 0 ${size} ${size}" shape-rendering="crispEdges" role="img" aria-label=${name}><path fill="#111" d=${path} /></svg></div>`;
-}
-
-/** What the other party of a payment reads off this screen, unless it knows already. */
-export function Handover({ id, slot, state, text, children }) {
-  const [codes, setCodes] = useState(null);
-  const [at, setAt] = useState(0);
-  useEffect(() => { askKey(slot, `/v1/payments/${id}/codes`).then((said) => setCodes(said.codes), () => {}); }, [id, state]);
-  useEffect(() => {
-    if (!codes?.length) return;
-    shows(codes.join("\n"));
-    const timer = setInterval(() => setAt((at) => at + 1), EACH);
-    return () => {
-      shows(null);
-      clearInterval(timer);
-    };
-  }, [codes]);
-  if (!codes?.length) return html`${children}${codes && html`<p class="soft">${say("they-know")}</p>`}`;
-  return html`<div class="bill"><div class="stub">${children}</div><${Code} text=${codes[at % codes.length]} name=${say("payment-code")} /></div>
-    <p class="lead">${text}</p><div class="links"><${Copy} text=${codes.join("\n")} label=${say("copy-text")} /></div>`;
 }
 
 /** Gives whatever is read to `read`, with whether the camera saw it. That says whether it was enough. With `start` the camera needs no tap. */

@@ -1,7 +1,7 @@
 // One payment and its life: its code while the other phone needs that, its receipt, and giving it back.
 
 import { html, useEffect, useLayoutEffect, useState } from "/page/vendor/preact.js";
-import { Handover, Problem } from "/page/codes.js";
+import { Problem } from "/page/codes.js";
 import { ask } from "/page/device.js";
 import { billOf } from "/page/groups.js";
 import { unlock } from "/page/lock.js";
@@ -12,6 +12,7 @@ import { called, isAccepted, latest, madeAt, memoOf, paidVia, shortfallOf, suren
 import { useShare } from "/page/picture.js";
 import { platform } from "/page/platform.js";
 import { owedHint, spend } from "/page/purse.js";
+import { Handover } from "/page/qr-code.js";
 import { externalFeature, memberRails } from "/page/rails.js";
 import { ReceiptLink } from "/page/receipts.js";
 import { openSale, putAway } from "/page/sale.js";

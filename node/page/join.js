@@ -16,8 +16,9 @@ export let isJoining = false;
 /** Why a device does not answer, and what to do. */
 export function Unusable({ state, detail }) {
   if (state === "opening") return html`<section class="screen" aria-busy="true"><p class="opening">${say("device-opening")}</p></section>`;
+  const word = state === "unloaded" ? "browser-unloaded" : `device-${state}`;
   return html`<section class="screen"><div class="middle" role="alert">
-    <h1 class="name">${say(`device-${state}`)}</h1><p class="soft">${say(`device-${state}-why`)}</p>
+    <h1 class="name">${say(word)}</h1><p class="soft">${say(`${word}-why`)}</p>
     ${detail && state !== "full" && html`<p class="note small">${detail}</p>`}</div>
     <${Dock}><button class="do" onClick=${state === "elsewhere" ? openHere : () => location.reload()}>${say(state === "elsewhere" ? "open-here" : "open-again")}</button></${Dock}></section>`;
 }

@@ -2,12 +2,13 @@
 
 import { html, useEffect, useState } from "/page/vendor/preact.js";
 import { markTold } from "/page/arrived.js";
-import { Code, Copy, Problem } from "/page/codes.js";
+import { Copy, Problem } from "/page/codes.js";
 import { ask } from "/page/device.js";
 import { storage } from "/page/fallback-storage.js";
 import { atCounter } from "/page/online.js";
 import { Back, Bar, Dock, Marks, Sum } from "/page/parts.js";
 import { bankNow, called } from "/page/payment.js";
+import { Code } from "/page/qr-code.js";
 import { FRESH_S } from "/page/sale-match.js";
 import { storedSale } from "/page/sale.js";
 import { clock, day, has, say } from "/page/words.js";

@@ -1,12 +1,13 @@
 // The recovery code's screen: with that code its owner replaces a lost or wiped wallet without going to the bank.
 
 import { html, useEffect, useState } from "/page/vendor/preact.js";
-import { Code, Copy, Problem } from "/page/codes.js";
+import { Copy, Problem } from "/page/codes.js";
 import { ask } from "/page/device.js";
 import { unlock } from "/page/lock.js";
 import { Back, Bar, Dock, Gap } from "/page/parts.js";
 import { bankNow } from "/page/payment.js";
 import { platform } from "/page/platform.js";
+import { Code } from "/page/qr-code.js";
 import { ROUTE, stopOffering } from "/page/recovery-cards.js";
 import { clock, date, say } from "/page/words.js";
 

@@ -1,7 +1,7 @@
 // One's own vouchers: making one, showing it, and taking it back. They stay here for times without a network.
 
 import { html, useEffect, useMemo, useState } from "/page/vendor/preact.js";
-import { Code, Copy, Problem, Scanner } from "/page/codes.js";
+import { Copy, Problem, Scanner } from "/page/codes.js";
 import { ask } from "/page/device.js";
 import { unlock } from "/page/lock.js";
 import { newKey } from "/page/once.js";
@@ -10,6 +10,7 @@ import { Back, Bar, Dock, Icon, Sum } from "/page/parts.js";
 import { bankNow, called } from "/page/payment.js";
 import { platform } from "/page/platform.js";
 import { owedHint, spend } from "/page/purse.js";
+import { Code } from "/page/qr-code.js";
 import { Slip } from "/page/slip.js";
 import { ClaimRow, lastMoment, refusal } from "/page/taken.js";
 import { OWN, SIGNED, stored } from "/page/voucher-store.js";

@@ -32,7 +32,7 @@ export const brought = (() => {
 
 /** Nobody has this page on a table. */
 export const table = null;
-export const shows = () => {};
+export const shows = (_code) => {};
 export const looks = () => {};
 
 /** A thread says something as soon as it runs, milliseconds. */

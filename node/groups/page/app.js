@@ -1,7 +1,7 @@
 // Groups: the list, one group, its people, and the ways in.
 
 import { html, useEffect, useState } from "/page/vendor/preact.js";
-import { Code, Copy, Problem } from "/page/codes.js";
+import { Copy, Problem } from "/page/codes.js";
 import { ask, stay } from "/page/device.js";
 import { billOf } from "/page/groups.js";
 import { Amounts } from "/page/groups/amounts.js";
@@ -20,6 +20,7 @@ import { accountOf, isGuest, ownBalance, total } from "/page/groups/summary.js";
 import { back as goBack, replace } from "/page/navigation.js";
 import { Icon, Seal, initial } from "/page/parts.js";
 import { platform } from "/page/platform.js";
+import { Code } from "/page/qr-code.js";
 import { money, say, shortDay } from "/page/words.js";
 
 export function tend() {

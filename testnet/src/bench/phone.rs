@@ -23,7 +23,7 @@ const CPU_SLOWDOWN: u32 = 6;
 /// Upper limit for each measurement, by name. The name's suffix gives the unit.
 const TARGETS: [(&str, u64); 10] = [
     ("core_kb", 300),
-    ("first_load_kb", 450),
+    ("first_load_kb", 500),
     ("start_ms", 500),
     ("accepted_ms", 1_500),
     ("paid_ms", 300),

@@ -15,7 +15,7 @@ use std::net::TcpListener;
 use std::path::Path;
 use std::process::{Command, Stdio};
 use std::sync::{Arc, Mutex, PoisonError, Weak};
-use std::time::Instant;
+use std::time::{Duration, Instant};
 
 /// Path of the headless shell binary. Bypasses Debian's wrapper script in `/usr/bin`, because the
 /// driver would kill only the script and leave the browser running.
@@ -447,7 +447,8 @@ impl Window<'_> {
     /// # Errors
     /// Fails on timeout, or if `holds` fails.
     pub fn until(&self, mut holds: impl FnMut() -> Result<bool>, what: &str) -> Result<()> {
-        let deadline = Instant::now() + PATIENCE;
+        let seconds = std::env::var("HUNDI_PAGE_TIMEOUT_S").ok().and_then(|it| it.parse().ok());
+        let deadline = Instant::now() + seconds.map_or(PATIENCE, Duration::from_secs);
         while !holds()? {
             if Instant::now() > deadline {
                 bail!("{what:?} does not come; the page says: {}", self.text()?);

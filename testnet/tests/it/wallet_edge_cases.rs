@@ -499,20 +499,25 @@ fn interrupted_page_load_shows_error_and_keeps_invitation() {
     let asha = driver.open(PHONE, false).unwrap();
     let lose = |files: &[&str]| asha.command("Network.setBlockedURLs", &json!({ "urls": files }));
     asha.command("Network.enable", &json!({})).unwrap();
-    // Block `pay.js`, which is needed before any wallet code runs. Then block `en.json`, which
+    // Block `join.js`, which is needed before any wallet code runs. Then block `en.json`, which
     // loads after the wallet has read its URL.
-    lose(&["*/pay.js"]).unwrap();
+    lose(&["*/join.js"]).unwrap();
     asha.go(invited["url"].as_str().unwrap()).unwrap();
-    for next in [&["*/en.json"][..], &[]] {
+    for next in [&["*/en.json"][..], &["*/pay.js"]] {
         asha.sees("load the page again").unwrap();
         save_screenshot(&asha, "cut-off");
         lose(next).unwrap();
         asha.reload().unwrap();
     }
-    asha.sees("Saraswati Bank invites you").unwrap();
+    // The screens for paying load only when the phone joins.
+    asha.press("Join").unwrap();
+    asha.sees("The wallet has not loaded").unwrap();
+    asha.until(|| Ok(asha.run("return location.hash")? == ""), "the bank's answer").unwrap();
+    lose(&[]).unwrap();
+    asha.reload().unwrap();
+    asha.sees("Read this to your bank").unwrap();
 
     // A link truncated inside a UTF-8 character is rejected.
-    bank.join(&asha, |_| ()).unwrap();
     asha.run("location.hash = 'pay%E0%A4'").unwrap();
     asha.sees("This is not a request for money").unwrap();
 }

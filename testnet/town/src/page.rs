@@ -76,8 +76,10 @@ fn make_with(dir: &Path, profile: &str, level: Compression) -> Result<()> {
         },
     );
     for (name, bytes) in files {
-        let script =
-            str::from_utf8(bytes).ok().filter(|_| name.ends_with(".js")).map(strip_comments);
+        let script = str::from_utf8(bytes)
+            .ok()
+            .filter(|_| name.ends_with(".js") || name.ends_with(".css"))
+            .map(strip_comments);
         write(&fresh.join(name), script.as_ref().map_or(bytes, String::as_bytes), level)?;
     }
     // Move the finished build into place, so that readers never see a mix of old and new files.
@@ -87,7 +89,7 @@ fn make_with(dir: &Path, profile: &str, level: Compression) -> Result<()> {
     fs::rename(&fresh, dir).with_context(|| format!("cannot write {}", dir.display()))
 }
 
-/// Strips indentation and comment lines from JavaScript, which saves a fifth of its download size.
+/// Strips indentation and comment lines from JavaScript or CSS, which saves a fifth of the download.
 /// Preserves line numbers and licence comments (`/*!`).
 fn strip_comments(script: &str) -> String {
     let mut is_inside = false;

@@ -1,11 +1,12 @@
 // The customer's aliases: the list, and one alias with its QR code.
 
 import { html, useEffect, useState } from "/page/vendor/preact.js";
-import { Code, Copy, Problem } from "/page/codes.js";
+import { Copy, Problem } from "/page/codes.js";
 import { cachedAliases, changeAlias, fetchAliases, useRequest } from "/page/features/aliases/api.js";
 import { Back, Bar, Dock, Icon, Seal, Small, Yet } from "/page/parts.js";
 import { bankNow } from "/page/payment.js";
 import { platform } from "/page/platform.js";
+import { Code } from "/page/qr-code.js";
 import { date, say } from "/page/words.js";
 
 /** @import { Alias as OwnAlias, ScreenProps } from "./api.js" */

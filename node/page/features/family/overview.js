@@ -1,7 +1,7 @@
 // The list of family members, and the first step of an invitation.
 
 import { html, useEffect } from "/page/vendor/preact.js";
-import { Code, Copy, Problem } from "/page/codes.js";
+import { Copy, Problem } from "/page/codes.js";
 import { refreshFamily } from "/page/family.js";
 import { isInForce, otherName } from "/page/features/family/model.js";
 import { Picker } from "/page/features/family/picker.js";
@@ -9,6 +9,7 @@ import { isLocked } from "/page/lock.js";
 import { isNotified } from "/page/notify.js";
 import { Back, Bar, Dock, Icon, Seal } from "/page/parts.js";
 import { platform } from "/page/platform.js";
+import { Code } from "/page/qr-code.js";
 import { money, say } from "/page/words.js";
 
 /** @typedef {import("./model.js").Props} Props */

@@ -1,12 +1,12 @@
 // Paying an order without a network: an ordinary offline payment, which the checkout page scans instead of another phone.
 
 import { html } from "/page/vendor/preact.js";
-import { Handover } from "/page/codes.js";
 import { Detail } from "/page/detail.js";
 import { leave } from "/page/features/orders/api.js";
 import { Bar, Dock, Icon, Yet } from "/page/parts.js";
 import { Confirm } from "/page/pay.js";
 import { called, latest, waitsForPayee } from "/page/payment.js";
+import { Handover } from "/page/qr-code.js";
 import { putAway } from "/page/sale.js";
 import { money, say } from "/page/words.js";
 

@@ -65,7 +65,7 @@ fn refund_by_shop_without_funds_shows_as_pending_until_settled() {
     ravi.press("Scan their screen").unwrap();
     paste(&ravi, &copy_codes(&asha));
     asha.press("Done").unwrap();
-    for button in ["Next customer", "+ ₹12", "Give it back", "Give ₹12 back"] {
+    for button in ["Next customer", "Asha", "Give it back", "Give ₹12 back"] {
         ravi.press(button).unwrap();
     }
     asha.press("Pay somebody").unwrap();

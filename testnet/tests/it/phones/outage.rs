@@ -120,7 +120,7 @@ fn assert_only_the_bank_knows_instalments(wallet: &Window<'_>) {
           const payments = [{{ ...sale, state: 'contested', status_reason: 'debt' }}];
           const known = {{ own: {own}, balance: {balance}, payments, claims: [], list: [], requests: [] }};
           const due = (account) => cards({{ ...known, account }}).find((it) => it?.key === 'late-due').props.text.split(' for ')[0];
-          return [due(undefined), due({{ late_due_minor: 1000 }}), takings(payments).waits, takings(payments).owed];
+          return [due(undefined), due({{ late_due_minor: 1000, devices: [] }}), takings(payments).waits, takings(payments).owed];
         }})"
     );
     let expected = json!(["You are owed up to ₹40", "You are owed ₹10", 0, 4_000]);
