@@ -31,11 +31,13 @@ impl RecoveryCode {
     /// The `usable_from` of a code that a block has voided.
     pub const NEVER: u64 = u64::MAX;
 
-    /// Builds the statements that store it in place of its device's earlier code.
+    /// Builds the statements that store it in place of its device's earlier codes. A database
+    /// that was merged with a backup has more than one.
     pub fn store_stmts(&self, db: &dyn Database) -> Result<Vec<SqlStatement>, StoreError> {
-        let earlier = of_device(db, &CustomerId(self.account), &PublicKey(self.device))?;
+        let earlier =
+            CODES.about(db, &self.account)?.into_iter().filter(|it| it.device == self.device);
         let added = CODES.adding(&self.hash, Some(self.account), self)?;
-        Ok(earlier.map(|it| CODES.forgetting(&it.hash)).into_iter().chain([added]).collect())
+        Ok(earlier.map(|it| CODES.forgetting(&it.hash)).chain([added]).collect())
     }
 }
 
