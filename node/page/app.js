@@ -10,7 +10,7 @@ import { noteClock } from "/page/payment.js";
 import { platform } from "/page/platform.js";
 import { openSale } from "/page/sale.js";
 import { guardTaps } from "/page/tap-guard.js";
-import { language, say, speak } from "/page/words.js";
+import { say, speak } from "/page/words.js";
 
 /** How often the device is asked what is new, milliseconds. */
 const LOOK_EVERY = 1000;
@@ -78,7 +78,7 @@ function Wallet() {
     if (problem?.status === 0 && (!known?.own || platform.isLoopback)) return html`<${Message} text=${say("silent")} command="hundi run" />`;
     if (!known) return problem ? html`<${Message} text=${problem.message} />` : null;
     if (known.own && (!known.balance?.currency || (isJoining && !known.own.joined))) {
-      return html`<${Join} key=${language} own=${known.own} isPrivate=${device.isPrivate} invitation=${brought.invitation} look=${look} redraw=${() => redraw((it) => it + 1)} />`;
+      return html`<${Join} own=${known.own} isPrivate=${device.isPrivate} invitation=${brought.invitation} look=${look} redraw=${() => redraw((it) => it + 1)} />`;
     }
     if (!known.balance.currency) return html`<${Newcomer} />`;
   };

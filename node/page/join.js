@@ -26,11 +26,12 @@ export function Unusable({ state, detail }) {
 /** How often a bank that does not answer is asked who it is, milliseconds. */
 const MEET_EVERY = 3000;
 
-/** A recovery code has seven groups. People write 0, 1 and 8 for the letters that it has instead. */
-const recoveryCodeIn = (text) => text.match(/\b([a-z0-8]{4}[- ]){6}[a-z0-8]{2}\b/i)?.[0].replace(/[ 018]/g, (it) => ({ " ": "-", 0: "O", 1: "I", 8: "B" })[it]);
+/** A recovery code starts with SAVE, or has seven groups. People write 0, 1 and 8 for the letters that it has instead. */
+const recoveryCodeIn = (text) => text.match(/\b(save([-\s]*[a-z0-8]){22}|([a-z0-8]{4}[- ]){6}[a-z0-8]{2})\b/i)?.[0]
+  .replace(/[-\s018]/g, (it) => ({ 0: "O", 1: "I", 8: "B" })[it] ?? "").replace(/.{4}/g, "$&-");
 
 /** Reads the secret out of whatever people bring. */
-const invitationIn = (text) => text.match(/(?:join=|\b)([a-z2-7]{26})\b/i)?.[1] ?? recoveryCodeIn(text);
+const invitationIn = (text) => text.match(/(?:join=|\b)(?!save)([a-z2-7]{26})\b/i)?.[1] ?? recoveryCodeIn(text);
 
 /** Until this, the invitation stays in the address, so that a reload or "Open in browser" keeps it. */
 export function dropInvitation() {
@@ -56,7 +57,7 @@ export function Join({ own, invitation, isPrivate, look, redraw }) {
     const timer = !bank && setInterval(meet, MEET_EVERY);
     return () => clearInterval(timer);
   }, [bank]);
-  const [isRecovery, setRecovery] = useState(Boolean(invitation?.includes("-")));
+  const [isRecovery, setRecovery] = useState(Boolean(invitation && recoveryCodeIn(invitation)));
   const join = async () => {
     setBusy(true);
     setProblem("");
@@ -93,7 +94,7 @@ export function Join({ own, invitation, isPrivate, look, redraw }) {
   const unsafe = platform.isInApp ? "in-app" : navigator.standalone === false ? "tab" : isPrivate && "private";
   if (secret !== null) {
     const joinAs = (sells) => html`<button class="do" disabled=${busy} onClick=${() => { setRole(sells); join(); }}>${say(sells ? "join-sell" : "join-pay")}</button>`;
-    const typed = isRecovery && html`<label class="small">${say("recovery")}<textarea rows="2" spellcheck="false" value=${secret} onInput=${(it) => setSecret(it.target.value)}></textarea></label>
+    const typed = isRecovery && html`<label class="small">${say("recovery")}<textarea rows="3" spellcheck="false" value=${secret} onInput=${(it) => { setSecret(it.target.value); setProblem(""); }}></textarea></label>
       <div class="links"><button class="text" disabled=${busy} onClick=${() => { setSecret(null); setProblem(""); }}>${say("back")}</button></div>`;
     const link = `${location.origin}/#join=${secret}`;
     return html`<section class="screen home"><div class="cover">${top}

@@ -11,7 +11,7 @@ export const ROUTE = "/v1/account/recovery";
 /** Storage keys: the offer was answered; the account has had other phones; the stopped phone whose card was read. */
 const [OFFERED, OTHER_PHONES, READ] = ["recovery-offered", "other-phones", "stopped-phone-read"];
 
-let [isAsked, lacksCode] = [false, false];
+let [isAsked, isOffered] = [false, false];
 
 export const stopOffering = () => storage.setItem(OFFERED, "yes");
 
@@ -23,7 +23,7 @@ export function noteAccount(account) {
   if (account.devices.length > 1 && !hasOtherPhones()) storage.setItem(OTHER_PHONES, "yes");
   if (isAsked || storage.getItem(OFFERED)) return;
   isAsked = true;
-  ask(ROUTE, {}).then((status) => { lacksCode = !status.created_at; }, () => {});
+  ask(ROUTE, {}).then(() => { isOffered = true; }, () => {});
 }
 
 /** @param {{ until: number }} period */
@@ -37,12 +37,12 @@ export function recoveryCards(account, go) {
   const stopped = account.devices.findLast((/** @type {any} */ it) => it.frozen && it.reserved_minor > 0);
   const reserve = stopped && { sum: money(stopped.reserved_minor, account.currency), day: date(stopped.back_by) };
   // A till has room for one card.
-  const ofNewWallet = () => [coolingOffText(period), reserve && say("stopped-reserve", reserve)].filter(Boolean).join(" ");
+  const ofNewWallet = () => [coolingOffText(period), reserve && say("stopped-reserve", reserve), !storage.getItem(OFFERED) && say("recovery-used")].filter(Boolean).join(" ");
   return [
     period && html`<${Card} key="cooling-off" mark="!" text=${period.is_this ? ofNewWallet() : say("replaced-elsewhere")} />`,
     stopped && !period?.is_this && storage.getItem(READ) !== stopped.author && html`<${Card} key="stopped" mark="◔" text=${say("stopped-reserve", reserve)}>
       ${dismiss("ok", () => storage.setItem(READ, stopped.author))}</${Card}>`,
-    lacksCode && !storage.getItem(OFFERED) && html`<${Card} key="recovery" mark="!" text=${say(platform.isStorageAtRisk?.() ? "recovery-offer-urgent" : "recovery-offer")}>
+    isOffered && !storage.getItem(OFFERED) && html`<${Card} key="recovery" mark="!" text=${say(platform.isStorageAtRisk?.() ? "recovery-offer-urgent" : "recovery-offer")}>
       ${dismiss("later", stopOffering)}<button class="or" onClick=${() => go("Recovery")}>${say("look")}</button></${Card}>`,
   ].filter(Boolean);
 }

@@ -24,7 +24,7 @@ export function Recovery({ own, go }) {
     if (status?.created_at && !confirm(say("recovery-replace-sure"))) return;
     setBusy(true);
     setProblem("");
-    await unlock().then(() => ask(ROUTE, { about: "new-recovery-code" })).then(setStatus).then(stopOffering, fail);
+    await unlock().then(() => ask(ROUTE, { about: "new-recovery-code" })).then(setStatus, fail);
     setBusy(false);
   };
   const from = status?.usable_from ?? 0;
@@ -36,7 +36,7 @@ export function Recovery({ own, go }) {
           <${Code} text="${origin}/#join=${status.code}" name=${say("recovery")} /><p class="lead secret"><code>${status.code}</code></p></div>
         <p class="small">${say("recovery-keep")}</p>${waits}
         <div class="links"><${Copy} text="${origin}/#join=${status.code}" label=${say("copy")} /><button class="text" onClick=${() => (platform.print ?? print)()}>${say("print")}</button></div></div>
-      <${Dock}><${Back} kind="do" go=${go} text=${say("recovery-kept")} /></${Dock}></section>`;
+      <${Dock}><button class="do" onClick=${() => { stopOffering(); go("Home"); }}>${say("recovery-kept")}</button></${Dock}></section>`;
   }
   return html`<section class="screen"><${Bar} title=${say("recovery")} />
     <div class="body grows"><div class="steps"><p class="lead">${status?.created_at ? say("recovery-made", { day: date(status.created_at) }) : say("recovery-why")}</p>

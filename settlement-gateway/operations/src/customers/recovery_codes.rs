@@ -33,9 +33,12 @@ const COOLING_OFF_SECONDS: u64 = 2 * DAY_SECONDS;
 /// How long a code waits unless it is a new device's first. A thief could make one on a stolen phone,
 /// so blocking the phone within this time voids it.
 const WAITING_SECONDS: u64 = 3 * DAY_SECONDS;
+/// "SAVE" in Base32. Every code starts with it, so that a wallet can tell one from an invitation.
+const MARKER: u128 = 0x9_02A4;
+const RANDOM_BITS: u32 = 108;
 /// Wrong attempts are counted by this many first bytes of the secret, so that nobody can lock out a
 /// code that they have not seen.
-const LOCKOUT_PREFIX_BYTES: usize = 4;
+const LOCKOUT_PREFIX_BYTES: usize = 7;
 
 /// A device's recovery code. Times are in Unix seconds, and null if it has none.
 #[derive(Debug, Serialize)]
@@ -79,7 +82,8 @@ pub async fn create(
         // Each replacement would otherwise bring another limit.
         Ok(recovery_codes::cooling_off(db, &account, now)?.map_or(from, |it| from.max(it.until)))
     });
-    let secret: [u8; INVITATION_BYTES] = random()?;
+    let random = u128::from_be_bytes(random()?);
+    let secret = (MARKER << RANDOM_BITS | random >> (u128::BITS - RANDOM_BITS)).to_be_bytes();
     let code = RecoveryCode {
         hash: InvitationId::of(&secret).0,
         account: account.0,

@@ -177,7 +177,8 @@ fn wrong_guesses_lock_out_recovery_code() {
         let bank = Bank(staff, &people);
         bank.enrol(11, None);
         let code = bank.make_code(11);
-        let guess = format!("{}AAAAAAAAAAAAAAAAAA", &code[..9]);
+        assert!(code.starts_with("SAVE-"), "{code}");
+        let guess = format!("{}AAAAAAAAAAAAAA", &code[..14]);
         for _ in 0..5 {
             assert_eq!(bank.recover(&guess, 12)["code"], "no-invitation");
         }

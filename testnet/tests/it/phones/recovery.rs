@@ -37,12 +37,14 @@ fn customer_replaces_wiped_wallet_without_staff() {
     let new = driver.open(PHONE, true).unwrap();
     new.go(&origin).unwrap();
     new.sees("scan or type its recovery code").unwrap();
-    let mistyped = format!("{}{}", if code.starts_with('A') { 'C' } else { 'A' }, &code[1..]);
+    let mistyped = format!("save1234{}", code[9..].replace('-', ""));
     paste(&new, &mistyped);
+    ["हिन्दी", "English"].into_iter().for_each(|it| new.press(it).unwrap());
+    new.sees("Replace your wallet").unwrap();
     new.press("Join to sell").unwrap();
     new.sees("Check each letter").unwrap();
     paste(&new, &code.replace('O', "0").replace('I', "1").replace('-', " ").to_lowercase());
-    new.sees("Your earlier phone is stopped for good").unwrap();
+    new.sees("Your earlier phone will be stopped for good").unwrap();
     axe.assert_accessible(&new, "replace");
     save_screenshot(&new, "recovery-replace");
     new.press("Join to sell").unwrap();
@@ -56,6 +58,7 @@ fn customer_replaces_wiped_wallet_without_staff() {
     pay_wall(&shop, &wall, 15);
     shop.press("Done").unwrap();
     new.until(|| Ok(shows(&new, ".got.green")), "the payment to the old wall code").unwrap();
+    new.sees("Paid to your earlier phone's code").unwrap();
 
     let picture = bank.dir().join("code.png");
     request_payment(&shop, "1500", "rice", &picture);
@@ -67,4 +70,16 @@ fn customer_replaces_wiped_wallet_without_staff() {
     request_payment(&shop, "700", "rice", &picture);
     pay(&new, &picture, "Pay ₹700");
     shop.sees("₹700 from Asha").unwrap();
+}
+
+#[test]
+#[ignore = "browser: needs chromium, page"]
+fn recovery_code_is_offered_until_it_is_kept() {
+    let (bank, driver) = (Counter::open().unwrap(), Driver::start().unwrap());
+    let phone = bank.welcome(&driver, "Asha", false).unwrap();
+    phone.run("localStorage.removeItem('recovery-offered')").unwrap();
+    ["More", "Recovery code", "Make my code"].into_iter().for_each(|it| phone.press(it).unwrap());
+    phone.sees("It is shown only now").unwrap();
+    phone.reload().unwrap();
+    phone.sees("Make a recovery code").unwrap();
 }
