@@ -5,7 +5,7 @@ import { Icon, Marks, Seal, Small, Sum, Yet } from "/page/parts.js";
 import { called, guaranteeOf, isCleared, isPayment, isUnguaranteed, latest, memoOf, paidVia, shortfallOf, spoken, sureness, why } from "/page/payment.js";
 import { sells } from "/page/role.js";
 import { unexpected } from "/page/sale-cards.js";
-import { warning } from "/page/sale-check.js";
+import { InAll, warning, withEarlier } from "/page/sale-check.js";
 import { idOf, matchSale } from "/page/sale-match.js";
 import { complete, noteArrivals, openSale } from "/page/sale.js";
 import { announce, speakAloud } from "/page/sound.js";
@@ -78,7 +78,7 @@ export function useArrived({ payments, credits, isHeard, account }, at, go) {
     const fresh = come.length > APART_MAX ? [together(come)] : come;
     change((before) => [...before, ...fresh]);
     // The chime must not pass for that of the sale on the screen.
-    const cautions = fresh.map((it) => isSelling(at) && saleCaution(it, true));
+    const cautions = fresh.map((it) => isSelling(at) && saleCaution(it, payments ?? [], true));
     if (cautions.some(Boolean)) speakAloud(...fresh.map((it, index) => [cautions[index], aloud(it)].filter(Boolean).join(". ")));
     else announce(...fresh.map(aloud));
   };
@@ -86,7 +86,7 @@ export function useArrived({ payments, credits, isHeard, account }, at, go) {
     const others = waiting.current.filter((it) => idOf(it) !== idOf(payment));
     if (others.length === waiting.current.length && sureness(payment).sure) announce(spoken(sumOf(payment), payment));
     if (sale) complete(sale, payment);
-    change(() => [{ ...payment, stays: true }, ...others.filter((it) => !isOver(it))]);
+    change(() => [{ ...payment, sale, stays: true }, ...others.filter((it) => !isOver(it))]);
     go("Home", { keypad: !sells() });
   };
   // Offline payments to a stopped phone's codes are told by the one phone that is left.
@@ -96,7 +96,7 @@ export function useArrived({ payments, credits, isHeard, account }, at, go) {
     // What a phone has promised is told by the device that is paid, when that has judged it. A voucher was told when it was taken.
     const online = isHeard ? credits.filter((it) => !it.counterparty && !isCleared(it) && !it.voucher) : [];
     const come = [...news("device", payments), ...(isHeard ? news("bank", online) : []),
-      ...(isSuccessor ? news("stopped-phone", credits.filter((it) => it.counterparty)) : [])];
+      ...(isSuccessor ? news("stopped-phone", credits.filter((it) => it.counterparty)).map((it) => ({ ...it, isForStopped: true })) : [])];
     const sale = at.screen === "Ask" ? at : openSale();
     const answers = sale ? [...payments, ...online].filter((it) => it.direction === "in" && it.state !== "delivered" && matchSale(it, sale) === "paid") : [];
     // Of two who pay at the same moment one is refused, and the sale is paid.
@@ -125,16 +125,17 @@ export function useArrived({ payments, credits, isHeard, account }, at, go) {
 export const isSelling = (at) => at.screen === "Ask" || Boolean(at.isForSale);
 
 /** Warns of money that must not pass for the current customer's. */
-function saleCaution(payment, isSaleShown) {
+function saleCaution(arrived, list, isSaleShown) {
   const sale = openSale();
-  if (!sale || payment.who) return sale && isSaleShown && say("match-open");
+  if (!sale || arrived.who) return sale && isSaleShown && say("match-open");
+  const payment = withEarlier(arrived, sale, list);
   const verdict = matchSale(payment, sale, { isKnown: isSaleShown });
   return (isSaleShown || verdict === "other-sale") && warning(verdict, payment, sale);
 }
 
 function cautionOf(payment, list, isSaleShown) {
   const word = unexpected(list).find((it) => idOf(it.payment) === idOf(payment))?.word;
-  return word ? say(`${word}-short`) : saleCaution(payment, isSaleShown) || shortfallOf(payment);
+  return word ? say(`${word}-short`) : saleCaution(payment, list, isSaleShown) || shortfallOf(payment);
 }
 
 /** Above any other screen, and above a sum that is being typed. It is pressed through: whoever types goes on. */
@@ -152,6 +153,7 @@ export function Received({ arrived, list, name, cover, go, children }) {
   return html`<header key=${idOf(arrived)} class="got ${sure && !caution ? "green" : ""}"><div class="bar"><h1>${name}</h1>${children}</div>
     <div class="came" role="status">${sure ? html`<${Seal} kind="live ${payment.state === "settled" ? "solid" : ""}"><${Icon} name=${iconOf(payment)} /></${Seal}>` : html`<${Yet}>${say(ended ? "nothing" : "under-review")}</${Yet}>`}
       <p class="stacked"><${Sum} text=${sumOf(payment)} kind=${ended ? "gone" : ""} /> <b class=${who(payment).length > 32 ? "small" : "name"}>${who(payment)}</b></p></div>
+    ${sure && html`<${InAll} payment=${arrived} sale=${arrived.sale} />`}${arrived.isForStopped && html`<p class="lead">${say("for-stopped-phone")}</p>`}
     ${caution && html`<${Yet}>! ${caution}</${Yet}>`}
     ${sure && cover?.ceiling_minor > 0 && isUnguaranteed(payment) && html`<${Yet}>! ${say("cover-outside")}</${Yet}>`}
     <div class="how"><p><${Marks} payment=${payment} /> ${[clock(payment.time), memoOf(payment), ended ? why(payment) : text].filter(Boolean).join(" · ")}</p>

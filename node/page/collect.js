@@ -1,13 +1,13 @@
 // Reads money off another phone's screen: an offline payment, its payee's receipt, or the bank's receipt for an online payment.
 
-import { useState } from "/page/vendor/preact.js";
+import { useRef, useState } from "/page/vendor/preact.js";
 import { markTold } from "/page/arrived.js";
 import { askKey } from "/page/family.js";
 import { loadFeature } from "/page/lazy.js";
 import { spoken, sureness } from "/page/payment.js";
 import { isReceipt, recordReceipt } from "/page/receipts.js";
 import { hasOtherPhones } from "/page/recovery-cards.js";
-import { warning } from "/page/sale-check.js";
+import { warning, withEarlier } from "/page/sale-check.js";
 import { idOf, matchSale } from "/page/sale-match.js";
 import { noteArrivals, openSale, storedSale } from "/page/sale.js";
 import { speakAloud } from "/page/sound.js";
@@ -21,15 +21,18 @@ const last = {};
  * @param {any} props The wallet's state. With `isForSale`, the open sale counts even if its code has expired. `slot` names a delegate key.
  * @param {import("./platform.js").Go} go
  */
-export function useCollect({ own, payments, received, look, slot, isForSale }, go) {
+export function useCollect({ own, payments, list, received, look, slot, isForSale }, go) {
   const [progress, setProgress] = useState("");
+  // A running camera keeps the `read` that it began with.
+  const latest = Object.assign(useRef(null), { current: list });
   const [codes] = useState(() => new Set());
   const [known] = useState(() => new Set(payments.filter((/** @type {any} */ it) => it.direction === "in" && sureness(it).sure).map(idOf)));
 
   /** @type {(payment: any, sales: any[], facts: object) => void} */
-  const present = (payment, [stored, open], facts) => {
+  const present = (scanned, [stored, open], facts) => {
     // A sale that was paid in time may have expired since.
-    const sale = isForSale || payment.request === stored?.request.request ? stored : open;
+    const sale = isForSale || scanned.request === stored?.request.request ? stored : open;
+    const payment = withEarlier(scanned, sale, latest.current);
     const verdict = matchSale(payment, sale, { ...facts, isScanned: true });
     if (verdict === "paid" || verdict === "no-sale") return received({ ...payment, isScanned: true }, verdict === "paid" && sale);
     // Its payer may only want the receipt.

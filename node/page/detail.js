@@ -58,7 +58,7 @@ export function Detail({ payment: before, list, own, balance, isAway, isNear, is
     const done = () => (sale ? go("Ask", sale) : go("Home"));
     const stands = waits ? html`<${Yet}><${Icon} name="wait" />${say("sent")}</${Yet}>` : html`<b><${Marks} payment=${payment} /> ${(ended || isUnseen) && text}</b>`;
     return html`<section class="screen"><${Bar} title=${parties} />
-      <div class="middle" role="status">${again && html`<p class="note problem">${say("had-before", { time: clock(payment.time) })}${sale && ` ${say("match-open")}`}</p>`}
+      <div class="middle" role="status">${again && html`<${Yet}>! ${say("match-seen")}</${Yet}><p class="small">${say("had-before", { time: clock(payment.time) })}${sale && ` ${say("match-open")}`}</p>`}
         <${Handover} id=${id} slot=${payment.slot} state=${payment.state} text=${(waits && delivery?.fallback) || say(how, { name: called(payment) })}>${stands}${ended && html`<p class="small">${why(payment)}</p>`}</${Handover}></div>
       <${Dock}>${waits && html`<button class="or" onClick=${() => go("Scan", { isPayer: true, slot: payment.slot })}>${say("scan-answer")}</button>`}
         <button key="done" class="do" onClick=${done}>${say("done")}</button></${Dock}></section>`;

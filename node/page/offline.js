@@ -14,7 +14,9 @@ export const incoming = (list) =>
 
 /** @param {{ own: any, balance: any, list: any[], isNear?: boolean }} props */
 export function OfflineSummary({ own, balance, list, isNear }) {
-  const { currency, expiry, left_minor: left, can_pay_in_parts_minor: once, payments_left: count } = balance;
+  const { currency, expiry, can_pay_in_parts_minor: once, payments_left: count } = balance;
+  // The payments may run out before the money does.
+  const left = Math.min(balance.left_minor, Math.max(once, count * balance.can_pay_now_minor));
   const seconds = expiry ? Math.max(0, expiry - bankNow(own)) : 0;
   const facts = [
     ["offline-can-pay", money(once > 0 ? left : 0, currency), once > 0 && once < left && say("offline-at-once", { sum: money(once, currency) })],

@@ -53,8 +53,9 @@ export const spoken = (sum, payment) =>
   [say(payment.name ? "say-received" : "say-received-alone", { sum, name: payment.name }), guaranteeOf(payment)].filter(Boolean).join(". ");
 
 /** What is missing from a payment whose other parts failed. */
-export const shortfallOf = ({ shortfall_minor: short, amount_minor: minor, currency }) =>
-  short > 0 && say("shortfall", { sum: money(short, currency), whole: money(minor + short, currency) });
+export const shortfallOf = ({ shortfall_minor: short, amount_minor: minor, paid_minor: paid, pending_minor: pending, state, currency }) =>
+  (short > 0 ? say("shortfall", { sum: money(short, currency), whole: money(minor + short, currency) })
+    : state === "contested" && paid > 0 && pending > 0 && say("sale-paid-in-part", { sum: money(paid, currency), total: money(paid + pending, currency) }));
 
 /** When a payment was made. The time of an incoming one is that of its arrival, which can be months later. */
 export const madeAt = (payment) => payment.signed_at ?? payment.time;
@@ -93,6 +94,8 @@ export function sureness(payment) {
   if (payment.hold && payment.returned_minor > 0) return { marks: "✕", text: say("share-back"), ended: true };
   if (isBack(payment.review) && side === "out") return { marks: "✕", text: say("review-back"), ended: true };
   if (isUncredited(payment)) return { marks: "●●○", sure: true, label: say("uncredited-short"), text: say("uncredited") };
+  // The device does not follow such a line until its voucher is used.
+  if (side === "out" && payment.status_reason === "redemption") return { marks: "◔", sure: true, text: say("voucher-reserved") };
   if (state === "settled") return { marks: "●●●", sure: true, text: say(payment.claim_status === "paid" ? "guaranteed-paid" : `settled-${side}`) };
   if (isGuaranteed(payment)) return { marks: "●●○", sure: true, guaranteed: true, text: say(payment.claim_status === "due" ? "guaranteed-due" : "guaranteed", { day: date(payment.present_by) }) };
   if (state === "held") return { marks: "◔", text: say(payment.review ? "review-held" : payment.hold ? "held" : "authorized", { day: date(payment.held_until) }) };

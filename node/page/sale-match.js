@@ -3,7 +3,7 @@
 
 /**
  * @typedef {{ id?: string, ref?: string, kind: string, request?: string | null, amount_minor: number, returned_minor?: number,
- *   time?: number, signed_at?: number }} Payment
+ *   time?: number, signed_at?: number, earlier?: Payment[] }} Payment `earlier` are its payer's other payments towards the sale.
  * @typedef {{ request: { request: string, amount_minor?: number | null }, time?: number, arrivals?: string[] }} Sale `arrivals` are the IDs of the
  *   payments that arrived while it was open.
  * @typedef {"paid" | "no-sale" | "unconfirmed" | "too-little" | "too-much" | "other-sale" | "earlier" | "seen" | "refund"} Verdict
@@ -19,6 +19,9 @@ export const isForOneSale = (payment) => Boolean(payment.request?.startsWith(ONE
 
 /** @param {Payment} payment The device's payments have an `id`, and the account's a `ref`. */
 export const idOf = (payment) => payment.id ?? payment.ref ?? "";
+
+/** @param {Payment} payment */
+export const paidInAll = ({ amount_minor: minor, earlier = [] }) => earlier.reduce((sum, it) => sum + it.amount_minor, minor);
 
 /**
  * A payment to a wall code or a number names no sale. It counts if the shop has scanned it off this customer's screen, and is
@@ -39,6 +42,6 @@ export function matchSale(payment, sale, { isScanned = false, isKnown = false, i
     if (isOld || payment.signed_at || Number(payment.time) < Number(sale?.time) - FRESH_S) return "earlier";
     if (!sale) return "no-sale";
   }
-  if (asked && payment.amount_minor !== asked) return payment.amount_minor < asked ? "too-little" : "too-much";
+  if (asked && paidInAll(payment) !== asked) return paidInAll(payment) < asked ? "too-little" : "too-much";
   return isAddressed || isScanned ? "paid" : "unconfirmed";
 }

@@ -57,6 +57,7 @@ export const isPartPayment = (id) => partPayments().some(([other]) => other === 
 
 /** Counts a payment towards a `whole` sale, once. */
 export function countTowards(whole, payment) {
+  payment.earlier?.forEach((it) => countTowards(whole, it));
   const others = partPayments().filter(([id]) => id !== idOf(payment));
   storage.setItem(PARTS, JSON.stringify([...others, [idOf(payment), whole.id, payment.amount_minor]].slice(-RESTS_MAX)));
 }
@@ -64,7 +65,7 @@ export function countTowards(whole, payment) {
 /** Ends a sale that a payment has paid. The bank is told, unless the device has taken a payment for this very request. */
 export function complete(sale, payment) {
   const isAddressed = payment.request === sale.request.request;
-  if (sale.whole && !isAddressed) countTowards(sale.whole, payment);
+  if ((sale.whole && !isAddressed) || payment.earlier?.length) countTowards(sale.whole ?? { id: sale.request.request }, payment);
   if (payment.id && isAddressed) forget(sale);
   else close(sale);
 }
@@ -145,5 +146,5 @@ export const SAME_PURCHASE_S = 600;
 /** The payment that was just made, if its payer has not left its code yet. */
 export function interrupted(payments) {
   const last = payments.find(waitsForPayee);
-  return last && last.id !== storage.getItem(PUT_AWAY) && last.time > bankNow() - SAME_PURCHASE_S ? last : undefined;
+  return last && last.id !== storage.getItem(PUT_AWAY) && Math.abs(bankNow() - last.time) < SAME_PURCHASE_S ? last : undefined;
 }

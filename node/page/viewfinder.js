@@ -14,6 +14,11 @@ export function Viewfinder({ read }) {
   const video = useRef(null);
   const [isOn, setOn] = useState(false);
   useEffect(() => {
+    const camera = { name: /** @type {PermissionName} */ ("camera") };
+    navigator.permissions?.query(camera).then(({ state }) => setOn(state === "granted"), () => {});
+  }, []);
+  useEffect(() => {
+    if (!isOn) return;
     let [isWanted, isBusy, previous, stop] = [true, false, "", () => {}];
     const end = () => {
       isWanted = false;
@@ -27,9 +32,6 @@ export function Viewfinder({ read }) {
       isBusy = false;
     };
     const start = async () => {
-      const { state } = await navigator.permissions.query({ name: /** @type {PermissionName} */ ("camera") });
-      if (state !== "granted" || !isWanted) return;
-      setOn(true);
       stop = await look(video.current, found);
       if (!isWanted) stop();
     };
@@ -39,6 +41,6 @@ export function Viewfinder({ read }) {
       clearTimeout(timer);
       end();
     };
-  }, []);
-  return html`<div class="viewfinder" hidden=${!isOn}><video ref=${video} playsinline muted></video></div>`;
+  }, [isOn]);
+  return isOn && html`<div class="viewfinder"><video ref=${video} playsinline muted></video></div>`;
 }

@@ -142,6 +142,18 @@ fn only_money_that_was_asked_for_matches_sale() {
 }
 
 #[test]
+#[ignore = "browser: needs chromium, page"]
+fn half_paid_sale_and_unused_voucher_show_what_is_pending() {
+    let (bank, driver) = (Counter::open().unwrap(), Driver::start().unwrap());
+    let phone = bank.arrive(&driver, "Ravi", false).unwrap();
+    let script = "return import('/page/payment.js').then(({ shortfallOf, sureness }) => [
+        ...['contested', 'received'].map((state) => shortfallOf({ state, paid_minor: 40000, pending_minor: 50000, currency: 'INR' })),
+        sureness({ state: 'settled', direction: 'out', status_reason: 'redemption' }).marks,
+    ])";
+    assert_eq!(phone.run(script).unwrap(), json!(["₹400 of ₹900 is paid", false, "◔"]));
+}
+
+#[test]
 #[ignore = "browser: needs chromium, page, axe"]
 fn wall_payment_that_arrives_during_sale_waits_for_shop() {
     let (axe, bank, driver) =
@@ -163,6 +175,32 @@ fn wall_payment_that_arrives_during_sale_waits_for_shop() {
     shop.press("Next customer").unwrap();
     shop.press("today ₹300").unwrap();
     shop.sees("Sales: 1").unwrap();
+}
+
+#[test]
+#[ignore = "browser: needs chromium, page"]
+fn short_payments_add_up_only_for_same_payer() {
+    let (mut bank, driver) = (Counter::open().unwrap(), Driver::start().unwrap());
+    let [shop, payer] = shop_and_payer(&bank, &driver);
+    let (other, wall) = (bank.welcome(&driver, "Meena", false).unwrap(), wall_link(&shop));
+    bank.close().unwrap();
+    request_payment(&shop, "60", "rice", &bank.dir().join("code.png"));
+    for (phone, rupees, text, button) in [
+        (&payer, 45, "₹15 less than you asked for", "Back"),
+        (&other, 15, "₹45 less than you asked for", "Back"),
+        (&payer, 10, "₹5 less than you asked for", "Back"),
+        (&payer, 5, "₹60 in all", "Next customer"),
+    ] {
+        pay_wall(phone, &wall, rupees);
+        shop.press("Scan their screen").unwrap();
+        paste(&shop, &copy_codes(phone));
+        phone.press("Done").unwrap();
+        shop.sees(text).unwrap();
+        save_screenshot(&shop, &format!("short-{rupees}"));
+        shop.press(button).unwrap();
+    }
+    shop.press("today ₹75").unwrap();
+    shop.sees("Sales: 2").unwrap();
 }
 
 #[test]
@@ -196,6 +234,7 @@ fn offline_summary_counts_incoming_money_and_last_payments() {
     );
     payer.run(&script).unwrap();
     payer.sees("payments left: 1").unwrap();
+    payer.sees("You can pay\n₹150").unwrap();
     payer.sees("Almost used up").unwrap();
     save_screenshot(&payer, "offline-summary");
 }
