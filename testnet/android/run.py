@@ -46,7 +46,7 @@ def main() -> int:
         test.add_argument("names", nargs="*", metavar="NAME", help="a file such as test_faults, or part of a test's name")
         test.add_argument("--jobs", type=int, default=min(2 * (os.cpu_count() or 1), 6), help="test classes run at once")
     commands.add_parser("checklist", help="test checklist.py against a stand-in for adb")
-    days = commands.add_parser("day", help="measure the wake locks of a simulated day, in about 10 minutes")
+    days = commands.add_parser("day", help="measure the wake locks and wake-ups of a simulated day, in about 20 minutes")
     days.add_argument("--network", action="append", choices=list(day.NETWORKS), help="default: all")
     commands.add_parser("bluez", help="the app and hundi on BlueZ, in an emulated machine, pay each other")
     benchmark = commands.add_parser("bench", help="time 50 payments from confirmation to acceptance")
