@@ -7,6 +7,7 @@
 //! `docs/decisions/0001-store-records-in-segments.md`.
 
 pub mod barrier;
+mod buffered;
 mod check;
 mod codec;
 mod compact;
@@ -24,6 +25,7 @@ use std::fmt;
 use std::fs::File;
 use std::path::{Path, PathBuf};
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError, RwLock};
+use std::time::{Duration, Instant};
 
 pub use barrier::Barrier;
 pub use check::{CheckReport, Finding};
@@ -35,7 +37,7 @@ pub use limits::{
 };
 pub use open::{Damage, IndexState, OpenReport};
 
-use barrier::DurableSled;
+use buffered::BufferedSled;
 use codec::{
     FRAME_CLOSING_BYTES, FRAME_OPENING_BYTES, FrameBuilder, Header, Kind, Record, record_bytes,
 };
@@ -46,6 +48,12 @@ use segment::Segment;
 /// was rewritten, so even two are rare. The limit also ends the loop if the index refers to a
 /// missing segment.
 const READ_ATTEMPTS_MAX: u32 = 16;
+
+/// The longest that a busy store defers the sync of its index.
+const INDEX_SYNC_INTERVAL: Duration = Duration::from_secs(30);
+/// How far a deferred index may fall behind its segments, which a start after a crash must replay.
+const REPLAY_BYTES_MAX: u64 = 8 * 1024 * 1024;
+const BUFFERED_PAGES_MAX: usize = 4_096;
 
 /// One change to the store.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -87,7 +95,7 @@ pub enum Phase {
     Begun,
     /// The batch's frame is durable in its segment.
     SegmentDurable,
-    /// The index update has been applied to sled, but not yet fsynced.
+    /// The index update has been applied to sled, but not yet fsynced. Skipped if it is deferred.
     IndexWritten,
     /// The batch is fully durable, and the commit is about to return.
     Durable,
@@ -165,7 +173,7 @@ pub struct Store {
     dir: PathBuf,
     segments_dir: PathBuf,
     options: StoreOptions,
-    index: DurableSled,
+    index: BufferedSled,
     segments: RwLock<BTreeMap<u64, Arc<Segment>>>,
     writer: Mutex<Writer>,
     /// Lock file, held while the store is open and released on drop.
@@ -182,6 +190,8 @@ struct Writer {
     delete_bytes: u64,
     poisoned: bool,
     compaction: compact::Progress,
+    /// When the index was last synced, if its syncs are deferred.
+    index_synced_at: Option<Instant>,
 }
 
 impl Store {
@@ -226,6 +236,14 @@ impl Store {
         })
     }
 
+    /// Lets commits sync only their segment, which halves their cost. They are as durable as before,
+    /// because opening replays what the index lacks. But after a crash, a last batch that the disk
+    /// has damaged looks like one that was never acknowledged, so a wallet must not use this.
+    pub fn defer_index_syncs(&self) {
+        self.writer.lock().unwrap_or_else(PoisonError::into_inner).index_synced_at =
+            Some(Instant::now());
+    }
+
     /// Durably raises the store's format version, so that older programs reject it with
     /// [`OpenError::Format`]. Idempotent; the version never decreases.
     pub fn require_format(&self, format: u16) -> Result<(), CommitError> {
@@ -240,9 +258,8 @@ impl Store {
     /// Returns the value of a key, if it has one.
     pub fn get(&self, subject: &[u8], key: &[u8]) -> Result<Option<Vec<u8>>, ReadError> {
         for _ in 0..READ_ATTEMPTS_MAX {
-            let page = index::find_page(self.index.db(), subject, key)
-                .map_err(|error| self.index_error(error))?;
-            let Some(item) = page.as_ref().and_then(|(_, page, _)| page.find(key)) else {
+            let item = index::find_item(&self.index, subject, key);
+            let Some(item) = &item.map_err(|error| self.index_error(error))? else {
                 return Ok(None);
             };
             if item.deleted.is_some() {
@@ -264,7 +281,7 @@ impl Store {
     /// Returns a subject's live keys in ascending order.
     pub fn keys(&self, subject: &[u8]) -> Result<Vec<Vec<u8>>, ReadError> {
         let mut keys = Vec::new();
-        for page in index::pages(self.index.db(), Some(subject)) {
+        for page in index::pages(&self.index, Some(subject)) {
             let (_, page, _) = page.map_err(|error| self.index_error(error))?;
             keys.extend(
                 page.items.into_iter().filter(|item| item.deleted.is_none()).map(|item| item.key),
@@ -276,7 +293,7 @@ impl Store {
     /// Returns the subjects that have a live key, ordered by length and then by content.
     pub fn subjects(&self) -> impl Iterator<Item = Result<Vec<u8>, ReadError>> + '_ {
         let mut last: Option<Vec<u8>> = None;
-        index::pages(self.index.db(), None).filter_map(move |page| {
+        index::pages(&self.index, None).filter_map(move |page| {
             let (page_key, page, _) = match page {
                 Ok(page) => page,
                 Err(error) => return Some(Err(self.index_error(error))),
@@ -296,7 +313,7 @@ impl Store {
         let writer = self.writer.lock().unwrap_or_else(PoisonError::into_inner);
         let segments = self.segments.read().unwrap_or_else(PoisonError::into_inner);
         let index_bytes =
-            self.index.db().size_on_disk().map_err(|error| self.index_error(error.into()))?;
+            self.index.written().size_on_disk().map_err(|error| self.index_error(error.into()))?;
         Ok(StoreStats {
             items: writer.meta.items,
             segments: segments.len() as u64,
@@ -350,7 +367,7 @@ impl Store {
         }
         let head = Arc::clone(&writer.head);
         let mut builder = FrameBuilder::new(head.header.key, head.length(), bytes_max);
-        let mut draft = Draft::new(self.index.db());
+        let mut draft = Draft::new(&self.index);
         build(&mut builder, &mut draft, head.id()).map_err(|error| self.index_error(error))?;
         if builder.is_empty() && !draft.is_changed() {
             return Ok(());
@@ -381,7 +398,7 @@ impl Store {
         Ok(())
     }
 
-    /// Applies the draft's index changes to sled, fsyncs them and updates the usage counters.
+    /// Applies the draft's index changes, fsyncs them when due, and updates the usage counters.
     fn write_index(
         &self,
         writer: &mut Writer,
@@ -390,18 +407,28 @@ impl Store {
         sequence: u64,
     ) -> Result<(), CommitError> {
         let (batch, meta) = draft.finish(meta);
-        self.index.db().apply_batch(batch).map_err(|source| barrier::BarrierError::Sled {
-            path: self.index.dir().to_path_buf(),
-            source,
-        })?;
-        self.observe(sequence, Phase::IndexWritten);
-        self.index.wait()?;
+        let buffered = self.index.apply(batch);
+        let span = |meta: &Meta| (meta.segment, meta.offset / REPLAY_BYTES_MAX);
+        if writer.index_synced_at.is_none_or(|at| at.elapsed() >= INDEX_SYNC_INTERVAL)
+            || span(&meta) != span(&writer.meta)
+            || buffered > BUFFERED_PAGES_MAX
+        {
+            self.index.write()?;
+            self.observe(sequence, Phase::IndexWritten);
+            self.sync_index(writer)?;
+        }
         writer.meta = meta;
         writer.delete_bytes = writer.delete_bytes.saturating_add_signed(draft.deletes_delta);
         for (segment, delta) in draft.used_delta {
             let used = writer.used.entry(segment).or_default();
             *used = used.saturating_add_signed(delta);
         }
+        Ok(())
+    }
+
+    fn sync_index(&self, writer: &mut Writer) -> Result<(), CommitError> {
+        self.index.wait().inspect_err(|_| writer.poisoned = true)?;
+        writer.index_synced_at = writer.index_synced_at.map(|_| Instant::now());
         Ok(())
     }
 
@@ -431,6 +458,15 @@ impl Store {
     fn observe(&self, sequence: u64, phase: Phase) {
         if let Some(observer) = &self.options.observer {
             observer(sequence, phase);
+        }
+    }
+}
+
+impl Drop for Store {
+    fn drop(&mut self) {
+        if self.writer.get_mut().is_ok_and(|it| it.index_synced_at.is_some() && !it.poisoned) {
+            // After a failure, the next start replays the index.
+            drop(self.index.wait());
         }
     }
 }

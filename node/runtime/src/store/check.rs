@@ -62,7 +62,7 @@ impl Store {
         }
         // In an intact store, the scan above found each item exactly once, at its indexed location.
         let (mut items, mut fingerprint) = (0u64, 0u64);
-        for page in index::pages(self.index.db(), None) {
+        for page in index::pages(&self.index, None) {
             let page = match page {
                 Err(IndexError::Damaged) => {
                     report.add_finding(self.index.dir(), 0, "a page of the index is damaged");
@@ -132,7 +132,7 @@ impl Store {
         if record.kind != Kind::Put {
             return Ok(());
         }
-        let page = match index::find_page(self.index.db(), record.subject, record.key) {
+        let page = match index::find_page(&self.index, record.subject, record.key) {
             // The damaged page is reported once, by the index scan in `check`.
             Err(IndexError::Damaged) => return Ok(()),
             other => other.map_err(|error| self.index_error(error))?,

@@ -2,6 +2,7 @@
 //! are copied to the newest segment in ordinary batches. A segment file is deleted only once the
 //! batch that retires it is durable. The driver decides when to compact.
 
+use crate::disk::free_bytes;
 use std::ops::Bound;
 use std::sync::{Arc, PoisonError};
 
@@ -43,6 +44,12 @@ struct LiveRecord {
     value: Vec<u8>,
 }
 
+impl Writer {
+    fn needs_sweep(&self) -> bool {
+        !self.compaction.swept && self.delete_bytes > self.used.values().sum::<u64>() / 8
+    }
+}
+
 impl Store {
     /// Rewrites sparse segments until none remain or about `budget_bytes` have been read (at least
     /// one 1 MiB step). Other threads can commit between steps. Errors are the same as for a
@@ -64,6 +71,19 @@ impl Store {
             }
             self.compact_step(&mut writer, cursor, &mut report)?;
         }
+    }
+
+    /// Does one step of compaction, if one is needed and the disk has room for a segment's live
+    /// records. Returns whether more is needed. Call it at start-up and whenever writes pause.
+    pub fn compact_if_needed(&self) -> Result<bool, CommitError> {
+        let is_needed = {
+            let writer = self.writer()?;
+            writer.compaction.cursor.is_some()
+                || writer.needs_sweep()
+                || self.choose_segment(&writer).is_some()
+        };
+        let has_room = || free_bytes(&self.dir).is_none_or(|it| it > self.options.segment_bytes);
+        Ok(is_needed && has_room() && self.compact(0)?.more)
     }
 
     /// Picks the next segment to rewrite, and returns a cursor at its start.
@@ -183,11 +203,8 @@ impl Store {
         if kind == Kind::Retire {
             return Ok(());
         }
-        let page = index::find_page(self.index.db(), subject, key)
-            .map_err(|error| self.index_error(error))?;
-        let Some(item) = page.as_ref().and_then(|(_, page, _)| page.find(key)) else {
-            return Ok(());
-        };
+        let item = index::find_item(&self.index, subject, key);
+        let Some(item) = item.map_err(|error| self.index_error(error))? else { return Ok(()) };
         if item.segment != segment.id() || item.offset != at {
             return Ok(());
         }
@@ -216,6 +233,8 @@ impl Store {
 
     /// Deletes a segment whose `Retire` record is durable.
     fn drop_segment(&self, writer: &mut Writer, segment: &Arc<Segment>) -> Result<(), CommitError> {
+        // An index that still named the segment would have to be rebuilt.
+        self.sync_index(writer)?;
         writer.used.remove(&segment.id());
         writer.compaction.swept = false;
         self.segments.write().unwrap_or_else(PoisonError::into_inner).remove(&segment.id());
@@ -229,13 +248,12 @@ impl Store {
     /// many, and a segment has been retired since the last sweep. Scans the whole index. Returns
     /// `true` if more segments may now be worth rewriting.
     fn sweep_deletes(&self, writer: &mut Writer) -> Result<bool, CommitError> {
-        let used: u64 = writer.used.values().sum();
-        if writer.compaction.swept || writer.delete_bytes <= used / 8 {
+        if !writer.needs_sweep() {
             return Ok(false);
         }
-        let mut draft = Draft::new(self.index.db());
+        let mut draft = Draft::new(&self.index);
         let mut swept = Ok(());
-        for page in index::pages(self.index.db(), None) {
+        for page in index::pages(&self.index, None) {
             let (page_key, page, _) = page.map_err(|error| self.index_error(error))?;
             let subject = index::page_subject(&page_key).unwrap_or_default();
             for item in &page.items {

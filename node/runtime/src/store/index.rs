@@ -8,6 +8,7 @@ use std::collections::btree_map::Entry;
 use std::panic::resume_unwind;
 use std::thread;
 
+use super::buffered::{BufferedSled, Changes};
 use super::codec::record_bytes;
 use super::limits::{KEY_BYTES_MAX, PAGE_BYTES_MAX, SUBJECT_BYTES_MAX};
 
@@ -30,6 +31,13 @@ pub(super) struct Item<Key = Vec<u8>> {
     pub(super) value_bytes: usize,
     /// Set for a tombstone: the newest segment that may hold a value of this key.
     pub(super) deleted: Option<u64>,
+}
+
+impl Item<&[u8]> {
+    fn owned(&self) -> Item {
+        let Item { key, first, segment, offset, value_bytes, deleted } = *self;
+        Item { key: key.to_vec(), first, segment, offset, value_bytes, deleted }
+    }
 }
 
 /// An index page: the entries of one subject, or of a range of its keys, sorted by key.
@@ -95,10 +103,7 @@ impl Page {
     /// Decodes a page and returns it with its checksum, or `None` if the checksum is wrong.
     pub(super) fn decode(page_key: &[u8], bytes: &[u8]) -> Option<(Page, u64)> {
         let mut items = Vec::new();
-        let tag = decode_items(page_key, bytes, |item| {
-            let Item { key, first, segment, offset, value_bytes, deleted } = item;
-            items.push(Item { key: key.to_vec(), first, segment, offset, value_bytes, deleted });
-        })?;
+        let tag = decode_items(page_key, bytes, |item| items.push(item.owned()))?;
         Some((Page { items }, tag))
     }
 
@@ -219,12 +224,12 @@ impl From<sled::Error> for IndexError {
 }
 
 /// Iterates over all index pages, or those of one subject.
-pub(super) fn pages(
-    db: &sled::Db,
+pub(super) fn pages<'a>(
+    db: &'a BufferedSled,
     subject: Option<&[u8]>,
-) -> impl Iterator<Item = Result<(sled::IVec, Page, u64), IndexError>> + use<> {
+) -> impl Iterator<Item = Result<(sled::IVec, Page, u64), IndexError>> + use<'a> {
     let prefix = subject.map_or_else(|| vec![PAGE_PREFIX], |subject| page_key(subject, &[]));
-    db.scan_prefix(prefix).map(|entry| {
+    db.scan(prefix.clone(), prefix).map(|entry| {
         let (key, bytes) = entry?;
         page_subject(&key).ok_or(IndexError::Damaged)?;
         let (page, tag) = Page::decode(&key, &bytes).ok_or(IndexError::Damaged)?;
@@ -233,15 +238,14 @@ pub(super) fn pages(
 }
 
 /// Iterates over a subject's pages, from the one that covers `key`.
-pub(super) fn pages_from(
-    db: &sled::Db,
+pub(super) fn pages_from<'a>(
+    db: &'a BufferedSled,
     subject: &[u8],
     key: &[u8],
-) -> Result<impl Iterator<Item = Result<Page, IndexError>> + use<>, IndexError> {
+) -> Result<impl Iterator<Item = Result<Page, IndexError>> + use<'a>, IndexError> {
     let prefix = page_key(subject, &[]);
     let first = find_page(db, subject, key)?.map_or_else(|| prefix.clone(), |it| it.0.to_vec());
-    let is_in_subject = move |entry: &sled::Result<(sled::IVec, sled::IVec)>| !matches!(entry, Ok((key, _)) if !key.starts_with(&prefix));
-    Ok(db.range(first..).take_while(is_in_subject).map(|entry| {
+    Ok(db.scan(prefix, first).map(|entry| {
         let (key, bytes) = entry?;
         Ok(Page::decode(&key, &bytes).ok_or(IndexError::Damaged)?.0)
     }))
@@ -250,13 +254,13 @@ pub(super) fn pages_from(
 /// Calls `visit(subject, item)` for all entries, or those of one subject, and returns the sum of
 /// the page checksums. Unlike [`pages`], it does not copy the entries.
 pub(super) fn each_item(
-    db: &sled::Db,
+    db: &BufferedSled,
     subject: Option<&[u8]>,
     mut visit: impl FnMut(&[u8], &Item<&[u8]>),
 ) -> Result<u64, IndexError> {
     let prefix = subject.map_or_else(|| vec![PAGE_PREFIX], |subject| page_key(subject, &[]));
     let mut tags = 0u64;
-    for entry in db.scan_prefix(prefix) {
+    for entry in db.scan(prefix.clone(), prefix) {
         let (key, bytes) = entry?;
         tags = tags.wrapping_add(each_item_of_page(&key, &bytes, &mut visit)?);
     }
@@ -305,20 +309,36 @@ fn each_item_of_page(
 
 /// Returns the page whose key range covers `key`, if any.
 pub(super) fn find_page(
-    db: &sled::Db,
+    db: &BufferedSled,
     subject: &[u8],
     key: &[u8],
 ) -> Result<Option<(sled::IVec, Page, u64)>, IndexError> {
     let range = page_key(subject, &[])..=page_key(subject, key);
-    let Some(entry) = db.range(range).next_back() else { return Ok(None) };
-    let (key, bytes) = entry?;
+    let Some((key, bytes)) = db.last_in(range)? else { return Ok(None) };
     let (page, tag) = Page::decode(&key, &bytes).ok_or(IndexError::Damaged)?;
     Ok(Some((key, page, tag)))
 }
 
+/// Returns the entry for `key`, which may be a tombstone. Copies no other entry of its page.
+pub(super) fn find_item(
+    db: &BufferedSled,
+    subject: &[u8],
+    key: &[u8],
+) -> Result<Option<Item>, IndexError> {
+    let mut found = None;
+    if let Some((at, bytes)) = db.last_in(page_key(subject, &[])..=page_key(subject, key))? {
+        each_item_of_page(&at, &bytes, |_, item| {
+            if item.key == key {
+                found = Some(item.owned());
+            }
+        })?;
+    }
+    Ok(found)
+}
+
 /// Pending index changes for one batch or, during replay, for several.
 pub(super) struct Draft<'a> {
-    db: &'a sled::Db,
+    db: &'a BufferedSled,
     /// Loaded pages, each with its current checksum in sled (0 for a new page).
     pages: BTreeMap<Vec<u8>, (Page, u64)>,
     changed: bool,
@@ -330,7 +350,7 @@ pub(super) struct Draft<'a> {
 }
 
 impl<'a> Draft<'a> {
-    pub(super) fn new(db: &'a sled::Db) -> Draft<'a> {
+    pub(super) fn new(db: &'a BufferedSled) -> Draft<'a> {
         Draft {
             db,
             pages: BTreeMap::new(),
@@ -356,8 +376,8 @@ impl<'a> Draft<'a> {
         let spans = |page: &Page| page.items.last().is_some_and(|last| key <= &last.key[..]);
         let (at, bytes) = match self.pages.range(range.clone()).next_back() {
             Some((at, (page, _))) if spans(page) => (at.clone(), None),
-            _ => match self.db.range(range).next_back() {
-                Some(found) => found.map(|(at, bytes)| (at.to_vec(), Some(bytes)))?,
+            _ => match self.db.last_in(range)? {
+                Some((at, bytes)) => (at.to_vec(), Some(bytes)),
                 None => (page_key(subject, &[]), None),
             },
         };
@@ -459,23 +479,23 @@ impl<'a> Draft<'a> {
 
     /// Builds the sled batch, with one record per page, and the updated metadata. `meta` gives the
     /// segment position that the batch brings the index to.
-    pub(super) fn finish(&mut self, mut meta: Meta) -> (sled::Batch, Meta) {
-        let mut batch = sled::Batch::default();
+    pub(super) fn finish(&mut self, mut meta: Meta) -> (Changes, Meta) {
+        let mut batch = Changes::new();
         for (key, (page, old_tag)) in std::mem::take(&mut self.pages) {
             meta.fingerprint = meta.fingerprint.wrapping_sub(old_tag);
             if page.items.is_empty() {
-                batch.remove(key);
+                batch.insert(key, None);
                 continue;
             }
             for (key, page) in split(key, page) {
                 let (bytes, tag) = page.encode(&key);
                 meta.fingerprint = meta.fingerprint.wrapping_add(tag);
-                batch.insert(key, bytes);
+                batch.insert(key, Some(bytes.into()));
             }
         }
         meta.items = meta.items.saturating_add_signed(self.items_delta);
         self.items_delta = 0;
-        batch.insert(META_KEY, meta.encode());
+        batch.insert(META_KEY.to_vec(), Some(meta.encode().into()));
         (batch, meta)
     }
 }

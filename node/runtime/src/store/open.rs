@@ -15,7 +15,8 @@ use std::time::Duration;
 use rustix::fs::{FlockOperation, flock};
 use rustix::io::Errno;
 
-use super::barrier::{Barrier, BarrierError, DurableSled, sync_directory};
+use super::barrier::{Barrier, BarrierError, sync_directory};
+use super::buffered::BufferedSled;
 use super::codec::{FORMAT, Header, Record};
 use super::error::{Failure, OpenError};
 use super::index::Meta;
@@ -219,7 +220,7 @@ fn open_strict(
 
     let mut sums = SegmentUsage::default();
     if let Some(found) = &meta {
-        match validate(index.db(), found, &segments)
+        match validate(index.written(), found, &segments)
             .map_err(|error| index_failed(&index_dir, error))?
         {
             IndexCheck::Valid(found) => sums = found,
@@ -249,7 +250,7 @@ fn open_strict(
         None => {
             drop(index);
             remove_directory(&index_dir)?;
-            index = DurableSled::open(sled_config(&options), &index_dir, options.barrier)?;
+            index = BufferedSled::open(sled_config(&options), &index_dir, options.barrier)?;
             sums = SegmentUsage::default();
             let (meta, _) =
                 replay(&index, initial_meta(&segments), &segments, &mut sums, &mut None)?;
@@ -267,7 +268,7 @@ pub(super) fn assemble(
     segments_dir: PathBuf,
     options: StoreOptions,
     lock: File,
-    index: DurableSled,
+    index: BufferedSled,
     segments: Segments,
     head: Arc<Segment>,
     meta: Meta,
@@ -280,6 +281,7 @@ pub(super) fn assemble(
         delete_bytes: sums.delete_bytes,
         poisoned: false,
         compaction: Default::default(),
+        index_synced_at: None,
     };
     Store {
         dir: dir.to_path_buf(),
@@ -311,7 +313,7 @@ fn open_index(
     dir: &Path,
     options: &StoreOptions,
     existed: bool,
-) -> Result<(DurableSled, Option<Meta>, &'static str), OpenError> {
+) -> Result<(BufferedSled, Option<Meta>, &'static str), OpenError> {
     // sled may panic on a damaged index. Where that aborts the process (the Android app), the marker
     // survives and prevents a crash loop. It is best effort: a full disk must not prevent opening.
     let marker = dir.with_extension("opening");
@@ -320,8 +322,8 @@ fn open_index(
     } else if cfg!(panic = "abort") {
         drop(File::create(&marker));
     }
-    let loaded = DurableSled::open(sled_config(options), dir, options.barrier).and_then(|index| {
-        let meta = Meta::load(index.db());
+    let loaded = BufferedSled::open(sled_config(options), dir, options.barrier).and_then(|index| {
+        let meta = Meta::load(index.written());
         let meta = meta.map_err(|source| BarrierError::Sled { path: dir.to_path_buf(), source })?;
         Ok((index, meta))
     });
@@ -335,7 +337,7 @@ fn open_index(
         Err(_) => {
             remove_directory(dir)?;
             Ok((
-                DurableSled::open(sled_config(options), dir, options.barrier)?,
+                BufferedSled::open(sled_config(options), dir, options.barrier)?,
                 None,
                 "sled could not read it",
             ))

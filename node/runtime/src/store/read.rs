@@ -21,7 +21,7 @@ impl Store {
     /// Returns a subject's key-value pairs, sorted by key.
     pub fn values(&self, subject: &[u8]) -> Result<Values, ReadError> {
         let mut items = Vec::new();
-        for page in index::pages(self.index.db(), Some(subject)) {
+        for page in index::pages(&self.index, Some(subject)) {
             let (_, page, _) = page.map_err(|error| self.index_error(error))?;
             items.extend(page.items.into_iter().filter(|item| item.deleted.is_none()));
         }
@@ -56,7 +56,7 @@ impl Store {
         limit: usize,
     ) -> Result<Vec<Vec<u8>>, ReadError> {
         let mut keys = Vec::new();
-        let pages = index::pages_from(self.index.db(), subject, after);
+        let pages = index::pages_from(&self.index, subject, after);
         for page in pages.map_err(|error| self.index_error(error))? {
             let items = page.map_err(|error| self.index_error(error))?.items.into_iter();
             let live = items.filter(|item| item.deleted.is_none() && *item.key > *after);
@@ -92,7 +92,7 @@ impl Store {
         let (segments, mut places) = {
             let _writer = self.writer.lock().unwrap_or_else(PoisonError::into_inner);
             let mut places: Vec<RecordLocation> = Vec::new();
-            let look = index::each_item(self.index.db(), subject, |subject, item| {
+            let look = index::each_item(&self.index, subject, |subject, item| {
                 if item.deleted.is_none() {
                     places.push(record_location(subject, item));
                 }

@@ -5,7 +5,7 @@ use std::collections::BTreeMap;
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
 
-use super::barrier::DurableSled;
+use super::buffered::BufferedSled;
 use super::codec::{Kind, Record};
 use super::error::OpenError;
 use super::index::{self, Draft, IndexError, Meta};
@@ -96,14 +96,14 @@ pub(super) fn initial_meta(segments: &Segments) -> Meta {
 /// `damage` is `Some` (salvage mode), unreadable regions are skipped and listed there; otherwise
 /// they are an error.
 pub(super) fn replay(
-    index: &DurableSled,
+    index: &BufferedSled,
     mut meta: Meta,
     segments: &Segments,
     sums: &mut SegmentUsage,
     damage: &mut Option<Vec<Damage>>,
 ) -> Result<(Meta, u64), OpenError> {
     let failed = |error| index_failed(index.dir(), error);
-    let mut draft = Draft::new(index.db());
+    let mut draft = Draft::new(index);
     let mut batches = 0;
     for segment in segments.range(meta.segment..).map(|(_, segment)| segment) {
         if segment.id() != meta.segment {
@@ -176,13 +176,14 @@ pub(super) fn replay(
 }
 
 fn store_draft(
-    index: &DurableSled,
+    index: &BufferedSled,
     draft: &mut Draft<'_>,
     meta: Meta,
     sums: &mut SegmentUsage,
 ) -> Result<Meta, OpenError> {
     let (batch, meta) = draft.finish(meta);
-    index.db().apply_batch(batch).map_err(|error| index_failed(index.dir(), error.into()))?;
+    index.apply(batch);
+    index.write()?;
     sums.add(draft);
     Ok(meta)
 }

@@ -6,7 +6,8 @@ use std::fs::{self, File};
 use std::path::Path;
 use std::sync::Arc;
 
-use super::barrier::{Barrier, DurableSled};
+use super::barrier::Barrier;
+use super::buffered::BufferedSled;
 use super::codec::Record;
 use super::error::{Failure, OpenError};
 use super::open::{Damage, IndexState, OpenReport, assemble, remove_directory, sled_config};
@@ -24,7 +25,7 @@ pub(super) fn salvage(
 ) -> Result<(Store, OpenReport), OpenError> {
     let index_dir = dir.join("salvage-index");
     remove_directory(&index_dir)?;
-    let index = DurableSled::open(sled_config(&options), &index_dir, Barrier::Off)?;
+    let index = BufferedSled::open(sled_config(&options), &index_dir, Barrier::Off)?;
     let mut damage = Vec::new();
     let mut segments = Segments::new();
     for id in list_segments(segments_dir, false)? {
