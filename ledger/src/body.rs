@@ -130,3 +130,9 @@ impl Plaintext {
         }
     }
 }
+
+impl GrantRequest {
+    /// In place of a serial number: the phone is idle, and knows
+    /// [extended halves](crate::limits::IDLE_EXTENSION_SECONDS). Earlier banks only log the number.
+    pub const IDLE: Serial = Serial(u16::MAX);
+}

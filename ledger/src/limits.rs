@@ -59,6 +59,10 @@ pub const HALF_SECONDS: u32 = 72 * 3_600;
 /// from manually issued ones. Older phone releases treat those above ten days as manually issued.
 pub const LONG_HALF_DAYS: core::ops::RangeInclusive<u8> = 4..=30;
 
+/// The time that a bank adds to an idle phone's halves, so that it renews less often: four days, less
+/// two seconds that tell such a half from any other grant.
+pub const IDLE_EXTENSION_SECONDS: u32 = 4 * 24 * 3_600 - 2;
+
 /// The most unsettled payments that an auto-renewing grant can allow.
 pub const HALF_PAYMENTS_MAX: u8 = 60;
 

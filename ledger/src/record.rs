@@ -188,3 +188,8 @@ pub(crate) fn check_version(bytes: &[u8]) -> Result<(), DecodeError> {
 pub(crate) fn rule(holds: bool, rule: &'static str) -> Result<(), DecodeError> {
     if holds { Ok(()) } else { Err(DecodeError::Rule(rule)) }
 }
+
+/// Returns the id that a record has once it is signed.
+pub fn id_of<T: Record>(network: &NetworkId, record: &T) -> Hash {
+    hash_in(T::CONTEXT, network, &[&codec::encode(record)])
+}

@@ -66,6 +66,17 @@ pub trait Shelf {
 
     /// Returns all encoded items about `author`, in any order. Receipts may be omitted.
     fn items(&self, author: &AuthorId) -> Vec<Vec<u8>>;
+
+    /// Whether [`Shelf::archive_page`] works. If not, a wallet keeps all its sales in memory.
+    fn has_archive(&self) -> bool {
+        false
+    }
+
+    /// Returns a page of a wallet's archive: the latest state row with this key, durable or not.
+    fn archive_page(&self, key: &[u8]) -> Option<Vec<u8>> {
+        let _ = key;
+        None
+    }
 }
 
 /// An in-memory item store.
@@ -203,9 +214,10 @@ pub struct Replica {
     /// The ids of expired receipts, each with the time (by the bank's clock) until which the
     /// replica refuses it.
     tombstones: SortedMap<Hash, u32>,
-    /// Authors whose expired grants have yet to be removed. `None` unless expiry is processed in
-    /// batches.
-    lapsing: Option<Vec<AuthorId>>,
+    /// The authors with a grant that will expire, by bank and by the time of the first.
+    lapses: SortedSet<(BankNumber, u32, AuthorId)>,
+    /// Whether expired grants are removed in batches.
+    lapses_in_pages: bool,
     /// XOR of the state hashes of all authors that have a spending grant or an unsettled entry.
     members: Hash,
     bank_elements: SortedMap<BankNumber, Hash>,
@@ -249,7 +261,8 @@ impl Replica {
             receipts: SortedMap::new(),
             cached_len: 0,
             tombstones: SortedMap::new(),
-            lapsing: None,
+            lapses: SortedSet::new(),
+            lapses_in_pages: false,
             members: Hash([0; 32]),
             bank_elements: SortedMap::new(),
             core: Accumulator::default(),
@@ -388,7 +401,9 @@ impl Replica {
         let (trust, bank_time) = (self.trust.clone(), self.bank_time(bank));
         let item = Item::Certificate((*record).clone());
         let held = self.trust.of(bank).find(|held| held.number == number).map(|held| held.id());
-        let fault = held.filter(|held| *held != id).map(|held| Fault::new(&item, held));
+        let is_retirement = record.is_retired() || self.trust.key(bank, number).is_none();
+        let fault =
+            held.filter(|held| *held != id && !is_retirement).map(|held| Fault::new(&item, held));
         let numbers: Vec<u16> = self.trust.of(bank).map(|held| held.number).collect();
         if !self.trust.insert(record) {
             return Applied { fault, ..Applied::only(Status::Known) };
@@ -396,7 +411,7 @@ impl Replica {
         let mut changes = put(&item);
         let gone = numbers.into_iter().filter(|number| !self.trust.holds(bank, *number));
         changes.extend(gone.map(|number| Change::Delete { key: Key::Certificate(bank, number) }));
-        let displaced = fault.is_some() || changes.len() > 1;
+        let displaced = held.is_some() || changes.len() > 1;
         if displaced {
             changes.extend(self.drop_unverifiable(bank));
         }
@@ -426,7 +441,7 @@ impl Replica {
         }
         self.bulletins.insert(bank, record);
         let mut changes = put(&item);
-        changes.extend(self.lapse_bank(bank, shelf));
+        changes.extend(self.lapse_page(shelf));
         self.reindex_bank(bank);
         Applied { status: Status::Stored, changes, proven: None, fault }
     }

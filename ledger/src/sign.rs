@@ -140,6 +140,12 @@ impl Verifier {
         self.ahead.extend(items.map(|(key, id, signature)| (id, (key, signature))));
     }
 
+    /// Lets the next [`Verifier::verify`] of each of these signatures succeed without any check.
+    /// **Only for signatures that the caller has itself made or verified.**
+    pub fn assume_valid(&mut self, items: impl IntoIterator<Item = (PublicKey, Hash, Signature)>) {
+        self.ahead.extend(items.into_iter().map(|(key, id, signature)| (id, (key, signature))));
+    }
+
     /// Verifies one signature over a record's id, using cached results where possible.
     ///
     /// # Errors

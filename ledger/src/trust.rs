@@ -6,6 +6,7 @@
 
 use crate::codec::DecodeError;
 use crate::id::BankNumber;
+use crate::id::PublicKey;
 use crate::limits::CERTIFICATES_PER_BANK_MAX;
 use crate::record::bulletin::Bulletin;
 use crate::record::certificate::Certificate;
@@ -157,7 +158,9 @@ impl Trust {
             return Err(VerifyError::UnknownBank(bank));
         }
         let unknown = VerifyError::UnknownCertificate { bank, number };
-        let certificate = self.certificates.get(&(bank, number)).ok_or(unknown)?;
+        // A peer that has yet to hear of a retirement is no forger.
+        let certificate =
+            self.certificates.get(&(bank, number)).filter(|it| !it.is_retired()).ok_or(unknown)?;
         if certificate.roles & T::ROLE == 0 {
             return Err(VerifyError::Role { bank, number });
         }
@@ -211,6 +214,11 @@ impl Trust {
     /// Returns whether the store has the bank's certificate with this number.
     pub fn holds(&self, bank: BankNumber, number: u16) -> bool {
         self.certificates.contains_key(&(bank, number))
+    }
+
+    /// Returns the key of a bank's certificate, unless that is unknown, evicted or retired.
+    pub fn key(&self, bank: BankNumber, number: u16) -> Option<PublicKey> {
+        self.certificates.get(&(bank, number)).filter(|it| !it.is_retired()).map(|it| it.key)
     }
 
     /// Returns all certificates, ordered by bank and number.

@@ -1,9 +1,11 @@
 // All payments, however many.
 
-import { html, useEffect, useMemo, useRef } from "/page/vendor/preact.js";
+import { html, useEffect, useMemo, useRef, useState } from "/page/vendor/preact.js";
 import { back, useKept } from "/page/navigation.js";
 import { Bar, Dock, Row, Small } from "/page/parts.js";
 import { called, dayOf, memoOf, sureness, takings } from "/page/payment.js";
+import { ask } from "/page/device.js";
+import { wallet } from "/page/wallet.js";
 import { day, decimals, money, say } from "/page/words.js";
 
 /** Rows that are drawn at once while somebody looks at their end; and while that is only near: a cheap phone draws so many between two frames. */
@@ -44,11 +46,32 @@ const findable = (payment) =>
   `${called(payment)} ${memoOf(payment)} ${money(payment.amount_minor, payment.currency)} ${payment.amount_minor / 10 ** decimals(payment.currency)}`.toLowerCase().normalize();
 
 /** Everything, newest first, a heading for each day with what came in. */
-export function History({ own, list: all, go }) {
+/** The old sales that were read from the device's archive, kept so that Back finds its place. `until` is the oldest one's time. */
+let archive = { rows: [], page: 0, pages: 0, until: Infinity };
+
+/** Returns the list with those sales, and a function that reads more if the row at a time needs them. */
+function useArchive(recent) {
+  if (archive.pages !== wallet.pages) archive = { rows: [], page: 0, pages: wallet.pages, until: Infinity };
+  const [before, [, redraw]] = [archive, useState()];
+  const all = useMemo(() => {
+    const ids = new Set(recent.map((it) => it.id));
+    return before.page ? [...recent, ...before.rows.filter((it) => !ids.has(it.id))].sort((one, other) => other.time - one.time) : recent;
+  }, [recent, before]);
+  return [all, async (time = 0) => {
+    if (!(before.page < before.pages && time <= before.until)) return;
+    const { payments } = await ask(`/v1/wallet/payments?archive=${before.page + 1}`);
+    if (archive === before) archive = { ...before, rows: [...before.rows, ...payments], page: before.page + 1, until: payments.at(-1)?.time ?? before.until };
+    redraw(archive);
+  }];
+}
+
+export function History({ own, list: recent, go }) {
+  const [all, readOlder] = useArchive(recent);
   const [wanted, setWanted] = useKept("wanted", "");
   const [most, setMost] = useKept("most", ROWS);
   const found = useMemo(() => (wanted.trim() ? all.filter((it) => findable(it).includes(wanted.trim().toLowerCase().normalize())) : all), [all, wanted]);
   const last = useRef(null);
+  useEffect(() => void readOlder(found[most]?.time), [found, most]);
   useEffect(() => {
     const grow = ({ isIntersecting, boundingClientRect: { top } }) => isIntersecting && most < found.length && setMost(most + (top < innerHeight ? ROWS : MORE));
     const watcher = new IntersectionObserver((seen) => grow(seen.at(-1)), { rootMargin: "600%" });

@@ -12,7 +12,7 @@ import { storage } from "/page/fallback-storage.js";
 /** The `localStorage` keys of earlier releases, whose state migrate.js moves to the device. */
 export const EARLIER_KEYS = ["online", "external-unanswered", "scanned-receipts", "listed", "listed-since", "last-balance", "own-bank"];
 
-/** @type {{ balance: any, payments: any[], fromAccount: any[], submissions: Submission[], cursor?: string }} */
+/** @type {{ balance: any, payments: any[], fromAccount: any[], submissions: Submission[], cursor?: string, pages?: number }} */
 export let wallet = { balance: {}, payments: [], fromAccount: [], submissions: [] };
 let [started, finished] = [0, 0];
 /** @type {() => Promise<unknown>} */
@@ -49,12 +49,12 @@ export async function restoreUnanswered() {
 export async function readWallet() {
   if (EARLIER_KEYS.some((it) => localStorage.getItem(it) !== null)) await (await import("/page/migrate.js")).migrate();
   const [turn, before] = [++started, wallet];
-  const [{ offline, ...funds }, { payments, cursor }, { submissions }] =
-    await Promise.all(["balance", "payments?source=device", "submissions"].map((it) => ask(`/v1/wallet/${it}`)));
+  const [{ offline, ...funds }, { payments, cursor, archive_pages: pages }, { submissions }] =
+    await Promise.all(["balance", "payments?source=device&archive=0", "submissions"].map((it) => ask(`/v1/wallet/${it}`)));
   const isStale = cursor !== before.cursor && await hasAccountChanged(before);
   const fromAccount = !isStale ? before.fromAccount
     : (await ask("/v1/wallet/payments?source=account")).payments.filter((/** @type {any} */ it) => it.state !== "rejected").map(asPayment);
-  if (turn > finished) [finished, wallet] = [turn, { balance: { ...offline, ...funds }, payments, fromAccount, submissions, cursor }];
+  if (turn > finished) [finished, wallet] = [turn, { balance: { ...offline, ...funds }, payments, fromAccount, submissions, cursor, pages }];
   return wallet;
 }
 

@@ -3,9 +3,12 @@
 
 use super::{Record, VERSION, rule};
 use crate::codec::{DecodeError, List};
+use crate::id::NetworkId;
 use crate::id::{BankNumber, PublicKey};
 use crate::limits::HONOURS_MAX;
+use crate::record::id_of;
 use borsh::{BorshDeserialize, BorshSerialize};
+use curve25519_dalek::edwards::CompressedEdwardsY;
 
 /// Role bit that lets a key sign grants and freezes.
 pub const ROLE_ISSUE: u8 = 1;
@@ -40,6 +43,33 @@ pub struct Certificate {
     /// Revocations of the bank's older keys, each with a cut-off after which the key's records are
     /// invalid. Sorted by strictly ascending certificate number.
     pub honours: List<EpochBound, HONOURS_MAX>,
+}
+
+/// The start of the key of a retired certificate.
+const RETIRED: &[u8; 24] = b"hundi retired this key: ";
+
+impl Certificate {
+    /// Returns the certificate that retires this one. It has the same number and a higher id, so it
+    /// replaces this one on nodes of every release. Its key is no curve point, so they then drop and
+    /// refuse every record under that number, whatever epoch it states.
+    #[must_use]
+    pub fn retired(&self, network: &NetworkId) -> Self {
+        let (replaced, mut draft) = (id_of(network, self), self.clone());
+        draft.key.0[..RETIRED.len()].copy_from_slice(RETIRED);
+        for attempt in 0..u64::MAX {
+            draft.key.0[RETIRED.len()..].copy_from_slice(&attempt.to_le_bytes());
+            let is_point = CompressedEdwardsY(draft.key.0).decompress().is_some();
+            if !is_point && id_of(network, &draft) > replaced {
+                break;
+            }
+        }
+        draft
+    }
+
+    /// Whether this certificate [retires](Self::retired) its number.
+    pub fn is_retired(&self) -> bool {
+        self.key.0.starts_with(RETIRED)
+    }
 }
 
 impl Record for Certificate {

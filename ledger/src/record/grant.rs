@@ -5,7 +5,8 @@ use super::{BankRecord, Record, VERSION, rule};
 use crate::codec::{DecodeError, List, Text};
 use crate::id::{AuthorId, BankNumber, SealingKey, Serial};
 use crate::limits::{
-    CARRY_WINDOW, HALF_AGE_SECONDS, HALF_SECONDS, LONG_HALF_DAYS, NAME_BYTES_MAX, POLICY_LIST_MAX,
+    CARRY_WINDOW, HALF_AGE_SECONDS, HALF_SECONDS, IDLE_EXTENSION_SECONDS, LONG_HALF_DAYS,
+    NAME_BYTES_MAX, POLICY_LIST_MAX,
 };
 use crate::money::{Amount, Currency};
 use borsh::{BorshDeserialize, BorshSerialize};
@@ -101,8 +102,17 @@ impl Grant {
     /// Returns whether this is one of the two auto-renewing grants (halves) that make up a device's
     /// offline allowance. They are recognised by their exact duration.
     pub fn is_half(&self) -> bool {
-        let length = self.lifetime_seconds();
+        Self::is_half_length(self.ordinary_seconds())
+    }
+
+    fn is_half_length(length: u32) -> bool {
         length == HALF_SECONDS || LONG_HALF_DAYS.map(Self::half_seconds).any(|it| it == length)
+    }
+
+    /// Returns the lifetime without the [extension](IDLE_EXTENSION_SECONDS) of an idle phone's half.
+    pub fn ordinary_seconds(&self) -> u32 {
+        let shorter = self.lifetime_seconds().checked_sub(IDLE_EXTENSION_SECONDS);
+        shorter.filter(|it| Self::is_half_length(*it)).unwrap_or(self.lifetime_seconds())
     }
 
     /// Returns how long payees accept the grant, in seconds.
@@ -113,7 +123,7 @@ impl Grant {
     /// Returns the age, in seconds, at which a connected phone requests this half's successor. It
     /// grows with lifetimes above ten days, so that nodes can store every grant that has not lapsed.
     pub fn renewal_age_seconds(&self) -> u32 {
-        HALF_AGE_SECONDS.max(self.lifetime_seconds() / 20)
+        HALF_AGE_SECONDS.max(self.ordinary_seconds() / 20)
     }
 
     /// Returns the duration, in seconds, of an auto-renewing grant issued for `days` days. Values

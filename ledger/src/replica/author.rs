@@ -296,7 +296,12 @@ impl Author {
     pub(super) fn insert_grant(&mut self, grant: Verified<Signed<Grant>>) -> InsertOutcome {
         let serial = grant.serial;
         let held = self.grants.get(&serial).map(|held| held.id());
-        let contradicts = held.filter(|held| *held != grant.id());
+        // After a key rotation, the bank signs a grant again under a later certificate.
+        let terms = |it: &Grant| (it.epoch, it.author_sealing, it.limit, it.expiry);
+        let is_signed_again = self.grants.get(&serial).is_some_and(|held| {
+            held.certificate != grant.certificate && terms(held) == terms(&grant)
+        });
+        let contradicts = held.filter(|held| *held != grant.id() && !is_signed_again);
         if held.is_some_and(|held| held >= grant.id()) {
             return InsertOutcome { changed: false, contradicts, dropped_grant: None };
         }

@@ -252,6 +252,12 @@ impl Replica {
         let old = (slot.element, slot.lapses, slot.entries);
         let was_member = slot.member().copied();
         (slot.element, slot.lapses, slot.entries) = (element, lapses, entries);
+        if old.1 != lapses {
+            self.lapses.remove(&(author.bank, old.1, author));
+            if !matches!(lapses, 0 | u32::MAX) {
+                self.lapses.insert((author.bank, lapses, author));
+            }
+        }
         if outside {
             return old != (element, lapses, entries);
         }

@@ -4,11 +4,10 @@
 //! An advance of the bank's clock affects only authors whose earliest grant expires. A change in
 //! certificate validity can affect every author, so they are loaded one at a time to bound memory.
 
-use super::slot::Slot;
+use super::bank_range;
 use super::{Change, Key, Replica, Shelf};
 use crate::id::{AuthorId, BankNumber};
 use crate::sign::Verifier;
-use crate::sorted::SortedMap;
 use crate::trust::Trust;
 use alloc::vec::Vec;
 
@@ -44,7 +43,7 @@ impl Replica {
         shelf: &dyn Shelf,
     ) -> Vec<Change> {
         let mut changes = Vec::new();
-        for author in self.authors_of(bank, |_| true) {
+        for author in Vec::from_iter(self.authors().filter(|it| it.bank == bank).copied()) {
             let read = self.load_for_refresh(&author, shelf, before, bank_time);
             if verify && let Some((known, trust)) = self.author_mut(&author, shelf) {
                 changes.extend(known.drop_unverifiable(trust, author));
@@ -55,42 +54,34 @@ impl Replica {
         changes
     }
 
-    /// Deletes the expired grants of a bank's authors, and the entries that depend on them. If
-    /// batching is enabled, processes only the first batch of authors.
-    pub(super) fn lapse_bank(&mut self, bank: BankNumber, shelf: &dyn Shelf) -> Vec<Change> {
-        let bank_time = self.bank_time(bank);
-        let due = self.authors_of(bank, |slot| slot.lapses < bank_time);
-        let Some(lapsing) = &mut self.lapsing else { return self.refresh_expired(due, shelf) };
-        lapsing.retain(|author| author.bank != bank);
-        lapsing.extend(due);
-        self.lapse_page(shelf)
+    /// The authors with a grant that has expired by their bank's clock.
+    fn lapsed(&self) -> impl Iterator<Item = AuthorId> {
+        self.bulletins.keys().flat_map(|bank| {
+            let first = *bank_range(*bank).start();
+            self.lapses
+                .range((*bank, 0, first)..(*bank, self.bank_time(*bank), first))
+                .map(|it| it.2)
+        })
     }
 
     /// Makes the replica delete expired grants in batches: when a bank's time advances, only one
     /// batch of authors is processed, and the caller continues with [`Replica::lapse_page`]. After
     /// an outage, a large bank can have more changes than a store can write atomically.
     pub fn lapse_in_pages(&mut self) {
-        let times: SortedMap<BankNumber, u32> =
-            self.bulletins.keys().map(|bank| (*bank, self.bank_time(*bank))).collect();
-        let due = self.slots.iter().filter(|(it, slot)| Some(&slot.lapses) < times.get(&it.bank));
-        self.lapsing = Some(due.map(|(author, _)| *author).collect());
+        self.lapses_in_pages = true;
     }
 
     /// Returns whether any authors' expired grants are still waiting to be deleted by
     /// [`Replica::lapse_page`].
     pub fn is_lapsing(&self) -> bool {
-        self.lapsing.as_ref().is_some_and(|due| !due.is_empty())
+        self.lapses_in_pages && self.lapsed().next().is_some()
     }
 
     /// Deletes the expired grants of the next batch of authors, and the entries that depend on
     /// them. Returns the changes to persist.
     pub fn lapse_page(&mut self, shelf: &dyn Shelf) -> Vec<Change> {
-        let Some(due) = &mut self.lapsing else { return Vec::new() };
-        let page = due.split_off(due.len().saturating_sub(LAPSES_PER_PAGE));
-        self.refresh_expired(page, shelf)
-    }
-
-    fn refresh_expired(&mut self, authors: Vec<AuthorId>, shelf: &dyn Shelf) -> Vec<Change> {
+        let most = if self.lapses_in_pages { LAPSES_PER_PAGE } else { usize::MAX };
+        let authors = Vec::from_iter(self.lapsed().take(most));
         let mut changes = Vec::new();
         for author in authors {
             let read =
@@ -99,11 +90,6 @@ impl Replica {
             self.unload_after_refresh(&author, read);
         }
         changes
-    }
-
-    fn authors_of(&self, bank: BankNumber, concerned: impl Fn(&Slot) -> bool) -> Vec<AuthorId> {
-        let of_bank = self.slots.iter().filter(|(author, _)| author.bank == bank);
-        of_bank.filter(|(_, slot)| concerned(slot)).map(|(author, _)| *author).collect()
     }
 
     /// Drops an author's state from memory if it was loaded only to recheck its records. This is

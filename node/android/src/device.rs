@@ -54,7 +54,7 @@ impl Device {
         let platform = Platform {
             clock: membership.clock(),
             radio: Some(node.shared.radio.clone()),
-            store: StoreOptions { cache_bytes: INDEX_CACHE_BYTES, ..StoreOptions::default() },
+            store: StoreOptions { cache_bytes: INDEX_CACHE_BYTES, ..Platform::default().store },
         };
         let (daemon, listener, task) = Daemon::start_on(config, platform).await?;
         let bank = BankLink::start(daemon.clone(), membership);

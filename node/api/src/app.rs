@@ -114,6 +114,9 @@ pub struct ListQuery {
     /// Only the payments from `device` or `account`.
     #[cfg_attr(feature = "describe", param(value_type = Option<String>))]
     pub source: Option<Source>,
+    /// For payments: 0 omits a shop's old settled sales, which are slow to list. 1 to `archive_pages`
+    /// list only 80 of those each, newest first.
+    pub archive: Option<usize>,
 }
 
 /// A page of the wallet's history (`GET /v1/wallet/payments`).
@@ -121,6 +124,9 @@ pub struct ListQuery {
 #[cfg_attr(feature = "describe", derive(utoipa::ToSchema))]
 #[non_exhaustive]
 pub struct WalletPayments {
+    /// The highest value of the parameter `archive`.
+    #[serde(default)]
+    pub archive_pages: usize,
     /// Newest first.
     pub payments: Vec<WalletPayment>,
     /// Cursor for the next page; absent on the last page.

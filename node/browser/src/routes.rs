@@ -137,7 +137,7 @@ impl Driver for RouteDispatch<'_> {
             let mut typed = json!({});
             for (name, text) in query.split('&').filter_map(|pair| pair.split_once('=')) {
                 typed[name] = match text.parse::<u64>() {
-                    Ok(number) if name == "limit" => number.into(),
+                    Ok(number) if name != "after" => number.into(),
                     _ => text.into(),
                 };
             }

@@ -74,7 +74,7 @@ impl Engine {
 
     /// Returns the guarantee that an incoming entry got when this device accepted it, if any.
     pub fn guarantee(&self, id: &Hash) -> Option<Guarantee> {
-        self.wallet()?.guarantee(id)
+        self.wallet()?.guarantee(id).or_else(|| self.wallet()?.archived_guarantee(id))
     }
 
     /// Returns the next request about the cover.

@@ -277,12 +277,18 @@ impl Engine {
         self.clean_up(step);
         let idle = self.links.interbank_tick(step, self.relay.replica());
         self.delete_authors(step, idle);
+        // Last, because the new pages cannot be read during this call.
+        if let Some(wallet) = self.wallet.as_mut().filter(|it| it.is_archiving_due(step)) {
+            wallet.archive_sales(step);
+        }
     }
 
     /// Emits the time of the next tick, if one is needed.
     fn schedule_tick(&self, step: &mut Step<'_>) {
         let judges = self.wallet.as_ref().and_then(Wallet::due_ms);
-        let owes = (self.relay.has_summary_backlog() || self.has_cleanup()).then_some(step.now_ms);
+        let archives = self.wallet.as_ref().is_some_and(|it| it.is_archiving_due(step));
+        let owes = (self.relay.has_summary_backlog() || archives || self.has_cleanup())
+            .then_some(step.now_ms);
         let interbank = self.links.interbank_due_ms(step.now_ms, self.replica());
         if let Some(ms) = [self.links.due_ms(), judges, owes, interbank].into_iter().flatten().min()
         {

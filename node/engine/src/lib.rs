@@ -289,3 +289,6 @@ pub use wallet::Keys;
 
 #[doc(hidden)]
 pub use self::EngineLoader as Opening;
+
+#[doc(hidden)]
+pub use relay::{MARKER_KEY as SUMMARIES_MARKER_KEY, is_summary as is_summary_key};

@@ -365,3 +365,15 @@ const _: () = assert!(OFFERS_PER_LINK_MAX <= UNDECIDED_PER_PAYER_MAX);
 const _: () = assert!(OUTPUTS_MAX > ITEMS_PER_TURN_MAX + CACHE_OFFERS_MAX);
 const _: () = assert!(MESSAGE_BYTES_MAX > hundi_ledger::offer::OFFER_BYTES_MAX);
 const _: () = assert!(MESSAGE_BYTES_MAX >= hundi_ledger::sync::MESSAGE_BYTES_MAX);
+
+/// The number of finished sales that stay in memory, for the first screens of the history.
+pub(crate) const RESIDENT_SALES: usize = 160;
+
+/// Sales per page of the archive. With the longest memos, they fit in one 64 KiB row.
+pub(crate) const ARCHIVE_PAGE_SALES: usize = 80;
+
+/// Maximum pages archived in one call: about 5 MB of writes, when an old wallet converts.
+pub(crate) const ARCHIVE_PAGES_PER_CALL_MAX: usize = 100;
+
+// The rest of a record takes under 480 bytes.
+const _: () = assert!(ARCHIVE_PAGE_SALES * (480 + hundi_ledger::limits::MEMO_BYTES_MAX) < 1 << 16);

@@ -74,7 +74,7 @@ impl EngineLoader {
         } else if is_summary(key) {
             let restored = author_of(key).map(|author| self.replica.restore(author, bytes).is_ok());
             self.sound &= restored == Some(true);
-        } else {
+        } else if !key.starts_with(crate::wallet::ARCHIVE_PAGE_PREFIX) {
             self.state.push((key.to_vec(), bytes.to_vec()));
         }
     }

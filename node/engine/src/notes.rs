@@ -18,12 +18,15 @@ use hundi_ledger::sorted::SortedMap;
 pub(crate) const PREFIX: &[u8] = b"author/notes/";
 const TEXT_PREFIX: &[u8] = b"author/notes/text/";
 const CHANGE_PREFIX: &[u8] = b"author/notes/change/";
+/// More changes in a row make a wallet open faster, but each rewrites its row.
+const CHANGES_PER_ROW: u64 = 16;
 
 /// The notes and the change log, from [`crate::Engine::notes`].
 #[derive(Debug, Default)]
 pub struct Notes {
     texts: SortedMap<String, String>,
-    /// The ID of each changed payment, by consecutive cursors.
+    /// The IDs of the changed payments, one per line, by the first line's cursor. Cursors are
+    /// consecutive.
     changes: SortedMap<u64, String>,
 }
 
@@ -41,18 +44,20 @@ impl Notes {
 
     /// Returns the cursor of the latest change, or 0 if there was none.
     pub fn cursor(&self) -> u64 {
-        self.changes.last_key_value().map_or(0, |(cursor, _)| *cursor)
+        self.changes.last_key_value().map_or(0, |(first, ids)| last_cursor(*first, ids))
     }
 
     /// Returns the changes after `cursor`, oldest first, each with its cursor and payment ID.
     /// Returns `None` if the log no longer has all of them, or never issued that cursor.
     pub fn changes_after(&self, cursor: u64) -> Option<impl Iterator<Item = (u64, &str)>> {
+        let before = self.changes.first_key_value().map_or(0, |(first, _)| first - 1);
         let is_complete = match cursor {
-            0 => self.changes.len() < CHANGES_MAX,
-            _ => [cursor, cursor.saturating_add(1)].iter().any(|it| self.changes.contains_key(it)),
+            0 => self.cursor() - before < CHANGES_MAX as u64,
+            _ => (before..=self.cursor()).contains(&cursor),
         };
-        let later = self.changes.range(cursor.saturating_add(1)..);
-        is_complete.then(|| later.map(|(cursor, id)| (*cursor, id.as_str())))
+        let rows = self.changes.range(cursor.saturating_sub(CHANGES_PER_ROW)..);
+        let changes = rows.flat_map(|(first, ids)| (*first..).zip(ids.split('\n')));
+        is_complete.then(|| changes.filter(move |(at, _)| *at > cursor))
     }
 
     pub(crate) fn take(state: &mut Vec<(Vec<u8>, Vec<u8>)>) -> Result<Self, LoadError> {
@@ -79,14 +84,25 @@ impl Notes {
         // Starting at the time keeps a cursor of another log, such as one that a downgrade has
         // deleted, from being valid in this one.
         let cursor = if self.changes.is_empty() { step.now_ms } else { self.cursor() } + 1;
-        step.write_row(key(cursor), Some(codec::encode(&(cursor, &id))));
-        self.changes.insert(cursor, id);
-        if self.changes.len() > CHANGES_MAX
-            && let Some((oldest, _)) = self.changes.pop_first()
+        let (first, ids) = match self.changes.last_key_value() {
+            Some((first, ids)) if cursor - first < CHANGES_PER_ROW => {
+                (*first, ids.clone() + "\n" + &id)
+            }
+            _ => (cursor, id),
+        };
+        step.write_row(key(first), Some(codec::encode(&(first, &ids))));
+        self.changes.insert(first, ids);
+        if let Some((&oldest, ids)) = self.changes.first_key_value()
+            && cursor - last_cursor(oldest, ids) >= CHANGES_MAX as u64
         {
+            self.changes.pop_first();
             step.delete_state(key(oldest));
         }
     }
+}
+
+fn last_cursor(first: u64, ids: &str) -> u64 {
+    first + ids.bytes().filter(|it| *it == b'\n').count() as u64
 }
 
 #[cfg(test)]
@@ -138,9 +154,9 @@ mod tests {
             reloaded(|it, step| (0..count).for_each(|id| it.log_change(step, id.to_string())))
         };
         let count = |notes: &Notes, cursor| notes.changes_after(cursor).map(Iterator::count);
-        let (short, full) = (log(2), log(CHANGES_MAX + 1));
+        let (short, full) = (log(2), log(CHANGES_MAX + 16));
         let counts = [0, 7, 1_001, 1_002, 1_003].map(|cursor| count(&short, cursor));
         assert_eq!(counts, [Some(2), None, Some(1), Some(0), None]);
-        assert_eq!([0, 1_000, 1_001].map(|it| count(&full, it)), [None, None, Some(CHANGES_MAX)]);
+        assert_eq!([0, 1_015, 1_016].map(|it| count(&full, it)), [None, None, Some(CHANGES_MAX)]);
     }
 }

@@ -9,7 +9,8 @@ mod prefetch;
 mod summary;
 
 pub(crate) use fault::Faults;
-pub(crate) use summary::{author_of, is_marker_key, is_summary, marker_matches};
+pub use summary::{MARKER_KEY, is_summary};
+pub(crate) use summary::{author_of, is_marker_key, marker_matches};
 
 use crate::output::Published;
 use crate::step::Step;

@@ -65,6 +65,14 @@ pub(crate) struct View<'a> {
 }
 
 impl Shelf for View<'_> {
+    fn has_archive(&self) -> bool {
+        self.shelf.has_archive()
+    }
+
+    fn archive_page(&self, key: &[u8]) -> Option<Vec<u8>> {
+        self.shelf.archive_page(key)
+    }
+
     fn item(&self, key: &Key) -> Option<Vec<u8>> {
         match self.stored.get(key) {
             Some(bytes) => bytes.clone(),
@@ -265,6 +273,14 @@ impl Step<'_> {
 }
 
 impl Shelf for Step<'_> {
+    fn has_archive(&self) -> bool {
+        self.shelf.has_archive()
+    }
+
+    fn archive_page(&self, key: &[u8]) -> Option<Vec<u8>> {
+        self.shelf.archive_page(key)
+    }
+
     fn item(&self, key: &Key) -> Option<Vec<u8>> {
         self.view().item(key)
     }

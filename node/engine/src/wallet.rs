@@ -11,6 +11,7 @@
 //! engine to execute.
 
 mod acceptance;
+mod archive;
 mod box_messages;
 mod clone_detection;
 mod cover;
@@ -40,6 +41,7 @@ mod validation;
 
 pub use crate::error::{PayError, RefundError, RequestError, SignError, WalletUnavailable};
 pub use crate::payment::{PaymentState, Purpose};
+pub use archive::ARCHIVE_PAGE_PREFIX;
 pub(crate) use effect::WalletEffect;
 pub(crate) use names::named_grant;
 pub use query::{Balance, GrantView, PaymentAssurance, PaymentView};
@@ -51,6 +53,7 @@ use crate::limits::SHARED_SECRETS_MAX;
 use crate::message::KeyProof;
 use alloc::collections::VecDeque;
 use alloc::vec::Vec;
+use core::ops::Bound;
 use hundi_ledger::body::Plaintext;
 use hundi_ledger::id::{AuthorId, BankNumber, Hash, NetworkId, RequestId};
 use hundi_ledger::log::Log;
@@ -111,8 +114,9 @@ pub(crate) struct Wallet {
     network: NetworkId,
     keys: Keys,
     log: Log,
-    /// The history of every entry that this device signed or received, by entry id.
+    /// The history of every entry that this device signed or received, by entry id, except `archive`.
     records: SortedMap<Hash, Record>,
+    archive: archive::Archive,
     /// The ids of each payment's refunds, including failed ones.
     refunds: SortedMap<Hash, SortedSet<Hash>>,
     /// The ids of this device's own entries, by sequence number.
@@ -120,9 +124,9 @@ pub(crate) struct Wallet {
     /// Ids of the entries for which this device still has something to deliver to the bank or the
     /// payee. See `Record::is_open`.
     open: SortedSet<Hash>,
-    /// Ids of the entries that the bank has processed. They stay stored until their settlement
+    /// The entries that the bank has processed, by author. They stay stored until their settlement
     /// deadline, in case the bank loses them.
-    kept: SortedSet<Hash>,
+    kept: SortedSet<(AuthorId, Hash)>,
     /// Ids of the entries that the bank once processed but, according to its newer records, has
     /// lost. They must be resubmitted.
     lost: SortedSet<Hash>,
@@ -168,6 +172,7 @@ impl Wallet {
             keys,
             log,
             records: SortedMap::new(),
+            archive: archive::Archive::default(),
             refunds: SortedMap::new(),
             own: SortedMap::new(),
             open: SortedSet::new(),
@@ -224,6 +229,13 @@ impl Wallet {
         self.open.iter().filter_map(|id| self.records.get(id))
     }
 
+    /// Returns the records of the processed entries that stay stored, of one author or of all.
+    fn kept_records(&self, author: Option<AuthorId>) -> impl Iterator<Item = &Record> {
+        let end =
+            |byte| author.map_or(Bound::Unbounded, |it| Bound::Included((it, Hash([byte; 32]))));
+        self.kept.range((end(0), end(u8::MAX))).filter_map(|(_, id)| self.records.get(id))
+    }
+
     /// Returns the records of this device's own entries, newest first.
     fn own_records(&self) -> impl Iterator<Item = &Record> {
         self.own.values().rev().filter_map(|id| self.records.get(id))
@@ -269,10 +281,10 @@ impl Wallet {
             _ => self.lapsed.remove(&record.id),
         };
         if record.is_open() || !record.is_kept() {
-            self.kept.remove(&record.id);
+            self.kept.remove(&(record.author(), record.id));
             self.lost.remove(&record.id);
         } else {
-            self.kept.insert(record.id);
+            self.kept.insert((record.author(), record.id));
         }
         if record.ended {
             self.waiting.remove(&record.id);
@@ -286,7 +298,12 @@ impl Wallet {
             self.waiting.remove(&record.id);
             if let Some((id, _)) = &record.receipt {
                 self.receipts.remove(id);
-                self.receipts_done.insert(*id);
+                // Once the payment has ended, its receipt is no longer in circulation.
+                if record.ended {
+                    self.receipts_done.remove(id)
+                } else {
+                    self.receipts_done.insert(*id)
+                };
             }
         }
         self.records.insert(record.id, record);

@@ -22,6 +22,7 @@ use futures::future::BoxFuture;
 use futures::{Sink, Stream};
 use hundi_api::mesh::MeshHealth;
 use hundi_engine::ask::Ask;
+use hundi_engine::output::Published;
 use hundi_engine::{
     Answer, Command, Config as EngineConfig, Control, Engine, Event, Keys, LoadError,
 };
@@ -84,7 +85,7 @@ pub struct Config {
 }
 
 /// Services and limits supplied by the program that embeds a daemon.
-#[derive(Debug, Default)]
+#[derive(Debug)]
 pub struct Platform {
     /// The time source.
     pub clock: Clock,
@@ -92,6 +93,16 @@ pub struct Platform {
     pub radio: Option<ble::hosted::Host>,
     /// Memory and file sizes of the store.
     pub store: StoreOptions,
+}
+
+/// A store takes up to two segments beyond twice its live bytes, and a device has little to store.
+const SEGMENT_BYTES: u64 = 4 << 20;
+
+impl Default for Platform {
+    fn default() -> Self {
+        let store = StoreOptions { segment_bytes: SEGMENT_BYTES, ..StoreOptions::default() };
+        Self { clock: Clock::default(), radio: None, store }
+    }
 }
 
 /// Error starting a daemon.
@@ -217,6 +228,9 @@ impl Daemon {
     ) -> StartResult {
         let (store, report) = Store::open(&config.store, store)?;
         tracing::info!(?report, "store open");
+        if config.engine.intake && config.keys.is_none() {
+            store.defer_index_syncs();
+        }
         let store = Arc::new(store);
         let network_id = config.network.id();
         // After an index rebuild or damage, the engine re-verifies every item.
@@ -347,6 +361,21 @@ impl Daemon {
             (*current, *was_chosen) = (name, is_chosen);
         }
         Ok(())
+    }
+
+    /// Like [`ask::Publish`](hundi_engine::ask::Publish), for records that this process's bank has
+    /// just signed. Their signatures are not verified again.
+    ///
+    /// # Errors
+    /// Fails if the daemon has stopped.
+    #[doc(hidden)]
+    pub async fn publish_own(&self, items: Vec<Vec<u8>>) -> Result<Vec<Published>, Stopped> {
+        let (reply, answer) = oneshot::channel();
+        self.requests.send(Request::PublishOwn { items, reply }).await.map_err(|_| Stopped)?;
+        match answer.await {
+            Ok(Answer::Publish(outcomes)) => Ok(outcomes),
+            _ => Err(Stopped),
+        }
     }
 
     fn village(&self) -> MutexGuard<'_, (Option<VillageName>, bool)> {

@@ -76,7 +76,7 @@ impl Reader {
         let offered =
             progress.messages.first().and_then(|message| offered_entry_id(message, &network));
         let unanswered = || {
-            let own = engine.history(shelf);
+            let own = engine.outgoing(shelf);
             own.iter().filter_map(|it| Some((it.id, progress_of(it)?))).collect()
         };
         let about =

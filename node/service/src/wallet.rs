@@ -7,6 +7,7 @@ use crate::payment::{self, first_part, is_payer_proven};
 use crate::reason::{pay_error_code, pay_error_message, reason, request_error_code};
 use crate::village_box::BoxName;
 use crate::{Refusal, app, cover};
+use core::ops::Range;
 use data_encoding::HEXLOWER;
 use hundi_api::cover::{CoveredHistory, CoveredPayment};
 use hundi_api::mesh::Alerts;
@@ -122,7 +123,15 @@ pub fn history(engine: &Engine, shelf: &dyn Shelf) -> History {
 
 /// Like [`history`], with each payment's cover.
 pub fn covered_history(engine: &Engine, shelf: &dyn Shelf) -> CoveredHistory {
-    let firsts = engine.history(shelf).into_iter();
+    covered_pages(engine, shelf, 0..usize::MAX)
+}
+
+pub(crate) fn covered_pages(
+    engine: &Engine,
+    shelf: &dyn Shelf,
+    pages: Range<usize>,
+) -> CoveredHistory {
+    let firsts = engine.history_in(pages, shelf).into_iter();
     let firsts = firsts.filter(|it| first_part(it) == it.id);
     let mut history = CoveredHistory::default();
     history.payments =
@@ -413,11 +422,8 @@ pub fn limit(body: Limit) -> Result<Order<Signed>, Refusal> {
 
 /// Returns the IDs of this device's payments of a request, newest first.
 fn payments_of(engine: &Engine, shelf: &dyn Shelf, request: RequestId) -> Vec<Hash> {
-    let is_it = |view: &&PaymentView| {
-        view.outgoing
-            && matches!(view.purpose, Purpose::Payment { request: of, .. } if of == request)
-    };
-    engine.history(shelf).iter().filter(is_it).map(first_part).collect()
+    let is_it = |view: &&PaymentView| matches!(view.purpose, Purpose::Payment { request: of, .. } if of == request);
+    engine.outgoing(shelf).iter().filter(is_it).map(first_part).collect()
 }
 
 fn find(engine: &Engine, shelf: &dyn Shelf, id: Hash) -> Result<PaymentView, Refusal> {

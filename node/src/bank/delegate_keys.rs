@@ -167,7 +167,7 @@ impl DelegateKeys {
             free_bytes_min: 0,
         };
         let membership = Membership::open(home, self.derive(&salt), self.device.client.clone())?;
-        let store = StoreOptions { cache_bytes: INDEX_CACHE_BYTES, ..StoreOptions::default() };
+        let store = StoreOptions { cache_bytes: INDEX_CACHE_BYTES, ..Platform::default().store };
         let platform = Platform { clock: membership.clock(), radio: None, store };
         let (daemon, _, task) = Daemon::start_on(config, platform).await?;
         let bank = BankLink::start_with(daemon.clone(), membership, Arc::clone(&self.connectivity));

@@ -8,6 +8,7 @@ use crate::step::View;
 use crate::wallet::{Balance, PaymentView, Wallet, named_grant};
 use alloc::string::String;
 use alloc::vec::Vec;
+use core::ops::Range;
 use hundi_ledger::id::{AuthorId, Hash, NetworkId, RequestId};
 use hundi_ledger::money::{Amount, Currency};
 use hundi_ledger::record::Signed;
@@ -193,8 +194,25 @@ impl Engine {
 
     /// Returns every entry that the wallet has signed or received, newest first.
     pub fn history(&self, shelf: &dyn Shelf) -> Vec<PaymentView> {
+        self.history_in(0..usize::MAX, shelf)
+    }
+
+    /// Returns the number of pages of the history. Page 0 is in memory, and has everything but a
+    /// shop's old settled sales. Those follow on the other pages, newest first.
+    pub fn history_pages(&self) -> usize {
+        self.wallet.as_ref().map_or(1, Wallet::history_pages)
+    }
+
+    /// Like [`Engine::history`], for some of its [pages](Engine::history_pages).
+    pub fn history_in(&self, pages: Range<usize>, shelf: &dyn Shelf) -> Vec<PaymentView> {
         let wallet = self.wallet.as_ref();
-        wallet.map(|wallet| wallet.history(self.replica(), &self.view(shelf))).unwrap_or_default()
+        wallet.map(|it| it.history(self.replica(), &self.view(shelf), pages)).unwrap_or_default()
+    }
+
+    /// Returns the entries that this device has signed, newest first.
+    pub fn outgoing(&self, shelf: &dyn Shelf) -> Vec<PaymentView> {
+        let wallet = self.wallet.as_ref();
+        wallet.map(|it| it.outgoing(self.replica(), &self.view(shelf))).unwrap_or_default()
     }
 
     /// Returns the history record of the entry `id`, if the wallet has signed or received it.

@@ -57,9 +57,8 @@ impl Relay {
         &self,
         record: &Signed<T>,
     ) -> Option<(PublicKey, Hash, Signature)> {
-        let mut certificates = self.replica.trust().of(record.bank());
-        let certificate = certificates.find(|it| it.number == record.certificate())?;
-        Some((certificate.key, record.id(), record.signature()))
+        let key = self.replica.trust().key(record.bank(), record.certificate())?;
+        Some((key, record.id(), record.signature()))
     }
 
     /// Returns whether an entry would be accepted for replication if its signature is valid.

@@ -17,7 +17,7 @@ const PREFIX: &[u8] = b"author/";
 /// wallet from opening.
 const DISPOSABLE_PREFIX: &[u8] = b"author/~";
 /// Key of the marker row that is present only while every author has a valid stored summary.
-const MARKER_KEY: &[u8] = b"authors";
+pub const MARKER_KEY: &[u8] = b"authors";
 /// Version of the summary format. A store with another version is loaded in full.
 const FORMAT_VERSION: u8 = 2;
 
@@ -59,7 +59,8 @@ pub(crate) fn marker_matches(replica: &Replica, bytes: &[u8]) -> bool {
     bytes == codec::encode(&marker_value(replica))
 }
 
-pub(crate) fn is_summary(key: &[u8]) -> bool {
+/// Whether a state row is an author's summary, which a full load writes anew.
+pub fn is_summary(key: &[u8]) -> bool {
     // A summary's key also matches `DISPOSABLE_PREFIX` if its bank number starts with the byte `~`.
     // The length tells them apart: only a summary's key parses as an author id.
     let is_other = key.starts_with(DISPOSABLE_PREFIX)

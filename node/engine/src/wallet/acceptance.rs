@@ -62,8 +62,7 @@ impl Wallet {
     pub(crate) fn restore_acceptances(&mut self, shelf: &dyn Shelf) {
         let is_stored =
             |(id, _): &(Hash, _)| shelf.item(&Key::receipt(self.author(), *id)).is_some();
-        let kept = self.kept.iter().filter_map(|id| self.records.get(id));
-        let sending = kept.filter(|it| {
+        let sending = self.kept_records(None).filter(|it| {
             self.is_settled_by_other_bank(it) && it.receipt.as_ref().is_some_and(is_stored)
         });
         for record in Vec::from_iter(sending.cloned()) {

@@ -7,6 +7,7 @@
 use super::lookup::checkpoint;
 use super::parts::sum;
 use super::record::Record;
+use super::update::author_of;
 use super::{PaymentState, Purpose, Wallet};
 use crate::cover::{CoverExchange, CoverView, Guarantee, GuaranteeStatus};
 use crate::output::Event;
@@ -75,6 +76,21 @@ impl Coverage {
     fn store(&mut self, step: &mut Step<'_>, id: Hash, mark: Mark) {
         step.put_state([COVER_KEY, &id.0].concat(), &mark);
         self.index(id, mark);
+    }
+
+    pub(super) fn is_pending(&self, id: &Hash) -> bool {
+        self.pending.contains(id)
+    }
+
+    /// Deletes the mark of a sale that is being archived.
+    pub(super) fn take_mark(&mut self, step: &mut Step<'_>, id: &Hash) -> Option<Guarantee> {
+        let mark = self.marks.remove(id)?;
+        step.delete_state([COVER_KEY, &id.0].concat());
+        Some(mark.guarantee)
+    }
+
+    pub(super) fn restore_mark(&mut self, step: &mut Step<'_>, id: Hash, guarantee: Guarantee) {
+        self.store(step, id, Mark { guarantee, entry: Vec::new() });
     }
 
     fn status(&self, id: &Hash) -> Option<GuaranteeStatus> {
@@ -146,9 +162,9 @@ impl Wallet {
             return;
         }
         // A restore can reopen a settled sale for as long as its entry is kept.
-        let kept = self.kept.iter().filter(|_| matches!(subject, Subject::Author(_)));
+        let kept = author_of(subject).into_iter().flat_map(|it| self.kept_records(Some(it)));
         let records =
-            self.coverage.pending.iter().chain(kept).filter_map(|id| self.records.get(id));
+            self.coverage.pending.iter().filter_map(|id| self.records.get(id)).chain(kept);
         let concerned = records.filter(|record| match subject {
             Subject::Author(author) => record.author() == author,
             Subject::Bank(bank) => record.author().bank == bank,

@@ -37,8 +37,8 @@ impl Wallet {
     /// wallet's stored payments.
     fn find_proof_in_history(&self, header: &Verified<SignedHeader>) -> Option<Verified<Proof>> {
         let claim = claim(&self.network, header);
-        let mut kept = self.open.iter().chain(&self.kept).filter_map(|id| {
-            let record = self.records.get(id)?;
+        let records = self.open_records().chain(self.kept_records(Some(header.header.author)));
+        let mut kept = records.filter_map(|record| {
             let mut headers = headers(record, &header.header.author);
             headers.find(|held| self::claim(&self.network, held).contradicts(&claim))
         });

@@ -1,5 +1,6 @@
 //! Loading of the wallet from persisted state.
 
+use super::archive::{ARCHIVE_PAGE_PREFIX, INDEX_PREFIX};
 use super::cover::COVER_KEY;
 use super::lookup::holds;
 use super::names::NAME_PREFIX;
@@ -44,7 +45,9 @@ impl Wallet {
                     wallet.coverage.load(suffix, &bytes).ok_or(LoadError::State(key))?;
                 } else if key == SUSPENDED_KEY {
                     wallet.suspended = read(&key, &bytes)?;
-                } else {
+                } else if let Some(suffix) = key.strip_prefix(INDEX_PREFIX) {
+                    wallet.archive.load(suffix, &bytes).ok_or(LoadError::State(key))?;
+                } else if !key.starts_with(ARCHIVE_PAGE_PREFIX) {
                     return Err(LoadError::State(key));
                 }
             }

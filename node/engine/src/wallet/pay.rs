@@ -105,7 +105,7 @@ impl Wallet {
         grant: &Grant,
         whole: Amount,
     ) -> Vec<(Grant, Amount)> {
-        if grant.lifetime_seconds() > HALF_SECONDS && (Part { place: 0, whole }).written().is_some()
+        if grant.ordinary_seconds() > HALF_SECONDS && (Part { place: 0, whole }).written().is_some()
         {
             let parts = self.parts_for(replica, step, whole, step.now());
             let are_halves = parts.len() == 2 && parts.iter().all(|(grant, _)| grant.is_half());

@@ -16,8 +16,7 @@ impl Wallet {
     /// Marks `author`'s payments for resubmission if the bank once processed them, but its newest
     /// checkpoint (signed payment outcomes) shows that it has lost them.
     pub(super) fn detect_lost(&mut self, replica: &Replica, shelf: &dyn Shelf, author: &AuthorId) {
-        let kept = self.kept.iter().filter_map(|id| self.records.get(id));
-        let kept: Vec<&Record> = kept.filter(|record| record.author() == *author).collect();
+        let kept: Vec<&Record> = self.kept_records(Some(*author)).collect();
         if kept.is_empty() {
             return;
         }
@@ -82,8 +81,7 @@ impl Wallet {
     /// Returns the keys of the payments that the bank has processed, which stay stored until their
     /// settlement deadline.
     pub(crate) fn kept_keys(&self) -> impl Iterator<Item = Key> {
-        let kept = self.kept.iter().filter_map(|id| self.records.get(id));
-        kept.map(|record| Key::entry(record.author(), record.id))
+        self.kept.iter().map(|(author, id)| Key::entry(*author, *id))
     }
 
     /// Records that `peer` holds a copy of each pending payment whose payer's id is in `compared`,

@@ -4,6 +4,7 @@ use super::record::Record;
 use super::{PaymentState, Purpose, Wallet, parts};
 use alloc::string::String;
 use alloc::vec::Vec;
+use core::ops::Range;
 use hundi_ledger::id::{AuthorId, Hash, RequestId, Serial};
 use hundi_ledger::money::{Amount, Currency};
 use hundi_ledger::record::checkpoint::Outcome;
@@ -209,7 +210,9 @@ impl Wallet {
                 record.outgoing && open(record) && refunds(record) && !spends(record)
             }),
             received_verified: sum(&|record| received(record, PaymentState::Received)),
-            received_settled: sum(&|record| received(record, PaymentState::Settled)),
+            received_settled: sum(&|record| received(record, PaymentState::Settled))
+                .add(self.archive.total())
+                .unwrap_or(Amount::MAX),
         }
     }
 
@@ -227,12 +230,30 @@ impl Wallet {
         GrantView { serial, limit, left, cap, payments_left, expiry, claim_until }
     }
 
-    /// Returns every entry that the wallet has signed or received, newest first.
-    pub(crate) fn history(&self, replica: &Replica, shelf: &dyn Shelf) -> Vec<PaymentView> {
-        let mut records: Vec<&Record> = self.records.values().collect();
+    pub(crate) fn history_pages(&self) -> usize {
+        1 + self.archive.page_count()
+    }
+
+    /// Returns the entries of these [pages](crate::Engine::history_pages), newest first.
+    pub(crate) fn history(
+        &self,
+        replica: &Replica,
+        shelf: &dyn Shelf,
+        pages: Range<usize>,
+    ) -> Vec<PaymentView> {
+        let mut archived = Vec::new();
+        for page in pages.start.max(1)..pages.end.min(self.history_pages()) {
+            archived.append(&mut self.archive.page(shelf, self.archive.page_count() - page));
+        }
+        let resident = self.records.values().filter(|_| pages.contains(&0));
+        let mut records: Vec<&Record> = resident.chain(&archived).collect();
         records
             .order_by(|record| core::cmp::Reverse((record.first_at, record.sequence(), record.id)));
         records.into_iter().map(|record| view(self, replica, shelf, record)).collect()
+    }
+
+    pub(crate) fn outgoing(&self, replica: &Replica, shelf: &dyn Shelf) -> Vec<PaymentView> {
+        self.own_records().map(|record| view(self, replica, shelf, record)).collect()
     }
 
     /// Returns the history record of one entry.
@@ -242,7 +263,8 @@ impl Wallet {
         shelf: &dyn Shelf,
         id: &Hash,
     ) -> Option<PaymentView> {
-        self.records.get(id).map(|record| view(self, replica, shelf, record))
+        let view = |record: &Record| view(self, replica, shelf, record);
+        self.records.get(id).map(view).or_else(|| self.archive.find(shelf, id).as_ref().map(view))
     }
 }
 

@@ -117,6 +117,9 @@ impl Wallet {
             }
             return self.validate_payment(step, replica, &id, link);
         }
+        if self.archive.find(step, &id).is_some() {
+            return;
+        }
         // If the bank has already processed the payment, record its outcome without signing a
         // receipt. The exception is a settled payment that must be refused, such as one for a
         // cancelled request.

@@ -30,6 +30,7 @@ impl Wallet {
         returned: Amount,
         memo: Text<MEMO_BYTES_MAX>,
     ) -> Result<Hash, RefundError> {
+        self.unarchive(step, &payment);
         let original = self.records.get(&payment).ok_or(RefundError::Unknown)?;
         let paid = !original.outgoing && matches!(original.purpose, Purpose::Payment { .. });
         let party = original.party.filter(|_| paid).ok_or(RefundError::Unknown)?;

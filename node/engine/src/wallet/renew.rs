@@ -31,6 +31,9 @@ const BULLETIN_AGE_SECONDS_MAX: u32 = 36 * 3_600;
 /// A new grant's checkpoint that has not arrived in this time is not on its way.
 const CHECKPOINT_DELAY_SECONDS_MAX: u32 = 600;
 
+/// The number of renewals without a payment after which a device is idle: a week, if it is connected.
+const IDLE_RENEWALS: usize = 14;
+
 /// The peer with which the device has just synced.
 #[derive(Clone, Copy)]
 pub(crate) enum Contact {
@@ -111,15 +114,16 @@ impl Wallet {
             Contact::Gateway { has_village } => {
                 // A phone that has joined a village does not wait for its longer halves. The bank
                 // may have kept the ordinary terms, so it asks early only once.
-                let is_outdated = older.lifetime_seconds() == HALF_SECONDS
-                    && (newest.lifetime_seconds() > HALF_SECONDS
+                let is_outdated = older.ordinary_seconds() == HALF_SECONDS
+                    && (newest.ordinary_seconds() > HALF_SECONDS
                         || has_village && !self.has_recent_request(clock));
-                is_outdated || age >= newest.renewal_age_seconds()
+                is_outdated
+                    || age >= newest.renewal_age_seconds() && !self.can_wait(older, newest, clock)
             }
             // The bank's signed time stands still at a relay that is cut off.
             Contact::Anonymous => {
                 let time = if bank_time == 0 { clock } else { bank_time };
-                is_bank_in_reach(time, newest, clock)
+                is_bank_in_reach(time, newest, clock) && !self.can_wait(older, newest, clock)
             }
             Contact::Neighbour => {
                 age >= HALF_AGE_AWAY_SECONDS
@@ -128,6 +132,20 @@ impl Wallet {
             }
         });
         (last < newest.serial && is_due).then(|| Renewal::Next(grant()))
+    }
+
+    /// Whether the device's latest entries are all routine renewals.
+    fn is_idle(&self) -> bool {
+        let is_routine = |it: &&Record| it.purpose == Purpose::GrantRequest { limit: Amount::ZERO };
+        self.own_records().take(IDLE_RENEWALS).filter(is_routine).count() == IDLE_RENEWALS
+    }
+
+    /// Whether an idle device's extended halves outlast those that an ordinary renewal would leave it.
+    fn can_wait(&self, older: &Grant, newest: &Grant, clock: u32) -> bool {
+        let wanted = clock.saturating_add(newest.ordinary_seconds());
+        newest.expiry >= wanted
+            && older.expiry >= wanted - newest.renewal_age_seconds()
+            && self.is_idle()
     }
 
     /// Returns the oldest half that came without the outcomes of this device's log, if the device
@@ -206,8 +224,9 @@ impl Wallet {
             highest.map(|grant| grant.serial.0)
         });
         let serial = held.and_then(|serial| serial.checked_add(1)).ok_or(SignError::Full)?;
-        let plaintext =
-            Some(Plaintext::GrantRequest(GrantRequest { serial: Serial(serial), limit }));
+        let serial =
+            if limit.is_zero() && self.is_idle() { GrantRequest::IDLE } else { Serial(serial) };
+        let plaintext = Some(Plaintext::GrantRequest(GrantRequest { serial, limit }));
         let purpose = Purpose::GrantRequest { limit };
         self.sign(step, Draft::unpaid(Kind::GRANT_REQUEST, grant, purpose, plaintext))
     }

@@ -7,7 +7,7 @@ use super::{PaymentState, Purpose, Wallet, WalletEffect};
 use crate::output::Event;
 use crate::step::Step;
 use alloc::vec::Vec;
-use hundi_ledger::id::Hash;
+use hundi_ledger::id::{AuthorId, Hash};
 use hundi_ledger::record::checkpoint::{Checkpoint, Outcome};
 use hundi_ledger::record::item::Subject;
 use hundi_ledger::replica::{Key, Replica, Shelf};
@@ -47,12 +47,9 @@ impl Wallet {
         let settled = settled.filter(|record| record.state == PaymentState::Settled);
         // Also revisit finished payments whose settlement deadline has passed, to delete their
         // stored entries.
-        let ending = self.kept.iter().filter(|id| {
-            let record = self.records.get(*id);
-            record.is_some_and(|record| has_lapsed(replica, record))
-        });
-        let open = self.open.iter().chain(&self.lapsed).chain(ending);
-        let open = open.filter_map(|id| self.records.get(id));
+        let ending = self.kept_records(author_of(subject)).filter(|it| has_lapsed(replica, it));
+        let open = self.open.iter().chain(&self.lapsed);
+        let open = open.filter_map(|id| self.records.get(id)).chain(ending);
         let records: Vec<Record> = open.chain(settled).filter(concerned).cloned().collect();
         let mut changed = Vec::new();
         for mut record in records {
@@ -156,4 +153,11 @@ fn lists_returned_payment(replica: &Replica, shelf: &dyn Shelf, subject: Subject
     let Subject::Author(author) = subject else { return false };
     let held = checkpoint(replica, shelf, &author);
     held.is_some_and(|held| held.names.iter().any(|name| name.outcome == Outcome::Returned))
+}
+
+pub(super) fn author_of(subject: Subject) -> Option<AuthorId> {
+    match subject {
+        Subject::Author(author) => Some(author),
+        Subject::Bank(_) => None,
+    }
 }

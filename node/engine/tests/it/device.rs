@@ -24,6 +24,14 @@ pub struct Store {
 }
 
 impl Shelf for Store {
+    fn has_archive(&self) -> bool {
+        true
+    }
+
+    fn archive_page(&self, key: &[u8]) -> Option<Vec<u8>> {
+        self.state.get(key).cloned()
+    }
+
     fn item(&self, key: &Key) -> Option<Vec<u8>> {
         self.items.item(key)
     }

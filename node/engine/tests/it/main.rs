@@ -4,6 +4,7 @@
 
 mod acceptance;
 mod alerts;
+mod archive;
 mod bank;
 mod boundary;
 mod chaos;

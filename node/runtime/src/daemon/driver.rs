@@ -64,6 +64,7 @@ pub(super) type DeferredReply = Box<dyn FnOnce() + Send>;
 pub(super) enum Request {
     Command { command: Box<Command>, reply: oneshot::Sender<Answer> },
     Noted { command: Box<Command>, note: (String, String), reply: oneshot::Sender<Answer> },
+    PublishOwn { items: Vec<Vec<u8>>, reply: oneshot::Sender<Answer> },
     Control(Control),
     Query(EngineQuery),
     Items { reply: oneshot::Sender<Vec<Vec<u8>>> },
@@ -301,9 +302,13 @@ impl Driver {
                     let items = items.iter().map(Vec::as_slice);
                     self.verify_ahead(self.engine.upcoming_signatures(items, &self.overlay)).await;
                 }
-                self.commands += 1;
-                self.answers.insert(self.commands, reply);
-                self.input(Input::Command { id: self.commands, command: *command }).await;
+                self.command(*command, reply).await;
+            }
+            Request::PublishOwn { items, reply } => {
+                let signatures =
+                    self.engine.upcoming_signatures(items.iter().map(Vec::as_slice), &self.overlay);
+                self.engine.verifier().assume_valid(signatures);
+                self.command(ask::Publish { items }.into(), reply).await;
             }
             Request::Noted { command, note, reply } => {
                 self.commands += 1;
@@ -339,6 +344,12 @@ impl Driver {
             }
             Request::Stop(ended) => self.ended = Some(ended),
         }
+    }
+
+    async fn command(&mut self, command: Command, reply: oneshot::Sender<Answer>) {
+        self.commands += 1;
+        self.answers.insert(self.commands, reply);
+        self.input(Input::Command { id: self.commands, command }).await;
     }
 
     /// Passes messages scanned from QR codes to the engine over a temporary receive-only link.

@@ -1,7 +1,10 @@
 //! Store writer thread: commits batches in order, combines those that queue up (group commit), and
-//! reports the latest durable batch number to the event loop.
+//! reports the latest durable batch number to the event loop. It compacts the store in between.
 
+use super::storage_adapter::STATE_SUBJECT;
 use crate::store::{CommitError, Store, Write};
+use hundi_engine::{SUMMARIES_MARKER_KEY, is_summary_key};
+use std::collections::HashSet;
 use std::sync::Arc;
 use std::thread;
 use tokio::sync::mpsc;
@@ -16,10 +19,11 @@ const GROUP_WRITES_MAX: usize = 4096;
 /// limit.
 const GROUP_BYTES_MAX: usize = 4 << 20;
 
-/// Number of commits between compactions, which reclaim the space of deleted items.
-const COMMITS_PER_COMPACTION: u64 = 512;
-/// Maximum bytes moved per compaction, which takes about as long as a few commits.
-const COMPACTION_BYTES_MAX: u64 = 8 << 20;
+/// While writes never pause, one step of compaction follows this many bytes. A step reads 1 MiB and
+/// frees at least half, so it keeps up.
+const BYTES_PER_COMPACTION: usize = 256 << 10;
+/// Upper bound on the store's framing of one write.
+const WRITE_OVERHEAD_BYTES: usize = 16;
 
 /// A commit result sent from the writer thread to the event loop.
 pub(super) enum Report {
@@ -36,14 +40,30 @@ pub(super) type Batch = (u64, Vec<Write>);
 pub(super) fn start(store: Arc<Store>) -> (mpsc::Sender<Batch>, mpsc::Receiver<Report>) {
     let (batches, inbox) = mpsc::channel(QUEUE_MAX);
     let (outbox, reports) = mpsc::channel(QUEUE_MAX);
-    thread::spawn(move || run(&store, inbox, &outbox));
+    thread::spawn(move || {
+        if let Err(error) = run(&store, inbox, &outbox) {
+            // Sending fails only if the daemon has exited.
+            drop(outbox.blocking_send(Report::Failed(error)));
+        }
+    });
     (batches, reports)
 }
 
-fn run(store: &Store, mut inbox: mpsc::Receiver<Batch>, outbox: &mpsc::Sender<Report>) {
-    let mut next = inbox.blocking_recv();
-    let mut commits: u64 = 0;
-    while let Some((mut number, mut writes)) = next.take() {
+fn run(
+    store: &Store,
+    mut inbox: mpsc::Receiver<Batch>,
+    outbox: &mpsc::Sender<Report>,
+) -> Result<(), CommitError> {
+    let mut written = 0;
+    loop {
+        while !inbox.is_closed() && (inbox.is_empty() || written >= BYTES_PER_COMPACTION) {
+            written = written.saturating_sub(BYTES_PER_COMPACTION);
+            if !store.compact_if_needed()? {
+                written = 0;
+                break;
+            }
+        }
+        let Some((mut number, mut writes)) = inbox.blocking_recv() else { return Ok(()) };
         let mut bytes = size(&writes);
         // Group commit: merge batches that have queued up in the meantime.
         while writes.len() < GROUP_WRITES_MAX && bytes < GROUP_BYTES_MAX {
@@ -52,24 +72,43 @@ fn run(store: &Store, mut inbox: mpsc::Receiver<Batch>, outbox: &mpsc::Sender<Re
             bytes += size(&more);
             writes.extend(more);
         }
-        let report = match store.commit(&writes) {
-            Ok(()) => Report::Durable(number),
-            Err(error) => Report::Failed(error),
-        };
-        let failed = matches!(report, Report::Failed(_));
-        if outbox.blocking_send(report).is_err() || failed {
-            return;
+        drop_overwritten(&mut writes);
+        match store.commit(&writes) {
+            Err(CommitError::Limit { what: "batch", .. }) => commit_in_parts(store, writes)?,
+            committed => committed?,
         }
-        commits += 1;
-        if commits.is_multiple_of(COMMITS_PER_COMPACTION)
-            && let Err(error) = store.compact(COMPACTION_BYTES_MAX)
-        {
-            // Sending fails only if the daemon has exited.
-            drop(outbox.blocking_send(Report::Failed(error)));
-            return;
+        written += bytes;
+        if outbox.blocking_send(Report::Durable(number)).is_err() {
+            return Ok(());
         }
-        next = inbox.blocking_recv();
     }
+}
+
+/// Keeps only each key's last write. A busy shop's summary changes with every sale.
+fn drop_overwritten(writes: &mut Vec<Write>) {
+    let mut seen = HashSet::new();
+    let mut is_last = Vec::from_iter(writes.iter().rev().map(
+        |(Write::Put { subject, key, .. } | Write::Delete { subject, key })| {
+            seen.insert((subject, key))
+        },
+    ));
+    writes.retain(|_| is_last.pop() == Some(true));
+}
+
+/// Commits more than fits in a batch, as when a large bank retires a key. The deleted items and the
+/// authors' summaries follow the rest, which stays atomic. Meanwhile the summaries are marked as
+/// incomplete, so that a start after a crash verifies every item. No key may be written twice.
+fn commit_in_parts(store: &Store, writes: Vec<Write>) -> Result<(), CommitError> {
+    let (subject, key) = (STATE_SUBJECT.to_vec(), SUMMARIES_MARKER_KEY.to_vec());
+    let marker = store.get(&subject, &key)?;
+    let (later, mut first): (Vec<_>, Vec<_>) = writes.into_iter().partition(|write| match write {
+        Write::Put { subject, key, .. } => subject == STATE_SUBJECT && is_summary_key(key),
+        Write::Delete { subject, key } => subject != STATE_SUBJECT || is_summary_key(key),
+    });
+    first.push(Write::Delete { subject: subject.clone(), key: key.clone() });
+    store.commit(&first)?;
+    later.chunks(GROUP_WRITES_MAX / 8).try_for_each(|part| store.commit(part))?;
+    store.commit(marker.map(|value| Write::Put { subject, key, value }).as_slice())
 }
 
 fn size(writes: &[Write]) -> usize {
@@ -77,5 +116,63 @@ fn size(writes: &[Write]) -> usize {
         Write::Put { subject, key, value } => subject.len() + key.len() + value.len(),
         Write::Delete { subject, key } => subject.len() + key.len(),
     };
-    writes.iter().map(one).sum()
+    writes.iter().map(|it| one(it) + WRITE_OVERHEAD_BYTES).sum()
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::store::{BATCH_BYTES_MAX, Barrier, SEGMENT_BYTES_MIN, StoreOptions};
+
+    fn open(dir: &tempfile::TempDir) -> Arc<Store> {
+        let options = StoreOptions {
+            segment_bytes: SEGMENT_BYTES_MIN,
+            barrier: Barrier::Off,
+            ..StoreOptions::default()
+        };
+        Arc::new(Store::open(dir.path(), options).unwrap().0)
+    }
+
+    fn put(key: &[u8], bytes: usize) -> Write {
+        Write::Put { subject: STATE_SUBJECT.to_vec(), key: key.to_vec(), value: vec![7; bytes] }
+    }
+
+    #[test]
+    fn store_compacts_after_restart_without_writes() {
+        let dir = tempfile::tempdir().unwrap();
+        let store = open(&dir);
+        for round in 0..200 {
+            store.commit(&[put(b"hot", 2_000), put(&[round], 10)]).unwrap();
+        }
+        assert!(store.stats().unwrap().segments > 20);
+        drop(store);
+        let store = open(&dir);
+        let _writer = start(Arc::clone(&store));
+        let is_compact = || {
+            store
+                .stats()
+                .is_ok_and(|it| it.segment_bytes <= 2 * (it.used_bytes + SEGMENT_BYTES_MIN))
+        };
+        while !is_compact() {
+            thread::yield_now();
+        }
+        assert_eq!(store.values(STATE_SUBJECT).unwrap().len(), 201);
+    }
+
+    #[test]
+    fn oversized_batch_of_summaries_commits() {
+        let dir = tempfile::tempdir().unwrap();
+        let store = open(&dir);
+        store.commit(&[put(SUMMARIES_MARKER_KEY, 1)]).unwrap();
+        let summary = |it: usize| {
+            put(&[&b"author/"[..], &[1; 26], &(it as u64).to_be_bytes()].concat(), 8_192)
+        };
+        let count = BATCH_BYTES_MAX / 8_192;
+        let writes = [put(b"log", 1), put(b"log", 2)].into_iter().chain((0..count).map(summary));
+        let (batches, mut reports) = start(Arc::clone(&store));
+        batches.blocking_send((1, writes.collect())).unwrap();
+        assert!(matches!(reports.blocking_recv(), Some(Report::Durable(1))));
+        assert_eq!(store.keys(STATE_SUBJECT).unwrap().len(), count + 2);
+        assert_eq!(store.get(STATE_SUBJECT, b"log").unwrap(), Some(vec![7; 2]));
+    }
 }

@@ -3,6 +3,7 @@
 
 use super::StartError;
 use crate::store::{ReadError, Store, Write as StoreWrite};
+use hundi_engine::wallet::ARCHIVE_PAGE_PREFIX;
 use hundi_engine::{Config as EngineConfig, Engine, EngineLoader, Keys, Write};
 use hundi_ledger::id::{AuthorId, BankNumber};
 use hundi_ledger::record::item::Subject;
@@ -15,7 +16,9 @@ use std::sync::{Arc, Mutex, PoisonError};
 
 /// Store subject (key namespace) for the engine's own state. Its length differs from those of bank
 /// and author subjects, so it cannot collide with an item's.
-const STATE_SUBJECT: &[u8] = b"state";
+pub(super) const STATE_SUBJECT: &[u8] = b"state";
+/// Store subject for the pages of a wallet's archive, which are not read at start-up.
+const ARCHIVE_SUBJECT: &[u8] = b"archive";
 
 /// A location in the store: subject and key.
 type StoreKey = (Vec<u8>, Vec<u8>);
@@ -64,6 +67,13 @@ impl Overlay {
         self.failed.get_mut().unwrap_or_else(PoisonError::into_inner).take()
     }
 
+    fn get(&self, subject: &[u8], key: &[u8]) -> Option<Vec<u8>> {
+        match self.pending.get(subject).and_then(|writes| writes.get(key)) {
+            Some((_, value)) => value.clone(),
+            None => self.note_failure(self.store.get(subject, key)),
+        }
+    }
+
     fn note_failure<T: Default>(&self, read: Result<T, ReadError>) -> T {
         read.unwrap_or_else(|error| {
             let mut failed = self.failed.lock().unwrap_or_else(PoisonError::into_inner);
@@ -82,13 +92,17 @@ impl Overlay {
 }
 
 impl Shelf for Overlay {
+    fn has_archive(&self) -> bool {
+        true
+    }
+
+    fn archive_page(&self, key: &[u8]) -> Option<Vec<u8>> {
+        self.get(ARCHIVE_SUBJECT, key)
+    }
+
     fn item(&self, key: &Key) -> Option<Vec<u8>> {
         let (subject, key) = store_key(key);
-        let pending = self.pending.get(&subject);
-        if let Some((_, value)) = pending.and_then(|writes| writes.get(&key)) {
-            return value.clone();
-        }
-        self.note_failure(self.store.get(&subject, &key))
+        self.get(&subject, &key)
     }
 
     fn items(&self, author: &AuthorId) -> Vec<Vec<u8>> {
@@ -111,6 +125,9 @@ fn encode_write(write: Write) -> (StoreKey, Option<Vec<u8>>) {
     match write {
         Write::Item { key, bytes } => (store_key(&key), Some(bytes)),
         Write::DeleteItem { key } => (store_key(&key), None),
+        Write::State { key, bytes } if key.starts_with(ARCHIVE_PAGE_PREFIX) => {
+            ((ARCHIVE_SUBJECT.to_vec(), key), Some(bytes))
+        }
         Write::State { key, bytes } => ((STATE_SUBJECT.to_vec(), key), Some(bytes)),
         Write::DeleteState { key } => ((STATE_SUBJECT.to_vec(), key), None),
     }
@@ -165,7 +182,7 @@ fn read_all(store: &Store) -> Result<StoreContents, ReadError> {
     store.for_each(|subject, key, value| {
         if subject == STATE_SUBJECT {
             state.push((key.to_vec(), value.to_vec()));
-        } else {
+        } else if subject != ARCHIVE_SUBJECT {
             items.push((load_order(subject, key), value.to_vec()));
         }
     })?;

@@ -60,8 +60,7 @@ pub(super) fn balance(device: &DeviceView<'_>) -> Result<WalletBalance, Refusal>
 
 /// Returns the balance, and the number of entries that the device has signed.
 fn balance_with(device: &DeviceView<'_>, stored: &Value) -> Result<(WalletBalance, u64), Refusal> {
-    let mut signed = device.engine.history(device.shelf);
-    signed.retain(|it| it.outgoing);
+    let signed = device.engine.outgoing(device.shelf);
     let total = |is_counted: &dyn Fn(&PaymentView) -> bool| {
         let counted = signed.iter().filter(|it| is_counted(it));
         counted.fold(0_u64, |sum, it| sum.saturating_add(it.sum.minor()))

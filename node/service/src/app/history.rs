@@ -28,10 +28,11 @@ pub(super) fn list(device: &DeviceView<'_>, query: ListQuery) -> Result<WalletPa
     let mut page = WalletPayments::default();
     let rows = &mut page.payments;
     if query.source != Some(Source::Account) {
-        let own = wallet::covered_history(device.engine, device.shelf).payments;
+        let pages = query.archive.map_or(0..usize::MAX, |it| it..it.saturating_add(1));
+        let own = wallet::covered_pages(device.engine, device.shelf, pages).payments;
         rows.extend(own.into_iter().map(|row| device_row(device, row)));
     }
-    if query.source != Some(Source::Device) {
+    if query.source != Some(Source::Device) && query.archive.unwrap_or(0) == 0 {
         rows.extend(account_rows(device, lines::mentioning(device.engine, "")));
     }
     if query.source.is_none() {
@@ -46,6 +47,7 @@ pub(super) fn list(device: &DeviceView<'_>, query: ListQuery) -> Result<WalletPa
         page.next = rows.last().map(|it| it.row.payment.id.clone());
     }
     page.cursor = device.engine.notes().cursor().to_string();
+    page.archive_pages = device.engine.history_pages() - 1;
     Ok(page)
 }
 
