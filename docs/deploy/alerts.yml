@@ -106,6 +106,10 @@ groups:
         for: 5m
         labels: {severity: ticket}
         annotations: {summary: "{{ $labels.instance }}: guarantee exposure in {{ $labels.currency }} exceeds the pool"}
+      - alert: HundiApiKeyExpiring
+        expr: hundi_gateway_expiring_api_keys > 0
+        labels: {severity: ticket}
+        annotations: {summary: "{{ $labels.instance }}: an API key expires soon"}
       - alert: HundiForgeries
         expr: sum by (instance) (increase(hundi_gateway_items_total{reason=~"malformed|signature"}[10m])) > 1000
         labels: {severity: ticket}

@@ -164,6 +164,7 @@ async fn initialise(
         android,
         penalty,
         late_seconds,
+        keeps_short_halves,
         webhooks,
         mut rails,
         full_sync,
@@ -227,8 +228,11 @@ async fn initialise(
     let controls = vec![Control::Filter { bank: number, full_sync }, Control::KeepOutbox];
     let (opened, (daemon, listener, node)) = open_with_node(opening, node, controls).await?;
     // Reject a stale certificates file: the bank would sign with superseded keys.
-    if opened.bank.0.certificates().iter().any(|installed| !loaded.certificates.contains(installed))
-    {
+    if !keys::certificates::includes(
+        &network.id(),
+        &loaded.certificates,
+        opened.bank.0.certificates(),
+    ) {
         daemon.stop().await;
         return Err(BuildError::OlderCertificates);
     }
@@ -330,6 +334,7 @@ async fn initialise(
         admission: access,
         db: register,
         public_url: people_url,
+        extends_idle: !keeps_short_halves,
         android,
         outbound: Outbound::new(&back_office.programs.webhook_networks, &webhooks),
         genesis: network.clone(),
@@ -530,6 +535,10 @@ impl Application {
         intakes.spawn(jobs::write_probe::run(Arc::clone(&shared)));
         intakes.spawn(projection::run(Arc::clone(&shared)));
         intakes.spawn(renewer.run());
+        intakes.spawn(hundi_gateway_operations::system::archive::run(Arc::clone(&shared)));
+        hundi_gateway_operations::system::status::have_keys_changed(&shared);
+        intakes.spawn(hundi_gateway_operations::system::expiring_keys::run(Arc::clone(&shared)));
+        intakes.spawn(jobs::key_rotation::run(Arc::clone(&shared)));
         intakes.spawn(jobs::mesh_access::run(Arc::clone(&shared)));
         intakes.spawn(jobs::offline_policies::run(Arc::clone(&shared)));
         if let Some(high_water) = &self.high_water {

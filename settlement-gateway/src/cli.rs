@@ -234,7 +234,13 @@ enum Command {
     ///
     /// Recomputes the books from the stored events and evidence. Exits with status 1 if a check
     /// fails.
-    Audit(run::SettingsArgs),
+    Audit {
+        /// Skip the months that an earlier `audit --resume` has passed. Needs a running gateway.
+        #[arg(long)]
+        resume: bool,
+        #[command(flatten)]
+        args: run::SettingsArgs,
+    },
     /// Export the bank's signed records to a file.
     ///
     /// The file holds offline spending allowances, settlement confirmations, device freezes and
@@ -335,7 +341,7 @@ pub(crate) fn execute(args: Args) -> Result<Report, Failure> {
         Command::Run(args) => run::run(home, args),
         Command::Events(args) => events::execute(&home, &args, json),
         Command::Migrate(args) => books::migrate(&home, args),
-        Command::Audit(args) => books::audit(&home, args),
+        Command::Audit { resume, args } => books::audit(&home, args, resume),
         Command::Backup(args) => rebuild::backup(&home, args),
         Command::Rebuild(args) => rebuild::rebuild(&home, args),
         Command::Restored(args) => rebuild::restored(&home, args),
@@ -394,7 +400,7 @@ fn with_client(client: &Client, command: Command) -> Result<Report, Failure> {
         | Command::Sandbox(_)
         | Command::Events(_)
         | Command::Migrate(_)
-        | Command::Audit(_)
+        | Command::Audit { .. }
         | Command::Backup(_)
         | Command::Rebuild(_)
         | Command::Restore(_)

@@ -1,6 +1,7 @@
 //! Background jobs that run beside the HTTP listeners.
 
 pub(crate) mod expiry;
+pub(crate) mod key_rotation;
 pub(crate) mod limit_renewal;
 pub(crate) mod mesh_access;
 pub(crate) mod offline_policies;

@@ -297,7 +297,7 @@ pub mod keys {
     pub use hundi_gateway_runtime::keys::{
         Access, BANK_FILE, BankKeys, HSM_FILE, InitError, Initialised, KeyLocations, KeysError,
         Membership, PeerBank, Places, ROOT_FILE, Rotated, SETTINGS_FILE, init, init_with, load,
-        load_with, make_root, number, rotate, rotate_sealing,
+        load_with, make_root, number, retire, rotate, rotate_sealing,
     };
     pub mod certificates {
         pub use hundi_gateway_runtime::keys::certificates::{

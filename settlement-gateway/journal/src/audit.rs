@@ -6,6 +6,7 @@ mod debts;
 mod holds;
 mod payouts;
 mod postings;
+mod resume;
 mod seen;
 
 use crate::books::account::Account;
@@ -17,9 +18,11 @@ use crate::state::event::{Change, Event};
 use alloc::collections::BTreeSet;
 use alloc::collections::btree_map::{BTreeMap, Entry};
 use alloc::vec::Vec;
+use borsh::{BorshDeserialize, BorshSerialize};
 use core::mem;
 use core::num::NonZeroU64;
 use hundi_ledger::codec;
+use hundi_ledger::hash_map;
 use hundi_ledger::id::{AuthorId, BankNumber, Hash, NetworkId, PublicKey, Serial, Signature};
 use hundi_ledger::money::{Amount, Currency};
 use hundi_ledger::record::entry::{Header, SignedHeader, body_hash};
@@ -123,7 +126,7 @@ impl Unverified {
 }
 
 /// Recomputes a bank's books from its events.
-#[derive(Clone, Debug)]
+#[derive(Clone, Debug, BorshSerialize, BorshDeserialize)]
 pub struct Auditor {
     network: NetworkId,
     bank: BankNumber,
@@ -135,10 +138,12 @@ pub struct Auditor {
     /// Keys of posted transactions. Settlements of received entries are tracked in `entries`.
     keys: BTreeSet<Key>,
     /// Includes grants that an entry references but that were never issued.
+    #[borsh(serialize_with = "hash_map::serialize", deserialize_with = "hash_map::deserialize")]
     grants: Grants,
     contradicted: DoubleSpenders,
     /// Authors for whom the bank signed a checkpoint in a lost part of the journal.
     told_of: BTreeSet<AuthorId>,
+    #[borsh(skip)]
     entries: BTreeMap<Hash, AuditedEntry>,
     /// This auditor's shard index and the shard count. Only payments settled in a single event (the
     /// fast path) are sharded.
@@ -152,9 +157,13 @@ pub struct Auditor {
     holds: holds::Holds,
     debts: debts::Debts,
     payouts: payouts::Payouts,
+    period: resume::Period,
+    #[borsh(skip)]
     findings: Vec<Finding>,
     /// Whether signatures are queued in `unverified` for the caller to verify.
+    #[borsh(skip)]
     leaves: bool,
+    #[borsh(skip)]
     unverified: Vec<PendingSignature>,
 }
 
@@ -182,6 +191,7 @@ impl Auditor {
             holds: holds::Holds::default(),
             debts: debts::Debts::default(),
             payouts: payouts::Payouts::default(),
+            period: resume::Period::default(),
             findings: Vec::new(),
             leaves: false,
             unverified: Vec::new(),

@@ -11,6 +11,7 @@ use crate::books::account::CustomerId;
 use crate::books::transaction::Transaction;
 use crate::cover::COVER_FORMAT;
 use crate::debt::{DEBTS_FORMAT, LATE_SECONDS};
+use crate::fact::REPUBLISHED;
 use crate::intake::prepare::ReceiptCache;
 use crate::limits::SHARED_SECRETS_MAX;
 use crate::past::EventHistory;
@@ -63,6 +64,10 @@ pub struct Bank {
     sealing: BTreeSet<SealingKey>,
     /// The customers that ever had a grant with a guarantee, or a payout from one.
     pub(crate) guaranteed: BTreeSet<CustomerId>,
+    /// The bank times at which devices may have grants to archive.
+    pub(crate) to_archive: BTreeSet<(u64, PublicKey)>,
+    /// The ids of all freezes, or `None` until the next bulletin lists them anew.
+    pub(crate) freezes: Option<BTreeSet<Hash>>,
     /// The event history, from which evicted entries are reloaded.
     pub(crate) past: EventHistory,
     /// The signature verifier. Like the caches below, it saves work and never affects a result.
@@ -110,6 +115,8 @@ impl Bank {
             authors.filter(|it| it.grants.values().any(|it| !it.grant.guarantee.is_zero()));
         let paid = state.customers.iter().filter(|(_, it)| !it.guaranteed.is_empty());
         let guaranteed = granted.map(|it| it.customer).chain(paid.map(|(id, _)| *id)).collect();
+        let to_archive =
+            state.authors.keys().filter_map(|it| Some((state.archive_due(it)?, *it))).collect();
         let (date, penalty) = (None, Penalty::default());
         let mut bank = Self {
             network,
@@ -120,6 +127,8 @@ impl Bank {
             state,
             sealing,
             guaranteed,
+            to_archive,
+            freezes: None,
             past,
             verifier,
             shared,
@@ -157,6 +166,7 @@ impl Bank {
 
     fn apply_event(&mut self, event: &Event) -> Result<(), ApplyError> {
         self.load_for(&event.change);
+        self.load_grants_for(event);
         let network = self.network.id();
         let bytes = self.past.add(&network, event);
         self.state.apply(&network, event, bytes)?;
@@ -170,6 +180,13 @@ impl Bank {
                 self.guaranteed
                     .extend(self.state.authors.get(&grant.author.key).map(|it| it.customer));
             }
+            Change::ClaimsEnded { author, .. } => self.schedule_archiving(*author),
+            Change::Frozen { author, .. } => {
+                let freeze = self.state.authors.get(author).and_then(|it| it.freeze);
+                self.freezes.iter_mut().for_each(|ids| ids.extend(freeze.map(|it| it.id)));
+            }
+            Change::Resumed | Change::TakenOver { .. } => self.freezes = None,
+            Change::Noted { fact } if fact.kind == REPUBLISHED => self.freezes = None,
             Change::PaidProvisionally { entry, .. } => {
                 self.guaranteed.insert(self.state.payer(entry)?.1);
             }
@@ -297,7 +314,7 @@ impl Bank {
         self.state.exposure(customer, currency, Amount::ZERO)
     }
 
-    /// Looks up a grant by device key and serial number.
+    /// Looks up a grant in memory, by device key and serial number. See [`Bank::find_grant`].
     pub fn grant(&self, author: &PublicKey, serial: Serial) -> Option<&GrantState> {
         self.state.grant(author, serial)
     }

@@ -45,11 +45,18 @@ pub(crate) const FINDING: u16 = 0xff06;
 pub(crate) const REIMBURSEMENT: u16 = 0xff07;
 /// The `kind` of an entry's id, and of the amount of its payout that waits for it after a rebuild.
 pub(crate) const PAYOUT_PARKED: u16 = 0xff08;
+/// The `kind` of a device's [archived grants](crate::state::archived::ArchivedGrants).
+pub(crate) const GRANTS_ARCHIVED: u16 = 0xff09;
+/// The `kind` of the key and id of a record that was published again after a key rotation.
+pub(crate) const REPUBLISHED: u16 = 0xff0a;
 
 impl Fact {
     /// Whether the rules recorded this fact themselves. It is then neither exported nor projected.
     pub(crate) fn is_derived(&self) -> bool {
-        matches!(self.kind, DEBT | GAP_SKIPPED | COVER_EXPIRED | PAYOUT_PARKED)
+        matches!(
+            self.kind,
+            DEBT | GAP_SKIPPED | COVER_EXPIRED | PAYOUT_PARKED | GRANTS_ARCHIVED | REPUBLISHED
+        )
     }
 
     /// Whether only the rules may record this fact.

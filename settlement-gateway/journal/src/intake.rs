@@ -83,8 +83,8 @@ impl Work<'_> {
                 return;
             }
         }
-        // Process receipts first, so that they apply to entries in the same batch. Refusals are
-        // processed together with their entries.
+        // Process receipts first, so that they apply to entries in the same batch. Acceptances and
+        // most refusals are processed together with their entries.
         let arriving = batch.entries.iter().filter(|_| !batch.receipts.is_empty());
         let arriving: BTreeSet<Hash> = arriving.filter_map(|(_, it)| it.verified_id()).collect();
         // Receipts signed by a blocked key are used only for decryption, so process them after the
@@ -94,10 +94,13 @@ impl Work<'_> {
             _ => false,
         };
         let last: Vec<_> = batch.receipts.extract_if(.., stopped).collect();
-        let mut refusals: BTreeMap<Hash, Vec<_>> = BTreeMap::new();
+        let [mut acceptances, mut refusals]: [BTreeMap<Hash, Vec<_>>; 2] = Default::default();
         for (at, arrived) in batch.receipts {
-            if let Some(entry) = self.refused_among(&arrived.thing, &arriving) {
-                refusals.entry(entry).or_default().push((at, arrived));
+            if let Some(Statement { entry, verdict, .. }) =
+                self.answered_among(&arrived.thing, &arriving)
+            {
+                let receipts = if verdict == Accepted { &mut acceptances } else { &mut refusals };
+                receipts.entry(entry).or_default().push((at, arrived));
                 continue;
             }
             let verdict = self.process_receipt(arrived.bytes, arrived.thing, &arriving);
@@ -117,15 +120,22 @@ impl Work<'_> {
             answers[at] = Some(match thing {
                 SignatureStatus::Verified(entry) => {
                     self.reading = reading.map(|reading| (entry.id(), reading));
+                    // A buffered receipt rules out the fast path.
+                    let mut acceptances = acceptances.remove(&entry.id()).unwrap_or_default();
+                    if !acceptances.is_empty() && !self.is_routine(&entry) {
+                        self.process_receipts(mem::take(&mut acceptances), &arriving, &mut answers);
+                        self.retry_pending();
+                    }
                     // A rejected amount stays reserved until the grant's claim deadline, but a
                     // returned one is available at once. So apply a payee's refusal right after its
                     // payment, before a pending refund or return can spend the payee's credit.
                     let mut refusals = refusals.remove(&entry.id()).unwrap_or_default();
                     if !refusals.is_empty() && !self.is_returnable(&entry) {
-                        self.process_refusals(mem::take(&mut refusals), &arriving, &mut answers);
+                        self.process_receipts(mem::take(&mut refusals), &arriving, &mut answers);
                     }
                     let answer = self.process_entry(entry, bytes);
-                    self.process_refusals(refusals, &arriving, &mut answers);
+                    self.process_receipts(acceptances, &arriving, &mut answers);
+                    self.process_receipts(refusals, &arriving, &mut answers);
                     answer
                 }
                 _ => Answer::Given(Verdict::Rejected(RejectReason::Signature)),
@@ -162,20 +172,27 @@ impl Work<'_> {
         });
     }
 
-    /// Returns the entry that a receipt refuses, if it is in `arriving`. Ignores refusals that
+    /// Returns what a receipt states, if its entry is in `arriving`. Ignores refusals that
     /// accuse the payer, because their amounts stay reserved for other payees.
-    fn refused_among(
+    fn answered_among(
         &mut self,
         receipt: &SignatureStatus<Signed<Receipt>>,
         arriving: &BTreeSet<Hash>,
-    ) -> Option<Hash> {
+    ) -> Option<Statement> {
         let SignatureStatus::Verified(receipt) = receipt else { return None };
         if arriving.is_empty() {
             return None;
         }
-        let (Statement { entry, verdict, .. }, _) = self.read_receipt(receipt)?;
-        let returns = !matches!(verdict, Accepted | RefusedContradiction | RefusedFrozen);
-        (returns && arriving.contains(&entry)).then_some(entry)
+        let (statement, _) = self.read_receipt(receipt)?;
+        let accuses = matches!(statement.verdict, RefusedContradiction | RefusedFrozen);
+        (!accuses && arriving.contains(&statement.entry)).then_some(statement)
+    }
+
+    /// Whether an entry's outcome cannot depend on its payee's acceptance.
+    fn is_routine(&mut self, entry: &Verified<Entry>) -> bool {
+        let author = self.state().authors.get(&entry.header().author.key);
+        author.is_some_and(|it| it.freeze.is_none() && it.is_next(&entry.claim()))
+            && self.is_returnable(entry)
     }
 
     /// Whether a refused payment can be posted and then returned to its payer. A double spender's
@@ -186,13 +203,13 @@ impl Work<'_> {
         !header.amount.is_zero() && author.is_some_and(|it| it.proof.is_none()) && self.opens(entry)
     }
 
-    fn process_refusals(
+    fn process_receipts(
         &mut self,
-        refusals: Vec<(usize, Box<SignedItem<Signed<Receipt>>>)>,
+        receipts: Vec<(usize, Box<SignedItem<Signed<Receipt>>>)>,
         arriving: &BTreeSet<Hash>,
         answers: &mut [Option<Answer>],
     ) {
-        for (at, arrived) in refusals {
+        for (at, arrived) in receipts {
             let verdict = self.process_receipt(arrived.bytes, arrived.thing, arriving);
             answers[at] = Some(Answer::Given(verdict));
         }
@@ -232,7 +249,7 @@ impl Work<'_> {
         let Some(author) = self.state().authors.get(&key) else {
             return later(RetryReason::AuthorUnknown);
         };
-        if !author.grants.contains_key(&serial) {
+        if self.bank.find_grant(&key, serial).is_none() {
             return later(RetryReason::GrantUnknown);
         }
         let class = header.kind.class();

@@ -50,5 +50,5 @@ mod work;
 
 pub use books::{account, transaction};
 pub use intake::prepare;
-pub use rules::{checkpoint, clearing, fault, grant, loss, operation, renewal};
+pub use rules::{archive, checkpoint, clearing, fault, grant, loss, operation, renewal, rotation};
 pub use state::{apply, event, refunds};

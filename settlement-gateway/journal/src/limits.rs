@@ -126,3 +126,17 @@ pub(crate) const SKIPPED_MAX: u32 = 1_024;
 /// The entries for which the carry window must have room while the published frontier stays before
 /// a skipped gap: the smallest offline allowance.
 pub(crate) const GAP_HEADROOM: u32 = 10;
+
+/// Maximum unused grants issued to a device that never requests renewal. Six mean over a week
+/// offline.
+pub(crate) const UNUSED_GRANTS_MAX: usize = 6;
+
+/// How long after its claim deadline a grant stays in memory and among the signed records. A rebuild
+/// needs it for as long as phones keep its payments, which is half as long.
+pub(crate) const ARCHIVED_AFTER_SECONDS: u64 = 2 * DISCLOSURE_SECONDS;
+
+/// The number of a device's grants that are archived together, so that their terms are stored once.
+pub(crate) const ARCHIVED_TOGETHER: usize = 16;
+
+/// How long a grant waits for the rest of that batch.
+pub(crate) const ARCHIVE_WAIT_SECONDS: u64 = 40 * 24 * 3_600;

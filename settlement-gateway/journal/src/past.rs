@@ -5,6 +5,7 @@
 //! Recent events stay in memory until the caller confirms that an [`Archive`] has them, or
 //! indefinitely if there is no archive.
 
+mod grants;
 mod page;
 mod since;
 
@@ -14,6 +15,7 @@ use crate::bank::Bank;
 use crate::books::account::{Account, CustomerId};
 use crate::books::transaction::{Key, Transaction};
 use crate::debt::Debt;
+use crate::state::archived::ArchivedGrants;
 use crate::state::event::{Change, Event};
 use crate::state::{EntryIndex, EntryState};
 use alloc::boxed::Box;
@@ -90,6 +92,10 @@ impl Event {
         }
         if let Change::EntryOpened { opened, .. } = &self.change {
             tell(Topic::Payee(opened.payee().key));
+        }
+        if let Some(archived) = ArchivedGrants::of(&self.change) {
+            let topics = archived.serials().map(|it| grants::topic(&archived.author, it));
+            BTreeSet::from_iter(topics).into_iter().for_each(&mut tell);
         }
         if let Some(id) = self.record_id() {
             tell(Topic::Record(id));
@@ -238,7 +244,7 @@ impl EventHistory {
     pub fn about(&self, network: &NetworkId, topic: &Topic, before: u64, max: usize) -> Vec<Event> {
         let mut found = self.in_memory_about(network, topic, before, max);
         if let Some(archive) = self.archive.as_ref().filter(|_| found.len() < max) {
-            let before = before.min(self.first_in_memory());
+            let before = before.min(self.first_in_memory()).min(self.last + 1);
             found.extend(archive.about(topic, before, max - found.len()));
         }
         found

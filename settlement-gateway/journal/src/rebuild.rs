@@ -499,9 +499,8 @@ impl Rebuild<'_, '_> {
         }
         for record in records {
             if let Item::Checkpoint(record) = record {
-                let grants = state.authors.get(&record.author.key).map(|author| &author.grants);
                 let held =
-                    |serial: &Serial| grants.is_some_and(|grants| grants.contains_key(serial));
+                    |it: &Serial| self.work.bank.find_grant(&record.author.key, *it).is_some();
                 let serials = record.live.iter().map(|live| live.serial);
                 let lacking = serials.filter(|serial| !held(serial));
                 self.missing.extend(lacking.map(|serial| Missing::Grant(record.author, serial)));

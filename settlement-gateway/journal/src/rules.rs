@@ -4,6 +4,7 @@
 //! retries the pending work.
 
 mod again;
+pub mod archive;
 mod bulletin;
 pub mod checkpoint;
 pub mod clearing;
@@ -25,6 +26,7 @@ mod receipt;
 mod refund;
 pub mod renewal;
 pub(crate) mod returns;
+pub mod rotation;
 mod settle;
 mod suspense;
 mod told;

@@ -1,6 +1,7 @@
 //! The bank's in-memory state: plain data that changes only through [`crate::state::apply`].
 
 pub mod apply;
+pub(crate) mod archived;
 pub mod clearings;
 pub(crate) mod covers;
 mod debts;
@@ -236,7 +237,7 @@ pub struct Author {
     pub sealing: SealingKey,
     /// The only currency in which the device can pay.
     pub currency: Currency,
-    /// The device's grants, by serial number.
+    /// The device's grants, by serial number, except the [archived](crate::archive) ones.
     pub grants: BTreeMap<Serial, Box<GrantState>>,
     /// The ids of in-memory entries by log and sequence number. Conflicting ones are in arrival
     /// order.

@@ -1,8 +1,10 @@
 //! Gateway administration: status, upgrades, resuming after a halt, crash reports and the sandbox
 //! controls.
 
+pub mod archive;
 pub mod clock;
 pub mod crashes;
+pub mod expiring_keys;
 mod protection;
 pub mod restores;
 pub mod resume;

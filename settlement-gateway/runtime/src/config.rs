@@ -81,6 +81,9 @@ pub struct Options {
     /// How long after a claim deadline payments settle without staff, if not the journal's default.
     #[doc(hidden)]
     pub late_seconds: Option<u64>,
+    /// Whether idle phones keep ordinary halves, which they renew twice a day.
+    #[doc(hidden)]
+    pub keeps_short_halves: bool,
     /// Certificate authorities that webhook requests trust, and internal networks that they may
     /// reach.
     pub webhooks: webhooks::Webhooks,

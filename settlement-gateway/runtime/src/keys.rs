@@ -15,7 +15,9 @@ use certificates::{CERTIFICATES_FILE, Certified, CertifyError, REQUEST_FILE, Req
 use hsm::{Hsm, HsmError};
 use hundi_gateway_types::base::clock::Clock;
 use hundi_journal::input::Keys;
+use hundi_journal::rotation::AGED_AFTER;
 use hundi_ledger::id::{BankNumber, PublicKey, SealingKey};
+use hundi_ledger::record::certificate::Certificate;
 use hundi_ledger::seal::{Sealer, SealingSecret};
 use hundi_ledger::sign::{SecretKey, Signer};
 use hundi_node_runtime::home::{Home, HomeError};
@@ -202,15 +204,67 @@ pub fn rotate(
     role: Role,
     overlap: Duration,
 ) -> Result<Rotated, CertifyError> {
+    certify(home, draft_rotation(home, access, role, overlap)?)
+}
+
+/// Retires a signing key for good: devices refuse whatever it has signed, and the gateway signs the
+/// bank's records again after its next start. A key that is in use is also rotated.
+///
+/// # Errors
+/// See [`CertifyError`].
+pub fn retire(
+    home: &Home,
+    access: &Access,
+    key: PublicKey,
+    overlap: Duration,
+) -> Result<Rotated, CertifyError> {
+    let (network, installed) = (home.network()?.id(), certificates::load_installed(home)?);
+    let certified = installed.iter().filter(|it| it.key == key);
+    let mut drafts = Vec::from_iter(certified.map(|it| it.retired(&network)));
+    let is_in_use = |role: &Role| {
+        installed.iter().rfind(|it| it.roles == role.bit()).is_some_and(|it| it.key == key)
+    };
+    if let Some(role) = [Role::Issue, Role::Settle].into_iter().find(is_in_use) {
+        drafts.extend(draft_rotation(home, access, role, overlap)?);
+    }
+    certify(home, drafts)
+}
+
+/// Generates a key, and drafts its certificate last. If the other role's certificate is nearing its
+/// eviction from devices, that key is first certified again.
+fn draft_rotation(
+    home: &Home,
+    access: &Access,
+    role: Role,
+    overlap: Duration,
+) -> Result<Vec<Certificate>, CertifyError> {
     let (network, installed) = (home.network()?, certificates::load_installed(home)?);
     let now = Clock::system().now();
-    let draft =
-        |key| certificates::draft_next(&installed, network.definition(), (role, key), now, overlap);
+    let draft = |all: &[Certificate], key| {
+        certificates::draft_next(all, network.definition(), key, now, overlap)
+    };
+    let mut all = Vec::from_iter(installed.iter().map(|it| Certificate::clone(it)));
+    let other = if role == Role::Issue { Role::Settle } else { Role::Issue };
+    let current = installed.iter().rev().zip(1..).find(|(it, _)| it.roles == other.bit());
+    if let Some((aged, AGED_AFTER..)) = current {
+        all.push(draft(&all, (other, aged.key))?);
+    }
     // Draft the certificate with a placeholder key before generating the real one, so that a
     // validation error leaves no unused key behind.
-    let name = format!("{}-{}", role.name(), draft(PublicKey([0; 32]))?.number);
-    let key = Keyring::open(home, access)?.generate_signing(&name)?;
-    let request = Request { network: network.id(), drafts: vec![draft(key)?] };
+    let mut new = draft(&all, (role, PublicKey([0; 32])))?;
+    new.key = Keyring::open(home, access)?.generate_signing(&format!(
+        "{}-{}",
+        role.name(),
+        new.number
+    ))?;
+    all.push(new);
+    Ok(all.split_off(installed.len()))
+}
+
+/// Signs and installs the drafts or, if the root key is offline, writes their request.
+fn certify(home: &Home, drafts: Vec<Certificate>) -> Result<Rotated, CertifyError> {
+    let network = home.network()?;
+    let request = Request { network: network.id(), drafts };
     if !has_root(home) {
         let path = home.dir().join(REQUEST_FILE);
         request.write(&path)?;

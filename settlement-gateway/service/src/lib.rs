@@ -75,6 +75,8 @@ pub struct Service {
     pub genesis: Network,
     pub number: BankNumber,
     pub sealing: SealingKey,
+    /// Whether idle phones get longer halves.
+    pub extends_idle: bool,
     /// The bank's private keys, used here to decrypt payee details that are encrypted for this
     /// bank.
     pub keys: Arc<Keys>,

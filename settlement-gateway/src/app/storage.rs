@@ -62,6 +62,8 @@ pub(super) async fn open_with_node(
 ) -> Result<(OpenedStorage, Node), BuildError> {
     let mut platform = Platform::default();
     platform.store.cache_bytes = MESH_INDEX_CACHE_BYTES;
+    // Larger than a device's, because each is an open file.
+    platform.store.segment_bytes = 16 << 20;
     // Poll the journal's future first, because starting the node blocks this task.
     match tokio::join!(biased; opening, Daemon::start_with(config, platform, controls)) {
         (Ok(opened), node) => Ok((opened, node?)),

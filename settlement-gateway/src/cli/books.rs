@@ -21,6 +21,7 @@ use hundi_gateway::recovery::verify::{self, unreadable};
 use hundi_gateway::storage::journal::postgres::Postgres;
 use hundi_gateway::storage::journal::{self, JournalLocation, StoreError};
 use hundi_gateway::storage::paths::journal_dir;
+use hundi_gateway_types::dto::books::RecentAudit;
 use hundi_ledger::money::Currency;
 use hundi_node::client::{Client, ClientError, Response};
 use hundi_node::command_line::{EXIT_OK, EXIT_REFUSED, Failure, Report, paragraph, tell};
@@ -64,14 +65,23 @@ pub(super) fn migrate(home: &Home, args: SettingsArgs) -> Result<Report, Failure
 const PROGRESS_NOTICE_DELAY: Duration = Duration::from_secs(3);
 
 /// Audits the books and reports the findings.
-pub(super) fn audit(home: &Home, args: SettingsArgs) -> Result<Report, Failure> {
+pub(super) fn audit(home: &Home, args: SettingsArgs, resume: bool) -> Result<Report, Failure> {
     let (settings, _) = args.load_settings(home, Vec::new())?;
-    let audit = with_progress_notice("audit", || run_audit(home, &settings.store()))?;
+    let recent = with_progress_notice("audit", || match resume {
+        true => Ok(Client::find(home)?.patient().get("/v1/audit/recent")?),
+        false => {
+            run_audit(home, &settings.store()).map(|base| RecentAudit { base, resumed_after: 0 })
+        }
+    })?;
+    let audit = &recent.base;
     let mut shown = format!(
         "events       {}\ntransactions {}\nentries      {}\nsettled      {} payments and refunds: the entries that moved money\n\
          journal hash {}\n",
         audit.events, audit.transactions, audit.entries, audit.settled, audit.head,
     );
+    if recent.resumed_after > 0 {
+        shown += &format!("resumed      after event {}\n", recent.resumed_after);
+    }
     for finding in &audit.findings {
         shown += &paragraph("FOUND        ", finding);
     }
@@ -80,7 +90,8 @@ pub(super) fn audit(home: &Home, args: SettingsArgs) -> Result<Report, Failure> 
     } else {
         "audit FAILED\n"
     };
-    let mut report = Report::answered(shown, &audit);
+    let mut report =
+        if resume { Report::answered(shown, &recent) } else { Report::answered(shown, audit) };
     if !audit.ok {
         report.exit = EXIT_REFUSED;
     }
@@ -234,18 +245,46 @@ pub(super) fn show_signed(minor: i64, currency: Currency) -> String {
     format!("{sign}{}", show(minor.unsigned_abs(), currency))
 }
 
+/// The most files of an export, at 64 MiB each.
+const VOLUMES_MAX: u16 = 4_096;
+
 pub(super) fn records(client: &Client, file: &Path) -> Result<Report, Failure> {
-    let bytes = client.patient().read("/v1/records")?;
-    let contents = container::decode(&bytes).context("the records").map_err(Failure::lacks)?;
-    container::write_file(file, contents.items.iter().map(Vec::as_slice))
-        .with_context(|| format!("cannot write {}", file.display()))
-        .map_err(Failure::lacks)?;
-    let count = contents.items.len();
+    let (mut count, mut bytes, mut volumes, mut volume) = (0, 0, 1, 1);
+    while volume <= volumes {
+        let query = if volumes == 1 {
+            String::new()
+        } else {
+            format!("?volume={volume}&volumes={volumes}")
+        };
+        let read = match client.patient().read(&format!("/v1/records{query}")) {
+            // The records do not fit in that many files.
+            Err(ClientError::Refused { status: 409, .. }) if volumes < VOLUMES_MAX => {
+                (count, bytes, volumes, volume) = (0, 0, 2 * volumes, 1);
+                continue;
+            }
+            read => read?,
+        };
+        let contents = container::decode(&read).context("the records").map_err(Failure::lacks)?;
+        let path = if volume == 1 {
+            file.to_owned()
+        } else {
+            file.with_added_extension(volume.to_string())
+        };
+        container::write_file(&path, contents.items.iter().map(Vec::as_slice))
+            .with_context(|| format!("cannot write {}", path.display()))
+            .map_err(Failure::lacks)?;
+        (count, bytes, volume) = (count + contents.items.len(), bytes + read.len(), volume + 1);
+    }
+    let more =
+        if volumes == 1 { String::new() } else { format!(" to {}.{volumes}", file.display()) };
     let shown = format!(
-        "{count} records in {}: load them on any device with `hundi import`\n",
+        "{count} records in {}{more}: load them on any device with `hundi import`\n",
         file.display()
     );
-    Ok(Report::new(shown, json!({ "file": file, "items": count, "bytes": bytes.len() })))
+    Ok(Report::new(
+        shown,
+        json!({ "file": file, "items": count, "bytes": bytes, "volumes": volumes }),
+    ))
 }
 
 /// Maximum number of signed records, such as offline payments and receipts, submitted per request.
@@ -296,7 +335,7 @@ const CLOCK_SKEW_SECONDS_MAX: u64 = 60;
 
 pub(super) fn status(client: &Client) -> Result<Report, Failure> {
     let response: Response<FullStatus> = client.get("/v1/status")?;
-    let FullStatus { base: status, mesh, protection, .. } = &*response;
+    let FullStatus { base: status, mesh, protection, expiring_keys, .. } = &*response;
     let listen: Vec<String> = status.listen.iter().map(SocketAddr::to_string).collect();
     let mut shown = format!(
         "bank      {}\nnetwork   {}\nepoch     {}\ndigest    {}\nlistening {}\nlinks     {}\nauthors   {}\n\
@@ -323,6 +362,18 @@ pub(super) fn status(client: &Client) -> Result<Report, Failure> {
     let (members, interbank) = super::interbank::status(client);
     shown += &members;
     let mut add = |label, text: &str| shown += &paragraph(label, text);
+    if response.keys_changed {
+        add("WARNING   ", "a key was rotated or retired, but is still in use: restart the gateway");
+    }
+    for key in expiring_keys {
+        let (name, id, ends) = (&key.name, &key.id, show_moment(key.expires_at));
+        add(
+            "WARNING   ",
+            &format!(
+                "the API key \"{name}\" expires on {ends}: run `hundi-gateway api-key rotate {id}`"
+            ),
+        );
+    }
     match &tasks {
         // A gateway on an earlier release lacks this route.
         Ok(_) | Err(ClientError::Refused { status: 404, .. }) => {}

@@ -117,6 +117,9 @@ pub(super) fn show_author(client: &Client, author: AuthorId) -> Result<Report, F
     render(client, &client.get(&format!("/v1/grants/{author}"))?)
 }
 
+/// The number of ended grants that are shown before the first open one.
+const ENDED_SHOWN: usize = 10;
+
 /// Formats a device's status, its offline limit and the spending allowances (grants) issued to it.
 pub(super) fn render(client: &Client, device: &Response<Device>) -> Result<Report, Failure> {
     let currency = parse_currency(&device.currency).map_err(Failure::lacks)?;
@@ -172,7 +175,11 @@ pub(super) fn render(client: &Client, device: &Response<Device>) -> Result<Repor
             shown += &format!("asks for {}: answer with `limit`\n", show(requested, currency));
         }
     }
-    for grant in grants() {
+    let hidden = grants().take_while(|it| it.ended).count().saturating_sub(ENDED_SHOWN);
+    if hidden > 0 {
+        shown += "earlier grants have ended: `grant show --json` lists them all\n";
+    }
+    for grant in grants().skip(hidden) {
         let until = match () {
             () if grant.ended => "ended".to_owned(),
             () if grant.closed => "closed: the device makes no more payments under it".to_owned(),

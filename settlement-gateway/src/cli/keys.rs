@@ -9,7 +9,9 @@ use hundi_ledger::record::certificate::{Certificate, ROLE_ISSUE, ROLE_SETTLE};
 use hundi_node::command_line::{Failure, Report};
 use hundi_node::home::Home;
 use serde_json::{Value, json};
+use std::collections::BTreeSet;
 use std::path::{Path, PathBuf};
+use std::time::Duration;
 
 #[derive(Debug, Subcommand)]
 pub(crate) enum KeyCommand {
@@ -26,6 +28,16 @@ pub(crate) enum KeyCommand {
         /// it.
         #[arg(long, value_name = "DURATION", default_value = "7d")]
         overlap: humantime::Duration,
+        #[command(flatten)]
+        sources: SettingsArgs,
+    },
+    /// Retire a stolen signing key for good.
+    ///
+    /// Devices then refuse whatever it has signed, whatever the date. After a restart, the gateway
+    /// signs the bank's records again. A key that is still in use is also rotated.
+    Retire {
+        /// Number of the key's certificate, from `key list`.
+        certificate: u16,
         #[command(flatten)]
         sources: SettingsArgs,
     },
@@ -79,6 +91,9 @@ pub(super) fn execute(dir: &Path, command: KeyCommand) -> Result<Report, Failure
                 Rotated::Requested(request, path) => Ok(request_report(&request, &path)),
             }
         }
+        KeyCommand::Retire { certificate, sources } => {
+            retire(&Home::open(dir)?, certificate, sources)
+        }
         KeyCommand::Certify { request, certificates } => {
             let home = Home::open_keys(dir)?;
             let request = Request::read(&request).map_err(certify_failure)?;
@@ -98,6 +113,34 @@ pub(super) fn execute(dir: &Path, command: KeyCommand) -> Result<Report, Failure
             Ok(install_report(&taken.map_err(certify_failure)?))
         }
     }
+}
+
+/// The time within which the gateway must restart after a retirement.
+const RESTART_WITHIN: Duration = Duration::from_secs(7 * 86_400);
+
+fn retire(home: &Home, number: u16, sources: SettingsArgs) -> Result<Report, Failure> {
+    let (settings, _) = sources.load_settings(home, Vec::new())?;
+    let before = certificates::load_installed(home).map_err(failure)?;
+    let missing =
+        || Failure::usage(anyhow!("this bank has no certificate {number}: see `key list`"));
+    let stolen = before.iter().find(|it| it.number == number).ok_or_else(missing)?;
+    if stolen.is_retired() {
+        return Ok(report(
+            "This key is already retired, from each gateway's next start on.\n".to_owned(),
+            [&***stolen],
+        ));
+    }
+    let retired = keys::retire(home, &settings.access, stolen.key, RESTART_WITHIN);
+    if let Rotated::Requested(request, path) = retired.map_err(certify_failure)? {
+        return Ok(request_report(&request, &path));
+    }
+    let after = certificates::load_installed(home).map_err(failure)?;
+    let shown = "Restart every gateway now: devices accept the key until then.\n\
+                 Back up the keys and `certificates` again: older copies cannot run this bank.\n";
+    Ok(report(
+        shown.to_owned(),
+        after.iter().filter(|it| it.is_retired() || !before.contains(it)).map(|it| &***it),
+    ))
 }
 
 /// Formats a certificate request's keys and the steps for signing it with the offline root key.
@@ -121,7 +164,8 @@ fn install_report(certified: &[Certified]) -> Report {
 }
 
 fn report<'a>(mut shown: String, all: impl IntoIterator<Item = &'a Certificate>) -> Report {
-    let mut values = Vec::new();
+    let (all, mut values, mut seen) = (Vec::from_iter(all), Vec::new(), BTreeSet::new());
+    let retired = BTreeSet::from_iter(all.iter().filter(|it| it.is_retired()).map(|it| it.number));
     for certificate in all {
         let roles = [(ROLE_ISSUE, "issue"), (ROLE_SETTLE, "settle")];
         let roles = roles.into_iter().filter(|(bit, _)| certificate.roles & bit != 0);
@@ -130,8 +174,15 @@ fn report<'a>(mut shown: String, all: impl IntoIterator<Item = &'a Certificate>)
         let bounds: Vec<Value> = honours
             .map(|it| json!({ "certificate": it.certificate, "epoch_last": it.epoch_last }))
             .collect();
-        shown += &format!("{:>5}  {:<6}  {}", certificate.number, roles.join("+"), certificate.key);
-        for bound in certificate.honours.iter() {
+        let key = if certificate.is_retired() {
+            "retired".to_owned()
+        } else {
+            certificate.key.to_string()
+        };
+        shown += &format!("{:>5}  {:<6}  {key}", certificate.number, roles.join("+"));
+        // Each certificate repeats the earlier ones' bounds.
+        let honoured = certificate.honours.iter().filter(|it| !retired.contains(&it.certificate));
+        for bound in honoured.filter(|it| seen.insert((it.certificate, it.epoch_last))) {
             shown +=
                 &format!("\n       honours {} up to epoch {}", bound.certificate, bound.epoch_last);
         }
@@ -141,6 +192,7 @@ fn report<'a>(mut shown: String, all: impl IntoIterator<Item = &'a Certificate>)
             "roles": roles,
             "key": certificate.key.to_string(),
             "honours": bounds,
+            "retired": certificate.is_retired(),
         }));
     }
     Report::new(shown, json!({ "certificates": values }))

@@ -6,7 +6,7 @@ use hundi_gateway::dto::status::Status;
 use hundi_gateway::dto::upgrade::Upgrade;
 use hundi_journal::cover::COVER_FORMAT;
 use hundi_journal::debt::DEBTS_FORMAT;
-use hundi_journal::event::CARDS_FORMAT;
+use hundi_journal::event::{AGEING_FORMAT, CARDS_FORMAT};
 use hundi_node::client::{Client, ClientError, Response};
 use hundi_node::command_line::{Failure, Report, paragraph};
 use serde_json::json;
@@ -39,6 +39,8 @@ pub(super) fn execute(client: &Client) -> Result<Report, Failure> {
 pub(super) fn advice(upgrade: &Upgrade) -> Option<&'static str> {
     upgrade.is_pending.then_some(if upgrade.format == 1 {
         "pending: changes to vouchers, tokens, shared bills and held payments get 503. Replace all gateways, then run `hundi-gateway upgrade`"
+    } else if (AGEING_FORMAT - 1..upgrade.supported).contains(&upgrade.format) {
+        "pending: ended grants stay in memory, and keys cannot be retired. Replace all gateways, then run `hundi-gateway upgrade`"
     } else if (COVER_FORMAT + 1..upgrade.supported).contains(&upgrade.format) {
         "pending: wallets get no recovery codes. Replace all gateways, then run `hundi-gateway upgrade`"
     } else if (COVER_FORMAT..upgrade.supported).contains(&upgrade.format) {

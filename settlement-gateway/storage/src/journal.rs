@@ -276,6 +276,15 @@ pub trait JournalStore: Archive + Debug + Send + Sync {
     /// See [`StoreError`].
     fn save(&self, snapshot: &Snapshot) -> Result<(), StoreError>;
 
+    /// Frees some of the disk space of replaced data, if the engine does not do so itself. Returns
+    /// whether there is more to free.
+    ///
+    /// # Errors
+    /// See [`StoreError`].
+    fn compact(&self) -> Result<bool, StoreError> {
+        Ok(false)
+    }
+
     /// Calls `visit` for each event in order, starting at number `from`, until it returns false.
     ///
     /// # Errors

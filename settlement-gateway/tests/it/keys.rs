@@ -8,6 +8,7 @@ use crate::gateway::{open, until};
 use hundi_gateway::bank::archiver::load;
 use hundi_gateway::bank::task::{self, BankTaskError};
 use hundi_gateway::keys;
+use hundi_gateway::keys::certificates::Role;
 use hundi_gateway::storage::journal::JournalStore;
 use hundi_gateway::storage::journal::embedded::Embedded;
 use hundi_gateway::storage::paths::journal_dir;
@@ -24,6 +25,7 @@ use std::collections::BTreeMap;
 use std::path::Path;
 use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};
+use std::time::Duration;
 use tokio::sync::mpsc;
 
 /// A mock remote signer that fails once `gone` is set.
@@ -232,17 +234,23 @@ fn certificate_installed_after_overlap_period_is_removed() {
 }
 
 #[test]
-fn key_rotation_is_refused_beyond_16_certificates() {
+fn one_role_rotates_without_limit() {
     let parent = tempfile::tempdir().unwrap();
     let dir = parent.path().join("bank");
-    init(&dir);
-    for number in 3..=16 {
-        let made = json(&dir, &["key", "rotate", "settle"]);
-        let made = &made["certificates"][0];
-        assert_eq!(
-            (&made["number"], made["honours"].as_array().unwrap().len()),
-            (&value!(number), number - 2)
-        );
+    let (home, process) = (crate::gateway::init(&dir), spawn(&dir));
+    let (mut payer, _) = open(&connect(&dir), "Asha", 1, 1_000, 500);
+    let (payee, _) = open(&connect(&dir), "Ravi", 2, 1_000, 500);
+    assert_eq!(process.terminate().unwrap(), Some(0));
+    for _ in 0..70 {
+        keys::rotate(&home, &keys::Access::demo(), Role::Settle, Duration::ZERO).unwrap();
     }
-    fails(&dir, &["key", "rotate", "issue"], 1, "16 certificates");
+    let _process = spawn(&dir);
+    until(&connect(&dir), "/v1/status", |_| devices(&dir)[0].is_certified(&payee.author));
+    let loaded = keys::load(&home).unwrap().keys;
+    assert_eq!(pay_and_hear(&dir, &mut payer, &payee), loaded.settle_certificate);
+    assert!(loaded.issue_certificate > 70, "the issuing key is certified again");
+    fails(&dir, &["key", "retire", "999"], 2, "no certificate 999");
+    let retired = json(&dir, &["key", "retire", "1"])["certificates"].take();
+    let retired = retired.as_array().unwrap().iter().rfind(|it| it["retired"] == true).cloned();
+    assert_eq!(retired.unwrap()["number"], loaded.issue_certificate, "so is it retired");
 }

@@ -6,9 +6,10 @@ use crate::books::transaction::Transaction;
 use crate::debt::{DEBTS_FORMAT, Debt};
 use crate::state::event::Change;
 use alloc::collections::BTreeMap;
+use borsh::{BorshDeserialize, BorshSerialize};
 use hundi_ledger::id::{Hash, PublicKey};
 
-#[derive(Clone, Debug, Default)]
+#[derive(Clone, Debug, Default, BorshSerialize, BorshDeserialize)]
 pub(super) struct Debts {
     is_active: bool,
     owners: BTreeMap<PublicKey, CustomerId>,
@@ -16,7 +17,7 @@ pub(super) struct Debts {
 }
 
 /// The instalments of one payment, in minor units.
-#[derive(Clone, Copy, Debug, Default)]
+#[derive(Clone, Copy, Debug, Default, BorshSerialize, BorshDeserialize)]
 pub(super) struct Collected {
     /// The total that the payee has received.
     pub(super) paid: i128,

@@ -5,9 +5,10 @@ use crate::books::account::Account;
 use crate::hold::{Ending, EscrowId, HoldTerms, Movement, Purpose};
 use crate::state::event::{Change, Event};
 use alloc::collections::BTreeMap;
+use borsh::{BorshDeserialize, BorshSerialize};
 use hundi_ledger::money::Currency;
 
-#[derive(Clone, Debug, Default)]
+#[derive(Clone, Debug, Default, BorshSerialize, BorshDeserialize)]
 pub(super) struct Holds {
     is_active: bool,
     /// The terms of each hold that is open or still has money in escrow, and whether it has ended.

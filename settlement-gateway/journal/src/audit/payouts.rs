@@ -7,9 +7,10 @@ use crate::payout::Payout;
 use crate::state::covers::CoverSigned;
 use crate::state::event::{Change, Event};
 use alloc::collections::BTreeMap;
+use borsh::{BorshDeserialize, BorshSerialize};
 use hundi_ledger::id::{Hash, PublicKey};
 
-#[derive(Clone, Debug, Default)]
+#[derive(Clone, Debug, Default, BorshSerialize, BorshDeserialize)]
 pub(super) struct Payouts {
     /// Each device's highest ceiling and limit per payer, in minor units.
     limits: BTreeMap<PublicKey, [u64; 2]>,

@@ -3,6 +3,7 @@
 
 use alloc::collections::BTreeMap;
 use alloc::vec::Vec;
+use borsh::{BorshDeserialize, BorshSerialize};
 use hundi_ledger::hash_map::DeterministicMap;
 use hundi_ledger::id::{AuthorId, Hash, Serial};
 use hundi_ledger::money::Amount;
@@ -52,7 +53,7 @@ impl AuditedEntry {
 }
 
 /// Audit state of a refund.
-#[derive(Clone, Copy, Debug)]
+#[derive(Clone, Copy, Debug, BorshSerialize, BorshDeserialize)]
 pub(super) struct AuditedRefund {
     /// The refunded payment.
     pub(super) original: Hash,
@@ -61,7 +62,7 @@ pub(super) struct AuditedRefund {
 }
 
 /// Audit state of a grant that the bank issued or that an entry refers to.
-#[derive(Clone, Copy, Debug, Default)]
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, BorshSerialize, BorshDeserialize)]
 pub(super) struct AuditedGrant {
     /// The grant's spending limit and double-spend guarantee; `None` until it is issued.
     terms: Option<(Amount, Amount)>,
@@ -95,7 +96,7 @@ fn is_exceeded<'a>(grants: impl Iterator<Item = &'a AuditedGrant>) -> bool {
 }
 
 /// Double spenders, each with a lazily filled cache of its grants' serial numbers.
-#[derive(Clone, Debug, Default)]
+#[derive(Clone, Debug, Default, BorshSerialize, BorshDeserialize)]
 pub(super) struct DoubleSpenders(BTreeMap<AuthorId, Vec<Serial>>);
 
 impl DoubleSpenders {
@@ -126,5 +127,5 @@ impl DoubleSpenders {
     }
 }
 
-/// All grants seen. Entries refer to them by index, so none may be removed.
+/// All grants seen. Entries refer to them by index, so none may be removed before them.
 pub(super) type Grants = DeterministicMap<(AuthorId, Serial), AuditedGrant>;

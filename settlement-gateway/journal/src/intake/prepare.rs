@@ -12,7 +12,6 @@ use crate::limits::{
     ITEMS_PER_SUBMISSION_MAX, PART_ITEMS_MIN, RECEIPTS_REMEMBERED, VERIFIED_AGAIN_TOGETHER,
 };
 use crate::past::ArchivedEntry;
-use crate::state::State;
 use alloc::boxed::Box;
 use alloc::collections::{BTreeMap, BTreeSet};
 use alloc::sync::Arc;
@@ -63,6 +62,8 @@ pub(crate) struct SignedItem<T> {
     /// Hash of the complete bytes.
     pub(crate) bytes: Hash,
     pub(crate) thing: SignatureStatus<T>,
+    /// Whether the submitter has verified the signature.
+    is_trusted: bool,
     /// The entry's decryption result, if decryption was attempted.
     pub(crate) reading: Option<Decryption>,
     /// The entry's archived state, if it was looked up.
@@ -75,6 +76,7 @@ impl<T> SignedItem<T> {
         Box::new(Self {
             bytes,
             thing: SignatureStatus::Unverified(thing),
+            is_trusted: false,
             reading: None,
             archived: None,
         })
@@ -151,6 +153,16 @@ impl Submission {
         });
     }
 
+    /// Like [`Submission::push`], for an item whose signature **the caller has verified**.
+    pub fn push_verified(&mut self, bytes: &[u8], item: Item) {
+        self.push(bytes, item);
+        match self.pieces.last_mut() {
+            Some(SubmittedItem::Entry(it)) => it.is_trusted = true,
+            Some(SubmittedItem::Receipt(it)) => it.is_trusted = true,
+            _ => {}
+        }
+    }
+
     /// Whether the item limit is reached.
     pub fn is_full(&self) -> bool {
         self.pieces.len() >= ITEMS_PER_SUBMISSION_MAX
@@ -204,6 +216,11 @@ impl SubmittedItem {
                 SignatureStatus::Forged(id) => *id,
             }),
         }
+    }
+
+    fn is_trusted(&self) -> bool {
+        matches!(self, SubmittedItem::Entry(it) if it.is_trusted)
+            || matches!(self, SubmittedItem::Receipt(it) if it.is_trusted)
     }
 
     /// The signer and content hash, if the item still needs verification.
@@ -272,7 +289,10 @@ impl Bank {
                         }
                         match &it.thing {
                             SignatureStatus::Unverified(entry) => {
-                                self.state.pair_of(entry.header())
+                                // An unverified entry must not cause a read of the archive.
+                                let header = entry.header();
+                                self.grant(&header.author.key, header.serial)
+                                    .and_then(|_| self.pair_of(header))
                             }
                             _ => continue,
                         }
@@ -381,13 +401,13 @@ impl ReceiptCache {
     }
 }
 
-impl State {
+impl Bank {
     /// Returns the keys that decrypt an entry: the bank's encryption key named in the grant, and
     /// the author's. `None` for entry kinds that the bank does not read.
     pub(crate) fn pair_of(&self, header: &Header) -> Option<SealingKeys> {
         let read = matches!(header.kind, Kind::PAYMENT | Kind::REFUND | Kind::GRANT_REQUEST);
-        let author = self.authors.get(&header.author.key).filter(|_| read)?;
-        let grant = author.grants.get(&header.serial)?;
+        let author = self.authors().get(&header.author.key).filter(|_| read)?;
+        let grant = self.find_grant(&header.author.key, header.serial)?;
         Some((grant.grant.bank_sealing, author.sealing))
     }
 }
@@ -403,8 +423,13 @@ impl Part {
         verifier: &mut Verifier,
         shared: &mut SharedSecrets,
     ) -> Self {
-        let claims =
-            |tasks: &[Task]| tasks.iter().filter_map(|it| it.piece.claim()).collect::<Vec<_>>();
+        let claims = |tasks: &[Task]| {
+            tasks
+                .iter()
+                .filter(|it| !it.piece.is_trusted())
+                .filter_map(|it| it.piece.claim())
+                .collect::<Vec<_>>()
+        };
         let all_hold = verifier.verify_ahead(&claims(&self.tasks), seed);
         // Retry a failed batch in chunks, so that one forgery does not slow down all other items.
         for tasks in self.tasks.chunks_mut(VERIFIED_AGAIN_TOGETHER) {
@@ -445,7 +470,8 @@ impl Task {
         if let SubmittedItem::Record(it) = &mut self.piece {
             it.verdict = Some((Arc::clone(trust), trust.verify_with(it.item.clone(), verifier)));
         }
-        let Some((_, id, _)) = self.piece.claim() else { return };
+        let Some(claim @ (_, id, _)) = self.piece.claim() else { return };
+        verifier.assume_valid(self.piece.is_trusted().then_some(claim));
         match &mut self.piece {
             SubmittedItem::Entry(it) => it.thing.check(id, |entry| entry.verify_with(verifier)),
             SubmittedItem::Receipt(it) => {

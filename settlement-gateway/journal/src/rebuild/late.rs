@@ -17,8 +17,8 @@ impl Rebuild<'_, '_> {
     /// advanced the money, or this journal has already released its reserve.
     pub(super) fn was_charged(&self, id: &Hash, header: &Header) -> bool {
         let (state, key) = (self.work.state(), &header.author.key);
-        let grant = state.grant(key, header.serial).filter(|it| it.claims_ended);
-        let is_released = grant.is_some_and(|it| self.work.reserve(key, it) < header.amount);
+        let grant = self.work.bank.find_grant(key, header.serial).filter(|it| it.claims_ended);
+        let is_released = grant.is_some_and(|it| self.work.reserve(key, &it) < header.amount);
         self.decisions.get(id) == Some(&Decision::Charge)
             || self.payouts.contains(id)
             || is_released && !state.cases.contains_key(key)

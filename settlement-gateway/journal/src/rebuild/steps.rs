@@ -85,7 +85,8 @@ impl Rebuild<'_, '_> {
             for held in held {
                 let header = held.entry.header();
                 let (serial, stated) = (header.serial, u64::from(header.time));
-                let Some((first, until)) = known.get(&serial).copied() else {
+                let archived = || self.work.bank.find_grant(key, serial).map(|it| terms(&it.grant));
+                let Some((first, until)) = known.get(&serial).copied().or_else(archived) else {
                     self.missing.insert(Missing::Grant(author, serial));
                     continue;
                 };
@@ -146,7 +147,8 @@ impl Rebuild<'_, '_> {
     fn replay_grant(&mut self, signed: Signed<Grant>) {
         let (key, serial, currency) = (signed.author.key, signed.serial, signed.currency);
         let state = self.work.state();
-        let author = state.authors.get(&key).filter(|author| !author.grants.contains_key(&serial));
+        let author =
+            state.authors.get(&key).filter(|_| self.work.bank.find_grant(&key, serial).is_none());
         let Some(customer) = author.map(|author| author.customer) else { return };
         let source = match self.accounts.lent.contains(&(key, serial)) {
             true => Source::Credit,

@@ -20,8 +20,9 @@ impl Work<'_> {
         let epoch = self.state().epoch.max(elapsed.div_ceil(step));
         let reach = u64::from(start) + u64::from(epoch) * u64::from(step);
         let time = self.bank_time.max(u64::from(start)).min(reach);
-        let freezes: Vec<_> =
-            self.state().authors.values().filter_map(|author| Some(author.freeze?.id)).collect();
+        let all = self.bank.state.authors.values().filter_map(|author| Some(author.freeze?.id));
+        let freezes =
+            Vec::from_iter(self.bank.freezes.get_or_insert_with(|| all.collect()).iter().copied());
         let network = self.bank.network.id();
         let bulletin = Bulletin {
             version: VERSION,

@@ -81,7 +81,7 @@ impl Work<'_> {
             let claims = found.iter().filter_map(|id| Some(state.entries.get(id)?.claim));
             // Ignore conflicts after the claim deadline: they must not harm timely claims.
             let live = |claim: &Claim| {
-                let grant = author.grants.get(&claim.serial);
+                let grant = self.bank.find_grant(&key, claim.serial);
                 grant.is_none_or(|it| {
                     !it.claims_ended && self.bank_time < u64::from(it.grant.claim_until)
                 })
@@ -157,7 +157,8 @@ impl Work<'_> {
         let place = (header.kind.class(), header.sequence());
         let author = self.state().authors.get(key);
         let is_free = author.is_some_and(|author| !author.index.contains_key(&place));
-        let is_covered = self.state().grant(key, serial).is_some_and(|it| total <= it.grant.limit);
+        let is_covered =
+            self.bank.find_grant(key, serial).is_some_and(|it| total <= it.grant.limit);
         !header.amount.is_zero()
             && is_covered
             && is_free

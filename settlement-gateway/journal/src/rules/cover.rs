@@ -136,7 +136,8 @@ impl Work<'_> {
         }
         let state = self.state();
         let payer = state.authors.get(&header.author.key).ok_or(ClaimError::Later)?;
-        let grant = payer.grants.get(&header.serial).ok_or(ClaimError::Later)?;
+        let grant =
+            self.bank.find_grant(&header.author.key, header.serial).ok_or(ClaimError::Later)?;
         let is_purchase = grant.is_shared()
             && !header.amount.is_zero()
             && header.spent_total <= grant.grant.limit

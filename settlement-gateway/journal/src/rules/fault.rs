@@ -17,8 +17,12 @@ use crate::state::event::{Change, Event};
 use crate::work::Work;
 use alloc::vec::Vec;
 use hundi_ledger::id::Hash;
+use hundi_ledger::id::Serial;
 use hundi_ledger::limits::GRANTS_PER_AUTHOR_MAX;
+use hundi_ledger::record::freeze::Freeze;
+use hundi_ledger::record::grant::Grant;
 use hundi_ledger::record::item::Item;
+use hundi_ledger::record::{Signed, id_of};
 
 /// The result of looking up a bank-signed record in the journal.
 enum Finding {
@@ -73,13 +77,10 @@ impl Work<'_> {
                 Finding::Known
             }
             Item::Grant(record) if record.author.bank == state.bank => {
-                let grant = state.grant(&record.author.key, record.serial);
-                known(grant.is_some_and(|grant| grant.id == id))
+                known(self.bank.has_issued(record))
             }
             Item::Freeze(record) if record.author.bank == state.bank => {
-                let author = state.authors.get(&record.author.key);
-                let freeze = author.and_then(|author| author.freeze);
-                known(freeze.is_some_and(|freeze| freeze.id == id))
+                known(self.bank.has_frozen(record))
             }
             Item::Checkpoint(record) if record.author.bank == state.bank => {
                 let author = state.authors.get(&record.author.key);
@@ -132,6 +133,27 @@ impl Work<'_> {
 }
 
 impl Bank {
+    /// Whether the journal has this grant, or the same terms under another certificate.
+    pub(crate) fn has_issued(&self, record: &Signed<Grant>) -> bool {
+        self.find_grant(&record.author.key, record.serial).is_some_and(|held| {
+            let Grant { certificate, not_before, .. } = held.grant;
+            let mut terms = Grant { certificate, display_name: None, ..Grant::clone(record) };
+            if record.serial == Serial::ENROLMENT {
+                terms.not_before = not_before;
+            }
+            held.id == record.id() || record.certificate != certificate && terms == held.grant
+        })
+    }
+
+    /// Whether the journal has this freeze, under any certificate.
+    pub(crate) fn has_frozen(&self, record: &Signed<Freeze>) -> bool {
+        let held = self.authors().get(&record.author.key).and_then(|it| it.freeze);
+        let newest = self.trust.of(self.number()).last().map_or(0, |it| it.number);
+        let mut ids = (1..=newest)
+            .map(|certificate| id_of(&self.network.id(), &Freeze { certificate, ..**record }));
+        held.is_some_and(|held| held.id == record.id() || ids.any(|id| id == held.id))
+    }
+
     /// Like [`Bank::decide`] with [`crate::input::Input::Restored`], but needs no keys. Estimates
     /// an upper bound on the records signed since the backup (`since`, Unix seconds).
     pub fn stop_as_restored(&mut self, now: u64, since: u64) -> Event {

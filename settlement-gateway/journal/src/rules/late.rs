@@ -18,7 +18,7 @@ impl Work<'_> {
         }
         // Release the reserve now, in case no tick has run since the deadline.
         let (key, serial) = (header.author.key, header.serial);
-        if !self.state().grant(&key, serial)?.claims_ended {
+        if !self.bank.find_grant(&key, serial)?.claims_ended {
             self.end_claims(key, serial);
         }
         let author = self.state().authors.get(&key)?;

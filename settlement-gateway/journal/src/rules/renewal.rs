@@ -8,16 +8,23 @@
 use crate::bank::Bank;
 use crate::books::account::Account;
 use crate::input::{GrantTerms, Keys};
+use crate::intake::prepare::read;
+use crate::limits::UNUSED_GRANTS_MAX;
 use crate::output::Outputs;
+use crate::past::Topic;
 use crate::refusal::HandleError;
+use crate::state::event::{AGEING_FORMAT, Change};
 use crate::state::{Author, GrantState};
 use crate::work::Work;
 use alloc::vec::Vec;
 use borsh::{BorshDeserialize, BorshSerialize};
 use core::ops::RangeInclusive;
+use hundi_ledger::body::{GrantRequest, Plaintext};
 use hundi_ledger::codec::Text;
 use hundi_ledger::id::{PublicKey, Serial};
-use hundi_ledger::limits::{HALF_ENTRIES_MAX, HALF_PAYMENTS_MAX, LONG_HALF_DAYS, NAME_BYTES_MAX};
+use hundi_ledger::limits::{
+    HALF_ENTRIES_MAX, HALF_PAYMENTS_MAX, IDLE_EXTENSION_SECONDS, LONG_HALF_DAYS, NAME_BYTES_MAX,
+};
 use hundi_ledger::money::Amount;
 use hundi_ledger::record::entry::{Class, Kind};
 use hundi_ledger::record::grant::Grant;
@@ -34,13 +41,12 @@ const RECENT_RENEWALS: u32 = 6;
 /// The age of a device's newest grant at which the next is issued regardless of spending, in
 /// seconds.
 const AUTO_RENEW_SECONDS: u32 = 36 * 3_600;
+/// How long a device must have paid nothing offline to count as idle.
+const IDLE_SECONDS: u32 = 7 * 24 * 3_600;
+
 /// Clock skew allowed between gateways: a grant that becomes valid within this many seconds counts
 /// as valid.
 const EARLY_SECONDS_MAX: u32 = 3_600;
-/// Maximum unused grants issued to a device that never requests renewal. Six mean over a week
-/// offline.
-const UNUSED_GRANTS_MAX: usize = 6;
-
 /// A device's self-renewing offline limit and the status of requests to change it. Stored outside
 /// the journal.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, BorshSerialize, BorshDeserialize)]
@@ -188,12 +194,21 @@ pub struct RenewRequest {
     pub name: Option<Text<NAME_BYTES_MAX>>,
     /// The largest offline payment, all parts together.
     pub payment_max: Amount,
+    /// Whether an idle device may get [extended](IDLE_EXTENSION_SECONDS) halves.
+    pub extends_idle: bool,
 }
 
 impl RenewRequest {
     /// Creates a request without a name or a maximum.
     pub fn new(author: PublicKey, standing: RenewalSettings, is_here: bool) -> Self {
-        Self { author, standing, is_here, name: None, payment_max: Amount::MAX }
+        Self {
+            author,
+            standing,
+            is_here,
+            name: None,
+            payment_max: Amount::MAX,
+            extends_idle: false,
+        }
     }
 }
 
@@ -382,11 +397,39 @@ impl Bank {
 }
 
 impl Work<'_> {
+    /// Returns the request that ends a device's log, unless the device is new or has paid lately.
+    fn idle_request(&mut self, key: &PublicKey, now: u32) -> Option<GrantRequest> {
+        let author = self.state().authors.get(key)?;
+        let tip = author.tips.get(&Class::Money).filter(|it| it.kind == Kind::GRANT_REQUEST)?;
+        let is_old = |it: &GrantState| now.saturating_sub(it.grant.not_before) >= IDLE_SECONDS;
+        if !is_old(author.spendable().next()?)
+            || author.spendable().any(|it| !is_old(it) && !it.settled.is_zero())
+        {
+            return None;
+        }
+        let network = self.bank.network.id();
+        // A request has two events: its arrival and its outcome.
+        let arrival = self.bank.past.about(&network, &Topic::Entry(tip.id), u64::MAX, 2).pop()?;
+        let Change::EntryReceived { header, body, .. } = arrival.change else { return None };
+        let pair = self.bank.pair_of(&header.header)?;
+        match read(&network, &header.header, &body, pair, self.keys, &mut self.bank.shared)? {
+            Ok(Plaintext::GrantRequest(request)) => Some(request),
+            _ => None,
+        }
+    }
+
     /// Issues the grants that are due to a device.
     pub(crate) fn renew(&mut self, request: &RenewRequest) {
-        let RenewRequest { author: key, standing, is_here, name, payment_max } = request;
+        let RenewRequest { author: key, standing, is_here, name, payment_max, extends_idle } =
+            request;
         let now = self.now_u32();
         let Renewal::Due(count) = self.bank.renewal(key, standing, *is_here, now) else { return };
+        let ordinary = Grant::half_seconds(standing.stretch.days);
+        let extended = ordinary + IDLE_EXTENSION_SECONDS;
+        let is_extended = *extends_idle
+            && extended <= Grant::half_seconds(*LONG_HALF_DAYS.end())
+            && self.bank.format() >= AGEING_FORMAT
+            && self.idle_request(key, now).is_some_and(|it| it.serial == GrantRequest::IDLE);
         for _ in 0..count {
             let author = self.state().authors.get(key);
             let limit =
@@ -395,6 +438,7 @@ impl Work<'_> {
             let terms = GrantTerms {
                 display_name: name.clone(),
                 cap: limit.min(*payment_max),
+                expiry_seconds: if is_extended { extended } else { ordinary },
                 ..standing.stretch.terms(limit, self.bank.penalty)
             };
             if self.issue_grant(*key, terms).is_err() {

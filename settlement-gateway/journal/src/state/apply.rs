@@ -490,7 +490,7 @@ impl State {
         self.customers.get_mut(customer).ok_or(ApplyError::Unknown)
     }
 
-    fn author_mut(&mut self, key: &PublicKey) -> Result<&mut Author, ApplyError> {
+    pub(super) fn author_mut(&mut self, key: &PublicKey) -> Result<&mut Author, ApplyError> {
         self.authors.get_mut(key).map(Arc::make_mut).ok_or(ApplyError::Unknown)
     }
 

@@ -4,12 +4,14 @@ use crate::books::account::CustomerId;
 use crate::debt::{DEBTS_FORMAT, Debt, HoldReason};
 use crate::fact::{self, Fact};
 use crate::state::apply::ApplyError;
+use crate::state::archived::ArchivedGrants;
 use crate::state::{EntryState, EntryStatus, State};
 use alloc::collections::BTreeMap;
 use alloc::vec::Vec;
 use borsh::{BorshDeserialize, BorshSerialize};
 use hundi_ledger::id::{AuthorId, Hash, PublicKey, Serial};
 use hundi_ledger::money::Amount;
+use hundi_ledger::replica::Key;
 
 #[derive(Clone, Debug, Default, PartialEq, Eq, BorshSerialize, BorshDeserialize)]
 pub(crate) struct OpenDebts {
@@ -79,6 +81,23 @@ impl State {
 
     /// Applies a fact that the rules recorded themselves.
     pub(super) fn apply_derived(&mut self, fact: &Fact, at: u64) -> Result<(), ApplyError> {
+        if let Some(archived) = fact.read::<ArchivedGrants>(fact::GRANTS_ARCHIVED) {
+            let grants = &mut self.author_mut(&archived.author)?.grants;
+            return archived
+                .serials()
+                .try_for_each(|it| grants.remove(&it).map(drop).ok_or(ApplyError::Unknown));
+        }
+        if let Some((key, id)) = fact.read(fact::REPUBLISHED) {
+            match key {
+                Key::Freeze(author) => {
+                    self.author_mut(&author.key)?.freeze.as_mut().ok_or(ApplyError::Unknown)?.id =
+                        id
+                }
+                Key::Checkpoint(author) => self.invalidate_checkpoint(author.key, true, at),
+                _ => {}
+            }
+            return Ok(());
+        }
         if let Some(deadline) = fact.read(fact::COVER_EXPIRED) {
             return self.covers.expire(deadline);
         }

@@ -26,12 +26,16 @@ use hundi_ledger::record::freeze::FreezeReason;
 use hundi_ledger::record::grant::Grant;
 
 /// The newest journal format that this release reads and writes.
-pub const FORMAT: u16 = 11;
+pub const FORMAT: u16 = 12;
 
 /// The first journal format in which display names are signed as separate records
 /// ([`Grant::is_card`]) instead of inside grants. It adds no event, and only locks out older
 /// gateways, which such a record would halt.
 pub const CARDS_FORMAT: u16 = 6;
+
+/// The first journal format that [archives grants](crate::archive), extends idle phones' halves, and
+/// [signs records again](crate::rotation) after a key rotation.
+pub const AGEING_FORMAT: u16 = 12;
 
 const CONTEXT: &str = "hundi v1 journal event";
 

@@ -32,7 +32,7 @@ impl Work<'_> {
     pub(crate) fn paid_from(&self, entry: &EntryState) -> Option<Account> {
         let header = &entry.header.header;
         let author = self.state().authors.get(&header.author.key)?;
-        let source = author.grants.get(&header.serial)?.source;
+        let source = self.bank.find_grant(&header.author.key, header.serial)?.source;
         Some(match source {
             Source::Credit if !header.amount.is_zero() => Account::CustomerLoan(author.customer),
             _ => Account::Customer(author.customer),

@@ -17,20 +17,20 @@ use hundi_ledger::record::entry::Header;
 impl Work<'_> {
     /// Whether the claim deadline of an entry's grant has passed.
     pub(crate) fn is_late(&self, header: &Header) -> bool {
-        let grant = self.state().grant(&header.author.key, header.serial);
+        let grant = self.bank.find_grant(&header.author.key, header.serial);
         grant.is_some_and(|it| it.claims_ended || self.bank_time >= u64::from(it.grant.claim_until))
     }
 
     /// Whether an entry is its payer's debt once the reserve is gone. A bearer grant has no
     /// accountable payer.
     pub(crate) fn may_be_owed(&self, header: &Header) -> bool {
-        let grant = self.state().grant(&header.author.key, header.serial);
+        let grant = self.bank.find_grant(&header.author.key, header.serial);
         self.state().has_debts_format() && grant.is_some_and(|it| it.is_shared())
     }
 
     /// Whether the period for late payments under an entry's grant is over.
     pub(crate) fn is_overdue(&self, header: &Header) -> bool {
-        self.state().grant(&header.author.key, header.serial).is_some_and(|it| {
+        self.bank.find_grant(&header.author.key, header.serial).is_some_and(|it| {
             self.bank_time > u64::from(it.grant.claim_until).saturating_add(self.bank.late_seconds)
         })
     }

@@ -65,7 +65,7 @@ impl Work<'_> {
         let state = self.state();
         let is_early = || state.has_cover_format() && !self.claims_are_over(key);
         state.cases.get(key).is_some_and(|case| case.closed.is_none() || is_early())
-            && state.grant(key, serial).is_some_and(GrantState::is_shared)
+            && self.bank.find_grant(key, serial).is_some_and(|it| it.is_shared())
     }
 
     /// Whether a double-spend review retains the grant's reserve past the claim deadline: the grant

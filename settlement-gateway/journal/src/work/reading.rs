@@ -22,9 +22,9 @@ impl Work<'_> {
 
     /// Decrypts an incoming entry with the bank's derived key, and caches the result.
     pub(crate) fn read_arriving(&mut self, entry: &Verified<Entry>) -> Option<&Decryption> {
-        let Bank { network, state, shared, .. } = &mut *self.bank;
         let (id, header) = (entry.id(), entry.header());
-        let pair = state.pair_of(header)?;
+        let pair = self.bank.pair_of(header)?;
+        let Bank { network, shared, .. } = &mut *self.bank;
         let known = self.reading.take().filter(|(of, reading)| {
             *of == id && reading.pair == pair && self.keys.sealer(&pair.0).is_some()
         });
@@ -57,10 +57,10 @@ impl Work<'_> {
         &mut self,
         id: &Hash,
     ) -> Option<crate::intake::prepare::DecryptResult> {
+        let pair = self.bank.pair_of(&self.state().entries.get(id)?.header.header)?;
         let Bank { network, state, shared, .. } = &mut *self.bank;
         let entry = state.entries.get(id)?;
         let header = &entry.header.header;
-        let pair = state.pair_of(header)?;
         match self.reading.take() {
             Some((of, reading))
                 if of == *id && reading.pair == pair && self.keys.sealer(&pair.0).is_some() =>

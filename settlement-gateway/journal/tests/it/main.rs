@@ -3,6 +3,7 @@
 #![allow(clippy::unwrap_used, missing_docs, unreachable_pub)]
 
 mod adversary;
+mod ageing;
 mod audit;
 mod books;
 mod checkpoints;

@@ -4,12 +4,17 @@
 use crate::promise::Payee;
 use crate::world::*;
 use hundi_journal::bank::HandleError;
+use hundi_journal::event::AGEING_FORMAT;
 use hundi_journal::input::Input;
 use hundi_journal::operation::InstallError;
 use hundi_ledger::codec::List;
+use hundi_ledger::id::Serial;
 use hundi_ledger::record::certificate::{Certificate, EpochBound, ROLE_ISSUE, ROLE_SETTLE};
+use hundi_ledger::record::freeze::FreezeReason;
+use hundi_ledger::record::grant::Grant;
 use hundi_ledger::record::item::Item;
 use hundi_ledger::record::{VERSION, sign};
+use hundi_ledger::replica::Key;
 use hundi_ledger::sign::SecretKey;
 use hundi_ledger::verdict::payee::{DeferReason, Judgement};
 
@@ -105,5 +110,65 @@ fn certificate_invalidating_already_signed_records_is_rejected() {
     let tighter = certify(4, 92, ROLE_SETTLE, &[(2, epoch - 1), (3, later)]);
     assert!(matches!(world.handle(tighter), Err(HandleError::Install(InstallError::Bound { .. }))));
     world.handle(certify(4, 92, ROLE_SETTLE, &[(2, epoch), (3, later)])).unwrap();
+    world.check();
+}
+
+/// Rotates both keys, and replaces the wallets' stale records.
+fn rotate(world: &mut World, wallets: &[&Wallet], number: u8) {
+    world.handle(certify(number.into(), number, ROLE_ISSUE | ROLE_SETTLE, &[])).unwrap();
+    let key = || SecretKey::from_seed(&[number; 32]).into();
+    (world.keys.issue, world.keys.settle) = (key(), key());
+    (world.keys.issue_certificate, world.keys.settle_certificate) = (number.into(), number.into());
+    for wallet in wallets {
+        let stored = |key| world.records.iter().rfind(|it| Key::of(it) == key).cloned();
+        let records =
+            world.bank.record_keys(&wallet.key()).into_iter().filter_map(stored).collect();
+        world.call(|bank, now, _, keys| bank.sign_again(now, records, keys)).unwrap();
+    }
+}
+
+#[test]
+fn enrolment_stays_valid_through_every_rotation() {
+    let mut world = World::new();
+    world.handle(Input::RaiseFormat { version: AGEING_FORMAT }).unwrap();
+    let shop = world.enrol(customer(1), 1);
+    let (mut device, enrolled) =
+        (Payee::new(Wallet::new(BANK, customer(9), 9)), world.records.len());
+    (3..60).for_each(|number| rotate(&mut world, &[&shop], number));
+    for (count, item) in (1..).zip(&world.records) {
+        device.take(item);
+        assert!(count < enrolled || device.replica.is_certified(&shop.author));
+    }
+    let items = world.records.iter().map(Item::encode).collect();
+    world.handle(Input::Submit { items }).unwrap();
+    assert_eq!(world.bank.fault(), None, "the bank knows each version");
+    world.check();
+}
+
+#[test]
+fn retired_key_cannot_backdate() {
+    let mut world = World::new();
+    world.handle(Input::RaiseFormat { version: AGEING_FORMAT }).unwrap();
+    let ((payer, mut log), (frozen, _)) = (world.payer(1, 100), world.payer(2, 100));
+    world.handle(Input::Freeze { author: frozen.key(), reason: FreezeReason::Lost }).unwrap();
+    let mut device = Payee::new(world.enrol(customer(3), 3));
+    let (network, thief) = (network().id(), Wallet::new(BANK, customer(9), 9).author);
+    let genuine = world.bank.grant(&payer.key(), Serial(1)).unwrap().grant.clone();
+    let forged = sign(&network, Grant { author: thief, epoch: 0, ..genuine }, &*world.keys.issue);
+    let forged = Item::Grant(forged.unwrap().into_inner());
+    world.records.iter().chain([&forged]).for_each(|item| device.take(item));
+    assert!(device.replica.is_certified(&thief));
+
+    let record =
+        sign(&network, certificate(BANK, 1).retired(&network), &root(BANK)).unwrap().encode();
+    world.handle(Input::InstallCertificate { record }).unwrap();
+    rotate(&mut world, &[&payer, &frozen, &device.wallet], 3);
+    world.handle(Input::Bulletin).unwrap();
+    let replayed = [Item::Certificate(certificate(BANK, 1)), forged.clone()];
+    world.records.iter().chain(&replayed).for_each(|item| device.take(item));
+    assert!(!device.replica.is_certified(&thief) && device.replica.is_frozen(&frozen.author));
+    let sale = log.pay(&payer, &device.wallet, 10);
+    assert!(matches!(device.judge(&sale, None, world.now), Judgement::Accept { .. }));
+    assert!(settled(&world.submit(&[&forged.encode(), &sale.item])[1]), "a forgery halts nothing");
     world.check();
 }

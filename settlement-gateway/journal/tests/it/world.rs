@@ -253,6 +253,8 @@ pub struct World {
     calls: u64,
     replayed: Bank,
     auditor: Auditor,
+    /// An auditor that is stored and loaded after every call.
+    resumed: Auditor,
     /// Sharded auditors.
     shares: [Auditor; 3],
 }
@@ -275,6 +277,7 @@ impl World {
             calls: 0,
             replayed: bank(),
             auditor: Auditor::new(network().id(), BANK),
+            resumed: Auditor::new(network().id(), BANK),
             shares: shares(),
         };
         for number in [1, 2] {
@@ -333,7 +336,13 @@ impl World {
             assert_eq!(&stored, event, "events survive storage");
             self.replayed.apply(&stored).unwrap();
             self.auditor.feed(&stored);
+            self.resumed.recall(&stored, self.replayed.past());
+            self.resumed.feed(&stored);
             self.shares.iter_mut().for_each(|auditor| auditor.feed(&stored));
+        }
+        self.resumed.close_period();
+        if self.resumed.findings().is_empty() {
+            self.resumed = borsh::from_slice(&borsh::to_vec(&self.resumed).unwrap()).unwrap();
         }
         self.events.extend(outputs.events.iter().cloned());
         assert_eq!(self.bank.checkpoint_due(), None, "what is due was signed at once");
@@ -465,6 +474,7 @@ impl World {
         let report = self.auditor.clone().finish();
         assert_eq!(report.findings, vec![], "the auditor finds nothing");
         self.shares.iter().for_each(|auditor| assert_eq!(auditor.findings(), []));
+        assert_eq!(self.resumed.clone().finish(), report, "a resumed audit agrees");
         assert_eq!(report.head, self.bank.journal_head());
         assert!(report.sums.values().all(|sum| *sum == 0));
         for (id, customer) in self.bank.customers() {

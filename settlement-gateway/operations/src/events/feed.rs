@@ -70,7 +70,7 @@ pub(crate) const TYPES: &[&str] = &[
     "minor.invited", "minor.accepted", "minor.declined", "minor.suspended", "minor.resumed",
     "minor.revoked", "minor.policy_changed", "minor.paid", "minor.refused", "minor.violated",
     "approval.requested", "approval.approved", "approval.declined", "approval.cancelled",
-    "approval.expired", "approval.failed", "digest.ready",
+    "approval.expired", "approval.failed", "digest.ready", "key.expiring",
     "voucher.issued", "voucher.again", "books.posted", RESTORED,
 ];
 

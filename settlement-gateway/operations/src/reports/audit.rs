@@ -5,13 +5,17 @@ use hundi_gateway_runtime::recovery::verify;
 use hundi_gateway_service::command::{Call, Command, read};
 use hundi_gateway_service::error::Problem;
 use hundi_gateway_service::{Service, blocking};
-use hundi_gateway_types::dto::books::Audit;
+use hundi_gateway_types::dto::books::{Audit, RecentAudit};
 use hundi_gateway_types::dto::integrations::ApiScope::Read;
 use std::sync::Arc;
 use tokio::sync::Mutex;
 
 pub fn commands() -> Vec<Command> {
-    vec![read("/v1/audit", "Audit the books (can take minutes)", audit).scopes(&[Read])]
+    vec![
+        read("/v1/audit", "Audit the books (can take minutes)", audit).scopes(&[Read]),
+        read("/v1/audit/recent", "Audit the books since the last audited month", audit_recent)
+            .scopes(&[Read]),
+    ]
 }
 
 /// Lock that prevents concurrent audits. An audit uses all cores, and memory in proportion to the
@@ -44,8 +48,20 @@ impl AuditLock {
     }
 }
 
-async fn audit(Call { app, .. }: Call) -> Result<Audit, Problem> {
-    run_audit(&app).await
+async fn audit(Call { app, .. }: Call) -> Result<RecentAudit, Problem> {
+    Ok(RecentAudit { base: run_audit(&app).await?, resumed_after: 0 })
+}
+
+async fn audit_recent(Call { app, .. }: Call) -> Result<RecentAudit, Problem> {
+    let (journal, bank, dir) =
+        (Arc::clone(&app.journal), (app.network, app.number), app.dir.clone());
+    let (past, head) = app.bank.ask(|bank| (bank.past().clone(), bank.journal_head())).await?;
+    let work = move |waited_for: &dyn Fn() -> bool| {
+        let audited = verify::audit_resumed(&*journal, bank, (&past, head), &dir, waited_for);
+        audited.unwrap_or_else(|error| (verify::unreadable(&error, bank.0, bank.1), 0))
+    };
+    let (outcome, resumed_after) = app.domain::<AuditLock>().try_run(work).await?;
+    Ok(RecentAudit { base: outcome.told(), resumed_after })
 }
 
 pub(crate) async fn run_audit(app: &Service) -> Result<Audit, Problem> {

@@ -42,6 +42,8 @@ async fn advance(Call { app, .. }: Call, body: AdvanceClock) -> Result<ClockTime
         left -= step;
         app.bank.handle(vec![Input::Bulletin, Input::Tick]).await?;
     }
+    super::archive::archive_grants(&app).await?;
+    super::expiring_keys::check(&app).await?;
     app.domain::<SandboxState>().clock_advances.send_replace(());
     Ok(ClockTime { time: app.clock.now() })
 }

@@ -4,6 +4,7 @@ use super::{protection, resume};
 use hundi_api::Done;
 use hundi_api::mesh::{Dial, Peer, Reach};
 use hundi_engine::Engine;
+use hundi_gateway_runtime::keys::certificates::CERTIFICATES_FILE;
 use hundi_gateway_runtime::telemetry::health::HealthSnapshot;
 use hundi_gateway_service::Service;
 use hundi_gateway_service::access::MANAGE_FUNDS;
@@ -17,6 +18,7 @@ use hundi_gateway_types::dto::status::{Fault, FaultRecord, FullStatus, Mesh, Pee
 use hundi_journal::bank::Bank;
 use hundi_ledger::id::{AuthorId, Hash};
 use hundi_ledger::record::item::{Item, Subject};
+use std::sync::OnceLock;
 use std::time::UNIX_EPOCH;
 
 pub fn commands() -> Vec<Command> {
@@ -91,7 +93,20 @@ async fn status(Call { app, .. }: Call) -> Result<FullStatus, Problem> {
         contested: counts.contested,
         returned: counts.returned,
     };
-    Ok(FullStatus::new(base, mesh(&app).await?, protection::describe(&app).await?))
+    let mut status = FullStatus::new(base, mesh(&app).await?, protection::describe(&app).await?);
+    status.expiring_keys = super::expiring_keys::of_bank(&app).await?;
+    status.keys_changed = have_keys_changed(&app);
+    Ok(status)
+}
+
+/// The certificates file as the gateway found it at its start.
+#[derive(Debug, Default)]
+struct LoadedCertificates(OnceLock<Vec<u8>>);
+
+/// Whether the certificates file has changed since the first call, which must be at start-up.
+pub fn have_keys_changed(app: &Service) -> bool {
+    std::fs::read(app.dir.join(CERTIFICATES_FILE))
+        .is_ok_and(|now| *app.domain::<LoadedCertificates>().0.get_or_init(|| now.clone()) != now)
 }
 
 pub async fn mesh(app: &Service) -> Result<Mesh, Problem> {

@@ -4,7 +4,7 @@
 use super::balance_history::{AsOfQuery, books_at};
 use super::tills::differences;
 use hundi_gateway_service::Service;
-use hundi_gateway_service::command::{Call, Command, NoParams, file, find};
+use hundi_gateway_service::command::{Call, Command, file, find};
 use hundi_gateway_service::error::Problem;
 use hundi_gateway_service::safety::projection;
 use hundi_gateway_storage::db::external::bookings::RAIL_NAMES;
@@ -17,10 +17,16 @@ use hundi_gateway_types::dto::staff::Role::Admin;
 use hundi_journal::account::Account;
 use hundi_journal::bank::Bank;
 use hundi_journal::books::Books as LedgerBooks;
+use hundi_ledger::id::AuthorId;
 use hundi_ledger::money::Currency;
+use hundi_ledger::record::item::Item;
+use hundi_ledger::replica::Key;
 use hundi_service::money::parse_currency;
 use hundi_transports::container;
+use hundi_transports::limits::FILE_BYTES_MAX;
+use serde::Deserialize;
 use std::collections::BTreeMap;
+use utoipa::IntoParams;
 
 pub fn commands() -> Vec<Command> {
     vec![
@@ -132,7 +138,39 @@ pub fn saturating_i64(balance: i128) -> i64 {
     i64::try_from(balance).unwrap_or(if balance < 0 { i64::MIN } else { i64::MAX })
 }
 
-async fn records(Call { app, .. }: Call, _: NoParams) -> Result<Vec<u8>, Problem> {
-    let records = app.with_journal(|journal| journal.records()).await?;
-    container::encode(records.iter().map(Vec::as_slice)).map_err(Problem::conflict)
+/// One of several files that hold the records together. Each can be imported alone.
+#[derive(Deserialize, IntoParams)]
+#[into_params(parameter_in = Query)]
+struct Volume {
+    /// The file's number, from 1.
+    volume: Option<u16>,
+    /// The number of files. Raise it if the response is 409.
+    volumes: Option<u16>,
+}
+
+async fn records(Call { app, .. }: Call, query: Volume) -> Result<Vec<u8>, Problem> {
+    let (network, volume, volumes) =
+        (app.network, query.volume.unwrap_or(1), query.volumes.unwrap_or(1));
+    if !(1..=volumes).contains(&volume) {
+        return Err(Problem::input("`volume` must be between 1 and `volumes`"));
+    }
+    let is_inside =
+        move |it: AuthorId| u16::from_le_bytes([it.key.0[0], it.key.0[1]]) % volumes == volume - 1;
+    let records = app.with_journal(move |journal| {
+        let (mut records, mut bytes) = (BTreeMap::new(), 0);
+        journal.scan_records(&mut |record| {
+            if bytes <= FILE_BYTES_MAX
+                && let Ok(key) = Item::decode(&network, &record).map(|it| Key::of(&it))
+                && key.author().is_none_or(is_inside)
+            {
+                bytes += record.len();
+                // By type tag first, which is an order in which a device can apply them.
+                records.insert((record.first().copied(), key), record);
+            }
+            Ok(())
+        })?;
+        Ok(records)
+    });
+    container::encode(records.await?.values().map(Vec::as_slice))
+        .map_err(|error| Problem::conflict(format!("{error}: ask for more `volumes`")))
 }

@@ -32,7 +32,7 @@ use hundi_journal::bank::Bank;
 use hundi_journal::event::Change;
 use hundi_journal::input::{GrantTerms, Input};
 use hundi_journal::state::{GrantState, Source};
-use hundi_ledger::id::{AuthorId, PublicKey, SealingKey};
+use hundi_ledger::id::{AuthorId, PublicKey, SealingKey, Serial};
 use hundi_ledger::money::{Amount, Currency};
 use hundi_ledger::record::freeze::FreezeReason;
 use serde_json::Value;
@@ -171,7 +171,20 @@ pub async fn enrol(
 
 async fn show(Call { app, at: author, .. }: Call) -> Result<Device, Problem> {
     let id = parse_author(&app, &author)?;
-    show_author(&app, id).await
+    let mut shown = show_author(&app, id).await?;
+    let (network, last) = (app.network, shown.grants.last().map_or(0, |it| it.serial));
+    if shown.grants.len() <= last.into() {
+        let past = app.bank.ask(|bank| bank.past().clone()).await?;
+        let archived = app.with_journal(move |journal| {
+            let archived = past.archived_grants(&network, &id.key, Serial(last));
+            journal.sound().map(|()| archived)
+        });
+        // The sort is stable, so a grant that is back in memory keeps that state.
+        shown.grants.extend(archived.await?.values().map(|it| describe_grant(it, 0)));
+        shown.grants.sort_by_key(|it| it.serial);
+        shown.grants.dedup_by_key(|it| it.serial);
+    }
+    Ok(shown)
 }
 
 pub(crate) fn render(bank: &Bank, id: &AuthorId) -> Option<Device> {
@@ -192,8 +205,12 @@ pub(crate) fn render(bank: &Bank, id: &AuthorId) -> Option<Device> {
 }
 
 fn render_grant(bank: &Bank, author: &AuthorId, state: &GrantState) -> Grant {
+    let reserve = Account::Reserve(*author, state.grant.serial);
+    describe_grant(state, available_balance(bank, reserve, state.grant.currency))
+}
+
+fn describe_grant(state: &GrantState, reserved_minor: u64) -> Grant {
     let grant = &state.grant;
-    let reserve = Account::Reserve(*author, grant.serial);
     Grant {
         serial: grant.serial.0,
         limit_minor: grant.limit.minor(),
@@ -205,7 +222,7 @@ fn render_grant(bank: &Bank, author: &AuthorId, state: &GrantState) -> Grant {
         expiry: u64::from(grant.expiry),
         claim_until: u64::from(grant.claim_until),
         settled_minor: state.settled.minor(),
-        reserved_minor: available_balance(bank, reserve, grant.currency),
+        reserved_minor,
         closed: state.closed,
         ended: state.ended,
     }

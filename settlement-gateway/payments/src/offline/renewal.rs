@@ -37,7 +37,7 @@ pub async fn build_renewal(
         let granted = known.grants.values().map(|it| it.grant.limit.minor());
         Some((known.customer, known.currency, granted.fold(0, u64::saturating_add)))
     };
-    let (mut name, mut payment_max) = (None, Amount::MAX);
+    let (mut name, mut payment_max, mut extends_idle) = (None, Amount::MAX, false);
     if let Some((customer, currency, granted)) = app.bank.ask(of).await? {
         let (db, now) = (Arc::clone(&app.db), app.clock.now());
         let read = tokio::task::spawn_blocking(move || {
@@ -65,6 +65,7 @@ pub async fn build_renewal(
             // cannot be read.
             Err(_) => Some(Amount::ZERO),
         };
+        extends_idle = app.extends_idle && most.is_none();
         standing.limit = most.map_or(standing.limit, |most| standing.limit.min(most));
         let limits = app.state.limits.of(currency);
         standing.limit = standing.limit.min(limits.offline_limit_max(currency));
@@ -86,7 +87,7 @@ pub async fn build_renewal(
         standing.limit = Amount::ZERO;
     }
     let mut request = RenewRequest::new(author, standing, is_here);
-    (request.name, request.payment_max) = (name, payment_max);
+    (request.name, request.payment_max, request.extends_idle) = (name, payment_max, extends_idle);
     Ok(request)
 }
 

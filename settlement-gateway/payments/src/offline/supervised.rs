@@ -143,6 +143,8 @@ async fn renew(
     mut renewal: RenewRequest,
     floor: OnlineFloor,
 ) -> Result<(), Problem> {
+    // Stricter rules must take effect within the ordinary three days.
+    renewal.extends_idle = false;
     if !mandate.is_active() || mandate.policy.offline_bound() == 0 {
         return Ok(());
     }

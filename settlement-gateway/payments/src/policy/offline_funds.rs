@@ -75,7 +75,8 @@ impl OfflineFunds {
     /// Returns the number of spending grants ever issued to these devices. A change reveals a
     /// concurrent top-up.
     pub(crate) fn grants(&self) -> usize {
-        self.devices.iter().map(|(_, author)| author.grants.len()).sum()
+        let newest = self.devices.iter().filter_map(|(_, author)| author.grants.keys().next_back());
+        newest.map(|serial| usize::from(serial.0) + 1).sum()
     }
 
     /// Whether no grant was issued, spent from or closed since the snapshot.

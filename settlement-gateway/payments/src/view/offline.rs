@@ -190,7 +190,8 @@ impl Entries {
     fn is_largest(&self, entry: &EntryState) -> bool {
         let Header { author, serial, amount, spent_total, .. } = entry.header.header;
         let grant = self.authors.get(&author.key).and_then(|it| it.grants.get(&serial));
-        grant.is_none_or(|it| {
+        let archived = || self.past.archived_grant(&self.network, &author.key, serial);
+        grant.map(|it| (**it).clone()).or_else(archived).is_none_or(|it| {
             spent_total >= it.grant.limit || amount >= it.grant.offline_cap(u32::MAX)
         })
     }

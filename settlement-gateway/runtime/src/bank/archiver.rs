@@ -135,7 +135,9 @@ impl Archiver {
     /// # Errors
     /// Fails if the thread cannot be spawned.
     pub(crate) fn start(journal: Arc<dyn JournalStore>, bank: &Bank) -> io::Result<Self> {
-        let done = Arc::new(Progress::default());
+        // Estimate the snapshot's size until one is taken, so that a restart does not hasten it.
+        let snapshot_bytes = (bank.authors().len() * SNAPSHOT_BYTES_PER_EVENT).into();
+        let done = Arc::new(Progress { snapshot_bytes, ..Progress::default() });
         let worker_progress = Arc::clone(&done);
         // The queue fits one archive job and one snapshot job. While it is full, `due_jobs`
         // postpones new ones instead of blocking.

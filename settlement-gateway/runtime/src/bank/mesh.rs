@@ -136,7 +136,10 @@ impl Intake {
     async fn retry(&self, retries: &mut Retries) -> Result<(), AskBankError> {
         let (due, mut batch) = (retries.take_due(Instant::now()), Batch::new(&self.network));
         let stored = self.read(due.keys().copied().collect()).await?;
-        stored.into_iter().filter_map(|(_, item)| item).for_each(|it| self.add(&it, &mut batch));
+        stored
+            .into_iter()
+            .filter_map(|(_, item)| item)
+            .for_each(|it| self.add(&it, &mut batch, Submission::push));
         self.submit_with_retries(batch, &due, retries).await
     }
 
@@ -195,7 +198,7 @@ impl Intake {
 
     /// Adds an encoded message to `batch`, and submits the batch for settlement once it is full.
     async fn push(&self, item: &[u8], batch: &mut Batch) -> Result<(), AskBankError> {
-        self.add(item, batch);
+        self.add(item, batch, Submission::push);
         if batch.submission.is_full() || batch.skipped.len() >= RESCAN_PAGE_ITEMS {
             self.submit(mem::replace(batch, Batch::new(&self.network))).await?;
         }
@@ -250,11 +253,12 @@ impl Intake {
             _ => None,
         };
         if let Some(bytes) = arrived {
-            self.add(&bytes, batch);
+            // The node announces only what it has verified.
+            self.add(&bytes, batch, Submission::push_verified);
         }
     }
 
-    fn add(&self, bytes: &[u8], batch: &mut Batch) {
+    fn add(&self, bytes: &[u8], batch: &mut Batch, push: fn(&mut Submission, &[u8], Item)) {
         let Ok(item) = Item::decode(&self.network, bytes) else { return };
         let key = Key::of(&item);
         if !self.is_relevant(bytes, &item) {
@@ -264,7 +268,7 @@ impl Intake {
         if !self.is_only_bank && matches!(item, Item::Entry(_)) {
             batch.entries.insert(key, bytes.to_vec());
         }
-        batch.submission.push(bytes, item);
+        push(&mut batch.submission, bytes, item);
     }
 
     /// Returns whether this bank must process a message from a peer: a signed log entry or

@@ -222,7 +222,7 @@ impl Publisher {
     ) -> Result<(), Stopped> {
         tracing::info!(records = records.len(), "comparing all records with the mesh store");
         self.daemon.control(Control::BankCursor { cursor: None }).await?;
-        self.send(records).await?;
+        self.send(records, false).await?;
         (self.progress.published, self.progress.seen) = (last.map_or(0, |it| it.event), last);
         self.store_cursor().await
     }
@@ -233,7 +233,7 @@ impl Publisher {
         let is_later = |last: &Mark| self.progress.seen.is_none_or(|seen| seen.event < last.event);
         self.progress.seen = last.filter(is_later).or(self.progress.seen);
         self.store_cursor().await?;
-        self.send(records).await?;
+        self.send(records, true).await?;
         self.progress.published = last.map_or(self.progress.published, |it| it.event);
         Ok(())
     }
@@ -245,12 +245,16 @@ impl Publisher {
         self.daemon.control(Control::BankCursor { cursor }).await
     }
 
-    async fn send(&mut self, mut records: Vec<Vec<u8>>) -> Result<(), Stopped> {
+    /// Records that are not new may come from a restored or damaged journal, and are verified.
+    async fn send(&mut self, mut records: Vec<Vec<u8>>, is_new: bool) -> Result<(), Stopped> {
         records.retain(|record| !is_named_enrolment(&self.bank.0, record));
         let mut records = records.into_iter().peekable();
         while records.peek().is_some() {
             let items = records.by_ref().take(PUBLISH_ITEMS_MAX).collect();
-            log_rejected(&self.daemon.command(ask::Publish { items }).await?);
+            log_rejected(&match is_new {
+                true => self.daemon.publish_own(items).await?,
+                false => self.daemon.command(ask::Publish { items }).await?,
+            });
             if records.peek().is_some() {
                 self.shed();
             }
@@ -342,7 +346,7 @@ fn signed_record(event: &Event, network: &NetworkId, bank: BankNumber) -> Option
             (Key::Checkpoint(AuthorId { bank, key: *author }), *id)
         }
         Change::Frozen { author, id, .. } => (Key::Freeze(AuthorId { bank, key: *author }), *id),
-        _ => return None,
+        other => return other.republished(),
     })
 }
 

@@ -77,12 +77,8 @@ pub enum CertifyError {
     /// The certificate number is already in use. A new request gets the next number.
     #[error("this bank already has another certificate {0}: make a new request")]
     Taken(u16),
-    /// The bank has as many certificates as devices can store. With one more, devices would evict
-    /// the oldest and stop recognising the devices enrolled under it.
-    #[error(
-        "the bank already has {CERTIFICATES_PER_BANK_MAX} certificates, the most that devices \
-         store: another would evict the oldest and invalidate the enrolments signed under it"
-    )]
+    /// The bank has used every certificate number.
+    #[error("the bank has used all 65,535 certificate numbers")]
     TooMany,
 }
 
@@ -176,16 +172,15 @@ pub(super) fn draft_first(
 /// settlement). Earlier keys of that role can still sign for `overlap` after `now` (Unix seconds).
 ///
 /// # Errors
-/// Fails if the bank has reached its certificate limit.
+/// Fails if no certificate number is left.
 pub(super) fn draft_next(
-    installed: &[Certified],
+    installed: &[Certificate],
     network: &Definition,
     (role, key): (Role, PublicKey),
     now: u64,
     overlap: Duration,
 ) -> Result<Certificate, CertifyError> {
     let last = installed.iter().max_by_key(|installed| installed.number);
-    let last = last.filter(|_| installed.len() < CERTIFICATES_PER_BANK_MAX);
     let last = last.ok_or(CertifyError::TooMany)?;
     let elapsed = now.saturating_sub(u64::from(network.start)).saturating_add(overlap.as_secs());
     let epoch = elapsed.div_ceil(u64::from(network.epoch_seconds.max(1)));
@@ -200,6 +195,8 @@ pub(super) fn draft_next(
         let least = bounds.entry(bound.certificate).or_insert(bound.epoch_last);
         *least = bound.epoch_last.min(*least);
     }
+    // Devices evicted the older certificates long ago.
+    bounds.retain(|number, _| usize::from(last.number - number) < 2 * CERTIFICATES_PER_BANK_MAX);
     let honour = |(certificate, epoch_last)| EpochBound { certificate, epoch_last };
     Ok(Certificate {
         version: VERSION,
@@ -251,15 +248,31 @@ pub fn install(
         if first.is_some_and(|first| first.bank != one.bank) {
             return Err(CertifyError::OtherBank(one.bank));
         }
-        let (number, id) = (one.number, one.id());
-        if all.entry(number).or_insert(one).id() != id {
-            return Err(CertifyError::Taken(number));
+        match all.get(&one.number) {
+            Some(held) if supersedes(held, &one) => {}
+            Some(held) if !supersedes(&one, held) => return Err(CertifyError::Taken(one.number)),
+            _ => drop(all.insert(one.number, one)),
         }
     }
     let items: Vec<_> =
         all.into_values().map(|it| Item::Certificate(it.into_inner()).encode()).collect();
     write(&home.dir().join(CERTIFICATES_FILE), &items)?;
     Ok(new)
+}
+
+/// Whether `new` is the certificate `old`, or retires it.
+fn supersedes(new: &Signed<Certificate>, old: &Signed<Certificate>) -> bool {
+    new.id() == old.id() || new.number == old.number && new.is_retired() && new.id() > old.id()
+}
+
+/// Whether the encoded certificates `installed` include or retire all of `journalled`.
+pub fn includes(network: &NetworkId, installed: &[Vec<u8>], journalled: &[Vec<u8>]) -> bool {
+    let decode = |it: &Vec<u8>| Signed::decode(network, it).ok();
+    let installed = Vec::from_iter(installed.iter().filter_map(decode));
+    journalled
+        .iter()
+        .filter_map(decode)
+        .all(|old| installed.iter().any(|new| supersedes(new, &old)))
 }
 
 /// Removes a certificate that the gateway rejected at startup. Later certificates go too, because

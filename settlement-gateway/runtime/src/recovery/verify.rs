@@ -3,6 +3,10 @@
 //! latest periodic signed announcement (bulletin). Peers hold copies of that, so it exposes
 //! rewritten history.
 
+mod resume;
+
+pub use resume::audit_resumed;
+
 use hundi_gateway_storage::journal::{JournalStore, StoreError};
 use hundi_gateway_types::dto::books::Audit as AuditResponse;
 use hundi_journal::audit::{Auditor, Finding, Unverified};
@@ -201,7 +205,7 @@ impl Audit {
     fn new(auditor: Auditor, bank: Option<(u64, Hash)>, stated: Option<BulletinHead>) -> Self {
         let auditor = auditor.leaving_signatures();
         let verifiers = Verifiers::default();
-        Self { auditor, verifiers, bank, stated, head: Hash([0; 32]), bulletin_mismatch: None }
+        Self { head: auditor.head(), auditor, verifiers, bank, stated, bulletin_mismatch: None }
     }
 
     /// Audits the next event and returns whether to continue. Events committed after the audit

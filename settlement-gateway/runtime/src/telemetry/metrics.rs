@@ -90,6 +90,10 @@ const RATES_ERROR: MetricSpec =
 const SMS_FAILURES: MetricSpec =
     MetricSpec("sms_failures", "Text messages that the provider refused or did not confirm");
 
+const STALE_DEVICES: MetricSpec =
+    MetricSpec("stale_devices", "Devices whose records wait to be signed under a new key");
+const EXPIRING_KEYS: MetricSpec =
+    MetricSpec("expiring_api_keys", "API keys of the bank that expire soon");
 const ALERTS: MetricSpec =
     MetricSpec("mesh_alerts", "Freezes and double-spend proofs that every shop must hold");
 const LIMITS: MetricSpec =
@@ -135,6 +139,8 @@ pub struct Metrics {
     sms_failures: Counter,
     pool: Family<OneLabel<String>, Gauge>,
     exposure: Family<OneLabel<String>, Gauge>,
+    stale_devices: Gauge,
+    expiring_keys: Gauge,
     alerts: Gauge,
     limits: Family<OneLabel<String>, Counter>,
     peers: Family<OneLabel<&'static str>, Gauge>,
@@ -221,6 +227,8 @@ impl Metrics {
             sms_failures: register(&mut registry, &SMS_FAILURES, Counter::default()),
             pool: register(&mut registry, &POOL, Family::default()),
             exposure: register(&mut registry, &EXPOSURE, Family::default()),
+            stale_devices: register(&mut registry, &STALE_DEVICES, Gauge::default()),
+            expiring_keys: register(&mut registry, &EXPIRING_KEYS, Gauge::default()),
             alerts: register(&mut registry, &ALERTS, Gauge::default()),
             limits: register(&mut registry, &LIMITS, Family::default()),
             peers: register(&mut registry, &PEERS, Family::default()),
@@ -287,6 +295,14 @@ impl Metrics {
 
     pub fn set_member_error(&self, bank: u16, has_error: bool) {
         self.member_error.get_or_create(&[("bank", bank.to_string())]).set(i64::from(has_error));
+    }
+
+    pub fn set_stale_devices(&self, count: usize) {
+        self.stale_devices.set(clamped(count as u64));
+    }
+
+    pub fn set_expiring_keys(&self, count: usize) {
+        self.expiring_keys.set(clamped(count as u64));
     }
 
     pub fn set_mesh(&self, mesh: &Mesh) {
@@ -433,6 +449,6 @@ mod tests {
         let documented = text.lines().filter(|line| line.starts_with(&format!("| `{PREFIX}_")));
         let rows = rows();
         assert_eq!(documented.collect::<Vec<_>>(), rows, "\n{}", rows.join("\n"));
-        assert_eq!(rows.len(), 33);
+        assert_eq!(rows.len(), 35);
     }
 }

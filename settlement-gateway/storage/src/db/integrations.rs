@@ -142,6 +142,9 @@ pub fn all_after<T: Serialize + DeserializeOwned + PartialEq>(
     collection.matching_after(db, &after, limit, &|_| true)
 }
 
+/// The expiries of API keys that have been announced, by key ID and time.
+pub const KEY_WARNINGS: Collection<u64> = Collection::of("key-warning");
+
 /// Lists a customer's API keys or webhooks. An empty `who` means the bank, which sees all of them.
 pub fn visible_to<T: Serialize + DeserializeOwned + PartialEq>(
     db: &dyn Database,

@@ -58,8 +58,6 @@ const BACKGROUND_BYTES_MAX: usize = 1 << 20;
 /// Stored chunks with at least this many events are not merged with their neighbours: the gain
 /// would not justify rewriting them. For scale, a full chunk holds 120 payments.
 const JOINED_EVENTS_MAX: u64 = 32;
-/// Maximum bytes read by one compaction.
-const COMPACT_BYTES: u64 = 256 << 20;
 
 /// Options for the embedded storage engine.
 #[derive(Clone, Debug)]
@@ -327,8 +325,12 @@ impl JournalStore for Embedded {
         let older = self.store.keys(PARTS)?.into_iter().filter(is_older);
         let older = older.map(|key| Write::Delete { subject: PARTS.to_vec(), key });
         self.commit_in_parts(older, BACKGROUND_BYTES_MAX)?;
-        self.store.compact(COMPACT_BYTES)?;
+        while self.compact()? {}
         Ok(())
+    }
+
+    fn compact(&self) -> Result<bool, StoreError> {
+        Ok(self.store.compact_if_needed()?)
     }
 
     fn read(&self, from: u64, visit: &mut dyn FnMut(Event) -> bool) -> Result<(), StoreError> {

@@ -20,6 +20,7 @@ pub(crate) struct MirroredStore {
 
 impl MirroredStore {
     pub(crate) fn new(store: Arc<Store>, mirror: Option<Arc<Mirror>>) -> Result<Self, StoreError> {
+        store.defer_index_syncs();
         let position = Position::of_journal(&store)?.filter(|_| mirror.is_none());
         Ok(Self { store, mirror, detaching: Mutex::new(position.and_then(Position::detached)) })
     }
@@ -48,8 +49,8 @@ impl MirroredStore {
         self.store.require_format(format)
     }
 
-    pub(crate) fn compact(&self, budget_bytes: u64) -> Result<(), CommitError> {
-        self.store.compact(budget_bytes).map(drop)
+    pub(crate) fn compact_if_needed(&self) -> Result<bool, CommitError> {
+        self.store.compact_if_needed()
     }
 
     pub(crate) fn get(&self, subject: &[u8], key: &[u8]) -> Result<Option<Vec<u8>>, ReadError> {

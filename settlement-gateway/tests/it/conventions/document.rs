@@ -10,7 +10,7 @@ pub const STANDARD: [&str; 3] = ["id", "status", "created_at"];
 /// Responses that contain an array, but are one report or record.
 const NOT_LISTS: &str = "AccountsFile CustomerDetails FamilyDigest GuardedToday Risk RiskPolicy";
 /// Arrays that accompany a list's items on every page.
-const BESIDE_ITEMS: [&str; 3] = ["JournalTotal", "CategoryGroup", "ExchangeAccount"];
+const BESIDE_ITEMS: [&str; 4] = ["JournalTotal", "CategoryGroup", "ExchangeAccount", "ExpiringKey"];
 
 /// Schemas that are not objects with a life cycle.
 const VALUES: [&str; 7] = [

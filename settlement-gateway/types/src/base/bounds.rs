@@ -117,11 +117,11 @@ pub const MESH_RESIDENT_AUTHORS: usize = 20_000;
 /// Size of the mesh store's index cache, in bytes: enough for the 20,000 devices kept in memory.
 pub const MESH_INDEX_CACHE_BYTES: u64 = 96 << 20;
 
-/// Minimum events between snapshots. Replaying this many at startup takes about a second.
-pub const SNAPSHOT_EVENTS_MIN: usize = 262_144;
+/// Minimum events between snapshots. Replaying this many at startup takes a tenth of a second.
+pub const SNAPSHOT_EVENTS_MIN: usize = PAGE_EVENTS;
 /// Maximum journal events between snapshots, so that replaying them fits well within a 30-second
 /// failover.
-pub const SNAPSHOT_EVENTS_MAX: usize = 4 * SNAPSHOT_EVENTS_MIN;
+pub const SNAPSHOT_EVENTS_MAX: usize = 1 << 20;
 
 /// Bytes of a ledger snapshot that cost as much to write as one journal event. Used to save large
 /// snapshots less often.

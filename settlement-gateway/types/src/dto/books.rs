@@ -160,6 +160,20 @@ pub struct DebitCredit {
     pub credit_minor: i64,
 }
 
+/// The result of an audit that resumed from an earlier one. Its counts cover the whole journal.
+#[derive(Debug, Serialize, Deserialize)]
+#[doc(hidden)]
+pub struct RecentAudit {
+    #[serde(flatten)]
+    pub base: Audit,
+    pub resumed_after: u64,
+}
+
+super::extended::extend_schema!(RecentAudit, Audit, {
+    /// The number of events that an earlier audit had checked, and that were not read again.
+    resumed_after: u64,
+});
+
 /// The result of a journal audit.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
 pub struct Audit {

@@ -58,6 +58,8 @@ impl Event {
             ("limit" | "review", _) => "device",
             ("external_payment", _) => "external-payment",
             ("interbank_settlement", _) => "interbank-settlement",
+            // No API key may read keys.
+            ("key", _) => return None,
             ("digest", _) => "family/digest",
             ("clearing" | "books", _) if id.len() != 32 => {
                 return Some(format!("/v1/transactions/{id}?sequence={sequence}"));

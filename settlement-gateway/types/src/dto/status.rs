@@ -201,12 +201,18 @@ pub struct FullStatus {
     /// The journal's protection against data loss. Empty if the gateway runs an earlier release.
     #[serde(default)]
     pub protection: Protection,
+    /// The bank's API keys that expire soon.
+    #[serde(default)]
+    pub expiring_keys: Vec<ExpiringKey>,
+    /// Whether a key was rotated or retired since this gateway started, so that it must restart.
+    #[serde(default)]
+    pub keys_changed: bool,
 }
 
 impl FullStatus {
     #[doc(hidden)]
     pub fn new(base: Status, mesh: Mesh, protection: Protection) -> Self {
-        Self { base, mesh, protection }
+        Self { base, mesh, protection, expiring_keys: Vec::new(), keys_changed: false }
     }
 }
 
@@ -215,4 +221,20 @@ super::extended::extend_schema!(FullStatus, Status, {
     mesh: Mesh,
     /// Protection of the books against the loss of their disk or database host.
     protection: Protection,
+    /// The bank's API keys that expire soon.
+    expiring_keys: Vec<ExpiringKey>,
+    /// Whether a key was rotated or retired since this gateway started, so that it must restart.
+    keys_changed: bool,
 });
+
+/// An API key that expires within 30 days, and within a quarter of its lifetime.
+#[derive(Clone, Debug, Default, Serialize, Deserialize, ToSchema)]
+#[non_exhaustive]
+pub struct ExpiringKey {
+    /// The key ID.
+    pub id: String,
+    /// The name of the API client that uses the key.
+    pub name: String,
+    /// When the key expires, in Unix seconds.
+    pub expires_at: u64,
+}

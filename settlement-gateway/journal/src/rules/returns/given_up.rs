@@ -27,7 +27,8 @@ impl Work<'_> {
             return Some(vec![(Side::Credit, self.paid_from(entry)?, sum)]);
         }
         if self.is_under_review(&header.author.key, header.serial) && !header.amount.is_zero() {
-            let lent = author.grants.get(&header.serial)?.source == Source::Credit;
+            let lent =
+                self.bank.find_grant(&header.author.key, header.serial)?.source == Source::Credit;
             let lent = if lent { sum } else { Amount::ZERO };
             return Some(vec![
                 (Side::Credit, Account::Reserve(header.author, header.serial), sum),

@@ -360,6 +360,11 @@ pub const KEYS: [Key; 44] = [
 
 pub(super) const MORE_KEYS: &[Key] = &[
     Key {
+        name: "extend_idle_limits",
+        allowed: "true or false",
+        set: |it, text| text.parse().ok().map(|value| it.extend_idle_limits = value),
+    },
+    Key {
         name: "late_payment_days",
         allowed: "90 to 3650",
         set: |it, text| {

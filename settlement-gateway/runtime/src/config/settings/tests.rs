@@ -35,7 +35,7 @@ fn example_file_lists_every_setting_with_its_default() {
             "full_sync" => "listed",
             "late_payment_days" => "365",
             "mirror" => "/mnt/second/mirror",
-            "mdns" => "false",
+            "mdns" | "extend_idle_limits" => "false",
             "profile" => "demo",
             "gatt_only" | "limit_logins" => "true",
             "ble" => "hci1",
