@@ -9,6 +9,7 @@
 //! and [`plot`] draws the results. All figures are integers. Only CPU time and memory vary between
 //! runs of the same binary.
 
+pub mod ageing;
 pub mod bound;
 pub mod contact;
 pub mod couriers;

@@ -172,6 +172,8 @@ enum Bench {
     Scale(bench::scale::ScaleArgs),
     /// Measure the mesh's data usage, gateway load and payee losses.
     Mesh(bench::mesh::MeshArgs),
+    /// Compare a five-year-old bank and shop with new ones: memory, start-up and CPU time.
+    Ageing(bench::ageing::AgeingArgs),
     /// Compare payees' losses and settlement times on mixed releases, in the simulator.
     Releases(bench::releases::ReleasesArgs),
     /// Measure gateway load with many connected clients.
@@ -300,6 +302,9 @@ fn main() -> ExitCode {
             finish(args.json, bench::releases::run(&args))
         }
         Command::Bench { bench: Bench::Mesh(args) } => finish(args.json, bench::mesh::run(&args)),
+        Command::Bench { bench: Bench::Ageing(args) } => {
+            finish(args.json, bench::ageing::run(&args))
+        }
         Command::Bench { bench: Bench::Http(args) } => finish(args.json, bench::http::run(&args)),
         Command::Bench { bench: Bench::Scale(args) } => finish(args.json, bench::scale::run(&args)),
         Command::Bench { bench: Bench::Counter(args) } => {

@@ -46,6 +46,14 @@ pub fn poll<T>(what: &str, mut look: impl FnMut() -> Result<Option<T>>) -> Resul
     }
 }
 
+/// Like [`poll`], for a condition.
+///
+/// # Errors
+/// See [`poll`].
+pub fn poll_until(what: &str, mut holds: impl FnMut() -> Result<bool>) -> Result<()> {
+    poll(what, || Ok(holds()?.then_some(())))
+}
+
 /// Like [`poll`], for tests: it panics on timeout.
 #[track_caller]
 pub fn wait_for<T>(what: &str, mut look: impl FnMut() -> Option<T>) -> T {

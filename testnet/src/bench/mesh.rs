@@ -90,8 +90,11 @@ pub struct MeshArgs {
     #[arg(long, value_name = "N", default_value_t = 2, value_parser = value_parser!(u32).range(1..=5))]
     pub days: u32,
     /// Number of connected phones in the `load` case.
-    #[arg(long, value_name = "N", default_value_t = 10_000, value_parser = value_parser!(u32).range(2..=16_000))]
+    #[arg(long, value_name = "N", default_value_t = 1_000, value_parser = value_parser!(u32).range(2..=16_000))]
     pub phones: u32,
+    /// Number of payments that each phone makes before `load` measures.
+    #[arg(long, value_name = "N", default_value_t = 64)]
+    pub history: u32,
     /// Number of customers of the large bank in the `scale` case.
     #[arg(long, value_name = "N", default_value_t = 1_000_000, value_parser = value_parser!(u32).range(1_000..=5_000_000))]
     pub large: u32,
@@ -140,7 +143,7 @@ pub fn run(args: &MeshArgs) -> Result<Report> {
         facts = traffic(args, &progress, &mut expectations)?;
     }
     if runs(Case::Load) {
-        facts["load"] = load::run(args.phones, duration, &progress, &mut expectations)?;
+        facts["load"] = load::run(args, &progress, &mut expectations)?;
     }
     if runs(Case::Scale) {
         facts["scale"] = scale::run(args.large, duration, &progress, &mut expectations)?;

@@ -99,13 +99,15 @@ fn sync_bench_rejects_invalid_case_selection() {
 #[test]
 #[ignore = "long: a bench"]
 fn mesh_bench_reports_latency_under_load() {
-    let args = ["bench", "mesh", "--only", "load", "--json", "--phones", "8", "--seconds", "1"];
+    let args =
+        ["bench", "mesh", "--only", "load", "--json", "--phones=8", "--history=4", "--seconds=1"];
     let output = Command::new(PROGRAM).args(args).output().unwrap();
     let progress = String::from_utf8_lossy(&output.stderr);
     let report: Value = serde_json::from_slice(&output.stdout).expect(&progress);
     let load = &report["load"];
     assert_eq!((number(load, "phones"), &report["sizes"]), (8, &Value::Null));
     assert!(number(load, "p95_ms") >= number(load, "p50_ms").max(1), "{report}");
+    assert_eq!(number(load, "payments"), 4 * number(load, "renewals").max(7));
     assert!(load["ratio_to_engine"].is_number(), "{report}");
 }
 
@@ -156,4 +158,18 @@ fn shards_bench_credits_every_payee() {
     let report: Value = serde_json::from_slice(&output.stdout).expect(&progress);
     // The ratios depend on the machine. The benchmark itself checks the payees' balances.
     assert_eq!(report["rows"].as_array().map(Vec::len), Some(6), "{report}");
+}
+
+#[test]
+#[ignore = "long: a bench"]
+fn ageing_bench_compares_two_ages() {
+    let args =
+        "bench ageing --json --only=embedded,shop --customers=2 --young=3 --days=9 --sales=400";
+    let output = Command::new(PROGRAM).args(args.split(' ')).output().unwrap();
+    let progress = String::from_utf8_lossy(&output.stderr);
+    let report: Value = serde_json::from_slice(&output.stdout).expect(&progress);
+    assert_eq!(
+        (number(&report["embedded"]["old"], "day"), number(&report["shop"]["old"], "sales")),
+        (9, 401)
+    );
 }

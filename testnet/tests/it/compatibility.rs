@@ -53,6 +53,12 @@ fn previous_release_devices_storing_few_authors_refuse_frozen_payer() {
     old_shops_refuse_a_frozen_payer(&["--scope-bits=16"], 0);
 }
 
+#[test]
+#[ignore = "compatibility: needs previous-release"]
+fn previous_release_devices_follow_retired_and_evicted_keys() {
+    crate::ageing::pay_across_key_changes(&Previous.programs().hundi).unwrap();
+}
+
 /// Uses more freezes than the roughly 750 that fit in a sync session's header.
 #[test]
 #[ignore = "compatibility: needs previous-release"]

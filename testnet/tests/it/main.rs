@@ -4,6 +4,7 @@
 #![allow(clippy::unwrap_used, missing_docs)]
 
 mod accessibility;
+mod ageing;
 mod audit;
 mod back_office;
 mod bench;

@@ -12,6 +12,7 @@ use std::net::SocketAddr;
 use std::time::{Duration, Instant};
 use tokio::net::TcpStream;
 use tokio::sync::mpsc::{Receiver, Sender, channel};
+use tokio::sync::oneshot;
 use tokio::time::sleep;
 use tokio_tungstenite::tungstenite::Message;
 use tokio_tungstenite::tungstenite::protocol::WebSocketConfig;
@@ -25,12 +26,24 @@ const READ_BUFFER_BYTES: usize = 4_096;
 const SESSION_IDLE_TIMEOUT: Duration = Duration::from_millis(250);
 
 /// A command for a simulated phone. Wait for [`Event::Done`] before sending the next command,
-/// unless this one is [`PhoneCommand::Connect`].
+/// unless this one is [`PhoneCommand::Connect`], [`PhoneCommand::Scan`] or [`PhoneCommand::Skip`].
 pub(super) enum PhoneCommand {
     Pay {
         body: Value,
         due: Instant,
+        /// The shop that scans the payment before the bank hears of it.
+        shop: Option<Sender<PhoneCommand>>,
     },
+    /// Scans a payment's codes, signs the receipt, and then drops the sender.
+    Scan(Vec<Value>, oneshot::Sender<()>),
+    /// Stops sending to the bank.
+    Hold,
+    /// Sends what was held. Reports nothing of its own.
+    Release,
+    /// Advances the clock.
+    Skip(Duration),
+    /// Opens a new connection, and waits for a new grant.
+    Renew(SocketAddr),
     /// Opens a new connection.
     Connect(SocketAddr),
     /// Opens a new connection, and waits for its sync session to finish.
@@ -74,11 +87,14 @@ async fn serve(
     let (mut is_ready, mut unsettled) = (false, None::<(String, Instant)>);
     // Start time of the awaited sync session, and whether the gateway has responded yet.
     let mut session = None::<(Instant, bool)>;
+    // The newest serial number before the awaited renewal.
+    let mut renewing = None;
+    let mut is_held = false;
     let done = |since: Instant| {
         drop(reports.try_send(Ok(Event::Done { phone, latency: since.elapsed() })))
     };
     loop {
-        if let Some(socket) = &mut socket {
+        if let Some(socket) = socket.as_mut().filter(|_| !is_held) {
             for frame in std::mem::take(&mut device.outbox) {
                 socket.feed(Message::binary(frame)).await?;
             }
@@ -94,7 +110,18 @@ async fn serve(
             }
             order = orders.recv() => match order {
                 None => return Ok(()),
-                Some(PhoneCommand::Pay { body, due }) => unsettled = Some((device.pay(body)?, due)),
+                Some(PhoneCommand::Pay { body, due, shop }) => {
+                    unsettled = Some((pay(&mut device, body, shop).await?, due));
+                }
+                Some(PhoneCommand::Scan(codes, _scanning)) => for text in codes {
+                    device.ask("/v1/codes", Some(json!({ "text": text })))?;
+                },
+                Some(PhoneCommand::Hold) => {
+                    is_held = true;
+                    done(Instant::now());
+                }
+                Some(PhoneCommand::Release) => is_held = false,
+                Some(PhoneCommand::Skip(time)) => device.offset_ms += time.as_secs() * 1_000,
                 Some(order) => {
                     if socket.take().is_some() {
                         device.call(CallKind::Disconnected(BANK.into()), &[])?;
@@ -102,6 +129,10 @@ async fn serve(
                     session = matches!(order, PhoneCommand::Sync(_)).then(|| (Instant::now(), false));
                     match order {
                         PhoneCommand::Connect(bank) | PhoneCommand::Sync(bank) => {
+                            socket = Some(connect(&mut device, bank).await?);
+                        }
+                        PhoneCommand::Renew(bank) => {
+                            renewing = device.newest_serial()?;
                             socket = Some(connect(&mut device, bank).await?);
                         }
                         _ => done(Instant::now()),
@@ -117,13 +148,37 @@ async fn serve(
         }
         if !is_ready && device.left_minor()? > 0 {
             is_ready = true;
-            let mut request = device.ask("/v1/requests", Some(json!({ "standing": true })))?;
+            let mut request = device.ask(
+                "/v1/requests",
+                Some(json!({ "standing": true, "expires_s": 365 * 86_400 })),
+            )?;
             drop(reports.try_send(Ok(Event::Ready { phone, wall_code: request["uri"].take() })));
+        }
+        if renewing.is_some() && device.newest_serial()? > renewing {
+            renewing = None;
+            done(Instant::now());
         }
         if let Some((_, due)) = unsettled.take_if(|(payment, _)| device.is_settled(payment)) {
             done(due);
         }
     }
+}
+
+/// Signs a payment, and shows it to the shop. Returns its API path.
+async fn pay(
+    device: &mut Device,
+    body: Value,
+    shop: Option<Sender<PhoneCommand>>,
+) -> Result<String> {
+    let payment = device.pay(body)?;
+    if let Some(shop) = shop {
+        let codes = device.ask(&format!("{payment}/codes"), None)?["codes"].take();
+        let (scanning, scanned) = oneshot::channel();
+        let scan = PhoneCommand::Scan(serde_json::from_value(codes)?, scanning);
+        shop.send(scan).await.ok().context("the shop has ended")?;
+        _ = scanned.await;
+    }
+    Ok(payment)
 }
 
 async fn connect(device: &mut Device, bank: SocketAddr) -> Result<WebSocketStream<TcpStream>> {
