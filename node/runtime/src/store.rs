@@ -95,7 +95,7 @@ pub enum Phase {
     Begun,
     /// The batch's frame is durable in its segment.
     SegmentDurable,
-    /// The index update has been applied to sled, but not yet fsynced. Skipped if it is deferred.
+    /// The index update has been applied or buffered, but not yet fsynced.
     IndexWritten,
     /// The batch is fully durable, and the commit is about to return.
     Durable,
@@ -409,12 +409,14 @@ impl Store {
         let (batch, meta) = draft.finish(meta);
         let buffered = self.index.apply(batch);
         let span = |meta: &Meta| (meta.segment, meta.offset / REPLAY_BYTES_MAX);
-        if writer.index_synced_at.is_none_or(|at| at.elapsed() >= INDEX_SYNC_INTERVAL)
+        let is_due = writer.index_synced_at.is_none_or(|at| at.elapsed() >= INDEX_SYNC_INTERVAL)
             || span(&meta) != span(&writer.meta)
-            || buffered > BUFFERED_PAGES_MAX
-        {
+            || buffered > BUFFERED_PAGES_MAX;
+        if is_due {
             self.index.write()?;
-            self.observe(sequence, Phase::IndexWritten);
+        }
+        self.observe(sequence, Phase::IndexWritten);
+        if is_due {
             self.sync_index(writer)?;
         }
         writer.meta = meta;
