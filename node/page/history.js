@@ -45,7 +45,6 @@ function byDay(payments) {
 const findable = (payment) =>
   `${called(payment)} ${memoOf(payment)} ${money(payment.amount_minor, payment.currency)} ${payment.amount_minor / 10 ** decimals(payment.currency)}`.toLowerCase().normalize();
 
-/** Everything, newest first, a heading for each day with what came in. */
 /** The old sales that were read from the device's archive, kept so that Back finds its place. `until` is the oldest one's time. */
 let archive = { rows: [], page: 0, pages: 0, until: Infinity };
 
@@ -65,6 +64,7 @@ function useArchive(recent) {
   }];
 }
 
+/** Everything, newest first, a heading for each day with what came in. */
 export function History({ own, list: recent, go }) {
   const [all, readOlder] = useArchive(recent);
   const [wanted, setWanted] = useKept("wanted", "");

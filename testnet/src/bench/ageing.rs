@@ -67,7 +67,7 @@ pub fn run(args: &AgeingArgs) -> Result<Report> {
     let mut compare = |case: &str, [young, old]: [Value; 2], names: &[&str], percent_max| {
         for name in names {
             let [young, old] = [&young, &old].map(|it| it[name].as_u64().unwrap_or(0).max(1));
-            expectations.at_most(&format!("{case}_{name}_percent"), old * 100 / young, percent_max);
+            expectations.at_most(format!("{case}_{name}_percent"), old * 100 / young, percent_max);
             facts[case]["ratios"][name] = hundredths(old * 100 / young);
         }
         (facts[case]["young"], facts[case]["old"]) = (young, old);

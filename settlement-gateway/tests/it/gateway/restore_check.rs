@@ -32,7 +32,8 @@ static READS: Mutex<BTreeMap<String, BTreeSet<(String, String)>>> = Mutex::new(B
 /// Files that an operator backs up separately from the journal. `page` is the tests' web wallet.
 const KEPT: [&str; 6] = ["genesis", "certificates", "gateway.toml", "keys", "hsm.json", "page"];
 /// The other files that a data directory may contain. The mesh node's `store` is refilled by peers.
-const REPLACEABLE: [&str; 6] = ["journal", "register.sqlite", "store", "api.", "lock", "log"];
+const REPLACEABLE: [&str; 7] =
+    ["journal", "register.sqlite", "store", "api.", "lock", "log", "audit-state"];
 
 /// API paths left out of the comparison, because they describe the process, its mesh node or the
 /// restore itself.

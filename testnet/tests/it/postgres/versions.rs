@@ -42,13 +42,14 @@ fn upgrading_journal_format_locks_out_only_older_gateways() {
             "hundi-gateway format=8",
             "hundi-gateway format=9",
             "hundi-gateway format=10",
+            "hundi-gateway format=11",
         ] {
             old.batch_execute(&format!("SET application_name = '{name}'")).await.unwrap();
             let seen = std::thread::scope(|scope| scope.spawn(|| store.outdated_gateways()).join());
             assert_eq!(seen.unwrap().unwrap(), 1);
         }
     });
-    assert!(store.require_format(12).is_err());
+    assert!(store.require_format(13).is_err());
     for (format, serves) in
         [(1, 1), (2, 2), (2, 2), (1, 2)].into_iter().chain((3..=12).map(|it| (it, it.into())))
     {
