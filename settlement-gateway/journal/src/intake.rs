@@ -87,6 +87,14 @@ impl Work<'_> {
         // most refusals are processed together with their entries.
         let arriving = batch.entries.iter().filter(|_| !batch.receipts.is_empty());
         let arriving: BTreeSet<Hash> = arriving.filter_map(|(_, it)| it.verified_id()).collect();
+        // A known entry may be answered from a cache, which must not change the order of events.
+        let unseen = batch.entries.iter().filter(|_| !arriving.is_empty()).filter_map(|(_, it)| {
+            let SignatureStatus::Verified(entry) = &it.thing else { return None };
+            let is_known = self.bank.may_be_archived(entry.header())
+                || self.state().entries.contains_key(&entry.id());
+            (!is_known).then(|| entry.id())
+        });
+        let unseen: BTreeSet<Hash> = unseen.collect();
         // Receipts signed by a blocked key are used only for decryption, so process them after the
         // entries.
         let stopped = |(_, it): &mut (usize, Box<SignedItem<Signed<Receipt>>>)| match &it.thing {
@@ -98,6 +106,7 @@ impl Work<'_> {
         for (at, arrived) in batch.receipts {
             if let Some(Statement { entry, verdict, .. }) =
                 self.answered_among(&arrived.thing, &arriving)
+                && (verdict != Accepted || unseen.contains(&entry))
             {
                 let receipts = if verdict == Accepted { &mut acceptances } else { &mut refusals };
                 receipts.entry(entry).or_default().push((at, arrived));
