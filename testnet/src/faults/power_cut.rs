@@ -189,6 +189,9 @@ impl Fixture {
         }
         // Only a failure before the power cut counts: afterwards the writer is expected to fail.
         let failed = writer.progress.failed.clone();
+        // A power cut also stops the processor. A sync that overlaps ext4's shutdown can report
+        // success without being durable, and a surviving writer would acknowledge it.
+        writer.halt()?;
         cutter.cut()?;
         let said = writer.kill()?;
         counts.record_cut(&said, hold);

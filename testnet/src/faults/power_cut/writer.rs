@@ -210,9 +210,14 @@ impl Writer {
         while self.progress.acknowledged < target && !self.progress.held && self.read_progress() {}
     }
 
+    /// Sends the writer SIGKILL, without waiting for its current system call to end.
+    pub(super) fn halt(&mut self) -> Result<()> {
+        self.child.kill().context("cannot kill a writer")
+    }
+
     /// Kills the writer, and reads its remaining output.
     pub(super) fn kill(mut self) -> Result<WriterProgress> {
-        self.child.kill().context("cannot kill a writer")?;
+        self.halt()?;
         while self.read_progress() {}
         self.child.wait().context("cannot wait for a writer")?;
         Ok(std::mem::take(&mut self.progress))
