@@ -60,6 +60,7 @@ fn wallet_deposits_retries_withdrawal_safely_and_pays_by_upi() {
     bank.run(&["confirm", digits.as_str().unwrap()]).unwrap();
     wait_until_cached(&phone);
     // The till has room for one card, and first offers a recovery code.
+    phone.sees("Make a recovery code").unwrap();
     phone.press("Later").unwrap();
 
     // The provider's redirect passes through the service worker, and reopens the deposit.
