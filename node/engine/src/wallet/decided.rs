@@ -6,6 +6,7 @@ use super::lookup::holds;
 use super::parts::sum;
 use super::receive::received_record;
 use super::record::Record;
+use super::update::outcome_time;
 use super::{PaymentState, PendingPayment, Purpose, Wallet, WalletEffect};
 use crate::input::LinkId;
 use crate::limits::TOLD_CHECKPOINTS_MAX;
@@ -50,7 +51,7 @@ impl Wallet {
         source: Option<LinkId>,
     ) {
         let Some(record) = received_record(step, replica, arrived) else { return };
-        let outcome_at = Some(step.now());
+        let outcome_at = Some(outcome_time(step, replica, &record, outcome));
         let record = Record { previous: None, outcome: Some(outcome), outcome_at, ..record };
         let sale = self.sale_of(arrived);
         let before = sale.iter().flat_map(|sale| self.parts_of(sale));

@@ -62,7 +62,7 @@ impl Wallet {
             let is_cleared = record.awaits_clearing && !self.awaits_clearing(&record, step.now());
             if outcome.is_some() && outcome != record.outcome {
                 record.outcome = outcome;
-                record.outcome_at = Some(step.now());
+                record.outcome_at = outcome.map(|it| outcome_time(step, replica, &record, it));
             } else if (!lapsed || record.ended) && !is_cleared {
                 continue;
             }
@@ -140,6 +140,20 @@ impl Wallet {
         held.store(step);
         step.event(Event::PaymentChanged { id: held.id, state: held.state });
         self.index(held);
+    }
+}
+
+/// Dates a new outcome. A contested payment's date tells a debt from a double spend, so a slow clock
+/// must not set it.
+pub(super) fn outcome_time(
+    step: &Step<'_>,
+    replica: &Replica,
+    record: &Record,
+    outcome: Outcome,
+) -> u32 {
+    match outcome {
+        Outcome::Contested => replica.bank_time(record.author().bank).max(step.now()),
+        _ => step.now(),
     }
 }
 
