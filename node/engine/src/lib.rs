@@ -291,4 +291,6 @@ pub use wallet::Keys;
 pub use self::EngineLoader as Opening;
 
 #[doc(hidden)]
+pub use outbox::is_outbox_key;
+#[doc(hidden)]
 pub use relay::{MARKER_KEY as SUMMARIES_MARKER_KEY, is_summary as is_summary_key};

@@ -79,6 +79,11 @@ impl Outbox {
     }
 }
 
+/// Whether a state row is the cursor or belongs to the outbox.
+pub fn is_outbox_key(key: &[u8]) -> bool {
+    key == CURSOR_KEY || key.starts_with(PREFIX)
+}
+
 fn row_key(key: &Key) -> Vec<u8> {
     [PREFIX, blake3::hash(&codec::encode(key)).as_bytes()].concat()
 }

@@ -3,7 +3,7 @@
 
 use super::storage_adapter::STATE_SUBJECT;
 use crate::store::{CommitError, Store, Write};
-use hundi_engine::{SUMMARIES_MARKER_KEY, is_summary_key};
+use hundi_engine::{SUMMARIES_MARKER_KEY, is_outbox_key, is_summary_key};
 use std::collections::HashSet;
 use std::sync::Arc;
 use std::thread;
@@ -24,6 +24,9 @@ const GROUP_BYTES_MAX: usize = 4 << 20;
 const BYTES_PER_COMPACTION: usize = 256 << 10;
 /// Upper bound on the store's framing of one write.
 const WRITE_OVERHEAD_BYTES: usize = 16;
+
+/// How many writes of the outbox may wait for the next commit.
+const POSTPONED_WRITES_MAX: usize = 1024;
 
 /// A commit result sent from the writer thread to the event loop.
 pub(super) enum Report {
@@ -54,7 +57,7 @@ fn run(
     mut inbox: mpsc::Receiver<Batch>,
     outbox: &mpsc::Sender<Report>,
 ) -> Result<(), CommitError> {
-    let mut written = 0;
+    let (mut written, mut writes) = (0, Vec::new());
     loop {
         while !inbox.is_closed() && (inbox.is_empty() || written >= BYTES_PER_COMPACTION) {
             written = written.saturating_sub(BYTES_PER_COMPACTION);
@@ -63,7 +66,8 @@ fn run(
                 break;
             }
         }
-        let Some((mut number, mut writes)) = inbox.blocking_recv() else { return Ok(()) };
+        let Some((mut number, first)) = inbox.blocking_recv() else { return Ok(()) };
+        writes.extend(first);
         let mut bytes = size(&writes);
         // Group commit: merge batches that have queued up in the meantime.
         while writes.len() < GROUP_WRITES_MAX && bytes < GROUP_BYTES_MAX {
@@ -72,15 +76,31 @@ fn run(
             bytes += size(&more);
             writes.extend(more);
         }
-        drop_overwritten(&mut writes);
-        match store.commit(&writes) {
-            Err(CommitError::Limit { what: "batch", .. }) => commit_in_parts(store, writes)?,
-            committed => committed?,
+        if !can_wait(&writes) {
+            commit(store, std::mem::take(&mut writes))?;
+            written += bytes;
         }
-        written += bytes;
         if outbox.blocking_send(Report::Durable(number)).is_err() {
             return Ok(());
         }
+    }
+}
+
+/// Whether `writes` only record a gateway's progress between its node and its bank. If a stop
+/// loses them, the next start repeats that work, so they need no disk sync of their own.
+fn can_wait(writes: &[Write]) -> bool {
+    let is_progress =
+        |(Write::Put { subject, key, .. } | Write::Delete { subject, key }): &Write| {
+            subject == STATE_SUBJECT && is_outbox_key(key)
+        };
+    writes.len() < POSTPONED_WRITES_MAX && writes.iter().all(is_progress)
+}
+
+fn commit(store: &Store, mut writes: Vec<Write>) -> Result<(), CommitError> {
+    drop_overwritten(&mut writes);
+    match store.commit(&writes) {
+        Err(CommitError::Limit { what: "batch", .. }) => commit_in_parts(store, writes),
+        committed => committed,
     }
 }
 
@@ -157,6 +177,21 @@ mod tests {
             thread::yield_now();
         }
         assert_eq!(store.values(STATE_SUBJECT).unwrap().len(), 201);
+    }
+
+    #[test]
+    fn cursor_commits_with_next_batch() {
+        const CURSOR: &[u8] = b"author/~bank_cursor";
+        let dir = tempfile::tempdir().unwrap();
+        let store = open(&dir);
+        let cursor = || store.get(STATE_SUBJECT, CURSOR).unwrap().map(|it| it.len());
+        let (batches, mut reports) = start(Arc::clone(&store));
+        let steps = [(put(CURSOR, 1), None), (put(b"log", 1), Some(1)), (put(CURSOR, 2), Some(1))];
+        for (number, (write, stored)) in (1..).zip(steps) {
+            batches.blocking_send((number, vec![write])).unwrap();
+            assert!(matches!(reports.blocking_recv(), Some(Report::Durable(it)) if it == number));
+            assert_eq!(cursor(), stored);
+        }
     }
 
     #[test]
