@@ -12,6 +12,7 @@ use hundi_node_runtime::disk;
 use std::collections::BTreeMap;
 use std::path::PathBuf;
 use std::sync::{Mutex, MutexGuard, OnceLock, PoisonError};
+use std::time::{Duration, Instant};
 
 /// Store names, as reported in readiness checks and metric labels.
 pub const JOURNAL: &str = "journal";
@@ -20,6 +21,9 @@ pub(crate) const NODE: &str = "node";
 pub(crate) const OPERATIONS_FILE: &str = "operations_file";
 pub const MIRROR: &str = "mirror";
 pub(crate) const STORES: [&str; 5] = [JOURNAL, CUSTOMER_DB, NODE, OPERATIONS_FILE, MIRROR];
+
+/// How long a successful check of the journal's free space is cached.
+const FREE_SPACE_CACHE_TIME: Duration = Duration::from_millis(10);
 
 /// A store monitored by free disk space: the embedded journal, the peer-to-peer node's store or the
 /// disaster recovery log.
@@ -54,6 +58,7 @@ pub fn local_stores(
 #[derive(Debug, Default)]
 pub struct WriteHealth {
     stores: OnceLock<Vec<LocalStore>>,
+    had_space_at: Mutex<Option<Instant>>,
     /// The error message of each store whose last test write failed.
     probe_errors: Mutex<BTreeMap<&'static str, String>>,
 }
@@ -84,8 +89,16 @@ impl WriteHealth {
     /// Returns whether the journal and its mirror have enough disk space and no failed test write.
     pub fn is_journal_writable(&self) -> bool {
         let is_needed = |store: &str| [JOURNAL, MIRROR].contains(&store);
-        let is_full = self.full_stores().any(|(local, _)| is_needed(local.store));
-        !is_full && !self.probe_errors().keys().any(|store| is_needed(store))
+        let mut had_space_at = self.had_space_at.lock().unwrap_or_else(PoisonError::into_inner);
+        if had_space_at.is_none_or(|at| at.elapsed() >= FREE_SPACE_CACHE_TIME) {
+            let mut stores =
+                self.stores.get().into_iter().flatten().filter(|it| is_needed(it.store));
+            let is_full = |it: &LocalStore| {
+                disk::free_bytes(&it.path).is_some_and(|free| free < it.free_bytes_min)
+            };
+            *had_space_at = (!stores.any(is_full)).then(Instant::now);
+        }
+        had_space_at.is_some() && !self.probe_errors().keys().any(|store| is_needed(store))
     }
 
     /// Returns the unwritable stores, each with the reason.

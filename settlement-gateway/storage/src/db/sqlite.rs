@@ -17,6 +17,9 @@ use std::time::Duration;
 /// Maximum wait for a lock held by another connection, such as a backup's.
 const BUSY_TIMEOUT: Duration = Duration::from_secs(10);
 
+/// More than the distinct statements of a payment and a renewal. The default is 16.
+const CACHED_STATEMENTS_MAX: usize = 128;
+
 /// A customer database stored in a SQLite file.
 #[derive(Debug)]
 pub struct Sqlite {
@@ -122,6 +125,9 @@ pub(crate) fn create_private(path: &Path) -> std::io::Result<()> {
 
 /// Configures SQLite so that commits survive a power failure and deleted data is overwritten.
 pub(crate) fn configure(connection: &Connection) -> Result<(), Error> {
+    connection.set_prepared_statement_cache_capacity(CACHED_STATEMENTS_MAX);
+    // Otherwise SQLite compiles a query again whenever its `LIMIT` parameter is bound.
+    connection.set_db_config(rusqlite::config::DbConfig::SQLITE_DBCONFIG_ENABLE_QPSG, true)?;
     connection.busy_timeout(BUSY_TIMEOUT)?;
     connection.pragma_update(None, "journal_mode", "WAL")?;
     connection.pragma_update(None, "synchronous", "FULL")?;
