@@ -15,7 +15,7 @@ use std::time::Duration;
 
 #[derive(Debug, Subcommand)]
 pub(crate) enum KeyCommand {
-    /// List certificates and their validity periods.
+    /// List the certificates of the signing keys.
     List,
     /// Rotate one of the bank's online keys.
     ///
@@ -37,6 +37,7 @@ pub(crate) enum KeyCommand {
     /// signs the bank's records again. A key that is still in use is also rotated.
     Retire {
         /// Number of the key's certificate, from `key list`.
+        #[arg(value_parser = parse_number)]
         certificate: u16,
         #[command(flatten)]
         sources: SettingsArgs,
@@ -113,6 +114,10 @@ pub(super) fn execute(dir: &Path, command: KeyCommand) -> Result<Report, Failure
             Ok(install_report(&taken.map_err(certify_failure)?))
         }
     }
+}
+
+fn parse_number(text: &str) -> Result<u16, &'static str> {
+    text.parse().map_err(|_| "give the certificate's number, the first column of `key list`")
 }
 
 /// The time within which the gateway must restart after a retirement.

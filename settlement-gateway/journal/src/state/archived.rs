@@ -55,17 +55,8 @@ impl Renewal {
     }
 
     fn after(&self, network: &NetworkId, previous: &GrantState) -> GrantState {
-        let Self {
-            serial,
-            epoch,
-            not_before,
-            first_sequence,
-            limit,
-            cap,
-            settled,
-            closed,
-            releases,
-        } = *self;
+        let Self { serial, epoch, not_before, first_sequence, limit, cap, .. } = *self;
+        let Self { settled, closed, releases, .. } = *self;
         let terms = previous.grant.clone();
         let shift = not_before.wrapping_sub(terms.not_before);
         let grant = Grant {

@@ -271,8 +271,8 @@ pub fn includes(network: &NetworkId, installed: &[Vec<u8>], journalled: &[Vec<u8
     let installed = Vec::from_iter(installed.iter().filter_map(decode));
     journalled
         .iter()
-        .filter_map(decode)
-        .all(|old| installed.iter().any(|new| supersedes(new, &old)))
+        .map(decode)
+        .all(|old| old.is_some_and(|old| installed.iter().any(|new| supersedes(new, &old))))
 }
 
 /// Removes a certificate that the gateway rejected at startup. Later certificates go too, because
