@@ -29,7 +29,7 @@ use hundi_ledger::record::item::Item;
 use hundi_ledger::replica::Key;
 use hundi_ledger::replica::key::subject_bytes;
 use hundi_node_runtime::store::{OpenReport, Store, StoreOptions, VALUE_BYTES_MAX, Write};
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::BTreeSet;
 use std::fmt;
 use std::ops::Bound;
 use std::path::Path;
@@ -84,8 +84,6 @@ pub struct Embedded {
     head: Mutex<u64>,
     /// The number of the first event in each chunk (a stored value that packs consecutive events).
     chunks: RwLock<BTreeSet<u64>>,
-    /// The newest of the chunks that lookups have read.
-    cached_chunks: RwLock<BTreeMap<u64, Arc<[u8]>>>,
     topics: RwLock<TopicIndex>,
     reads_ok: AtomicBool,
     /// The devices with an unanswered request for a limit, once they have been listed. Its lock also
@@ -142,7 +140,6 @@ impl Embedded {
             batch_bytes_max,
             head: Mutex::new(head),
             chunks: RwLock::default(),
-            cached_chunks: RwLock::default(),
             topics: RwLock::new(topics),
             reads_ok: AtomicBool::new(true),
             limit_requests: Mutex::default(),
@@ -296,7 +293,6 @@ impl Embedded {
         // Block readers until the store and the in-memory chunk index agree again.
         let mut chunks = write(&self.chunks);
         self.store.commit(&writes)?;
-        write(&self.cached_chunks).remove(&first);
         for first in &others {
             chunks.remove(first);
         }

@@ -2,22 +2,18 @@
 //! (their topic).
 
 use super::chunks::events_of;
-use super::{EVENTS, Embedded, read, write};
+use super::{EVENTS, Embedded, read};
 use crate::journal::{StoreError, lowest_declined_limit};
 use hundi_journal::event::Event;
 use hundi_journal::past::{Archive, Topic};
 use hundi_ledger::id::PublicKey;
 use hundi_ledger::money::Amount;
-use std::sync::Arc;
 use std::sync::atomic::Ordering;
-
-/// How many chunks are cached. Payees' notices read the newest ones again and again.
-const CACHED_CHUNKS_MAX: usize = 64;
 
 /// Reads events by number and caches the last chunk, since successive reads tend to hit it.
 struct Reader<'a> {
     journal: &'a Embedded,
-    cached_chunk: Option<(u64, Arc<[u8]>)>,
+    cached_chunk: Option<(u64, Vec<u8>)>,
 }
 
 impl Reader<'_> {
@@ -28,7 +24,7 @@ impl Reader<'_> {
         let first = first.ok_or_else(|| journal.missing(number))?;
         let chunk = match self.cached_chunk.take() {
             Some((cached_first, chunk)) if cached_first == first => chunk,
-            _ => journal.chunk(first)?,
+            _ => journal.store.get(EVENTS, &first.to_be_bytes())?.unwrap_or_default(),
         };
         drop(chunks);
         let at = usize::try_from(number - first).unwrap_or(usize::MAX);
@@ -39,20 +35,6 @@ impl Reader<'_> {
 }
 
 impl Embedded {
-    /// Returns the chunk that starts at event `first`. The caller holds the lock of `chunks`.
-    fn chunk(&self, first: u64) -> Result<Arc<[u8]>, StoreError> {
-        if let Some(chunk) = read(&self.cached_chunks).get(&first) {
-            return Ok(Arc::clone(chunk));
-        }
-        let chunk = Arc::from(self.store.get(EVENTS, &first.to_be_bytes())?.unwrap_or_default());
-        let mut cached = write(&self.cached_chunks);
-        cached.insert(first, Arc::clone(&chunk));
-        if cached.len() > CACHED_CHUNKS_MAX {
-            cached.pop_first();
-        }
-        Ok(chunk)
-    }
-
     /// Returns up to `max` events about one customer, device or other index key (`topic`), in the
     /// order in which `look` yields candidate event numbers. A read error blocks further appends,
     /// because the caller sees only an empty result and may act on it.
