@@ -416,3 +416,13 @@ fn payee_uploads_all_contested_payments_during_a_session() {
     }
     assert!(ids.iter().all(|id| world.reported_to_bank(gateway).contains(id)));
 }
+
+#[test]
+fn slow_clock_does_not_date_a_debt_before_its_deadline() {
+    let (mut world, _, [payer, shop, _]) = district([RAMPUR; 3]);
+    let id = world.pay_at_stall(payer, shop, 10);
+    let late = world.view(shop, &id).claim_until + DAY_S;
+    world.publish(shop, vec![world.bank.bulletin(late - START, late)]);
+    world.decide(shop, PAYER, id, Outcome::Contested);
+    assert_eq!(world.view(shop, &id).outcome_at, Some(late));
+}
