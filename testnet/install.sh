@@ -128,6 +128,17 @@ install_patroni() {
     done
 }
 
+install_proxies() {
+    local service new=()
+    for service in caddy nginx; do
+        ! can_apt || has_package "$service" || new+=("$service")
+    done
+    packages caddy nginx age openssl curl jq
+    for service in "${new[@]}"; do
+        systemctl disable "$service" >/dev/null 2>&1 || true
+    done
+}
+
 install_brokers() {
     local service new=()
     if can_apt; then
@@ -159,6 +170,7 @@ for need; do
     postgres) install_postgres ;;
     patroni) install_patroni ;;
     pgbackrest) install_postgres && packages pgbackrest ;;
+    proxies) install_proxies ;;
     softhsm) packages softhsm2 ;;
     brokers) install_brokers ;;
     dpkg) packages binutils systemd ;;

@@ -129,7 +129,8 @@ root=$work/hundi-gateway
 install -d "$root/usr/lib/systemd/system" "$root/usr/lib/sysusers.d" "$root/usr/share/hundi-gateway"
 sed 's,/usr/local/bin/,/usr/bin/,' docs/deploy/hundi-gateway.service >"$root/usr/lib/systemd/system/hundi-gateway.service"
 echo 'u hundi-gateway - "hundi settlement gateway" /var/lib/hundi-gateway' >"$root/usr/lib/sysusers.d/hundi-gateway.conf"
-install -m 644 docs/deploy/{gateway.toml,pgbackrest.conf,postgresql-archive.conf} "$root/usr/share/hundi-gateway"
+install -m 644 docs/deploy/{gateway.toml,pgbackrest.conf,postgresql-archive.conf,purge-erased.sql,Caddyfile,nginx.conf} "$root/usr/share/hundi-gateway"
+install -D -m 755 docs/deploy/hundi-bank.sh "$root/usr/sbin/hundi-bank"
 # The gateway looks for its page beside itself.
 cp -r "$wallet" "$root/usr/share/hundi-gateway/page"
 install -m 755 /dev/stdin "$root/DEBIAN/postinst" <<'SCRIPT'
@@ -141,7 +142,7 @@ install -d -m 700 "${DPKG_ROOT:-}/var/lib/hundi-gateway"
 if [ ! -e "${DPKG_ROOT:-}/var/lib/hundi-gateway/genesis" ]; then
     echo "hundi-gateway: a new bank needs a mirror on a second disk. Mount it at /mnt/second,"
     echo "  run: install -d -m 700 -o hundi-gateway /mnt/second/hundi"
-    echo "  and give 'init' the option: --mirror /mnt/second/hundi/mirror.sqlite"
+    echo "  and see: hundi-bank setup --help"
 fi
 if [ -z "$DPKG_ROOT" ]; then
     chown hundi-gateway:hundi-gateway /var/lib/hundi-gateway

@@ -11,6 +11,7 @@ COPY node node
 COPY settlement-gateway settlement-gateway
 # Not built, but Cargo needs every workspace member to be present.
 COPY testnet testnet
+COPY docs/deploy docs/deploy
 RUN --mount=type=cache,target=/usr/local/cargo/registry \
     --mount=type=cache,target=/source/target \
     cargo build --release --locked --package hundi-gateway --features otel \

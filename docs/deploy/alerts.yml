@@ -106,6 +106,11 @@ groups:
         for: 5m
         labels: {severity: ticket}
         annotations: {summary: "{{ $labels.instance }}: guarantee exposure in {{ $labels.currency }} exceeds the pool"}
+      - alert: HundiUnsafe
+        expr: hundi_gateway_doctor_findings > 0
+        for: 10m
+        labels: {severity: ticket}
+        annotations: {summary: "{{ $labels.instance }}: doctor's check {{ $labels.check }} has a finding"}
       - alert: HundiApiKeyExpiring
         expr: hundi_gateway_expiring_api_keys > 0
         labels: {severity: ticket}

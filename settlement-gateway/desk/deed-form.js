@@ -93,6 +93,7 @@ export function DeedForm({ kind, query, me }) {
           ${twin && html`<${TwinInForm} deed=${twin} looked=${typed.twin} wrong=${wrong.twin} change=${(it) => type({ twin: it })} />`}
           ${kind === "risk-rule" && html`<${Trial} parts=${parts} />`}${kind === "risk-use" && html`<${Comparison} parts=${parts} />`}
           ${kind === "risk-large" && html`<${Trial} parts=${{ ...parts, rule: "amount", threshold: "0" }} />`}
+          ${kind === "risk-flow" && html`<${Trial} parts=${parts} route="flow-trial" />`}
           ${kind === "rates-accept" && html`<${AcceptanceWarning} rates=${given.rates} />`}
           <${RailNote} kind=${kind} parts=${parts} />
           <${Doubts} kind=${kind} parts=${{ ...given, ...typed }} owner=${owner} /></div>

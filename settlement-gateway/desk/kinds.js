@@ -24,6 +24,7 @@ export function request(kind, parts) {
   if (kind === "rates-accept") return { path: at(["rates", "accept"]), body: { rates: parts.rates?.split(";") ?? [] } };
   if (kind === "external-step") return { path: at(["external-payments", parts.external, "steps"]), body: { ...parts, external: undefined } };
   if (kind === "settlement-confirm") return { path: at(["interbank-settlements", parts.settlement, "confirm"]), body: { ...parts, settlement: undefined } };
+  if (kind === "members-write-off") return { path: at(["members", parts.member, "write-off"]), body: { ...parts, member: undefined } };
   if (kind.startsWith("member-")) return { path: at(["rails", `bank-${parts.member}`, kind === "member-suspend" ? "off" : "on"]), body: {} };
   if (kind.startsWith("debts-")) return { path: at(["debts", kind.replace("debts-", "")]), body: { entries: parts.entries?.split(";") ?? [] } };
   if (kind === "rail-booking") return { path: at(["rail-bookings"]), body: parts };
@@ -43,7 +44,7 @@ export function understand({ path, body, answer }) {
   const { kind, reference, ...parts } = Object.fromEntries(Object.entries(body ?? {}).filter(([, value]) => value !== null));
   const named = id === undefined ? {} : { [NAMED[of] ?? of]: decodeURIComponent(id) };
   if (of === "interbank-settlements") return { kind: "settlement-confirm", parts: { settlement: decodeURIComponent(id), ...parts } };
-  if (of === "members") return { kind: `members-${verb}`, parts: { member: id } };
+  if (of === "members") return { kind: `members-${verb}`, parts: { member: id, ...parts } };
   if (of === "rails" && /^bank-\d+$/.test(id)) return { kind: verb === "off" ? "member-suspend" : "member-resume", parts: { member: id.replace("bank-", "") } };
   if (of === "rail-bookings") return { kind: "rail-booking", parts };
   if (of === "rail-cases") return { kind: "difference-close", parts: { rail_case: decodeURIComponent(id) } };

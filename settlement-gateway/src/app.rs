@@ -4,6 +4,7 @@
 
 mod errors;
 mod listeners;
+mod preflight;
 mod storage;
 #[cfg(test)]
 mod tests;
@@ -11,6 +12,8 @@ mod tests;
 pub use errors::{BuildError, RunError};
 #[doc(hidden)]
 pub use hundi_gateway_storage::paths::{db_file, journal_dir};
+#[doc(hidden)]
+pub use preflight::preflight;
 
 use crate::http::admin::router;
 use crate::http::compat;
@@ -23,7 +26,6 @@ use hundi_gateway_external::interbank;
 use hundi_gateway_external::interbank::Interbank;
 use hundi_gateway_operations::system::resume;
 use hundi_gateway_operations::system::sandbox::SandboxState;
-use hundi_gateway_payments::payments::sweeps;
 use hundi_gateway_runtime::bank::handle::{AskBankError, BankHandle};
 use hundi_gateway_runtime::bank::high_water::HighWater;
 use hundi_gateway_runtime::bank::mesh::Intake;
@@ -34,8 +36,10 @@ use hundi_gateway_runtime::config::Config;
 use hundi_gateway_runtime::config::Options;
 use hundi_gateway_runtime::config::android::Android;
 use hundi_gateway_runtime::config::compat::CompatApi;
+use hundi_gateway_runtime::config::deployment::Deployment;
 use hundi_gateway_runtime::keys;
 use hundi_gateway_runtime::keys::certificates::withdraw;
+use hundi_gateway_runtime::recovery::files::BankFiles;
 use hundi_gateway_runtime::recovery::operations_file::{OperationsFileState, flush, records};
 use hundi_gateway_runtime::recovery::rebuild::UNPACKED;
 use hundi_gateway_runtime::recovery::restore::{DRY_STAGING, STAGING, remove_folder};
@@ -47,6 +51,7 @@ use hundi_gateway_service::cache::CustomerCache;
 use hundi_gateway_service::safety::projection;
 use hundi_gateway_service::state::ServiceState;
 use hundi_gateway_service::webhook_client::Outbound;
+use hundi_gateway_storage::db::if_migrated;
 use hundi_gateway_storage::journal::{JournalLocation, restore_detection};
 use hundi_gateway_types::base::bounds::{FREE_BYTES_MIN, MESH_RESIDENT_AUTHORS, PUBLISH_QUEUE_MAX};
 use hundi_gateway_types::base::clock::Clock;
@@ -95,6 +100,8 @@ pub struct Application {
     monitoring: JoinSet<std::io::Result<()>>,
     operations: Option<OperationsFileState>,
     high_water: Option<Arc<HighWater>>,
+    /// The listed mesh peers' addresses and host names.
+    peers: (Vec<SocketAddr>, Vec<String>),
 }
 
 /// Long-running tasks that shutdown waits for, in dependency order.
@@ -160,8 +167,11 @@ async fn initialise(
     clock: Clock,
     options: Options,
 ) -> Result<Application, BuildError> {
+    let deployment = Arc::new(Deployment::new(&config, &options));
     let Options {
         android,
+        settings_files,
+        peer_names,
         penalty,
         late_seconds,
         keeps_short_halves,
@@ -247,7 +257,7 @@ async fn initialise(
         high_water,
     } = opened;
     let is_new = loaded_bank.0.events() == 0;
-    if let Err(error) = daemon.transport().set_peers(peers.into_iter().collect()).await {
+    if let Err(error) = daemon.transport().set_peers(peers.iter().copied().collect()).await {
         tracing::error!(%error, "cannot set the configured mesh peers");
     }
     let (publish, inbox) = mpsc::channel(PUBLISH_QUEUE_MAX);
@@ -340,8 +350,7 @@ async fn initialise(
         genesis: network.clone(),
         rails,
         state: ServiceState::new(back_office, &limits, name, address, is_throttled),
-        dir: home.dir().to_path_buf(),
-        mirror,
+        deployment,
         projection: projection::Projection::default(),
         backups: Mutex::default(),
         domains: Default::default(),
@@ -356,6 +365,14 @@ async fn initialise(
         shared.flush.set_written(0);
     }
     projection::start(&shared).await?;
+    let files = BankFiles::collect(&home, &settings_files, &shared.keys, mirror.as_deref());
+    let (own, id) = (home.clone(), (network.id(), number));
+    if let Err(problem) = shared.with_db(move |db| if_migrated(files.save(&own, id, db))).await {
+        tracing::error!(
+            ?problem,
+            "cannot store the copies of the bank's files: restart the gateway"
+        );
+    }
     if let Err(problem) =
         interbank::link::load_certificates(&shared, &shared.domain::<Interbank>().peers).await
     {
@@ -395,6 +412,7 @@ async fn initialise(
         monitoring,
         operations,
         high_water,
+        peers: (peers, peer_names),
     })
 }
 
@@ -532,35 +550,13 @@ impl Application {
         }
         let renewer = Renewer { app: Arc::clone(&shared), interval: tick };
         let mut intakes = JoinSet::new();
-        intakes.spawn(jobs::write_probe::run(Arc::clone(&shared)));
-        intakes.spawn(projection::run(Arc::clone(&shared)));
         intakes.spawn(renewer.run());
-        intakes.spawn(hundi_gateway_operations::system::archive::run(Arc::clone(&shared)));
         hundi_gateway_operations::system::status::have_keys_changed(&shared);
-        intakes.spawn(hundi_gateway_operations::system::expiring_keys::run(Arc::clone(&shared)));
-        intakes.spawn(jobs::key_rotation::run(Arc::clone(&shared)));
-        intakes.spawn(jobs::mesh_access::run(Arc::clone(&shared)));
-        intakes.spawn(jobs::offline_policies::run(Arc::clone(&shared)));
+        jobs::spawn_all(&mut intakes, &shared);
+        intakes.spawn(jobs::peers::run(shared.daemon.clone(), self.peers));
         if let Some(high_water) = &self.high_water {
             intakes.spawn(replication::run(Arc::clone(&shared), Arc::clone(high_water)));
         }
-        intakes.spawn(hundi_gateway_payments::accounts::cash_debts::run(Arc::clone(&shared)));
-        intakes.spawn(hundi_gateway_operations::system::restores::run(Arc::clone(&shared)));
-        intakes.spawn(jobs::expiry::run(Arc::clone(&shared)));
-        intakes.spawn(sweeps::run(Arc::clone(&shared)));
-        intakes.spawn(hundi_gateway_service::posting::holds::run(Arc::clone(&shared)));
-        intakes.spawn(hundi_gateway_commerce::orders::expiry::run(Arc::clone(&shared)));
-        intakes.spawn(hundi_gateway_commerce::orders::offline::watch::run(Arc::clone(&shared)));
-        intakes.spawn(external::run(Arc::clone(&shared)));
-        intakes.spawn(interbank::job::run(Arc::clone(&shared)));
-        intakes.spawn(hundi_gateway_payments::risk::auto_limits::run(Arc::clone(&shared)));
-        intakes.spawn(hundi_gateway_payments::risk::monitoring::run(Arc::clone(&shared)));
-        intakes.spawn(hundi_gateway_operations::system::crashes::run(Arc::clone(&shared)));
-        intakes.spawn(hundi_gateway_operations::events::feed::live::run(Arc::clone(&shared)));
-        intakes.spawn(crate::jobs::webhook_delivery::run(Arc::clone(&shared)));
-        intakes.spawn(hundi_gateway_operations::events::family::digest::run(Arc::clone(&shared)));
-        intakes.spawn(crate::jobs::web_push::run(Arc::clone(&shared)));
-        intakes.spawn(public::purge_group_board(Arc::clone(&shared)));
         let stopped = Arc::new(Notify::new());
         let operations = operations.map(|file_state| {
             let (shared, stopped) = (Arc::clone(&shared), Arc::clone(&stopped));

@@ -8,6 +8,7 @@ mod clearings;
 mod clock;
 mod covers;
 mod debts;
+mod doctor;
 mod events;
 mod grants;
 mod holds;
@@ -66,7 +67,7 @@ pub(crate) struct Args {
 
 /// Headings of the command list in `--help`.
 pub(crate) const GROUPS: &Groups = &[
-    ("Setup", &["init", "run", "sandbox", "advance-clock", "root", "key"]),
+    ("Setup", &["setup", "init", "run", "sandbox", "advance-clock", "root", "key"]),
     ("Customers", &["account", "invite", "invitations", "confirm", "village", "import"]),
     ("Money", &["payment", "operate", "voucher", "hold", "risk", "books", "close-day", "audit"]),
     ("External payments", &["rail", "external", "rates", "plugin"]),
@@ -77,12 +78,20 @@ pub(crate) const GROUPS: &Groups = &[
     ("Access and integrations", &["staff", "api-key", "webhook", "events"]),
     (
         "Maintenance and recovery",
-        &["status", "migrate", "upgrade", "backup", "restore", "restored", "rebuild", "resume"],
+        &[
+            "status", "doctor", "migrate", "upgrade", "backup", "restore", "restored", "rebuild",
+            "resume",
+        ],
     ),
 ];
 
 #[derive(Debug, Subcommand)]
 enum Command {
+    /// Set up a new production bank with safe settings.
+    ///
+    /// Creates the keys and the network, and writes the settings for a mirror, encrypted backups and a
+    /// TLS proxy. To join another bank's network, or to use PostgreSQL, see `init`.
+    Setup(setup::production::SetupArgs),
     /// Create a bank's keys, certificates and genesis file.
     Init(setup::InitArgs),
     /// Create the bank's root key and print its public key.
@@ -256,6 +265,11 @@ enum Command {
     },
     /// Show gateway status.
     Status,
+    /// Check that the bank is set up safely.
+    ///
+    /// Works on a running or stopped bank. Names the fix for each finding, and exits with status 1 if
+    /// there is one.
+    Doctor(run::SettingsArgs),
     /// Show the trial balance for each currency.
     Books {
         /// Show balances as at this time: 2026-12-18 or 2026-12-18T12:30:00Z
@@ -323,6 +337,8 @@ pub(crate) fn execute(args: Args) -> Result<Report, Failure> {
     };
     let command = match args.command {
         Command::Init(args) => return setup::init(&dir, args),
+        Command::Setup(args) => return setup::production::execute(&dir, args),
+        Command::Rebuild(args) => return rebuild::rebuild(&dir, args),
         Command::Root => return setup::root(&dir),
         // Handle `key` before opening the data directory: `key certify` runs on the offline machine
         // that holds the root key, which may have no initialised directory.
@@ -336,6 +352,8 @@ pub(crate) fn execute(args: Args) -> Result<Report, Failure> {
         | Command::Root
         | Command::Key(_)
         | Command::Manual { .. }
+        | Command::Setup(_)
+        | Command::Rebuild(_)
         | Command::Restore(_)
         | Command::Sandbox(_) => Err(HomeError::AlreadyInitialised(dir).into()),
         Command::Run(args) => run::run(home, args),
@@ -343,7 +361,7 @@ pub(crate) fn execute(args: Args) -> Result<Report, Failure> {
         Command::Migrate(args) => books::migrate(&home, args),
         Command::Audit { resume, args } => books::audit(&home, args, resume),
         Command::Backup(args) => rebuild::backup(&home, args),
-        Command::Rebuild(args) => rebuild::rebuild(&home, args),
+        Command::Doctor(args) => doctor::execute(&home, args),
         Command::Restored(args) => rebuild::restored(&home, args),
         command => with_client(&Client::find_started(&home)?, command),
     }
@@ -400,6 +418,8 @@ fn with_client(client: &Client, command: Command) -> Result<Report, Failure> {
         | Command::Sandbox(_)
         | Command::Events(_)
         | Command::Migrate(_)
+        | Command::Setup(_)
+        | Command::Doctor(_)
         | Command::Audit { .. }
         | Command::Backup(_)
         | Command::Rebuild(_)

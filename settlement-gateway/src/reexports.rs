@@ -254,8 +254,8 @@ pub mod dto {
         pub use hundi_gateway_types::dto::risk::{
             AtTier, ChangeRule, Comparison, Counted, DeviceLimit, FlagRequest, LimitExplanation,
             LimitResponse, Mark, Matter, Model, Next, NextLimit, Points, Policy, Reason, Review,
-            ReviewCause, Reviewed, ReviewedPayment, Reviews, Risk, RiskSettings, SetPlace, SetRule,
-            State, TierComparison, Told, Trial, TrialCount, UseModel, Why,
+            ReviewCause, Reviewed, ReviewedPayment, Reviews, Risk, RiskSettings, SetFlowRule,
+            SetPlace, SetRule, State, TierComparison, Told, Trial, TrialCount, UseModel, Why,
         };
     }
     pub mod sandbox {
@@ -271,7 +271,8 @@ pub mod dto {
     }
     pub mod status {
         pub use hundi_gateway_types::dto::status::{
-            Fault, FaultRecord, FullStatus, Mesh, Newer, Peers, Resume, StaleJournal, Status,
+            Fault, FaultRecord, Finding, FullStatus, Mesh, Newer, Peers, Resume, StaleJournal,
+            Status,
         };
     }
     pub mod sweep_rules {

@@ -63,6 +63,7 @@ function PositionCard({ member, position }) {
       [say("owes-us"), sum(position.due_from_minor)],
       [say("member-advanced"), sum(position.advanced_minor)],
       [say("member-pending"), sum(pending)],
+      [say("member-written-off"), position.written_off_minor > 0 && sum(position.written_off_minor)],
       [say("member-cap"), cap === null ? say("cap-unlimited") : sum(cap)],
       [say("cap-used"), Boolean(cap) && html`<${CapUse} position=${position} />`],
       [say("member-figures"), html`<${Agreement} position=${position} />`],
@@ -73,7 +74,8 @@ function PositionCard({ member, position }) {
     ${pending > 0 && member.status === "active" && html`<p class="due">${say("about-member-pending")}</p>`}
     ${member.windows.length === 0 && html`<p class="buttons">
       ${position.due_to_minor > 0 && html`<${Offer} kind="settle_window" bank=${member.bank} currency=${currency} amount_minor=${typedSum(position.due_to_minor, currency)} />`}
-      ${position.due_from_minor > 0 && html`<${Offer} kind="receive_window" bank=${member.bank} currency=${currency} />`}</p>`}</section>`;
+      ${position.due_from_minor > 0 && html`<${Offer} kind="receive_window" bank=${member.bank} currency=${currency} />`}
+      ${position.due_from_minor > 0 && member.link === "removed" && member.status === "suspended" && html`<${Offer} kind="members-write-off" member=${member.bank} currency=${currency} />`}</p>`}</section>`;
 }
 
 /** @param {{ member: Member, place: Place }} props */
@@ -91,7 +93,7 @@ function Body({ member, place }) {
       [say("member-next-window"), nextWindow(member)],
     ]} />
     <p class="buttons"><${Offer} kind=${isSuspended ? "member-resume" : "member-suspend"} member=${bank} />
-      <${Action} label="member-exchange" done="member-exchanged" path=${at(["members", bank, "exchange"])} /></p>
+      ${link !== "removed" && html`<${Action} label="member-exchange" done="member-exchanged" path=${at(["members", bank, "exchange"])} />`}</p>
     <div class="pair statements">${member.positions.map((it) => html`<${PositionCard} key=${it.currency} member=${member} position=${it} />`)}</div>
     <h2>${say("interbank-tab-settlements")}</h2><${SettlementHistory} place=${place} bank=${bank} />`;
 }

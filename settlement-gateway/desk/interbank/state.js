@@ -6,7 +6,7 @@ import { PAGE_MAX, REFRESH_MS, useRails } from "/desk/rails/state.js";
 
 /**
  * @typedef {{ currency: string, cap_minor: number | null, due_to_minor: number, uncleared_minor: number, due_from_minor: number,
- *   advanced_minor: number, pending_minor: number, member_due_to_minor: number | null, member_due_from_minor: number | null,
+ *   advanced_minor: number, pending_minor: number, written_off_minor: number, member_due_to_minor: number | null, member_due_from_minor: number | null,
  *   is_agreed: boolean | null }} Position
  * @typedef {{ bank: number, name: string, rail: string, is_shard: boolean, status: string, link: string, error: string | null,
  *   last_exchange_at: number | null, windows: string[], next_window_at: number | null, unacknowledged: number, positions: Position[] }} Member

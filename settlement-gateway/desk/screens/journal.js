@@ -18,7 +18,7 @@ import { has, money, number, say } from "/desk/words.js";
 
 const KINDS = ["payment", "online", "refund", "cash_in", "cash_out", "transfer", "correction", "difference", "rule", "clearing", "bank", "limit"];
 /** Accounts whose lines name debit and credit, because an arrow would run against the money. */
-const GENERAL_LEDGER = ["provider", "provider_charges", "provider_commission", "customer_receivable", "external_losses", "exchange_position",
+const GENERAL_LEDGER = ["provider", "provider_charges", "provider_commission", "customer_receivable", "external_losses", "interbank_losses", "exchange_position",
   "unidentified_receipts"];
 /** Stands for whoever types commands on the gateway's machine. */
 const MACHINE = "-";

@@ -26,12 +26,12 @@ function Slow({ path, text, draw }) {
 }
 
 /** In the form of a rule: what it would have done as it is typed. */
-export function Trial({ parts: { rule, threshold, until, above } }) {
+export function Trial({ parts: { rule, threshold, until, above }, route = "trial" }) {
   const count = (key) => ({ name: say(`tried-${key}`), kind: "sum", show: (it) => number(it[key]) });
   const columns = [{ name: say("tried-days"), kind: "main", show: (it) => say(`tried-${it.id}`) }, ...["payments", "disputed", "met", "met_disputed"].map(count)];
   const rows = (trial) => ["online", "phones"].filter((id) => trial[id]).map((id) => ({ id, ...trial[id] }));
   if (rule === "distance") return html`<p class="soft">${say("no-trial")}</p>`;
-  return html`<${Slow} path=${at(["risk", "trial"], { rule, threshold, until, above })} text=${say("try-rule")}
+  return html`<${Slow} path=${at(["risk", route], { rule, threshold, until, above })} text=${say("try-rule")}
     draw=${(trial) => html`<${Table} label=${say("tried-days")} rows=${rows(trial)} columns=${columns} plain />`} />`;
 }
 
@@ -40,8 +40,8 @@ export const Comparison = ({ parts: { model } }) => html`<${Slow} path=${at(["ri
   draw=${({ more, less }) => html`<p class="note">${say("compared", { more: number(more), less: number(less) })}</p>`} />`;
 
 export function Rules() {
-  const form = (it) => (it.rule === "large" ? to(["do", "risk-large"], { action: it.action }) : to(["do", "risk-rule"], it));
-  const listed = ({ rules, large }) => (large ? [...rules, { ...large, rule: "large" }] : rules);
+  const form = ({ kind = "risk-rule", ...it }) => (it.rule === "large" ? to(["do", "risk-large"], { action: it.action }) : to(["do", kind], it));
+  const listed = ({ rules, large, flow_rules: flows }) => [...rules, { ...large, rule: "large" }, ...flows.map((it) => ({ ...it, kind: "risk-flow" }))];
   // The amount is left out: saving it would fix one number for all currencies.
   const change = ({ text, above, ...rule }) => html`<${Do} href=${form(rule)}>${say("change-rule")}</${Do}>`;
   const rules = [

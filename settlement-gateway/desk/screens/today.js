@@ -6,6 +6,7 @@ import { Chart } from "/desk/chart.js";
 import { useData } from "/desk/data.js";
 import { paidIn, recoveredIn, refusedIn } from "/desk/days.js";
 import { Currencies } from "/desk/filter.js";
+import { Findings } from "/desk/findings.js";
 import { Health } from "/desk/health.js";
 import { Title, given } from "/desk/parts.js";
 import { RestoreTasks } from "/desk/restore.js";
@@ -72,7 +73,7 @@ export function Today({ place, tasks }) {
   const month = byDay(days.data?.days ?? []).map((it) => ({ ...it, sums: sumsOf((it.isNow && day.data) || it.day) }));
   return html`<${Title} text=${say("screen-today")}><p class="soft">${longDay(now())}${day.at && ` · ${say("as-of", { time: clock(day.at / 1000) })}`}</p></${Title}>
     <${Currencies} all=${currencies} currency=${currency} place=${place} />
-    <${RestoreTasks} />
+    <${RestoreTasks} /><${Findings} />
     <div class="overview">
       <div class="glance">${tasks.length > 0 && html`<${Tasks} tasks=${tasks} />`}<${Health} currency=${currency} /></div>
       <div class="card">${given(day, (it) => html`<${Sums} day=${it} currency=${currency} />

@@ -13,6 +13,7 @@ pub mod job;
 pub mod link;
 pub(crate) mod logs;
 mod members;
+pub mod membership;
 pub mod settlements;
 mod windows;
 
@@ -31,7 +32,12 @@ use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 use tokio::sync::Notify;
 
 pub fn commands() -> Vec<Command> {
-    let all = [members::commands(), settlements::commands(), consolidation::commands()];
+    let all = [
+        members::commands(),
+        membership::commands(),
+        settlements::commands(),
+        consolidation::commands(),
+    ];
     all.into_iter().flatten().collect()
 }
 
@@ -40,6 +46,8 @@ pub fn commands() -> Vec<Command> {
 pub struct Interbank {
     pub link: Arc<Link>,
     pub peers: Vec<Arc<Peer>>,
+    /// The network's other banks, which are never contacted. Some may be former members.
+    unlisted: Vec<Arc<Peer>>,
 }
 
 /// A member, with this gateway's caches about it.
@@ -73,25 +81,34 @@ enum LinkState {
     Down,
     /// The two banks hold different records under one number.
     Conflict,
+    /// The bank is not in the rails file.
+    Removed,
 }
 
 impl DomainState for Interbank {
     fn new(app: &Service) -> Self {
         let (network, members) = (&app.genesis, &app.rails.members);
         let link = Link::new(network, app.number, Arc::clone(&app.keys), app.clock.clone());
-        let peer = |member: &Member| {
+        let peer = |member: &Member, link| {
             let listed = network.bank(member.bank).map(|it| it.name.to_string());
             let name = member.title.clone().or(listed);
             Arc::new(Peer {
                 member: member.clone(),
                 name: name.unwrap_or_else(|| format!("Bank {}", member.bank)),
-                status: Mutex::default(),
+                status: Mutex::new(Status { link, ..Status::default() }),
                 windows: Mutex::default(),
                 progress: tokio::sync::Mutex::default(),
                 wake: Notify::new(),
             })
         };
-        Self { link: Arc::new(link), peers: members.iter().map(peer).collect() }
+        let unlisted = toggles::other_banks(app)
+            .into_iter()
+            .filter(|bank| members.iter().all(|it| it.bank != *bank));
+        Self {
+            link: Arc::new(link),
+            peers: members.iter().map(|it| peer(it, LinkState::Connecting)).collect(),
+            unlisted: unlisted.map(|it| peer(&Member::unlisted(it), LinkState::Removed)).collect(),
+        }
     }
 }
 
@@ -120,6 +137,10 @@ impl Peer {
     pub(crate) fn link_error(&self) -> Option<String> {
         let status = lock(&self.status);
         status.error.clone().filter(|_| status.link != LinkState::Up)
+    }
+
+    fn is_removed(&self) -> bool {
+        lock(&self.status).link == LinkState::Removed
     }
 
     pub(crate) fn has_conflict(&self) -> bool {

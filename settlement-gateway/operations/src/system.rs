@@ -2,8 +2,10 @@
 //! controls.
 
 pub mod archive;
+pub mod backups;
 pub mod clock;
 pub mod crashes;
+pub mod doctor;
 pub mod expiring_keys;
 mod protection;
 pub mod restores;

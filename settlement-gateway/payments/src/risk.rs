@@ -6,6 +6,7 @@
 
 pub mod auto_limits;
 pub mod currency_limits;
+mod flow_rules;
 pub mod fraud_screening;
 pub(crate) mod held_payments;
 mod history;
@@ -33,6 +34,7 @@ use hundi_ledger::id::AuthorId;
 use hundi_ledger::money::{Amount, Currency};
 use hundi_risk::card::Card;
 use hundi_risk::facts::{Facts, Input};
+use hundi_risk::flows::{FlowKind, FlowRule};
 use hundi_risk::life::MONTH;
 use hundi_risk::limit::{LimitImprovement, disclosed_inputs};
 use hundi_risk::place::Place;
@@ -50,6 +52,7 @@ pub fn commands() -> Vec<Command> {
     ];
     own.into_iter()
         .chain(rules::commands())
+        .chain(flow_rules::commands())
         .chain(currency_limits::commands())
         .chain(models::commands())
         .chain(reviews::commands())
@@ -72,6 +75,7 @@ pub(crate) struct RiskState {
 #[derive(Debug)]
 pub(crate) struct Policy {
     rules: Vec<StoredRule>,
+    flow_rules: Vec<FlowRule>,
     model: u32,
     scorecard: Card,
 }
@@ -96,7 +100,12 @@ impl Policy {
         let read = app.with_db(|db| {
             let model = risk::active_model(db)?;
             let card = risk::load_scorecard(db, model)?.unwrap_or_else(Card::usual);
-            Ok(Arc::new(Self { rules: risk::rules(db)?, model, scorecard: card }))
+            Ok(Arc::new(Self {
+                rules: risk::rules(db)?,
+                flow_rules: risk::flow_rules(db)?,
+                model,
+                scorecard: card,
+            }))
         });
         let policy = read.await?;
         cache.insert((), (changes, Arc::clone(&policy)));
@@ -111,6 +120,10 @@ impl Policy {
     fn rule(&self, default: Rule) -> StoredRule {
         let stored = self.rules.iter().find(|it| it.rule.name() == default.name());
         stored.copied().unwrap_or(StoredRule { rule: default, after: 0, has_default_amount: true })
+    }
+
+    fn flow_rule(&self, kind: FlowKind) -> FlowRule {
+        self.flow_rules.iter().find(|it| it.rule == kind).copied().unwrap_or(FlowRule::usual(kind))
     }
 
     /// Returns the active scorecard. Only the default one is scaled to the currency: a trained one

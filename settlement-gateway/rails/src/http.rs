@@ -35,7 +35,7 @@ impl fmt::Debug for Endpoint {
     }
 }
 
-/// A client for one URL. It keeps connections alive, follows no redirects, uses no proxy and never
+/// A client for one URL. It keeps connections alive, follows no redirects and never
 /// retries. Its errors do not quote the URL.
 #[derive(Clone)]
 pub struct HttpClient {
@@ -81,7 +81,7 @@ impl HttpClient {
             .tls_config(TlsConfig::builder().root_certs(roots).build())
             .timeout_global(Some(endpoint.timeout))
             .max_redirects(0)
-            .proxy(None)
+            .proxy(crate::proxy::installed())
             .http_status_as_error(false)
             .user_agent("hundi-gateway");
         if !is_pooled {

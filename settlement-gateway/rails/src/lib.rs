@@ -11,6 +11,8 @@ mod decimal;
 mod flutterwave;
 mod http;
 mod json;
+#[doc(hidden)]
+pub mod proxy;
 mod secret;
 pub mod simulator;
 mod twilio;

@@ -13,6 +13,7 @@ pub mod card;
 pub mod cases;
 pub mod facts;
 pub mod figures;
+pub mod flows;
 pub mod life;
 pub mod limit;
 pub mod place;

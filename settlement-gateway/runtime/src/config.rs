@@ -4,6 +4,7 @@
 pub mod android;
 pub mod collector;
 pub mod compat;
+pub mod deployment;
 pub mod export_columns;
 pub mod limits;
 pub mod rails;
@@ -99,6 +100,15 @@ pub struct Options {
     /// Limits by currency.
     #[doc(hidden)]
     pub limits: limits::LimitSettings,
+    /// Scheduled backups.
+    #[doc(hidden)]
+    pub backups: deployment::Backups,
+    /// Settings files outside the data directory, of which the mirror and backups carry copies.
+    #[doc(hidden)]
+    pub settings_files: Vec<PathBuf>,
+    /// Further mesh peers, as `HOST:PORT`.
+    #[doc(hidden)]
+    pub peer_names: Vec<String>,
 }
 
 /// Configuration of the public listener, which serves the web wallet and customer API.

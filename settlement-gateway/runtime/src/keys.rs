@@ -4,6 +4,7 @@
 
 pub mod certificates;
 pub mod hsm;
+pub(crate) mod restored;
 pub mod setup;
 
 pub use setup::{
@@ -157,17 +158,20 @@ pub fn load(home: &Home) -> Result<BankKeys, KeysError> {
 /// Fails if a key or certificate is missing or corrupt, or if other users can read a secret.
 pub fn load_with(home: &Home, access: &Access) -> Result<BankKeys, KeysError> {
     let installed = certificates::load_installed(home)?;
-    let keyring = Keyring::open(home, access)?;
+    load_from(&installed, &Keyring::open(home, access)?)
+}
+
+fn load_from(installed: &[Certified], keyring: &Keyring) -> Result<BankKeys, KeysError> {
     let newest = |role: Role| {
         let of_role = installed.iter().rfind(|installed| installed.roles & role.bit() != 0);
         let certificate = of_role.ok_or(KeysError::NoRole(role.name()))?;
-        Ok::<_, KeysError>((keyring.signer(certificate)?, certificate.number))
+        Ok::<_, KeysError>((keyring.signer(certificate)?, certificate.number, certificate.bank))
     };
-    let (issue, issue_certificate) = newest(Role::Issue)?;
-    let (settle, settle_certificate) = newest(Role::Settle)?;
+    let (issue, issue_certificate, number) = newest(Role::Issue)?;
+    let (settle, settle_certificate, _) = newest(Role::Settle)?;
     let sealing = keyring.sealers()?;
     Ok(BankKeys {
-        number: number(home)?,
+        number,
         keys: Keys { issue, issue_certificate, settle, settle_certificate, sealing },
         certificates: installed.iter().map(|installed| installed.encode()).collect(),
     })

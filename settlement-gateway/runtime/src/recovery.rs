@@ -1,6 +1,8 @@
 //! Backup, restore and verification of the journal and the database.
 
 pub mod backup;
+pub mod encrypted;
+pub mod files;
 pub mod named_grants;
 pub mod operations_file;
 pub mod rebuild;

@@ -7,5 +7,6 @@ mod log_targets;
 pub(crate) mod mandate_signals;
 pub mod metrics;
 pub mod renewal_signals;
+pub mod stalls;
 pub mod traces;
 pub mod write_probe;

@@ -518,7 +518,7 @@ impl Command {
     }
 
     /// Returns the path with its parameter replaced by `at`.
-    pub(crate) fn path_to(&self, at: &str) -> String {
+    pub fn path_to(&self, at: &str) -> String {
         let Some((before, name)) = self.path.split_once('{') else { return self.path.to_owned() };
         let after = name.split_once('}').map_or("", |(_, after)| after);
         format!("{before}{at}{after}")

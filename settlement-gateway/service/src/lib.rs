@@ -56,7 +56,6 @@ use hundi_service::pasted;
 use safety::projection;
 use state::ServiceState;
 use std::any::Any;
-use std::path::PathBuf;
 use std::str::FromStr;
 use std::sync::Arc;
 use tokio::sync::{Mutex, oneshot};
@@ -95,10 +94,7 @@ pub struct Service {
     pub domains: domain_state::DomainStates,
     pub wiring: Wiring,
     pub flush: hundi_gateway_runtime::recovery::operations_file::flush::Flush,
-    /// The gateway's data directory.
-    pub dir: PathBuf,
-    /// Path of the file that holds a copy of the embedded databases, if one is configured.
-    pub mirror: Option<PathBuf>,
+    pub deployment: Arc<hundi_gateway_runtime::config::deployment::Deployment>,
     /// Ensures that only one backup runs at a time.
     pub backups: Mutex<()>,
 }

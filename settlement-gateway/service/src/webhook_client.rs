@@ -1,7 +1,9 @@
 //! Webhook HTTP client: delivers events signed according to Standard Webhooks.
 //!
 //! To prevent server-side request forgery (SSRF), it checks the resolved IP address when
-//! connecting, and uses no redirects or proxies.
+//! connecting, and follows no redirects.
+
+mod tunnel;
 
 use crate::error::Problem;
 use crate::run_on_thread;
@@ -19,7 +21,7 @@ use ureq::config::Config;
 use ureq::http::{StatusCode, Uri};
 use ureq::tls::{Certificate, RootCerts, TlsConfig};
 use ureq::unversioned::resolver::{DefaultResolver, ResolvedSocketAddrs, Resolver};
-use ureq::unversioned::transport::{DefaultConnector, NextTimeout};
+use ureq::unversioned::transport::NextTimeout;
 use ureq::{Agent, Error};
 
 /// Timeout for one webhook request. Also, once delivering a batch of events has taken this long, no
@@ -156,7 +158,7 @@ impl Outbound {
                 .user_agent("hundi-gateway");
             Agent::with_parts(
                 config.build(),
-                DefaultConnector::new(),
+                tunnel::connector(hundi_rails::proxy::installed(), allowed),
                 FilteringResolver(allowed.to_vec()),
             )
         };

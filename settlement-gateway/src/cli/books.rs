@@ -68,6 +68,9 @@ const PROGRESS_NOTICE_DELAY: Duration = Duration::from_secs(3);
 pub(super) fn audit(home: &Home, args: SettingsArgs, resume: bool) -> Result<Report, Failure> {
     let (settings, _) = args.load_settings(home, Vec::new())?;
     let recent = with_progress_notice("audit", || match resume {
+        true if home.find_api().is_err() => Err(Failure::lacks(anyhow!(
+            "--resume needs a running gateway: start it, or leave the option out"
+        ))),
         true => Ok(Client::find(home)?.patient().get("/v1/audit/recent")?),
         false => {
             run_audit(home, &settings.store()).map(|base| RecentAudit { base, resumed_after: 0 })
@@ -81,6 +84,8 @@ pub(super) fn audit(home: &Home, args: SettingsArgs, resume: bool) -> Result<Rep
     );
     if recent.resumed_after > 0 {
         shown += &format!("resumed      after event {}\n", recent.resumed_after);
+    } else if resume {
+        shown += "resumed      no: there was no usable state of a closed month\n";
     }
     for finding in &audit.findings {
         shown += &paragraph("FOUND        ", finding);
@@ -362,6 +367,11 @@ pub(super) fn status(client: &Client) -> Result<Report, Failure> {
     let (members, interbank) = super::interbank::status(client);
     shown += &members;
     let mut add = |label, text: &str| shown += &paragraph(label, text);
+    if !response.findings.is_empty() {
+        let mut checks = Vec::from_iter(response.findings.iter().map(|it| &*it.check));
+        checks.dedup();
+        add("UNSAFE    ", &format!("{}: run `hundi-gateway doctor`", checks.join(", ")));
+    }
     if response.keys_changed {
         add("WARNING   ", "a key was rotated or retired, but is still in use: restart the gateway");
     }

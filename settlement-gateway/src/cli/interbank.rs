@@ -38,6 +38,24 @@ pub(crate) enum MemberCommand {
         #[arg(long, value_name = "N")]
         bank: Option<u16>,
     },
+    /// Write off the debt of a bank that is suspended and no longer a member.
+    ///
+    /// Any part above what was advanced to payees pays the waiting payees, at this bank's expense.
+    WriteOff {
+        /// The amount, in major units.
+        amount: String,
+        /// The currency, such as INR.
+        #[arg(long, value_parser = parse_currency)]
+        currency: hundi_ledger::money::Currency,
+        /// The other bank's number.
+        #[arg(long, value_name = "N")]
+        bank: u16,
+        /// Restore the debt instead, to book a recovery with `operate receive-window`.
+        #[arg(long)]
+        reverse: bool,
+        #[command(flatten)]
+        why: AuditReason,
+    },
     /// Confirm a settlement's transfer from your own statement.
     ///
     /// At the paying bank, this only notifies the other. At the receiving bank, it reduces the debt
@@ -88,6 +106,16 @@ pub(super) fn execute(client: &Client, command: MemberCommand) -> Result<Report,
             let list = fetch_all(client, &format!("{SETTLEMENTS}?{open}{bank}"), "settlements")?;
             let lines = Vec::from_iter(each(&list["settlements"]).map(settlements::describe));
             Ok(report(lines.join("\n"), if_empty, list))
+        }
+        MemberCommand::WriteOff { amount, currency, bank, reverse, why } => {
+            let minor = parse_amount(&amount, currency).map_err(Failure::usage)?.minor();
+            let body =
+                json!({ "amount_minor": minor, "currency": currency.code(), "reverse": reverse });
+            let member: Value = why
+                .attach_to(client)
+                .post(&format!("/v1/members/{bank}/write-off"), &body)
+                .map_err(|it| super::with_retry_advice(it.into(), "check `clearing members`"))?;
+            Ok(Report::new(members::describe(&member), member))
         }
         MemberCommand::Confirm { id, amount, statement_line, why } => {
             confirm(&why.attach_to(client), &id, &amount, statement_line.trim())

@@ -9,6 +9,9 @@ use hundi_gateway::recovery::rebuild::accounts::{AccountsError, AccountsFile};
 use hundi_gateway::recovery::rebuild::{
     RebuildError, RebuildReport, Run, from_backup, from_journal, from_records, gaps,
 };
+use hundi_gateway_operations::system::backups::LastBackup;
+use hundi_gateway_runtime::recovery::encrypted;
+use hundi_gateway_types::base::clock::Clock;
 use hundi_journal::account::CustomerId;
 use hundi_journal::rebuild::Missing;
 use hundi_ledger::money::Currency;
@@ -25,6 +28,7 @@ use std::fs::{self, OpenOptions};
 use std::io::{self, ErrorKind};
 use std::os::unix::fs::OpenOptionsExt;
 use std::path::{Path, PathBuf};
+use tempfile::NamedTempFile;
 
 /// Arguments of `rebuild`.
 #[derive(Debug, Args)]
@@ -51,6 +55,9 @@ pub(crate) struct RebuildArgs {
     /// the journal unchanged.
     #[arg(long, value_name = "FILE", conflicts_with_all = ["files", "accounts", "operations", "from_journal", "from_backup", "dry_run"])]
     register: Option<PathBuf>,
+    /// The secret `age` key of an encrypted backup, such as backup-key.txt from `setup`.
+    #[arg(long, value_name = "FILE")]
+    identity: Option<PathBuf>,
     /// Report the result and any missing data without changing anything.
     #[arg(long)]
     dry_run: bool,
@@ -58,7 +65,31 @@ pub(crate) struct RebuildArgs {
     sources: SettingsArgs,
 }
 
-pub(super) fn rebuild(home: &Home, args: RebuildArgs) -> Result<Report, Failure> {
+/// If `backup` is encrypted, points it at a decrypted copy in `dir`, which the result deletes.
+fn decrypt(
+    backup: Option<&mut PathBuf>,
+    identity: Option<&Path>,
+    dir: &Path,
+) -> anyhow::Result<Option<NamedTempFile>> {
+    let Some(backup) = backup.filter(|it| encrypted::is_encrypted(it)) else { return Ok(None) };
+    let identity = identity.context("the backup is encrypted: name its key with --identity")?;
+    let plain = NamedTempFile::with_prefix_in(
+        "decrypted-",
+        Home::open(dir).or_else(|_| Home::create(dir))?.dir(),
+    )?;
+    encrypted::decrypt(backup, identity, plain.path())
+        .with_context(|| format!("cannot decrypt {}", backup.display()))?;
+    plain.path().clone_into(backup);
+    Ok(Some(plain))
+}
+
+pub(super) fn rebuild(dir: &Path, mut args: RebuildArgs) -> Result<Report, Failure> {
+    let backup = args.from_backup.as_mut().or(args.register.as_mut());
+    let _plain = decrypt(backup, args.identity.as_deref(), dir).map_err(Failure::usage)?;
+    let home = &super::restore::open_or_unpack(
+        dir,
+        args.from_backup.as_deref().filter(|_| !args.dry_run),
+    )?;
     let (settings, _) = args.sources.load_settings(home, Vec::new())?;
     let run = if args.dry_run { Run::Dry } else { Run::Real };
     if let Some(from) = &args.from_journal {
@@ -211,6 +242,7 @@ pub(super) fn backup(home: &Home, args: BackupArgs) -> Result<Report, Failure> {
     let size =
         written.sync_all().and_then(|()| fs::rename(&part, &file)).and_then(|()| file.metadata());
     let bytes = size.map_err(failed)?.len();
+    LastBackup::record_manual(home.dir(), Clock::system().now());
     let shown = format!(
         "backed up the journal and customer database to {}. It contains no keys: back those up separately\n",
         file.display()

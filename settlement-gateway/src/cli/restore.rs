@@ -3,11 +3,14 @@
 use super::run::SettingsArgs;
 use anyhow::anyhow;
 use clap::Args;
+use hundi_gateway::app::preflight;
 use hundi_gateway::base::clock::Clock;
 use hundi_gateway::base::format::show_moment;
 use hundi_gateway::dto::restores::{Protection, RestoreTasks};
 use hundi_gateway::recovery::rebuild::Run;
-use hundi_gateway::recovery::restore::restore;
+use hundi_gateway_runtime::recovery::restore::restore_copy;
+use hundi_gateway_runtime::recovery::{encrypted, files};
+use hundi_gateway_runtime::telemetry::stalls;
 use hundi_node::command_line::{EXIT_OK, EXIT_REFUSED, Failure, Report, paragraph};
 use hundi_node::home::{Home, HomeError};
 use serde_json::json;
@@ -24,25 +27,43 @@ pub(crate) struct RestoreArgs {
     /// Audit what would be restored, and change nothing. The gateway can keep running.
     #[arg(long)]
     dry_run: bool,
+    /// Restore even a mirror that is known to lack changes. The bank stays stopped until `rebuild`.
+    #[arg(long)]
+    accept_outdated: bool,
     #[command(flatten)]
     sources: SettingsArgs,
 }
 
+/// Opens the data directory. If it has no bank, takes the bank's files from a mirror or backup.
+pub(super) fn open_or_unpack(dir: &Path, source: Option<&Path>) -> Result<Home, Failure> {
+    if let (Err(HomeError::NotInitialised(_)), Some(source)) = (Home::open(dir), source) {
+        files::unpack(source, dir).map_err(super::rebuild::failure)?;
+    }
+    Home::open(dir).map_err(|error| match error {
+  // The usual message suggests `init`, which would create a different bank.
+  HomeError::NotInitialised(_) => Failure::usage(anyhow!(
+   "{} has no bank: name a whole mirror or backup, without --dry-run. If an earlier release \
+             wrote it, first put its genesis, certificates, gateway.toml and hsm.json there", dir.display())),
+  other => other.into(),
+ })
+}
+
 pub(super) fn execute(dir: &Path, args: RestoreArgs) -> Result<Report, Failure> {
-    let home = &Home::open(dir).map_err(|error| match error {
-        // Replace the default error message: it suggests `init`, which would create a different
-        // bank.
-        HomeError::NotInitialised(_) => Failure::usage(anyhow!(
-            "{} has no bank: first put its genesis, certificates, gateway.toml and hsm.json (in a \
-             demo, keys) there",
-            dir.display()
-        )),
-        other => other.into(),
-    })?;
+    if args.file.as_deref().is_some_and(encrypted::is_encrypted) {
+        return Err(Failure::usage(anyhow!(
+            "this is a backup: use `rebuild --from-backup FILE --identity KEY`"
+        )));
+    }
+    let home = &open_or_unpack(dir, args.file.as_deref().filter(|_| !args.dry_run))?;
     let (settings, _) = args.sources.load_settings(home, Vec::new())?;
     let run = if args.dry_run { Run::Dry } else { Run::Real };
     let restored = super::books::with_progress_notice("restore", || {
-        restore(home, &settings, args.file.as_deref(), (run, &Clock::system()))
+        restore_copy(
+            home,
+            &settings,
+            (args.file.as_deref(), args.accept_outdated),
+            (run, &Clock::system()),
+        )
     });
     let restored = restored.map_err(super::rebuild::failure)?;
     let source = restored.mirror.as_ref().map_or("PostgreSQL".into(), |it| it.to_string_lossy());
@@ -64,9 +85,22 @@ pub(super) fn execute(dir: &Path, args: RestoreArgs) -> Result<Report, Failure> 
         let advice = "Delete it once you have checked the bank: erasures do not reach it";
         add("set aside    ", &format!("the previous books are in {}. {advice}", folder.display()));
     }
+    let mut blockers = preflight(home, &settings);
+    for folder in super::doctor::deployment(home, &settings).folders() {
+        blockers.extend(stalls::probe(folder).err().map(|_| {
+            format!("{} is missing or not writable: mount its disk and create it", folder.display())
+        }));
+    }
+    let is_complete = restored.stopped.is_none() && blockers.is_empty();
+    restored.warnings.iter().for_each(|it| add("WARNING      ", it));
+    restored.unchecked.iter().for_each(|it| add("not checked  ", it));
+    blockers.iter().for_each(|it| add("CANNOT START ", it));
     match (&restored.stopped, run) {
         (Some(why), _) => add("STOPPED      ", why),
-        (None, _) if args.file.is_some() => {
+        (None, _) if !is_complete => {
+            add("", "The books are whole. Correct the above, then start the gateway.")
+        }
+        (None, _) if restored.mirror.as_deref() != settings.mirror() => {
             add("", "This copy is complete up to its last event. It lacks any later changes.");
         }
         (None, Run::Real) => add("", "The restore is complete. Start the gateway."),
@@ -76,7 +110,10 @@ pub(super) fn execute(dir: &Path, args: RestoreArgs) -> Result<Report, Failure> 
         add("DRY RUN      ", "nothing was changed");
     }
     let json = json!({
-        "complete": restored.stopped.is_none(),
+        "complete": is_complete,
+        "cannot_start": blockers,
+        "warnings": restored.warnings,
+        "unchecked": restored.unchecked,
         "stopped": restored.stopped.is_some(),
         "detail": restored.stopped,
         "mirror": restored.mirror,
@@ -88,7 +125,7 @@ pub(super) fn execute(dir: &Path, args: RestoreArgs) -> Result<Report, Failure> 
         "set_aside": restored.set_aside,
         "dry_run": args.dry_run,
     });
-    let exit = if restored.stopped.is_some() { EXIT_REFUSED } else { EXIT_OK };
+    let exit = if is_complete { EXIT_OK } else { EXIT_REFUSED };
     Ok(Report { exit, ..Report::new(shown, json) })
 }
 

@@ -10,15 +10,14 @@ use anyhow::anyhow;
 use clap::{Args, Subcommand};
 use hundi_gateway::dto::grants::Device;
 use hundi_gateway::dto::limits::{Limits, SetLimit};
-use hundi_gateway::dto::risk::{
-    ChangeRule, Risk, RiskSettings, SetPlace, SetRule, Trial, TrialCount,
-};
+use hundi_gateway::dto::risk::{Risk, RiskSettings, SetPlace, TrialCount};
 use hundi_ledger::money::Currency;
 use hundi_node::client::{Client, Response};
 use hundi_node::command_line::{Failure, Report, paragraph};
 use hundi_node::money::{parse_currency, show};
+use hundi_risk::flows::FlowKind;
 use hundi_risk::rules::{Action, Kind, Rule};
-use serde_json::json;
+use serde_json::{Map, Value, json};
 use std::path::PathBuf;
 
 #[derive(Debug, Subcommand)]
@@ -136,15 +135,16 @@ pub(crate) enum RiskCommand {
 #[derive(Clone, Copy, Debug, Args)]
 pub(crate) struct RuleArgs {
     /// Fraud rule: velocity, amount, hour, new_payee, contradicted (a recent double spend),
-    /// distance, score or large (any payment over --above).
+    /// distance, score, large (any payment over --above), fan_in, fan_out, pass_through or new_device.
     #[arg(value_parser = parse_rule)]
-    rule: Rule,
+    rule: &'static str,
     /// Trigger threshold [default: the current value].
     ///
     /// The unit depends on the rule: payments per hour (velocity), multiple of the payer's 30-day
     /// mean payment (amount), starting hour of the day (hour), days since the payee was last paid
     /// (new_payee), days since a double spend (contradicted), kilometres from payer to shop
-    /// (distance) or the payer's risk score (score).
+    /// (distance), the payer's risk score (score), payers (fan_in) or payments (fan_out) in a week,
+    /// or hours (pass_through, new_device).
     #[arg(long, value_name = "NUMBER")]
     threshold: Option<f64>,
     /// Hour of the day at which the `hour` rule stops matching.
@@ -157,23 +157,47 @@ pub(crate) struct RuleArgs {
 }
 
 impl RuleArgs {
-    fn threshold(&self) -> Result<Option<f64>, Failure> {
-        match (self.rule.is_large(), self.threshold) {
-            (false, given) => Ok(given),
-            (true, None) => Ok(Some(self.rule.threshold)),
-            (true, Some(_)) => {
-                Err(Failure::usage(anyhow!("large has no threshold: give the amount with --above")))
+    fn is_flow(&self) -> bool {
+        FlowKind::ALL.iter().any(|it| it.name() == self.rule)
+    }
+
+    /// Returns the given fields of a request.
+    fn fields(&self) -> Result<Map<String, Value>, Failure> {
+        let (rule, threshold) = match (self.rule, self.threshold) {
+            ("large", None) => (Rule::LARGE.rule.name(), Some(Rule::LARGE.threshold)),
+            ("large", Some(_)) => {
+                return Err(Failure::usage(anyhow!(
+                    "large has no threshold: give the amount with --above"
+                )));
             }
-        }
+            other => other,
+        };
+        // Written without a decimal point if it is whole.
+        let threshold = threshold.map(|it| {
+            it.to_string()
+                .parse()
+                .map_err(|_| Failure::usage(anyhow!("the threshold must be a number")))
+        });
+        let all = [
+            ("rule", json!(rule)),
+            ("threshold", threshold.unwrap_or(Ok(Value::Null))?),
+            ("until", json!(self.until)),
+            ("above", json!(self.above)),
+        ];
+        Ok(all
+            .into_iter()
+            .filter(|it| !it.1.is_null())
+            .map(|(name, it)| (name.to_owned(), it))
+            .collect())
     }
 }
 
-fn parse_rule(text: &str) -> Result<Rule, String> {
-    let all = || Kind::ALL.into_iter().map(Rule::usual).chain([Rule::LARGE]);
-    let found = all().find(|it| it.name().eq_ignore_ascii_case(&text.replace('-', "_")));
-    found.ok_or_else(|| {
-        format!("the rules are {}", Vec::from_iter(all().map(|it| it.name())).join(", "))
-    })
+fn parse_rule(text: &str) -> Result<&'static str, String> {
+    let mut all = Vec::from(Kind::ALL.map(Kind::name));
+    all.push(Rule::LARGE.name());
+    all.extend(FlowKind::ALL.iter().map(|it| it.name()));
+    let found = all.iter().find(|it| it.eq_ignore_ascii_case(&text.replace('-', "_")));
+    found.copied().ok_or_else(|| format!("the rules are {}", all.join(", ")))
 }
 
 fn parse_action(text: &str) -> Result<Action, &'static str> {
@@ -189,10 +213,10 @@ pub(super) fn execute(client: &Client, command: RiskCommand) -> Result<Report, F
         RiskCommand::Limits { currency } => limits::list(client, currency),
         RiskCommand::Rules => Ok(rules(&client.get("/v1/risk")?)),
         RiskCommand::Rule { rule: args, action, why } => {
-            let (RuleArgs { rule: Rule { rule, .. }, until, above, .. }, threshold) =
-                (args, args.threshold()?);
-            let body = ChangeRule { rule, action: Some(action), threshold, until, above };
-            Ok(rules(&why.attach_to(client).post("/v1/risk/rule", &body)?))
+            let mut body = args.fields()?;
+            body.insert("action".to_owned(), json!(action));
+            let path = if args.is_flow() { "/v1/risk/flow" } else { "/v1/risk/rule" };
+            Ok(rules(&why.attach_to(client).post(path, &body)?))
         }
         RiskCommand::Try(rule) => backtest(client, &rule),
         RiskCommand::Place { account, place } => {
@@ -206,7 +230,7 @@ pub(super) fn execute(client: &Client, command: RiskCommand) -> Result<Report, F
         }
         RiskCommand::Category { account, mcc } => {
             let path = format!("/v1/accounts/{account}/category");
-            let shop: serde_json::Value = match mcc {
+            let shop: Value = match mcc {
                 Some(mcc) => {
                     client.post(&path, &json!({ "mcc": (mcc != "none").then_some(mcc) }))?
                 }
@@ -302,29 +326,37 @@ fn follow(client: &Client, accounts: &[String]) -> Result<Report, Failure> {
 }
 
 fn rules(settings: &Response<RiskSettings>) -> Report {
-    let line = |SetRule { rule, text }: &SetRule| {
-        paragraph(
-            &format!("{:14}{:8}", rule.name(), json!(rule.action).as_str().unwrap_or_default()),
-            text,
-        )
+    let line = |name: &str, action: Action, text: &str| {
+        paragraph(&format!("{name:14}{:8}", json!(action).as_str().unwrap_or_default()), text)
     };
-    Report::answered(
-        settings.policy.rules.iter().chain(&settings.large).map(line).collect::<String>(),
-        settings,
-    )
+    let of_payer = settings
+        .policy
+        .rules
+        .iter()
+        .chain(&settings.large)
+        .map(|it| line(it.rule.name(), it.rule.action, &it.text));
+    let of_flows =
+        settings.flow_rules.iter().map(|it| line(it.rule.rule.name(), it.rule.action, &it.text));
+    Report::answered(String::from_iter(of_payer.chain(of_flows)), settings)
+}
+
+/// The backtest of either kind of rule.
+#[derive(serde::Deserialize, serde::Serialize)]
+struct Backtest {
+    rule: Value,
+    online: TrialCount,
+    phones: Option<TrialCount>,
 }
 
 fn backtest(client: &Client, args: &RuleArgs) -> Result<Report, Failure> {
-    let given = [
-        ("threshold", args.threshold()?),
-        ("until", args.until.map(f64::from)),
-        ("above", args.above.map(f64::from)),
-    ];
-    let query: String =
-        given.iter().filter_map(|(name, value)| Some(format!("&{name}={}", (*value)?))).collect();
-    let trial: Response<Trial> =
-        client.patient().get(&format!("/v1/risk/trial?rule={}{query}", args.rule.rule.name()))?;
-    let mut shown = paragraph(&format!("{}: ", args.rule.name()), &trial.rule.text);
+    let query = Vec::from_iter(
+        args.fields()?.iter().map(|(name, it)| format!("{name}={it}").replace('"', "")),
+    )
+    .join("&");
+    let route = if args.is_flow() { "flow-trial" } else { "trial" };
+    let trial: Response<Backtest> = client.patient().get(&format!("/v1/risk/{route}?{query}"))?;
+    let mut shown =
+        paragraph(&format!("{}: ", args.rule), trial.rule["text"].as_str().unwrap_or_default());
     shown += "\nlast 30 days   payments  disputed   matched  of those disputed  accounts\n";
     for (name, counted) in [("online", Some(trial.online)), ("offline", trial.phones)] {
         let Some(TrialCount { payments, disputed, met, met_disputed, accounts }) = counted else {

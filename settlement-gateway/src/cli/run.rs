@@ -4,6 +4,7 @@ use anyhow::{Context, anyhow};
 use clap::Args;
 use hundi_gateway::app::{self, BuildError, RunError};
 use hundi_gateway::base::clock::Clock;
+use hundi_gateway::config::Options;
 use hundi_gateway::config::settings::{self, RawSetting, Settings};
 use hundi_gateway::keys;
 use hundi_gateway::telemetry::traces::Traces;
@@ -47,7 +48,7 @@ pub(crate) struct RunArgs {
     /// Allow only these mesh nodes: IP:PORT,… or `none` [default: all].
     #[arg(long, value_name = "LIST")]
     reach: Option<String>,
-    /// Stay connected to these additional nodes, such as another bank's gateway: IP:PORT,…
+    /// Stay connected to these additional nodes, such as another bank's gateway: HOST:PORT,…
     #[arg(long, value_name = "LIST")]
     peers: Option<String>,
     /// Enable Bluetooth on the given adapter (such as hci0), or on the first one.
@@ -147,6 +148,7 @@ impl RunArgs {
 pub(super) fn run(home: Home, args: RunArgs) -> Result<Report, Failure> {
     let test_clock = args.test_clock;
     let (sources, typed) = args.into_raw_settings();
+    let config_file = sources.config.clone();
     let (settings, unknown) = sources.load_settings(&home, typed)?;
     settings.check_listeners().map_err(Failure::usage)?;
     let clock = choose_clock(&settings, test_clock)?;
@@ -159,7 +161,10 @@ pub(super) fn run(home: Home, args: RunArgs) -> Result<Report, Failure> {
     }
     let runtime = hundi_node::runtime::start();
     let runtime = runtime.context("cannot start the runtime").map_err(Failure::lacks)?;
-    let report = runtime.block_on(run_until_signal(home, settings, clock));
+    settings.install_proxy();
+    let mut options = settings.options().map_err(Failure::usage)?;
+    options.settings_files.extend(config_file);
+    let report = runtime.block_on(run_until_signal(home, (settings, options), clock));
     if report.is_err() {
         // Wait briefly for threads to end: one that ends during process exit races with the exit
         // handlers of the HSM's library (OpenSSL). Threads still hung after the timeout can be
@@ -185,7 +190,11 @@ fn choose_clock(settings: &Settings, ahead_s: Option<u32>) -> Result<Clock, Fail
 }
 
 /// Runs the gateway. The first signal starts a graceful shutdown, and a second one aborts it.
-async fn run_until_signal(home: Home, settings: Settings, clock: Clock) -> Result<Report, Failure> {
+async fn run_until_signal(
+    home: Home,
+    settings: (Settings, Options),
+    clock: Clock,
+) -> Result<Report, Failure> {
     let signals = Signals::new().context("cannot wait for signals").map_err(Failure::lacks);
     let mut signals = signals?;
     let shutdown = Arc::new(Notify::new());
@@ -204,12 +213,11 @@ async fn run_until_signal(home: Home, settings: Settings, clock: Clock) -> Resul
 
 async fn serve(
     home: Home,
-    settings: Settings,
+    (settings, mut options): (Settings, Options),
     clock: Clock,
     shutdown: Arc<Notify>,
 ) -> Result<Report, Failure> {
     let is_text_log = settings.log_format == LogFormat::Text;
-    let mut options = settings.options().map_err(Failure::usage)?;
     options.rails = settings.rails().map_err(Failure::usage)?;
     options.webhooks.authorities().map_err(Failure::usage)?;
     let application = app::build_with_options(settings.config(home), clock, options);

@@ -1,5 +1,6 @@
 //! Initial setup commands: `init` creates the data directory and `root` creates the root key.
 
+pub(super) mod production;
 mod spares;
 
 use anyhow::anyhow;

@@ -39,6 +39,8 @@ pub(super) fn execute(client: &Client) -> Result<Report, Failure> {
 pub(super) fn advice(upgrade: &Upgrade) -> Option<&'static str> {
     upgrade.is_pending.then_some(if upgrade.format == 1 {
         "pending: changes to vouchers, tokens, shared bills and held payments get 503. Replace all gateways, then run `hundi-gateway upgrade`"
+    } else if (AGEING_FORMAT..upgrade.supported).contains(&upgrade.format) {
+        "pending: a retry under a new API key pays twice. Replace all gateways, then run `hundi-gateway upgrade`"
     } else if (AGEING_FORMAT - 1..upgrade.supported).contains(&upgrade.format) {
         "pending: ended grants stay in memory, and keys cannot be retired. Replace all gateways, then run `hundi-gateway upgrade`"
     } else if (COVER_FORMAT + 1..upgrade.supported).contains(&upgrade.format) {

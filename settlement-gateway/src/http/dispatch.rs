@@ -27,6 +27,8 @@ use std::sync::Arc;
 use utoipa::openapi::Deprecated;
 use utoipa::openapi::path::Operation;
 
+mod api_keys;
+
 /// Builds the routes of the admin API's endpoints. Authentication middleware must run first and add
 /// the caller (`Principal`) to the request extensions.
 pub(crate) fn admin_routes<S: Clone + Send + Sync + 'static>(app: &Arc<Service>) -> Routes<S> {
@@ -111,15 +113,40 @@ async fn run_admin_command(
         Some(key) => format!("key:{}", key.id),
         None => format!("staff:{}", call.by.login()),
     };
+    let api_key =
+        request.extensions().get::<Key>().filter(|_| command.is_change).map(|it| it.id.clone());
+    let (uri, header) =
+        (request.uri().clone(), request.headers().get(idempotency::HEADER).cloned());
     let (keyed, input) = read_keyed_input(command, &caller, request).await?;
     let keyed = keyed.filter(|_| !idempotency::has_reference(&input));
-    let input = keyed.as_ref().and_then(|it| it.with_reference(command, &input)).unwrap_or(input);
+    let shared = match (&keyed, &api_key, header) {
+        (Some(own), Some(_), Some(header)) => {
+            api_keys::shared_identity(&call.app, own, (uri.path(), header.as_bytes()), &input)
+                .await?
+        }
+        _ => None,
+    };
+    let input = shared
+        .as_ref()
+        .or(keyed.as_ref())
+        .and_then(|it| it.with_reference(command, &input))
+        .unwrap_or(input);
     let app = Arc::clone(&call.app);
     let work = Box::pin(async move {
-        match reason {
+        let app = Arc::clone(&call.app);
+        let share = match api_key {
+            Some(key) => api_keys::reserve(&app, &key, &command.path_to(&call.at), &input).await?,
+            None => None,
+        };
+        let done = match reason {
             Some(reason) => audit_log::execute_logged(command, call, input, reason).await,
             None => command.execute(call, input).await,
+        };
+        if let Some(share) = share.filter(|_| done.as_ref().is_err_and(|it| !it.is_server_error()))
+        {
+            share.release(&app).await?;
         }
+        done
     });
     Ok(Reply::from(match keyed {
         Some(keyed) => replay::once(app, keyed, work).await?,

@@ -5,10 +5,12 @@ use hundi_gateway_runtime::recovery::operations_file::{
     OperationsFileState, OperationsWriter, WriteError, records,
 };
 use hundi_gateway_runtime::recovery::{stale_journal, tasks};
+use hundi_gateway_runtime::telemetry::stalls::{self, STALL_TIMEOUT};
 use hundi_gateway_service::Service;
 use hundi_gateway_storage::stale_marker::{self, StaleJournal};
 use hundi_journal::bank::Bank;
 use hundi_journal::input::Input;
+use std::convert::Infallible;
 use std::io;
 use std::path::Path;
 use std::sync::Arc;
@@ -63,7 +65,9 @@ pub(crate) async fn tail_journal(
         let (snapshot, journal) = (app.monitor.snapshot(), Arc::clone(&app.journal));
         let version = (snapshot.events, app.flush.record_deletions.load(Ordering::SeqCst));
         let mut sidecar = std::mem::take(&mut records);
+        let monitor = Arc::clone(&app.monitor);
         let work = move || {
+            monitor.writes.measure_operations_disk(&place);
             // If the file was removed or its disk replaced, recreate it with the full history.
             let mut written = match written.filter(OperationsWriter::is_in_place) {
                 Some(written) => written,
@@ -79,7 +83,11 @@ pub(crate) async fn tail_journal(
             }
             Ok((written, sidecar, is_more))
         };
-        match blocking(work).await {
+        let done = tokio::select! {
+            done = blocking(work) => done,
+            never = report_stalls(app, &path) => match never {},
+        };
+        match done {
             Ok((written, sidecar, is_more)) => {
                 (reached, records) = (Some(written.cursor), sidecar);
                 app.monitor.set_operations_file_error(None);
@@ -152,6 +160,20 @@ async fn wait_for_operator(
         }
         if pause(stopped).await {
             return None;
+        }
+    }
+}
+
+/// Runs beside a write, and reports an error while its disk does not answer. The write's duration
+/// alone would not tell, because a large bank's can take minutes.
+async fn report_stalls(app: &Service, path: &Path) -> Infallible {
+    loop {
+        tokio::time::sleep(STALL_TIMEOUT).await;
+        let folder = stalls::folder_of(path).to_owned();
+        if let Ok(Err(error)) = tokio::task::spawn_blocking(move || stalls::probe(&folder)).await
+            && error.kind() == io::ErrorKind::TimedOut
+        {
+            report_write_error(app, path, &error.into());
         }
     }
 }

@@ -17,7 +17,7 @@ pub(crate) async fn run(app: Arc<Service>) {
     let mut reported = BTreeMap::new();
     loop {
         let (journal, db) = (Arc::clone(&app.journal), Arc::clone(&app.db));
-        let (now, has_mirror) = (app.clock.now(), app.mirror.is_some());
+        let (now, has_mirror) = (app.clock.now(), app.deployment.mirror.is_some());
         let monitor = Arc::clone(&app.monitor);
         let try_out = move || {
             let probe_db = || if_migrated(login_attempts::probe_write(&*db, now));

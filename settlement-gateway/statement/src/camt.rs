@@ -4,12 +4,25 @@ use crate::date::Moment;
 use crate::money::Money;
 use crate::text::{one_line, shorten};
 use crate::{Account, Kind, Line, Statement, WriteError};
+use std::collections::BTreeMap;
 
 /// Maximum characters in a reference.
 const REFERENCE_MAX: usize = 35;
 
 /// Maximum characters in a line of remittance information.
 const PURPOSE_MAX: usize = 140;
+
+/// What camt.053 states about a line whose money went to or came from another institution.
+#[derive(Clone, Debug, Default)]
+#[non_exhaustive]
+pub struct ExternalLine {
+    /// The ID of the payment, which its later lines repeat.
+    pub payment: String,
+    /// The fee that the line's amount includes, in minor units.
+    pub fee_minor: u64,
+    /// Whether the line reverses the payment.
+    pub is_reversal: bool,
+}
 
 /// An XML output buffer.
 struct Xml(String);
@@ -62,12 +75,13 @@ fn side(minor: i64) -> &'static str {
 }
 
 /// Returns a transaction's ISO 20022 bank transaction code: domain, family and sub-family.
-fn codes(line: &Line) -> [&'static str; 3] {
+fn codes(line: &Line, is_external: bool) -> [&'static str; 3] {
     let came_in = line.change_minor >= 0;
     let transfer = if came_in { "RCDT" } else { "ICDT" };
     match line.kind {
         Kind::Payment => ["PMNT", transfer, "DMCT"],
         Kind::Refund => ["PMNT", transfer, "RRTN"],
+        Kind::Transfer if is_external => ["PMNT", transfer, "DMCT"],
         Kind::Transfer => ["PMNT", transfer, "BOOK"],
         Kind::Sweep => ["CAMT", "ACCB", "SWEP"],
         Kind::TopUp => ["CAMT", "ACCB", "TOPG"],
@@ -77,7 +91,10 @@ fn codes(line: &Line) -> [&'static str; 3] {
 }
 
 /// Renders the camt.053 message, with one statement per account.
-pub(crate) fn write(statement: &Statement) -> Result<Vec<u8>, WriteError> {
+pub(crate) fn write(
+    statement: &Statement,
+    external: &BTreeMap<String, ExternalLine>,
+) -> Result<Vec<u8>, WriteError> {
     let made_at = Moment::parse(&statement.made_at)?.xml();
     let digits = |text: &str| text.chars().filter(char::is_ascii_digit).collect::<String>();
     let first = statement.accounts.first().ok_or(WriteError::NoAccount)?;
@@ -109,6 +126,10 @@ pub(crate) fn write(statement: &Statement) -> Result<Vec<u8>, WriteError> {
                 xml.leaf("ToDtTm", &format!("{}T{until}", statement.to));
             });
             write_account(xml, statement, account, &money, last);
+            for line in &account.lines {
+                xml.0.push('\n');
+                xml.within("Ntry", |xml| write_line(xml, line, external.get(&line.id), &money));
+            }
         });
     }
     xml.0 += "\n</BkToCstmrStmt></Document>\n";
@@ -121,7 +142,7 @@ fn reference(id: &str) -> String {
     id.chars().take(REFERENCE_MAX).collect()
 }
 
-/// Writes an account, its balances and its transactions. `last` is the type code of the final
+/// Writes an account, its balances and its totals. `last` is the type code of the final
 /// balance.
 fn write_account(
     xml: &mut Xml,
@@ -156,10 +177,6 @@ fn write_account(
             });
         }
     });
-    for line in &account.lines {
-        xml.0.push('\n');
-        xml.within("Ntry", |xml| write_line(xml, line, money));
-    }
 }
 
 /// Writes a party element, including its name unless that is empty.
@@ -167,15 +184,18 @@ fn named(xml: &mut Xml, tag: &str, name: &str) {
     xml.within(tag, |xml| xml.leaf("Nm", &shorten(name, 140)));
 }
 
-fn write_line(xml: &mut Xml, line: &Line, money: &Money) {
+fn write_line(xml: &mut Xml, line: &Line, external: Option<&ExternalLine>, money: &Money) {
     let (id, other, memo) = (one_line(&line.id), one_line(&line.other), one_line(&line.memo));
     xml.sum(money, line.change_minor);
+    if external.is_some_and(|it| it.is_reversal) {
+        xml.leaf("RvslInd", "true");
+    }
     xml.within("Sts", |xml| xml.leaf("Cd", "BOOK"));
     xml.within("BookgDt", |xml| xml.leaf("Dt", &line.date));
     xml.within("ValDt", |xml| xml.leaf("Dt", &line.date));
     xml.leaf("AcctSvcrRef", &reference(&id));
     xml.within("BkTxCd", |xml| {
-        let [domain, family, sub_family] = codes(line);
+        let [domain, family, sub_family] = codes(line, external.is_some());
         xml.within("Domn", |xml| {
             xml.leaf("Cd", domain);
             xml.within("Fmly", |xml| {
@@ -184,10 +204,21 @@ fn write_line(xml: &mut Xml, line: &Line, money: &Money) {
             });
         });
     });
+    if let Some(fee @ 1..) = external.and_then(|it| i64::try_from(it.fee_minor).ok()) {
+        xml.within("Chrgs", |xml| {
+            xml.within("Rcrd", |xml| {
+                xml.sum(money, -fee);
+                xml.leaf("ChrgInclInd", "true");
+            })
+        });
+    }
     xml.within("NtryDtls", |xml| {
         xml.within("TxDtls", |xml| {
             if !id.is_empty() {
-                xml.within("Refs", |xml| xml.leaf("AcctSvcrRef", &reference(&id)));
+                xml.within("Refs", |xml| {
+                    xml.leaf("AcctSvcrRef", &reference(&id));
+                    xml.leaf("EndToEndId", &reference(external.map_or("", |it| &it.payment)));
+                });
             }
             xml.sum(money, line.change_minor);
             if !other.is_empty() {

@@ -17,7 +17,9 @@ mod xlsx;
 use date::{Day as Date, Moment};
 use money::Money;
 pub use pdf::{overview, vouchers};
+use std::collections::BTreeMap;
 
+pub use camt::ExternalLine;
 use serde::{Deserialize, Serialize};
 use thiserror::Error;
 pub use words::Language;
@@ -232,11 +234,23 @@ pub fn write(statement: &Statement, format: Format) -> Result<Vec<u8>, WriteErro
         Format::Csv => csv::write(&for_tables(statement)),
         Format::Xlsx => xlsx::write(&for_tables(statement)),
         Format::Pdf => pdf::write(&with_notes(statement, statement.language.words())),
-        Format::Camt053 => camt::write(&with_notes(statement, &ENGLISH)),
+        Format::Camt053 => write_camt053(statement, &BTreeMap::new()),
         Format::Json => {
             serde_json::to_vec_pretty(statement).map_err(|why| WriteError::Failed(why.to_string()))
         }
     }
+}
+
+/// Renders camt.053 with the details of payments through providers, by [`Line::id`].
+///
+/// # Errors
+/// Fails if the statement is invalid.
+pub fn write_camt053(
+    statement: &Statement,
+    external: &BTreeMap<String, ExternalLine>,
+) -> Result<Vec<u8>, WriteError> {
+    check(statement)?;
+    camt::write(&with_notes(statement, &ENGLISH), external)
 }
 
 /// Validates dates, currencies and amounts up front, so that all formats accept the same values.

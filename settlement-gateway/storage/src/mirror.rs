@@ -7,10 +7,12 @@
 
 pub mod copy;
 mod file;
+mod freshness;
 pub mod position;
 mod store;
 
-pub use copy::{delete, extract};
+pub use copy::{delete, extract, with_suffix};
+pub use freshness::retire;
 pub(crate) use position::Position;
 pub use position::Positions;
 pub(crate) use store::MirroredStore;
@@ -138,6 +140,10 @@ impl Mirror {
     /// Opens the mirror, applies to the stores any commit that only the mirror has, and recopies
     /// the mirror if it is behind. All writes fail meanwhile.
     fn reconcile(&self, is_start: bool, has_diverged: bool) -> Result<MirrorFile, MirrorError> {
+        let start = |file: MirrorFile| {
+            file.start_checkpoints().map_err(|error| unavailable(&self.path, error))?;
+            Ok(file)
+        };
         let file = MirrorFile::open(&self.path, self.bank)?;
         let (journal_writes, mut db) = (lock(&self.journal_writes), lock(&self.db));
         let primary = Positions::of_stores(&self.journal, (&self.db_path, &db))?;
@@ -165,7 +171,7 @@ impl Mirror {
                 && database != Action::Seed
                 && !has_diverged;
             if is_current && file.has_schema_of(&db) {
-                return Ok(file);
+                return start(file);
             }
         }
         // Create the temporary mirror file first, so that a missing disk causes an error before the
@@ -176,7 +182,7 @@ impl Mirror {
         tracing::warn!(mirror = %self.path.display(), "copying the stores to the mirror");
         copy::seed((&part, &self.path), self.bank, &self.journal, &self.db_path)?;
         let file = MirrorFile::open(&self.path, self.bank)?;
-        Ok(file.ok_or_else(|| unavailable(&self.path, "it was removed"))?)
+        start(file.ok_or_else(|| unavailable(&self.path, "it was removed"))?)
     }
 
     /// Runs `work` on the open mirror file. A failure closes the file, and later writes are
@@ -202,7 +208,7 @@ impl Mirror {
 
     /// Empties the mirror's write-ahead log. See [`sqlite::truncate_log`].
     pub(crate) fn truncate_log(&self) -> Result<bool, StoreError> {
-        self.write(|file| Ok(sqlite::truncate_log(&file.connection)?))
+        self.write(|file| Ok(file.truncate_log()?))
     }
 
     /// Commits to the mirror the statements that changed `counts` rows in the primary database's

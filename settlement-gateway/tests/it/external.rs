@@ -1,7 +1,7 @@
 //! External payments against simulated providers: shared fixtures.
 
 mod accounts;
-mod books;
+pub mod books;
 mod cases;
 mod codes;
 mod deposits;

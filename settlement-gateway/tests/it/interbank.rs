@@ -1,5 +1,6 @@
 //! Banks that clear by themselves: shared fixtures.
 
+mod failure;
 mod online;
 mod recovery;
 mod refunds;

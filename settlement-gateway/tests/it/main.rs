@@ -24,6 +24,7 @@ mod covers;
 mod crowd;
 mod currency_limits;
 mod dashboard;
+mod day_limits;
 mod deeds;
 mod deploy;
 mod desk;

@@ -1,6 +1,9 @@
 //! Command-line tests of the mirror (a live backup on a second disk) and `restore`. The full-disk
 //! case is in `testnet/tests/it/full_disk.rs`.
 
+mod complete;
+mod doctor;
+
 use crate::client::Api;
 use crate::command_line::{command, connect, fails, init, json, spawn, spawn_with};
 use crate::gateway::restore_check::compare_rows;
@@ -42,6 +45,14 @@ impl Bank {
     fn shell(&self, line: &str) {
         let status = Command::new("sh").args(["-ec", line]).current_dir(&self.parent).status();
         assert!(status.unwrap().success(), "{line}");
+    }
+
+    fn path(&self, name: &str) -> String {
+        self.parent.path().join(name).display().to_string()
+    }
+
+    fn set(&self, setting: &str) {
+        self.shell(&format!("echo \"{setting}\" >> bank/gateway.toml"));
     }
 
     fn start(&self) -> (Process, Api) {

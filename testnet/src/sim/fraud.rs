@@ -10,7 +10,9 @@ use crate::town::process::check_interrupted;
 use crate::town::report::{Report, Table};
 use anyhow::Result;
 use hundi_risk::card::Card;
-use hundi_risk::rules::{Action, Kind, Rule, judge};
+use hundi_risk::flows::{FlowKind, FlowRule, Incoming};
+use hundi_risk::rules::Attempt;
+use hundi_risk::rules::{Action, Kind, Rule};
 use population::{Account, Label, accounts};
 use serde_json::{Value, json};
 use std::collections::BTreeMap;
@@ -27,7 +29,7 @@ const BUDGETS_PERCENT: [u64; 4] = [1, 2, 5, 10];
 
 /// The recommended rules: what [`tune`] finds for a budget of 1%. A test compares them with the
 /// commands in `docs/operating/risk.md`.
-const RECOMMENDED: [Rule; 5] = [
+const RECOMMENDED: [AnyRule; 5] = [
     hold(Kind::Velocity, 2.0, None, 5_000),
     hold(Kind::Amount, 40.0, None, 2_000),
     hold(Kind::Hour, 22.0, Some(6), 1_000),
@@ -35,8 +37,37 @@ const RECOMMENDED: [Rule; 5] = [
     hold(Kind::Score, 0.9, None, 1_000),
 ];
 
-const fn hold(rule: Kind, threshold: f64, until: Option<u8>, above: u32) -> Rule {
-    Rule { rule, action: Action::Hold, threshold, until, above }
+const fn hold(rule: Kind, threshold: f64, until: Option<u8>, above: u32) -> AnyRule {
+    AnyRule::Payer(Rule { rule, action: Action::Hold, threshold, until, above })
+}
+
+const fn hold_flow(rule: FlowKind, threshold: u32, above: u32) -> AnyRule {
+    AnyRule::Flow(FlowRule::new(rule, Action::Hold, threshold, above))
+}
+
+#[derive(Clone, Copy, Debug, PartialEq, serde::Serialize)]
+#[serde(untagged)]
+enum AnyRule {
+    Payer(Rule),
+    Flow(FlowRule),
+}
+
+impl AnyRule {
+    /// The population has no incoming money, so `fan_in` and `pass_through` never match.
+    fn matches(&self, attempt: &Attempt) -> bool {
+        match self {
+            Self::Payer(rule) => rule.met(attempt).is_some(),
+            Self::Flow(rule) => rule.met(attempt, Incoming::default()).is_some(),
+        }
+    }
+
+    #[cfg(test)]
+    fn check(&self) -> Result<(), String> {
+        match self {
+            Self::Payer(rule) => rule.check(),
+            Self::Flow(rule) => rule.check(),
+        }
+    }
 }
 
 /// Measures the recommended rules on the hold-out seeds, and adds the results to `report`, in its
@@ -109,18 +140,26 @@ pub fn tune() -> Result<Report> {
 }
 
 /// Returns the commands that enable the rules at a bank.
-fn commands(rules: &[Rule]) -> Vec<String> {
-    let command = |rule: &Rule| {
-        let threshold = (!rule.is_large()).then(|| format!(" --threshold {}", rule.threshold));
-        let until = rule.until.map(|hour| format!(" --until {hour}"));
-        let options: String = threshold.into_iter().chain(until).collect();
-        format!("hundi-gateway risk rule {} hold{options} --above {}", rule.name(), rule.above)
+fn commands(rules: &[AnyRule]) -> Vec<String> {
+    let command = |rule: &AnyRule| {
+        let (name, threshold, until, above) = match *rule {
+            AnyRule::Payer(it) => {
+                (it.name(), (!it.is_large()).then_some(it.threshold), it.until, it.above)
+            }
+            AnyRule::Flow(it) => (it.rule.name(), Some(it.threshold.into()), None, it.above),
+        };
+        let options = [
+            threshold.map(|it| format!(" --threshold {it}")),
+            until.map(|hour| format!(" --until {hour}")),
+        ];
+        let options = String::from_iter(options.into_iter().flatten());
+        format!("hundi-gateway risk rule {name} hold{options} --above {above}")
     };
     rules.iter().map(command).collect()
 }
 
 /// Measures the rules on the hold-out seeds.
-fn hold_out(rules: &[Rule]) -> Result<Value> {
+fn hold_out(rules: &[AnyRule]) -> Result<Value> {
     let Rates { fraud, honest, honest_payers, honest_payers_matched } =
         Rates::of(rules, accounts(&HOLD_OUT_SEEDS, ACCOUNTS_PER_SEED))?;
     let rows = |tallies: &BTreeMap<Label, Tally>| -> Vec<Value> {
@@ -151,7 +190,7 @@ struct Rates {
 }
 
 impl Rates {
-    fn of(rules: &[Rule], accounts: impl Iterator<Item = Account>) -> Result<Self> {
+    fn of(rules: &[AnyRule], accounts: impl Iterator<Item = Account>) -> Result<Self> {
         let (card, mut rates) = (Card::usual(), Self::default());
         for account in accounts {
             check_interrupted()?;
@@ -160,7 +199,7 @@ impl Rates {
                 if account.fraud.is_some() { &mut rates.fraud } else { &mut rates.honest };
             let mut has_match = false;
             for (attempt, label) in &attempts {
-                let is_match = judge(rules, attempt).0 != Action::Off;
+                let is_match = rules.iter().any(|it| it.matches(attempt));
                 has_match |= is_match;
                 let tally = tallies.entry(*label).or_default();
                 tally.payments += 1;
@@ -235,7 +274,7 @@ mod tests {
     use super::*;
 
     /// Returns the totals of fraud and of honest payments.
-    fn totals(rules: &[Rule], seed: u64, count: u64) -> (Tally, Tally) {
+    fn totals(rules: &[AnyRule], seed: u64, count: u64) -> (Tally, Tally) {
         let rates = Rates::of(rules, accounts(&[seed], count)).unwrap();
         (Tally::sum(&rates.fraud), Tally::sum(&rates.honest))
     }

@@ -52,6 +52,10 @@ pub(crate) static NEEDS: &[Need] = &[
     need("namespaces", "root or unprivileged user namespaces, and package iproute2", |_| {
         shell(NAMESPACES_PROBE)
     }),
+    need("proxies", "packages caddy, nginx, age, openssl, curl and jq", |_| {
+        ["caddy", "age", "openssl", "curl", "jq"].into_iter().all(on_path)
+            && exists("/usr/sbin/nginx")
+    }),
     need("softhsm", "package softhsm2", |_| exists("/usr/lib/softhsm/libsofthsm2.so")),
     need(
         "brokers",

@@ -29,7 +29,8 @@ pub struct Member {
     pub is_shard: bool,
     /// `active` or `suspended`.
     pub status: String,
-    /// The result of this gateway's latest exchange: `connecting`, `up`, `down` or `conflict`.
+    /// The result of this gateway's latest exchange: `connecting`, `up`, `down` or `conflict`. It is
+    /// `removed` for a bank that is no longer in the rails file.
     pub link: String,
     /// The problem that needs attention, if any.
     pub error: Option<String>,
@@ -64,6 +65,9 @@ pub struct Position {
     pub advanced_minor: i64,
     /// Not yet credited to payees, because it would exceed the cap.
     pub pending_minor: i64,
+    /// Written off, and no longer part of `due_from_minor`.
+    #[serde(default)]
+    pub written_off_minor: i64,
     /// The member's own figure for what it owes this bank, at the latest exchange.
     pub member_due_to_minor: Option<i64>,
     /// The member's own figure for what this bank owes it, at the latest exchange.
@@ -128,6 +132,22 @@ pub(crate) struct TransferConfirmation {
     pub(crate) currency: String,
     /// The ID of the statement's line. Each line counts once, for one instruction.
     pub(crate) statement_line: String,
+}
+
+/// A write-off of another bank's debt.
+#[derive(Debug, Deserialize, ToSchema)]
+#[schema(as = BankWriteOff)]
+#[serde(deny_unknown_fields)]
+pub(crate) struct WriteOff {
+    /// The amount. Any part above `advanced_minor` pays the waiting payees at this bank's expense.
+    pub(crate) amount_minor: u64,
+    /// The currency code.
+    pub(crate) currency: String,
+    /// Restores the debt instead, so that a recovery can be booked.
+    #[serde(default)]
+    pub(crate) reverse: bool,
+    /// An idempotency reference of 32 hexadecimal digits.
+    pub(crate) reference: Option<String>,
 }
 
 /// The trial balance of all shards of a bank.

@@ -18,6 +18,7 @@ use hundi_gateway_storage::db::currency_bounds;
 use hundi_gateway_storage::db::rails::Component;
 use hundi_gateway_types::base::breaker::Breaker;
 use hundi_gateway_types::base::error_code::ErrorCode;
+use hundi_gateway_types::base::interbank;
 use hundi_gateway_types::base::redact::redact;
 use hundi_gateway_types::dto::integrations::ApiScope::Read;
 use hundi_gateway_types::dto::rails::{
@@ -292,7 +293,8 @@ pub(super) fn missing() -> Problem {
 }
 
 async fn toggle(Call { app, at: name, .. }: Call, is_on: bool) -> Result<RailList, Problem> {
-    if find(&app, &name).is_none() && ![BOOKS, CLEARING].contains(&&*name) {
+    let is_bank = toggles::other_banks(&app).into_iter().any(|it| interbank::rail(it) == name);
+    if find(&app, &name).is_none() && !is_bank && ![BOOKS, CLEARING].contains(&&*name) {
         return Err(missing());
     }
     toggles::set(&app, Component::Rail(name.clone()), is_on).await?;

@@ -52,6 +52,8 @@ pub(super) fn commands() -> Vec<Command> {
 
 /// Number of past days to reconcile after gateway downtime or a provider outage.
 const CATCH_UP_DAYS: u64 = 7;
+/// A day is read again this many days after its end, because providers change finished days.
+const REREAD_AFTER_DAYS: [u64; 2] = [2, 6];
 const INTERVAL_SECONDS: u64 = 900;
 /// How far back a day's reconciliation imports movements, because one may complete days after its date.
 const MOVEMENT_SECONDS: u64 = 7 * 86_400;
@@ -385,9 +387,11 @@ async fn maintain_rail(app: &Service, rail: &str, now: u64) -> Result<(), Proble
         let (key, end) =
             (key(&day.to_string(), rail), app.state.config.zone.start_of_day(day_after(day)));
         let stored = app.with_db(move |db| RECONCILIATIONS.get(db, &key)).await?;
+        let rereads = REREAD_AFTER_DAYS.into_iter().map(|days| end + days * 86_400);
+        let due = rereads.filter(|at| *at <= now).max().unwrap_or(end);
         // Earlier releases did not look for refunds and chargebacks.
         let is_done =
-            stored.is_some_and(|it| it.error.is_none() && it.returns.is_some() && it.at >= end);
+            stored.is_some_and(|it| it.error.is_none() && it.returns.is_some() && it.at >= due);
         if !is_done && end <= now {
             let report = reconcile(app, rail, day).await?;
             if report.error.is_some() {

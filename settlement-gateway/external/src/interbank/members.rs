@@ -2,7 +2,7 @@
 
 use super::job::{self, Trigger};
 use super::windows::schedule;
-use super::{Peer, Status, exchange, lock, logs};
+use super::{Peer, Status, exchange, lock, logs, membership};
 use crate::dto::interbank::{Member, Members, Position};
 use crate::interbank::Interbank;
 use hundi_gateway_payments::accounts::trial_balance::saturating_i64;
@@ -33,7 +33,7 @@ pub(super) fn commands() -> Vec<Command> {
 
 async fn list(Call { app, .. }: Call) -> Result<Members, Problem> {
     let mut members = Vec::new();
-    for peer in &app.domain::<Interbank>().peers {
+    for peer in membership::known(&app).await? {
         members.push(describe(&app, peer).await?);
     }
     Ok(Members { members })
@@ -45,11 +45,13 @@ async fn run(Call { app, at, .. }: Call) -> Result<Member, Problem> {
     describe(&app, peer).await
 }
 
-async fn describe(app: &Service, peer: &Peer) -> Result<Member, Problem> {
+pub(super) async fn describe(app: &Service, peer: &Peer) -> Result<Member, Problem> {
     let Status { link, error, latest } = lock(&peer.status).clone();
     let (member, mut own) = (&peer.member, exchange::positions(app, peer).await?);
     let reported = latest.iter().flat_map(|it| it.dues.keys());
-    let configured = member.currencies.iter().chain(member.caps.keys()).copied();
+    let written_off = membership::written_off(app, member.bank).await?;
+    let configured =
+        member.currencies.iter().chain(member.caps.keys()).chain(written_off.keys()).copied();
     for currency in reported.filter_map(|it| parse_currency(it).ok()).chain(configured) {
         own.entry(currency).or_default();
     }
@@ -66,11 +68,16 @@ async fn describe(app: &Service, peer: &Peer) -> Result<Member, Problem> {
             due_from_minor,
             advanced_minor: saturating_i64((own.due_from - own.pending).max(0)),
             pending_minor: saturating_i64(own.pending),
+            written_off_minor: written_off.get(&currency).copied().map_or(0, saturating_i64),
             member_due_to_minor: theirs.map(|[debt, _]| debt),
             member_due_from_minor: theirs.map(|[_, claim]| claim),
             is_agreed: theirs.map(|it| it == [due_from_minor, due_to_minor]),
         });
     }
+    let is_in_debt = peer.is_removed() && positions.iter().any(|it| it.due_from_minor > 0);
+    let error = error.or(is_in_debt.then(|| {
+        "it is no longer a member, and still owes money: collect it, or write it off".to_owned()
+    }));
     let [given, ..] = logs::numbers(app, peer).await?;
     let times = schedule(&app.state.config.zone, &member.windows, app.clock.now());
     Ok(Member {

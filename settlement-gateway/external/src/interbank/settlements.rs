@@ -2,7 +2,7 @@
 
 use super::job::{self, Trigger};
 use super::windows::{Confirmation, Content, OWN, Settlement, THEIRS, Windows};
-use super::{Peer, exchange, lock, logs};
+use super::{Peer, exchange, lock, logs, membership};
 use crate::dto::interbank::{InterbankSettlement, InterbankSettlements, TransferConfirmation};
 use crate::interbank::Interbank;
 use hundi_gateway_service::access::MANAGE_FUNDS;
@@ -56,8 +56,8 @@ async fn list(
     page: Page,
 ) -> Result<Paged<InterbankSettlements>, Problem> {
     let peers = match filter.bank {
-        Some(bank) => std::slice::from_ref(app.domain::<Interbank>().peer(BankNumber(bank))?),
-        None => &app.domain::<Interbank>().peers[..],
+        Some(bank) => vec![membership::find(&app, BankNumber(bank)).await?],
+        None => membership::known(&app).await?,
     };
     let mut settlements = Vec::new();
     for peer in peers {
@@ -83,7 +83,7 @@ async fn find<'a>(
         return Err(missing());
     };
     let is_named = |it: &&Arc<Peer>| [low, high].contains(&&*it.member.bank.to_string());
-    let peer = app.domain::<Interbank>().peers.iter().find(is_named).ok_or_else(missing)?;
+    let peer = membership::known(app).await?.into_iter().find(is_named).ok_or_else(missing)?;
     let windows = logs::windows(app, peer).await?;
     let mut all = windows.settlements(window.parse().map_err(|_| missing())?).into_iter();
     let found = all.find(|it| it.id([app.number, peer.member.bank]) == id).ok_or_else(missing)?;
@@ -98,6 +98,12 @@ async fn get(Call { app, at, .. }: Call) -> Result<InterbankSettlement, Problem>
 async fn confirm(call: Call, body: TransferConfirmation) -> Result<InterbankSettlement, Problem> {
     let (app, id) = (&*call.app, &*call.at);
     let (peer, _, found) = find(app, id).await?;
+    if peer.is_removed() {
+        return Err(Problem::conflict(
+            "this bank is no longer a member: book its transfer with `operate`",
+        )
+        .with_code(ErrorCode::NoMember));
+    }
     let (window, currency, is_receipt) =
         (found.window, found.currency, found.payer() == Some(THEIRS));
     if parse_currency(&body.currency).map_err(Problem::input)? != currency {
@@ -230,6 +236,8 @@ fn render(app: &Service, peer: &Peer, settlement: &Settlement) -> InterbankSettl
         sent_minor: settlement.sent(),
         received_minor: settlement.received(),
         status: status.to_owned(),
-        needs_action: settlement.remaining() > 0 && (payer, status) != (Some(OWN), "sent"),
+        needs_action: !peer.is_removed()
+            && settlement.remaining() > 0
+            && (payer, status) != (Some(OWN), "sent"),
     }
 }

@@ -26,7 +26,7 @@ use hundi_ledger::record::freeze::FreezeReason;
 use hundi_ledger::record::grant::Grant;
 
 /// The newest journal format that this release reads and writes.
-pub const FORMAT: u16 = 12;
+pub const FORMAT: u16 = 13;
 
 /// The first journal format in which display names are signed as separate records
 /// ([`Grant::is_card`]) instead of inside grants. It adds no event, and only locks out older

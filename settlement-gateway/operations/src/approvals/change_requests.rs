@@ -6,6 +6,8 @@
 //! Ledger postings use the request's ID as their reference. This links each posting to its request
 //! and makes retries idempotent. The ID is a hash of the request, including its reason.
 
+use super::day_limits::{Actor, Share};
+use super::maker_checker::explain_day_limit;
 use super::maker_checker::{approval_reason, exceeds_daily_total, explain_approval};
 use super::outcomes;
 use crate::customers::invitations::default_currency;
@@ -150,7 +152,24 @@ async fn check(
         }
         waits => waits,
     };
-    Ok(ApprovalCheckResponse { waits })
+    let is_over = match day_share(&app, &principal, &submission, waits).await? {
+        Some(share) => !share.fits(&app).await?,
+        None => false,
+    };
+    Ok(ApprovalCheckResponse { waits: waits.or(is_over.then_some(ApprovalReason::Parts)) })
+}
+
+/// Returns what a request that needs no approval otherwise adds to its maker's total of the day.
+async fn day_share(
+    app: &Service,
+    principal: &Principal,
+    NewChangeRequest { path, body, .. }: &NewChangeRequest,
+    waits: Option<ApprovalReason>,
+) -> Result<Option<Share>, Problem> {
+    if waits.is_some() || !principal.is_staff() {
+        return Ok(None);
+    }
+    Share::of(app, Actor::Staff(principal.login()), path, body).await
 }
 
 async fn submit(
@@ -198,10 +217,21 @@ async fn submit(
         }
         waits => waits,
     };
-    let Some(waits) = waits else { return execute(&app, &principal, stored).await };
+    let share = day_share(&app, &principal, &submission, waits).await?.filter(|_| is_valid_body);
+    let why = match (waits, share) {
+        (Some(waits), _) => explain_approval(waits),
+        (None, Some(share)) if !share.reserve(&app).await? => explain_day_limit(),
+        (None, share) => {
+            let done = execute(&app, &principal, stored).await?;
+            if let Some(share) = share.filter(|_| done.state == RequestState::Refused) {
+                share.release(&app).await?;
+            }
+            return Ok(done);
+        }
+    };
     if stored.state != RequestState::Waits {
         // Mark the request as pending, and store why it needs approval for the approver to read.
-        let (number, why) = (stored.id, explain_approval(waits));
+        let number = stored.id;
         let waits = change_requests::ChangeRequest {
             state: RequestState::Waits,
             answer: why.clone(),
@@ -344,6 +374,21 @@ async fn retry(
         let detail =
             "this may have been done already: check, and submit a new change request if it was not";
         return Err(Problem::conflict(detail));
+    }
+    // The first attempt may not have reached the checks of its maker's totals.
+    if principal.is_staff() && request.who == principal.login() && request.colleague.is_empty() {
+        let body = serde_json::from_str(&request.body).map_err(Problem::conflict)?;
+        let is_over =
+            match Share::of(&app, Actor::Staff(&request.who), &request.path, &body).await? {
+                Some(share) => !share.reserve(&app).await?,
+                None => false,
+            };
+        if is_over || exceeds_daily_total(&app, &principal, &request).await? {
+            return Err(Problem::forbidden(
+                "this exceeds your total for today: ask a reviewer to retry it",
+            )
+            .with_code(ErrorCode::Role));
+        }
     }
     execute(&app, &principal, request).await
 }

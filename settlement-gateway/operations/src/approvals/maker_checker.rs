@@ -91,7 +91,7 @@ fn sheet_value(body: &Value) -> u64 {
 /// An offline spending limit normally just reserves the customer's own funds, so it counts only if
 /// it is on credit or transferable (bearer). The bank's guarantee to compensate payees for double
 /// spending counts too, as does a shop's cover.
-fn counted_amount(body: &Value) -> u64 {
+pub(super) fn counted_amount(body: &Value) -> u64 {
     let sum = |name: &str| body.get(name).and_then(Value::as_u64).unwrap_or(0);
     let is = |name: &str| body.get(name).and_then(Value::as_bool) == Some(true);
     let given = if is("credit") || is("bearer") { sum("limit_minor") } else { 0 };
@@ -143,7 +143,11 @@ async fn exceeds_threshold(
 
 /// Returns the currency of the request's account, else the one in its body, else the bank's
 /// default.
-async fn currency(app: &Service, path: &str, body: &Value) -> Result<Option<Currency>, Problem> {
+pub(super) async fn currency(
+    app: &Service,
+    path: &str,
+    body: &Value,
+) -> Result<Option<Currency>, Problem> {
     let accounts = subject::accounts(app, [(path, body)]).await?;
     if let Some((_, row)) = accounts.into_iter().next().flatten() {
         return Ok(Some(row.currency));
@@ -243,6 +247,13 @@ fn problem_json(detail: &str) -> String {
 }
 
 const DAILY_TOTAL_EXCEEDED: &str = "together with this staff member's earlier changes to the account today, this exceeds the approval threshold";
+/// Tells the approver that the maker has reached the limit over all accounts.
+pub(super) fn explain_day_limit() -> String {
+    problem_json(
+        "together with this staff member's changes to all accounts today, this exceeds their daily limit",
+    )
+}
+
 const HIGH_VALUE_ACCESS: &str =
     "this grants online payment access to an account whose balance exceeds the approval threshold";
 

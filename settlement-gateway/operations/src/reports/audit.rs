@@ -54,7 +54,7 @@ async fn audit(Call { app, .. }: Call) -> Result<RecentAudit, Problem> {
 
 async fn audit_recent(Call { app, .. }: Call) -> Result<RecentAudit, Problem> {
     let (journal, bank, dir) =
-        (Arc::clone(&app.journal), (app.network, app.number), app.dir.clone());
+        (Arc::clone(&app.journal), (app.network, app.number), app.deployment.dir.clone());
     let (past, head) = app.bank.ask(|bank| (bank.past().clone(), bank.journal_head())).await?;
     let work = move |waited_for: &dyn Fn() -> bool| {
         let audited = verify::audit_resumed(&*journal, bank, (&past, head), &dir, waited_for);

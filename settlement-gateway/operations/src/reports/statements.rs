@@ -2,6 +2,7 @@
 //! zone.
 
 pub(super) mod classify;
+mod external;
 mod payments;
 
 use axum::http::{HeaderValue, header};
@@ -12,11 +13,11 @@ use hundi_gateway_payments::accounts::trial_balance::saturating_i64;
 use hundi_gateway_payments::policy::offline_review;
 use hundi_gateway_payments::view;
 use hundi_gateway_payments::view::names::{self, Counterparty, Reader};
+use hundi_gateway_service::Service;
 use hundi_gateway_service::error::Problem;
 use hundi_gateway_service::period::DateRange;
 use hundi_gateway_service::posting::lookup;
 use hundi_gateway_service::safety::projection;
-use hundi_gateway_service::{Service, blocking};
 use hundi_gateway_storage::db::external::step_lines;
 use hundi_gateway_storage::db::orders::offline;
 use hundi_gateway_storage::db::{
@@ -101,7 +102,14 @@ pub async fn write(
         [only] => format!("{}-{file}", &only.account[..8]),
         _ => file.to_owned(),
     };
-    let written = blocking(move || hundi_statement::write(&statement, format));
+    let written = app.with_db(move |db| {
+        Ok(match format {
+            Format::Camt053 => {
+                hundi_statement::write_camt053(&statement, &external::lines(db, &statement)?)
+            }
+            _ => hundi_statement::write(&statement, format),
+        })
+    });
     let bytes = written.await?.map_err(Problem::conflict)?;
     Ok(StatementFile { name, format, bytes })
 }

@@ -93,7 +93,10 @@ async fn status(Call { app, .. }: Call) -> Result<FullStatus, Problem> {
         contested: counts.contested,
         returned: counts.returned,
     };
-    let mut status = FullStatus::new(base, mesh(&app).await?, protection::describe(&app).await?);
+    let deployment = std::sync::Arc::clone(&app.deployment);
+    let protection = app.with_db(move |db| protection::describe(&deployment, db)).await?;
+    let mut status = FullStatus::new(base, mesh(&app).await?, protection);
+    status.findings = super::doctor::latest(&app);
     status.expiring_keys = super::expiring_keys::of_bank(&app).await?;
     status.keys_changed = have_keys_changed(&app);
     Ok(status)
@@ -105,7 +108,7 @@ struct LoadedCertificates(OnceLock<Vec<u8>>);
 
 /// Whether the certificates file has changed since the first call, which must be at start-up.
 pub fn have_keys_changed(app: &Service) -> bool {
-    std::fs::read(app.dir.join(CERTIFICATES_FILE))
+    std::fs::read(app.deployment.dir.join(CERTIFICATES_FILE))
         .is_ok_and(|now| *app.domain::<LoadedCertificates>().0.get_or_init(|| now.clone()) != now)
 }
 

@@ -1,6 +1,6 @@
 //! Fraud screening of online payments: allow, hold for review, or reject.
 
-use super::{Policy, held_payments, history, to_minor_units};
+use super::{Policy, flow_rules, held_payments, history, to_minor_units};
 use crate::risk::RiskState;
 use hundi_gateway_service::Service;
 use hundi_gateway_service::current_customer::Customer;
@@ -13,7 +13,7 @@ use hundi_gateway_types::base::payment_id::PaymentId;
 use hundi_journal::hold::HoldTerms;
 use hundi_risk::DAY;
 use hundi_risk::life::{Payment, PaymentSource};
-use hundi_risk::rules::{Action, Attempt, Rule, judge};
+use hundi_risk::rules::{Action, Attempt, HORIZON, Rule, judge};
 use tokio::sync::MutexGuard;
 
 /// The result of screening a payment that was not rejected.
@@ -36,7 +36,14 @@ pub async fn screen<'a>(
         (Policy::current(app).await?, paid.clone());
     let limits = app.state.limits.of(currency);
     let mut rules: Vec<Rule> = policy.enabled_rules().map(|it| limits.stored_rule(*it)).collect();
-    if rules.is_empty() || me.owns(&paid.to()) {
+    let mut flows = Vec::from_iter(
+        policy
+            .flow_rules
+            .iter()
+            .filter(|it| it.action != Action::Off)
+            .map(|it| limits.flow_rule(*it)),
+    );
+    if rules.is_empty() && flows.is_empty() || me.owns(&paid.to()) {
         return Ok(ScreenedPayment { held: None, _payer_lock: None });
     }
     let guard = Some(
@@ -55,11 +62,14 @@ pub async fn screen<'a>(
     };
     // Fast path: most payments are small and exempt from the rules, which needs only one day of
     // history to check.
-    if rules.iter().all(|it| amount <= to_minor_units(it.above, currency)) {
+    let lowest = rules.iter().map(|it| it.above).chain(flows.iter().map(|it| it.above)).min();
+    if lowest.is_some_and(|above| amount <= to_minor_units(above, currency)) {
         let recent = history::load_from_journal(app, from, currency, DAY).await?;
+        flows.retain(|it| !it.exemption().exempts(&recent.at(app.clock.now()), payment));
         rules.retain(|it| !it.exempts(&recent.at(app.clock.now()), payment));
     }
-    let Some(horizon) = rules.iter().map(Rule::horizon).max() else {
+    let Some(horizon) = rules.iter().map(Rule::horizon).chain(flows.first().map(|_| HORIZON)).max()
+    else {
         return Ok(ScreenedPayment { held: None, _payer_lock: guard });
     };
     let account_history = history::load(app, from, currency, horizon.max(DAY)).await?;
@@ -73,7 +83,11 @@ pub async fn screen<'a>(
         kilometres,
         card: policy.card(limits),
     };
-    let (action, met) = judge(&rules, &attempt);
+    let (mut action, mut met) = judge(&rules, &attempt);
+    for (other, found) in Box::pin(flow_rules::judge(app, &flows, from, &attempt)).await? {
+        action = action.max(other);
+        met.push(found);
+    }
     if action == Action::Off || lookup::find_posted(app, reference).await?.is_some() {
         return Ok(ScreenedPayment { held: None, _payer_lock: guard });
     }

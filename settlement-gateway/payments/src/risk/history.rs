@@ -21,10 +21,12 @@ use hundi_journal::input::{Operation, OperationKind, is_part};
 use hundi_journal::past::{EventHistory, Topic};
 use hundi_journal::rebuild::is_advance;
 use hundi_journal::state::EntryContent;
+use hundi_journal::transaction::Key;
 use hundi_ledger::id::{NetworkId, PublicKey, Serial};
 use hundi_ledger::money::Currency;
 use hundi_ledger::record::entry::Header;
 use hundi_ledger::record::network::Definition;
+use hundi_risk::flows::{Credit, WEEK};
 use hundi_risk::life::{AccountHistory, Device, MONTH, Payment, PaymentSource, YEAR};
 use hundi_service::money::decimals;
 use std::cmp::Reverse;
@@ -96,6 +98,31 @@ impl JournalSnapshot {
             }
             _ => None,
         }
+    }
+
+    /// Like [`Self::payment`], for an event that credits the payee. The payer of a voucher or a
+    /// released payment is its escrow.
+    fn credit(&self, event: &Event) -> Option<(CustomerId, Payment)> {
+        self.payment(event).or_else(|| {
+            event.transactions.iter().find_map(|transaction| {
+                if let Key::Settle(id) = transaction.key() {
+                    let entry = self.past.entry(&self.network, &id)?;
+                    return self.offline_payment(
+                        event,
+                        id.0,
+                        &entry.header.header,
+                        entry.opened?,
+                        true,
+                    );
+                }
+                let Operation { kind, amount, reference, .. } = Operation::of(transaction)?;
+                let OperationKind::Transfer { from, to } = kind else { return None };
+                let (at, minor, by) = (event.at, amount.minor(), PaymentSource::Account(reference));
+                EscrowId::of(&from)?
+                    .is_capture(&reference)
+                    .then_some((from, Payment { at, minor, to: to.0, has_arrived: true, by }))
+            })
+        })
     }
 
     fn offline_payment(
@@ -256,12 +283,39 @@ pub(super) async fn load_from_journal(
     read.await
 }
 
+/// Loads the payments that an account has received from other customers in the last week.
+pub(super) async fn load_credits(
+    app: &Service,
+    account: CustomerId,
+) -> Result<Vec<Credit>, Problem> {
+    let (books, from) =
+        (JournalSnapshot::capture(app).await?, app.clock.now().saturating_sub(WEEK));
+    let own = app.with_db(move |db| customer_details::accounts(db, &account)).await?;
+    app.with_journal(move |journal| {
+        let events = books.events_since(&Topic::Customer(account), from);
+        let paid = events.iter().filter_map(|it| books.credit(it));
+        let paid =
+            paid.filter(|(payer, it)| it.has_arrived && it.to == account.0 && !own.contains(payer));
+        let mut credits = Vec::from_iter(paid.map(|(payer, it)| (payer.0, it)));
+        credits.sort_by_key(|(_, it)| it.at);
+        journal.sound().map(|()| credits)
+    })
+    .await
+}
+
 /// Loads the history of every account that has a device or has paid since `from`, with its
 /// currency. Scans the whole journal.
 pub(super) async fn load_all(
     app: &Service,
     from: u64,
 ) -> Result<Vec<(Currency, AccountHistory)>, Problem> {
+    Ok(load_by_account(app, from).await?.into_values().collect())
+}
+
+pub(super) type Histories = BTreeMap<CustomerId, (Currency, AccountHistory)>;
+
+/// Like [`load_all`], keyed by account.
+pub(super) async fn load_by_account(app: &Service, from: u64) -> Result<Histories, Problem> {
     let _guard = app.domain::<RiskState>().scan_lock.lock().await;
     let books = JournalSnapshot::capture(app).await?;
     let read = app.with_journal(move |journal| {
@@ -308,7 +362,7 @@ pub(super) async fn load_all(
         journal.sound().map(|()| (histories, device_states))
     });
     let (mut histories, device_states) = read.await?;
-    let mut all = Vec::new();
+    let mut all = Histories::new();
     for accounts in app
         .with_db(|db| db.accounts())
         .await?
@@ -334,7 +388,8 @@ pub(super) async fn load_all(
         let part: Vec<_> = known.await?.into_iter().filter_map(history).collect();
         let whole = app.with_db(move |db| {
             let whole = |((account, currency), history)| {
-                add_customer_data(db, &account, currency, history).map(|it| (currency, it))
+                add_customer_data(db, &account, currency, history)
+                    .map(|it| (account, (currency, it)))
             };
             part.into_iter().map(whole).collect::<Result<Vec<_>, _>>()
         });

@@ -74,7 +74,7 @@ async fn load_scorecard(app: &Service, model: u32) -> Result<Card, Problem> {
 async fn compare(Call { app, at: model, .. }: Call) -> Result<Comparison, Problem> {
     let model = parse(&model, "model number")?;
     let scorecard = load_scorecard(&app, model).await?;
-    let candidate = Policy { rules: Vec::new(), model, scorecard };
+    let candidate = Policy { rules: Vec::new(), flow_rules: Vec::new(), model, scorecard };
     let (policy, now) = (Policy::current(&app).await?, app.clock.now());
     let in_use = currency_limits::in_use(&app).await?;
     let histories = history::load_all(&app, now.saturating_sub(MONTH)).await?;

@@ -1,7 +1,9 @@
 //! Fraud rules: configuration, and backtesting against the last 30 days of payments.
 
+use super::history::Histories;
 use super::{Policy, currency_limits, history};
 use data_encoding::HEXLOWER;
+use hundi_gateway_runtime::config::limits::Limits;
 use hundi_gateway_service::access::MANAGE_FUNDS;
 use hundi_gateway_service::command::{Call, Command, change, find, read};
 use hundi_gateway_service::error::Problem;
@@ -14,10 +16,13 @@ use hundi_gateway_types::dto::risk::{
     State, Trial, TrialCount,
 };
 use hundi_gateway_types::dto::staff::Role::Reviewer;
+use hundi_journal::account::CustomerId;
 use hundi_ledger::money::Currency;
+use hundi_risk::flows::FlowKind;
 use hundi_risk::life::{MONTH, PaymentSource};
 use hundi_risk::rules::{Action, Attempt, HORIZON, Kind, Rule};
 use std::collections::BTreeSet;
+use std::sync::Arc;
 
 pub(super) fn commands() -> Vec<Command> {
     vec![
@@ -52,6 +57,7 @@ pub(super) async fn show(app: &Service) -> Result<RiskSettings, Problem> {
     let in_use = currency_limits::in_use(app).await?;
     let limits = currency_limits::representative(app, &in_use);
     let large = Some(render_rule(app, &in_use, policy.rule(Rule::LARGE)));
+    let flow_rules = FlowKind::ALL.iter().map(|it| policy.flow_rule(*it).into()).collect();
     let policy = PolicyResponse {
         model: policy.model,
         card: policy.card(limits).clone(),
@@ -61,7 +67,9 @@ pub(super) async fn show(app: &Service) -> Result<RiskSettings, Problem> {
             .into(),
         models: app.with_db(risk::models).await?,
     };
-    Ok(RiskSettings::new(policy, large))
+    let mut settings = RiskSettings::new(policy, large);
+    settings.flow_rules = flow_rules;
+    Ok(settings)
 }
 
 fn apply_change(policy: &Policy, update: ChangeRule) -> Result<StoredRule, Problem> {
@@ -109,24 +117,41 @@ async fn set_large(
 
 async fn backtest(Call { app, .. }: Call, update: ChangeRule) -> Result<Trial, Problem> {
     let policy = Policy::current(&app).await?;
-    let (tested, from) = (apply_change(&policy, update)?, app.clock.now().saturating_sub(MONTH));
+    let tested = apply_change(&policy, update)?;
     if tested.rule.rule == Kind::Distance {
         let detail = "the distance rule cannot be backtested because payer locations are not stored: enable it with `hold` and watch the reviews";
         return Err(Problem::conflict(detail));
     }
-    let histories = history::load_all(&app, from.saturating_sub(HORIZON)).await?;
+    let rule = render_rule(&app, &currency_limits::in_use(&app).await?, tested);
+    let histories = load_histories(&app).await?;
+    let counted = count_matches(app, histories, move |_, limits, attempt| {
+        limits.stored_rule(tested).met(attempt).is_some()
+    });
+    let [online, phones] = counted.await?;
+    Ok(Trial { rule, online, phones: tested.rule.rule.is_for_phones().then_some(phones) })
+}
+
+pub(super) async fn load_histories(app: &Service) -> Result<Histories, Problem> {
+    history::load_by_account(app, app.clock.now().saturating_sub(MONTH + HORIZON)).await
+}
+
+/// Counts the online and the offline payments of the last 30 days, and those that match.
+pub(super) async fn count_matches(
+    app: Arc<Service>,
+    histories: Histories,
+    is_match: impl Fn(&CustomerId, &Limits, &Attempt) -> bool + Send + 'static,
+) -> Result<[TrialCount; 2], Problem> {
+    let (policy, from) = (Policy::current(&app).await?, app.clock.now().saturating_sub(MONTH));
     let marks = app.with_db(|db| risk::score_reviews(db, None)).await?.into_iter();
     let disputes =
         marks.filter(|it| it.matter == ReviewCause::Dispute && it.state != State::Cleared);
     let disputed: BTreeSet<Vec<u8>> =
         disputes.filter_map(|it| HEXLOWER.decode(it.payment?.id.as_bytes()).ok()).collect();
-    let in_use = currency_limits::in_use(&app).await?;
-    let shown = render_rule(&app, &in_use, tested);
-    let [online, phones] = blocking(move || {
+    blocking(move || {
         let mut all = [TrialCount::default(); 2];
-        for (currency, account_history) in &histories {
+        for (account, (currency, account_history)) in &histories {
             let limits = app.state.limits.of(*currency);
-            let (rule, before) = (limits.stored_rule(tested), all);
+            let before = all;
             for (before, payment) in account_history.before_each().filter(|(_, it)| it.at >= from) {
                 let (counted, id) = match &payment.by {
                     PaymentSource::Account(reference) => (&mut all[0], &reference[..]),
@@ -139,8 +164,10 @@ async fn backtest(Call { app, .. }: Call, update: ChangeRule) -> Result<Trial, P
                     kilometres: None,
                     card: policy.card(limits),
                 };
-                let (met, disputed) =
-                    (u64::from(rule.met(&attempt).is_some()), u64::from(disputed.contains(id)));
+                let (met, disputed) = (
+                    u64::from(is_match(account, limits, &attempt)),
+                    u64::from(disputed.contains(id)),
+                );
                 counted.payments += 1;
                 counted.disputed += disputed;
                 counted.met += met;
@@ -152,6 +179,5 @@ async fn backtest(Call { app, .. }: Call, update: ChangeRule) -> Result<Trial, P
         }
         all
     })
-    .await?;
-    Ok(Trial { rule: shown, online, phones: tested.rule.rule.is_for_phones().then_some(phones) })
+    .await
 }

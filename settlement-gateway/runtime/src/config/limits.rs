@@ -9,6 +9,7 @@ use hundi_gateway_storage::db::risk::StoredRule;
 use hundi_ledger::money::{Amount, Currency};
 use hundi_risk::card::Card;
 use hundi_risk::facts::Input;
+use hundi_risk::flows::FlowRule;
 use hundi_risk::limit::Tiers;
 use hundi_risk::rules::{Kind, Rule};
 use hundi_service::money::{decimals, parse_amount, parse_currency, show};
@@ -42,7 +43,36 @@ pub struct LimitSettings {
     pub(super) has_threshold: bool,
     /// Likewise for `limit_tiers`.
     pub(super) has_tiers: bool,
+    /// For an employee, and for an API key.
+    pub(super) day_max: [DayLimit; 2],
     overrides: BTreeMap<Currency, Overrides>,
+}
+
+/// The setting of a daily total.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
+pub(super) enum DayLimit {
+    #[default]
+    None,
+    Recommended,
+    Major(u64),
+}
+
+impl DayLimit {
+    pub(super) fn parse(text: &str) -> Option<Self> {
+        match text {
+            "none" => Some(Self::None),
+            "recommended" => Some(Self::Recommended),
+            _ => text.replace(',', "").parse().ok().map(Self::Major),
+        }
+    }
+
+    fn resolve(self, recommended: u64) -> Option<u64> {
+        match self {
+            Self::None => None,
+            Self::Recommended => Some(recommended),
+            Self::Major(major) => Some(major),
+        }
+    }
 }
 
 /// One currency's entries in `currency_limits`. Amounts are in major units unless named otherwise.
@@ -101,6 +131,11 @@ impl LimitSettings {
         Some(())
     }
 
+    pub(super) fn unset_day_limits(&self) -> Vec<&'static str> {
+        let named = ["staff_day_max", "api_key_day_max"].into_iter().zip(self.day_max);
+        named.filter(|(_, limit)| *limit == DayLimit::None).map(|(name, _)| name).collect()
+    }
+
     /// Describes the first currency whose limits are out of order, counting its defaults.
     pub(super) fn conflict(&self, shared: &BackOffice) -> Option<String> {
         let table = self.resolve(shared);
@@ -149,6 +184,7 @@ impl LimitSettings {
         } else {
             default.limit_tiers.scaled(|it| convert_small(it, scale))
         };
+        let second_person_above = own.second_person_above.unwrap_or(threshold);
         let mut scorecard = Card::usual();
         for input in [Input::Mean, Input::DayPaid] {
             for step in scorecard.steps.entry(input).or_default() {
@@ -163,7 +199,9 @@ impl LimitSettings {
             offline_max: own.offline_max,
             merchant_cover: own.merchant_cover.unwrap_or(0),
             voucher_minor: own.voucher_minor,
-            second_person_above: own.second_person_above.unwrap_or(threshold),
+            second_person_above,
+            staff_day_max: self.day_max[0].resolve(second_person_above.saturating_mul(5)),
+            api_key_day_max: self.day_max[1].resolve(second_person_above.saturating_mul(50)),
             teller_alone_up_to: own.teller_alone_up_to.or(shared.teller_alone_up_to),
             tiers: own.tiers.unwrap_or(tiers),
             scorecard,
@@ -202,6 +240,8 @@ pub struct Limits {
     voucher_minor: [Option<u64>; 2],
     pub second_person_above: u64,
     pub teller_alone_up_to: Option<u64>,
+    pub staff_day_max: Option<u64>,
+    pub api_key_day_max: Option<u64>,
     /// Score-based offline limits.
     pub tiers: Tiers,
     /// The default scorecard, with its amounts in this currency.
@@ -275,6 +315,12 @@ fn convert_small(figure: u32, scale: Option<u32>) -> u32 {
 }
 
 impl Limits {
+    /// Returns a flow rule as it applies in this currency. Its amount is a rupee figure.
+    pub fn flow_rule(&self, mut rule: FlowRule) -> FlowRule {
+        rule.above = convert_small(rule.above, self.scale);
+        rule
+    }
+
     /// Returns a stored rule as it applies in this currency.
     pub fn stored_rule(&self, stored: StoredRule) -> Rule {
         self.rule(stored.rule, stored.has_default_amount)

@@ -84,6 +84,17 @@ pub struct Member {
 }
 
 impl Member {
+    /// Returns the terms of a bank that is not in the rails file: no address, no cap and no windows.
+    pub fn unlisted(bank: BankNumber) -> Self {
+        let nowhere = hundi_rails::Endpoint {
+            url: String::new(),
+            timeout: Default::default(),
+            authorities: Vec::new(),
+        };
+        let (title, is_shard, caps, currencies, windows) = Default::default();
+        Self { bank, title, client: HttpClient::new(nowhere), is_shard, caps, currencies, windows }
+    }
+
     /// Returns the most that payees may be credited before the member has paid, in minor units.
     /// `None` is unlimited.
     pub fn cap(&self, currency: Currency) -> Option<u64> {

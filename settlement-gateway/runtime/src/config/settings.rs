@@ -15,6 +15,7 @@ use super::Options;
 use super::android::{Android, IntegrityPolicy, Release, ReleaseError};
 use super::collector::{self, Collector};
 use super::compat::CompatApi;
+use super::deployment::Backups;
 use super::limits::LimitSettings;
 use super::rails::{Rails, RailsError};
 use super::webhooks::Webhooks;
@@ -28,6 +29,7 @@ use hundi_journal::renewal::Penalty;
 use hundi_node_runtime::daemon::Bluetooth;
 use hundi_node_runtime::home::Home;
 use hundi_node_runtime::telemetry::{Levels, LogFormat};
+use hundi_rails::proxy;
 use std::fmt;
 use std::net::SocketAddr;
 use std::path::{Path, PathBuf};
@@ -38,6 +40,8 @@ pub const PREFIX: &str = "HUNDI_GATEWAY_";
 
 /// Name of the journal location setting. Its value may contain a password, so errors redact it.
 const STORE: &str = "store";
+/// Likewise.
+const OUTBOUND_PROXY: &str = "outbound_proxy";
 
 /// Name of the only setting that a file may give as a table.
 const CURRENCY_LIMITS: &str = "currency_limits";
@@ -84,6 +88,10 @@ pub struct Settings {
     mdns: bool,
     reach: Option<Vec<SocketAddr>>,
     peers: Vec<SocketAddr>,
+    peer_names: Vec<String>,
+    outbound_proxy: Option<String>,
+    no_proxy: Vec<String>,
+    backups: Backups,
     full_sync: FullSync,
     ble: Option<String>,
     gatt_only: bool,
@@ -127,6 +135,10 @@ impl Default for Settings {
             mdns: true,
             reach: None,
             peers: Vec::new(),
+            peer_names: Vec::new(),
+            outbound_proxy: None,
+            no_proxy: Vec::new(),
+            backups: Backups::default(),
             full_sync: FullSync::default(),
             ble: None,
             gatt_only: false,
@@ -171,7 +183,7 @@ impl fmt::Display for SettingsError {
         write!(f, "{} {many} invalid", self.0.len())?;
         self.0.iter().try_for_each(|InvalidSetting { given, allowed }| {
             let RawSetting { place, key, text } = given;
-            let text = if key == STORE { "…" } else { text };
+            let text = if [STORE, OUTBOUND_PROXY].contains(&&**key) { "…" } else { text };
             write!(f, "\n  {key} = {text:?} ({place}): expected {allowed}")
         })
     }
@@ -236,6 +248,11 @@ impl Settings {
             _ if let Some(conflict) = self.limits.conflict(&self.back_office) => {
                 (CURRENCY_LIMITS, conflict, "amounts in ascending order: set the others too")
             }
+            _ if self.backups.dir.is_some() && self.backups.recipients.is_empty() => (
+                "backup_recipients",
+                "none".to_owned(),
+                "a key from `age-keygen` while backup_dir is set",
+            ),
             (None, Some(url), _) => ("public_url", url.clone(), needs_public),
             (None, _, Some(dir)) => ("android_app", dir.display().to_string(), needs_public),
             _ => return Ok(()),
@@ -257,6 +274,17 @@ impl Settings {
     /// Returns the path of the embedded stores' mirror, if configured.
     pub fn mirror(&self) -> Option<&Path> {
         self.mirror.as_deref().filter(|_| self.database.is_none())
+    }
+
+    /// Sends this process's later requests to members, providers and webhooks through the configured
+    /// proxy, if there is one.
+    #[doc(hidden)]
+    pub fn install_proxy(&self) {
+        if let Some(proxy) =
+            self.outbound_proxy.as_deref().and_then(|it| proxy::parse(it, &self.no_proxy))
+        {
+            proxy::install(proxy);
+        }
     }
 
     /// Whether payment providers are configured.
@@ -294,6 +322,9 @@ impl Settings {
             mirror: self.mirror.clone(),
             unthrottled: false,
             limits: self.limits.clone(),
+            backups: self.backups.clone(),
+            settings_files: self.rails_file.iter().chain(&self.webhooks.ca_file).cloned().collect(),
+            peer_names: self.peer_names.clone(),
         })
     }
 

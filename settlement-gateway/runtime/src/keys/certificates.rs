@@ -238,6 +238,12 @@ pub fn install(
     items: &[Vec<u8>],
 ) -> Result<Vec<Certified>, CertifyError> {
     let new = verify(network, items)?.ok_or(CertifyError::NoCertificates)?;
+    save(home, &merge(home, &new)?)?;
+    Ok(new)
+}
+
+/// Returns the installed certificates together with `new`, sorted by number.
+pub(super) fn merge(home: &Home, new: &[Certified]) -> Result<Vec<Certified>, CertifyError> {
     let mut all: BTreeMap<u16, Certified> = BTreeMap::new();
     let old = match load_installed(home) {
         Err(KeysError::Uncertified(_)) => Vec::new(),
@@ -254,10 +260,12 @@ pub fn install(
             _ => drop(all.insert(one.number, one)),
         }
     }
-    let items: Vec<_> =
-        all.into_values().map(|it| Item::Certificate(it.into_inner()).encode()).collect();
-    write(&home.dir().join(CERTIFICATES_FILE), &items)?;
-    Ok(new)
+    Ok(all.into_values().collect())
+}
+
+pub(super) fn save(home: &Home, all: &[Certified]) -> Result<(), CertifyError> {
+    let items = all.iter().map(|it| Item::Certificate(it.clone().into_inner()).encode());
+    write(&home.dir().join(CERTIFICATES_FILE), &Vec::from_iter(items))
 }
 
 /// Whether `new` is the certificate `old`, or retires it.
@@ -282,8 +290,7 @@ pub fn includes(network: &NetworkId, installed: &[Vec<u8>], journalled: &[Vec<u8
 /// Fails if the file cannot be written.
 pub fn withdraw(home: &Home, number: u16) -> Result<(), CertifyError> {
     let remaining = load_installed(home)?.into_iter().filter(|installed| installed.number < number);
-    let items: Vec<_> = remaining.map(|it| Item::Certificate(it.into_inner()).encode()).collect();
-    write(&home.dir().join(CERTIFICATES_FILE), &items)
+    save(home, &Vec::from_iter(remaining))
 }
 
 /// Decodes and verifies certificates. Returns `None` if `items` is empty or contains anything else.

@@ -8,6 +8,7 @@ pub mod gaps;
 mod terminals;
 
 use super::backup::{self, Backup, BackupError};
+use super::files::BankFiles;
 use super::operations_file::records;
 use super::restore::{STAGING, remove_folder};
 use super::stale_journal::{self, known_until};
@@ -548,7 +549,7 @@ pub fn from_journal(
     from: &Path,
     run: Run,
 ) -> Result<RebuildReport, RebuildError> {
-    let number = keys::load_with(home, &settings.access)?.number;
+    let number = keys::number(home)?;
     let below = from.join("journal");
     let from = if below.is_dir() { below } else { from.to_path_buf() };
     if !from.is_dir() {
@@ -562,6 +563,11 @@ pub fn from_journal(
     let is_copy = restore_detection::is_copy(&from)?;
     let source: Arc<dyn JournalStore> = Arc::new(Embedded::open(&from, target.network.id())?);
     let (bank, _) = load(&source, &target.network, number)?;
+    let source_db = Some(from.with_file_name(DB_FILE_NAME)).filter(|it| it.is_file());
+    let source_db = source_db.map(|it| Sqlite::open(&it)).transpose()?;
+    let files = source_db.as_ref().map_or(Ok(None), |it| BankFiles::load(it))?.unwrap_or_default();
+    keys::restored::load(home, &settings.access, (&bank, &files.sealing), run == Run::Real)?;
+    files.compare(home, run == Run::Real)?;
     let (events, head) = (bank.events(), bank.journal_head());
     let books = RebuildReport {
         frozen_holds: Vec::new(),
@@ -596,9 +602,7 @@ pub fn from_journal(
     }
     target.journal.restore_standings(&source.standings(None)?)?;
     target.db.name(&source.accounts()?)?;
-    let held = from.with_file_name(DB_FILE_NAME);
-    if held.is_file() {
-        let held = Sqlite::open(&held)?;
+    if let Some(held) = source_db {
         db::copy(&held, &*target.db, bank.authors().keys().copied())?;
     }
     // A backup copies one table at a time, so its cursor of applied journal events may be newer

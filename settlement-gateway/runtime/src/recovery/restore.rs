@@ -3,6 +3,7 @@
 //! resumes unless there is evidence of later changes. Missing data is not reconstructed: that is
 //! left to [`super::rebuild`].
 
+use super::files::BankFiles;
 use super::operations_file::records;
 use super::rebuild::{RebuildError, Run, UNPACKED};
 use super::target::{Target, random, read_node_store};
@@ -25,6 +26,7 @@ use hundi_ledger::record::item::Item;
 use hundi_node_runtime::home::{Home, HomeError};
 use hundi_node_runtime::store::{Store, StoreOptions};
 use rusqlite::{Connection, OpenFlags};
+use rustix::fs::{Access, access};
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
 use std::{fs, io};
@@ -57,6 +59,10 @@ pub struct RestoreReport {
     pub set_aside: Option<PathBuf>,
     /// Whether the system clock is before the last event, or days after it.
     pub is_clock_doubted: bool,
+    /// Settings files that differ from those that the bank last ran with.
+    pub warnings: Vec<String>,
+    /// What the restore could not verify.
+    pub unchecked: Vec<String>,
 }
 
 /// Restores the bank from `file`, from its configured mirror, or in its recovered PostgreSQL
@@ -70,7 +76,18 @@ pub fn restore(
     file: Option<&Path>,
     (run, clock): (Run, &Clock),
 ) -> Result<RestoreReport, RebuildError> {
-    let loaded = keys::load_with(home, &settings.access)?;
+    restore_copy(home, settings, (file, false), (run, clock))
+}
+
+/// Like [`restore`]. With `accepts_outdated`, also restores a mirror that is known to lack changes, and
+/// leaves the bank stopped.
+pub fn restore_copy(
+    home: &Home,
+    settings: &Settings,
+    (file, accepts_outdated): (Option<&Path>, bool),
+    (run, clock): (Run, &Clock),
+) -> Result<RestoreReport, RebuildError> {
+    let number = keys::number(home)?;
     let network = home.network()?.id();
     let is_signed_by_bank = |bytes: &Vec<u8>| {
         use Item::{Bulletin, Checkpoint, Freeze, Grant};
@@ -87,7 +104,7 @@ pub fn restore(
         signed.extend(kept.into_iter().filter(is_signed_by_bank));
     }
     let restore =
-        Restore { home, settings, run, clock: clock.guarded(), keys: loaded.keys, signed, is_live };
+        Restore { home, settings, run, clock: clock.guarded(), accepts_outdated, signed, is_live };
     if settings.store() != JournalLocation::Directory {
         if let Some(file) = file {
             return Err(refusal(
@@ -95,7 +112,8 @@ pub fn restore(
                 "`store` is PostgreSQL: recover it with pgBackRest, then run `restore` without a file",
             ));
         }
-        return restore.resume(&Target::open(home, settings, loaded.number, run)?);
+        let target = Target::open(home, settings, number, run)?;
+        return restore.resume(&target, None);
     }
     let no_mirror = "no `mirror` is set: name its file, as in `restore FILE`. Without a mirror, use \
                      `rebuild --from-backup FILE`";
@@ -112,7 +130,7 @@ pub fn restore(
     }
     let staging = home.dir().join(if run == Run::Dry { DRY_STAGING } else { STAGING });
     remove_folder(&staging).and_then(|()| fs::create_dir(&staging)).map_err(failed_at(&staging))?;
-    let restored = restore.copy_and_resume((source, own), &staging, loaded.number);
+    let restored = restore.copy_and_resume((source, own), &staging, number);
     let set_aside = match (&restored, run) {
         (Ok(_), Run::Real) => install(home, &staging, network).map_err(failed_at(home.dir()))?,
         _ => None,
@@ -126,7 +144,7 @@ struct Restore<'a> {
     settings: &'a Settings,
     run: Run,
     clock: Clock,
-    keys: Keys,
+    accepts_outdated: bool,
     /// Copies of the bank's signed records from outside the journal.
     signed: Vec<Vec<u8>>,
     /// Whether this is a dry run while a gateway is running, whose files may be newer than any
@@ -145,12 +163,25 @@ impl Restore<'_> {
     ) -> Result<RestoreReport, RebuildError> {
         let (home, network) = (self.home, self.home.network()?);
         let (journal, db) = (staging.join(JOURNAL), staging.join(DB_FILE_NAME));
-        let extracted = mirror::extract(source, (network.id(), number), (&journal, &db));
+        let readable = writable_copy(source, staging).map_err(failed_at(source))?;
+        let extracted = mirror::extract(&readable, (network.id(), number), (&journal, &db));
         let extracted = extracted.map_err(MirrorError::widen::<RebuildError>)?;
+        let outdated =
+            extracted.outdated.filter(|_| !self.is_live || Some(source) != self.settings.mirror());
+        if let Some(cause) = outdated.filter(|_| !self.accepts_outdated) {
+            let why = format!(
+                "{cause}. Use a current and whole copy. If there is none, add --accept-outdated"
+            );
+            return Err(refusal(source, &why));
+        }
         let current = (!self.is_live).then(|| current_positions(home)).flatten();
         if current.is_some_and(|it| it.is_ahead_of(&extracted.positions())) {
             let why = "the data directory is newer than this mirror. To go back to the mirror, move \
                        the `journal` folder aside";
+            return Err(refusal(source, why));
+        }
+        if own.is_some() && (outdated.is_some() || readable != source) {
+            let why = "an outdated or read-only file cannot stay the bank's mirror: move it aside with its `-wal` file, and name it, as in `restore FILE`";
             return Err(refusal(source, why));
         }
         if self.run == Run::Real {
@@ -160,15 +191,21 @@ impl Restore<'_> {
             }
         }
         let location = &JournalLocation::Directory;
-        let report =
-            self.resume(&Target::open_at(location, (&journal, &db), own, (network, number))?)?;
+        let report = self.resume(
+            &Target::open_at(location, (&journal, &db), own, (network, number))?,
+            outdated,
+        )?;
         restore_detection::mark(&journal)?;
         Ok(report)
     }
 
     /// Audits the restored stores, skips ahead in the numbering of signed records, and resumes the
     /// bank if nothing is missing.
-    fn resume(&self, target: &Target) -> Result<RestoreReport, RebuildError> {
+    fn resume(
+        &self,
+        target: &Target,
+        outdated: Option<&str>,
+    ) -> Result<RestoreReport, RebuildError> {
         let (journal, db) = (&*target.journal, &*target.db);
         let mut bank = target.load()?;
         let (events, head, last_event_at) = (bank.events(), bank.journal_head(), bank.decided_at());
@@ -176,6 +213,25 @@ impl Restore<'_> {
             let why = "the restored journal is empty: check the settings `store` and `mirror`";
             return Err(refusal(self.home.dir(), why));
         }
+        let (stored, writes) = (BankFiles::load(db)?, self.run == Run::Real);
+        let unchecked = [
+            (
+                self.settings.operations_file().is_none_or(|it| !it.exists()),
+                "whether a newer copy exists, because there is no operations file: check the time of the last event",
+            ),
+            (
+                stored.is_none(),
+                "the sealing keys and the settings, because an earlier release wrote this copy",
+            ),
+        ];
+        let unchecked = unchecked.into_iter().filter(|it| it.0).map(|it| it.1.to_owned()).collect();
+        let files = stored.unwrap_or_default();
+        let keys = keys::restored::load(
+            self.home,
+            &self.settings.access,
+            (&bank, &files.sealing),
+            writes,
+        )?;
         self.clock.check_against(&bank, server_time(journal, db)?);
         let audit =
             verify::audit(journal, target.network.id(), target.number, Some((events, head)));
@@ -198,7 +254,7 @@ impl Restore<'_> {
         // sequence numbers that later signed records may have used.
         let stop = bank.stop_as_restored(self.clock.raw().now(), last_event_at);
         let mut unit = Unit { events: vec![stop], ..Unit::default() };
-        let unknown = self.compare_records(&mut bank, &mut unit)?;
+        let unknown = self.compare_records(&mut bank, &keys, &mut unit)?;
         let rebuild = "Run `hundi-gateway rebuild`";
         let stopped = match &stale {
             _ if !findings.is_empty() => Some(
@@ -206,6 +262,7 @@ impl Restore<'_> {
                     .to_owned(),
             ),
             Some(stale) => Some(format!("{stale}. {rebuild}")),
+            None if outdated.is_some() => outdated.map(|cause| format!("{cause}. {rebuild}")),
             None if unknown > 0 => Some(format!(
                 "the journal lacks records that this bank signed ({unknown}). {rebuild}"
             )),
@@ -213,7 +270,7 @@ impl Restore<'_> {
                 .then(|| "the bank was stopped before. Start it, and see `status`".to_owned()),
         };
         if stopped.is_none() {
-            self.decide(&mut bank, Input::Resume, &mut unit)?;
+            self.decide(&mut bank, &keys, Input::Resume, &mut unit)?;
         }
         if self.run == Run::Real {
             journal.require_format(bank.format())?;
@@ -234,26 +291,56 @@ impl Restore<'_> {
             stopped,
             set_aside: None,
             is_clock_doubted: self.clock.is_doubted(),
+            warnings: files.compare(self.home, writes)?,
+            unchecked,
         })
     }
 
     /// Submits outside copies of the bank's signed records to the halted bank. Returns how many its
     /// journal lacks.
-    fn compare_records(&self, bank: &mut Bank, unit: &mut Unit) -> Result<usize, RebuildError> {
+    fn compare_records(
+        &self,
+        bank: &mut Bank,
+        keys: &Keys,
+        unit: &mut Unit,
+    ) -> Result<usize, RebuildError> {
         for items in self.signed.chunks(ITEMS_PER_SUBMISSION_MAX) {
-            self.decide(bank, Input::Submit { items: items.to_vec() }, unit)?;
+            self.decide(bank, keys, Input::Submit { items: items.to_vec() }, unit)?;
         }
         Ok(bank.fault().map_or(0, |fault| fault.records.len()))
     }
 
-    fn decide(&self, bank: &mut Bank, input: Input, unit: &mut Unit) -> Result<(), RebuildError> {
+    fn decide(
+        &self,
+        bank: &mut Bank,
+        keys: &Keys,
+        input: Input,
+        unit: &mut Unit,
+    ) -> Result<(), RebuildError> {
         // Errors are not expected: a halted bank accepts both commands that a restore sends.
-        let mut outputs =
-            bank.decide(self.clock.now(), random()?, input, &self.keys).unwrap_or_default();
+        let mut outputs = bank.decide(self.clock.now(), random()?, input, keys).unwrap_or_default();
         unit.events.append(&mut outputs.events);
         unit.records.append(&mut outputs.records);
         Ok(())
     }
+}
+
+/// Returns `source`, or a copy in `staging` if it is read-only: SQLite writes beside a file to read
+/// its log.
+fn writable_copy(source: &Path, staging: &Path) -> io::Result<PathBuf> {
+    let is_writable = |path: &Path| access(path, Access::WRITE_OK).is_ok();
+    if !source.is_file() || is_writable(source) && is_writable(&source.with_file_name(".")) {
+        return Ok(source.to_owned());
+    }
+    let copy = staging.join("mirror.sqlite");
+    for [from, to] in
+        ["", "-wal"].map(|suffix| [source, &copy].map(|it| mirror::with_suffix(it, suffix)))
+    {
+        if from.exists() {
+            io::copy(&mut fs::File::open(from)?, &mut fs::File::create(to)?)?;
+        }
+    }
+    Ok(copy)
 }
 
 /// Reads the write positions of the data directory's journal and database. Returns `None` if they
@@ -301,7 +388,7 @@ pub fn remove_folder(folder: &Path) -> io::Result<()> {
     if folder.exists() { fs::remove_dir_all(folder) } else { Ok(()) }
 }
 
-fn failed_at(path: &Path) -> impl Fn(io::Error) -> RebuildError {
+pub(super) fn failed_at(path: &Path) -> impl Fn(io::Error) -> RebuildError {
     move |error| HomeError::Io { path: path.to_owned(), error }.into()
 }
 

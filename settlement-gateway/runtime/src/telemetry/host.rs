@@ -1,9 +1,16 @@
 //! Host CPU and memory statistics from Linux's `/proc`. Unavailable values are omitted.
 
 use std::fs::read_to_string;
+use std::path::Path;
 
 /// Clock ticks per second in `/proc/stat` (`USER_HZ`).
 const TICKS_PER_SECOND: u64 = 100;
+
+/// The limit, the usage and the reclaimable cache of a control group, in versions 2 and 1.
+const CGROUP_FILES: [[&str; 3]; 2] = [
+    ["memory.max", "memory.current", "inactive_file "],
+    ["memory.limit_in_bytes", "memory.usage_in_bytes", "total_inactive_file "],
+];
 
 /// A snapshot of the host's CPU and memory usage.
 #[derive(Debug, Default, PartialEq, Eq)]
@@ -19,7 +26,31 @@ impl HostStats {
     pub(crate) fn read() -> Self {
         let [stat, meminfo, status] = ["/proc/stat", "/proc/meminfo", "/proc/self/status"]
             .map(|path| read_to_string(path).unwrap_or_default());
-        Self::parse(&stat, &meminfo, &status)
+        let mut stats = Self::parse(&stat, &meminfo, &status);
+        let groups = read_to_string("/proc/self/cgroup").unwrap_or_default();
+        let own = groups.lines().find_map(|it| it.strip_prefix("0::/")).unwrap_or_default();
+        for group in Path::new(own).ancestors().chain([Path::new("memory")]) {
+            stats.limit_to(&Path::new("/sys/fs/cgroup").join(group));
+        }
+        stats
+    }
+
+    /// Lowers the memory figures to those of a control group, if it has a limit.
+    fn limit_to(&mut self, group: &Path) {
+        let read = |file: &str, name: &str| {
+            numbers(&read_to_string(group.join(file)).ok()?, name).first().copied()
+        };
+        for [limit, used, cache] in CGROUP_FILES {
+            let (Some(limit), Some(used)) = (read(limit, ""), read(used, "")) else { continue };
+            let used = used.saturating_sub(read("memory.stat", cache).unwrap_or(0));
+            for (kind, bytes) in &mut self.memory {
+                match *kind {
+                    "total" => *bytes = limit.min(*bytes),
+                    "available" => *bytes = limit.saturating_sub(used).min(*bytes),
+                    _ => {}
+                }
+            }
+        }
     }
 
     fn parse(stat: &str, meminfo: &str, status: &str) -> Self {
@@ -52,6 +83,20 @@ fn numbers(text: &str, name: &str) -> Vec<u64> {
 #[cfg(test)]
 mod tests {
     use super::*;
+
+    #[test]
+    fn container_limit_caps_memory() {
+        let group = tempfile::tempdir().unwrap();
+        let write = |name, text| std::fs::write(group.path().join(name), text).unwrap();
+        write("memory.current", "900\n");
+        write("memory.stat", "active_file 7\ninactive_file 50\n");
+        for (limit, total, available) in [("max\n", 8_192, 4_096), ("1000\n", 1_000, 150)] {
+            write("memory.max", limit);
+            let mut stats = HostStats::parse("", "MemTotal: 8 kB\nMemAvailable: 4 kB", "");
+            stats.limit_to(group.path());
+            assert_eq!(stats.memory, [("total", total), ("available", available)]);
+        }
+    }
 
     #[test]
     fn proc_statistics_are_parsed_and_missing_values_omitted() {

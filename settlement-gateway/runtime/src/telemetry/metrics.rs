@@ -92,6 +92,8 @@ const SMS_FAILURES: MetricSpec =
 
 const STALE_DEVICES: MetricSpec =
     MetricSpec("stale_devices", "Devices whose records wait to be signed under a new key");
+const FINDINGS: MetricSpec =
+    MetricSpec("doctor_findings", "Problems that each check of `doctor` finds");
 const EXPIRING_KEYS: MetricSpec =
     MetricSpec("expiring_api_keys", "API keys of the bank that expire soon");
 const ALERTS: MetricSpec =
@@ -141,6 +143,7 @@ pub struct Metrics {
     exposure: Family<OneLabel<String>, Gauge>,
     stale_devices: Gauge,
     expiring_keys: Gauge,
+    findings: Family<OneLabel<&'static str>, Gauge>,
     alerts: Gauge,
     limits: Family<OneLabel<String>, Counter>,
     peers: Family<OneLabel<&'static str>, Gauge>,
@@ -229,6 +232,7 @@ impl Metrics {
             exposure: register(&mut registry, &EXPOSURE, Family::default()),
             stale_devices: register(&mut registry, &STALE_DEVICES, Gauge::default()),
             expiring_keys: register(&mut registry, &EXPIRING_KEYS, Gauge::default()),
+            findings: register(&mut registry, &FINDINGS, Family::default()),
             alerts: register(&mut registry, &ALERTS, Gauge::default()),
             limits: register(&mut registry, &LIMITS, Family::default()),
             peers: register(&mut registry, &PEERS, Family::default()),
@@ -299,6 +303,10 @@ impl Metrics {
 
     pub fn set_stale_devices(&self, count: usize) {
         self.stale_devices.set(clamped(count as u64));
+    }
+
+    pub fn set_findings(&self, check: &'static str, count: usize) {
+        self.findings.get_or_create(&[("check", check)]).set(clamped(count as u64));
     }
 
     pub fn set_expiring_keys(&self, count: usize) {
@@ -414,6 +422,7 @@ mod tests {
         };
         let down = vec![("books".to_owned(), false)];
         metrics.set_member_error(2, false);
+        metrics.set_findings("backups", 0);
         metrics.set_rails(RailReadings {
             down,
             low_balances: vec![("vtpass".to_owned(), "NGN".to_owned(), false)],

@@ -10,7 +10,7 @@
 use hundi_gateway_types::base::bounds::{FREE_BYTES_MIN, OPERATIONS_FREE_BYTES_MIN};
 use hundi_node_runtime::disk;
 use std::collections::BTreeMap;
-use std::path::PathBuf;
+use std::path::{Path, PathBuf};
 use std::sync::{Mutex, MutexGuard, OnceLock, PoisonError};
 use std::time::{Duration, Instant};
 
@@ -59,6 +59,8 @@ pub fn local_stores(
 pub struct WriteHealth {
     stores: OnceLock<Vec<LocalStore>>,
     had_space_at: Mutex<Option<Instant>>,
+    /// The free and total bytes of the operations file's disk. It may be remote, and block a query.
+    operations_disk: Mutex<Option<(u64, u64)>>,
     /// The error message of each store whose last test write failed.
     probe_errors: Mutex<BTreeMap<&'static str, String>>,
 }
@@ -69,16 +71,29 @@ impl WriteHealth {
         self.stores.get_or_init(|| stores);
     }
 
+    /// Reads the space on the disk of the operations file at `path`. This may block.
+    pub fn measure_operations_disk(&self, path: &Path) {
+        let space = disk::free_bytes(path).zip(disk::size_bytes(path));
+        *self.operations_disk.lock().unwrap_or_else(PoisonError::into_inner) = space;
+    }
+
+    fn space(&self, local: &LocalStore) -> Option<(u64, u64)> {
+        match local.store {
+            OPERATIONS_FILE => *self.operations_disk.lock().unwrap_or_else(PoisonError::into_inner),
+            _ => disk::free_bytes(&local.path).zip(disk::size_bytes(&local.path)),
+        }
+    }
+
     /// Returns each local store with its disk's free bytes, skipping disks that cannot be queried.
     pub(crate) fn free_space(&self) -> impl Iterator<Item = (&LocalStore, u64)> {
         let stores = self.stores.get().into_iter().flatten();
-        stores.filter_map(|local| Some((local, disk::free_bytes(&local.path)?)))
+        stores.filter_map(|local| Some((local, self.space(local)?.0)))
     }
 
     /// Returns each local store's total disk size in bytes, skipping disks that cannot be queried.
     pub(crate) fn sizes(&self) -> Vec<(&'static str, u64)> {
         let stores = self.stores.get().into_iter().flatten();
-        stores.filter_map(|local| Some((local.store, disk::size_bytes(&local.path)?))).collect()
+        stores.filter_map(|local| Some((local.store, self.space(local)?.1))).collect()
     }
 
     /// Returns the local stores with too little free disk space.

@@ -6,6 +6,7 @@ use crate::error::Problem;
 use crate::safety::recovery_records::{self, Fact, Feature};
 use hundi_gateway_storage::db::rails::{Component, DISABLED};
 use hundi_gateway_types::base::interbank;
+use hundi_ledger::id::BankNumber;
 
 pub async fn disabled(app: &Service) -> Result<Vec<Component>, Problem> {
     app.with_db(|db| DISABLED.all(db)).await
@@ -15,14 +16,26 @@ pub async fn is_rail_on(app: &Service, name: &str) -> Result<bool, Problem> {
     Ok(!disabled(app).await?.contains(&Component::Rail(name.to_owned())))
 }
 
-/// Lists the numbers of the member banks whose rails are off.
+/// Lists the network's other banks, except one whose rail name a provider has taken.
+pub fn other_banks(app: &Service) -> Vec<BankNumber> {
+    let has_own_rail = |bank: &BankNumber| {
+        app.rails.members.iter().any(|it| it.bank == *bank)
+            || app.rails.rails.iter().all(|it| it.name != interbank::rail(*bank))
+    };
+    let all = app.genesis.definition().banks.iter().map(|it| it.number);
+    all.filter(|it| *it != app.number).filter(has_own_rail).collect()
+}
+
+/// Lists the numbers of the banks whose rails are off, whether or not they are still members.
 pub async fn suspended_banks(app: &Service) -> Result<Vec<u16>, Problem> {
-    if app.rails.members.is_empty() {
+    let banks = other_banks(app);
+    if banks.is_empty() {
         return Ok(Vec::new());
     }
     let disabled = disabled(app).await?;
-    let banks = app.rails.members.iter().map(|it| it.bank);
-    let suspended = banks.filter(|it| disabled.contains(&Component::Rail(interbank::rail(*it))));
+
+    let suspended =
+        banks.into_iter().filter(|it| disabled.contains(&Component::Rail(interbank::rail(*it))));
     Ok(suspended.map(|it| it.0).collect())
 }
 

@@ -214,6 +214,15 @@ pub enum Fact {
     RecoveryCode(RecoveryCode),
     /// A device has joined by a recovery code.
     CoolingOff(CoolingOff),
+    /// A bank has entered the rails file as a member, or has left it.
+    Membership {
+        bank: u16,
+        is_listed: bool,
+    },
+    /// The cause of the postings in the same event: another bank's debt was written off, or restored.
+    BankWrittenOff {
+        bank: u16,
+    },
 }
 
 /// The assignment of an account to a customer login.
@@ -263,6 +272,7 @@ impl Fact {
             Self::Allowance { ward, guardian, .. } => ("allowance", [*ward, *guardian].concat()),
             Self::RailCase(case) => ("rail case", case.id.0.to_vec()),
             Self::Toggled { component, .. } => ("toggle", codec::encode(component)),
+            Self::Membership { bank, .. } => ("member", codec::encode(bank)),
             Self::RateAccepted(rate) => ("rate", rate.key()),
             Self::RecoveryCode(code) => ("recovery code", code.device.to_vec()),
             Self::Closed { .. }
@@ -293,6 +303,7 @@ impl Fact {
             | Self::Remittance(_)
             | Self::ItemisedFrom { .. }
             | Self::CoolingOff(_)
+            | Self::BankWrittenOff { .. }
             | Self::RefundKey(_) => return None,
         };
         Some([name.as_bytes(), b":", &id].concat())
@@ -345,6 +356,8 @@ impl Fact {
             | Self::InterbankOutcome(_)
             | Self::Remittance(_)
             | Self::ItemisedFrom { .. }
+            | Self::Membership { .. }
+            | Self::BankWrittenOff { .. }
             | Self::External(_) => false,
         }
     }

@@ -49,6 +49,7 @@ fn position(it: &Value) -> String {
         amount("receivable", "due_from_minor"),
         if_any("  advanced to payees", "advanced_minor"),
         if_any("  payees are waiting for", "pending_minor"),
+        if_any("written off", "written_off_minor"),
         amount("cap", "cap_minor"),
         figures,
     ]

@@ -12,7 +12,7 @@ use std::path::{Path, PathBuf};
 /// The folder in the data directory that holds one directory for each generated root key.
 const SPARES_DIR: &str = "spare-banks";
 /// Every device stores the list of banks and names them all when it syncs, so spares are not free.
-const SPARE_BANKS_MAX: i64 = 64;
+pub(super) const SPARE_BANKS_MAX: i64 = 64;
 
 #[derive(Debug, Args)]
 pub(super) struct SpareArgs {
@@ -38,6 +38,10 @@ pub(super) struct Spare {
 }
 
 impl SpareArgs {
+    pub(super) fn generated(count: u8) -> Self {
+        Self { spare_banks: Some(count), spare_root: Vec::new(), spare_name: None }
+    }
+
     fn count(&self) -> usize {
         self.spare_banks.map_or(self.spare_root.len(), usize::from)
     }

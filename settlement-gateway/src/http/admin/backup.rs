@@ -7,8 +7,7 @@ use axum::extract::State;
 use axum::http::header;
 use axum::response::{IntoResponse, Response};
 use futures::stream::unfold;
-use hundi_gateway_runtime::recovery::backup::Backup;
-use hundi_gateway_service::Service;
+use hundi_gateway_operations::system::backups;
 use hundi_gateway_service::error::Problem;
 use hundi_gateway_service::rbac::Principal;
 use hundi_gateway_types::base::error_code::ErrorCode;
@@ -16,9 +15,7 @@ use hundi_node::api::openapi::{DescribeResponse, File as FileResponse, Schemas};
 use std::fs::Permissions;
 use std::io;
 use std::os::unix::fs::PermissionsExt;
-use std::path::{Path, PathBuf};
-use std::sync::Arc;
-use tokio::fs::{File, remove_file};
+use tokio::fs::File;
 use tokio::io::AsyncReadExt;
 use utoipa::openapi::{RefOr, Schema};
 
@@ -53,12 +50,6 @@ impl DescribeResponse for Download {
     }
 }
 
-/// Returns the paths of the temporary SQLite files. The names are fixed, so that the next backup
-/// removes any files left by a crash.
-fn temp_paths(dir: &Path) -> [PathBuf; 3] {
-    ["", "-wal", "-shm"].map(|end| dir.join(format!("backup.part{end}")))
-}
-
 pub(super) async fn backup(
     State(app): App,
     Extension(principal): Extension<Principal>,
@@ -72,41 +63,16 @@ pub(super) async fn backup(
         let detail = "another backup is in progress: retry when it has finished";
         return Err(Problem::unavailable(detail));
     };
-    let own = match write_backup(&app, &app.dir).await {
+    let own = match backups::write(&app, &app.deployment.dir).await.map(Download) {
         Err(own) if own.is_server_error() => own,
         made => return made,
     };
     // Fall back to TMPDIR: the gateway's disk may be full, which is when a backup matters most.
     let elsewhere = tempfile::Builder::new().permissions(Permissions::from_mode(0o700)).tempdir();
     let Ok(elsewhere) = elsewhere else { return Err(own) };
-    write_backup(&app, elsewhere.path()).await.map_err(|_| {
+    backups::write(&app, elsewhere.path()).await.map(Download).map_err(|_| {
         Problem::unavailable(
             "cannot write a backup to the gateway's directory or TMPDIR: see the gateway's log",
         )
     })
-}
-
-/// Writes a backup in `dir`, opens it and unlinks it, so that only the file handle remains.
-async fn write_backup(app: &Service, dir: &Path) -> Result<Download, Problem> {
-    let files = temp_paths(dir);
-    let clear = || async {
-        for file in &files {
-            // A failed removal is ignored, because the temporary file usually does not exist.
-            drop(remove_file(file).await);
-        }
-    };
-    let write = async {
-        let path = files[0].clone();
-        let begun = app.with_journal(move |journal| Backup::begin(&path, journal)).await?;
-        let (journal, of) = (Arc::clone(&app.journal), (app.network, app.number));
-        let begun = app.bank.ask(move |_| begun.catch_up(&*journal)).await??;
-        let db = Arc::clone(&app.db);
-        app.with_journal(move |journal| begun.finish(of, journal, &*db)).await?;
-        File::open(&files[0]).await.map(Download).map_err(Problem::conflict)
-    };
-    clear().await;
-    let written = write.await;
-    // The open handle stays readable after the file is unlinked.
-    clear().await;
-    written
 }

@@ -11,6 +11,8 @@ use serde::{Deserialize, Serialize};
 
 /// The payment providers and plugins that staff have disabled.
 pub const DISABLED: Collection<Component> = Collection::of("disabled component");
+/// Every bank that is or was a member, and whether it still is.
+pub const MEMBERSHIPS: Collection<(u16, bool)> = Collection::of("membership");
 /// The flows whose latest submissions have failed, keyed by [`Flow::key`].
 pub const OUTAGES: Collection<Outage> = Collection::of("rail outage");
 /// Results of reconciling payments with each provider's records, keyed by day and provider.

@@ -9,8 +9,9 @@ use hundi_gateway_types::base::bounds::DB_PAGE_ROWS;
 use hundi_gateway_types::dto::risk::{Model, Review, ReviewCause, State};
 use hundi_journal::account::CustomerId;
 use hundi_risk::card::Card;
+use hundi_risk::flows::FlowRule;
 use hundi_risk::place::Place;
-use hundi_risk::rules::Rule;
+use hundi_risk::rules::{Action, Rule};
 use serde::de::DeserializeOwned;
 use serde::{Deserialize, Serialize};
 use serde_json::{Value, json};
@@ -19,6 +20,8 @@ use std::collections::BTreeSet;
 /// Payment rules, keyed by name. Read as raw JSON, because newer releases may add rules that this
 /// one does not know.
 const RULES: Collection<Value> = Collection::of("payment rule");
+/// Flow rules, likewise.
+const FLOW_RULES: Collection<Value> = Collection::of("flow rule");
 /// Scoring models, keyed by model number.
 const MODELS: Collection<Model> = Collection::of("risk model");
 /// Two values: the number of the active scoring model, and the last journal event up to which
@@ -88,6 +91,19 @@ pub fn rules(db: &dyn Database) -> Result<Vec<StoredRule>, StoreError> {
 
 pub fn set_rule(db: &dyn Database, set: &StoredRule) -> Result<(), StoreError> {
     db.change(&put(&RULES, (set.rule.name().as_bytes(), None), Some(&json!(set)))?).map(drop)
+}
+
+pub fn flow_rules(db: &dyn Database) -> Result<Vec<FlowRule>, StoreError> {
+    Ok(FLOW_RULES.all(db)?.into_iter().filter_map(|it| serde_json::from_value(it).ok()).collect())
+}
+
+pub fn set_flow_rule(db: &dyn Database, set: &FlowRule) -> Result<(), StoreError> {
+    db.change(&put(&FLOW_RULES, (set.rule.name().as_bytes(), None), Some(&json!(set)))?).map(drop)
+}
+
+pub fn has_enabled_rule(db: &dyn Database) -> Result<bool, StoreError> {
+    Ok(rules(db)?.iter().any(|it| it.rule.action != Action::Off)
+        || flow_rules(db)?.iter().any(|it| it.action != Action::Off))
 }
 
 pub fn models(db: &dyn Database) -> Result<Vec<Model>, StoreError> {

@@ -17,7 +17,8 @@ use std::path::{Path, PathBuf};
 const CATALOGUE: &str = "SELECT type = 'table', tbl_name, sql FROM source.sqlite_master \
                          WHERE sql IS NOT NULL AND name NOT LIKE 'sqlite_%' ORDER BY 1 DESC, rowid";
 
-fn with_suffix(path: &Path, suffix: &str) -> PathBuf {
+/// Returns the path of a file that SQLite keeps beside a database.
+pub fn with_suffix(path: &Path, suffix: &str) -> PathBuf {
     let mut name = path.as_os_str().to_owned();
     name.push(suffix);
     name.into()
@@ -33,7 +34,7 @@ fn remove(path: &Path) -> io::Result<()> {
 pub(super) fn create_part(mirror: &Path) -> Result<PathBuf, StoreError> {
     let part = with_suffix(mirror, ".part");
     remove(&part).and_then(|()| create_private(&part)).map_err(|error| {
-        let advice = "check that its disk is mounted and writable. Under systemd, add its folder to \
+        let advice = "check that its disk is mounted and writable. Under systemd, add its mount point to \
                       `ReadWritePaths=`";
         unavailable(mirror, format!("{error}: {advice}"))
     })?;
@@ -104,6 +105,8 @@ pub(super) fn seed(
 pub struct Extracted {
     mirror: MirrorFile,
     path: PathBuf,
+    /// Why the mirror is known to lack acknowledged changes.
+    pub outdated: Option<&'static str>,
 }
 
 /// Copies one snapshot of a mirror to a new journal store and a new database file.
@@ -125,6 +128,14 @@ pub fn extract(
         let place = format!("copying {} to {}", path.display(), db.display());
         StoreError::Refused { place, error: error.to_string() }
     };
+    let check =
+        mirror.connection.query_row("PRAGMA quick_check(1)", (), |row| row.get::<_, String>(0));
+    if !check.is_ok_and(|it| it == "ok") {
+        let why =
+            "this mirror is truncated or damaged: use another copy, or `rebuild --from-backup`";
+        return Err(MirrorError::conflict(path, why));
+    }
+    let outdated = mirror.outdated().map_err(failed)?;
     create_private(db).map_err(|error| unavailable(path, error))?;
     let connection = begin_copy(db, path).map_err(failed)?;
     copy_tables(&connection).map_err(failed)?;
@@ -145,7 +156,7 @@ pub fn extract(
     store.commit(&batch).map_err(StoreError::from)?;
     connection.execute_batch("COMMIT; DETACH source").map_err(failed)?;
     mirror.positions = Positions::of_stores(&store, (db, &connection))?.unwrap_or(mirror.positions);
-    Ok(Extracted { mirror, path: path.to_owned() })
+    Ok(Extracted { mirror, path: path.to_owned(), outdated })
 }
 
 impl Extracted {

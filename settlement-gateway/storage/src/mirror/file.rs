@@ -3,6 +3,7 @@
 
 use super::position::{self, Position, Positions};
 use super::{BankId, MirrorError, Outage, unavailable};
+use super::{freshness, with_suffix};
 use crate::db::migrations;
 use crate::db::rows::{SqlStatement, Value};
 use crate::db::sqlite;
@@ -33,7 +34,7 @@ const LAST_COMMIT: &str = "SELECT content FROM mirror_commit WHERE store = ?1";
 const JOURNAL: &str = "journal";
 const DATABASE: &str = "database";
 
-const FOREIGN: &str = "this file is damaged, or is not a mirror: check the setting `mirror`, or move \
+const FOREIGN: &str = "this file is truncated or damaged, or is not a mirror: check the setting `mirror`, or move \
                        the file aside. A backup is restored by `rebuild --from-backup`";
 
 /// An open mirror file.
@@ -62,12 +63,16 @@ impl MirrorFile {
         if metadata.len() == 0 {
             return Ok(None);
         }
+        let has_log = with_suffix(path, "-wal").metadata().is_ok_and(|it| it.len() > 0);
         let open = || {
             let connection = Connection::open_with_flags(path, OpenFlags::SQLITE_OPEN_READ_WRITE)?;
             if !connection.table_exists(None, TABLES[0])? {
                 return Ok(None);
             }
             sqlite::configure(&connection)?;
+            if has_log {
+                freshness::finish_checkpoint(&connection)?;
+            }
             let read = |row: &rusqlite::Row<'_>| <([u8; 32], u16, u16)>::try_from(row);
             let origin =
                 connection.query_row("SELECT network, bank, format FROM mirror", (), read)?;
@@ -85,6 +90,10 @@ impl MirrorFile {
         }
         let identity = (metadata.dev(), metadata.ino());
         Ok(Some(Self { path: path.to_owned(), identity, connection, positions, format }))
+    }
+
+    pub(super) fn log_path(&self) -> PathBuf {
+        with_suffix(&self.path, "-wal")
     }
 
     /// Fails if the mirror file was moved, replaced or deleted, which SQLite would not notice.
@@ -109,6 +118,7 @@ impl MirrorFile {
         next: Positions,
         work: impl FnOnce(&Connection) -> Result<(), Outage>,
     ) -> Result<(), Outage> {
+        self.checkpoint_if_due()?;
         let all = self.connection.transaction_with_behavior(TransactionBehavior::Immediate)?;
         if read_positions(&all)? != Some(self.positions) {
             return Err("another gateway has written to it".to_owned().into());

@@ -38,6 +38,10 @@ impl Position {
         Self::try_from_slice(bytes).ok()
     }
 
+    pub(super) fn has_history_of(self, other: Self) -> bool {
+        self.history == other.history
+    }
+
     pub(super) fn next(self) -> Self {
         Self { commits: self.commits + 1, ..self }
     }

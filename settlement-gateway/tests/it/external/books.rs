@@ -5,7 +5,7 @@ use super::{Customer, FUNDS, at_bank, path, reference, withdrawal};
 use crate::client::Api;
 use crate::desk::{agree, deed, member};
 use crate::events::text;
-use crate::gateway::{midday_zone, set_trusted_skew, until};
+use crate::gateway::{DAY, advance, midday_zone, set_trusted_skew, until};
 use crate::policy::new_key;
 use hundi_gateway::base::clock::Clock;
 use hundi_rails::simulator::Simulator;
@@ -340,5 +340,35 @@ fn bad_booking_is_refused_before_approval() {
             let request = json!({ "path": "/v1/rail-bookings", "body": body, "reason": "Fee" });
             assert_outcome(&body, &maker.post("/v1/deeds", &request), Some(refusal));
         }
+    });
+}
+
+#[test]
+fn late_reversal_is_found_by_rereading_and_stated_in_camt() {
+    at_bank(|bank| {
+        let (staff, amina) = (&bank.staff, bank.customer(&["NGN"]));
+        let today = || midday_zone().moment(bank.clock.now())[..10].to_owned();
+        let (first, payout) =
+            (today(), amina.reaches(&amina.pay(&withdrawal(50_000), false), "succeeded"));
+        advance(staff, DAY);
+        until(staff, &format!("/v1/rail-reconciliations?day={first}"), |it| {
+            it["reconciliations"].as_array().unwrap().iter().any(|it| it["checked"] == 1)
+        });
+        assert!(bank.providers.flutterwave.settle(reference(&payout), Status::Failed));
+        advance(staff, 2 * DAY);
+        until(staff, &path(&payout), |it| steps(it) == ["reversal 51075"]);
+
+        let file = format!("/v1/accounts/{}/statements/{first}_{}.xml", amina.accounts[0], today());
+        let xml = String::from_utf8(staff.download(&file)).unwrap();
+        let original = format!("<EndToEndId>{}<", text(&payout["id"]));
+        let [paid, reversed] = Vec::from_iter(xml.lines().filter(|it| it.contains(&original)))[..]
+        else {
+            panic!("{xml}")
+        };
+        assert!(
+            paid.contains(">DMCT<") && paid.contains(r#"<Chrgs><Rcrd><Amt Ccy="NGN">10.75<"#),
+            "{paid}"
+        );
+        assert!(reversed.contains("</CdtDbtInd><RvslInd>true<"), "{reversed}");
     });
 }

@@ -7,9 +7,11 @@ use crate::client::Api;
 use hundi_gateway::base::clock::Clock;
 use hundi_gateway::config::Options;
 use hundi_gateway::config::settings::{RawSetting, Settings};
+use hundi_gateway::keys::{self, Access, certificates::Role};
 use hundi_gateway::recovery::rebuild::Run;
 use hundi_gateway::recovery::restore::restore;
 use hundi_gateway::storage::paths::{db_file, journal_dir};
+use hundi_gateway_runtime::recovery::files;
 use hundi_kit::wait::wait_for;
 use hundi_node::home::Home;
 use hundi_node::store::{Store, StoreOptions};
@@ -30,14 +32,17 @@ static IS_ENABLED: LazyLock<bool> = LazyLock::new(|| env::var_os("HUNDI_TEST_RES
 static READS: Mutex<BTreeMap<String, BTreeSet<(String, String)>>> = Mutex::new(BTreeMap::new());
 
 /// Files that an operator backs up separately from the journal. `page` is the tests' web wallet.
-const KEPT: [&str; 6] = ["genesis", "certificates", "gateway.toml", "keys", "hsm.json", "page"];
+const KEPT: [&str; 2] = ["keys", "page"];
+/// The files that the mirror carries.
+const CARRIED: [&str; 4] = ["genesis", "certificates", "gateway.toml", "hsm.json"];
 /// The other files that a data directory may contain. The mesh node's `store` is refilled by peers.
-const REPLACEABLE: [&str; 7] =
-    ["journal", "register.sqlite", "store", "api.", "lock", "log", "audit-state"];
+const REPLACEABLE: [&str; 8] =
+    ["journal", "register.sqlite", "store", "api.", "lock", "log", "audit-state", "last-backup"];
 
 /// API paths left out of the comparison, because they describe the process, its mesh node or the
 /// restore itself.
-const EXEMPT_PATHS: [&str; 8] = [
+const EXEMPT_PATHS: [&str; 9] = [
+    "/v1/doctor",
     "/v1/status",
     "/v1/peers",
     "/v1/backup",
@@ -109,8 +114,10 @@ impl Check {
         clock.offset().unwrap().set_skew(time.cast_signed() - clock.now().cast_signed());
         let reads = listeners.iter().map(|it| READS.lock().unwrap().remove(it.base()));
         let reads: Vec<_> = reads.map(Option::unwrap_or_default).collect();
+        let certificates = fs::read(self.home.dir().join("certificates")).unwrap();
+        Box::pin(self.rotate_keys(&clock)).await;
         let restoring = clock.clone();
-        let prepare = move || (self.copy_and_restore(&restoring), self);
+        let prepare = move || (self.copy_and_restore(&restoring, &certificates), self);
         let (homes, check) = tokio::task::spawn_blocking(prepare).await.unwrap();
         let mut copies = Vec::new();
         for home in &homes {
@@ -135,14 +142,31 @@ impl Check {
         }
     }
 
+    /// Continues with a copy of the bank that has run with a new key of each kind.
+    async fn rotate_keys(&mut self, clock: &Clock) {
+        let (home, dir) = (self.home.clone(), self.path("rotated"));
+        let rotate = move || {
+            copy_stopped(&home, &dir);
+            let home = Home::open(&dir).unwrap();
+            // Tests move the clock by years, and some have no root key.
+            for role in [Role::Issue, Role::Settle] {
+                keys::rotate(&home, &Access::demo(), role, Duration::from_secs(1 << 30)).unwrap();
+            }
+            drop(fs::remove_file(dir.join("request")));
+            keys::rotate_sealing(&home, &Access::demo()).unwrap();
+            compare_rows(&home, &dir.with_file_name("mirror"));
+            home
+        };
+        self.home = tokio::task::spawn_blocking(rotate).await.unwrap();
+        let mut setup = Setup { clock: clock.clone(), ..self.setup.clone() };
+        setup.options.mirror = Some(self.path("mirror"));
+        setup.start_copy(&self.home).await.stop().await;
+    }
+
     /// Returns a copy of the data directory, and a directory restored from the mirror.
-    fn copy_and_restore(&self, clock: &Clock) -> [Home; 2] {
+    fn copy_and_restore(&self, clock: &Clock, certificates: &[u8]) -> [Home; 2] {
         let (original, restored) = (self.path("original"), self.path("restored"));
-        // The stopped gateway may still be closing its stores.
-        let open = || Store::open(&journal_dir(&self.home), StoreOptions::default()).ok();
-        drop(wait_for("the journal's lock", open));
-        wait_for("a copy", || try_copy(self.home.dir(), &original).then_some(()));
-        mark_as_original(&original.join("journal"));
+        copy_stopped(&self.home, &original);
         fs::create_dir(&restored).unwrap();
         fs::set_permissions(&restored, original.metadata().unwrap().permissions()).unwrap();
         for entry in fs::read_dir(&original).unwrap() {
@@ -151,11 +175,13 @@ impl Check {
                 assert!(try_copy(&original.join(&name), &restored.join(&name)));
             } else {
                 assert!(
-                    REPLACEABLE.iter().any(|it| name.starts_with(it)),
+                    REPLACEABLE.iter().chain(&CARRIED).any(|it| name.starts_with(it)),
                     "{name} is not mirrored"
                 );
             }
         }
+        fs::write(restored.join("certificates"), certificates).unwrap();
+        files::unpack(&self.path("mirror"), &restored).unwrap();
         let homes = [original, restored].map(|dir| Home::open(&dir).unwrap());
         compare_rows(&homes[0], &self.path("mirror"));
         let demo = RawSetting { place: String::new(), key: "profile".into(), text: "demo".into() };
@@ -168,6 +194,14 @@ impl Check {
         );
         homes
     }
+}
+
+fn copy_stopped(home: &Home, to: &Path) {
+    // The gateway may still be closing its stores.
+    let open = || Store::open(&journal_dir(home), StoreOptions::default()).ok();
+    drop(wait_for("the journal's lock", open));
+    wait_for("a copy", || try_copy(home.dir(), to).then_some(()));
+    mark_as_original(&to.join("journal"));
 }
 
 fn try_copy(from: &Path, to: &Path) -> bool {

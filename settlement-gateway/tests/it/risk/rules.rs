@@ -283,3 +283,52 @@ async fn large_and_unusual_amounts_add_up_per_payee() {
     })
     .await;
 }
+
+#[test]
+fn flow_rules_see_other_payers_incoming_money_and_new_phones() {
+    at_a_bank(|bank, people| {
+        let [(asha, _), (mule, account), (_, other)] = [0, 1, 2]
+            .map(|it| customer(bank, &people, "Asha", &format!("+91 98765 4321{it}"), 90_000));
+        let set = |rule: &str, action: &str| {
+            bank.ok(
+                "/v1/risk/flow",
+                &json!({ "rule": rule, "action": action, "threshold": 2, "above": 10 }),
+            )
+        };
+        let is_paid = |who: &Api, to: &str, minor| pays(who, to, minor).is_null();
+
+        let ((mut phone, _), (till, payee)) =
+            (open(bank, "Binu", 11, 9_000, 9_000), open(bank, "Ravi", 12, 1, 1));
+        set("fan_in", "refuse");
+        assert!(is_paid(&asha, &account, 5_000) && is_paid(&asha, &account, 5_000), "one payer");
+        bank.submit(&[phone.pay(&till, 2_000).item]);
+        assert!(!is_paid(&asha, &payee, 2_000) && is_paid(&asha, &payee, 1_000));
+        set("fan_in", "off");
+
+        set("pass_through", "refuse");
+        assert!(is_paid(&mule, &other, 3_000) && !is_paid(&mule, &payee, 3_000));
+        set("pass_through", "off");
+        assert!(is_paid(&mule, &payee, 3_000));
+        for rule in ["fan_in", "pass_through"] {
+            assert_eq!(
+                bank.read(&format!("/v1/risk/flow-trial?rule={rule}"))["online"]["met"],
+                1,
+                "{rule}"
+            );
+        }
+        set("fan_out", "refuse");
+        assert!(!is_paid(&mule, &payee, 3_000));
+        set("fan_out", "off");
+
+        set("new_device", "refuse");
+        advance(bank, 2 * crate::gateway::DAY);
+        let (owner, thief) = (logged_in(&people, &till), crate::gateway::device(bank, 13));
+        assert!(is_paid(&owner, &other, 1_500));
+        let (author, sealing) = (thief.author.to_string(), thief.sealing.public().to_string());
+        bank.ok("/v1/grants", &json!({ "account": payee, "author": author, "sealing_key": sealing, "limit_minor": 0 }));
+        assert!(!is_paid(&owner, &account, 1_500));
+        advance(bank, 3 * 3_600);
+        assert!(is_paid(&logged_in(&people, &till), &account, 1_500));
+        assert_eq!(bank.post("/v1/risk/flow", &json!({ "rule": "fan_in", "threshold": 0 })).0, 400);
+    });
+}

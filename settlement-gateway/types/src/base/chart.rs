@@ -44,6 +44,9 @@ pub fn name(account: &Account, currency: Currency, rails: &[String]) -> String {
 
 fn subaccount(id: &CustomerId, currency: Currency, rails: &[String]) -> Option<String> {
     let known = match GeneralLedger::of(id) {
+        Some(GeneralLedger::BankLosses) => {
+            return id.0.last_chunk().map(|bank| u16::from_be_bytes(*bank).to_string());
+        }
         Some(kind) if !kind.is_per_rail() => return None,
         Some(kind) => rails.iter().map(String::as_str).find(|it| kind.account(it) == *id),
         None if *id == House::Transit.account(currency) => Some("external_payments"),

@@ -25,10 +25,12 @@ pub enum GeneralLedger {
     Losses = 7,
     /// Liability: money at a provider whose owner is not known.
     Unidentified = 8,
+    /// Expense: another bank's debt that was written off. See [`GeneralLedger::bank_losses`].
+    BankLosses = 9,
 }
 
 impl GeneralLedger {
-    const ALL: [Self; 9] = [
+    const ALL: [Self; 10] = [
         Self::Provider,
         Self::Charges,
         Self::Commission,
@@ -38,6 +40,7 @@ impl GeneralLedger {
         Self::Receivable,
         Self::Losses,
         Self::Unidentified,
+        Self::BankLosses,
     ];
 
     /// Returns the account of this type. `rail` matters only if each rail has its own.
@@ -47,6 +50,12 @@ impl GeneralLedger {
             code[1..].copy_from_slice(&blake3::derive_key("hundi 2026 rail", rail.as_bytes())[..6]);
         }
         general::account(code)
+    }
+
+    /// Returns the account for the written-off debt of one bank.
+    pub fn bank_losses(bank: u16) -> CustomerId {
+        let [high, low] = bank.to_be_bytes();
+        general::account([Self::BankLosses as u8, 0, 0, 0, 0, high, low])
     }
 
     /// Returns the type of an account, or `None` if it is not in the general ledger.
@@ -71,6 +80,7 @@ impl GeneralLedger {
             Self::Receivable => "customer_receivable",
             Self::Losses => "external_losses",
             Self::Unidentified => "unidentified_receipts",
+            Self::BankLosses => "interbank_losses",
         }
     }
 }

@@ -97,7 +97,7 @@ const CLASSES: [(&str, &[&str]); 4] = [
         "unidentified_receipts",
     ]),
     ("income", &["fee_income", "provider_commission", "exchange_margin"]),
-    ("expense", &["provider_charges", "external_losses", "loss_expense", "till_difference"]),
+    ("expense", &["provider_charges", "external_losses", "interbank_losses", "loss_expense", "till_difference"]),
 ];
 
 impl TrialLine {

@@ -6,6 +6,7 @@
 use super::extended::extend_schema;
 use hundi_risk::card::Card;
 use hundi_risk::facts::Input;
+use hundi_risk::flows::{FlowKind, FlowRule};
 use hundi_risk::rules::{Action, Kind, Rule, RuleMatch};
 use hundi_risk::train::TrainedScorecard;
 use serde::{Deserialize, Serialize};
@@ -137,19 +138,58 @@ pub struct RiskSettings {
     /// The fraud rule for large payments, which matches by amount alone. Absent if the gateway runs
     /// an older release.
     pub large: Option<SetRule>,
+    /// The rules about payees, incoming money and devices.
+    #[serde(default)]
+    pub flow_rules: Vec<SetFlowRule>,
 }
 
 impl RiskSettings {
     #[doc(hidden)]
     pub fn new(policy: Policy, large: Option<SetRule>) -> Self {
-        Self { policy, large }
+        Self { policy, large, flow_rules: Vec::new() }
     }
 }
 
 extend_schema!(RiskSettings, Policy, {
     /// The rule that matches by amount alone.
     large: Option<SetRule>,
+    /// The rules about payees, incoming money and devices.
+    flow_rules: Vec<SetFlowRule>,
 });
+
+/// A flow rule as configured.
+#[derive(Clone, Debug, PartialEq, Serialize, Deserialize, ToSchema)]
+#[non_exhaustive]
+pub struct SetFlowRule {
+    /// The rule and its parameters.
+    #[serde(flatten)]
+    pub rule: FlowRule,
+    /// An English description of the rule's condition.
+    pub text: String,
+}
+
+impl From<FlowRule> for SetFlowRule {
+    fn from(rule: FlowRule) -> Self {
+        Self { rule, text: rule.words() }
+    }
+}
+
+/// A request to update or backtest a flow rule. Omitted fields are unchanged.
+#[derive(Clone, Copy, Debug, Deserialize, ToSchema, IntoParams)]
+#[serde(deny_unknown_fields)]
+#[non_exhaustive]
+pub struct ChangeFlowRule {
+    /// The rule to update or backtest.
+    #[param(inline)]
+    pub rule: FlowKind,
+    /// The action to take on a matching online payment.
+    #[param(inline)]
+    pub action: Option<Action>,
+    /// Payers (`fan_in`), payments (`fan_out`) or hours (`pass_through`, `new_device`), from 1 to 168.
+    pub threshold: Option<u32>,
+    /// Payments up to this amount are exempt, in rupees or their worth in another currency.
+    pub above: Option<u32>,
+}
 
 /// A request to update the rule for large payments. Omitted fields are unchanged.
 #[derive(Deserialize, ToSchema)]

@@ -207,12 +207,22 @@ pub struct FullStatus {
     /// Whether a key was rotated or retired since this gateway started, so that it must restart.
     #[serde(default)]
     pub keys_changed: bool,
+    /// What `doctor` found at its last run, which is every minute.
+    #[serde(default)]
+    pub findings: Vec<Finding>,
 }
 
 impl FullStatus {
     #[doc(hidden)]
     pub fn new(base: Status, mesh: Mesh, protection: Protection) -> Self {
-        Self { base, mesh, protection, expiring_keys: Vec::new(), keys_changed: false }
+        Self {
+            base,
+            mesh,
+            protection,
+            expiring_keys: Vec::new(),
+            keys_changed: false,
+            findings: Vec::new(),
+        }
     }
 }
 
@@ -225,7 +235,29 @@ super::extended::extend_schema!(FullStatus, Status, {
     expiring_keys: Vec<ExpiringKey>,
     /// Whether a key was rotated or retired since this gateway started, so that it must restart.
     keys_changed: bool,
+    /// What `doctor` found at its last run, which is every minute.
+    findings: Vec<Finding>,
 });
+
+/// Something that makes the bank unsafe.
+#[derive(Clone, Debug, Serialize, Deserialize, ToSchema)]
+#[schema(as = DoctorFinding)]
+#[non_exhaustive]
+pub struct Finding {
+    /// The check that found it, such as `backups`.
+    pub check: String,
+    /// What is wrong.
+    pub problem: String,
+    /// How to correct it.
+    pub fix: String,
+}
+
+impl Finding {
+    #[doc(hidden)]
+    pub fn new(check: &str, problem: impl Into<String>, fix: impl Into<String>) -> Self {
+        Self { check: check.to_owned(), problem: problem.into(), fix: fix.into() }
+    }
+}
 
 /// An API key that expires within 30 days, and within a quarter of its lifetime.
 #[derive(Clone, Debug, Default, Serialize, Deserialize, ToSchema)]

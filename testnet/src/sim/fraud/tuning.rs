@@ -1,9 +1,11 @@
 //! A deterministic search for the fraud rules that detect most within a false-positive budget.
 
 use super::population::Account;
+use super::{AnyRule, hold_flow};
 use crate::town::process::check_interrupted;
 use anyhow::Result;
 use hundi_risk::card::Card;
+use hundi_risk::flows::FlowKind;
 use hundi_risk::rules::{Action, Kind, Rule};
 
 /// The values of `above` to try with every threshold.
@@ -20,7 +22,7 @@ pub(super) struct Search {
 }
 
 struct Candidate {
-    rule: Rule,
+    rule: AnyRule,
     /// The cases that it matches, ascending.
     cases: Vec<usize>,
 }
@@ -42,6 +44,9 @@ impl Search {
             candidates(Rule { until: Some(6), ..Rule::usual(Kind::Hour) }, &[22.0, 0.0]),
             candidates(Rule::usual(Kind::NewPayee), &[90.0]),
             candidates(Rule::usual(Kind::Score), &[0.5, 0.6, 0.7, 0.8, 0.9]),
+            flow_candidates(FlowKind::FanOut, &[2, 3, 4, 5]),
+            // Honest customers of this population add phones at midnight, which would flatter less than a day.
+            flow_candidates(FlowKind::NewDevice, &[24, 72]),
         ];
         let (card, mut is_fraud) = (Card::usual(), Vec::new());
         for account in accounts {
@@ -50,7 +55,7 @@ impl Search {
             let per_case = if account.fraud.is_some() { usize::MAX } else { 1 };
             for case in attempts.chunks(per_case) {
                 for candidate in rules.iter_mut().flatten() {
-                    if case.iter().any(|(attempt, _)| candidate.rule.met(attempt).is_some()) {
+                    if case.iter().any(|(attempt, _)| candidate.rule.matches(attempt)) {
                         candidate.cases.push(is_fraud.len());
                     }
                 }
@@ -62,10 +67,29 @@ impl Search {
 
     /// Returns rules that match at most `percent` of the honest payments.
     ///
-    /// The search is greedy, so a better set may exist. From no rules, it keeps changing the one
-    /// rule that detects most further episodes per further false positive.
-    pub(super) fn best(&self, percent: u64) -> Vec<Rule> {
+    /// It bisects the price of a false positive. Each step finds a local optimum, so a better set may exist.
+    pub(super) fn best(&self, percent: u64) -> Vec<AnyRule> {
         let budget = self.is_fraud.iter().filter(|it| !**it).count() as u64 * percent / 100;
+        let (mut prices, mut best) = (0..1_024, (Vec::new(), 0));
+        while !prices.is_empty() {
+            let price = prices.start + (prices.end - prices.start) / 2;
+            let (rules, matched) = self.at_price(price);
+            if matched.honest > budget {
+                prices.start = price + 1;
+                continue;
+            }
+            prices.end = price;
+            if matched.fraud > best.1 {
+                best = (rules, matched.fraud);
+            }
+        }
+        best.0
+    }
+
+    /// Keeps changing the one rule that gains most, where a false positive costs `permille` thousandths
+    /// of a detected episode.
+    fn at_price(&self, permille: u64) -> (Vec<AnyRule>, Matched) {
+        let value = |it: &Matched| i128::from(it.fraud * 1_000) - i128::from(it.honest * permille);
         let mut chosen: Vec<Option<&Candidate>> = vec![None; self.rules.len()];
         let mut now = Matched::default();
         loop {
@@ -78,20 +102,19 @@ impl Search {
                 }
                 let base =
                     self.add(Matched::default(), (0..covered.len()).filter(|it| covered[*it]));
+                changes.push((place, None, base));
                 for candidate in settings {
                     let more = candidate.cases.iter().copied().filter(|it| !covered[*it]);
-                    changes.push((place, candidate, self.add(base, more)));
+                    changes.push((place, Some(candidate), self.add(base, more)));
                 }
             }
-            changes.retain(|(_, _, next)| next.fraud > now.fraud && next.honest <= budget);
-            let best = changes.into_iter().max_by_key(|(_, _, next)| {
-                (next.fraud - now.fraud) * 1_000_000 / (next.honest.saturating_sub(now.honest) + 1)
-            });
+            changes.retain(|(_, _, next)| value(next) > value(&now));
+            let best = changes.into_iter().max_by_key(|(_, _, next)| value(next));
             let Some((place, candidate, next)) = best else { break };
-            chosen[place] = Some(candidate);
+            chosen[place] = candidate;
             now = next;
         }
-        chosen.into_iter().flatten().map(|it| it.rule).collect()
+        (chosen.into_iter().flatten().map(|it| it.rule).collect(), now)
     }
 
     fn add(&self, mut matched: Matched, cases: impl Iterator<Item = usize>) -> Matched {
@@ -107,5 +130,12 @@ fn candidates(rule: Rule, thresholds: &[f64]) -> Vec<Candidate> {
     let rules = thresholds.iter().flat_map(|&threshold| {
         ABOVE.map(|above| Rule { action: Action::Hold, threshold, above, ..rule })
     });
+    rules.map(|rule| Candidate { rule: AnyRule::Payer(rule), cases: Vec::new() }).collect()
+}
+
+fn flow_candidates(kind: FlowKind, thresholds: &[u32]) -> Vec<Candidate> {
+    let rules = thresholds
+        .iter()
+        .flat_map(|&threshold| ABOVE.map(|above| hold_flow(kind, threshold, above)));
     rules.map(|rule| Candidate { rule, cases: Vec::new() }).collect()
 }

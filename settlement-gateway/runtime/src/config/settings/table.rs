@@ -1,11 +1,10 @@
 //! Every setting's name, valid values and parser.
 
-use super::{CURRENCY_LIMITS, STORE, Settings};
+use super::{STORE, Settings};
 use crate::config::BackOffice;
 use crate::config::android::{SIGNALS_ALLOWED, parse_signals};
 use crate::config::compat::CompatApi;
 use crate::config::export_columns::Column;
-use hundi_engine::control::FullSync;
 use hundi_gateway_storage::journal::postgres::Address;
 use hundi_gateway_types::base::time_zone::Zone;
 use hundi_node_runtime::command_line::{parse_loopback, parse_reach};
@@ -15,6 +14,10 @@ use hundi_service::origin::origin;
 use std::ops::RangeInclusive;
 use std::path::PathBuf;
 use std::time::Duration;
+
+mod later;
+
+pub(super) use later::MORE_KEYS;
 
 /// Definition of one setting.
 #[derive(Clone, Copy, Debug)]
@@ -284,8 +287,15 @@ pub const KEYS: [Key; 44] = [
     },
     Key {
         name: "peers",
-        allowed: "none, or IP:PORT, one or more",
-        set: |it, text| parse_reach(text).ok().map(|peers| it.peers = peers),
+        allowed: "none, or IP:PORT or HOST:PORT, one or more",
+        set: |it, text| {
+            let (names, rest): (Vec<_>, Vec<_>) =
+                text.split(',').map(str::trim).partition(|it| is_host_and_port(it));
+            it.peer_names = names.into_iter().map(str::to_owned).collect();
+            it.peers =
+                if rest.is_empty() { Vec::new() } else { parse_reach(&rest.join(",")).ok()? };
+            Some(())
+        },
     },
     Key {
         name: "ble",
@@ -358,76 +368,6 @@ pub const KEYS: [Key; 44] = [
     },
 ];
 
-pub(super) const MORE_KEYS: &[Key] = &[
-    Key {
-        name: "extend_idle_limits",
-        allowed: "true or false",
-        set: |it, text| text.parse().ok().map(|value| it.extend_idle_limits = value),
-    },
-    Key {
-        name: "late_payment_days",
-        allowed: "90 to 3650",
-        set: |it, text| {
-            let days = text.parse::<u64>().ok().filter(|days| (90..=3_650).contains(days));
-            days.map(|days| it.late_seconds = days * 86_400)
-        },
-    },
-    Key {
-        name: "mirror",
-        allowed: "none, or the absolute path of a file on another disk",
-        set: |it, text| {
-            let is_file = text.starts_with('/') && !text.ends_with('/');
-            (is_file || text == "none").then(|| it.mirror = is_file.then(|| text.into()))
-        },
-    },
-    Key {
-        name: "full_sync",
-        allowed: "listed, customers or anybody",
-        set: |it, text| {
-            it.full_sync = match text {
-                "listed" => FullSync::Listed,
-                "customers" => FullSync::Customers,
-                "anybody" => FullSync::Anybody,
-                _ => return None,
-            };
-            Some(())
-        },
-    },
-    Key {
-        name: "rails_file",
-        allowed: "none, or the path of a TOML file",
-        set: |it, text| {
-            (!text.is_empty()).then(|| it.rails_file = (text != "none").then(|| text.into()))
-        },
-    },
-    Key {
-        name: "customer_webhook_networks",
-        allowed: "none, or networks as in 10.1.0.0/16",
-        set: |it, text| {
-            parse_list(text, parse_network).map(|value| it.webhooks.customer_networks = value)
-        },
-    },
-    Key {
-        name: "webhook_ca_file",
-        allowed: "none, or the path of a PEM file",
-        set: |it, text| {
-            (!text.is_empty()).then(|| it.webhooks.ca_file = (text != "none").then(|| text.into()))
-        },
-    },
-    Key {
-        name: "limit_defaults",
-        allowed: "rupee or local",
-        set: |it, text| {
-            matches!(text, "rupee" | "local").then(|| it.limits.is_local = text == "local")
-        },
-    },
-    Key {
-        name: CURRENCY_LIMITS,
-        allowed: "none, or entries as in IDR.voucher_max = 500000, for per_1000_inr, tier0_max, tier1_max, tier2_max, offline_payment_max, offline_limit_max, merchant_cover, voucher_min, voucher_max, second_person_above, teller_alone_up_to, limit_tiers or a fraud rule as in large_above; amounts are major units, whole except for vouchers",
-        set: |it, text| it.limits.add(text),
-    },
-];
-
 /// Returns all supported settings.
 pub fn keys() -> Vec<Key> {
     [&KEYS[..], MORE_KEYS].concat()
@@ -439,6 +379,14 @@ fn parse_list<T>(text: &str, one: fn(&str) -> Option<T>) -> Option<Vec<T>> {
     } else {
         text.split(',').map(|it| one(it.trim())).collect()
     }
+}
+
+fn is_host_and_port(text: &str) -> bool {
+    text.split_once(':').is_some_and(|(host, port)| {
+        port.parse::<u16>().is_ok()
+            && host.contains(char::is_alphabetic)
+            && host.chars().all(|it| it.is_ascii_alphanumeric() || ".-_".contains(it))
+    })
 }
 
 fn parse_percent(text: &str, least: u8) -> Option<u8> {

@@ -6,6 +6,7 @@ use hundi_gateway_storage::db::delegate_keys::KEYS;
 use hundi_gateway_storage::db::guardians::{self, Link};
 use hundi_gateway_storage::db::orders::offline::TERMINALS;
 use hundi_gateway_storage::db::payment_links::DEACTIVATED;
+use hundi_gateway_storage::db::rails::MEMBERSHIPS;
 use hundi_gateway_storage::db::rows::SqlStatement;
 use hundi_gateway_storage::db::vouchers::cancel_stmt;
 use hundi_gateway_storage::db::{
@@ -64,6 +65,8 @@ impl Fact {
             | Self::Remittance(_)
             | Self::ItemisedFrom { .. }
             | Self::CoolingOff(_)
+            | Self::Membership { .. }
+            | Self::BankWrittenOff { .. }
             | Self::Toggled { .. } => false,
         }
     }
@@ -120,7 +123,15 @@ impl Fact {
             Self::BillClaimed { .. }
             | Self::Advice { .. }
             | Self::InterbankOutcome(_)
+            | Self::BankWrittenOff { .. }
             | Self::ItemisedFrom { .. } => Vec::new(),
+            Self::Membership { bank, is_listed } => {
+                let key = bank.to_be_bytes();
+                vec![
+                    MEMBERSHIPS.forgetting(&key),
+                    MEMBERSHIPS.adding(&key, None, &(bank, is_listed))?,
+                ]
+            }
             Self::RecoveryCode(code) => code.store_stmts(db)?,
             Self::CoolingOff(period) => vec![period.store_stmt()?],
             Self::Remittance(ref remittance) => remittance.store_stmts()?,

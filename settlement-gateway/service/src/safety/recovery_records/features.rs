@@ -29,6 +29,12 @@ pub enum Feature {
     InterbankRefunds,
     /// Recovery codes, and the cooling-off period after their use.
     RecoveryCodes,
+    /// Journalled membership, and write-offs of other banks' debts.
+    Membership,
+    /// One namespace of idempotency keys for all of the bank's API keys.
+    SharedIdempotency,
+    /// Fraud rules about payees, incoming money and devices.
+    FlowRules,
 }
 
 impl Feature {
@@ -42,6 +48,7 @@ impl Feature {
             Self::ProviderAccounts | Self::Interbank => GENERAL_LEDGER_FORMAT,
             Self::InterbankRefunds => 10,
             Self::RecoveryCodes => 11,
+            Self::Membership | Self::SharedIdempotency | Self::FlowRules => 13,
         }
     }
 }
@@ -86,6 +93,7 @@ impl Fact {
             }
             Self::Remittance(_) | Self::ItemisedFrom { .. } => Feature::InterbankRefunds,
             Self::RecoveryCode(_) | Self::CoolingOff(_) => Feature::RecoveryCodes,
+            Self::Membership { .. } | Self::BankWrittenOff { .. } => Feature::Membership,
         };
         feature.min_format()
     }

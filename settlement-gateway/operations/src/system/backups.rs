@@ -1,0 +1,160 @@
+//! Backups of a running bank, and the job that encrypts, test-restores and prunes them on a schedule.
+
+use hundi_gateway_runtime::recovery::backup::Backup;
+use hundi_gateway_runtime::recovery::encrypted;
+use hundi_gateway_runtime::recovery::restore::remove_folder;
+use hundi_gateway_service::error::Problem;
+use hundi_gateway_service::{Service, blocking, run_on_thread};
+use hundi_gateway_types::base::format::show_moment;
+use hundi_node_runtime::home::replace_private;
+use jiff::Timestamp;
+use serde::{Deserialize, Serialize};
+use std::path::{Path, PathBuf};
+use std::sync::Arc;
+use std::time::Duration;
+use std::{fs, io};
+use tokio::fs::{File, remove_file};
+
+/// The record of the latest attempt, in the data directory.
+const RECORD: &str = "last-backup.json";
+/// The folder of a test restore, in the data directory. It is not encrypted, so it never stays.
+const SCRATCH: &str = "backup-test";
+const POLL_INTERVAL: Duration = Duration::from_secs(1);
+const RETRY_SECONDS: u64 = 3_600;
+/// How many backups stay whatever their age, in case the clock is wrong.
+const KEPT_MIN: usize = 3;
+
+/// The latest backup that this gateway attempted.
+#[derive(Debug, Default, Serialize, Deserialize)]
+pub struct LastBackup {
+    pub at: u64,
+    /// The scheduled backup's file. A backup by hand has none, because it may be moved.
+    pub file: Option<PathBuf>,
+    pub error: Option<String>,
+}
+
+impl LastBackup {
+    pub(super) fn read(dir: &Path) -> Option<Self> {
+        serde_json::from_slice(&fs::read(dir.join(RECORD)).ok()?).ok()
+    }
+
+    /// Records a backup by hand, unless that would hide a scheduled one.
+    pub fn record_manual(dir: &Path, at: u64) {
+        if Self::read(dir).is_none_or(|it| it.file.is_none()) {
+            Self { at, ..Self::default() }.save(dir);
+        }
+    }
+
+    fn save(&self, dir: &Path) {
+        if let Err(error) =
+            replace_private(&dir.join(RECORD), &serde_json::to_vec(self).unwrap_or_default())
+        {
+            tracing::warn!(%error, "cannot record the backup");
+        }
+    }
+}
+
+/// Writes a backup in `dir`, opens it and unlinks it, so that only the file handle remains.
+pub async fn write(app: &Service, dir: &Path) -> Result<File, Problem> {
+    let files = temp_paths(dir);
+    let clear = || async {
+        for file in &files {
+            // A failed removal is ignored, because the temporary file usually does not exist.
+            drop(remove_file(file).await);
+        }
+    };
+    let write = async {
+        let path = files[0].clone();
+        let begun = app.with_journal(move |journal| Backup::begin(&path, journal)).await?;
+        let (journal, of) = (Arc::clone(&app.journal), (app.network, app.number));
+        let begun = app.bank.ask(move |_| begun.catch_up(&*journal)).await??;
+        let db = Arc::clone(&app.db);
+        app.with_journal(move |journal| begun.finish(of, journal, &*db)).await?;
+        File::open(&files[0]).await.map_err(Problem::conflict)
+    };
+    clear().await;
+    let written = write.await;
+    // The open handle stays readable after the file is unlinked.
+    clear().await;
+    written
+}
+
+/// Returns the paths of the temporary SQLite files. The names are fixed, so that the next backup
+/// removes any files left by a crash.
+fn temp_paths(dir: &Path) -> [PathBuf; 3] {
+    ["", "-wal", "-shm"].map(|end| dir.join(format!("backup.part{end}")))
+}
+
+/// Makes the scheduled backups until shutdown. A start repeats one that failed or is missing.
+pub async fn run(app: Arc<Service>) {
+    let (deployment, schedule) = (Arc::clone(&app.deployment), &app.deployment.backups);
+    let last = run_on_thread(move |_| {
+        drop(remove_folder(&deployment.dir.join(SCRATCH)));
+        let is_there =
+            |it: &PathBuf| it.parent() == deployment.backups.dir.as_deref() && it.exists();
+        LastBackup::read(&deployment.dir)
+            .filter(|it| it.error.is_none() && it.file.as_ref().is_some_and(is_there))
+    });
+    let (mut at, mut pause) =
+        (last.await.ok().flatten().map_or(0, |it| it.at), schedule.every_seconds);
+    while let Some(folder) = &schedule.dir {
+        // A stopped bank's books may be incomplete, and must not displace good backups.
+        if app.clock.now().abs_diff(at) >= pause && !app.monitor.snapshot().stopped {
+            at = app.clock.now();
+            let file = folder.join(format!(
+                "{}{}.age",
+                prefix(&app),
+                show_moment(at).replace(['-', ':'], "")
+            ));
+            let error = back_up(&app, file.clone(), at).await.err().map(|it| it.to_dto().detail);
+            pause = if error.is_some() { RETRY_SECONDS } else { schedule.every_seconds };
+            error.iter().for_each(|error| tracing::error!(error, "the scheduled backup failed"));
+            let (last, dir) =
+                (LastBackup { at, file: Some(file), error }, app.deployment.dir.clone());
+            drop(blocking(move || last.save(&dir)).await);
+            super::doctor::refresh(&app);
+        }
+        tokio::time::sleep(POLL_INTERVAL).await;
+    }
+}
+
+fn prefix(app: &Service) -> String {
+    format!("hundi-{:.8}-{}-", app.network.to_string(), app.number)
+}
+
+async fn back_up(app: &Service, file: PathBuf, now: u64) -> Result<(), Problem> {
+    let plain = {
+        let _turn = app.backups.lock().await;
+        write(app, &app.deployment.dir).await?.into_std().await
+    };
+    let (deployment, network, number, prefix) =
+        (Arc::clone(&app.deployment), app.genesis.clone(), app.number, prefix(app));
+    let done = run_on_thread(move |is_wanted| {
+        // A backup that fails its test stays under this name until the next attempt.
+        let untested = file.with_file_name(format!("{prefix}untested"));
+        let (folder, scratch) = (file.with_file_name("."), deployment.dir.join(SCRATCH));
+        let key = encrypted::encrypt(plain, &deployment.backups.recipients, &untested);
+        let key = key.inspect_err(|_| drop(fs::remove_file(&untested)))?;
+        fs::create_dir(&scratch)?;
+        let tested =
+            encrypted::test_restore((&untested, key), &scratch, (&network, number), is_wanted);
+        remove_folder(&scratch).and(tested)?;
+        fs::rename(untested, file)?;
+        fs::File::open(&folder)?.sync_all()?;
+        prune(&folder, &prefix, now.saturating_sub(deployment.backups.keep_seconds))
+    });
+    done.await?.map_err(Problem::conflict)
+}
+
+/// Deletes this bank's backups from before the time `oldest`.
+fn prune(folder: &Path, prefix: &str, oldest: u64) -> io::Result<()> {
+    let dated = |entry: fs::DirEntry| {
+        let at: Timestamp =
+            entry.file_name().to_str()?.strip_prefix(prefix)?.strip_suffix(".age")?.parse().ok()?;
+        Some((at.as_second().cast_unsigned(), entry.path()))
+    };
+    let mut all = Vec::from_iter(fs::read_dir(folder)?.flatten().filter_map(dated));
+    all.sort();
+    let mut expired = all.iter().rev().skip(KEPT_MIN).filter(|(at, _)| *at < oldest);
+    expired.try_for_each(|(_, file)| fs::remove_file(file))
+}

@@ -1,0 +1,149 @@
+//! `doctor`: finds what makes a bank unsafe. A running gateway repeats the checks, so that the
+//! command, the back office and the alerts show the same findings.
+
+pub mod checks;
+mod tls;
+
+use super::{expiring_keys, status};
+use hundi_gateway_runtime::telemetry::stalls::STALL_TIMEOUT;
+use hundi_gateway_service::command::{Call, Command, read};
+use hundi_gateway_service::error::Problem;
+use hundi_gateway_service::{Service, run_on_thread};
+use hundi_gateway_types::base::format::show_moment;
+use hundi_gateway_types::dto::staff::Role::Admin;
+use hundi_gateway_types::dto::status::Finding;
+use serde::{Deserialize, Serialize};
+use std::sync::{Arc, Mutex, PoisonError};
+use std::time::Duration;
+use tokio::sync::Notify;
+use utoipa::ToSchema;
+
+pub fn commands() -> Vec<Command> {
+    let run = |call: Call| async move { examine(&call.app).await };
+    vec![read("/v1/doctor", "Check that the bank is set up safely", run).requires_role(Admin)]
+}
+
+/// Every check, in the order of a report.
+pub const CHECKS: [&str; 11] = [
+    "books",
+    "backups",
+    "mirror",
+    "disks",
+    "keys",
+    "tls",
+    "clock",
+    "mesh",
+    "staff",
+    "fraud_rules",
+    "pool",
+];
+/// The checks that need the journal or the customer database.
+const OF_STORES: [&str; 5] = ["mirror", "clock", "staff", "fraud_rules", "pool"];
+
+const INTERVAL: Duration = Duration::from_secs(60);
+
+/// The result of all checks.
+#[derive(Debug, Serialize, Deserialize, ToSchema)]
+pub struct DoctorReport {
+    /// What is unsafe.
+    pub findings: Vec<Finding>,
+    /// The checks without a finding. One that could not run is in neither list.
+    pub passed: Vec<String>,
+}
+
+impl DoctorReport {
+    /// Adds the findings from the stores, or the reason why they cannot be read.
+    pub fn new(mut findings: Vec<Finding>, of_stores: Result<Vec<Finding>, String>) -> Self {
+        let skipped = if of_stores.is_ok() { &[][..] } else { &OF_STORES };
+        findings.extend(of_stores.unwrap_or_else(|why| {
+            let fix = "start a new bank's gateway. Otherwise check the disks and the database, or run `hundi-gateway restore`";
+            vec![Finding::new("books", format!("the books cannot be read: {why}"), fix)]
+        }));
+        findings.sort_by_key(|it| CHECKS.iter().position(|check| *check == it.check));
+        let has_passed =
+            |check: &&str| !skipped.contains(check) && findings.iter().all(|it| it.check != *check);
+        Self {
+            passed: CHECKS.into_iter().filter(has_passed).map(str::to_owned).collect(),
+            findings,
+        }
+    }
+}
+
+#[derive(Debug, Default)]
+struct Latest {
+    findings: Mutex<Vec<Finding>>,
+    is_stale: Notify,
+}
+
+pub(super) fn latest(app: &Service) -> Vec<Finding> {
+    app.domain::<Latest>().findings.lock().unwrap_or_else(PoisonError::into_inner).clone()
+}
+
+/// Repeats the checks now.
+pub(super) fn refresh(app: &Service) {
+    app.domain::<Latest>().is_stale.notify_one();
+}
+
+/// Repeats the checks until shutdown. A sandbox has nothing to protect.
+pub async fn run(app: Arc<Service>) {
+    while !app.state.config.is_sandbox {
+        if let Err(problem) = examine(&app).await {
+            tracing::warn!(?problem, "cannot check the bank; will retry");
+        }
+        _ = tokio::time::timeout(INTERVAL, app.domain::<Latest>().is_stale.notified()).await;
+    }
+}
+
+async fn examine(app: &Service) -> Result<DoctorReport, Problem> {
+    let (deployment, now) = (Arc::clone(&app.deployment), app.clock.now());
+    let (findings, is_stalled) =
+        run_on_thread(move |_| checks::of_machine(&deployment, now)).await?;
+    let of_stores = match is_stalled || app.monitor.is_commit_stalled() {
+        true => None,
+        false => tokio::time::timeout(2 * STALL_TIMEOUT, of_stores(app)).await.ok(),
+    };
+    let of_stores =
+        of_stores.map_or(Err(checks::STALLED.to_owned()), |it| it.map_err(|it| it.to_dto().detail));
+    let report = DoctorReport::new(findings, of_stores);
+    for check in CHECKS {
+        app.monitor
+            .metrics
+            .set_findings(check, report.findings.iter().filter(|it| it.check == check).count());
+    }
+    app.domain::<Latest>()
+        .findings
+        .lock()
+        .unwrap_or_else(PoisonError::into_inner)
+        .clone_from(&report.findings);
+    Ok(report)
+}
+
+async fn of_stores(app: &Service) -> Result<Vec<Finding>, Problem> {
+    let (deployment, clock) = (Arc::clone(&app.deployment), app.clock.clone());
+    let mut findings = app.with_db(move |db| checks::of_database(&deployment, db)).await?;
+    findings.extend(app.bank.ask(move |bank| checks::of_books(bank, &clock)).await?);
+    for (store, why) in app.monitor.unwritable_stores() {
+        findings.push(Finding::new(
+            "disks",
+            format!("{store} is not writable: {why}"),
+            checks::DISK_FIX,
+        ));
+    }
+    if status::have_keys_changed(app) {
+        findings.push(Finding::new(
+            "keys",
+            "a key was rotated or retired, but is still in use",
+            "restart the gateway",
+        ));
+    }
+    for key in expiring_keys::of_bank(app).await? {
+        let problem =
+            format!("the API key \"{}\" expires on {}", key.name, show_moment(key.expires_at));
+        findings.push(Finding::new(
+            "keys",
+            problem,
+            format!("run `hundi-gateway api-key rotate {}`", key.id),
+        ));
+    }
+    Ok(findings)
+}

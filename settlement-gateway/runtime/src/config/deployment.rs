@@ -1,0 +1,69 @@
+//! How a gateway is deployed: the settings that `doctor` and the backup job need.
+
+use super::webhooks::Webhooks;
+use super::{Config, Options};
+use crate::telemetry::stalls::folder_of;
+use hundi_engine::control::FullSync;
+use hundi_gateway_storage::journal::JournalLocation;
+use std::path::{Path, PathBuf};
+
+/// The schedule of encrypted backups.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct Backups {
+    /// Without a folder, the gateway makes none.
+    pub dir: Option<PathBuf>,
+    /// Public `age` keys.
+    pub recipients: Vec<String>,
+    pub every_seconds: u64,
+    pub keep_seconds: u64,
+}
+
+impl Default for Backups {
+    fn default() -> Self {
+        Self { dir: None, recipients: Vec::new(), every_seconds: 86_400, keep_seconds: 35 * 86_400 }
+    }
+}
+
+#[derive(Clone, Debug)]
+pub struct Deployment {
+    pub dir: PathBuf,
+    pub is_demo: bool,
+    pub is_postgres: bool,
+    pub mirror: Option<PathBuf>,
+    pub operations_file: Option<PathBuf>,
+    pub backups: Backups,
+    /// The name and value of each setting for a URL that people open.
+    pub urls: Vec<(&'static str, Option<String>)>,
+    pub webhooks: Webhooks,
+    pub full_sync: FullSync,
+    /// The daily limits that are not set.
+    pub unset_limits: Vec<&'static str>,
+}
+
+impl Deployment {
+    pub fn new(config: &Config, options: &Options) -> Self {
+        let public = config.people.as_ref().map(|it| ("public_url", it.url.clone()));
+        let back_office = config.desk.url.clone().map(|url| ("backoffice_url", Some(url)));
+        let is_postgres = config.store != JournalLocation::Directory;
+        Self {
+            dir: config.home.dir().to_owned(),
+            is_demo: config.access.demo,
+            is_postgres,
+            mirror: options.mirror.clone().filter(|_| !is_postgres),
+            operations_file: config.operations_file.clone(),
+            backups: options.backups.clone(),
+            urls: public.into_iter().chain(back_office).collect(),
+            webhooks: options.webhooks.clone(),
+            full_sync: options.full_sync,
+            unset_limits: options.limits.unset_day_limits(),
+        }
+    }
+
+    /// Returns the folders without which the gateway cannot run.
+    pub fn folders(&self) -> Vec<&Path> {
+        let files = self.mirror.iter().chain(&self.operations_file).map(|it| folder_of(it));
+        let mut folders = Vec::from_iter(files.chain([&*self.dir]));
+        folders.dedup();
+        folders
+    }
+}

@@ -1,0 +1,166 @@
+//! Copies of the bank's non-secret files. Each start stores them in the customer database, so the
+//! mirror and every backup carry them.
+
+use super::rebuild::RebuildError;
+use super::restore::failed_at;
+use crate::keys::certificates::CERTIFICATES_FILE;
+use crate::keys::{HSM_FILE, SETTINGS_FILE};
+use data_encoding::BASE64;
+use hundi_gateway_storage::db::Database;
+use hundi_gateway_storage::db::collections::Collection;
+use hundi_gateway_storage::journal::StoreError;
+use hundi_gateway_storage::mirror::{self, BankId};
+use hundi_gateway_storage::paths::db_file;
+use hundi_journal::input::Keys;
+use hundi_node_runtime::home::{Home, HomeError};
+use hundi_service::pasted;
+use rusqlite::{Connection, OpenFlags};
+use serde::{Deserialize, Serialize};
+use std::collections::{BTreeMap, BTreeSet};
+use std::fs;
+use std::path::{Path, PathBuf};
+
+const STORED: Collection<BankFiles> = Collection::of("bank files");
+const KEY: &[u8] = b"last start";
+const SELECT: &str = "SELECT body FROM drawer WHERE kind = 'bank files'";
+
+const GENESIS: &str = "genesis";
+/// The files of the data directory. The genesis comes last, because it marks a finished directory.
+const OWN: [&str; 4] = [CERTIFICATES_FILE, HSM_FILE, SETTINGS_FILE, GENESIS];
+
+/// What a gateway ran with at its last start.
+#[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize)]
+pub struct BankFiles {
+    /// Base64 contents, by name in the data directory or by absolute path.
+    files: BTreeMap<String, String>,
+    /// The public sealing keys, newest first.
+    pub(crate) sealing: Vec<String>,
+    /// The current mirror, and former ones that could not be marked as retired yet.
+    mirrors: BTreeSet<PathBuf>,
+}
+
+impl BankFiles {
+    /// Reads the data directory's files, and the settings files `others`.
+    pub fn collect(home: &Home, others: &[PathBuf], keys: &Keys, mirror: Option<&Path>) -> Self {
+        let others =
+            others.iter().filter_map(|it| Some(std::path::absolute(it).ok()?.to_str()?.to_owned()));
+        let names = OWN.map(str::to_owned).into_iter().chain(others);
+        Self {
+            files: names.filter_map(|name| read(home, &name).map(|it| (name, it))).collect(),
+            sealing: keys.sealing.iter().map(|it| it.public().to_string()).collect(),
+            mirrors: mirror.map(Path::to_owned).into_iter().collect(),
+        }
+    }
+
+    pub(crate) fn load(db: &dyn Database) -> Result<Option<Self>, StoreError> {
+        STORED.get(db, KEY)
+    }
+
+    /// Stores the copies, and retires any mirror that the bank no longer uses.
+    pub fn save(mut self, home: &Home, bank: BankId, db: &dyn Database) -> Result<(), StoreError> {
+        let (before, current) = (Self::load(db)?.unwrap_or_default(), self.mirrors.clone());
+        for former in before.mirrors.difference(&current) {
+            let (path, own) = (former.clone(), db_file(home));
+            let retire = move || own.exists() && mirror::retire(&path, bank, &own).unwrap_or(false);
+            if crate::telemetry::stalls::within_timeout(retire) != Some(true) {
+                self.mirrors.insert(former.clone());
+            }
+        }
+        if self != before {
+            db.change(&[STORED.forgetting(KEY), STORED.adding(KEY, None, &self)?])?;
+        }
+        Ok(())
+    }
+
+    /// Finds the settings files that are missing or differ here, and returns a warning for each.
+    /// With `writes`, puts their copies into the data directory.
+    pub(crate) fn compare(&self, home: &Home, writes: bool) -> Result<Vec<String>, HomeError> {
+        let mut warnings = Vec::new();
+        for (name, stored) in &self.files {
+            if !is_settings(name) || read(home, name).as_ref() == Some(stored) {
+                continue;
+            }
+            let mut warning =
+                format!("{name} is missing, or differs from the one that the bank last ran with");
+            if writes {
+                let copy =
+                    format!("restored{}", Path::new("/").join(name).display()).replace('/', "-");
+                home.replace(&copy, &BASE64.decode(stored.as_bytes()).unwrap_or_default())?;
+                warning += &format!(": see {}", home.dir().join(copy).display());
+            }
+            warnings.push(warning);
+        }
+        Ok(warnings)
+    }
+}
+
+/// Sets up a data directory without a genesis from a mirror or backup. Keeps the files that are there,
+/// and does nothing if `source` carries none.
+pub fn unpack(source: &Path, dir: &Path) -> Result<(), RebuildError> {
+    source.metadata().map_err(failed_at(source))?;
+    let Some(stored) = read_stored(source) else { return Ok(()) };
+    let home = Home::create(dir)?;
+    for name in OWN.into_iter().filter(|it| !dir.join(it).exists()) {
+        if let Some(Ok(bytes)) = stored.files.get(name).map(|it| BASE64.decode(it.as_bytes())) {
+            home.replace(name, &bytes)?;
+        }
+    }
+    Ok(())
+}
+
+fn read_stored(source: &Path) -> Option<BankFiles> {
+    // Otherwise SQLite would create the missing log, or fail on a read-only disk.
+    let is_immutable = !mirror::with_suffix(source, "-wal").exists();
+    let path = String::from_iter(
+        source.as_os_str().as_encoded_bytes().iter().map(|it| format!("%{it:02x}")),
+    );
+    let flags = OpenFlags::SQLITE_OPEN_READ_ONLY | OpenFlags::SQLITE_OPEN_URI;
+    let db =
+        Connection::open_with_flags(format!("file:{path}?immutable={is_immutable}"), flags).ok()?;
+    serde_json::from_str(&db.query_row(SELECT, (), |row| row.get::<_, String>(0)).ok()?).ok()
+}
+
+fn is_settings(name: &str) -> bool {
+    name == SETTINGS_FILE || !OWN.contains(&name)
+}
+
+fn read(home: &Home, name: &str) -> Option<String> {
+    let mut bytes = fs::read(home.dir().join(name)).ok()?;
+    if is_settings(name) {
+        bytes = without_secrets(&pasted::text_of(&bytes)?).into_bytes();
+    }
+    Some(BASE64.encode(&bytes))
+}
+
+/// Replaces each value that has a password or key in a URL by one that is invalid.
+fn without_secrets(settings: &str) -> String {
+    let clean = |line: &str| {
+        let url = line.split_once("://").map_or("", |(_, url)| url).to_lowercase();
+        let is_secret = url.rsplit_once('@').is_some_and(|(user, _)| user.contains(':'))
+            || ["password=", "secret=", "key=", "token=", "id="].iter().any(|it| url.contains(it));
+        let name = line.split(['=', ':']).next().unwrap_or_default();
+        if is_secret {
+            format!("{name}= \"ENTER AGAIN: this held a secret\"\n")
+        } else {
+            line.to_owned()
+        }
+    };
+    settings.split_inclusive('\n').map(clean).collect()
+}
+
+#[cfg(test)]
+mod tests {
+    use super::without_secrets;
+
+    #[test]
+    fn passwords_in_urls_are_left_out() {
+        let public = "store = 'postgres://hundi@db:5432/bank?sslmode=require'\r\nmdns = false";
+        assert_eq!(without_secrets(public), public);
+        for url in
+            ["postgres://a:pw@db/b", "postgres://db/b?password=pw", "https://r.example/?app_id=pw"]
+        {
+            let stored = without_secrets(&format!("url = '{url}'\nmdns = false"));
+            assert_eq!(stored, "url = \"ENTER AGAIN: this held a secret\"\nmdns = false");
+        }
+    }
+}

@@ -1,0 +1,61 @@
+//! Each check of `doctor` fails here. `testnet/deploy/start.sh` sees all of them pass.
+
+use super::{Bank, report};
+use crate::command_line::{connect, json, spawn_with};
+use crate::events::text;
+use crate::gateway::{DAY, advance, device, open};
+use serde_json::{Value, json};
+
+fn examine(bank: &Bank) -> Value {
+    let (exit, found) = report(&bank.dir, &["doctor"]);
+    assert_eq!(exit, Some(1), "{found}");
+    found
+}
+
+fn problems(bank: &Bank, check: &str) -> String {
+    let found = examine(bank);
+    let all = found["findings"].as_array().unwrap().iter().inspect(|it| assert_ne!(it["fix"], ""));
+    all.filter(|it| it["check"] == check).map(|it| text(&it["problem"])).collect()
+}
+
+#[test]
+fn command_status_and_metrics_agree_whether_running_or_stopped() {
+    let bank = Bank::new();
+    bank.set("backoffice_url = 'http://localhost'");
+    assert!(problems(&bank, "books").contains("cannot be read"));
+    let (process, api) = bank.start();
+    let running = examine(&bank);
+    assert_eq!(running["passed"], json!(["books", "disks", "clock", "pool"]));
+    assert_eq!(api.read("/v1/status")["findings"], running["findings"]);
+    let metrics = String::from_utf8(api.download("/metrics")).unwrap();
+    assert!(metrics.contains("doctor_findings{check=\"staff\"} 3"), "{metrics}");
+    process.terminate().unwrap();
+    assert_eq!(examine(&bank), running);
+
+    bank.shell("mv disk removed; rm bank/keys/bank");
+    assert!(problems(&bank, "disks").ends_with("disk is missing"));
+    assert!(problems(&bank, "keys").contains("cannot start"));
+}
+
+#[test]
+fn old_backup_unfunded_guarantee_and_wrong_clock_are_found() {
+    let bank = Bank::new();
+    let (process, api) = (spawn_with(&bank.dir, &["--test-clock", "0"], &[]), connect(&bank.dir));
+    let ((_, account), phone) = (open(&api, "Asha", 11, 501, 1), device(&api, 12));
+    let grant = json!({
+        "account": account, "author": phone.author.to_string(), "limit_minor": 100,
+        "sealing_key": phone.sealing.public().to_string(), "guarantee_minor": 300,
+    });
+    api.ok("/v1/grants", &grant);
+    assert!(problems(&bank, "pool").contains("lacks 3.00 INR"));
+    json(&bank.dir, &["operate", "provision", "3", "--currency", "INR"]);
+    assert_eq!(problems(&bank, "pool"), "");
+
+    json(&bank.dir, &["backup", &bank.path("backup")]);
+    assert!(problems(&bank, "backups").contains("not scheduled"));
+    advance(&api, 2 * DAY);
+    assert!(problems(&bank, "backups").contains("the last backup is from"));
+    json(&bank.dir, &["account", "fund", &account, "1"]);
+    process.terminate().unwrap();
+    assert!(problems(&bank, "clock").contains("far from the last event"));
+}
