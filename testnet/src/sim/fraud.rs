@@ -29,12 +29,13 @@ const BUDGETS_PERCENT: [u64; 4] = [1, 2, 5, 10];
 
 /// The recommended rules: what [`tune`] finds for a budget of 1%. A test compares them with the
 /// commands in `docs/operating/risk.md`.
-const RECOMMENDED: [AnyRule; 5] = [
-    hold(Kind::Velocity, 2.0, None, 5_000),
-    hold(Kind::Amount, 40.0, None, 2_000),
-    hold(Kind::Hour, 22.0, Some(6), 1_000),
-    hold(Kind::NewPayee, 90.0, None, 20_000),
-    hold(Kind::Score, 0.9, None, 1_000),
+const RECOMMENDED: [AnyRule; 6] = [
+    hold(Kind::Velocity, 8.0, None, 0),
+    hold(Kind::Amount, 40.0, None, 15_000),
+    hold(Kind::NewPayee, 90.0, None, 50_000),
+    hold(Kind::Score, 0.9, None, 7_500),
+    hold_flow(FlowKind::FanOut, 3, 500),
+    hold_flow(FlowKind::NewDevice, 24, 500),
 ];
 
 const fn hold(rule: Kind, threshold: f64, until: Option<u8>, above: u32) -> AnyRule {

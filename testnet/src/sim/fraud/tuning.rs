@@ -21,6 +21,9 @@ pub(super) struct Search {
     is_fraud: Vec<bool>,
 }
 
+/// The setting of each rule, if it is on, and what they match together.
+type Choice<'a> = (Vec<Option<&'a Candidate>>, Matched);
+
 struct Candidate {
     rule: AnyRule,
     /// The cases that it matches, ascending.
@@ -67,31 +70,40 @@ impl Search {
 
     /// Returns rules that match at most `percent` of the honest payments.
     ///
-    /// It bisects the price of a false positive. Each step finds a local optimum, so a better set may exist.
+    /// It bisects the price of a false positive, and spends what each price leaves of the budget. Each
+    /// step finds a local optimum, so a better set may exist.
     pub(super) fn best(&self, percent: u64) -> Vec<AnyRule> {
         let budget = self.is_fraud.iter().filter(|it| !**it).count() as u64 * percent / 100;
+        let gain = |it: &Matched, permille| {
+            i128::from(it.fraud * 1_000) - i128::from(it.honest * permille)
+        };
         let (mut prices, mut best) = (0..1_024, (Vec::new(), 0));
         while !prices.is_empty() {
             let price = prices.start + (prices.end - prices.start) / 2;
-            let (rules, matched) = self.at_price(price);
-            if matched.honest > budget {
+            let none = (vec![None; self.rules.len()], Matched::default());
+            let priced = self.climb(none, |it| gain(it, price));
+            if priced.1.honest > budget {
                 prices.start = price + 1;
-                continue;
+            } else {
+                prices.end = price;
             }
-            prices.end = price;
-            if matched.fraud > best.1 {
-                best = (rules, matched.fraud);
+            let within = |it: &Matched| {
+                if it.honest > budget { -i128::from(it.honest) } else { gain(it, 1) }
+            };
+            let (chosen, matched) = self.climb(priced, within);
+            if matched.honest <= budget && matched.fraud > best.1 {
+                best = (chosen, matched.fraud);
             }
         }
-        best.0
+        best.0.into_iter().flatten().map(|it| it.rule).collect()
     }
 
-    /// Keeps changing the one rule that gains most, where a false positive costs `permille` thousandths
-    /// of a detected episode.
-    fn at_price(&self, permille: u64) -> (Vec<AnyRule>, Matched) {
-        let value = |it: &Matched| i128::from(it.fraud * 1_000) - i128::from(it.honest * permille);
-        let mut chosen: Vec<Option<&Candidate>> = vec![None; self.rules.len()];
-        let mut now = Matched::default();
+    /// Keeps changing the one rule that raises `value` most.
+    fn climb<'a>(
+        &'a self,
+        (mut chosen, mut now): Choice<'a>,
+        value: impl Fn(&Matched) -> i128,
+    ) -> Choice<'a> {
         loop {
             let mut changes = Vec::new();
             for (place, settings) in self.rules.iter().enumerate() {
@@ -114,7 +126,7 @@ impl Search {
             chosen[place] = candidate;
             now = next;
         }
-        (chosen.into_iter().flatten().map(|it| it.rule).collect(), now)
+        (chosen, now)
     }
 
     fn add(&self, mut matched: Matched, cases: impl Iterator<Item = usize>) -> Matched {
