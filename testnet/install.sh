@@ -122,7 +122,7 @@ install_patroni() {
         has_package patroni || new+=(patroni)
     fi
     install_postgres
-    packages etcd-server python3-etcd patroni openssl
+    packages etcd-server python3-etcd python3-idna patroni openssl
     for service in "${new[@]}"; do
         systemctl disable "$service" >/dev/null 2>&1 || true
     done

@@ -52,7 +52,7 @@ export function Account({ own, go }) {
     ${device.frozen
       ? html`<p>${device.reserved_minor > 0 ? say("comes-back", { sum: money(device.reserved_minor, account.currency), day: date(device.back_by) }) : say("was-lost")}</p>`
       : html`<button class="or" onClick=${() => lose(device)}>${say("report-lost")}</button>`}</li>`;
-  const line = (line) => html`<li class="line"><span class="who">${line.step && externalFeature ? externalFeature.stepText(line.step) : line.counterparty ? called(line) : line.name ?? say(`line-${line.what}`)}</span>
+  const line = (line) => html`<li class="line"><span class="who">${line.step && externalFeature ? externalFeature.stepText(line.step) : line.counterparty ? called(line) : externalFeature?.savingsText(line) ?? line.name ?? say(`line-${line.what}`)}</span>
     <span class="much">${line.change_minor < 0 ? "− " : ""}${money(Math.abs(line.change_minor), account.currency)}</span>
     <span class="soft small">${day(line.at)}${line.what === "refund" ? ` · ${say("line-refund")}` : ""}</span></li>`;
   return html`<section class="screen"><${Bar} title=${account?.name ?? say("account")} />

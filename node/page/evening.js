@@ -7,6 +7,7 @@ import { back } from "/page/navigation.js";
 import { Dock, Icon, Small, Sum } from "/page/parts.js";
 import { bankNow, dayOf, ownTill, takings } from "/page/payment.js";
 import { useShare } from "/page/picture.js";
+import { externalFeature } from "/page/rails.js";
 import { partPayments, restRequests } from "/page/sale.js";
 import { paidTowards } from "/page/voucher-sale.js";
 import { date, day, money, say } from "/page/words.js";
@@ -54,7 +55,7 @@ export function Evening({ own, claims, list, balance, account, go }) {
     <div class="body"><ul class="times">${rows.map(([name, count, sum]) => html`<li><span>${say(name)}</span><${Tally} count=${count} /><b>${sum}</b></li>`)}</ul>
       ${notes.map((text) => html`<p class="soft small">${text}</p>`)}<${Problem} text=${problem || refusal?.message} />
       <div class="links"><button class="text" onClick=${() => go("History")}>${say("history")}</button>
-        ${account && html`<${ShopLink} own=${own} fail=${setRefusal} />`}</div></div>
+        ${account && html`<${ShopLink} own=${own} fail=${setRefusal} />`}</div>${externalFeature?.savingsEntryPoints(go)}</div>
     <${Dock}><${Small} icon="back" text=${say("back")} onClick=${back} />
       <button class="do" onClick=${() => share.card("hundi-day", card)}><${Icon} name="share" />${say("share-day")}</button></${Dock}></section>`;
 }

@@ -8,11 +8,11 @@ import { useEffect, useLayoutEffect, useState } from "/page/vendor/preact.js";
 /** @typedef {{ screen: string, visit?: number, memory?: Record<string, any>, [prop: string]: any }} Route */
 
 /** Screens that send a payment or show its result. Back from them must not lead to the Pay button again. */
-const OUTCOMES = ["ExternalSend", "Online", "OrderCollected", "OrderPaid", "OrderSigned"];
+const OUTCOMES = ["ExternalSend", "Online", "OrderCollected", "OrderPaid", "OrderSigned", "SavingsSend"];
 /** Screens whose job is done once they have led on. */
 const TRANSIENT = new Set([
   "CheckPayment", "Digits", "ExternalSend", "FamilyApprove", "FamilyCode", "FamilyInvite", "FamilyRules", "Laptop", "NewAlias",
-  "NewVoucher", "Online", "Person", "Recovery", "RotateAlias", "Setup", "ShortCode", "StatementConsent",
+  "NewVoucher", "Online", "Person", "Recovery", "RotateAlias", "SavingsSend", "Setup", "ShortCode", "StatementConsent",
   ...["Amounts", "Cash", "Collect", "Enter", "NewBill", "NewRefund", "Shop"].map((page) => `Groups ${page}`),
 ]);
 

@@ -23,7 +23,7 @@ export const toSubmission = ({ key, path = PAYMENTS, order, amount_minor, reques
   ({ key, path, order, amount_minor, request, counterparty, name, memo, held_until, context: { to, isOlder, hold, target, link } });
 
 /** Payments that were sent and have no answer, also those of the `hundi` command. Each is paid once however often it is sent. */
-export const unanswered = () => wallet.submissions.filter(({ path }) => !/\/(external-payments|refunds)$/.test(path)).map(({ context, path, ...sent }) =>
+export const unanswered = () => wallet.submissions.filter(({ path }) => !/\/(external-payments|refunds|savings\/transfers)$/.test(path)).map(({ context, path, ...sent }) =>
   ({ ...sent, ...context, path: path === PAYMENTS ? undefined : path, currency: wallet.balance.currency, returned_minor: 0, direction: "out", kind: "payment", state: "signed" }));
 
 /** Finds a payment in the list. The bank knows a sale by its request, and nobody's code on a wall. */

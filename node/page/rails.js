@@ -52,5 +52,6 @@ export function useExternal(bank) {
   redraw = () => setVersion({});
   useEffect(() => { if (account) refreshRails(account.currency).catch(() => {}); }, [Boolean(account)]);
   useEffect(() => account && externalFeature?.follow(account, credits), [Boolean(account), externalFeature, credits, JSON.stringify(account?.debts)]);
+  useEffect(() => account && externalFeature?.followSavings(account.account), [Boolean(account), externalFeature, offer]);
   return { ...bank, credits: useMemo(() => externalFeature?.merge(credits) ?? credits, [credits, externalFeature, version, language]) };
 }

@@ -21,7 +21,8 @@ const FEATURES = {
 
   aliases: ["Alias", "Aliases", "ConfirmPayee", "NewAlias", "PayTo", "RotateAlias"],
 
-  external: ["AddMoney", "Airtime", "ExternalConfirm", "ExternalReceipt", "ExternalSend", "ForeignCode", "PayMember", "Withdraw"],
+  external: ["AddMoney", "Airtime", "ExternalConfirm", "ExternalReceipt", "ExternalSend", "ForeignCode", "FromSavings", "PayMember", "SavingsSend", "SavingsSweep",
+    "ToSavings", "Withdraw"],
 
   family: ["Family", "FamilyApprove", "FamilyCode", "FamilyDigest", "FamilyInvite", "FamilyLog", "FamilyMember", "FamilyRules"],
 

@@ -21,6 +21,7 @@ import { VerifyPhone } from "/counter/phone.js";
 import { Programs } from "/counter/programs.js";
 import { Request } from "/counter/request.js";
 import { Rules } from "/counter/rules.js";
+import { Savings } from "/counter/savings.js";
 import { Send } from "/counter/send.js";
 import { Shop } from "/counter/shop/app.js";
 import { Statement } from "/counter/statement.js";
@@ -48,6 +49,7 @@ const SCREENS = {
   statement: ({ of }) => html`<${Statement} key=${of} ward=${of} />`,
   shop: ({ of, month: id }) => html`<${Shop} tab=${of} id=${id} />`,
   move: () => html`<${Move} />`,
+  savings: () => html`<${Savings} />`,
   exchange: () => html`<${Exchange} />`,
   "merchant-code": () => html`<${MerchantCode} />`,
   phone: () => html`<${VerifyPhone} />`,

@@ -10,9 +10,9 @@ import { change, clock, date, day, money, say, told } from "/counter/words.js";
  * @typedef {{ type: string, currency: string, amount_minor: number, fee_minor: number, total_minor: number, receive_currency: string,
  *   receive_minor: number, rate: string | null, to_name: string, to_detail: string }} Terms
  * @typedef {Terms & { id: string, status: string, created: number, memo: string | null, planned_rail: string,
- *   actual_rail: string, steps?: Step[], owed_minor?: number, refund_of?: string }} Payment
+ *   actual_rail: string, steps?: Step[], owed_minor?: number, refund_of?: string, savings?: boolean, reason?: string | null }} Payment
  * @typedef {{ id: string, type: string, created_at: number, amount_minor: number }} Step
- * @typedef {{ type: string, payment_type: string, payment_created_at: number }} StepLine
+ * @typedef {{ type: string, external_payment: string, payment_type: string, payment_created_at: number }} StepLine
  * @typedef {{ id: string, kind: string, other: string, change_minor: number, refund_of?: string }} Line
  * @typedef {{ accounts: { lines: Line[] }[] }} Statement
  * @typedef {{ id: string, name: string, what: string, status?: string }} Label
@@ -20,12 +20,14 @@ import { change, clock, date, day, money, say, told } from "/counter/words.js";
 
 /** "bank: ", which begins the IDs of the bank's fee and exchange accounts. */
 const HOUSE_PREFIX = "62616e6b3a20";
+/** "saving:", which begins the ID of a transfer from or to savings. */
+const SAVINGS_PREFIX = "736176696e673a";
 /** A month's lines are labelled from at most 2,000 payments. A payment's own page does not depend on this. */
 const PAGES_MAX = 20;
 /** A payment can be booked long after its creation, such as a deposit that is paid late. */
 const LOOK_BACK_SECONDS = 31 * 86_400;
 /** @type {Record<string, string>} */
-const MARKS = { pending: "◔", needs_review: "!", succeeded: "●●●", failed: "✕", expired: "✕" };
+export const MARKS = { pending: "◔", needs_review: "!", succeeded: "●●●", failed: "✕", expired: "✕" };
 
 /** Whether a payment's other side is the bank itself. @param {{ from: string, to: string }} payment */
 export const isWithBank = ({ from, to }) => [from, to].some((it) => it?.startsWith(HOUSE_PREFIX));
@@ -33,8 +35,8 @@ export const isWithBank = ({ from, to }) => [from, to].some((it) => it?.startsWi
 /** @param {Terms} terms */
 const isInbound = ({ type }) => type === "deposit" || type === "collection";
 
-/** @param {string} title Translates the title in the sample configuration. A bank's own titles stay as they are. */
-const localTitle = (title) => (title === "Card or bank transfer" ? say("external-card-or-transfer") : title);
+/** @param {string} title Translates the default and sample titles. A bank's own titles stay as they are. */
+export const localTitle = (title) => (title === "Card or bank transfer" ? say("external-card-or-transfer") : title === "Savings" ? say("savings") : title);
 
 /** @param {{ type: string }} step */
 const settlesDebt = ({ type }) => type === "recovery" || type === "write_off";
@@ -42,8 +44,11 @@ const settlesDebt = ({ type }) => type === "recovery" || type === "write_off";
 /** Whether the other side is a member bank or a shard. @param {Payment} payment */
 const isWithMember = ({ actual_rail: rail }) => /^bank-\d+$/.test(rail);
 
+/** @type {(id: string, type: string) => string} */
+const typeName = (id, type) => say(`${id.startsWith(SAVINGS_PREFIX) ? "savings" : "external"}-${type}`);
+
 /** @param {Payment} payment */
-const typeText = (payment) => say(payment.refund_of ? "external-refund" : isWithMember(payment) ? "member-payment" : `external-${payment.type}`);
+const typeText = (payment) => (payment.refund_of ? say("external-refund") : isWithMember(payment) ? say("member-payment") : typeName(payment.id, payment.type));
 
 /** Returns how a payment that had succeeded was undone, if it was. @param {Payment} payment */
 function undoneBy({ status, steps = [] }) {
@@ -52,14 +57,20 @@ function undoneBy({ status, steps = [] }) {
 }
 
 /** @param {Payment} payment */
-const statusText = (payment) => `${MARKS[payment.status]}\u00a0${say(undoneBy(payment) ? `external-step-${undoneBy(payment)}` : `external-${payment.status}`)}`;
+const statusText = (payment) => `${MARKS[payment.status]}\u00a0${say(undoneBy(payment) ? `external-step-${undoneBy(payment)}` : `${payment.savings ? "savings" : "external"}-${payment.status}`)}`;
+
+/** Explains the state of a transfer from or to savings. @param {Payment} payment */
+export function savingsText(payment) {
+  const { status, type, reason } = payment;
+  return say(undoneBy(payment) ? "savings-undone" : status === "failed" && reason === "declined" ? `savings-declined-${type}` : `savings-${status}-why`);
+}
 
 /** Whether its held money was returned because it failed, even if it was reinstated later. @param {Payment} payment */
 const hadFailed = ({ status, steps = [] }) => (steps.length > 0 ? steps[0].type === "reinstatement" : status === "failed");
 
 /** @param {StepLine} step */
-export const stepText = ({ type, payment_type: payment, payment_created_at: at }) =>
-  say("external-step-of", { step: say(`external-step-${type}`), payment: say(`external-${payment}`), day: date(at) });
+export const stepText = ({ type, external_payment: id, payment_type: payment, payment_created_at: at }) =>
+  say("external-step-of", { step: say(`external-step-${type}`), payment: typeName(id, payment), day: date(at) });
 
 /** Writes a rate per unit of the dearer currency, as a bureau de change does. @param {Terms} terms */
 export function rateText({ rate, currency, receive_currency: other }) {
@@ -98,7 +109,7 @@ function labelLines(statement, payments) {
       labels.set(line.id, { id: line.id, name: localTitle(line.other), what: "" });
     } else if (paid) {
       const status = paid.status === "succeeded" ? undefined : statusText(paid);
-      labels.set(line.id, { id: paid.id, name: localTitle(paid.to_name), what: typeText(paid), status });
+      labels.set(line.id, { id: paid.id, name: paid.savings ? "" : localTitle(paid.to_name), what: typeText(paid), status });
     } else if (returned && hadFailed(returned)) {
       labels.set(line.id, { id: returned.id, name: returned.to_name, what: say("external-returned") });
     } else if (returned && returned.actual_rail !== "books") {
@@ -156,7 +167,7 @@ function Details({ payment, held, refund }) {
   const title = (/** @type {string} */ name) => localTitle(rails.find((it) => it.name === name)?.title ?? name);
   const isUnpaid = status === "failed" || status === "expired";
   const hasFee = payment.fee_minor > 0 && !isUnpaid;
-  const explanation = status !== "succeeded" && say(`external-${isInbound(payment) ? "in" : "out"}-${undoneBy(payment) || (isUnpaid ? "unpaid" : status)}`);
+  const explanation = payment.savings ? savingsText(payment) : status !== "succeeded" && say(`external-${isInbound(payment) ? "in" : "out"}-${undoneBy(payment) || (isUnpaid ? "unpaid" : status)}`);
   const stepWord = (/** @type {Step} */ it) => (it.type === "refund" && payment.type === "deposit" ? "external-refund-to-source" : `external-step-${it.type}`);
   const part = (/** @type {string[]} */ [word, value]) => html`<div class="part"><dt>${say(word)}</dt><dd>${value}</dd></div>`;
   const step = (/** @type {Step} */ it) =>
@@ -173,8 +184,8 @@ function Details({ payment, held, refund }) {
       "external-held": !isUnpaid && status !== "succeeded" && held > payment.total_minor && money(held, currency),
       "external-converted": payment.rate && !isUnpaid && money(payment.receive_minor, payment.receive_currency),
       "exchange-rate": payment.rate && rateText(payment),
-      "external-planned-rail": !isWithMember(payment) && title(payment.planned_rail),
-      [isWithMember(payment) ? "member-bank" : status === "succeeded" || undoneBy(payment) ? "external-actual-rail" : "external-last-rail"]: title(payment.actual_rail),
+      "external-planned-rail": !isWithMember(payment) && !payment.savings && title(payment.planned_rail),
+      [isWithMember(payment) ? "member-bank" : status === "succeeded" || undoneBy(payment) ? "external-actual-rail" : "external-last-rail"]: !payment.savings && title(payment.actual_rail),
     }} /><p class="soft end-note">${day(created)}, ${clock(created)}<br />${say("external-id")}<code class="secret">${payment.id}</code></p>`;
 }
 

@@ -47,6 +47,7 @@ export function Home({ me: first }) {
   const [accounts, requests, guardian] = [useData("/v1/accounts"), useData("/v1/requests"), useData("/v1/guardian")];
   const off = useOff();
   const rails = useData("/v1/rails").data;
+  const savings = useData(rails?.rails.some((it) => it.tariffs.some(({ service }) => service === "savings")) && "/v1/savings").data;
   const heading = useHeading(me.name);
   const all = requests.data?.requests ?? [];
   const open = all.filter((it) => it.state === "open");
@@ -68,6 +69,7 @@ export function Home({ me: first }) {
     <${Asked} title=${say("asked-by-you")} requests=${[...open.filter((it) => !it.incoming), ...answered]} />
     <${Wards} />
     <a class="more" href="#/moved">${say("moved")}</a>
+    ${savings?.links.length > 0 && html`<a class="more" href="#/savings" onClick=${() => beginAnew("savings")}>${say("savings")}</a>`}
     ${accounts.data?.accounts.length > 1 && html`<a class="more" href="#/rules">${say("rules")}</a>`}
     ${exchangeable(accounts.data?.accounts ?? [], rails).length > 0 && html`<a class="more" href="#/exchange" onClick=${() => beginAnew("exchange")}>${say("exchange")}</a>`}
     <a class="more" href="#/shop">${say("shop-title")}</a>

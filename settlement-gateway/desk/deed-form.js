@@ -15,6 +15,7 @@ import { Problem } from "/desk/parts.js";
 import { Purse, useLast } from "/desk/purse.js";
 import { AcceptanceWarning } from "/desk/rails/held-rates.js";
 import { RailNote } from "/desk/rails/notes.js";
+import { FoundSavings, SavingsNote, useCoreAccount } from "/desk/rails/savings.js";
 import { BeforeCash, CASH } from "/desk/receipt.js";
 import { Result } from "/desk/result.js";
 import { Comparison, Trial } from "/desk/screens/rules.js";
@@ -50,6 +51,7 @@ export function DeedForm({ kind, query, me }) {
   const draft = useDraft(`${kind}.${JSON.stringify(query)}`, { ...beginning(all), currency: "INR", why: "", ...offered });
   const [slip, amount] = [draft[0].slip, sumOf(draft[0].amount_minor, owner?.currency ?? "INR")];
   const twin = useTwin({ slip, account: given.account, minor: amount });
+  const savings = useCoreAccount(draft[0].core_number, owner);
   const [wrong, setWrong] = useState({});
   const [deed, setDeed] = useState(null);
   const fields = useRef();
@@ -72,6 +74,8 @@ export function DeedForm({ kind, query, me }) {
       wrongs[name] = refused.message;
     }
   }
+  if (parts.core_number && savings.obstacle) wrongs.core_number = savings.obstacle;
+  else if (parts.core_number) Object.assign(parts, { core_number: savings.found.number, core_name: savings.found.name });
   const write = () => {
     const found = { ...wrongs };
     if (doubted && typed.looked !== doubted.minor) found.looked = say("look-first");
@@ -95,6 +99,8 @@ export function DeedForm({ kind, query, me }) {
           ${kind === "risk-large" && html`<${Trial} parts=${{ ...parts, rule: "amount", threshold: "0" }} />`}
           ${kind === "risk-flow" && html`<${Trial} parts=${parts} route="flow-trial" />`}
           ${kind === "rates-accept" && html`<${AcceptanceWarning} rates=${given.rates} />`}
+          ${parts.core_number && html`<${FoundSavings} ...${savings} isSaid=${Boolean(wrong.core_number)} owner=${owner} />`}
+          <${SavingsNote} kind=${kind} account=${account} />
           <${RailNote} kind=${kind} parts=${parts} />
           <${Doubts} kind=${kind} parts=${{ ...given, ...typed }} owner=${owner} /></div>
       </${Sending}></div>

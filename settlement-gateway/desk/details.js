@@ -42,7 +42,7 @@ export function Details({ owner, me }) {
     open(false);
     setDeed(it.state === "done" ? null : it);
   };
-  const shown = (name, text) => (name === "born" ? birthday(text) : html`<span class="written">${text}</span>`);
+  const shown = (name, text) => (name === "born" ? birthday(text) : html`<span class="written">${text}</span>${name === "main_number" && html` <span class="soft small">${say("main-number-note")}</span>`}`);
   const facts = (known) => html`<div class="narrow"><${Facts} of=${[
       ...FIELDS.map((name) => [say(`field-${name}`), known[name] ? shown(name, known[name]) : html`<span class="soft">${say("not-known")}</span>`]),
       [say("field-village"), village?.village && html`<a href=${to(["villages", village.village])}>${village.village}</a>`],

@@ -18,6 +18,7 @@ export function request(kind, parts) {
   if (OPERATIONS.includes(kind)) return { path: "/v1/operations", body: { kind, ...parts } };
   // Both customers of a link are an `account` to the gateway, one in the path and one in the body.
   if (kind === "accounts-links") return { path: at(["accounts", parts.account, "links"]), body: { account: parts.other } };
+  if (kind.endsWith("link-savings")) return { path: at(["accounts", parts.account, kind.replace("accounts-", "")]), body: { ...parts, account: undefined } };
   // The customer of a review only stands beside its form.
   if (kind in VERDICTS) return { path: at(["reviews", parts.review, VERDICTS[kind]]), body: {} };
   if (kind === "external-resolve") return { path: at(["external-payments", parts.external, "resolve"]), body: { outcome: parts.outcome } };

@@ -22,7 +22,7 @@ import { money, say } from "/desk/words.js";
 const WAITS_MS = 3_000;
 
 /** What nobody does twice in a row. */
-const ONCE = ["tills", "accounts-correct", "accounts-merge", "accounts-erase", "accounts-pause", "accounts-resume", "accounts-close", "switches-on", "keys-end", "webhooks-replay", "webhooks-remove", "risk-rule", "risk-large", "risk-flow", "members-write-off", "risk-use", "accounts-place", "accounts-category", "accounts-guardian", "accounts-dispute", "accounts-flag", "vouchers-cancel", "vouchers-stop", "holds-void", "external-resolve", "external-step", "difference-close", "debts-charge", "debts-deny", "debts-pay", "debts-write-off", "cases-robbed", "cases-unblock", "covers", "rails-on", "rails-off", "rates-refresh", "rates-accept", "plugins-on", "plugins-off", "member-suspend", "member-resume", "settlement-confirm"];
+const ONCE = ["tills", "accounts-correct", "accounts-merge", "accounts-erase", "accounts-pause", "accounts-resume", "accounts-close", "switches-on", "keys-end", "webhooks-replay", "webhooks-remove", "risk-rule", "risk-large", "risk-flow", "members-write-off", "risk-use", "accounts-place", "accounts-category", "accounts-guardian", "accounts-link-savings", "accounts-unlink-savings", "accounts-dispute", "accounts-flag", "vouchers-cancel", "vouchers-stop", "holds-void", "external-resolve", "external-step", "difference-close", "debts-charge", "debts-deny", "debts-pay", "debts-write-off", "cases-robbed", "cases-unblock", "covers", "rails-on", "rails-off", "rates-refresh", "rates-accept", "plugins-on", "plugins-off", "member-suspend", "member-resume", "settlement-confirm"];
 
 const RAILS_TABS = { __proto__: null, external: "payments", difference: "cases", rails: "health", rates: "exchange", plugins: "plugins" };
 

@@ -553,6 +553,7 @@ impl Application {
         intakes.spawn(renewer.run());
         hundi_gateway_operations::system::status::have_keys_changed(&shared);
         jobs::spawn_all(&mut intakes, &shared);
+        intakes.spawn(public::purge_group_board(Arc::clone(&shared)));
         intakes.spawn(jobs::peers::run(shared.daemon.clone(), self.peers));
         if let Some(high_water) = &self.high_water {
             intakes.spawn(replication::run(Arc::clone(&shared), Arc::clone(high_water)));

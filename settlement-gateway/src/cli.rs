@@ -10,6 +10,7 @@ mod covers;
 mod debts;
 mod doctor;
 mod events;
+mod general_ledger;
 mod grants;
 mod holds;
 mod import;
@@ -28,6 +29,7 @@ mod restore;
 mod risk;
 mod run;
 mod sandbox;
+mod savings;
 mod setup;
 mod staff;
 mod upgrade;
@@ -69,8 +71,21 @@ pub(crate) struct Args {
 pub(crate) const GROUPS: &Groups = &[
     ("Setup", &["setup", "init", "run", "sandbox", "advance-clock", "root", "key"]),
     ("Customers", &["account", "invite", "invitations", "confirm", "village", "import"]),
-    ("Money", &["payment", "operate", "voucher", "hold", "risk", "books", "close-day", "audit"]),
-    ("External payments", &["rail", "external", "rates", "plugin"]),
+    (
+        "Money",
+        &[
+            "payment",
+            "operate",
+            "voucher",
+            "hold",
+            "risk",
+            "books",
+            "close-day",
+            "general-ledger",
+            "audit",
+        ],
+    ),
+    ("External payments", &["rail", "savings", "external", "rates", "plugin"]),
     (
         "Offline payments",
         &["limit", "grant", "cover", "freeze", "case", "debts", "clearing", "submit", "records"],
@@ -120,9 +135,12 @@ enum Command {
     /// Manage customer accounts.
     #[command(subcommand)]
     Account(accounts::AccountCommand),
-    /// Import another system's users and balances.
+    /// Import members from a spreadsheet, or payapp's users.
     ///
-    /// Users keep their IDs and passwords. It is safe to repeat, and imports nothing if a row is
+    /// Both are safe to repeat. `csv` opens accounts, links them to savings accounts and writes
+    /// printable invitations. It moves no money, and exits with status 1 if a row fails.
+    ///
+    /// `payapp` keeps users' IDs, passwords and balances, and imports nothing if a row is
     /// bad. With the old server's SECRET_KEY in PAYAPP_SECRET_KEY, phones stay logged in.
     Import(import::ImportArgs),
     /// Post a withdrawal, transfer or other operation.
@@ -146,6 +164,9 @@ enum Command {
     /// List, switch and reconcile payment rails, and keep their accounts.
     #[command(subcommand)]
     Rail(rails::RailCommand),
+    /// Link accounts to savings accounts in the core banking system.
+    #[command(subcommand)]
+    Savings(savings::SavingsCommand),
     /// List and resolve payments over rails.
     #[command(subcommand)]
     External(rails::ExternalCommand),
@@ -234,11 +255,15 @@ enum Command {
     ///
     /// Their totals are then fixed. Open differences with the rails are named, and stay open.
     CloseDay {
-        /// A day that has ended, such as 2026-12-27.
-        day: jiff::civil::Date,
+        /// A day that has ended, such as 2026-12-27, or `yesterday`.
+        #[arg(value_parser = rail_cases::parse_ended_day)]
+        day: String,
         #[command(flatten)]
         why: why::AuditReason,
     },
+    /// Show, export or post the daily general ledger entries.
+    #[command(subcommand)]
+    GeneralLedger(general_ledger::LedgerCommand),
     /// Verify the books against the journal.
     ///
     /// Recomputes the books from the stored events and evidence. Exits with status 1 if a check
@@ -344,6 +369,7 @@ pub(crate) fn execute(args: Args) -> Result<Report, Failure> {
         // that holds the root key, which may have no initialised directory.
         Command::Key(command) => return keys::execute(&dir, command),
         Command::Restore(args) => return restore::execute(&dir, args),
+        Command::Rail(rails::RailCommand::Check(args)) => return rails::check::execute(&dir, args),
         other => other,
     };
     let home = Home::open(&dir)?;
@@ -385,6 +411,7 @@ fn with_client(client: &Client, command: Command) -> Result<Report, Failure> {
         Command::Voucher(command) => vouchers::execute(client, command),
         Command::Hold(command) => holds::execute(client, command),
         Command::Rail(command) => rails::rail(client, command),
+        Command::Savings(command) => savings::execute(client, command),
         Command::External(command) => rails::external(client, command),
         Command::Rates(command) => rails::rates(client, &command),
         Command::Plugin(command) => rails::plugin(client, command),
@@ -408,7 +435,8 @@ fn with_client(client: &Client, command: Command) -> Result<Report, Failure> {
         Command::Status => books::status(client),
         Command::Books { at, consolidated: true, .. } => books::consolidated(client, at),
         Command::Books { at, by_account, .. } => books::books(client, at, by_account),
-        Command::CloseDay { day, why } => rail_cases::close_day(client, day, &why),
+        Command::CloseDay { day, why } => rail_cases::close_day(client, &day, &why),
+        Command::GeneralLedger(command) => general_ledger::execute(client, command),
         Command::Resume { lost, why } => books::resume(&why.attach_to(client), lost),
         Command::Init(_)
         | Command::Manual { .. }

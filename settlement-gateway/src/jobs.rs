@@ -12,10 +12,9 @@ pub(crate) mod web_push;
 pub(crate) mod webhook_delivery;
 pub(crate) mod write_probe;
 
-use crate::http::public;
 use hundi_gateway_commerce::orders;
 use hundi_gateway_external::{external, interbank};
-use hundi_gateway_operations::{events, system};
+use hundi_gateway_operations::{events, reports, system};
 use hundi_gateway_payments::payments::sweeps;
 use hundi_gateway_payments::{accounts, risk};
 use hundi_gateway_service::safety::projection;
@@ -40,6 +39,7 @@ pub(crate) fn spawn_all(jobs: &mut JoinSet<()>, app: &Arc<Service>) {
     jobs.spawn(orders::expiry::run(Arc::clone(app)));
     jobs.spawn(orders::offline::watch::run(Arc::clone(app)));
     jobs.spawn(external::run(Arc::clone(app)));
+    jobs.spawn(reports::general_ledger::posting::run(Arc::clone(app)));
     jobs.spawn(interbank::job::run(Arc::clone(app)));
     jobs.spawn(risk::auto_limits::run(Arc::clone(app)));
     jobs.spawn(risk::monitoring::run(Arc::clone(app)));
@@ -48,7 +48,6 @@ pub(crate) fn spawn_all(jobs: &mut JoinSet<()>, app: &Arc<Service>) {
     jobs.spawn(webhook_delivery::run(Arc::clone(app)));
     jobs.spawn(events::family::digest::run(Arc::clone(app)));
     jobs.spawn(web_push::run(Arc::clone(app)));
-    jobs.spawn(public::purge_group_board(Arc::clone(app)));
     jobs.spawn(system::backups::run(Arc::clone(app)));
     jobs.spawn(system::doctor::run(Arc::clone(app)));
     jobs.spawn(interbank::membership::run(Arc::clone(app)));

@@ -3,6 +3,7 @@
 //! `run` starts the gateway. Setup and recovery commands work directly on the data directory; the
 //! others call the admin API of the gateway running there. Exit status: 0 success, 1 rejected or
 //! check failed, 2 invalid usage or input, 3 resource unavailable.
+#![cfg_attr(test, allow(clippy::unwrap_used))]
 
 mod cli;
 

@@ -12,7 +12,7 @@ use hundi_gateway_operations::customers::{
 use hundi_gateway_operations::deposits_withdrawals;
 use hundi_gateway_operations::events::{feed, subjects, webhooks};
 use hundi_gateway_operations::reports::{
-    audit, auditor_workbook, consents, journal, rail_statements, settlements, views,
+    audit, auditor_workbook, consents, general_ledger, journal, rail_statements, settlements, views,
 };
 use hundi_gateway_operations::system::{clock, crashes, doctor, restores, resume, status, upgrade};
 use hundi_gateway_payments::accounts::{
@@ -91,6 +91,7 @@ pub(crate) static ADMIN_COMMANDS: LazyLock<Vec<Command>> = LazyLock::new(|| {
                 phone_verification::admin_commands(),
                 search::commands(),
                 hundi_gateway_compat::import::commands(),
+                hundi_gateway_operations::customers::import::commands(),
                 eligibility::commands(),
                 mandates::staff::commands(),
             ],
@@ -101,6 +102,7 @@ pub(crate) static ADMIN_COMMANDS: LazyLock<Vec<Command>> = LazyLock::new(|| {
             vec![
                 auditor_workbook::commands(),
                 journal::commands(),
+                general_ledger::commands(),
                 audit::commands(),
                 rail_statements::commands(),
             ],

@@ -109,10 +109,10 @@ for role in issue settle; do
     hundi-gateway --dir /mnt/keys/hundi/root key certify $STATE_DIRECTORY/request signed
     hundi-bank key install signed
 done >/dev/null
-kill $gateway && wait $gateway
+kill "$gateway" && wait "$gateway"
 systemctl enable --now hundi-gateway
 before=$(hundi-bank --json status | jq -c '[.sealing_key, .settled]')
-kill -KILL $gateway && ! wait $gateway 2>/dev/null
+kill -KILL "$gateway" && ! wait "$gateway" 2>/dev/null
 rm -r "${STATE_DIRECTORY:?}"/* && cp -a hsm.json pin $STATE_DIRECTORY
 mv /mnt/second/hundi/mirror.* /mnt/keys && mount -o remount,bind,ro /mnt/keys
 hundi-bank restore /mnt/keys/mirror.sqlite

@@ -75,7 +75,7 @@ function PositionCard({ member, position }) {
     ${member.windows.length === 0 && html`<p class="buttons">
       ${position.due_to_minor > 0 && html`<${Offer} kind="settle_window" bank=${member.bank} currency=${currency} amount_minor=${typedSum(position.due_to_minor, currency)} />`}
       ${position.due_from_minor > 0 && html`<${Offer} kind="receive_window" bank=${member.bank} currency=${currency} />`}
-      ${position.due_from_minor > 0 && member.link === "removed" && member.status === "suspended" && html`<${Offer} kind="members-write-off" member=${member.bank} currency=${currency} />`}</p>`}</section>`;
+      ${position.due_from_minor > 0 && member.link === "removed" && member.status === "suspended" && html`<${Offer} kind="members-write-off" member=${member.bank} currency=${currency} amount_minor=${typedSum(position.due_from_minor, currency)} />`}</p>`}</section>`;
 }
 
 /** @param {{ member: Member, place: Place }} props */
@@ -84,7 +84,7 @@ function Body({ member, place }) {
   const isSuspended = member.status === "suspended";
   const notes = [(link === "down" || link === "conflict") && say(`about-member-${link}`), error && sentence(error)].filter(Boolean);
   return html`${notes.length > 0 && html`<div class="note problem">${notes.map((it) => html`<p>${it}</p>`)}</div>`}
-    ${isSuspended && html`<p class="note doubt">${say("about-member-suspended")}</p>`}
+    ${isSuspended && link !== "removed" && html`<p class="note doubt">${say("about-member-suspended")}</p>`}
     <${Facts} of=${[
       [say("number"), say(member.is_shard ? "shard-number" : "bank-number", { number: bank })],
       [say("member-last-exchange"), last ? html`<${Moment} at=${last} />` : say("member-no-exchange")],

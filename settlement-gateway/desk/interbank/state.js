@@ -57,6 +57,7 @@ export function useInterbankTasks() {
     task("member-conflict", members?.filter((it) => it.link === "conflict"), memberLink),
     task("member-down", members?.filter((it) => it.link === "down"), memberLink),
     task("member-error", members?.filter((it) => it.link === "up" && it.error), memberLink),
+    task("member-removed", members?.filter((it) => it.link === "removed" && it.error), memberLink),
     task("settlement-short", open?.filter((it) => it.status === "short"), settlementLink),
     task("settlement-pay", due?.filter((it) => it.direction === "pay"), settlementLink),
     task("settlement-receive", due?.filter((it) => it.direction === "receive"), settlementLink),

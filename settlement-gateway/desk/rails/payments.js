@@ -21,7 +21,7 @@ import { change, money, say } from "/desk/words.js";
  *   currency: string, amount_minor: number, fee_minor: number, total_minor: number, receive_currency: string, receive_minor: number,
  *   rate: string | null, to_name: string, to_detail: string, memo: string | null, planned_rail: string, actual_rail: string,
  *   attempts: Attempt[], expires: number | null, provider_message?: string, steps?: Step[], owed_minor?: number,
- *   charge_minor?: number, commission_minor?: number }} Payment
+ *   charge_minor?: number, commission_minor?: number, savings?: boolean }} Payment
  */
 
 const PAGE = 50;
@@ -30,6 +30,9 @@ const STATUSES = { pending: ["◔", "wait"], needs_review: ["!", "wait"], succee
 
 /** @param {Payment} payment */
 const direction = ({ type }) => (type === "deposit" || type === "collection" ? "in" : "out");
+
+/** @param {Payment} payment */
+const typeName = ({ type, savings }) => say(savings ? `external-type-savings-${type}` : `external-type-${type}`);
 
 /** @param {Payment} payment */
 const party = (payment) => [payment.to_name, payment.to_detail].filter(Boolean).join(" · ");
@@ -70,7 +73,7 @@ function PaymentTable({ label, payments, empty, isPart, isOfCustomer }) {
   /** @type {Column<Payment>[]} */
   const columns = [
     { name: say("when"), show: (it) => html`<${Moment} at=${it.created} />` },
-    { name: say("what"), kind: "main", show: (it) => html`<b>${say(`external-type-${it.type}`)}</b> ${it.to_name}` },
+    { name: say("what"), kind: "main", show: (it) => html`<b>${typeName(it)}</b> ${it.savings ? it.to_detail && `…${it.to_detail}` : it.to_name}` },
     ...customer,
     { name: say("field-amount_minor"), kind: "sum", show: (it) => money(it.amount_minor, it.currency) },
     { name: say("field-rail"), kind: "named", show: (it) => it.actual_rail },
@@ -145,7 +148,8 @@ function Body({ payment }) {
   // Payments within the bank and between members are final, so they have no later steps.
   const isFinal = ["books", ...useRails().memberRails].includes(payment.actual_rail);
   const hasEnded = (status === "succeeded" || status === "failed") && !isFinal;
-  const lead = payment.steps?.length ? say("external-has-steps") : `${reason ? `${say(`external-reason-${reason}`)}. ` : ""}${say(`external-${direction(payment)}-${status}`)}`;
+  const meaning = say(`external-${payment.savings && status === "pending" ? "savings-" : ""}${direction(payment)}-${status}`);
+  const lead = payment.steps?.length ? say("external-has-steps") : `${reason ? `${say(`external-reason-${reason}`)}. ` : ""}${meaning}`;
   /** @param {number | undefined} minor */
   const cost = (minor) => Boolean(minor) && money(minor, payment.receive_currency);
   const held = useData(isOpen && direction(payment) === "out" ? at(["operations", id]) : null).data?.amount_minor;
@@ -178,7 +182,7 @@ export function ExternalPayment({ place }) {
   const found = usePayment(place.path[1]);
   /** @type {Payment | undefined} */
   const payment = found.data;
-  const title = payment ? `${say(`external-type-${payment.type}`)}: ${money(payment.amount_minor, payment.currency)}` : say("field-external");
+  const title = payment ? `${typeName(payment)}: ${money(payment.amount_minor, payment.currency)}` : say("field-external");
   return html`<${Title} text=${title} />${given(found, () => html`<${Body} payment=${payment} />`)}`;
 }
 
@@ -186,7 +190,7 @@ export function ExternalPayment({ place }) {
 export function ExternalSummary({ id }) {
   /** @param {Payment} payment */
   const draw = (payment) => html`<${Facts} of=${[
-    [say("field-external"), html`<a href=${to(["external", id])}>${say(`external-type-${payment.type}`)} ${short(id)}</a>`],
+    [say("field-external"), html`<a href=${to(["external", id])}>${typeName(payment)} ${short(id)}</a>`],
     ...terms(payment),
     [say("field-rail"), html`${payment.actual_rail} <${Exact} text=${payment.attempts.at(-1)?.reference} />`],
     providerMessage(payment),

@@ -58,8 +58,10 @@ export function useRails() {
   const isCustomised = rails.some((it) => it.status === "off") || Boolean(data?.sms_error) || plugins.some((it) => !it.is_builtin || !it.is_enabled);
   const downCount = rails.filter((it) => it.status === "down" && isProvider(it)).length;
   const memberRails = rails.filter(isMember).map((it) => it.name);
-  const [hasMembers, hasShards] = [memberRails.length > 0, rails.some((it) => it.provider === "shard")];
-  const hasExternal = hasProviders || hasMembers;
+  // A member that was removed has no rail, but may still owe money.
+  const removed = useData(data && memberRails.length === 0 ? at(["members"], { limit: PAGE_MAX }) : null).data?.members ?? [];
+  const [hasMembers, hasShards] = [memberRails.length + removed.length > 0, rails.some((it) => it.provider === "shard")];
+  const hasExternal = hasProviders || memberRails.length > 0;
   return {
     downCount, memberRails, hasProviders, hasMembers, hasShards, hasExternal, hasExchange,
     canVerifyPhone: Boolean(data?.can_verify_phone), isUsed: hasExternal || hasExchange || isCustomised,

@@ -13,6 +13,7 @@ import { Payments } from "/desk/payments.js";
 import { holdings } from "/desk/purse.js";
 import { ExternalPayments } from "/desk/rails/payments.js";
 import { PhoneVerification } from "/desk/rails/phone.js";
+import { SavingsLink } from "/desk/rails/savings.js";
 import { isHouse, useRails } from "/desk/rails/state.js";
 import { Refusals } from "/desk/refusals.js";
 import { CashDebts } from "/desk/receipt.js";
@@ -58,6 +59,7 @@ export function Customer({ place, me }) {
   return html`<${Title} text=${asked.data?.name ?? say("customer")}><p class="soft">${asked.data && apart({ ...asked.data, details: person })}<${PhoneVerification} account=${account} /></p>${asked.data?.shop && html`<p class="sure">✓ ${say("checked-shop")}</p>`}${asked.data && html`<${LooksAfter} owner=${asked.data} />`}</${Title}>
     ${others.length > 0 && html`<p>${say("other-accounts")} ${named(others)}</p>`}
     ${links.length > 0 && html`<p>${say("linked-with")} ${named(links)}</p>`}
+    ${asked.data && !asked.data.closed && !isHouse(account) && html`<${SavingsLink} account=${account} />`}
     ${paused && html`<p class="note doubt">${say(`paused-${paused.by}`)} <${Moment} at=${paused.since} /> <${Offer} kind="accounts-resume" account=${account} /></p>`}
     ${notes && part !== "details" && html`<p class="note written">${notes}</p>`}
     ${given(asked, (owner) => html`<div class="across"><${Facts} of=${holdings(owner)} /></div><${Deeds} owner=${owner} paused=${paused} />

@@ -14,6 +14,7 @@ import { Exact, Facts, Moment, Problem, Title, given } from "/desk/parts.js";
 import { Purse, useLast } from "/desk/purse.js";
 import { AcceptanceWarning } from "/desk/rails/held-rates.js";
 import { RailNote } from "/desk/rails/notes.js";
+import { HolderNames, SavingsNote } from "/desk/rails/savings.js";
 import { Reason } from "/desk/reason.js";
 import { Again, Answer } from "/desk/result.js";
 import { Age } from "/desk/screens/deeds.js";
@@ -57,6 +58,8 @@ function Whole({ deed, me, changed }) {
       ${deed.state === "waits" && twin && html`<${Twin} deed=${twin} />`}
       ${deed.state === "waits" && html`<${Doubts} kind=${kind} parts=${parts} owner=${owner} />`}
       ${deed.state === "waits" && html`<${RailNote} kind=${kind} parts=${parts} isForApprover />`}
+      ${deed.state === "waits" && parts.core_name && owner && html`<${HolderNames} name=${parts.core_name} owner=${owner} />`}
+      ${deed.state === "waits" && html`<${SavingsNote} kind=${kind} account=${parts.account} />`}
       ${deed.state === "waits" && kind === "rates-accept" && html`<${AcceptanceWarning} rates=${parts.rates} />`}
       <${Said} text=${deed.reason || say("no-reason")} who=${deed.by ? deed.by_name : say("the-machine")} at=${deed.at} />
       ${deed.second_name && html`<${Said} text=${deed.second_reason} who=${say(deed.second === deed.by ? "taken-back-by" : deed.state === "declined" ? "declined-by" : "agreed-by", { name: deed.second_name })} at=${deed.decided} />`}

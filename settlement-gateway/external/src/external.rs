@@ -3,13 +3,14 @@
 //!
 //! `quotes` prices a payment and `create` posts it. `machine` decides each later step, `driver`
 //! executes it, and `worker` repeats that until the outcome is known. `books` keeps the providers'
-//! accounts, and `members` makes other banks rails. This file reads payments.
+//! accounts, `members` makes other banks rails, and `savings` the bank's core. This file reads payments.
 
 pub mod accounts;
 mod bills;
 pub(crate) mod books;
 pub mod catalogue;
 mod codes;
+pub mod core_ledger;
 mod create;
 mod driver;
 mod machine;
@@ -22,6 +23,7 @@ pub mod rates;
 pub mod reconciliation;
 pub mod refunds;
 mod remedies;
+pub mod savings;
 pub mod worker;
 
 use crate::interbank::Interbank;
@@ -90,6 +92,7 @@ pub fn commands() -> Vec<Command<CurrentCustomer>> {
         .scopes(&[Read]),
     ];
     all.extend(readers().into_iter().chain(catalogue::commands()).chain(codes::commands()));
+    all.extend(savings::commands());
     all
 }
 
@@ -104,7 +107,7 @@ pub fn admin_commands() -> Vec<Command> {
             .requires_approval(),
     ];
     all.extend(readers().into_iter().chain(rails::commands()).chain(rates::commands()));
-    all.extend(accounts::commands());
+    all.extend(accounts::commands().into_iter().chain(savings::links::commands()));
     all.extend(reconciliation::commands().into_iter().chain(books::commands()));
     all
 }
@@ -118,6 +121,7 @@ pub async fn run(app: Arc<Service>) {
         accounts::readings::run(app()),
         rates::run(app()),
         reconciliation::run(app()),
+        savings::sweeps::run(app()),
         monitoring::run(app())
     );
 }
@@ -319,9 +323,10 @@ fn render(state: State, details: Details, bookings: &[Booking], is_staff: bool) 
     });
     ExternalPayment {
         id: state.id.to_string(),
-        quote: (state.quote != state.id.0 && state.refund_of().is_none())
+        quote: (state.quote != state.id.0 && state.refund_of().is_none() && !state.is_savings())
             .then(|| PaymentId(state.quote).to_string()),
         refund_of: state.refund_of().map(|it| it.to_string()),
+        savings: state.is_savings(),
         status,
         reason,
         created_at: state.created_micros / 1_000_000,

@@ -6,6 +6,7 @@ pub mod details;
 pub mod devices;
 pub mod eligibility;
 pub mod guardians;
+pub mod import;
 pub mod invitations;
 pub mod kyc_onboarding;
 pub mod merge;

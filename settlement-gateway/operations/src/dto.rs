@@ -4,6 +4,7 @@
 pub mod clock;
 pub mod crashes;
 pub mod journal;
+pub mod members;
 pub mod restores;
 pub mod sandbox;
 pub mod upgrade;

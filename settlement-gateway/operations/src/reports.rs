@@ -3,6 +3,7 @@
 pub mod audit;
 pub mod auditor_workbook;
 pub mod consents;
+pub mod general_ledger;
 pub mod journal;
 pub(crate) mod later_events;
 pub mod rail_statements;

@@ -1,6 +1,6 @@
 //! The interface between the gateway's state machine and a provider.
 
-use crate::{Balance, Movement, Record, Return, flutterwave};
+use crate::{Balance, CoreBanking, Movement, Record, Return, flutterwave};
 use serde::{Deserialize, Serialize};
 use std::fmt::Debug;
 
@@ -106,6 +106,11 @@ pub trait Adapter: Debug + Send + Sync {
     /// Lists the airtime and data services, with their plans.
     fn services(&self) -> Result<Vec<Service>, CallError> {
         Ok(Vec::new())
+    }
+
+    /// Returns the provider's functions as a core banking system, if it can be one.
+    fn core_banking(&self) -> Option<&dyn CoreBanking> {
+        None
     }
 }
 

@@ -63,9 +63,32 @@ impl Api {
         query: &[(&str, &str)],
         headers: Headers,
     ) -> Result<Reply, CallError> {
+        parse(self.fetch(path, query, headers)?)
+    }
+
+    /// Like [`Api::get`], for a route whose reply is a JSON array.
+    pub(crate) fn get_list(
+        &self,
+        path: &str,
+        query: &[(&str, &str)],
+        headers: Headers,
+    ) -> Result<Reply, CallError> {
+        let (status, bytes) = self.fetch(path, query, headers)?;
+        match Json::parse_list(&bytes) {
+            Some(body) => Ok(Reply { status, body }),
+            None => parse((status, bytes)),
+        }
+    }
+
+    fn fetch(
+        &self,
+        path: &str,
+        query: &[(&str, &str)],
+        headers: Headers,
+    ) -> Result<(u16, Vec<u8>), CallError> {
         let separator = if query.is_empty() { "" } else { "?" };
         let url = format!("{}{path}{separator}{}", self.base, form(query));
-        parse(self.pooled.send(Method::GET, &url, headers, None, REPLY_BYTES_MAX)?)
+        self.pooled.send(Method::GET, &url, headers, None, REPLY_BYTES_MAX)
     }
 
     pub(crate) fn send_json(

@@ -1,17 +1,18 @@
-//! The client for a bank's own connector to an instant-payment scheme or e-wallet.
+//! The client for a bank's own connector to a payment scheme, e-wallet or core banking system.
 //!
 //! `docs/reference/connector.md` specifies the protocol.
+
+mod core_banking;
 
 use crate::api::{self, Api, PAGES_MAX, REPORTS_MAX, Reply};
 use crate::json::Json;
 use crate::{
-    Adapter, Balance, Bank, CallError, Destination, Endpoint, Lookup, Money, Movement,
-    MovementKind, REFUND_SCHEME, Record, Report, Request, Return, ReturnKind, Secret, Status,
-    Submitted, WebhookError,
+    Adapter, Balance, Bank, CallError, CoreBanking, Destination, Direction, Endpoint,
+    LinkedAccount, Lookup, Money, Movement, MovementKind, REFUND_SCHEME, Record, Report, Request,
+    Return, ReturnKind, Secret, Status, Submitted, WebhookError,
 };
 use serde_json::json;
 use std::collections::{BTreeMap, BTreeSet};
-use std::str::FromStr;
 use ureq::http::{HeaderMap, Method};
 
 /// The code for a problem with the bank's account at the scheme.
@@ -102,11 +103,11 @@ impl Connector {
             message: self.api.with_code(payment["message"].text(), payment["code"].text()),
             payee: payment["payee"].string().filter(|_| payment["direction"].text() == "in"),
         };
-        let cost = |key| number(&payment[key]).filter(|_| report.status != Status::Failed);
+        let cost = |key| payment[key].number().filter(|_| report.status != Status::Failed);
         let (charge_minor, commission_minor) = (cost("charge_minor"), cost("commission_minor"));
         let direction = match payment["direction"].text() {
-            "in" => Some(crate::Direction::In),
-            "out" => Some(crate::Direction::Out),
+            "in" => Some(Direction::In),
+            "out" => Some(Direction::Out),
             _ => None,
         };
         Some(Record { report, charge_minor, commission_minor, direction })
@@ -122,7 +123,7 @@ impl Connector {
                 _ => return None,
             },
             status: status(row)?,
-            amount_minor: number(&row["amount_minor"]),
+            amount_minor: row["amount_minor"].number(),
             message: self.api.quote(row["message"].text()),
         })
     }
@@ -145,7 +146,11 @@ impl Connector {
 
 impl Adapter for Connector {
     fn submit(&self, request: &Request) -> Result<Submitted, CallError> {
+        let linked = LinkedAccount::of(&request.destination);
         let destination = match &request.destination {
+            Destination::Merchant { id, .. } if linked.is_some() => {
+                json!({ "type": "linked_account", "id": id })
+            }
             Destination::BankAccount { bank, account } => {
                 json!({ "type": "bank_account", "bank": bank, "account": account })
             }
@@ -157,12 +162,16 @@ impl Adapter for Connector {
             }
             _ => return Ok(Submitted::Rejected("a connector cannot pay this destination".into())),
         };
-        let body = json!({
+        let mut body = json!({
             "amount_minor": request.amount.minor,
             "currency": request.amount.currency,
             "narration": request.narration,
             "destination": destination,
         });
+        if let Some(LinkedAccount { customer, direction, .. }) = linked {
+            body["direction"] = json!(if direction == Direction::In { "in" } else { "out" });
+            body["customer"] = json!(customer);
+        }
         let headers = [("authorization", self.authorization.expose())];
         let reply = self.api.send_json(Method::PUT, &path(&request.reference), &headers, &body)?;
         let is_ours = reply.body["reference"].text() == request.reference;
@@ -220,8 +229,8 @@ impl Adapter for Connector {
         let read = |row: &Json| {
             Some(Balance {
                 currency: row["currency"].string()?,
-                total_minor: number(&row["total_minor"])?,
-                available_minor: number(row["available_minor"].or(&row["total_minor"]))?,
+                total_minor: row["total_minor"].number()?,
+                available_minor: row["available_minor"].or(&row["total_minor"]).number()?,
             })
         };
         let rows = reply.body["balances"].list().filter(|_| reply.status == 200);
@@ -255,6 +264,10 @@ impl Adapter for Connector {
             _ => Err(self.api.unexpected(&reply)),
         }
     }
+
+    fn core_banking(&self) -> Option<&dyn CoreBanking> {
+        Some(self)
+    }
 }
 
 /// Whether a status says that the connector lacks an optional route.
@@ -262,12 +275,8 @@ fn is_unsupported(status: u16) -> bool {
     matches!(status, 404 | 405 | 501)
 }
 
-fn number<T: FromStr>(value: &Json) -> Option<T> {
-    value.text().parse().ok()
-}
-
 fn money(row: &Json) -> Option<Money> {
-    Some(Money { currency: row["currency"].string()?, minor: number(&row["amount_minor"])? })
+    Some(Money { currency: row["currency"].string()?, minor: row["amount_minor"].number()? })
 }
 
 fn status(row: &Json) -> Option<Status> {
@@ -289,8 +298,8 @@ fn movement(row: &Json) -> Option<Movement> {
             _ => return None,
         },
         amount: money(row)?,
-        charge_minor: if charge.is_null() { 0 } else { number(charge)? },
-        at: number(&row["at"])?,
+        charge_minor: if charge.is_null() { 0 } else { charge.number()? },
+        at: row["at"].number()?,
     })
 }
 

@@ -6,9 +6,10 @@
 use serde_json::value::RawValue;
 use std::collections::BTreeMap;
 use std::ops::Index;
+use std::str::FromStr;
 
 /// Maximum nesting depth, which bounds the recursion. Deeper values parse as null; no field in use
-/// is deeper than 5.
+/// is deeper than 7.
 const DEPTH_MAX: u8 = 8;
 
 /// A JSON value. Indexing by a missing key gives null.
@@ -26,6 +27,12 @@ impl Json {
     pub(crate) fn parse(body: &[u8]) -> Option<Self> {
         let json = Self::read(serde_json::from_slice(body).ok()?, DEPTH_MAX)?;
         matches!(json, Self::Object(_)).then_some(json)
+    }
+
+    /// Parses a body. `None` unless it is one complete JSON array.
+    pub(crate) fn parse_list(body: &[u8]) -> Option<Self> {
+        let json = Self::read(serde_json::from_slice(body).ok()?, DEPTH_MAX)?;
+        matches!(json, Self::List(_)).then_some(json)
     }
 
     fn read(raw: &RawValue, depth: u8) -> Option<Self> {
@@ -57,6 +64,15 @@ impl Json {
     /// Returns a scalar's text, unless it is empty.
     pub(crate) fn string(&self) -> Option<String> {
         Some(self.text().to_owned()).filter(|it| !it.is_empty())
+    }
+
+    /// Parses a scalar's text.
+    pub(crate) fn number<T: FromStr>(&self) -> Option<T> {
+        self.text().parse().ok()
+    }
+
+    pub(crate) fn is_true(&self) -> bool {
+        self.text() == "true"
     }
 
     pub(crate) fn list(&self) -> Option<&[Json]> {

@@ -7,7 +7,9 @@ mod account;
 mod adapter;
 mod api;
 mod connector;
+mod core_banking;
 mod decimal;
+mod fineract;
 mod flutterwave;
 mod http;
 mod json;
@@ -24,6 +26,8 @@ pub use adapter::{
     Report, Request, Service, Status, Submitted, WebhookError, payment_id,
 };
 pub use connector::Connector;
+pub use core_banking::{CoreAccount, CoreBanking, EntryOutcome, LedgerEntry, LinkedAccount};
+pub use fineract::{Fineract, FineractSettings};
 pub use flutterwave::Flutterwave;
 pub use http::{Endpoint, HttpClient};
 pub use secret::Secret;

@@ -24,12 +24,15 @@ mod account;
 mod checkout;
 mod connector;
 mod control;
+mod core_banking;
 mod flutterwave;
 mod server;
 mod store;
 mod twilio;
 mod vtpass;
 mod wire;
+
+pub use core_banking::CoreSimulator;
 
 use crate::{Direction, Money, MovementKind, Status};
 use server::Shared;

@@ -100,7 +100,7 @@ impl FlowRule {
     pub fn words(&self) -> String {
         let Self { threshold, above, .. } = *self;
         let what = match self.rule {
-            FlowKind::FanIn => format!("to a person with {threshold} such payers in a week"),
+            FlowKind::FanIn => format!("to a person whom {threshold} customers pay in a week"),
             FlowKind::FanOut => format!("{threshold} unusual payments to new payees in a week"),
             FlowKind::PassThrough => format!("forwarded within {threshold} h of arriving"),
             FlowKind::NewDevice => format!("within {threshold} h of adding a phone"),

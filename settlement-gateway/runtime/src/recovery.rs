@@ -7,6 +7,7 @@ pub mod named_grants;
 pub mod operations_file;
 pub mod rebuild;
 pub mod restore;
+mod secrets;
 pub mod stale_journal;
 mod target;
 pub mod tasks;

@@ -110,7 +110,7 @@ pub enum BuildError {
     /// The certificate for a rotated bank key was installed too late to be accepted, and has been
     /// removed from the data directory.
     #[error(
-        "{0}. The certificate was removed: restart with the previous key, then run `key rotate`"
+        "{0}. The certificate was removed: restart with the previous key, then run `key rotate`. After a rebuild, add its backup's age to --overlap"
     )]
     LateCertificate(InstallError),
     /// A rejected certificate could not be removed from the data directory.

@@ -67,7 +67,15 @@ fn of_stopped(home: &Home, settings: &Settings) -> DoctorReport {
         true => Err(checks::STALLED.to_owned()),
         false => of_stores(home, settings, &deployment).map_err(|it| it.to_string()),
     };
-    DoctorReport::new(findings, of_stores)
+    let is_disk_lost = !is_stalled
+        && !journal_dir(home).exists()
+        && deployment.mirror.as_ref().is_some_and(|it| it.exists());
+    let mut report = DoctorReport::new(findings, of_stores);
+    let is_unread = |it: &&mut Finding| it.problem.starts_with("the books cannot be read");
+    if is_disk_lost && let Some(finding) = report.findings.iter_mut().find(is_unread) {
+        "run `hundi-gateway restore`: the mirror has them".clone_into(&mut finding.fix);
+    }
+    report
 }
 
 fn of_stores(

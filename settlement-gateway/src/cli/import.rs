@@ -1,17 +1,23 @@
 //! The `import` command: sends the users and balances of payapp, another payment system, to the
-//! running gateway, and reconciles the totals.
+//! running gateway, and reconciles the totals. `members` imports a spreadsheet instead.
 
+mod members;
+mod papers;
 mod payapp;
+mod sheet;
 
+use anyhow::anyhow;
 use clap::{Args, ValueEnum};
 use hundi_gateway::dto::imports::{ImportBatch, ImportOutcome, ImportStatus};
 use hundi_ledger::money::Currency;
 use hundi_node::client::Client;
 use hundi_node::command_line::{EXIT_REFUSED, Failure, Report, paragraph};
 use hundi_node::money::{parse_currency, show};
+use members::MemberArgs;
 use payapp::{Note, Source};
 use serde::Serialize;
 use serde_json::json;
+use std::path::Path;
 
 const PATH: &str = "/v1/imports/payapp";
 /// Maximum size of one batch of rows, in bytes. It is below the admin API's limit on request
@@ -21,20 +27,25 @@ const SECRET_VARIABLE: &str = "PAYAPP_SECRET_KEY";
 
 #[derive(Debug, Args)]
 pub(crate) struct ImportArgs {
-    /// The system that wrote the database.
+    /// What to import.
     system: System,
-    /// Its SQLite file, or a postgres:// URL. It is only read.
+    /// The CSV file, or payapp's SQLite file or postgres:// URL. It is only read.
     database: String,
     /// Check every row and print the totals, but change nothing.
     #[arg(long)]
     dry_run: bool,
-    /// Import the good rows even if some are bad.
+    /// Import the good rows even if some are bad, as `csv` always does.
     #[arg(long)]
     skip_bad_rows: bool,
+    #[command(flatten)]
+    members: MemberArgs,
 }
 
 #[derive(Clone, Copy, Debug, ValueEnum)]
 enum System {
+    /// Members from a spreadsheet, with the columns `name` and `savings account`.
+    Csv,
+    /// Users and balances from payapp's database.
     Payapp,
 }
 
@@ -63,7 +74,19 @@ fn send<T: Serialize + Clone>(
 }
 
 pub(super) fn execute(client: &Client, args: &ImportArgs) -> Result<Report, Failure> {
-    let System::Payapp = args.system;
+    match args.system {
+        System::Csv => {
+            let file = Path::new(&args.database);
+            members::execute(&client.patient(), file, &args.members, args.dry_run)
+        }
+        System::Payapp if args.members != MemberArgs::default() => Err(Failure::usage(anyhow!(
+            "payapp's users need no invitations: remove the options for csv"
+        ))),
+        System::Payapp => import_payapp(client, args),
+    }
+}
+
+fn import_payapp(client: &Client, args: &ImportArgs) -> Result<Report, Failure> {
     let (client, mut source) = (&client.patient(), payapp::read(&args.database)?);
     let base = |dry_run| ImportBatch { dry_run, ..ImportBatch::default() };
     let secret_key = std::env::var(SECRET_VARIABLE).ok().filter(|it| !it.is_empty());

@@ -153,6 +153,7 @@ pub(super) fn request_report(request: &Request, path: &Path) -> Report {
     let steps = format!(
         "The root key must sign {}. Copy this file to the root key's machine and run:\n  \
          hundi-gateway key certify request certificates\n\
+         After `setup`, add `--dir FOLDER/root`, where FOLDER was its --offline-keys.\n\
          Copy `certificates` back to this machine and run:\n  \
          hundi-gateway key install certificates\n\
          Both sides show these keys: compare them.\n",

@@ -79,7 +79,15 @@ pub(super) fn execute(client: &Client, command: RailCaseCommand) -> Result<Repor
     }
 }
 
-pub(super) fn close_day(client: &Client, day: Date, why: &AuditReason) -> Result<Report, Failure> {
+/// Accepts a date or `yesterday`, which the gateway resolves in its own time zone.
+pub(super) fn parse_ended_day(text: &str) -> Result<String, jiff::Error> {
+    match text {
+        "yesterday" => Ok(text.to_owned()),
+        _ => text.parse::<Date>().map(|it| it.to_string()),
+    }
+}
+
+pub(super) fn close_day(client: &Client, day: &str, why: &AuditReason) -> Result<Report, Failure> {
     let client = why.attach_to(&client.patient());
     let closed: Value = client.post(&format!("/v1/days/{day}/close"), &json!({}))?;
     let mut lines = format!("All days until {day} are closed.\n");

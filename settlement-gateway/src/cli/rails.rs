@@ -1,6 +1,7 @@
 //! Commands for external payments: `rail`, `external`, `rates` and `plugin`.
 
 pub(super) mod books;
+pub(super) mod check;
 pub(super) mod tasks;
 
 use super::rail_cases::{self, RailCaseCommand};
@@ -29,6 +30,11 @@ pub(crate) enum RailCommand {
         #[arg(value_parser = parse_day)]
         day: Option<String>,
     },
+    /// Check a connector or core against the protocol.
+    ///
+    /// Needs no running gateway, and with --rails-file no bank. Without --account it only reads.
+    /// Exits with status 1 if a check fails.
+    Check(check::CheckArgs),
     #[command(flatten)]
     Case(RailCaseCommand),
     #[command(flatten)]
@@ -147,6 +153,14 @@ impl Switch {
     }
 }
 
+fn payment_type(payment: &Value) -> &str {
+    match (text(&payment["type"]), payment["savings"] == true) {
+        ("deposit", true) => "from savings",
+        (_, true) => "to savings",
+        (kind, false) => kind,
+    }
+}
+
 pub(super) fn text(value: &Value) -> &str {
     value.as_str().unwrap_or_default()
 }
@@ -187,6 +201,7 @@ pub(super) fn rail(client: &Client, command: RailCommand) -> Result<Report, Fail
         RailCommand::List => client.get("/v1/rails")?,
         RailCommand::Switch(switch) => switch.post(client, "rails")?,
         RailCommand::Reconcile { day } => return reconcile(client, day),
+        RailCommand::Check(args) => return check::execute(client.dir(), args),
         RailCommand::Case(command) => return rail_cases::execute(client, command),
         RailCommand::Books(command) => return books::run(client, command),
     };
@@ -269,9 +284,9 @@ pub(super) fn external(client: &Client, command: ExternalCommand) -> Result<Repo
             let line = |it: &Value| {
                 let total = money(&it["total_minor"], &it["currency"]).unwrap_or_default();
                 format!(
-                    "{} {:<10} {total:>20}  {}\n",
+                    "{} {:<12} {total:>18}  {}\n",
                     text(&it["id"]),
-                    text(&it["type"]),
+                    payment_type(it),
                     words(&it["status"])
                 )
             };
@@ -298,7 +313,7 @@ pub(super) fn external(client: &Client, command: ExternalCommand) -> Result<Repo
     let converted = converted.zip(payment["rate"].as_str());
     let converted = converted.map(|(sum, rate)| format!("{sum} at 1 {from} = {rate} {to}"));
     let mut rows = vec![
-        ("Payment", format!("{} ({})", text(&payment["id"]), text(&payment["type"]))),
+        ("Payment", format!("{} ({})", text(&payment["id"]), payment_type(&payment))),
         ("Status", words(&payment["status"]) + &cause(&payment["reason"])),
         ("Created", moment(&payment["created"])),
         ("Account", text(&payment["account"]).to_owned()),

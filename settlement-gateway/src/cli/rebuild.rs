@@ -86,10 +86,7 @@ fn decrypt(
 pub(super) fn rebuild(dir: &Path, mut args: RebuildArgs) -> Result<Report, Failure> {
     let backup = args.from_backup.as_mut().or(args.register.as_mut());
     let _plain = decrypt(backup, args.identity.as_deref(), dir).map_err(Failure::usage)?;
-    let home = &super::restore::open_or_unpack(
-        dir,
-        args.from_backup.as_deref().filter(|_| !args.dry_run),
-    )?;
+    let home = &super::restore::open_or_unpack(dir, args.from_backup.as_deref(), args.dry_run)?;
     let (settings, _) = args.sources.load_settings(home, Vec::new())?;
     let run = if args.dry_run { Run::Dry } else { Run::Real };
     if let Some(from) = &args.from_journal {

@@ -35,17 +35,30 @@ pub(crate) struct RestoreArgs {
 }
 
 /// Opens the data directory. If it has no bank, takes the bank's files from a mirror or backup.
-pub(super) fn open_or_unpack(dir: &Path, source: Option<&Path>) -> Result<Home, Failure> {
-    if let (Err(HomeError::NotInitialised(_)), Some(source)) = (Home::open(dir), source) {
+pub(super) fn open_or_unpack(
+    dir: &Path,
+    source: Option<&Path>,
+    is_dry: bool,
+) -> Result<Home, Failure> {
+    if !is_dry && let (Err(HomeError::NotInitialised(_)), Some(source)) = (Home::open(dir), source)
+    {
         files::unpack(source, dir).map_err(super::rebuild::failure)?;
     }
+    let advice = if is_dry {
+        "a dry run needs the bank's files in the directory, so first put its genesis, \
+         certificates, gateway.toml and hsm.json there. A real run takes them from the mirror or \
+         backup"
+    } else {
+        "name a whole mirror or backup. If an earlier release wrote it, first put its genesis, \
+         certificates, gateway.toml and hsm.json there"
+    };
     Home::open(dir).map_err(|error| match error {
-  // The usual message suggests `init`, which would create a different bank.
-  HomeError::NotInitialised(_) => Failure::usage(anyhow!(
-   "{} has no bank: name a whole mirror or backup, without --dry-run. If an earlier release \
-             wrote it, first put its genesis, certificates, gateway.toml and hsm.json there", dir.display())),
-  other => other.into(),
- })
+        // The usual message suggests `init`, which would create a different bank.
+        HomeError::NotInitialised(_) => {
+            Failure::usage(anyhow!("{} has no bank: {advice}", dir.display()))
+        }
+        other => other.into(),
+    })
 }
 
 pub(super) fn execute(dir: &Path, args: RestoreArgs) -> Result<Report, Failure> {
@@ -54,7 +67,7 @@ pub(super) fn execute(dir: &Path, args: RestoreArgs) -> Result<Report, Failure> 
             "this is a backup: use `rebuild --from-backup FILE --identity KEY`"
         )));
     }
-    let home = &open_or_unpack(dir, args.file.as_deref().filter(|_| !args.dry_run))?;
+    let home = &open_or_unpack(dir, args.file.as_deref(), args.dry_run)?;
     let (settings, _) = args.sources.load_settings(home, Vec::new())?;
     let run = if args.dry_run { Run::Dry } else { Run::Real };
     let restored = super::books::with_progress_notice("restore", || {

@@ -3,6 +3,7 @@
 
 mod merchant;
 mod rails;
+mod savings;
 
 use super::run::{build_failure, flag_setting, run_failure};
 use anyhow::{Context, anyhow};
@@ -177,7 +178,11 @@ async fn serve(args: &SandboxArgs, is_json: bool, dir: PathBuf) -> Result<(), Fa
             has_wallet.then_some(invited),
             &compat,
             &dir,
-            [merchant_step, rails::instructions(&providers, has_wallet.then_some(&amina))],
+            [
+                merchant_step,
+                rails::instructions(&providers, has_wallet.then_some(&amina)),
+                savings::instructions(text(&providers["core"])),
+            ],
         ));
         if is_json {
             let payers: Vec<_> = TestOutcome::ALL.iter().map(|it| it.payer()).collect();
@@ -296,7 +301,7 @@ fn instructions(
     invited: Option<[String; 2]>,
     compat: &[(CompatApi, SocketAddr)],
     dir: &Path,
-    further_steps: [String; 2],
+    further_steps: [String; 3],
 ) -> String {
     let wallets = invited.map_or(NO_WALLET.to_owned(), |[alice, chai]| {
         format!(

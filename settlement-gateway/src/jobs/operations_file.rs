@@ -1,6 +1,7 @@
 //! Background job that copies new journal events to the recovery log (operations file) on a second
 //! disk.
 
+use hundi_gateway_runtime::config::deployment::folder_of;
 use hundi_gateway_runtime::recovery::operations_file::{
     OperationsFileState, OperationsWriter, WriteError, records,
 };
@@ -169,7 +170,7 @@ async fn wait_for_operator(
 async fn report_stalls(app: &Service, path: &Path) -> Infallible {
     loop {
         tokio::time::sleep(STALL_TIMEOUT).await;
-        let folder = stalls::folder_of(path).to_owned();
+        let folder = folder_of(path).to_owned();
         if let Ok(Err(error)) = tokio::task::spawn_blocking(move || stalls::probe(&folder)).await
             && error.kind() == io::ErrorKind::TimedOut
         {

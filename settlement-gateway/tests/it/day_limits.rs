@@ -22,23 +22,23 @@ fn key(bank: &Api) -> Api {
 #[test]
 fn concurrent_deposits_to_many_accounts_stop_at_the_employees_limit() {
     Setup::with_settings(&[("staff_day_max", "recommended")]).run(|bank, _| {
-        let (teller, reviewer) =
-            (&member(bank, "tara", "teller"), member(bank, "ravi", "reviewer"));
+        let (maker, reviewer) =
+            (&member(bank, "tara", "reviewer"), member(bank, "ravi", "reviewer"));
         let (accounts, body) =
             ([(); 8].map(|()| account(bank)), &json!({ "amount_minor": 1_000_000 }));
         let overdraft =
             json!({ "kind": "withdraw", "account": accounts[0].0, "amount_minor": 900_000 });
-        assert_eq!(deed(teller, "/v1/operations", overdraft, "Cash")["state"], "refused");
+        assert_eq!(deed(maker, "/v1/operations", overdraft, "Cash")["state"], "refused");
         let all = std::thread::scope(|scope| {
             accounts
                 .each_ref()
-                .map(|(_, path)| scope.spawn(move || deed(teller, path, body.clone(), "Cash")))
+                .map(|(_, path)| scope.spawn(move || deed(maker, path, body.clone(), "Cash")))
                 .map(|it| it.join().unwrap())
         });
         let total = || accounts.iter().map(|(id, _)| balance(bank, id)).sum::<u64>();
         assert_eq!(total(), 5_000_000);
         let check = json!({ "path": account(bank).1, "body": body });
-        assert_eq!(teller.ok("/v1/change-requests/check", &check)["waits"], "parts");
+        assert_eq!(maker.ok("/v1/change-requests/check", &check)["waits"], "parts");
         assert!(reviewer.ok("/v1/change-requests/check", &check)["waits"].is_null());
         agree(&reviewer, all.iter().find(|it| it["state"] == "waits").unwrap());
         assert_eq!(total(), 6_000_000);

@@ -3,12 +3,14 @@
 
 use crate::client::Api;
 use crate::command_line::{self, connect, spawn, unused};
+use crate::core_banking::{Front, rail, rupees};
 use crate::desk::member;
 use crate::gateway::{audited, device, set_midday_zone};
 use crate::policy::new_key;
 use hundi_kit::files::{configure, write_stub_wallet};
 use hundi_kit::process::Process;
 use hundi_kit::wait::wait_for;
+use hundi_rails::simulator::CoreSimulator;
 use serde_json::Value;
 use std::collections::{BTreeMap, BTreeSet};
 use std::fs;
@@ -19,6 +21,7 @@ use tempfile::TempDir;
 /// `disk`.
 struct Bank {
     _process: Process,
+    _core: CoreSimulator,
     parent: TempDir,
     admin: Api,
     public: Api,
@@ -32,11 +35,16 @@ impl Bank {
         fs::create_dir(parent.path().join("disk")).unwrap();
         command_line::init(&dir);
         set_midday_zone(&dir);
-        let files = format!("mirror = {mirror:?}\noperations_file = {operations:?}");
+        let (core, rails) = (CoreSimulator::start().unwrap(), parent.path().join("rails.toml"));
+        core.open_account("zqpassbook", "Zqsaver", rupees(1));
+        fs::write(&rails, rail(&core, Front::Connector)).unwrap();
+        let files = format!(
+            "mirror = {mirror:?}\noperations_file = {operations:?}\nrails_file = {rails:?}"
+        );
         let page = write_stub_wallet(&page).unwrap();
         configure(&dir, &format!("{page}public = {address:?}\n{files}")).unwrap();
         let public = Api::new(format!("http://{address}"), String::new());
-        Self { _process: spawn(&dir), admin: connect(&dir), public, parent }
+        Self { _process: spawn(&dir), _core: core, admin: connect(&dir), public, parent }
     }
 
     /// Takes a backup and an export, and returns every file's content in lower case.

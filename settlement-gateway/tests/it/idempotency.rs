@@ -1,6 +1,7 @@
 //! Retries of every route that takes an `Idempotency-Key`.
 
 use crate::client::Api;
+use crate::core_banking::{self, Front};
 use crate::events::text;
 use crate::external::Customer;
 use crate::external::seeded::site::{Loss, Site};
@@ -8,6 +9,7 @@ use crate::gateway::{audited, balance, device};
 use crate::policy::new_key;
 use hundi_gateway::base::clock::Clock;
 use hundi_kit::wait::wait_for;
+use hundi_rails::simulator::CoreSimulator;
 use serde_json::{Value, json};
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -85,7 +87,7 @@ fn receiver(public: &Api) -> String {
 
 /// Backs the bank up, then runs `routes.txt` for two customers with the same keys. Returns the
 /// tested requests, and the customers' accounts.
-fn run_table(site: &Site) -> (Vec<Sent>, Vec<String>) {
+fn run_table(site: &Site, core: &CoreSimulator) -> (Vec<Sent>, Vec<String>) {
     let (staff, public) = (&site.staff(), &site.public);
     let [friend, shop, child] = [2, 3, 4].map(|it| Customer::open(staff, public, it, &["INR"]));
     // A delegate gets an offline key only if the owner has an offline limit.
@@ -99,6 +101,9 @@ fn run_table(site: &Site) -> (Vec<Sent>, Vec<String>) {
     let banks = [staff.clone(), staff.with_token(text(&program["secret"]))];
     let documents = [public, staff].map(|it| it.get_unrecorded("/v1/openapi.json").1);
     let customers = [0, 1].map(|it| site.customer(it, &["INR", "INR", "NGN"]));
+    for (customer, number) in customers.iter().zip(["1", "2"]) {
+        core_banking::link(staff, core, &customer.accounts[0], number);
+    }
     site.back_up();
 
     let (mut all, mut accounts) = (Vec::<Sent>::new(), Vec::new());
@@ -197,10 +202,11 @@ fn check_other_credential(staff: &Api, public: &Api) {
 
 #[test]
 fn every_keyed_route_replays_retries_and_refuses_changed_fields() {
-    let mut site = Site::new(Clock::movable(), "", true);
+    let (clock, core) = (Clock::movable(), CoreSimulator::start().unwrap());
+    let mut site = Site::new(clock, &core_banking::rail(&core, Front::Connector), true);
     let operator = site.staff().token().to_owned();
     check_other_credential(&site.staff(), &site.public);
-    let (all, accounts) = run_table(&site);
+    let (all, accounts) = run_table(&site, &core);
     let before = balances(&site.staff(), &accounts);
     site.clock.offset().unwrap().set_skew(120);
     for loss in [Loss::Nothing, Loss::CustomerDatabase] {

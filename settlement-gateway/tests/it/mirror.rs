@@ -3,6 +3,9 @@
 
 mod complete;
 mod doctor;
+mod rotation;
+mod setup;
+mod stall;
 
 use crate::client::Api;
 use crate::command_line::{command, connect, fails, init, json, spawn, spawn_with};
@@ -56,7 +59,10 @@ impl Bank {
     }
 
     fn start(&self) -> (Process, Api) {
-        (spawn(&self.dir), connect(&self.dir))
+        let (process, api) = (spawn(&self.dir), connect(&self.dir));
+        // The listener answers once the start has stored the bank's files.
+        api.get("/ready");
+        (process, api)
     }
 
     fn lose_directory(&self) {
@@ -223,7 +229,7 @@ fn restore_moves_damaged_data_aside_and_backup_cannot_replace_mirror() {
 
     bank.lose_directory();
     fails(&bank.dir, &["rebuild", "--from-backup", &backup], 2, "run `hundi-gateway restore`");
-    bank.shell("rm disk/*");
+    bank.shell("test ! -e bank/journal; test ! -e bank/register.sqlite; rm disk/*");
     fails(&bank.dir, &["restore"], 2, "no mirror here");
     json(&bank.dir, &["rebuild", "--from-backup", &backup]);
     json(&bank.dir, &["rebuild"]);

@@ -1,6 +1,7 @@
 //! Web push notifications to wallets that are not open, tested with a mock push service.
 
 mod family;
+mod savings;
 
 use crate::client::Api;
 use crate::counter::customer;

@@ -73,8 +73,9 @@ pub(crate) static CHECKS: &[Check] = &[
     check("api-fuzzing", "api-fuzzing", &["schemathesis"],
         r#"PYTHONPATH="$TOOLS/schemathesis" bash testnet/api.sh "$PROGRAMS" "$TOOLS/schemathesis/bin/schemathesis""#),
     check("seeds", "seeds", &[], r#""$PROGRAMS/hundi-testnet" sim --seed-of "$COMMIT" --runs 60 --jobs "$(nproc)" --json"#),
-    check("start-guide", "hsm", &["softhsm", "proxies", "namespaces", "page"], "bash testnet/deploy/start.sh"),
+    check("hsm", "start-guide", &["softhsm", "proxies", "namespaces", "page"], "bash testnet/deploy/start.sh"),
     check("failover", "failover", &["patroni", "namespaces"], r#""$PROGRAMS/hundi-testnet" cluster --drill"#),
+    check("failover", "cluster-restore", &["patroni", "pgbackrest", "namespaces", "shell-tools"], "bash testnet/deploy/patroni.sh"),
     check("bluetooth", "bluetooth", &["guest"], r#"bash testnet/ble/guest.sh foreign-test &&
         "$PROGRAMS/hundi-testnet" ble --json --payments 2 pay-gatt pay-l2cap refusal strangers-sync traveller foreign-gatt bank-settles"#),
     check("android", "android", &["jvm", "chromium", "page"], "cargo build --workspace --lib && python3 -B testnet/android/run.py test"),

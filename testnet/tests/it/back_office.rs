@@ -6,6 +6,7 @@ mod late_payments;
 mod operations;
 mod rails;
 mod risk;
+mod savings;
 
 use crate::phones::save_screenshot;
 use hundi_gateway::keys;

@@ -19,6 +19,7 @@ mod outage;
 mod receipts;
 mod recovery;
 mod sale;
+pub(crate) mod savings;
 mod scenarios;
 mod start;
 mod statements;

@@ -2,6 +2,7 @@
 
 import { html } from "/page/vendor/preact.js";
 import { isOpen, localTitle, payments, refundsOf, saleOf, unanswered } from "/page/features/external/api.js";
+import { link, unansweredTransfers } from "/page/features/external/savings-api.js";
 import { memberRail, offer } from "/page/rails.js";
 import { Card } from "/page/waiting.js";
 import { date, has, money, say } from "/page/words.js";
@@ -9,6 +10,8 @@ import { date, has, money, say } from "/page/words.js";
 /** @import { Payment, ScreenProps, StepLine } from "./api.js" */
 
 const HELD_CARDS_MAX = 2;
+/** "saving:", which begins the ID of a transfer from or to savings. */
+const SAVINGS_PREFIX = "736176696e673a";
 
 /** Each service's screen and icon. */
 const SERVICES = {
@@ -16,17 +19,25 @@ const SERVICES = {
   withdrawal: ["Withdraw", "M3 9l9-5 9 5zM6 12v5M12 12v5M18 12v5M3 20h18"],
   airtime: ["Airtime", "M8 3h8a1 1 0 0 1 1 1v16a1 1 0 0 1-1 1H8a1 1 0 0 1-1-1V4a1 1 0 0 1 1-1zM11 17.500h2"],
 };
+const SAVINGS = {
+  deposit: ["FromSavings", "M12 4v11M7 10l5 5 5-5M5 20h14"],
+  withdrawal: ["ToSavings", "M12 20V9M7 14l5-5 5 5M5 4h14"],
+};
 
 /** @param {string} service Returns its providers' tariffs in the wallet's currency with their rails' name and status, in order of preference. */
 export const tariffs = (service) => (offer?.rails ?? []).filter((it) => !memberRail(it.name)).flatMap(({ name, status, tariffs }) =>
   tariffs.filter((it) => it.service === service && it.currency === offer?.currency).map((it) => ({ ...it, rail: name, status })));
 
+/** @type {(go: ScreenProps["go"], prefix: string, entries: [string, string[]][]) => unknown} */
+const entryRow = (go, prefix, entries) => entries.length > 0 && html`<div class="ext-entries">${entries.map(([type, [screen, icon]]) =>
+  html`<button class="or" onClick=${() => go(screen)}><svg class="icon" viewBox="0 0 24 24" aria-hidden="true"><path d=${icon} /></svg>${say(`${prefix}-${type}`)}</button>`)}</div>`;
+
 /** @param {ScreenProps["go"]} go */
-export function entryPoints(go) {
-  const buttons = Object.entries(SERVICES).filter(([service]) => tariffs(service).length > 0).map(([service, [screen, icon]]) =>
-    html`<button class="or" onClick=${() => go(screen)}><svg class="icon" viewBox="0 0 24 24" aria-hidden="true"><path d=${icon} /></svg>${say(`ext-do-${service}`)}</button>`);
-  return buttons.length > 0 && html`<div class="ext-entries">${buttons}</div>`;
-}
+export const savingsEntryPoints = (go) => entryRow(go, "ext-savings", link ? Object.entries(SAVINGS) : []);
+
+/** @param {ScreenProps["go"]} go */
+export const entryPoints = (go) =>
+  html`${savingsEntryPoints(go)}${entryRow(go, "ext-do", Object.entries(SERVICES).filter(([service]) => tariffs(service).length > 0))}`;
 
 /** @param {ScreenProps["go"]} go */
 export function cards(go) {
@@ -37,11 +48,16 @@ export function cards(go) {
     const text = say(type === "deposit" ? "ext-card-deposit" : "no-answer-to", { sum: money(minor, currency), name });
     return card(submission.key, text, "ask-again", () => go("ExternalSend", { submission }));
   });
-  const unpaid = payments.filter((it) => it.type === "deposit" && it.status === "pending").slice(0, 1).map(({ id, amount_minor: minor, currency }) =>
+  const silentTransfers = unansweredTransfers().map((transfer) =>
+    card(transfer.key, say(`ext-savings-card-unanswered-${transfer.type}`, { sum: money(transfer.minor, transfer.currency) }), "ask-again", () => go("SavingsSend", { transfer })));
+  const transfers = payments.filter((it) => it.savings && isOpen(it)).slice(0, HELD_CARDS_MAX).map(({ id, type, amount_minor: minor, currency }) =>
+    card(id, say(`ext-savings-card-${type}`, { sum: money(minor, currency) }), "ext-details", () => go("ExternalReceipt", { id })));
+  const others = payments.filter((it) => !it.savings);
+  const unpaid = others.filter((it) => it.type === "deposit" && it.status === "pending").slice(0, 1).map(({ id, amount_minor: minor, currency }) =>
     card(id, say("ext-card-deposit", { sum: money(minor, currency) }), "ext-continue", () => go("ExternalReceipt", { id })));
-  const held = payments.filter((it) => isOpen(it) && !isInbound(it)).slice(0, HELD_CARDS_MAX).map(({ id, total_minor: minor, currency, to_name: name }) =>
+  const held = others.filter((it) => isOpen(it) && !isInbound(it)).slice(0, HELD_CARDS_MAX).map(({ id, total_minor: minor, currency, to_name: name }) =>
     card(id, say("ext-card-held", { sum: money(minor, currency), name }), "ext-details", () => go("ExternalReceipt", { id })));
-  return [...silent, ...unpaid, ...held];
+  return [...silent, ...silentTransfers, ...unpaid, ...held, ...transfers];
 }
 
 /** @param {{ type: string }} terms */
@@ -50,8 +66,17 @@ export const isInbound = ({ type }) => type === "deposit" || type === "collectio
 /** @param {{ type: string }} step */
 export const settlesDebt = ({ type }) => type === "recovery" || type === "write_off";
 
+/** @type {(id: string, type: string) => string} */
+const typeName = (id, type) => say(id.startsWith(SAVINGS_PREFIX) ? `ext-savings-${type}` : `ext-${type}`);
+
 /** @param {Payment} payment */
-export const typeText = ({ type, refund_of: original, actual_rail: rail }) => say(original ? "ext-refund" : memberRail(rail) ? "ext-member-payment" : `ext-${type}`);
+export const typeText = ({ id, type, refund_of: original, actual_rail: rail }) => (original ? say("ext-refund") : memberRail(rail) ? say("ext-member-payment") : typeName(id, type));
+
+/** @type {(isCredit: boolean, isReturn: unknown) => string} */
+const savingsLineName = (isCredit, isReturn) => say(!isCredit ? "ext-savings-withdrawal" : isReturn ? "ext-savings-returned" : "ext-savings-deposit");
+
+/** @param {{ payment_id?: string, change_minor: number, is_refund?: boolean }} line Names a line of the account, if it is about savings. */
+export const savingsText = (line) => (line.payment_id?.startsWith(SAVINGS_PREFIX) ? savingsLineName(line.change_minor > 0, line.is_refund) : undefined);
 
 /** @param {Payment} payment Returns what the shop has refunded of a collection, or is refunding. */
 export const refundedMinor = (payment) => refundsOf(payment).filter((it) => isOpen(it) || it.status === "succeeded").reduce((sum, it) => sum + it.amount_minor, 0);
@@ -63,8 +88,8 @@ const changes = ({ steps = [] }) => steps.filter((it) => !settlesDebt(it));
 const returnedMinor = (payment) => Math.max(0, changes(payment).reduce((sum, it) => sum + it.amount_minor, 0) * (isInbound(payment) ? -1 : 1));
 
 /** @param {StepLine} step */
-export const stepText = ({ type, payment_type: payment, payment_created_at: at }) =>
-  say("ext-step-of", { step: say(`ext-step-${type}`), payment: say(`ext-${payment}`), day: date(at) });
+export const stepText = ({ type, external_payment: id, payment_type: payment, payment_created_at: at }) =>
+  say("ext-step-of", { step: say(`ext-step-${type}`), payment: typeName(id, payment), day: date(at) });
 
 /** @param {Payment} payment Returns its status in the form of `sureness`, with a short `label`. */
 export function standing(payment) {
@@ -73,16 +98,22 @@ export function standing(payment) {
   const last = changes(payment).at(-1)?.type;
   if (last && ended) {
     const cause = last === "reversal" ? last : "chargeback";
-    return { sure, ended, marks: "✕", label: say(`ext-step-${cause}`), text: say(`ext-${cause}-${isInbound(payment) ? "in" : "out"}-why`) };
+    const why = payment.savings ? `ext-savings-reversed-${payment.type}` : `ext-${cause}-${isInbound(payment) ? "in" : "out"}-why`;
+    return { sure, ended, marks: "✕", label: say(`ext-step-${cause}`), text: say(why) };
   }
   if (last && last !== "reinstatement") {
     const label = say("ext-step-partly", { step: say(`ext-step-${last}`), sum: money(returnedMinor(payment), payment.currency) });
     return { sure, ended, marks: "●●●", label, text: label };
   }
+  const marks = sure ? "●●●" : ended ? "✕" : status === "pending" ? "◔" : "!";
+  if (payment.savings) return { sure, ended, marks, label: say(`ext-savings-${status}`), text: say(`ext-savings-${status}-${payment.type}`) };
   const word = payment.refund_of && (sure || ended) ? `ext-refund-${sure ? "succeeded" : "failed"}` : [`ext-${status}`, isInbound(payment) && "-in"].filter(Boolean).join("");
   const why = word === "ext-pending" && memberRail(payment.actual_rail) ? "ext-member-pending" : `${word}-why`;
-  return { sure, ended, marks: sure ? "●●●" : ended ? "✕" : status === "pending" ? "◔" : "!", label: say(word), text: say(why) };
+  return { sure, ended, marks, label: say(word), text: say(why) };
 }
+
+/** @param {{ to_name: string, to_detail: string }} savings Names a savings account. */
+export const accountText = ({ to_name: title, to_detail: ending }) => [localTitle(title), ending && `…${ending}`].filter(Boolean).join(" ");
 
 /** @type {(payment: Payment, line?: any) => object} */
 function asLine(payment, line) {
@@ -92,17 +123,18 @@ function asLine(payment, line) {
   const isLate = first?.type === "reinstatement";
   const external = { ...stands, hasStepLines: Boolean(first) && !isLate, what: first && `${say(`ext-${type}`)} · ${isLate ? say("ext-failed-at-first") : stands.label}` };
   if (payment.refund_of) external.what = stands.sure && !first ? typeText(payment) : `${typeText(payment)} · ${stands.label}`;
+  if (payment.savings) external.what = isLate ? say("ext-failed-at-first") : first || !stands.sure ? stands.label : accountText(payment);
   // With fallback, more than the total can be held.
   const minor = isInbound(payment) || (external.ended && !first) ? payment.amount_minor : (isOpen(payment) && line?.amount_minor) || payment.total_minor;
   return {
-    ref: id, external, currency, time: created, name: localTitle(name) || say(`ext-${type}`),
+    ref: id, external, currency, time: created, name: payment.savings ? typeText(payment) : localTitle(name) || say(`ext-${type}`),
     memo: external.sure ? (memberRail(payment.actual_rail) && payment.memo) || typeText(payment) : external.label,
     // A failed payment leaves its sale unpaid.
     request: external.ended ? undefined : line?.request ?? saleOf(payment)?.request,
     elsewhere: line?.elsewhere,
     direction: isInbound(payment) ? "in" : "out",
-    // A shop's own deposits are not takings.
-    kind: type === "deposit" ? "deposit" : payment.refund_of ? "refund" : "payment",
+    // A shop's own deposits are not takings, and its savings are not spending.
+    kind: payment.savings ? "savings" : type === "deposit" ? "deposit" : payment.refund_of ? "refund" : "payment",
     state: external.sure ? "settled" : "held",
     amount_minor: minor,
     returned_minor: isLate ? minor : payment.actual_rail === "books" && !first ? line?.returned_minor ?? 0 : returnedMinor(payment) + refundedMinor(payment),
@@ -117,6 +149,9 @@ function asStepLine(line) {
   return { ...line, name, who, kind: line.kind === "refund" ? "refund" : "step", memo: what, external: { sure: true, marks: "●●●", what, text: what } };
 }
 
+/** @param {any} line A transfer that is not among the downloaded payments. */
+const asSavingsLine = (line) => ({ ...line, name: savingsLineName(line.direction === "in", line.refund_of), memo: "" });
+
 /**
  * Replaces the bank's postings of each external payment, a hold and whatever returned from it, with one line.
  * Its later steps keep their own lines.
@@ -126,8 +161,8 @@ export function merge(credits) {
   const known = new Map(payments.filter((it) => it.type !== "exchange").map((it) => [it.id, it]));
   // Only a merchant of this bank can make a real refund.
   const held = payments.filter((it) => it.actual_rail !== "books" && !isInbound(it));
-  const isPosting = (/** @type {any} */ line) => known.has(line.ref) || (line.kind === "refund" && held.some((it) => it.id === line.refund_of));
-  const others = credits.filter((it) => it.step || !isPosting(it)).map((it) => (it.step ? asStepLine(it) : it));
+  const isPosting = (/** @type {any} */ line) => known.has(line.ref) || (["refund", "savings"].includes(line.kind) && held.some((it) => it.id === line.refund_of));
+  const others = credits.filter((it) => it.step || !isPosting(it)).map((it) => (it.step ? asStepLine(it) : it.kind === "savings" ? asSavingsLine(it) : it));
   const lines = new Map(credits.map((it) => [it.ref, it]));
   return [...others, ...[...known.values()].map((it) => asLine(it, lines.get(it.id)))];
 }

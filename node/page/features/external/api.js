@@ -17,7 +17,7 @@ import { clock, day, has, money, say } from "/page/words.js";
  * @typedef {{ id: string, type: string, external_payment: string, payment_type: string, payment_created_at: number }} StepLine
  * @typedef {Terms & { id: string, quote: string | null, status: "pending" | "needs_review" | "succeeded" | "failed" | "expired", reason: string | null,
  *   created: number, updated: number, planned_rail: string, actual_rail: string, checkout_url: string | null, expires: number | null,
- *   steps?: Step[], owed_minor?: number, refund_of?: string, memo?: string | null }} Payment
+ *   steps?: Step[], owed_minor?: number, refund_of?: string, memo?: string | null, savings?: boolean }} Payment
  * @typedef {{ uri: string, asked: { request: string, payee: string, name?: string, amount_minor?: number }, typed?: object }} Sale
  *   A code of a member bank's customer, as the props of `Confirm`.
  * @typedef {{ key: string, query: object, quote: Quote, order: { quote: string, allow_fallback: boolean, memo?: string, place?: unknown }, sale?: Sale }} Submission
@@ -60,8 +60,8 @@ addEventListener("storage", ({ key, newValue }) => {
 /** @param {Payment} payment */
 export const isOpen = ({ status }) => status === "pending" || status === "needs_review";
 
-/** @param {string} title Translates the title in the sample configuration. A bank's own titles stay as they are. */
-export const localTitle = (title) => (title === "Card or bank transfer" ? say("ext-card-or-transfer") : title);
+/** @param {string} title Translates the default and sample titles. A bank's own titles stay as they are. */
+export const localTitle = (title) => (title === "Card or bank transfer" ? say("ext-card-or-transfer") : title === "Savings" ? say("ext-savings") : title);
 
 /** @param {Payment} payment Returns the shop's own refunds of a collection, including those that failed. */
 export const refundsOf = ({ id }) => payments.filter((it) => it.refund_of === id);
@@ -97,12 +97,13 @@ export function explain({ status, code = "", message, params }) {
   }
   if (code === "rail-unavailable" && has(`ext-member-${params?.reason}`)) return say(`ext-member-${params.reason}`);
   if (code === "not-yet" && params) return say("ext-code-early", moment(params.valid_from));
+  if (code === "savings-day" && params?.left_minor > 0) return say("ext-savings-above-day", { sum: money(params.left_minor, params.currency) });
   const word = [`ext-error-${code}`, `counter-${code}`].find(has);
   return word ? say(word, { sum: params?.limit_minor && money(params.limit_minor, params.currency) }) : message;
 }
 
 /** @param {Payment[]} fresh Replies can overtake each other, so the later state of each payment wins. */
-function remember(fresh) {
+export function remember(fresh) {
   const byId = new Map(payments.map((it) => [it.id, it]));
   for (const payment of fresh) {
     const old = byId.get(payment.id);

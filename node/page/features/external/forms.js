@@ -103,7 +103,7 @@ export function QuoteForm({ wallet, type, title = say(`ext-do-${type}`), values,
 }
 
 /** @type {(text: string | undefined, currency: string) => number} Returns 0 while the text is not an amount. */
-function typedMinor(text, currency) {
+export function typedMinor(text, currency) {
   try {
     return readSum(text ?? "", currency);
   } catch {

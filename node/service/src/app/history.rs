@@ -216,6 +216,8 @@ fn account_row(line: &Value, currency: &str, returned_minor: u64) -> WalletPayme
         // A clearing is no new sale: its payments were counted when a device took them.
         kind: if lines::is_clearing(line) {
             "clearing".to_owned()
+        } else if lines::is_savings(line) {
+            "savings".to_owned()
         } else {
             word("kind").unwrap_or_default()
         },

@@ -29,6 +29,8 @@ const REREAD_INTERVAL_S: u32 = 30;
 /// Length of the ID of a clearing. Only an older gateway or journal lists one as a line.
 const CLEARING_ID_LENGTH: usize = 12;
 const ENTRY_ID_LENGTH: usize = 64;
+/// "saving:", which begins the ID of a transfer from or to savings.
+const SAVINGS_PREFIX: &str = "736176696e673a";
 
 pub(super) fn get(engine: &Engine, id: &str) -> Option<Value> {
     engine.notes().get(&format!("{PREFIX}{id}")).map(parse)
@@ -67,6 +69,12 @@ fn is_undecided(line: &Value) -> bool {
 
 pub(super) fn is_clearing(line: &Value) -> bool {
     id(line).len() == CLEARING_ID_LENGTH && line["voucher"].is_null()
+}
+
+/// Whether a line is a transfer from or to savings, or undoes one.
+pub(super) fn is_savings(line: &Value) -> bool {
+    let ids = [&line["id"], &line["refund_of"], &line["step"]["external_payment"]];
+    ids.into_iter().filter_map(Value::as_str).any(|it| it.starts_with(SAVINGS_PREFIX))
 }
 
 /// Whether a line credits an offline payment from another bank, which names no payer.

@@ -22,7 +22,8 @@ const BYTES_MAX: usize = NOTE_BYTES_MAX / 2;
 const RECALL_TRIES: usize = 4;
 /// The longest that the bank holds a payment, in seconds. Its list brings the exact time.
 pub(super) const HOLD_S: u64 = 3 * 86_400;
-const EXTERNAL_PAYMENTS: &str = "/v1/external-payments";
+/// The routes that answer with an external payment.
+const EXTERNAL_PATHS: [&str; 2] = ["/v1/external-payments", "/v1/savings/transfers"];
 
 /// Lists the unanswered submissions, oldest first (`GET /v1/wallet/submissions`).
 pub(super) fn list(engine: &Engine) -> Submissions {
@@ -207,14 +208,14 @@ fn is_conclusive(problem: &WalletError, earlier: Option<&Submission>, now: u64) 
         401 | 429 => false,
         // A gateway of an earlier release knows no shares or external payments, not even those that
         // another gateway has taken.
-        404 => earlier.path != EXTERNAL_PAYMENTS && earlier.held_until <= Some(now),
+        404 => !EXTERNAL_PATHS.contains(&&*earlier.path) && earlier.held_until <= Some(now),
         _ => is_client_error,
     }
 }
 
 /// Returns the history's line for the bank's response, until the bank lists the payment itself.
 fn to_line(submission: &Submission, response: &Value, now: u64) -> Option<Value> {
-    let is_external = submission.path == EXTERNAL_PAYMENTS;
+    let is_external = EXTERNAL_PATHS.contains(&&*submission.path);
     let status = response["status"].as_str();
     // The app keeps external payments itself. A line only keeps their sale from being paid again.
     let is_listed = !is_external
@@ -295,7 +296,7 @@ mod tests {
             it
         };
         let (plain, external) =
-            (submission("/v1/payments", None), submission(EXTERNAL_PAYMENTS, None));
+            (submission("/v1/payments", None), submission(EXTERNAL_PATHS[0], None));
         let [share, expired] =
             [101, 100].map(|until| submission("/v1/requests/7/accept", Some(until)));
         let attempts = [None, Some(&plain), Some(&share), Some(&expired), Some(&external)];

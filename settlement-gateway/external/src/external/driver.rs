@@ -6,7 +6,7 @@
 //! file).
 
 use super::machine::{self, Context, Observation, Step};
-use super::{books, members, outages, rails};
+use super::{books, members, outages, rails, savings};
 use hundi_gateway_service::Service;
 use hundi_gateway_service::current_customer::find_open_account;
 use hundi_gateway_service::error::Problem;
@@ -42,7 +42,11 @@ pub(super) async fn load(app: &Service, id: ExternalPaymentId) -> Result<Option<
 /// a restore from backup lost them.
 pub(super) async fn details(app: &Service, state: &State) -> Result<Details, Problem> {
     let key = state.details_key();
-    Ok(app.with_db(move |db| DETAILS.get(db, &key)).await?.unwrap_or_default())
+    let found = match app.with_db(move |db| DETAILS.get(db, &key)).await? {
+        None if state.is_savings() => Box::pin(savings::derive_details(app, state)).await?,
+        stored => stored,
+    };
+    Ok(found.unwrap_or_default())
 }
 
 /// Submits a payment to its provider and applies the response. Only the task that committed the
@@ -152,7 +156,9 @@ async fn consult_rail(
         Some(observation) => observation,
         None => observe(app, state, &mut details).await,
     };
-    let can_resend = is_on && !details.destinations.is_empty();
+    let can_resend = is_on
+        && !details.destinations.is_empty()
+        && (!state.is_savings() || Box::pin(savings::is_still_wanted(app, state)).await?);
     if observation == Observation::NotFound
         && !machine::may_resend(state, can_resend)
         && members::cancel(app, state, &details).await
@@ -233,11 +239,10 @@ async fn submit(
             (format!("{REJECTED}{message}"), Some(observation))
         }
         Err(CallError::NotSent(message)) => (message, Some(Observation::NotSent)),
-        // The outcome is unknown. Treat an incoming payment as not sent: we got no checkout URL, so
-        // nobody can pay it.
+        // The outcome is unknown. Treat a checkout as not sent: we got no URL, so nobody can pay it.
         Err(CallError::Unknown(message)) => {
             let message = format!("did not confirm a submission: {message}");
-            (message, state.terms.kind.is_inbound().then_some(Observation::NotSent))
+            (message, state.expires_at.map(|_| Observation::NotSent))
         }
     };
     set_message(details, &message);

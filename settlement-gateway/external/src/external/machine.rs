@@ -11,6 +11,9 @@ use hundi_rails::{Record, Report, Status as RailStatus};
 /// Maximum number of times a payment is submitted to one provider.
 const SENDS_MAX: u8 = 6;
 const RESEND_AFTER_SECONDS: u64 = 5;
+/// How long a transfer waits for the core before staff must decide: an outage or approval can last a
+/// weekend.
+const CORE_PATIENCE_SECONDS: u64 = 3 * 86_400;
 
 /// The result of submitting a payment to its current provider, or of querying its status.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -68,12 +71,13 @@ pub(super) struct Context {
 pub(super) fn awaits_rail(state: &State) -> bool {
     let is_unpaid =
         state.status != Status::Succeeded && state.reason != Some(Reason::ResolvedByStaff);
-    state.status.is_open() || state.terms.kind.is_inbound() && is_unpaid
+    state.status.is_open() || state.terms.kind.is_inbound() && !state.is_savings() && is_unpaid
 }
 
 /// Whether a payment that its provider does not know will be submitted again.
 pub(super) fn may_resend(state: &State, can_resend: bool) -> bool {
-    state.status == Status::Pending && can_resend && state.route().sends < SENDS_MAX
+    let sends_max = if state.is_savings() { u8::MAX } else { SENDS_MAX };
+    state.status == Status::Pending && can_resend && state.route().sends < sends_max
 }
 
 pub(super) fn decide(state: &State, observation: &Observation, context: Context) -> Step {
@@ -99,6 +103,7 @@ pub(super) fn decide(state: &State, observation: &Observation, context: Context)
                 Step::Review(Reason::Mismatch)
             }
         }
+        _ if state.is_savings() => wait_for_core(state, observation, context),
         _ if state.terms.kind.is_inbound() => match observation {
             Observation::Rejected => Step::Fail(Reason::Declined),
             Observation::NotSent | Observation::BankRefused => Step::Fail(Reason::Unavailable),
@@ -131,6 +136,29 @@ pub(super) fn decide(state: &State, observation: &Observation, context: Context)
             if age >= RESEND_AFTER_SECONDS { Step::Resend } else { wait }
         }
         _ => wait,
+    }
+}
+
+/// Decides on a transfer that the core has not made. It stays pending while the core is down or closing
+/// its day. A core remembers its rejections, so one is final even after a resend.
+fn wait_for_core(state: &State, observation: &Observation, context: Context) -> Step {
+    let since = |micros: u64| context.now.abs_diff(micros / 1_000_000);
+    match observation {
+        Observation::Rejected => Step::Fail(Reason::Declined),
+        Observation::Report(it) if it.report.status == RailStatus::Failed => {
+            Step::Fail(Reason::Declined)
+        }
+        _ if state.status != Status::Pending => Step::Wait,
+        _ if since(state.created_micros) >= CORE_PATIENCE_SECONDS => {
+            Step::Review(Reason::Unconfirmed)
+        }
+        Observation::NotFound
+            if may_resend(state, context.can_resend)
+                && since(state.changed_micros) >= RESEND_AFTER_SECONDS =>
+        {
+            Step::Resend
+        }
+        _ => Step::Wait,
     }
 }
 
@@ -278,6 +306,27 @@ mod tests {
                 at(HOUR, &expired, &report(RailStatus::Succeeded, currency, minor))
             });
         assert_eq!(paid, [Step::Succeed, mismatch, mismatch, mismatch]);
+    }
+
+    #[test]
+    fn savings_transfer_waits_three_days_for_the_core_in_both_directions() {
+        for kind in [Kind::Deposit, Kind::Withdrawal] {
+            let mut state = State { expires_at: None, ..payment(kind, 1) };
+            state.id.0 = hundi_gateway_types::base::house::savings_reference(b"key");
+            for _ in 0..2 * SENDS_MAX {
+                assert_eq!(at(71 * HOUR, &state, &NotFound), Step::Resend);
+                state = apply(state, Step::Resend);
+            }
+            for answer in [NotSent, NoAnswer, BankRefused, report(RailStatus::Pending, "NGN", 100)]
+            {
+                let steps = [71, 72].map(|hours| at(hours * HOUR, &state, &answer));
+                assert_eq!(steps, [Step::Wait, Step::Review(Reason::Unconfirmed)]);
+            }
+            for answer in [Rejected, report(RailStatus::Failed, "NGN", 100)] {
+                assert_eq!(at(0, &state, &answer), Step::Fail(Reason::Declined));
+            }
+            assert!(!awaits_rail(&apply(state, Step::Fail(Reason::Declined))));
+        }
     }
 
     #[test]

@@ -48,6 +48,7 @@ pub fn rails(interbank: &Interbank, bank_name: &str) -> Vec<Rail> {
         ignored_tariffs: Vec::new(),
         warnings: Vec::new(),
         low_balances: BTreeMap::new(),
+        pull_day_max: BTreeMap::new(),
         merchant_id: None,
         acquirer: None,
     };

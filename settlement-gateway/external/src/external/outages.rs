@@ -135,7 +135,8 @@ pub(super) async fn submit(
 }
 
 /// Records the result of an outgoing payment's status query. Returns whether it blames the bank's
-/// account. Reports of incoming payments are about the payer's account, so they never do.
+/// account. Reports of incoming payments are about the payer's account, so they never do, unless the
+/// bank has requested the payment from its core.
 pub(super) async fn check_report(
     app: &Service,
     state: &State,
@@ -144,7 +145,7 @@ pub(super) async fn check_report(
     details: &mut Details,
 ) -> bool {
     let Observation::Report(hundi_rails::Record { report, .. }) = observation else { return false };
-    if state.terms.kind.is_inbound() {
+    if state.terms.kind.is_inbound() && !state.is_savings() {
         return false;
     }
     let flow = flow_of(state);

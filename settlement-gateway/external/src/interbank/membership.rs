@@ -92,7 +92,7 @@ async fn write_off(call: Call, body: WriteOff) -> Result<Member, Problem> {
     require_format(app, Feature::Membership).await?;
     let peer = find(app, other).await?;
     // A member's windows would go on asking for the money.
-    if !body.reverse && !(peer.is_removed() && peer.is_suspended(app).await?) {
+    if !(body.reverse || peer.is_removed() && peer.is_suspended(app).await?) {
         return Err(Problem::conflict(format!(
             "first suspend the bank with `rail off bank-{other}`, and remove it from every gateway's rails file"
         )));

@@ -12,6 +12,7 @@ use hundi_gateway_service::audit_log::subject;
 use hundi_gateway_service::error::Problem;
 use hundi_gateway_service::rbac::{Principal, approval_threshold, approval_threshold_minor};
 use hundi_gateway_storage::db::change_requests::{self, ChangeRequest, ChangeRequestFilter};
+use hundi_gateway_storage::db::core_links::LINKS;
 use hundi_gateway_storage::db::holders;
 use hundi_gateway_storage::journal::StoreError;
 use hundi_gateway_types::dto::change_requests::{ApprovalReason, State};
@@ -254,8 +255,7 @@ pub(super) fn explain_day_limit() -> String {
     )
 }
 
-const HIGH_VALUE_ACCESS: &str =
-    "this grants online payment access to an account whose balance exceeds the approval threshold";
+const HIGH_VALUE_ACCESS: &str = "this grants online payment access to an account whose balance exceeds the approval threshold, or that is linked to savings";
 
 /// Returns whether a request grants access to an account with a balance above the approval
 /// threshold.
@@ -269,9 +269,12 @@ async fn grants_high_value_access(app: &Service, opened: Option<String>) -> Resu
         let holder = holders::holder_of(db, &opened)?.map_or(opened.0, |holder| holder.id);
         let held = holders::accounts_of(db, &holder)?.into_iter().chain([opened]);
         let row = |customer| Ok(db.account(&customer)?.map(|row| (customer, row.currency)));
-        held.map(row).collect::<Result<Vec<_>, StoreError>>()
+        let rows = held.map(row).collect::<Result<Vec<_>, StoreError>>()?;
+        let accounts = Vec::from_iter(rows.iter().flatten().map(|(account, _)| account.0));
+        Ok((rows, !LINKS.about_any(db, &accounts)?.is_empty()))
     });
-    let rows = rows.await?;
+    // The balance of linked savings is unknown, so it counts as high.
+    let (rows, false) = rows.await? else { return Ok(true) };
     let balances = app.bank.ask(move |bank| {
         let held = |(customer, currency)| {
             (bank.books().balance(Account::Customer(customer), currency), currency)

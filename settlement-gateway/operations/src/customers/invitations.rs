@@ -97,12 +97,22 @@ fn gives_access_to_funds(body: &Value) -> bool {
 /// Default currency when the request specifies none and the bank has no accounts yet.
 const DEFAULT_CURRENCY: &str = "INR";
 
+/// Returns the URL at which phones join.
+pub(super) fn link_base(app: &Service) -> Result<&str, Problem> {
+    let detail = "phones cannot reach this gateway: start it with --public IP:PORT, and set --public-url \
+                  to its external URL";
+    app.public_url.as_deref().ok_or_else(|| Problem::conflict(detail))
+}
+
+/// Returns the ID and secret link of a new invitation.
+pub(super) fn new_link(base: &str) -> Result<(InvitationId, String), Problem> {
+    let mut secret = [0; INVITATION_BYTES];
+    getrandom::fill(&mut secret).map_err(Problem::conflict)?;
+    Ok((InvitationId::of(&secret), format!("{base}/#join={}", BASE32_NOPAD.encode(&secret))))
+}
+
 async fn invite(Call { app, .. }: Call, body: Invite) -> Result<InvitationLink, Problem> {
-    let Some(url) = app.public_url.clone() else {
-        let detail = "phones cannot reach this gateway: start it with --public IP:PORT, and set --public-url \
-                              to its external URL";
-        return Err(Problem::conflict(detail));
-    };
+    let (id, url) = new_link(link_base(&app)?)?;
     let account = match &body.account {
         Some(account) => Some(manage::find_open(&app, account).await?),
         None => None,
@@ -117,11 +127,9 @@ async fn invite(Call { app, .. }: Call, body: Invite) -> Result<InvitationLink, 
         (None, Some(name)) => validate::name(name)?,
         (None, None) => return Err(Problem::input("an invitation needs a name or an account")),
     };
-    let mut secret = [0; INVITATION_BYTES];
-    getrandom::fill(&mut secret).map_err(Problem::conflict)?;
     let now = app.clock.now();
     let invitation = Invitation {
-        id: InvitationId::of(&secret),
+        id,
         name,
         currency,
         limit: limits::parse_limit(body.limit_minor, body.by_score)?.unwrap_or_default(),
@@ -145,7 +153,7 @@ async fn invite(Call { app, .. }: Call, body: Invite) -> Result<InvitationLink, 
             },
         ),
         bank: bank.await?,
-        url: format!("{url}/#join={}", BASE32_NOPAD.encode(&secret)),
+        url,
     };
     let saved = app.with_db(move |db| {
         if body.by_score {

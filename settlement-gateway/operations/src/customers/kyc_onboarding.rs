@@ -271,6 +271,8 @@ async fn release(Call { app, at: id, .. }: Call, body: Release) -> Result<Holder
             format!("this is the only account of {}: revoke the login instead", holder.name);
         return Err(Problem::conflict(detail));
     }
+    // The savings are this person's, and must not go to the account's next holder.
+    Box::pin(hundi_gateway_external::external::savings::links::end(&app, customer)).await?;
     let access = Access::Released { person: random()? };
     recovery_records::record(&app, Fact::Access { account: customer, access }).await?;
     app.with_db_at(move |db, now| render(db, holder, now)).await

@@ -15,7 +15,9 @@ use hundi_gateway_storage::db::external::bookings::BOOKINGS;
 use hundi_gateway_storage::db::feed::OCCURRENCES;
 use hundi_gateway_storage::db::push::{CHANGED, SENDER, SINGLETON_ID, Sender, WALLETS, Wallet};
 use hundi_gateway_types::base::error_code::ErrorCode;
+use hundi_gateway_types::base::house::is_savings;
 use hundi_gateway_types::base::id::BookingId;
+use hundi_gateway_types::base::payment_id::PaymentId;
 use hundi_gateway_types::dto::bookings::BookingKind;
 use hundi_gateway_types::dto::events::Event;
 use hundi_journal::account::{Account, CustomerId};
@@ -187,6 +189,10 @@ pub async fn build_payload(
         &event.id,
     )
     .await?;
+    let original = paid.as_ref().and_then(|it| it.refund_of.as_deref());
+    if is_savings_id(original.unwrap_or(&event.id)) {
+        return Ok(None);
+    }
     Ok(match paid {
         paid if is_credit => Some(note("came", paid.and_then(|it| it.other_name), credited_minor)),
         paid => paid.map(|it| {
@@ -197,6 +203,11 @@ pub async fn build_payload(
             )
         }),
     })
+}
+
+/// Returns whether `id` is that of a transfer from or to savings, which is no money received.
+pub fn is_savings_id(id: &str) -> bool {
+    id.parse().is_ok_and(|PaymentId(it)| is_savings(&it))
 }
 
 /// Builds the notification for a step of an external payment. A wallet that has no text for its type

@@ -1,14 +1,17 @@
 //! Backups of a running bank, and the job that encrypts, test-restores and prunes them on a schedule.
 
+use hundi_gateway_runtime::config::deployment::Deployment;
+use hundi_gateway_runtime::keys;
 use hundi_gateway_runtime::recovery::backup::Backup;
 use hundi_gateway_runtime::recovery::encrypted;
 use hundi_gateway_runtime::recovery::restore::remove_folder;
 use hundi_gateway_service::error::Problem;
 use hundi_gateway_service::{Service, blocking, run_on_thread};
 use hundi_gateway_types::base::format::show_moment;
-use hundi_node_runtime::home::replace_private;
+use hundi_node_runtime::home::{Home, replace_private};
 use jiff::Timestamp;
 use serde::{Deserialize, Serialize};
+use std::fmt::Display;
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
 use std::time::Duration;
@@ -31,6 +34,9 @@ pub struct LastBackup {
     /// The scheduled backup's file. A backup by hand has none, because it may be moved.
     pub file: Option<PathBuf>,
     pub error: Option<String>,
+    /// The numbers of the certificates in use, and the public sealing key.
+    #[serde(default)]
+    keys: String,
 }
 
 impl LastBackup {
@@ -38,9 +44,17 @@ impl LastBackup {
         serde_json::from_slice(&fs::read(dir.join(RECORD)).ok()?).ok()
     }
 
+    /// Finds the bank's newest scheduled backup, for a restored directory that has no record.
+    pub(super) fn find(bank: &Deployment) -> Option<Self> {
+        let (folder, home) = (bank.backups.dir.as_deref()?, Home::open(&bank.dir).ok()?);
+        let prefix = prefix_of(home.network().ok()?.id(), keys::number(&home).ok()?);
+        let (at, file) = list(folder, &prefix).ok()?.pop()?;
+        Some(Self { at, file: Some(file), ..Self::default() })
+    }
+
     /// Records a backup by hand, unless that would hide a scheduled one.
     pub fn record_manual(dir: &Path, at: u64) {
-        if Self::read(dir).is_none_or(|it| it.file.is_none()) {
+        if Self::read(dir).is_none_or(|it| it.file.is_none() && it.error.is_none()) {
             Self { at, ..Self::default() }.save(dir);
         }
     }
@@ -85,18 +99,12 @@ fn temp_paths(dir: &Path) -> [PathBuf; 3] {
     ["", "-wal", "-shm"].map(|end| dir.join(format!("backup.part{end}")))
 }
 
-/// Makes the scheduled backups until shutdown. A start repeats one that failed or is missing.
+/// Makes the scheduled backups until shutdown.
 pub async fn run(app: Arc<Service>) {
     let (deployment, schedule) = (Arc::clone(&app.deployment), &app.deployment.backups);
-    let last = run_on_thread(move |_| {
-        drop(remove_folder(&deployment.dir.join(SCRATCH)));
-        let is_there =
-            |it: &PathBuf| it.parent() == deployment.backups.dir.as_deref() && it.exists();
-        LastBackup::read(&deployment.dir)
-            .filter(|it| it.error.is_none() && it.file.as_ref().is_some_and(is_there))
-    });
-    let (mut at, mut pause) =
-        (last.await.ok().flatten().map_or(0, |it| it.at), schedule.every_seconds);
+    let (now, keys) = (app.clock.now(), keys_in_use(&app));
+    let resumed = run_on_thread(move |_| resume(&deployment, now, &keys)).await;
+    let (mut at, mut pause) = resumed.ok().flatten().unwrap_or_default();
     while let Some(folder) = &schedule.dir {
         // A stopped bank's books may be incomplete, and must not displace good backups.
         if app.clock.now().abs_diff(at) >= pause && !app.monitor.snapshot().stopped {
@@ -109,8 +117,10 @@ pub async fn run(app: Arc<Service>) {
             let error = back_up(&app, file.clone(), at).await.err().map(|it| it.to_dto().detail);
             pause = if error.is_some() { RETRY_SECONDS } else { schedule.every_seconds };
             error.iter().for_each(|error| tracing::error!(error, "the scheduled backup failed"));
-            let (last, dir) =
-                (LastBackup { at, file: Some(file), error }, app.deployment.dir.clone());
+            let (last, dir) = (
+                LastBackup { at, file: Some(file), error, keys: keys_in_use(&app) },
+                app.deployment.dir.clone(),
+            );
             drop(blocking(move || last.save(&dir)).await);
             super::doctor::refresh(&app);
         }
@@ -118,8 +128,32 @@ pub async fn run(app: Arc<Service>) {
     }
 }
 
+/// Returns the time of the last attempt and the pause after it, or `None` if a start must repeat a
+/// backup that failed, is missing, or predates a key's rotation.
+fn resume(deployment: &Deployment, now: u64, keys: &str) -> Option<(u64, u64)> {
+    let (dir, schedule) = (&deployment.dir, &deployment.backups);
+    // A test restore that exhausts the memory would otherwise end the gateway after every start.
+    if fs::remove_dir_all(dir.join(SCRATCH)).is_ok() {
+        let error = "the gateway ended during its test restore, which needs as much memory again";
+        LastBackup { at: now, error: Some(error.to_owned()), ..LastBackup::default() }.save(dir);
+        return Some((now, RETRY_SECONDS));
+    }
+    let is_there = |it: &PathBuf| it.parent() == schedule.dir.as_deref() && it.exists();
+    let last = LastBackup::read(dir)?;
+    (last.error.is_none() && last.keys == keys && last.file.as_ref().is_some_and(is_there))
+        .then_some((last.at, schedule.every_seconds))
+}
+
+fn keys_in_use(app: &Service) -> String {
+    format!("{} {} {}", app.keys.issue_certificate, app.keys.settle_certificate, app.sealing)
+}
+
 fn prefix(app: &Service) -> String {
-    format!("hundi-{:.8}-{}-", app.network.to_string(), app.number)
+    prefix_of(app.network, app.number)
+}
+
+fn prefix_of(network: impl Display, number: impl Display) -> String {
+    format!("hundi-{:.8}-{number}-", network.to_string())
 }
 
 async fn back_up(app: &Service, file: PathBuf, now: u64) -> Result<(), Problem> {
@@ -146,8 +180,8 @@ async fn back_up(app: &Service, file: PathBuf, now: u64) -> Result<(), Problem> 
     done.await?.map_err(Problem::conflict)
 }
 
-/// Deletes this bank's backups from before the time `oldest`.
-fn prune(folder: &Path, prefix: &str, oldest: u64) -> io::Result<()> {
+/// Lists this bank's backups with their times, oldest first.
+fn list(folder: &Path, prefix: &str) -> io::Result<Vec<(u64, PathBuf)>> {
     let dated = |entry: fs::DirEntry| {
         let at: Timestamp =
             entry.file_name().to_str()?.strip_prefix(prefix)?.strip_suffix(".age")?.parse().ok()?;
@@ -155,6 +189,12 @@ fn prune(folder: &Path, prefix: &str, oldest: u64) -> io::Result<()> {
     };
     let mut all = Vec::from_iter(fs::read_dir(folder)?.flatten().filter_map(dated));
     all.sort();
+    Ok(all)
+}
+
+/// Deletes this bank's backups from before the time `oldest`.
+fn prune(folder: &Path, prefix: &str, oldest: u64) -> io::Result<()> {
+    let all = list(folder, prefix)?;
     let mut expired = all.iter().rev().skip(KEPT_MIN).filter(|(at, _)| *at < oldest);
     expired.try_for_each(|(_, file)| fs::remove_file(file))
 }

@@ -5,6 +5,7 @@ pub mod checks;
 mod tls;
 
 use super::{expiring_keys, status};
+use hundi_gateway_runtime::recovery::files::BankFiles;
 use hundi_gateway_runtime::telemetry::stalls::STALL_TIMEOUT;
 use hundi_gateway_service::command::{Call, Command, read};
 use hundi_gateway_service::error::Problem;
@@ -56,7 +57,7 @@ impl DoctorReport {
     pub fn new(mut findings: Vec<Finding>, of_stores: Result<Vec<Finding>, String>) -> Self {
         let skipped = if of_stores.is_ok() { &[][..] } else { &OF_STORES };
         findings.extend(of_stores.unwrap_or_else(|why| {
-            let fix = "start a new bank's gateway. Otherwise check the disks and the database, or run `hundi-gateway restore`";
+            let fix = "check the disks and the database, or run `hundi-gateway restore`. If the bank is new, start its gateway";
             vec![Finding::new("books", format!("the books cannot be read: {why}"), fix)]
         }));
         findings.sort_by_key(|it| CHECKS.iter().position(|check| *check == it.check));
@@ -86,7 +87,10 @@ pub(super) fn refresh(app: &Service) {
 
 /// Repeats the checks until shutdown. A sandbox has nothing to protect.
 pub async fn run(app: Arc<Service>) {
-    while !app.state.config.is_sandbox {
+    if app.state.config.is_sandbox {
+        return;
+    }
+    loop {
         if let Err(problem) = examine(&app).await {
             tracing::warn!(?problem, "cannot check the bank; will retry");
         }
@@ -122,6 +126,7 @@ async fn of_stores(app: &Service) -> Result<Vec<Finding>, Problem> {
     let (deployment, clock) = (Arc::clone(&app.deployment), app.clock.clone());
     let mut findings = app.with_db(move |db| checks::of_database(&deployment, db)).await?;
     findings.extend(app.bank.ask(move |bank| checks::of_books(bank, &clock)).await?);
+    findings.extend(crate::reports::general_ledger::posting::finding(app).await?);
     for (store, why) in app.monitor.unwritable_stores() {
         findings.push(Finding::new(
             "disks",
@@ -130,6 +135,10 @@ async fn of_stores(app: &Service) -> Result<Vec<Finding>, Problem> {
         ));
     }
     if status::have_keys_changed(app) {
+        let dir = app.deployment.dir.clone();
+        if let Err(problem) = app.with_db(move |db| BankFiles::save_pending(&dir, db)).await {
+            tracing::warn!(?problem, "cannot store the new certificates; will retry");
+        }
         findings.push(Finding::new(
             "keys",
             "a key was rotated or retired, but is still in use",

@@ -1,7 +1,7 @@
 //! Reports how the ledger is protected against disk failure, and how much recent data a failure
 //! could lose.
 
-use hundi_gateway_runtime::config::deployment::Deployment;
+use hundi_gateway_runtime::config::deployment::{Deployment, folder_of};
 use hundi_gateway_storage::db::Database;
 use hundi_gateway_storage::db::rows::Columns;
 use hundi_gateway_storage::journal::StoreError;
@@ -65,6 +65,9 @@ fn of_embedded(dir: &Path, mirror: Option<&Path>) -> Protection {
         None => Some(
             "no mirror: a lost disk loses changes since the last backup. Set `mirror` to a file on another disk",
         ),
+        Some(mirror) if !folder_of(mirror).is_dir() => {
+            Some("the mirror's folder is missing: mount its disk")
+        }
         Some(mirror) if disk(mirror) == disk(dir) => Some(
             "the mirror is on the same disk as the books, and would be lost with them: move it to another",
         ),

@@ -294,8 +294,11 @@ async fn unreconciled(app: &Service) -> Result<Unreconciled, Problem> {
 async fn close(
     Call { app, by, at: date, .. }: Call,
 ) -> Result<Extended<Paged<Days>, Unreconciled>, Problem> {
-    let to = parse_day(&date)?;
     let (zone, last) = calendar(&app).await?;
+    let to = match &*date {
+        "yesterday" => zone.day(app.clock.now()).yesterday().map_err(Problem::internal)?,
+        date => parse_day(date)?,
+    };
     let first = app.with_journal(|journal| journal.decided_at(1)).await?;
     let from = match (last, first) {
         (Some(last), _) => time_zone::day_after(last),

@@ -4,7 +4,7 @@ use crate::view::Transfer;
 use hundi_gateway_service::Service;
 use hundi_gateway_service::error::Problem;
 use hundi_gateway_service::posting::lookup;
-use hundi_gateway_types::base::house::House;
+use hundi_gateway_types::base::house::{House, is_savings};
 use hundi_journal::account::CustomerId;
 use hundi_journal::bank::Bank;
 use hundi_journal::input::{Operation, is_part};
@@ -31,7 +31,9 @@ pub(crate) async fn paid_since(
         let paid = debits.filter_map(|line| {
             let Key::Operation(reference) = line.key else { return None };
             let transfer = Transfer::of(Operation::of(&past.operation(&network, reference)?)?)?;
-            let is_payment = !is_part(&reference) && lookup::sweep_kind(&reference).is_none();
+            let is_payment = !is_part(&reference)
+                && !is_savings(&reference)
+                && lookup::sweep_kind(&reference).is_none();
             (is_payment && !exempt.contains(&transfer.to)).then_some((reference, transfer.minor))
         });
         let paid = paid.collect();

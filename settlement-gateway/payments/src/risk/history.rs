@@ -11,6 +11,7 @@ use hundi_gateway_service::posting::lookup;
 use hundi_gateway_storage::db::kill_switches::DEVICE_TIER;
 use hundi_gateway_storage::db::{Database, customer_details, if_migrated, risk};
 use hundi_gateway_storage::journal::StoreError;
+use hundi_gateway_types::base::house::is_savings;
 use hundi_gateway_types::base::terminal_key;
 use hundi_gateway_types::dto::risk::{ReviewCause, State};
 use hundi_journal::account::CustomerId;
@@ -75,6 +76,7 @@ impl JournalSnapshot {
                 let OperationKind::Transfer { from, to } = kind else { return None };
                 let is_other = is_part(&reference)
                     || is_advance(&reference)
+                    || is_savings(&reference)
                     || lookup::sweep_kind(&reference).is_some();
                 if is_other || EscrowId::of(&from).is_some() {
                     return None;

@@ -162,7 +162,7 @@ fn is_refundable(store: &Store, original: &str, amount: &Money) -> bool {
 }
 
 /// Serves one page of `rows`, each of which comes with its time.
-fn list<T>(
+pub(super) fn list<T>(
     request: &Incoming,
     name: &str,
     rows: impl Iterator<Item = (u64, T)>,
@@ -180,7 +180,7 @@ fn list<T>(
     respond(200, json!({ name: page, "next": rows.next().map(|it| it.0.to_string()) }))
 }
 
-fn status(status: Status) -> &'static str {
+pub(super) fn status(status: Status) -> &'static str {
     match status {
         Status::Pending => "pending",
         Status::Succeeded => "succeeded",

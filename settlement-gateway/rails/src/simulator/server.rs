@@ -16,7 +16,7 @@ use std::net::TcpListener;
 use std::sync::{Arc, Mutex, PoisonError};
 use std::thread::JoinHandle;
 use std::time::Duration;
-use tokio::runtime::{Builder, Handle};
+use tokio::runtime::{Builder, Handle, Runtime};
 use tokio::sync::oneshot;
 
 /// Maximum body size, in bytes, of an incoming request or of the reply to a webhook. Both are
@@ -32,7 +32,7 @@ const WEBHOOK_TIMEOUT: Duration = Duration::from_secs(10);
 /// A well-formed secret that is not the simulator's.
 const FORGED_SECRET: &str = "whsec_Zm9yZ2VkLWZvcmdlZC1mb3JnZWQtZm9y";
 
-type Script = Box<dyn FnMut(&Call) -> Behaviour + Send>;
+pub(super) type Script = Box<dyn FnMut(&Call) -> Behaviour + Send>;
 
 /// The state that the server shares with its [`Simulator`].
 pub(super) struct Shared {
@@ -50,13 +50,7 @@ pub(super) fn spawn(
     stopped: oneshot::Receiver<()>,
 ) -> io::Result<(Arc<Shared>, JoinHandle<()>)> {
     let store = Mutex::new(Store::new(provider, format!("http://{}", listener.local_addr()?)));
-    listener.set_nonblocking(true)?;
-    // With one blocking thread, webhooks are posted in order.
-    let runtime = Builder::new_current_thread().enable_all().max_blocking_threads(1).build()?;
-    let listener = {
-        let _context = runtime.enter();
-        tokio::net::TcpListener::from_std(listener)?
-    };
+    let runtime = runtime()?;
     let dialect: &dyn Dialect = match provider {
         Provider::Flutterwave => &flutterwave::Flutterwave,
         Provider::Vtpass => &vtpass::Vtpass,
@@ -66,12 +60,31 @@ pub(super) fn spawn(
     let shared = Shared { dialect, runtime: runtime.handle().clone(), store, script: None.into() };
     let shared = Arc::new(shared);
     let router = Router::new().fallback(handle).with_state(Arc::clone(&shared));
-    let thread = std::thread::Builder::new().name("simulator".to_owned()).spawn(move || {
+    Ok((shared, run(runtime, listener, router, stopped)?))
+}
+
+pub(super) fn runtime() -> io::Result<Runtime> {
+    // With one blocking thread, webhooks are posted in order.
+    Builder::new_current_thread().enable_all().max_blocking_threads(1).build()
+}
+
+/// Serves `router` on a new thread until the sender of `stopped` is dropped.
+pub(super) fn run(
+    runtime: Runtime,
+    listener: TcpListener,
+    router: Router,
+    stopped: oneshot::Receiver<()>,
+) -> io::Result<JoinHandle<()>> {
+    listener.set_nonblocking(true)?;
+    let listener = {
+        let _context = runtime.enter();
+        tokio::net::TcpListener::from_std(listener)?
+    };
+    std::thread::Builder::new().name("simulator".to_owned()).spawn(move || {
         runtime.spawn(async { axum::serve(listener, router).await });
         drop(runtime.block_on(stopped));
         runtime.shutdown_background();
-    })?;
-    Ok((shared, thread))
+    })
 }
 
 impl Shared {
@@ -135,18 +148,44 @@ fn post_webhook(mut url: String, Webhook { query, headers, body }: Webhook) {
     drop(client.post_json(&headers, &body, BODY_BYTES_MAX as u64));
 }
 
-async fn handle(State(shared): State<Arc<Shared>>, request: Request) -> Response {
+/// Reads a whole request. `None` if its body is too large.
+pub(super) async fn read(request: Request, received_at: u64) -> Option<Incoming> {
     let (head, body) = request.into_parts();
-    let Ok(body) = to_bytes(body, BODY_BYTES_MAX).await else {
-        return StatusCode::PAYLOAD_TOO_LARGE.into_response();
-    };
-    let request = Incoming {
+    Some(Incoming {
+        body: to_bytes(body, BODY_BYTES_MAX).await.ok()?.to_vec(),
         method: head.method.to_string(),
         path: head.uri.path().to_owned(),
         query: head.uri.query().unwrap_or_default().to_owned(),
         headers: head.headers,
-        body: body.to_vec(),
-        received_at: shared.with_store(|it| it.now()),
+        received_at,
+    })
+}
+
+pub(super) fn timed_out() -> Response {
+    (StatusCode::GATEWAY_TIMEOUT, Html("<h1>504 Gateway Time-out</h1>")).into_response()
+}
+
+/// Simulates a lost reply: a failing body stream makes the server drop the connection.
+pub(super) fn cut_off() -> Response {
+    let cut = Err::<Vec<u8>, _>(io::Error::from(io::ErrorKind::ConnectionAborted));
+    Body::from_stream(futures::stream::iter([cut])).into_response()
+}
+
+/// Truncates a reply if `count` is even, and otherwise replaces it with HTML.
+pub(super) async fn garble(response: Response, count: u64) -> Response {
+    let body = to_bytes(response.into_body(), usize::MAX).await.unwrap_or_default();
+    if count.is_multiple_of(2) {
+        let half = body.slice(..body.len() / 2);
+        ([("content-type", "application/json")], half).into_response()
+    } else {
+        Html("<h1>Down for maintenance</h1>").into_response()
+    }
+}
+
+async fn handle(State(shared): State<Arc<Shared>>, request: Request) -> Response {
+    let now = shared.with_store(|it| it.now());
+    let Some(request) = read(request, now).await else {
+        return StatusCode::PAYLOAD_TOO_LARGE.into_response();
     };
     if request.route() == ("GET", "/messages") {
         let messages = shared.with_store(|it| it.messages.clone());
@@ -182,28 +221,19 @@ async fn call_api(shared: &Shared, request: Incoming) -> Response {
             if is_submit && behaviour == Behaviour::Delay {
                 shared.with_store(|it| it.delayed.push(request.clone()));
             }
-            (StatusCode::GATEWAY_TIMEOUT, Html("<h1>504 Gateway Time-out</h1>")).into_response()
+            timed_out()
         }
         Behaviour::Reject if !is_submit => StatusCode::SERVICE_UNAVAILABLE.into_response(),
         Behaviour::LoseReply => {
             drop(execute());
-            // A failing body stream makes the server drop the connection, which simulates a lost
-            // reply.
-            let cut = Err::<Vec<u8>, _>(io::Error::from(io::ErrorKind::ConnectionAborted));
-            Body::from_stream(futures::stream::iter([cut])).into_response()
+            cut_off()
         }
         Behaviour::Garbage => {
-            let body = to_bytes(execute().into_body(), usize::MAX).await.unwrap_or_default();
             let count = shared.with_store(|it| {
                 it.garbled_count += 1;
                 it.garbled_count
             });
-            if count.is_multiple_of(2) {
-                let half = body.slice(..body.len() / 2);
-                ([("content-type", "application/json")], half).into_response()
-            } else {
-                Html("<h1>Down for maintenance</h1>").into_response()
-            }
+            garble(execute(), count).await
         }
         _ => execute(),
     }

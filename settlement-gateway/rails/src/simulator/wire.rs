@@ -114,7 +114,7 @@ pub(super) fn unit(currency: &str) -> u64 {
     10_u64.pow(places(currency))
 }
 
-fn places(currency: &str) -> u32 {
+pub(super) fn places(currency: &str) -> u32 {
     crate::decimal::exponent(currency).unwrap_or(2)
 }
 

@@ -5,6 +5,8 @@
 mod account;
 mod checkout;
 mod contract;
+mod core_banking;
+mod fineract;
 mod fixtures;
 mod http;
 mod replies;

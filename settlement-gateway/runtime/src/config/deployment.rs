@@ -2,7 +2,6 @@
 
 use super::webhooks::Webhooks;
 use super::{Config, Options};
-use crate::telemetry::stalls::folder_of;
 use hundi_engine::control::FullSync;
 use hundi_gateway_storage::journal::JournalLocation;
 use std::path::{Path, PathBuf};
@@ -66,4 +65,9 @@ impl Deployment {
         folders.dedup();
         folders
     }
+}
+
+/// Returns the folder that contains `file`.
+pub fn folder_of(file: &Path) -> &Path {
+    file.parent().filter(|it| !it.as_os_str().is_empty()).unwrap_or(Path::new("."))
 }

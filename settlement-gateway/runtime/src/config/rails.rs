@@ -9,7 +9,7 @@ use hundi_ledger::id::BankNumber;
 use hundi_ledger::money::Currency;
 use hundi_rails::{Adapter, HttpClient, REFUND_SCHEME, Secret, Twilio};
 use hundi_service::pasted;
-use jiff::civil::Time;
+use jiff::civil::{Date, Time};
 use std::collections::{BTreeMap, BTreeSet};
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
@@ -18,6 +18,8 @@ use std::sync::Arc;
 pub const BOOKS: &str = "books";
 /// Name of the built-in payment rail for phones' payments to other banks of the network.
 pub const CLEARING: &str = "clearing";
+/// The service of the one rail that is the bank's core banking system.
+pub const SAVINGS: &str = "savings";
 /// The `provider` of a member bank's rail.
 pub const MEMBER: &str = "member";
 /// The `provider` of a shard's rail.
@@ -48,6 +50,31 @@ pub struct Rails {
     pub sms: Option<Arc<Twilio>>,
     #[doc(hidden)]
     pub plugins: Vec<Plugin>,
+    #[doc(hidden)]
+    pub general_ledger: LedgerSettings,
+}
+
+/// How the daily entries reach the bank's general ledger.
+#[derive(Clone, Debug, Default)]
+#[non_exhaustive]
+pub struct LedgerSettings {
+    /// Whether the core gets the entries. Otherwise they are only exported.
+    pub post: bool,
+    /// The first day with an entry. An opening entry covers the days before it.
+    pub from: Option<Date>,
+    /// Whether the bank's ledger has the opening balances already.
+    pub skips_opening: bool,
+    /// The bank's codes, by account name, kind or `other`.
+    codes: BTreeMap<String, String>,
+}
+
+impl LedgerSettings {
+    /// Returns the bank's code for an account of the trial balance, or its name if there are no codes.
+    pub fn code<'a>(&'a self, name: &'a str) -> Option<&'a str> {
+        let kind = name.split_once(':').map_or(name, |(kind, _)| kind);
+        let code = [name, kind, "other"].into_iter().find_map(|it| self.codes.get(it));
+        code.map(String::as_str).or(self.codes.is_empty().then_some(name))
+    }
 }
 
 #[derive(Clone, Debug)]
@@ -63,6 +90,8 @@ pub struct Rail {
     pub warnings: Vec<String>,
     /// The funds at the provider below which staff are alerted, in minor units by currency.
     pub low_balances: BTreeMap<String, u64>,
+    /// The most that one account takes from its savings in a day, in minor units by currency.
+    pub pull_day_max: BTreeMap<String, u64>,
     /// Prefix and suffix that turn an account number into a merchant ID on this payment rail.
     pub merchant_id: Option<(String, String)>,
     /// The bank's ID in the rail's QR schemes.
@@ -81,6 +110,12 @@ pub struct Member {
     pub currencies: BTreeSet<Currency>,
     /// The local times of the settlement windows. Without any, staff settle by hand.
     pub windows: BTreeSet<Time>,
+}
+
+impl Rail {
+    fn is_core(&self) -> bool {
+        self.tariffs.iter().any(|it| it.service == SAVINGS)
+    }
 }
 
 impl Member {
@@ -163,6 +198,7 @@ impl Default for Rails {
             exchange: None,
             sms: None,
             plugins: builtin.map(|(name, step)| Plugin { name: name.to_owned(), step }).into(),
+            general_ledger: LedgerSettings::default(),
         }
     }
 }
@@ -172,6 +208,12 @@ impl Rails {
     #[doc(hidden)]
     pub fn providers(&self) -> Vec<&Rail> {
         self.rails.iter().filter(|it| ![MEMBER, SHARD].contains(&it.provider)).collect()
+    }
+
+    /// Returns the rail of the bank's core banking system, if it has connected one.
+    #[doc(hidden)]
+    pub fn core(&self) -> Option<&Rail> {
+        self.rails.iter().find(|it| it.is_core())
     }
 
     /// Returns whether any provider, currency exchange or HTTP plugin is configured, which requires

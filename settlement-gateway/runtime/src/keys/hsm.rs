@@ -50,7 +50,9 @@ pub enum HsmError {
         error: Pkcs11Error,
     },
     /// No connected HSM token has the configured label.
-    #[error("{module} found no token with the label {token:?}: connect the HSM and check its log")]
+    #[error(
+        "{module} found no token with the label {token:?}: check the label, or connect the HSM and check its log"
+    )]
     Missing {
         /// The configured token label.
         token: String,

@@ -40,7 +40,7 @@ pub enum InitError {
     #[error(transparent)]
     Certify(#[from] CertifyError),
     /// A name is too long or contains forbidden characters.
-    #[error("the name {name:?} cannot be used: {error}")]
+    #[error("{}", describe_name(.name, .error))]
     Name {
         /// The rejected name.
         name: String,
@@ -229,6 +229,19 @@ fn define(name: String, mut banks: Vec<PeerBank>) -> Result<Network, InitError> 
         banks: List::new(banks).map_err(|error| InitError::Network(error.to_string()))?,
     };
     Network::new(definition).map_err(|error| InitError::Network(error.to_string()))
+}
+
+fn describe_name(name: &str, error: &TextError) -> String {
+    // A name with forbidden characters must stay escaped.
+    let is_printable = name.chars().all(|it| Text::<NAME_BYTES_MAX>::new(it).is_ok());
+    if !is_printable {
+        return format!("the name {name:?} cannot be used: {error}");
+    }
+    format!(
+        "the name \"{name}\" cannot be used: it has {} bytes, and the limit is {NAME_BYTES_MAX} \
+         bytes, about 21 letters in Hindi. Shorten it",
+        name.len()
+    )
 }
 
 fn text(name: String) -> Result<Text<NAME_BYTES_MAX>, InitError> {

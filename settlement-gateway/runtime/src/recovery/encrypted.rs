@@ -44,10 +44,6 @@ fn read_identities(path: &Path) -> io::Result<Vec<Identity>> {
     }
 }
 
-pub(crate) fn parse_recipient(text: &str) -> Option<String> {
-    text.parse::<Recipient>().ok().map(|it| it.to_string())
-}
-
 pub fn is_encrypted(path: &Path) -> bool {
     let mut first = [0; HEADER.len()];
     File::open(path).and_then(|mut it| it.read_exact(&mut first)).is_ok() && first == *HEADER

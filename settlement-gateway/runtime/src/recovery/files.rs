@@ -3,7 +3,8 @@
 
 use super::rebuild::RebuildError;
 use super::restore::failed_at;
-use crate::keys::certificates::CERTIFICATES_FILE;
+use super::secrets;
+use crate::keys::certificates::{CERTIFICATES_FILE, load_installed};
 use crate::keys::{HSM_FILE, SETTINGS_FILE};
 use data_encoding::BASE64;
 use hundi_gateway_storage::db::Database;
@@ -37,6 +38,9 @@ pub struct BankFiles {
     pub(crate) sealing: Vec<String>,
     /// The current mirror, and former ones that could not be marked as retired yet.
     mirrors: BTreeSet<PathBuf>,
+    /// The encoded certificates in Base64, if they have changed since the start.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pending: Vec<String>,
 }
 
 impl BankFiles {
@@ -49,7 +53,25 @@ impl BankFiles {
             files: names.filter_map(|name| read(home, &name).map(|it| (name, it))).collect(),
             sealing: keys.sealing.iter().map(|it| it.public().to_string()).collect(),
             mirrors: mirror.map(Path::to_owned).into_iter().collect(),
+            pending: Vec::new(),
         }
+    }
+
+    /// Stores the certificates in `dir`, so that a rotation or retirement survives the loss of that
+    /// directory before the next start.
+    pub fn save_pending(dir: &Path, db: &dyn Database) -> Result<(), StoreError> {
+        let installed = Home::open(dir).ok().and_then(|home| load_installed(&home).ok());
+        let Some((mut stored, installed)) = Self::load(db)?.zip(installed) else { return Ok(()) };
+        let pending = Vec::from_iter(installed.iter().map(|it| BASE64.encode(&it.encode())));
+        if stored.pending != pending {
+            stored.pending = pending;
+            db.change(&[STORED.forgetting(KEY), STORED.adding(KEY, None, &stored)?])?;
+        }
+        Ok(())
+    }
+
+    pub(crate) fn pending(&self) -> Vec<Vec<u8>> {
+        self.pending.iter().filter_map(|it| BASE64.decode(it.as_bytes()).ok()).collect()
     }
 
     pub(crate) fn load(db: &dyn Database) -> Result<Option<Self>, StoreError> {
@@ -127,40 +149,7 @@ fn is_settings(name: &str) -> bool {
 fn read(home: &Home, name: &str) -> Option<String> {
     let mut bytes = fs::read(home.dir().join(name)).ok()?;
     if is_settings(name) {
-        bytes = without_secrets(&pasted::text_of(&bytes)?).into_bytes();
+        bytes = secrets::remove(&pasted::text_of(&bytes)?)?.into_bytes();
     }
     Some(BASE64.encode(&bytes))
-}
-
-/// Replaces each value that has a password or key in a URL by one that is invalid.
-fn without_secrets(settings: &str) -> String {
-    let clean = |line: &str| {
-        let url = line.split_once("://").map_or("", |(_, url)| url).to_lowercase();
-        let is_secret = url.rsplit_once('@').is_some_and(|(user, _)| user.contains(':'))
-            || ["password=", "secret=", "key=", "token=", "id="].iter().any(|it| url.contains(it));
-        let name = line.split(['=', ':']).next().unwrap_or_default();
-        if is_secret {
-            format!("{name}= \"ENTER AGAIN: this held a secret\"\n")
-        } else {
-            line.to_owned()
-        }
-    };
-    settings.split_inclusive('\n').map(clean).collect()
-}
-
-#[cfg(test)]
-mod tests {
-    use super::without_secrets;
-
-    #[test]
-    fn passwords_in_urls_are_left_out() {
-        let public = "store = 'postgres://hundi@db:5432/bank?sslmode=require'\r\nmdns = false";
-        assert_eq!(without_secrets(public), public);
-        for url in
-            ["postgres://a:pw@db/b", "postgres://db/b?password=pw", "https://r.example/?app_id=pw"]
-        {
-            let stored = without_secrets(&format!("url = '{url}'\nmdns = false"));
-            assert_eq!(stored, "url = \"ENTER AGAIN: this held a secret\"\nmdns = false");
-        }
-    }
 }

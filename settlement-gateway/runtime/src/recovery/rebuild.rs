@@ -16,7 +16,7 @@ use super::target::{Target, random, read_node_store};
 use super::tasks::{self, Method, TASKS, Task};
 use crate::bank::archiver::{LoadError, load};
 use crate::config::settings::Settings;
-use crate::keys::{self, KeysError};
+use crate::keys::{self, KeysError, certificates};
 use accounts::{AccountsError, AccountsFile};
 use hundi_gateway_storage::db::recoveries::Recovery;
 use hundi_gateway_storage::db::sqlite::Sqlite;
@@ -26,7 +26,7 @@ use hundi_gateway_storage::journal::{
     self, AccountRow, JournalLocation, JournalStore, StoreError, Unit, restore_detection,
 };
 use hundi_gateway_storage::mirror;
-use hundi_gateway_storage::paths::{DB_FILE_NAME, journal_dir};
+use hundi_gateway_storage::paths::{DB_FILE_NAME, db_file, journal_dir};
 use hundi_gateway_storage::stale_marker::{self, StaleJournal};
 use hundi_gateway_types::base::bounds::UNIT_EVENTS_MAX;
 use hundi_gateway_types::base::clock::Clock;
@@ -224,7 +224,7 @@ pub fn from_records(
     };
     let mut unit = Unit::default();
     if bank.fault().is_none() {
-        for record in loaded.certificates {
+        for record in loaded.certificates.iter().cloned() {
             let input = Input::InstallCertificate { record };
             let installed = bank.decide(Clock::system().now(), random()?, input, &loaded.keys);
             let mut installed = installed.map_err(RebuildError::Certificate)?;
@@ -243,6 +243,10 @@ pub fn from_records(
     }
     let rebuilt = bank.rebuild_with(now, random()?, &items, (&accounts, &replayed), &loaded.keys);
     let Rebuilt { mut outputs, missing } = rebuilt;
+    // The records may have brought certificates that are newer than the directory's.
+    if !certificates::includes(&target.network.id(), &loaded.certificates, bank.certificates()) {
+        keys::restored::load(home, &settings.access, (&bank, &[], &[]), run == Run::Real)?;
+    }
     unit.events.append(&mut outputs.events);
     unit.records.append(&mut outputs.records);
     let failed = accounts
@@ -461,7 +465,20 @@ pub fn from_backup(
         target.dir.as_deref().map_or(Ok(()), restore_detection::mark)?;
         Ok((books, since))
     };
+    let (journal, db) = (journal_dir(home), db_file(home));
+    let has_only_mirror =
+        !journal.exists() && !db.exists() && settings.mirror().is_some_and(Path::exists);
     let taken = take();
+    // The comparison with a newer mirror has created empty stores.
+    if taken.is_err()
+        && has_only_mirror
+        && matches!(has_books(&journal, &home.network()?), Ok(false))
+    {
+        drop(remove_folder(&journal));
+        for suffix in ["", "-wal", "-shm"] {
+            drop(fs::remove_file(mirror::with_suffix(&db, suffix)));
+        }
+    }
     if taken.is_ok() || !was_interrupted {
         clear().map_err(made)?;
     }
@@ -566,7 +583,8 @@ pub fn from_journal(
     let source_db = Some(from.with_file_name(DB_FILE_NAME)).filter(|it| it.is_file());
     let source_db = source_db.map(|it| Sqlite::open(&it)).transpose()?;
     let files = source_db.as_ref().map_or(Ok(None), |it| BankFiles::load(it))?.unwrap_or_default();
-    keys::restored::load(home, &settings.access, (&bank, &files.sealing), run == Run::Real)?;
+    let needed = (&bank, &files.sealing[..], &files.pending()[..]);
+    keys::restored::load(home, &settings.access, needed, run == Run::Real)?;
     files.compare(home, run == Run::Real)?;
     let (events, head) = (bank.events(), bank.journal_head());
     let books = RebuildReport {

@@ -59,7 +59,7 @@ pub struct RestoreReport {
     pub set_aside: Option<PathBuf>,
     /// Whether the system clock is before the last event, or days after it.
     pub is_clock_doubted: bool,
-    /// Settings files that differ from those that the bank last ran with.
+    /// Settings files that differ from those that the bank last ran with, and lost key rotations.
     pub warnings: Vec<String>,
     /// What the restore could not verify.
     pub unchecked: Vec<String>,
@@ -229,7 +229,7 @@ impl Restore<'_> {
         let keys = keys::restored::load(
             self.home,
             &self.settings.access,
-            (&bank, &files.sealing),
+            (&bank, &files.sealing, &files.pending()),
             writes,
         )?;
         self.clock.check_against(&bank, server_time(journal, db)?);
@@ -282,6 +282,8 @@ impl Restore<'_> {
             // long outage.
             tasks::log(db, (method, self.clock.for_devices().micros()), last_event_at, &remaining)?;
         }
+        let mut warnings = files.compare(self.home, writes)?;
+        warnings.extend(keys::restored::lost_rotation(self.home, &keys));
         Ok(RestoreReport {
             mirror: None,
             events,
@@ -291,7 +293,7 @@ impl Restore<'_> {
             stopped,
             set_aside: None,
             is_clock_doubted: self.clock.is_doubted(),
-            warnings: files.compare(self.home, writes)?,
+            warnings,
             unchecked,
         })
     }

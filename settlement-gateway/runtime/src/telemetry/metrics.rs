@@ -458,6 +458,6 @@ mod tests {
         let documented = text.lines().filter(|line| line.starts_with(&format!("| `{PREFIX}_")));
         let rows = rows();
         assert_eq!(documented.collect::<Vec<_>>(), rows, "\n{}", rows.join("\n"));
-        assert_eq!(rows.len(), 35);
+        assert_eq!(rows.len(), 36);
     }
 }

@@ -3,7 +3,7 @@
 use std::collections::BTreeMap;
 use std::io::{self, ErrorKind, Write};
 use std::path::{Path, PathBuf};
-use std::sync::{Mutex, PoisonError, mpsc};
+use std::sync::{Arc, Condvar, Mutex, PoisonError};
 use std::time::{Duration, Instant};
 
 /// How long a disk may take to answer.
@@ -14,9 +14,17 @@ static PROBES: Mutex<BTreeMap<PathBuf, Instant>> = Mutex::new(BTreeMap::new());
 
 /// Runs `work` on a thread of its own, and abandons it after [`STALL_TIMEOUT`].
 pub fn within_timeout<T: Send + 'static>(work: impl FnOnce() -> T + Send + 'static) -> Option<T> {
-    let (sender, receiver) = mpsc::channel();
-    std::thread::Builder::new().spawn(move || drop(sender.send(work()))).ok()?;
-    receiver.recv_timeout(STALL_TIMEOUT).ok()
+    let shared = Arc::new((Mutex::new(None), Condvar::new()));
+    let worker = Arc::clone(&shared);
+    let run = move || {
+        let done = work();
+        *worker.0.lock().unwrap_or_else(PoisonError::into_inner) = Some(done);
+        worker.1.notify_one();
+    };
+    std::thread::Builder::new().spawn(run).ok()?;
+    let waited =
+        shared.1.wait_timeout_while(shared.0.lock().ok()?, STALL_TIMEOUT, |it| it.is_none());
+    waited.ok()?.0.take()
 }
 
 /// Writes and syncs a nameless file in `folder`. A stall is [`ErrorKind::TimedOut`].
@@ -33,9 +41,4 @@ pub fn probe(folder: &Path) -> io::Result<()> {
     };
     let done = (since.elapsed() < STALL_TIMEOUT).then(|| within_timeout(write)).flatten();
     done.unwrap_or_else(|| Err(io::Error::new(ErrorKind::TimedOut, "its disk does not answer")))
-}
-
-/// Returns the folder that contains `file`.
-pub fn folder_of(file: &Path) -> &Path {
-    file.parent().filter(|it| !it.as_os_str().is_empty()).unwrap_or(Path::new("."))
 }

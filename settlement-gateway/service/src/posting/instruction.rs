@@ -233,6 +233,24 @@ impl Instruction {
         }
     }
 
+    /// Moves money for the account's linked savings into escrow, after the payment's record, which
+    /// comes with its ID. The money stays the customer's, so no spending limit applies.
+    pub fn to_savings(
+        terms: Box<HoldTerms>,
+        (record, intent): ([u8; 16], Input),
+        recalled: Vec<Vec<u8>>,
+    ) -> Self {
+        let (owner, actor) = (terms.owner, Actor::Account(terms.owner));
+        Self {
+            pause: PauseCheck::Account(owner),
+            switches: Some((owner, &[PaymentFeature::Online])),
+            recalled,
+            intent: Some(intent.into()),
+            unused_record: Some(record),
+            ..Self::unchecked(terms.reference, Input::Hold(HoldInput::Open { terms, actor }))
+        }
+    }
+
     /// Moves the funds for a staff-issued voucher batch (sheet) into escrow.
     pub fn sheet(terms: Box<HoldTerms>, actor: Actor) -> Self {
         Self {

@@ -17,6 +17,7 @@ use borsh::{BorshDeserialize, BorshSerialize};
 use hundi_gateway_storage::db::aliases::Claim;
 use hundi_gateway_storage::db::cash_debts::DeferredCorrection;
 use hundi_gateway_storage::db::compat::Token;
+use hundi_gateway_storage::db::core_links::CoreLink;
 use hundi_gateway_storage::db::delegate_keys::DelegateKey;
 use hundi_gateway_storage::db::mandate_log;
 use hundi_gateway_storage::db::orders::offline::Terminal;
@@ -223,6 +224,12 @@ pub enum Fact {
     BankWrittenOff {
         bank: u16,
     },
+    /// A savings account in the core banking system was linked to an account, or released.
+    CoreLink(CoreLink),
+    /// A transfer from savings has taken the slot of the day from which the record's ID derives.
+    PullCounted {
+        payment: ExternalPaymentId,
+    },
 }
 
 /// The assignment of an account to a customer login.
@@ -273,6 +280,7 @@ impl Fact {
             Self::RailCase(case) => ("rail case", case.id.0.to_vec()),
             Self::Toggled { component, .. } => ("toggle", codec::encode(component)),
             Self::Membership { bank, .. } => ("member", codec::encode(bank)),
+            Self::CoreLink(link) => ("core link", link.key()),
             Self::RateAccepted(rate) => ("rate", rate.key()),
             Self::RecoveryCode(code) => ("recovery code", code.device.to_vec()),
             Self::Closed { .. }
@@ -304,6 +312,7 @@ impl Fact {
             | Self::ItemisedFrom { .. }
             | Self::CoolingOff(_)
             | Self::BankWrittenOff { .. }
+            | Self::PullCounted { .. }
             | Self::RefundKey(_) => return None,
         };
         Some([name.as_bytes(), b":", &id].concat())
@@ -358,6 +367,8 @@ impl Fact {
             | Self::ItemisedFrom { .. }
             | Self::Membership { .. }
             | Self::BankWrittenOff { .. }
+            | Self::CoreLink(_)
+            | Self::PullCounted { .. }
             | Self::External(_) => false,
         }
     }

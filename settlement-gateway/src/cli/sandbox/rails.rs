@@ -1,11 +1,12 @@
 //! The sandbox's simulated payment providers, and a demo customer with accounts in their
 //! currencies.
 
-use super::{DemoClient, text};
+use super::{DemoClient, savings, text};
 use anyhow::Context;
 use hundi_gateway::base::clock::Clock;
 use hundi_gateway::config::rails::Rails;
-use hundi_rails::simulator::{Provider, Simulator};
+use hundi_gateway::keys::SETTINGS_FILE;
+use hundi_rails::simulator::{CoreSimulator, Provider, Simulator};
 use serde_json::{Value, json};
 use std::path::Path;
 
@@ -32,8 +33,8 @@ const PROVIDERS: [(&str, Provider); 5] = [
 const ACCOUNTS: [(&str, u64); 3] = [("NGN", 5_000_000), ("MYR", 50_000), ("USD", 10_000)];
 const LIQUIDITY_MINOR: u64 = 100_000_000_000;
 
-/// The running payment provider simulators, in the order of `PROVIDERS`.
-pub(super) struct Simulators(Vec<Simulator>);
+/// The running payment provider simulators, in the order of `PROVIDERS`, and the core.
+pub(super) struct Simulators(Vec<Simulator>, CoreSimulator);
 
 impl Simulators {
     /// Starts the payment provider simulators, and writes their configuration (the rails file) into
@@ -54,8 +55,13 @@ impl Simulators {
         let rates =
             RATES.map(|(currency, rate)| format!("{today},USD,{currency},{rate}\n")).concat();
         std::fs::write(dir.join("rates.csv"), format!("date,base,currency,rate\n{rates}"))?;
-        std::fs::write(dir.join("rails.toml"), file)?;
-        Ok((Self(all), Rails::read(&dir.join("rails.toml"))?))
+        let ((core, core_rails), path) = (savings::start(clock)?, dir.join("rails.toml"));
+        std::fs::write(&path, file + &core_rails)?;
+        // The sandbox reads no settings, but commands such as `rail check` do.
+        let settings = std::fs::read_to_string(dir.join(SETTINGS_FILE))?;
+        let quoted = json!(std::path::absolute(&path)?.to_string_lossy());
+        std::fs::write(dir.join(SETTINGS_FILE), format!("rails_file = {quoted}\n{settings}"))?;
+        Ok((Self(all, core), Rails::read(&path)?))
     }
 
     /// Points the simulators' webhooks at the gateway, and returns the simulators' URLs by provider
@@ -65,7 +71,8 @@ impl Simulators {
             simulator.set_webhook_url(Some(&format!("{public}/v1/rails/{name}/webhook")));
             ((*name).to_owned(), simulator.url().into())
         };
-        Value::Object(PROVIDERS.iter().zip(&self.0).map(connect).collect())
+        let core = ("core".to_owned(), self.1.fineract_url().into());
+        Value::Object(PROVIDERS.iter().zip(&self.0).map(connect).chain([core]).collect())
     }
 }
 

@@ -23,6 +23,8 @@ use std::{fs, io};
 const BANK: BankNumber = BankNumber(1);
 const BACKUP_KEY: &str = "backup-key.txt";
 const PIN: &str = "pin";
+/// Marks the folders of a finished setup, so that no other bank gets its keys or its mirror.
+const OWNER: &str = "bank.txt";
 
 /// The samples, whose host names and ports are replaced.
 const PROXIES: [(&str, &str); 2] = [
@@ -32,7 +34,7 @@ const PROXIES: [(&str, &str); 2] = [
 
 #[derive(Debug, Args)]
 pub(crate) struct SetupArgs {
-    /// The bank's name, as customers will see it. It cannot be changed.
+    /// The bank's name, as customers will see it, in at most 64 bytes. It cannot be changed.
     #[arg(long, value_name = "NAME")]
     name: String,
     /// The wallet's address, such as pay.example.org. It cannot be changed.
@@ -53,7 +55,7 @@ pub(crate) struct SetupArgs {
     /// Folder on a removable drive, for the root keys and the key of the backups.
     #[arg(long, value_name = "DIR")]
     offline_keys: PathBuf,
-    /// The HSM's PKCS#11 module. Its PIN is read from standard input.
+    /// The HSM's PKCS#11 module. Its PIN is read from standard input. Without an HSM, use --trial.
     #[arg(long, value_name = "MODULE", requires = "token", required_unless_present = "trial")]
     pkcs11: Option<PathBuf>,
     /// The label of the token in the HSM.
@@ -125,6 +127,11 @@ pub(crate) fn execute(dir: &Path, args: SetupArgs) -> Result<Report, Failure> {
         fs::remove_file(path).map_err(Failure::lacks)?;
     }
 
+    let owner = format!("This folder belongs to the bank of the network {}.\n", made.network.id());
+    for folder in [&second, &offline] {
+        fs::write(folder.join(OWNER), &owner).map_err(Failure::lacks)?;
+    }
+
     let mut shown = format!("network      {}\n", made.network.id());
     let mut add = |label, text: String| shown += &paragraph(label, &text);
     add("settings     ", home.dir().join(keys::SETTINGS_FILE).display().to_string());
@@ -181,6 +188,12 @@ fn check_folders(home: &Home, args: &SetupArgs) -> anyhow::Result<[PathBuf; 2]> 
     if offline.starts_with(&second) || offline.starts_with(home.dir()) {
         bail!(
             "--offline-keys must be apart from the books and their backups: use a removable drive"
+        );
+    }
+    if let Some(used) = [&second, &offline].into_iter().find(|it| it.join(OWNER).exists()) {
+        bail!(
+            "{} belongs to a bank that is already set up, and two banks must not share keys or a mirror: choose an empty folder. To recover that bank, see `restore`",
+            used.display()
         );
     }
     Ok([second, offline])

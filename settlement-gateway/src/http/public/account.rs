@@ -153,9 +153,16 @@ pub(super) async fn account(
             line["what"] == "counter"
                 && line["change_minor"].as_i64() >= Some(0)
                 && line["at"].as_i64() >= Some(since)
+                && !is_savings_line(line)
         });
     }
     Ok(response)
+}
+
+/// Whether a line is the customer's own money, which an app must not announce as received.
+fn is_savings_line(line: &Value) -> bool {
+    let ids = [&line["payment_id"], &line["step"]["external_payment"]];
+    ids.into_iter().filter_map(Value::as_str).any(push::is_savings_id)
 }
 
 /// An account's payments, as one of its phones sees them.

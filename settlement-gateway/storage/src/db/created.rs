@@ -12,7 +12,7 @@ use hundi_ledger::id::AuthorId;
 use std::collections::BTreeMap;
 
 /// Unix times by [`Subject::key`], indexed by the account or customer whose erasure deletes them.
-const TIMES: Collection<u64> = Collection::of("creation time");
+pub(super) const TIMES: Collection<u64> = Collection::of("creation time");
 
 /// An object, by its ID in the API.
 pub enum Subject {
@@ -29,7 +29,7 @@ pub enum Subject {
 }
 
 impl Subject {
-    fn key(&self) -> Vec<u8> {
+    pub(super) fn key(&self) -> Vec<u8> {
         let key = match self {
             Self::Account(id) => format!("account {id}"),
             Self::ApiKey(id) => format!("key {id}"),

@@ -15,7 +15,7 @@ use std::collections::{BTreeMap, BTreeSet};
 /// A person's id, which equals the id of their first account.
 pub type Person = [u8; 16];
 
-const DETAILS: Collection<Details> = Collection::of("details");
+pub(super) const DETAILS: Collection<Details> = Collection::of("details");
 /// Maps each e-mail address to its owner.
 const EMAILS: Collection<Person> = Collection::of("email");
 /// The owner of each account after duplicate customer records were merged: (account, owner), keyed

@@ -14,7 +14,7 @@ use super::rows::SqlStatement;
 use crate::journal::StoreError;
 use bookings::{BOOKINGS, Booked};
 use borsh::{BorshDeserialize, BorshSerialize};
-use hundi_gateway_types::base::house::settlement_reference;
+use hundi_gateway_types::base::house::{is_savings, settlement_reference};
 use hundi_gateway_types::base::id::ExternalPaymentId;
 use hundi_gateway_types::base::interbank;
 use hundi_gateway_types::base::payment_id::PaymentId;
@@ -169,7 +169,29 @@ pub struct Bill {
     pub is_shared: bool,
 }
 
+impl Route {
+    /// Builds a payment's only route, whose first submission is counted.
+    pub fn first(rail: String, reference: String, total_minor: u64) -> Self {
+        Self { rail, reference, total_minor, sends: 1, failure: None }
+    }
+}
+
 impl Terms {
+    /// Builds the terms of a payment through a rail, in the account's own currency.
+    pub fn unconverted(kind: Kind, account: CustomerId, (currency, minor): (String, u64)) -> Self {
+        Self {
+            kind,
+            account: account.0,
+            receive_currency: currency.clone(),
+            currency,
+            amount_minor: minor,
+            cost_minor: minor,
+            receive_minor: minor,
+            rate: None,
+            payee: None,
+        }
+    }
+
     pub fn is_converted(&self) -> bool {
         self.currency != self.receive_currency
     }
@@ -192,24 +214,12 @@ impl State {
             changed_micros: now_micros,
             status: Status::Pending,
             reason: None,
-            terms: Terms {
-                kind: Kind::Collection,
-                account: account.0,
-                currency: amount.currency.clone(),
-                amount_minor: amount.minor,
-                cost_minor: amount.minor,
-                receive_currency: amount.currency.clone(),
-                receive_minor: amount.minor,
-                rate: None,
-                payee: None,
-            },
-            routes: vec![Route {
-                rail,
-                reference,
-                total_minor: amount.minor,
-                sends: 1,
-                failure: None,
-            }],
+            terms: Terms::unconverted(
+                Kind::Collection,
+                account,
+                (amount.currency.clone(), amount.minor),
+            ),
+            routes: vec![Route::first(rail, reference, amount.minor)],
             current: 0,
             expires_at: None,
         }
@@ -223,6 +233,11 @@ impl State {
     /// Whether the payment came from a member bank. This bank's outcome is then final.
     pub fn is_from_member(&self) -> bool {
         self.terms.kind.is_inbound() && self.member().is_some()
+    }
+
+    /// Whether this is a transfer from or to the account's linked savings account.
+    pub fn is_savings(&self) -> bool {
+        is_savings(&self.id.0)
     }
 
     pub fn record_id(&self) -> [u8; 16] {

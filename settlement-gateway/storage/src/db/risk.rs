@@ -36,7 +36,7 @@ const PLACES: Collection<Place> = Collection::of("place");
 pub const SCORED_DEVICES: Collection<ScoredDevice> = Collection::of("by score");
 /// Enrolment invitations whose device gets an offline spending limit that follows the customer's
 /// risk score, keyed by invitation id.
-const INVITED: Collection<bool> = Collection::of("invited by score");
+pub(super) const INVITED: Collection<bool> = Collection::of("invited by score");
 /// Manual review cases that affect an account's risk score and, in `HELD`, those for payments held
 /// in escrow. Both are keyed by id and indexed by account.
 const SCORE_REVIEWS: Collection<Review> = Collection::of("mark");

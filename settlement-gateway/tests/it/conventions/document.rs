@@ -8,9 +8,11 @@ use std::collections::BTreeSet;
 pub const STANDARD: [&str; 3] = ["id", "status", "created_at"];
 
 /// Responses that contain an array, but are one report or record.
-const NOT_LISTS: &str = "AccountsFile CustomerDetails FamilyDigest GuardedToday Risk RiskPolicy";
+const NOT_LISTS: &str =
+    "AccountsFile CustomerDetails DoctorReport FamilyDigest GuardedToday Risk RiskPolicy Savings";
 /// Arrays that accompany a list's items on every page.
-const BESIDE_ITEMS: [&str; 4] = ["JournalTotal", "CategoryGroup", "ExchangeAccount", "ExpiringKey"];
+const BESIDE_ITEMS: [&str; 5] =
+    ["JournalTotal", "CategoryGroup", "ExchangeAccount", "ExpiringKey", "DoctorFinding"];
 
 /// Schemas that are not objects with a life cycle.
 const VALUES: [&str; 7] = [
@@ -21,7 +23,7 @@ const VALUES: [&str; 7] = [
     // Reports, computed on request or for a day.
     "Day FamilyDigest ModelComparison OtherBank Peer RailReconciliation Settlement ViewSummary \
      VillageDetail VillageSummary",
-    "RailAccount RailLine RailStatement",
+    "GeneralLedgerEntries RailAccount RailLine RailStatement",
     // Results of a look-up or an upload.
     "FoundPayee OfflineSubmission",
     // A rebuild derives its tasks, and a debt is one too.

@@ -111,6 +111,50 @@ fn restore_without_rails_file_is_incomplete_and_brings_its_copy() {
 }
 
 #[test]
+fn secret_in_rails_file_is_not_mirrored_and_must_be_entered_again() {
+    let bank = Bank::new();
+    bank.set("rails_file = '$PWD/rails.toml'");
+    let plugin = "name = 'p', url = 'http://127.0.0.1:9', on_failure = 'deny', api_key = 'hush'";
+    fs::write(bank.path("rails.toml"), format!("plugins = [{{ {plugin} }}]")).unwrap();
+    drop(bank.start());
+    bank.shell("rm rails.toml; ln bank/certificates unchanged");
+    assert_eq!(report(&bank.dir, &["restore"]).0, Some(1));
+    bank.shell("mv bank/restored-*rails.toml rails.toml; test unchanged -ef bank/certificates");
+    let copy = fs::read_to_string(bank.path("rails.toml")).unwrap();
+    assert!(copy.contains("'deny'") && !copy.contains("hush"), "{copy}");
+    fails(&bank.dir, &["run"], 2, "line 1");
+}
+
+#[test]
+fn test_restore_that_ended_the_gateway_is_not_repeated_at_once() {
+    let bank = Bank::new();
+    let recipient = make_identity(bank.path("key").as_ref()).unwrap();
+    bank.set(&format!("backup_dir = '$PWD/backups'\nbackup_recipients = '{recipient}'"));
+    bank.shell("mkdir backups bank/backup-test");
+    let (_process, api) = (spawn_with(&bank.dir, &["--test-clock", "0"], &[]), connect(&bank.dir));
+    let last = || fs::read_to_string(bank.dir.join("last-backup.json")).ok();
+    assert!(wait_for("a record", last).contains("ended during its test restore"));
+    advance(&api, 3_600);
+    wait_for("a backup", || last().filter(|it| it.contains(r#""error":null"#)));
+}
+
+#[test]
+fn start_with_rotated_key_makes_a_backup() {
+    let bank = Bank::new();
+    let recipient = make_identity(bank.path("key").as_ref()).unwrap();
+    bank.set(&format!("backup_dir = '$PWD/backups'\nbackup_recipients = '{recipient}'"));
+    bank.shell("mkdir backups");
+    let mut before = String::new();
+    for role in ["issue", "settle", "sealing"] {
+        json(&bank.dir, &["key", "rotate", role]);
+        let _running = bank.start();
+        let last = || fs::read_to_string(bank.dir.join("last-backup.json")).ok();
+        before = wait_for("a backup", || last().filter(|it| *it != before));
+        assert!(before.contains(r#""error":null"#), "{before}");
+    }
+}
+
+#[test]
 fn scheduled_backups_are_encrypted_pruned_and_restorable() {
     let bank = Bank::new();
     let [key, other] = ["key", "other"].map(|it| bank.path(it));

@@ -4,6 +4,8 @@ use super::{Bank, report};
 use crate::command_line::{connect, json, spawn_with};
 use crate::events::text;
 use crate::gateway::{DAY, advance, device, open};
+use hundi_gateway_runtime::recovery::encrypted::make_identity;
+use hundi_kit::wait::wait_for;
 use serde_json::{Value, json};
 
 fn examine(bank: &Bank) -> Value {
@@ -38,19 +40,33 @@ fn command_status_and_metrics_agree_whether_running_or_stopped() {
 }
 
 #[test]
-fn old_backup_unfunded_guarantee_and_wrong_clock_are_found() {
+fn guarantee_whose_funding_a_rebuild_has_lost_is_found() {
     let bank = Bank::new();
-    let (process, api) = (spawn_with(&bank.dir, &["--test-clock", "0"], &[]), connect(&bank.dir));
+    let ((process, api), [backup, records]) =
+        (bank.start(), ["backup", "records"].map(|it| bank.path(it)));
     let ((_, account), phone) = (open(&api, "Asha", 11, 501, 1), device(&api, 12));
+    json(&bank.dir, &["backup", &backup]);
+    json(&bank.dir, &["operate", "provision", "3", "--currency", "INR"]);
     let grant = json!({
         "account": account, "author": phone.author.to_string(), "limit_minor": 100,
         "sealing_key": phone.sealing.public().to_string(), "guarantee_minor": 300,
     });
     api.ok("/v1/grants", &grant);
-    assert!(problems(&bank, "pool").contains("lacks 3.00 INR"));
-    json(&bank.dir, &["operate", "provision", "3", "--currency", "INR"]);
     assert_eq!(problems(&bank, "pool"), "");
+    json(&bank.dir, &["records", &records]);
+    drop(process);
+    bank.lose_directory();
+    bank.shell("rm disk/*");
+    json(&bank.dir, &["rebuild", "--from-backup", &backup]);
+    report(&bank.dir, &["rebuild", &records]);
+    assert!(problems(&bank, "pool").contains("lacks 3.00 INR"));
+}
 
+#[test]
+fn old_backup_and_wrong_clock_are_found() {
+    let bank = Bank::new();
+    let (process, api) = (spawn_with(&bank.dir, &["--test-clock", "0"], &[]), connect(&bank.dir));
+    let (_, account) = open(&api, "Asha", 11, 501, 1);
     json(&bank.dir, &["backup", &bank.path("backup")]);
     assert!(problems(&bank, "backups").contains("not scheduled"));
     advance(&api, 2 * DAY);
@@ -58,4 +74,23 @@ fn old_backup_unfunded_guarantee_and_wrong_clock_are_found() {
     json(&bank.dir, &["account", "fund", &account, "1"]);
     process.terminate().unwrap();
     assert!(problems(&bank, "clock").contains("far from the last event"));
+}
+
+#[test]
+fn advice_fits_a_new_bank_and_each_lost_disk() {
+    let bank = Bank::new();
+    let recipient = make_identity(bank.path("key").as_ref()).unwrap();
+    bank.set(&format!("backup_dir = '$PWD/backups'\nbackup_recipients = '{recipient}'"));
+    bank.shell("mkdir backups; cp bank/gateway.toml kept");
+    assert!(examine(&bank).to_string().contains("wait until the running gateway"));
+    let (process, _) = bank.start();
+    wait_for("a backup", || bank.dir.join("last-backup.json").metadata().ok());
+    drop(process);
+
+    bank.lose_directory();
+    assert!(examine(&bank).to_string().contains("the mirror has them"));
+    json(&bank.dir, &["restore"]);
+    assert!(!problems(&bank, "backups").contains("no backup"));
+    bank.shell("mv disk removed");
+    assert!(problems(&bank, "mirror").contains("folder is missing"));
 }

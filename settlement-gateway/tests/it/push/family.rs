@@ -20,7 +20,7 @@ fn view(public: &Api, phone: &Person, about: &str) -> Value {
     public.ok("/v1/account/family", &signed(public, phone, about))
 }
 
-fn log_in(public: &Api, phone: &Person) -> Api {
+pub(super) fn log_in(public: &Api, phone: &Person) -> Api {
     let mut login = signed(public, phone, "login");
     login.as_object_mut().unwrap().remove("about");
     public.with_token(text(&public.ok("/v1/logins/device", &login)["token"]))

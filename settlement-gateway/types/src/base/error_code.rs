@@ -339,6 +339,8 @@ pub enum ErrorCode {
     NoPlugin,
     /// No rail has this name, or offers this service.
     NoRail,
+    /// The core banking system has no savings account with this number.
+    NoSavingsAccount,
     /// The change needs a reason for the audit log.
     NoReason,
     /// Refunds and vouchers have no receipt code.
@@ -387,6 +389,8 @@ pub enum ErrorCode {
     NotASandbox,
     /// The staff member's role does not allow this.
     NotAllowed,
+    /// The account has no linked savings account.
+    NotLinked,
     /// The payment was not captured. Cancel its order instead.
     NotCaptured,
     /// The route or object does not exist.
@@ -503,6 +507,8 @@ pub enum ErrorCode {
     QuoteUsed,
     /// The provider is unavailable. Nothing was paid.
     RailUnavailable,
+    /// The amount exceeds what can still be taken from savings today, which is `params.left_minor`.
+    SavingsDay,
     /// The recovery code works only from `params.usable_from`.
     RecoveryEarly,
     /// The recovery code was used, or the bank has blocked its phone or account.

@@ -5,6 +5,8 @@ use hundi_ledger::money::Currency;
 
 const ACCOUNT_PREFIX: &[u8] = b"bank: ";
 const SETTLEMENT_PREFIX: &[u8] = b"settle:";
+const SAVINGS_PREFIX: &[u8] = b"saving:";
+const RAIL_CHECK_PREFIX: &[u8] = b"check:";
 
 /// The purpose of a house account.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -51,6 +53,27 @@ pub fn leg_reference(booking: &[u8; 16], index: u8) -> [u8; 16] {
 /// further postings of an external payment rather than a cash transaction or a payment.
 pub fn is_settlement(reference: &[u8; 16]) -> bool {
     reference.starts_with(SETTLEMENT_PREFIX)
+}
+
+/// Returns the ID of the transfer from or to savings that `key` identifies.
+pub fn savings_reference(key: &[u8]) -> [u8; 16] {
+    prefixed(SAVINGS_PREFIX, key)
+}
+
+/// Returns whether `reference` is a [`savings_reference`]. Such money stays the customer's, so it is
+/// neither income nor spending.
+pub fn is_savings(reference: &[u8; 16]) -> bool {
+    reference.starts_with(SAVINGS_PREFIX)
+}
+
+/// Returns the ID of the test transfer of `rail check` that `key` identifies.
+pub fn rail_check_reference(key: &[u8]) -> [u8; 16] {
+    prefixed(RAIL_CHECK_PREFIX, key)
+}
+
+/// Returns whether `reference` is a [`rail_check_reference`].
+pub fn is_rail_check(reference: &[u8; 16]) -> bool {
+    reference.starts_with(RAIL_CHECK_PREFIX)
 }
 
 fn prefixed(prefix: &[u8], key: &[u8]) -> [u8; 16] {

@@ -229,11 +229,15 @@ pub struct NewExternalPayment {
 pub struct ExternalPayment {
     pub id: String,
     /// The ID of the executed quote. Null for an incoming payment from another system
-    /// (`collection`), and for its refunds.
+    /// (`collection`), for its refunds, and for savings.
     pub quote: Option<String>,
     /// The ID of the `collection` that this outgoing payment refunds, if any.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub refund_of: Option<String>,
+    /// Whether this `deposit` or `withdrawal` is a transfer from or to the linked savings account.
+    #[serde(skip_serializing_if = "std::ops::Not::not")]
+    #[schema(required = false)]
+    pub savings: bool,
     pub status: Status,
     pub reason: Option<Reason>,
     pub created_at: u64,

@@ -10,7 +10,7 @@ use hundi_ledger::sign::SecretKey;
 use hundi_testnet::town::postgres::Server;
 use serde_json::{Value, json};
 use std::fs;
-use std::path::PathBuf;
+use std::path::{Path, PathBuf};
 use std::process::Command;
 use std::time::{SystemTime, UNIX_EPOCH};
 use tempfile::TempDir;
@@ -61,6 +61,7 @@ impl Cluster {
         let init = ["init", "--network", "test", "--bank", "1", "--name", "Sahakari"];
         cluster.command(&[&init[..], &["--peer-bank", &other]].concat())?;
         fs::rename(cluster.dir(0), cluster.path("safe"))?;
+        fs::copy(cluster.path("safe/certificates"), cluster.path("first-certificates"))?;
         cluster.install()?;
         cluster.start()?;
         Ok(cluster)
@@ -96,6 +97,29 @@ impl Cluster {
         if self.database.is_some() { self.command(&["migrate"]) } else { Ok(()) }
     }
 
+    /// Rotates each kind of key beside the root key, and restarts the gateways with the new ones.
+    pub(super) fn rotate_keys(&mut self) -> Result<()> {
+        self.gateways.drain(..).try_for_each(Gateway::stop)?;
+        let safe = self.path("safe");
+        for role in ["issue", "settle", "sealing"] {
+            // Each rebuild moves the bank's epoch ahead of the clock, which uses up the overlap.
+            self.command_in(&safe, &["key", "rotate", role, "--overlap", "3650d"])?;
+        }
+        for gateway in 0..self.size() {
+            for file in ["certificates", "keys/bank"] {
+                fs::copy(safe.join(file), self.dir(gateway).join(file))?;
+            }
+        }
+        self.start()
+    }
+
+    /// Reinstalls with the newest keys but the oldest certificates, and restores the mirror.
+    pub(super) fn restore_mirror(&mut self) -> Result<()> {
+        self.install()?;
+        fs::copy(self.path("first-certificates"), self.dir(0).join("certificates"))?;
+        self.command(&["restore"])
+    }
+
     /// Simulates the loss of the journal mirror by emptying its directory.
     pub(super) fn lose_mirror(&self) -> Result<()> {
         Ok(fs::remove_dir_all(self.path("disk"))
@@ -126,7 +150,11 @@ impl Cluster {
     /// Runs `hundi-gateway` on the first gateway's directory, and fails unless it exits with 0.
     /// File names are relative to the test's root directory.
     pub(super) fn command(&self, args: &[&str]) -> Result<()> {
-        let mut command = Node::gateway(self.dir(0))?.command(args);
+        self.command_in(&self.dir(0), args)
+    }
+
+    fn command_in(&self, dir: &Path, args: &[&str]) -> Result<()> {
+        let mut command = Node::gateway(dir.to_owned())?.command(args);
         command.current_dir(&self.root).env("LD_PRELOAD", self.path("clock.so"));
         let output = command.env("CLOCK_AHEAD_S", self.ahead_s.to_string()).output()?;
         let [out, err] = [&output.stdout, &output.stderr].map(|it| String::from_utf8_lossy(it));

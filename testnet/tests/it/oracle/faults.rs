@@ -7,7 +7,7 @@ use super::host::Gateway;
 use super::http::{Request, Response, list};
 use super::model::{CUSTOMERS, DAY, HOUR};
 use super::run::Run;
-use super::{FEATURES, offline, payments, requests, tokens, vouchers};
+use super::{FEATURES, offline, payments, requests, setup, tokens, vouchers};
 use anyhow::{Result, ensure};
 use hundi_kit::wait::wait_until;
 use hundi_node::container;
@@ -93,11 +93,23 @@ fn kill(run: &mut Run) -> Result<bool> {
     kill_then(run, |_| Ok(()))
 }
 
-/// Kills the gateway, discards its data directory and restores it from the journal mirror. The bank
-/// must still match the model.
+/// Rotates the keys, kills the gateway, discards its data directory and restores it from the journal
+/// mirror. The bank must still match the model.
 fn lose_disk(run: &mut Run) -> Result<bool> {
-    let restore = |cluster: &mut Cluster| cluster.install().and(cluster.command(&["restore"]));
-    Ok(kill_then(run, restore)? && run.check().and_then(|()| probe(run))?)
+    rotate_keys(run)?;
+    Ok(kill_then(run, Cluster::restore_mirror)? && run.check().and_then(|()| probe(run))?)
+}
+
+/// Rotates each kind of key. Phones use the new sealing key under their next grants.
+fn rotate_keys(run: &mut Run) -> Result<()> {
+    run.cluster.rotate_keys()?;
+    let status = run.cluster.read("/v1/status")?;
+    for (customer, phone) in run.draw.phones.iter().enumerate() {
+        let mut phone = phone.lock().unwrap();
+        let before = std::mem::replace(&mut *phone, setup::phone(&status, customer)?);
+        phone.log = before.log;
+    }
+    Ok(())
 }
 
 fn kill_then(run: &mut Run, recover: fn(&mut Cluster) -> Result<()>) -> Result<bool> {
@@ -172,9 +184,11 @@ pub(super) fn collect_records(run: &mut Run) -> Result<()> {
     Ok(())
 }
 
-/// Stops the gateways, discards their disks and rebuilds the bank. The stop is graceful because a
-/// kill may lose the last second of the recovery log (operations file).
+/// Rotates the keys, stops the gateways, discards their disks and rebuilds the bank. The stop is
+/// graceful because a kill may lose the last second of the recovery log (operations file).
 fn restore(run: &mut Run) -> Result<bool> {
+    rotate_keys(run)?;
+    run.check()?;
     stop_and_rebuild(run)?;
     probe(run)
 }

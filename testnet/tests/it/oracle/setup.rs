@@ -7,8 +7,9 @@ use super::http::{Request, credentials, text};
 use super::model::{CUSTOMERS, DAY, Model};
 use super::{payments, tokens};
 use anyhow::Result;
+use hundi_people::Person;
 use hundi_seeded::SeededRng;
-use serde_json::json;
+use serde_json::{Value, json};
 use std::sync::{Arc, Mutex};
 
 /// Creates the customers and the rule that holds large payments for review. Each customer gets an
@@ -40,7 +41,7 @@ pub(super) fn populate(cluster: &Cluster, seed: u64) -> Result<(Model, Draw)> {
             &format!("/v1/accounts/{account}/fund"),
             json!({ "amount_minor": model.owned[customer] }),
         )?;
-        let phone = hundi_kit::staff::person(&status, 11 + u8::try_from(customer)?)?;
+        let phone = phone(&status, customer)?;
         let (author, sealing) = (phone.author.to_string(), phone.sealing.public().to_string());
         post(
             "/v1/grants",
@@ -57,4 +58,9 @@ pub(super) fn populate(cluster: &Cluster, seed: u64) -> Result<(Model, Draw)> {
         json!({ "rule": "score", "action": "hold", "threshold": 0.001, "above": above }),
     )?;
     Ok((model, draw))
+}
+
+/// Returns a customer's phone with an empty log, for the bank's current sealing key.
+pub(super) fn phone(status: &Value, customer: usize) -> Result<Person> {
+    hundi_kit::staff::person(status, 11 + u8::try_from(customer)?)
 }

@@ -13,7 +13,7 @@ use std::process::Command;
 /// A reusable payment QR code for Pix, Brazil's instant payment system.
 const PIX: &str = "00020126580014br.gov.bcb.pix0136123e4567-e12b-12d1-a456-4266554400005204000053039865802BR5913Fulano de Tal6008BRASILIA62070503***63041D3D";
 /// Script that delivers the next payment to the bank, and then leaves it unanswered on the device.
-const LOSE_REPLY: &str = "const post = Worker.prototype.postMessage; \
+pub(super) const LOSE_REPLY: &str = "const post = Worker.prototype.postMessage; \
     Worker.prototype.postMessage = function (message) { \
       if (!message.body?.key) return post.call(this, message); \
       const unanswered = { id: -2, path: '/v1/wallet/import', body: { submissions: [message.body] } }; \

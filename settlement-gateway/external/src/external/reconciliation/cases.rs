@@ -158,9 +158,35 @@ pub(crate) async fn report_balance(
     currency: &str,
     difference_minor: i64,
 ) -> Result<(), Problem> {
-    let reference = balance_reference(currency);
+    report_difference(app, (rail, &balance_reference(currency)), currency, difference_minor).await
+}
+
+/// Opens, updates or clears the case for the unexplained credit in the core's clearing account.
+pub(crate) async fn report_clearing(
+    app: &Service,
+    rail: &str,
+    currency: &str,
+    remainder_minor: i64,
+) -> Result<(), Problem> {
+    let reference = format!("{}{currency}", wording::CLEARING);
+    report_difference(app, (rail, &reference), currency, remainder_minor).await
+}
+
+/// Opens the case for a day whose general ledger entries a rebuild may have lost. Only staff close it.
+pub(crate) async fn report_lost_day(app: &Service, rail: &str, day: &str) -> Result<(), Problem> {
+    let facts = Facts { kind: RailCaseType::Balance, ..Facts::default() };
+    let reference = format!("{}{day}", wording::LOST_DAY);
+    report(app, rail, &reference, Finding { facts, ..Finding::default() }).await.map(drop)
+}
+
+async fn report_difference(
+    app: &Service,
+    (rail, reference): (&str, &str),
+    currency: &str,
+    difference_minor: i64,
+) -> Result<(), Problem> {
     if difference_minor == 0 {
-        return clear(app, rail, &reference, RailCaseResolution::RecordsAgree).await;
+        return clear(app, rail, reference, RailCaseResolution::RecordsAgree).await;
     }
     let facts = Facts {
         kind: RailCaseType::Balance,
@@ -169,7 +195,7 @@ pub(crate) async fn report_balance(
         difference_minor: Some(difference_minor),
         ..Facts::default()
     };
-    report(app, rail, &reference, Finding { facts, ..Finding::default() }).await.map(drop)
+    report(app, rail, reference, Finding { facts, ..Finding::default() }).await.map(drop)
 }
 
 /// Closes the case that a new booking under its reference explains. A charge explains no difference

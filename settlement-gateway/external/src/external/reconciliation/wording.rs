@@ -1,11 +1,17 @@
 //! The plain words of a rail case: what differs, what to do next, and how it was resolved.
 
 use hundi_gateway_storage::db::external::cases::{Facts, Notes};
+use hundi_gateway_types::base::house::{is_rail_check, is_savings};
 use hundi_gateway_types::dto::bookings::BookingKind;
 use hundi_gateway_types::dto::rail_cases::RailCaseDirection::{In, Out};
 use hundi_gateway_types::dto::rail_cases::RailCaseResolution;
 use hundi_gateway_types::dto::rail_cases::RailCaseType::{self, *};
 use hundi_service::money::{parse_currency, show};
+
+/// Begins the reference of a `Balance` case about the core's clearing account. A currency follows.
+pub(super) const CLEARING: &str = "clearing ";
+/// Begins the reference of a `Balance` case about a day's general ledger entries. The day follows.
+pub(super) const LOST_DAY: &str = "entries ";
 
 fn sum(minor: Option<u64>, currency: Option<&str>) -> String {
     let currency = currency.and_then(|it| parse_currency(it).ok());
@@ -26,15 +32,20 @@ fn grouped(text: &str) -> String {
 
 /// Whether an unknown reference has the form that this gateway gives its own payments.
 fn is_lost(Notes { reference, payee, .. }: &Notes) -> bool {
-    payee.is_none()
-        && reference.starts_with("hundi-")
-        && hundi_rails::payment_id(reference).is_some()
+    let is_ours = |id| reference.starts_with("hundi-") || is_savings(&id);
+    payee.is_none() && hundi_rails::payment_id(reference).is_some_and(is_ours)
+}
+
+/// Whether an unknown reference has the form of a test transfer of `rail check`.
+fn is_test(Notes { reference, payee, .. }: &Notes) -> bool {
+    payee.is_none() && hundi_rails::payment_id(reference).is_some_and(|it| is_rail_check(&it))
 }
 
 /// Returns the type and amount of the booking that usually resolves a case.
 pub(super) fn booking(facts: &Facts, notes: &Notes) -> Option<(BookingKind, i64)> {
     let minor = i64::try_from(facts.provider_minor?.checked_sub(facts.returned_minor)?).ok()?;
     match (facts.kind, notes.direction?) {
+        (UnknownToBank, _) if is_test(notes) => None,
         (UnknownToBank, In) => Some((BookingKind::Unidentified, minor)),
         (UnknownToBank, Out) if is_lost(notes) => Some((BookingKind::Unidentified, -minor)),
         (UnknownToBank, Out) => Some((BookingKind::Settlement, minor)),
@@ -56,6 +67,9 @@ pub(super) fn description(facts: &Facts, notes: &Notes) -> String {
         None => "a payment",
     };
     let mut text = match facts.kind {
+        UnknownToBank if is_test(notes) => format!(
+            "The provider lists {payment} of {theirs} with the reference of a test transfer of `rail check`."
+        ),
         UnknownToBank if is_lost(notes) => format!(
             "The provider lists {payment} of {theirs} that this bank made for a customer and no longer knows, as after a restore. The customer's balance does not reflect it."
         ),
@@ -90,6 +104,20 @@ pub(super) fn description(facts: &Facts, notes: &Notes) -> String {
         }
         Dispute => format!("The payer disputes {pending} of a payment of {ours}."),
         RefundPending => format!("The provider is refunding {pending} of a payment of {ours}."),
+        Balance if notes.reference.starts_with(CLEARING) => {
+            let minor = facts.difference_minor.unwrap_or_default();
+            let side = if minor < 0 { "debit" } else { "credit" };
+            let amount = at_provider(Some(minor.unsigned_abs()));
+            format!(
+                "The core's clearing account has a {side} of {amount} that the daily entries, later transfers and open transfers do not explain."
+            )
+        }
+        Balance if notes.reference.starts_with(LOST_DAY) => {
+            let day = &notes.reference[LOST_DAY.len()..];
+            format!(
+                "A rebuild has lost {day}, and a later general ledger entry covers it. If the core already had that day's entries, it now counts them twice."
+            )
+        }
         Balance => {
             let minor = facts.difference_minor.unwrap_or_default();
             let side = if minor < 0 { "below" } else { "above" };
@@ -115,6 +143,9 @@ pub(super) fn next_step(kind: RailCaseType, notes: &Notes, is_under_review: bool
     match kind {
         Amount | PaidAtProviderOnly if is_under_review => {
             "Resolve the payment. To refuse an incoming one, refund it at the provider first."
+        }
+        UnknownToBank if is_test(notes) => {
+            "Confirm that an operator ran the check, and that its transfers in and out cancel each other. Then close their cases, and book nothing."
         }
         UnknownToBank if is_lost(notes) => {
             "Find the customer from the payee or payer in the provider's dashboard. If it was paid, book it under this reference as an unidentified receipt, with its charge and the customer's account: a negative amount debits a payout, a positive one credits a deposit."
@@ -151,6 +182,12 @@ pub(super) fn next_step(kind: RailCaseType, notes: &Notes, is_under_review: bool
             "Accept or contest the chargeback at the provider before its deadline. The gateway follows the outcome."
         }
         RefundPending => "Wait: the gateway follows the outcome.",
+        Balance if notes.reference.starts_with(CLEARING) => {
+            "Resolve this rail's other cases, and reconcile the last days to find undone transfers. Then look for manual entries on the clearing account in the core, and reverse them there. This case closes by itself."
+        }
+        Balance if notes.reference.starts_with(LOST_DAY) => {
+            "Look in the core for entries of that day whose reference begins with hundi-gl. Reverse any that you find, then close this case."
+        }
         Balance => {
             "Resolve this rail's other cases first. Then compare the provider's statement with the bookings, and book what is missing. Take each amount from that statement, not from this case. A line may also be booked twice, by import and by staff: undo one with a negative booking under a new reference."
         }

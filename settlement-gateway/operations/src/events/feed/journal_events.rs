@@ -15,7 +15,7 @@ use hundi_gateway_service::Service;
 use hundi_gateway_service::error::Problem;
 use hundi_gateway_service::posting::lookup;
 use hundi_gateway_types::base::general_ledger::GeneralLedger;
-use hundi_gateway_types::base::house::is_settlement;
+use hundi_gateway_types::base::house::{is_savings, is_settlement};
 use hundi_gateway_types::base::payment_id::PaymentId;
 use hundi_gateway_types::base::terminal_key;
 use hundi_gateway_types::dto::events::{Event, Posting};
@@ -293,7 +293,8 @@ fn operation_event_type(Operation { kind, reference, .. }: &Operation) -> Option
         }
         _ if is_part(reference) => "refund.settled",
         _ if lookup::sweep_kind(reference).is_some() => "rule.applied",
-        _ if is_settlement(reference) => return None,
+        // Money from savings is no sale. Its external payment has events of its own.
+        _ if is_settlement(reference) || is_savings(reference) => return None,
         OperationKind::Fund(_) => "cash.in",
         OperationKind::Withdraw(_) => "cash.out",
         OperationKind::Transfer { .. } if EscrowId::of_share(reference).is_some() => "share.held",

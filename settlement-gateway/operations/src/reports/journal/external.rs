@@ -31,7 +31,7 @@ impl LineRenderer<'_> {
             booking.and_then(|it| it.value_date.as_ref()).map(|it| format!("Value date {it}"));
         let labels = [
             booking.and_then(|it| booking_label(it.kind)),
-            terms.map(|it| payment_label(it.kind)),
+            state.as_ref().map(payment_label),
             part_label(row),
             dated.as_deref(),
         ];
@@ -78,8 +78,10 @@ fn booking_label(kind: BookingKind) -> Option<&'static str> {
     })
 }
 
-fn payment_label(kind: PaymentKind) -> &'static str {
-    match kind {
+fn payment_label(state: &external::State) -> &'static str {
+    match state.terms.kind {
+        PaymentKind::Deposit if state.is_savings() => "From savings",
+        PaymentKind::Withdrawal if state.is_savings() => "To savings",
         PaymentKind::Deposit => "Deposit",
         PaymentKind::Withdrawal => "Payout",
         PaymentKind::Airtime => "Airtime",

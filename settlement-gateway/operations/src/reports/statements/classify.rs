@@ -12,7 +12,7 @@ use hundi_gateway_storage::db::external::step_lines;
 use hundi_gateway_storage::db::orders::offline;
 use hundi_gateway_storage::db::{external, holds, payments};
 use hundi_gateway_storage::journal::AccountRow;
-use hundi_gateway_types::base::house::is_house;
+use hundi_gateway_types::base::house::{is_house, is_savings};
 use hundi_gateway_types::base::payment_id::PaymentId;
 use hundi_gateway_types::dto::external::Kind as ExternalKind;
 use hundi_journal::account::{Account, CustomerId};
@@ -33,7 +33,8 @@ use utoipa::ToSchema;
 pub(crate) enum Flow {
     Income,
     Spending,
-    /// A transfer between a customer's own accounts or, in the family view, between members.
+    /// A transfer between a customer's own accounts, savings included, or in the family view between
+    /// members.
     Internal,
     /// A cash deposit or withdrawal, or money that the customer added online.
     Cash,
@@ -112,7 +113,10 @@ pub(crate) async fn read(
                 // A step counts towards the same total as its payment, whichever way it moves money.
                 let step = step_lines::find(db, &reference)?;
                 let kind = step.as_ref().map(|it| it.payment_type);
+                let payment = step.as_ref().and_then(|it| it.external_payment.parse().ok());
+                let PaymentId(payment) = payment.unwrap_or(PaymentId(reference));
                 class.flow = match kind.or(external::kind_of(db, &reference)?) {
+                    _ if is_savings(&payment) => Flow::Internal,
                     Some(ExternalKind::Exchange) => Flow::Internal,
                     Some(ExternalKind::Deposit) => Flow::Cash,
                     Some(ExternalKind::Collection) => Flow::Income,

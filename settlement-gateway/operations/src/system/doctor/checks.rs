@@ -4,9 +4,9 @@ use super::tls;
 use crate::system::backups::LastBackup;
 use crate::system::protection;
 use hundi_engine::control::FullSync;
-use hundi_gateway_runtime::config::deployment::Deployment;
+use hundi_gateway_runtime::config::deployment::{Deployment, folder_of};
 use hundi_gateway_runtime::keys::{BANK_FILE, ROOT_FILE};
-use hundi_gateway_runtime::telemetry::stalls::{self, folder_of};
+use hundi_gateway_runtime::telemetry::stalls;
 use hundi_gateway_storage::db::{Database, if_migrated, risk, staff};
 use hundi_gateway_storage::journal::StoreError;
 use hundi_gateway_types::base::clock::{self, Clock};
@@ -77,9 +77,13 @@ fn backups(bank: &Deployment, now: u64) -> Vec<Finding> {
         Some(_) => "check `backup_dir`, and start or restart the gateway: it then makes a backup",
         None => "set `backup_dir`, and `backup_recipients` to a key from `age-keygen`",
     };
-    match LastBackup::read(&bank.dir) {
+    match LastBackup::read(&bank.dir).or_else(|| LastBackup::find(bank)) {
         // The check `mirror` covers the database's own backups.
         _ if bank.is_postgres && bank.backups.dir.is_none() => {}
+        None if bank.backups.dir.as_deref().is_some_and(Path::is_dir) => add(
+            "no backup is known yet",
+            "wait until the running gateway has written the first one, or start a stopped gateway",
+        ),
         None => add("no backup is known", fix),
         Some(LastBackup { error: Some(error), .. }) => {
             add(&format!("the last backup failed: {error}"), fix)

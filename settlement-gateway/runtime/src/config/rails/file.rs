@@ -1,10 +1,12 @@
 //! Parses and validates the TOML configuration of payment providers (the rails file). Errors never
 //! quote a line, which may contain a secret.
 
+mod general_ledger;
 mod members;
 
 use super::{
-    BOOKS, CLEARING, Exchange, HttpPlugin, Plugin, Rail, Rails, RateSource, Step, read_text,
+    BOOKS, CLEARING, Exchange, HttpPlugin, Plugin, Rail, Rails, RateSource, SAVINGS, Step,
+    read_text,
 };
 use crate::config::webhooks::read_certificates;
 use hundi_gateway_types::base::interbank;
@@ -12,7 +14,8 @@ use hundi_gateway_types::dto::rails::{Decision, Tariff};
 use hundi_ledger::money::Currency;
 use hundi_qr::Scheme;
 use hundi_rails::{
-    Adapter, Connector, Endpoint, Flutterwave, HttpClient, REFUND_SCHEME, Secret, Twilio, Vtpass,
+    Adapter, Connector, Endpoint, Fineract, FineractSettings, Flutterwave, HttpClient,
+    REFUND_SCHEME, Secret, Twilio, Vtpass,
 };
 use hundi_service::money::{parse_amount, parse_currency, show_number};
 use serde::Deserialize;
@@ -47,6 +50,8 @@ struct File {
     sms: Option<SmsTable>,
     #[serde(default)]
     plugins: Vec<PluginTable>,
+    #[serde(default)]
+    general_ledger: general_ledger::LedgerTable,
 }
 
 #[derive(Deserialize)]
@@ -67,6 +72,13 @@ struct RailTable {
     #[serde(default)]
     own_accounts: Vec<String>,
     low_balance: Option<Value>,
+    from_savings_day_max: Option<Value>,
+    tenant: Option<String>,
+    username: Option<String>,
+    password: Option<SecretSource>,
+    office: Option<u64>,
+    payment_type: Option<u64>,
+    clearing_account: Option<String>,
     tariffs: Vec<TariffTable>,
 }
 
@@ -166,6 +178,9 @@ pub(super) fn parse(text: &str, dir: &Path) -> Result<Rails, String> {
     let rails =
         file.rails.iter().map(|it| rail(it, dir).map_err(|why| within("rail", &it.name, why)));
     let rails: Vec<Rail> = rails.collect::<Result<_, _>>()?;
+    if rails.iter().filter(|it| it.is_core()).count() > 1 {
+        return Err("only one rail can offer savings: remove the others' tariffs".to_owned());
+    }
     let members = members::parse(&file.members, dir)?;
     let reserved = Vec::from_iter(members.iter().map(|it| interbank::rail(it.bank)));
     let reserved = reserved.iter().map(String::as_str).chain([BOOKS, CLEARING]);
@@ -193,7 +208,12 @@ pub(super) fn parse(text: &str, dir: &Path) -> Result<Rails, String> {
     }
     let exchange = file.exchange.map(|it| exchange(it, dir)).transpose();
     let sms = file.sms.map(|it| sms(it, dir)).transpose();
+    let core = file.rails.iter().zip(&rails).find(|(_, rail)| rail.is_core());
+    let core = core.map(|(it, _)| (&*it.name, it.clearing_account.as_deref()));
+    let general_ledger = general_ledger::parse(file.general_ledger, core)
+        .map_err(|why| format!("[general_ledger]: {why}"))?;
     Ok(Rails {
+        general_ledger,
         rails,
         members,
         wallet: file.wallet.map(|it| it.to_lowercase()),
@@ -255,9 +275,21 @@ fn rail(table: &RailTable, dir: &Path) -> Result<Rail, String> {
                 return Err("webhook_secret must be whsec_ followed by Base64".to_owned());
             }
             let client = Connector::new(at, api_key, webhook);
-            ("connector", &["withdrawal", REFUND_SCHEME], Arc::new(client))
+            ("connector", &["withdrawal", REFUND_SCHEME, SAVINGS], Arc::new(client))
         }
-        _ => return Err("provider must be flutterwave, vtpass or connector".to_owned()),
+        "fineract" => {
+            let missing = |key: &str| format!("{key} is missing");
+            let mut settings = FineractSettings::new(
+                table.username.clone().ok_or_else(|| missing("username"))?,
+                secret("password", &table.password)?,
+                table.payment_type.ok_or_else(|| missing("payment_type"))?,
+                table.clearing_account.clone().ok_or_else(|| missing("clearing_account"))?,
+            );
+            settings.tenant = table.tenant.clone().unwrap_or(settings.tenant);
+            settings.office = table.office.unwrap_or(settings.office);
+            ("fineract", &[SAVINGS], Arc::new(Fineract::new(at(None)?, settings)))
+        }
+        _ => return Err("provider must be flutterwave, vtpass, connector or fineract".to_owned()),
     };
     if provider != "flutterwave" && !table.own_accounts.is_empty() {
         return Err("own_accounts applies only to flutterwave: remove it".to_owned());
@@ -277,8 +309,13 @@ fn rail(table: &RailTable, dir: &Path) -> Result<Rail, String> {
         if provider == "vtpass" && new.currency != "NGN" {
             return Err(within("VTpass sells only in NGN".to_owned()));
         }
-        if new.service == REFUND_SCHEME && (new.fee_minor > 0 || new.fee_basis_points > 0) {
-            return Err(within("a refund has no fee: remove fee and fee_percent".to_owned()));
+        if new.fee_minor > 0 || new.fee_basis_points > 0 {
+            match &*new.service {
+                REFUND_SCHEME => Err("a refund has no fee: remove fee and fee_percent"),
+                SAVINGS => Err("savings transfers have no fee: remove fee and fee_percent"),
+                _ => Ok(()),
+            }
+            .map_err(|why| within(why.to_owned()))?;
         }
         // Not an error, because earlier releases accepted it.
         if new.fee_max_minor.is_some_and(|max| max < new.fee_minor) {
@@ -309,26 +346,37 @@ fn rail(table: &RailTable, dir: &Path) -> Result<Rail, String> {
         Some(Some((before, after))) => Some((before.to_owned(), after.to_owned())),
         Some(None) => return Err("merchant_id must contain {account}".to_owned()),
     };
-    let low_balances = low_balances(table.low_balance.as_ref(), &tariffs)
+    let mut low_balances = amounts(table.low_balance.as_ref(), &tariffs)
         .map_err(|why| format!("low_balance: {why}"))?;
+    let pull_day_max = amounts(table.from_savings_day_max.as_ref(), &tariffs)
+        .map_err(|why| format!("from_savings_day_max: {why}"))?;
+    // The core needs no funds in advance.
+    for tariff in tariffs.iter().filter(|it| it.service == SAVINGS) {
+        low_balances.entry(tariff.currency.clone()).or_insert(0);
+    }
     Ok(Rail {
         name: table.name.clone(),
-        title: table.title.clone().unwrap_or_else(|| table.name.clone()),
+        title: table.title.clone().unwrap_or_else(|| {
+            if tariffs.iter().any(|it| it.service == SAVINGS) {
+                "Savings".to_owned()
+            } else {
+                table.name.clone()
+            }
+        }),
         provider,
         adapter,
         tariffs,
         ignored_tariffs,
         warnings,
         low_balances,
+        pull_day_max,
         merchant_id,
         acquirer: table.acquirer.clone(),
     })
 }
 
-fn low_balances(
-    given: Option<&Value>,
-    tariffs: &[Tariff],
-) -> Result<BTreeMap<String, u64>, String> {
+/// Parses an amount for each of some currencies of a rail.
+fn amounts(given: Option<&Value>, tariffs: &[Tariff]) -> Result<BTreeMap<String, u64>, String> {
     let Some(given) = given else { return Ok(BTreeMap::new()) };
     let table =
         given.as_table().ok_or("give an amount for each currency, such as { NGN = 500000 }")?;
@@ -554,7 +602,10 @@ mod tests {
             (with_bands("max = 50", "min = 51"), "tariff 1: it leaves a gap after tariff 2"),
             ("receipt_email = 'receipts'".to_owned(), "receipt_email must be an address"),
             (with_tariff("fees = 1"), "line 7: unknown field `fees`"),
-            (valid.replace("upi", "airtime"), "service must be withdrawal or refund, or a QR"),
+            (
+                valid.replace("upi", "airtime"),
+                "service must be withdrawal or refund or savings, or a QR",
+            ),
             (with_tariff("fee = 1").replace("upi", "refund"), "a refund has no fee"),
             (valid.replace("https", "http"), "must begin with https://"),
             (valid.replace("'hunter2'", "hunter2"), "line 5"),

@@ -67,6 +67,8 @@ impl Fact {
             | Self::CoolingOff(_)
             | Self::Membership { .. }
             | Self::BankWrittenOff { .. }
+            | Self::CoreLink(_)
+            | Self::PullCounted { .. }
             | Self::Toggled { .. } => false,
         }
     }
@@ -124,7 +126,9 @@ impl Fact {
             | Self::Advice { .. }
             | Self::InterbankOutcome(_)
             | Self::BankWrittenOff { .. }
+            | Self::PullCounted { .. }
             | Self::ItemisedFrom { .. } => Vec::new(),
+            Self::CoreLink(ref link) => link.store_stmts()?,
             Self::Membership { bank, is_listed } => {
                 let key = bank.to_be_bytes();
                 vec![

@@ -35,6 +35,8 @@ pub enum Feature {
     SharedIdempotency,
     /// Fraud rules about payees, incoming money and devices.
     FlowRules,
+    /// Links to savings accounts in the core banking system, and transfers over them.
+    CoreBanking,
 }
 
 impl Feature {
@@ -48,7 +50,7 @@ impl Feature {
             Self::ProviderAccounts | Self::Interbank => GENERAL_LEDGER_FORMAT,
             Self::InterbankRefunds => 10,
             Self::RecoveryCodes => 11,
-            Self::Membership | Self::SharedIdempotency | Self::FlowRules => 13,
+            Self::Membership | Self::SharedIdempotency | Self::FlowRules | Self::CoreBanking => 13,
         }
     }
 }
@@ -94,6 +96,7 @@ impl Fact {
             Self::Remittance(_) | Self::ItemisedFrom { .. } => Feature::InterbankRefunds,
             Self::RecoveryCode(_) | Self::CoolingOff(_) => Feature::RecoveryCodes,
             Self::Membership { .. } | Self::BankWrittenOff { .. } => Feature::Membership,
+            Self::CoreLink(_) | Self::PullCounted { .. } => Feature::CoreBanking,
         };
         feature.min_format()
     }

@@ -14,8 +14,17 @@ use std::collections::BTreeMap;
 const REDACTED: &str = "(erased)";
 
 /// Fields that identify a person.
-const IDENTIFYING: [&str; 7] =
-    ["name", "phone", "email", "address", "document", "born", "main_number"];
+const IDENTIFYING: [&str; 9] = [
+    "name",
+    "phone",
+    "email",
+    "address",
+    "document",
+    "born",
+    "main_number",
+    "core_number",
+    "core_name",
+];
 /// Free-text fields, which are erased even if their value looks like an identifier.
 const FREE_TEXT: [&str; 6] = ["notes", "note", "memo", "text", "label", "labels"];
 /// Fields kept during erasure, because they hold an enumeration, a bank-assigned number or date, or

@@ -3,7 +3,6 @@
 use super::{Key, parse_list, parse_network};
 use crate::config::limits::DayLimit;
 use crate::config::settings::{CURRENCY_LIMITS, OUTBOUND_PROXY};
-use crate::recovery::encrypted::parse_recipient;
 use hundi_engine::control::FullSync;
 use hundi_rails::proxy;
 
@@ -131,6 +130,11 @@ pub(crate) const MORE_KEYS: &[Key] = &[
         set: |it, text| it.limits.add(text),
     },
 ];
+
+#[expect(deprecated, reason = "Debian's `age` program cannot read the newer, post-quantum keys")]
+fn parse_recipient(text: &str) -> Option<String> {
+    text.parse::<age::x25519::Recipient>().ok().map(|it| it.to_string())
+}
 
 fn parse_count(text: &str, most: u64) -> Option<u64> {
     text.parse().ok().filter(|it| (1..=most).contains(it))

@@ -1,0 +1,116 @@
+//! The nightly sweep: after midnight, an account's balance above a chosen amount goes to its savings.
+//!
+//! A sweep's ID derives from its account and day, so restarts and other gateways cannot repeat it.
+
+use super::{
+    Savings, Transfer, check_holder, describe_links, links, not_linked, record, send, tariff,
+};
+use futures::{StreamExt, stream};
+use hundi_gateway_payments::accounts::trial_balance::available_balance;
+use hundi_gateway_payments::payments::kyc_limits;
+use hundi_gateway_service::Service;
+use hundi_gateway_service::current_customer::{Call, find_open_account};
+use hundi_gateway_service::error::Problem;
+use hundi_gateway_service::posting::order_log::writable_time;
+use hundi_gateway_storage::db::core_links::{SWEEPS, Sweep};
+use hundi_gateway_types::base::house::savings_reference;
+use hundi_gateway_types::base::id::ExternalPaymentId;
+use hundi_gateway_types::dto::external::Kind;
+use hundi_journal::account::{Account, CustomerId};
+use hundi_ledger::money::Amount;
+use jiff::civil::Date;
+use serde::Deserialize;
+use std::sync::Arc;
+use std::time::Duration;
+use utoipa::ToSchema;
+
+const CONCURRENCY: usize = 8;
+const RETRY_SECONDS: u64 = 60;
+
+/// The nightly sweep of an account.
+#[derive(Debug, Deserialize, ToSchema)]
+#[serde(deny_unknown_fields)]
+pub(super) struct SavingsSweep {
+    /// Defaults to the primary account.
+    account: Option<String>,
+    /// The balance to leave in the account, besides offline money. Null ends the sweep.
+    keep_minor: Option<u64>,
+}
+
+pub(super) async fn set(call: Call, body: SavingsSweep) -> Result<Savings, Problem> {
+    let Call { app, by: me, .. } = &call;
+    let account = me.account(body.account.as_deref())?.0;
+    check_holder(me)?;
+    let mut statements = vec![SWEEPS.forgetting(&account.0)];
+    if let Some(minor) = body.keep_minor {
+        kyc_limits::check_can_pay(app, me, account).await?;
+        links::find(app, account).await?.ok_or_else(not_linked)?;
+        let keep_minor = Amount::new(minor)?.minor();
+        let sweep = Sweep { account: account.0, keep_minor, at: app.clock.now() };
+        statements.push(SWEEPS.adding(&account.0, Some(account.0), &sweep)?);
+    }
+    app.with_db(move |db| db.change(&statements)).await?;
+    describe_links(app, me).await
+}
+
+/// Starts a day's sweep of one account, if it has money to spare.
+async fn start(app: &Arc<Service>, sweep: &Sweep, day: Date) -> Result<(), Problem> {
+    let (account, (rail, _)) = (CustomerId(sweep.account), links::core(app)?);
+    let Some(row) = find_open_account(app, account).await? else { return Ok(()) };
+    let currency = row.currency;
+    let balance =
+        app.bank.ask(move |it| available_balance(it, Account::Customer(account), currency));
+    let spare = balance.await?.saturating_sub(sweep.keep_minor);
+    let Some(tariff) = tariff(rail, currency, spare).filter(|it| spare >= it.min_minor) else {
+        return Ok(());
+    };
+    let id = ExternalPaymentId(savings_reference(format!("sweep {account} {day}").as_bytes()));
+    let minor = spare.min(tariff.max_minor.unwrap_or(spare));
+    let transfer = Transfer { id, account, currency, kind: Kind::Withdrawal, minor };
+    if let Some(state) = Box::pin(record(app, transfer, Vec::new())).await? {
+        send(Arc::clone(app), state).await;
+    }
+    Ok(())
+}
+
+async fn run_one(app: Arc<Service>, sweep: Sweep, day: Date) -> Result<(), Problem> {
+    match start(&app, &sweep, day).await {
+        Err(problem) if problem.is_server_error() => return Err(problem),
+        // A paused or indebted account, for example. Its money waits for the next night.
+        Err(problem) => tracing::info!(?problem, "skipped a sweep to savings"),
+        Ok(()) => {}
+    }
+    let done = Sweep { at: app.clock.now(), ..sweep.clone() };
+    app.with_db(move |db| SWEEPS.replace(db, &sweep.account, &sweep, &done).map(drop)).await
+}
+
+/// Runs the sweeps that have not run on `day`. Returns whether all have now.
+async fn run_all(app: &Arc<Service>, day: Date) -> Result<bool, Problem> {
+    let (mut after, mut is_done) = (Vec::new(), writable_time(app).await?.is_some());
+    loop {
+        let page = app.with_db(move |db| SWEEPS.after(db, &after)).await?;
+        let Some((last, _)) = page.last() else { return Ok(is_done) };
+        after = last.clone();
+        let due = page.into_iter().filter(|(_, it)| app.state.config.zone.day(it.at) != day);
+        let runs = Vec::from_iter(due.map(|(_, sweep)| run_one(Arc::clone(app), sweep, day)));
+        let results: Vec<_> = stream::iter(runs).buffer_unordered(CONCURRENCY).collect().await;
+        is_done &= results.iter().all(Result::is_ok);
+    }
+}
+
+/// Runs each day's sweeps until shutdown.
+pub(in crate::external) async fn run(app: Arc<Service>) {
+    let (mut finished, mut tried_at) = (None, 0);
+    while app.rails.core().is_some() {
+        let now = app.clock.now();
+        let day = app.state.config.zone.day(now);
+        if finished != Some(day) && now.abs_diff(tried_at) >= RETRY_SECONDS {
+            tried_at = now;
+            match Box::pin(run_all(&app, day)).await {
+                Ok(true) => finished = Some(day),
+                other => tracing::debug!(?other, "some sweeps to savings are not done; will retry"),
+            }
+        }
+        tokio::time::sleep(Duration::from_secs(1)).await;
+    }
+}

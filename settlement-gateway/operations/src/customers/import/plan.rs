@@ -1,0 +1,312 @@
+//! Checks one row against the core and the bank's accounts, and decides what it needs. It changes
+//! nothing, so a dry run is exactly this.
+
+use super::names::is_same_name;
+use crate::dto::members::{MemberBatch, MemberRow, MemberStatus, Reinvite};
+use hundi_gateway_external::external::savings::links;
+use hundi_gateway_payments::accounts::manage;
+use hundi_gateway_service::current_customer::find_open_account;
+use hundi_gateway_service::error::Problem;
+use hundi_gateway_service::{Service, random, validate};
+use hundi_gateway_storage::db::holders::Phone;
+use hundi_gateway_storage::db::member_imports::{KEYS, STAGES, Stage};
+use hundi_gateway_storage::db::{InvitationId, invitations};
+use hundi_gateway_storage::journal::AccountRow;
+use hundi_gateway_types::base::account_number::AccountNumber;
+use hundi_gateway_types::base::house::is_house;
+use hundi_journal::account::CustomerId;
+use hundi_journal::hold::EscrowId;
+use hundi_ledger::money::{Amount, Currency};
+use hundi_rails::CoreAccount;
+use hundi_service::money::{parse_amount, parse_currency, plain_digit};
+use hundi_service::pasted::{pasted_whole, quoted};
+
+const MEMBER_CHARS_MAX: usize = 64;
+/// Spreadsheets keep this many digits of a number, and turn the rest into zeros.
+const SPREADSHEET_DIGITS: usize = 15;
+
+pub(super) struct Context<'a> {
+    pub(super) app: &'a Service,
+    pub(super) batch: &'a MemberBatch,
+    /// The bank's only currency.
+    pub(super) currency: Option<Currency>,
+}
+
+pub(super) struct Plan {
+    pub(super) status: MemberStatus,
+    pub(super) account: CustomerId,
+    pub(super) row: AccountRow,
+    /// Whether nothing is stored about the account yet.
+    pub(super) is_unnamed: bool,
+    pub(super) phone: String,
+    /// What identifies the member.
+    pub(super) keys: Vec<String>,
+    /// Those of `keys` that do not lead to the account yet.
+    pub(super) new_keys: Vec<String>,
+    pub(super) link: Option<CoreAccount>,
+    pub(super) invite: Option<Terms>,
+}
+
+pub(super) struct Terms {
+    /// `None` follows the risk score.
+    pub(super) limit: Option<Amount>,
+    pub(super) shows_name: bool,
+    /// An invitation that is still valid, and must be withdrawn.
+    pub(super) replaces: Option<InvitationId>,
+}
+
+/// Something that identifies a member, and the account that an earlier import gave it.
+struct Key {
+    text: String,
+    account: Option<CustomerId>,
+}
+
+async fn key(app: &Service, text: Option<String>) -> Result<Option<Key>, Problem> {
+    let Some(text) = text else { return Ok(None) };
+    app.with_db(move |db| {
+        let account = KEYS.get(db, text.as_bytes())?.map(CustomerId);
+        Ok(Some(Key { text, account }))
+    })
+    .await
+}
+
+pub(super) async fn plan(context: &Context<'_>, typed: &MemberRow) -> Result<Plan, Problem> {
+    let (app, name) = (context.app, validate::name(&typed.name)?);
+    let phone = typed.phone.as_deref().map(|it| parse_phone(app, it)).transpose()?;
+    let member = typed.member.as_deref().map(member_key).transpose()?;
+    let currency = typed.currency.as_deref().map(parse_currency).transpose();
+    let currency = currency.map_err(Problem::input)?;
+    let (savings, savings_key, owner) = match &typed.savings {
+        Some(number) => {
+            let savings = verify(app, typed.row, number, &name).await?;
+            let text = format!("savings {} {}", links::core(app)?.0.name, savings.id);
+            let owner = links::owner(app, &savings).await?;
+            (Some(savings), Some(text), owner)
+        }
+        None if typed.account.is_some() => {
+            let detail =
+                "a row with a hundi account is only linked: add its savings account number";
+            return Err(Problem::input(detail));
+        }
+        None if member.is_none() && phone.is_none() => {
+            let detail = "the row needs a savings account number, member number or phone number";
+            return Err(Problem::input(detail));
+        }
+        None => (None, None, None),
+    };
+    let (savings_key, member_key) = (key(app, savings_key).await?, key(app, member).await?);
+    let mut phone_key = key(app, phone.as_ref().map(|it| format!("phone {it}"))).await?;
+    let [by_savings, by_member, mut by_phone] =
+        [&savings_key, &member_key, &phone_key].map(|it| it.as_ref().and_then(|it| it.account));
+    if savings_key.is_some() || member_key.is_some() {
+        // Families share a phone. It still finds a member whom an earlier file knew only by it.
+        phone_key = None;
+        if let Some(account) = by_phone {
+            let row = find_open_account(app, account).await?;
+            by_phone = by_phone.filter(|_| row.is_some_and(|it| is_same_name(&it.name, &name)));
+        }
+    }
+    let named = match &typed.account {
+        Some(text) => Some(manage::find_open(app, text).await?.0),
+        None => None,
+    };
+    let known = named.or(owner).or(by_savings).or(by_member).or(by_phone);
+    if let Some(other) = by_member.filter(|it| Some(*it) != known) {
+        return Err(Problem::conflict(format!(
+            "this member number belongs to another account, {}: correct the row",
+            AccountNumber::from_account(&other)
+        )));
+    }
+
+    let (account, row, stage) = match known {
+        Some(account) => {
+            let is_proved = owner.or(by_savings) == known;
+            let row = existing(app, account, Some(&*name).filter(|_| !is_proved)).await?;
+            // The row's name can match two relatives who differ in a middle name.
+            if let Some(savings) = savings.as_ref().filter(|_| !is_proved) {
+                existing(app, account, Some(&savings.name)).await?;
+            }
+            (account, row, app.with_db(move |db| STAGES.get(db, &account.0)).await?)
+        }
+        None => {
+            let of_core = savings.as_ref().and_then(|it| parse_currency(&it.currency).ok());
+            let currency = currency.or(of_core).or(context.currency).ok_or_else(|| {
+                Problem::input("the bank has several currencies: add a currency column")
+            })?;
+            (unused_id(app)?, AccountRow { name, currency }, Some(Stage::Named))
+        }
+    };
+    if currency.is_some_and(|it| it != row.currency) {
+        let detail = format!("the member's account is in {}: correct the currency", row.currency);
+        return Err(Problem::conflict(detail));
+    }
+    let (limit, is_new) = (parse_limit(typed, row.currency)?, stage == Some(Stage::Named));
+    let link = savings.filter(|_| owner != Some(account));
+    if let Some(savings) = &link {
+        links::check(app, (account, row.currency), savings).await?;
+        if known.is_some() {
+            check_unlinked(app, account, by_savings == known && !is_new).await?;
+        }
+    }
+    let invite = match stage.filter(|_| named.is_none() && context.batch.valid_days.is_some()) {
+        Some(stage) => {
+            let terms = Terms { limit, shows_name: typed.show_name, replaces: None };
+            due_invitation(context, known, stage, terms).await?
+        }
+        None => None,
+    };
+    let keys = Vec::from_iter([savings_key, member_key, phone_key].into_iter().flatten());
+    let new_keys = keys.iter().filter(|it| it.account != Some(account)).map(|it| it.text.clone());
+    Ok(Plan {
+        status: match (is_new, &link) {
+            (true, _) => MemberStatus::New,
+            (false, Some(_)) => MemberStatus::Linked,
+            (false, None) => MemberStatus::Existing,
+        },
+        account,
+        row,
+        is_unnamed: known.is_none(),
+        phone: phone.unwrap_or_default(),
+        new_keys: new_keys.collect(),
+        keys: keys.into_iter().map(|it| it.text).collect(),
+        link,
+        invite,
+    })
+}
+
+/// Finds a savings account in the core, and checks that it is held in `name`.
+async fn verify(app: &Service, row: u64, number: &str, name: &str) -> Result<CoreAccount, Problem> {
+    // One lost reply among many thousands should not stop the import.
+    let found = match links::look_up(app, number).await {
+        Err(problem) if problem.is_retryable() => links::look_up(app, number).await,
+        found => found,
+    };
+    let shown = quoted(number);
+    match found {
+        Ok(found) if is_same_name(&found.name, name) => Ok(found),
+        Ok(found) => Err(Problem::conflict(format!(
+            "the row says {}, but savings account {shown} belongs to {}: correct the number, or \
+             write the core's name if it is the same person",
+            quoted(name),
+            quoted(&found.name)
+        ))),
+        Err(problem) if problem.is_not_found() => Err(Problem::not_found(format!(
+            "the core has no savings account {shown}: check the passbook{}",
+            spreadsheet_damage(number)
+        ))),
+        Err(problem) if problem.is_retryable() => {
+            Err(Problem::unavailable(format!("at row {row}, {}", problem.to_dto().detail)))
+        }
+        Err(problem) => Err(problem),
+    }
+}
+
+/// Explains how a spreadsheet may have changed a number.
+fn spreadsheet_damage(number: &str) -> &'static str {
+    if !number.bytes().all(|it| it.is_ascii_digit()) || number.starts_with('0') {
+        ""
+    } else if number.len() > SPREADSHEET_DIGITS && number.ends_with('0') {
+        ". Spreadsheets turn digits after the 15th into zeros: format the column as Text, and \
+         enter it again"
+    } else {
+        ". If it starts with 0, the spreadsheet has dropped the leading zeros: format the column \
+         as Text, and enter it again"
+    }
+}
+
+fn parse_phone(app: &Service, text: &str) -> Result<String, Problem> {
+    let country = app.state.config.phone_country;
+    let phone = Phone::parse_in_country(text, country).ok_or_else(|| {
+        let (text, example) = (quoted(text), Phone::example(country));
+        Problem::input(format!("{text} is not a phone number: enter one in full, as in {example}"))
+    })?;
+    Ok(phone.as_str().to_owned())
+}
+
+/// Ignores leading zeros, which a spreadsheet may drop between two imports.
+fn member_key(text: &str) -> Result<String, Problem> {
+    let text = pasted_whole(&validate::line(text, "member number", MEMBER_CHARS_MAX)?);
+    let text = String::from_iter(text.to_uppercase().chars().map(plain_digit));
+    Ok(format!("member {}", text.trim_start_matches('0')))
+}
+
+fn parse_limit(typed: &MemberRow, currency: Currency) -> Result<Option<Amount>, Problem> {
+    match typed.offline_limit.as_deref() {
+        None => Ok(Some(Amount::default())),
+        Some(text) if text.eq_ignore_ascii_case("score") => Ok(None),
+        Some(text) => parse_amount(text, currency)
+            .map(Some)
+            .map_err(|error| Problem::input(format!("offline limit: {error}"))),
+    }
+}
+
+/// Returns an ID whose account number is free. Among 100,000 random IDs, two may share one.
+fn unused_id(app: &Service) -> Result<CustomerId, Problem> {
+    loop {
+        let id = CustomerId(random()?);
+        let is_free = app.monitor.account_numbers.find(AccountNumber::from_account(&id)).is_empty();
+        if is_free && !is_house(&id) && EscrowId::of(&id).is_none() {
+            return Ok(id);
+        }
+    }
+}
+
+/// Reads a known member's account, which must be open, and held in `name` if that is given.
+async fn existing(
+    app: &Service,
+    account: CustomerId,
+    name: Option<&str>,
+) -> Result<AccountRow, Problem> {
+    let number = AccountNumber::from_account(&account);
+    let row = find_open_account(app, account).await?.filter(|_| !is_house(&account));
+    let row = row.ok_or_else(|| {
+        Problem::conflict(format!("this member's account, {number}, is closed: remove the row"))
+    })?;
+    match name.filter(|it| !is_same_name(it, &row.name)) {
+        None => Ok(row),
+        Some(name) => Err(Problem::conflict(format!(
+            "the row says {}, but it leads to account {number} of {}: correct the row, or use \
+             `account rename` if it is the same person",
+            quoted(name),
+            quoted(&row.name)
+        ))),
+    }
+}
+
+/// An import neither replaces a link, nor restores one that staff have ended.
+async fn check_unlinked(app: &Service, account: CustomerId, is_ended: bool) -> Result<(), Problem> {
+    let number = AccountNumber::from_account(&account);
+    let fault = match links::find(app, account).await? {
+        Some(_) => "is linked to another savings account",
+        None if is_ended => "was unlinked after an earlier import",
+        None => return Ok(()),
+    };
+    let detail = format!("account {number} {fault}: remove the row, or use `savings link`");
+    Err(Problem::conflict(detail))
+}
+
+/// Returns `terms` if the member needs an invitation.
+async fn due_invitation(
+    Context { app, batch, .. }: &Context<'_>,
+    known: Option<CustomerId>,
+    stage: Stage,
+    mut terms: Terms,
+) -> Result<Option<Terms>, Problem> {
+    let Some(account) = known else { return Ok(Some(terms)) };
+    let is_printed = matches!(stage, Stage::Printed(_));
+    if is_printed && batch.reinvite.is_none() {
+        return Ok(None);
+    }
+    if let Stage::Invited(id) | Stage::Printed(id) = stage {
+        let last = app.with_db(move |db| invitations::find(db, &InvitationId(id))).await?;
+        if last.as_ref().is_some_and(|it| it.guest.is_some()) {
+            return Ok(None);
+        }
+        terms.replaces = last.filter(|it| it.expires > app.clock.now()).map(|it| it.id);
+        if is_printed && terms.replaces.is_some() && batch.reinvite != Some(Reinvite::Unused) {
+            return Ok(None);
+        }
+    }
+    let has_no_phone = app.bank.ask(move |bank| manage::devices(bank, &account).is_empty());
+    Ok(has_no_phone.await?.then_some(terms))
+}

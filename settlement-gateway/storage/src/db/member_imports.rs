@@ -1,0 +1,78 @@
+//! What an import of members has done so far, and the statements that let a batch of members share
+//! one transaction.
+
+use super::collections::Collection;
+use super::created::{Subject, TIMES};
+use super::customer_details::DETAILS;
+use super::risk::INVITED;
+use super::rows::{SqlStatement, Value};
+use super::{Invitation, InvitationId, sql};
+use crate::journal::{AccountRow, StoreError};
+use hundi_gateway_types::dto::customer_details::Details;
+use hundi_journal::account::CustomerId;
+use hundi_ledger::codec;
+use serde::{Deserialize, Serialize};
+
+/// Accounts by what identifies their member in a file, such as a member number.
+pub const KEYS: Collection<[u8; 16]> = Collection::of("imported member");
+/// Keyed by account. Only an account that an import opened has a stage.
+pub const STAGES: Collection<Stage> = Collection::of("imported member stage");
+
+/// The last completed step of a member's import.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub enum Stage {
+    /// The account has a name, but may be neither open nor linked.
+    Named,
+    Open,
+    /// This invitation exists, but its link may never have reached a file.
+    Invited([u8; 32]),
+    Printed([u8; 32]),
+}
+
+/// A transaction that is being built.
+#[derive(Debug, Default)]
+pub struct Writes(pub Vec<SqlStatement>);
+
+impl Writes {
+    /// Stores a new account's name, currency and phone number, which may be empty.
+    pub fn name(
+        &mut self,
+        (account, row): (CustomerId, &AccountRow),
+        phone: &str,
+        now: u64,
+    ) -> Result<(), StoreError> {
+        let (id, subject) = (account.0, Subject::Account(account.to_string()));
+        self.0.push((sql::UPSERT_ACCOUNT, vec![id.into(), Value::Bytes(codec::encode(row))]));
+        self.0.push(TIMES.adding(&subject.key(), Some(id), &now)?);
+        if !phone.is_empty() {
+            let details = Details { phone: phone.to_owned(), ..Details::default() };
+            self.0.push(DETAILS.adding(&id, Some(id), &details)?);
+        }
+        self.stage(account, Stage::Named)
+    }
+
+    pub fn identify(&mut self, account: CustomerId, keys: &[String]) -> Result<(), StoreError> {
+        for key in keys.iter().map(String::as_bytes) {
+            self.0.extend([KEYS.forgetting(key), KEYS.adding(key, Some(account.0), &account.0)?]);
+        }
+        Ok(())
+    }
+
+    pub fn invite(&mut self, new: &Invitation, by_score: bool, now: u64) -> Result<(), StoreError> {
+        self.0.push((sql::INVITE, new.row()));
+        self.0.push(TIMES.adding(&Subject::Invitation(new.id).key(), None, &now)?);
+        if by_score {
+            self.0.push(INVITED.adding(&new.id.0, None, &true)?);
+        }
+        self.stage(new.customer(), Stage::Invited(new.id.0))
+    }
+
+    pub fn withdraw(&mut self, id: InvitationId, now: u64) {
+        self.0.push((sql::WITHDRAW, vec![now.into(), id.0.into()]));
+    }
+
+    pub fn stage(&mut self, CustomerId(id): CustomerId, stage: Stage) -> Result<(), StoreError> {
+        self.0.extend([STAGES.forgetting(&id), STAGES.adding(&id, Some(id), &stage)?]);
+        Ok(())
+    }
+}
