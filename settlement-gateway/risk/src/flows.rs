@@ -139,9 +139,12 @@ impl FlowRule {
             FlowKind::FanIn => {
                 let is_other =
                     |it: &Payment| it.by != payment.by && week.iter().all(|own| own.by != it.by);
-                let large = within(incoming.payee, before.at, WEEK)
+                let recent = within(incoming.payee, before.at, WEEK);
+                // A backtest also lists the payer's later payments of the same second.
+                let own = recent.iter().find(|(_, it)| !is_other(it)).map(|(payer, _)| payer);
+                let large = recent
                     .iter()
-                    .filter(|(_, it)| it.minor > above && is_other(it));
+                    .filter(|(payer, it)| it.minor > above && is_other(it) && Some(payer) != own);
                 (
                     BTreeSet::from_iter(large.map(|(payer, _)| payer)).len() + 1 >= count,
                     "a new payee that needs checking",

@@ -54,10 +54,11 @@ pub(super) fn execute(client: &Client, command: SavingsCommand) -> Result<Report
         SavingsCommand::Show { account } => {
             client.get(&format!("/v1/accounts/{account}/savings"))?
         }
-        SavingsCommand::Link { number, name: None, .. } => {
+        SavingsCommand::Link { account, number, name: None, .. } => {
             let name = &find(client, &number)?["name"];
+            let own = &client.get::<Value>(&format!("/v1/accounts/{account}"))?["name"];
             return Err(Failure::usage(anyhow!(
-                "this is the savings account of {name}. If that is the customer, add --name {name}"
+                "the savings account belongs to {name}, and the hundi account to {own}. If they are the same person, add --name {name}"
             )));
         }
         SavingsCommand::Link { account, number, name, why } => {

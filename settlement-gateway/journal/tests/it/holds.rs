@@ -111,7 +111,7 @@ fn holds_require_format_activation_which_is_idempotent() {
     assert_eq!(world.open_hold(sheet()), Err(HandleError::FormatInactive));
     let mut raise =
         |version| world.handle(Input::RaiseFormat { version }).map(|it| it.events.len());
-    assert_eq!([raise(13), raise(2), raise(2)], [Err(HandleError::Unsupported), Ok(1), Ok(0)]);
+    assert_eq!([raise(14), raise(2), raise(2)], [Err(HandleError::Unsupported), Ok(1), Ok(0)]);
     assert_eq!([raise(3), raise(3), raise(2)], [Ok(1), Ok(0), Ok(0)]);
     assert_eq!([raise(4), raise(4), raise(3)], [Ok(1), Ok(0), Ok(0)]);
     assert_eq!([raise(5), raise(5), raise(4)], [Ok(1), Ok(0), Ok(0)]);

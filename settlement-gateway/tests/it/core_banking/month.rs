@@ -22,6 +22,8 @@ const CODES: [(&str, &str); 4] =
     [("cash", "1100"), ("settlement", "1200"), ("customer", "2100"), ("other", "2999")];
 const FAULTS: [Behaviour; 4] =
     [Behaviour::LoseReply, Behaviour::LoseRequest, Behaviour::Delay, Behaviour::Garbage];
+/// Steps of half a minute in which all transfers must end. Each waits for the gateway's answers.
+const STEPS_MAX: u32 = 60;
 const UNKNOWN: &str = "does not know this reference";
 
 struct Month {
@@ -83,7 +85,7 @@ impl Month {
 
     /// Lets minutes pass until no transfer is open. Staff fail those under review that the core lacks.
     fn settle(&mut self) {
-        wait_for("the end of all transfers", || {
+        for _ in 0..STEPS_MAX {
             self.core.release_delayed();
             self.core.decide_all(self.rng.percent(70));
             let mut open = self.site.payments();
@@ -99,8 +101,12 @@ impl Month {
                     act("resolve", json!({ "outcome": "failed" }));
                 }
             }
-            open.is_empty().then_some(())
-        });
+            if open.is_empty() {
+                return;
+            }
+        }
+        let open = self.site.payments().into_iter().filter(|it| it["status"] != "succeeded");
+        panic!("transfers stay open on {}: {:#}", self.today(), Value::from_iter(open));
     }
 
     /// Undoes the latest transfer that has succeeded.

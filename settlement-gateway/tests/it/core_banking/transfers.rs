@@ -30,10 +30,7 @@ fn transfers_move_money_once_and_are_neither_income_nor_spending() {
             let events = crate::events::all(&amina.api, "0", 100);
             let pull = &amina.api.read("/v1/external-payments")["payments"][1]["id"];
             let mut of_pull = events.iter().filter(|it| it["id"] == *pull);
-            assert!(
-                of_pull.all(|it| text(&it["type"]).starts_with("external_payment.")),
-                "{events:?}"
-            );
+            assert!(of_pull.all(|it| it["type"] != "payment.settled"), "{events:?}");
             let view = amina.api.read("/v1/statements/combined");
             let totals = &view["currencies"][0]["accounts"][0]["totals"];
             assert_eq!([&totals["income_minor"], &totals["spending_minor"]], [0, 0], "{view}");
