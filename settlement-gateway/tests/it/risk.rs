@@ -99,7 +99,11 @@ fn asks(people: &Api, phone: &Person, path: &str, what: &str) -> Value {
 }
 
 pub(crate) fn logged_in(people: &Api, phone: &Person) -> Api {
-    let (at, author) = (now(), phone.author.to_string());
+    logged_in_at(people, phone, now())
+}
+
+fn logged_in_at(people: &Api, phone: &Person, at: u64) -> Api {
+    let author = phone.author.to_string();
     let question = json!({ "author": author, "at": at, "signature": phone.inquire(people.base(), "login", at).to_string() });
     people.with_token(text(&people.ok("/v1/logins/device", &question)["token"]))
 }

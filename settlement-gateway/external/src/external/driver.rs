@@ -187,8 +187,13 @@ async fn consult_rail(
 }
 
 async fn save(app: &Service, state: &State, mut details: Details) -> Result<(), Problem> {
-    let key = state.details_key();
+    let (key, account) = (state.details_key(), Some(state.terms.account));
+    // A savings transfer has destinations without a row only if they were derived from its link.
+    let is_restorable = state.is_savings() && !details.destinations.is_empty();
     app.with_db(move |db| {
+        if is_restorable {
+            DETAILS.add(db, &key, account, details.clone())?;
+        }
         // Another task may have updated the details meanwhile. Overwriting its provider message is
         // fine, but keep any checkout URL and errors.
         let Some(stored) = DETAILS.get(db, &key)? else { return Ok(()) };

@@ -321,14 +321,17 @@ fn flow_rules_see_other_payers_incoming_money_and_new_phones() {
         set("fan_out", "off");
 
         set("new_device", "refuse");
+        let log_in = || {
+            super::logged_in_at(&people, &till, bank.read("/v1/status")["time"].as_u64().unwrap())
+        };
         advance(bank, 2 * crate::gateway::DAY);
-        let (owner, thief) = (logged_in(&people, &till), crate::gateway::device(bank, 13));
+        let (owner, thief) = (log_in(), crate::gateway::device(bank, 13));
         assert!(is_paid(&owner, &other, 1_500));
         let (author, sealing) = (thief.author.to_string(), thief.sealing.public().to_string());
         bank.ok("/v1/grants", &json!({ "account": payee, "author": author, "sealing_key": sealing, "limit_minor": 0 }));
         assert!(!is_paid(&owner, &account, 1_500));
         advance(bank, 3 * 3_600);
-        assert!(is_paid(&logged_in(&people, &till), &account, 1_500));
+        assert!(is_paid(&log_in(), &account, 1_500));
         assert_eq!(bank.post("/v1/risk/flow", &json!({ "rule": "fan_in", "threshold": 0 })).0, 400);
     });
 }

@@ -49,7 +49,7 @@ fn old_journal_format_blocks_escrow_but_allows_deposits() {
 
     assert_eq!(
         run(&["status"])["upgrade"],
-        json!({ "format": 1, "supported": 12, "is_pending": true })
+        json!({ "format": 1, "supported": 13, "is_pending": true })
     );
     assert_eq!(known_fields(&run(&["hold", "list"]), &stored["holds"]), stored["holds"]);
     assert!(matches!(take(), Err(ClientError::Refused { status: 503, .. })));
@@ -59,7 +59,7 @@ fn old_journal_format_blocks_escrow_but_allows_deposits() {
     for _ in 0..2 {
         assert_eq!(
             run(&["upgrade"]),
-            json!({ "format": 12, "supported": 12, "is_pending": false })
+            json!({ "format": 13, "supported": 13, "is_pending": false })
         );
     }
     assert_eq!(known_fields(&run(&["hold", "list"]), &stored["holds"]), stored["holds"]);
