@@ -94,7 +94,7 @@ for name in shop payer; do
     hundi --dir $name run --no-mdns >$name.log 2>&1 &
     eventually says 'can pay now +[1-9]' hundi --dir $name balance
 done
-hundi --dir payer pay "$(hundi --dir shop request 20 INR --no-qr | grep -o 'HUNDI:\S*')" || true
+hundi --dir payer pay "$(hundi --dir shop --json request 20 INR | jq -r .uri)" || true
 eventually says settled hundi --dir shop --json history
 
 eval "$(block risk.md 'Recommended rules' | sed 's/^hundi-gateway/hundi-bank/')" >/dev/null

@@ -63,7 +63,7 @@ const DISK_PROBE: &str =
 /// Counts connections from gateways limited to an earlier journal format.
 const OUTDATED: &str = "SELECT count(*) FROM pg_stat_activity \
      WHERE datname = current_database() \
-     AND application_name ~ '^hundi-gateway( format=([2-9]|1[01]))?$'";
+     AND application_name ~ '^hundi-gateway( format=([2-9]|1[0-2]))?$'";
 const READ: &str = "SELECT first, events FROM journal WHERE first >= $1 ORDER BY first LIMIT $2";
 const CHUNK_START: &str = "SELECT max(first) FROM journal WHERE first <= $1";
 const HEAD: &str = "SELECT number FROM head WHERE name = 'journal'";

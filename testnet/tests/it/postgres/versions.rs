@@ -9,7 +9,7 @@ use hundi_gateway::storage::db::conformance::copies_one_snapshot_in_pages;
 use hundi_gateway::storage::db::rows::Rows;
 use hundi_gateway::storage::journal::postgres::{Address, Postgres};
 use hundi_gateway::storage::journal::{JournalStore, StoreError, Unit};
-use hundi_journal::event::{Change, Event};
+use hundi_journal::event::{Change, Event, FORMAT};
 
 /// Query for the minimum schema version that a gateway must support. Every release compares it with
 /// its latest migration.
@@ -31,23 +31,11 @@ fn upgrading_journal_format_locks_out_only_older_gateways() {
     assert_eq!((store.outdated_gateways().unwrap(), number(&store, SERVES)), (0, 1));
     block_on(async {
         let old = server.connect().await.unwrap();
-        for name in [
-            "hundi-gateway",
-            "hundi-gateway format=2",
-            "hundi-gateway format=3",
-            "hundi-gateway format=4",
-            "hundi-gateway format=5",
-            "hundi-gateway format=6",
-            "hundi-gateway format=7",
-            "hundi-gateway format=8",
-            "hundi-gateway format=9",
-            "hundi-gateway format=10",
-            "hundi-gateway format=11",
-            "hundi-gateway format=12",
-        ] {
+        let named = (2..FORMAT).map(|format| format!("hundi-gateway format={format}"));
+        for name in named.chain(["hundi-gateway".to_owned()]) {
             old.batch_execute(&format!("SET application_name = '{name}'")).await.unwrap();
             let seen = std::thread::scope(|scope| scope.spawn(|| store.outdated_gateways()).join());
-            assert_eq!(seen.unwrap().unwrap(), 1);
+            assert_eq!(seen.unwrap().unwrap(), 1, "{name}");
         }
     });
     assert!(store.require_format(14).is_err());
