@@ -192,7 +192,8 @@ fn export_without_settings_uses_own_names_and_splits_nostro() {
         assert_eq!(statuses(&bank.staff), ["unposted"; 3]);
         assert_entries_equal_trial_balance(&bank.staff);
 
-        let file = bank.dir.join("entries.csv");
+        let out = tempfile::tempdir().unwrap();
+        let file = out.path().join("entries.csv");
         run(&bank.dir, &["general-ledger", "export", &first, file.to_str().unwrap()]);
         let (csv, entry) = (std::fs::read_to_string(file).unwrap(), &all_entries(&bank.staff)[0]);
         let start = format!("{first},{},INR", text(&entry["reference"]));

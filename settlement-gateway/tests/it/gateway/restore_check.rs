@@ -36,8 +36,17 @@ const KEPT: [&str; 2] = ["keys", "page"];
 /// The files that the mirror carries.
 const CARRIED: [&str; 4] = ["genesis", "certificates", "gateway.toml", "hsm.json"];
 /// The other files that a data directory may contain. The mesh node's `store` is refilled by peers.
-const REPLACEABLE: [&str; 8] =
-    ["journal", "register.sqlite", "store", "api.", "lock", "log", "audit-state", "last-backup"];
+const REPLACEABLE: [&str; 9] = [
+    "journal",
+    "register.sqlite",
+    "store",
+    "api.",
+    "lock",
+    "import.lock",
+    "log",
+    "audit-state",
+    "last-backup",
+];
 
 /// API paths left out of the comparison, because they describe the process, its mesh node or the
 /// restore itself.
@@ -55,7 +64,8 @@ const EXEMPT_PATHS: [&str; 9] = [
 /// JSON fields left out of the comparison. They differ on every request, or depend on grant serial
 /// numbers or the journal position, which a restore advances. `events` is also left out where it is
 /// a number.
-const EXEMPT_FIELDS: [&str; 6] = ["request_id", "serial", "head", "next", "cursor", "more"];
+const EXEMPT_FIELDS: [&str; 7] =
+    ["request_id", "serial", "wallet_url", "head", "next", "cursor", "more"];
 
 thread_local! {
     static IS_BYPASSED: Cell<bool> = const { Cell::new(false) };
