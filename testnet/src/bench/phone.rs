@@ -123,9 +123,7 @@ fn sizes(page: &Path) -> Result<[u64; 3]> {
             if path.extension().is_some_and(|ending| ending == "gz" || ending == "br") {
                 continue;
             }
-            let mut packed = Vec::new();
-            let params = brotli::enc::BrotliEncoderParams::default();
-            brotli::BrotliCompress(&mut std::fs::read(&path)?.as_slice(), &mut packed, &params)?;
+            let packed = hundi_town::page::brotli(&path, &std::fs::read(&path)?)?;
             *if path.starts_with(page.join("groups")) { &mut groups } else { &mut all } +=
                 packed.len() as u64;
             core += if path.ends_with("hundi.wasm") { packed.len() as u64 } else { 0 };

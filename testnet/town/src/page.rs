@@ -4,6 +4,7 @@
 use crate::town::paths;
 use anyhow::{Context, Result, bail, ensure};
 use brotli::enc::BrotliEncoderParams;
+use brotli::enc::backward_references::BrotliEncoderMode;
 use flate2::Compression;
 use flate2::write::GzEncoder;
 use hundi_node::pages::{GROUPS, Page, WALLET};
@@ -116,13 +117,25 @@ fn write(path: &Path, bytes: &[u8], level: Compression) -> Result<()> {
         return Ok(());
     }
     if level == Compression::best() {
-        let mut compressed = Vec::new();
-        brotli::BrotliCompress(&mut &*bytes, &mut compressed, &BrotliEncoderParams::default())?;
-        fs::write(path.with_added_extension("br"), compressed).with_context(failed)?;
+        fs::write(path.with_added_extension("br"), brotli(path, bytes)?).with_context(failed)?;
     }
     let mut packer = GzEncoder::new(Vec::new(), level);
     packer.write_all(bytes)?;
     fs::write(&packed, packer.finish()?).with_context(failed)
+}
+
+/// Compresses the file at `path`, whose content is `bytes`, as the gateway serves it.
+///
+/// # Errors
+/// Fails if the encoder does.
+pub fn brotli(path: &Path, bytes: &[u8]) -> Result<Vec<u8>> {
+    let (mut params, mut compressed) = (BrotliEncoderParams::default(), Vec::new());
+    if path.extension().is_some_and(|it| it == "wasm") {
+        // The default context model is made for text.
+        params.mode = BrotliEncoderMode::BROTLI_FORCE_LSB_PRIOR;
+    }
+    brotli::BrotliCompress(&mut &*bytes, &mut compressed, &params)?;
+    Ok(compressed)
 }
 
 /// Returns the [`SIZE_OPTIONS`] that this compiler supports, since they are not a stable interface.
