@@ -199,3 +199,24 @@ export function ExternalPayment({ id, held, refund, children }) {
   return html`<${Screen} title=${found.data ? typeText(found.data) : say("payment")} back="#/moved">
     ${given(found, (/** @type {Payment} */ it) => html`<${Details} payment=${it} held=${held} refund=${refund} />`)}</${Screen}>`;
 }
+
+const POLL_MS = 2000;
+
+/**
+ * Refreshes a submitted external payment until it ends. Returns whether it is still open.
+ * @param {ReturnType<typeof import("/counter/deed.js").useDeed>} submission
+ */
+export function usePolling(submission) {
+  const { id, status } = submission.done;
+  const isOpen = status === "pending" || status === "needs_review";
+  useEffect(() => {
+    if (!isOpen) return undefined;
+    let isShown = true;
+    const timer = setInterval(() => ask(`/v1/external-payments/${id}`).then((done) => isShown && submission.change({ done }), () => {}), POLL_MS);
+    return () => {
+      isShown = false;
+      clearInterval(timer);
+    };
+  }, [isOpen]);
+  return isOpen;
+}

@@ -3,7 +3,7 @@
 import { html, useEffect } from "/page/vendor/preact.js";
 import { ask } from "/counter/api.js";
 import { useData } from "/counter/data.js";
-import { Facts } from "/counter/external.js";
+import { Facts, usePolling } from "/counter/external.js";
 import { Done, Unclear } from "/counter/outcome.js";
 import { Choice, Deal, Do, Problem, Screen } from "/counter/parts.js";
 import { money, say } from "/counter/words.js";
@@ -13,7 +13,6 @@ import { money, say } from "/counter/words.js";
  * @typedef {ReturnType<typeof import("/counter/deed.js").useDeed>} Submission
  */
 
-const POLL_MS = 2000;
 /** A phone number or an account number. Names and aliases are not looked up at other banks. */
 const NUMBER = /^((tel:)?([^\p{L}\p{Nd}]*\p{Nd}){6}\P{L}*|[\da-f -]{8,})$/iu;
 /** The link of a wallet without a network. It could not see the payment, because there are no receipt codes between banks. */
@@ -62,17 +61,8 @@ export async function findPayee({ who, bank, minor, own }) {
 
 /** @param {{ submission: Submission, deal: object }} props */
 function Outcome({ submission, deal }) {
-  const { id, status, reason } = submission.done;
-  const isOpen = status === "pending" || status === "needs_review";
-  useEffect(() => {
-    if (!isOpen) return undefined;
-    let isShown = true;
-    const timer = setInterval(() => ask(`/v1/external-payments/${id}`).then((done) => isShown && submission.change({ done }), () => {}), POLL_MS);
-    return () => {
-      isShown = false;
-      clearInterval(timer);
-    };
-  }, [isOpen]);
+  const { status, reason } = submission.done;
+  const isOpen = usePolling(submission);
   const [mark, why] = isOpen ? ["◔", "member-pending"] : status === "succeeded" ? ["✓", "pay-done-why"] : ["✕", "external-out-unpaid"];
   const text = status === "failed" && reason === "declined" ? `${say("member-declined")} ${say(why)}` : say(why);
   return html`<${Done} deed=${submission} mark=${mark} title=${say(`external-${status}`)} text=${text} ...${deal} how=${say("pay-done-to")} />`;

@@ -1,10 +1,9 @@
 // Moving money from and to the linked savings account.
 
-import { html, useEffect, useState } from "/page/vendor/preact.js";
-import { ask } from "/counter/api.js";
+import { html, useState } from "/page/vendor/preact.js";
 import { useData } from "/counter/data.js";
 import { useDeed } from "/counter/deed.js";
-import { localTitle, MARKS, savingsText } from "/counter/external.js";
+import { localTitle, MARKS, savingsText, usePolling } from "/counter/external.js";
 import { Done, Unclear } from "/counter/outcome.js";
 import { Choice, Do, given, nameOf, Problem, Screen, SumField, sumOf } from "/counter/parts.js";
 import { money, say } from "/counter/words.js";
@@ -14,7 +13,6 @@ import { money, say } from "/counter/words.js";
  * @typedef {{ account: string, currency: string, title: string, number_ending: string, day_max_minor: number, left_today_minor: number }} Link
  */
 
-const POLL_MS = 3000;
 /** Each direction, by its external payment's type. @type {Record<string, string>} */
 const DIRECTIONS = { deposit: "from_savings", withdrawal: "to_savings" };
 
@@ -48,17 +46,8 @@ function Form({ submission: { form, change, send, isBusy, problem }, links, acco
 
 /** @param {{ submission: Submission, deal: object }} props */
 function Outcome({ submission, deal }) {
-  const { id, status } = submission.done;
-  const isOpen = status === "pending" || status === "needs_review";
-  useEffect(() => {
-    if (!isOpen) return undefined;
-    let isShown = true;
-    const timer = setInterval(() => ask(`/v1/external-payments/${id}`).then((done) => isShown && submission.change({ done }), () => {}), POLL_MS);
-    return () => {
-      isShown = false;
-      clearInterval(timer);
-    };
-  }, [isOpen]);
+  const { status } = submission.done;
+  usePolling(submission);
   return html`<${Done} deed=${submission} mark=${status === "succeeded" ? "✓" : MARKS[status]} title=${say(`savings-${status}`)} text=${savingsText(submission.done)} ...${deal} />`;
 }
 

@@ -10,7 +10,8 @@ const OPENAPI: &str = "/v1/openapi.json";
 const INTRODUCTION: &str = "# HTTP routes
 
 Each API describes its parameters and schemas at `/v1/openapi.json`. This page is generated from there with
-`REGENERATE=1 cargo test --workspace routes::`. It omits `/v1/deeds`, the deprecated alias of `/v1/change-requests`.
+`REGENERATE=1 cargo test --workspace routes::`. It omits `/v1/deeds`, the deprecated alias of `/v1/change-requests`,
+and the routes that only wallets and the sandbox use, such as `/v1/join`.
 
 An [API key](integrations.md#api-keys) needs all of a route's scopes. *No keys* marks a route that refuses API keys, and
 *open* one that needs no token.

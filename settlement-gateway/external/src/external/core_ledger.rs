@@ -1,5 +1,5 @@
 //! Calls to the general ledger of the bank's core: posts an entry, and checks the clearing account.
-//! What the entries contain is left to the report that builds them.
+//! The general ledger report builds the entries.
 
 use super::reconciliation::cases;
 use super::{books, driver, rails};
@@ -37,7 +37,7 @@ pub async fn post(
 /// The clearing account's credit balance, compared with the books.
 #[derive(Clone, Copy, Debug)]
 pub struct Comparison {
-    /// What neither later nor open transfers explain.
+    /// The unreconciled difference, after allowing for later and open transfers.
     pub remainder_minor: i64,
     /// Whether the balance is right even without the open transfers.
     is_exact: bool,

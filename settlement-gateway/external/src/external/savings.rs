@@ -76,9 +76,9 @@ struct SavingsLink {
     title: String,
     /// The last four characters of the savings account's number. Empty if a restore has lost it.
     number_ending: String,
-    /// The most that can be taken from savings in a business day.
+    /// The cap on transfers from savings, per business day.
     day_max_minor: u64,
-    /// What is left of that today.
+    /// The unused part of today's cap.
     left_today_minor: u64,
     /// The balance that the nightly sweep leaves in the account. Null without a sweep.
     sweep_keep_minor: Option<u64>,

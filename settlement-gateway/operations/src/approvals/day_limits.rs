@@ -16,7 +16,7 @@ use serde_json::Value;
 /// Totals in minor units, keyed by day, currency and actor.
 const TOTALS: Collection<u64> = Collection::of("daily total");
 
-/// Who makes a request.
+/// The caller whose daily limit a request counts against.
 #[derive(Clone, Copy, Debug)]
 pub enum Actor<'a> {
     Staff(&'a str),

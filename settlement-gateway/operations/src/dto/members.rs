@@ -52,7 +52,7 @@ pub struct MemberRow {
     pub show_name: bool,
 }
 
-/// What became of a batch.
+/// The result of importing a batch.
 #[derive(Clone, Debug, Serialize, Deserialize, ToSchema)]
 pub struct MemberBatchOutcome {
     /// The bank's name.
@@ -61,12 +61,12 @@ pub struct MemberBatchOutcome {
     pub rows: Vec<MemberOutcome>,
 }
 
-/// What became of a row, or would in a dry run.
+/// The result of importing a row, or its expected result in a dry run.
 #[derive(Clone, Debug, Serialize, Deserialize, ToSchema)]
 pub struct MemberOutcome {
     /// The row's number in the spreadsheet.
     pub row: u64,
-    /// What was done.
+    /// The action taken.
     pub status: MemberStatus,
     /// Why the row failed.
     pub detail: Option<String>,
@@ -80,7 +80,7 @@ pub struct MemberOutcome {
     pub invitation: Option<MemberInvitation>,
 }
 
-/// What an import does with a row.
+/// The action that an import takes for a row.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
 #[serde(rename_all = "snake_case")]
 pub enum MemberStatus {

@@ -182,7 +182,7 @@ pub enum ErrorCode {
     HasGuardian,
     /// The payment is under review. The payee has not received it.
     Held,
-    /// The account is the bank's own, and cannot be paid or closed.
+    /// The account is the bank's own, and cannot be paid, refunded or closed.
     HouseAccount,
     /// A request with this `Idempotency-Key` is still running. Retry with the same key.
     InProgress,
@@ -387,7 +387,7 @@ pub enum ErrorCode {
     NoWebhook,
     /// Only a sandbox's clock can be advanced.
     NotASandbox,
-    /// The staff member's role does not allow this.
+    /// The caller's role or daily limit does not allow this.
     NotAllowed,
     /// The account has no linked savings account.
     NotLinked,

@@ -39,7 +39,7 @@ pub(super) struct Plan {
     /// Whether nothing is stored about the account yet.
     pub(super) is_unnamed: bool,
     pub(super) phone: String,
-    /// What identifies the member.
+    /// The member's deduplication keys.
     pub(super) keys: Vec<String>,
     /// Those of `keys` that do not lead to the account yet.
     pub(super) new_keys: Vec<String>,
