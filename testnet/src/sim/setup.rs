@@ -27,7 +27,7 @@ use anyhow::{Context, Result};
 use hundi_engine::ask;
 use hundi_engine::{Command, Config, Control};
 use hundi_journal::account::CustomerId;
-use hundi_journal::cover::COVER_FORMAT;
+use hundi_journal::event::FORMAT;
 use hundi_journal::input::{Input, Operation, OperationKind};
 use hundi_ledger::id::BankNumber;
 use hundi_ledger::money::{Amount, Currency};
@@ -187,7 +187,7 @@ impl World {
         self.truth.books.push(ObservedJournal::new(self.network.id(), number));
         self.recorder.add_bank(self.seed, number);
         self.start_bank(bank);
-        self.send_to_bank(bank, Input::RaiseFormat { version: COVER_FORMAT });
+        self.send_to_bank(bank, Input::RaiseFormat { version: FORMAT });
         // Fund the bank's double-spend guarantee pool for all grants and covers, or the last ones issued would
         // get no guarantee.
         let grants = u64::from(self.scenario.nodes / 10).max(100);
