@@ -17,7 +17,7 @@ mod wallet;
 use clap::{Parser, Subcommand};
 use hundi_api::app::RoutePreference;
 use hundi_node::client::Client;
-use hundi_node::command_line::{Failure, Report, default_dir};
+use hundi_node::command_line::{Failure, Report, VERSION, default_dir};
 use hundi_node::help::Groups;
 use hundi_node::home::{Home, HomeError};
 use hundi_node::manual;
@@ -27,7 +27,7 @@ use std::time::Duration;
 
 /// Send and receive offline payments as a device of the hundi mesh.
 #[derive(Debug, Parser)]
-#[command(name = "hundi", version, max_term_width = 100)]
+#[command(name = "hundi", version = VERSION, max_term_width = 100)]
 pub(crate) struct Args {
     /// Data directory, which holds the keys, the store and the daemon's address.
     #[arg(long, env = "HUNDI_DIR", global = true, value_name = "DIR")]
@@ -53,6 +53,8 @@ enum Command {
     ///
     /// The device then synchronises with the bank over the internet, and its wallet has online
     /// payments, vouchers and groups.
+    #[command(after_help = r#"Example:
+  hundi join "INVITATION-LINK""#)]
     Join {
         /// The invitation link; or the bank's public URL, if the bank has enrolled this device.
         link: String,
@@ -67,10 +69,16 @@ enum Command {
         bank: u16,
     },
     /// Run the device's daemon until interrupted.
+    #[command(after_help = "Examples:
+  hundi run
+  hundi run --listen 0.0.0.0:4001 --no-mdns")]
     Run(run::RunArgs),
     /// Print the author ID and sealing key needed for enrolment.
     Id,
     /// Create a payment request and print its link and QR code.
+    #[command(after_help = r#"Examples:
+  hundi request 12.50 --memo "two teas"
+  hundi request --ble --expires 1h"#)]
     Request {
         /// Amount, such as 12.50. If omitted, the payer chooses.
         amount: Option<String>,
@@ -92,6 +100,9 @@ enum Command {
     /// Pay a request.
     ///
     /// It is paid from the offline limit or, if that is too low, from your account.
+    #[command(after_help = r#"Examples:
+  hundi pay "HUNDI:…"
+  hundi pay "HUNDI:…" --amount 40 --offline"#)]
     Pay {
         /// The payee's request link (HUNDI:…).
         uri: String,
@@ -107,6 +118,9 @@ enum Command {
         /// Pay only from the account at your bank.
         #[arg(long, conflicts_with = "offline")]
         online: bool,
+        /// Idempotency key. Each new key pays a printed code once more; a repeated key is a retry.
+        #[arg(long, value_name = "TEXT")]
+        key: Option<String>,
     },
     /// Accept or show the bank's receipt for an online payment.
     ///
@@ -120,6 +134,9 @@ enum Command {
         request: Option<String>,
     },
     /// Refund a received payment in full or in part.
+    #[command(after_help = "Examples:
+  hundi refund PAYMENT-ID
+  hundi refund PAYMENT-ID 5.00")]
     Refund {
         /// Payment ID, as shown by `history`.
         payment: String,
@@ -136,6 +153,9 @@ enum Command {
     /// Show available, unsettled and received amounts.
     Balance,
     /// Show the offline limit, or request a new one.
+    #[command(after_help = "Examples:
+  hundi limit
+  hundi limit 1500")]
     Limit {
         /// Limit to request from the bank, such as 1500.
         amount: Option<String>,
@@ -232,13 +252,14 @@ fn with_client(client: &Client, command: Command) -> Result<Report, Failure> {
             let asked = wallet::RequestOptions { amount, currency, memo, expires, ble };
             wallet::request(client, &asked, !no_qr)
         }
-        Command::Pay { uri, amount, wait, offline, online } => {
+        Command::Pay { uri, amount, wait, offline, online, key } => {
             let route = match (offline, online) {
                 (true, _) => RoutePreference::Offline,
                 (_, true) => RoutePreference::Online,
                 _ => RoutePreference::Auto,
             };
-            wallet::pay(client, (&uri, amount.as_deref()), route, wait.map(Duration::from_secs))
+            let wait = wait.map(Duration::from_secs);
+            wallet::pay(client, (&uri, amount.as_deref()), (route, key), wait)
         }
         Command::Refund { payment, amount, again } => {
             wallet::refund(client, &payment, amount.as_deref(), again)

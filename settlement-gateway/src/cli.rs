@@ -40,18 +40,23 @@ mod why;
 use anyhow::anyhow;
 use clap::{Parser, Subcommand};
 use hundi_gateway::dto::grants::FreezeReason;
+use hundi_journal::event::FORMAT;
 use hundi_node::client::Client;
-use hundi_node::command_line::{EXIT_LACKS, Failure, Report, default_dir};
+use hundi_node::command_line::{EXIT_LACKS, Failure, Report, VERSION, default_dir};
 use hundi_node::help::Groups;
 use hundi_node::home::{Home, HomeError};
 use hundi_node::manual;
 use serde_json::json;
 use std::path::PathBuf;
+use std::sync::LazyLock;
 use std::time::Duration;
+
+static VERSION_AND_FORMATS: LazyLock<String> =
+    LazyLock::new(|| format!("{VERSION}\njournal formats 1 to {FORMAT}"));
 
 /// Run and administer a bank's settlement gateway for offline payments.
 #[derive(Debug, Parser)]
-#[command(name = "hundi-gateway", version, max_term_width = 100)]
+#[command(name = "hundi-gateway", version = VERSION_AND_FORMATS.as_str(), max_term_width = 100)]
 #[command(
     after_help = "Exit status: 0 success, 1 rejected or check failed, 2 invalid usage or input, \
                   3 resource unavailable (no gateway running, disk full)."
@@ -106,6 +111,10 @@ enum Command {
     ///
     /// Creates the keys and the network, and writes the settings for a mirror, encrypted backups and a
     /// TLS proxy. To join another bank's network, or to use PostgreSQL, see `init`.
+    #[command(after_help = r#"Example:
+  hundi-gateway setup --name "Example Bank" --time-zone Asia/Kolkata \
+    --public-url pay.example.org --backoffice-url desk.example.org:8443 \
+    --second-disk /mnt/second/hundi --offline-keys /mnt/keys/hundi --trial"#)]
     Setup(setup::production::SetupArgs),
     /// Create a bank's keys, certificates and genesis file.
     Init(setup::InitArgs),
@@ -123,6 +132,8 @@ enum Command {
     ///
     /// Runs until interrupted, then deletes all its data. It ignores --dir and HUNDI_GATEWAY_DIR,
     /// so that it can never touch a real bank.
+    #[command(after_help = "Example:
+  hundi-gateway sandbox --public 127.0.0.1:8000")]
     Sandbox(sandbox::SandboxArgs),
     /// Move a sandbox's clock forward.
     ///
@@ -142,6 +153,9 @@ enum Command {
     ///
     /// `payapp` keeps users' IDs, passwords and balances, and imports nothing if a row is
     /// bad. With the old server's SECRET_KEY in PAYAPP_SECRET_KEY, phones stay logged in.
+    #[command(after_help = "Examples:
+  hundi-gateway import csv members.csv --dry-run
+  hundi-gateway import csv members.csv --limit 500 --paper invitations")]
     Import(import::ImportArgs),
     /// Post a withdrawal, transfer or other operation.
     ///
@@ -183,6 +197,9 @@ enum Command {
     /// computer that stores and forwards their payments.
     Village(villages::VillageArgs),
     /// Create an invitation to enrol a customer's phone.
+    #[command(after_help = r#"Examples:
+  hundi-gateway invite "Asha Patil" --limit 1000 --paper asha.html
+  hundi-gateway invite --account ACCOUNT --limit 1000"#)]
     Invite(invitations::InviteArgs),
     /// List or withdraw invitations.
     Invitations {
@@ -196,6 +213,8 @@ enum Command {
     ///
     /// This enrols the phone and applies the invitation's customer name, opening deposit and
     /// offline spending limit.
+    #[command(after_help = "Example:
+  hundi-gateway confirm 482 913")]
     Confirm {
         /// Code shown on the phone.
         #[arg(required = true, num_args = 1..=6)]
@@ -310,11 +329,16 @@ enum Command {
     /// Back up the journal and customer database to a file.
     ///
     /// The gateway can keep running. The bank's keys are not included.
+    #[command(after_help = "Example:
+  hundi-gateway backup /mnt/second/hundi/before-upgrade.backup")]
     Backup(rebuild::BackupArgs),
     /// Restore the bank from its mirror or database.
     ///
     /// Recovers every acknowledged change, audits the books and resumes. With PostgreSQL, recover
     /// the database first. Exits with status 1 if the bank stays stopped.
+    #[command(after_help = "Examples:
+  hundi-gateway restore --dry-run
+  hundi-gateway restore /mnt/second/hundi/mirror.sqlite")]
     Restore(restore::RestoreArgs),
     /// Rebuild the books from backups and device records.
     ///

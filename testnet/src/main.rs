@@ -36,7 +36,8 @@ const KILLS: u64 = 60;
 
 /// Run and test local networks of hundi devices and gateways.
 #[derive(Debug, Parser)]
-#[command(name = "hundi-testnet", bin_name = "hundi-testnet", version, about, max_term_width = 100)]
+#[command(name = "hundi-testnet", bin_name = "hundi-testnet", about, max_term_width = 100)]
+#[command(version = hundi_node::command_line::VERSION)]
 struct Arguments {
     #[command(subcommand)]
     command: Command,

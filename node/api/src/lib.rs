@@ -50,6 +50,24 @@ pub struct Problem {
     pub code: Option<String>,
 }
 
+/// The software that a device runs (`GET /v1/version`).
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[cfg_attr(feature = "describe", derive(utoipa::ToSchema))]
+#[non_exhaustive]
+pub struct Version {
+    /// The release, such as `0.2.0`.
+    pub version: String,
+    /// The commit of an optimised build, or `debug`.
+    pub build: String,
+}
+
+impl Version {
+    /// Combines a release and its build.
+    pub fn new(version: &str, build: &str) -> Self {
+        Self { version: version.into(), build: build.into() }
+    }
+}
+
 /// An empty object.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 #[cfg_attr(feature = "describe", derive(utoipa::ToSchema))]

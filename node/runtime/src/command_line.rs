@@ -20,6 +20,9 @@ use std::net::{IpAddr, Ipv4Addr, SocketAddr};
 use std::path::{Path, PathBuf};
 use std::process::ExitCode;
 
+/// The version and build, as `--version` prints them.
+pub const VERSION: &str = hundi_service::version::FULL;
+
 /// Exit code for success.
 pub const EXIT_OK: u8 = 0;
 /// Exit code for a valid command that was rejected, or a failed check.
@@ -75,6 +78,17 @@ pub fn paragraph(label: &str, text: &str) -> String {
         column += length;
     }
     shown + "\n"
+}
+
+/// Formats the `status` command's line about the running daemon's version, followed by `details`.
+/// Releases before 0.2.0 report none. Warns if the command itself is of another build.
+pub fn version_line(running: Option<(&str, &str)>, details: &str) -> String {
+    let running = running.map_or("0.1.0".to_owned(), |(it, build)| format!("{it} ({build})"));
+    let mut text = format!("{running}{details}");
+    if running != VERSION {
+        text += &format!(". This command is {VERSION}: a restart may finish an update");
+    }
+    paragraph("version   ", &text)
 }
 
 /// Formats the `status` command's line about the resource limits that a node has reached; empty if

@@ -25,6 +25,7 @@ mod payment_route;
 mod reason;
 mod receipts;
 pub mod routes;
+pub mod version;
 pub mod village_box;
 pub mod vouchers;
 pub mod wallet;

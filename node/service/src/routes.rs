@@ -2,7 +2,7 @@
 
 use crate::flow::FlowHandler;
 use crate::wallet::Order;
-use crate::{Refusal, app, codes, cover, payment_route, receipts, wallet};
+use crate::{Refusal, app, codes, cover, payment_route, receipts, version, wallet};
 use hundi_api::Typed;
 use hundi_api::app::ListQuery;
 use hundi_api::codes::Code;
@@ -98,6 +98,7 @@ pub fn all<D: Driver>(driver: D) -> D {
         .read("/v1/alerts", "Get the age of the list of stopped phones", |it, ()| {
             Ok(wallet::alerts(it.engine, it.now))
         })
+        .read("/v1/version", "Get the software's version and build", |_, ()| Ok(version::current()))
         .own("/v1/history", "List payments", DriverRoute::History)
         .own("/v1/requests", "Create a payment request", DriverRoute::Request)
         .find("/v1/requests/read", "Decode a payment request", |it, link| {

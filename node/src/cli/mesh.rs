@@ -1,9 +1,12 @@
 //! Mesh commands: `peers`, `status`, `export` and `import`.
 
 use anyhow::Context;
+use hundi_api::Version;
 use hundi_api::mesh::{Bluetooth, Imported, NodeStatus, Peer, Peers};
 use hundi_node::client::{Client, ClientError, Response};
-use hundi_node::command_line::{EXIT_REFUSED, Failure, Report, limits_reached, paragraph};
+use hundi_node::command_line::{
+    EXIT_REFUSED, Failure, Report, limits_reached, paragraph, version_line,
+};
 use hundi_transports::container;
 use serde_json::json;
 use std::path::Path;
@@ -36,7 +39,10 @@ pub(super) fn status(client: &Client) -> Result<Report, Failure> {
     let whole: Response<NodeStatus> = client.get("/v1/status")?;
     let (status, mesh) = (&whole.base, &whole.mesh);
     let listen: Vec<String> = status.listen.iter().map(ToString::to_string).collect();
-    let mut shown = format!(
+    // Older daemons lack this route.
+    let running: Option<Version> = client.get("/v1/version").ok();
+    let mut shown = version_line(running.as_ref().map(|it| (&*it.version, &*it.build)), "");
+    shown += &format!(
         "author    {}\nnetwork   {}\ndigest    {}\nlistening {}\nauthors   {}\nentries   {}\nlinks     {}\nproofs    {}\nfrozen    {}\n",
         status.author.as_deref().unwrap_or_default(),
         status.network,
@@ -73,7 +79,11 @@ pub(super) fn status(client: &Client) -> Result<Report, Failure> {
              directory, and have your bank enrol it\n",
         );
     }
-    Ok(Report::answered(shown, &whole))
+    let mut report = Report::answered(shown, &whole);
+    if let Some(Version { version, build, .. }) = running {
+        (report.json["version"], report.json["build"]) = (version.into(), build.into());
+    }
+    Ok(report)
 }
 
 /// Writes `FILE`, and `FILE.2` and so on if one file cannot hold everything.

@@ -12,9 +12,10 @@ use hundi_api::wallet::{
 use hundi_ledger::money::Currency;
 use hundi_ledger::request::PaymentRequest;
 use hundi_node::client::{Client, ClientError, Response};
-use hundi_node::command_line::{EXIT_REFUSED, Failure, Report, tell};
+use hundi_node::command_line::{EXIT_REFUSED, Failure, Report, paragraph, tell};
 use hundi_node::daemon::Clock;
 use hundi_node::money::{self, ParseMoneyError};
+use serde_json::json;
 use std::time::{Duration, Instant};
 
 /// Default wait for the payee's receipt, when there is no `--wait` and no Bluetooth search.
@@ -28,6 +29,9 @@ pub(super) const ONLINE_ID_DIGITS: usize = 32;
 
 /// Prefix of a payment request's hint that the payee is reachable over Bluetooth.
 const BLE_HINT: &str = "ble:";
+
+const RETRY: &str = "Before you pay another way, repeat this command: you never pay twice";
+const PAY_AGAIN: &str = "For another purchase with this printed code, add --key and a new word";
 
 /// Options of the `request` command.
 pub(super) struct RequestOptions {
@@ -79,32 +83,44 @@ pub(super) fn request(
 pub(super) fn pay(
     client: &Client,
     (uri, amount): (&str, Option<&str>),
-    route: RoutePreference,
+    (route, key): (RoutePreference, Option<String>),
     wait: Option<Duration>,
 ) -> Result<Report, Failure> {
-    let (currency, nearby) = inspect_request(client, uri)?;
+    let RequestFacts { currency, nearby, is_paid_poster } = inspect_request(client, uri)?;
     let typed = amount.map(|amount| parse(amount, currency)).transpose()?;
     let mut order = NewPayment::default();
     (order.uri, order.amount_minor, order.route) = (uri.to_owned(), typed, route);
-    let (id, search_s, is_resumed) = match client
-        .post::<PaymentResult>("/v1/wallet/payments", &order)
-    {
-        Err(error) if is_earlier_daemon(&error) && route != RoutePreference::Online => {
-            let pay = Pay { uri: order.uri, amount_minor: typed, ..Pay::default() };
-            client.post("/v1/payments", &pay).map(|it: Paid| (it.id, it.search_s, it.resumed))?
-        }
-        result => result.map(|it| (it.payment.row.payment.id, it.search_s, it.resumed))?,
-    };
+    order.key = key;
+    let again = (is_paid_poster && order.key.is_none()).then_some(PAY_AGAIN);
+    let (id, search_s, is_resumed) = submit(client, order).map_err(|error| {
+        let advice = match &error {
+            ClientError::Refused { status: 409, .. } => again,
+            ClientError::Refused { status: 400..=499, .. } => None,
+            _ => Some(RETRY),
+        };
+        let Failure { error, exit } = error.into();
+        let advice = advice.map(|it| format!(". {it}")).unwrap_or_default();
+        Failure { error: anyhow::anyhow!("{error:#}{advice}"), exit }
+    })?;
     let search = search_s.map(Duration::from_secs);
     if search.is_some() {
         tell("looking for the payee by Bluetooth…");
     }
-    let row = await_receipt(client, &id, wait.or(search).unwrap_or(WAIT))?;
+    let row = match await_receipt(client, &id, wait.or(search).unwrap_or(WAIT)) {
+        Ok(row) => row,
+        // The payment is durable, so reporting a failure would make the user pay another way.
+        Err(Failure { error, .. }) => {
+            let why = format!("The payment is made, but its state is unknown: {error:#}. {RETRY}.");
+            let shown = format!("signed\n{id}\n{}", paragraph("", &why));
+            return Ok(Report::new(shown, json!({ "id": id, "state": "signed" })));
+        }
+    };
     let state = row.state.as_str();
     let sum = money::show(row.amount_minor, currency);
     let mut shown = format!("{sum}  {state}\n{}\n", row.id);
     if is_resumed {
         shown.push_str("This is your earlier payment of this request: you pay only once.\n");
+        shown.extend(again.map(|it| format!("{it}.\n")));
     }
     let why = row.reason.as_deref();
     if is_open(state) {
@@ -129,21 +145,39 @@ pub(super) fn pay(
     Ok(Report { exit, ..Report::answered(shown, &row) })
 }
 
-/// Returns a payment request's currency, and whether its payee is reachable over Bluetooth. Web
-/// wallet links and other pasted forms are decoded by the daemon, because that requires the network
-/// ID.
-fn inspect_request(client: &Client, uri: &str) -> Result<(Currency, bool), Failure> {
-    match PaymentRequest::parse(uri) {
-        Ok(request) => {
-            let nearby = request.hints.iter().any(|hint| hint.starts_with(BLE_HINT));
-            Ok((request.currency, nearby))
+/// Returns the payment's ID, the duration of its Bluetooth search, and whether it existed before.
+fn submit(client: &Client, order: NewPayment) -> Result<(String, Option<u64>, bool), ClientError> {
+    let is_plain = order.route != RoutePreference::Online && order.key.is_none();
+    match client.post::<PaymentResult>("/v1/wallet/payments", &order) {
+        Err(error) if is_earlier_daemon(&error) && is_plain => {
+            let pay = Pay { uri: order.uri, amount_minor: order.amount_minor, ..Pay::default() };
+            client.post("/v1/payments", &pay).map(|it: Paid| (it.id, it.search_s, it.resumed))
         }
-        Err(_) => {
-            let asked: wallet::DecodedRequest =
-                client.post("/v1/requests/read", &Link { uri: uri.to_owned() })?;
-            Ok((money::parse_currency(&asked.currency).map_err(Failure::usage)?, false))
-        }
+        result => result.map(|it| (it.payment.row.payment.id, it.search_s, it.resumed)),
     }
+}
+
+struct RequestFacts {
+    currency: Currency,
+    /// Whether the payee is reachable over Bluetooth.
+    nearby: bool,
+    /// Whether it is a printed code that this device has paid before.
+    is_paid_poster: bool,
+}
+
+/// Web wallet links and other pasted forms are decoded by the daemon, because that requires the
+/// network ID.
+fn inspect_request(client: &Client, uri: &str) -> Result<RequestFacts, Failure> {
+    let request = PaymentRequest::parse(uri).ok();
+    let nearby =
+        request.iter().flat_map(|it| it.hints.iter()).any(|hint| hint.starts_with(BLE_HINT));
+    if let Some(request) = request.filter(|it| !it.request.is_standing()) {
+        return Ok(RequestFacts { currency: request.currency, nearby, is_paid_poster: false });
+    }
+    let asked: wallet::DecodedRequest =
+        client.post("/v1/requests/read", &Link { uri: uri.to_owned() })?;
+    let currency = money::parse_currency(&asked.currency).map_err(Failure::usage)?;
+    Ok(RequestFacts { currency, nearby, is_paid_poster: asked.standing && asked.paid.is_some() })
 }
 
 /// Returns whether a payment in this state still awaits the payee's receipt.

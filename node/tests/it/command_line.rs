@@ -5,8 +5,10 @@ use hundi_api::wallet::History;
 use hundi_ledger::request::PaymentRequest;
 use hundi_node::client::Client;
 use hundi_node::home::Home;
+use serde_json::{Value, json};
 use std::net::TcpListener;
 use std::os::unix::fs::PermissionsExt;
+use std::process::{Command, Stdio};
 
 fn enrolled(parent: &std::path::Path, name: &str, bank: &TestBank) -> Device {
     let mut device = Device::new(parent, name, bank);
@@ -115,6 +117,43 @@ fn payment_survives_daemon_kill() {
     ravi.json(&["export", back.to_str().unwrap()]);
     asha.json(&["import", back.to_str().unwrap()]);
     asha.await_json(&["history"], |history| history["payments"][0]["state"] == "received");
+}
+
+#[test]
+fn pay_says_how_to_retry_if_daemon_dies_after_signing() {
+    let dir = tempfile::tempdir().unwrap();
+    let bank = TestBank::new("market");
+    let [mut asha, mut ravi] = ["asha", "ravi"].map(|name| enrolled(dir.path(), name, &bank));
+    let uri = ravi.json(&["request", "5"])["uri"].as_str().unwrap().to_owned();
+    ravi.kill();
+    let mut pay = Command::new(env!("CARGO_BIN_EXE_hundi"));
+    pay.arg("--dir").arg(&asha.dir).args(["pay", &uri, "--wait", "600"]);
+    let pay = pay.stdout(Stdio::piped()).stderr(Stdio::piped()).spawn().unwrap();
+    asha.await_json(&["history"], |history| history["payments"][0]["state"] == "signed");
+    asha.kill();
+    // The daemon may have died before or after its response.
+    let output = pay.wait_with_output().unwrap();
+    assert_eq!(output.status.success(), output.stdout.starts_with(b"signed\n"));
+    let said = String::from_utf8([output.stdout, output.stderr].concat()).unwrap();
+    assert!(said.replace('\n', " ").contains("repeat this command: you never pay twice"), "{said}");
+}
+
+#[test]
+fn each_key_pays_a_printed_code_once() {
+    let dir = tempfile::tempdir().unwrap();
+    let bank = TestBank::new("market");
+    let [asha, ravi] = ["asha", "ravi"].map(|name| enrolled(dir.path(), name, &bank));
+    let shop = Client::find(&Home::open(&ravi.dir).unwrap()).unwrap();
+    let poster: Value = shop.post("/v1/requests", &json!({ "standing": true })).unwrap();
+    let pay = ["pay", poster["uri"].as_str().unwrap(), "--wait", "60", "--amount"];
+    let with = |more: &[&'static str]| [&pay[..], more].concat();
+    asha.json(&with(&["2"]));
+    assert!(String::from_utf8(asha.run(&with(&["2"])).stdout).unwrap().contains("add --key"));
+    assert!(asha.expect_failure(&with(&["3"]), 1).contains("add --key"));
+    for key in ["tea", "tea", "milk"] {
+        asha.json(&with(&["3", "--key", key]));
+    }
+    assert_eq!(asha.json(&["balance"])["left_minor"], 99_200);
 }
 
 #[test]

@@ -31,6 +31,8 @@ use std::path::PathBuf;
 #[derive(Debug, Subcommand)]
 pub(crate) enum AccountCommand {
     /// Open a customer account and print its number.
+    #[command(after_help = r#"Example:
+  hundi-gateway account open "Asha Patil" --currency INR"#)]
     Open {
         /// The customer's name, which is not written to the journal.
         name: String,
@@ -45,6 +47,8 @@ pub(crate) enum AccountCommand {
         why: AuditReason,
     },
     /// Deposit money into an account.
+    #[command(after_help = "Example:
+  hundi-gateway account fund ACCOUNT 500 --slip 1042")]
     Fund {
         /// The account's ID or 12-digit number.
         #[arg(value_parser = account_arg::parse)]

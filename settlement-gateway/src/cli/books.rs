@@ -24,7 +24,9 @@ use hundi_gateway::storage::paths::journal_dir;
 use hundi_gateway_types::dto::books::RecentAudit;
 use hundi_ledger::money::Currency;
 use hundi_node::client::{Client, ClientError, Response};
-use hundi_node::command_line::{EXIT_OK, EXIT_REFUSED, Failure, Report, paragraph, tell};
+use hundi_node::command_line::{
+    EXIT_OK, EXIT_REFUSED, Failure, Report, paragraph, tell, version_line,
+};
 use hundi_node::container;
 use hundi_node::home::{Home, HomeError};
 use hundi_node::money::{parse_currency, show};
@@ -342,7 +344,12 @@ pub(super) fn status(client: &Client) -> Result<Report, Failure> {
     let response: Response<FullStatus> = client.get("/v1/status")?;
     let FullStatus { base: status, mesh, protection, expiring_keys, .. } = &*response;
     let listen: Vec<String> = status.listen.iter().map(SocketAddr::to_string).collect();
-    let mut shown = format!(
+    // Ignore errors: a gateway on an earlier release lacks this route.
+    let upgrade: Option<Upgrade> = client.get("/v1/upgrade").ok();
+    let formats = upgrade.as_ref().map(|it| format!(", journal formats 1 to {}", it.supported));
+    let running = Some((&*response.version, &*response.build)).filter(|it| !it.0.is_empty());
+    let mut shown = version_line(running, &formats.unwrap_or_default());
+    shown += &format!(
         "bank      {}\nnetwork   {}\nepoch     {}\ndigest    {}\nlistening {}\nlinks     {}\nauthors   {}\n\
          accepted  {}\nsettled   {} entries: payments, refunds, limit requests and limit cancellations\n\
          rejected  {}\ncontested {}\nproofs    {}\nfrozen    {}\n",
@@ -389,8 +396,6 @@ pub(super) fn status(client: &Client) -> Result<Report, Failure> {
         Ok(_) | Err(ClientError::Refused { status: 404, .. }) => {}
         Err(error) => add("WARNING   ", &format!("cannot list restore tasks: {error}")),
     }
-    // Ignore errors: a gateway on an earlier release lacks this route.
-    let upgrade: Option<Upgrade> = client.get("/v1/upgrade").ok();
     if let Some(upgrade) = &upgrade {
         add("format    ", &upgrade.format.to_string());
         if let Some(advice) = super::upgrade::advice(upgrade).filter(|_| !status.stopped) {

@@ -16,6 +16,7 @@ mod frames;
 mod from_account;
 mod full_disk;
 mod guide;
+mod help;
 mod interbank;
 mod kubernetes;
 mod logins;

@@ -7,7 +7,8 @@ use std::process::ExitCode;
 
 /// Run and test local networks of hundi devices and gateways.
 #[derive(Debug, Parser)]
-#[command(name = "hundi-testnet", bin_name = "hundi-testnet", version, max_term_width = 100)]
+#[command(name = "hundi-testnet", bin_name = "hundi-testnet", max_term_width = 100)]
+#[command(version = hundi_node::command_line::VERSION)]
 struct Arguments {
     #[command(subcommand)]
     command: Command,

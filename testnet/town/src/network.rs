@@ -41,6 +41,9 @@ pub enum Command {
     /// Start a network of banks and phones, enrolled and funded.
     ///
     /// Runs until Ctrl-C or `down`. Control it from another terminal, by HTTP or on its page.
+    #[command(after_help = "Examples:
+  hundi-testnet up --phones 5 --open
+  hundi-testnet up --banks 2 --villages 2 --boxes 1 --dir my-network")]
     Up(up::UpArgs),
     /// A command for a running network.
     #[command(flatten)]

@@ -18,6 +18,7 @@ use hundi_gateway_types::dto::status::{Fault, FaultRecord, FullStatus, Mesh, Pee
 use hundi_journal::bank::Bank;
 use hundi_ledger::id::{AuthorId, Hash};
 use hundi_ledger::record::item::{Item, Subject};
+use hundi_service::version;
 use std::sync::OnceLock;
 use std::time::UNIX_EPOCH;
 
@@ -99,6 +100,7 @@ async fn status(Call { app, .. }: Call) -> Result<FullStatus, Problem> {
     status.findings = super::doctor::latest(&app);
     status.expiring_keys = super::expiring_keys::of_bank(&app).await?;
     status.keys_changed = have_keys_changed(&app);
+    (status.version, status.build) = (version::VERSION.to_owned(), version::BUILD.to_owned());
     Ok(status)
 }
 

@@ -210,6 +210,12 @@ pub struct FullStatus {
     /// What `doctor` found at its last run, which is every minute.
     #[serde(default)]
     pub findings: Vec<Finding>,
+    /// The gateway's release, such as `0.2.0`. Earlier releases omit it.
+    #[serde(default)]
+    pub version: String,
+    /// The commit of an optimised build, or `debug`.
+    #[serde(default)]
+    pub build: String,
 }
 
 impl FullStatus {
@@ -222,6 +228,8 @@ impl FullStatus {
             expiring_keys: Vec::new(),
             keys_changed: false,
             findings: Vec::new(),
+            version: String::new(),
+            build: String::new(),
         }
     }
 }
@@ -237,6 +245,10 @@ super::extended::extend_schema!(FullStatus, Status, {
     keys_changed: bool,
     /// What `doctor` found at its last run, which is every minute.
     findings: Vec<Finding>,
+    /// The gateway's release, such as `0.2.0`. Earlier releases omit it.
+    version: String,
+    /// The commit of an optimised build, or `debug`.
+    build: String,
 });
 
 /// Something that makes the bank unsafe.
