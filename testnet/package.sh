@@ -55,7 +55,7 @@ work=$(mktemp -d)
 trap 'rm -rf "$work"' EXIT
 mkdir -p "$to"
 
-# begin PROGRAM: what every package has.
+# begin PROGRAM CRATE: what every package has.
 begin() {
     local root=$work/$1
     install -D -m 755 "$programs/$1" "$root/usr/bin/$1"
@@ -69,6 +69,7 @@ begin() {
     install -D -m 644 "$work/manual-$1/_$1" "$root/usr/share/zsh/vendor-completions/_$1"
     install -D -m 644 "$work/manual-$1/$1.fish" "$root/usr/share/fish/vendor_completions.d/$1.fish"
     install -D -m 644 LICENSE "$root/usr/share/doc/$1/copyright"
+    bash testnet/notices.sh "${triple:-$(rustc --print host-tuple)}" --package "$2" >"$root/usr/share/doc/$1/third-party-notices.txt"
 }
 
 # finish PROGRAM DEPENDS DESCRIPTION [RECOMMENDS]
@@ -86,10 +87,11 @@ Section: net
 Priority: optional
 Description: $3
 CONTROL
+    chmod -R u=rwX,go=rX "$root/usr"
     dpkg-deb --root-owner-group --build "$root" "$to/$1_${version}_$arch.deb"
 }
 
-begin hundi
+begin hundi hundi-node
 install -D -m 644 docs/deploy/hundi.service "$work/hundi/usr/lib/systemd/user/hundi.service"
 root=$work/hundi
 install -D -m 644 docs/deploy/hundi-box.service "$root/usr/lib/systemd/system/hundi-box.service"
@@ -124,12 +126,12 @@ install -m 755 /dev/stdin "$root/DEBIAN/postrm" <<'SCRIPT'
 SCRIPT
 finish hundi "libc6 (>= 2.34), libgcc-s1" "pay and get paid with no internet"
 
-begin hundi-gateway
+begin hundi-gateway hundi-gateway
 root=$work/hundi-gateway
 install -d "$root/usr/lib/systemd/system" "$root/usr/lib/sysusers.d" "$root/usr/share/hundi-gateway"
 sed 's,/usr/local/bin/,/usr/bin/,' docs/deploy/hundi-gateway.service >"$root/usr/lib/systemd/system/hundi-gateway.service"
 echo 'u hundi-gateway - "hundi settlement gateway" /var/lib/hundi-gateway' >"$root/usr/lib/sysusers.d/hundi-gateway.conf"
-install -m 644 docs/deploy/{gateway.toml,pgbackrest.conf,postgresql-archive.conf,purge-erased.sql,Caddyfile,nginx.conf} "$root/usr/share/hundi-gateway"
+install -m 644 docs/deploy/{alerts.yml,gateway.toml,pgbackrest.conf,postgresql-archive.conf,purge-erased.sql,Caddyfile,nginx.conf} "$root/usr/share/hundi-gateway"
 install -D -m 755 docs/deploy/hundi-bank.sh "$root/usr/sbin/hundi-bank"
 # The gateway looks for its page beside itself.
 cp -r "$wallet" "$root/usr/share/hundi-gateway/page"

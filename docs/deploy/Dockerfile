@@ -1,5 +1,5 @@
 # Gateway image. Build it from the repository root:
-#   docker build --file docs/deploy/Dockerfile --tag hundi-gateway .
+#   docker build --file docs/deploy/Dockerfile --build-arg HUNDI_BUILD=$(git rev-parse --short=8 HEAD) --tag hundi-gateway .
 # The build needs no secrets and the image contains none. compose.yml runs two gateways; compose.phones.yml mounts the
 # web wallet, which is not included.
 FROM rust:1.95-slim-bookworm AS build
@@ -12,10 +12,13 @@ COPY settlement-gateway settlement-gateway
 # Not built, but Cargo needs every workspace member to be present.
 COPY testnet testnet
 COPY docs/deploy docs/deploy
+# The build's name in --version.
+ARG HUNDI_BUILD
 RUN --mount=type=cache,target=/usr/local/cargo/registry \
     --mount=type=cache,target=/source/target \
     cargo build --release --locked --package hundi-gateway --features otel \
-    && cp target/release/hundi-gateway /usr/local/bin/
+    && cp target/release/hundi-gateway /usr/local/bin/ \
+    && bash testnet/notices.sh "$(rustc --print host-tuple)" --package hundi-gateway --features otel >/third-party-notices.txt
 
 FROM debian:bookworm-slim
 # compose.yml mounts the gateways' shared files at /run/bank and /run/password.
@@ -24,6 +27,7 @@ RUN apt-get update && apt-get install --yes --no-install-recommends ca-certifica
     && useradd --uid 10001 --gid 10001 --no-create-home --home-dir /var/lib/hundi-gateway --shell /usr/sbin/nologin hundi \
     && install --directory --owner hundi --group hundi --mode 700 /var/lib/hundi-gateway /run/bank /run/password
 COPY --from=build /usr/local/bin/hundi-gateway /usr/local/bin/
+COPY --from=build /third-party-notices.txt /usr/share/doc/hundi-gateway/
 USER 10001:10001
 WORKDIR /var/lib/hundi-gateway
 VOLUME /var/lib/hundi-gateway

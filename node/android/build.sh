@@ -165,7 +165,7 @@ build_libraries() {
 
 package() {
     # The libraries are compressed, which halves the download. Android extracts them, so they need no page alignment.
-    (cd "$work" && aapt add app.apk assets/groups.wasm lib/*/*.so >/dev/null)
+    (cd "$work" && aapt add app.apk assets/groups.wasm assets/third-party-notices.txt lib/*/*.so >/dev/null)
     sign
     zipalign -c 4 "$work/hundi.apk"
     fingerprint=$(apksigner verify --print-certs "$work/hundi.apk" |
@@ -235,6 +235,8 @@ fi
 build_libraries 9>&-
 echo "Building groups.wasm"
 bash "$here/tools/groups.sh" "$work/assets" 9>&-
+bash "$root/testnet/notices.sh" aarch64-linux-android,armv7-linux-androideabi,x86_64-linux-android,wasm32-unknown-unknown \
+    --package hundi-android --package hundi-groups >"$work/assets/third-party-notices.txt"
 package
 check_size
 publish

@@ -17,6 +17,14 @@ import { Shortcuts } from "/page/shortcuts.js";
 import { whyLimit } from "/page/why.js";
 import { duration, money, readSum, say, sign } from "/page/words.js";
 
+/** The version and build, for support staff. Installed programs have their licences beside them. */
+function Version() {
+  const [running, setRunning] = useState();
+  useEffect(() => { ask("/v1/version").then(setRunning, () => {}); }, []);
+  return running && html`<p class="soft small">hundi ${running.version} (${running.build})
+    ${!platform.isMeshNode && html` · <a class="soft" href="/page/third-party-notices.txt" target="_blank">${say("licences")}</a>`}</p>`;
+}
+
 /** What can be promised, until when, and how to have more. */
 export function Limit({ own, balance, account, payments, list, cover, isNear, go, look }) {
   const { currency, expiry, left_minor: left, can_pay_in_parts_minor: once, asked_minor: asked } = balance;
@@ -59,6 +67,6 @@ export function Limit({ own, balance, account, payments, list, cover, isNear, go
         ${leads("Village", say("box"), own.boxes.length > 0 && say("box-in-reach"))}
         ${!platform.isLoopback && leads("Notify", say("notify"), say(isNotified() ? "on" : "off"))}
         ${platform.Menu && html`<${platform.Menu} leads=${leads} />`}</div>`}
-      <${RoleChoice} /></div>
+      <${RoleChoice} /><${Version} /></div>
     <${Dock}><${Back} go=${go} /></${Dock}></section>`;
 }

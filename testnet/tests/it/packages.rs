@@ -89,13 +89,21 @@ fn package_upgrade_and_purge_keep_data() {
         assert!(run(Command::new(&installed).arg("--version")).starts_with(program));
         let manual = root.join(format!("usr/share/man/man1/{program}.1.gz"));
         assert!(manual.is_file(), "{}", manual.display());
+        let notices = root.join(format!("usr/share/doc/{program}/third-party-notices.txt"));
+        let notices = fs::read_to_string(notices).unwrap();
+        for part in ["\nsled 0.34", "\nlibp2p 0.", "Academic Free License", "preact, in the web"] {
+            assert!(notices.contains(part), "{program}'s notices lack {part:?}");
+        }
+        assert_eq!(notices.contains("\nwebauthn-rs 0."), program == "hundi-gateway");
     }
     assert_eq!(verify_unit(&root, "system/hundi-gateway.service", &[]), "");
     assert_eq!(verify_unit(&root, "system/hundi-box.service", &[]), "");
     assert_eq!(verify_unit(&root, "user/hundi.service", &["--user"]), "");
     let users = fs::read_to_string(root.join("etc/passwd")).unwrap();
     assert!(users.contains("hundi-gateway") && users.contains("hundi-box"));
-    assert!(root.join("usr/share/hundi-gateway/page/hundi.wasm").is_file());
+    for file in ["hundi.wasm", "third-party-notices.txt"] {
+        assert!(root.join("usr/share/hundi-gateway/page").join(file).is_file(), "{file}");
+    }
 
     // Create data to preserve: a bank, and a device that has made a payment.
     let program = |name: &str| root.join("usr/bin").join(name);

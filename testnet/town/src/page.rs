@@ -83,11 +83,22 @@ fn make_with(dir: &Path, profile: &str, level: Compression) -> Result<()> {
             .map(strip_comments);
         write(&fresh.join(name), script.as_ref().map_or(bytes, String::as_bytes), level)?;
     }
+    write(&fresh.join("third-party-notices.txt"), &notices()?, level)?;
     // Move the finished build into place, so that readers never see a mix of old and new files.
     if dir.exists() {
         fs::remove_dir_all(dir).with_context(|| format!("cannot replace {}", dir.display()))?;
     }
     fs::rename(&fresh, dir).with_context(|| format!("cannot write {}", dir.display()))
+}
+
+/// Returns the licences of the third-party code in the wallet.
+fn notices() -> Result<Vec<u8>> {
+    let mut script = Command::new("bash");
+    script.args([concat!(env!("CARGO_MANIFEST_DIR"), "/../notices.sh"), TARGET]);
+    script.args(MODULES.iter().flat_map(|(package, _)| ["--package", package]));
+    let output = script.stderr(Stdio::inherit()).output().context("cannot start bash")?;
+    ensure!(output.status.success(), "cannot collect the wallet's third-party notices: see above");
+    Ok(output.stdout)
 }
 
 /// Strips indentation and comment lines from JavaScript or CSS, which saves a fifth of the download.

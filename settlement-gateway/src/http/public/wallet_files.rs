@@ -19,6 +19,8 @@ const SERVICE_WORKER: &str = "keeper.js";
 const MANIFEST_PLACEHOLDER: &str = "\"THE SET\"";
 /// Path prefix of the files that are fetched on demand instead of precached.
 const ON_DEMAND_PREFIX: &str = "/page/groups/";
+/// Files that the service worker does not cache by name.
+const UNLISTED: [&str; 2] = ["index.html", "third-party-notices.txt"];
 /// Response header that names the wallet version a file belongs to.
 const VERSION_HEADER: &str = "hundi-page";
 /// Content encodings of the precompressed files with their file suffixes, in order of preference.
@@ -104,7 +106,9 @@ impl Page {
         else {
             return Err(PageError::Incomplete(dir.to_owned()));
         };
-        let names = files.keys().filter(|name| !is_compressed_copy(name) && *name != "index.html");
+        let names = files
+            .keys()
+            .filter(|name| !is_compressed_copy(name) && !UNLISTED.contains(&name.as_str()));
         let names = names.map(|name| format!("/page/{name}"));
         let (later, names): (Vec<String>, Vec<String>) = ["/".to_owned()]
             .into_iter()
