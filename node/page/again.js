@@ -3,6 +3,7 @@
 import { html } from "/page/vendor/preact.js";
 import { Problem } from "/page/codes.js";
 import { beginAgain } from "/page/device.js";
+import { HAD_WALLET } from "/page/join.js";
 import { Back, Dock } from "/page/parts.js";
 import { keepUnanswered } from "/page/wallet.js";
 import { money, say } from "/page/words.js";
@@ -13,7 +14,7 @@ export function Again({ invitation, payments, balance, go }) {
   const waits = payments.filter((it) => it.direction === "in" && it.state === "received").reduce((sum, it) => sum + it.amount_minor, 0);
   const begin = () => {
     keepUnanswered();
-    ["aliases", "contacts", "external-payments", "external-sales", "savings-link"].forEach((key) => localStorage.removeItem(key));
+    ["aliases", "contacts", "external-payments", "external-sales", "savings-link", HAD_WALLET].forEach((key) => localStorage.removeItem(key));
     import("/page/vouchers.js").then((it) => it.forgetVouchers()).finally(() => beginAgain(invitation));
   };
   return html`<section class="screen"><div class="middle"><h1 class="name">${say("again-sure")}</h1><p class="soft">${say("again-why")}</p>

@@ -3,6 +3,7 @@
 import { html, useEffect, useState } from "/page/vendor/preact.js";
 import { ask, brought, openHere, stay } from "/page/device.js";
 import { Copy, Problem, Scanner, orderIn } from "/page/codes.js";
+import { storage } from "/page/fallback-storage.js";
 import { toNext } from "/page/languages.js";
 import { go } from "/page/navigation.js";
 import { Bar, Dock, Seal, Sum } from "/page/parts.js";
@@ -12,6 +13,9 @@ import { clock, date, has, language, say, switchLanguage } from "/page/words.js"
 
 /** The enrolment can arrive through the mesh before the join response, which brings the digits. */
 export let isJoining = false;
+
+/** A browser that deletes the wallet's files may keep `localStorage`. */
+export const HAD_WALLET = "had-wallet";
 
 /** Why a device does not answer, and what to do. */
 export function Unusable({ state, detail }) {
@@ -105,9 +109,10 @@ export function Join({ own, invitation, isPrivate, look, redraw }) {
         ${trouble}${typed}${unsafe ? html`<${RoleChoice} />` : html`<p class="lead">${say("first")}</p>`}</div>
       <${Dock}>${unsafe ? html`<button class="or" disabled=${busy} onClick=${join}>${say("join-anyway")}</button>` : [true, false].map(joinAs)}</${Dock}></section>`;
   }
+  const welcome = storage.getItem(HAD_WALLET) ? "wallet-deleted" : "welcome";
   const order = orderIn(brought.request ?? "");
   const counter = brought.request && !platform.isMeshNode && html`<a class="do" href=${order ? `/checkout/${order[2]}` : `/counter#/pay/${encodeURIComponent(brought.request)}`}>${say("at-counter")}</a>`;
-  return html`<section class="screen"><div class="cover">${top}<div class="hello"><p class="name">${say("welcome")}</p><p>${say("welcome-why")}</p>
+  return html`<section class="screen"><div class="cover">${top}<div class="hello"><p class="name">${say(welcome)}</p><p>${say(`${welcome}-why`)}</p>
       ${brought.request && unsafe === "tab" && html`<p>${say("welcome-icon")}</p>`}</div></div>
     <div class="body">${trouble}${counter}</div><${Scanner} read=${read} begin=${say("scan-invitation")} /></section>`;
 }

@@ -8,10 +8,11 @@ import { useClaims } from "/page/claims.js";
 import { useBank } from "/page/credited.js";
 import { Detail, Refund } from "/page/detail.js";
 import { ask, table } from "/page/device.js";
+import { storage } from "/page/fallback-storage.js";
 import { familyFeature, offlineFeature, useFamily } from "/page/family.js";
 import { tendGroups } from "/page/groups.js";
 import { Home } from "/page/home.js";
-import { Digits } from "/page/join.js";
+import { Digits, HAD_WALLET } from "/page/join.js";
 import { Lock } from "/page/lock.js";
 import { go } from "/page/navigation.js";
 import { Online } from "/page/online.js";
@@ -95,6 +96,7 @@ export function Joined({ known, device, at, look, isShown }) {
   useEffect(() => { if (known?.own?.online && !known.own.digits) import("/page/notify.js").then(async (it) => it.keepNotified(), () => {}); }, [known?.own?.online, language]);
   useEffect(() => { if (device.state === "open" && known?.own?.joined) callBoxes(); }, [device, known?.own?.joined]);
   useEffect(() => { if (known?.own?.joined) tendGroups(); }, [known?.own?.joined]);
+  useEffect(() => { if (known?.own?.joined) storage.setItem(HAD_WALLET, "yes"); }, [known?.own?.joined]);
   useEffect(() => learn(bank.account?.box), [bank.account?.box]);
   useEffect(() => {
     // On a table another phone's code is held to this one's camera.

@@ -89,7 +89,7 @@ pub enum DeferReason {
     /// The grant has expired, by the payee's clock.
     #[error(
         "the payer's offline limit had expired, or the payee's clock is wrong. The bank will \
-         decide this payment: do not pay again"
+         decide this payment: it must not be paid again"
     )]
     Expired = 4,
     /// Too many of the payer's earlier entries are unsettled, or one that the payee holds conflicts
@@ -111,7 +111,7 @@ pub enum DeferReason {
     /// The payment request has expired.
     #[error(
         "the request had expired, or the clock of one of the two phones is wrong. The bank \
-         will decide this payment: do not pay again"
+         will decide this payment: it must not be paid again"
     )]
     RequestExpired = 8,
     /// The entry pays another payee, or is of a kind that has no payee.

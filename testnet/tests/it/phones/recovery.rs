@@ -74,6 +74,26 @@ fn customer_replaces_wiped_wallet_without_staff() {
 
 #[test]
 #[ignore = "browser: needs chromium, page"]
+fn wallet_says_when_the_browser_has_deleted_its_files() {
+    let (bank, driver) = (Counter::open().unwrap(), Driver::start().unwrap());
+    let phone = bank.welcome(&driver, "Asha", false).unwrap();
+    phone.press("More").unwrap();
+    phone.sees(&format!("hundi {} (", env!("CARGO_PKG_VERSION"))).unwrap();
+    phone.run("document.querySelector('a[href$=\".txt\"]').scrollIntoView()").unwrap();
+    save_screenshot(&phone, "version");
+    let origin = format!("http://{}", bank.people().unwrap());
+    phone.go(&format!("{origin}/page/third-party-notices.txt")).unwrap();
+    phone.sees("automerge 0.").unwrap();
+    let files = serde_json::json!({ "origin": origin, "storageTypes": "file_systems" });
+    phone.command("Storage.clearDataForOrigin", &files).unwrap();
+    phone.go(&origin).unwrap();
+    phone.sees("This phone has lost your wallet").unwrap();
+    phone.sees("Scan or type your recovery code").unwrap();
+    save_screenshot(&phone, "wallet-deleted");
+}
+
+#[test]
+#[ignore = "browser: needs chromium, page"]
 fn recovery_code_is_offered_until_it_is_kept() {
     let (bank, driver) = (Counter::open().unwrap(), Driver::start().unwrap());
     let phone = bank.welcome(&driver, "Asha", false).unwrap();
