@@ -102,6 +102,7 @@ build_semver_checks() {
 # With the features of the whole workspace, so that it reuses the dependencies of the current build.
 build_previous_release() {
     previous_cargo "$1/source" build --locked --workspace --bin hundi --bin hundi-gateway --bin hundi-town
+    "$1/source/target/debug/hundi-town" page --quick "$1/page"
     mv "$1"/source/target/debug/{hundi,hundi-gateway,hundi-town} "$1"
     rm -rf "$1/source"
 }
@@ -196,7 +197,10 @@ for need; do
     python-client) python_tool python-client --no-warn-conflicts "${PYTHON_CLIENT[@]}" ;;
     typescript-client) npm_tool typescript-client "${TYPESCRIPT_CLIENT[@]}" ;;
     semver-checks) tool cargo-semver-checks "$SEMVER_CHECKS_VERSION" build_semver_checks ;;
-    previous-release) tool previous-release "$PREVIOUS_RELEASE" build_previous_release ;;
+    previous-release)
+        rust_target wasm32-unknown-unknown
+        tool previous-release "$PREVIOUS_RELEASE page" build_previous_release
+        ;;
     rust-linters)
         cargo clippy --version >/dev/null 2>&1 || rustup component add clippy
         cargo fmt --version >/dev/null 2>&1 || rustup component add rustfmt

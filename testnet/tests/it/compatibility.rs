@@ -3,6 +3,7 @@
 
 pub(crate) mod network;
 mod outage;
+mod upgrade_drill;
 
 use hundi_kit::init_banks;
 use hundi_ledger::seal::SealingSecret;

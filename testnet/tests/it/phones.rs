@@ -24,8 +24,8 @@ mod scenarios;
 mod start;
 mod statements;
 mod tills;
-mod updates;
-mod village;
+pub(crate) mod updates;
+pub(crate) mod village;
 mod vouchers;
 
 use hundi_kit::wait::until;
@@ -95,7 +95,7 @@ pub(crate) fn paste(window: &Window<'_>, text: &str) {
 
 /// Waits until the service worker has cached the wallet for offline use, which may take longer than
 /// joining.
-fn wait_until_cached(phone: &Window<'_>) {
+pub(crate) fn wait_until_cached(phone: &Window<'_>) {
     let is_kept =
         "return navigator.serviceWorker.getRegistration().then((it) => Boolean(it?.active))";
     phone.until(|| Ok(phone.run(is_kept)? == true), "a page that is kept").unwrap();

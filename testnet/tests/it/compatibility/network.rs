@@ -1,7 +1,7 @@
 //! Gateways and devices of either release, as real processes on loopback. Responses are read as plain JSON, because the current
 //! API types need not parse those of the previous release.
 
-use hundi_kit::files::{configure, write_stub_wallet};
+use hundi_kit::files::{configure, copy_dir, write_stub_wallet};
 use hundi_kit::{Node, staff};
 use hundi_testnet::harness::tcp_proxy::Road;
 use hundi_testnet::town::expect::wait_until;
@@ -66,6 +66,12 @@ impl Bank {
         )
     }
 
+    /// Like [`Self::create`], with the web wallet that lies beside the gateway's program.
+    pub(crate) fn create_with_wallet(root: &Path, release: Release) -> Self {
+        let node = release.gateway(root.join("bank")).init_bank("North", &[]).unwrap();
+        Self::launch(node, 1, own_address(), None)
+    }
+
     /// Starts the gateway of an initialised directory.
     pub(crate) fn start(
         node: Node,
@@ -75,6 +81,10 @@ impl Bank {
     ) -> Self {
         configure(&node.dir, &write_stub_wallet(&node.dir.with_extension("page")).unwrap())
             .unwrap();
+        Self::launch(node, number, mesh, peer)
+    }
+
+    fn launch(node: Node, number: u16, mesh: SocketAddr, peer: Option<SocketAddr>) -> Self {
         let public = Uplink::new(own_address());
         let mut args = vec![
             "--no-mdns".to_owned(),
@@ -90,12 +100,34 @@ impl Bank {
     /// Stops the gateway, and starts the gateway binary of `release` on the same directory and
     /// addresses.
     pub(crate) fn restart_as(&mut self, release: Release) {
-        self.node.program = release.programs().gateway;
+        self.install(release);
         self.restart();
     }
 
-    fn restart(&mut self) {
+    pub(crate) fn install(&mut self, release: Release) {
+        self.node.program = release.programs().gateway;
+    }
+
+    pub(crate) fn stop(&mut self) {
         self.process.stop().unwrap();
+    }
+
+    /// Starts a stopped gateway on the system's clock.
+    pub(crate) fn start_again(&mut self) {
+        self.process = start(&self.node, &self.args);
+    }
+
+    pub(crate) fn node(&self) -> &Node {
+        &self.node
+    }
+
+    /// Connects or disconnects all web wallets and invited devices.
+    pub(crate) fn set_public_open(&self, is_open: bool) {
+        self.public.set_open(is_open);
+    }
+
+    fn restart(&mut self) {
+        self.stop();
         self.process = start(&self.node, &self.with_clock(&self.args));
     }
 
@@ -208,6 +240,17 @@ impl Device {
         self.process.stop().unwrap();
         self.node.program = release.programs().hundi;
         self.process = start(&self.node, &bank.with_clock(&self.args));
+    }
+
+    /// Starts a second device from a copy of this one's directory, as a double spender would.
+    pub(crate) fn copy(&mut self, name: &str) -> Self {
+        self.process.stop().unwrap();
+        let node = Node::new(&self.node.program, self.node.dir.with_file_name(name));
+        copy_dir(&self.node.dir, &node.dir).unwrap();
+        self.process = start(&self.node, &self.args);
+        let address = own_address();
+        let (args, uplink) = (run_args(Some(address)), Rc::clone(&self.uplink));
+        Self { process: start(&node, &args), node, args, name: name.to_owned(), address, uplink }
     }
 
     pub(crate) fn command(&self, args: &[&str]) -> Value {

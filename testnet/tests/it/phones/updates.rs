@@ -25,10 +25,24 @@ fn fetch_next(bank: &mut Counter, phone: &Window<'_>) {
     copy_dir(&paths::page().unwrap(), &page).unwrap();
     edit_page_file(&page.join("words/en.json"), |it| it.replace("Pay somebody", "Pay someone"));
     bank.serve(&page).unwrap();
+    download_update(phone);
+    assert!(phone.text().unwrap().contains("Pay somebody"), "it changes under somebody's hands");
+}
+
+fn download_update(phone: &Window<'_>) {
     let found = "return navigator.serviceWorker.getRegistration().then((it) => it.update()).then(() => true, () => false)";
     phone.until(|| Ok(phone.run(found)? == true), "the page's next version").unwrap();
     phone.until(|| Ok(phone.run(HAS_WAITING_WORKER)? == true), "a version that waits").unwrap();
-    assert!(phone.text().unwrap().contains("Pay somebody"), "it changes under somebody's hands");
+}
+
+/// Downloads the version that the bank serves, and opens the wallet again to activate it.
+pub(crate) fn install_and_reload(phone: &Window<'_>) {
+    download_update(phone);
+    phone.run("document.body.replaceChildren(); location.reload()").unwrap();
+    phone.sees("Pay somebody").unwrap();
+    wait_for_activation(phone);
+    let is_running = "return import('/page/device.js').then((it) => it.ask('/v1/version')).then(() => true, () => false)";
+    phone.until(|| Ok(phone.run(is_running).is_ok_and(|it| it == true)), "the update").unwrap();
 }
 
 /// Waits until the new service worker is active. A badly timed request keeps the old one running,

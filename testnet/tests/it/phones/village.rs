@@ -20,10 +20,10 @@ use std::os::fd::AsFd;
 use std::process::Command;
 
 /// IP addresses for the village hubs: two private ones, and one that is not private.
-pub(super) const BOXES: [&str; 3] = ["10.77.0.1", "10.77.0.3", "192.0.2.1"];
+pub(crate) const BOXES: [&str; 3] = ["10.77.0.1", "10.77.0.3", "192.0.2.1"];
 
 /// Two linked network namespaces, one for phones and one for village hubs. Deleted on drop.
-pub(super) struct Namespaces([String; 2]);
+pub(crate) struct Namespaces([String; 2]);
 
 fn ip(arguments: &str) -> String {
     let output = Command::new("ip").args(arguments.split_whitespace()).output().unwrap();
@@ -34,7 +34,7 @@ fn ip(arguments: &str) -> String {
 
 impl Namespaces {
     /// Creates the namespaces, and runs the test closure in the phones' namespace.
-    pub(super) fn run(test: &str, play: impl FnOnce(&Self) + Send) {
+    pub(crate) fn run(test: &str, play: impl FnOnce(&Self) + Send) {
         let street = Self([0, 1].map(|side| format!("hundi-{test}-{}-{side}", std::process::id())));
         let [phones, boxes] = &street.0;
         for name in &street.0 {
@@ -67,7 +67,7 @@ impl Namespaces {
         std::thread::scope(|scope| scope.spawn(there).join().unwrap())
     }
 
-    pub(super) fn at_box<T: Send>(&self, work: impl FnOnce() -> anyhow::Result<T> + Send) -> T {
+    pub(crate) fn at_box<T: Send>(&self, work: impl FnOnce() -> anyhow::Result<T> + Send) -> T {
         self.run_in(1, work).unwrap()
     }
 }
