@@ -24,3 +24,13 @@ fn data_from_earlier_releases_opens_unchanged_and_accepts_payments() {
         world::World::unpack(&release).holds(&[]);
     }
 }
+
+/// With `KEEP=DIR`, this records the fixtures of a new release.
+#[test]
+#[ignore = "long: needs xz"]
+fn data_from_this_release_opens_unchanged_and_accepts_payments() {
+    let temporary = tempfile::tempdir().unwrap();
+    let release = std::env::var_os("KEEP").map_or(temporary.path().into(), PathBuf::from);
+    world::World::record(&release);
+    world::World::unpack(&release).holds(&[]);
+}

@@ -121,6 +121,31 @@ impl Running {
     }
 }
 
+/// Writes a new release's list: `lines`, the documented routes and settings, and all earlier lists.
+fn record(release: &Path, mut lines: BTreeSet<String>) {
+    for section in include_str!("../../../../docs/reference/routes.md").split("\n## ") {
+        let program = match section.lines().next() {
+            Some("Admin API") => "hundi-gateway",
+            Some("Device API") => "hundi",
+            _ => continue,
+        };
+        let routes = section.lines().filter_map(|it| it.strip_prefix("|`")?.split('`').next());
+        for route in routes.filter(|it| it.starts_with("GET ") || it.starts_with("POST ")) {
+            let parts = route.split('/').map(|it| if it.starts_with('{') { "X" } else { it });
+            lines.insert(format!("{} ({program})", Vec::from_iter(parts).join("/")));
+        }
+    }
+    let settings = include_str!("../../../../docs/deploy/gateway.toml").lines();
+    let names = settings.filter_map(|it| Some(it.trim_start_matches('#').split_once(" = ")?.0));
+    lines.extend(names.filter(|it| !it.contains(' ')).map(|name| format!("setting {name}")));
+    for earlier in super::releases("surface.txt") {
+        let earlier = std::fs::read_to_string(earlier.join("surface.txt")).unwrap();
+        lines.extend(earlier.lines().map(str::to_owned));
+    }
+    let text: String = lines.into_iter().map(|line| line + "\n").collect();
+    std::fs::write(release.join("surface.txt"), text).unwrap();
+}
+
 #[test]
 fn released_commands_routes_and_settings_still_exist() {
     let binaries = Binaries::find().unwrap();
@@ -133,6 +158,9 @@ fn released_commands_routes_and_settings_still_exist() {
         ("hundi-testnet", judges),
     ] {
         commands(program, &mut Vec::new(), &mut named);
+    }
+    if let Some(release) = std::env::var_os("KEEP") {
+        record(Path::new(&release), named.clone());
     }
     let dir = tempfile::tempdir().unwrap();
     let running = Running::start(dir.path());

@@ -1,6 +1,7 @@
 //! Opens a bank and its devices as an earlier release stored them. Balances and payment histories
 //! must be unchanged, and new payments must settle.
 
+use crate::terminal::Terminal;
 use hundi_kit::Node;
 use hundi_kit::wait::until;
 use hundi_testnet::town::process::{Process, first_listening};
@@ -73,6 +74,23 @@ impl World {
         let expected = std::fs::read(release.join("world.json")).unwrap();
         let expected = serde_json::from_slice(&expected).unwrap();
         Self { dir, expected }
+    }
+
+    /// Runs the demo, and stores its bank, four devices and their state as fixtures in `release`.
+    pub(crate) fn record(release: &Path) {
+        let dir = tempfile::tempdir().unwrap();
+        Terminal::new(dir.path()).run("hundi-town demo --dir world");
+        let world = Self { dir, expected: Value::Null };
+        for (at, Node { dir, .. }) in world.devices().into_iter().enumerate() {
+            if at >= 3 && !dir.to_str().unwrap().ends_with("mallory") {
+                std::fs::remove_dir_all(dir).unwrap();
+            }
+        }
+        std::fs::write(release.join("world.json"), world.look(&[]).to_string()).unwrap();
+        let mut tar = Command::new("tar");
+        tar.args(["--exclude=*.log", "-cJf"]).arg(release.join("world.tar.xz"));
+        tar.arg("-C").arg(world.dir.path()).args(["world/bank", "world/devices"]);
+        assert!(tar.status().unwrap().success());
     }
 
     fn bank(&self) -> Node {
