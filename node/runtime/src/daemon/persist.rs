@@ -2,7 +2,7 @@
 //! reports the latest durable batch number to the event loop. It compacts the store in between.
 
 use super::storage_adapter::STATE_SUBJECT;
-use crate::store::{CommitError, Store, Write};
+use crate::store::{CommitError, ReadError, Store, Write};
 use hundi_engine::{SUMMARIES_MARKER_KEY, is_outbox_key, is_summary_key};
 use std::collections::HashSet;
 use std::sync::Arc;
@@ -57,11 +57,23 @@ fn run(
     mut inbox: mpsc::Receiver<Batch>,
     outbox: &mpsc::Sender<Report>,
 ) -> Result<(), CommitError> {
-    let (mut written, mut writes) = (0, Vec::new());
+    let (mut written, mut writes, mut compacts) = (0, Vec::new(), true);
     loop {
-        while !inbox.is_closed() && (inbox.is_empty() || written >= BYTES_PER_COMPACTION) {
+        while compacts
+            && !inbox.is_closed()
+            && (inbox.is_empty() || written >= BYTES_PER_COMPACTION)
+        {
             written = written.saturating_sub(BYTES_PER_COMPACTION);
-            if !store.compact_if_needed()? {
+            let has_more = match store.compact_if_needed() {
+                // The damage may be in obsolete data, and would stop the daemon at every start.
+                Err(CommitError::Read(error @ ReadError::Corrupt { .. })) => {
+                    tracing::error!(%error, "the store is damaged, and is no longer compacted");
+                    compacts = false;
+                    false
+                }
+                result => result?,
+            };
+            if !has_more {
                 written = 0;
                 break;
             }
@@ -177,6 +189,28 @@ mod tests {
             thread::yield_now();
         }
         assert_eq!(store.values(STATE_SUBJECT).unwrap().len(), 201);
+    }
+
+    #[test]
+    fn damaged_obsolete_data_does_not_stop_commits() {
+        let dir = tempfile::tempdir().unwrap();
+        let store = open(&dir);
+        for round in 0..200 {
+            store.commit(&[put(b"hot", 2_000), put(&[round], 10)]).unwrap();
+        }
+        drop(store);
+        let files =
+            std::fs::read_dir(dir.path().join("segments")).unwrap().map(|it| it.unwrap().path());
+        let first = files.filter(|it| it.extension() == Some("segment".as_ref())).min().unwrap();
+        let mut bytes = std::fs::read(&first).unwrap();
+        let obsolete = bytes.windows(1_000).position(|it| it == [7; 1_000]).unwrap();
+        bytes[obsolete] = 0;
+        std::fs::write(&first, bytes).unwrap();
+        let (batches, mut reports) = start(open(&dir));
+        for number in 1..=1_000 {
+            batches.blocking_send((number, vec![put(b"log", 2_000)])).unwrap();
+            assert!(matches!(reports.blocking_recv(), Some(Report::Durable(it)) if it == number));
+        }
     }
 
     #[test]
