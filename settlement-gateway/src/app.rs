@@ -314,7 +314,7 @@ async fn initialise(
         None => Ok(Vec::new()),
     };
     let signed = signed.unwrap_or_default();
-    let prepared = prepare(&bank, loaded.certificates, copied, (&intake, signed)).await;
+    let prepared = prepare(&bank, loaded.certificates.clone(), copied, (&intake, signed)).await;
     if let Err(BuildError::LateCertificate(InstallError::Bound { number, .. })) = &prepared {
         withdraw(&home, *number)?;
     }
@@ -360,6 +360,7 @@ async fn initialise(
     let member_rails = external::members::rails(service.domain(), &service.state.bank_name);
     service.rails.rails.extend(member_rails);
     external::rails::log_warnings(&service.rails);
+    service.domain::<resume::StartupCertificates>().0.get_or_init(|| loaded.certificates);
     let shared = Arc::new(service);
     if operations.is_some() {
         shared.flush.set_written(0);

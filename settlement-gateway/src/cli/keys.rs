@@ -3,9 +3,12 @@
 use super::run::SettingsArgs;
 use anyhow::anyhow;
 use clap::{Subcommand, ValueEnum};
+use hundi_gateway::dto::upgrade::Upgrade;
 use hundi_gateway::keys::certificates::{self, Certified, CertifyError, Request, Role};
 use hundi_gateway::keys::{self, KeysError, Rotated};
+use hundi_journal::event::AGEING_FORMAT;
 use hundi_ledger::record::certificate::{Certificate, ROLE_ISSUE, ROLE_SETTLE};
+use hundi_node::client::Client;
 use hundi_node::command_line::{Failure, Report};
 use hundi_node::home::Home;
 use serde_json::{Value, json};
@@ -86,6 +89,7 @@ pub(super) fn execute(dir: &Path, command: KeyCommand) -> Result<Report, Failure
                     return Ok(Report::new(shown, json!({ "sealing_key": key.to_string() })));
                 }
             };
+            check_no_pending_retirement(&home)?;
             let rotated = keys::rotate(&home, &settings.access, role, *overlap);
             match rotated.map_err(certify_failure)? {
                 Rotated::Certified(certified) => Ok(install_report(&[certified])),
@@ -135,6 +139,14 @@ fn retire(home: &Home, number: u16, sources: SettingsArgs) -> Result<Report, Fai
             [&***stolen],
         ));
     }
+    check_no_pending_retirement(home)?;
+    let upgrade = Client::find(home).ok().and_then(|it| it.get::<Upgrade>("/v1/upgrade").ok());
+    if upgrade.is_some_and(|it| it.format < AGEING_FORMAT) {
+        return Err(Failure::refused(anyhow!(
+            "this journal format cannot sign records again, so phones could not pay offline: \
+             update every gateway, and run `upgrade` first"
+        )));
+    }
     let retired = keys::retire(home, &settings.access, stolen.key, RESTART_WITHIN);
     if let Rotated::Requested(request, path) = retired.map_err(certify_failure)? {
         return Ok(request_report(&request, &path));
@@ -146,6 +158,23 @@ fn retire(home: &Home, number: u16, sources: SettingsArgs) -> Result<Report, Fai
         shown.to_owned(),
         after.iter().filter(|it| it.is_retired() || !before.contains(it)).map(|it| &***it),
     ))
+}
+
+/// Refuses to replace a request to the offline root that retires a key, which would stay valid.
+fn check_no_pending_retirement(home: &Home) -> Result<(), Failure> {
+    let path = home.dir().join(certificates::REQUEST_FILE);
+    let Ok(request) = Request::read(&path) else { return Ok(()) };
+    let installed = certificates::load_installed(home).map_err(failure)?;
+    let is_valid = |number| installed.iter().any(|it| it.number == number && !it.is_retired());
+    match request.drafts.iter().find(|it| it.is_retired() && is_valid(it.number)) {
+        None => Ok(()),
+        Some(draft) => Err(Failure::refused(anyhow!(
+            "the retirement of certificate {} is still waiting in {}: `key certify` and \
+             `key install` it first, or delete that file to cancel it",
+            draft.number,
+            path.display()
+        ))),
+    }
 }
 
 /// Formats a certificate request's keys and the steps for signing it with the offline root key.

@@ -1,6 +1,7 @@
 //! Background job that signs records again after a key rotation ([`hundi_journal::rotation`]). Keys
 //! change only at a start, so it ends once no record is stale.
 
+use hundi_gateway_operations::system::resume;
 use hundi_gateway_service::Service;
 use hundi_gateway_service::error::Problem;
 use hundi_journal::bank::Bank;
@@ -14,15 +15,27 @@ use std::sync::Arc;
 use std::time::Duration;
 
 const RETRY_INTERVAL: Duration = Duration::from_secs(10);
+const HALT_POLL_INTERVAL: Duration = Duration::from_secs(1);
 
 /// Devices per unit of work. Payments run between two.
 const PAGE_DEVICES: usize = 32;
 
 pub(crate) async fn run(app: Arc<Service>) {
+    if is_halted(&app).await {
+        while is_halted(&app).await {
+            tokio::time::sleep(HALT_POLL_INTERVAL).await;
+        }
+        // Another gateway may have resumed the bank.
+        resume::install_certificates(&app).await;
+    }
     while let Err(problem) = sign_all(&app).await {
         tracing::warn!(?problem, "cannot sign records under the new keys yet; will retry");
         tokio::time::sleep(RETRY_INTERVAL).await;
     }
+}
+
+async fn is_halted(app: &Service) -> bool {
+    app.bank.ask(|bank| bank.fault().is_some()).await.unwrap_or(true)
 }
 
 async fn sign_all(app: &Service) -> Result<(), Problem> {

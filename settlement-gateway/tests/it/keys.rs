@@ -254,3 +254,44 @@ fn one_role_rotates_without_limit() {
     let retired = retired.as_array().unwrap().iter().rfind(|it| it["retired"] == true).cloned();
     assert_eq!(retired.unwrap()["number"], loaded.issue_certificate, "so is it retired");
 }
+
+#[test]
+fn pending_retirement_is_not_replaced_by_another_request() {
+    let parent = tempfile::tempdir().unwrap();
+    let (dir, root) = (parent.path().join("bank"), parent.path().join("root"));
+    init(&dir);
+    hundi_kit::files::copy_dir(&dir, &root).unwrap();
+    std::fs::remove_file(dir.join("keys/root")).unwrap();
+    let [request, signed] = ["request", "signed"].map(|it| dir.join(it).display().to_string());
+    for number in ["1", "2"] {
+        json(&dir, &["key", "retire", number]);
+        for other in [["key", "retire", "2"], ["key", "rotate", "settle"]] {
+            fails(&dir, &other, 1, &format!("retirement of certificate {number} is still waiting"));
+        }
+        json(&root, &["key", "certify", &request, &signed]);
+        json(&dir, &["key", "install", &signed]);
+    }
+    let listed = json(&dir, &["key", "list"])["certificates"].take();
+    assert_eq!([0, 1].map(|it| listed[it]["retired"] == true), [true; 2]);
+}
+
+#[test]
+fn retirement_during_a_halt_takes_effect_when_the_bank_resumes() {
+    let parent = tempfile::tempdir().unwrap();
+    let (dir, copy) = (parent.path().join("bank"), parent.path().join("copy"));
+    init(&dir);
+    let process = spawn(&dir);
+    let (mut payer, _) = open(&connect(&dir), "Asha", 1, 1_000, 500);
+    let (payee, _) = open(&connect(&dir), "Ravi", 2, 1_000, 500);
+    assert_eq!(pay_and_hear(&dir, &mut payer, &payee), 2);
+    assert_eq!(process.terminate().unwrap(), Some(0));
+    // A copy of a bank starts halted.
+    hundi_kit::files::copy_dir(&dir, &copy).unwrap();
+    let process = spawn(&copy);
+    assert_eq!(connect(&copy).read("/v1/status")["stopped"], true);
+    assert_eq!(process.terminate().unwrap(), Some(0));
+    json(&copy, &["key", "retire", "2"]);
+    let _process = spawn(&copy);
+    json(&copy, &["resume"]);
+    assert_eq!(pay_and_hear(&copy, &mut payer, &payee), 3);
+}

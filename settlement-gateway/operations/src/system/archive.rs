@@ -12,10 +12,13 @@ const POLL_INTERVAL: Duration = Duration::from_secs(5);
 const PAGE_GRANTS: usize = 4_096;
 
 pub async fn run(app: Arc<Service>) {
+    let mut has_failed = false;
     loop {
-        if let Err(problem) = archive_grants(&app).await {
-            tracing::debug!(?problem, "cannot archive ended grants; will retry");
+        let problem = archive_grants(&app).await.err();
+        if let Some(problem) = problem.as_ref().filter(|_| !has_failed) {
+            tracing::warn!(?problem, "cannot archive ended grants; will retry");
         }
+        has_failed = problem.is_some();
         if let Err(problem) = compact(&app).await {
             tracing::warn!(?problem, "cannot compact the journal; will retry");
         }

@@ -17,6 +17,21 @@ use hundi_gateway_types::dto::staff::Role::Admin;
 use hundi_gateway_types::dto::status::{self, Resume};
 use hundi_journal::input::Input;
 use hundi_node_runtime::api::openapi::describe_operation;
+use std::sync::OnceLock;
+
+/// The encoded certificates that this gateway started with. A halted bank installs them only when it
+/// resumes.
+#[derive(Debug, Default)]
+pub struct StartupCertificates(pub OnceLock<Vec<Vec<u8>>>);
+
+/// Installs those of the [`StartupCertificates`] that the journal lacks.
+pub async fn install_certificates(app: &Service) {
+    for record in app.domain::<StartupCertificates>().0.get().into_iter().flatten().cloned() {
+        if let Err(error) = app.bank.handle(vec![Input::InstallCertificate { record }]).await {
+            tracing::error!(?error, "cannot install a certificate: restart the gateway");
+        }
+    }
+}
 
 pub fn commands() -> Vec<Command> {
     vec![
@@ -95,6 +110,7 @@ pub(crate) async fn resume(
         app.with_db(stale_marker::accept_loss).await?;
     }
     app.bank.handle(vec![Input::Resume]).await?;
+    install_certificates(&app).await;
     upgrade::upgrade_if_safe(&app).await;
     Ok(Done {})
 }

@@ -53,6 +53,7 @@ fn old_journal_format_blocks_escrow_but_allows_deposits() {
     );
     assert_eq!(known_fields(&run(&["hold", "list"]), &stored["holds"]), stored["holds"]);
     assert!(matches!(take(), Err(ClientError::Refused { status: 503, .. })));
+    assert!(gateway.run(&["key", "retire", "1"]).unwrap_err().to_string().contains("`upgrade`"));
     let large = client.post::<Value>("/v1/risk/large", &json!({ "action": "hold" }));
     assert!(matches!(large, Err(ClientError::Refused { status: 503, .. })));
     run(&["account", "fund", shop.as_str().unwrap(), "5"]);
