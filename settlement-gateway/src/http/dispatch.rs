@@ -148,6 +148,15 @@ async fn run_admin_command(
         }
         done
     });
+    // A grant has no ledger reference, so a retry under another key needs the first response.
+    let work: replay::Work = match shared.filter(|_| command.path == "/v1/grants") {
+        Some(it) => Box::pin(replay::once(
+            Arc::clone(&app),
+            KeyedRequest { id: it.fingerprint, ..it },
+            work,
+        )),
+        None => work,
+    };
     Ok(Reply::from(match keyed {
         Some(keyed) => replay::once(app, keyed, work).await?,
         None => work.await?,

@@ -3,7 +3,7 @@
 use crate::client::Api;
 use crate::desk::{agree, deed, member};
 use crate::events::text;
-use crate::gateway::{DAY, Setup, advance, balance};
+use crate::gateway::{DAY, Setup, advance, balance, open};
 use serde_json::json;
 
 /// Opens an account, and returns it with the path of its deposits.
@@ -58,5 +58,20 @@ fn api_key_is_limited_per_day_and_its_replacement_pays_once() {
         advance(bank, 2 * DAY);
         assert_eq!([fund(&old, "2", &to_ravi), fund(&old, "3", &to_ravi)], [200, 200]);
         assert_eq!([balance(bank, &asha), balance(bank, &ravi)], [6_000, 12_000]);
+    });
+}
+
+#[test]
+fn grant_retried_under_a_replacement_key_is_issued_once() {
+    Setup::with_settings(&[]).run(|bank, _| {
+        let (phone, account) = open(bank, "Asha", 11, 1_000, 100);
+        let grant =
+            json!({ "account": account, "author": phone.author.to_string(), "limit_minor": 200 });
+        let rights = json!({ "name": "Core", "rights": ["manage", "take_payments", "pay_out"] });
+        let issue = |id| {
+            let key = bank.with_token(text(&bank.ok("/v1/keys", &rights)["secret"]));
+            key.move_by(id, "/v1/grants", &grant).1["serial"].take()
+        };
+        assert_eq!(["a", "a", "b"].map(issue), [2, 2, 3]);
     });
 }

@@ -111,7 +111,7 @@ impl Share {
     pub fn refusal(&self) -> Problem {
         let max = show(self.max_minor, self.currency);
         let detail = format!(
-            "this API key may move {max} a day, and this would exceed it. Nothing was posted: retry tomorrow, or have the operator raise `api_key_day_max`"
+            "this API key may move {max} a day, and this would exceed it. This attempt posted nothing, but an earlier one may have: repeat it unchanged tomorrow, or have the operator raise `api_key_day_max`"
         );
         Problem::forbidden(detail).with_code(ErrorCode::NotAllowed)
     }
