@@ -7,6 +7,7 @@ use crate::counter::customer;
 use crate::events::{all, text};
 use crate::gateway::{balance, open, until};
 use hundi_gateway::base::clock::Clock;
+use hundi_gateway_runtime::recovery::encrypted;
 use hundi_kit::files::write_stub_wallet;
 use hundi_kit::process::Process;
 use serde_json::{Value, json};
@@ -268,7 +269,8 @@ impl Restored {
         }
         let mut line = line.replace("/mnt/backup/bank", self.path("backup").to_str().unwrap());
         line = line.replace("/mnt/disk2/operations", self.operations().to_str().unwrap());
-        for name in ["village.hundi", "port.hundi", "accounts.json"] {
+        line = line.replace("/mnt/keys/hundi/", "");
+        for name in ["village.hundi", "port.hundi", "accounts.json", "backup-key.txt"] {
             line = line.replace(name, self.path(name).to_str().unwrap());
         }
         if line.contains("NUMBER") {
@@ -295,6 +297,9 @@ fn documented_recovery_procedures_work_after_failed_attempts() {
                 json(&bank.bank(), &[args, &[bank.path(name).to_str().unwrap()]].concat());
             };
             write(&["backup"], "backup");
+            let recipient = encrypted::make_identity(&bank.path("backup-key.txt")).unwrap();
+            let plain = fs::File::open(bank.path("backup")).unwrap();
+            encrypted::encrypt(plain, &[recipient], &bank.path("backup.age")).unwrap();
             write(&["records"], "village.hundi");
             write(&["records"], "port.hundi");
             write(&["account", "export"], "accounts.json");

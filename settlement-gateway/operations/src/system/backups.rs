@@ -7,7 +7,9 @@ use hundi_gateway_runtime::recovery::encrypted;
 use hundi_gateway_runtime::recovery::restore::remove_folder;
 use hundi_gateway_service::error::Problem;
 use hundi_gateway_service::{Service, blocking, run_on_thread};
+use hundi_gateway_types::base::bounds::FREE_BYTES_MIN;
 use hundi_gateway_types::base::format::show_moment;
+use hundi_node_runtime::disk;
 use hundi_node_runtime::home::{Home, replace_private};
 use jiff::Timestamp;
 use serde::{Deserialize, Serialize};
@@ -157,16 +159,22 @@ fn prefix_of(network: impl Display, number: impl Display) -> String {
 }
 
 async fn back_up(app: &Service, file: PathBuf, now: u64) -> Result<(), Problem> {
+    let (folder, prefix) = (file.with_file_name("."), prefix(app));
+    let oldest = now.saturating_sub(app.deployment.backups.keep_seconds);
     let plain = {
         let _turn = app.backups.lock().await;
         write(app, &app.deployment.dir).await?.into_std().await
     };
-    let (deployment, network, number, prefix) =
-        (Arc::clone(&app.deployment), app.genesis.clone(), app.number, prefix(app));
+    let (deployment, network, number) =
+        (Arc::clone(&app.deployment), app.genesis.clone(), app.number);
     let done = run_on_thread(move |is_wanted| {
         // A backup that fails its test stays under this name until the next attempt.
         let untested = file.with_file_name(format!("{prefix}untested"));
-        let (folder, scratch) = (file.with_file_name("."), deployment.dir.join(SCRATCH));
+        let (scratch, bytes) = (deployment.dir.join(SCRATCH), plain.metadata()?.len());
+        // Expired backups go first, or a full disk would keep them for ever.
+        prune(&folder, &prefix, oldest)?;
+        check_room(&folder, bytes)?;
+        check_room(&deployment.dir, bytes.saturating_mul(2))?;
         let key = encrypted::encrypt(plain, &deployment.backups.recipients, &untested);
         let key = key.inspect_err(|_| drop(fs::remove_file(&untested)))?;
         fs::create_dir(&scratch)?;
@@ -175,9 +183,24 @@ async fn back_up(app: &Service, file: PathBuf, now: u64) -> Result<(), Problem> 
         remove_folder(&scratch).and(tested)?;
         fs::rename(untested, file)?;
         fs::File::open(&folder)?.sync_all()?;
-        prune(&folder, &prefix, now.saturating_sub(deployment.backups.keep_seconds))
+        prune(&folder, &prefix, oldest)
     });
     done.await?.map_err(Problem::conflict)
+}
+
+/// Fails unless `bytes` more leave room for payments, which stop when the books' or the mirror's
+/// disk is full.
+fn check_room(folder: &Path, bytes: u64) -> io::Result<()> {
+    let needed = bytes.saturating_add(2 * FREE_BYTES_MIN);
+    match disk::free_bytes(folder).filter(|free| *free < needed) {
+        None => Ok(()),
+        Some(free) => Err(io::Error::other(format!(
+            "{} has {} MiB free, and needs {}: enlarge its disk, or lower `backup_keep_days`",
+            folder.display(),
+            free >> 20,
+            needed >> 20
+        ))),
+    }
 }
 
 /// Lists this bank's backups with their times, oldest first.
@@ -197,4 +220,18 @@ fn prune(folder: &Path, prefix: &str, oldest: u64) -> io::Result<()> {
     let all = list(folder, prefix)?;
     let mut expired = all.iter().rev().skip(KEPT_MIN).filter(|(at, _)| *at < oldest);
     expired.try_for_each(|(_, file)| fs::remove_file(file))
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn backup_that_would_fill_the_disk_is_refused() {
+        let folder = std::env::temp_dir();
+        let free = disk::free_bytes(&folder).unwrap_or(0);
+        assert!(check_room(&folder, 1).is_ok());
+        let refused = check_room(&folder, free.saturating_mul(2));
+        assert!(refused.is_err_and(|it| it.to_string().contains("backup_keep_days")));
+    }
 }

@@ -63,16 +63,13 @@ impl MirrorFile {
         if metadata.len() == 0 {
             return Ok(None);
         }
-        let has_log = with_suffix(path, "-wal").metadata().is_ok_and(|it| it.len() > 0);
         let open = || {
             let connection = Connection::open_with_flags(path, OpenFlags::SQLITE_OPEN_READ_WRITE)?;
             if !connection.table_exists(None, TABLES[0])? {
                 return Ok(None);
             }
             sqlite::configure(&connection)?;
-            if has_log {
-                freshness::finish_checkpoint(&connection)?;
-            }
+            freshness::finish_checkpoint(&connection)?;
             let read = |row: &rusqlite::Row<'_>| <([u8; 32], u16, u16)>::try_from(row);
             let origin =
                 connection.query_row("SELECT network, bank, format FROM mirror", (), read)?;

@@ -60,7 +60,12 @@ fn needs_log(mirror: &Connection) -> rusqlite::Result<bool> {
 
 /// Clears the mark that a crash during a checkpoint has left in a mirror that has its log.
 pub(super) fn finish_checkpoint(mirror: &Connection) -> rusqlite::Result<()> {
-    if needs_log(mirror)? { mirror.pragma_update(None, "user_version", 0) } else { Ok(()) }
+    // SQLite ignores a damaged log, so the file's size proves nothing.
+    let frames: i64 = mirror.query_row("PRAGMA wal_checkpoint(NOOP)", (), |row| row.get(1))?;
+    if frames > 0 && needs_log(mirror)? {
+        mirror.pragma_update(None, "user_version", 0)?;
+    }
+    Ok(())
 }
 
 /// Marks the former mirror of the customer database `db` as retired. The mark holds only until the

@@ -52,6 +52,7 @@ fn retired_truncated_or_damaged_mirror_is_refused_with_its_cause() {
         ("none", "true", "was retired"),
         ("", "rm disk/*-wal", "lacks its `-wal` file"),
         ("", "truncate -s 0 disk/*-wal", "lacks its `-wal` file"),
+        ("", "truncate -s 100 disk/*-wal", "lacks its `-wal` file"),
         ("", "truncate -s 40960 disk/*.mirror", "truncated or damaged"),
         (
             "",
