@@ -13,7 +13,7 @@ use hundi_gateway_service::error::Problem;
 use hundi_gateway_service::rbac::{Principal, approval_threshold, approval_threshold_minor};
 use hundi_gateway_storage::db::change_requests::{self, ChangeRequest, ChangeRequestFilter};
 use hundi_gateway_storage::db::core_links::LINKS;
-use hundi_gateway_storage::db::holders;
+use hundi_gateway_storage::db::{Database, holders};
 use hundi_gateway_storage::journal::StoreError;
 use hundi_gateway_types::dto::change_requests::{ApprovalReason, State};
 use hundi_gateway_types::dto::staff::Role;
@@ -265,13 +265,9 @@ async fn grants_high_value_access(app: &Service, opened: Option<String>) -> Resu
         return Ok(false);
     };
     let rows = app.with_db(move |db| {
-        // One login gives access to all the holder's accounts, so check each of them.
-        let holder = holders::holder_of(db, &opened)?.map_or(opened.0, |holder| holder.id);
-        let held = holders::accounts_of(db, &holder)?.into_iter().chain([opened]);
         let row = |customer| Ok(db.account(&customer)?.map(|row| (customer, row.currency)));
-        let rows = held.map(row).collect::<Result<Vec<_>, StoreError>>()?;
-        let accounts = Vec::from_iter(rows.iter().flatten().map(|(account, _)| account.0));
-        Ok((rows, !LINKS.about_any(db, &accounts)?.is_empty()))
+        let rows = reachable_accounts(db, opened)?.into_iter().map(row);
+        Ok((rows.collect::<Result<Vec<_>, StoreError>>()?, reaches_savings(db, opened)?))
     });
     // The balance of linked savings is unknown, so it counts as high.
     let (rows, false) = rows.await? else { return Ok(true) };
@@ -285,6 +281,18 @@ async fn grants_high_value_access(app: &Service, opened: Option<String>) -> Resu
     Ok(balances.into_iter().any(|(held, currency)| {
         held > i128::from(approval_threshold_minor(app, Role::Reviewer, currency))
     }))
+}
+
+/// One login gives access to all of its holder's accounts.
+fn reachable_accounts(db: &dyn Database, own: CustomerId) -> Result<Vec<CustomerId>, StoreError> {
+    let holder = holders::holder_of(db, &own)?.map_or(own.0, |holder| holder.id);
+    Ok(holders::accounts_of(db, &holder)?.into_iter().chain([own]).collect())
+}
+
+/// Returns whether access to an account gives access to linked savings.
+pub(crate) fn reaches_savings(db: &dyn Database, account: CustomerId) -> Result<bool, StoreError> {
+    let accounts = Vec::from_iter(reachable_accounts(db, account)?.into_iter().map(|it| it.0));
+    Ok(!LINKS.about_any(db, &accounts)?.is_empty())
 }
 
 /// Returns whether a change request was, or may have been, executed without a checker's approval.

@@ -2,7 +2,9 @@
 //! confirm the six-digit code that the phone shows.
 
 use super::kyc_onboarding::account_from_body;
+use crate::approvals::maker_checker::reaches_savings;
 use data_encoding::{BASE32_NOPAD, HEXLOWER};
+use futures::FutureExt;
 use hundi_gateway_payments::accounts::manage;
 use hundi_gateway_payments::offline::limits;
 use hundi_gateway_service::access::MANAGE_FUNDS;
@@ -15,6 +17,7 @@ use hundi_gateway_storage::db::created::{self, Subject};
 use hundi_gateway_storage::db::{
     Database, INVITATION_SECONDS, Invitation, InvitationId, currency_bounds, invitations, risk,
 };
+use hundi_gateway_types::dto::change_requests::ApprovalReason;
 use hundi_gateway_types::dto::extended::Extended;
 use hundi_gateway_types::dto::integrations::ApiScope::Read;
 use hundi_gateway_types::dto::invitations::{
@@ -50,7 +53,8 @@ pub fn commands() -> Vec<Command> {
             "Confirm an invitation with its six-digit code",
             confirm,
         )
-        .scopes(MANAGE_FUNDS),
+        .scopes(MANAGE_FUNDS)
+        .with_approval_policy(|app, _, _, body| confirmation_policy(app, body).boxed()),
     ]
 }
 
@@ -233,10 +237,32 @@ async fn withdraw(
     read(&app, InvitationFilter::default()).await
 }
 
+fn plain_digits(typed: &str) -> String {
+    typed.chars().map(plain_digit).filter(char::is_ascii_digit).collect()
+}
+
+/// Requires approval for a phone that gains access to savings. Whoever hands out an invitation could
+/// otherwise join with it and confirm their own phone.
+async fn confirmation_policy(
+    app: &Service,
+    body: &Value,
+) -> Result<Option<ApprovalReason>, Problem> {
+    let typed = plain_digits(body["digits"].as_str().unwrap_or_default());
+    app.with_db(move |db| {
+        for it in invitations::with_digits(db, &typed)? {
+            if it.confirmed.is_none() && reaches_savings(db, it.customer())? {
+                return Ok(Some(ApprovalReason::Access));
+            }
+        }
+        Ok(None)
+    })
+    .await
+}
+
 /// Confirms an invitation by the six-digit code on the invitee's phone, then posts its initial
 /// deposit and sets the phone's offline spending limit. Idempotent.
 async fn confirm(Call { app, .. }: Call, body: Confirm) -> Result<InvitationResponse, Problem> {
-    let typed: String = body.digits.chars().map(plain_digit).filter(char::is_ascii_digit).collect();
+    let typed = plain_digits(&body.digits);
     let stored = app.with_db(move |db| invitations::with_digits(db, &typed)).await?;
     let (waiting, done): (Vec<_>, Vec<_>) = stored.iter().partition(|it| it.confirmed.is_none());
     let (invitation, guest) = match (waiting.as_slice(), done.first()) {

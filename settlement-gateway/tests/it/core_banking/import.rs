@@ -3,7 +3,7 @@
 use super::{Bank, FRONTS, Front, SAVINGS, at_core, link, rupees};
 use crate::client::Api;
 use crate::command_line::{command, fails};
-use crate::desk::member;
+use crate::desk::{agree, deed, member};
 use crate::events::text;
 use crate::gateway::{Setup, advance, audited, balance, device, init};
 use data_encoding::BASE32_NOPAD;
@@ -117,7 +117,11 @@ fn sample_opens_links_and_invites_once() {
             assert_eq!([balance(staff, &asha), bank.core.balance("100001")], [0, SAVINGS]);
             assert_eq!(files(dir)[0].metadata().unwrap().permissions().mode() & 0o777, 0o600);
             let digits = join(staff, &bank.public, &secrets(dir)[0], 11).unwrap();
-            let joined = staff.ok("/v1/invitations/confirm", &json!({ "digits": digits }));
+            let (path, body) = ("/v1/invitations/confirm", json!({ "digits": digits }));
+            let asked = deed(&member(staff, "sita", "reviewer"), path, body.clone(), "She is here");
+            assert_eq!(asked["state"], "waits", "one clerk alone gives no access to savings");
+            assert_eq!(agree(&member(staff, "tara", "reviewer"), &asked).1["state"], "done");
+            let joined = staff.ok(path, &body);
             assert_eq!(joined["account"], read("savings")["account"]);
             assert_eq!(joined["limit_minor"], 50_000);
 

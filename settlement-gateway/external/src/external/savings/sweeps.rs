@@ -84,6 +84,11 @@ async fn run_one(app: Arc<Service>, sweep: Sweep, day: Date) -> Result<(), Probl
     app.with_db(move |db| SWEEPS.replace(db, &sweep.account, &sweep, &done).map(drop)).await
 }
 
+/// A sweep of tomorrow comes from a gateway whose clock is ahead of this one. A later date was wrong.
+fn is_due(last: Date, today: Date) -> bool {
+    last != today && today.tomorrow().ok() != Some(last)
+}
+
 /// Runs the sweeps that have not run on `day`. Returns whether all have now.
 async fn run_all(app: &Arc<Service>, day: Date) -> Result<bool, Problem> {
     let (mut after, mut is_done) = (Vec::new(), writable_time(app).await?.is_some());
@@ -91,10 +96,13 @@ async fn run_all(app: &Arc<Service>, day: Date) -> Result<bool, Problem> {
         let page = app.with_db(move |db| SWEEPS.after(db, &after)).await?;
         let Some((last, _)) = page.last() else { return Ok(is_done) };
         after = last.clone();
-        let due = page.into_iter().filter(|(_, it)| app.state.config.zone.day(it.at) != day);
+        let due = page.into_iter().filter(|(_, it)| is_due(app.state.config.zone.day(it.at), day));
         let runs = Vec::from_iter(due.map(|(_, sweep)| run_one(Arc::clone(app), sweep, day)));
         let results: Vec<_> = stream::iter(runs).buffer_unordered(CONCURRENCY).collect().await;
-        is_done &= results.iter().all(Result::is_ok);
+        if let Some(problem) = results.into_iter().find_map(Result::err) {
+            tracing::warn!(?problem, "a sweep to savings failed; will retry");
+            is_done = false;
+        }
     }
 }
 
@@ -112,5 +120,16 @@ pub(in crate::external) async fn run(app: Arc<Service>) {
             }
         }
         tokio::time::sleep(Duration::from_secs(1)).await;
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn gateway_with_slow_clock_does_not_repeat_a_sweep() {
+        let day = |it| jiff::civil::date(2027, 1, it);
+        assert_eq!([9, 10, 11, 20].map(|it| is_due(day(it), day(10))), [true, false, false, true]);
     }
 }
