@@ -1,5 +1,6 @@
 //! Customer records: onboarding, KYC, search and self-service.
 
+pub(crate) mod access;
 pub mod accounts;
 pub mod corrections;
 pub mod details;

@@ -5,6 +5,7 @@
 //! that the maker has moved on an account that day without approval, so splitting a large amount
 //! does not avoid it.
 
+use crate::customers::access::{reachable_accounts, reaches_savings};
 use crate::customers::invitations::default_currency;
 use hundi_gateway_payments::accounts::receipts;
 use hundi_gateway_service::Service;
@@ -12,8 +13,6 @@ use hundi_gateway_service::audit_log::subject;
 use hundi_gateway_service::error::Problem;
 use hundi_gateway_service::rbac::{Principal, approval_threshold, approval_threshold_minor};
 use hundi_gateway_storage::db::change_requests::{self, ChangeRequest, ChangeRequestFilter};
-use hundi_gateway_storage::db::core_links::LINKS;
-use hundi_gateway_storage::db::{Database, holders};
 use hundi_gateway_storage::journal::StoreError;
 use hundi_gateway_types::dto::change_requests::{ApprovalReason, State};
 use hundi_gateway_types::dto::staff::Role;
@@ -281,18 +280,6 @@ async fn grants_high_value_access(app: &Service, opened: Option<String>) -> Resu
     Ok(balances.into_iter().any(|(held, currency)| {
         held > i128::from(approval_threshold_minor(app, Role::Reviewer, currency))
     }))
-}
-
-/// One login gives access to all of its holder's accounts.
-fn reachable_accounts(db: &dyn Database, own: CustomerId) -> Result<Vec<CustomerId>, StoreError> {
-    let holder = holders::holder_of(db, &own)?.map_or(own.0, |holder| holder.id);
-    Ok(holders::accounts_of(db, &holder)?.into_iter().chain([own]).collect())
-}
-
-/// Returns whether access to an account gives access to linked savings.
-pub(crate) fn reaches_savings(db: &dyn Database, account: CustomerId) -> Result<bool, StoreError> {
-    let accounts = Vec::from_iter(reachable_accounts(db, account)?.into_iter().map(|it| it.0));
-    Ok(!LINKS.about_any(db, &accounts)?.is_empty())
 }
 
 /// Returns whether a change request was, or may have been, executed without a checker's approval.

@@ -1,8 +1,8 @@
 //! Enrolment invitations. Staff hand out a secret link, the invitee opens it on a phone, and staff
 //! confirm the six-digit code that the phone shows.
 
+use super::access::reaches_savings;
 use super::kyc_onboarding::account_from_body;
-use crate::approvals::maker_checker::reaches_savings;
 use data_encoding::{BASE32_NOPAD, HEXLOWER};
 use futures::FutureExt;
 use hundi_gateway_payments::accounts::manage;
