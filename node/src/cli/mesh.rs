@@ -39,8 +39,11 @@ pub(super) fn status(client: &Client) -> Result<Report, Failure> {
     let whole: Response<NodeStatus> = client.get("/v1/status")?;
     let (status, mesh) = (&whole.base, &whole.mesh);
     let listen: Vec<String> = status.listen.iter().map(ToString::to_string).collect();
-    // Older daemons lack this route.
-    let running: Option<Version> = client.get("/v1/version").ok();
+    let running = match client.get::<Version>("/v1/version") {
+        // Older daemons lack this route.
+        Err(ClientError::Refused { status: 404, .. }) => None,
+        found => Some(found?),
+    };
     let mut shown = version_line(running.as_ref().map(|it| (&*it.version, &*it.build)), "");
     shown += &format!(
         "author    {}\nnetwork   {}\ndigest    {}\nlistening {}\nauthors   {}\nentries   {}\nlinks     {}\nproofs    {}\nfrozen    {}\n",
