@@ -7,6 +7,7 @@ mod links;
 mod month;
 mod sandbox;
 mod transfers;
+mod two_gateways;
 
 use crate::client::Api;
 use crate::events::text;

@@ -19,7 +19,7 @@ use hundi_gateway_service::error::Problem;
 use hundi_gateway_service::rbac::Principal;
 use hundi_gateway_service::safety::recovery_records::{Feature, require_format};
 use hundi_gateway_service::{Service, audit_log, random};
-use hundi_gateway_storage::db::member_imports::{STAGES, Stage, Writes};
+use hundi_gateway_storage::db::member_imports::{KEYS, STAGES, Stage, Writes};
 use hundi_gateway_storage::db::{Invitation, InvitationId, invitations};
 use hundi_gateway_types::base::account_number::AccountNumber;
 use hundi_gateway_types::dto::staff::Role::Admin;
@@ -157,12 +157,8 @@ async fn plan_or_reject(
 
 /// Opens, links and invites. Returns the invitations in the order of `plans`.
 async fn apply(app: &Service, plans: &[Plan], days: u16) -> Result<Vec<MemberInvitation>, Problem> {
-    let (now, mut writes) = (app.clock.now(), Writes::default());
-    for plan in plans.iter().filter(|it| it.is_unnamed) {
-        writes.name((plan.account, &plan.row), &plan.phone, now).map_err(Problem::internal)?;
-        writes.identify(plan.account, &plan.new_keys).map_err(Problem::internal)?;
-    }
-    commit(app, writes).await?;
+    let now = app.clock.now();
+    name_new_members(app, plans, now).await?;
 
     let new = plans.iter().filter(|it| it.status == MemberStatus::New);
     let inputs = Vec::from_iter(new.map(|it| Input::OpenCustomer { customer: it.account }));
@@ -187,6 +183,33 @@ async fn apply(app: &Service, plans: &[Plan], days: u16) -> Result<Vec<MemberInv
         audit_log::record_completed(app, entry, PATH, &fields, reason).await?;
     }
     Ok(invited)
+}
+
+/// Stores what identifies each new member. If imports race on two gateways, the first writer of a key
+/// wins, and the other import stops.
+async fn name_new_members(app: &Service, plans: &[Plan], now: u64) -> Result<(), Problem> {
+    let (mut writes, mut claims) = (Writes::default(), Vec::new());
+    for plan in plans.iter().filter(|it| it.is_unnamed) {
+        let details = (&*plan.phone, &*plan.new_keys);
+        writes.name((plan.account, &plan.row), details, now).map_err(Problem::internal)?;
+        claims.extend(plan.new_keys.iter().map(|key| (key.clone(), plan.account)));
+    }
+    commit(app, writes).await?;
+    let lost = app.with_db(move |db| {
+        let mut writes = Writes::default();
+        for (key, account) in claims {
+            if KEYS.get(db, key.as_bytes())? != Some(account.0) {
+                writes.discard(account);
+            }
+        }
+        Ok(writes)
+    });
+    let lost = lost.await?;
+    if lost.0.is_empty() {
+        return Ok(());
+    }
+    commit(app, lost).await?;
+    Err(Problem::conflict("another gateway is importing the same members: wait until it ends"))
 }
 
 /// Adds a member's last writes, and returns the invitation among them.

@@ -58,7 +58,7 @@ const SWAP: &str = "UPDATE drawer SET body = $1 WHERE kind = $2 AND id = $3 AND 
 const DELETE: &str = "DELETE FROM drawer WHERE kind = $1 AND id = $2";
 const DELETE_ABOUT: &str = "DELETE FROM drawer WHERE about = $1 AND kind = $2";
 const DELETE_BEFORE: &str = "DELETE FROM drawer WHERE kind = $1 AND id < $2";
-const ERASE: &str = "DELETE FROM drawer WHERE about = $1";
+pub(super) const ERASE: &str = "DELETE FROM drawer WHERE about = $1";
 
 fn select_any(column: &str) -> String {
     let one = |at| format!("SELECT body FROM drawer WHERE kind = $1 AND {column} = ${}", at + 2);

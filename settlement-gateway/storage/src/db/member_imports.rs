@@ -1,7 +1,7 @@
 //! What an import of members has done so far, and the statements that let a batch of members share
 //! one transaction.
 
-use super::collections::Collection;
+use super::collections::{Collection, ERASE};
 use super::created::{Subject, TIMES};
 use super::customer_details::DETAILS;
 use super::risk::INVITED;
@@ -34,11 +34,12 @@ pub enum Stage {
 pub struct Writes(pub Vec<SqlStatement>);
 
 impl Writes {
-    /// Stores a new account's name, currency and phone number, which may be empty.
+    /// Stores a new account's name, currency and phone number, which may be empty. It gets those of
+    /// `keys` that no other account has.
     pub fn name(
         &mut self,
         (account, row): (CustomerId, &AccountRow),
-        phone: &str,
+        (phone, keys): (&str, &[String]),
         now: u64,
     ) -> Result<(), StoreError> {
         let (id, subject) = (account.0, Subject::Account(account.to_string()));
@@ -48,7 +49,15 @@ impl Writes {
             let details = Details { phone: phone.to_owned(), ..Details::default() };
             self.0.push(DETAILS.adding(&id, Some(id), &details)?);
         }
+        for key in keys {
+            self.0.push(KEYS.adding(key.as_bytes(), Some(id), &id)?);
+        }
         self.stage(account, Stage::Named)
+    }
+
+    /// Deletes all that [`Writes::name`] has stored, for an account that will never be opened.
+    pub fn discard(&mut self, CustomerId(id): CustomerId) {
+        self.0.extend([sql::DELETE_ACCOUNT, ERASE].map(|it| (it, vec![id.into()])));
     }
 
     pub fn identify(&mut self, account: CustomerId, keys: &[String]) -> Result<(), StoreError> {

@@ -67,6 +67,7 @@ pub(crate) const ACCOUNT: &str =
     "CREATE TABLE IF NOT EXISTS account (customer BYTEA PRIMARY KEY, shown BYTEA NOT NULL)";
 pub(crate) const UPSERT_ACCOUNT: &str = "INSERT INTO account (customer, shown) VALUES ($1, $2) \
      ON CONFLICT (customer) DO UPDATE SET shown = excluded.shown";
+pub(crate) const DELETE_ACCOUNT: &str = "DELETE FROM account WHERE customer = $1";
 pub(crate) const READ_ACCOUNT: &str = "SELECT shown FROM account WHERE customer = $1";
 /// Selects the accounts with the alphabetically first and last currency code. The code is the last
 /// three bytes of the `shown` column.

@@ -25,14 +25,14 @@ const FUNDED: i64 = FUNDS.cast_signed();
 type Balances = BTreeMap<(String, String), i64>;
 
 /// Returns the section of a bank that posts, with `more` settings.
-fn posting(more: &str) -> String {
+pub fn posting(more: &str) -> String {
     format!(
         "[general_ledger]\npost = true\n{more}\n[general_ledger.accounts]\ncash = '1100'\n\
          customer = 2100\n'provider:core' = '{CLEARING}'\nother = '{OTHER}'\n"
     )
 }
 
-fn open_ledger(core: &CoreSimulator) {
+pub fn open_ledger(core: &CoreSimulator) {
     ["1100", "2100", OTHER].into_iter().for_each(|it| core.add_ledger_account(it));
 }
 
@@ -45,7 +45,7 @@ fn close(staff: &Api, day: &str) {
 }
 
 /// Ends today, closes it and returns it.
-fn close_today(bank: &Bank) -> String {
+pub fn close_today(bank: &Bank) -> String {
     let day = day_at(bank.clock.now());
     advance(&bank.staff, DAY);
     close(&bank.staff, &day);
@@ -74,7 +74,7 @@ fn lines(entry: &Value) -> Value {
     Value::Object(all.map(|it| (text(&it["code"]).to_owned(), json!(debit(it)))).collect())
 }
 
-fn statuses(staff: &Api) -> Vec<String> {
+pub fn statuses(staff: &Api) -> Vec<String> {
     all_entries(staff).iter().map(|it| text(&it["status"]).to_owned()).collect()
 }
 
