@@ -172,6 +172,9 @@ fn report(sheet: &Sheet, rows: &[MemberOutcome], files: &[PathBuf], dry_run: boo
         text += &format!("{label:<24}{count:>8}\n");
     }
     let mut notes = vec![format!("A rerun recognises members by {}.", sheet.identified_by)];
+    if sheet.rows.iter().all(|it| it.savings.is_none()) {
+        notes.push("No row has a \"savings account\", so none is linked.".to_owned());
+    }
     if !sheet.ignored.is_empty() {
         notes.push(format!("Ignored columns: {}.", sheet.ignored.join(", ")));
     }

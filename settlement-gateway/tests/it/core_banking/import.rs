@@ -267,6 +267,31 @@ fn rerun_replaces_only_the_invitations_that_reached_no_file() {
 }
 
 #[test]
+fn replaced_invitation_keeps_its_terms_unless_the_row_has_a_limit() {
+    at_core(Front::Connector, "", |bank| {
+        let sheet =
+            "name,member number,limit,show name\nUma,1,500,no\nRavi,2,score,\nSita,3,500,\n";
+        import(&bank.dir, sheet, &[], [3, 0, 0, 0, 3]);
+        let open = || {
+            let all = bank.staff.read("/v1/invitations")["invitations"].clone();
+            let is_open = |it: &&Value| it["expires"].as_u64().unwrap() > bank.clock.now();
+            let terms = |it: &Value| {
+                let terms = json!([it["limit_minor"], it["by_score"] == true, it["show_name"]]);
+                (text(&it["name"]).to_owned(), terms)
+            };
+            Value::from_iter(all.as_array().unwrap().iter().filter(is_open).map(terms))
+        };
+        let mut expected = open();
+        assert_eq!(expected["Uma"], json!([50_000, false, false]));
+        assert_eq!(expected["Ravi"], json!([0, true, true]));
+        let lost = "name,member number,limit\nUma,1,\nRavi,2,\nSita,3,20\n";
+        import(&bank.dir, lost, &["--reinvite", "unused"], [0, 0, 3, 0, 3]);
+        expected["Sita"][0] = json!(2_000);
+        assert_eq!(open(), expected);
+    });
+}
+
+#[test]
 fn killed_import_resumes_with_one_invitation_each() {
     at_core(Front::Connector, "", |bank| {
         let (csv, dir) = (crowd(bank, 1..251), &bank.dir);

@@ -10,7 +10,7 @@ use hundi_gateway_service::error::Problem;
 use hundi_gateway_service::{Service, random, validate};
 use hundi_gateway_storage::db::holders::Phone;
 use hundi_gateway_storage::db::member_imports::{KEYS, STAGES, Stage};
-use hundi_gateway_storage::db::{InvitationId, invitations};
+use hundi_gateway_storage::db::{InvitationId, invitations, risk};
 use hundi_gateway_storage::journal::AccountRow;
 use hundi_gateway_types::base::account_number::AccountNumber;
 use hundi_gateway_types::base::house::is_house;
@@ -151,7 +151,7 @@ pub(super) async fn plan(context: &Context<'_>, typed: &MemberRow) -> Result<Pla
     let invite = match stage.filter(|_| named.is_none() && context.batch.valid_days.is_some()) {
         Some(stage) => {
             let terms = Terms { limit, shows_name: typed.show_name, replaces: None };
-            due_invitation(context, known, stage, terms).await?
+            due_invitation(context, typed, known, stage, terms).await?
         }
         None => None,
     };
@@ -218,7 +218,9 @@ fn parse_phone(app: &Service, text: &str) -> Result<String, Problem> {
     let country = app.state.config.phone_country;
     let phone = Phone::parse_in_country(text, country).ok_or_else(|| {
         let (text, example) = (quoted(text), Phone::example(country));
-        Problem::input(format!("{text} is not a phone number: enter one in full, as in {example}"))
+        Problem::input(format!(
+            "{text} is not a phone number: enter one in full, as in {example}, or empty the cell"
+        ))
     })?;
     Ok(phone.as_str().to_owned())
 }
@@ -285,9 +287,11 @@ async fn check_unlinked(app: &Service, account: CustomerId, is_ended: bool) -> R
     Err(Problem::conflict(detail))
 }
 
-/// Returns `terms` if the member needs an invitation.
+/// Returns `terms` if the member needs an invitation. A replacement keeps a hidden name hidden, and
+/// the earlier limit unless the row has one.
 async fn due_invitation(
     Context { app, batch, .. }: &Context<'_>,
+    typed: &MemberRow,
     known: Option<CustomerId>,
     stage: Stage,
     mut terms: Terms,
@@ -301,6 +305,11 @@ async fn due_invitation(
         let last = app.with_db(move |db| invitations::find(db, &InvitationId(id))).await?;
         if last.as_ref().is_some_and(|it| it.guest.is_some()) {
             return Ok(None);
+        }
+        terms.shows_name &= last.as_ref().is_none_or(|it| it.shows_name);
+        if let Some(last) = last.as_ref().filter(|_| typed.offline_limit.is_none()) {
+            let scored = app.with_db(move |db| risk::scored_invitations(db, &[InvitationId(id)]));
+            terms.limit = (!scored.await?.contains(&id)).then_some(last.limit);
         }
         terms.replaces = last.filter(|it| it.expires > app.clock.now()).map(|it| it.id);
         if is_printed && terms.replaces.is_some() && batch.reinvite != Some(Reinvite::Unused) {
