@@ -65,13 +65,15 @@ fn simulated_core_passes_and_is_left_as_found() {
 }
 
 #[test]
-fn wrong_credentials_and_numbers_move_nothing() {
+fn wrong_credentials_wrong_numbers_and_an_outage_move_nothing() {
     for front in FRONTS {
         let core = core();
         let key = if matches!(front, Front::Fineract) { "password = \"" } else { "api_key = \"" };
         let wrong = rail(&core, front).replace(key, &format!("{key}hunter2"));
         assert_eq!(failed(&check(&wrong, &WITH_ACCOUNT)), ["access"], "{front:?}");
         assert_eq!(failed(&check(&rail(&core, front), &["--account", "42"])), ["account"]);
+        core.set_down(true);
+        assert_eq!(failed(&check(&rail(&core, front), &[])), ["access"], "{front:?}");
         assert!(core.transfers().is_empty());
     }
 }

@@ -22,6 +22,8 @@ const BALANCES: Rule = ("balances", "Balances are listed, or the route is absent
 const CLEARING: Rule =
     ("clearing balance", "The clearing account's balance is given, or the route is absent.");
 
+/// How an adapter's error names the reply of a provider that is down.
+const UNAVAILABLE: &str = "(HTTP 503)";
 const DAY_SECONDS: u64 = 86_400;
 /// A well-formed number that no savings account has.
 const NO_ACCOUNT: &str = "999999999";
@@ -37,7 +39,9 @@ pub(super) fn run(subject: &Subject, number: Option<&str>, checks: &mut Checks) 
     let queried = if can_query { adapter.query_record(&lookup) } else { Ok(None) };
     let listed = adapter.list_records(from, until);
     let denial = [queried.as_ref().err(), listed.as_ref().err()].into_iter().flatten().find(|it| {
-        matches!(it, CallError::NotSent(_)) || adapter.is_account_problem(&it.to_string())
+        let text = it.to_string();
+        let is_down = matches!(it, CallError::NotSent(_)) || text.contains(UNAVAILABLE);
+        is_down || adapter.is_account_problem(&text)
     });
     if !checks.run(ACCESS, || denial.map_or(Ok(String::new()), |it| Err(it.clone().into()))) {
         checks.stop("no access");
