@@ -47,7 +47,7 @@ function CaseCard({ of: it }) {
   const form = (isBookable || it.is_under_review) && remedy(it);
   return html`<section class="card"><h2>${title(it)}</h2><p>${it.description}</p>
     <${Facts} of=${[
-      [say("difference-found"), html`<${Moment} at=${it.created_at} />`],
+      [say("difference-found"), html`<${Moment} at=${it.type === "balance" ? it.updated_at : it.created_at} />`],
       [say("difference-reference"), it.type !== "balance" && it.reference && html`<${Exact} text=${it.reference} />`],
       [say("difference-payment"), it.payment && html`<a href=${to(["external", it.payment])}>${short(it.payment)}</a>`],
       [say("difference-payee"), it.payee],

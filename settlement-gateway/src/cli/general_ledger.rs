@@ -1,12 +1,14 @@
 //! The `general-ledger` commands: show, export and post the daily entries.
 
-use anyhow::Context;
+use anyhow::{Context, anyhow};
 use clap::Subcommand;
 use hundi_node::client::Client;
 use hundi_node::command_line::{EXIT_OK, EXIT_REFUSED, Failure, Report, paragraph};
 use hundi_node::money::{parse_currency, show};
 use serde_json::{Value, json};
-use std::path::PathBuf;
+use std::fs::File;
+use std::io::Read;
+use std::path::{Path, PathBuf};
 
 #[derive(Debug, Subcommand)]
 pub(crate) enum LedgerCommand {
@@ -23,7 +25,7 @@ pub(crate) enum LedgerCommand {
     Export {
         /// 2027-01-31, 2027-01, 2027 or 2027-01-01_2027-01-15.
         period: String,
-        /// Output file.
+        /// Output file. An existing one is replaced only if it is an earlier export.
         file: PathBuf,
     },
     /// Post the entries that are due, and check the clearing account.
@@ -47,10 +49,9 @@ pub(super) fn execute(client: &Client, command: LedgerCommand) -> Result<Report,
             Ok(report(shown, all, is_fine))
         }
         LedgerCommand::Export { period, file } => {
+            let latest = client.get(&path("latest"))?;
             let csv = client.read(&(path(&period) + "/csv"))?;
-            std::fs::write(&file, &csv)
-                .with_context(|| format!("cannot write {}", file.display()))
-                .map_err(Failure::lacks)?;
+            save(&file, &csv)?;
             let text = String::from_utf8_lossy(&csv);
             let days = Vec::from_iter(text.lines().skip(1).filter_map(|it| it.split(',').next()));
             let shown = match days.first().zip(days.last()) {
@@ -58,7 +59,8 @@ pub(super) fn execute(client: &Client, command: LedgerCommand) -> Result<Report,
                 None => "no closed day of this period has an entry: only the header is".to_owned(),
             };
             let shown = paragraph("", &format!("{shown} in {}", file.display()));
-            Ok(Report::new(shown, json!({ "file": file, "lines": days.len() })))
+            let json = json!({ "file": file, "lines": days.len() });
+            Ok(Report::new(shown + &closed_until(&latest), json))
         }
         LedgerCommand::Post => {
             let run: Value = client.post("/v1/general-ledger/post", &json!({}))?;
@@ -70,6 +72,19 @@ pub(super) fn execute(client: &Client, command: LedgerCommand) -> Result<Report,
             Ok(report(shown, run, is_fine))
         }
     }
+}
+
+/// Writes an export, but not over a file that starts with another header.
+fn save(file: &Path, csv: &[u8]) -> Result<(), Failure> {
+    let header = csv.iter().take_while(|it| !b"\r\n".contains(it)).count();
+    let mut start = Vec::new();
+    let read = || File::open(file)?.take(header as u64).read_to_end(&mut start);
+    if file.is_file().then(read).is_some_and(|it| it.is_ok()) && !csv.starts_with(&start) {
+        let error = anyhow!("{} exists, and is not an export: choose another name", file.display());
+        return Err(Failure::refused(error));
+    }
+    let written = std::fs::write(file, csv);
+    written.with_context(|| format!("cannot write {}", file.display())).map_err(Failure::lacks)
 }
 
 fn report(shown: String, json: Value, is_fine: bool) -> Report {

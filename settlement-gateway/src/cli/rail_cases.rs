@@ -42,7 +42,9 @@ fn parse_id(typed: &str) -> Result<String, &'static str> {
 fn describe(case: &Value) -> String {
     let mut lines =
         format!("{} {} {}\n", text(&case["id"]), text(&case["rail"]), words(&case["type"]));
-    lines += &format!("  found      {}\n", moment(&case["created_at"]));
+    // A balance has one case, which reopens for each new difference.
+    let found = if case["type"] == "balance" { "updated_at" } else { "created_at" };
+    lines += &format!("  found      {}\n", moment(&case[found]));
     for (label, field) in [
         ("what", "description"),
         ("reference", "reference"),
@@ -80,11 +82,10 @@ pub(super) fn execute(client: &Client, command: RailCaseCommand) -> Result<Repor
 }
 
 /// Accepts a date or `yesterday`, which the gateway resolves in its own time zone.
-pub(super) fn parse_ended_day(text: &str) -> Result<String, jiff::Error> {
-    match text {
-        "yesterday" => Ok(text.to_owned()),
-        _ => text.parse::<Date>().map(|it| it.to_string()),
-    }
+pub(super) fn parse_ended_day(text: &str) -> Result<String, &'static str> {
+    let date = text.trim().parse::<Date>().ok().map(|it| it.to_string());
+    let word = text.trim().eq_ignore_ascii_case("yesterday").then(|| "yesterday".to_owned());
+    date.or(word).ok_or("expected a day that has ended, such as 2026-12-27 or yesterday")
 }
 
 pub(super) fn close_day(client: &Client, day: &str, why: &AuditReason) -> Result<Report, Failure> {

@@ -194,7 +194,14 @@ fn export_without_settings_uses_own_names_and_splits_nostro() {
 
         let out = tempfile::tempdir().unwrap();
         let file = out.path().join("entries.csv");
-        run(&bank.dir, &["general-ledger", "export", &first, file.to_str().unwrap()]);
+        let export = ["general-ledger", "export", &first, file.to_str().unwrap()];
+        std::fs::write(&file, "name,phone\n").unwrap();
+        fails(&bank.dir, &export, 1, "choose another name");
+        std::fs::remove_file(&file).unwrap();
+        run(&bank.dir, &export);
+        let again = String::from_utf8(command(&bank.dir, &export).output().unwrap().stdout);
+        assert!(again.unwrap().ends_with(&format!("days are closed until {second}\n")));
+        fails(&bank.dir, &["close-day", "today"], 2, "a day that has ended");
         let (csv, entry) = (std::fs::read_to_string(file).unwrap(), &all_entries(&bank.staff)[0]);
         let start = format!("{first},{},INR", text(&entry["reference"]));
         let expected = [
@@ -365,6 +372,14 @@ fn remainder_in_clearing_opens_case_until_it_is_gone() {
             post(&bank.staff);
             let case = bank.staff.read(&format!("/v1/rail-cases/{}", text(&case["id"])));
             assert_eq!(case["resolution"], "records_agree");
+
+            advance(&bank.staff, 5 * DAY);
+            bank.core.book("1100", CLEARING, rupees(5));
+            post(&bank.staff);
+            let shown = command(&bank.dir, &["rail", "cases"]).output().unwrap().stdout;
+            let today = &jiff::Timestamp::from_second(bank.clock.now().cast_signed()).unwrap();
+            let found = format!("found      {}", today.strftime("%F"));
+            assert!(String::from_utf8(shown).unwrap().contains(&found));
         });
     }
 }
