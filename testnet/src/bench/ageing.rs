@@ -9,7 +9,7 @@ use crate::town::expect::Expectations;
 use crate::town::postgres::Server;
 use crate::town::process::Process;
 use crate::town::progress::Progress;
-use crate::town::report::Report;
+use crate::town::report::{Report, Table};
 use anyhow::{Context, Result};
 use clap::{Args, ValueEnum, value_parser};
 use hundi_kit::Node;
@@ -84,7 +84,8 @@ pub fn run(args: &AgeingArgs) -> Result<Report> {
     if runs(Case::Shop) {
         compare("shop", shop::run(args.sales, &progress)?, &["open_us"], 200);
     }
-    Ok(Report { facts, expectations, elapsed_ms: progress.elapsed_ms(), ..Report::default() })
+    let (tables, elapsed_ms) = (Table::of_nested(&facts), progress.elapsed_ms());
+    Ok(Report { facts, tables, expectations, elapsed_ms, ..Report::default() })
 }
 
 /// Starts a node, and returns within a millisecond of its first answer at `path`.

@@ -17,7 +17,7 @@ mod wallet;
 use crate::town::expect::Expectations;
 use crate::town::process::check_interrupted;
 use crate::town::progress::Progress;
-use crate::town::report::Report;
+use crate::town::report::{Report, Table};
 use anyhow::{Result, bail, ensure};
 use app::Phone;
 use bank::Bank;
@@ -154,7 +154,8 @@ pub fn run(args: &MeshArgs) -> Result<Report> {
     if runs(Case::District) {
         facts["district"] = district::run(&progress, &mut expectations)?;
     }
-    Ok(Report { facts, expectations, elapsed_ms: progress.elapsed_ms(), ..Report::default() })
+    let (tables, elapsed_ms) = (Table::of_nested(&facts), progress.elapsed_ms());
+    Ok(Report { facts, tables, expectations, elapsed_ms, ..Report::default() })
 }
 
 /// Measures all bank sizes in parallel, because most of the time is spent waiting.

@@ -9,7 +9,7 @@ use crate::sim::scenario::{Fixed, Scenario};
 use crate::town::expect::Expectations;
 use crate::town::process::check_interrupted;
 use crate::town::progress::Progress;
-use crate::town::report::Report;
+use crate::town::report::{Report, Table};
 use anyhow::Result;
 use clap::{Args, value_parser};
 use serde_json::{Value, json};
@@ -55,7 +55,8 @@ pub fn run(args: &ReleasesArgs) -> Result<Report> {
                 late_equivocations(args.seeds, releases, minutes)?;
         }
     }
-    Ok(Report { facts, expectations, elapsed_ms: progress.elapsed_ms(), ..Report::default() })
+    let (tables, elapsed_ms) = (Table::of_nested(&facts), progress.elapsed_ms());
+    Ok(Report { facts, tables, expectations, elapsed_ms, ..Report::default() })
 }
 
 /// Builds a two-hour scenario with 24 phones: eight on mobile data, four that seldom reach a

@@ -115,6 +115,30 @@ impl Table {
         Self { title: title.to_owned(), columns: vec![String::new(); 2], rows }
     }
 
+    /// Builds a table for each object that is nested in `facts`, with its path as the title.
+    pub fn of_nested(facts: &Value) -> Vec<Self> {
+        fn add_children(title: &str, parent: &Value, all: &mut Vec<Table>) {
+            let fields = parent.as_object().into_iter().flatten().map(|(k, v)| (field_label(k), v));
+            let numbers = (1_usize..).map(|it| it.to_string());
+            for (name, child) in fields.chain(numbers.zip(parent.as_array().into_iter().flatten()))
+            {
+                let title = format!("{title} {name}").trim().to_owned();
+                if let Some(fields) = child.as_object() {
+                    let plain =
+                        fields.iter().filter(|(_, it)| !it.is_object() && !it[0].is_object());
+                    let add = |table: Table, (name, value): (&String, &Value)| {
+                        table.row(&[&field_label(name), &cell(Some(value))])
+                    };
+                    all.push(plain.fold(Table::new(&title, &["", ""]), add));
+                }
+                add_children(&title, child, all);
+            }
+        }
+        let mut all = Vec::new();
+        add_children("", facts, &mut all);
+        all
+    }
+
     /// Builds a single-column table with one row per line.
     pub fn of_lines(title: &str, lines: &[String]) -> Self {
         lines.iter().fold(Self::new(title, &[""]), |table, line| table.row(&[line]))
@@ -174,6 +198,17 @@ fn cell(fact: Option<&Value>) -> String {
 #[cfg(test)]
 mod tests {
     use super::*;
+
+    #[test]
+    fn nested_objects_become_titled_tables() {
+        let facts =
+            json!({ "days": 2, "shop": { "old": { "open_us": 5 } }, "sizes": [{ "kb": [7, 8] }] });
+        let report = Report { tables: Table::of_nested(&facts), facts, ..Report::default() };
+        assert_eq!(
+            report.to_string(),
+            "  days  2\n\nSHOP OLD\n  open us  5\n\nSIZES 1\n  kb  [7,8]\n\nIt took 0 s."
+        );
+    }
 
     #[test]
     fn report_renders_text_json_and_markdown() {
