@@ -36,6 +36,9 @@ struct Arguments {
     /// With --strict, also repeat what has already passed.
     #[arg(long, requires = "strict", conflicts_with_all = ["shard", "list"])]
     again: bool,
+    /// With --strict and named suites, test the optimised web wallet, as a run of all suites does.
+    #[arg(long, requires = "strict", conflicts_with_all = ["shard", "list"])]
+    optimised: bool,
     /// List the suites.
     #[arg(long, group = "mode")]
     list: bool,
@@ -86,7 +89,7 @@ fn main() -> ExitCode {
 }
 
 /// Builds and runs the selected suites. Returns whether everything passed.
-fn test(Arguments { strict, shard, again, .. }: Arguments) -> Result<bool> {
+fn test(Arguments { strict, shard, again, optimised, .. }: Arguments) -> Result<bool> {
     let (folders, commit, started) = (Folders::find()?, commit(), Instant::now());
     let root = std::env::current_dir()?;
     let mut stages = Stages::new(folders.logs.clone(), results::hash_tree(&root))?;
@@ -97,6 +100,7 @@ fn test(Arguments { strict, shard, again, .. }: Arguments) -> Result<bool> {
 
     let (is_strict, is_everything) =
         (strict.is_some() || shard.is_some(), strict == Some(Vec::new()));
+    let is_optimised = optimised || is_everything;
     let resumes = strict.is_some() && !again;
     let mut plan = match (strict, shard) {
         _ if is_everything => {
@@ -110,7 +114,7 @@ fn test(Arguments { strict, shard, again, .. }: Arguments) -> Result<bool> {
         }
         _ => Plan::of_suites(&all, &[QUICK]),
     };
-    let key = |name: &dyn Display, needs: &[&str]| match is_everything && needs.contains(&"page") {
+    let key = |name: &dyn Display, needs: &[&str]| match is_optimised && needs.contains(&"page") {
         true => format!("{name} (optimised wallet)"),
         false => name.to_string(),
     };
@@ -136,9 +140,8 @@ fn test(Arguments { strict, shard, again, .. }: Arguments) -> Result<bool> {
 
     let testnet = folders.programs.join("hundi-testnet");
     if plan.needs().contains("page") {
-        // A full run tests the release build of the web wallet; other runs use the quick build.
         let mut page = Command::new(&testnet);
-        page.arg("page").args((!is_everything).then_some("--quick"));
+        page.arg("page").args((!is_optimised).then_some("--quick"));
         ensure!(stages.run("page", page)?, "cannot build the page for phones");
     }
     for (suite, _) in SUITES {
