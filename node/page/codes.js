@@ -75,6 +75,7 @@ export function Scanner({ read, begin, scanned, start, links, children }) {
     }
     seen.current.isBusy = false;
   };
+  const cause = (error, otherwise) => (error?.name === "NetworkError" ? "no-scanner" : otherwise);
   const scan = async () => {
     setCamera("");
     setOn(true);
@@ -85,9 +86,9 @@ export function Scanner({ read, begin, scanned, start, links, children }) {
       if (seen.current.done) return ends();
       const timer = setInterval(() => setCamera(Date.now() - last.at > DARK ? say("brighter") : ""), 1000);
       going.current = () => { clearInterval(timer); ends(); };
-    } catch {
+    } catch (error) {
       setOn(false);
-      setCamera(say("no-camera"));
+      setCamera(say(cause(error, "no-camera")));
     }
   };
   useEffect(() => () => {
@@ -103,7 +104,7 @@ export function Scanner({ read, begin, scanned, start, links, children }) {
   useEffect(() => { looks(!scanned); return () => looks(false); }, []);
   const picture = async ({ target }) => {
     if (!target.files[0]) return;
-    const { text, why } = await readPicture(target.files[0]).then((text) => ({ text, why: "no-code" }), () => ({ why: "no-picture" }));
+    const { text, why } = await readPicture(target.files[0]).then((text) => ({ text, why: "no-code" }), (error) => ({ why: cause(error, "no-picture") }));
     // The same file may be another picture the next time.
     target.value = "";
     text ? take(text) : setProblem(say(why));

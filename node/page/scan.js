@@ -8,7 +8,7 @@ let failures = 0;
 /** Loads the decoder, which the first screen does not wait for. Browsers retry a failed import only under another URL. */
 export const loadDecoder = () => (loading ??= import(`/page/decoder.js${failures ? `#${failures}` : ""}`).then((it) => it.prepare().then(() => it)).catch((error) => {
   [loading, failures] = [undefined, failures + 1];
-  throw error;
+  throw new DOMException(error.message, "NetworkError");
 }));
 
 /** Without these, phones give 640 × 480, and some do not focus. */

@@ -335,6 +335,17 @@ impl Window<'_> {
         self.until(|| Ok(self.run(name)?.is_string()), "its name card")
     }
 
+    /// Waits for the screens and the QR decoder that a wallet downloads once it has joined.
+    ///
+    /// # Errors
+    /// Fails on timeout.
+    pub fn has_scanner(&self) -> Result<()> {
+        let loaded = "return import('/page/screens.js').then((it) => it.loadEssentials())
+            .then(() => import('/page/scan.js')).then((it) => it.loadDecoder())
+            .then(() => true, () => false)";
+        self.until(|| Ok(self.run(loaded)? == true), "its scanner")
+    }
+
     /// Waits for a button whose text contains `what`, and clicks it. A single character, such as a
     /// keypad key, must match exactly.
     ///

@@ -131,7 +131,8 @@ impl Counter {
     pub fn join(&self, window: &Window<'_>, look: impl FnOnce(&Window<'_>)) -> Result<()> {
         self.confirm(window, look)?;
         window.sees("₹1,000 until")?;
-        window.has_name()
+        window.has_name()?;
+        window.has_scanner()
     }
 
     /// Accepts the invitation, and submits the wallet's confirmation code to the bank. Unlike

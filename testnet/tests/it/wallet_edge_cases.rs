@@ -100,6 +100,7 @@ fn clone_wallet(from: &Window<'_>, to: &Window<'_>) {
     );
     assert_eq!(to.run(&write).unwrap(), true);
     to.go(address.as_str().unwrap()).unwrap();
+    to.has_scanner().unwrap();
 }
 
 /// Two copies of one phone spend the same money at two offline shops.
@@ -520,4 +521,29 @@ fn interrupted_page_load_shows_error_and_keeps_invitation() {
     // A link truncated inside a UTF-8 character is rejected.
     asha.run("location.hash = 'pay%E0%A4'").unwrap();
     asha.sees("This is not a request for money").unwrap();
+}
+
+#[test]
+#[ignore = "browser: needs chromium, page"]
+fn scanner_that_has_not_loaded_is_reported_and_retried() {
+    let (bank, driver) = (Counter::open().unwrap(), Driver::start().unwrap());
+    let ravi = bank.welcome(&driver, "Ravi's Tea", false).unwrap();
+    let code = bank.dir().join("code.png");
+    request_payment(&ravi, "20", "", &code);
+    let asha = bank.arrive(&driver, "Asha", false).unwrap();
+    let offline = "window.online = fetch; window.fetch = (url, ...rest) =>
+        /zxing/.test(url) ? Promise.reject(new TypeError('offline')) : online(url, ...rest)";
+    asha.run(offline).unwrap();
+    bank.confirm(&asha, |_| ()).unwrap();
+    asha.sees("₹1,000 until").unwrap();
+    asha.press("Pay somebody").unwrap();
+    asha.write("input[type=file]", code.to_str().unwrap()).unwrap();
+    let problem = "return document.querySelector('[role=alert]')?.textContent ?? ''";
+    let is_told = || Ok(asha.run(problem)?.to_string().contains("The scanner has not loaded"));
+    asha.until(is_told, "the cause").unwrap();
+    save_screenshot(&asha, "no-scanner");
+
+    asha.run("window.fetch = online").unwrap();
+    asha.write("input[type=file]", code.to_str().unwrap()).unwrap();
+    asha.sees("Pay ₹20").unwrap();
 }
