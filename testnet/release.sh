@@ -45,6 +45,7 @@ done
 [ -z "$(ls -A "$to" 2>/dev/null)" ] || fail "$to is not empty. Remove it, or choose another folder with --to"
 changes=$(git -C "$root" status --porcelain) || fail "a release is built from a Git checkout, whose commit names the build"
 [ -z "$changes" ] || fail "the checkout has uncommitted changes, so its commit would not identify the build. Commit them first"
+commit=$(git -C "$root" rev-parse --short=8 HEAD)
 unset HUNDI_BUILD
 
 bash "$root/testnet/install.sh" page dpkg ${with_advisories:+rust-linters}
@@ -59,9 +60,11 @@ trap 'rm -rf "$work"' EXIT
 # The app comes first, because it may ask for a password or reject its options.
 [ -z "$with_apk" ] || bash "$root/node/android/build.sh" "${app[@]}" --out "$work"
 bash "$root/testnet/package.sh" "${package[@]}" --to "$work"
+[[ $(git -C "$root" rev-parse --short=8 HEAD) == "$commit" && -z $(git -C "$root" status --porcelain) ]] ||
+    fail "the checkout changed during the build, so the files may not match $commit. Commit, and run this again"
 sums=$(cd "$work" && sha256sum -- *)
 mkdir -p "$to"
 mv "$work"/* "$to"
 echo "$sums" >"$to/SHA256SUMS"
-echo "hundi $version ($(git -C "$root" rev-parse --short=8 HEAD)) is in $to:"
+echo "hundi $version ($commit) is in $to:"
 ls -1 "$to"
