@@ -24,6 +24,8 @@ const FAULTS: [Behaviour; 4] =
     [Behaviour::LoseReply, Behaviour::LoseRequest, Behaviour::Delay, Behaviour::Garbage];
 /// Steps of half a minute in which all transfers must end. Each waits for the gateway's answers.
 const STEPS_MAX: u32 = 60;
+/// Steps of a quarter of an hour, eight days in all, in which every undone transfer must be found.
+const REREADS_MAX: u32 = 8 * 96;
 const UNKNOWN: &str = "does not know this reference";
 
 struct Month {
@@ -167,8 +169,18 @@ fn run(front: Front, seed: u64) {
         wallets.chain((0..MEMBERS).map(|it| month.core.balance(&format!("10000{it}")))).sum::<u64>()
     };
     month.close_day();
+    let mut steps = 0;
     wait_for("savings plus wallets to be as at the start", || {
         month.pass(901);
+        steps += 1;
+        assert!(
+            steps < REREADS_MAX,
+            "{front:?}, seed {seed}: the total is {}, not {}. Cases: {}\nTransfers: {}",
+            total(&month),
+            u64::from(MEMBERS) * (FUNDS + SAVINGS),
+            staff.read("/v1/rail-cases?rail=core"),
+            Value::from_iter(month.site.payments())
+        );
         (total(&month) == u64::from(MEMBERS) * (FUNDS + SAVINGS)).then_some(())
     });
     let last = month.today();
