@@ -1,10 +1,12 @@
 //! Reconciliation: compares each finished day with each payment provider's lists, imports the
 //! provider's movements, and polls undecided chargebacks and refunds.
 //!
-//! `compare` handles one reference, `cases` keeps what differs, and `wording` explains it to staff.
+//! `schedule` chooses the days, `compare` handles one reference, `cases` keeps what differs, and
+//! `wording` explains it to staff.
 
 pub mod cases;
 mod compare;
+mod schedule;
 mod wording;
 
 use super::books::movements;
@@ -50,10 +52,6 @@ pub(super) fn commands() -> Vec<Command> {
     all
 }
 
-/// Number of past days to reconcile after gateway downtime or a provider outage.
-const CATCH_UP_DAYS: u64 = 7;
-/// A day is read again this many days after its end, because providers change finished days.
-const REREAD_AFTER_DAYS: [u64; 2] = [2, 6];
 const INTERVAL_SECONDS: u64 = 900;
 /// How far back a day's reconciliation imports movements, because one may complete days after its date.
 const MOVEMENT_SECONDS: u64 = 7 * 86_400;
@@ -381,26 +379,17 @@ async fn carry_over(app: &Service) -> Result<(), Problem> {
 
 /// Reconciles a rail's finished days, and reviews its cases.
 async fn maintain_rail(app: &Service, rail: &str, now: u64) -> Result<(), Problem> {
-    let mut newest = None;
-    for ago in 1..=CATCH_UP_DAYS {
-        let day = days_ago(app, ago);
-        let (key, end) =
-            (key(&day.to_string(), rail), app.state.config.zone.start_of_day(day_after(day)));
-        let stored = app.with_db(move |db| RECONCILIATIONS.get(db, &key)).await?;
-        let rereads = REREAD_AFTER_DAYS.into_iter().map(|days| end + days * 86_400);
-        let due = rereads.filter(|at| *at <= now).max().unwrap_or(end);
-        // Earlier releases did not look for refunds and chargebacks.
-        let is_done =
-            stored.is_some_and(|it| it.error.is_none() && it.returns.is_some() && it.at >= due);
-        if !is_done && end <= now {
-            let report = reconcile(app, rail, day).await?;
-            if report.error.is_some() {
-                break;
-            }
-            newest.get_or_insert(report);
+    let mut reports = app.with_db(|db| RECONCILIATIONS.all(db)).await?;
+    reports.retain(|it| it.rail == rail);
+    let mut first = None;
+    for day in schedule::due_days(&app.state.config.zone, &reports, now) {
+        let report = reconcile(app, rail, day).await?;
+        if report.error.is_some() {
+            break;
         }
+        first.get_or_insert(report);
     }
-    review(app, rail, newest.as_ref()).await
+    review(app, rail, first.as_ref()).await
 }
 
 async fn maintain(app: &Service) -> Result<(), Problem> {

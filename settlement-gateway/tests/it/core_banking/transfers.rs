@@ -165,6 +165,23 @@ fn transfer_undone_by_a_teller_is_reversed_days_later() {
 }
 
 #[test]
+fn transfer_undone_before_a_month_long_outage_is_reversed_afterwards() {
+    at_core(Front::Fineract, "", |bank| {
+        let amina = bank.member(1);
+        let pull = amina.reaches(&transfer(&amina.api, "from_savings", 900).1, "succeeded");
+        until(&bank.staff, "/v1/rail-reconciliations", |it| it["reconciliations"][6].is_object());
+        assert!(bank.core.undo(reference(&pull)));
+        bank.core.set_down(true);
+        advance(&bank.staff, 30 * DAY);
+        bank.core.set_down(false);
+        wait_for("the reversal", || {
+            advance(&bank.staff, 901);
+            (bank.balances(&amina, 1) == [FUNDS, SAVINGS]).then_some(())
+        });
+    });
+}
+
+#[test]
 fn sweep_runs_once_each_night_until_it_is_ended() {
     at_core(Front::Fineract, "", |bank| {
         let (shop, other) = (bank.member(1), bank.member(2));
