@@ -18,8 +18,14 @@ impl Work<'_> {
     /// Reverses a settled payment that its payee refused or forfeited. The amount is debited once,
     /// from the payee only, and stays due until the payee has the funds.
     pub(crate) fn return_posted(&mut self, id: Hash) {
+        if !self.is_to_return(&id) {
+            return;
+        }
+        if self.entry(&id).is_some_and(|entry| !entry.return_due) {
+            self.mark_earlier_refunds(id);
+        }
         let Some(entry) = self.entry(&id).cloned() else { return };
-        let Some(opened) = entry.opened.filter(|_| self.is_to_return(&id)) else { return };
+        let Some(opened) = entry.opened else { return };
         let refunds: Vec<EntryStatus> = entry
             .refunds
             .standing()

@@ -2,6 +2,8 @@
 //! by listing them or through the hash chain from its last settled entry. Their amounts stay
 //! earmarked in the grant's reserve, so conflicting or withheld entries cannot take the funds.
 
+use crate::past::Topic;
+use crate::state::event::Change;
 use crate::state::told::RecoveredStatus;
 use crate::state::{EntryContent, EntryStatus};
 use crate::work::Work;
@@ -66,6 +68,21 @@ impl Work<'_> {
             .then(|| Reverse(header.sequence()))
     }
 
+    /// Counts the refunds of a payment that were re-settled while the payment itself was missing.
+    pub(crate) fn mark_earlier_refunds(&mut self, original: Hash) {
+        let Some(payer) = self.entry(&original).map(|it| it.header.header.author.key) else {
+            return;
+        };
+        let network = self.bank.network.id();
+        for event in self.bank.past.about(&network, &Topic::Payee(payer), u64::MAX, usize::MAX) {
+            if let Change::EntryOpened { entry, opened } = event.change
+                && opened.original(self.state().bank) == Some(original)
+            {
+                self.mark_refunded(entry);
+            }
+        }
+    }
+
     /// Re-posts a settlement that was lost in a restore, then reverses it if the payee refused or
     /// forfeited the payment.
     pub(crate) fn settle_again(&mut self, id: Hash, header: &Header, opened: EntryContent) {
@@ -73,6 +90,7 @@ impl Work<'_> {
             self.recovered_status(&id, header) == RecoveredStatus::Outcome(Outcome::Returned);
         self.pay_from_reserve(id, header, opened);
         self.mark_refunded(id);
+        self.mark_earlier_refunds(id);
         self.return_posted(id);
         let held = self.entry(&id).cloned();
         let settled = |standing| standing == EntryStatus::Decided(Outcome::Settled);

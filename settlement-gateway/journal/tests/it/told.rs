@@ -222,6 +222,33 @@ fn refund_resettles_after_restore_without_original_payment() {
     assert_eq!(restored.held([1, 2]), [0, 30]);
 }
 
+/// The refund is resubmitted first, and the shop then refuses the payment. The bank may or may not
+/// have recovered the payer's checkpoint too.
+#[test]
+fn refund_resettled_before_its_original_counts_against_it() {
+    for is_payer_recovered in [true, false] {
+        let mut world = World::new();
+        let ((shop, mut shop_log), (friend, mut log)) = (world.payer(1, 100), world.payer(2, 100));
+        let mut restored = Restored::of(&world);
+        let original = log.pay(&friend, &shop, 30);
+        let refund = shop_log.refund(&shop, &friend, original.id, 10, true);
+        assert!(world.submit(&[&original.item, &refund.item]).iter().all(settled));
+        if is_payer_recovered {
+            restored.submit(START, &[&newest_checkpoint(&world, &friend)]);
+        }
+        restored.meet(&world, &shop);
+        for item in [&refund.item, &original.item] {
+            assert!(restored.submit(START, &[item]).iter().all(settled));
+        }
+        if is_payer_recovered {
+            assert_eq!(restored.bank.entry(&original.id).unwrap().refunds.total().minor(), 10);
+        }
+        restored.submit(START, &[&receipt(&shop, &original, RefusedDeclined, 0)]);
+        assert_eq!(restored.held([1, 2]), [10, 30]);
+        assert_eq!(audit(network().id(), BANK, &restored.events).findings, []);
+    }
+}
+
 /// The shop refuses the payment before its refund is resubmitted. It signed both and pays both, and
 /// the audit passes.
 #[test]
