@@ -15,8 +15,9 @@ use hundi_ledger::money::Currency;
 const HOUR_MS: u64 = 3_600_000;
 /// The most that a short payer leaves in its account, in minor units: about one payment.
 const LEFT_MINOR_MAX: u64 = 200;
-/// Visits within which a phone must have its whole limit: one, and a renewal for each used half.
-const VISITS_MAX: u32 = 3;
+/// Visits within which a phone must have its whole limit: one, a renewal for each used half, and
+/// another if the bank has meanwhile topped the limit up with a smaller grant.
+const VISITS_MAX: u32 = 4;
 /// Time between those visits, after which a renewal is due on any terms.
 const BETWEEN_VISITS_MS: u64 = 37 * HOUR_MS;
 /// A visit lasts at most this many rounds of the gateway's renewal check.

@@ -98,6 +98,7 @@ impl World {
             if key.is_some_and(|it| {
                 self.is_honest_key(&it) && !self.truth.compromised.contains(&it.bank)
             }) {
+                self.wait_for_operator(self.bank_of(node));
                 self.claim_under_cover(node);
                 let sales = self.guaranteed_sales(node);
                 self.counters.guaranteed_sales += sales.len() as u64;

@@ -91,6 +91,13 @@ impl World {
         }
     }
 
+    /// Lets time pass until the operator has come, if the bank is halted.
+    pub(super) fn wait_for_operator(&mut self, bank: u32) {
+        if self.hosts[bank as usize].is_stopped() {
+            self.run_for(OPERATOR_MS);
+        }
+    }
+
     /// Recovers a halted bank. Puts the newer journal back if there is one, rebuilds the journal if
     /// it lacks deposits or holds from the operations file, and otherwise resumes the bank until it
     /// stays running.

@@ -467,3 +467,62 @@ fn calm_waits_for_phones_that_store_few_authors() {
     });
     assert_no_violation(2011, parts);
 }
+
+/// Regression: the last visitor's records halted a restored bank, and the invariant checker
+/// expected it to pay a claim before its operator had come.
+#[test]
+#[ignore = "long: a simulated absence"]
+fn last_claims_wait_for_a_halted_bank() {
+    let parts = json!({
+        "nodes": 20, "gateways": 2, "banks": 2, "minutes": 60, "visits": true,
+        "radio": [31, 8, 100, 21, 74, 4],
+        "faults": {
+            "crash-unsynced": 1, "full-disk": 2, "slow-disk": 2, "new-phone": 2, "bank-restored": 2,
+        },
+        "adversaries": [
+            "liar-in-sync", "certified-flooder", "liar-in-sync", "restored-backup", "forker",
+        ],
+        "ways": {
+            "away_days": 269, "cut_off": "village", "cash": 17,
+            "terms": { "payments": 60, "days": 30 },
+        },
+    });
+    assert_no_violation(40_739_543_028_992, parts);
+}
+
+/// Regression: a phone that had run out of money was topped up with 49% of its limit, and the run
+/// ended before the renewal that replaces that grant.
+#[test]
+#[ignore = "long: a simulated absence"]
+fn smaller_top_up_is_replaced_by_a_whole_half() {
+    let parts = json!({
+        "nodes": 16, "gateways": 2, "minutes": 60, "visits": true,
+        "radio": [27, 9, 20, 80, 47, 6],
+        "faults": { "crash-unsynced": 6, "jam": 1, "gateway-crash": 2 },
+        "adversaries": ["liar-in-sync"],
+        "ways": {
+            "away": 2, "away_days": 29, "cut_off": "phones", "short": 2, "standing": 4, "cash": 5,
+            "terms": { "payments": 60, "days": 30 },
+        },
+    });
+    assert_no_violation(40_739_543_029_241, parts);
+}
+
+/// Regression: the invariant checker reported a double spender's refund as late when a review paid
+/// it, although it had been settled in time before a restore.
+#[test]
+#[ignore = "long: a simulated absence"]
+fn review_may_pay_what_was_settled_before_a_restore() {
+    let parts = json!({
+        "nodes": 16, "minutes": 90, "visits": true,
+        "radio": [32, 15, 20, 20, 87, 6],
+        "faults": {
+            "crash": 2, "crash-unsynced": 7, "full-disk": 1, "links-cut": 9, "bank-restored": 1,
+        },
+        "adversaries": ["refuse-then-submit", "colluder", "double-spender", "sweeper"],
+        "ways": {
+            "away_days": 9, "cut_off": "village", "cash": 8, "terms": { "payments": 60, "days": 10 },
+        },
+    });
+    assert_no_violation(40_739_543_029_417, parts);
+}

@@ -7,7 +7,7 @@
 //! - No reserved funds are released to a double spender while a timely payee is still waiting.
 
 use hundi_journal::account::{Account, CustomerId, Party};
-use hundi_journal::debt::Debt;
+use hundi_journal::debt::{Debt, HoldReason};
 use hundi_journal::event::{Change, Event};
 use hundi_ledger::id::{Hash, NetworkId, PublicKey, Serial};
 use hundi_ledger::money::Amount;
@@ -27,7 +27,7 @@ pub(in super::super) struct Losses {
     entries: BTreeMap<Hash, (PublicKey, Serial, Option<u64>)>,
     provisional: BTreeMap<Hash, (CustomerId, Party, u64)>,
     /// Entries settled in a journal that was since replaced. They count as timely whenever they are
-    /// resubmitted, unless they become debts.
+    /// resubmitted, unless they become debts outside a review.
     pub(in super::super) settled_before: BTreeSet<Hash>,
     debts: BTreeSet<Hash>,
     /// When the bank first detected a double spend by each author.
@@ -48,7 +48,10 @@ impl Losses {
     fn apply_change(&mut self, step: Change, event: &Event, network: &NetworkId) {
         let at = event.at;
         if let Some(debt) = Debt::of(&step) {
-            self.debts.insert(debt.entry);
+            // A review's debt is a timely payment, with a claim on the reserves and the guarantee.
+            if debt.held != Some(HoldReason::Review) {
+                self.debts.insert(debt.entry);
+            }
             // A charged debt is collected from the released reserve.
             if debt.held.is_none() {
                 self.waiting.remove(&debt.entry);
