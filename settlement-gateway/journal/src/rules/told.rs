@@ -70,6 +70,10 @@ impl Work<'_> {
 
     /// Counts the refunds of a payment that were re-settled while the payment itself was missing.
     pub(crate) fn mark_earlier_refunds(&mut self, original: Hash) {
+        // Only a recovered checkpoint can settle a refund first, and the query is costly.
+        if self.state().acknowledged.is_empty() {
+            return;
+        }
         let Some(payer) = self.entry(&original).map(|it| it.header.header.author.key) else {
             return;
         };
