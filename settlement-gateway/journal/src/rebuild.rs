@@ -121,6 +121,7 @@ impl Bank {
         keys: &Keys,
     ) -> Rebuilt {
         let mut work = Work::new(self, now, entropy, keys);
+        work.detect_restore();
         let (found, records) = work.sort(items);
         let mut rebuild = Rebuild {
             now,

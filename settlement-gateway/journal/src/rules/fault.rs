@@ -6,7 +6,8 @@
 //! are still missing: entries must be resubmitted, and [`crate::rebuild`] recovers the rest.
 //!
 //! A restore from backup also halts the bank. Offline phones may hold records signed after the
-//! backup, so it skips a range of numbers on resuming.
+//! backup, so it skips a range of numbers on resuming. It does the same if only such a record
+//! reveals the restore.
 
 pub use crate::state::fault::{Fault, SkippedNumbers};
 
@@ -16,8 +17,7 @@ use crate::output::{Notification, RetryReason, Verdict};
 use crate::state::event::{Change, Event};
 use crate::work::Work;
 use alloc::vec::Vec;
-use hundi_ledger::id::Hash;
-use hundi_ledger::id::Serial;
+use hundi_ledger::id::{AuthorId, Hash, Serial};
 use hundi_ledger::limits::GRANTS_PER_AUTHOR_MAX;
 use hundi_ledger::record::freeze::Freeze;
 use hundi_ledger::record::grant::Grant;
@@ -113,7 +113,28 @@ impl Work<'_> {
         }
     }
 
+    /// Records a restore that nobody declared, if the halt found a checkpoint or grant numbered
+    /// above the journal's. Phones may hold such records of any author.
+    pub(crate) fn detect_restore(&mut self) {
+        let state = self.state();
+        let author = |id: &AuthorId| state.authors.get(&id.key);
+        let is_ahead = |bytes: &Vec<u8>| match Item::decode(&self.bank.network.id(), bytes) {
+            Ok(Item::Checkpoint(record)) => {
+                author(&record.author).is_some_and(|it| it.checkpoint < record.number)
+            }
+            Ok(Item::Grant(record)) => {
+                author(&record.author).is_some_and(|it| it.last_serial() < record.serial.0)
+            }
+            _ => false,
+        };
+        let undeclared = state.fault.as_ref().filter(|it| it.unseen == SkippedNumbers::default());
+        if undeclared.is_some_and(|fault| fault.records.values().any(is_ahead)) {
+            self.out.events.push(self.bank.stop_as_restored(self.now, self.now));
+        }
+    }
+
     pub(crate) fn resume(&mut self) {
+        self.detect_restore();
         if self.state().fault.is_some() {
             self.record(Change::Resumed, Vec::new());
             self.end_waiting();

@@ -7,6 +7,7 @@ use hundi_journal::bank::{Bank, Profile};
 use hundi_journal::checkpoint::{Draft, SignedDraft};
 use hundi_journal::event::{Change, Event};
 use hundi_journal::input::{GrantTerms, Input};
+use hundi_journal::limits::UNSEEN_CHECKPOINTS;
 use hundi_journal::output::Outputs;
 use hundi_ledger::id::PublicKey;
 use hundi_ledger::record::checkpoint::{Checkpoint, Outcome};
@@ -94,7 +95,11 @@ fn halted_bank_defers_due_checkpoints_until_resumed() {
     decide(&world, &mut bank, Input::Resume);
     let told = checkpoints(&bank.sign_checkpoints(world.now, ENTROPY, &world.keys));
     assert_eq!(told.len(), 1);
-    assert_eq!((told[0].number, told[0].frontier.unwrap().sequence), (8, 1), "above what was met");
+    assert_eq!(
+        (told[0].number, told[0].frontier.unwrap().sequence),
+        (8 + UNSEEN_CHECKPOINTS, 1),
+        "above what was met"
+    );
 }
 
 #[test]

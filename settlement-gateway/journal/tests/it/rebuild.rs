@@ -9,6 +9,7 @@ use hundi_journal::bank::{Bank, HandleError, Profile};
 use hundi_journal::event::Event;
 use hundi_journal::grant::EnrolError;
 use hundi_journal::input::{GrantTerms, Input, Operation, OperationKind};
+use hundi_journal::limits::UNSEEN_CHECKPOINTS;
 use hundi_journal::operation::OperateError;
 use hundi_journal::output::{RetryReason, Verdict};
 use hundi_journal::rebuild::accounts::Accounts;
@@ -382,7 +383,8 @@ fn restored_bank_never_rewinds_settled_log_position() {
     });
     let told: Vec<_> = told.collect();
     assert_eq!(told.len(), 1);
-    assert_eq!((told[0].number, told[0].frontier), (newest.number + 1, newest.frontier));
+    assert_eq!(told[0].number, newest.number + UNSEEN_CHECKPOINTS + 1);
+    assert_eq!(told[0].frontier, newest.frontier);
     assert_eq!(told[0].live, newest.live, "what was settled is not taken back");
     assert!(told[0].carry_to >= newest.carry_to);
     let next = log.pay(&payer, &payee, 5).item;
@@ -510,6 +512,39 @@ fn restored_bank_skips_record_numbers_possibly_used_since_backup() {
     let told = newest(&handle(&mut bank, world.now, Input::Resume));
     assert!(told.0 > after.0);
     assert_eq!(bank.authors()[&payer.key()].frontier(), lost.frontier);
+}
+
+/// A database was rolled back, and nobody ran `restored`. One payer's checkpoint reveals that,
+/// while another's is still on a phone, which would ignore a new one with the same number.
+#[test]
+fn undeclared_restore_skips_the_numbers_of_every_author() {
+    let mut world = World::new();
+    let [(seen, mut seen_log), (away, mut away_log)] = [1, 3].map(|it| world.payer(it, 1_000));
+    let payee = world.enrol(customer(2), 2);
+    let backup = world.events.clone();
+    world.submit_one(&seen_log.pay(&seen, &payee, 10).item);
+    let evidence = world.records.iter().rev().find(|it| matches!(it, Item::Checkpoint(_)));
+    let evidence = evidence.unwrap().encode();
+    let paid = [1, 2].map(|minor| away_log.pay(&away, &payee, minor).item);
+    paid.iter().for_each(|item| drop(world.submit_one(item)));
+    let lost = world.checkpoint(&away).unwrap().number;
+
+    for is_rebuilt in [false, true] {
+        let mut bank = replay(&backup);
+        let met = submit(&mut bank, world.now, std::slice::from_ref(&evidence));
+        assert_eq!(met, [Verdict::Later(RetryReason::Stopped)]);
+        if is_rebuilt {
+            drop(bank.rebuild(world.now, [2; 32], &[], &Accounts::default(), &keys(BANK)));
+        } else {
+            handle(&mut bank, world.now, Input::Resume);
+        }
+        let signed = handle(&mut bank, world.now, Input::Submit { items: paid[..1].to_vec() });
+        let number = signed.iter().find_map(|it| match Item::decode(&network().id(), it) {
+            Ok(Item::Checkpoint(it)) if it.author == away.author => Some(it.number),
+            _ => None,
+        });
+        assert!(number > Some(lost), "{number:?} after {lost}, rebuilt: {is_rebuilt}");
+    }
 }
 
 /// Rebuilding and resuming each skip a range of checkpoint numbers. Lost checkpoints in the first

@@ -10,9 +10,11 @@ use hundi_journal::audit::Finding;
 use hundi_journal::bank::{Bank, HandleError, Profile};
 use hundi_journal::event::{Change, Event};
 use hundi_journal::input::Input;
+use hundi_journal::limits::{UNSEEN_CHECKPOINTS, UNSEEN_EPOCHS};
 use hundi_journal::output::{RejectReason, RetryReason, Verdict};
 use hundi_journal::transaction::{Key, Transaction};
 use hundi_ledger::id::{Hash, Serial, Signature};
+use hundi_ledger::limits::GRANTS_PER_AUTHOR_MAX;
 use hundi_ledger::record::bulletin::{Bulletin, freezes_digest};
 use hundi_ledger::record::checkpoint::{Checkpoint, Outcome};
 use hundi_ledger::record::entry::Kind;
@@ -203,7 +205,7 @@ fn resumed_bank_skips_version_numbers_of_lost_records() {
     world.handle(Input::Bulletin).unwrap();
     let (id, own) = (network().id(), keys(BANK));
     let mut bulletin = last_bulletin(&world);
-    bulletin.epoch += 5;
+    bulletin.epoch += UNSEEN_EPOCHS + 5;
     let freeze = Freeze {
         version: VERSION,
         author: payee.author,
@@ -226,9 +228,9 @@ fn resumed_bank_skips_version_numbers_of_lost_records() {
         assert!(matches!(world.submit_one(item), Verdict::Taken { duplicate: true, .. }));
     }
     world.submit_one(&log.pay(&payer, &payee, 10).item);
-    assert_eq!(world.checkpoint(&payer).unwrap().number, 9);
+    assert_eq!(world.checkpoint(&payer).unwrap().number, 9 + UNSEEN_CHECKPOINTS);
     world.fund(customer(1), 10);
-    assert_eq!(world.grant(&payer, 10, 0), Serial(5));
+    assert_eq!(world.grant(&payer, 10, 0), Serial(2 + GRANTS_PER_AUTHOR_MAX as u16));
     world.handle(Input::Bulletin).unwrap();
     let next = last_bulletin(&world);
     assert_eq!(next.epoch, bulletin.epoch + 1);
@@ -254,9 +256,13 @@ fn resumed_bank_immediately_supersedes_recovered_checkpoint() {
     world.submit_one(&log.pay(&payer, &payee, 10).item);
     world.submit_one(&rogue(&world, &payer, 7));
     world.handle(Input::Resume).unwrap();
-    assert_eq!(world.checkpoint(&payer).unwrap().number, 8);
+    assert_eq!(world.checkpoint(&payer).unwrap().number, 8 + UNSEEN_CHECKPOINTS);
     world.handle(Input::Resume).unwrap();
-    assert_eq!(world.checkpoint(&payer).unwrap().number, 8, "there was nothing to resume");
+    assert_eq!(
+        world.checkpoint(&payer).unwrap().number,
+        8 + UNSEEN_CHECKPOINTS,
+        "there was nothing to resume"
+    );
     world.check();
 }
 
@@ -306,9 +312,9 @@ fn resume_acknowledges_all_lost_records_found_during_halt() {
     assert_eq!(world.bank.events(), events, "it is known");
     assert_eq!(world.bank.fault().unwrap().records.len(), 3);
     world.handle(Input::Resume).unwrap();
-    assert_eq!(world.checkpoint(&payer).unwrap().number, 8);
+    assert_eq!(world.checkpoint(&payer).unwrap().number, 8 + UNSEEN_CHECKPOINTS);
     world.fund(customer(1), 10);
-    assert_eq!(world.grant(&payer, 10, 0), Serial(7));
+    assert_eq!(world.grant(&payer, 10, 0), Serial(7 + GRANTS_PER_AUTHOR_MAX as u16));
     world.check();
 }
 
@@ -325,7 +331,10 @@ fn resume_signs_new_checkpoint_for_each_affected_author() {
     let met = payers.each_ref().map(|payer| rogue(&world, payer, 7));
     world.submit(&met.each_ref().map(Vec::as_slice));
     world.handle(Input::Resume).unwrap();
-    assert_eq!(payers.map(|payer| world.checkpoint(&payer).unwrap().number), [8; 3]);
+    assert_eq!(
+        payers.map(|payer| world.checkpoint(&payer).unwrap().number),
+        [8 + UNSEEN_CHECKPOINTS; 3]
+    );
     world.check();
 }
 

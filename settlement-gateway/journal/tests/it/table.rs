@@ -207,9 +207,10 @@ fn highest_serial_number_is_never_issued_to_grant() {
     let wallet = world.enrol(customer(1), 1);
     world.fund(customer(1), 100);
     let (keys, mut bank) = (keys(BANK), copy(&world.bank, Profile::default()));
-    // A grant that the journal has lost makes the bank skip that grant's serial number.
+    // A grant that the journal has lost makes the bank skip serial numbers beyond that grant's.
     let enrolment = &bank.grant(&wallet.key(), Serial::ENROLMENT).unwrap().grant;
-    let lost = Grant { serial: Serial(u16::MAX - 2), ..enrolment.clone() };
+    let serial = Serial(u16::MAX - 2 - hundi_ledger::limits::GRANTS_PER_AUTHOR_MAX as u16);
+    let lost = Grant { serial, ..enrolment.clone() };
     let lost = sign(&network().id(), lost, &*keys.issue).unwrap().into_inner();
     let terms = GrantTerms::prefunded(hundi_people::amount(1));
     let issue = Input::IssueGrant { author: wallet.key(), terms };
