@@ -129,6 +129,7 @@ impl World {
         // Only the operations file brings back the payouts that a restore has lost.
         let is_lost = self.is_rolled_back(&known.author, id) && !self.has_rebuilt_with_file(node);
         let is_excused = is_lost
+            || self.pays_forgotten_device(id)
             || *status == GuaranteeStatus::Refused(ClaimError::Expired)
                 && self.is_past_deadline(node, id);
         (times > 1 || times == 0 && !is_excused).then(|| {

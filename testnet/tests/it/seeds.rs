@@ -526,3 +526,23 @@ fn review_may_pay_what_was_settled_before_a_restore() {
     });
     assert_no_violation(40_739_543_029_417, parts);
 }
+
+/// Regression: the invariant checker expected a bank to pay a phone whose enrolment it had lost in
+/// a restore, and which stayed away until the payment had returned.
+#[test]
+#[ignore = "long: a simulated absence"]
+fn payment_to_a_phone_that_a_restore_forgot_may_return() {
+    let parts = json!({
+        "nodes": 14, "gateways": 2, "banks": 2, "minutes": 60, "visits": true,
+        "expiry_minutes": 30, "claim_minutes": 600,
+        "radio": [43, 9, 100, 90, 82, 4],
+        "faults": {
+            "slow-disk": 2, "read-errors": 2, "clock-jump": 4, "clock-drift": 2, "partition": 1,
+            "links-cut": 10, "jam": 2, "new-phone": 2, "bank-restored": 2,
+        },
+        "ways": {
+            "away_days": 92, "cut_off": "village", "short": 2, "steady_percent": 30, "cash": 11,
+        },
+    });
+    assert_no_violation(158_473_566_716_522, parts);
+}

@@ -158,11 +158,8 @@ impl World {
             for (id, payee) in &books.knowledge.payees {
                 let settled = books.outcomes.get(id) == Some(&Outcome::Settled);
                 let node = keys.get(payee).filter(|_| payee.bank == host.number && settled);
-                // A bank that resumed from a backup without the payee's enrolment cannot notify the
-                // payee.
-                let is_forgotten = self.truth.contradicting.contains(&host.number)
-                    && host.bank.as_ref().is_some_and(|it| !it.authors().contains_key(&payee.key));
-                let is_excused = is_forgotten || self.truth.rolled_back.contains(id);
+                let is_excused =
+                    self.pays_forgotten_device(id) || self.truth.rolled_back.contains(id);
                 let Some(node) = node.filter(|_| !is_excused) else { continue };
                 let device = &self.nodes[*node as usize].device;
                 let view = device.engine.as_ref().and_then(|it| it.payment(id, &device.disk));
@@ -179,6 +176,18 @@ impl World {
             let mut holders = payee.into_iter().chain(known.signed.then_some(known.author));
             let is_presented = holders.any(|it| keys.contains_key(&it));
             self.unsettled(id, known, is_presented, is_payer).map(|(_, what)| what)
+        })
+    }
+
+    /// Whether the payee's bank resumed from a backup that lacks the payee's enrolment. It can then
+    /// neither pay nor notify that device.
+    pub(in super::super) fn pays_forgotten_device(&self, id: &Hash) -> bool {
+        let mut payees = self.truth.books.iter().filter_map(|it| it.knowledge.payees.get(id));
+        payees.any(|payee| {
+            let host = self.hosts.iter().find(|host| host.number == payee.bank);
+            let bank = host.and_then(|host| host.bank.as_ref());
+            self.truth.contradicting.contains(&payee.bank)
+                && bank.is_some_and(|it| !it.authors().contains_key(&payee.key))
         })
     }
 

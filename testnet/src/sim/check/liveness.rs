@@ -319,6 +319,7 @@ impl World {
             None => return unsettled("has not reached its bank"),
             Some(Outcome::Settled) => {}
             Some(Outcome::Returned | Outcome::RejectedRefused) if self.may_refuse(known) => {}
+            Some(Outcome::Returned) if self.pays_forgotten_device(id) => {}
             Some(Outcome::RejectedFrozen) if kept != Some(known.author) => {}
             Some(Outcome::Contested | Outcome::RejectedLate)
                 if self.reached_late(&known.author, id)
