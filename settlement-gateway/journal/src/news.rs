@@ -117,12 +117,14 @@ pub struct NoticeDelivery {
 
 impl Bank {
     /// Resolves a device to a notification recipient. Returns `None` if it is not enrolled here or
-    /// was reported lost.
+    /// was reported lost, and while the bank is halted: a phone would acknowledge a stale checkpoint
+    /// and ignore the payment that came with it.
     pub fn payee(&self, author: &AuthorId) -> Option<Payee> {
         let known =
             self.state.authors.get(&author.key).filter(|_| author.bank == self.state.bank)?;
         let lost = known.freeze.is_some_and(|freeze| freeze.reason == FreezeReason::Lost);
-        (!lost).then_some(Payee { author: *author, customer: known.customer })
+        (!lost && self.fault().is_none())
+            .then_some(Payee { author: *author, customer: known.customer })
     }
 }
 

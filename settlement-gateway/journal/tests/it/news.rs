@@ -281,6 +281,17 @@ fn frozen_key_later_reported_lost_gets_no_notifications() {
 }
 
 #[test]
+fn halted_bank_sends_no_notifications_until_it_resumes() {
+    let mut world = World::new();
+    let payee = world.enrol(customer(2), 2);
+    let is_told = [Input::Restored { since: world.now }, Input::Resume].map(|input| {
+        world.handle(input).unwrap();
+        world.bank.payee(&payee.author).is_some()
+    });
+    assert_eq!(is_told, [false, true]);
+}
+
+#[test]
 fn lost_or_unenrolled_key_gets_no_notifications() {
     let mut world = World::new();
     let payee = world.enrol(customer(2), 2);
