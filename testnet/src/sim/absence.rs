@@ -106,8 +106,9 @@ impl World {
         }
         let key = |node: u32| Some((node, self.nodes[node as usize].device.identity?.author()));
         let mut waiting: Vec<(u32, AuthorId)> = self.phones().filter_map(key).collect();
-        waiting.retain(|(_, key)| {
-            self.is_honest_key(key) && !self.truth.contradicting.contains(&key.bank)
+        // A case against an earlier key withholds the limits of all its owner's phones.
+        waiting.retain(|(node, key)| {
+            self.has_only_honest_keys(*node) && !self.truth.contradicting.contains(&key.bank)
         });
         for (node, _) in &waiting {
             if let Some(customer) = self.node(*node).customer {

@@ -546,3 +546,65 @@ fn payment_to_a_phone_that_a_restore_forgot_may_return() {
     });
     assert_no_violation(158_473_566_716_522, parts);
 }
+
+/// Regression: a halted bank notified a payee with a stale checkpoint. The phone had a newer one,
+/// ignored the payment, and was not told again.
+#[test]
+#[ignore = "long: a simulated absence"]
+fn payee_learns_of_a_payment_after_its_halted_bank_resumes() {
+    let parts = json!({
+        "nodes": 12, "minutes": 60, "visits": true,
+        "radio": [34, 16, 100, 74, 23, 5],
+        "faults": {
+            "crash": 11, "full-disk": 2, "slow-disk": 2, "jam": 1, "new-phone": 2, "bank-restored": 2,
+        },
+        "adversaries": ["double-spender", "backdater", "replayer", "neighbour-breaker"],
+        "ways": {
+            "online": 3, "alone": 2, "away_days": 74, "cut_off": "village", "small": 2,
+            "steady_percent": 100, "cash": 19, "terms": { "payments": 60, "days": 30 },
+        },
+    });
+    assert_no_violation(108_757_112_559_568, parts);
+}
+
+/// Regression: staff denied a late payment whose payer was cloned afterwards, and the invariant
+/// checker expected an honest payer's outcome.
+#[test]
+#[ignore = "long: a simulated absence"]
+fn staff_may_deny_a_late_payment_signed_before_its_key_was_copied() {
+    let parts = json!({
+        "nodes": 13, "gateways": 2, "minutes": 60, "visits": true,
+        "radio": [48, 18, 20, 65, 34, 3],
+        "faults": {
+            "crash": 1, "clock-jump": 4, "partition": 2, "links-cut": 11, "new-phone": 1,
+            "bank-restored": 2,
+        },
+        "adversaries": ["cloned-phone", "forker"],
+        "ways": {
+            "online": 2, "alone": 3, "away_days": 383, "cut_off": "village", "steady_percent": 100,
+            "standing": 2, "cash": 12, "terms": { "payments": 60, "days": 10 },
+        },
+    });
+    assert_no_violation(108_757_112_559_574, parts);
+}
+
+/// Regression: the auditor expected a limit on the phone that replaced a cloned one, while the case
+/// was open.
+#[test]
+#[ignore = "long: a simulated absence"]
+fn successor_of_a_cloned_phone_may_lack_a_limit() {
+    let parts = json!({
+        "nodes": 18, "minutes": 60, "visits": true,
+        "radio": [30, 10, 0, 38, 31, 5],
+        "faults": {
+            "crash-unsynced": 4, "slow-disk": 1, "clock-jump": 1, "clock-drift": 2, "links-cut": 12,
+            "jam": 1, "new-phone": 2,
+        },
+        "adversaries": [
+            "selective-relay", "false-total", "cloned-phone", "flooder", "double-spender",
+            "cloned-phone",
+        ],
+        "ways": { "away_days": 16, "cut_off": "village", "short": 2, "standing": 1, "cash": 14 },
+    });
+    assert_no_violation(108_757_112_559_860, parts);
+}

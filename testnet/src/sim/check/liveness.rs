@@ -4,7 +4,7 @@
 
 use super::super::Invariant;
 use super::super::identity::START;
-use super::super::world::{Node, Phase, World};
+use super::super::world::{Phase, World};
 use super::ObservedPayment;
 use hundi_engine::wallet::PaymentState;
 use hundi_journal::audit::Auditor;
@@ -324,6 +324,11 @@ impl World {
             Some(Outcome::Contested | Outcome::RejectedLate)
                 if self.reached_late(&known.author, id)
                     && self.is_owed_or_denied(&known.author, id) => {}
+            // Once the payer's key has been copied, a denied debt counts as a double spend's.
+            Some(Outcome::RejectedUncovered)
+                if !self.is_honest_key(&known.author)
+                    && self.reached_late(&known.author, id)
+                    && self.is_owed_or_denied(&known.author, id) => {}
             Some(outcome) => return unsettled(&format!("is {outcome:?}")),
         }
         let open = |node: u32| {
@@ -349,11 +354,13 @@ impl World {
     /// Whether the payee could have signed a refusal of this payment: it did refuse, is unknown or
     /// dishonest, or had its key cloned.
     pub(super) fn may_refuse(&self, known: &ObservedPayment) -> bool {
-        let copied = |payee: &Node| {
-            let mut authors = payee.identities.iter().map(|it| it.author());
-            !payee.is_honest() || authors.any(|author| !self.is_honest_key(&author))
-        };
-        known.refused || known.payee.is_none_or(|payee| copied(&self.nodes[payee as usize]))
+        known.refused || known.payee.is_none_or(|payee| !self.has_only_honest_keys(payee))
+    }
+
+    /// Whether a node is honest, and none of the keys that it has had was copied.
+    pub(in super::super) fn has_only_honest_keys(&self, node: u32) -> bool {
+        let at = &self.nodes[node as usize];
+        at.is_honest() && at.identities.iter().all(|it| self.is_honest_key(&it.author()))
     }
 
     /// Returns the bank's durable decision on an entry.
