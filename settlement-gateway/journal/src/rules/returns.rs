@@ -5,6 +5,7 @@ mod given_up;
 
 use crate::books::account::Account;
 use crate::books::transaction::{Key, Side, Transaction};
+use crate::past::Topic;
 use crate::state::event::Change;
 use crate::state::{EntryContent, EntryState, EntryStatus};
 use crate::work::Work;
@@ -144,6 +145,25 @@ impl Work<'_> {
         if let Some(before) = before.filter(|_| paid) {
             let sum = before.refunds.total().add(sum).unwrap_or(Amount::MAX);
             self.record(Change::Refunded { original, refund, sum }, Vec::new());
+        }
+    }
+
+    /// Counts the refunds of a payment that were re-settled while the payment itself was missing.
+    pub(crate) fn mark_earlier_refunds(&mut self, original: Hash) {
+        // Only a recovered checkpoint can settle a refund first, and the query is costly.
+        if self.state().acknowledged.is_empty() {
+            return;
+        }
+        let Some(payer) = self.entry(&original).map(|it| it.header.header.author.key) else {
+            return;
+        };
+        let network = self.bank.network.id();
+        for event in self.bank.past.about(&network, &Topic::Payee(payer), u64::MAX, usize::MAX) {
+            if let Change::EntryOpened { entry, opened } = event.change
+                && opened.original(self.state().bank) == Some(original)
+            {
+                self.mark_refunded(entry);
+            }
         }
     }
 

@@ -2,8 +2,6 @@
 //! by listing them or through the hash chain from its last settled entry. Their amounts stay
 //! earmarked in the grant's reserve, so conflicting or withheld entries cannot take the funds.
 
-use crate::past::Topic;
-use crate::state::event::Change;
 use crate::state::told::RecoveredStatus;
 use crate::state::{EntryContent, EntryStatus};
 use crate::work::Work;
@@ -66,25 +64,6 @@ impl Work<'_> {
         let (id, header) = (entry.id(), entry.header());
         (self.recovered_status(&id, header) == RecoveredStatus::IfLinked)
             .then(|| Reverse(header.sequence()))
-    }
-
-    /// Counts the refunds of a payment that were re-settled while the payment itself was missing.
-    pub(crate) fn mark_earlier_refunds(&mut self, original: Hash) {
-        // Only a recovered checkpoint can settle a refund first, and the query is costly.
-        if self.state().acknowledged.is_empty() {
-            return;
-        }
-        let Some(payer) = self.entry(&original).map(|it| it.header.header.author.key) else {
-            return;
-        };
-        let network = self.bank.network.id();
-        for event in self.bank.past.about(&network, &Topic::Payee(payer), u64::MAX, usize::MAX) {
-            if let Change::EntryOpened { entry, opened } = event.change
-                && opened.original(self.state().bank) == Some(original)
-            {
-                self.mark_refunded(entry);
-            }
-        }
     }
 
     /// Re-posts a settlement that was lost in a restore, then reverses it if the payee refused or
