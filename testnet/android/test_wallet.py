@@ -521,8 +521,10 @@ class Interruptions(WalletTest):
         asha.sees("Signature, amount and date are right")
 
         asha.restart_wiped()
+        # The keypad shows only the latest payment, which may be the voucher.
+        asha.press("All payments")
         asha.sees("− ₹1,500")
-        asha.press("₹1,000", "Lock")
+        asha.press("Back", "₹1,000", "Lock")
         asha.sees("Take the lock off")
         asha.press("Back", "Groups", "Friday", "Dinner")
         asha.sees("₹600")
