@@ -75,7 +75,7 @@ pub enum HoldReason {
     Review,
     /// The payment is dated after a loss report, or staff found its payer robbed (format 9).
     Stolen,
-    /// The payment was rejected, but its payee's cover has paid it (format 9).
+    /// The payment was rejected, or lost in a restore, but its payee's cover has paid it (format 9).
     Rejected,
 }
 

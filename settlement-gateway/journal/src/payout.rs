@@ -6,7 +6,7 @@
 
 use crate::bank::Bank;
 use crate::books::account::CustomerId;
-use crate::debt::HoldReason;
+use crate::debt::{Debt, HoldReason};
 use crate::fact;
 use crate::past::EventHistory;
 use crate::record::derive_id;
@@ -40,7 +40,7 @@ pub struct Payout {
     pub written_off: Amount,
     /// Whether the payee claimed it under its cover. Otherwise staff paid it.
     pub is_claim: bool,
-    /// Whether the entry had been rejected, so that the payee was credited directly.
+    /// Whether the payee was credited directly, because the entry could not settle.
     pub is_direct: bool,
     /// The number of the event that opened the payout. Lower numbers are collected first.
     pub number: u64,
@@ -63,6 +63,32 @@ pub enum Resolution {
 }
 
 impl Payout {
+    /// The payout that takes over a debt. A held debt's set-aside money is not the payee's yet, so
+    /// it counts as paid by the bank and recovered.
+    pub(crate) fn draft(debt: &Debt, payer: PublicKey, is_claim: bool) -> Option<Self> {
+        let recovered = if debt.held.is_some() { debt.set_aside } else { Amount::ZERO };
+        Some(Self {
+            entry: debt.entry,
+            debtor: debt.debtor,
+            payer,
+            payee: debt.payee,
+            currency: debt.currency,
+            amount: debt.outstanding().add(recovered).ok()?,
+            recovered,
+            written_off: Amount::ZERO,
+            is_claim,
+            is_direct: false,
+            number: 0,
+            opened_at: debt.opened_at,
+            held: debt.held,
+        })
+    }
+
+    /// An empty payout for the same entry, to record a change after the first has been closed.
+    pub(crate) fn closed(self) -> Self {
+        Self { amount: Amount::ZERO, recovered: Amount::ZERO, held: None, ..self }
+    }
+
     /// The part that the payer still owes.
     pub fn outstanding(&self) -> Amount {
         let left = self.amount.sub(self.recovered).and_then(|it| it.sub(self.written_off));

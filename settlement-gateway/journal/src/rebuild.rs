@@ -123,6 +123,7 @@ impl Bank {
         let mut work = Work::new(self, now, entropy, keys);
         work.detect_restore();
         let (found, records) = work.sort(items);
+        let payouts = replayed.iter().filter_map(|it| Payout::of(&it.change));
         let mut rebuild = Rebuild {
             now,
             until: found.time.map_or(now, |time| now.min(time.into())),
@@ -136,7 +137,7 @@ impl Bank {
             returns: Vec::new(),
             owed: BTreeSet::new(),
             decisions: replayed.iter().filter_map(Record::fact).filter_map(Decision::of).collect(),
-            payouts: replayed.iter().filter_map(|it| Some(Payout::of(&it.change)?.entry)).collect(),
+            payouts: payouts.filter(|it| !it.is_direct).map(|it| it.entry).collect(),
             unsaid: Vec::new(),
             rest: Vec::new(),
             missing: BTreeSet::new(),
@@ -191,7 +192,7 @@ struct Rebuild<'r, 'w> {
     owed: BTreeSet<Hash>,
     /// The staff's decisions on debts, among the replayed events.
     decisions: BTreeMap<Hash, Decision>,
-    /// The entries that the bank paid for, among the replayed events.
+    /// The entries that the bank advanced money for, among the replayed events.
     payouts: BTreeSet<Hash>,
     /// Entries that no checkpoint covers, each with the latest arrival time that meets its
     /// deadline.
@@ -314,6 +315,8 @@ impl Rebuild<'_, '_> {
         interbank.into_iter().for_each(|operation| self.operate(operation));
         self.reclaim_advances();
         self.payouts.iter().for_each(|entry| self.work.park_payout(entry));
+        let direct = self.work.bank.payouts().filter(|it| it.is_direct).map(|it| it.entry);
+        Vec::from_iter(direct).iter().for_each(|entry| self.work.reverse_payout(entry));
         self.replay_unlisted();
         self.work.tick();
         paid_out.into_iter().for_each(|operation| self.operate(operation));

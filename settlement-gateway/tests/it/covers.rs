@@ -13,7 +13,7 @@ fn at_a_bank(limits: &str, test: fn(&Api, &Api)) {
 }
 
 /// Sends a shop's claims, and returns the codes of the answers.
-fn claim(people: &Api, shop: &Person, sales: &[&Made]) -> Value {
+pub fn claim(people: &Api, shop: &Person, sales: &[&Made]) -> Value {
     let answers = people.ok("/v1/account/cover", &signed_claims(people, shop, sales));
     answers["claims"].as_array().unwrap().iter().map(|it| it["code"].clone()).collect()
 }
@@ -28,7 +28,7 @@ fn signed_claims(people: &Api, shop: &Person, sales: &[&Made]) -> Value {
     json!({ "author": shop.author.to_string(), "at": at, "about": about, "signature": signature })
 }
 
-fn provision(bank: &Api, minor: u64) {
+pub fn provision(bank: &Api, minor: u64) {
     bank.ok(
         "/v1/operations",
         &json!({ "kind": "provision", "currency": "INR", "amount_minor": minor }),

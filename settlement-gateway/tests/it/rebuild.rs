@@ -2,9 +2,12 @@
 //! `rebuild` recovers the missing data.
 
 use crate::client::Api;
-use crate::command_line::{command, connect, copy, init, json, spawn, spawn_with};
+use crate::command_line::{command, connect, copy, init, json, spawn, spawn_with, unused};
+use crate::covers::{claim, provision};
 use crate::gateway::{audited, balance, open, set_midday_zone, until};
+use hundi_kit::files::write_stub_wallet;
 use hundi_kit::wait;
+use hundi_ledger::limits::NAMES_MAX;
 use hundi_ledger::record::item::Item;
 use hundi_ledger::record::receipt::PayeeVerdict;
 use hundi_node::container;
@@ -338,6 +341,51 @@ fn stale_data_directory_copy_signs_nothing_until_rebuilt() {
     assert_eq!(api.submit(&[next.item])[0]["verdict"], "accepted");
     told(&api);
     assert!(newest_checkpoint(&dir, &little.asha) > number);
+    audited(&api);
+    assert_eq!(process.terminate().unwrap(), Some(0));
+}
+
+/// The payer's checkpoint has no room to list the lost sale, so only her later payments identify it.
+#[test]
+#[ignore = "long: more payments than a checkpoint lists"]
+fn cover_pays_a_lost_sale_once_before_its_successors_are_back() {
+    let parent = tempfile::tempdir().unwrap();
+    let [dir, old, page] = ["bank", "old", "page"].map(|it| parent.path().join(it));
+    write_stub_wallet(&page).unwrap();
+    let (address, page) = (unused(), [("HUNDI_GATEWAY_PEOPLE_PAGE", page.to_str().unwrap())]);
+    let start = || (spawn_with(&dir, &["--public", &address], &page), connect(&dir));
+    let people = Api::new(format!("http://{address}"), String::new());
+    init(&dir);
+    let (process, api) = start();
+    let mut little = Little::open(&api);
+    let (shop, shops) = open(&api, "the shop", 3, 1, 1);
+    provision(&api, 100);
+    api.ok("/v1/covers", &json!({ "author": shop.author.to_string(), "ceiling_minor": 100 }));
+    assert_eq!(process.terminate().unwrap(), Some(0));
+    copy(&dir, &old);
+
+    let (process, api) = start();
+    let sale = little.asha.pay(&shop, 20);
+    let mut items = vec![sale.item.clone()];
+    items.extend((0..NAMES_MAX).map(|_| little.asha.pay(&little.stall, 1).item));
+    api.submit(&items);
+    told(&api);
+    newest_checkpoint(&dir, &little.asha);
+    let (before, records) =
+        (books(&api), container::read_file(&dir.join("records")).unwrap().items);
+    assert_eq!(process.terminate().unwrap(), Some(0));
+
+    copy(&old, &dir);
+    command(&dir, &["rebuild", &file(parent.path(), "kept", &records)]).output().unwrap();
+    let (process, api) = start();
+    assert_eq!(claim(&people, &shop, &[&sale, &sale]), json!(["paid", "already_paid"]));
+    let debt = &api.read("/v1/debts")["debts"][0];
+    let shown = ["id", "paid_by", "owed_minor", "payee_name"].map(|it| &debt[it]);
+    assert_eq!(json!(shown), json!([sale.id.to_string(), "cover", 20, "the shop"]));
+    assert_eq!(balance(&api, &shops), 20);
+    api.submit(&items);
+    assert_eq!((balance(&api, &shops), books(&api)), (20, before));
+    assert_eq!(api.read("/v1/debts")["debts"], json!([]));
     audited(&api);
     assert_eq!(process.terminate().unwrap(), Some(0));
 }

@@ -52,6 +52,8 @@ pub(super) struct ObservedJournal {
     pub(super) settled: BTreeSet<Hash>,
     /// Entries that the bank has paid in place of their payers.
     pub(super) paid_out: BTreeSet<Hash>,
+    /// Entries whose direct payout was taken back from the payee.
+    pub(super) reversed: BTreeSet<Hash>,
     /// When each entry became durable at the bank, in Unix seconds.
     pub(super) received: BTreeMap<Hash, u64>,
     /// IDs of all spending grants issued.
@@ -71,6 +73,7 @@ impl ObservedJournal {
             outcomes: BTreeMap::new(),
             settled: BTreeSet::new(),
             paid_out: BTreeSet::new(),
+            reversed: BTreeSet::new(),
             received: BTreeMap::new(),
             grants: BTreeSet::new(),
             losses: Losses::default(),

@@ -124,7 +124,8 @@ impl World {
             (&self.hosts[self.bank_of(node) as usize], self.truth.payments.get(id)?);
         let bank = host.bank.as_ref()?;
         let outcome = bank.entry(id).and_then(|it| it.standing.outcome());
-        let is_direct = bank.first_payout(id).is_some_and(|it| it.is_direct);
+        let is_direct = bank.first_payout(id).is_some_and(|it| it.is_direct)
+            && !self.truth.books[self.bank_of(node) as usize].reversed.contains(id);
         let times = u8::from(outcome == Some(Outcome::Settled)) + u8::from(is_direct);
         // Only the operations file brings back the payouts that a restore has lost.
         let is_lost = self.is_rolled_back(&known.author, id) && !self.has_rebuilt_with_file(node);

@@ -608,3 +608,21 @@ fn successor_of_a_cloned_phone_may_lack_a_limit() {
     });
     assert_no_violation(108_757_112_559_860, parts);
 }
+
+/// Regression: a claim under cover waited for ever for entries that a double spender withheld after
+/// a restore.
+#[test]
+#[ignore = "long: a simulated absence"]
+fn cover_pays_a_sale_that_a_restore_left_unlinked() {
+    let parts = json!({
+        "nodes": 15, "minutes": 45, "visits": true,
+        "radio": [25, 25, 0, 34, 30, 3],
+        "faults": {
+            "crash": 1, "slow-disk": 4, "read-errors": 3, "clock-drift": 3, "jam": 1, "new-phone": 1,
+            "bank-restored": 2,
+        },
+        "adversaries": ["refund-launderer", "stale-checkpoint", "restored-backup", "sweeper"],
+        "ways": { "away_days": 17, "cut_off": "village", "standing": 7, "cash": 5 },
+    });
+    assert_no_violation(177_185_387_965_677, parts);
+}

@@ -20,7 +20,7 @@ use hundi_ledger::id::{Hash, PublicKey};
 use hundi_ledger::money::Amount;
 use hundi_ledger::record::Verified;
 use hundi_ledger::record::checkpoint::Outcome;
-use hundi_ledger::record::entry::{Class, Entry, Kind};
+use hundi_ledger::record::entry::{Class, Entry, Header, Kind};
 use hundi_ledger::record::item::Item;
 use hundi_ledger::record::receipt::PayeeVerdict;
 use hundi_ledger::seal::open;
@@ -81,6 +81,13 @@ impl Work<'_> {
         let was_paid = self.bank.first_payout(&id).is_some();
         self.submit_claimed(claim);
         if self.entry(&id).is_none_or(|it| it.standing == EntryStatus::HeaderOnly) {
+            if self.is_unlinked(&entry) {
+                // Recording the entry would fix its outcome before the bank knows what it had signed.
+                return match was_paid {
+                    true => Err(ClaimError::AlreadyPaid),
+                    false => self.pay_directly(device, id, header),
+                };
+            }
             self.check_limits(device, header.author.key, header.amount)?;
             self.admit_claimed(&entry, &plaintext, claim)?;
         }
@@ -105,7 +112,7 @@ impl Work<'_> {
             }
             (Some(EntryStatus::Decided(Outcome::Settled)), _) => Err(ClaimError::Settled),
             (Some(EntryStatus::Decided(Outcome::Returned)), _) => Err(ClaimError::Waived),
-            (Some(EntryStatus::Decided(_)), _) => self.pay_rejected(device, id),
+            (Some(EntryStatus::Decided(_)), _) => self.pay_directly(device, id, header),
             _ => Err(ClaimError::Later),
         }
     }
@@ -197,7 +204,7 @@ impl Work<'_> {
         }) {
             return Err(ClaimError::Waived);
         }
-        if header.sequence() > author.carry_to || self.is_unlinked(entry) {
+        if header.sequence() > author.carry_to {
             return Err(ClaimError::Later);
         }
         let (bytes, body) = (Hash(*blake3::hash(&claim.entry).as_bytes()), entry.body().to_vec());
@@ -210,14 +217,18 @@ impl Work<'_> {
         Ok(())
     }
 
-    /// Pays for an entry that was rejected before its claim arrived. Its outcome is final, so the
-    /// money goes straight to the shop.
-    fn pay_rejected(&mut self, device: PublicKey, id: Hash) -> Result<(), ClaimError> {
+    /// Credits the shop for an entry that cannot settle: it was rejected before its claim arrived,
+    /// or a restore has lost it and its successors.
+    fn pay_directly(
+        &mut self,
+        device: PublicKey,
+        id: Hash,
+        header: &Header,
+    ) -> Result<(), ClaimError> {
         let payee = self.author_id(device);
-        let header = &self.entry(&id).ok_or(ClaimError::Later)?.header.header;
         let debt = self.draft_debt(header, id, payee).ok_or(ClaimError::Later)?;
         let debt = Debt { held: Some(HoldReason::Rejected), ..debt };
-        let payout = self.draft_payout(&debt, true).ok_or(ClaimError::Later)?;
+        let payout = Payout::draft(&debt, header.author.key, true).ok_or(ClaimError::Later)?;
         self.check_limits(device, payout.payer, payout.amount)?;
         let postings = [
             (Side::Debit, Account::DoubleSpendReceivable(payout.debtor), payout.amount),

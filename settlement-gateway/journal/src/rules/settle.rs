@@ -151,6 +151,9 @@ impl Work<'_> {
                 self.settle_again(id, &header, opened);
             }
             Some(refund @ EntryContent::Refund { .. }) => self.pay_refund(id, &header, refund),
+            Some(_) if self.direct_payout(&id).is_some() => {
+                self.decide_as(id, self.denial(&id));
+            }
             Some(payment) => self.pay_from_reserve(id, &header, payment),
             None => {}
         }

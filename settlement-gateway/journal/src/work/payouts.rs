@@ -6,6 +6,7 @@ use crate::cover::ActionError;
 use crate::debt::{Debt, HoldReason};
 use crate::fact::{self, Fact};
 use crate::payout::{PAYOUT, Payout, opening_id};
+use crate::record::derive_id;
 use crate::state::event::Change;
 use crate::work::Work;
 use alloc::vec::Vec;
@@ -47,25 +48,9 @@ impl Work<'_> {
         self.record_exported((fact::PAYOUT, id), payout, Some((payout.currency, postings)));
     }
 
-    /// Drafts the payout that takes over a debt. A held debt's set-aside money is not the payee's
-    /// yet, so it counts as paid by the bank and recovered.
+    /// Drafts the payout that takes over the debt of a recorded entry.
     pub(crate) fn draft_payout(&self, debt: &Debt, is_claim: bool) -> Option<Payout> {
-        let recovered = if debt.held.is_some() { debt.set_aside } else { Amount::ZERO };
-        Some(Payout {
-            entry: debt.entry,
-            debtor: debt.debtor,
-            payer: self.entry(&debt.entry)?.header.header.author.key,
-            payee: debt.payee,
-            currency: debt.currency,
-            amount: debt.outstanding().add(recovered).ok()?,
-            recovered,
-            written_off: Amount::ZERO,
-            is_claim,
-            is_direct: false,
-            number: 0,
-            opened_at: debt.opened_at,
-            held: debt.held,
-        })
+        Payout::draft(debt, self.entry(&debt.entry)?.header.header.author.key, is_claim)
     }
 
     /// Advances `amount` to a debtor's account, and settles the debt from there. Returns false, and
@@ -131,13 +116,41 @@ impl Work<'_> {
         self.unpark_payout(&debt.entry);
         let balance = self.state().books.held(Account::Customer(debt.debtor), debt.currency);
         let short = debt.outstanding().sub(balance).unwrap_or_default();
-        let closed = Payout { amount: Amount::ZERO, recovered: Amount::ZERO, held: None, ..first };
-        let mut payout = self.bank.payout(&debt.entry).copied().unwrap_or(closed);
+        let mut payout = self.bank.payout(&debt.entry).copied().unwrap_or(first.closed());
         let undone = short.min(payout.recovered);
         payout.recovered = payout.recovered.sub(undone).unwrap_or_default();
         let more = short.sub(undone).and_then(|more| payout.amount.add(more));
         payout.amount = more.unwrap_or(payout.amount);
         self.pay_out(debt, &payout, short);
+    }
+
+    /// The payout that credited an entry's payee directly, even if it has been closed since.
+    pub(crate) fn direct_payout(&self, entry: &Hash) -> Option<Payout> {
+        let first = self.state().has_cover_format().then(|| self.bank.first_payout(entry));
+        first.flatten().filter(|it| it.is_direct)
+    }
+
+    /// Takes back a direct payout once its entry has settled after all, which paid the shop again.
+    /// The money repays the bank, and then what the payer has paid towards the payout.
+    pub(crate) fn reverse_payout(&mut self, entry: &Hash) {
+        let Some(first) = self.direct_payout(entry) else { return };
+        let id = derive_id("payout reversal", &entry.0);
+        let outcome = self.entry(entry).and_then(|it| it.standing.outcome());
+        if outcome != Some(Outcome::Settled) || self.has_record(id) {
+            return;
+        }
+        let payee = self.account_of(&first.payee);
+        let amount = self.state().books.held(payee, first.currency).min(first.amount);
+        let open = self.bank.payout(entry).copied().unwrap_or(first.closed());
+        let repaid = amount.min(open.outstanding());
+        let postings = [
+            (Side::Debit, payee, amount),
+            (Side::Credit, Account::DoubleSpendReceivable(first.debtor), repaid),
+            (Side::Credit, Account::Customer(first.debtor), amount.sub(repaid).unwrap_or_default()),
+        ];
+        let recovered = open.recovered.add(repaid).unwrap_or(open.amount);
+        let payout = Payout { recovered, held: None, ..open };
+        self.record_exported((fact::PAYOUT, Some(id)), &payout, Some((first.currency, &postings)));
     }
 
     /// Collects from an account what it has of a payout.

@@ -5,7 +5,7 @@ use crate::laws::{self, Reached, Run};
 use crate::tally::Beside;
 use crate::world::*;
 use hundi_journal::account::Account;
-use hundi_journal::bank::HandleError;
+use hundi_journal::bank::{HandleError, Profile};
 use hundi_journal::cover::{Action, ActionError, COVER_FORMAT};
 use hundi_journal::debt::{DEBTS_FORMAT, Decision, HoldReason};
 use hundi_journal::input::{GrantTerms, Input, OperationKind};
@@ -16,9 +16,11 @@ use hundi_journal::record::Record;
 use hundi_journal::renewal::{RenewRequest, RenewalSettings};
 use hundi_journal::state::Source;
 use hundi_ledger::cover::{ClaimError, CoverClaim, CoverTerms};
+use hundi_ledger::limits::NAMES_MAX;
 use hundi_ledger::record::checkpoint::Outcome::{RejectedUncovered, Settled};
 use hundi_ledger::record::entry::Kind;
 use hundi_ledger::record::freeze::FreezeReason;
+use hundi_ledger::record::item::Item;
 use hundi_ledger::record::receipt::PayeeVerdict::{Accepted, RefusedDeclined};
 use hundi_ledger::record::sign;
 use proptest::prelude::*;
@@ -398,6 +400,106 @@ fn replayed_payout_waits_for_its_missing_entry() {
     }
     assert_eq!(it.claim(1), Err(ClaimError::AlreadyPaid));
     assert_eq!((it.balances(), it.used(1)), ([0, 100, 100, 0], 100));
+}
+
+/// A bank that lost a covered sale of 20 in a restore. The payer's recovered checkpoint has no room
+/// to list it, so only the payer's later payments of 1 each can link it.
+struct Unlinked {
+    world: World,
+    shops: [Wallet; 3],
+    /// The sale to the first shop, and the later payments to the second.
+    made: Vec<Made>,
+    /// A sale to the third shop, with the lost sale's sequence number.
+    fork: Made,
+}
+
+impl Unlinked {
+    const LATER: u64 = NAMES_MAX as u64;
+
+    fn new() -> Self {
+        let open = || {
+            let mut world = World::new();
+            world.handle(Input::RaiseFormat { version: COVER_FORMAT }).unwrap();
+            world.operate(OperationKind::Provision, POOL).unwrap();
+            let (payer, log) = world.payer(1, Self::LATER + 20);
+            let shops = [2, 3, 4].map(|n| world.enrol(customer(n), n));
+            shops.iter().for_each(|shop| world.cover(shop, 30, 30).unwrap());
+            (world, payer, log, shops)
+        };
+        let ((mut lost, payer, mut log, shops), (mut world, ..)) = (open(), open());
+        let fork = log.clone().pay(&payer, &shops[2], 20);
+        let mut made = vec![log.pay(&payer, &shops[0], 20)];
+        made.extend((0..Self::LATER).map(|_| log.pay(&payer, &shops[1], 1)));
+        lost.submit(&Vec::from_iter(made.iter().map(|it| &it.item[..])));
+        world.submit_one(&lost.records.last().unwrap().encode());
+        world.handle(Input::Resume).unwrap();
+        Self { world, shops, made, fork }
+    }
+
+    fn claim(&mut self) -> Result<(), ClaimError> {
+        self.world.claim(&self.shops[0], &self.made[0])
+    }
+
+    fn link(&mut self) {
+        self.world.submit(&Vec::from_iter(self.made.iter().map(|it| &it.item[..])));
+    }
+
+    fn balances(&self) -> [u64; 4] {
+        self.world.check();
+        [1, 2, 3, 4].map(|n| self.world.held(n))
+    }
+}
+
+#[test]
+#[ignore = "long: more payments than a checkpoint lists"]
+fn cover_pays_an_unlinked_sale_once_and_is_refilled_when_the_sale_settles() {
+    for is_charged in [false, true] {
+        let mut it = Unlinked::new();
+        it.world.fund(customer(1), 50);
+        assert_eq!([it.claim(), it.claim()], [Ok(()), Err(ClaimError::AlreadyPaid)]);
+        assert_eq!((it.balances(), it.world.outcome(&it.made[0])), ([50, 20, 0, 0], None));
+        if is_charged {
+            it.world.act(Action::Resolve(it.made[0].id, Resolution::Charge)).unwrap();
+            assert_eq!(it.balances(), [30, 20, 0, 0]);
+        }
+        it.link();
+        assert_eq!(it.claim(), Err(ClaimError::AlreadyPaid));
+        assert_eq!(it.balances(), [50, 20, Unlinked::LATER, 0]);
+        assert_eq!(it.world.bank.payouts().count(), 0);
+        assert_eq!(it.world.bank.covers()[&it.shops[0].key()].used(), amount(0));
+    }
+}
+
+#[test]
+#[ignore = "long: more payments than a checkpoint lists"]
+fn claim_for_a_fork_leaves_the_earmarked_funds_to_the_settled_sale() {
+    let mut it = Unlinked::new();
+    it.world.claim(&it.shops[2], &it.fork).unwrap();
+    it.link();
+    it.world.submit_one(&it.fork.item);
+    assert_eq!(it.world.outcome(&it.fork), Some(RejectedUncovered));
+    assert_eq!(it.balances(), [0, 20, Unlinked::LATER, 20]);
+    assert_eq!(it.world.bank.payout(&it.fork.id).unwrap().outstanding(), amount(20));
+}
+
+#[test]
+#[ignore = "long: more payments than a checkpoint lists"]
+fn rebuild_pays_an_unlinked_sale_once() {
+    let mut it = Unlinked::new();
+    let mut backups = vec![it.world.events.len()];
+    it.claim().unwrap();
+    backups.push(it.world.events.len());
+    let mut unaware = copy(&it.world.bank, Profile::default());
+    let items = Vec::from_iter(it.made.iter().map(|it| it.item.clone()));
+    let checkpoint = it.world.records.iter().map(Item::encode);
+    let items = Vec::from_iter(checkpoint.chain(items));
+    let rebuilt =
+        unaware.rebuild(it.world.now, [1; 32], &items, &Accounts::default(), &it.world.keys);
+    assert_eq!(rebuilt.missing, [].into());
+    assert_eq!(unaware.books().held(Account::Customer(customer(2)), inr()), amount(20));
+    assert_eq!(unaware.payouts().count(), 0);
+    it.link();
+    assert_rebuilds(&it.world, &it.made, backups);
 }
 
 #[test]

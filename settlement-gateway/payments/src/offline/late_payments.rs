@@ -18,10 +18,10 @@ use hundi_journal::cover::{Action, ActionError};
 use hundi_journal::debt::{DEBTS_FORMAT, Debt, Decision, HoldReason};
 use hundi_journal::event::Change;
 use hundi_journal::input::Input;
-use hundi_journal::payout::Resolution;
+use hundi_journal::payout::{Payout, Resolution};
 use hundi_journal::state::EntryContent;
-use hundi_ledger::id::Hash;
-use hundi_ledger::money::Currency;
+use hundi_ledger::id::{AuthorId, Hash, PublicKey};
+use hundi_ledger::money::{Amount, Currency};
 use hundi_ledger::record::checkpoint::Outcome;
 use serde::Deserialize;
 use std::collections::{BTreeMap, BTreeSet};
@@ -320,7 +320,7 @@ fn render_open(bank: &Bank, id: &Hash) -> Option<PaymentDebt> {
             owed_minor: payout.outstanding().minor(),
             set_aside_minor: payout.held.map_or(0, |_| payout.recovered.minor()),
             paid_by: Some(if payout.is_claim { "cover" } else { "staff" }.to_owned()),
-            ..render(bank, id, payout.opened_at)?
+            ..render(bank, id, payout.opened_at).or_else(|| render_lost(bank, payout))?
         };
         (payout.held, shown)
     };
@@ -332,13 +332,30 @@ fn render_open(bank: &Bank, id: &Hash) -> Option<PaymentDebt> {
 fn render(bank: &Bank, id: &Hash, created_at: u64) -> Option<PaymentDebt> {
     let entry = bank.entry(id)?;
     let (header, payee) = (&entry.header.header, entry.opened.map(|it| it.payee()));
-    let payer = bank.authors().get(&header.author.key)?;
-    let own =
-        payee.filter(|it| it.bank == bank.number()).and_then(|it| bank.authors().get(&it.key));
     let amount = match entry.opened {
         Some(EntryContent::Refund { sum, .. }) => sum,
         _ => header.amount,
     };
+    let shown = render_parties(bank, id, (header.author.key, payee), amount, created_at)?;
+    Some(PaymentDebt { signed_at: header.time.into(), ..shown })
+}
+
+/// Renders the payment of a payout whose entry a restore has lost.
+fn render_lost(bank: &Bank, payout: &Payout) -> Option<PaymentDebt> {
+    let parties = (payout.payer, Some(payout.payee));
+    render_parties(bank, &payout.entry, parties, payout.amount, payout.opened_at)
+}
+
+fn render_parties(
+    bank: &Bank,
+    id: &Hash,
+    (key, payee): (PublicKey, Option<AuthorId>),
+    amount: Amount,
+    created_at: u64,
+) -> Option<PaymentDebt> {
+    let payer = bank.authors().get(&key)?;
+    let own =
+        payee.filter(|it| it.bank == bank.number()).and_then(|it| bank.authors().get(&it.key));
     Some(PaymentDebt {
         id: id.to_string(),
         status: "rejected".to_owned(),
@@ -354,8 +371,8 @@ fn render(bank: &Bank, id: &Hash, created_at: u64) -> Option<PaymentDebt> {
         owed_minor: amount.minor(),
         set_aside_minor: 0,
         paid_by: None,
-        case: payer.proof.as_ref().map(|_| header.author.to_string()),
-        signed_at: header.time.into(),
+        case: payer.proof.as_ref().map(|_| AuthorId { bank: bank.number(), key }.to_string()),
+        signed_at: created_at,
         created_at,
     })
 }

@@ -9,10 +9,11 @@ use super::super::bank::Committed;
 use super::super::identity::START;
 use super::super::world::World;
 use super::ObservedJournal;
+use hundi_journal::account::Account;
 use hundi_journal::audit::Finding;
 use hundi_journal::event::{Change, Event};
 use hundi_journal::payout::Payout;
-use hundi_journal::transaction::Key;
+use hundi_journal::transaction::{Key, Side, Transaction};
 use hundi_ledger::id::NetworkId;
 use hundi_ledger::record::checkpoint::Outcome;
 
@@ -21,7 +22,15 @@ impl ObservedJournal {
     pub(in super::super) fn feed(&mut self, event: &Event, network: &NetworkId) {
         self.auditor.feed(event);
         self.losses.feed(event, network);
-        self.paid_out.extend(Payout::of(&event.change).map(|it| it.entry));
+        if let Some(payout) = Payout::of(&event.change) {
+            self.paid_out.insert(payout.entry);
+            let mut postings = event.transactions.iter().flat_map(Transaction::postings);
+            let debits_payee = postings.any(|it| {
+                it.side == Side::Debit
+                    && matches!(it.account, Account::Customer(owner) if owner != payout.debtor)
+            });
+            self.reversed.extend(debits_payee.then_some(payout.entry));
+        }
         if let Some(id) = event.record_id() {
             self.missing_operations.remove(&id);
         }
