@@ -124,6 +124,8 @@ impl Bank {
         work.detect_restore();
         let (found, records) = work.sort(items);
         let payouts = replayed.iter().filter_map(|it| Payout::of(&it.change));
+        let all = payouts.clone().chain(work.bank.payouts().copied());
+        let direct = all.filter(|it| it.is_direct).map(|it| it.entry).collect();
         let mut rebuild = Rebuild {
             now,
             until: found.time.map_or(now, |time| now.min(time.into())),
@@ -138,6 +140,7 @@ impl Bank {
             owed: BTreeSet::new(),
             decisions: replayed.iter().filter_map(Record::fact).filter_map(Decision::of).collect(),
             payouts: payouts.filter(|it| !it.is_direct).map(|it| it.entry).collect(),
+            direct,
             unsaid: Vec::new(),
             rest: Vec::new(),
             missing: BTreeSet::new(),
@@ -194,6 +197,8 @@ struct Rebuild<'r, 'w> {
     decisions: BTreeMap<Hash, Decision>,
     /// The entries that the bank advanced money for, among the replayed events.
     payouts: BTreeSet<Hash>,
+    /// The entries whose payees the bank credited directly.
+    direct: BTreeSet<Hash>,
     /// Entries that no checkpoint covers, each with the latest arrival time that meets its
     /// deadline.
     unsaid: Vec<(u64, RecoveredEntry)>,
@@ -313,10 +318,9 @@ impl Rebuild<'_, '_> {
         others.into_iter().for_each(|operation| self.operate(operation));
         replayed.iter().for_each(|record| self.replay(record));
         interbank.into_iter().for_each(|operation| self.operate(operation));
+        self.reverse_payouts();
         self.reclaim_advances();
         self.payouts.iter().for_each(|entry| self.work.park_payout(entry));
-        let direct = self.work.bank.payouts().filter(|it| it.is_direct).map(|it| it.entry);
-        Vec::from_iter(direct).iter().for_each(|entry| self.work.reverse_payout(entry));
         self.replay_unlisted();
         self.work.tick();
         paid_out.into_iter().for_each(|operation| self.operate(operation));

@@ -19,7 +19,7 @@ impl Rebuild<'_, '_> {
         let (state, key) = (self.work.state(), &header.author.key);
         let grant = self.work.bank.find_grant(key, header.serial).filter(|it| it.claims_ended);
         let is_released = grant.is_some_and(|it| self.work.reserve(key, &it) < header.amount);
-        self.decisions.get(id) == Some(&Decision::Charge)
+        self.decisions.get(id) == Some(&Decision::Charge) && !self.direct.contains(id)
             || self.payouts.contains(id)
             || is_released && !state.cases.contains_key(key)
     }
@@ -40,6 +40,16 @@ impl Rebuild<'_, '_> {
         }
     }
 
+    /// Takes back the direct payouts whose entries the rebuild has settled.
+    pub(super) fn reverse_payouts(&mut self) {
+        for entry in mem::take(&mut self.direct) {
+            if let Some(it) = self.work.reversible_payout(&entry) {
+                self.advance(self.work.account_of(&it.payee), it.currency, it.amount);
+                self.work.reverse_payout(&entry);
+            }
+        }
+    }
+
     /// Opens the debts that checkpoints list, in the order of their replay.
     pub(super) fn reopen_debts(&mut self) {
         let owed = mem::take(&mut self.owed);
@@ -55,7 +65,7 @@ impl Rebuild<'_, '_> {
     /// Repeats the staff's decisions, and collects. No account may still hold an advance.
     pub(super) fn recollect_debts(&mut self) {
         for debt in Vec::from_iter(self.work.bank.debts().copied()) {
-            match self.work.bank.first_payout(&debt.entry) {
+            match self.work.effective_payout(&debt.entry) {
                 Some(payout) if !payout.is_direct => self.work.pay_out_again(&debt, payout),
                 Some(_) => self.work.reject_unpaid(debt.entry, self.work.denial(&debt.entry)),
                 None => {}

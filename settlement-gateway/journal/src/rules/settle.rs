@@ -34,6 +34,7 @@ impl Work<'_> {
             && author.proof.is_none()
             && (author.freeze.is_none() || !state.liability.follows_loss(header))
             && !state.covers.parked.contains_key(&claim.id)
+            && !state.covers.payouts.contains_key(&claim.id)
             && author.is_next(&claim)
             && !grant.claims_ended
             && grant.missing.is_zero()
@@ -151,9 +152,6 @@ impl Work<'_> {
                 self.settle_again(id, &header, opened);
             }
             Some(refund @ EntryContent::Refund { .. }) => self.pay_refund(id, &header, refund),
-            Some(_) if self.direct_payout(&id).is_some() => {
-                self.decide_as(id, self.denial(&id));
-            }
             Some(payment) => self.pay_from_reserve(id, &header, payment),
             None => {}
         }

@@ -72,7 +72,6 @@ impl Work<'_> {
         let returned =
             self.recovered_status(&id, header) == RecoveredStatus::Outcome(Outcome::Returned);
         self.pay_from_reserve(id, header, opened);
-        self.reverse_payout(&id);
         self.mark_refunded(id);
         self.mark_earlier_refunds(id);
         self.return_posted(id);

@@ -113,8 +113,7 @@ impl Work<'_> {
     /// Settles a new debt at once if it can be, and otherwise opens it.
     pub(crate) fn owe(&mut self, mut debt: Debt) {
         // After a restore, a payout or the staff's decision can be back before the entry.
-        let payout = self.state().has_cover_format().then(|| self.bank.first_payout(&debt.entry));
-        match (payout.flatten(), self.bank.debt_decision(&debt.entry)) {
+        match (self.effective_payout(&debt.entry), self.bank.debt_decision(&debt.entry)) {
             (Some(payout), _) if !payout.is_direct => return self.pay_out_again(&debt, payout),
             (Some(_), _) | (_, Some(Decision::Deny)) => {
                 return self.decide_as(debt.entry, self.denial(&debt.entry));

@@ -17,6 +17,9 @@ impl Work<'_> {
     pub(crate) fn pay_from_reserve(&mut self, id: Hash, header: &Header, opened: EntryContent) {
         if self.is_covered(&id, header, &opened.payee()) {
             self.settle(id, header, opened);
+            self.reverse_payout(&id);
+        } else if self.direct_payout(&id).is_some() {
+            self.decide_as(id, self.denial(&id));
         } else if self.may_be_covered_later(&header.author.key, header.serial) {
             match self.review_debt(id) {
                 Some(debt) => self.owe(debt),

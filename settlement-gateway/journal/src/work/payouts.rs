@@ -124,33 +124,45 @@ impl Work<'_> {
         self.pay_out(debt, &payout, short);
     }
 
-    /// The payout that credited an entry's payee directly, even if it has been closed since.
-    pub(crate) fn direct_payout(&self, entry: &Hash) -> Option<Payout> {
+    /// An entry's payout as it was opened, unless it has been reversed.
+    pub(crate) fn effective_payout(&self, entry: &Hash) -> Option<Payout> {
         let first = self.state().has_cover_format().then(|| self.bank.first_payout(entry));
-        first.flatten().filter(|it| it.is_direct)
+        first.flatten().filter(|it| !(it.is_direct && self.has_record(reversal_id(entry))))
     }
 
-    /// Takes back a direct payout once its entry has settled after all, which paid the shop again.
-    /// The money repays the bank, and then what the payer has paid towards the payout.
+    /// The effective payout that credited an entry's payee directly.
+    pub(crate) fn direct_payout(&self, entry: &Hash) -> Option<Payout> {
+        self.effective_payout(entry).filter(|it| it.is_direct)
+    }
+
+    /// The direct payout of an entry that has settled after all, and so paid its payee twice.
+    pub(crate) fn reversible_payout(&self, entry: &Hash) -> Option<Payout> {
+        let outcome = || self.entry(entry).and_then(|it| it.standing.outcome());
+        self.direct_payout(entry).filter(|_| outcome() == Some(Outcome::Settled))
+    }
+
+    /// Takes back a [reversible payout](Self::reversible_payout) from its payee. The receivable, the
+    /// payer and the pool each get what they bore.
     pub(crate) fn reverse_payout(&mut self, entry: &Hash) {
-        let Some(first) = self.direct_payout(entry) else { return };
-        let id = derive_id("payout reversal", &entry.0);
-        let outcome = self.entry(entry).and_then(|it| it.standing.outcome());
-        if outcome != Some(Outcome::Settled) || self.has_record(id) {
+        let Some(first) = self.reversible_payout(entry) else { return };
+        let payee = self.account_of(&first.payee);
+        if self.state().books.held(payee, first.currency) < first.amount {
             return;
         }
-        let payee = self.account_of(&first.payee);
-        let amount = self.state().books.held(payee, first.currency).min(first.amount);
         let open = self.bank.payout(entry).copied().unwrap_or(first.closed());
-        let repaid = amount.min(open.outstanding());
+        let write_off = self.bank.past.record(&self.bank.network.id(), write_off_id(entry));
+        let lost = write_off.and_then(|it| Payout::of(&it.change)).map(|it| it.written_off);
+        let (owed, lost) = (open.outstanding(), lost.unwrap_or_default());
+        let recovered = first.amount.sub(owed).and_then(|it| it.sub(lost)).unwrap_or_default();
         let postings = [
-            (Side::Debit, payee, amount),
-            (Side::Credit, Account::DoubleSpendReceivable(first.debtor), repaid),
-            (Side::Credit, Account::Customer(first.debtor), amount.sub(repaid).unwrap_or_default()),
+            (Side::Debit, payee, first.amount),
+            (Side::Credit, Account::DoubleSpendReceivable(first.debtor), owed),
+            (Side::Credit, Account::GuaranteePool, lost),
+            (Side::Credit, Account::Customer(first.debtor), recovered),
         ];
-        let recovered = open.recovered.add(repaid).unwrap_or(open.amount);
-        let payout = Payout { recovered, held: None, ..open };
-        self.record_exported((fact::PAYOUT, Some(id)), &payout, Some((first.currency, &postings)));
+        let closed = Payout { recovered: open.amount, held: None, ..open };
+        let fact = (fact::PAYOUT, Some(reversal_id(entry)));
+        self.record_exported(fact, &closed, Some((first.currency, &postings)));
     }
 
     /// Collects from an account what it has of a payout.
@@ -181,7 +193,9 @@ impl Work<'_> {
             (Side::Credit, Account::Customer(payout.debtor), refund),
         ];
         let written_off = payout.amount.sub(recovered).unwrap_or_default();
-        self.record_payout(&Payout { recovered, written_off, held: None, ..payout }, &postings);
+        let closed = Payout { recovered, written_off, held: None, ..payout };
+        let id = payout.is_direct.then(|| write_off_id(&payout.entry));
+        self.record_exported((fact::PAYOUT, id), &closed, Some((payout.currency, &postings)));
     }
 
     /// Lets the refunds that were held with a debt follow its decision.
@@ -195,4 +209,14 @@ impl Work<'_> {
             self.release_debt(debt);
         }
     }
+}
+
+/// The id of the fact that reversed an entry's direct payout.
+fn reversal_id(entry: &Hash) -> [u8; 16] {
+    derive_id("payout reversal", &entry.0)
+}
+
+/// The id of the fact that wrote off an entry's direct payout.
+fn write_off_id(entry: &Hash) -> [u8; 16] {
+    derive_id("payout write-off", &entry.0)
 }

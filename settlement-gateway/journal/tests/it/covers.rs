@@ -5,7 +5,7 @@ use crate::laws::{self, Reached, Run};
 use crate::tally::Beside;
 use crate::world::*;
 use hundi_journal::account::Account;
-use hundi_journal::bank::{HandleError, Profile};
+use hundi_journal::bank::HandleError;
 use hundi_journal::cover::{Action, ActionError, COVER_FORMAT};
 use hundi_journal::debt::{DEBTS_FORMAT, Decision, HoldReason};
 use hundi_journal::input::{GrantTerms, Input, OperationKind};
@@ -110,6 +110,14 @@ impl World {
             &[],
             CoverClaim::new(made.item.clone(), receipt(shop, made, Accepted, 0)),
         )
+    }
+
+    fn rebuild_from(&mut self, items: &[Vec<u8>], records: &[Record]) {
+        let files = (&Accounts::default(), records);
+        let rebuilt = self.call(|bank, now, entropy, keys| {
+            Ok::<_, ()>(bank.rebuild_with(now, entropy, items, files, keys).outputs)
+        });
+        rebuilt.unwrap();
     }
 
     fn present(
@@ -391,11 +399,7 @@ fn replayed_payout_waits_for_its_missing_entry() {
     let records = Vec::from_iter(lost.world.events.iter().filter_map(Record::of));
     it.world.submit(&[&it.sales[0].item, &it.sales[2].item]);
     for _ in 0..2 {
-        let files = (&Accounts::default(), &records[..]);
-        let rebuilt = it.world.call(|bank, now, entropy, keys| {
-            Ok::<_, ()>(bank.rebuild_with(now, entropy, &[], files, keys).outputs)
-        });
-        rebuilt.unwrap();
+        it.world.rebuild_from(&[], &records);
         assert_eq!(it.world.bank.debt(&it.sales[2].id).unwrap().set_aside, amount(0));
     }
     assert_eq!(it.claim(1), Err(ClaimError::AlreadyPaid));
@@ -416,17 +420,19 @@ struct Unlinked {
 impl Unlinked {
     const LATER: u64 = NAMES_MAX as u64;
 
+    /// The bank, payer and shops before any payment.
+    fn backup() -> (World, Wallet, Log, [Wallet; 3]) {
+        let mut world = World::new();
+        world.handle(Input::RaiseFormat { version: COVER_FORMAT }).unwrap();
+        world.operate(OperationKind::Provision, POOL).unwrap();
+        let (payer, log) = world.payer(1, Self::LATER + 20);
+        let shops = [2, 3, 4].map(|n| world.enrol(customer(n), n));
+        shops.iter().for_each(|shop| world.cover(shop, 30, 30).unwrap());
+        (world, payer, log, shops)
+    }
+
     fn new() -> Self {
-        let open = || {
-            let mut world = World::new();
-            world.handle(Input::RaiseFormat { version: COVER_FORMAT }).unwrap();
-            world.operate(OperationKind::Provision, POOL).unwrap();
-            let (payer, log) = world.payer(1, Self::LATER + 20);
-            let shops = [2, 3, 4].map(|n| world.enrol(customer(n), n));
-            shops.iter().for_each(|shop| world.cover(shop, 30, 30).unwrap());
-            (world, payer, log, shops)
-        };
-        let ((mut lost, payer, mut log, shops), (mut world, ..)) = (open(), open());
+        let ((mut lost, payer, mut log, shops), (mut world, ..)) = (Self::backup(), Self::backup());
         let fork = log.clone().pay(&payer, &shops[2], 20);
         let mut made = vec![log.pay(&payer, &shops[0], 20)];
         made.extend((0..Self::LATER).map(|_| log.pay(&payer, &shops[1], 1)));
@@ -452,21 +458,27 @@ impl Unlinked {
 
 #[test]
 #[ignore = "long: more payments than a checkpoint lists"]
-fn cover_pays_an_unlinked_sale_once_and_is_refilled_when_the_sale_settles() {
-    for is_charged in [false, true] {
+fn cover_pays_an_unlinked_sale_and_all_get_their_money_back_when_it_settles() {
+    for (resolution, left) in
+        [(None, 50), (Some(Resolution::Charge), 30), (Some(Resolution::WriteOff), 50)]
+    {
         let mut it = Unlinked::new();
+        let id = it.made[0].id;
         it.world.fund(customer(1), 50);
+        let mut backups = vec![it.world.events.len()];
         assert_eq!([it.claim(), it.claim()], [Ok(()), Err(ClaimError::AlreadyPaid)]);
-        assert_eq!((it.balances(), it.world.outcome(&it.made[0])), ([50, 20, 0, 0], None));
-        if is_charged {
-            it.world.act(Action::Resolve(it.made[0].id, Resolution::Charge)).unwrap();
-            assert_eq!(it.balances(), [30, 20, 0, 0]);
+        backups.push(it.world.events.len());
+        if resolution == Some(Resolution::Charge) {
+            it.world.handle(Input::Note(Decision::Charge.fact(id, 0))).unwrap();
         }
+        resolution.into_iter().for_each(|how| it.world.act(Action::Resolve(id, how)).unwrap());
+        assert_eq!((it.balances(), it.world.outcome(&it.made[0])), ([left, 20, 0, 0], None));
         it.link();
         assert_eq!(it.claim(), Err(ClaimError::AlreadyPaid));
         assert_eq!(it.balances(), [50, 20, Unlinked::LATER, 0]);
+        assert_eq!(it.world.balance(Account::GuaranteePool), POOL.into());
         assert_eq!(it.world.bank.payouts().count(), 0);
-        assert_eq!(it.world.bank.covers()[&it.shops[0].key()].used(), amount(0));
+        assert_rebuilds(&it.world, &it.made, backups);
     }
 }
 
@@ -484,22 +496,33 @@ fn claim_for_a_fork_leaves_the_earmarked_funds_to_the_settled_sale() {
 
 #[test]
 #[ignore = "long: more payments than a checkpoint lists"]
-fn rebuild_pays_an_unlinked_sale_once() {
+fn rebuild_that_links_a_sale_reverses_its_payout() {
     let mut it = Unlinked::new();
-    let mut backups = vec![it.world.events.len()];
     it.claim().unwrap();
-    backups.push(it.world.events.len());
-    let mut unaware = copy(&it.world.bank, Profile::default());
-    let items = Vec::from_iter(it.made.iter().map(|it| it.item.clone()));
-    let checkpoint = it.world.records.iter().map(Item::encode);
-    let items = Vec::from_iter(checkpoint.chain(items));
-    let rebuilt =
-        unaware.rebuild(it.world.now, [1; 32], &items, &Accounts::default(), &it.world.keys);
-    assert_eq!(rebuilt.missing, [].into());
-    assert_eq!(unaware.books().held(Account::Customer(customer(2)), inr()), amount(20));
-    assert_eq!(unaware.payouts().count(), 0);
-    it.link();
-    assert_rebuilds(&it.world, &it.made, backups);
+    let entries = it.made.iter().map(|it| it.item.clone());
+    let items = Vec::from_iter(it.world.records.iter().map(Item::encode).chain(entries));
+    it.world.rebuild_from(&items, &[]);
+    assert_eq!((it.balances(), it.world.bank.payouts().count()), ([0, 20, Unlinked::LATER, 0], 0));
+}
+
+#[test]
+#[ignore = "long: more payments than a checkpoint lists"]
+fn second_restore_that_loses_the_checkpoint_pays_the_sale_once() {
+    for (is_linked, now) in [(false, START), (true, START), (true, CLAIM_UNTIL)] {
+        let mut it = Unlinked::new();
+        it.claim().unwrap();
+        if is_linked {
+            it.link();
+        }
+        let records = Vec::from_iter(it.world.events.iter().filter_map(Record::of));
+        let (mut world, ..) = Unlinked::backup();
+        world.rebuild_from(&[], &records);
+        world.tick_at(now);
+        world.submit_one(&it.made[0].item);
+        world.check();
+        let shown = (world.outcome(&it.made[0]), world.held(2), world.bank.payouts().count());
+        assert_eq!(shown, (Some(Settled), 20, 0), "linked: {is_linked}, at {now}");
+    }
 }
 
 #[test]
