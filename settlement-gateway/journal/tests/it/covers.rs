@@ -414,7 +414,7 @@ struct Unlinked {
     /// The sale to the first shop, and the later payments to the second.
     made: Vec<Made>,
     /// A sale to the third shop, with the lost sale's sequence number.
-    fork: Made,
+    conflicting: Made,
 }
 
 impl Unlinked {
@@ -433,13 +433,13 @@ impl Unlinked {
 
     fn new() -> Self {
         let ((mut lost, payer, mut log, shops), (mut world, ..)) = (Self::backup(), Self::backup());
-        let fork = log.clone().pay(&payer, &shops[2], 20);
+        let conflicting = log.clone().pay(&payer, &shops[2], 20);
         let mut made = vec![log.pay(&payer, &shops[0], 20)];
         made.extend((0..Self::LATER).map(|_| log.pay(&payer, &shops[1], 1)));
         lost.submit(&Vec::from_iter(made.iter().map(|it| &it.item[..])));
         world.submit_one(&lost.records.last().unwrap().encode());
         world.handle(Input::Resume).unwrap();
-        Self { world, shops, made, fork }
+        Self { world, shops, made, conflicting }
     }
 
     fn claim(&mut self) -> Result<(), ClaimError> {
@@ -484,14 +484,14 @@ fn cover_pays_an_unlinked_sale_and_all_get_their_money_back_when_it_settles() {
 
 #[test]
 #[ignore = "long: more payments than a checkpoint lists"]
-fn claim_for_a_fork_leaves_the_earmarked_funds_to_the_settled_sale() {
+fn conflicting_claim_leaves_the_earmarked_funds_to_the_settled_sale() {
     let mut it = Unlinked::new();
-    it.world.claim(&it.shops[2], &it.fork).unwrap();
+    it.world.claim(&it.shops[2], &it.conflicting).unwrap();
     it.link();
-    it.world.submit_one(&it.fork.item);
-    assert_eq!(it.world.outcome(&it.fork), Some(RejectedUncovered));
+    it.world.submit_one(&it.conflicting.item);
+    assert_eq!(it.world.outcome(&it.conflicting), Some(RejectedUncovered));
     assert_eq!(it.balances(), [0, 20, Unlinked::LATER, 20]);
-    assert_eq!(it.world.bank.payout(&it.fork.id).unwrap().outstanding(), amount(20));
+    assert_eq!(it.world.bank.payout(&it.conflicting.id).unwrap().outstanding(), amount(20));
 }
 
 #[test]
