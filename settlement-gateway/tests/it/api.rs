@@ -262,8 +262,9 @@ async fn invalid_requests_get_actionable_error_messages() {
                 assert_eq!(stranger.get(path).0, 401, "{path}");
             }
             assert_eq!(stranger.post("/v1/freezes", &json!({})).0, 401);
-            assert_eq!(api.get("/v1/nothing").0, 404);
             assert_eq!(api.post("/v1/books", &json!({})).0, 405);
+            // That refusal may close the connection unread, and only a GET is retried on a new one.
+            assert_eq!(api.get("/v1/nothing").0, 404);
 
             let author = device.author.to_string();
             let refused = |path: &str, body: Value, status: u16, says: &str| {
