@@ -15,25 +15,33 @@ use hundi_service::enrolment::{self, Invitation};
 use serde_json::json;
 use std::path::Path;
 
+/// The length of an invitation's secret in base32.
+const SECRET_CHARS: usize = (size_of::<Invitation>() * 8).div_ceil(5);
+
 pub(super) fn join(dir: &Path, link: &str) -> Result<Report, Failure> {
     let (origin, invitation) = parse_link(link)?;
     let runtime = hundi_node::runtime::start().map_err(Failure::lacks)?;
     runtime.block_on(enrol(dir, BankClient::new(origin), invitation))
 }
 
-fn parse_link(link: &str) -> Result<(String, Option<Invitation>), Failure> {
-    let link = pasted_whole(link);
+/// Finds the bank and the invitation in a link, which may be wrapped or inside a message.
+fn parse_link(text: &str) -> Result<(String, Option<Invitation>), Failure> {
+    let text = pasted_whole(text);
+    let (link, rest) = text.split_once("#join=").map_or((&*text, None), |(a, b)| (a, Some(b)));
+    let start = ["http://", "https://"].map(|scheme| link.rfind(scheme)).into_iter().max();
+    let link = &link[start.flatten().filter(|_| rest.is_some()).unwrap_or(0)..];
     // Reject a bare invitation secret, so that it is not leaked by a DNS lookup as a host name.
     if !link.split('#').next().is_some_and(|address| address.contains(['.', ':'])) {
         return Err(Failure::usage(anyhow!("this is not a link: copy all of it, from https://")));
     }
-    let secret = link.split_once("#join=").map(|(_, rest)| rest);
-    let secret = secret.and_then(|rest| rest.split(|it: char| !it.is_ascii_alphanumeric()).next());
+    let secret = rest.map(|rest| {
+        String::from_iter(rest.chars().take_while(char::is_ascii_alphanumeric).take(SECRET_CHARS))
+    });
     let incomplete =
         |_| Failure::usage(anyhow!("the invitation is incomplete: copy the whole link"));
     Ok((
-        parse_bank_origin(&link)?,
-        secret.map(enrolment::parse_invitation).transpose().map_err(incomplete)?,
+        parse_bank_origin(link)?,
+        secret.as_deref().map(enrolment::parse_invitation).transpose().map_err(incomplete)?,
     ))
 }
 
@@ -86,11 +94,28 @@ pub(super) fn failure(problem: Problem) -> Failure {
 
 #[cfg(test)]
 mod tests {
+    use hundi_service::enrolment::parse_invitation;
+
     #[test]
     fn invitation_link_without_bank_hostname_is_rejected() {
         for text in ["AXHKAXHKAXHKAXHKAXHKAXHKAA", "#join=AXHKAXHKAXHKAXHKAXHKAXHKAA", ""] {
             assert!(super::parse_link(text).is_err(), "{text}");
         }
         assert!(super::parse_link("pay.example.org").is_ok());
+    }
+
+    #[test]
+    fn invitation_link_is_found_in_a_message() {
+        let secret = "AXHKAXHKAXHKAXHKAXHKAXHKAA";
+        let expected = ("https://pay.example.org".to_owned(), parse_invitation(secret).ok());
+        for text in [
+            format!("pay.example.org/#join={secret}."),
+            format!("Join here: https://pay.example.org/#join={secret} thanks!"),
+            format!("नमस्ते (see http://example.com) https://pay.example.org/#join={secret}।"),
+            "https://pay.exam\nple.org/#join=AXHKAXHKAXHK\r\nAXHKAXHKAXHKAA".to_owned(),
+        ] {
+            assert_eq!(super::parse_link(&text).ok().as_ref(), Some(&expected), "{text}");
+        }
+        assert!(super::parse_link("Join: https://pay.example.org/#join=AXHK thanks").is_err());
     }
 }
