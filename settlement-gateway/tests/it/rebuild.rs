@@ -29,11 +29,16 @@ fn books(api: &Api) -> Value {
     books
 }
 
-/// Returns the number of the latest checkpoint that the bank has published for a device.
-fn newest_checkpoint(dir: &Path, device: &Person) -> u32 {
+/// Exports the records that the bank has published.
+fn export_records(dir: &Path) -> Vec<Vec<u8>> {
     let path = dir.join("records");
     json(dir, &["records", path.to_str().unwrap()]);
-    let records = container::read_file(&path).unwrap().items;
+    container::read_file(&path).unwrap().items
+}
+
+/// Returns the number of the latest checkpoint that the bank has published for a device.
+fn newest_checkpoint(dir: &Path, device: &Person) -> u32 {
+    let records = export_records(dir);
     let network = hundi_node::home::read_genesis(&dir.join("genesis")).unwrap().id();
     let numbers = records.iter().filter_map(|record| match Item::decode(&network, record) {
         Ok(Item::Checkpoint(record)) if record.author == device.author => Some(record.number),
@@ -184,8 +189,7 @@ fn rebuild_keeps_closed_days_and_does_not_recount_payments() {
         serde_json::from_slice::<Value>(&std::fs::read(&file).unwrap()).unwrap()
     };
     let mut accounts = export();
-    json(&dir, &["records", dir.join("records").to_str().unwrap()]);
-    let records = container::read_file(&dir.join("records")).unwrap().items;
+    let records = export_records(&dir);
     assert_eq!(process.terminate().unwrap(), Some(0));
 
     // Add a closed banking day to the accounts file.
@@ -370,13 +374,12 @@ fn cover_pays_a_lost_sale_once_before_its_successors_are_back() {
     items.extend((0..NAMES_MAX).map(|_| little.asha.pay(&little.stall, 1).item));
     api.submit(&items);
     told(&api);
-    newest_checkpoint(&dir, &little.asha);
-    let (before, records) =
-        (books(&api), container::read_file(&dir.join("records")).unwrap().items);
+    let (before, records) = (books(&api), export_records(&dir));
     assert_eq!(process.terminate().unwrap(), Some(0));
 
     copy(&old, &dir);
-    command(&dir, &["rebuild", &file(parent.path(), "kept", &records)]).output().unwrap();
+    let rebuilt = json(&dir, &["rebuild", &file(parent.path(), "kept", &records)]);
+    assert_eq!(rebuilt["complete"], false);
     let (process, api) = start();
     assert_eq!(claim(&people, &shop, &[&sale, &sale]), json!(["paid", "already_paid"]));
     let debt = &api.read("/v1/debts")["debts"][0];

@@ -415,6 +415,7 @@ struct Unlinked {
     made: Vec<Made>,
     /// A sale to the third shop, with the lost sale's sequence number.
     conflicting: Made,
+    payer: Wallet,
 }
 
 impl Unlinked {
@@ -439,7 +440,7 @@ impl Unlinked {
         lost.submit(&Vec::from_iter(made.iter().map(|it| &it.item[..])));
         world.submit_one(&lost.records.last().unwrap().encode());
         world.handle(Input::Resume).unwrap();
-        Self { world, shops, made, conflicting }
+        Self { world, shops, made, conflicting, payer }
     }
 
     fn claim(&mut self) -> Result<(), ClaimError> {
@@ -496,13 +497,55 @@ fn conflicting_claim_leaves_the_earmarked_funds_to_the_settled_sale() {
 
 #[test]
 #[ignore = "long: more payments than a checkpoint lists"]
-fn rebuild_that_links_a_sale_reverses_its_payout() {
+fn unlinked_claims_are_refused_if_forged_oversized_or_late() {
     let mut it = Unlinked::new();
+    let Unlinked { world, shops: [shop, _, other], made, payer, .. } = &mut it;
+    let (sale, mut forged) = (&made[0], made[0].item.clone());
+    *forged.last_mut().unwrap() ^= 1;
+    let claim = CoverClaim::new(forged, receipt(shop, sale, Accepted, 0));
+    assert_eq!(world.present(shop, &[], claim), Err(ClaimError::Forged));
+    assert_eq!(world.claim(other, sale), Err(ClaimError::NotPayee));
+    for (minor, refusal) in
+        [(31, ClaimError::Ceiling), (Unlinked::LATER + 21, ClaimError::NotCovered)]
+    {
+        assert_eq!(world.claim(shop, &Log::new(1).pay(payer, shop, minor)), Err(refusal));
+    }
+    world.tick_at(START + u64::from(CoverTerms::PRESENT_SECONDS) + 1);
+    assert_eq!((it.claim(), it.balances()), (Err(ClaimError::Expired), [0; 4]));
+    it.link();
+    assert_eq!(it.balances(), [0, 20, Unlinked::LATER, 0]);
+}
+
+#[test]
+#[ignore = "long: more payments than a checkpoint lists"]
+fn unlinked_sale_is_paid_once_by_two_gateways_whose_clocks_differ() {
+    let mut it = Unlinked::new();
+    it.world.now = START + 86_400;
     it.claim().unwrap();
-    let entries = it.made.iter().map(|it| it.item.clone());
-    let items = Vec::from_iter(it.world.records.iter().map(Item::encode).chain(entries));
-    it.world.rebuild_from(&items, &[]);
+    it.world.switch_gateway();
+    it.world.now = START;
+    assert_eq!((it.claim(), it.balances()), (Err(ClaimError::AlreadyPaid), [0, 20, 0, 0]));
+    it.link();
+    it.world.switch_gateway();
+    assert_eq!(it.claim(), Err(ClaimError::AlreadyPaid));
     assert_eq!((it.balances(), it.world.bank.payouts().count()), ([0, 20, Unlinked::LATER, 0], 0));
+}
+
+#[test]
+#[ignore = "long: more payments than a checkpoint lists"]
+fn rebuild_that_links_a_sale_reverses_its_payout_even_if_the_shop_has_spent_it() {
+    for spent in [0, 20] {
+        let mut it = Unlinked::new();
+        it.claim().unwrap();
+        if spent > 0 {
+            it.world.operate(OperationKind::Withdraw(customer(2)), spent).unwrap();
+        }
+        let entries = it.made.iter().map(|it| it.item.clone());
+        let items = Vec::from_iter(it.world.records.iter().map(Item::encode).chain(entries));
+        it.world.rebuild_from(&items, &[]);
+        assert_eq!(it.balances(), [0, 20 - spent, Unlinked::LATER, 0]);
+        assert_eq!(it.world.bank.payouts().count(), 0);
+    }
 }
 
 #[test]

@@ -310,6 +310,13 @@ impl World {
         outputs.map(Rc::new)
     }
 
+    /// Goes on with another gateway, which knows only what the journal's events say.
+    pub fn switch_gateway(&mut self) {
+        let past = EventHistory::new(Arc::new(Archived(self.events.clone())));
+        self.bank =
+            Bank::restore(network(), self.profile, &self.replayed.snapshot(), past).unwrap();
+    }
+
     /// Runs an entry point that takes no [`Input`].
     pub fn call<E>(
         &mut self,
