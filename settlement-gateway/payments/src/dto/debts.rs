@@ -44,7 +44,8 @@ pub struct PaymentDebt {
     /// The ID of the paying device's double-spend case, which has the evidence.
     #[serde(default)]
     pub case: Option<String>,
-    /// When the payment was signed, by the payer's clock, in Unix seconds.
+    /// When the payment was signed, by the payer's clock, in Unix seconds. If a restore has lost
+    /// the payment, when the bank paid its payee.
     pub signed_at: u64,
     /// When the payment reached the bank, in Unix seconds.
     pub created_at: u64,
