@@ -190,7 +190,7 @@ run() {
     { cat "$W/image.gz"; archive "$D" payload; } >"$D/initrd"
     [ "${HUNDI_GUEST_ACCEL:-tcg}" != kvm ] || cpu=host
     set +e
-    LD_LIBRARY_PATH=$W/host/usr/$L:$W/host/$L timeout "$seconds" \
+    LD_LIBRARY_PATH=$W/host/usr/$L:$W/host/$L timeout --foreground "$seconds" \
         "$W/host/usr/bin/qemu-system-x86_64" -L "$W/host/usr/share/qemu" \
         -L "$W/host/usr/share/seabios" -M "q35,accel=${HUNDI_GUEST_ACCEL:-tcg}" -cpu "$cpu" \
         -smp "${HUNDI_GUEST_CPUS:-2}" -m "${HUNDI_GUEST_MB:-512}" -nodefaults -no-user-config \
