@@ -156,8 +156,8 @@ enum Bench {
     /// Measure settlement throughput against hardware limits.
     ///
     /// Alternates between measuring the engine and this machine's limits for signature checks and
-    /// durable writes. The defaults need about 1 GB each of memory and disk, and take over
-    /// half an hour.
+    /// durable writes. The defaults need gigabytes of memory and disk, and take over half an
+    /// hour.
     Settle(SettleArgs),
     /// Compare the CPU time per payment of one, two and four shards.
     Shards(bench::shards::ShardsArgs),
