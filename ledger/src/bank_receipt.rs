@@ -77,7 +77,6 @@ impl BankRecord for BankReceipt {
 
 /// The reason why a device rejects a receipt code.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Error)]
-#[non_exhaustive]
 pub enum ReceiptError {
     /// The text contains no complete receipt code.
     #[error("this is not a complete receipt code: scan or copy it again")]

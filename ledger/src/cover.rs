@@ -24,7 +24,6 @@ pub const PAYERS_MAX: usize = 64;
 
 /// The limits and deadlines of a cover.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, BorshSerialize, BorshDeserialize)]
-#[non_exhaustive]
 pub struct CoverTerms {
     /// The most that the bank pays and has not recovered, over the device's whole life.
     pub ceiling: Amount,
@@ -66,7 +65,6 @@ impl CoverTerms {
 
 /// One device's cover, and what its claims have used of it.
 #[derive(Clone, Debug, PartialEq, Eq, BorshSerialize, BorshDeserialize)]
-#[non_exhaustive]
 pub struct Cover {
     /// Record format version, always [`VERSION`].
     pub version: u8,
@@ -162,7 +160,6 @@ impl BankRecord for Cover {
 
 /// A device's demand that its cover pay for one entry.
 #[derive(Clone, Debug, PartialEq, Eq)]
-#[non_exhaustive]
 pub struct CoverClaim {
     /// The payment, as an encoded item.
     pub entry: Vec<u8>,
@@ -179,7 +176,6 @@ impl CoverClaim {
 
 /// The reason why a bank pays nothing for a claim.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Error, BorshSerialize, BorshDeserialize)]
-#[non_exhaustive]
 pub enum ClaimError {
     /// The cover has paid this entry before.
     #[error("the bank has already paid this claim")]

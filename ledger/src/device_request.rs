@@ -58,9 +58,6 @@ impl DeviceRequest<'_> {
     }
 }
 
-#[doc(hidden)]
-pub use self::DeviceRequest as Asking;
-
 #[cfg(test)]
 mod tests {
     use super::*;

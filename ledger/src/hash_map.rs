@@ -20,7 +20,6 @@ const RESERVED_MAX: u32 = 1 << 21;
 ///
 /// # Errors
 /// Returns an error if the writer fails or the length exceeds `u32::MAX`.
-#[doc(hidden)]
 pub fn serialize<K: BorshSerialize, V: BorshSerialize, W: Write>(
     map: &DeterministicMap<K, V>,
     writer: &mut W,
@@ -33,7 +32,6 @@ pub fn serialize<K: BorshSerialize, V: BorshSerialize, W: Write>(
 ///
 /// # Errors
 /// Returns an error if the input is malformed or contains a duplicate key.
-#[doc(hidden)]
 pub fn deserialize<K: BorshDeserialize + Hash + Eq, V: BorshDeserialize, R: Read>(
     reader: &mut R,
 ) -> IoResult<DeterministicMap<K, V>> {
@@ -47,9 +45,6 @@ pub fn deserialize<K: BorshDeserialize + Hash + Eq, V: BorshDeserialize, R: Read
     }
     Ok(map)
 }
-
-#[doc(hidden)]
-pub use self::DeterministicMap as Found;
 
 #[cfg(test)]
 mod tests {

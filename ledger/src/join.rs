@@ -58,9 +58,6 @@ impl JoiningDevice<'_> {
     }
 }
 
-#[doc(hidden)]
-pub use self::JoiningDevice as Newcomer;
-
 #[cfg(test)]
 mod tests {
     use super::*;

@@ -163,17 +163,9 @@ pub mod replica;
 pub mod request;
 pub mod seal;
 pub mod sign;
-#[doc(hidden)]
 pub mod sort;
-#[doc(hidden)]
 pub mod sorted;
 pub mod sync;
 pub mod trust;
 pub mod verdict;
 pub mod voucher;
-
-#[doc(hidden)]
-pub use self::device_request as ask;
-
-#[doc(hidden)]
-pub use self::hash_map as found;

@@ -114,7 +114,6 @@ pub const CACHE_ENTRIES_PER_AUTHOR_MAX: usize = 16;
 /// Hard limit on one author's entries in a node's best-effort cache. It exceeds
 /// [`CACHE_ENTRIES_PER_AUTHOR_MAX`] to leave room for the entries that a double spender signed
 /// before the double spend: up to [`CARRY_WINDOW`] in each of its two logs (money and documents).
-#[doc(hidden)]
 pub const CACHED_ENTRIES_MAX: usize = CACHE_ENTRIES_PER_AUTHOR_MAX + 2 * CARRY_WINDOW as usize;
 
 /// Maximum number of extra authors whose records a node caches for relaying, if it replicates only
@@ -125,7 +124,6 @@ pub const OUTSIDE_AUTHORS_MAX: usize = 256;
 /// Minimum number of cache slots, out of [`OUTSIDE_AUTHORS_MAX`], reserved for authors that are
 /// neither frozen nor proven double spenders. Those two kinds are never evicted, so they could
 /// otherwise fill the cache.
-#[doc(hidden)]
 pub const OUTSIDE_CARRIED_MIN: usize = 192;
 
 /// Maximum number of payment receipts that a relay caches per payee: a busy stall's daily sales,

@@ -19,7 +19,6 @@
 //! [`Shelf`] (`slot.rs`). Per-author snapshots let a node restart without reading their items
 //! (`summary.rs`).
 
-#[doc(hidden)]
 pub mod accumulator;
 mod alerts;
 pub mod author;
@@ -161,7 +160,6 @@ impl Applied {
 
 /// Counts of evictions caused by a replica's capacity limits, since it was created.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
-#[non_exhaustive]
 pub struct Overflows {
     /// Number of authors evicted from a replica that stores only some authors, because its cache of
     /// the others reached [`crate::limits::OUTSIDE_AUTHORS_MAX`].

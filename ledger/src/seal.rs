@@ -341,6 +341,3 @@ fn keyed_hash(context: &'static str, network: &NetworkId, key: &[u8; 32], parts:
 fn xor(a: &[u8; 32], b: &[u8; 32]) -> [u8; 32] {
     core::array::from_fn(|at| a[at] ^ b[at])
 }
-
-#[doc(hidden)]
-pub use self::DecryptedBody as Opened;

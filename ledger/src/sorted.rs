@@ -5,8 +5,10 @@
 //! must name the standard types.
 
 #[cfg(any(target_family = "wasm", test))]
+#[allow(missing_docs, reason = "each item is that of the standard B-tree")]
 pub mod vec_map;
 #[cfg(any(target_family = "wasm", test))]
+#[allow(missing_docs, reason = "each item is that of the standard B-tree")]
 pub mod vec_set;
 
 #[cfg(not(target_family = "wasm"))]

@@ -384,9 +384,6 @@ impl Code {
     }
 }
 
-#[doc(hidden)]
-pub use self::VoucherCodeError as Unfit;
-
 #[cfg(test)]
 mod tests {
     use super::*;

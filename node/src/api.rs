@@ -194,7 +194,7 @@ impl<S: Send + Sync, T: DeserializeOwned> FromRequest<S> for Body<T> {
     async fn from_request(request: Request, state: &S) -> Result<Self, ApiError> {
         let read = Json::<Object<T>>::from_request(request, state).await;
         read.map(|Json(Object(body))| Self(body))
-            .map_err(|error| ApiError::new(error.status(), guard::in_words(error.body_text())))
+            .map_err(|error| ApiError::new(error.status(), object::in_words(error.body_text())))
     }
 }
 
@@ -285,9 +285,3 @@ impl IntoResponse for ApiError {
         response
     }
 }
-
-#[doc(hidden)]
-pub use self::openapi as described;
-
-#[doc(hidden)]
-pub use self::pagination as window;

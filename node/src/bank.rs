@@ -36,7 +36,6 @@ use time_jumps::{Jump, Reading};
 use uplink::Uplink;
 
 /// The `about` field by which a phone that sleeps asks for signals on its link.
-#[doc(hidden)]
 pub const SIGNALS: &str = "signals";
 
 /// Interval between checks for clock jumps, and between polls for the bank's confirmation of a

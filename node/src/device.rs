@@ -24,7 +24,6 @@ pub fn make(home: &Home, network: &Network, bank: BankNumber) -> Result<Keys, Ho
 ///
 /// # Errors
 /// See [`make`].
-#[doc(hidden)]
 pub fn make_from(
     home: &Home,
     network: &Network,

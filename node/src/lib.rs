@@ -11,11 +11,9 @@
 pub mod api;
 pub mod bank;
 pub mod device;
-#[doc(hidden)]
 pub mod manual;
 pub mod pages;
 pub mod phone_listener;
-#[doc(hidden)]
 pub mod printable;
 pub mod qr;
 pub mod runtime;
@@ -27,14 +25,7 @@ pub use hundi_node_runtime::{
     client, command_line, daemon, disk, help, home, serve, store, telemetry, village,
 };
 /// Re-export of the path parameter parser used by the wallet routes.
-#[doc(hidden)]
 pub use hundi_service::routes::named;
 pub use hundi_service::{duration, link, money, origin, pasted};
 /// Re-exports of the multi-part QR code format and the export file container.
 pub use hundi_transports::{code, container};
-
-#[doc(hidden)]
-pub use self::phone_listener as near;
-
-#[doc(hidden)]
-pub use self::printable as paper;

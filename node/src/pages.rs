@@ -20,7 +20,6 @@ pub fn wallet_file(name: &str) -> Option<&'static [u8]> {
 ///
 /// # Errors
 /// Fails if a file cannot be written.
-#[doc(hidden)]
 pub fn write_placeholder(dir: &Path, message: &str) -> std::io::Result<()> {
     let index =
         format!("<!doctype html><title>hundi</title><p>{message}<p><a href=/counter>Log in</a>");

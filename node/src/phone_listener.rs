@@ -88,7 +88,6 @@ impl PhoneListener {
 
     /// Like [`Self::carry_until`]. With `signals`, the peer is a phone that sleeps: it gets few
     /// keep-alives, and is woken by each signal.
-    #[doc(hidden)]
     pub fn carry_with(
         &self,
         upgrade: WebSocketUpgrade,
@@ -253,6 +252,3 @@ pub fn parse_near(text: &str) -> Result<SocketAddr, String> {
         "not an address of this machine: use one such as 192.168.4.1, or 0.0.0.0 for all of them";
     text.parse().or_else(alone).map_err(|_| wrong.to_owned())
 }
-
-#[doc(hidden)]
-pub use self::PhoneListener as Door;

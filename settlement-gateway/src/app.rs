@@ -10,9 +10,6 @@ mod storage;
 mod tests;
 
 pub use errors::{BuildError, RunError};
-#[doc(hidden)]
-pub use hundi_gateway_storage::paths::{db_file, journal_dir};
-#[doc(hidden)]
 pub use preflight::preflight;
 
 use crate::http::admin::router;
@@ -53,6 +50,7 @@ use hundi_gateway_service::state::ServiceState;
 use hundi_gateway_service::webhook_client::Outbound;
 use hundi_gateway_storage::db::if_migrated;
 use hundi_gateway_storage::journal::{JournalLocation, restore_detection};
+use hundi_gateway_storage::paths::journal_dir;
 use hundi_gateway_types::base::bounds::{FREE_BYTES_MIN, MESH_RESIDENT_AUTHORS, PUBLISH_QUEUE_MAX};
 use hundi_gateway_types::base::clock::Clock;
 use hundi_journal::bank::HandleError;
@@ -689,6 +687,3 @@ async fn repeat(bank: BankHandle, input: Input, every: Duration) {
         }
     }
 }
-
-#[doc(hidden)]
-pub use self::db_file as register_file;

@@ -35,11 +35,12 @@ mod staff;
 mod upgrade;
 mod villages;
 mod vouchers;
+mod wallet_text;
 mod why;
 
 use anyhow::anyhow;
 use clap::{Parser, Subcommand};
-use hundi_gateway::dto::grants::FreezeReason;
+use hundi_gateway_types::dto::grants::FreezeReason;
 use hundi_journal::event::FORMAT;
 use hundi_node::client::Client;
 use hundi_node::command_line::{EXIT_LACKS, Failure, Report, VERSION, default_dir};

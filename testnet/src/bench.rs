@@ -113,9 +113,3 @@ pub fn run(options: &Options) -> Result<Report> {
     }
     Ok(facts.report(progress.elapsed_ms()))
 }
-
-#[doc(hidden)]
-pub use self::customer_api as counter;
-
-#[doc(hidden)]
-pub use self::short_contacts as walk;

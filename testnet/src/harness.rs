@@ -7,9 +7,3 @@ pub mod test_bank;
 pub mod village;
 
 pub use crate::town::tcp_proxy;
-
-#[doc(hidden)]
-pub use self::test_bank as counter;
-
-#[doc(hidden)]
-pub use self::tcp_proxy as road;

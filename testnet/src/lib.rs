@@ -10,7 +10,6 @@
 
 #![cfg_attr(test, allow(clippy::unwrap_used))]
 
-#[doc(hidden)]
 pub mod bench;
 pub mod ble;
 pub mod faults;
@@ -20,11 +19,3 @@ pub mod sim;
 pub mod sync_peer;
 
 pub use hundi_town::{demo, page, playground, town};
-
-// Aliases for backward compatibility.
-#[doc(hidden)]
-pub use {
-    faults::{chaos, power_cut},
-    harness::{browser, camera, counter, road, village},
-    hundi_town::table,
-};

@@ -17,7 +17,6 @@ pub mod advertisement;
 pub mod contacts;
 mod entropy;
 pub mod fragment;
-#[doc(hidden)]
 pub mod hello;
 pub mod hint;
 pub mod info;
@@ -25,7 +24,6 @@ pub mod limits;
 pub mod link;
 #[cfg(test)]
 mod lossy_channel;
-#[doc(hidden)]
 pub mod pipe;
 pub mod radio;
 mod receiver;

@@ -151,9 +151,6 @@ impl End {
     }
 }
 
-#[doc(hidden)]
-pub use self::FrameOutcome as Taken;
-
 #[cfg(test)]
 mod tests {
     use super::*;

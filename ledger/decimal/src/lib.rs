@@ -17,7 +17,6 @@ use core::fmt::Display;
 
 /// The reason that [`parse`] rejected a text.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-#[non_exhaustive]
 pub enum ParseError {
     /// The text is not ASCII digits with at most one point.
     NotANumber,

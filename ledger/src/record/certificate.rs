@@ -87,6 +87,3 @@ impl Record for Certificate {
         rule(earlier, "a certificate may only bound earlier certificates")
     }
 }
-
-#[doc(hidden)]
-pub use self::EpochBound as Honour;

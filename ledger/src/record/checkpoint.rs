@@ -143,7 +143,6 @@ pub fn tag(salt: &[u8; 16], hash: &Hash) -> [u8; 16] {
 
 /// Returns a closure that computes the salted hash of an entry id. For many entries it takes half
 /// the work of calling [`tag()`], because it derives the BLAKE3 context only once.
-#[doc(hidden)]
 pub fn tags(salt: [u8; 16]) -> impl Fn(&Hash) -> [u8; 16] {
     let context = hash_derive_key_context("hundi v1 checkpoint name");
     move |hash| {
@@ -292,6 +291,3 @@ impl BankRecord for Checkpoint {
         self.epoch
     }
 }
-
-#[doc(hidden)]
-pub use self::LiveGrant as Live;

@@ -81,6 +81,3 @@ impl BankRecord for Clearing {
         self.epoch
     }
 }
-
-#[doc(hidden)]
-pub use self::ClearedPayment as Cleared;

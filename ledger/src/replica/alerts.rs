@@ -47,7 +47,6 @@ impl Replica {
 
     /// Returns a counter that increases whenever an alert (a freeze or double-spend proof against
     /// an author that can still spend) is added, changed or removed.
-    #[doc(hidden)]
     pub fn alerts_version(&self) -> u64 {
         self.alerts.version
     }

@@ -23,14 +23,12 @@ impl Author {
     /// Entries are ordered by that index, so one entry per sequence number comes before any
     /// duplicate. Next, entries that spend money precede those that do not, and then lower sequence
     /// numbers go first.
-    #[doc(hidden)]
     pub fn cached_by_use(&self) -> Vec<(usize, Claim)> {
         sort_by_priority(self.cached.values().map(|claim| (false, *claim)).collect())
     }
 
     /// Returns the id of the entry that caching `claim` would evict, or `None` if there is room.
     /// This is the id of `claim` itself if no cached entry has a lower priority.
-    #[doc(hidden)]
     pub fn displaced_by(&self, trust: &Trust, claim: &Claim) -> Option<Hash> {
         self.eviction_candidate(trust, Some(claim))
     }

@@ -108,7 +108,6 @@ impl Replica {
 
     /// Returns the hashes of the state that syncs first: every bank's own records, and the status
     /// of every frozen or double-spending author.
-    #[doc(hidden)]
     pub fn head_elements(&self) -> impl Iterator<Item = (Subject, Hash)> {
         let evidence = self.evidence_elements();
         let evidence = evidence.map(|(author, element)| (Subject::Author(*author), *element));
@@ -116,7 +115,6 @@ impl Replica {
     }
 
     /// Returns a hash of the freeze and double-spend status of each author that has either.
-    #[doc(hidden)]
     pub fn evidence_elements(&self) -> impl Iterator<Item = (&AuthorId, &Hash)> {
         let evidence = self.evidence.iter();
         evidence.filter_map(|(author, held)| Some((author, held.element.as_ref()?)))
@@ -139,13 +137,11 @@ impl Replica {
     }
 
     /// Returns a short keyed hash of [`Replica::head_elements`]. Use a fresh `key`.
-    #[doc(hidden)]
     pub fn head_fingerprint(&self, key: &[u8; 32]) -> [u8; 8] {
         self.head.fingerprint(key)
     }
 
     /// Returns a short keyed hash of [`Replica::evidence_elements`]. Use a fresh `key`.
-    #[doc(hidden)]
     pub fn evidence_fingerprint(&self, key: &[u8; 32]) -> [u8; 6] {
         let mut evidence = self.head.clone();
         self.bank_elements.values().for_each(|element| evidence.replace(Some(element), None));

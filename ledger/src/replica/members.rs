@@ -27,7 +27,6 @@ impl Replica {
     /// synchronise: those of banks and of authors with a spending grant or unsettled entry, and
     /// unexpired freezes and double-spend proofs. Unlike [`Replica::digest`], it is not collision
     /// resistant: use it only as a hint.
-    #[doc(hidden)]
     pub fn village_digest(&self) -> Hash {
         let (network, alerts) = (self.network(), self.alerts.sum.digest(&self.network()));
         hash_in("hundi v1 village digest", &network, &[&self.members.0, &alerts.0])
@@ -36,7 +35,6 @@ impl Replica {
     /// Returns a sort key for choosing which author to evict from a replica at capacity, lowest
     /// first. Authors without unsettled entries sort before those with some. Within each group,
     /// authors without a spending grant come first, then those whose last grant expires soonest.
-    #[doc(hidden)]
     pub fn eviction_rank(&self, author: &AuthorId, shelf: &dyn Shelf) -> (bool, Option<u32>) {
         let slot = self.slots.get(author);
         let is_undecided =

@@ -37,7 +37,6 @@ impl Replica {
 
     /// Returns the id hash, id and state hash of each author whose id hashes into `range`, in hash
     /// order. Skips authors that have no valid grant or that the replica only caches.
-    #[doc(hidden)]
     pub fn positioned_in(&self, range: Range) -> impl Iterator<Item = (u64, &AuthorId, &Hash)> {
         self.reconciled_in(range, false)
     }
@@ -68,7 +67,6 @@ impl Replica {
 
     /// Returns the range that contains only the hash of this author's id. For `None`, returns the
     /// range of hash 0, which in practice contains no author.
-    #[doc(hidden)]
     pub fn range_of(&self, author: Option<&AuthorId>) -> Range {
         Range::around(64, author.map_or(0, |author| self.positions().of(author)))
     }

@@ -130,9 +130,6 @@ pub fn read(text: &str, network: &NetworkId) -> Result<NamedRequest, ReadRequest
     Ok(NamedRequest { request, grant: Some(grant) })
 }
 
-#[doc(hidden)]
-pub use self::NamedRequest as Asked;
-
 #[cfg(test)]
 mod tests {
     use super::*;

@@ -11,7 +11,6 @@ use crate::replica::range::Range;
 
 /// Session options in addition to [`super::Config`].
 #[derive(Clone, Debug, Default)]
-#[non_exhaustive]
 pub struct Terms {
     /// Restricts the session to the authors whose ids hash into this range.
     pub scope: Range,
@@ -46,7 +45,6 @@ pub struct Terms {
 /// Whether a session's initiator belongs to a village (a named group of nodes), without revealing
 /// which.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-#[non_exhaustive]
 pub enum VillageHint {
     /// The sender supports villages (named groups of nodes), but belongs to none.
     Unassigned,
@@ -66,7 +64,6 @@ impl VillageHint {
 /// Restricts the state that a session reveals to its peer to one author. The peer may still deliver
 /// any author's items. The caller must also filter the items that it sends.
 #[derive(Clone, Copy, Debug)]
-#[non_exhaustive]
 pub struct Filter {
     /// The hash range that contains only the author that the peer may see: the one whose key the
     /// peer has proved that it owns.
@@ -88,7 +85,6 @@ impl Filter {
 
 /// The capabilities that a peer has announced. None is authenticated.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
-#[non_exhaustive]
 pub struct PeerTraits {
     /// The peer runs a release that supports the separate sync of freezes and double-spend proofs,
     /// and the device messages introduced with it. If both devices store all authors, only the

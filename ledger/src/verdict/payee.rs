@@ -462,6 +462,3 @@ fn check_window(case: &Case<'_>, author: &Author, grant: &Grant) -> Result<u32, 
     }
     Ok(unsettled)
 }
-
-#[doc(hidden)]
-pub use self::DeferReason as NotNow;

@@ -13,7 +13,6 @@ use serde_json::Value;
 /// The owner's money (`GET /v1/wallet/balance`).
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 #[cfg_attr(feature = "describe", derive(utoipa::ToSchema))]
-#[non_exhaustive]
 pub struct WalletBalance {
     /// The offline limit.
     pub offline: Balance,
@@ -33,7 +32,6 @@ pub struct WalletBalance {
 #[cfg_attr(feature = "describe", derive(utoipa::ToSchema))]
 #[cfg_attr(feature = "describe", schema(as = PaymentSource))]
 #[serde(rename_all = "snake_case")]
-#[non_exhaustive]
 pub enum Source {
     /// It signed or received the payment itself.
     Device,
@@ -44,7 +42,6 @@ pub enum Source {
 /// A row of the wallet's history. One from the account can also have the `state` `held`.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[cfg_attr(feature = "describe", derive(utoipa::ToSchema))]
-#[non_exhaustive]
 pub struct WalletPayment {
     /// The payment.
     #[serde(flatten)]
@@ -67,7 +64,6 @@ impl WalletPayment {
 /// The fields of a payment that come from the bank's list, or from its submission.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 #[cfg_attr(feature = "describe", derive(utoipa::ToSchema))]
-#[non_exhaustive]
 pub struct AccountDetails {
     /// For a refund, the ID of the refunded payment.
     #[serde(skip_serializing_if = "Option::is_none")]
@@ -105,7 +101,6 @@ pub struct AccountDetails {
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 #[cfg_attr(feature = "describe", derive(utoipa::IntoParams))]
 #[serde(deny_unknown_fields)]
-#[non_exhaustive]
 pub struct ListQuery {
     /// For payments, the previous page's `next`. For events, the last `cursor` that was handled.
     pub after: Option<String>,
@@ -122,7 +117,6 @@ pub struct ListQuery {
 /// A page of the wallet's history (`GET /v1/wallet/payments`).
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 #[cfg_attr(feature = "describe", derive(utoipa::ToSchema))]
-#[non_exhaustive]
 pub struct WalletPayments {
     /// The highest value of the parameter `archive`.
     #[serde(default)]
@@ -139,7 +133,6 @@ pub struct WalletPayments {
 /// A change of a payment.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 #[cfg_attr(feature = "describe", derive(utoipa::ToSchema))]
-#[non_exhaustive]
 pub struct WalletEvent {
     /// The payment's ID in the history.
     pub id: String,
@@ -150,7 +143,6 @@ pub struct WalletEvent {
 /// A page of events (`GET /v1/wallet/events`).
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 #[cfg_attr(feature = "describe", derive(utoipa::ToSchema))]
-#[non_exhaustive]
 pub struct WalletEvents {
     /// Oldest first, with each payment once.
     pub events: Vec<WalletEvent>,
@@ -164,7 +156,6 @@ pub struct WalletEvents {
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[cfg_attr(feature = "describe", derive(utoipa::ToSchema))]
 #[serde(rename_all = "snake_case")]
-#[non_exhaustive]
 pub enum RefreshPart {
     /// The account and its balance.
     Account,
@@ -176,7 +167,6 @@ pub enum RefreshPart {
 #[derive(Clone, Copy, Debug, Default, Serialize, Deserialize)]
 #[cfg_attr(feature = "describe", derive(utoipa::ToSchema))]
 #[serde(deny_unknown_fields)]
-#[non_exhaustive]
 pub struct Refresh {
     /// The only part to update. By default, both are.
     pub only: Option<RefreshPart>,
@@ -185,7 +175,6 @@ pub struct Refresh {
 /// The result of a [`Refresh`].
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 #[cfg_attr(feature = "describe", derive(utoipa::ToSchema))]
-#[non_exhaustive]
 pub struct Refreshed {
     /// The response of `POST /v1/account`, unless only the payments were updated.
     #[cfg_attr(feature = "describe", schema(value_type = Option<crate::phone_wallet::Account>))]
@@ -198,7 +187,6 @@ pub struct Refreshed {
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 #[cfg_attr(feature = "describe", derive(utoipa::ToSchema))]
 #[serde(rename_all = "snake_case")]
-#[non_exhaustive]
 pub enum RoutePreference {
     /// The device chooses.
     #[default]
@@ -213,7 +201,6 @@ pub enum RoutePreference {
 #[derive(Clone, Debug, Default, Serialize, Deserialize)]
 #[cfg_attr(feature = "describe", derive(utoipa::ToSchema))]
 #[serde(deny_unknown_fields)]
-#[non_exhaustive]
 pub struct NewPayment {
     /// The request link.
     pub uri: String,
@@ -236,7 +223,6 @@ pub struct NewPayment {
 #[derive(Clone, Debug, Default, Serialize, Deserialize)]
 #[cfg_attr(feature = "describe", derive(utoipa::ToSchema))]
 #[serde(deny_unknown_fields)]
-#[non_exhaustive]
 pub struct NewRefund {
     /// The payment's ID.
     pub payment: String,
@@ -249,7 +235,6 @@ pub struct NewRefund {
 /// A payment or refund that the device has made.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[cfg_attr(feature = "describe", derive(utoipa::ToSchema))]
-#[non_exhaustive]
 pub struct PaymentResult {
     /// Its row in the history.
     pub payment: WalletPayment,
@@ -271,7 +256,6 @@ impl PaymentResult {
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 #[cfg_attr(feature = "describe", derive(utoipa::ToSchema))]
 #[serde(deny_unknown_fields)]
-#[non_exhaustive]
 pub struct Submission {
     /// The idempotency key at the bank. If it has an unanswered submission, that is sent instead.
     pub key: String,
@@ -305,7 +289,6 @@ pub struct Submission {
 /// The unanswered submissions (`GET /v1/wallet/submissions`).
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 #[cfg_attr(feature = "describe", derive(utoipa::ToSchema))]
-#[non_exhaustive]
 pub struct Submissions {
     /// Send one again to learn its outcome. The device never does that by itself.
     pub submissions: Vec<Submission>,
@@ -315,7 +298,6 @@ pub struct Submissions {
 #[derive(Clone, Debug, Default, Serialize, Deserialize)]
 #[cfg_attr(feature = "describe", derive(utoipa::ToSchema))]
 #[serde(deny_unknown_fields)]
-#[non_exhaustive]
 pub struct DiscardSubmission {
     /// The submission's key.
     pub key: String,
@@ -325,7 +307,6 @@ pub struct DiscardSubmission {
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 #[cfg_attr(feature = "describe", derive(utoipa::ToSchema))]
 #[serde(rename_all = "snake_case")]
-#[non_exhaustive]
 pub enum SubmissionStatus {
     /// The bank has carried it out, or has asked for an approval.
     Answered,
@@ -339,7 +320,6 @@ pub enum SubmissionStatus {
 /// The result of one attempt to send a [`Submission`].
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 #[cfg_attr(feature = "describe", derive(utoipa::ToSchema))]
-#[non_exhaustive]
 pub struct SubmissionResult {
     /// Its status.
     pub status: SubmissionStatus,
@@ -355,7 +335,6 @@ pub struct SubmissionResult {
 #[derive(Clone, Debug, Default, Serialize, Deserialize)]
 #[cfg_attr(feature = "describe", derive(utoipa::ToSchema))]
 #[serde(deny_unknown_fields)]
-#[non_exhaustive]
 pub struct NewReceipt {
     /// The payer's code.
     pub text: String,
@@ -366,7 +345,6 @@ pub struct NewReceipt {
 /// A bank's receipt that the device has recorded.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[cfg_attr(feature = "describe", derive(utoipa::ToSchema))]
-#[non_exhaustive]
 pub struct RecordedReceipt {
     /// The verified receipt.
     pub receipt: VerifiedReceipt,
@@ -388,7 +366,6 @@ impl RecordedReceipt {
 #[derive(Clone, Debug, Default, Serialize, Deserialize)]
 #[cfg_attr(feature = "describe", derive(utoipa::ToSchema))]
 #[serde(default, deny_unknown_fields)]
-#[non_exhaustive]
 pub struct WalletImport {
     /// Unanswered payments.
     pub submissions: Vec<Submission>,
@@ -402,7 +379,6 @@ pub struct WalletImport {
 /// An error of the device, or one that it relays from the bank.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 #[cfg_attr(feature = "describe", derive(utoipa::ToSchema))]
-#[non_exhaustive]
 pub struct WalletError {
     /// The HTTP status. In a browser, 0 if the bank was not reached.
     pub status: u16,

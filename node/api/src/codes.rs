@@ -69,6 +69,3 @@ pub struct VerifiedReceipt {
     /// Whether the paid request is still open on this device, and the amount covers it.
     pub pays_request: bool,
 }
-
-#[doc(hidden)]
-pub use self::ScanProgress as Heard;

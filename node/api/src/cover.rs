@@ -9,7 +9,6 @@ use serde::{Deserialize, Serialize};
 /// The device's cover (`GET /v1/cover`). Without one, all amounts are zero.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 #[cfg_attr(feature = "describe", derive(utoipa::ToSchema))]
-#[non_exhaustive]
 pub struct CoverStatus {
     /// Whether new sales can be guaranteed.
     pub active: bool,
@@ -41,7 +40,6 @@ pub struct CoverStatus {
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 #[cfg_attr(feature = "describe", derive(utoipa::ToSchema))]
 #[serde(deny_unknown_fields)]
-#[non_exhaustive]
 pub struct CoverChange {
     /// Whether to refuse sales that are not guaranteed.
     #[serde(default)]
@@ -55,7 +53,6 @@ pub struct CoverChange {
 /// bank sends it by itself.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 #[cfg_attr(feature = "describe", derive(utoipa::ToSchema))]
-#[non_exhaustive]
 pub struct CoverRequest {
     /// The `about` of a signed query to the bank's `/v1/account/cover`.
     pub about: String,
@@ -66,7 +63,6 @@ pub struct CoverRequest {
 /// One payment's guarantee and shortfall.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 #[cfg_attr(feature = "describe", derive(utoipa::ToSchema))]
-#[non_exhaustive]
 pub struct PaymentCover {
     /// Whether this device's bank guarantees the incoming payment.
     #[serde(default)]
@@ -87,7 +83,6 @@ pub struct PaymentCover {
 
 /// A [`Payment`] with its cover, as the API returns it.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
-#[non_exhaustive]
 pub struct CoveredPayment {
     /// The payment.
     #[serde(flatten)]
@@ -114,7 +109,6 @@ impl CoveredPayment {
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 #[cfg_attr(feature = "describe", derive(utoipa::ToSchema))]
 #[cfg_attr(feature = "describe", schema(as = History))]
-#[non_exhaustive]
 pub struct CoveredHistory {
     /// Newest first.
     pub payments: Vec<CoveredPayment>,
@@ -126,7 +120,6 @@ pub struct CoveredHistory {
 /// The `about` of a signed query to `/v1/account/cover`.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(deny_unknown_fields)]
-#[non_exhaustive]
 pub struct CoverQuery {
     /// The signed cover that the device holds, in Base64.
     #[serde(default)]
@@ -139,7 +132,6 @@ pub struct CoverQuery {
 /// The response to a [`CoverQuery`].
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 #[cfg_attr(feature = "describe", derive(utoipa::ToSchema))]
-#[non_exhaustive]
 pub struct CoverResponse {
     /// The signed cover after these claims, in Base64; null if the device never had one.
     pub cover: Option<String>,
@@ -150,7 +142,6 @@ pub struct CoverResponse {
 /// The bank's answer to one claim.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 #[cfg_attr(feature = "describe", derive(utoipa::ToSchema))]
-#[non_exhaustive]
 pub struct ClaimAnswer {
     /// The entry's ID; null if it cannot be read.
     pub payment: Option<String>,

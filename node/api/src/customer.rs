@@ -391,10 +391,3 @@ pub struct Requests {
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub next: Option<String>,
 }
-
-#[doc(hidden)]
-pub use self::{
-    MoneyRequestState as Answered, NewMoneyRequest as AskFor, PaymentReview as Waiting,
-    PaymentReviewState as Waited, RefundPayment as GiveBack, SaveContact as KeepContact,
-    SplitProgress as Together,
-};

@@ -53,7 +53,6 @@ pub struct Problem {
 /// The software that a device runs (`GET /v1/version`).
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[cfg_attr(feature = "describe", derive(utoipa::ToSchema))]
-#[non_exhaustive]
 pub struct Version {
     /// The release, such as `0.2.0`.
     pub version: String,
@@ -72,9 +71,3 @@ impl Version {
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 #[cfg_attr(feature = "describe", derive(utoipa::ToSchema))]
 pub struct Done {}
-
-#[doc(hidden)]
-pub use self::customer as counter;
-
-#[doc(hidden)]
-pub use self::phone_wallet as people;

@@ -48,7 +48,6 @@ pub struct Status {
 /// How up to date a device's list of frozen and double-spending devices is (`GET /v1/alerts`).
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 #[cfg_attr(feature = "describe", derive(utoipa::ToSchema))]
-#[non_exhaustive]
 pub struct Alerts {
     /// Number of frozen or double-spending devices whose spending grants have not expired.
     pub live: u64,
@@ -59,7 +58,6 @@ pub struct Alerts {
 /// The device's clock (`GET /v1/time`).
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 #[cfg_attr(feature = "describe", derive(utoipa::ToSchema))]
-#[non_exhaustive]
 pub struct DeviceTime {
     /// The current time, corrected to the bank's clock, in Unix seconds.
     pub time: u64,
@@ -67,7 +65,6 @@ pub struct DeviceTime {
 
 /// [`Status`], plus the state of the freeze list and the resource limits that the node has reached.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
-#[non_exhaustive]
 pub struct NodeStatus {
     /// The status fields that all releases provide.
     #[serde(flatten)]
@@ -118,7 +115,6 @@ const _: () = {
 /// A node's freezes and double-spend proofs, and the resource limits that it has reached.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 #[cfg_attr(feature = "describe", derive(utoipa::ToSchema))]
-#[non_exhaustive]
 pub struct MeshHealth {
     /// The unexpired freezes and double-spend proofs.
     pub alerts: Alerts,
@@ -134,7 +130,6 @@ pub struct MeshHealth {
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 #[cfg_attr(feature = "describe", derive(utoipa::ToSchema))]
 #[serde(rename_all = "lowercase")]
-#[non_exhaustive]
 pub enum Metered {
     /// Use the operating system's setting.
     #[default]
@@ -148,7 +143,6 @@ pub enum Metered {
 /// A device's use of mobile data (`GET /v1/data-plan`).
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 #[cfg_attr(feature = "describe", derive(utoipa::ToSchema))]
-#[non_exhaustive]
 pub struct DataUse {
     /// Bytes a day for other people's payments on a metered network; 0 carries them on Wi-Fi only.
     pub budget_bytes_per_day: u32,
@@ -170,7 +164,6 @@ pub struct DataUse {
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 #[cfg_attr(feature = "describe", derive(utoipa::ToSchema))]
 #[serde(default, deny_unknown_fields)]
-#[non_exhaustive]
 pub struct DataPlanChange {
     /// Bytes a day for other people's payments on a metered network.
     pub budget_bytes_per_day: Option<u32>,
@@ -273,6 +266,3 @@ pub struct Imported {
     /// Whether the file was complete and undamaged.
     pub whole: bool,
 }
-
-#[doc(hidden)]
-pub use self::BoxStatus as Near;

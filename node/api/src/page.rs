@@ -29,6 +29,3 @@ pub struct Session {
     /// Bearer token, valid until the daemon stops.
     pub token: String,
 }
-
-#[doc(hidden)]
-pub use self::{PageLink as Opened, PageLogin as Enter};

@@ -10,7 +10,6 @@ use serde::{Deserialize, Serialize};
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[cfg_attr(feature = "describe", derive(utoipa::ToSchema))]
 #[serde(rename_all = "snake_case")]
-#[non_exhaustive]
 #[allow(missing_docs, reason = "comments on variants would change the schema")]
 pub enum PaymentStatus {
     Pending,
@@ -24,7 +23,6 @@ pub enum PaymentStatus {
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[cfg_attr(feature = "describe", derive(utoipa::ToSchema))]
 #[serde(rename_all = "snake_case")]
-#[non_exhaustive]
 pub enum StatusReason {
     /// The payee's phone has not answered.
     Payee,
@@ -90,7 +88,6 @@ impl StatusReason {
 #[cfg_attr(feature = "describe", derive(utoipa::ToSchema))]
 #[cfg_attr(feature = "describe", schema(as = SettlementMethod))]
 #[serde(rename_all = "snake_case")]
-#[non_exhaustive]
 pub enum Method {
     /// Signed by a device.
     Offline,
@@ -106,7 +103,6 @@ pub enum Method {
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[cfg_attr(feature = "describe", derive(utoipa::ToSchema))]
 #[cfg_attr(feature = "describe", schema(as = PaymentLeg))]
-#[non_exhaustive]
 pub struct Leg {
     /// The ID of its entry or transfer. One that is partly paid has several legs.
     pub id: String,
@@ -131,7 +127,6 @@ impl Leg {
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[cfg_attr(feature = "describe", derive(utoipa::ToSchema))]
 #[cfg_attr(feature = "describe", schema(as = WholePayment))]
-#[non_exhaustive]
 pub struct Payment {
     /// The payment's ID, the same for payer and payee, at any bank and in every part. For a refund,
     /// that of the refunded payment.

@@ -207,6 +207,3 @@ pub struct Contacts {
     /// Contacts, sorted by name.
     pub contacts: Vec<Contact>,
 }
-
-#[doc(hidden)]
-pub use self::{PushStatus as Pushing, SignedQuery as Question};

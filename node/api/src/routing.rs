@@ -8,7 +8,6 @@ use serde::{Deserialize, Serialize};
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 #[cfg_attr(feature = "describe", derive(utoipa::ToSchema))]
 #[serde(deny_unknown_fields)]
-#[non_exhaustive]
 pub struct RouteQuery {
     /// The payee's link or code.
     pub uri: String,
@@ -32,7 +31,6 @@ pub struct RouteQuery {
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 #[cfg_attr(feature = "describe", derive(utoipa::ToSchema))]
 #[serde(deny_unknown_fields)]
-#[non_exhaustive]
 pub struct AccountFunds {
     /// The online balance.
     pub balance_minor: u64,
@@ -44,7 +42,6 @@ pub struct AccountFunds {
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[cfg_attr(feature = "describe", derive(utoipa::ToSchema))]
 #[serde(rename_all = "snake_case")]
-#[non_exhaustive]
 pub enum GuardianRule {
     /// Pay online if possible, because only the bank can check every rule.
     OnlineFirst,
@@ -58,7 +55,6 @@ pub enum GuardianRule {
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 #[cfg_attr(feature = "describe", derive(utoipa::ToSchema))]
 #[serde(rename_all = "snake_case")]
-#[non_exhaustive]
 pub enum PaymentRoute {
     /// The device signs the payment under its offline limit.
     Offline,
@@ -75,7 +71,6 @@ pub enum PaymentRoute {
 /// How to pay, and what the payer must do afterwards.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 #[cfg_attr(feature = "describe", derive(utoipa::ToSchema))]
-#[non_exhaustive]
 pub struct RouteChoice {
     /// The route to take.
     pub route: PaymentRoute,

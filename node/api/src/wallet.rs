@@ -348,6 +348,3 @@ pub struct Recalled {
     /// Hex-encoded entries.
     pub entries: Vec<String>,
 }
-
-#[doc(hidden)]
-pub use self::{DecodedRequest as Asked, NewPaymentRequest as AskMoney};

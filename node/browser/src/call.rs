@@ -111,7 +111,6 @@ pub struct Reply {
 /// A suspended request below `/v1/wallet`. The worker resumes it by asking `/v1/flow`, with
 /// the `id` and the bank's `answer`, or its error as `refused`.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
-#[non_exhaustive]
 pub struct Wait {
     /// Identifies the request.
     pub id: u64,
@@ -218,6 +217,3 @@ fn framed(what: &impl Serialize, bytes: &[u8]) -> Vec<u8> {
     let length = u32::try_from(json.len()).unwrap_or(u32::MAX);
     [&length.to_le_bytes()[..], &json, bytes].concat()
 }
-
-#[doc(hidden)]
-pub use self::CallKind as What;

@@ -286,8 +286,3 @@ impl Board for InMemory {
         Ok(())
     }
 }
-
-#[doc(hidden)]
-pub use self::{
-    InvalidBoardMessage as Unreadable, TimestampedLabel as Pinned, VersionVector as Seen,
-};

@@ -13,7 +13,6 @@ use hundi_ledger::replica::Key;
 /// An instruction for [`crate::Engine::control`]. Instructions are not persisted unless stated, so
 /// repeat them after a restart.
 #[derive(Clone, Debug, PartialEq, Eq, BorshSerialize, BorshDeserialize)]
-#[non_exhaustive]
 pub enum Control {
     /// Acts as a bank's gateway, which sends each peer only the records that concern it. Send this
     /// before any link comes up.
@@ -151,7 +150,6 @@ pub enum Control {
 /// Configured peers and other gateways always may. The policy does not apply to peers that ask for
 /// only a range of author ids.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, BorshSerialize, BorshDeserialize)]
-#[non_exhaustive]
 pub enum FullSync {
     /// Any peer that asks for all records, even one without an account.
     Anybody,
@@ -165,7 +163,6 @@ pub enum FullSync {
 
 /// The role of a link's peer, as established by the driver.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, BorshSerialize, BorshDeserialize)]
-#[non_exhaustive]
 pub enum LinkRole {
     /// The public endpoint of this device's bank, which may be reached over mobile data.
     Uplink,
@@ -180,7 +177,6 @@ pub enum LinkRole {
 /// The reason that a device needs a connection to its bank (its uplink) now. The most urgent sorts
 /// first.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
-#[non_exhaustive]
 pub enum UplinkDemand {
     /// A single-use payment request is waiting to be paid.
     Request,
@@ -194,7 +190,6 @@ pub enum UplinkDemand {
 /// Status of freeze and double-spend proof sync, the mobile data budget and gateway filtering, from
 /// [`crate::Engine::mesh_status`].
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
-#[non_exhaustive]
 pub struct MeshStatus {
     /// Number of unexpired freezes and double-spend proofs held.
     pub alerts: usize,

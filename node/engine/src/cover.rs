@@ -12,7 +12,6 @@ use hundi_ledger::money::Amount;
 
 /// The bank's guarantee for one incoming entry.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, BorshSerialize, BorshDeserialize)]
-#[non_exhaustive]
 pub struct Guarantee {
     /// The time by which this device must reach its bank, in Unix seconds.
     pub present_by: u32,
@@ -22,7 +21,6 @@ pub struct Guarantee {
 
 /// The state of a [`Guarantee`].
 #[derive(Clone, Copy, Debug, PartialEq, Eq, BorshSerialize, BorshDeserialize)]
-#[non_exhaustive]
 pub enum GuaranteeStatus {
     /// The sale is waiting to settle as usual.
     Open,
@@ -38,7 +36,6 @@ pub enum GuaranteeStatus {
 
 /// A device's cover and its use, from [`Engine::cover`].
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
-#[non_exhaustive]
 pub struct CoverView {
     /// The newest cover that the bank has sent, even if it has ended.
     pub cover: Option<Cover>,
@@ -56,7 +53,6 @@ pub struct CoverView {
 
 /// A request to the bank that renews the cover and claims, from [`Engine::cover_exchange`].
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
-#[non_exhaustive]
 pub struct CoverExchange {
     /// Whether a claim is waiting, or the bank has announced another cover.
     pub is_due: bool,

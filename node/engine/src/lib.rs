@@ -287,10 +287,5 @@ pub use loader::EngineLoader;
 pub use output::{Acceptance, Answer, Event, Output, Outputs, Payload, Write};
 pub use wallet::Keys;
 
-#[doc(hidden)]
-pub use self::EngineLoader as Opening;
-
-#[doc(hidden)]
 pub use outbox::is_outbox_key;
-#[doc(hidden)]
 pub use relay::{MARKER_KEY as SUMMARIES_MARKER_KEY, is_summary as is_summary_key};

@@ -18,13 +18,11 @@ pub const CROWD_MAX: usize = 16_000;
 /// Maximum number of a gateway's extra phone connections ([`CROWD_MAX`]) that have not
 /// authenticated with a distinct bank-certified key. These are new phones, or attackers trying to
 /// fill the slots.
-#[doc(hidden)]
 pub const CROWD_STRANGERS_MAX: usize = 1024;
 
 /// Fraction of the connection slots, in eighths, in which peers with a bank-certified key are safe
 /// from eviction. Each key gets one such slot, and peers that most recently delivered new items
 /// have priority.
-#[doc(hidden)]
 pub const CERTIFIED_OF_EIGHT: usize = 6;
 
 /// Fraction of the connection slots, in eighths, in which outgoing connections (such as to a
@@ -32,16 +30,13 @@ pub const CERTIFIED_OF_EIGHT: usize = 6;
 ///
 /// To evict a new peer before it authenticates, an attacker must fill all unprotected slots within
 /// one round trip.
-#[doc(hidden)]
 pub const CHOSEN_OF_EIGHT: usize = 1;
 
 /// Number of protocol violations (malformed messages or invalid items) that closes a link. It
 /// exceeds one because an honest peer may relay data from a buggy build.
-#[doc(hidden)]
 pub const MISBEHAVIOUR_MAX: u32 = 8;
 
 /// Time after which one protocol violation is forgiven, in milliseconds.
-#[doc(hidden)]
 pub const MISBEHAVIOUR_FORGIVEN_MS: u64 = 60_000;
 
 /// Burst size of the rate limit on sending other people's payments and receipts to a peer without a
@@ -49,42 +44,34 @@ pub const MISBEHAVIOUR_FORGIVEN_MS: u64 = 60_000;
 ///
 /// A village makes a few hundred payments a day, so an unknown phone can still collect them all in
 /// one contact. A scraper with many uncertified keys gains little over one certified key.
-#[doc(hidden)]
 pub const STRANGER_ITEMS_MAX: u32 = 1024;
 
 /// Refill interval of the `STRANGER_ITEMS_MAX` rate limit, in milliseconds per item.
-#[doc(hidden)]
 pub const STRANGER_ITEM_MS: u64 = 100;
 
 /// Rate limit on the sync work that a peer without a bank-certified key may cause, in full scans of
 /// this node's records per minute. Sync sessions are 15 seconds apart, and each costs two to six
 /// scans, depending on how much differs.
-#[doc(hidden)]
 pub const STRANGER_SCANS_PER_MINUTE: u64 = 16;
 
 /// Rate limit on the sync work that a peer with a bank-certified key may cause, in full scans of
 /// this node's records per minute. Such a peer has more to exchange, but may still be hostile.
-#[doc(hidden)]
 pub const CERTIFIED_SCANS_PER_MINUTE: u64 = 16 * STRANGER_SCANS_PER_MINUTE;
 
 /// Lower bound on the number of authors used to compute a peer's rate limit on sync work, so that a
 /// node with few records still allows enough.
-#[doc(hidden)]
 pub const SCAN_AUTHORS_MIN: u64 = 4096;
 
 /// Maximum number of incoming payments that this device cannot yet accept or refuse, because
 /// records are missing or not valid yet. Each takes at most 5 KB in memory and in the store.
-#[doc(hidden)]
 pub const WAITING_MAX: usize = 256;
 
 /// Maximum number of unsettled payments that a payee records from one payer. An honest payer never
 /// has more, because relays store only this many log entries per author.
-#[doc(hidden)]
 pub const UNDECIDED_PER_PAYER_MAX: usize = CARRY_WINDOW as usize;
 
 /// Interval at which pending incoming payments are validated again without new data, in
 /// milliseconds.
-#[doc(hidden)]
 pub const JUDGE_AGAIN_MS: u64 = 10_000;
 
 /// Maximum number of stored payment requests, including paid and expired ones.
@@ -92,17 +79,14 @@ pub const REQUESTS_MAX: usize = 1024;
 
 /// How long an expired payment request stays stored, in seconds. During this time a late payment
 /// gets an unsigned "expired" reply, instead of a final signed refusal.
-#[doc(hidden)]
 pub const REQUEST_KEPT_S: u32 = 7 * 24 * 3600;
 
 /// Capacity of each of the two generations (current and previous) of the cache of key-agreement
 /// results. Computing a secret costs as much as a signature, and caching it takes 96 bytes.
-#[doc(hidden)]
 pub const SHARED_SECRETS_MAX: usize = 2048;
 
 /// Maximum number of conflicts between a bank's own signed records that are stored as evidence.
 /// Even one needs human investigation.
-#[doc(hidden)]
 pub const FAULTS_MAX: usize = 64;
 
 /// Maximum number of items in one publish command. Split larger imports into several commands.
@@ -110,17 +94,14 @@ pub const PUBLISH_ITEMS_MAX: usize = 1024;
 
 /// Maximum number of outgoing payments that are resent on a new link because their payees have not
 /// responded. An honest payer has fewer outstanding.
-#[doc(hidden)]
 pub const OFFERS_PER_LINK_MAX: usize = 16;
 
 /// Maximum number of this device's own entries and receipts pushed on a link after a sync session.
 /// The rest follow after the next session.
-#[doc(hidden)]
 pub const OWN_PUSHES_MAX: usize = 128;
 
 /// Maximum number of peers that the wallet records as holding a copy of one payment. Users see only
 /// the count, and a higher one adds no assurance.
-#[doc(hidden)]
 pub const CARRIERS_MAX: usize = 16;
 
 /// Default interval between sync sessions on a link, in milliseconds.
@@ -129,26 +110,21 @@ pub const SYNC_INTERVAL_MS: u64 = 15_000;
 /// Delay between a payee receiving a payment notification from its bank and starting the sync
 /// session that acknowledges it, in milliseconds. It leaves time for the rest of the notification
 /// to arrive. The bank resends until acknowledged.
-#[doc(hidden)]
 pub const ANSWER_SOON_MS: u64 = 1_000;
 
 /// Number of recently received bank checkpoints (signed payment outcomes) that a payee caches, at
 /// up to 11 KB each. The payee needs them to look up the outcomes of the payments that the bank
 /// sends next.
-#[doc(hidden)]
 pub const TOLD_CHECKPOINTS_MAX: usize = 16;
 
 /// Maximum number of times that the sync interval doubles on an idle link.
-#[doc(hidden)]
 pub const SYNC_BACKOFF_MAX: u32 = 3;
 
 /// Time without a message after which the initiator restarts a sync session, in milliseconds.
-#[doc(hidden)]
 pub const SYNC_STALL_MS: u64 = 60_000;
 
 /// One in this many sync sessions does a full comparison even if both peers' six-byte hashes of
 /// their records match, so that a hash collision cannot hide a difference forever.
-#[doc(hidden)]
 pub const SYNC_FORCED_ONE_IN: u8 = 16;
 
 /// Default number of authors cached in memory between calls, sized for a busy hour's working set.
@@ -157,42 +133,34 @@ pub const RESIDENT_AUTHORS_MAX: usize = 4096;
 
 /// Maximum number of per-author summaries (used for fast start-up) that one engine call writes
 /// while they are being rebuilt. It keeps a write batch to a few MB.
-#[doc(hidden)]
 pub const SUMMARIES_PER_CALL_MAX: usize = 8192;
 
 /// Maximum number of payments and acknowledgements in a village hub's mailbox: enough for one week
 /// in a large village. Most take half a KB.
-#[doc(hidden)]
 pub const LETTERS_MAX: usize = 16_384;
 
 /// Maximum number of one payer's payments that may wait in a village hub's mailbox. It is twice the
 /// number of log entries that relays store per author.
-#[doc(hidden)]
 pub const LETTERS_PER_PAYER_MAX: usize = 2 * CARRY_WINDOW as usize;
 
 /// Maximum number of one payee's acknowledgements in a village hub's mailbox: enough for a busy
 /// shop's week.
-#[doc(hidden)]
 pub const LETTERS_PER_PAYEE_MAX: usize = 2048;
 
 /// Maximum number of payments with an unknown payee in a village hub's mailbox. Every web wallet
 /// that connects is offered all of them.
-#[doc(hidden)]
 pub const LETTERS_TO_WHOMEVER_MAX: usize = 64;
 
 /// How long a village hub keeps a payment that the bank has processed but the payee has not
 /// collected, in seconds. After that, the payee still learns of it from the bank.
-#[doc(hidden)]
 pub const LETTER_KEPT_S: u32 = 14 * 24 * 3600;
 
 /// Time for which a village hub keeps a payment with an unknown payee once the bank has processed
 /// it, in seconds.
-#[doc(hidden)]
 pub const LETTER_TO_WHOMEVER_KEPT_S: u32 = 3 * 24 * 3600;
 
 /// Maximum number of recent users that a village hub remembers, in order to fetch their spending
 /// grants from the bank. It is twice the size of a large village.
-#[doc(hidden)]
 pub const VILLAGERS_MAX: usize = 4096;
 
 /// Maximum total size of the items that a village hub hands to one courier (a phone that carries
@@ -202,12 +170,10 @@ pub const PARCEL_BYTES_MAX: usize = 1 << 20;
 /// Maximum bytes of non-local payers' records in a bundle that a phone carries from a village hub
 /// to the bank. The hub may hold such records for a whole bank's customers, and the phone's network
 /// is slow.
-#[doc(hidden)]
 pub const PARCEL_OTHERS_BYTES_MAX: usize = 64 * 1024;
 
 /// Minimum interval between one phone's requests to a village hub for payments to carry to the
 /// bank, in milliseconds. Serving a request scans every author's records.
-#[doc(hidden)]
 pub const PARCEL_EVERY_MS: u64 = 2_000;
 
 /// Maximum number of authors that one link to a gateway follows (subscribes to): a large village

@@ -286,6 +286,3 @@ impl IntoIterator for Outputs {
         self.0.into_iter()
     }
 }
-
-#[doc(hidden)]
-pub use self::WalletUnavailable as Unable;

@@ -160,6 +160,3 @@ impl Engine {
         keys.iter().filter_map(|key| view.item(key)).collect()
     }
 }
-
-#[doc(hidden)]
-pub use self::{ParcelReceiver as Receiving, ParcelSubjects as About};

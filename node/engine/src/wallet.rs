@@ -309,6 +309,3 @@ impl Wallet {
         self.records.insert(record.id, record);
     }
 }
-
-#[doc(hidden)]
-pub use self::{PaymentAssurance as Sureness, WalletUnavailable as Unable};

@@ -28,6 +28,3 @@ mod tests;
 pub mod view;
 
 pub use group::{Group, Invitation, Person, Refusal, SyncOutcome, Trouble};
-
-#[doc(hidden)]
-pub use self::SyncOutcome as Heard;

@@ -46,9 +46,7 @@ use tokio::task::JoinHandle;
 pub use bluetooth::{Adapter, Bluetooth, Invitation, NoBluetooth, SEARCH_S};
 pub use clock::Clock;
 pub use links::Peer;
-#[doc(hidden)]
 pub use storage_adapter::{Overlay, open_engine};
-#[doc(hidden)]
 pub use uplinks::{Remote, Uplinks};
 
 /// Capacity of the queue of requests to the daemon's task.
@@ -173,7 +171,7 @@ pub struct Daemon {
     /// The node's village (local replication group), and whether its owner chose it rather than the
     /// bank.
     village: Arc<Mutex<(Option<VillageName>, bool)>>,
-    #[doc(hidden)]
+    /// The links to the gateways of this device.
     pub uplinks: Uplinks,
 }
 
@@ -345,7 +343,6 @@ impl Daemon {
 
     /// Joins the village (local replication group) assigned by the bank, unless the owner chose
     /// one.
-    #[doc(hidden)]
     pub async fn follow_village(&self, name: Option<VillageName>) -> Result<(), Stopped> {
         self.set_village(name, false).await
     }
@@ -368,7 +365,6 @@ impl Daemon {
     ///
     /// # Errors
     /// Fails if the daemon has stopped.
-    #[doc(hidden)]
     pub async fn publish_own(&self, items: Vec<Vec<u8>>) -> Result<Vec<Published>, Stopped> {
         let (reply, answer) = oneshot::channel();
         self.requests.send(Request::PublishOwn { items, reply }).await.map_err(|_| Stopped)?;
@@ -409,7 +405,7 @@ impl Daemon {
         Ok(health)
     }
 
-    #[doc(hidden)]
+    /// Returns whether this node is a village box.
     pub fn is_box(&self) -> bool {
         self.is_box
     }
@@ -564,7 +560,6 @@ impl Daemon {
 
     /// Runs a link on a WebSocket that this device opened. To end it, end the socket's stream;
     /// dropping the future would leave the link registered.
-    #[doc(hidden)]
     pub async fn run_uplink<S>(&self, socket: S, remote: Remote)
     where
         S: Stream<Item = Vec<u8>> + Sink<Vec<u8>> + Unpin + Send,
@@ -584,6 +579,3 @@ impl Daemon {
         }
     }
 }
-
-#[doc(hidden)]
-pub use self::DaemonEvent as Heard;

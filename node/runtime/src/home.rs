@@ -336,7 +336,6 @@ pub fn read_genesis(path: &Path) -> Result<Network, HomeError> {
 }
 
 /// Returns a new token of 32 random bytes, hex-encoded.
-#[doc(hidden)]
 pub fn fresh_token() -> Result<String, HomeError> {
     let mut bytes = [0; 32];
     fill(&mut bytes).map_err(|error| HomeError::Io {

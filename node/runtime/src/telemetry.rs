@@ -86,12 +86,7 @@ fn has_colours() -> bool {
 
 fn filter(levels: Option<&Levels>) -> EnvFilter {
     let levels = levels.cloned().or_else(|| std::env::var("RUST_LOG").ok()?.parse().ok());
-    let mut text = levels.map_or(DEFAULT_FILTER.to_owned(), |it| it.0);
-    // Filters name this crate's modules by the paths under which `hundi_node` re-exports them.
-    for module in text.clone().split(',').filter_map(|it| it.trim().strip_prefix("hundi_node::")) {
-        text += &format!(",hundi_node_runtime::{module}");
-    }
-    EnvFilter::new(text)
+    EnvFilter::new(levels.as_ref().map_or(DEFAULT_FILTER, Levels::as_str))
 }
 
 #[cfg(test)]
@@ -99,10 +94,11 @@ mod tests {
     use super::*;
 
     #[test]
-    fn reexported_module_path_selects_its_logs() {
-        let levels = "warn,hundi_node::telemetry=debug".parse().unwrap();
+    fn crate_name_selects_logs_of_its_nested_crates() {
+        let levels = "warn,hundi_node=debug".parse().unwrap();
         let _guard = tracing_subscriber::registry().with(filter(Some(&levels))).set_default();
-        assert!(tracing::enabled!(tracing::Level::DEBUG));
-        assert!(!tracing::enabled!(tracing::Level::TRACE));
+        assert!(tracing::enabled!(target: "hundi_node_runtime::store", tracing::Level::DEBUG));
+        assert!(!tracing::enabled!(target: "hundi_node_runtime::store", tracing::Level::TRACE));
+        assert!(!tracing::enabled!(target: "hundi_engine", tracing::Level::DEBUG));
     }
 }

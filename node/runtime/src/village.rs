@@ -16,7 +16,6 @@ pub struct VillageName(String);
 /// The text is not a valid village name.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Error)]
 #[error("a village's name is one line of at most {CHARS_MAX} characters, with a letter or digit")]
-#[non_exhaustive]
 pub struct VillageNameError;
 
 impl VillageName {

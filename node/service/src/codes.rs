@@ -131,6 +131,3 @@ fn offered_entry_id(message: &[u8], network: &NetworkId) -> Option<Hash> {
         _ => None,
     }
 }
-
-#[doc(hidden)]
-pub use self::ScannedCode as Hearing;

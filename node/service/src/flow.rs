@@ -33,7 +33,6 @@ pub type Query = Box<dyn FnOnce(&DeviceView<'_>) + Send>;
 
 /// An operation's next step for its driver. Earlier writes must be durable before anything leaves
 /// the device, including the operation's result.
-#[non_exhaustive]
 pub enum Effect {
     /// Runs a query.
     Read(Query),
@@ -58,7 +57,6 @@ pub enum Effect {
 
 /// The result of an [`Effect`].
 #[derive(Default)]
-#[non_exhaustive]
 pub enum Outcome {
     /// The effect has no result.
     #[default]

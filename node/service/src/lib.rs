@@ -97,6 +97,3 @@ impl Refusal {
         Self { code, ..self }
     }
 }
-
-#[doc(hidden)]
-pub use self::village_box as near;

@@ -155,9 +155,6 @@ pub fn named<'a>(pattern: &str, path: &'a str) -> Option<&'a str> {
     (!named.is_empty() && !named.contains('/')).then_some(named)
 }
 
-#[doc(hidden)]
-pub use self::{DeviceView as Seen, DriverRoute as Own, QueryHandler as Look};
-
 #[cfg(test)]
 mod tests {
     use super::*;

@@ -281,7 +281,6 @@ pub fn name_request(engine: &Engine, shelf: &dyn Shelf, body: Link) -> Result<Li
 ///
 /// # Errors
 /// Fails if the text is not a payment request link.
-#[doc(hidden)]
 pub fn read_with_session(engine: &Engine, link: &str) -> Result<PaymentRequest, Refusal> {
     Ok(with_session(read_link(engine, link)?.request, link))
 }
@@ -520,6 +519,3 @@ pub(crate) fn parse_id(text: &str) -> Result<Hash, Refusal> {
     pasted::parse(text)
         .map_err(|error| Refusal::input(format!("{text:?} is not a valid payment ID: {error}")))
 }
-
-#[doc(hidden)]
-pub use self::ResponseMapper as Tell;

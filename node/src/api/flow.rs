@@ -102,8 +102,6 @@ async fn perform(app: &ApiState, effect: Effect) -> Result<Outcome, Stopped> {
             return Ok(Outcome::Response(response.map_err(Into::into)));
         }
         Effect::Pause(ms) => tokio::time::sleep(Duration::from_millis(ms)).await,
-        // The flow fails if it needs the outcome of an effect that is unknown here.
-        _ => {}
     }
     Ok(Outcome::Done)
 }

@@ -113,8 +113,6 @@ async fn read_chunk(body: &mut Fuse<BodyDataStream>) -> Result<Bytes, axum::Erro
     Ok(part.into())
 }
 
-#[doc(hidden)]
-pub use super::object::in_words;
 pub use hundi_node_runtime::api::bearer::bearer;
 
 #[cfg(test)]

@@ -180,7 +180,6 @@ impl Membership {
     ///
     /// # Errors
     /// Fails if `bank.json` cannot be written.
-    #[doc(hidden)]
     pub fn join_test_network(&self, village: Option<String>) -> Result<(), Problem> {
         self.update(|stored| {
             if !stored.enrolment.joined {

@@ -6,7 +6,6 @@ mod command_line;
 mod device;
 mod idle;
 mod keys;
-mod old_paths;
 mod request_links;
 mod store;
 mod store_model;

@@ -26,7 +26,6 @@ pub const COVER_FORMAT: u16 = 9;
 /// The bank's record of one device's cover. It outlives its terms, because the ceiling is
 /// cumulative.
 #[derive(Clone, Debug, PartialEq, Eq, BorshSerialize, BorshDeserialize)]
-#[non_exhaustive]
 pub struct ShopCover {
     /// The currency of all amounts.
     pub currency: Currency,
@@ -64,7 +63,6 @@ impl ShopCover {
 
 /// A command of journal format 9, for [`Bank::act`].
 #[derive(Clone, Debug, PartialEq, Eq)]
-#[non_exhaustive]
 pub enum Action {
     /// Gives a device cover, or renews or changes it. A ceiling of zero withdraws it.
     SetCover {
@@ -88,7 +86,6 @@ pub enum Action {
 
 /// The reason why an [`Action`] was rejected. The state is then unchanged.
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
-#[non_exhaustive]
 pub enum ActionError {
     /// The bank is halted, the format is not active, or a device or account is unknown.
     #[error(transparent)]

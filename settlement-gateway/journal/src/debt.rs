@@ -28,7 +28,6 @@ pub(crate) const INSTALMENT: [u8; 8] = *b"instalm.";
 
 /// An offline payment that its payer still owes, in whole or in part.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, BorshSerialize, BorshDeserialize)]
-#[non_exhaustive]
 pub struct Debt {
     /// The payment.
     pub entry: Hash,
@@ -57,7 +56,6 @@ pub struct Debt {
 
 /// Why a debt's payee gets nothing from its payer until staff have decided it.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, BorshSerialize, BorshDeserialize)]
-#[non_exhaustive]
 pub enum HoldReason {
     /// The payment arrived after the period for late payments.
     Overdue,
@@ -81,7 +79,6 @@ pub enum HoldReason {
 
 /// The staff's decision on a held debt.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, BorshSerialize, BorshDeserialize)]
-#[non_exhaustive]
 pub enum Decision {
     /// Collect the debt from the payer.
     Charge,

@@ -193,8 +193,3 @@ pub(crate) fn escrow_change(pot: EscrowId, transactions: &[Transaction]) -> i128
 fn amount_of(minor: i128) -> Option<Amount> {
     Amount::new(u64::try_from(minor).ok()?).ok()
 }
-
-#[doc(hidden)]
-pub use self::{
-    EscrowId as Pot, EscrowPostings as Held, EscrowQuery as Unread, LegacyHoldStatus as Standing,
-};

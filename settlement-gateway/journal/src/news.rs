@@ -347,6 +347,3 @@ fn with_names(mut draft: Checkpoint, names: &[(u32, Hash, Outcome)]) -> Option<C
     draft.names = List::new(all.into_iter().map(name).collect()).ok()?;
     Some(draft)
 }
-
-#[doc(hidden)]
-pub use self::{IncomingPayment as Paid, NoticeBatch as News, NoticeDelivery as Told};

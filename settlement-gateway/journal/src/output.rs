@@ -177,6 +177,3 @@ pub enum Notification {
     /// The bank has stopped signing: see [`crate::rules::fault`].
     Stopped,
 }
-
-#[doc(hidden)]
-pub use self::{Prerequisite as Wants, RejectReason as Rejected, RetryReason as Later};

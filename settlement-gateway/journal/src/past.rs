@@ -478,9 +478,6 @@ impl Bank {
     }
 }
 
-#[doc(hidden)]
-pub use self::EventHistory as Past;
-
 #[cfg(test)]
 mod tests {
     use super::*;

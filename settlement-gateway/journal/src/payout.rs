@@ -20,7 +20,6 @@ pub(crate) const PAYOUT: [u8; 8] = *b"payout. ";
 
 /// The bank's payment for one entry, in place of its payer.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, BorshSerialize, BorshDeserialize)]
-#[non_exhaustive]
 pub struct Payout {
     /// The payment.
     pub entry: Hash,
@@ -52,7 +51,6 @@ pub struct Payout {
 
 /// The staff's decision on an unpaid sale.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-#[non_exhaustive]
 pub enum Resolution {
     /// Pay the payee from the guarantee pool, and take over the debt.
     Pay,

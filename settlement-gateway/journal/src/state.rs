@@ -660,9 +660,3 @@ impl Case {
         Case { opened, lowest: BTreeMap::new(), drawn: BTreeMap::new(), closed: None }
     }
 }
-
-#[doc(hidden)]
-pub use self::{
-    EntryContent as Opened, EntryStatus as Standing, GuaranteeUsage as Guaranteed,
-    ListedOutcome as Named,
-};

@@ -38,7 +38,6 @@ pub struct MerchantCode {
 
 /// A scanned code, with the terms that [`MerchantCode`] has no field for.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
-#[non_exhaustive]
 pub struct Scan {
     /// The request for payment.
     pub code: MerchantCode,

@@ -5,7 +5,6 @@ use crate::{Direction, Money, Report, Status};
 
 /// A provider's record of a payment, with its cost to the bank in the payment's currency.
 #[derive(Clone, Debug, PartialEq, Eq)]
-#[non_exhaustive]
 pub struct Record {
     /// The payment's status and amount.
     pub report: Report,
@@ -25,7 +24,6 @@ impl From<Report> for Record {
 
 /// A refund or chargeback: all or part of a successful payment that goes back to its payer.
 #[derive(Clone, Debug, PartialEq, Eq)]
-#[non_exhaustive]
 pub struct Return {
     /// The reference of the payment.
     pub reference: String,
@@ -44,7 +42,6 @@ pub struct Return {
 
 /// The cause of a [`Return`].
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-#[non_exhaustive]
 pub enum ReturnKind {
     /// The payee, or the bank's staff in the provider's dashboard, gave the money back.
     Refund,
@@ -54,7 +51,6 @@ pub enum ReturnKind {
 
 /// A completed movement on the bank's account that belongs to no customer's payment.
 #[derive(Clone, Debug, PartialEq, Eq)]
-#[non_exhaustive]
 pub struct Movement {
     /// The provider's reference, which never changes and is unique within the account.
     pub reference: String,
@@ -70,7 +66,6 @@ pub struct Movement {
 
 /// The type of a [`Movement`].
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-#[non_exhaustive]
 pub enum MovementKind {
     /// The bank paid money into its account at the provider.
     TopUp,
@@ -82,7 +77,6 @@ pub enum MovementKind {
 
 /// The bank's balance at a provider in one currency.
 #[derive(Clone, Debug, PartialEq, Eq)]
-#[non_exhaustive]
 pub struct Balance {
     /// The ISO 4217 code.
     pub currency: String,

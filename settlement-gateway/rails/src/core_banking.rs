@@ -30,7 +30,6 @@ pub trait CoreBanking: Sync {
 
 /// A savings account, as the core describes it.
 #[derive(Clone, Debug, PartialEq, Eq)]
-#[non_exhaustive]
 pub struct CoreAccount {
     /// The core's permanent ID, which transfers name.
     pub id: String,
@@ -46,7 +45,6 @@ pub struct CoreAccount {
 
 /// The savings account of a transfer.
 #[derive(Clone, Debug, PartialEq, Eq)]
-#[non_exhaustive]
 pub struct LinkedAccount {
     /// The [ID](CoreAccount::id) of the savings account.
     pub id: String,
@@ -79,7 +77,6 @@ impl From<LinkedAccount> for Destination {
 
 /// A balanced general ledger entry in one currency.
 #[derive(Clone, Debug, PartialEq, Eq)]
-#[non_exhaustive]
 pub struct LedgerEntry {
     /// Identifies the entry for good, in up to 40 ASCII characters.
     pub reference: String,
@@ -103,7 +100,6 @@ impl LedgerEntry {
 
 /// The result of [`CoreBanking::post_entry`].
 #[derive(Clone, Debug, PartialEq, Eq)]
-#[non_exhaustive]
 pub enum EntryOutcome {
     /// The entry is in the general ledger, under this ID of the core.
     Posted(String),

@@ -33,7 +33,6 @@ const SAVINGS_DEPOSIT: &str = "100";
 
 /// The gateway's user in Fineract, and where Fineract books its transfers.
 #[derive(Clone, Debug)]
-#[non_exhaustive]
 pub struct FineractSettings {
     /// The user's name.
     pub username: String,

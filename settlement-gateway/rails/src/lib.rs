@@ -13,7 +13,6 @@ mod fineract;
 mod flutterwave;
 mod http;
 mod json;
-#[doc(hidden)]
 pub mod proxy;
 mod secret;
 pub mod simulator;

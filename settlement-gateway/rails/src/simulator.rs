@@ -107,7 +107,6 @@ pub enum Behaviour {
 
 /// A problem with the bank's account that affects new outgoing payments and text messages.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-#[non_exhaustive]
 pub enum AccountRefusal {
     /// The gateway's IP address is not on the provider's allowlist.
     AddressNotAllowed,

@@ -120,9 +120,6 @@ impl Card {
     }
 }
 
-#[doc(hidden)]
-pub use self::InvalidScorecard as Crooked;
-
 #[cfg(test)]
 mod tests {
     use super::*;

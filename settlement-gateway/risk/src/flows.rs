@@ -18,7 +18,6 @@ const UNUSUAL_FACTOR: u64 = 4;
 /// The condition that a flow rule tests. Each applies only to payees that are new this week.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
 #[serde(rename_all = "snake_case")]
-#[non_exhaustive]
 pub enum FlowKind {
     /// The threshold number of accounts have each paid the payee more than `above` within a week.
     FanIn,
@@ -32,7 +31,6 @@ pub enum FlowKind {
 
 /// A configured flow rule.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
-#[non_exhaustive]
 pub struct FlowRule {
     /// The condition to test.
     pub rule: FlowKind,
@@ -50,7 +48,6 @@ pub type Credit = ([u8; 16], Payment);
 
 /// The money that both parties of a payment have received. Later payments are ignored.
 #[derive(Clone, Copy, Debug, Default)]
-#[non_exhaustive]
 pub struct Incoming<'a> {
     /// The payer's credits, oldest first.
     pub payer: &'a [Credit],

@@ -162,9 +162,6 @@ impl HistorySnapshot<'_> {
     }
 }
 
-#[doc(hidden)]
-pub use self::{AccountHistory as Life, HistorySnapshot as Moment, PaymentSource as By};
-
 #[cfg(test)]
 mod tests {
     use super::*;

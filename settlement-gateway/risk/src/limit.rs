@@ -114,9 +114,6 @@ pub fn disclosed_inputs(card: &Card, facts: &Facts) -> impl Iterator<Item = Inpu
     })
 }
 
-#[doc(hidden)]
-pub use self::{LimitImprovement as Way, disclosed_inputs as told};
-
 #[cfg(test)]
 pub(crate) mod tests {
     use super::*;

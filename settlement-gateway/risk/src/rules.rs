@@ -291,9 +291,6 @@ pub fn judge(rules: &[Rule], attempt: &Attempt) -> (Action, Vec<RuleMatch>) {
     (actions.into_iter().max().unwrap_or(Action::Off), met)
 }
 
-#[doc(hidden)]
-pub use self::RuleMatch as Met;
-
 #[cfg(test)]
 mod tests {
     use super::*;

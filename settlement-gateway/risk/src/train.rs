@@ -207,9 +207,6 @@ fn calibrate_base(card: Card, cases: &[Case], share: f64) -> Card {
     Card { base: bases[place.min(bases.len() - 1)], ..card }
 }
 
-#[doc(hidden)]
-pub use self::TrainedScorecard as Learned;
-
 #[cfg(test)]
 mod tests {
     use super::*;

@@ -72,7 +72,6 @@ pub struct Config {
 /// Optional configuration, from [`settings::Settings::options`]. Unlike [`Config`], it can gain
 /// fields without breaking callers.
 #[derive(Clone, Debug, Default)]
-#[non_exhaustive]
 pub struct Options {
     /// The Android app and its integrity policy.
     pub android: android::Android,
@@ -80,10 +79,8 @@ pub struct Options {
     /// payees accept.
     pub penalty: Penalty,
     /// How long after a claim deadline payments settle without staff, if not the journal's default.
-    #[doc(hidden)]
     pub late_seconds: Option<u64>,
     /// Whether idle phones keep ordinary halves, which they renew twice a day.
-    #[doc(hidden)]
     pub keeps_short_halves: bool,
     /// Certificate authorities that webhook requests trust, and internal networks that they may
     /// reach.
@@ -98,16 +95,12 @@ pub struct Options {
     /// sandbox mode. The quotas in [`ApiClientPolicy`] still apply.
     pub unthrottled: bool,
     /// Limits by currency.
-    #[doc(hidden)]
     pub limits: limits::LimitSettings,
     /// Scheduled backups.
-    #[doc(hidden)]
     pub backups: deployment::Backups,
     /// Settings files outside the data directory, of which the mirror and backups carry copies.
-    #[doc(hidden)]
     pub settings_files: Vec<PathBuf>,
     /// Further mesh peers, as `HOST:PORT`.
-    #[doc(hidden)]
     pub peer_names: Vec<String>,
 }
 
@@ -224,6 +217,3 @@ impl Config {
         }
     }
 }
-
-#[doc(hidden)]
-pub use self::{ApiClientPolicy as Programs, BackOffice as Desk, PublicListener as People};

@@ -418,6 +418,3 @@ fn random_secret() -> Result<[u8; 32], KeysError> {
     getrandom::fill(&mut bytes).map_err(|error| KeysError::Random(error.to_string()))?;
     Ok(bytes)
 }
-
-#[doc(hidden)]
-pub use self::KeyLocations as Places;

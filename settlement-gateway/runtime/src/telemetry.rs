@@ -3,7 +3,6 @@
 pub mod health;
 mod host;
 pub(crate) mod limits;
-mod log_targets;
 pub(crate) mod mandate_signals;
 pub mod metrics;
 pub mod renewal_signals;

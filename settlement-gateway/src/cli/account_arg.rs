@@ -1,6 +1,6 @@
 //! Parsing of account arguments: an account ID, or the 12-digit number that the gateway resolves.
 
-use hundi_gateway::base::format::is_account_number;
+use hundi_gateway_types::base::format::is_account_number;
 use hundi_node::money::plain_digit;
 use hundi_node::pasted::{pasted_whole, quoted};
 use std::ffi::OsString;

@@ -10,13 +10,13 @@ use anyhow::anyhow;
 use clap::{Args, Subcommand};
 use data_encoding::HEXLOWER;
 use hundi_api::Done;
-use hundi_gateway::base::format::show_moment;
-use hundi_gateway::dto::accounts::{
+use hundi_gateway_types::base::format::show_moment;
+use hundi_gateway_types::dto::accounts::{
     Account, Accounts, Fund, Label, LinkAccounts, LinkedAccounts, OpenAccount, OpenedAccount,
     OperationKind, OperationRequest, OperationResponse, PastBalance, Rename, Statement,
     StatementLine,
 };
-use hundi_gateway::dto::cash::{CashReceipt, CorrectCash};
+use hundi_gateway_types::dto::cash::{CashReceipt, CorrectCash};
 use hundi_ledger::money::Currency;
 use hundi_node::client::{Client, Response};
 use hundi_node::command_line::{Failure, Report};

@@ -3,9 +3,9 @@
 use super::grants::parse_author;
 use super::why::AuditReason;
 use clap::{Args, Subcommand};
-use hundi_gateway::base::format::show_moment;
-use hundi_gateway::dto::cases::{Case, CaseDetails, Cases, CloseCase};
-use hundi_gateway::dto::covers::CaseLiability;
+use hundi_gateway_payments::dto::covers::CaseLiability;
+use hundi_gateway_types::base::format::show_moment;
+use hundi_gateway_types::dto::cases::{Case, CaseDetails, Cases, CloseCase};
 use hundi_node::client::{Client, Response};
 use hundi_node::command_line::{Failure, Report};
 use hundi_node::money::{parse_currency, show};

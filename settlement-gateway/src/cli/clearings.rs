@@ -8,7 +8,7 @@ use super::why::AuditReason;
 use anyhow::{Context, anyhow};
 use clap::Subcommand;
 use hundi_api::Done;
-use hundi_gateway::dto::clearings::{Clearing, Clearings};
+use hundi_gateway_payments::dto::clearings::{Clearing, Clearings};
 use hundi_ledger::record::clearing::CLEARING_TAG;
 use hundi_node::client::{Client, Response};
 use hundi_node::command_line::{Failure, Report};

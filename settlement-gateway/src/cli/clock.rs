@@ -1,9 +1,9 @@
 //! Gateway clock access: the `advance-clock` command, and the current time for expiry checks.
 
 use super::Client;
-use hundi_gateway::base::format::show_moment;
-use hundi_gateway::dto::clock::{AdvanceClock, ClockTime};
-use hundi_gateway::dto::status::Status;
+use hundi_gateway_operations::dto::clock::{AdvanceClock, ClockTime};
+use hundi_gateway_types::base::format::show_moment;
+use hundi_gateway_types::dto::status::Status;
 use hundi_node::client::Response;
 use hundi_node::command_line::{Failure, Report};
 use std::time::Duration;

@@ -3,9 +3,9 @@
 use super::grants::parse_author;
 use super::why::AuditReason;
 use clap::Args;
-use hundi_gateway::base::format::show_moment;
-use hundi_gateway::dto::covers::{DeviceCover, DeviceCovers};
-use hundi_gateway::dto::grants::Device;
+use hundi_gateway_payments::dto::covers::{DeviceCover, DeviceCovers};
+use hundi_gateway_types::base::format::show_moment;
+use hundi_gateway_types::dto::grants::Device;
 use hundi_node::client::{Client, Response};
 use hundi_node::command_line::{Failure, Report};
 use hundi_node::money::{parse_amount, parse_currency, show};

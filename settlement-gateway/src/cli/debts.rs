@@ -2,8 +2,8 @@
 
 use super::why::AuditReason;
 use clap::{Args, Subcommand};
-use hundi_gateway::base::format::show_moment;
-use hundi_gateway::dto::debts::{DECIDED_MAX, PaymentDebt, PaymentDebts};
+use hundi_gateway_payments::dto::debts::{DECIDED_MAX, PaymentDebt, PaymentDebts};
+use hundi_gateway_types::base::format::show_moment;
 use hundi_node::client::{Client, Response};
 use hundi_node::command_line::{Failure, Report};
 use hundi_node::money::{parse_currency, show};

@@ -1,7 +1,7 @@
 //! The `doctor` command: asks the running gateway, or checks a stopped bank's files itself.
 
 use super::run::SettingsArgs;
-use hundi_gateway::app::{db_file, journal_dir, preflight};
+use hundi_gateway::app::preflight;
 use hundi_gateway_operations::system::doctor::{CHECKS, DoctorReport, checks};
 use hundi_gateway_runtime::bank::archiver::load;
 use hundi_gateway_runtime::config::deployment::Deployment;
@@ -9,6 +9,7 @@ use hundi_gateway_runtime::config::settings::Settings;
 use hundi_gateway_runtime::keys::{self, certificates};
 use hundi_gateway_storage::db::server_time;
 use hundi_gateway_storage::journal;
+use hundi_gateway_storage::paths::{db_file, journal_dir};
 use hundi_gateway_types::base::clock::Clock;
 use hundi_gateway_types::dto::status::Finding;
 use hundi_node::client::{Client, ClientError};

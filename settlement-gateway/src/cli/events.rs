@@ -2,7 +2,7 @@
 
 use anyhow::{Context, anyhow};
 use clap::Args;
-use hundi_gateway::dto::events::Events;
+use hundi_gateway_types::dto::events::Events;
 use hundi_node::client::{Client, ClientError};
 use hundi_node::command_line::{Failure, Report, tell};
 use hundi_node::home::{Home, replace_private};

@@ -4,11 +4,11 @@
 use super::why::AuditReason;
 use super::{accounts, with_retry_advice};
 use clap::{Args, Subcommand};
-use hundi_gateway::base::format::show_moment;
-use hundi_gateway::dto::grants::{
+use hundi_gateway_types::base::format::show_moment;
+use hundi_gateway_types::dto::grants::{
     Device, DeviceLimit, Freeze, FreezeReason, FrozenDevice, IssueGrant, IssuedGrant,
 };
-use hundi_gateway::dto::guardians::Allowance;
+use hundi_gateway_types::dto::guardians::Allowance;
 use hundi_ledger::id::{AuthorId, SealingKey};
 use hundi_ledger::money::Currency;
 use hundi_node::client::{Client, Response};

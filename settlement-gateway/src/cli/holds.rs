@@ -3,8 +3,8 @@
 
 use super::why;
 use clap::Subcommand;
-use hundi_gateway::base::format::show_moment;
-use hundi_gateway::dto::holds::{EscrowBalance, EscrowBalances, VoidedHold};
+use hundi_gateway_types::base::format::show_moment;
+use hundi_gateway_types::dto::holds::{EscrowBalance, EscrowBalances, VoidedHold};
 use hundi_journal::account::CustomerId;
 use hundi_node::client::{Client, Response};
 use hundi_node::command_line::{Failure, Report};

@@ -8,7 +8,7 @@ mod sheet;
 
 use anyhow::anyhow;
 use clap::{Args, ValueEnum};
-use hundi_gateway::dto::imports::{ImportBatch, ImportOutcome, ImportStatus};
+use hundi_gateway_compat::dto::imports::{ImportBatch, ImportOutcome, ImportStatus};
 use hundi_ledger::money::Currency;
 use hundi_node::client::Client;
 use hundi_node::command_line::{EXIT_REFUSED, Failure, Report, paragraph};

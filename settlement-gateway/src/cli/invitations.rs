@@ -5,14 +5,14 @@ use super::why::AuditReason;
 use super::{accounts, limits, with_retry_advice};
 use anyhow::{Context, anyhow};
 use clap::Args;
-use hundi_gateway::base::format::show_moment;
-use hundi_gateway::base::time_zone::Zone;
-use hundi_gateway::dto::accounts::{Account, Accounts};
-use hundi_gateway::dto::covers::LimitBlock;
-use hundi_gateway::dto::invitations::{
+use hundi_gateway_payments::dto::covers::LimitBlock;
+use hundi_gateway_types::base::format::show_moment;
+use hundi_gateway_types::base::time_zone::Zone;
+use hundi_gateway_types::dto::accounts::{Account, Accounts};
+use hundi_gateway_types::dto::invitations::{
     Confirm, Invitation, InvitationLink, Invitations, Invite, WithdrawInvitation,
 };
-use hundi_gateway::dto::staff::CurrentStaff;
+use hundi_gateway_types::dto::staff::CurrentStaff;
 use hundi_ledger::money::Currency;
 use hundi_node::client::{Client, Response};
 use hundi_node::command_line::{Failure, Report};

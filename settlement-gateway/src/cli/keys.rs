@@ -3,9 +3,9 @@
 use super::run::SettingsArgs;
 use anyhow::anyhow;
 use clap::{Subcommand, ValueEnum};
-use hundi_gateway::dto::upgrade::Upgrade;
-use hundi_gateway::keys::certificates::{self, Certified, CertifyError, Request, Role};
-use hundi_gateway::keys::{self, KeysError, Rotated};
+use hundi_gateway_operations::dto::upgrade::Upgrade;
+use hundi_gateway_runtime::keys::certificates::{self, Certified, CertifyError, Request, Role};
+use hundi_gateway_runtime::keys::{self, KeysError, Rotated};
 use hundi_journal::event::AGEING_FORMAT;
 use hundi_ledger::record::certificate::{Certificate, ROLE_ISSUE, ROLE_SETTLE};
 use hundi_node::client::Client;

@@ -3,8 +3,8 @@
 use super::why::AuditReason;
 use super::{accounts, grants};
 use clap::Args;
-use hundi_gateway::dto::grants::Device;
-use hundi_gateway::dto::limits::{Limits, SetLimit};
+use hundi_gateway_payments::dto::limits::{Limits, SetLimit};
+use hundi_gateway_types::dto::grants::Device;
 use hundi_ledger::money::Currency;
 use hundi_node::client::{Client, ClientError, Response};
 use hundi_node::command_line::{Failure, Report};

@@ -1,7 +1,7 @@
 //! Formats the peer-to-peer (mesh) section of the `status` output, with the command that resolves
 //! each warning.
 
-use hundi_gateway::dto::status::Mesh;
+use hundi_gateway_types::dto::status::Mesh;
 use hundi_node::command_line::{limits_reached, paragraph};
 
 pub(super) fn describe(mesh: &Mesh) -> String {

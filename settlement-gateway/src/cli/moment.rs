@@ -28,7 +28,7 @@ pub(crate) fn parse_moment(text: &str) -> Result<TimeSpan, String> {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use hundi_gateway::base::format::show_moment;
+    use hundi_gateway_types::base::format::show_moment;
 
     #[test]
     fn date_spans_whole_day_and_invalid_input_is_rejected() {

@@ -1,13 +1,14 @@
 //! Payment lookup commands: `payment` and `account payments`.
 
+use super::wallet_text::wallet_refusal_text;
 use hundi_api::customer::{Payment, PaymentReviewState};
 use hundi_api::payment::{self as model, PaymentStatus, StatusReason};
-use hundi_gateway::base::format::{show_moment, wallet_refusal_text};
-use hundi_gateway::base::payment_id::PaymentId;
-use hundi_gateway::dto::accounts::Account;
-use hundi_gateway::dto::entries::Entry;
-use hundi_gateway::dto::grants::Device;
-use hundi_gateway::dto::payments::Payment as ListedPayment;
+use hundi_gateway_payments::dto::payments::Payment as ListedPayment;
+use hundi_gateway_types::base::format::show_moment;
+use hundi_gateway_types::base::payment_id::PaymentId;
+use hundi_gateway_types::dto::accounts::Account;
+use hundi_gateway_types::dto::entries::Entry;
+use hundi_gateway_types::dto::grants::Device;
 use hundi_ledger::id::Hash;
 use hundi_ledger::money::Currency;
 use hundi_node::client::{Client, Response};

@@ -2,8 +2,8 @@
 
 use super::why::AuditReason;
 use clap::Subcommand;
-use hundi_gateway::base::format::show_moment;
-use hundi_gateway::dto::integrations::{
+use hundi_gateway_types::base::format::show_moment;
+use hundi_gateway_types::dto::integrations::{
     AddKey, AddWebhook, ApiScope, Key, Keys, Replay, RotateKey, Webhook, Webhooks,
 };
 use hundi_journal::account::CustomerId;

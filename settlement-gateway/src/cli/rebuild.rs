@@ -4,14 +4,14 @@ use super::holds::FROZEN_ADVICE;
 use super::run::SettingsArgs;
 use anyhow::{Context, anyhow};
 use clap::Args;
-use hundi_gateway::base::format::show_moment;
-use hundi_gateway::recovery::rebuild::accounts::{AccountsError, AccountsFile};
-use hundi_gateway::recovery::rebuild::{
-    RebuildError, RebuildReport, Run, from_backup, from_journal, from_records, gaps,
-};
 use hundi_gateway_operations::system::backups::LastBackup;
 use hundi_gateway_runtime::recovery::encrypted;
+use hundi_gateway_runtime::recovery::rebuild::accounts::{AccountsError, AccountsFile};
+use hundi_gateway_runtime::recovery::rebuild::{
+    RebuildError, RebuildReport, Run, from_backup, from_journal, from_records, gaps,
+};
 use hundi_gateway_types::base::clock::Clock;
+use hundi_gateway_types::base::format::show_moment;
 use hundi_journal::account::CustomerId;
 use hundi_journal::rebuild::Missing;
 use hundi_ledger::money::Currency;
@@ -95,7 +95,7 @@ pub(super) fn rebuild(dir: &Path, mut args: RebuildArgs) -> Result<Report, Failu
             .map_err(failure);
     }
     if let Some(from) = &args.register {
-        hundi_gateway::recovery::rebuild::restore_database(home, &settings, from)
+        hundi_gateway_runtime::recovery::rebuild::restore_database(home, &settings, from)
             .map_err(failure)?;
         let shown = "restored the customer database from the backup\n";
         let mut report = Report::new(shown, json!({ "register": from }));
@@ -232,7 +232,8 @@ pub(super) fn backup(home: &Home, args: BackupArgs) -> Result<Report, Failure> {
         // No gateway is running, so read the journal directly.
         Err(ClientError::Home(_) | ClientError::Unreachable { .. }) => {
             let (settings, _) = sources.load_settings(home, Vec::new())?;
-            hundi_gateway::recovery::rebuild::backup(home, &settings, &part).map_err(failure)?;
+            hundi_gateway_runtime::recovery::rebuild::backup(home, &settings, &part)
+                .map_err(failure)?;
         }
         downloaded => downloaded.inspect_err(|_| drop(fs::remove_file(&part)))?,
     }
@@ -249,7 +250,7 @@ pub(super) fn backup(home: &Home, args: BackupArgs) -> Result<Report, Failure> {
 
 pub(super) fn restored(home: &Home, args: SettingsArgs) -> Result<Report, Failure> {
     let (settings, _) = args.load_settings(home, Vec::new())?;
-    hundi_gateway::recovery::rebuild::mark_restored(home, &settings).map_err(failure)?;
+    hundi_gateway_runtime::recovery::rebuild::mark_restored(home, &settings).map_err(failure)?;
     let shown = "signing is stopped. Bring the books up to date with `rebuild`, or confirm \
                  that they are current with `resume`\n";
     Ok(Report::new(shown, json!({ "stopped": true })))

@@ -3,11 +3,11 @@
 use anyhow::{Context, anyhow};
 use clap::Args;
 use hundi_gateway::app::{self, BuildError, RunError};
-use hundi_gateway::base::clock::Clock;
-use hundi_gateway::config::Options;
-use hundi_gateway::config::settings::{self, RawSetting, Settings};
-use hundi_gateway::keys;
-use hundi_gateway::telemetry::traces::Traces;
+use hundi_gateway_runtime::config::Options;
+use hundi_gateway_runtime::config::settings::{self, RawSetting, Settings};
+use hundi_gateway_runtime::keys;
+use hundi_gateway_runtime::telemetry::traces::Traces;
+use hundi_gateway_types::base::clock::Clock;
 use hundi_node::command_line::{EXIT_LACKS, EXIT_REFUSED, EXIT_USAGE, Failure, Report, tell};
 use hundi_node::home::Home;
 use hundi_node::telemetry::LogFormat;

@@ -4,7 +4,7 @@ use super::account_arg;
 use super::why::AuditReason;
 use anyhow::anyhow;
 use clap::Subcommand;
-use hundi_gateway::base::format::show_moment;
+use hundi_gateway_types::base::format::show_moment;
 use hundi_node::client::Client;
 use hundi_node::command_line::{Failure, Report, paragraph};
 use serde_json::{Value, json};

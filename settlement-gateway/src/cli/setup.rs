@@ -5,8 +5,8 @@ mod spares;
 
 use anyhow::anyhow;
 use clap::Args;
-use hundi_gateway::keys::hsm::TokenLocation;
-use hundi_gateway::keys::{self, HSM_FILE, InitError, KeyLocations, Membership, PeerBank};
+use hundi_gateway_runtime::keys::hsm::TokenLocation;
+use hundi_gateway_runtime::keys::{self, HSM_FILE, InitError, KeyLocations, Membership, PeerBank};
 use hundi_ledger::id::{BankNumber, PublicKey};
 use hundi_node::command_line::{EXIT_USAGE, Failure, Report, paragraph};
 use hundi_node::home::{Home, HomeError};

@@ -2,8 +2,8 @@
 
 use super::why::AuditReason;
 use clap::Subcommand;
-use hundi_gateway::base::format::show_moment;
-use hundi_gateway::dto::staff::{AddMember, LoginLink, MemberState, Role, Staff};
+use hundi_gateway_types::base::format::show_moment;
+use hundi_gateway_types::dto::staff::{AddMember, LoginLink, MemberState, Role, Staff};
 use hundi_node::client::{Client, Response};
 use hundi_node::command_line::{Failure, Report};
 use serde_json::json;

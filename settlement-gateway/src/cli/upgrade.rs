@@ -2,8 +2,8 @@
 
 use super::holds::FROZEN_ADVICE;
 use anyhow::anyhow;
-use hundi_gateway::dto::status::Status;
-use hundi_gateway::dto::upgrade::Upgrade;
+use hundi_gateway_operations::dto::upgrade::Upgrade;
+use hundi_gateway_types::dto::status::Status;
 use hundi_journal::cover::COVER_FORMAT;
 use hundi_journal::debt::DEBTS_FORMAT;
 use hundi_journal::event::{AGEING_FORMAT, CARDS_FORMAT};

@@ -5,8 +5,8 @@
 use super::account_arg;
 use super::why::AuditReason;
 use clap::Args;
-use hundi_gateway::dto::accounts::Account;
-use hundi_gateway::dto::villages::{SetVillageWithName, Village};
+use hundi_gateway_types::dto::accounts::Account;
+use hundi_gateway_types::dto::villages::{SetVillageWithName, Village};
 use hundi_journal::renewal::OfflineAllowance;
 use hundi_node::client::Client;
 use hundi_node::command_line::{Failure, Report};

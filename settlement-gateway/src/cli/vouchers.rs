@@ -7,9 +7,9 @@ use super::{accounts, with_retry_advice};
 use anyhow::{Context, anyhow};
 use clap::Subcommand;
 use data_encoding::BASE64;
-use hundi_gateway::base::time_zone::Zone;
-use hundi_gateway::dto::staff::CurrentStaff;
-use hundi_gateway::dto::vouchers::{
+use hundi_gateway_types::base::time_zone::Zone;
+use hundi_gateway_types::dto::staff::CurrentStaff;
+use hundi_gateway_types::dto::vouchers::{
     IssueSheet, PrintSheet, RedeemVoucher, RedeemedVoucher, RedemptionAttempt, Sheet, Sheets, State,
 };
 use hundi_node::client::{Client, Response};

@@ -1,7 +1,7 @@
 //! Audit log reasons: the `--reason` flag shared by commands that change state.
 
 use clap::Args;
-use hundi_gateway::dto::change_requests::REASON_HEADER;
+use hundi_gateway_types::dto::change_requests::REASON_HEADER;
 use hundi_node::client::Client;
 
 #[derive(Clone, Debug, Default, Args)]

@@ -45,7 +45,6 @@ pub(crate) fn router(system: CompatApi, app: &Arc<Service>) -> Router {
         CompatApi::Vendor => {
             (vendor::routes().layer(retries), vendor::render_error, vendor::PAYMENT_PATHS)
         }
-        _ => unreachable!("{system:?} has no routes"),
     };
     let quotas = Arc::new(quotas::Quotas::new(app, payments));
     routes = routes.layer(middleware::from_fn_with_state(quotas, quotas::serve));

@@ -14,7 +14,6 @@ const PURPOSE_MAX: usize = 140;
 
 /// What camt.053 states about a line whose money went to or came from another institution.
 #[derive(Clone, Debug, Default)]
-#[non_exhaustive]
 pub struct ExternalLine {
     /// The ID of the payment, which its later lines repeat.
     pub payment: String,

@@ -261,6 +261,3 @@ pub struct Device {
     /// Enrolment time, in Unix seconds.
     pub joined: u64,
 }
-
-#[doc(hidden)]
-pub use self::Database as Register;

@@ -216,6 +216,3 @@ impl SeededRng {
         bytes
     }
 }
-
-#[doc(hidden)]
-pub use self::SeededRng as Dice;

@@ -224,7 +224,6 @@ impl dyn JournalStore + '_ {
 
 impl StoreError {
     /// Reports an undecodable row of `table`.
-    #[doc(hidden)]
     pub fn invalid_row(table: &str) -> Self {
         let error = "a row cannot be decoded: repair it, or restore a backup".to_owned();
         Self::Refused { place: format!("table `{table}`"), error }
@@ -564,6 +563,3 @@ pub trait JournalStore: Archive + Debug + Send + Sync {
     /// See [`StoreError`].
     fn accounts(&self) -> Result<Vec<(CustomerId, AccountRow)>, StoreError>;
 }
-
-#[doc(hidden)]
-pub use self::{JournalAndDb as Both, JournalLocation as Place, open_with_db as open_both};

@@ -16,6 +16,3 @@ pub const DB_FILE_NAME: &str = "register.sqlite";
 pub fn db_file(home: &Home) -> PathBuf {
     home.dir().join(DB_FILE_NAME)
 }
-
-#[doc(hidden)]
-pub use self::db_file as register_file;

@@ -23,7 +23,6 @@ pub const LOST_SUFFIX: &str = ".lost";
 
 /// Evidence that the journal is stale: committed operations that it lacks.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
-#[non_exhaustive]
 pub struct StaleJournal {
     /// The recovery logs (operations files) that contain the operations missing from the journal.
     /// If `operations` is 0, the problem is instead that the listed log is missing or empty.
@@ -34,7 +33,6 @@ pub struct StaleJournal {
     /// Total amount of the missing operations by currency, in minor units.
     pub moved: BTreeMap<String, u64>,
     /// Fingerprint of the set of missing operations.
-    #[doc(hidden)]
     pub digest: String,
     /// Whether the operator has chosen to continue without restoring the missing operations.
     #[serde(default)]
@@ -105,7 +103,6 @@ pub fn accept_loss(db: &dyn Database) -> Result<(), StoreError> {
 
 impl StaleJournal {
     /// Creates a marker for an event that a gateway saw committed but the journal lacks.
-    #[doc(hidden)]
     pub fn from_high_water(event: u64, at: u64) -> Self {
         Self {
             digest: format!("event {event} at {at}"),
@@ -121,21 +118,18 @@ impl StaleJournal {
     }
 
     /// Whether the operator has already accepted the loss of exactly these operations.
-    #[doc(hidden)]
     pub fn is_loss_accepted(&self, db: &dyn Database) -> Result<bool, StoreError> {
         Ok(read(db)?.is_some_and(|stored| stored.is_lost && stored.digest == self.digest))
     }
 
     /// Whether any recovery log that holds the missing operations is in the same directory as
     /// `file`.
-    #[doc(hidden)]
     pub fn is_in_same_dir(&self, file: &Path) -> bool {
         self.files.iter().any(|found| found.parent() == file.parent())
     }
 
     /// Renames the recovery logs (operations files) to `NAME.lost-N` once the operator has chosen
     /// not to restore their operations, so that they are not read again.
-    #[doc(hidden)]
     pub fn mark_files_lost(&self) -> io::Result<()> {
         for file in self.files.iter().filter(|it| it.exists()) {
             let lost = |n: u32| PathBuf::from(format!("{}{LOST_SUFFIX}-{n}", file.display()));
@@ -146,6 +140,3 @@ impl StaleJournal {
         Ok(())
     }
 }
-
-#[doc(hidden)]
-pub use self::StaleJournal as Newer;

@@ -3,7 +3,7 @@
 use crate::client::Api;
 use crate::gateway::{Running, Setup, audited, balance, init, open, until};
 use hundi_gateway::app::{self, BuildError};
-use hundi_gateway::config::Config;
+use hundi_gateway_runtime::config::Config;
 use hundi_ledger::record::receipt::PayeeVerdict;
 use hundi_node::store::{Store, StoreOptions};
 use hundi_people::Person;
@@ -125,8 +125,9 @@ async fn double_spender_is_frozen_and_payees_are_paid_in_order() {
             let path = format!("/v1/cases/{}/close", cheat.author);
             let (status, problem) = api.post(&path, &json!({}));
             assert_eq!(status, 409);
-            let until =
-                hundi_gateway::base::format::show_moment(case["claim_until"].as_u64().unwrap());
+            let until = hundi_gateway_types::base::format::show_moment(
+                case["claim_until"].as_u64().unwrap(),
+            );
             let says = format!("may still claim until {until} by bank time");
             let bank_time = api.read("/v1/status")["bank_time"].as_u64().unwrap();
             assert!((1..case["claim_until"].as_u64().unwrap()).contains(&bank_time));

@@ -11,9 +11,9 @@ use crate::desk::newcomers::join;
 use crate::gateway::{Setup, audited, balance, device, init, keep_in_directory, open, place};
 use crate::offline_orders::Sale;
 use crate::offline_policy::{Family, caps};
-use hundi_gateway::storage::db::collections::Collection;
-use hundi_gateway::storage::journal::{JournalAndDb, open_with_db};
-use hundi_gateway::storage::paths::{db_file, journal_dir};
+use hundi_gateway_storage::db::collections::Collection;
+use hundi_gateway_storage::journal::{JournalAndDb, open_with_db};
+use hundi_gateway_storage::paths::{db_file, journal_dir};
 use hundi_ledger::record::item::{Item, Subject};
 use hundi_ledger::record::network::Network;
 use hundi_node::container;
@@ -255,7 +255,7 @@ async fn rebuild_keeps_names_and_is_announced_to_wallets() {
     })
     .await;
     with_storage(&home, drop).await;
-    std::fs::remove_dir_all(hundi_gateway::storage::paths::journal_dir(&home)).unwrap();
+    std::fs::remove_dir_all(hundi_gateway_storage::paths::journal_dir(&home)).unwrap();
     json(home.dir(), &["rebuild", "--accounts", &accounts, &export]);
     run(&home, |_, public, network| {
         let mut phone = Phone::connect(public, network, ASHA);

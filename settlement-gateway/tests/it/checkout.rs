@@ -4,7 +4,7 @@ use crate::client::Api;
 use crate::counter::customer;
 use crate::gateway::{Running, Setup, advance, audited, balance, init, replica, set_trusted_skew};
 use crate::policy::{act, at_bank};
-use hundi_gateway::base::clock::Clock;
+use hundi_gateway_types::base::clock::Clock;
 use serde_json::{Value, json};
 use std::thread;
 

@@ -3,7 +3,7 @@
 use crate::command_line::{self, connect, fails, spawn};
 use crate::counter::{code, customer};
 use crate::gateway::{DAY, Running, Setup, advance, audited, exhaust, init, open};
-use hundi_gateway::config::BackOffice;
+use hundi_gateway_runtime::config::BackOffice;
 use serde_json::json;
 
 #[tokio::test(flavor = "multi_thread")]

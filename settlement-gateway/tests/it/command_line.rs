@@ -1,8 +1,8 @@
 //! Output and exit statuses of the command line.
 
 use crate::client::Api;
-use hundi_gateway::storage::journal::JournalStore;
-use hundi_gateway::storage::journal::embedded::Embedded;
+use hundi_gateway_storage::journal::JournalStore;
+use hundi_gateway_storage::journal::embedded::Embedded;
 use hundi_journal::event::Change;
 use hundi_kit::Sandbox;
 use hundi_kit::process::{Process, Starting};

@@ -11,7 +11,7 @@ use crate::client::Api;
 use crate::command_line::unused;
 use crate::events::text;
 use crate::external::seeded::site::{Loss, Site};
-use hundi_gateway::base::clock::Clock;
+use hundi_gateway_types::base::clock::Clock;
 use serde_json::{Value, json};
 use ureq::http::Request;
 

@@ -3,7 +3,7 @@
 //! commands run on free ports, with directories as volumes and with the embedded store.
 
 use crate::command_line::{command, connect, json, json_with, unused};
-use hundi_gateway::config::settings::{self, Settings};
+use hundi_gateway_runtime::config::settings::{self, Settings};
 use hundi_kit::{Program, wait};
 use saphyr::{LoadableYamlNode, Yaml};
 use std::collections::BTreeMap;

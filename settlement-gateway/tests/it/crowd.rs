@@ -3,13 +3,13 @@
 
 use crate::command_line::{self, connect, json, spawn};
 use crate::gateway::{Running, audited, balance, init, open, until};
-use hundi_gateway::bank::archiver::load;
-use hundi_gateway::bank::handle::BankHandle;
-use hundi_gateway::bank::task;
-use hundi_gateway::keys;
-use hundi_gateway::storage::journal::JournalStore;
-use hundi_gateway::storage::journal::embedded::Embedded;
-use hundi_gateway::storage::paths::journal_dir;
+use hundi_gateway_runtime::bank::archiver::load;
+use hundi_gateway_runtime::bank::handle::BankHandle;
+use hundi_gateway_runtime::bank::task;
+use hundi_gateway_runtime::keys;
+use hundi_gateway_storage::journal::JournalStore;
+use hundi_gateway_storage::journal::embedded::Embedded;
+use hundi_gateway_storage::paths::journal_dir;
 use hundi_journal::account::{Account, CustomerId};
 use hundi_journal::bank::Bank;
 use hundi_journal::input::{GrantTerms, Input, Operation, OperationKind};
@@ -131,7 +131,8 @@ async fn concurrent_submissions_are_all_answered_and_persisted() {
     let (replayed, _) = load(&journal, &network, number).unwrap();
     assert_eq!((replayed.books().balance(paid_to, inr), replayed.journal_head()), held);
     let audited =
-        hundi_gateway::recovery::verify::audit(&*journal, network.id(), number, None).unwrap();
+        hundi_gateway_runtime::recovery::verify::audit(&*journal, network.id(), number, None)
+            .unwrap();
     assert_eq!((audited.report.settled, audited.findings), (4 * REQUESTS as u64, vec![]));
 }
 

@@ -5,7 +5,7 @@ use crate::command_line::{self, connect, fails, spawn_with};
 use crate::counter::PASSWORD;
 use crate::events::text;
 use crate::gateway::{Running, Setup, init};
-use hundi_gateway::config::settings::{Settings, from_file};
+use hundi_gateway_runtime::config::settings::{Settings, from_file};
 use hundi_node::home::Home;
 use serde_json::{Value, json};
 use std::fs;

@@ -1,7 +1,7 @@
 //! Checks the deployment files: every Prometheus alert has a runbook entry and uses existing
 //! metrics. The systemd unit is tested with an HSM, in `softhsm.rs`.
 
-use hundi_gateway::config::rails::Rails;
+use hundi_gateway_runtime::config::rails::Rails;
 use std::collections::BTreeSet;
 use std::fs::Permissions;
 use std::os::unix::fs::PermissionsExt;

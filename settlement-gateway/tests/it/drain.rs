@@ -6,7 +6,7 @@ use crate::client::Api;
 use crate::command_line::{connect, init, json, spawn, spawn_with, unused};
 use crate::gateway::until;
 use hundi_gateway::app;
-use hundi_gateway::config::Config;
+use hundi_gateway_runtime::config::Config;
 use hundi_kit::process::Process;
 use hundi_kit::wait::wait_for;
 use hundi_node::container;

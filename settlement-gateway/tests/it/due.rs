@@ -3,14 +3,14 @@
 
 use crate::crowd::enrol;
 use crate::gateway::init;
-use hundi_gateway::bank::archiver::load;
-use hundi_gateway::bank::handle::{AskBankError, BankHandle};
-use hundi_gateway::bank::task::{self, BankTaskError};
-use hundi_gateway::conformance::fixtures::{self, BANK};
-use hundi_gateway::keys;
-use hundi_gateway::storage::journal::embedded::Embedded;
-use hundi_gateway::storage::journal::{JournalStore, Unit};
-use hundi_gateway::storage::paths::journal_dir;
+use hundi_gateway_runtime::bank::archiver::load;
+use hundi_gateway_runtime::bank::handle::{AskBankError, BankHandle};
+use hundi_gateway_runtime::bank::task::{self, BankTaskError};
+use hundi_gateway_runtime::keys;
+use hundi_gateway_storage::fixtures::{self, BANK};
+use hundi_gateway_storage::journal::embedded::Embedded;
+use hundi_gateway_storage::journal::{JournalStore, Unit};
+use hundi_gateway_storage::paths::journal_dir;
 use hundi_journal::event::{Change, Event};
 use hundi_journal::input::Input;
 use hundi_journal::output::Verdict;

@@ -1,9 +1,9 @@
 //! Runs the journal storage conformance suite on the embedded engine. The testnet runs it on a
 //! temporary PostgreSQL server.
 
-use hundi_gateway::conformance::fixtures::network;
-use hundi_gateway::conformance::keeps_what_it_acknowledged;
-use hundi_gateway::storage::journal::embedded::{Embedded, Options};
+use hundi_gateway_runtime::conformance::keeps_what_it_acknowledged;
+use hundi_gateway_storage::fixtures::network;
+use hundi_gateway_storage::journal::embedded::{Embedded, Options};
 use std::sync::Arc;
 
 #[test]

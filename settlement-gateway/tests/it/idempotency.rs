@@ -7,7 +7,7 @@ use crate::external::Customer;
 use crate::external::seeded::site::{Loss, Site};
 use crate::gateway::{audited, balance, device};
 use crate::policy::new_key;
-use hundi_gateway::base::clock::Clock;
+use hundi_gateway_types::base::clock::Clock;
 use hundi_kit::wait::wait_for;
 use hundi_rails::simulator::CoreSimulator;
 use serde_json::{Value, json};

@@ -2,8 +2,8 @@
 
 use crate::client::Api;
 use crate::gateway::{Running, Setup, audited, init, keep_in_directory, open, until};
-use hundi_gateway::storage::journal::JournalStore;
-use hundi_gateway::storage::journal::embedded::Embedded;
+use hundi_gateway_storage::journal::JournalStore;
+use hundi_gateway_storage::journal::embedded::Embedded;
 use hundi_journal::event::Change;
 use serde_json::{Value, json};
 

@@ -3,10 +3,10 @@
 //! in memory.
 
 use crate::gateway::init;
-use hundi_gateway::bank::archiver::{load, snapshot};
-use hundi_gateway::keys;
-use hundi_gateway::storage::journal::embedded::Embedded;
-use hundi_gateway::storage::journal::{JournalStore, Snapshot, Unit};
+use hundi_gateway_runtime::bank::archiver::{load, snapshot};
+use hundi_gateway_runtime::keys;
+use hundi_gateway_storage::journal::embedded::Embedded;
+use hundi_gateway_storage::journal::{JournalStore, Snapshot, Unit};
 use hundi_journal::account::CustomerId;
 use hundi_journal::bank::{Bank, Profile};
 use hundi_journal::input::{GrantTerms, Input, Keys, Operation, OperationKind};

@@ -196,7 +196,7 @@ fn startup_compares_all_records_only_without_sync_cursor() {
     command_line::init(&dir);
     // Runs the gateway once, and returns the number of full record comparisons logged so far.
     let run = |seed: u8| {
-        let process = spawn_with(&dir, &[], &[("RUST_LOG", "hundi_gateway::bank=info")]);
+        let process = spawn_with(&dir, &[], &[("RUST_LOG", "hundi_gateway_runtime::bank=info")]);
         let (api, frozen) = (connect(&dir), json!(seed));
         let (phone, _) = open(&api, "Asha", seed, 1_000, 900);
         api.ok("/v1/freezes", &json!({ "author": phone.author.to_string() }));

@@ -1,9 +1,9 @@
 //! The gateway notifies phones of payments that they received while offline.
 
 use crate::gateway::{Running, init, open, until};
-use hundi_gateway::storage::journal::JournalStore;
-use hundi_gateway::storage::journal::embedded::Embedded;
-use hundi_gateway::storage::paths::journal_dir;
+use hundi_gateway_storage::journal::JournalStore;
+use hundi_gateway_storage::journal::embedded::Embedded;
+use hundi_gateway_storage::paths::journal_dir;
 use hundi_journal::news::Cursor;
 use hundi_ledger::seal::SealingSecret;
 use hundi_ledger::sign::SecretKey;

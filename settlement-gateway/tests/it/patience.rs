@@ -2,7 +2,7 @@
 //! journal.
 
 use crate::command_line::{command, init};
-use hundi_gateway::dto::books::Audit;
+use hundi_gateway_types::dto::books::Audit;
 use hundi_node::home::Home;
 use std::io::{BufRead, BufReader, Read, Write};
 use std::net::{TcpListener, TcpStream};

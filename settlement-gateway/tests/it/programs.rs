@@ -13,7 +13,7 @@ use axum::body::Bytes;
 use axum::extract::Path;
 use axum::http::{HeaderMap, StatusCode};
 use axum::routing::post;
-use hundi_gateway::config::{ApiClientPolicy, BackOffice};
+use hundi_gateway_runtime::config::{ApiClientPolicy, BackOffice};
 use hundi_transports::conformance::PATIENCE;
 use serde_json::{Value, json};
 use standardwebhooks::Webhook;

@@ -13,7 +13,7 @@ use axum::extract::Path;
 use axum::http::{HeaderMap, StatusCode};
 use axum::routing::post;
 use data_encoding::BASE64URL_NOPAD;
-use hundi_gateway::config::{ApiClientPolicy, BackOffice};
+use hundi_gateway_runtime::config::{ApiClientPolicy, BackOffice};
 use hundi_ledger::record::receipt::PayeeVerdict::RefusedDeclined;
 use hundi_people::Person;
 use hundi_transports::conformance::PATIENCE;

@@ -6,7 +6,7 @@ use crate::events::text;
 use crate::gateway::{DAY, Setup, advance, audited, balance, device, init, open, place, until};
 use crate::orders::Order;
 use crate::policy::{HOUR, Wallet, at_bank, caps, delegate, new_key, order, pay};
-use hundi_gateway::storage::journal::JournalLocation;
+use hundi_gateway_storage::journal::JournalLocation;
 use hundi_node::home::Home;
 use hundi_people::{Payee, Person};
 use serde_json::{Value, json};

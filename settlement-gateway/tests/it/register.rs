@@ -2,13 +2,13 @@
 //! `testnet/released`; to write new ones, set `KEEP` to a directory.
 
 use hundi_api::phone_wallet::Contact;
-use hundi_gateway::storage::db::conformance::{
+use hundi_gateway_storage::db::conformance::{
     assert_back_office_fixtures, assert_collection_fixtures, write_back_office_fixtures,
     write_collection_fixtures,
 };
-use hundi_gateway::storage::db::sqlite::Sqlite;
-use hundi_gateway::storage::db::{Database, Device, Guest, Invitation, InvitationId};
-use hundi_gateway::storage::journal::AccountRow;
+use hundi_gateway_storage::db::sqlite::Sqlite;
+use hundi_gateway_storage::db::{Database, Device, Guest, Invitation, InvitationId};
+use hundi_gateway_storage::journal::AccountRow;
 use hundi_journal::account::CustomerId;
 use hundi_ledger::id::{PublicKey, SealingKey};
 use hundi_ledger::money::{Amount, Currency};

@@ -6,8 +6,8 @@ use crate::command_line::{command, connect, copy, init, json, json_with, spawn_w
 use crate::counter::customer;
 use crate::events::{all, text};
 use crate::gateway::{balance, open, until};
-use hundi_gateway::base::clock::Clock;
 use hundi_gateway_runtime::recovery::encrypted;
+use hundi_gateway_types::base::clock::Clock;
 use hundi_kit::files::write_stub_wallet;
 use hundi_kit::process::Process;
 use serde_json::{Value, json};

@@ -4,7 +4,7 @@
 use crate::client::Api;
 use crate::counter::{PASSWORD, customer};
 use crate::gateway::{Setup, audited, balance, device, open, until};
-use hundi_gateway::config::BackOffice;
+use hundi_gateway_runtime::config::BackOffice;
 use serde_json::{Value, json};
 use std::thread;
 use std::time::{SystemTime, UNIX_EPOCH};

@@ -7,7 +7,7 @@ use crate::counter::{PASSWORD, code, customer};
 use crate::devices::ask_by;
 use crate::events::text;
 use crate::gateway::{DAY, Setup, advance, device, init, keep_in_directory, open};
-use hundi_gateway::base::clock::Clock;
+use hundi_gateway_types::base::clock::Clock;
 use hundi_people::Person;
 use serde_json::{Value, json};
 use std::time::{SystemTime, UNIX_EPOCH};

@@ -7,8 +7,8 @@ use crate::client::Api;
 use crate::counter::{PASSWORD, customer};
 use crate::devices::ask_by;
 use crate::gateway::{Setup, advance, open};
-use hundi_gateway::base::time_zone::Zone;
-use hundi_gateway::config::BackOffice;
+use hundi_gateway_runtime::config::BackOffice;
+use hundi_gateway_types::base::time_zone::Zone;
 use hundi_people::{Payee, Person};
 use serde_json::{Value, json};
 

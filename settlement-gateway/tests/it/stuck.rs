@@ -2,9 +2,9 @@
 //! resubmitted. After the claim deadline, staff pay it out to the payee.
 
 use crate::gateway::{Running, audited, balance, place};
-use hundi_gateway::keys::{self, Membership};
-use hundi_gateway::storage::journal::{AccountRow, Unit, open_with_db};
-use hundi_gateway::storage::paths::{db_file, journal_dir};
+use hundi_gateway_runtime::keys::{self, Membership};
+use hundi_gateway_storage::journal::{AccountRow, Unit, open_with_db};
+use hundi_gateway_storage::paths::{db_file, journal_dir};
 use hundi_journal::account::CustomerId;
 use hundi_journal::bank::{Bank, Profile};
 use hundi_journal::input::{GrantTerms, Input, Keys, Operation, OperationKind};

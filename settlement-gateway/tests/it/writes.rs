@@ -3,7 +3,7 @@
 
 use crate::command_line::{connect, init, spawn};
 use crate::gateway::until;
-use hundi_gateway::storage::paths::db_file;
+use hundi_gateway_storage::paths::db_file;
 use hundi_node::home::Home;
 use rusqlite::Connection;
 use serde_json::json;

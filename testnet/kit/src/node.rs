@@ -10,7 +10,6 @@ use std::process::Command;
 
 /// A program and the data directory on which it runs. Each method fails if the program does.
 #[derive(Clone, Debug)]
-#[non_exhaustive]
 pub struct Node {
     /// The path of `hundi` or `hundi-gateway`.
     pub program: PathBuf,

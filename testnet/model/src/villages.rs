@@ -41,7 +41,6 @@ const ALERT: u8 = GRANT | FREEZE;
 
 /// A deliberate bug in the replication rules.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash)]
-#[non_exhaustive]
 pub enum Bug {
     /// A village also syncs the records of inactive authors, which have no spending grant or
     /// pending entry.
@@ -105,7 +104,6 @@ pub struct World {
 
 /// A transition of the model. Numbers are node indices.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-#[non_exhaustive]
 pub enum Action {
     /// An author signs its entry, and shows it to the counterparty.
     Sign(usize),
@@ -123,7 +121,6 @@ pub enum Action {
 
 /// The village replication model.
 #[derive(Clone, Copy, Debug, Default)]
-#[non_exhaustive]
 pub struct Villages {
     bug: Option<Bug>,
 }

@@ -60,7 +60,6 @@ const TIMEOUT: Duration = Duration::from_secs(1_800);
 
 /// A mesh benchmark case.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, ValueEnum)]
-#[non_exhaustive]
 pub enum Case {
     /// One phone's mobile data usage, at several bank sizes.
     Traffic,
@@ -77,7 +76,6 @@ pub enum Case {
 
 /// Options for the mesh benchmark.
 #[derive(Clone, Debug, Args)]
-#[non_exhaustive]
 pub struct MeshArgs {
     /// Number of customers in each bank.
     #[arg(long, value_name = "N,…", value_delimiter = ',', default_values_t = [1_000, 10_000, 100_000], value_parser = value_parser!(u32).range(20..=5_000_000))]

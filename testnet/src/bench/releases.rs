@@ -23,7 +23,6 @@ const SYNC_MINUTES: [u32; 2] = [30, 240];
 
 /// Options for the release comparison benchmark.
 #[derive(Clone, Copy, Debug, Args)]
-#[non_exhaustive]
 pub struct ReleasesArgs {
     /// Number of simulator runs for each combination of old and new software releases.
     #[arg(long, value_name = "N", default_value_t = 10, value_parser = value_parser!(u64).range(1..=10_000))]

@@ -31,7 +31,6 @@ const TAIL: Duration = Duration::from_secs(6);
 
 /// Options of the sharding benchmark.
 #[derive(Debug, Args)]
-#[non_exhaustive]
 pub struct ShardsArgs {
     /// Print exactly one JSON object on standard output instead of the table.
     #[arg(long)]

@@ -16,7 +16,6 @@ const REVERT_MS_MAX: u64 = 2_000;
 
 /// Options of the test network benchmark.
 #[derive(Debug, Args)]
-#[non_exhaustive]
 pub struct UpArgs {
     /// Print exactly one JSON object on standard output instead of the table.
     #[arg(long)]

@@ -9,12 +9,12 @@ mod risk;
 mod savings;
 
 use crate::phones::save_screenshot;
-use hundi_gateway::keys;
-use hundi_gateway::storage::db::Database;
-use hundi_gateway::storage::db::sqlite::Sqlite;
-use hundi_gateway::storage::journal::embedded::Embedded;
-use hundi_gateway::storage::journal::{AccountRow, JournalStore, Unit};
-use hundi_gateway::storage::paths::{db_file, journal_dir};
+use hundi_gateway_runtime::keys;
+use hundi_gateway_storage::db::Database;
+use hundi_gateway_storage::db::sqlite::Sqlite;
+use hundi_gateway_storage::journal::embedded::Embedded;
+use hundi_gateway_storage::journal::{AccountRow, JournalStore, Unit};
+use hundi_gateway_storage::paths::{db_file, journal_dir};
 use hundi_journal::account::CustomerId;
 use hundi_journal::bank::{Bank, Profile};
 use hundi_journal::input::{Input, Operation, OperationKind};

@@ -2,7 +2,6 @@
 //! flags, settings and routes still work. Each release has a directory in `testnet/released`; see
 //! docs/internals/how-to/keep-a-release.md.
 
-mod paths;
 pub(crate) mod surface;
 pub(crate) mod world;
 

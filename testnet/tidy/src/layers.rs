@@ -17,7 +17,7 @@ const ORDER: &[(&str, &[&str])] = &[
     ("external/src/", &["interbank", "external"]),
     ("compat/src/", &[]),
     ("operations/src/", &["customers", "approvals", "reports", "events", "system"]),
-    ("src/", &["jobs", "http", "http/admin", "http/public", "http/compat", "app", "old_paths", "cli", "main"]),
+    ("src/", &["jobs", "http", "http/admin", "http/public", "http/compat", "app", "cli", "main"]),
 ];
 
 /// The code that may use axum's server parts: the listeners, and the types that implement its traits.

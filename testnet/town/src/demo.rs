@@ -6,7 +6,6 @@ mod checks;
 mod market;
 mod phases;
 mod results;
-#[doc(hidden)]
 pub mod script;
 
 use crate::town::expect::{Expectations, NotReached};

@@ -13,6 +13,3 @@ pub mod network;
 pub mod page;
 pub mod playground;
 pub mod town;
-
-#[doc(hidden)]
-pub use self::playground as table;

@@ -36,7 +36,6 @@ use std::process::ExitCode;
 
 /// The commands of test networks. Keep in sync with `hundi_programs::known_by`.
 #[derive(Debug, Subcommand)]
-#[non_exhaustive]
 pub enum Command {
     /// Start a network of banks and phones, enrolled and funded.
     ///

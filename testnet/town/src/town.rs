@@ -13,6 +13,3 @@ pub mod world;
 
 pub use hundi_kit::{process, responses, watchdog};
 pub use hundi_programs as paths;
-
-#[doc(hidden)]
-pub use self::responses as answers;

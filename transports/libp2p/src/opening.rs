@@ -171,9 +171,6 @@ fn take<const N: usize>(rest: &mut &[u8]) -> Result<[u8; N], DecodeError> {
     Ok(*taken)
 }
 
-#[doc(hidden)]
-pub use self::OpeningMessage as Opening;
-
 #[cfg(test)]
 mod tests {
     use proptest::prelude::*;

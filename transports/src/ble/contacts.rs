@@ -272,9 +272,6 @@ impl Contacts {
     }
 }
 
-#[doc(hidden)]
-pub use self::{ContactTimings as Patience, LocalNodeState as Own};
-
 #[cfg(test)]
 mod tests {
     use proptest::prelude::*;

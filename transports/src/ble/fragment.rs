@@ -182,7 +182,6 @@ pub fn decode(bytes: &[u8]) -> Result<Fragment<'_>, DecodeError> {
 
 /// Returns the shortest signed distance from the full fragment number `from` to the wire number
 /// `number`, allowing for wrap-around.
-#[doc(hidden)]
 pub fn distance(from: u64, number: u16) -> i64 {
     let ahead = u64::from(number).wrapping_sub(from) % NUMBERS;
     let signed = i64::try_from(ahead).unwrap_or(0);
@@ -190,7 +189,6 @@ pub fn distance(from: u64, number: u16) -> i64 {
 }
 
 /// Reduces a full fragment number to its wire form, modulo [`NUMBERS`].
-#[doc(hidden)]
 pub fn wire(number: u64) -> u16 {
     (number % NUMBERS) as u16
 }

@@ -31,7 +31,6 @@ impl<'de, T: Deserialize<'de>> Deserialize<'de> for Object<T> {
 }
 
 /// Rewrites axum's body rejection message for API users, removing library-specific wording.
-#[doc(hidden)]
 pub fn in_words(refused: String) -> String {
     if refused.contains("length limit") {
         return "this is too large for one request: send it in parts".to_owned();

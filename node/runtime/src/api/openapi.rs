@@ -352,7 +352,6 @@ impl<S: Clone + Send + Sync + 'static> Routes<S> {
     /// Adds a route whose handler takes the raw request: `POST` if `is_change`, otherwise `GET`.
     /// `describe` supplies the request and response schemas.
     #[must_use]
-    #[doc(hidden)]
     pub fn raw<A: Future<Output = Response> + Send + 'static>(
         self,
         is_change: bool,
@@ -371,7 +370,6 @@ impl<S: Clone + Send + Sync + 'static> Routes<S> {
 
     /// Like [`Self::raw`], but calls `describe` at once, so that it may borrow.
     #[must_use]
-    #[doc(hidden)]
     pub fn told<A: Future<Output = Response> + Send + 'static>(
         mut self,
         is_change: bool,
@@ -511,12 +509,6 @@ fn path_parameter(name: &str) -> Parameter {
     let parameter = ParameterBuilder::new().name(name).parameter_in(ParameterIn::Path);
     parameter.required(Required::True).schema(Some(string_schema())).build()
 }
-
-#[doc(hidden)]
-pub use self::{
-    DescribeFn as Told, DescribeHandler as Described, DescribeRequest as Taken,
-    DescribeResponse as Answered, describe_operation as told, optional_json_body as may_take,
-};
 
 #[cfg(test)]
 mod tests {

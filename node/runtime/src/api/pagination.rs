@@ -47,9 +47,6 @@ impl Pagination {
     }
 }
 
-#[doc(hidden)]
-pub use self::{Pagination as Window, StaleCursor as Gone};
-
 #[cfg(test)]
 mod tests {
     use super::*;

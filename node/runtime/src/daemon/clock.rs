@@ -20,13 +20,11 @@ impl Clock {
     }
 
     /// Adds `seconds` to the system time that this process sees. For test networks only.
-    #[doc(hidden)]
     pub fn set_test_offset(seconds: u32) {
         Self::set_signed_test_offset(seconds.into());
     }
 
     /// Like [`Clock::set_test_offset`], but also for a clock that is behind.
-    #[doc(hidden)]
     pub fn set_signed_test_offset(seconds: i64) {
         TEST_OFFSET_S.store(seconds, Ordering::Relaxed);
     }

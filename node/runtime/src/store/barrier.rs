@@ -37,7 +37,6 @@ pub enum Barrier {
 /// Failure of the durability barrier. Treat earlier writes as not durable: stop writing and reopen
 /// the database.
 #[derive(Debug, Error)]
-#[non_exhaustive]
 pub enum BarrierError {
     /// A file system operation failed.
     #[error("cannot {doing} {}", path.display())]

@@ -8,7 +8,6 @@ use thiserror::Error;
 
 /// Error opening a store. Nothing was changed on disk unless the variant says so.
 #[derive(Debug, Error)]
-#[non_exhaustive]
 pub enum OpenError {
     /// Another process, or another handle in this one, has the store open. Retry after it closes.
     #[error("the store {} is in use by process {pid}: stop that process first", dir.display())]
@@ -83,7 +82,6 @@ pub enum OpenError {
 
 /// Error committing a batch.
 #[derive(Debug, Error)]
-#[non_exhaustive]
 pub enum CommitError {
     /// A subject, key, value or the whole batch is too long. Nothing was written; the store stays usable.
     #[error("{what} of {bytes} bytes exceeds the limit of {limit}")]
@@ -139,7 +137,6 @@ pub enum CommitError {
 
 /// Error reading from the store.
 #[derive(Debug, Error)]
-#[non_exhaustive]
 pub enum ReadError {
     /// A segment file could not be read.
     #[error("cannot read {}", path.display())]

@@ -16,7 +16,6 @@ pub struct ParseError {
 
 /// The reason to refuse a rate file. Values quoted from the file are shortened.
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
-#[non_exhaustive]
 #[allow(missing_docs, reason = "the messages describe the variants")]
 pub enum ParseCause {
     #[error("the file is empty; check the download or the export")]

@@ -8,7 +8,6 @@ use utoipa::ToSchema;
 /// The banks and shards with which this bank clears automatically.
 #[derive(Clone, Debug, Serialize, Deserialize, ToSchema)]
 #[schema(as = MemberBanks)]
-#[non_exhaustive]
 pub struct Members {
     /// The members, by bank number.
     pub members: Vec<Member>,
@@ -17,7 +16,6 @@ pub struct Members {
 /// A bank or shard with which this bank clears automatically.
 #[derive(Clone, Debug, Serialize, Deserialize, ToSchema)]
 #[schema(as = MemberBank)]
-#[non_exhaustive]
 pub struct Member {
     /// Its bank number.
     pub bank: u16,
@@ -49,7 +47,6 @@ pub struct Member {
 /// The balances with a member in one currency.
 #[derive(Clone, Debug, Serialize, Deserialize, ToSchema)]
 #[schema(as = MemberPosition)]
-#[non_exhaustive]
 pub struct Position {
     /// The currency code.
     pub currency: String,
@@ -78,7 +75,6 @@ pub struct Position {
 
 /// A page of settlement instructions.
 #[derive(Clone, Debug, Serialize, Deserialize, ToSchema)]
-#[non_exhaustive]
 pub struct InterbankSettlements {
     /// The instructions, newest first.
     pub settlements: Vec<InterbankSettlement>,
@@ -86,7 +82,6 @@ pub struct InterbankSettlements {
 
 /// The net settlement instruction of one window, member and currency.
 #[derive(Clone, Debug, Serialize, Deserialize, ToSchema)]
-#[non_exhaustive]
 pub struct InterbankSettlement {
     /// The reference for the transfer, such as `HUNDI-1-2-7-INR`. It is the same at both banks.
     pub id: String,
@@ -152,7 +147,6 @@ pub(crate) struct WriteOff {
 
 /// The trial balance of all shards of a bank.
 #[derive(Clone, Debug, Serialize, Deserialize, ToSchema)]
-#[non_exhaustive]
 pub struct ConsolidatedBooks {
     /// The bank numbers included.
     pub shards: Vec<u16>,

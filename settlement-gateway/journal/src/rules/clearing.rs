@@ -257,6 +257,3 @@ impl Work<'_> {
         payee.bank != state.bank && correspondent.is_none_or(told)
     }
 }
-
-#[doc(hidden)]
-pub use self::UnpaidClearing as Unpaid;

@@ -188,6 +188,3 @@ impl Bank {
         self.record(now, Change::Restored { unseen }, Vec::new())
     }
 }
-
-#[doc(hidden)]
-pub use self::SkippedNumbers as Unseen;

@@ -182,7 +182,6 @@ impl RenewalSettings {
 
 /// A request to issue the grants that are due to a device, for [`Bank::renew`].
 #[derive(Clone, Debug, PartialEq, Eq)]
-#[non_exhaustive]
 pub struct RenewRequest {
     /// The device's key.
     pub author: PublicKey,
@@ -511,6 +510,3 @@ impl GrantState {
 fn first_digit(number: u64) -> u64 {
     number - number % 10_u64.pow(number.checked_ilog10().unwrap_or(0))
 }
-
-#[doc(hidden)]
-pub use self::{OfflineAllowance as Stretch, RenewalSettings as Standing};

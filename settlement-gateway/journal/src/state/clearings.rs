@@ -147,6 +147,3 @@ impl State {
         clearings.unpaid.remove(&number);
     }
 }
-
-#[doc(hidden)]
-pub use self::UnpaidClearing as Unpaid;

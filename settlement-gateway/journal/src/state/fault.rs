@@ -200,6 +200,3 @@ impl Author {
         self.named.retain(|(at, _), named| *at >= recent || is_kept(named));
     }
 }
-
-#[doc(hidden)]
-pub use self::SkippedNumbers as Unseen;

@@ -34,7 +34,6 @@ pub struct Report {
 #[derive(Clone, Debug, Serialize, Deserialize, ToSchema)]
 #[serde(deny_unknown_fields)]
 #[schema(as = AndroidCrashReport)]
-#[non_exhaustive]
 pub struct AndroidReport {
     /// The number of times that the wallet was opened since its last report.
     pub visits: u8,

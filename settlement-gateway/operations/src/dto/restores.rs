@@ -5,7 +5,6 @@ use utoipa::ToSchema;
 
 /// Something that remains to do after a rebuild.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
-#[non_exhaustive]
 pub struct RestoreTask {
     /// The ID with which staff close the task. Null for a debt, which ends when it is repaid.
     pub id: Option<String>,
@@ -21,7 +20,6 @@ pub struct RestoreTask {
 
 /// The open tasks, those for staff first.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
-#[non_exhaustive]
 pub struct RestoreTasks {
     /// At most 1,000 tasks.
     pub tasks: Vec<RestoreTask>,

@@ -14,7 +14,6 @@ pub const SEEDING_HEADER: &str = "hundi-seeding";
 /// The result of a test payer's payments.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
 #[serde(rename_all = "snake_case")]
-#[non_exhaustive]
 pub enum TestOutcome {
     /// The payment succeeds.
     Success,
@@ -34,7 +33,6 @@ pub enum TestOutcome {
 
 /// A sandbox customer whose account produces a known outcome under the ordinary rules.
 #[derive(Clone, Copy, Debug, Serialize, ToSchema)]
-#[non_exhaustive]
 pub struct TestPayer {
     /// The result of this customer's payments.
     pub outcome: TestOutcome,

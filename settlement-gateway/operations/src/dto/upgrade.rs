@@ -5,7 +5,6 @@ use utoipa::ToSchema;
 
 /// The state of the journal's upgrade.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
-#[non_exhaustive]
 pub struct Upgrade {
     /// The version of the storage format that the journal currently uses.
     pub format: u16,

@@ -78,6 +78,3 @@ pub struct ImportClearings {
     /// The upload ID returned by `POST /v1/clearings/read`.
     pub file: String,
 }
-
-#[doc(hidden)]
-pub use self::{ClearingsPreview as ReadClearings, ImportClearings as TakeClearings};

@@ -6,7 +6,6 @@ use utoipa::ToSchema;
 
 /// One device's cover. Amounts are in minor units, and times in Unix seconds.
 #[derive(Clone, Debug, Serialize, Deserialize, ToSchema)]
-#[non_exhaustive]
 pub struct DeviceCover {
     /// The covered device's author ID.
     pub id: String,
@@ -39,7 +38,6 @@ pub struct DeviceCover {
 
 /// A page of covers, with the bank's totals.
 #[derive(Clone, Debug, Default, Serialize, Deserialize, ToSchema)]
-#[non_exhaustive]
 pub struct DeviceCovers {
     /// The covers, by device ID.
     pub covers: Vec<DeviceCover>,
@@ -52,7 +50,6 @@ pub struct DeviceCovers {
 
 /// The bank's worst case in one currency, in minor units.
 #[derive(Clone, Debug, Serialize, Deserialize, ToSchema)]
-#[non_exhaustive]
 pub struct CoverTotals {
     /// The most that cover and guarantees can still cost, whatever the copies and collusion.
     pub worst_case_minor: i64,
@@ -76,7 +73,6 @@ pub(crate) struct SetCover {
 
 /// Who answers for a double spend.
 #[derive(Clone, Debug, Serialize, Deserialize, ToSchema)]
-#[non_exhaustive]
 pub struct CaseLiability {
     /// Whether staff have found that the customer was robbed.
     pub robbed: bool,
@@ -93,7 +89,6 @@ pub struct CaseLiability {
 
 /// Whether a double spend keeps an account from getting offline limits.
 #[derive(Clone, Debug, Default, Serialize, Deserialize, ToSchema)]
-#[non_exhaustive]
 pub struct LimitBlock {
     /// The ID of the case, which may be of another account of the same owner. Null if there is none.
     pub case: Option<String>,

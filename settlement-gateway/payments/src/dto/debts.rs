@@ -8,7 +8,6 @@ pub const DECIDED_MAX: usize = 50;
 
 /// An offline payment that its payer still owes, to its payee or to the bank.
 #[derive(Clone, Debug, Serialize, Deserialize, ToSchema)]
-#[non_exhaustive]
 pub struct PaymentDebt {
     /// The ID of the payment's entry.
     pub id: String,
@@ -53,7 +52,6 @@ pub struct PaymentDebt {
 
 /// A page of debts, oldest first.
 #[derive(Clone, Debug, Default, Serialize, Deserialize, ToSchema)]
-#[non_exhaustive]
 pub struct PaymentDebts {
     /// The debts.
     pub debts: Vec<PaymentDebt>,

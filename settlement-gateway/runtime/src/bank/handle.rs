@@ -109,7 +109,6 @@ impl BankHandle {
 
     /// Like [`BankHandle::handle`], but runs nothing if the journal has a record with one of the IDs
     /// `records`. The check and the commands are atomic across gateways.
-    #[doc(hidden)]
     pub async fn handle_unless_recorded(
         &self,
         records: impl IntoIterator<Item = [u8; 16]> + Send,
@@ -129,7 +128,6 @@ impl BankHandle {
     }
 
     /// Like [`BankHandle::handle_unless_recorded`], and fails in the same way unless `is_allowed`.
-    #[doc(hidden)]
     pub async fn handle_if(
         &self,
         record: [u8; 16],
@@ -145,7 +143,6 @@ impl BankHandle {
     }
 
     /// Calls an entry point of the ledger that has no [`Input`], and commits its changes.
-    #[doc(hidden)]
     pub async fn run(
         &self,
         call: impl FnOnce(&mut Bank, u64, [u8; 32], &Keys) -> Result<Outputs, HandleError>
@@ -156,7 +153,6 @@ impl BankHandle {
     }
 
     /// Like [`BankHandle::run`], for an entry point that also returns an answer.
-    #[doc(hidden)]
     pub async fn call<T: Send + 'static>(
         &self,
         call: impl FnOnce(&mut Bank, u64, [u8; 32], &Keys) -> Result<(Outputs, T), HandleError>
@@ -175,7 +171,6 @@ impl BankHandle {
 
     /// Builds actions from the bank's current state and runs them, atomically across gateways. Stops
     /// at the first rejection, without undoing earlier actions.
-    #[doc(hidden)]
     pub async fn act(
         &self,
         build: impl FnOnce(&Bank) -> Vec<Action> + Send + 'static,
@@ -192,14 +187,12 @@ impl BankHandle {
     }
 
     /// Issues the grants that are due.
-    #[doc(hidden)]
     pub async fn renew(&self, requests: Vec<RenewRequest>) -> Result<(), AskBankError> {
         let steps = requests.into_iter().map(|it| Step::Renew(Box::new(|_| it)));
         self.decide(steps.collect()).await.map(drop)
     }
 
     /// Like [`BankHandle::renew`], with a request that is built from the bank's current state.
-    #[doc(hidden)]
     pub async fn renew_computed(
         &self,
         build: impl FnOnce(&Bank) -> RenewRequest + Send + 'static,
@@ -218,7 +211,6 @@ impl BankHandle {
 
     /// Like [`BankHandle::submit`], but holds the capacity permits in `room` until the submission
     /// is processed.
-    #[doc(hidden)]
     pub async fn submit_with_permits(
         &self,
         submission: Submission,
@@ -256,7 +248,6 @@ impl BankHandle {
 
     /// Like [`BankHandle::handle`], but retries while the journal is unavailable. The input must be
     /// idempotent.
-    #[doc(hidden)]
     pub async fn handle_with_retry(&self, input: Input) -> Result<Vec<Outputs>, AskBankError> {
         loop {
             match self.handle(vec![input.clone()]).await {
@@ -293,7 +284,6 @@ impl BankHandle {
     }
 
     /// Returns a gauge of the request queue's depth. It does not keep the channel open.
-    #[doc(hidden)]
     pub fn queue(&self) -> Queue {
         Queue::from_channel("bank", &self.requests)
     }

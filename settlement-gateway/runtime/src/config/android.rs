@@ -9,7 +9,6 @@ pub use release::{Release, ReleaseError};
 
 /// Configuration for the Android app, from [`super::settings::Settings::android`].
 #[derive(Clone, Debug, Default)]
-#[non_exhaustive]
 pub struct Android {
     /// The app that the public listener offers for download, if any.
     pub release: Option<Release>,

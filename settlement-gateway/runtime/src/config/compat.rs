@@ -6,7 +6,6 @@ use std::net::SocketAddr;
 
 /// A compatibility API: another system's API that the gateway can emulate.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-#[non_exhaustive]
 pub enum CompatApi {
     /// The backend API of payapp, a separate offline payment app.
     Payapp,
@@ -58,6 +57,3 @@ impl fmt::Display for CompatApi {
         f.write_str(self.name())
     }
 }
-
-#[doc(hidden)]
-pub use self::CompatApi as Earlier;

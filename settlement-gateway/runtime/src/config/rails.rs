@@ -27,36 +27,25 @@ pub const SHARD: &str = "shard";
 
 /// Validated configuration of payment providers (rails), currency exchange, SMS and plugins.
 #[derive(Clone, Debug)]
-#[non_exhaustive]
 pub struct Rails {
     /// The providers' rails. A running gateway adds one for each member.
-    #[doc(hidden)]
     pub rails: Vec<Rail>,
-    #[doc(hidden)]
     pub members: Vec<Member>,
     /// Name of the e-wallet that this bank's wallets act as when they scan third-party QR codes.
-    #[doc(hidden)]
     pub wallet: Option<String>,
     /// The address for the receipt of a deposit whose customer gives none. `{account}` stands for
     /// the account number.
-    #[doc(hidden)]
     pub receipt_email: String,
     /// Seconds after which an external payment without an outcome is queued for staff review.
-    #[doc(hidden)]
     pub review_after_seconds: u64,
-    #[doc(hidden)]
     pub exchange: Option<Exchange>,
-    #[doc(hidden)]
     pub sms: Option<Arc<Twilio>>,
-    #[doc(hidden)]
     pub plugins: Vec<Plugin>,
-    #[doc(hidden)]
     pub general_ledger: LedgerSettings,
 }
 
 /// How the daily entries reach the bank's general ledger.
 #[derive(Clone, Debug, Default)]
-#[non_exhaustive]
 pub struct LedgerSettings {
     /// Whether the core gets the entries. Otherwise they are only exported.
     pub post: bool,
@@ -205,20 +194,17 @@ impl Default for Rails {
 
 impl Rails {
     /// Lists the rails of payment providers, without those of members.
-    #[doc(hidden)]
     pub fn providers(&self) -> Vec<&Rail> {
         self.rails.iter().filter(|it| ![MEMBER, SHARD].contains(&it.provider)).collect()
     }
 
     /// Returns the rail of the bank's core banking system, if it has connected one.
-    #[doc(hidden)]
     pub fn core(&self) -> Option<&Rail> {
         self.rails.iter().find(|it| it.is_core())
     }
 
     /// Returns whether any provider, currency exchange or HTTP plugin is configured, which requires
     /// background jobs.
-    #[doc(hidden)]
     pub fn is_configured(&self) -> bool {
         let has_plugin = self.plugins.iter().any(|it| matches!(it.step, Step::Http(_)));
         !self.rails.is_empty() || self.exchange.is_some() || has_plugin
@@ -226,7 +212,6 @@ impl Rails {
 
     /// Returns a rail's tariff for refunding a collection: the band that holds the amount, or else the
     /// nearest.
-    #[doc(hidden)]
     pub fn refund_tariff(&self, rail: &str, currency: &str, minor: u64) -> Option<&Tariff> {
         let all = self.rails.iter().find(|it| it.name == rail)?.tariffs.iter();
         let all = all.filter(|it| it.service == REFUND_SCHEME && it.currency == currency);

@@ -278,7 +278,6 @@ impl Settings {
 
     /// Sends this process's later requests to members, providers and webhooks through the configured
     /// proxy, if there is one.
-    #[doc(hidden)]
     pub fn install_proxy(&self) {
         if let Some(proxy) =
             self.outbound_proxy.as_deref().and_then(|it| proxy::parse(it, &self.no_proxy))
@@ -369,9 +368,6 @@ impl Settings {
         }
     }
 }
-
-#[doc(hidden)]
-pub use self::{RawSetting as Given, from_environment as of_environment, from_file as of_file};
 
 #[cfg(test)]
 mod tests;

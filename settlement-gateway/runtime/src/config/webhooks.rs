@@ -21,7 +21,6 @@ static SYSTEM_AUTHORITIES: LazyLock<Option<Vec<CertificateDer<'static>>>> =
 
 /// Trusted certificate authorities and reachable networks for webhooks and push notifications.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
-#[non_exhaustive]
 pub struct Webhooks {
     /// A PEM file of certificate authorities, trusted in addition to the system's and Mozilla's.
     pub ca_file: Option<PathBuf>,

@@ -167,6 +167,3 @@ fn follow(journal: &dyn JournalStore, bank: &mut Bank, event: &Event) -> Result<
         damaged => panic!("{damaged}"),
     })
 }
-
-#[doc(hidden)]
-pub use self::TestGateway as Desk;

@@ -324,6 +324,3 @@ pub fn write(path: &Path, items: &[Vec<u8>]) -> Result<(), CertifyError> {
     container::write_file(path, items.iter().map(Vec::as_slice))
         .map_err(|error| CertifyError::Write { path: path.to_owned(), error })
 }
-
-#[doc(hidden)]
-pub use self::load_installed as held;

@@ -447,6 +447,3 @@ fn brief(error: &Pkcs11Error) -> String {
 fn point(bytes: &[u8]) -> Option<[u8; 32]> {
     (bytes.len() <= 35).then(|| bytes.last_chunk().copied()).flatten()
 }
-
-#[doc(hidden)]
-pub use self::TokenLocation as Place;

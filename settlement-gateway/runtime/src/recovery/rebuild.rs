@@ -634,9 +634,3 @@ pub fn from_journal(
     }
     Ok(books)
 }
-
-#[doc(hidden)]
-pub use self::{
-    RebuildReport as Books, mark_restored as restored, restore_database as register,
-    unmigrated_journal as left_behind,
-};

@@ -40,7 +40,6 @@ const JOURNAL: &str = "journal";
 
 /// The outcome of a restore.
 #[derive(Clone, Debug)]
-#[non_exhaustive]
 pub struct RestoreReport {
     /// The mirror that was restored; `None` for PostgreSQL.
     pub mirror: Option<PathBuf>,

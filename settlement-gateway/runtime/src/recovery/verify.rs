@@ -250,9 +250,6 @@ impl Audit {
     }
 }
 
-#[doc(hidden)]
-pub use self::{AuditOutcome as Audited, BulletinHead as Stated};
-
 #[cfg(test)]
 mod tests {
     use super::*;

@@ -58,8 +58,7 @@ impl Traces {
             let exporting = Some(export::start(collector, settings, home)?);
             return Ok(Self { exporting });
         }
-        let levels = super::log_targets::levels(settings.log_levels.as_ref());
-        telemetry::start_as(settings.log_format, levels.as_ref());
+        telemetry::start_as(settings.log_format, settings.log_levels.as_ref());
         Ok(Self::default())
     }
 

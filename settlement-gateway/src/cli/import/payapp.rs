@@ -2,12 +2,12 @@
 //! that cannot be imported.
 
 use anyhow::{Context, anyhow};
-use hundi_gateway::base::decimal::{self, Rounded};
-use hundi_gateway::dto::imports::{
+use hundi_gateway_compat::dto::imports::{
     ImportOutcome, ImportStatus, ImportedNonce, ImportedToken, ImportedUser,
 };
-use hundi_gateway::storage::journal::postgres::Address;
-use hundi_gateway::storage::journal::postgres::foreign::{TextRows, read_snapshot};
+use hundi_gateway_storage::journal::postgres::Address;
+use hundi_gateway_storage::journal::postgres::foreign::{TextRows, read_snapshot};
+use hundi_gateway_types::base::decimal::{self, Rounded};
 use hundi_journal::account::CustomerId;
 use hundi_node::command_line::Failure;
 use hundi_node::pasted::{self, quoted};

@@ -4,7 +4,7 @@
 use super::{each, moment, note, parse_name, report, text, words};
 use crate::cli::why;
 use clap::{Args, Subcommand};
-use hundi_gateway::base::clock::Clock;
+use hundi_gateway_types::base::clock::Clock;
 use hundi_node::client::Client;
 use hundi_node::command_line::{Failure, Report, paragraph};
 use hundi_node::money::{parse_amount, parse_currency, show};

@@ -1,7 +1,7 @@
 //! Risk model commands: export training data, and train, list, compare and activate scorecards.
 
 use anyhow::{Context, anyhow};
-use hundi_gateway::dto::risk::{Comparison, Model, Policy, TierComparison, UseModel};
+use hundi_gateway_types::dto::risk::{Comparison, Model, Policy, TierComparison, UseModel};
 use hundi_node::client::{Client, Response};
 use hundi_node::command_line::{Failure, Report, paragraph};
 use hundi_node::home::replace_private;

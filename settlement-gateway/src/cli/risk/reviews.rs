@@ -3,8 +3,8 @@
 use crate::cli::account_arg;
 use crate::cli::why::{self, AuditReason};
 use clap::Args;
-use hundi_gateway::base::format::show_moment;
-use hundi_gateway::dto::risk::{FlagRequest, Review, ReviewCause, Reviews, State};
+use hundi_gateway_types::base::format::show_moment;
+use hundi_gateway_types::dto::risk::{FlagRequest, Review, ReviewCause, Reviews, State};
 use hundi_journal::account::CustomerId;
 use hundi_node::client::{Client, Response};
 use hundi_node::command_line::{Failure, Report, paragraph};

@@ -1,7 +1,7 @@
 //! The sandbox's merchant setup: test payers, an API key and a sample API request.
 
 use super::{DemoClient, text};
-use hundi_gateway::dto::sandbox::{TestOutcome, TestPayer};
+use hundi_gateway_operations::dto::sandbox::{TestOutcome, TestPayer};
 use serde_json::{Value, json};
 
 /// The balance of funded test payers: ten million rupees.

@@ -3,9 +3,9 @@
 
 use super::{DemoClient, savings, text};
 use anyhow::Context;
-use hundi_gateway::base::clock::Clock;
-use hundi_gateway::config::rails::Rails;
-use hundi_gateway::keys::SETTINGS_FILE;
+use hundi_gateway_runtime::config::rails::Rails;
+use hundi_gateway_runtime::keys::SETTINGS_FILE;
+use hundi_gateway_types::base::clock::Clock;
 use hundi_rails::simulator::{CoreSimulator, Provider, Simulator};
 use serde_json::{Value, json};
 use std::path::Path;

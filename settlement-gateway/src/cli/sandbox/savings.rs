@@ -1,7 +1,7 @@
 //! The sandbox's simulated core banking system, with its savings accounts and general ledger.
 
 use anyhow::Context;
-use hundi_gateway::base::clock::Clock;
+use hundi_gateway_types::base::clock::Clock;
 use hundi_rails::Money;
 use hundi_rails::simulator::{CoreSimulator, Simulator};
 

@@ -3,7 +3,7 @@
 
 use anyhow::anyhow;
 use clap::Args;
-use hundi_gateway::keys::{self, PeerBank};
+use hundi_gateway_runtime::keys::{self, PeerBank};
 use hundi_ledger::id::{BankNumber, PublicKey};
 use hundi_node::command_line::{Failure, paragraph};
 use serde_json::{Value, json};

@@ -10,7 +10,7 @@ use axum::extract::{FromRequest, Request};
 use axum::http::{StatusCode, header};
 use axum::response::{IntoResponse, Response};
 use hundi_gateway_service::error::Problem;
-use hundi_node::api::guard;
+use hundi_node::api::object;
 use serde_json::{Value, json};
 
 /// An error response in FastAPI's format.
@@ -68,7 +68,7 @@ impl<S: Send + Sync> FromRequest<S> for Fields {
     async fn from_request(request: Request, state: &S) -> Result<Self, ApiError> {
         let body = Bytes::from_request(request, state).await;
         let body = body.map_err(|it| {
-            ApiError::new(it.status(), capitalise(&guard::in_words(it.body_text())))
+            ApiError::new(it.status(), capitalise(&object::in_words(it.body_text())))
         })?;
         let wrong = json!({ "type": "json_invalid", "loc": ["body"], "msg": "JSON decode error", "input": null });
         let fields =

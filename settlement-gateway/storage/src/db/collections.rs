@@ -114,13 +114,11 @@ impl<T: Serialize + DeserializeOwned + PartialEq> Collection<T> {
 
     /// Like [`Collection::about`] for many secondary keys, using batched queries. The result is
     /// unordered.
-    #[doc(hidden)]
     pub fn about_any(&self, db: &dyn Database, any: &[[u8; 16]]) -> Result<Vec<T>, StoreError> {
         self.batched(db, ABOUT_ANY.as_str(), any)
     }
 
     /// Like [`Collection::get`] for many ids, using batched queries. The result is unordered.
-    #[doc(hidden)]
     pub fn get_any(&self, db: &dyn Database, any: &[[u8; 16]]) -> Result<Vec<T>, StoreError> {
         self.batched(db, ID_ANY.as_str(), any)
     }
@@ -159,7 +157,6 @@ impl<T: Serialize + DeserializeOwned + PartialEq> Collection<T> {
     }
 
     /// Returns the first `limit` records after `id` that `keep` accepts.
-    #[doc(hidden)]
     pub fn matching_after(
         &self,
         db: &dyn Database,
@@ -179,7 +176,6 @@ impl<T: Serialize + DeserializeOwned + PartialEq> Collection<T> {
     }
 
     /// Returns up to `limit` records with ids in `from..until`.
-    #[doc(hidden)]
     pub fn between(
         &self,
         db: &dyn Database,
@@ -192,7 +188,6 @@ impl<T: Serialize + DeserializeOwned + PartialEq> Collection<T> {
     }
 
     /// Returns up to `limit` records before `id`, last first, optionally of one secondary key.
-    #[doc(hidden)]
     pub fn before(
         &self,
         db: &dyn Database,
@@ -299,7 +294,6 @@ impl<T: Serialize + DeserializeOwned + PartialEq> Collection<T> {
     }
 
     /// Like [`Collection::swap`], and returns whether this call made the change.
-    #[doc(hidden)]
     pub fn replace(
         &self,
         db: &dyn Database,
@@ -384,6 +378,3 @@ impl<T: Serialize + DeserializeOwned + PartialEq> Collection<T> {
 pub fn erase(db: &dyn Database, about: &[u8; 16]) -> Result<(), StoreError> {
     if_migrated(db.change(&[(ERASE, vec![(*about).into()])])).map(drop)
 }
-
-#[doc(hidden)]
-pub use self::Collection as Drawer;

@@ -405,10 +405,3 @@ fn check_passkeys(open: &(dyn Fn() -> Box<dyn Database> + Sync)) {
     };
     assert_eq!(both(&enter), 1);
 }
-
-#[doc(hidden)]
-pub use self::{
-    assert_back_office_fixtures as finds_the_desk, assert_collection_fixtures as finds_drawers,
-    check_back_office as keeps_the_desk, write_back_office_fixtures as writes_the_desk,
-    write_collection_fixtures as writes_drawers,
-};

@@ -158,6 +158,3 @@ impl From<Columns> for Vec<Value> {
         row.0.flatten().collect()
     }
 }
-
-#[doc(hidden)]
-pub use self::SqlStatement as Asked;

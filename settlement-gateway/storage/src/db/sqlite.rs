@@ -56,7 +56,6 @@ impl Sqlite {
 
     /// Opens a database without fsync, for a bulk load that is useless if interrupted. The caller
     /// must sync the file at the end.
-    #[doc(hidden)]
     pub fn open_unsynced(path: &Path) -> Result<Self, StoreError> {
         let file = Self::open(path)?;
         let pragmas = "PRAGMA journal_mode = MEMORY; PRAGMA synchronous = OFF";

@@ -6,7 +6,7 @@ use super::{FRONTS, Front, SAVINGS, at_core, rail, rupees, start_core};
 use crate::command_line::{command, fails, json as run};
 use crate::events::text;
 use connector::{Connector, Fault, NUMBER};
-use hundi_gateway::base::clock::Clock;
+use hundi_gateway_types::base::clock::Clock;
 use hundi_rails::simulator::CoreSimulator;
 use serde_json::Value;
 

@@ -10,7 +10,7 @@ use crate::external::seeded::site::{Loss, Site};
 use crate::external::{FUNDS, path, reference};
 use crate::gateway::{DAY, audited, balance, midday_zone};
 use crate::policy::new_key;
-use hundi_gateway::base::clock::Clock;
+use hundi_gateway_types::base::clock::Clock;
 use hundi_kit::wait::wait_for;
 use hundi_rails::simulator::{Behaviour, CoreSimulator};
 use hundi_seeded::SeededRng;

@@ -6,7 +6,7 @@ use crate::client::Api;
 use crate::external::FUNDS;
 use crate::gateway::{Setup, advance, audited, init, replica};
 use crate::policy::new_key;
-use hundi_gateway::config::rails::Rails;
+use hundi_gateway_runtime::config::rails::Rails;
 use hundi_kit::wait::wait_for;
 use hundi_rails::simulator::CoreSimulator;
 use serde_json::{Value, json};

@@ -4,12 +4,12 @@ use super::{deed, member};
 use crate::client::Api;
 use crate::gateway::{Running, audited, balance, init, open, place};
 use data_encoding::HEXLOWER;
-use hundi_gateway::storage::db::Database;
-use hundi_gateway::storage::db::rows::Value as Stored;
-use hundi_gateway::storage::db::sqlite::Sqlite;
-use hundi_gateway::storage::journal::JournalLocation;
-use hundi_gateway::storage::journal::postgres::Postgres;
-use hundi_gateway::storage::paths::db_file;
+use hundi_gateway_storage::db::Database;
+use hundi_gateway_storage::db::rows::Value as Stored;
+use hundi_gateway_storage::db::sqlite::Sqlite;
+use hundi_gateway_storage::journal::JournalLocation;
+use hundi_gateway_storage::journal::postgres::Postgres;
+use hundi_gateway_storage::paths::db_file;
 use hundi_node::home::Home;
 use serde_json::{Value, json};
 

@@ -4,7 +4,7 @@ use super::{agree, deed, member};
 use crate::client::Api;
 use crate::gateway::{Setup, audited, balance, open};
 use calamine::{Data, Reader, Xlsx};
-use hundi_gateway::config::BackOffice;
+use hundi_gateway_runtime::config::BackOffice;
 use serde_json::{Value, json};
 use std::collections::BTreeMap;
 use std::io::Cursor;

@@ -7,7 +7,7 @@ use crate::desk::{agree, deed, member};
 use crate::events::text;
 use crate::gateway::{DAY, advance, midday_zone, set_trusted_skew, until};
 use crate::policy::new_key;
-use hundi_gateway::base::clock::Clock;
+use hundi_gateway_types::base::clock::Clock;
 use hundi_rails::simulator::Simulator;
 use hundi_rails::{Money, Status};
 use serde_json::{Value, json};

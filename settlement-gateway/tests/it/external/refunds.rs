@@ -7,7 +7,7 @@ use crate::counter::PASSWORD;
 use crate::events::{all, text};
 use crate::gateway::{audited, balance, until};
 use crate::settlements::{reconciled, takings};
-use hundi_gateway::base::clock::Clock;
+use hundi_gateway_types::base::clock::Clock;
 use hundi_kit::wait::wait_for;
 use hundi_rails::simulator::Behaviour::{Normal, Reject, StayPending};
 use hundi_rails::{Money, Status};

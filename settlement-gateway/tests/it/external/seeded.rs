@@ -16,7 +16,7 @@ use crate::events::text;
 use crate::gateway::advance;
 use customer::{Client, Outcome, Run};
 use faults::{BEHAVIOURS, Faults, KINDS, Kill, ROUNDS, RUNS_PER_BATCH, WEBHOOK_FAULTS, derive_rng};
-use hundi_gateway::base::clock::Clock;
+use hundi_gateway_types::base::clock::Clock;
 use hundi_rails::Status;
 use serde_json::{Value, json};
 use site::{Loss, Site};

@@ -4,14 +4,15 @@
 
 use super::Setup;
 use crate::client::Api;
-use hundi_gateway::base::clock::Clock;
-use hundi_gateway::config::Options;
-use hundi_gateway::config::settings::{RawSetting, Settings};
-use hundi_gateway::keys::{self, Access, certificates::Role};
-use hundi_gateway::recovery::rebuild::Run;
-use hundi_gateway::recovery::restore::restore;
-use hundi_gateway::storage::paths::{db_file, journal_dir};
+use hundi_gateway_runtime::config::Options;
+use hundi_gateway_runtime::config::settings::{RawSetting, Settings};
+use hundi_gateway_runtime::keys::certificates::Role;
+use hundi_gateway_runtime::keys::{self, Access};
 use hundi_gateway_runtime::recovery::files;
+use hundi_gateway_runtime::recovery::rebuild::Run;
+use hundi_gateway_runtime::recovery::restore::restore;
+use hundi_gateway_storage::paths::{db_file, journal_dir};
+use hundi_gateway_types::base::clock::Clock;
 use hundi_kit::wait::wait_for;
 use hundi_node::home::Home;
 use hundi_node::store::{Store, StoreOptions};

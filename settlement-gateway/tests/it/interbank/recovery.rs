@@ -5,7 +5,7 @@ use crate::client::Api;
 use crate::events::text;
 use crate::external::{path, reference};
 use crate::gateway::{DAY, advance, keep_in_directory, place, set_trusted_skew};
-use hundi_gateway::storage::journal::JournalLocation;
+use hundi_gateway_storage::journal::JournalLocation;
 use hundi_kit::wait::wait_for;
 use hundi_node::home::Home;
 use serde_json::{Value, json};

@@ -4,7 +4,7 @@ use super::{Bank, MEMBER, next_day, sync, with_banks, with_banks_in};
 use crate::external::Customer;
 use crate::gateway::keep_in_directory;
 use crate::released::extract;
-use hundi_gateway::base::clock::Clock;
+use hundi_gateway_types::base::clock::Clock;
 use serde_json::json;
 use std::fs;
 use std::path::Path;

@@ -4,7 +4,7 @@
 use crate::counter::customer;
 use crate::events::{all, text};
 use crate::gateway::{Setup, advance, init, until};
-use hundi_gateway::config::{BackOffice, Options};
+use hundi_gateway_runtime::config::{BackOffice, Options};
 use hundi_transports::conformance::PATIENCE;
 use serde_json::{Value, json};
 use std::sync::Arc;

@@ -4,7 +4,7 @@ use super::{AUTH, secret, service, subscription, wish};
 use crate::client::Api;
 use crate::events::{all, text};
 use crate::gateway::{DAY, Setup, advance, init, open, replica, until};
-use hundi_gateway::config::{ApiClientPolicy, BackOffice};
+use hundi_gateway_runtime::config::{ApiClientPolicy, BackOffice};
 use hundi_people::Person;
 use hundi_transports::conformance::PATIENCE;
 use serde_json::{Value, json};

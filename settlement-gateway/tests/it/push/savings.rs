@@ -6,8 +6,8 @@ use crate::client::Api;
 use crate::core_banking::{Front, link, rail, start_core, transfer};
 use crate::events::text;
 use crate::gateway::{Setup, init, open, until};
-use hundi_gateway::config::rails::Rails;
-use hundi_gateway::config::{ApiClientPolicy, BackOffice};
+use hundi_gateway_runtime::config::rails::Rails;
+use hundi_gateway_runtime::config::{ApiClientPolicy, BackOffice};
 use hundi_transports::conformance::PATIENCE;
 use serde_json::{Value, json};
 

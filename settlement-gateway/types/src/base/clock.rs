@@ -67,14 +67,12 @@ impl Clock {
 
     /// Returns a copy of this clock that ignores sudden jumps of the system clock. Its clones share
     /// the jump guard.
-    #[doc(hidden)]
     pub fn guarded(&self) -> Self {
         let guard = Some(Arc::new(Mutex::new(Guard::new(self.read_raw()))));
         Self { offset: self.offset.clone(), guard }
     }
 
     /// Checks the clock at startup against the journal, and against the database server's time.
-    #[doc(hidden)]
     pub fn check_against(&self, bank: &Bank, server_time: Option<u64>) {
         if let Some(mut guard) = self.guard().filter(|_| bank.events() > 0) {
             let server_time = server_time.map(|it| it + self.advanced().as_secs());
@@ -85,7 +83,6 @@ impl Clock {
 
     /// Returns whether the system clock is distrusted after a jump, so that time advances from the
     /// last trusted reading.
-    #[doc(hidden)]
     pub fn is_doubted(&self) -> bool {
         self.guard().is_some_and(|mut guard| {
             guard.read(self.read_raw());
@@ -99,19 +96,16 @@ impl Clock {
     }
 
     /// Returns wall time in Unix milliseconds.
-    #[doc(hidden)]
     pub fn millis(&self) -> u64 {
         u64::try_from(self.since_epoch().as_millis()).unwrap_or(u64::MAX)
     }
 
     /// Returns wall time in Unix microseconds.
-    #[doc(hidden)]
     pub fn micros(&self) -> u64 {
         u64::try_from(self.since_epoch().as_micros()).unwrap_or(u64::MAX)
     }
 
     /// Returns a copy of this clock without protection against system clock jumps.
-    #[doc(hidden)]
     pub fn raw(&self) -> Self {
         Self { offset: self.offset.clone(), guard: None }
     }
@@ -119,7 +113,6 @@ impl Clock {
     /// Returns the clock that phones synchronise with. It is unguarded after a start long after the
     /// last journal event: the outage may be real, and a shop whose clock was set back would accept
     /// expired offline limits.
-    #[doc(hidden)]
     pub fn for_devices(&self) -> Self {
         let may_lag = self.is_doubted() && self.guard().is_some_and(|guard| guard.may_lag());
         if may_lag { self.raw() } else { self.clone() }
@@ -127,7 +120,6 @@ impl Clock {
 
     /// Starts trusting the system clock, if it was distrusted only for being far ahead of the last
     /// journal event, as after a long outage.
-    #[doc(hidden)]
     pub fn accept_outage(&self) {
         if let Some(mut guard) = self.guard().filter(|guard| guard.may_lag()) {
             *guard = Guard::new(self.read_raw());
@@ -135,7 +127,6 @@ impl Clock {
     }
 
     /// Returns monotonic time, including any advance of a test clock.
-    #[doc(hidden)]
     pub fn instant(&self) -> Instant {
         self.read_raw().instant
     }

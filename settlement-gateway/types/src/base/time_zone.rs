@@ -34,13 +34,11 @@ impl Zone {
 
     /// Returns a copy in which `day` starts at the Unix time `begins` instead of midnight. Only
     /// timestamps before `begins` map to earlier dates.
-    #[doc(hidden)]
     pub fn with_cutover(&self, day: Date, begins: u64) -> Self {
         Self { cutover: Some((day, begins)), ..self.clone() }
     }
 
     /// Returns the date whose start time is overridden, if any.
-    #[doc(hidden)]
     pub fn cutover_day(&self) -> Option<Date> {
         self.cutover.map(|(day, _)| day)
     }
@@ -51,7 +49,6 @@ impl Zone {
     }
 
     /// Returns the local date of a Unix timestamp in seconds.
-    #[doc(hidden)]
     pub fn day(&self, at: u64) -> Date {
         let day = self.zoned(at).date();
         match self.cutover {
@@ -62,19 +59,16 @@ impl Zone {
     }
 
     /// Returns the Unix time of a local date and time. A time that daylight saving skips moves later.
-    #[doc(hidden)]
     pub fn instant(&self, day: Date, time: jiff::civil::Time) -> Option<u64> {
         u64::try_from(self.zone.to_timestamp(day.to_datetime(time)).ok()?.as_second()).ok()
     }
 
     /// Returns the local hour of a timestamp, from 0 to 23.
-    #[doc(hidden)]
     pub fn hour(&self, at: u64) -> u8 {
         self.zoned(at).hour().unsigned_abs()
     }
 
     /// Returns the local weekday (0 is Monday) and the minutes after local midnight.
-    #[doc(hidden)]
     pub fn weekday_and_minute(&self, at: u64) -> (u8, u16) {
         let local = self.zoned(at);
         let [hour, minute] = [local.hour(), local.minute()].map(|it| u16::from(it.unsigned_abs()));
@@ -82,7 +76,6 @@ impl Zone {
     }
 
     /// Formats a timestamp as local time, such as `14:05`.
-    #[doc(hidden)]
     pub fn time(&self, at: u64) -> String {
         self.zoned(at).strftime("%H:%M").to_string()
     }
@@ -93,13 +86,11 @@ impl Zone {
     }
 
     /// Formats a timestamp as RFC 3339 with the local UTC offset.
-    #[doc(hidden)]
     pub fn rfc3339(&self, at: u64) -> String {
         self.zoned(at).strftime("%Y-%m-%dT%H:%M:%S%:z").to_string()
     }
 
     /// Returns the start of a local date in Unix seconds.
-    #[doc(hidden)]
     pub fn start_of_day(&self, day: Date) -> u64 {
         let begins = day.to_zoned(self.zone.clone()).map(|day| day.timestamp().as_second());
         let begins = begins.ok().and_then(|begins| u64::try_from(begins).ok()).unwrap_or(0);

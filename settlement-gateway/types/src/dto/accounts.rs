@@ -279,9 +279,3 @@ pub struct StatementLine {
     /// The balance after this line, in minor units.
     pub balance_minor: i64,
 }
-
-#[doc(hidden)]
-pub use self::{
-    AccountView as Shown, ExportSummary as Exported, LinkedAccounts as Linked,
-    OpenedAccount as Opened, OperationRequest as Operate, OperationResponse as Operated,
-};

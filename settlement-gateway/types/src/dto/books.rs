@@ -39,7 +39,6 @@ pub struct TrialBalance {
 
 /// The trial balances, both signed and in debit and credit columns.
 #[derive(Clone, Debug, Serialize)]
-#[non_exhaustive]
 pub struct BooksReport {
     /// The signed balances: credits are positive.
     #[serde(flatten)]
@@ -72,7 +71,6 @@ impl From<Books> for BooksReport {
 
 /// An account in a trial balance. Neither amount is negative.
 #[derive(Clone, Debug, Serialize, Deserialize, ToSchema)]
-#[non_exhaustive]
 pub struct TrialLine {
     /// The account's name in the posting file, such as `provider:flutterwave`. Customers' accounts
     /// are added up by kind, such as `customer`.
@@ -102,7 +100,6 @@ const CLASSES: [(&str, &[&str]); 4] = [
 
 impl TrialLine {
     /// Builds the lines for accounts' signed balances (credits are positive), ordered by class.
-    #[doc(hidden)]
     pub fn list(balances: BTreeMap<String, i64>) -> Vec<Self> {
         let line = |(account, minor): (String, i64)| {
             let kind = account.split(':').next().unwrap_or_default();
@@ -127,7 +124,6 @@ impl TrialLine {
 
 /// One currency's trial balance in debit and credit columns.
 #[derive(Clone, Debug, Default, Serialize, ToSchema)]
-#[non_exhaustive]
 pub struct TrialColumns {
     /// The balance of each kind of ledger account.
     pub accounts: BTreeMap<String, DebitCredit>,
@@ -162,7 +158,6 @@ pub struct DebitCredit {
 
 /// The result of an audit that resumed from an earlier one. Its counts cover the whole journal.
 #[derive(Debug, Serialize, Deserialize)]
-#[doc(hidden)]
 pub struct RecentAudit {
     #[serde(flatten)]
     pub base: Audit,

@@ -126,6 +126,3 @@ pub struct CloseCase {
     #[serde(default)]
     pub denied: Vec<String>,
 }
-
-#[doc(hidden)]
-pub use self::{CaseDetails as CaseInFull, CaseExplanations as Tell};

@@ -167,7 +167,6 @@ pub struct Cash {
 
 /// A cash transaction, with the amount that the customer still owes after a correction.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
-#[non_exhaustive]
 pub struct CashReceipt {
     /// The transaction.
     #[serde(flatten)]
@@ -178,7 +177,6 @@ pub struct CashReceipt {
 }
 
 impl CashReceipt {
-    #[doc(hidden)]
     pub fn new(cash: Cash, owed_minor: u64) -> Self {
         Self { cash, owed_minor }
     }
@@ -219,6 +217,3 @@ pub struct CorrectCash {
     /// an identical request may be treated as a retry.
     pub reference: Option<String>,
 }
-
-#[doc(hidden)]
-pub use self::{CorrectCash as Correct, CountAdjustment as Explained};

@@ -183,10 +183,3 @@ pub struct ChangeRequests {
     #[serde(skip_serializing_if = "Option::is_none")]
     pub next: Option<u64>,
 }
-
-#[doc(hidden)]
-pub use self::{
-    ApprovalCheck as Check, ApprovalCheckResponse as Checked, ApprovalDecision as Judge,
-    ApprovalReason as Waits, ChangeRequest as Deed, ChangeRequests as Deeds,
-    NewChangeRequest as Ask,
-};

@@ -96,6 +96,3 @@ pub struct Calls {
     /// Support calls and complaints awaiting a reply, by due date; then all others, newest first.
     pub calls: Vec<Call>,
 }
-
-#[doc(hidden)]
-pub use self::{LogSupportCall as NoteCall, StaffNote as Noted};

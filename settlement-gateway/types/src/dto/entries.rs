@@ -108,9 +108,3 @@ pub struct Entry {
     /// The amount refunded, if any, in minor units.
     pub refunded_minor: Option<u64>,
 }
-
-#[doc(hidden)]
-pub use self::{
-    ImportItems as TakeItems, ImportedItems as TakenItems, ItemsPreview as ReadItems,
-    SubmitResponse as Submitted,
-};

@@ -193,6 +193,3 @@ pub struct OfflineExposure {
     /// made but not yet submitted.
     pub currencies: BTreeMap<String, i64>,
 }
-
-#[doc(hidden)]
-pub use self::{FrozenDevice as Frozen, IssuedGrant as Issued, OfflineExposure as Promises};

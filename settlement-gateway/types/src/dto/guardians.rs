@@ -69,6 +69,3 @@ pub struct Wards {
     /// Each ward, with accounts and spending limits.
     pub wards: Vec<Ward>,
 }
-
-#[doc(hidden)]
-pub use self::GuardianResponse as Guarded;

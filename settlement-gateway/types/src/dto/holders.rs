@@ -114,6 +114,3 @@ pub struct Holders {
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub next: Option<String>,
 }
-
-#[doc(hidden)]
-pub use self::AssignGuardian as Guard;

@@ -128,9 +128,3 @@ pub struct VoidedHold {
     /// The deposits that this request refunded; empty if the hold had no balance.
     pub returned: Vec<Deposit>,
 }
-
-#[doc(hidden)]
-pub use self::{
-    EscrowBalance as Holding, EscrowBalances as Holdings, RequestedShare as AskShare,
-    VoidedHold as Voided,
-};

@@ -194,6 +194,3 @@ pub struct Webhooks {
     /// The webhooks, oldest first.
     pub webhooks: Vec<Webhook>,
 }
-
-#[doc(hidden)]
-pub use self::{ApiScope as Right, WebhookFailure as Failing};

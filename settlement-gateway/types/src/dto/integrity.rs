@@ -7,7 +7,6 @@ use utoipa::ToSchema;
 /// The bank's decision about a device, from least to most strict.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize, ToSchema)]
 #[serde(rename_all = "lowercase")]
-#[non_exhaustive]
 pub enum IntegrityDecision {
     /// The policy lists none of the device's signals.
     Allow,
@@ -19,7 +18,6 @@ pub enum IntegrityDecision {
 
 /// A device's unverified description of itself.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
-#[non_exhaustive]
 pub struct IntegrityReport {
     /// The detected signals, such as `root`. Newer apps may report names unknown to this gateway.
     pub signals: BTreeSet<String>,
@@ -35,7 +33,6 @@ pub struct IntegrityReport {
 
 /// A device's integrity status. All fields are null if it has never reported.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
-#[non_exhaustive]
 pub struct DeviceIntegrity {
     /// The decision of the current policy on the latest report.
     pub decision: Option<IntegrityDecision>,
@@ -46,7 +43,6 @@ pub struct DeviceIntegrity {
 }
 
 impl DeviceIntegrity {
-    #[doc(hidden)]
     pub fn new(
         decision: Option<IntegrityDecision>,
         reported_at: Option<u64>,

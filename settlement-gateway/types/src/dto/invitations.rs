@@ -102,6 +102,3 @@ pub struct Confirm {
     /// The six-digit confirmation code shown on the invitee's phone. The space in it is optional.
     pub digits: String,
 }
-
-#[doc(hidden)]
-pub use self::InvitationLink as Invited;

@@ -128,6 +128,3 @@ pub struct Switches {
     /// One item for each disabled feature and customer group.
     pub off: Vec<Switch>,
 }
-
-#[doc(hidden)]
-pub use self::PaymentFeature as Way;

@@ -5,7 +5,6 @@ use utoipa::ToSchema;
 
 /// Protection of the books against the loss of their disk or database host.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
-#[non_exhaustive]
 pub struct Protection {
     /// `mirror`, `synchronous_replication`, `wal_archive` or `none`.
     pub kind: String,
@@ -19,7 +18,6 @@ pub struct Protection {
 }
 
 impl Protection {
-    #[doc(hidden)]
     pub fn new(
         kind: String,
         mirror: Option<String>,

@@ -130,7 +130,6 @@ pub struct Policy {
 
 /// The risk policy, with the rule for large payments.
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
-#[non_exhaustive]
 pub struct RiskSettings {
     /// The scoring model, limit tiers and other rules.
     #[serde(flatten)]
@@ -144,7 +143,6 @@ pub struct RiskSettings {
 }
 
 impl RiskSettings {
-    #[doc(hidden)]
     pub fn new(policy: Policy, large: Option<SetRule>) -> Self {
         Self { policy, large, flow_rules: Vec::new() }
     }
@@ -159,7 +157,6 @@ extend_schema!(RiskSettings, Policy, {
 
 /// A flow rule as configured.
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize, ToSchema)]
-#[non_exhaustive]
 pub struct SetFlowRule {
     /// The rule and its parameters.
     #[serde(flatten)]
@@ -177,7 +174,6 @@ impl From<FlowRule> for SetFlowRule {
 /// A request to update or backtest a flow rule. Omitted fields are unchanged.
 #[derive(Clone, Copy, Debug, Deserialize, ToSchema, IntoParams)]
 #[serde(deny_unknown_fields)]
-#[non_exhaustive]
 pub struct ChangeFlowRule {
     /// The rule to update or backtest.
     #[param(inline)]
@@ -428,10 +424,3 @@ pub struct FlagRequest {
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub reference: Option<String>,
 }
-
-#[doc(hidden)]
-pub use self::{
-    FlagRequest as Mark, LimitExplanation as Why, LimitResponse as Told, NextLimit as Next,
-    ReviewCause as Matter, ReviewedPayment as Reviewed, TierComparison as AtTier,
-    TrialCount as Counted,
-};

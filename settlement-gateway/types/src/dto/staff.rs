@@ -194,6 +194,3 @@ pub struct Staff {
     /// The staff members, sorted by login name.
     pub staff: Vec<Member>,
 }
-
-#[doc(hidden)]
-pub use self::{CurrentStaff as Me, MemberState as Standing, UnknownVariant as UnknownWord};

@@ -166,12 +166,8 @@ pub struct Peers {
     pub peers: Vec<Peer>,
 }
 
-#[doc(hidden)]
-pub use self::StaleJournal as Newer;
-
 /// What the gateway shares with its peers, and the limits that it has reached.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
-#[non_exhaustive]
 pub struct Mesh {
     /// The number of frozen or double-spending devices whose limits have not lapsed.
     pub alerts: u64,
@@ -190,7 +186,6 @@ pub struct Mesh {
 /// [`Status`], extended with peer-to-peer (mesh) statistics and the journal's protection against
 /// data loss.
 #[derive(Debug, Serialize, Deserialize)]
-#[non_exhaustive]
 pub struct FullStatus {
     /// The status fields that every gateway release reports.
     #[serde(flatten)]
@@ -219,7 +214,6 @@ pub struct FullStatus {
 }
 
 impl FullStatus {
-    #[doc(hidden)]
     pub fn new(base: Status, mesh: Mesh, protection: Protection) -> Self {
         Self {
             base,
@@ -254,7 +248,6 @@ super::extended::extend_schema!(FullStatus, Status, {
 /// Something that makes the bank unsafe.
 #[derive(Clone, Debug, Serialize, Deserialize, ToSchema)]
 #[schema(as = DoctorFinding)]
-#[non_exhaustive]
 pub struct Finding {
     /// The check that found it, such as `backups`.
     pub check: String,
@@ -265,7 +258,6 @@ pub struct Finding {
 }
 
 impl Finding {
-    #[doc(hidden)]
     pub fn new(check: &str, problem: impl Into<String>, fix: impl Into<String>) -> Self {
         Self { check: check.to_owned(), problem: problem.into(), fix: fix.into() }
     }
@@ -273,7 +265,6 @@ impl Finding {
 
 /// An API key that expires within 30 days, and within a quarter of its lifetime.
 #[derive(Clone, Debug, Default, Serialize, Deserialize, ToSchema)]
-#[non_exhaustive]
 pub struct ExpiringKey {
     /// The key ID.
     pub id: String,

@@ -59,6 +59,3 @@ pub struct Rules {
     /// The rules, at most two per account.
     pub rules: Vec<Rule>,
 }
-
-#[doc(hidden)]
-pub use self::SweepTrigger as When;

@@ -42,7 +42,6 @@ pub struct Village {
 #[derive(Clone, Debug, Default, Serialize, Deserialize, ToSchema)]
 #[serde(deny_unknown_fields)]
 #[schema(as = SetVillage)]
-#[non_exhaustive]
 pub struct SetVillageWithName {
     /// The village's name. Phones exchange records by radio only within their village. If omitted,
     /// the account stays in its village; an empty name takes it out.

@@ -197,9 +197,3 @@ pub struct ClaimResponses {
     /// The bank's signed redemption outcomes, encoded as text.
     pub codes: Vec<String>,
 }
-
-#[doc(hidden)]
-pub use self::{
-    ClaimResponses as Answers, RedeemVoucher as TakeVoucher, RedeemedVoucher as Taken,
-    RedemptionAttempt as HandedIn,
-};

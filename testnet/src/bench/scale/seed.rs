@@ -3,11 +3,11 @@
 
 use crate::town::process::check_interrupted;
 use anyhow::{Context, Result};
-use hundi_gateway::bank::archiver::{load, snapshot};
-use hundi_gateway::base::clock::Clock;
-use hundi_gateway::keys;
-use hundi_gateway::storage::journal::{self, AccountRow, JournalLocation, Unit};
-use hundi_gateway::storage::paths::{db_file, journal_dir};
+use hundi_gateway_runtime::bank::archiver::{load, snapshot};
+use hundi_gateway_runtime::keys;
+use hundi_gateway_storage::journal::{self, AccountRow, JournalLocation, Unit};
+use hundi_gateway_storage::paths::{db_file, journal_dir};
+use hundi_gateway_types::base::clock::Clock;
 use hundi_journal::account::CustomerId;
 use hundi_journal::bank::{Bank, Profile};
 use hundi_journal::hold::{Actor, HoldInput, HoldTerms, Purpose, Sheet};

@@ -3,7 +3,7 @@
 
 use crate::bench::figures::decimal;
 use anyhow::{Context, Result};
-use hundi_gateway::storage::journal::LockTimes;
+use hundi_gateway_storage::journal::LockTimes;
 use serde_json::{Value, json};
 use std::time::Duration;
 

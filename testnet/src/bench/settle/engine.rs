@@ -5,12 +5,12 @@
 use super::world::{World, secrets};
 use crate::heap::PeakAlloc;
 use anyhow::{Context, Result};
-use hundi_gateway::bank::archiver::load;
-use hundi_gateway::bank::handle::BankHandle;
-use hundi_gateway::bank::task::{self, BankTaskError};
-use hundi_gateway::recovery::verify::audit;
-use hundi_gateway::storage::journal::JournalStore;
-use hundi_gateway::storage::journal::embedded::Embedded;
+use hundi_gateway_runtime::bank::archiver::load;
+use hundi_gateway_runtime::bank::handle::BankHandle;
+use hundi_gateway_runtime::bank::task::{self, BankTaskError};
+use hundi_gateway_runtime::recovery::verify::audit;
+use hundi_gateway_storage::journal::JournalStore;
+use hundi_gateway_storage::journal::embedded::Embedded;
 use hundi_ledger::id::{Hash, NetworkId};
 use hundi_people::BANK;
 use rustix::fs::syncfs;

@@ -7,7 +7,7 @@ use crate::bench::bound::{LOG2_BITS, log2};
 use crate::bench::measure::{Spread, process_ns};
 use crate::town::process::check_interrupted;
 use anyhow::{Context, Result, ensure};
-use hundi_gateway::bank::handle::BankHandle;
+use hundi_gateway_runtime::bank::handle::BankHandle;
 use hundi_journal::output::{Outputs, Verdict};
 use hundi_journal::prepare::Submission;
 use hundi_ledger::id::NetworkId;

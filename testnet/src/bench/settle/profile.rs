@@ -6,7 +6,7 @@ use super::world::{World, now, secrets};
 use crate::bench::measure::thread_ns;
 use crate::town::process::check_interrupted;
 use anyhow::{Context, Result, bail};
-use hundi_gateway::storage::journal::{JournalStore, Unit};
+use hundi_gateway_storage::journal::{JournalStore, Unit};
 use hundi_journal::bank::Bank;
 use hundi_journal::input::Input;
 use hundi_journal::limits::SHARED_SECRETS_MAX;

@@ -8,9 +8,9 @@
 use crate::town::process::check_interrupted;
 use crate::town::world::copy_dir;
 use anyhow::{Context, Result, anyhow, bail};
-use hundi_gateway::bank::archiver::load;
-use hundi_gateway::storage::journal::embedded::Embedded;
-use hundi_gateway::storage::journal::{JournalStore, Unit};
+use hundi_gateway_runtime::bank::archiver::load;
+use hundi_gateway_storage::journal::embedded::Embedded;
+use hundi_gateway_storage::journal::{JournalStore, Unit};
 use hundi_journal::account::CustomerId;
 use hundi_journal::bank::{Bank, Profile};
 use hundi_journal::event::FORMAT;

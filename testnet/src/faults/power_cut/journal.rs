@@ -5,9 +5,9 @@
 use super::workload::{Failure, Model, VerifiedStore, Workload};
 use super::writer::WriterProgress;
 use anyhow::{Context, Result};
-use hundi_gateway::recovery::verify::{audit_events, stated_head};
-use hundi_gateway::storage::journal::embedded::{Embedded, Options};
-use hundi_gateway::storage::journal::{AccountRow, JournalStore, StoreError, Unit};
+use hundi_gateway_runtime::recovery::verify::{audit_events, stated_head};
+use hundi_gateway_storage::journal::embedded::{Embedded, Options};
+use hundi_gateway_storage::journal::{AccountRow, JournalStore, StoreError, Unit};
 use hundi_journal::account::CustomerId;
 use hundi_journal::bank::{Bank, Profile};
 use hundi_journal::event::Event;

@@ -4,8 +4,8 @@
 
 use anyhow::{Context, Result};
 use hundi_gateway::app::build_with_options;
-use hundi_gateway::base::clock::Clock;
-use hundi_gateway::config::settings::{self, Settings};
+use hundi_gateway_runtime::config::settings::{self, Settings};
+use hundi_gateway_types::base::clock::Clock;
 use hundi_kit::Program;
 use hundi_node::home::Home;
 use serde::{Deserialize, Serialize};

@@ -3,10 +3,10 @@
 
 use super::block_on;
 use super::engine::{address, options, retry_with_short_timeout, server};
-use hundi_gateway::conformance::fixtures::{founding, network};
-use hundi_gateway::conformance::gateway::TestGateway;
-use hundi_gateway::storage::journal::postgres::{Address, Options, Postgres};
-use hundi_gateway::storage::journal::{JournalStore, StoreError};
+use hundi_gateway_runtime::conformance::gateway::TestGateway;
+use hundi_gateway_storage::fixtures::{founding, network};
+use hundi_gateway_storage::journal::postgres::{Address, Options, Postgres};
+use hundi_gateway_storage::journal::{JournalStore, StoreError};
 use hundi_testnet::town::postgres::Server;
 use std::sync::Arc;
 use std::time::Duration;

@@ -5,20 +5,20 @@
 use super::block_on;
 use super::proxy::Proxy;
 use hundi_gateway::app::{self, BuildError};
-use hundi_gateway::config::settings::{RawSetting, Settings};
-use hundi_gateway::conformance::fixtures::{Person, SeededRng, founding, network};
-use hundi_gateway::conformance::gateway::TestGateway;
-use hundi_gateway::conformance::{keeps_what_it_acknowledged, shared};
-use hundi_gateway::keys::{self, Membership};
-use hundi_gateway::recovery::rebuild::accounts::AccountsFile;
-use hundi_gateway::recovery::rebuild::{
+use hundi_gateway_runtime::config::settings::{RawSetting, Settings};
+use hundi_gateway_runtime::conformance::gateway::TestGateway;
+use hundi_gateway_runtime::conformance::{keeps_what_it_acknowledged, shared};
+use hundi_gateway_runtime::keys::{self, Membership};
+use hundi_gateway_runtime::recovery::rebuild::accounts::AccountsFile;
+use hundi_gateway_runtime::recovery::rebuild::{
     RebuildError, Run, from_journal, from_records, unmigrated_journal,
 };
-use hundi_gateway::storage::db::conformance::{check_back_office, keeps_invitations, keeps_people};
-use hundi_gateway::storage::db::sqlite::Sqlite;
-use hundi_gateway::storage::journal::embedded::Embedded;
-use hundi_gateway::storage::journal::postgres::{Address, Options, Postgres};
-use hundi_gateway::storage::journal::{JournalStore, StoreError, Unit};
+use hundi_gateway_storage::db::conformance::{check_back_office, keeps_invitations, keeps_people};
+use hundi_gateway_storage::db::sqlite::Sqlite;
+use hundi_gateway_storage::fixtures::{Person, SeededRng, founding, network};
+use hundi_gateway_storage::journal::embedded::Embedded;
+use hundi_gateway_storage::journal::postgres::{Address, Options, Postgres};
+use hundi_gateway_storage::journal::{JournalStore, StoreError, Unit};
 use hundi_journal::event::{Change, Event};
 use hundi_journal::output::Verdict;
 use hundi_kit::wait::until;

@@ -5,9 +5,9 @@
 use super::block_on;
 use super::compatible_databases::{commit_initial_events, run};
 use super::engine::{options, server};
-use hundi_gateway::conformance::fixtures::network;
-use hundi_gateway::storage::journal::postgres::Postgres;
-use hundi_gateway::storage::journal::{JournalStore, Unit};
+use hundi_gateway_storage::fixtures::network;
+use hundi_gateway_storage::journal::postgres::Postgres;
+use hundi_gateway_storage::journal::{JournalStore, Unit};
 use hundi_kit::wait::until;
 use hundi_testnet::town::postgres::Server;
 

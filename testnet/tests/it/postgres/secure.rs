@@ -3,9 +3,9 @@
 
 use super::compatible_databases::{commit_initial_events, run};
 use super::engine::{options, server};
-use hundi_gateway::conformance::fixtures::network;
-use hundi_gateway::storage::journal::JournalStore;
-use hundi_gateway::storage::journal::postgres::{Address, Postgres};
+use hundi_gateway_storage::fixtures::network;
+use hundi_gateway_storage::journal::JournalStore;
+use hundi_gateway_storage::journal::postgres::{Address, Postgres};
 use std::fs::Permissions;
 use std::os::unix::fs::{MetadataExt, PermissionsExt, chown};
 

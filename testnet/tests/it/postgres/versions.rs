@@ -4,11 +4,11 @@
 use super::block_on;
 use super::compatible_databases::{commit_initial_events, run};
 use super::engine::{options, server};
-use hundi_gateway::conformance::fixtures::network;
-use hundi_gateway::storage::db::conformance::copies_one_snapshot_in_pages;
-use hundi_gateway::storage::db::rows::Rows;
-use hundi_gateway::storage::journal::postgres::{Address, Postgres};
-use hundi_gateway::storage::journal::{JournalStore, StoreError, Unit};
+use hundi_gateway_storage::db::conformance::copies_one_snapshot_in_pages;
+use hundi_gateway_storage::db::rows::Rows;
+use hundi_gateway_storage::fixtures::network;
+use hundi_gateway_storage::journal::postgres::{Address, Postgres};
+use hundi_gateway_storage::journal::{JournalStore, StoreError, Unit};
 use hundi_journal::event::{Change, Event, FORMAT};
 
 /// Query for the minimum schema version that a gateway must support. Every release compares it with

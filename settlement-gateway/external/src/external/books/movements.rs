@@ -295,7 +295,6 @@ pub(in crate::external) async fn import(
             MovementKind::TopUp => BookingKind::TopUp,
             MovementKind::Settlement => BookingKind::Settlement,
             MovementKind::Charge => BookingKind::Charge,
-            _ => continue,
         };
         let openings = known.iter().filter(|it| it.kind == BookingKind::OpeningBalance);
         let opened_at = openings.filter(|it| it.currency == amount.currency).map(|it| it.at_micros);

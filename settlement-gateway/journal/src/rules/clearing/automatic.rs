@@ -13,7 +13,6 @@ use hundi_ledger::money::Currency;
 
 /// The balances with another bank in one currency, in minor units.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
-#[non_exhaustive]
 pub struct Position {
     /// Owed to the other bank, without `uncleared`.
     pub due_to: i128,

@@ -22,7 +22,6 @@ pub(crate) const SIGNALS_ALLOWED: &str = "none, or a list from root, test-keys, 
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct IntegrityPolicy {
     pub(crate) warn: BTreeSet<&'static str>,
-    #[doc(hidden)]
     pub restrict: BTreeSet<&'static str>,
 }
 

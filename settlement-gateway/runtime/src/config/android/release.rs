@@ -18,20 +18,14 @@ const ZIP_END_BYTES_MAX: usize = 22 + 65_535;
 
 /// The app's files. Clones and downloads share one copy in memory.
 #[derive(Clone)]
-#[non_exhaustive]
 pub struct Release {
-    #[doc(hidden)]
     pub apk: Bytes,
     /// SHA-256 of the APK, in hexadecimal.
-    #[doc(hidden)]
     pub sha256: String,
-    #[doc(hidden)]
     pub asset_links: Bytes,
     /// The Android application id.
-    #[doc(hidden)]
     pub package: String,
     /// Android's version code, by which installed apps notice an update.
-    #[doc(hidden)]
     pub version_code: Option<u32>,
 }
 

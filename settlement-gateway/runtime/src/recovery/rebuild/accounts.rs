@@ -179,7 +179,6 @@ enum Kind {
 impl AccountsFile {
     /// Builds the export from the first `events` journal events. `accounts` must be the bank's
     /// state at that point.
-    #[doc(hidden)]
     pub fn export(
         journal: &dyn JournalStore,
         rows: Vec<(CustomerId, AccountRow)>,
@@ -232,7 +231,6 @@ impl AccountsFile {
     }
 
     /// Adds the closed business days to the export.
-    #[doc(hidden)]
     pub fn with_days(self, days: Vec<Day>) -> Self {
         Self { days, ..self }
     }
@@ -318,7 +316,6 @@ impl AccountsFile {
 
     /// Returns the events that a rebuild replays unchanged (holds, refunds, revocations and the
     /// like), without duplicates.
-    #[doc(hidden)]
     pub fn records(&self) -> Vec<Record> {
         let mut seen = BTreeSet::new();
         self.records

@@ -18,7 +18,6 @@ use std::path::Path;
 
 /// Accounts and holds that are in the journal but whose details the customer database lacks.
 #[derive(Clone, Debug, Default)]
-#[non_exhaustive]
 pub struct Gaps {
     /// Accounts whose name and login are lost.
     pub unnamed: Vec<CustomerId>,
@@ -61,6 +60,3 @@ pub fn is_truncated(operations: &Path) -> io::Result<bool> {
     file.read_to_end(&mut rest)?;
     Ok(!rest.trim_ascii().is_empty() && serde_json::from_slice::<Line>(&rest).is_err())
 }
-
-#[doc(hidden)]
-pub use self::is_truncated as is_cut;

@@ -84,8 +84,7 @@ pub(super) fn start(
         .with_threads(false)
         .with_tracked_inactivity(false)
         .with_filter(Targets::new().with_target(TRACED, Level::DEBUG));
-    let levels = crate::telemetry::log_targets::levels(settings.log_levels.as_ref());
-    telemetry::start_beside(layer, settings.log_format, levels.as_ref());
+    telemetry::start_beside(layer, settings.log_format, settings.log_levels.as_ref());
     // If tracing is initialised twice, the first tracer stays in use.
     drop(TRACER.set(tracer));
     Ok(Exporting(provider))

@@ -4,7 +4,7 @@ use hundi_node::pages::WALLET;
 
 /// Returns the English text that the wallet shows when a payee refuses a payment for the reason
 /// named by `verdict`. Customers quote it when they phone support.
-pub fn wallet_refusal_text(verdict: &str) -> Option<String> {
+pub(super) fn wallet_refusal_text(verdict: &str) -> Option<String> {
     let (_, mut english) = WALLET.languages().into_iter().next()?;
     english.remove(&format!("why-{verdict}"))
 }
