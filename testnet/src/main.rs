@@ -175,7 +175,7 @@ enum Bench {
     Mesh(bench::mesh::MeshArgs),
     /// Compare a five-year-old bank and shop with new ones: memory, start-up and CPU time.
     Ageing(bench::ageing::AgeingArgs),
-    /// Compare payees' losses and settlement times on mixed releases, in the simulator.
+    /// Measure payees' losses and settlement times on this release, in the simulator.
     Releases(bench::releases::ReleasesArgs),
     /// Measure gateway load with many connected clients.
     ///

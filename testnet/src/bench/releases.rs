@@ -1,10 +1,9 @@
-//! Measures whether sending each phone only the records that concern it increases payees' losses.
-//! Simulates the same villages and double spenders on the previous release, on mixed releases and
-//! on the current one.
+//! Measures payees' losses and settlement times on the current release, whose gateways send each
+//! phone only the records that concern it.
 
 use crate::sim::adversary::Kind as Adversary;
 use crate::sim::late_equivocation;
-use crate::sim::releases::{PayeeOutcomes, Releases, compare};
+use crate::sim::outcomes::{self, PayeeOutcomes};
 use crate::sim::scenario::{Fixed, Scenario};
 use crate::town::expect::Expectations;
 use crate::town::process::check_interrupted;
@@ -15,16 +14,13 @@ use clap::{Args, value_parser};
 use serde_json::{Value, json};
 use std::time::Instant;
 
-const MIXES: [(&str, Releases); 3] =
-    [("earlier", Releases::EARLIER), ("mixed", Releases::MIXED), ("current", Releases::CURRENT)];
-
 /// Sync intervals of the shops in the double-spend attack, in minutes.
 const SYNC_MINUTES: [u32; 2] = [30, 240];
 
-/// Options for the release comparison benchmark.
+/// Options for the benchmark of payees' losses.
 #[derive(Clone, Copy, Debug, Args)]
 pub struct ReleasesArgs {
-    /// Number of simulator runs for each combination of old and new software releases.
+    /// Number of simulator runs for each scenario.
     #[arg(long, value_name = "N", default_value_t = 10, value_parser = value_parser!(u64).range(1..=10_000))]
     pub seeds: u64,
     /// Print exactly one JSON object on standard output instead of the table.
@@ -32,27 +28,25 @@ pub struct ReleasesArgs {
     pub json: bool,
 }
 
-/// Runs the release comparison benchmark.
+/// Runs the benchmark of payees' losses.
 ///
 /// # Errors
 /// Fails if a run violates an invariant, or on interruption.
 pub fn run(args: &ReleasesArgs) -> Result<Report> {
     let progress = Progress::new(Instant::now());
     let (mut facts, mut expectations) = (json!({ "seeds": args.seeds }), Expectations::default());
-    for (name, releases) in MIXES {
-        progress.say(&format!("{} runs on {name} releases", args.seeds));
-        let mut outcomes = PayeeOutcomes::default();
-        for seed in 1..=args.seeds {
-            check_interrupted()?;
-            compare(seed, &scenario(seed)?, releases, &mut outcomes)?;
-        }
-        let missing = outcomes.payments - outcomes.seconds_to_bank.len() as u64;
-        expectations.at_most(format!("{name}_never_at_bank"), missing, 0);
-        facts[name] = summarise(outcomes);
-        for minutes in SYNC_MINUTES {
-            facts[name][format!("equivocations_syncing_every_{minutes}_min")] =
-                late_equivocations(args.seeds, releases, minutes)?;
-        }
+    progress.say(&format!("{} runs", args.seeds));
+    let mut outcomes = PayeeOutcomes::default();
+    for seed in 1..=args.seeds {
+        check_interrupted()?;
+        outcomes::run(seed, &scenario(seed)?, &mut outcomes)?;
+    }
+    let missing = outcomes.payments - outcomes.seconds_to_bank.len() as u64;
+    expectations.at_most("current_never_at_bank", missing, 0);
+    facts["current"] = summarise(outcomes);
+    for minutes in SYNC_MINUTES {
+        facts["current"][format!("equivocations_syncing_every_{minutes}_min")] =
+            late_equivocations(args.seeds, minutes)?;
     }
     let (tables, elapsed_ms) = (Table::of_nested(&facts), progress.elapsed_ms());
     Ok(Report { facts, tables, expectations, elapsed_ms, ..Report::default() })
@@ -75,11 +69,11 @@ fn scenario(seed: u64) -> Result<Scenario> {
     Scenario::of(seed, &Fixed { nodes: Some(24), parts: Some(parts), ..Fixed::default() })
 }
 
-fn late_equivocations(seeds: u64, releases: Releases, sync_minutes: u32) -> Result<Value> {
+fn late_equivocations(seeds: u64, sync_minutes: u32) -> Result<Value> {
     let (mut accepted, mut lost) = (0, 0);
     for seed in 1..=seeds {
         check_interrupted()?;
-        let losses = late_equivocation::run(seed, releases, sync_minutes)?;
+        let losses = late_equivocation::run(seed, sync_minutes)?;
         (accepted, lost) = (accepted + losses.accepted, lost + losses.lost);
     }
     let tried = seeds * u64::from(late_equivocation::SHOPS);

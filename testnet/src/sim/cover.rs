@@ -20,7 +20,7 @@ const ROUNDS_MAX: u32 = 8;
 
 impl World {
     pub(super) fn has_cover(&self, node: u32) -> bool {
-        self.scenario.visits && !node.is_multiple_of(3) && !self.is_earlier_release(node)
+        self.scenario.visits && !node.is_multiple_of(3)
     }
 
     /// Has the bank cover a phone, which fetches the cover at once.

@@ -4,8 +4,9 @@
 
 use super::adversary::Kind as Adversary;
 use super::late_equivocation::{Losses, count, go_online, pay_limit};
+use super::outcomes::{PayeeOutcomes, add_outcomes};
 use super::random::{Purpose, derive_rng};
-use super::releases::{PayeeOutcomes, Releases, add_outcomes};
+use super::roles::Replication;
 use super::scenario::{Fixed, Scenario};
 use super::world::World;
 use anyhow::Result;
@@ -19,7 +20,11 @@ const MINUTES: u32 = 180;
 
 /// Runs a day with four double spenders, and adds the payees' outcomes to `total`. Fails unless
 /// every honest payment settles and every village converges.
-pub(crate) fn run_day(seed: u64, releases: Releases, total: &mut PayeeOutcomes) -> Result<()> {
+pub(crate) fn run_day(
+    seed: u64,
+    replication: Replication,
+    total: &mut PayeeOutcomes,
+) -> Result<()> {
     let radio = json!({
         "villages": 1 + VILLAGES, "village_m": 50, "range_m": 40, "loss_percent": 10,
         "wifi_percent": 20, "scan_s": 60, "contact_s": 60, "links_max": 4,
@@ -28,7 +33,7 @@ pub(crate) fn run_day(seed: u64, releases: Releases, total: &mut PayeeOutcomes) 
         "nodes": (1 + VILLAGES) * PHONES_PER_VILLAGE, "minutes": MINUTES, "payments_per_hour": 2,
         "radio": radio, "adversaries": ([Adversary::DoubleSpender; 4]), "visits": true,
     });
-    let mut world = World::with_releases(seed, scenario(seed, parts)?, None, releases)?;
+    let mut world = World::with_replication(seed, scenario(seed, parts)?, None, replication)?;
     world.radio.movers.iter_mut().for_each(|mover| mover.use_local_market(VILLAGES_PER_MARKET));
     super::run_all_phases(&mut world);
     add_outcomes(&world, total)
@@ -37,7 +42,11 @@ pub(crate) fn run_day(seed: u64, releases: Releases, total: &mut PayeeOutcomes) 
 /// Runs the worst case: a double spender spends its whole limit in each offline village, from
 /// clones of its phone. Between its visits, a passenger who buys nothing syncs with the shops of
 /// `stops` random villages.
-pub(crate) fn run_travelling_cheat(seed: u64, releases: Releases, stops: u32) -> Result<Losses> {
+pub(crate) fn run_travelling_cheat(
+    seed: u64,
+    replication: Replication,
+    stops: u32,
+) -> Result<Losses> {
     const CHEAT: u32 = 1;
     const PASSENGER: u32 = 2;
     let nodes = 2 + 2 * VILLAGES;
@@ -45,7 +54,7 @@ pub(crate) fn run_travelling_cheat(seed: u64, releases: Releases, stops: u32) ->
     let radio = json!({ "villages": nodes, "loss_percent": 0 });
     let parts =
         json!({ "nodes": nodes, "minutes": 60, "radio": radio, "adversaries": [], "heals": false });
-    let mut world = World::scripted_with(seed, &scenario(seed, parts)?, releases)?;
+    let mut world = World::scripted_with(seed, &scenario(seed, parts)?, replication)?;
     let (shop, copy) = (|at| PASSENGER + 1 + at, |at| PASSENGER + 1 + VILLAGES + at);
     world.run_for(60_000);
     world.withdraw_all_but(CHEAT, 0)?;
@@ -89,9 +98,9 @@ mod tests {
 
     #[test]
     #[ignore = "long: a district's day"]
-    fn honest_payments_settle_across_villages_with_mixed_software_versions() {
+    fn honest_payments_settle_across_villages() {
         let mut outcomes = PayeeOutcomes::default();
-        run_day(1, Releases::MIXED.with_villages(), &mut outcomes).unwrap();
+        run_day(1, Replication::Village, &mut outcomes).unwrap();
         assert!(outcomes.payments > 500, "{}", outcomes.payments);
         assert_eq!(outcomes.seconds_to_bank.len() as u64, outcomes.payments);
     }

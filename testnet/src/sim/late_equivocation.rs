@@ -1,11 +1,10 @@
-//! Experiment: a double spend that is easier when gateways send each phone only the records that
+//! Experiment: a double spend that exploits that gateways send each phone only the records that
 //! concern it. The attacker spends its whole limit, lets the payment settle, then pays other shops
-//! from earlier clones of its phone. A shop that replicates all of the bank's records has the
-//! attacker's checkpoint and refuses. A shop that receives only filtered records does not.
+//! from earlier clones of its phone. A shop lacks the attacker's checkpoint, so it accepts until
+//! it gets the proof.
 
 use super::people::LIMIT;
 use super::random::{Purpose, derive_rng};
-use super::releases::Releases;
 use super::scenario::{Fixed, Scenario};
 use super::world::World;
 use anyhow::{Result, ensure};
@@ -30,16 +29,16 @@ pub(crate) struct Losses {
 }
 
 /// Runs the attack against shops that are online for one minute in every `sync_minutes`. The
-/// attacker waits until every shop has been online since its first payment settled, because before
-/// that shops accept on any software version.
-pub(crate) fn run(seed: u64, releases: Releases, sync_minutes: u32) -> Result<Losses> {
+/// attacker waits until every shop has been online since its first payment settled, which gives each
+/// a chance to learn of it.
+pub(crate) fn run(seed: u64, sync_minutes: u32) -> Result<Losses> {
     let parts = json!({
         "nodes": 2 + 2 * SHOPS, "gateways": 1, "banks": 1, "minutes": 60,
         "expiry_minutes": 1_440, "claim_minutes": 10_080, "scope_bits": 0, "heals": false,
         "radio": { "loss_percent": 0 }, "faults": {}, "adversaries": [], "ways": {},
     });
     let scenario = Scenario::of(seed, &Fixed { parts: Some(parts), ..Fixed::default() })?;
-    let mut world = World::scripted_with(seed, &scenario, releases)?;
+    let mut world = World::scripted(seed, &scenario)?;
     let (shop, copy) = (|at| FIRST_PAYEE + 1 + at, |at| FIRST_PAYEE + 1 + SHOPS + at);
     world.run_for(MINUTE_MS);
     world.withdraw_all_but(CHEAT, 0)?;
@@ -100,10 +99,9 @@ mod tests {
 
     #[test]
     fn shops_lacking_payers_history_accept_double_spends_only_briefly() {
-        assert_eq!(run(1, Releases::EARLIER, 30).unwrap(), Losses::default());
         // The first victim reports within 30 minutes, and all other shops get the proof within 30
         // more.
-        let accepted = run(1, Releases::CURRENT, 30).unwrap().accepted;
+        let accepted = run(1, 30).unwrap().accepted;
         assert!((1..=6).contains(&accepted), "{accepted}");
     }
 }

@@ -40,15 +40,12 @@ pub(super) enum Purpose {
     /// The decisions of a bank's operator, and whether the bank keeps a second copy of its deposits
     /// and holds.
     Operator(u32),
-    /// The share of nodes that run the earlier software release.
-    Releases,
-    /// Whether one node runs the earlier software release.
-    Release(u32),
     /// Whether phones are assigned to villages, which replicate only their own members' records.
     Villages,
 }
 
 impl Purpose {
+    /// Recorded seeds depend on these tags, so never renumber them.
     fn bytes(self) -> [u8; 5] {
         let (tag, number) = match self {
             Purpose::Mix => (0, 0),
@@ -65,8 +62,6 @@ impl Purpose {
             Purpose::Ways => (11, 0),
             Purpose::Cash(number) => (12, number),
             Purpose::Operator(number) => (13, number),
-            Purpose::Releases => (14, 0),
-            Purpose::Release(number) => (15, number),
             Purpose::Villages => (16, 0),
         };
         let [a, b, c, d] = u32::to_le_bytes(number);

@@ -140,7 +140,7 @@ impl World {
         let is_running = host.bank.is_some() && !host.is_stopped();
         let Some(at) = host.resumed_at.filter(|_| is_running) else { return };
         for site in 0..self.scenario.gateways {
-            if self.node(site).gateway_of == Some(bank) && !self.is_earlier_release(site) {
+            if self.node(site).gateway_of == Some(bank) {
                 self.control(site, Control::Restored { at });
             }
         }

@@ -2,7 +2,7 @@
 //! the random workload. It records when each node receives the items of interest.
 
 use super::people::PendingCommand;
-use super::releases::Releases;
+use super::roles::Replication;
 use super::scenario::Scenario;
 use super::world::{Phase, World};
 use anyhow::{Context, Result, ensure};
@@ -78,15 +78,15 @@ impl World {
     /// Builds the initial state for a scripted experiment: all phones are enrolled, with no links
     /// and no random workload.
     pub(super) fn scripted(seed: u64, scenario: &Scenario) -> Result<Self> {
-        Self::scripted_with(seed, scenario, Releases::CURRENT)
+        Self::scripted_with(seed, scenario, Replication::Everyone)
     }
 
     pub(super) fn scripted_with(
         seed: u64,
         scenario: &Scenario,
-        releases: Releases,
+        replication: Replication,
     ) -> Result<Self> {
-        let mut world = Self::with_releases(seed, scenario.clone(), None, releases)?;
+        let mut world = Self::with_replication(seed, scenario.clone(), None, replication)?;
         world.phase = Phase::Scripted;
         world.script = Some(ScriptState::default());
         Ok(world)

@@ -16,8 +16,8 @@ use super::people::{LIMIT, PendingCommand};
 use super::radio::RadioState;
 use super::random::{Purpose, derive_rng};
 use super::recorder::Recorder;
-use super::releases::Releases;
 use super::report::Counters;
+use super::roles::{Replication, control_at_start};
 use super::scenario::Scenario;
 use super::schedule::Schedule;
 use super::trace::Trace;
@@ -25,7 +25,7 @@ use super::ways::Connectivity;
 use super::world::{Node, Phase, World};
 use anyhow::{Context, Result};
 use hundi_engine::ask;
-use hundi_engine::{Command, Config, Control};
+use hundi_engine::{Command, Config};
 use hundi_journal::account::CustomerId;
 use hundi_journal::event::FORMAT;
 use hundi_journal::input::{Input, Operation, OperationKind};
@@ -45,15 +45,15 @@ const BROWSER_SCOPE_BITS: u8 = 64;
 impl World {
     /// Builds the initial state for a seed and scenario.
     pub(super) fn new(seed: u64, scenario: Scenario, canary: Option<Bug>) -> Result<Self> {
-        let releases = Releases::random(seed, &scenario);
-        Self::with_releases(seed, scenario, canary, releases)
+        let replication = Replication::random(seed, &scenario);
+        Self::with_replication(seed, scenario, canary, replication)
     }
 
-    pub(super) fn with_releases(
+    pub(super) fn with_replication(
         seed: u64,
         scenario: Scenario,
         canary: Option<Bug>,
-        releases: Releases,
+        replication: Replication,
     ) -> Result<Self> {
         let network = network(seed, scenario.banks);
         let movers = movers(seed, &scenario);
@@ -88,7 +88,7 @@ impl World {
             stopped: false,
         };
         for node in 0..count {
-            world.add_node(node, releases)?;
+            world.add_node(node, replication)?;
         }
         for number in 1..=world.scenario.banks {
             world.add_bank(BankNumber(number))?;
@@ -100,7 +100,7 @@ impl World {
         Ok(world)
     }
 
-    fn add_node(&mut self, node: u32, releases: Releases) -> Result<()> {
+    fn add_node(&mut self, node: u32, replication: Replication) -> Result<()> {
         let scenario = &self.scenario;
         let phone = node.checked_sub(scenario.gateways);
         let behind = scenario.gateways + scenario.nodes - 1 - node;
@@ -125,10 +125,8 @@ impl World {
             Device::new(self.seed, node, config, network, identity, Rc::clone(&self.verifier));
         let site = phone.is_none().then_some(node % u32::from(self.scenario.banks));
         let gateway_of = site.map(|bank| BankNumber(bank as u16 + 1));
-        device.at_start = releases.controls(self.seed, node, gateway_of);
-        let is_current = |_: &u32| device.at_start != Control::EarlierRelease;
-        device.village =
-            phone.filter(is_current).and_then(|it| releases.village(&self.scenario, it));
+        device.at_start = control_at_start(gateway_of);
+        device.village = phone.and_then(|it| replication.village(&self.scenario, it));
         device.sends_early = self.canary == Some(Bug::SendsBeforePersist);
         device.ignores_read_errors = self.canary == Some(Bug::IgnoresReadErrors);
         device.disk.loses_synced_writes = self.canary == Some(Bug::LyingDisk);

@@ -1,20 +1,18 @@
 //! Compares payees' losses in a simulated district when phones replicate only their own village's
-//! records, and when they replicate all records.
+//! records, and when they replicate all that their neighbours hold.
 
 use crate::bench::releases::summarise;
 use crate::sim::district::{VILLAGES, run_day, run_travelling_cheat};
-use crate::sim::releases::{PayeeOutcomes, Releases};
+use crate::sim::outcomes::PayeeOutcomes;
+use crate::sim::roles::Replication;
 use crate::town::expect::Expectations;
 use crate::town::process::check_interrupted;
 use crate::town::progress::Progress;
 use anyhow::{Context, Result};
 use serde_json::{Value, json};
 
-const MIXES: [(&str, Releases); 3] = [
-    ("full_replication", Releases::EARLIER),
-    ("villages_on_mixed_releases", Releases::MIXED.with_villages()),
-    ("villages", Releases::CURRENT.with_villages()),
-];
+const CASES: [(&str, Replication); 2] =
+    [("full_replication", Replication::Everyone), ("villages", Replication::Village)];
 const SEEDS: u64 = 2;
 /// Number of villages with which a passing traveller's phone syncs while the double spender moves
 /// on to the next village.
@@ -22,14 +20,14 @@ const STOPS: u32 = 2;
 
 pub(super) fn run(progress: &Progress, expectations: &mut Expectations) -> Result<Value> {
     let mut facts = json!({ "seeds": SEEDS });
-    for (name, releases) in MIXES {
+    for (name, replication) in CASES {
         progress.say(&format!("district: {name}"));
         let (mut outcomes, mut accepted, mut lost) = (PayeeOutcomes::default(), 0, 0);
         for seed in 1..=SEEDS {
             check_interrupted()?;
-            run_day(seed, releases, &mut outcomes)
+            run_day(seed, replication, &mut outcomes)
                 .with_context(|| format!("{name}, seed {seed}"))?;
-            let losses = run_travelling_cheat(seed, releases, STOPS)?;
+            let losses = run_travelling_cheat(seed, replication, STOPS)?;
             (accepted, lost) = (accepted + losses.accepted, lost + losses.lost);
         }
         let missing = outcomes.payments - outcomes.seconds_to_bank.len() as u64;

@@ -120,13 +120,12 @@ impl World {
     }
 
     /// Returns the node's convergence group: honest nodes in the same group must converge.
-    /// Each bank's filtering gateways form their own group, because they send phones and other
+    /// Each bank's gateways form their own group, because they send phones and other
     /// banks only relevant records. So does each village.
     pub(in super::super) fn component(&self, node: u32) -> u32 {
-        let is_filtered = (0..self.scenario.gateways).any(|site| self.filters(site));
         let at = &self.nodes[node as usize];
         let village = at.device.village.map(|village| u32::from(self.scenario.banks) + village);
-        village.or(at.gateway_of.filter(|_| is_filtered)).map_or(0, |group| 1 + group)
+        village.or(at.gateway_of).map_or(0, |group| 1 + group)
     }
 
     /// Returns the honest nodes, grouped by convergence group.
@@ -153,7 +152,7 @@ impl World {
         }
         let payments = self.truth.payments.iter();
         let mut open = payments.filter_map(|(id, known)| {
-            self.unsettled(id, known, false, |node| !self.learns_only_from_bank(node, known))
+            self.unsettled(id, known, false, |_| !self.learns_only_from_bank(known))
         });
         open.next()
     }
@@ -283,13 +282,9 @@ impl World {
     }
 
     /// Whether a node can learn a payment's outcome only by syncing directly with its bank, which a
-    /// later phase checks. After the claim deadline, a phone that replicates only some authors
-    /// stores nothing about the payer, and a gateway that filters records sends relays no outcome.
-    fn learns_only_from_bank(&self, node: u32, known: &ObservedPayment) -> bool {
-        let engine = self.nodes[node as usize].device.engine.as_ref();
-        let is_cut_off = engine.is_some_and(|it| it.replica().is_outside(&known.author))
-            || (0..self.scenario.gateways).any(|site| self.filters(site));
-        self.scenario.visits && self.claims_are_over(known) && is_cut_off
+    /// later phase checks. After the claim deadline, a gateway sends relays no outcome.
+    fn learns_only_from_bank(&self, known: &ObservedPayment) -> bool {
+        self.scenario.visits && self.claims_are_over(known)
     }
 
     /// Checks that an honest payer's payment is settled or owed (invariant I2), and that each party
