@@ -22,6 +22,7 @@ pub mod figures;
 pub mod group;
 pub mod growth;
 pub mod http;
+pub mod limits;
 pub mod measure;
 pub mod mesh;
 pub mod phone;

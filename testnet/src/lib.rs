@@ -1,9 +1,9 @@
-//! Test infrastructure: simulation, fault injection and benchmarks.
+//! Test infrastructure: fault injection and benchmarks. The simulator is [`hundi_sim`].
 //!
-//! - [`sim`] runs devices and banks deterministically on virtual time, and checks every step.
 //! - [`faults`] kills real processes and simulates power cuts on their disks.
 //! - [`harness`] drives the web pages in real browsers.
 //! - [`ble`] tests Bluetooth in a virtual machine.
+//! - [`risk`] measures scored limits and fraud rules.
 //! - [`sync_peer`] is a reference peer for testing other implementations of the sync protocol.
 //!
 //! The benchmarks are run with `hundi-testnet bench`, and have no documented Rust API.
@@ -15,7 +15,7 @@ pub mod ble;
 pub mod faults;
 pub mod harness;
 pub mod heap;
-pub mod sim;
+pub mod risk;
 pub mod sync_peer;
 
 pub use hundi_town::{demo, page, playground, town};

@@ -14,13 +14,11 @@ use hundi_testnet::faults::chaos::{self, Until};
 use hundi_testnet::faults::power_cut::writer::{Hold, WriterOptions, write_until_stopped};
 use hundi_testnet::faults::power_cut::{self, StoreKind};
 use hundi_testnet::heap::PeakAlloc;
-use hundi_testnet::sim::command::{SimArgs, SimError, follow, sim};
-use hundi_testnet::sim::limits::weeks;
-use hundi_testnet::sim::{fraud, risk};
+use hundi_testnet::risk::{fraud, scored_limits};
 use hundi_testnet::sync_peer;
 use hundi_testnet::town::report::Report;
 use hundi_town::command::{
-    self as watched, EXIT_INTERRUPTED, EXIT_LACKS, EXIT_NOT_HELD, EXIT_USAGE, finish, lacks,
+    self as watched, EXIT_LACKS, EXIT_NOT_HELD, EXIT_USAGE, finish, lacks,
     listen_for_interrupts,
 };
 use std::path::{Path, PathBuf};
@@ -71,8 +69,8 @@ enum Command {
     /// Write to a store until stopped (used by `power-cut`).
     #[command(hide = true)]
     StoreWriter(StoreWriterArgs),
-    /// Run the deterministic simulator with fault injection.
-    Sim(SimArgs),
+    #[command(flatten)]
+    Sim(hundi_sim::command::Command),
     /// Simulate how long customers go without an offline spending limit.
     ///
     /// Runs devices and a bank for three weeks of virtual time, and compares ways of reaching the
@@ -268,11 +266,11 @@ const GROUPS: &help::Groups = &[
 fn main() -> ExitCode {
     let matches = help::grouped(Arguments::command(), GROUPS).get_matches();
     let command = Arguments::from_arg_matches(&matches).unwrap_or_else(|it| it.exit()).command;
-    // `Watched` and `Network` commands handle signals themselves. `SyncPeer` and `StoreWriter` have
-    // nothing to clean up on an interrupt.
+    // `Watched` and `Network` commands handle signals themselves. `Sim`, `SyncPeer` and
+    // `StoreWriter` have nothing to clean up on an interrupt.
     if !matches!(
         command,
-        Command::Watched(_) | Command::Network(_) | Command::SyncPeer | Command::StoreWriter(_)
+        Command::Watched(_) | Command::Network(_) | Command::Sim(_) | Command::SyncPeer | Command::StoreWriter(_)
     ) && let Err(error) = listen_for_interrupts()
     {
         eprintln!("hundi-testnet: cannot wait for signals: {error}");
@@ -323,8 +321,8 @@ fn main() -> ExitCode {
         Command::Chaos(args) => chaos(&args),
         Command::PowerCut(args) => power_cut(&args),
         Command::StoreWriter(args) => store_writer(args),
-        Command::Sim(args) => simulate(&args),
-        Command::Limits(args) => finish(args.json, weeks(args.seeds)),
+        Command::Sim(command) => command.run(),
+        Command::Limits(args) => finish(args.json, bench::limits::weeks(args.seeds)),
         Command::Risk(args) => finish(args.json, measure_risk(&args)),
         Command::SyncPeer => sync_peer(),
     }
@@ -337,7 +335,7 @@ fn measure_risk(args: &RiskArgs) -> anyhow::Result<Report> {
     if args.fraud_only {
         return fraud::measure(Report::default());
     }
-    fraud::measure(risk::compare(args.people, args.seed, args.cases.as_deref())?)
+    fraud::measure(scored_limits::compare(args.people, args.seed, args.cases.as_deref())?)
 }
 
 fn chaos(args: &ChaosArgs) -> ExitCode {
@@ -373,30 +371,6 @@ fn finish_bench(done: anyhow::Result<Report>, output: &OutputArgs) -> ExitCode {
         Ok(report)
     });
     finish(output.json, written)
-}
-
-fn simulate(args: &SimArgs) -> ExitCode {
-    let outcome = match follow(args) {
-        None => sim(args).map(|outcome| {
-            let text = if args.json { outcome.to_json().to_string() } else { outcome.to_string() };
-            (text, outcome.held())
-        }),
-        Some(followed) => followed.map(|(value, same)| (format!("{value:#}"), same)),
-    };
-    match outcome {
-        Ok((text, held)) => {
-            println!("{text}");
-            if held { ExitCode::SUCCESS } else { ExitCode::from(EXIT_NOT_HELD) }
-        }
-        Err(error) => {
-            eprintln!("hundi-testnet: {error}");
-            ExitCode::from(match error {
-                SimError::Usage(_) => EXIT_USAGE,
-                SimError::Failed(_) => EXIT_LACKS,
-                SimError::Interrupted => EXIT_INTERRUPTED,
-            })
-        }
-    }
 }
 
 fn sync_peer() -> ExitCode {

@@ -15,6 +15,19 @@ const GATEWAY: &str = "hundi-gateway";
 const TOWN: &str = "hundi-town";
 /// Name of the binary that implements every `hundi-testnet` command.
 const JUDGES: &str = "hundi-judges";
+/// Name of the simulator's package and binary.
+const SIM: &str = "hundi-sim";
+/// The Cargo profile that optimises the simulator and keeps its assertions.
+const SIM_PROFILE: &str = "sim";
+
+/// Exit code when one of a run's checks has failed.
+pub const EXIT_NOT_HELD: u8 = 1;
+/// Exit code for a usage error.
+pub const EXIT_USAGE: u8 = 2;
+/// Exit code for a missing prerequisite, or another error that prevented the run.
+pub const EXIT_LACKS: u8 = 3;
+/// Exit code after an interrupt, following the shell convention of 128 + SIGINT.
+pub const EXIT_INTERRUPTED: u8 = 130;
 
 /// The commands that control a network started by `up`.
 #[rustfmt::skip]
@@ -102,6 +115,14 @@ pub fn known_by(command: &OsStr) -> (&'static str, &'static [&'static str]) {
 /// # Errors
 /// See [`FindError`].
 pub fn judge_of(command: &OsStr) -> Result<PathBuf, FindError> {
+    // Without Cargo, an optimised simulator could be older than the other binaries, so
+    // `hundi-judges` runs the same code.
+    if let Some(cargo) = cargo().filter(|_| command == "sim") {
+        let dir = own_dir()?.with_file_name(SIM_PROFILE);
+        // Only its own package, so that nothing else is optimised.
+        build(&cargo, &dir, &["--package", SIM], &[SIM])?;
+        return binary_in(&dir, SIM);
+    }
     let (judge, starts) = known_by(command);
     build_if_under_cargo(&[&[judge], starts].concat())?;
     sibling_binary(judge)
@@ -116,8 +137,15 @@ pub fn judges() -> Result<PathBuf, FindError> {
 }
 
 fn sibling_binary(name: &str) -> Result<PathBuf, FindError> {
-    let here = std::env::current_exe().map_err(FindError::Here)?;
-    let path = binaries_dir(&here).join(format!("{name}{}", std::env::consts::EXE_SUFFIX));
+    binary_in(&own_dir()?, name)
+}
+
+fn own_dir() -> Result<PathBuf, FindError> {
+    Ok(binaries_dir(&std::env::current_exe().map_err(FindError::Here)?))
+}
+
+fn binary_in(dir: &Path, name: &str) -> Result<PathBuf, FindError> {
+    let path = dir.join(format!("{name}{}", std::env::consts::EXE_SUFFIX));
     if path.is_file() { Ok(path) } else { Err(FindError::Missing(path)) }
 }
 
@@ -127,8 +155,7 @@ fn sibling_binary(name: &str) -> Result<PathBuf, FindError> {
 /// # Errors
 /// Fails if the current executable cannot be located.
 pub fn page() -> Result<PathBuf, FindError> {
-    let here = std::env::current_exe().map_err(FindError::Here)?;
-    Ok(binaries_dir(&here).join("page"))
+    Ok(own_dir()?.join("page"))
 }
 
 /// Returns the directory of test-only tools.
@@ -161,15 +188,23 @@ fn binaries_dir(executable: &Path) -> PathBuf {
     }
 }
 
+/// Returns the Cargo that started this executable, unless the test runner has built the binaries:
+/// otherwise every test would start Cargo.
+fn cargo() -> Option<OsString> {
+    std::env::var_os("CARGO").filter(|_| std::env::var_os("HUNDI_PROGRAMS_BUILT").is_none())
+}
+
 /// When run under Cargo, builds `programs` with this executable's profile and target directory.
-/// Cargo's progress goes to standard error.
 fn build_if_under_cargo(programs: &[&str]) -> Result<(), FindError> {
-    // Skip the build if the test runner has done it, or every test would start Cargo.
-    let cargo =
-        std::env::var_os("CARGO").filter(|_| std::env::var_os("HUNDI_PROGRAMS_BUILT").is_none());
-    let Some(cargo) = cargo else { return Ok(()) };
-    let here = std::env::current_exe().map_err(FindError::Here)?;
-    let mut building = build_command(&cargo, &binaries_dir(&here), programs);
+    // Select the whole workspace: a subset would resolve different features and trigger
+    // recompilation.
+    cargo().map_or(Ok(()), |cargo| build(&cargo, &own_dir()?, &["--workspace"], programs))
+}
+
+/// Builds `programs` into `dir`, whose name is that of the profile. Cargo's progress goes to
+/// standard error.
+fn build(cargo: &OsStr, dir: &Path, packages: &[&str], programs: &[&str]) -> Result<(), FindError> {
+    let mut building = build_command(cargo, dir, packages, programs);
     remove_package_variables(&mut building, std::env::vars_os().map(|(name, _)| name));
     match building.stdin(Stdio::null()).stdout(Stdio::null()).status() {
         Ok(status) if status.success() => Ok(()),
@@ -180,11 +215,9 @@ fn build_if_under_cargo(programs: &[&str]) -> Result<(), FindError> {
     }
 }
 
-fn build_command(cargo: &OsStr, dir: &Path, programs: &[&str]) -> Command {
+fn build_command(cargo: &OsStr, dir: &Path, packages: &[&str], programs: &[&str]) -> Command {
     let mut command = Command::new(cargo);
-    // Select the whole workspace: a subset would resolve different features and trigger
-    // recompilation.
-    command.args(["build", "--workspace", "--manifest-path"]);
+    command.arg("build").args(packages).arg("--manifest-path");
     command.arg(Path::new(env!("CARGO_MANIFEST_DIR")).join("Cargo.toml"));
     command.args(programs.iter().flat_map(|name| ["--bin", name]));
     if let Some(target) = dir.parent() {

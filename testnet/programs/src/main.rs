@@ -1,11 +1,10 @@
 //! The `hundi-testnet` launcher: executes `hundi-town` for the commands that it implements, and
-//! `hundi-judges` for everything else, including help.
+//! `hundi-judges` for everything else, including help. Under Cargo, `sim` runs an optimised
+//! `hundi-sim`.
 
+use hundi_programs::EXIT_LACKS;
 use std::os::unix::process::CommandExt;
 use std::process::{Command, ExitCode};
-
-/// Exit code for a missing prerequisite. The binaries that this launcher runs use the same code.
-const EXIT_LACKS: u8 = 3;
 
 fn main() -> ExitCode {
     let arguments: Vec<_> = std::env::args_os().skip(1).collect();

@@ -3,8 +3,8 @@
 
 use super::OutputArgs;
 use super::drawing::{self, Panel, Scale};
-use crate::sim::couriers::{self, Days, Setting};
-use crate::sim::ways::Village;
+use hundi_sim::couriers::{self, Days, Setting};
+use hundi_sim::ways::Village;
 use crate::town::expect::Expectations;
 use crate::town::process::check_interrupted;
 use crate::town::progress::Progress;

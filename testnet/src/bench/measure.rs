@@ -6,28 +6,13 @@
 use crate::heap::PeakAlloc;
 use hundi_ledger::id::{Hash, Signature};
 use hundi_ledger::sign::{SecretKey, verify};
-use rustix::time::{ClockId, clock_gettime};
+
+pub use hundi_sim::cpu_time::{process_ns, thread_ns};
 
 /// Size of each message's length prefix, in bytes.
 pub const LENGTH_BYTES: u64 = 2;
 /// Number of signatures verified to calibrate the machine's speed.
 const CALIBRATION_SIGNATURES: usize = 4_000;
-
-/// Returns the CPU time used by this thread, in nanoseconds.
-pub fn thread_ns() -> u64 {
-    clock_ns(ClockId::ThreadCPUTime)
-}
-
-/// Returns the CPU time used by all threads of this process, in nanoseconds.
-pub fn process_ns() -> u64 {
-    clock_ns(ClockId::ProcessCPUTime)
-}
-
-fn clock_ns(clock: ClockId) -> u64 {
-    let time = clock_gettime(clock);
-    let seconds = u64::try_from(time.tv_sec).unwrap_or(0);
-    seconds * 1_000_000_000 + u64::try_from(time.tv_nsec).unwrap_or(0)
-}
 
 /// Measures unbatched signature verifications per second of thread CPU time, as a baseline for the
 /// machine's current speed.

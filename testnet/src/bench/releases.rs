@@ -1,10 +1,10 @@
 //! Measures payees' losses and settlement times on the current release, whose gateways send each
 //! phone only the records that concern it.
 
-use crate::sim::adversary::Kind as Adversary;
-use crate::sim::late_equivocation;
-use crate::sim::outcomes::{self, PayeeOutcomes};
-use crate::sim::scenario::{Fixed, Scenario};
+use hundi_sim::adversary::Kind as Adversary;
+use hundi_sim::late_equivocation;
+use hundi_sim::outcomes::{self, PayeeOutcomes};
+use hundi_sim::scenario::{Fixed, Scenario};
 use crate::town::expect::Expectations;
 use crate::town::process::check_interrupted;
 use crate::town::progress::Progress;

@@ -8,9 +8,9 @@ mod report;
 pub use figures::{Reach, Row};
 
 use super::OutputArgs;
-use crate::sim::graph::Shape;
-use crate::sim::partitions::{self, Loss, Pattern};
-use crate::sim::spread::{self, Links, Setting, Spread};
+use hundi_sim::graph::Shape;
+use hundi_sim::partitions::{self, Loss, Pattern};
+use hundi_sim::spread::{self, Links, Setting, Spread};
 use crate::town::process::check_interrupted;
 use crate::town::progress::Progress;
 use crate::town::report::Report;

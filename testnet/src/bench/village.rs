@@ -8,10 +8,10 @@ pub use report::Row;
 use super::OutputArgs;
 use super::measure::verifications_per_s;
 use crate::heap::PeakAlloc;
-use crate::sim;
-use crate::sim::adversary::Kind as Adversary;
-use crate::sim::fault::Kind as Fault;
-use crate::sim::scenario::{Fixed, Scenario};
+
+use hundi_sim::adversary::Kind as Adversary;
+use hundi_sim::fault::Kind as Fault;
+use hundi_sim::scenario::{Fixed, Scenario};
 use crate::town::process::check_interrupted;
 use crate::town::progress::Progress;
 use crate::town::report::Report;
@@ -78,7 +78,7 @@ fn measure(seed: u64, nodes: u32, minutes: u32) -> Result<Row> {
     let scenario = scenario(seed, nodes, minutes)?;
     PeakAlloc.reset_peak_usage();
     let before = verifications_per_s();
-    let (run, cost) = sim::run_measured(seed, &scenario)?;
+    let (run, cost) = hundi_sim::run_measured(seed, &scenario)?;
     let peak_bytes = PeakAlloc.peak_usage() as u64;
     let speed = u64::midpoint(before, verifications_per_s());
     Ok(Row::new(&run, &cost, peak_bytes, speed))

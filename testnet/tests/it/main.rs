@@ -1,11 +1,10 @@
-//! Integration tests for the whole system: the simulator, benchmarks and sync sessions; the wallet,
+//! Integration tests for the whole system: benchmarks and sync sessions; the wallet,
 //! customer portal and back office in real browsers; and networks of real processes under faults,
 //! on PostgreSQL and with earlier releases.
 #![allow(clippy::unwrap_used, missing_docs)]
 
 mod accessibility;
 mod ageing;
-mod audit;
 mod back_office;
 mod bench;
 mod chaos;
@@ -31,9 +30,7 @@ mod receiver;
 mod released;
 mod restored;
 mod routes;
-mod seeds;
 mod settle;
-mod sim;
 mod spread;
 mod sync_peer;
 mod terminal;

@@ -1,11 +1,11 @@
 //! Runs the benchmarks' simulations at small sizes: gossip reaches every node, couriers keep a
-//! village paying, double-spend losses stay within bounds, and groups converge.
+//! village paying, and double-spend losses stay within bounds.
 
-use hundi_testnet::sim::graph::Shape;
-use hundi_testnet::sim::partitions::{self, Pattern};
-use hundi_testnet::sim::spread::{self, Links, Setting};
-use hundi_testnet::sim::ways::Village;
-use hundi_testnet::sim::{couriers, groups};
+use hundi_sim::graph::Shape;
+use hundi_sim::partitions::{self, Pattern};
+use hundi_sim::spread::{self, Links, Setting};
+use hundi_sim::ways::Village;
+use hundi_sim::couriers;
 use serde_json::Value;
 use std::process::Command;
 
@@ -105,12 +105,4 @@ fn propagation_bench_writes_report_and_plot() {
     assert_eq!(report["losses"].as_array().unwrap().len(), 4);
     assert!(std::fs::read_to_string(&plot).unwrap().contains("<polyline"));
     assert!(std::fs::read_to_string(&page).unwrap().contains("](spread.svg)"));
-}
-
-#[test]
-#[ignore = "long: simulated groups"]
-fn simulated_split_bills_are_paid_once_or_refunded() {
-    let outcomes: Vec<_> = (1..=6).map(|seed| groups::run(seed).unwrap()).collect();
-    println!("{outcomes:?}");
-    assert!(outcomes.iter().any(|it| it.paid > 0 && it.returned > 0 && it.disputed > 0));
 }

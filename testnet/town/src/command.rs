@@ -16,14 +16,7 @@ use std::path::PathBuf;
 use std::process::ExitCode;
 use tokio::signal::unix::{SignalKind, signal};
 
-/// Exit code when one of a run's checks has failed.
-pub const EXIT_NOT_HELD: u8 = 1;
-/// Exit code for a usage error.
-pub const EXIT_USAGE: u8 = 2;
-/// Exit code for a missing prerequisite, or another error that prevented the run.
-pub const EXIT_LACKS: u8 = 3;
-/// Exit code after an interrupt, following the shell convention of 128 + SIGINT.
-pub const EXIT_INTERRUPTED: u8 = 130;
+pub use hundi_programs::{EXIT_INTERRUPTED, EXIT_LACKS, EXIT_NOT_HELD, EXIT_USAGE};
 
 /// The commands of `hundi-town`. Keep in sync with `hundi_programs::known_by`.
 #[derive(Debug, Subcommand)]

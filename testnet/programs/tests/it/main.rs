@@ -10,9 +10,11 @@ use std::process::Command;
 // would keep the stub from executing.
 #[test]
 fn launcher_forwards_arguments_and_exit_status() {
-    let dir = Path::new(env!("CARGO_TARGET_TMPDIR")).join("programs");
-    let _old = fs::remove_dir_all(&dir);
+    let target = Path::new(env!("CARGO_TARGET_TMPDIR")).join("programs");
+    let _old = fs::remove_dir_all(&target);
+    let dir = target.join("debug");
     fs::create_dir_all(&dir).unwrap();
+    fs::create_dir_all(target.join("sim")).unwrap();
     fs::copy(env!("CARGO_BIN_EXE_hundi-testnet"), dir.join("hundi-testnet")).unwrap();
     // Run the launcher as a user would, outside Cargo.
     let launch = |arguments: &[&str]| {
@@ -26,8 +28,8 @@ fn launcher_forwards_arguments_and_exit_status() {
     assert_eq!(status, Some(3));
     assert!(said.contains("hundi-town is missing: build it with `cargo build"), "{said}");
 
-    for name in ["hundi-town", "hundi-judges"] {
-        let program = dir.join(name);
+    for name in ["debug/hundi-town", "debug/hundi-judges", "sim/hundi-sim"] {
+        let program = target.join(name);
         fs::write(&program, "#!/bin/sh\necho \"${0##*/}\" $# \"$@\"\nexit 7\n").unwrap();
         fs::set_permissions(&program, Permissions::from_mode(0o755)).unwrap();
     }
@@ -39,4 +41,16 @@ fn launcher_forwards_arguments_and_exit_status() {
     // Help goes to `hundi-judges`, which lists every command.
     assert_prints(&["--help"], "hundi-judges 1 --help");
     assert_prints(&[], "hundi-judges 0");
+
+    // Under Cargo, `sim` builds only the simulator, in its own profile, and runs that.
+    let cargo = target.join("cargo");
+    fs::write(&cargo, "#!/bin/sh\necho \"$@\" >&2\n").unwrap();
+    fs::set_permissions(&cargo, Permissions::from_mode(0o755)).unwrap();
+    let mut command = Command::new(dir.join("hundi-testnet"));
+    command.args(["sim", "--runs=2"]).env("CARGO", cargo).env_remove("HUNDI_PROGRAMS_BUILT");
+    let output = command.output().unwrap();
+    assert_eq!(output.stdout, b"hundi-sim 2 sim --runs=2\n");
+    let built = String::from_utf8(output.stderr).unwrap();
+    assert!(built.starts_with("build --package hundi-sim "), "{built}");
+    assert!(built.ends_with(" --profile sim\n"), "{built}");
 }

@@ -2,9 +2,9 @@
 //! records, and when they replicate all that their neighbours hold.
 
 use crate::bench::releases::summarise;
-use crate::sim::district::{VILLAGES, run_day, run_travelling_cheat};
-use crate::sim::outcomes::PayeeOutcomes;
-use crate::sim::roles::Replication;
+use hundi_sim::district::{VILLAGES, run_day, run_travelling_cheat};
+use hundi_sim::outcomes::PayeeOutcomes;
+use hundi_sim::roles::Replication;
 use crate::town::expect::Expectations;
 use crate::town::process::check_interrupted;
 use crate::town::progress::Progress;

@@ -1,7 +1,7 @@
 //! Aggregates propagation times and traffic for one network configuration over all seeds.
 
 use crate::bench::measure::Spread as Percentiles;
-use crate::sim::spread::{Links, Setting, Spread, Traffic, Wave};
+use hundi_sim::spread::{Links, Setting, Spread, Traffic, Wave};
 use serde::Serialize;
 
 /// Percentages of all nodes for which the time until a record reaches them is reported.

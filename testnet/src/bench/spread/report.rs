@@ -2,9 +2,9 @@
 
 use super::figures::{Reach, Row};
 use crate::bench::drawing::{self, Line, Panel, Scale};
-use crate::sim::graph::Shape;
-use crate::sim::partitions::{Loss, Pattern};
-use crate::sim::spread::Links;
+use hundi_sim::graph::Shape;
+use hundi_sim::partitions::{Loss, Pattern};
+use hundi_sim::spread::Links;
 use crate::town::expect::Expectations;
 use crate::town::report::{Report, Table};
 use serde_json::json;

@@ -1,7 +1,7 @@
 //! Results and targets of the simulator cost benchmark.
 
 use crate::bench::drawing::{self, Panel, Scale};
-use crate::sim::{Cost, Run};
+use hundi_sim::{Cost, Run};
 use crate::town::expect::Expectations;
 use crate::town::report::{Report, Table};
 use serde::Serialize;

@@ -1,14 +1,14 @@
 //! Tests the simulator: invariants hold in small random scenarios, runs are deterministic and
 //! replayable, and each injected bug is caught by its invariant checker.
 
-use hundi_testnet::sim::adversary::Kind as Adversary;
-use hundi_testnet::sim::canary::Bug;
-use hundi_testnet::sim::fault::Kind as Fault;
-use hundi_testnet::sim::replay::{record, replay};
-use hundi_testnet::sim::report::Counters;
-use hundi_testnet::sim::scenario::{Fixed, Scenario};
-use hundi_testnet::sim::shrink::shrink;
-use hundi_testnet::sim::{Invariant, run};
+use hundi_sim::adversary::Kind as Adversary;
+use hundi_sim::canary::Bug;
+use hundi_sim::fault::Kind as Fault;
+use hundi_sim::replay::{record, replay};
+use hundi_sim::report::Counters;
+use hundi_sim::scenario::{Fixed, Scenario};
+use hundi_sim::shrink::shrink;
+use hundi_sim::{Invariant, run};
 use serde_json::{Value, json};
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -269,7 +269,7 @@ fn shrinking_minimises_failing_scenario() {
 
 #[test]
 fn documented_scenario_is_valid_and_complete() {
-    let page = include_str!("../../../docs/internals/simulator.md");
+    let page = include_str!("../../../../docs/internals/simulator.md");
     let block = page.split("```json\n").nth(1).unwrap().split("```").next().unwrap();
     let parts: Value = serde_json::from_str(block).unwrap();
     let given = scenario(1, parts.clone());
@@ -277,19 +277,4 @@ fn documented_scenario_is_valid_and_complete() {
     assert_eq!(whole, parts, "the page shows every part");
     let unknown = Fixed { parts: Some(json!({ "phones": 3 })), ..Fixed::default() };
     assert!(Scenario::of(1, &unknown).is_err());
-}
-
-#[test]
-#[ignore = "long: a simulated town"]
-fn risk_based_limits_cut_losses_but_refuse_more_payments() {
-    use hundi_testnet::sim::risk::{Limits, live};
-    let card = hundi_risk::card::Card::usual();
-    let [high, scored] =
-        [Limits::ByHand(5_000), Limits::ByScore(&card)].map(|it| live(24, 2, it).unwrap().0);
-    // Each double spender pays four shops, and the reserve covers only one of them.
-    assert!(high.cheats > 0 && high.lost == high.cheats * 3 * 5_000, "{high:?}");
-    assert!(
-        scored.lost < high.lost && scored.refused > high.refused && scored.wanted == high.wanted,
-        "{scored:?}"
-    );
 }

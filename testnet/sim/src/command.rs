@@ -10,16 +10,53 @@ use super::report::Counters;
 use super::scenario::{Fixed, Scenario};
 use super::shrink::shrink;
 use super::{Run, run_with_payments};
-use crate::bench::measure::thread_ns;
-use crate::town::process::check_interrupted;
+use super::cpu_time::thread_ns;
 use anyhow::{Context, Result};
-use clap::Args;
+use clap::{Args, Subcommand};
 use data_encoding::HEXLOWER;
+use hundi_programs::{EXIT_LACKS, EXIT_NOT_HELD, EXIT_USAGE};
 use serde_json::{Value, json};
 use std::fmt;
 use std::fs::File;
+use std::io::Write;
 use std::path::{Path, PathBuf};
+use std::process::ExitCode;
 use std::time::Duration;
+
+/// The simulator's command of `hundi-testnet`.
+#[derive(Debug, Subcommand)]
+pub enum Command {
+    /// Run the deterministic simulator with fault injection.
+    Sim(SimArgs),
+}
+
+impl Command {
+    /// Runs the command and prints its result. It has nothing to clean up, so signals need no
+    /// handler.
+    pub fn run(self) -> ExitCode {
+        let Self::Sim(args) = &self;
+    let outcome = match follow(args) {
+        None => sim(args).map(|outcome| {
+            let text = if args.json { outcome.to_json().to_string() } else { outcome.to_string() };
+            (text, outcome.held())
+        }),
+        Some(followed) => followed.map(|(value, same)| (format!("{value:#}"), same)),
+    };
+    match outcome {
+        Ok((text, held)) => {
+            println!("{text}");
+            if held { ExitCode::SUCCESS } else { ExitCode::from(EXIT_NOT_HELD) }
+        }
+        Err(error) => {
+            eprintln!("hundi-testnet: {error}");
+            ExitCode::from(match error {
+                SimError::Usage(_) => EXIT_USAGE,
+                SimError::Failed(_) => EXIT_LACKS,
+            })
+        }
+    }
+}
+}
 
 /// Options of the simulator.
 #[derive(Clone, Debug, Args)]
@@ -50,15 +87,14 @@ pub struct SimArgs {
     scenario: Option<String>,
     /// Print exactly one JSON object on standard output instead of a summary.
     #[arg(long)]
-    pub json: bool,
+    json: bool,
     /// Write one row for each payment of every seed to this CSV file.
     #[arg(long, value_name = "FILE", conflicts_with = "replay")]
     csv: Option<PathBuf>,
     /// Report a failing seed without shrinking its scenario.
     #[arg(long)]
     no_shrink: bool,
-    /// Inject a deliberate bug, to test the checkers. Requires a build with the `canary` feature.
-    #[cfg(feature = "canary")]
+    /// Inject a deliberate bug, to test the checkers.
     #[arg(long, value_name = "BUG", value_enum)]
     canary: Option<Bug>,
     /// Run one seed and write every event, with the trace digest after it, to this file.
@@ -76,16 +112,6 @@ pub struct SimArgs {
 }
 
 impl SimArgs {
-    #[cfg(feature = "canary")]
-    fn canary(&self) -> Option<Bug> {
-        self.canary
-    }
-
-    #[cfg(not(feature = "canary"))]
-    fn canary(&self) -> Option<Bug> {
-        None
-    }
-
     fn first_seed(&self) -> u64 {
         self.seed_of.as_deref().map_or(self.seed, seed_of)
     }
@@ -108,33 +134,30 @@ fn read_scenario_json(text: &str) -> Result<Value> {
 /// The file that `--csv` names.
 struct PaymentsFile<'a> {
     path: &'a Path,
-    writer: csv::Writer<File>,
+    file: File,
 }
 
 impl<'a> PaymentsFile<'a> {
     /// Creates the file with its header, which a run without payments also needs.
     fn create(path: &'a Path) -> Result<Self> {
         let failed = || format!("cannot write {}", path.display());
-        let file = File::create(path).with_context(failed)?;
-        let mut writer = csv::WriterBuilder::new().has_headers(false).from_writer(file);
-        writer.write_record(COLUMNS).with_context(failed)?;
-        Ok(Self { path, writer })
+        let mut file = File::create(path).with_context(failed)?;
+        writeln!(file, "{}", COLUMNS.join(",")).with_context(failed)?;
+        Ok(Self { path, file })
     }
 
-    /// Appends one run and flushes it, so that an interrupted command leaves whole runs.
+    /// Appends one run in a single write, so that an interrupted command leaves whole runs.
     fn append(&mut self, rows: &[Row]) -> Result<()> {
-        let path = self.path;
-        let failed = || format!("cannot write {}", path.display());
-        for row in rows {
-            self.writer.serialize(row).with_context(failed)?;
-        }
-        self.writer.flush().with_context(failed)
+        let mut writer = csv::WriterBuilder::new().has_headers(false).from_writer(Vec::new());
+        rows.iter().try_for_each(|row| writer.serialize(row))?;
+        let written = self.file.write_all(&writer.into_inner()?);
+        written.with_context(|| format!("cannot write {}", self.path.display()))
     }
 }
 
 /// Aggregated results of a set of runs.
 #[derive(Debug, Default)]
-pub struct Outcome {
+struct Outcome {
     runs: u64,
     failed: Vec<Run>,
     counters: Counters,
@@ -148,23 +171,20 @@ pub struct Outcome {
 
 /// The reason why the command could not complete.
 #[derive(Debug, thiserror::Error)]
-pub enum SimError {
+enum SimError {
     /// The options do not describe a valid scenario.
     #[error("{0:#}")]
     Usage(anyhow::Error),
     /// The simulator itself failed.
     #[error("{0:#}")]
     Failed(anyhow::Error),
-    /// The user interrupted the command.
-    #[error("interrupted")]
-    Interrupted,
 }
 
 /// Runs the requested seeds, printing progress to standard error.
 ///
 /// # Errors
 /// See [`SimError`]. Invariant violations are reported in the [`Outcome`] instead.
-pub fn sim(args: &SimArgs) -> Result<Outcome, SimError> {
+fn sim(args: &SimArgs) -> Result<Outcome, SimError> {
     let fixed = args.overrides().map_err(SimError::Usage)?;
     let file = args.csv.as_deref().map(PaymentsFile::create).transpose();
     let mut file = file.map_err(SimError::Usage)?;
@@ -177,7 +197,6 @@ pub fn sim(args: &SimArgs) -> Result<Outcome, SimError> {
         Ok((made, thread_ns().saturating_sub(from)))
     };
     run_seeds_in_order(first..first.saturating_add(args.runs), args.jobs, run_seed, |lived| {
-        check_interrupted().map_err(|_| SimError::Interrupted)?;
         let ((made, rows), cpu_ns): ((Run, Vec<Row>), u64) = lived?;
         if let Some(file) = &mut file {
             file.append(&rows).map_err(SimError::Failed)?;
@@ -189,7 +208,7 @@ pub fn sim(args: &SimArgs) -> Result<Outcome, SimError> {
         if let Some(failed) = failed {
             let least = match args.no_shrink {
                 true => failed,
-                false => shrink(&failed, args.canary()).map_err(SimError::Failed)?,
+                false => shrink(&failed, args.canary).map_err(SimError::Failed)?,
             };
             eprintln!("{}", reproduce(&least));
             outcome.failed.push(least);
@@ -200,8 +219,8 @@ pub fn sim(args: &SimArgs) -> Result<Outcome, SimError> {
 }
 
 fn run_or_record(args: &SimArgs, seed: u64, scenario: &Scenario) -> Result<(Run, Vec<Row>)> {
-    let Some(file) = &args.record else { return run_with_payments(seed, scenario, args.canary()) };
-    let (run, text, rows) = record_with_payments(seed, scenario, args.canary())?;
+    let Some(file) = &args.record else { return run_with_payments(seed, scenario, args.canary) };
+    let (run, text, rows) = record_with_payments(seed, scenario, args.canary)?;
     std::fs::write(file, text).with_context(|| format!("cannot write {}", file.display()))?;
     Ok((run, rows))
 }
@@ -211,11 +230,11 @@ fn run_or_record(args: &SimArgs, seed: u64, scenario: &Scenario) -> Result<(Run,
 ///
 /// # Errors
 /// See [`SimError`].
-pub fn follow(args: &SimArgs) -> Option<Result<(Value, bool), SimError>> {
+fn follow(args: &SimArgs) -> Option<Result<(Value, bool), SimError>> {
     let file = args.replay.as_ref()?;
     let followed = std::fs::read_to_string(file)
         .with_context(|| format!("cannot read {}", file.display()))
-        .and_then(|text| replay(&text, args.until, args.node, args.canary()));
+        .and_then(|text| replay(&text, args.until, args.node, args.canary));
     Some(followed.map_err(SimError::Usage).map(|followed| {
         let same = followed.differs.is_none();
         let value = json!({
@@ -264,7 +283,7 @@ impl Outcome {
     }
 
     /// Whether all invariants held in every run.
-    pub fn held(&self) -> bool {
+    fn held(&self) -> bool {
         self.failed.is_empty()
     }
 
@@ -278,7 +297,7 @@ impl Outcome {
     }
 
     /// Returns the report that `--json` prints.
-    pub fn to_json(&self) -> Value {
+    fn to_json(&self) -> Value {
         let seeds: Vec<u64> = self.failed.iter().map(|run| run.seed).collect();
         let failures: Vec<Value> = self.failed.iter().map(|run| {
             json!({ "seed": run.seed, "violation": run.violation, "reproduce": reproduce(run) })

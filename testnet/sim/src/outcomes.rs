@@ -9,19 +9,22 @@ use hundi_ledger::record::checkpoint::Outcome;
 /// Outcomes of the payments that honest payees accepted or received. An online payee may first see
 /// a payment after it has settled, and so never accept it.
 #[derive(Clone, Debug, Default)]
-pub(crate) struct PayeeOutcomes {
-    pub(crate) payments: u64,
-    pub(crate) minor: u64,
+pub struct PayeeOutcomes {
+    /// Number of payments.
+    pub payments: u64,
+    /// Their sum, in minor units.
+    pub minor: u64,
     /// Number of payments not paid in full after all claim deadlines.
-    pub(crate) lost: u64,
-    pub(crate) lost_minor: u64,
+    pub lost: u64,
+    /// The unpaid part of the lost payments, in minor units.
+    pub lost_minor: u64,
     /// For each payment, the seconds from signing until its bank had persisted it. The bank decides
     /// the outcome at that point.
-    pub(crate) seconds_to_bank: Vec<u64>,
+    pub seconds_to_bank: Vec<u64>,
 }
 
 /// Runs a scenario without villages, and adds the payees' outcomes to `total`.
-pub(crate) fn run(seed: u64, scenario: &Scenario, total: &mut PayeeOutcomes) -> Result<()> {
+pub fn run(seed: u64, scenario: &Scenario, total: &mut PayeeOutcomes) -> Result<()> {
     let mut world = World::with_replication(seed, scenario.clone(), None, Replication::Everyone)?;
     super::run_all_phases(&mut world);
     add_outcomes(&world, total).with_context(|| format!("seed {seed}"))

@@ -32,13 +32,13 @@ const FUNDS: u64 = 2_500;
 
 /// Results of the group experiment for one seed.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
-pub struct Outcome {
+struct Outcome {
     /// Number of bills paid in full.
-    pub paid: usize,
+    paid: usize,
     /// Number of paid-in bill shares that were refunded to their payers.
-    pub returned: usize,
+    returned: usize,
     /// Number of bills with conflicting concurrent edits.
-    pub disputed: usize,
+    disputed: usize,
 }
 
 struct Experiment {
@@ -62,7 +62,7 @@ struct Experiment {
 ///
 /// # Errors
 /// Fails if an invariant is violated.
-pub fn run(seed: u64) -> Result<Outcome> {
+fn run(seed: u64) -> Result<Outcome> {
     let parts = json!({
         "nodes": PEOPLE, "gateways": 1, "banks": 1, "minutes": 60, "heals": false, "visits": true,
         "radio": { "villages": 1, "scan_s": 86_400 }, "faults": {}, "adversaries": [],
@@ -386,4 +386,12 @@ impl Experiment {
         }
         Ok(Outcome { paid: paid.len(), ..outcome })
     }
+}
+
+#[test]
+#[ignore = "long: simulated groups"]
+fn simulated_split_bills_are_paid_once_or_refunded() {
+    let outcomes: Vec<_> = (1..=6).map(|seed| run(seed).unwrap()).collect();
+    println!("{outcomes:?}");
+    assert!(outcomes.iter().any(|it| it.paid > 0 && it.returned > 0 && it.disputed > 0));
 }

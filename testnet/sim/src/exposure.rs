@@ -5,10 +5,8 @@ use super::late_equivocation::{go_online, pay_limit};
 use super::scenario::{Fixed, Scenario};
 use super::ways::Village;
 use super::world::World;
-use crate::town::process::check_interrupted;
-use crate::town::report::Table;
 use anyhow::Result;
-use serde_json::{Value, json};
+use serde_json::json;
 use std::collections::BTreeSet;
 
 /// One shop for each day, and one more than the longest allowance lasts. They are nodes 1 and up.
@@ -18,8 +16,9 @@ const CHEAT: u32 = SHOPS + 1;
 const COPY: u32 = SHOPS + 2;
 
 /// How the shops learn of each other's sales.
-#[derive(Clone, Copy)]
-enum Contact {
+#[derive(Clone, Copy, Debug)]
+pub enum Contact {
+    /// The shops meet nobody.
     Never,
     /// All shops reach the bank every seventh day.
     Weekly,
@@ -27,26 +26,8 @@ enum Contact {
     Neighbours,
 }
 
-/// Measures the ordinary allowance, a village's default and the maximum.
-pub(super) fn measure() -> Result<(Table, Vec<Value>)> {
-    let columns = ["payments", "days", "isolated shops", "bank weekly", "shops meet daily"];
-    let mut table = Table::new("Limits that shops accept beyond the reserve", &columns);
-    let mut rows = Vec::new();
-    for (payments, days) in [(10, 3), (60, 10), (60, 30)] {
-        check_interrupted()?;
-        let terms = Village { payments, days };
-        let (isolated, weekly) = (run(terms, Contact::Never)?, run(terms, Contact::Weekly)?);
-        let meeting = run(terms, Contact::Neighbours)?;
-        table = table.row(&[&payments, &days, &isolated, &weekly, &meeting]);
-        rows.push(
-            json!({ "terms": terms, "isolated": isolated, "weekly": weekly, "meeting": meeting }),
-        );
-    }
-    Ok((table, rows))
-}
-
 /// Returns how many shops accept the whole limit, besides the one that the reserve pays.
-fn run(terms: Village, contact: Contact) -> Result<usize> {
+pub fn run(terms: Village, contact: Contact) -> Result<usize> {
     let parts = json!({
         "nodes": COPY, "gateways": 1, "banks": 1, "minutes": 60, "scope_bits": 0, "heals": false,
         "radio": { "loss_percent": 0 }, "faults": {}, "adversaries": [],

@@ -8,7 +8,7 @@ const CONTEXT: &str = "hundi testnet simulator stream v1";
 /// Identifies a PRNG stream. A `u32` is the number of the node, bank, key or fault kind that owns
 /// the stream.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(super) enum Purpose {
+pub enum Purpose {
     /// The random scenario: its number of nodes, faults and adversaries.
     Mix,
     /// A node's initial position and movement.
@@ -70,7 +70,7 @@ impl Purpose {
 }
 
 /// Derives the stream for `purpose` from the run's seed.
-pub(super) fn derive_rng(seed: u64, purpose: Purpose) -> SeededRng {
+pub fn derive_rng(seed: u64, purpose: Purpose) -> SeededRng {
     let mut hasher = blake3::Hasher::new_derive_key(CONTEXT);
     hasher.update(&seed.to_le_bytes()).update(&purpose.bytes());
     SeededRng::from_key(*hasher.finalize().as_bytes())

@@ -12,7 +12,8 @@ use super::world::World;
 use anyhow::Result;
 use serde_json::{Value, json};
 
-pub(crate) const VILLAGES: u32 = 20;
+/// Number of villages, without the town.
+pub const VILLAGES: u32 = 20;
 /// Each village has five villagers, two commuters and a bus passenger.
 const PHONES_PER_VILLAGE: u32 = 8;
 const VILLAGES_PER_MARKET: u32 = 3;
@@ -20,7 +21,7 @@ const MINUTES: u32 = 180;
 
 /// Runs a day with four double spenders, and adds the payees' outcomes to `total`. Fails unless
 /// every honest payment settles and every village converges.
-pub(crate) fn run_day(
+pub fn run_day(
     seed: u64,
     replication: Replication,
     total: &mut PayeeOutcomes,
@@ -42,7 +43,7 @@ pub(crate) fn run_day(
 /// Runs the worst case: a double spender spends its whole limit in each offline village, from
 /// clones of its phone. Between its visits, a passenger who buys nothing syncs with the shops of
 /// `stops` random villages.
-pub(crate) fn run_travelling_cheat(
+pub fn run_travelling_cheat(
     seed: u64,
     replication: Replication,
     stops: u32,

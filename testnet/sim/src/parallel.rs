@@ -4,8 +4,8 @@
 use std::collections::BTreeMap;
 use std::ops::Range;
 use std::sync::atomic::{AtomicU64, Ordering};
+use std::sync::mpsc::sync_channel;
 use std::thread;
-use tokio::sync::mpsc::channel;
 
 /// Derives a seed from a text. At 48 bits, it is short enough to read out and unlikely to be near a
 /// hand-picked seed.
@@ -26,14 +26,14 @@ pub(super) fn run_seeds_in_order<T: Send, E>(
     let next = AtomicU64::new(seeds.start);
     thread::scope(|scope| {
         // Buffer one result per thread.
-        let (sender, mut receiver) = channel(jobs);
+        let (sender, receiver) = sync_channel(jobs);
         for _ in 0..jobs {
             let (sender, next, live) = (sender.clone(), &next, &run_seed);
             scope.spawn(move || {
                 loop {
                     let seed = next.fetch_add(1, Ordering::Relaxed);
                     // The receiver is dropped after an error.
-                    if seed >= seeds.end || sender.blocking_send((seed, live(seed))).is_err() {
+                    if seed >= seeds.end || sender.send((seed, live(seed))).is_err() {
                         return;
                     }
                 }
@@ -41,7 +41,7 @@ pub(super) fn run_seeds_in_order<T: Send, E>(
         }
         drop(sender);
         let (mut due, mut early) = (seeds.start, BTreeMap::new());
-        while let Some((seed, lived)) = receiver.blocking_recv() {
+        for (seed, lived) in receiver {
             early.insert(seed, lived);
             while let Some(lived) = early.remove(&due) {
                 consume(lived)?;

@@ -7,14 +7,12 @@ use super::random::{Purpose, derive_rng};
 use super::restore::OperationsFile;
 use super::scenario::{Fixed, Scenario};
 use super::world::World;
-use crate::town::process::check_interrupted;
-use crate::town::report::Table;
 use anyhow::{Context, Result, ensure};
 use hundi_journal::account::Account;
 use hundi_journal::input::OperationKind;
 use hundi_people::rupees;
 use serde::Serialize;
-use serde_json::{Value, json};
+use serde_json::json;
 
 const BANK: u32 = 0;
 /// Each sale, in minor units: the cheat's whole limit.
@@ -22,53 +20,34 @@ const SALE: u64 = LIMIT;
 /// A cover that guarantees one such sale per payer.
 const CEILING: u64 = 4 * SALE;
 
+/// The setting of one run.
 #[derive(Clone, Copy, Debug, Default, Serialize)]
-struct Market {
-    shops: u32,
-    is_covered: bool,
+pub struct Market {
+    /// Number of shops, each paid by its own copy of the phone.
+    pub shops: u32,
+    /// Whether the shops have cover.
+    pub is_covered: bool,
     /// The cheat's balance besides the limit, in sales. At most 9.
-    balance: u64,
+    pub balance: u64,
     /// Whether the bank is restored from a backup, and rebuilt, between two visits.
-    is_restored: bool,
+    pub is_restored: bool,
 }
 
 /// Losses in sales, once the review is closed. The cheat has goods for every sale.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize)]
-struct Losses {
-    shops: u64,
-    bank: u64,
-    cheat_paid: u64,
+pub struct Losses {
+    /// What the shops lose together.
+    pub shops: u64,
+    /// What the bank loses.
+    pub bank: u64,
+    /// What the cheat has paid.
+    pub cheat_paid: u64,
     /// The worst case reported before the first sale, without the payers' guarantees.
-    worst_case: u64,
+    pub worst_case: u64,
 }
 
-pub(super) fn measure() -> Result<(Table, Vec<Value>)> {
-    let columns =
-        ["shops", "cover", "cheat has", "cheat pays", "shops lose", "bank loses", "worst case"];
-    let (mut table, mut rows) =
-        (Table::new("Losses from a copied phone, in limits", &columns), Vec::new());
-    for shops in [2, 10, 100] {
-        for (is_covered, balance) in [(false, 0), (true, 0), (true, 9)] {
-            check_interrupted()?;
-            let market = Market { shops, is_covered, balance, is_restored: false };
-            let lost = run(1, market)?;
-            let cover = if is_covered { "yes" } else { "no" };
-            table = table.row(&[
-                &shops,
-                &cover,
-                &(balance + 1),
-                &lost.cheat_paid,
-                &lost.shops,
-                &lost.bank,
-                &lost.worst_case,
-            ]);
-            rows.push(json!({ "market": market, "losses": lost }));
-        }
-    }
-    Ok((table, rows))
-}
-
-fn run(seed: u64, market: Market) -> Result<Losses> {
+/// Runs the attack until the review is closed. Fails if an invariant is violated.
+pub fn run(seed: u64, market: Market) -> Result<Losses> {
     let (shops, cheat, copy) = (1..=market.shops, market.shops + 1, market.shops + 2);
     let parts = json!({
         "nodes": copy, "gateways": 1, "banks": 1, "minutes": 60, "expiry_minutes": 1_440, "claim_minutes": 10_080,

@@ -5,8 +5,6 @@ use super::people::LIMIT;
 use super::random::{Purpose, derive_rng};
 use super::scenario::{Fixed, Scenario};
 use super::world::World;
-use crate::town::process::check_interrupted;
-use crate::town::report::{Report, Table};
 use anyhow::{Context, Result};
 use hundi_journal::account::{Account, CustomerId};
 use hundi_journal::input::{Input, OperationKind};
@@ -14,7 +12,6 @@ use hundi_ledger::money::Amount;
 use hundi_seeded::SeededRng;
 use serde::Serialize;
 use serde_json::json;
-use std::time::Instant;
 
 const HOUR_MS: u64 = 3_600_000;
 /// Duration of an uninterrupted link between two nodes.
@@ -25,40 +22,6 @@ const WAGE: u64 = LIMIT;
 const BALANCE_MIN: u64 = 100;
 /// Simulated days per run.
 pub const DAYS: u64 = 21;
-
-/// Runs every usage pattern in [`LIVES`] with seeds 1 to `seeds`, and tabulates the results,
-/// followed by the double-spend exposure of each allowance.
-///
-/// # Errors
-/// Fails if an invariant is violated or the user interrupts.
-pub fn weeks(seeds: u64) -> Result<Report> {
-    let columns =
-        ["life", "hours", "% without a limit", "% left on average", "payments", "too large"];
-    let (start, mut table, mut lives) = (Instant::now(), Table::new("", &columns), Vec::new());
-    for life in LIVES {
-        let lived = (1..=seeds).map(|seed| {
-            check_interrupted()?;
-            run(seed, &life)
-        });
-        let hours =
-            lived.collect::<Result<Vec<Hours>>>()?.into_iter().fold(Hours::default(), Hours::and);
-        let thousandths = hours.without * 1_000 / hours.all.max(1);
-        let without = hundi_decimal::format(thousandths, 1);
-        let (left, payments) = (hours.in_hand / hours.all.max(1), hours.paid + hours.refused);
-        table = table.row(&[&life.name, &hours.all, &without, &left, &payments, &hours.refused]);
-        lives.push(json!({ "life": life, "hours": hours }));
-    }
-    let (exposure_table, exposure) = super::exposure::measure()?;
-    let (loss_table, losses) = super::losses::measure()?;
-    let elapsed_ms = u64::try_from(start.elapsed().as_millis())?;
-    let facts = json!({ "lives": lives, "exposure": exposure, "losses": losses });
-    Ok(Report {
-        facts,
-        tables: vec![table, exposure_table, loss_table],
-        elapsed_ms,
-        ..Report::default()
-    })
-}
 
 /// A usage pattern: how often and by which route a phone reaches its bank.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize)]

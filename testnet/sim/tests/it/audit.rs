@@ -4,8 +4,8 @@
 
 use hundi_auditor::facts::{Account, Facts, Posting, Stop};
 use hundi_auditor::run::{Invariant, judge};
-use hundi_testnet::sim::scenario::{Fixed, Scenario};
-use hundi_testnet::sim::witnessed;
+use hundi_sim::scenario::{Fixed, Scenario};
+use hundi_sim::witnessed;
 use serde_json::json;
 use std::sync::OnceLock;
 

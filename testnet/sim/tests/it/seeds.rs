@@ -1,8 +1,8 @@
 //! Simulator regression tests. Each is a minimised scenario that once failed, and its comment
 //! describes the bug.
 
-use hundi_testnet::sim::run;
-use hundi_testnet::sim::scenario::{Fixed, Scenario};
+use hundi_sim::run;
+use hundi_sim::scenario::{Fixed, Scenario};
 use serde_json::{Value, json};
 
 /// Field names for the values in a scenario's `radio` array, in order.

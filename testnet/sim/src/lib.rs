@@ -12,6 +12,8 @@
 //! - `recorder` collects the trace that the independent auditor checks at the end.
 //! - `payments` follows each payment from signing to its outcome, for reports.
 
+#![cfg_attr(test, allow(clippy::unwrap_used))]
+
 mod absence;
 pub mod adversary;
 mod bank;
@@ -21,36 +23,36 @@ pub mod command;
 pub mod couriers;
 mod cover;
 pub mod coverage;
+pub mod cpu_time;
 mod device;
 mod disk;
-pub(crate) mod district;
+pub mod district;
 mod event;
-mod exposure;
+pub mod exposure;
 pub mod fault;
-pub mod fraud;
 mod gateway;
 pub mod graph;
-pub mod groups;
+#[cfg(test)]
+mod groups;
 mod identity;
-pub(crate) mod late_equivocation;
+pub mod late_equivocation;
 pub mod limits;
-mod losses;
+pub mod losses;
 mod movement;
-pub(crate) mod outcomes;
+pub mod outcomes;
 mod parallel;
 pub mod partitions;
 mod payee_notices;
 mod payments;
 mod people;
 mod radio;
-mod random;
+pub mod random;
 mod recorder;
 mod renewal;
 pub mod replay;
 pub mod report;
 mod restore;
-pub mod risk;
-pub(crate) mod roles;
+pub mod roles;
 pub mod scenario;
 mod schedule;
 mod scripted;
@@ -61,10 +63,10 @@ mod trace;
 pub mod ways;
 mod world;
 
-use crate::bench::measure::thread_ns;
 use anyhow::Result;
 use canary::Bug;
 use coverage::Coverage;
+use cpu_time::thread_ns;
 use hundi_auditor::facts::Facts;
 use report::Counters;
 use scenario::Scenario;

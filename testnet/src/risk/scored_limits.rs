@@ -5,7 +5,6 @@
 //! signs every payment. The people and their phones are synthetic; see
 //! `docs/internals/simulator.md` for what the results can show.
 
-use super::random::{Purpose, derive_rng};
 use crate::town::process::check_interrupted;
 use crate::town::report::{Report, Table};
 use anyhow::{Context, Result};
@@ -23,6 +22,7 @@ use hundi_risk::life::{AccountHistory, Device, Payment, PaymentSource, YEAR};
 use hundi_risk::limit::Tiers;
 use hundi_risk::train::train;
 use hundi_seeded::SeededRng;
+use hundi_sim::random::{Purpose, derive_rng};
 use serde::Serialize;
 use serde_json::json;
 use std::path::Path;
@@ -355,4 +355,23 @@ pub fn live(people: u32, seed: u64, limits: Limits) -> Result<(Outcome, Vec<Case
         |(id, minor): &(Hash, u64)| minor - bank.bank.entry(id).map_or(0, |it| it.paid.minor());
     outcome.lost = promised.iter().map(lost).sum::<u64>() / UNIT;
     Ok((outcome, town.iter().flat_map(|it| it.life.cases(end)).collect()))
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+#[test]
+#[ignore = "long: a simulated town"]
+fn risk_based_limits_cut_losses_but_refuse_more_payments() {
+    let card = Card::usual();
+    let [high, scored] =
+        [Limits::ByHand(5_000), Limits::ByScore(&card)].map(|it| live(24, 2, it).unwrap().0);
+    // Each double spender pays four shops, and the reserve covers only one of them.
+    assert!(high.cheats > 0 && high.lost == high.cheats * 3 * 5_000, "{high:?}");
+    assert!(
+        scored.lost < high.lost && scored.refused > high.refused && scored.wanted == high.wanted,
+        "{scored:?}"
+    );
+}
 }

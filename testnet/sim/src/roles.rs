@@ -14,7 +14,7 @@ const BUDGET_BYTES_PER_DAY: u32 = 700_000;
 
 /// Whose records phones replicate with their neighbours.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(crate) enum Replication {
+pub enum Replication {
     /// Phones have no village, and replicate all that their neighbours hold.
     Everyone,
     /// Phones replicate only the members of their own village.

@@ -16,22 +16,23 @@ const CHEAT: u32 = 1;
 const FIRST_PAYEE: u32 = 2;
 /// Number of shops. Each is isolated from the others, and is paid by its own clone of the
 /// attacker's phone.
-pub(crate) const SHOPS: u32 = 12;
+pub const SHOPS: u32 = 12;
 const MINUTES_PER_VISIT: u32 = 10;
 const MINUTE_MS: u64 = 60_000;
 
 /// Numbers of double spends that shops accepted and lost. Each is for the whole offline limit.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
-pub(crate) struct Losses {
-    pub(crate) accepted: u64,
+pub struct Losses {
+    /// Payments that shops accepted.
+    pub accepted: u64,
     /// Payments that were accepted but still unpaid after all claim deadlines.
-    pub(crate) lost: u64,
+    pub lost: u64,
 }
 
 /// Runs the attack against shops that are online for one minute in every `sync_minutes`. The
 /// attacker waits until every shop has been online since its first payment settled, which gives each
 /// a chance to learn of it.
-pub(crate) fn run(seed: u64, sync_minutes: u32) -> Result<Losses> {
+pub fn run(seed: u64, sync_minutes: u32) -> Result<Losses> {
     let parts = json!({
         "nodes": 2 + 2 * SHOPS, "gateways": 1, "banks": 1, "minutes": 60,
         "expiry_minutes": 1_440, "claim_minutes": 10_080, "scope_bits": 0, "heals": false,
