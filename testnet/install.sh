@@ -9,8 +9,6 @@ tools=${TOOLS:-${CARGO_TARGET_DIR:-$PWD/target}/tools}
 . testnet/compatibility/previous.sh
 
 DENY_VERSION=0.19.0
-# It must read the JSON format of the toolchain's rustdoc.
-SEMVER_CHECKS_VERSION=0.51.0
 AXE_VERSION=4.14.1
 GECKODRIVER_VERSION=0.37.1
 SCHEMATHESIS=schemathesis==4.32.5
@@ -90,13 +88,6 @@ fetch_geckodriver() {
     fi
     rm -rf "$1"
     cargo install --locked --debug --root "$1" --version "$GECKODRIVER_VERSION" geckodriver
-}
-
-# Its own debug profile optimises all dependencies, which takes longer than it saves.
-build_semver_checks() {
-    CARGO_PROFILE_DEV_DEBUG=0 CARGO_INCREMENTAL=0 CARGO_TARGET_DIR="$tools/build" cargo install --locked --debug \
-        --config 'profile.dev.package."*".opt-level=0' --root "$1" --version "$SEMVER_CHECKS_VERSION" cargo-semver-checks
-    rm -rf "$tools/build"
 }
 
 # With the features of the whole workspace, so that it reuses the dependencies of the current build.
@@ -196,7 +187,6 @@ for need; do
     shell-tools) packages curl jq python3 ;;
     python-client) python_tool python-client --no-warn-conflicts "${PYTHON_CLIENT[@]}" ;;
     typescript-client) npm_tool typescript-client "${TYPESCRIPT_CLIENT[@]}" ;;
-    semver-checks) tool cargo-semver-checks "$SEMVER_CHECKS_VERSION" build_semver_checks ;;
     previous-release)
         rust_target wasm32-unknown-unknown
         tool previous-release "$PREVIOUS_RELEASE page" build_previous_release

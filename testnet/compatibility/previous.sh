@@ -1,8 +1,8 @@
 # shellcheck shell=bash
-# Names the previous release, and runs Cargo on its source. install.sh and semver.sh source this at the repository's root.
+# Names the previous release, and runs Cargo on its source. install.sh sources this at the repository's root.
 
 # docs/internals/how-to/keep-a-release.md says when to change it.
-PREVIOUS_RELEASE=1f175798d7f9540bb11aea73c702b42e9c1625ed
+PREVIOUS_RELEASE=6cba154ca2f3820b84958273d43c6d2ba9e840a4
 
 require_previous_release() {
     git cat-file -e "$PREVIOUS_RELEASE^{commit}" 2>/dev/null && return

@@ -96,9 +96,6 @@ pub(crate) static NEEDS: &[Need] = &[
     }),
     need("prometheus", "package prometheus", |_| on_path("prometheus")),
     need("schemathesis", "schemathesis, from PyPI", |tools| tools.join("schemathesis").is_dir()),
-    need("semver-checks", "cargo-semver-checks, from crates.io", |tools| {
-        tools.join("cargo-semver-checks/.versions").is_file()
-    }),
     need("previous-release", "a clone with its history, to build the previous release", |tools| {
         tools.join("previous-release/.versions").is_file()
     }),

@@ -48,10 +48,10 @@ impl Plan {
     pub(crate) fn of_shard(all: &[Test], shard: usize) -> Self {
         let mut plan = Self::of_suites(all, &[LINT]);
         let slow = all.iter().filter(|it| is_slow(it.suite));
-        let (mixed_releases, mut slow): (Vec<_>, Vec<_>) =
+        let (with_previous, mut slow): (Vec<_>, Vec<_>) =
             slow.partition(|it| it.needs.contains(&PREVIOUS_RELEASE));
         if shard == shards() {
-            plan.tests.extend(mixed_releases.into_iter().cloned());
+            plan.tests.extend(with_previous.into_iter().cloned());
         } else if shard <= TEST_SHARDS {
             slow.sort_by_key(|it| it.suite);
             plan.tests.extend(slow.into_iter().skip(shard - 1).step_by(TEST_SHARDS).cloned());

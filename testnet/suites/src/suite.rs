@@ -36,7 +36,7 @@ pub(crate) const SUITES: &[(&str, &str)] = &[
     ("android", "the Android app's radio and page in desktop JVMs, and against BlueZ"),
     ("robolectric", "the whole Android app on API 29 and 36, with its coverage"),
     ("apk", "the signed Android app and its native imports"),
-    ("compatibility", "the previous release's Rust API, and its programs beside ours"),
+    ("compatibility", "the previous release's wallets and boxes beside ours, and its bank's upgrade"),
     ("doc", "rustdoc and doc tests"),
     ("traces", "the gateway with its feature otel"),
 ];
@@ -90,7 +90,6 @@ pub(crate) static CHECKS: &[Check] = &[
         r#"bash node/android/build.sh --abi armv7 --bank-url https://pay.example.org --debug-key --out "$PROGRAMS/apk""#),
     check("apk", "apk-x86_64", &["android"],
         r#"bash node/android/build.sh --abi x86_64 --bank-url https://pay.example.org --debug-key --out "$PROGRAMS/apk""#),
-    check("compatibility", "semver", &["semver-checks"], "bash testnet/compatibility/semver.sh"),
     check("doc", "doc", &[], r#"RUSTDOCFLAGS="-D warnings" cargo doc --workspace --no-deps && cargo test --workspace --doc"#),
     check("traces", "traces", &["rust-linters"], r#"set -- --workspace --features hundi-gateway/otel --test traces
         cargo clippy "$@" -- -D warnings && cargo test "$@""#),

@@ -253,10 +253,6 @@ impl Device {
         Self { process: start(&node, &args), node, args, name: name.to_owned(), address, uplink }
     }
 
-    pub(crate) fn command(&self, args: &[&str]) -> Value {
-        self.node.run(args).unwrap()
-    }
-
     pub(crate) fn author(&self) -> String {
         text(&self.get("/v1/status")["author"]).to_owned()
     }

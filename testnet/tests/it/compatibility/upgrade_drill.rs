@@ -3,7 +3,7 @@
 use super::network::Enrolment::{Init, Join};
 use super::network::Release::{self, Current, Previous};
 use super::network::{Bank, Device, text};
-use super::{expect_all, link_devices, pay_each_other};
+use super::{expect_all, link_devices, pay_each_other, wait_for_funds};
 use crate::phones::village::{BOXES, Namespaces};
 use crate::phones::{pay, request_payment, updates, wait_until_cached};
 use crate::terminal::column;
@@ -155,13 +155,4 @@ fn sell(shop: &Window<'_>, payer: &Window<'_>, rupees: &str, root: &Path) {
     shop.sees("from Meena").unwrap();
     shop.press("Next customer").unwrap();
     payer.press("Done").unwrap();
-}
-
-/// Waits until a customer's account and phones together hold this much.
-fn wait_for_funds(bank: &Bank, name: &str, minor: u64) {
-    until(&format!("{name} has {minor}"), || {
-        let accounts = bank.command(&["account", "list"])["accounts"].take();
-        let it = accounts.as_array().unwrap().iter().find(|it| it["name"] == name).unwrap();
-        it["balance_minor"].as_u64().unwrap() + it["reserved_minor"].as_u64().unwrap() == minor
-    });
 }
