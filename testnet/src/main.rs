@@ -18,8 +18,7 @@ use hundi_testnet::risk::{fraud, scored_limits};
 use hundi_testnet::sync_peer;
 use hundi_testnet::town::report::Report;
 use hundi_town::command::{
-    self as watched, EXIT_LACKS, EXIT_NOT_HELD, EXIT_USAGE, finish, lacks,
-    listen_for_interrupts,
+    self as watched, EXIT_LACKS, EXIT_NOT_HELD, EXIT_USAGE, finish, lacks, listen_for_interrupts,
 };
 use std::path::{Path, PathBuf};
 use std::process::ExitCode;
@@ -270,7 +269,11 @@ fn main() -> ExitCode {
     // `StoreWriter` have nothing to clean up on an interrupt.
     if !matches!(
         command,
-        Command::Watched(_) | Command::Network(_) | Command::Sim(_) | Command::SyncPeer | Command::StoreWriter(_)
+        Command::Watched(_)
+            | Command::Network(_)
+            | Command::Sim(_)
+            | Command::SyncPeer
+            | Command::StoreWriter(_)
     ) && let Err(error) = listen_for_interrupts()
     {
         eprintln!("hundi-testnet: cannot wait for signals: {error}");

@@ -3,6 +3,7 @@
 
 use super::canary::Bug;
 use super::coverage::{Case, Coverage};
+use super::cpu_time::thread_ns;
 use super::parallel::{run_seeds_in_order, seed_of};
 use super::payments::{COLUMNS, Row, count_settled};
 use super::replay::{record_with_payments, replay};
@@ -10,7 +11,6 @@ use super::report::Counters;
 use super::scenario::{Fixed, Scenario};
 use super::shrink::shrink;
 use super::{Run, run_with_payments};
-use super::cpu_time::thread_ns;
 use anyhow::{Context, Result};
 use clap::{Args, Subcommand};
 use data_encoding::HEXLOWER;
@@ -35,27 +35,28 @@ impl Command {
     /// handler.
     pub fn run(self) -> ExitCode {
         let Self::Sim(args) = &self;
-    let outcome = match follow(args) {
-        None => sim(args).map(|outcome| {
-            let text = if args.json { outcome.to_json().to_string() } else { outcome.to_string() };
-            (text, outcome.held())
-        }),
-        Some(followed) => followed.map(|(value, same)| (format!("{value:#}"), same)),
-    };
-    match outcome {
-        Ok((text, held)) => {
-            println!("{text}");
-            if held { ExitCode::SUCCESS } else { ExitCode::from(EXIT_NOT_HELD) }
-        }
-        Err(error) => {
-            eprintln!("hundi-testnet: {error}");
-            ExitCode::from(match error {
-                SimError::Usage(_) => EXIT_USAGE,
-                SimError::Failed(_) => EXIT_LACKS,
-            })
+        let outcome = match follow(args) {
+            None => sim(args).map(|outcome| {
+                let text =
+                    if args.json { outcome.to_json().to_string() } else { outcome.to_string() };
+                (text, outcome.held())
+            }),
+            Some(followed) => followed.map(|(value, same)| (format!("{value:#}"), same)),
+        };
+        match outcome {
+            Ok((text, held)) => {
+                println!("{text}");
+                if held { ExitCode::SUCCESS } else { ExitCode::from(EXIT_NOT_HELD) }
+            }
+            Err(error) => {
+                eprintln!("hundi-testnet: {error}");
+                ExitCode::from(match error {
+                    SimError::Usage(_) => EXIT_USAGE,
+                    SimError::Failed(_) => EXIT_LACKS,
+                })
+            }
         }
     }
-}
 }
 
 /// Options of the simulator.

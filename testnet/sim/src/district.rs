@@ -21,11 +21,7 @@ const MINUTES: u32 = 180;
 
 /// Runs a day with four double spenders, and adds the payees' outcomes to `total`. Fails unless
 /// every honest payment settles and every village converges.
-pub fn run_day(
-    seed: u64,
-    replication: Replication,
-    total: &mut PayeeOutcomes,
-) -> Result<()> {
+pub fn run_day(seed: u64, replication: Replication, total: &mut PayeeOutcomes) -> Result<()> {
     let radio = json!({
         "villages": 1 + VILLAGES, "village_m": 50, "range_m": 40, "loss_percent": 10,
         "wifi_percent": 20, "scan_s": 60, "contact_s": 60, "links_max": 4,
@@ -43,11 +39,7 @@ pub fn run_day(
 /// Runs the worst case: a double spender spends its whole limit in each offline village, from
 /// clones of its phone. Between its visits, a passenger who buys nothing syncs with the shops of
 /// `stops` random villages.
-pub fn run_travelling_cheat(
-    seed: u64,
-    replication: Replication,
-    stops: u32,
-) -> Result<Losses> {
+pub fn run_travelling_cheat(seed: u64, replication: Replication, stops: u32) -> Result<Losses> {
     const CHEAT: u32 = 1;
     const PASSENGER: u32 = 2;
     let nodes = 2 + 2 * VILLAGES;

@@ -4,7 +4,7 @@
 use std::collections::BTreeMap;
 use std::ops::Range;
 use std::sync::atomic::{AtomicU64, Ordering};
-use std::sync::mpsc::sync_channel;
+use std::sync::{Mutex, PoisonError};
 use std::thread;
 
 /// Derives a seed from a text. At 48 bits, it is short enough to read out and unlikely to be near a
@@ -16,40 +16,50 @@ pub(super) fn seed_of(text: &str) -> u64 {
 
 /// Calls `run_seed` for every seed on `jobs` threads, and passes the results to `consume` in seed
 /// order. Stops at the first error.
-pub(super) fn run_seeds_in_order<T: Send, E>(
+pub(super) fn run_seeds_in_order<T: Send, E: Send>(
     seeds: Range<u64>,
     jobs: usize,
     run_seed: impl Fn(u64) -> T + Sync,
-    mut consume: impl FnMut(T) -> Result<(), E>,
+    consume: impl FnMut(T) -> Result<(), E> + Send,
 ) -> Result<(), E> {
-    let jobs = jobs.max(1);
     let next = AtomicU64::new(seeds.start);
-    thread::scope(|scope| {
-        // Buffer one result per thread.
-        let (sender, receiver) = sync_channel(jobs);
-        for _ in 0..jobs {
-            let (sender, next, live) = (sender.clone(), &next, &run_seed);
-            scope.spawn(move || {
-                loop {
-                    let seed = next.fetch_add(1, Ordering::Relaxed);
-                    // The receiver is dropped after an error.
-                    if seed >= seeds.end || sender.send((seed, live(seed))).is_err() {
-                        return;
-                    }
-                }
-            });
+    let ordered = Ordered { due: seeds.start, early: BTreeMap::new(), consume, status: Ok(()) };
+    let ordered = Mutex::new(ordered);
+    let work = || loop {
+        let seed = next.fetch_add(1, Ordering::Relaxed);
+        if seed >= seeds.end {
+            return;
         }
-        drop(sender);
-        let (mut due, mut early) = (seeds.start, BTreeMap::new());
-        for (seed, lived) in receiver {
-            early.insert(seed, lived);
-            while let Some(lived) = early.remove(&due) {
-                consume(lived)?;
-                due += 1;
-            }
+        let result = run_seed(seed);
+        // The scope passes on another thread's panic.
+        if !ordered.lock().is_ok_and(|mut ordered| ordered.add(seed, result)) {
+            return;
         }
-        Ok(())
-    })
+    };
+    thread::scope(|scope| (0..jobs.max(1)).for_each(|_| drop(scope.spawn(work))));
+    ordered.into_inner().unwrap_or_else(PoisonError::into_inner).status
+}
+
+/// The consumer, and the results that wait for an earlier seed's.
+struct Ordered<T, E, C> {
+    due: u64,
+    early: BTreeMap<u64, T>,
+    consume: C,
+    status: Result<(), E>,
+}
+
+impl<T, E, C: FnMut(T) -> Result<(), E>> Ordered<T, E, C> {
+    /// Adds a result, and consumes all that are due. Returns whether to go on.
+    fn add(&mut self, seed: u64, result: T) -> bool {
+        self.early.insert(seed, result);
+        while self.status.is_ok()
+            && let Some(result) = self.early.remove(&self.due)
+        {
+            self.status = (self.consume)(result);
+            self.due += 1;
+        }
+        self.status.is_ok()
+    }
 }
 
 #[cfg(test)]

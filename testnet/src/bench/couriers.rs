@@ -3,14 +3,14 @@
 
 use super::OutputArgs;
 use super::drawing::{self, Panel, Scale};
-use hundi_sim::couriers::{self, Days, Setting};
-use hundi_sim::ways::Village;
 use crate::town::expect::Expectations;
 use crate::town::process::check_interrupted;
 use crate::town::progress::Progress;
 use crate::town::report::{Report, Table};
 use anyhow::Result;
 use clap::Args;
+use hundi_sim::couriers::{self, Days, Setting};
+use hundi_sim::ways::Village;
 use serde::Serialize;
 use serde_json::json;
 use std::time::Instant;

@@ -53,7 +53,8 @@ fn measure_exposure() -> Result<(Table, Vec<Value>)> {
     for (payments, days) in [(10, 3), (60, 10), (60, 30)] {
         check_interrupted()?;
         let terms = Village { payments, days };
-        let (isolated, weekly) = (exposure::run(terms, Contact::Never)?, exposure::run(terms, Contact::Weekly)?);
+        let (isolated, weekly) =
+            (exposure::run(terms, Contact::Never)?, exposure::run(terms, Contact::Weekly)?);
         let meeting = exposure::run(terms, Contact::Neighbours)?;
         table = table.row(&[&payments, &days, &isolated, &weekly, &meeting]);
         rows.push(

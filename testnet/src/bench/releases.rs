@@ -1,16 +1,16 @@
 //! Measures payees' losses and settlement times on the current release, whose gateways send each
 //! phone only the records that concern it.
 
-use hundi_sim::adversary::Kind as Adversary;
-use hundi_sim::late_equivocation;
-use hundi_sim::outcomes::{self, PayeeOutcomes};
-use hundi_sim::scenario::{Fixed, Scenario};
 use crate::town::expect::Expectations;
 use crate::town::process::check_interrupted;
 use crate::town::progress::Progress;
 use crate::town::report::{Report, Table};
 use anyhow::Result;
 use clap::{Args, value_parser};
+use hundi_sim::adversary::Kind as Adversary;
+use hundi_sim::late_equivocation;
+use hundi_sim::outcomes::{self, PayeeOutcomes};
+use hundi_sim::scenario::{Fixed, Scenario};
 use serde_json::{Value, json};
 use std::time::Instant;
 

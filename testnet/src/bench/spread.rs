@@ -8,14 +8,14 @@ mod report;
 pub use figures::{Reach, Row};
 
 use super::OutputArgs;
-use hundi_sim::graph::Shape;
-use hundi_sim::partitions::{self, Loss, Pattern};
-use hundi_sim::spread::{self, Links, Setting, Spread};
 use crate::town::process::check_interrupted;
 use crate::town::progress::Progress;
 use crate::town::report::Report;
 use anyhow::{Context, Result};
 use clap::{Args, ValueEnum};
+use hundi_sim::graph::Shape;
+use hundi_sim::partitions::{self, Loss, Pattern};
+use hundi_sim::spread::{self, Links, Setting, Spread};
 use report::Results;
 use std::time::Instant;
 

@@ -9,14 +9,14 @@ use super::OutputArgs;
 use super::measure::verifications_per_s;
 use crate::heap::PeakAlloc;
 
-use hundi_sim::adversary::Kind as Adversary;
-use hundi_sim::fault::Kind as Fault;
-use hundi_sim::scenario::{Fixed, Scenario};
 use crate::town::process::check_interrupted;
 use crate::town::progress::Progress;
 use crate::town::report::Report;
 use anyhow::Result;
 use clap::Args;
+use hundi_sim::adversary::Kind as Adversary;
+use hundi_sim::fault::Kind as Fault;
+use hundi_sim::scenario::{Fixed, Scenario};
 use report::Results;
 use serde_json::{Map, json};
 use std::time::Instant;

@@ -361,17 +361,19 @@ pub fn live(people: u32, seed: u64, limits: Limits) -> Result<(Outcome, Vec<Case
 mod tests {
     use super::*;
 
-#[test]
-#[ignore = "long: a simulated town"]
-fn risk_based_limits_cut_losses_but_refuse_more_payments() {
-    let card = Card::usual();
-    let [high, scored] =
-        [Limits::ByHand(5_000), Limits::ByScore(&card)].map(|it| live(24, 2, it).unwrap().0);
-    // Each double spender pays four shops, and the reserve covers only one of them.
-    assert!(high.cheats > 0 && high.lost == high.cheats * 3 * 5_000, "{high:?}");
-    assert!(
-        scored.lost < high.lost && scored.refused > high.refused && scored.wanted == high.wanted,
-        "{scored:?}"
-    );
-}
+    #[test]
+    #[ignore = "long: a simulated town"]
+    fn risk_based_limits_cut_losses_but_refuse_more_payments() {
+        let card = Card::usual();
+        let [high, scored] =
+            [Limits::ByHand(5_000), Limits::ByScore(&card)].map(|it| live(24, 2, it).unwrap().0);
+        // Each double spender pays four shops, and the reserve covers only one of them.
+        assert!(high.cheats > 0 && high.lost == high.cheats * 3 * 5_000, "{high:?}");
+        assert!(
+            scored.lost < high.lost
+                && scored.refused > high.refused
+                && scored.wanted == high.wanted,
+            "{scored:?}"
+        );
+    }
 }

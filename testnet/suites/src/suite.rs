@@ -36,7 +36,10 @@ pub(crate) const SUITES: &[(&str, &str)] = &[
     ("android", "the Android app's radio and page in desktop JVMs, and against BlueZ"),
     ("robolectric", "the whole Android app on API 29 and 36, with its coverage"),
     ("apk", "the signed Android app and its native imports"),
-    ("compatibility", "the previous release's wallets and boxes beside ours, and its bank's upgrade"),
+    (
+        "compatibility",
+        "the previous release's wallets and boxes beside ours, and its bank's upgrade",
+    ),
     ("doc", "rustdoc and doc tests"),
     ("traces", "the gateway with its feature otel"),
 ];

@@ -1,11 +1,11 @@
 //! Runs the benchmarks' simulations at small sizes: gossip reaches every node, couriers keep a
 //! village paying, and double-spend losses stay within bounds.
 
+use hundi_sim::couriers;
 use hundi_sim::graph::Shape;
 use hundi_sim::partitions::{self, Pattern};
 use hundi_sim::spread::{self, Links, Setting};
 use hundi_sim::ways::Village;
-use hundi_sim::couriers;
 use serde_json::Value;
 use std::process::Command;
 

@@ -2,13 +2,13 @@
 //! records, and when they replicate all that their neighbours hold.
 
 use crate::bench::releases::summarise;
-use hundi_sim::district::{VILLAGES, run_day, run_travelling_cheat};
-use hundi_sim::outcomes::PayeeOutcomes;
-use hundi_sim::roles::Replication;
 use crate::town::expect::Expectations;
 use crate::town::process::check_interrupted;
 use crate::town::progress::Progress;
 use anyhow::{Context, Result};
+use hundi_sim::district::{VILLAGES, run_day, run_travelling_cheat};
+use hundi_sim::outcomes::PayeeOutcomes;
+use hundi_sim::roles::Replication;
 use serde_json::{Value, json};
 
 const CASES: [(&str, Replication); 2] =

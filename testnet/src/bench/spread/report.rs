@@ -2,11 +2,11 @@
 
 use super::figures::{Reach, Row};
 use crate::bench::drawing::{self, Line, Panel, Scale};
+use crate::town::expect::Expectations;
+use crate::town::report::{Report, Table};
 use hundi_sim::graph::Shape;
 use hundi_sim::partitions::{Loss, Pattern};
 use hundi_sim::spread::Links;
-use crate::town::expect::Expectations;
-use crate::town::report::{Report, Table};
 use serde_json::json;
 
 /// Maximum p95 time for a record to reach 99 % of phones over Wi-Fi, in milliseconds.

@@ -1,9 +1,9 @@
 //! Results and targets of the simulator cost benchmark.
 
 use crate::bench::drawing::{self, Panel, Scale};
-use hundi_sim::{Cost, Run};
 use crate::town::expect::Expectations;
 use crate::town::report::{Report, Table};
+use hundi_sim::{Cost, Run};
 use serde::Serialize;
 use serde_json::json;
 
