@@ -3,9 +3,9 @@
 x-phones: &phones
   environment:
     # The host publishes this port on loopback only, for the TLS proxy.
-    HUNDI_GATEWAY_PEOPLE: 0.0.0.0:8090
-    HUNDI_GATEWAY_PEOPLE_URL: ${HUNDI_PEOPLE_URL:?the address that phones open, as in https://pay.example.org}
-    HUNDI_GATEWAY_PEOPLE_PAGE: /usr/share/hundi-gateway/page
+    HUNDI_GATEWAY_PUBLIC: 0.0.0.0:8090
+    HUNDI_GATEWAY_PUBLIC_URL: ${HUNDI_PEOPLE_URL:?the address that phones open, as in https://pay.example.org}
+    HUNDI_GATEWAY_PUBLIC_PAGE: /usr/share/hundi-gateway/page
   volumes:
     - ${HUNDI_PAGE:-../../target/debug/page}:/usr/share/hundi-gateway/page:ro
 

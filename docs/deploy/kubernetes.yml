@@ -13,7 +13,8 @@ data:
   # gateway.toml lists all settings. After changing one, or a secret: kubectl rollout restart statefulset/hundi-gateway
   HUNDI_GATEWAY_PUBLIC_URL: https://pay.example.org
   HUNDI_GATEWAY_TIME_ZONE: Asia/Kolkata
-  # Limits in local amounts. This changes the limits of an existing bank's non-rupee accounts (docs/operating/currencies.md).
+  # Limits in local amounts, as every new bank has. Remove this for a bank that has rupee figures and should keep them
+  # (docs/operating/currencies.md).
   HUNDI_GATEWAY_LIMIT_DEFAULTS: local
   # Keys are in a file, which suits only a demo. For a networked HSM, add its PKCS#11 module to the image, put hsm.json
   # and pin into hundi-bank instead of keys/bank, and replace this line with

@@ -30,8 +30,6 @@ use hundi_gateway_runtime::bank::payee_notices::NoticeSignals;
 use hundi_gateway_runtime::bank::publisher::{DueComparisons, Progress, Publisher};
 use hundi_gateway_runtime::bank::task::{self, BankTaskError};
 use hundi_gateway_runtime::config::Config;
-use hundi_gateway_runtime::config::Options;
-use hundi_gateway_runtime::config::android::Android;
 use hundi_gateway_runtime::config::compat::CompatApi;
 use hundi_gateway_runtime::config::deployment::Deployment;
 use hundi_gateway_runtime::keys;
@@ -54,7 +52,6 @@ use hundi_gateway_storage::paths::journal_dir;
 use hundi_gateway_types::base::bounds::{FREE_BYTES_MIN, MESH_RESIDENT_AUTHORS, PUBLISH_QUEUE_MAX};
 use hundi_gateway_types::base::clock::Clock;
 use hundi_journal::bank::HandleError;
-use hundi_journal::debt::LATE_SECONDS;
 use hundi_journal::input::Input;
 use hundi_journal::operation::InstallError;
 use hundi_node::daemon::{self, Listener, StoreFailed};
@@ -66,7 +63,9 @@ use std::future::{Future, pending};
 use std::net::SocketAddr;
 use std::sync::Arc;
 use std::time::Duration;
-use storage::{Copies, OpenedStorage, RestoreState, find_start, open_journal, open_with_node};
+use storage::{
+    Copies, OpenedStorage, RestoreState, find_start, open_journal, open_with_node, resolve_limits,
+};
 use tokio::net::TcpListener;
 use tokio::sync::{Mutex, Notify, mpsc, watch};
 use tokio::task::{JoinError, JoinHandle, JoinSet};
@@ -123,73 +122,24 @@ pub async fn build(config: Config) -> Result<Application, BuildError> {
 /// # Errors
 /// See [`BuildError`].
 pub async fn build_with_clock(config: Config, clock: Clock) -> Result<Application, BuildError> {
-    build_with_android(config, clock, Android::default()).await
-}
-
-/// Like [`build_with_clock`], with an Android app to offer and a device integrity policy.
-///
-/// # Errors
-/// See [`BuildError`].
-pub async fn build_with_android(
-    config: Config,
-    clock: Clock,
-    android: Android,
-) -> Result<Application, BuildError> {
-    let mut options = Options::default();
-    options.android = android;
-    build_with_options(config, clock, options).await
-}
-
-/// Like [`build_with_clock`], with further options.
-///
-/// # Errors
-/// See [`BuildError`].
-pub async fn build_with_options(
-    config: Config,
-    clock: Clock,
-    options: Options,
-) -> Result<Application, BuildError> {
     // An `async fn` is compiled in every crate that awaits it, unless a plain `fn` boxes it.
-    fn boxed(
-        config: Config,
-        clock: Clock,
-        options: Options,
-    ) -> BoxFuture<'static, Result<Application, BuildError>> {
-        Box::pin(initialise(config, clock, options))
+    fn boxed(config: Config, clock: Clock) -> BoxFuture<'static, Result<Application, BuildError>> {
+        Box::pin(initialise(config, clock))
     }
-    boxed(config, clock, options).await
+    boxed(config, clock).await
 }
 
-async fn initialise(
-    config: Config,
-    clock: Clock,
-    options: Options,
-) -> Result<Application, BuildError> {
-    let deployment = Arc::new(Deployment::new(&config, &options));
-    let Options {
-        android,
-        settings_files,
-        peer_names,
-        penalty,
-        late_seconds,
-        keeps_short_halves,
-        webhooks,
-        mut rails,
-        full_sync,
-        mirror,
-        unthrottled,
-        limits,
-        ..
-    } = options;
+async fn initialise(config: Config, clock: Clock) -> Result<Application, BuildError> {
+    let deployment = Arc::new(Deployment::new(&config));
     let clock = clock.guarded();
     let Config {
         home, access, store, listen, api, monitoring, mdns, reach, peers, bluetooth, ..
     } = config;
-    let (people, back_office) = (config.people, config.desk);
-    let is_throttled = !(unthrottled && back_office.is_sandbox);
+    let (people, back_office, mut rails) = (config.public, config.back_office, config.rails);
+    let is_throttled = !(config.unthrottled && back_office.is_sandbox);
     let (tick, rescan, drain) = (config.tick, config.rescan, config.drain);
     let own_journal = (store == JournalLocation::Directory).then(|| journal_dir(&home));
-    let mirror = mirror.filter(|_| own_journal.is_some());
+    let mirror = config.mirror.filter(|_| own_journal.is_some());
     let (operations_file, node_store) = (config.operations_file.clone(), home.store());
     let places =
         write_probe::local_stores(own_journal, node_store, operations_file.clone(), mirror.clone());
@@ -211,7 +161,7 @@ async fn initialise(
         None => None,
         Some(people) => Some(bind_public(people).await?),
     };
-    let earlier = bind_compat(config.earlier).await?;
+    let earlier = bind_compat(config.compat).await?;
     let monitor = Arc::new(Monitor::new(clock.clone()));
     let monitoring = serve_monitoring(monitoring, &monitor).await?;
     let copies = Copies { mirror: mirror.clone(), operations_file };
@@ -233,7 +183,8 @@ async fn initialise(
     };
     // Open the journal and the mesh node's store concurrently: each takes seconds for a large bank.
     let opening = open_journal(store, &home, &network, number, copies, clock.clone());
-    let controls = vec![Control::Filter { bank: number, full_sync }, Control::KeepOutbox];
+    let controls =
+        vec![Control::Filter { bank: number, full_sync: config.full_sync }, Control::KeepOutbox];
     let (opened, (daemon, listener, node)) = open_with_node(opening, node, controls).await?;
     // Reject a stale certificates file: the bank would sign with superseded keys.
     if !keys::certificates::includes(
@@ -244,6 +195,13 @@ async fn initialise(
         daemon.stop().await;
         return Err(BuildError::OlderCertificates);
     }
+    let limits = match resolve_limits(config.limits, Arc::clone(&opened.db)).await {
+        Ok(limits) => limits,
+        Err(error) => {
+            daemon.stop().await;
+            return Err(error);
+        }
+    };
     let cursor = daemon.ask(|engine, _| engine.bank_cursor().map(Vec::from)).await;
     let (opened, start) = find_start(opened, cursor.unwrap_or_default()).await?;
     let OpenedStorage {
@@ -274,8 +232,8 @@ async fn initialise(
     let keys = Arc::new(loaded.keys);
     let sealing = keys.sealing.first().map(|secret| secret.public());
     let publishing = Queue::from_channel("publish", &publish);
-    loaded_bank.0.set_penalty(penalty);
-    loaded_bank.0.set_late_seconds(late_seconds.unwrap_or(LATE_SECONDS));
+    loaded_bank.0.set_penalty(config.penalty);
+    loaded_bank.0.set_late_seconds(config.late_seconds);
     let (bank, bank_task) = task::start_monitored(
         loaded_bank,
         Arc::clone(&keys),
@@ -342,12 +300,12 @@ async fn initialise(
         admission: access,
         db: register,
         public_url: people_url,
-        extends_idle: !keeps_short_halves,
-        android,
-        outbound: Outbound::new(&back_office.programs.webhook_networks, &webhooks),
+        extends_idle: config.extend_idle_limits,
+        android: config.android,
+        outbound: Outbound::new(&config.webhooks),
         genesis: network.clone(),
         rails,
-        state: ServiceState::new(back_office, &limits, name, address, is_throttled),
+        state: ServiceState::new(back_office, limits, name, address, is_throttled),
         deployment,
         projection: projection::Projection::default(),
         backups: Mutex::default(),
@@ -364,7 +322,7 @@ async fn initialise(
         shared.flush.set_written(0);
     }
     projection::start(&shared).await?;
-    let files = BankFiles::collect(&home, &settings_files, &shared.keys, mirror.as_deref());
+    let files = BankFiles::collect(&home, &config.settings_files, &shared.keys, mirror.as_deref());
     let (own, id) = (home.clone(), (network.id(), number));
     if let Err(problem) = shared.with_db(move |db| if_migrated(files.save(&own, id, db))).await {
         tracing::error!(
@@ -411,7 +369,7 @@ async fn initialise(
         monitoring,
         operations,
         high_water,
-        peers: (peers, peer_names),
+        peers: (peers, config.peer_names),
     })
 }
 
@@ -481,12 +439,12 @@ impl Application {
     }
 
     /// Returns the public listener's external URL, if that listener is enabled.
-    pub fn people(&self) -> Option<&str> {
+    pub fn public_url(&self) -> Option<&str> {
         self.shared.public_url.as_deref()
     }
 
     /// Returns each enabled emulation of a third-party API with its listen address.
-    pub fn earlier(&self) -> impl Iterator<Item = (CompatApi, SocketAddr)> {
+    pub fn compat(&self) -> impl Iterator<Item = (CompatApi, SocketAddr)> {
         self.compat_listeners.iter().map(|(system, address, _)| (*system, *address))
     }
 
@@ -510,7 +468,7 @@ impl Application {
         self,
         shutdown: impl Future<Output = ()> + Send + 'static,
     ) -> Result<(), RunError> {
-        // Boxed for the same reason as in `build_with_options`.
+        // Boxed for the same reason as in `build_with_clock`.
         fn boxed(
             app: Application,
             shutdown: BoxFuture<'static, ()>,

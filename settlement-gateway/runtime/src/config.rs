@@ -1,5 +1,4 @@
-//! Runtime configuration. The CLI builds it from validated [`settings`]; tests construct it
-//! directly.
+//! Runtime configuration. It is built from validated [`settings`], which hold the defaults.
 
 pub mod android;
 pub mod collector;
@@ -20,8 +19,6 @@ use hundi_gateway_types::base::time_zone::Zone;
 use hundi_journal::renewal::Penalty;
 use hundi_node_runtime::daemon::Bluetooth;
 use hundi_node_runtime::home::Home;
-use hundi_risk::limit::Tiers;
-use ipnet::IpNet;
 use std::net::SocketAddr;
 use std::num::NonZeroU32;
 use std::path::PathBuf;
@@ -46,17 +43,19 @@ pub struct Config {
     /// Address of an optional extra listener for health checks and metrics.
     pub monitoring: Option<SocketAddr>,
     /// Public listener for customers. `None` disables it.
-    pub people: Option<PublicListener>,
+    pub public: Option<PublicListener>,
     /// Enabled emulations of other payment systems' APIs, with their listen addresses.
-    pub earlier: Vec<(CompatApi, SocketAddr)>,
+    pub compat: Vec<(CompatApi, SocketAddr)>,
     /// Back-office settings and business rules.
-    pub desk: BackOffice,
+    pub back_office: BackOffice,
     /// Whether to discover peer-to-peer nodes on the local network by mDNS.
     pub mdns: bool,
     /// Allowlist of peer-to-peer (mesh) nodes. `None` allows all.
     pub reach: Option<Vec<SocketAddr>>,
     /// Additional peer-to-peer (mesh) nodes to stay connected to.
     pub peers: Vec<SocketAddr>,
+    /// Likewise, as `HOST:PORT`.
+    pub peer_names: Vec<String>,
     /// Bluetooth settings for syncing with nearby phones, as at a branch. `None` disables
     /// Bluetooth.
     pub bluetooth: Option<Bluetooth>,
@@ -67,21 +66,15 @@ pub struct Config {
     pub rescan: Duration,
     /// Graceful shutdown timeout.
     pub drain: Duration,
-}
-
-/// Optional configuration, from [`settings::Settings::options`]. Unlike [`Config`], it can gain
-/// fields without breaking callers.
-#[derive(Clone, Debug, Default)]
-pub struct Options {
     /// The Android app and its integrity policy.
     pub android: android::Android,
     /// For new spending grants: how unsettled payments reduce the largest offline payment that
     /// payees accept.
     pub penalty: Penalty,
-    /// How long after a claim deadline payments settle without staff, if not the journal's default.
-    pub late_seconds: Option<u64>,
-    /// Whether idle phones keep ordinary halves, which they renew twice a day.
-    pub keeps_short_halves: bool,
+    /// How long after a claim deadline payments settle without staff.
+    pub late_seconds: u64,
+    /// Whether an idle phone's limit lasts longer, so that it is renewed less often.
+    pub extend_idle_limits: bool,
     /// Certificate authorities that webhook requests trust, and internal networks that they may
     /// reach.
     pub webhooks: webhooks::Webhooks,
@@ -100,8 +93,6 @@ pub struct Options {
     pub backups: deployment::Backups,
     /// Settings files outside the data directory, of which the mirror and backups carry copies.
     pub settings_files: Vec<PathBuf>,
-    /// Further mesh peers, as `HOST:PORT`.
-    pub peer_names: Vec<String>,
 }
 
 /// Configuration of the public listener, which serves the web wallet and customer API.
@@ -123,11 +114,6 @@ pub struct BackOffice {
     pub url: Option<String>,
     /// Time zone of the business day.
     pub zone: Zone,
-    /// Amounts above this need maker-checker approval, in major units of any currency without a
-    /// threshold of its own.
-    pub second_person_above: u64,
-    /// Optional lower amount above which a teller needs a second person's approval, in major units.
-    pub teller_alone_up_to: Option<u64>,
     /// Columns of the postings export, in order.
     pub posting_columns: Vec<Column>,
     /// Hours after sign-up approval during which a new customer can receive money but cannot pay
@@ -135,16 +121,14 @@ pub struct BackOffice {
     pub first_payment_after_h: u32,
     /// Default calling code for phone numbers entered without one.
     pub phone_country: u16,
-    /// Mapping from risk score to offline limit.
-    pub limit_tiers: Tiers,
-    /// Rate limits and network restrictions for API clients and webhooks.
+    /// Rate limits and network restrictions for API clients.
     pub programs: ApiClientPolicy,
     /// Sandbox mode: customers who sign up through an app are approved and funded automatically. It
     /// can be enabled only in code, not by a settings file or environment variable.
     pub is_sandbox: bool,
 }
 
-/// Rate limits and network restrictions for customers' API clients and for webhooks.
+/// Rate limits and network restrictions for customers' API clients.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct ApiClientPolicy {
     /// Rate limit for payments and refunds, per customer API key.
@@ -157,8 +141,6 @@ pub struct ApiClientPolicy {
     pub limit_logins: bool,
     /// Origins allowed to call the customer API from a browser (CORS).
     pub origins: Vec<String>,
-    /// Internal networks that the bank's own webhooks may reach in addition to the public internet.
-    pub webhook_networks: Vec<IpNet>,
 }
 
 impl Default for ApiClientPolicy {
@@ -170,7 +152,6 @@ impl Default for ApiClientPolicy {
             requests_per_hour: limit(1_000),
             limit_logins: false,
             origins: Vec::new(),
-            webhook_networks: Vec::new(),
         }
     }
 }
@@ -180,12 +161,9 @@ impl Default for BackOffice {
         Self {
             url: None,
             zone: Zone::default(),
-            second_person_above: 10_000,
-            teller_alone_up_to: None,
             posting_columns: Column::USUAL.to_vec(),
             first_payment_after_h: 0,
             phone_country: 91,
-            limit_tiers: Tiers::default(),
             programs: ApiClientPolicy::default(),
             is_sandbox: false,
         }
@@ -193,27 +171,8 @@ impl Default for BackOffice {
 }
 
 impl Config {
-    /// Returns a demo configuration: free loopback ports, no mDNS and no node allowlist.
+    /// Returns the configuration of [`settings::Settings::demo`].
     pub fn new(home: Home) -> Self {
-        let loopback = SocketAddr::from(([127, 0, 0, 1], 0));
-        Self {
-            home,
-            store: JournalLocation::Directory,
-            operations_file: None,
-            access: Access::demo(),
-            listen: vec![loopback],
-            api: loopback,
-            monitoring: None,
-            people: None,
-            earlier: Vec::new(),
-            desk: BackOffice::default(),
-            mdns: false,
-            reach: None,
-            peers: Vec::new(),
-            bluetooth: None,
-            tick: Duration::from_secs(5),
-            rescan: Duration::from_secs(300),
-            drain: Duration::from_secs(30),
-        }
+        settings::Settings::demo().config(home)
     }
 }

@@ -3,7 +3,7 @@
 use crate::auth::passkeys::Passkeys;
 use crate::auth::passwords::Passwords;
 use hundi_gateway_runtime::config;
-use hundi_gateway_runtime::config::limits::{LimitSettings, LimitTable};
+use hundi_gateway_runtime::config::limits::LimitTable;
 use hundi_gateway_types::base::rescan::DirtyRows;
 use std::net::SocketAddr;
 use std::sync::atomic::{AtomicBool, AtomicU64, Ordering};
@@ -12,7 +12,7 @@ use std::sync::atomic::{AtomicBool, AtomicU64, Ordering};
 #[derive(Debug)]
 pub struct ServiceState {
     pub config: config::BackOffice,
-    /// Limits by currency. They include the thresholds and tiers of `config`.
+    /// Limits by currency.
     pub limits: LimitTable,
     /// Whether the fixed rate limits and lockouts apply. Only a sandbox can lift them.
     pub is_throttled: bool,
@@ -39,14 +39,14 @@ pub struct ServiceState {
 impl ServiceState {
     pub fn new(
         rules: config::BackOffice,
-        limits: &LimitSettings,
+        limits: LimitTable,
         bank: String,
         api: SocketAddr,
         is_throttled: bool,
     ) -> Self {
         let origin = rules.url.clone().unwrap_or_else(|| format!("http://{api}"));
         Self {
-            limits: limits.resolve(&rules),
+            limits,
             config: rules,
             is_throttled,
             bank_name: bank,

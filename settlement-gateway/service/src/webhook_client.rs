@@ -128,13 +128,13 @@ pub struct Outbound {
 }
 
 impl Outbound {
-    pub fn new(bank_networks: &[IpNet], settings: &Webhooks) -> Self {
+    pub fn new(settings: &Webhooks) -> Self {
         let read = settings
             .authorities()
             .inspect_err(|error| tracing::error!(%error, "webhooks trust only public authorities"));
         let authorities = read.iter().flatten().map(|it| Certificate::from_der(it).to_owned());
         Self {
-            bank_networks: [bank_networks, &settings.customer_networks].concat(),
+            bank_networks: [&settings.bank_networks[..], &settings.customer_networks].concat(),
             customer_networks: settings.customer_networks.clone(),
             authorities: Arc::new(authorities.collect()),
         }

@@ -46,6 +46,11 @@ pub enum BuildError {
         "`hundi-gateway restore` or `rebuild --from-backup` is running, or was interrupted: run it again"
     )]
     CutOff,
+    /// A currency's limits contradict the defaults that apply to this bank.
+    #[error(
+        "currency_limits gives {0}: expected amounts in ascending order, so set the others too"
+    )]
+    Limits(String),
     /// The bank's state cannot be loaded from the journal.
     #[error(transparent)]
     Load(#[from] LoadError),

@@ -6,11 +6,9 @@ use hundi_node::home::Home;
 
 /// Returns why the files that the settings name would keep the gateway from starting.
 pub fn preflight(home: &Home, settings: &Settings) -> Vec<String> {
-    let options = settings.options().map_err(|it| it.to_string());
-    let public = settings.clone().config(home.clone()).people;
+    let public = settings.clone().config(home.clone()).public;
     let problems = [
-        options.and_then(|it| it.webhooks.authorities().map_err(|it| it.to_string())).err(),
-        settings.rails().err().map(|it| it.to_string()),
+        settings.clone().load(home.clone()).err().map(|it| it.to_string()),
         public.and_then(|it| Page::read(&it.page).err()).map(|it| it.to_string()),
     ];
     problems.into_iter().flatten().collect()

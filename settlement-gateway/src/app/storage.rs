@@ -5,9 +5,11 @@ use hundi_gateway_runtime::bank::archiver::Loaded;
 use hundi_gateway_runtime::bank::high_water::{HighWater, load_checked};
 use hundi_gateway_runtime::bank::mark::Mark;
 use hundi_gateway_runtime::bank::publisher::{Cursor, Start};
+use hundi_gateway_runtime::config::limits::{LimitSettings, LimitTable};
 use hundi_gateway_runtime::recovery::named_grants;
 use hundi_gateway_runtime::recovery::operations_file::{OperationsFileState, WriteError};
 use hundi_gateway_runtime::recovery::rebuild::{has_books, placeholder_rows};
+use hundi_gateway_storage::db::limit_defaults;
 use hundi_gateway_storage::db::{Database, if_migrated, recoveries, server_time};
 use hundi_gateway_storage::journal::{self, JournalLocation, JournalStore, restore_detection};
 use hundi_gateway_storage::mirror::MirrorError;
@@ -169,4 +171,14 @@ pub(super) async fn open_journal(
         })
     });
     opened.await?
+}
+
+/// Computes the limits in force, whose defaults the database may have recorded.
+pub(super) async fn resolve_limits(
+    settings: LimitSettings,
+    db: Arc<dyn Database>,
+) -> Result<LimitTable, BuildError> {
+    let chosen = settings.is_local;
+    let is_local = tokio::task::spawn_blocking(move || limit_defaults::are_local(&*db, chosen));
+    settings.resolve(is_local.await??).map_err(BuildError::Limits)
 }

@@ -62,7 +62,7 @@ async fn known_and_unknown_users_cause_equal_authentication_work() {
         std::fs::write(page.join(name), text).unwrap();
     }
     let public = PublicListener { address: "127.0.0.1:0".parse().unwrap(), url: None, page };
-    let config = Config { people: Some(public), ..Config::new(home.clone()) };
+    let config = Config { public: Some(public), ..Config::new(home.clone()) };
     let application = app::build(config).await.unwrap();
     let (shared, (_, public)) =
         (&application.shared, application.public_listener.as_ref().unwrap());

@@ -51,7 +51,7 @@ pub(super) fn execute(home: &Home, args: SettingsArgs) -> Result<Report, Failure
 }
 
 pub(super) fn deployment(home: &Home, settings: &Settings) -> Deployment {
-    Deployment::new(&settings.clone().config(home.clone()), &settings.options().unwrap_or_default())
+    Deployment::new(&settings.clone().config(home.clone()))
 }
 
 fn of_stopped(home: &Home, settings: &Settings) -> DoctorReport {

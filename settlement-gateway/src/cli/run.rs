@@ -3,7 +3,7 @@
 use anyhow::{Context, anyhow};
 use clap::Args;
 use hundi_gateway::app::{self, BuildError, RunError};
-use hundi_gateway_runtime::config::Options;
+use hundi_gateway_runtime::config::Config;
 use hundi_gateway_runtime::config::settings::{self, RawSetting, Settings};
 use hundi_gateway_runtime::keys;
 use hundi_gateway_runtime::telemetry::traces::Traces;
@@ -34,10 +34,10 @@ pub(crate) struct RunArgs {
     #[arg(long, value_name = "IP:PORT")]
     monitoring: Option<String>,
     /// Public listener for the web wallet and customer API. Put it behind a TLS proxy.
-    #[arg(long, alias = "people", value_name = "IP:PORT")]
+    #[arg(long, value_name = "IP:PORT")]
     public: Option<String>,
     /// External URL of the public listener, such as https://pay.example.org
-    #[arg(long, alias = "people-url", value_name = "URL")]
+    #[arg(long, value_name = "URL")]
     public_url: Option<String>,
     /// Offer the Android app in this directory, which contains hundi.apk and assetlinks.json.
     #[arg(long, value_name = "DIR")]
@@ -162,9 +162,10 @@ pub(super) fn run(home: Home, args: RunArgs) -> Result<Report, Failure> {
     let runtime = hundi_node::runtime::start();
     let runtime = runtime.context("cannot start the runtime").map_err(Failure::lacks)?;
     settings.install_proxy();
-    let mut options = settings.options().map_err(Failure::usage)?;
-    options.settings_files.extend(config_file);
-    let report = runtime.block_on(run_until_signal(home, (settings, options), clock));
+    let log_format = settings.log_format;
+    let mut config = settings.load(home).map_err(Failure::usage)?;
+    config.settings_files.extend(config_file);
+    let report = runtime.block_on(run_until_signal(config, log_format, clock));
     if report.is_err() {
         // Wait briefly for threads to end: one that ends during process exit races with the exit
         // handlers of the HSM's library (OpenSSL). Threads still hung after the timeout can be
@@ -191,8 +192,8 @@ fn choose_clock(settings: &Settings, ahead_s: Option<u32>) -> Result<Clock, Fail
 
 /// Runs the gateway. The first signal starts a graceful shutdown, and a second one aborts it.
 async fn run_until_signal(
-    home: Home,
-    settings: (Settings, Options),
+    config: Config,
+    log_format: LogFormat,
     clock: Clock,
 ) -> Result<Report, Failure> {
     let signals = Signals::new().context("cannot wait for signals").map_err(Failure::lacks);
@@ -204,7 +205,7 @@ async fn run_until_signal(
         signals.next().await;
     };
     tokio::select! {
-        report = serve(home, settings, clock, Arc::clone(&shutdown)) => report,
+        report = serve(config, log_format, clock, Arc::clone(&shutdown)) => report,
         () = two_signals => Err(Failure::refused(anyhow!(
             "shutdown aborted by a second signal: unanswered requests must be retried"
         ))),
@@ -212,19 +213,15 @@ async fn run_until_signal(
 }
 
 async fn serve(
-    home: Home,
-    (settings, mut options): (Settings, Options),
+    config: Config,
+    log_format: LogFormat,
     clock: Clock,
     shutdown: Arc<Notify>,
 ) -> Result<Report, Failure> {
-    let is_text_log = settings.log_format == LogFormat::Text;
-    options.rails = settings.rails().map_err(Failure::usage)?;
-    options.webhooks.authorities().map_err(Failure::usage)?;
-    let application = app::build_with_options(settings.config(home), clock, options);
-    let application = application.await.map_err(build_failure)?;
-    if is_text_log {
+    let application = app::build_with_clock(config, clock).await.map_err(build_failure)?;
+    if log_format == LogFormat::Text {
         tell(format_args!("hundi-gateway: the API is at http://{}", application.address()));
-        if let Some(url) = application.people() {
+        if let Some(url) = application.public_url() {
             tell(format_args!("hundi-gateway: the public URL is {url}"));
             let loopback_prefixes = ["http://127.", "http://localhost", "http://[::1]"];
             if url.starts_with("http://")
@@ -235,7 +232,7 @@ async fn serve(
                 );
             }
         }
-        for (system, address) in application.earlier() {
+        for (system, address) in application.compat() {
             tell(format_args!("hundi-gateway: the {system} API is at http://{address}"));
         }
     }
@@ -252,6 +249,7 @@ pub(super) fn build_failure(error: BuildError) -> Failure {
         | BuildError::Beside(_)
         | BuildError::CutOff
         | BuildError::Keys(_)
+        | BuildError::Limits(_)
         | BuildError::OlderCertificates
         | BuildError::NotABank(_) => EXIT_USAGE,
         _ => EXIT_LACKS,

@@ -56,8 +56,8 @@ const NO_WALLET: &str = "For wallets, run `cargo run --bin hundi-testnet -- page
 #[derive(Debug, Args)]
 pub(crate) struct SandboxArgs {
     /// Public listener for customers, on a loopback address. Port 0 picks a free port.
-    #[arg(long = "public", alias = "people", value_name = "IP:PORT", default_value = "127.0.0.1:8000", value_parser = parse_loopback)]
-    people: SocketAddr,
+    #[arg(long, value_name = "IP:PORT", default_value = "127.0.0.1:8000", value_parser = parse_loopback)]
+    public: SocketAddr,
     /// Directory containing the web wallet [default: next to the executable].
     #[arg(long, env = "HUNDI_GATEWAY_PUBLIC_PAGE", value_name = "DIR")]
     page: Option<PathBuf>,
@@ -66,8 +66,8 @@ pub(crate) struct SandboxArgs {
     android_app: Option<String>,
     /// Also emulate another payment system's API: payapp, switch, wallet or vendor, or
     /// SYSTEM=IP:PORT. Can be repeated.
-    #[arg(long = "compat", alias = "earlier", value_name = "SYSTEM", value_parser = parse_compat)]
-    earlier: Vec<(CompatApi, SocketAddr)>,
+    #[arg(long, value_name = "SYSTEM", value_parser = parse_compat)]
+    compat: Vec<(CompatApi, SocketAddr)>,
     /// Apply a real bank's default rate limits and login lockout.
     #[arg(long)]
     rate_limits: bool,
@@ -117,21 +117,19 @@ async fn serve(args: &SandboxArgs, is_json: bool, dir: PathBuf) -> Result<(), Fa
         peers: Vec::new(),
     };
     keys::init(&home, BankNumber(1), membership).map_err(Failure::lacks)?;
-    let former = std::env::var_os("HUNDI_GATEWAY_PEOPLE_PAGE").filter(|it| !it.is_empty());
-    let page = args.page.clone().or(former.map(PathBuf::from));
+    let page = &args.page;
     let fixed = [
-        ("public", args.people.to_string()),
+        ("public", args.public.to_string()),
         ("listen", "127.0.0.1:0".to_owned()),
         ("customer_webhook_networks", "127.0.0.0/8, ::1".to_owned()),
         ("mdns", "false".to_owned()),
         ("profile", "demo".to_owned()),
-        ("limit_defaults", "local".to_owned()),
     ];
     let given =
         fixed.into_iter().chain(page.as_ref().map(|it| ("public_page", it.display().to_string())));
     let given = given.chain(args.android_app.clone().map(|it| ("android_app", it)));
     // SatuPay's clients send tokens and payments above the local defaults for ringgit.
-    let has_switch = args.earlier.iter().any(|(system, _)| *system == CompatApi::Switch);
+    let has_switch = args.compat.iter().any(|(system, _)| *system == CompatApi::Switch);
     let ringgit = has_switch.then(|| ("currency_limits", "MYR.per_1000_inr=1000".to_owned()));
     let given = given.chain(ringgit);
     let quotas = AMPLE_QUOTAS.into_iter().filter(|_| !args.rate_limits);
@@ -140,27 +138,25 @@ async fn serve(args: &SandboxArgs, is_json: bool, dir: PathBuf) -> Result<(), Fa
         given.map(|(key, text)| flag_setting("sandbox", key, text)).collect::<Vec<_>>(),
     )
     .map_err(Failure::usage)?;
-    let (mut options, clock) = (settings.options().map_err(Failure::usage)?, Clock::movable());
+    let (mut config, clock) = (settings.load(home).map_err(Failure::usage)?, Clock::movable());
     let (simulators, rails) = rails::Simulators::start(&dir, &clock).map_err(Failure::lacks)?;
-    (options.rails, options.unthrottled) = (rails, !args.rate_limits);
-    let mut config = settings.config(home);
-    (config.earlier, config.desk.is_sandbox) = (args.earlier.clone(), true);
-    let no_page = config.people.as_mut().filter(|it| page.is_none() && !it.page.exists());
+    (config.rails, config.unthrottled) = (rails, !args.rate_limits);
+    (config.compat, config.back_office.is_sandbox) = (args.compat.clone(), true);
+    let no_page = config.public.as_mut().filter(|it| page.is_none() && !it.page.exists());
     let has_wallet = no_page.is_none();
     if let Some(public) = no_page {
         public.page = dir.join("page");
         hundi_node::pages::write_placeholder(&public.page, NO_WALLET).map_err(Failure::lacks)?;
     }
-    let application =
-        app::build_with_options(config, clock, options).await.map_err(build_failure)?;
+    let application = app::build_with_clock(config, clock).await.map_err(build_failure)?;
     let bank = DemoClient {
         url: format!("http://{}", application.address()),
         token: application.token().to_owned(),
     };
-    let public = application.people().unwrap_or_default().to_owned();
+    let public = application.public_url().unwrap_or_default().to_owned();
     let providers = simulators.connect(&public);
     let (failed, why) = oneshot::channel();
-    let (compat, opening): (Vec<_>, _) = (application.earlier().collect(), application.opening());
+    let (compat, opening): (Vec<_>, _) = (application.compat().collect(), application.opening());
     let seeding = tokio::task::spawn_blocking(move || {
         let invited = seed_demo_data(&bank, &public)?;
         let api_key = merchant::seed(&bank, &public)?;

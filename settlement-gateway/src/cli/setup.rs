@@ -133,19 +133,13 @@ pub(super) fn init(dir: &Path, args: InitArgs) -> Result<Report, Failure> {
     Ok(Report::new(shown, json))
 }
 
-/// Adds a new bank's settings to its settings file, which the operator may have prepared.
+/// Adds a new bank's mirror to its settings file, which the operator may have prepared.
 fn write_settings(home: &Home, mirror: Option<&str>) -> Result<(), HomeError> {
     let bytes = fs::read(home.dir().join(keys::SETTINGS_FILE)).unwrap_or_default();
     let old = text_of(&bytes).unwrap_or_else(|| String::from_utf8_lossy(&bytes).into_owned());
     // New lines go first, because a line after a table header belongs to that table.
-    let mut new = String::new();
-    if !old.lines().any(|line| line.trim_start().starts_with("limit_defaults")) {
-        new += "limit_defaults = \"local\"\n";
-    }
-    if let Some(mirror) = mirror {
-        // Quote the path as JSON, because a JSON string is also a valid TOML string.
-        new += &format!("mirror = {}\n", json!(mirror));
-    }
+    // A JSON string is also a valid TOML string.
+    let new = mirror.map(|it| format!("mirror = {}\n", json!(it))).unwrap_or_default();
     home.replace(keys::SETTINGS_FILE, format!("{new}{old}").as_bytes())
 }
 

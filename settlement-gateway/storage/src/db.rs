@@ -34,6 +34,7 @@ pub mod integrations;
 pub mod integrity;
 pub mod invitations;
 pub mod kill_switches;
+pub mod limit_defaults;
 pub mod login_attempts;
 pub mod logins;
 pub mod mandate_log;

@@ -14,7 +14,6 @@ use crate::events::text;
 use crate::external::Customer;
 use crate::gateway::{Running, Setup, advance, audited, balance, init};
 use crate::policy::new_key;
-use hundi_gateway_runtime::config::Options;
 use hundi_gateway_runtime::config::rails::Rails;
 use hundi_gateway_types::base::clock::Clock;
 use hundi_kit::wait::wait_for;
@@ -82,10 +81,10 @@ pub struct Bank {
 pub fn at_core(front: Front, more: &str, test: impl FnOnce(&Bank)) {
     let (parent, clock) = (tempfile::tempdir().unwrap(), Clock::movable());
     let [dir, file] = ["bank", "rails.toml"].map(|it| parent.path().join(it));
-    let (core, mut options) = (start_core(&clock), Options::default());
+    let core = start_core(&clock);
     std::fs::write(&file, rail(&core, front) + more).unwrap();
-    options.rails = Rails::read(&file).unwrap();
-    Setup { clock: clock.clone(), options, ..Setup::default() }.run_in(
+    let rails = Rails::read(&file).unwrap();
+    Setup { clock: clock.clone(), rails, ..Setup::default() }.run_in(
         &init(&dir),
         Box::new(|Running { api: staff, .. }, public| {
             test(&Bank { staff: staff.clone(), public, core, clock, dir: dir.clone() });

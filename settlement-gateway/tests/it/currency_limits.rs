@@ -4,8 +4,14 @@ use crate::client::Api;
 use crate::command_line::{self, connect, fails, spawn_with};
 use crate::counter::PASSWORD;
 use crate::events::text;
-use crate::gateway::{Running, Setup, init};
+use crate::gateway::{Running, Setup, init, keep_in_directory};
 use hundi_gateway_runtime::config::settings::{Settings, from_file};
+use hundi_gateway_storage::db::Database;
+use hundi_gateway_storage::db::sqlite::Sqlite;
+use hundi_gateway_storage::journal::AccountRow;
+use hundi_gateway_storage::paths::db_file;
+use hundi_journal::account::CustomerId;
+use hundi_ledger::money::Currency;
 use hundi_node::home::Home;
 use serde_json::{Value, json};
 use std::fs;
@@ -28,10 +34,8 @@ const CURRENCIES: [(&str, [u64; 4]); 9] = [
 async fn start(home: &Home, toml: &str) -> (Running, Api) {
     let file = home.dir().with_extension("toml");
     fs::write(&file, toml).unwrap();
-    let settings = Settings::gather(from_file(&file).unwrap()).unwrap();
-    let options = settings.options().unwrap();
-    let desk = settings.config(home.clone()).desk;
-    Setup { desk, options, ..Setup::default() }.start(home).await
+    let settings = Settings::demo().with(from_file(&file).unwrap()).unwrap();
+    Setup { settings, ..Setup::default() }.start(home).await
 }
 
 fn open(bank: &Api, currency: &str) -> String {
@@ -72,7 +76,7 @@ fn voucher(payer: &Api, [from, _]: &[String; 2], minor: u64) -> (u16, Value) {
 async fn local_defaults_suit_each_supported_currency() {
     let dir = tempfile::tempdir().unwrap();
     let home = init(&dir.path().join("bank"));
-    let (gateway, people) = start(&home, "limit_defaults = 'local'").await;
+    let (gateway, people) = start(&home, "").await;
     let asked = gateway.with(move |bank| {
         let (siti, accounts) = customer(bank, &people, &CURRENCIES.map(|it| it.0));
         let (me, limits) = (siti.read("/v1/me"), bank.read("/v1/risk/limits"));
@@ -119,6 +123,10 @@ async fn local_defaults_suit_each_supported_currency() {
 async fn existing_bank_keeps_its_figures_until_it_chooses() {
     let dir = tempfile::tempdir().unwrap();
     let home = init(&dir.path().join("bank"));
+    // An earlier release has left an account, and no record of the defaults.
+    let row = AccountRow { name: "Budi".to_owned(), currency: Currency::new("IDR").unwrap() };
+    keep_in_directory();
+    Sqlite::open(&db_file(&home)).unwrap().name(&[(CustomerId([7; 16]), row)]).unwrap();
     let (gateway, people) = start(&home, "second_person_above = 10000").await;
     let asked = gateway.with(move |bank| {
         let (siti, accounts) = customer(bank, &people, &["IDR"]);

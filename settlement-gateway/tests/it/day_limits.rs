@@ -21,7 +21,7 @@ fn key(bank: &Api) -> Api {
 
 #[test]
 fn concurrent_deposits_to_many_accounts_stop_at_the_employees_limit() {
-    Setup::with_settings(&[("staff_day_max", "recommended")]).run(|bank, _| {
+    Setup::default().run(|bank, _| {
         let (maker, reviewer) =
             (&member(bank, "tara", "reviewer"), member(bank, "ravi", "reviewer"));
         let (accounts, body) =
@@ -62,8 +62,19 @@ fn api_key_is_limited_per_day_and_its_replacement_pays_once() {
 }
 
 #[test]
+fn api_key_has_a_daily_limit_unless_the_settings_lift_it() {
+    for (settings, status) in [(&[][..], 403), (&[("api_key_day_max", "none")], 200)] {
+        Setup::with_settings(settings).run(|bank, _| {
+            let (key, (_, path)) = (key(bank), account(bank));
+            let fund = |id, minor: u64| key.move_by(id, &path, &json!({ "amount_minor": minor })).0;
+            assert_eq!([fund("1", 50_000_000), fund("2", 1)], [200, status]);
+        });
+    }
+}
+
+#[test]
 fn grant_retried_under_a_replacement_key_is_issued_once() {
-    Setup::with_settings(&[]).run(|bank, _| {
+    Setup::default().run(|bank, _| {
         let (phone, account) = open(bank, "Asha", 11, 1_000, 100);
         let grant =
             json!({ "account": account, "author": phone.author.to_string(), "limit_minor": 200 });

@@ -24,7 +24,6 @@ use crate::counter::PASSWORD;
 use crate::events::{all, text};
 use crate::gateway::{Running, Setup, advance, audited, balance, init, midday_zone, until};
 use crate::policy::new_key;
-use hundi_gateway_runtime::config::Options;
 use hundi_gateway_runtime::config::rails::Rails;
 use hundi_gateway_types::base::clock::Clock;
 use hundi_rails::simulator::{Behaviour, CallKind, Provider, Simulator, Webhook};
@@ -112,13 +111,13 @@ pub fn at_bank(test: impl FnOnce(&Bank)) {
 pub fn at_bank_with(more: &str, test: impl FnOnce(&Bank)) {
     let (parent, providers, clock) =
         (tempfile::tempdir().unwrap(), Providers::start(), Clock::movable());
-    let (dir, mut options) = (parent.path().to_owned(), Options::default());
-    options.rails = Rails::read(&providers.write_settings(&dir, more)).unwrap();
+    let dir = parent.path().to_owned();
+    let rails = Rails::read(&providers.write_settings(&dir, more)).unwrap();
     for (_, simulator) in providers.named() {
         let clock = clock.clone();
         simulator.set_clock(move || clock.now());
     }
-    let setup = Setup { clock: clock.clone(), options, ..Setup::default() };
+    let setup = Setup { clock: clock.clone(), rails, ..Setup::default() };
     setup.run_in(
         &init(&dir.join("bank")),
         Box::new(|Running { api: staff, .. }, public| {

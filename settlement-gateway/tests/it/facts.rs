@@ -60,7 +60,7 @@ impl Site {
     }
 
     fn start(&mut self) {
-        let flags = ["--api", &self.addresses[0], "--people", &self.addresses[1]];
+        let flags = ["--api", &self.addresses[0], "--public", &self.addresses[1]];
         let settings = [
             ("HUNDI_GATEWAY_OPERATIONS_FILE", &*self.path("operations")),
             ("HUNDI_GATEWAY_PEOPLE_PAGE", &*self.path("page")),

@@ -4,8 +4,8 @@ pub mod restore_check;
 
 use crate::client::Api;
 use hundi_gateway::app::{self, Application};
-use hundi_gateway_runtime::config::Options;
 use hundi_gateway_runtime::config::compat::CompatApi;
+use hundi_gateway_runtime::config::rails::Rails;
 use hundi_gateway_runtime::config::settings::{RawSetting, Settings};
 use hundi_gateway_runtime::config::{BackOffice, Config, PublicListener};
 use hundi_gateway_runtime::keys::{self, Membership};
@@ -84,7 +84,9 @@ pub struct Setup {
     /// The name of a compatibility API to serve.
     pub compat: Option<&'static str>,
     pub clock: Clock,
-    pub options: Options,
+    pub rails: Rails,
+    /// Everything that the other fields and the listeners leave open.
+    pub settings: Settings,
 }
 
 type Test<'a> = Box<dyn FnOnce(&Running, Api) + 'a>;
@@ -96,24 +98,35 @@ impl Default for Setup {
 }
 
 impl Setup {
-    /// Uses [`midday_zone`] unless `desk` sets a zone, and lets customers' webhooks reach the same
-    /// networks as the bank's.
+    /// Uses [`midday_zone`] unless `desk` sets a zone.
     pub fn with_desk(desk: BackOffice) -> Self {
         let zone = if desk.zone == Zone::default() { midday_zone() } else { desk.zone.clone() };
-        let mut options = Options::default();
-        options.webhooks.customer_networks.clone_from(&desk.programs.webhook_networks);
-        Self { desk: BackOffice { zone, ..desk }, compat: None, clock: Clock::movable(), options }
+        Self {
+            desk: BackOffice { zone, ..desk },
+            compat: None,
+            clock: Clock::movable(),
+            rails: Rails::default(),
+            settings: Settings::demo(),
+        }
     }
 
-    /// Takes the options from settings, named as in `gateway.toml`.
+    /// Applies settings, named as in `gateway.toml`, except those of [`BackOffice`].
     pub fn with_settings(settings: &[(&str, &str)]) -> Self {
         let raw = |&(key, text): &(&str, &str)| RawSetting {
             place: "test".to_owned(),
             key: key.to_owned(),
             text: text.to_owned(),
         };
-        let settings = settings.iter().chain(&[("public", "127.0.0.1:0")]).map(raw).collect();
-        Self { options: Settings::gather(settings).unwrap().options().unwrap(), ..Self::default() }
+        let settings = Settings::demo().with(settings.iter().map(raw).collect()).unwrap();
+        Self { settings, ..Self::default() }
+    }
+
+    /// Lets all webhooks and push notifications reach the test's own receivers.
+    pub fn with_receivers() -> Self {
+        Self::with_settings(&[
+            ("webhook_networks", "127.0.0.1"),
+            ("customer_webhook_networks", "127.0.0.1"),
+        ])
     }
 
     /// Runs `test` against a new bank, with clients of its admin API and its public listener.
@@ -185,8 +198,8 @@ impl Running {
     }
 
     fn run(application: Application, clock: Clock) -> Self {
-        let earlier = application.earlier().next().map(|(_, address)| format!("http://{address}"));
-        let people = application.people().map(str::to_owned);
+        let earlier = application.compat().next().map(|(_, address)| format!("http://{address}"));
+        let people = application.public_url().map(str::to_owned);
         let address = application.address().to_string();
         let api = Api::new(format!("http://{address}"), application.token().to_owned());
         let (stop, stopped) = oneshot::channel();
@@ -274,18 +287,19 @@ pub async fn replica(home: &Home) -> Option<Home> {
 /// Builds the application, retrying while a previous run in this process is still closing its
 /// store. It uses `DIR.operations` as its operations file if that exists.
 async fn build(home: &Home, people: Option<PublicListener>, setup: &Setup) -> Application {
-    let Setup { desk, compat, clock, options } = setup;
+    let Setup { desk, compat, clock, rails, settings } = setup;
     let store = place(home).await;
     loop {
-        let (people, desk, store) = (people.clone(), desk.clone(), store.clone());
-        let earlier =
+        let (public, back_office, store) = (people.clone(), desk.clone(), store.clone());
+        let compat =
             compat.and_then(|it| CompatApi::at(&format!("{it}=127.0.0.1:0"))).into_iter().collect();
-        let mut config = Config { people, earlier, desk, store, ..Config::new(home.clone()) };
+        let (rails, rest) = (rails.clone(), settings.clone().load(home.clone()).unwrap());
+        let mut config = Config { public, compat, back_office, store, rails, ..rest };
         config.operations_file =
             Some(home.dir().with_extension("operations")).filter(|it| it.exists());
         // A rescan must not rescue a stuck payment while a test waits for it.
         config.rescan = 2 * PATIENCE;
-        match app::build_with_options(config, clock.clone(), options.clone()).await {
+        match app::build_with_clock(config, clock.clone()).await {
             Ok(application) => return application,
             Err(error) if format!("{error}").contains("in use by process") => {
                 tokio::time::sleep(Duration::from_millis(20)).await;

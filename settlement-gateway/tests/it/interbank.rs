@@ -14,7 +14,6 @@ use crate::external::Customer;
 use crate::gateway::{DAY, Running, Setup, advance, audited, balance, device};
 use axum::body::Bytes;
 use axum::http::StatusCode;
-use hundi_gateway_runtime::config::Options;
 use hundi_gateway_runtime::config::rails::Rails;
 use hundi_gateway_types::base::clock::Clock;
 use hundi_kit::wait::wait_for;
@@ -76,10 +75,9 @@ struct Bank {
 }
 
 fn start(runtime: &Runtime, dir: &Path, clock: &Clock) -> (Running, Api) {
-    let mut options = Options::default();
-    options.rails = Rails::read(&dir.with_file_name("rails.toml")).unwrap();
+    let rails = Rails::read(&dir.with_file_name("rails.toml")).unwrap();
     let home = Home::open(dir).unwrap();
-    runtime.block_on(Setup { clock: clock.clone(), options, ..Setup::default() }.start(&home))
+    runtime.block_on(Setup { clock: clock.clone(), rails, ..Setup::default() }.start(&home))
 }
 
 /// Runs `test` against two banks that list each other with these settings.

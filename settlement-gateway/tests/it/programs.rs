@@ -171,12 +171,7 @@ pub async fn receiver(status: Arc<AtomicU16>) -> (u16, mpsc::Receiver<(HeaderMap
 async fn webhooks_are_signed_and_redelivered_after_receiver_outage() {
     let (dir, status) = (tempfile::tempdir().unwrap(), Arc::new(AtomicU16::new(500)));
     let (port, told) = receiver(Arc::clone(&status)).await;
-    let rules = ApiClientPolicy {
-        webhook_networks: vec!["127.0.0.1/32".parse().unwrap()],
-        ..ApiClientPolicy::default()
-    };
-    let (gateway, people) =
-        Setup::with_desk(by(rules)).start(&init(&dir.path().join("bank"))).await;
+    let (gateway, people) = Setup::with_receivers().start(&init(&dir.path().join("bank"))).await;
     let asked = gateway.with(move |bank| {
         let [(asha, from), (shop, to)] = [0, 1].map(|it| customer(bank, &people, "Asha", &format!("98765 4321{it}"), 1_000));
         let silent = bank.ok("/v1/webhooks", &json!({ "url": format!("http://127.0.0.1:{port}/silent") }));

@@ -13,7 +13,6 @@ use axum::extract::Path;
 use axum::http::{HeaderMap, StatusCode};
 use axum::routing::post;
 use data_encoding::BASE64URL_NOPAD;
-use hundi_gateway_runtime::config::{ApiClientPolicy, BackOffice};
 use hundi_ledger::record::receipt::PayeeVerdict::RefusedDeclined;
 use hundi_people::Person;
 use hundi_transports::conformance::PATIENCE;
@@ -84,12 +83,7 @@ fn audience(headers: &HeaderMap, key: &str) -> Value {
 #[tokio::test(flavor = "multi_thread")]
 async fn subscribers_get_encrypted_push_for_payments_requests_and_refusals() {
     let (dir, (origin, told)) = (tempfile::tempdir().unwrap(), service().await);
-    let programs = ApiClientPolicy {
-        webhook_networks: vec!["127.0.0.1/32".parse().unwrap()],
-        ..ApiClientPolicy::default()
-    };
-    let desk = BackOffice { programs, ..BackOffice::default() };
-    let (gateway, people) = Setup::with_desk(desk).start(&init(&dir.path().join("bank"))).await;
+    let (gateway, people) = Setup::with_receivers().start(&init(&dir.path().join("bank"))).await;
     let asked = gateway.with(move |bank| {
         let (asha, _) = customer(bank, &people, "Asha", "98765 43210", 1_000);
         let [(mut ravi, account), (mut kiran, _), others @ ..] = [11, 12, 13, 14, 15, 16].map(|seed| open(bank, "Ravi", seed, 10_000, 5_000));

@@ -468,7 +468,7 @@ fn restore_keeps_retries_idempotent_and_notifies_customers() {
     let address = crate::command_line::unused();
     let settings =
         [("HUNDI_GATEWAY_OPERATIONS_FILE", operations), ("HUNDI_GATEWAY_PEOPLE_PAGE", page)];
-    let start = || spawn_with(&dir, &["--people", &address], &settings);
+    let start = || spawn_with(&dir, &["--public", &address], &settings);
     init(&dir);
     let (process, bank) = (start(), connect(&dir));
     let people = Api::new(format!("http://{address}"), String::new());

@@ -20,10 +20,10 @@ const API_KEY: &str = "key-00000000000000000000000000000001-sandbox";
 fn sandbox_has_demo_customers_and_cleans_up_on_exit() {
     let [page, temporary] = [0; 2].map(|_| tempfile::tempdir().unwrap());
     hundi_kit::files::write_stub_wallet(page.path()).unwrap();
-    fails(page.path(), &["sandbox", "--people", "192.0.2.1:8000"], 2, "loopback");
+    fails(page.path(), &["sandbox", "--public", "192.0.2.1:8000"], 2, "loopback");
     let mut command = Command::new(env!("CARGO_BIN_EXE_hundi-gateway"));
     command
-        .args(["sandbox", "--people", "localhost:0", "--earlier", "payapp", "--page"])
+        .args(["sandbox", "--public", "localhost:0", "--compat", "payapp", "--page"])
         .arg(page.path());
     let release = tempfile::tempdir().unwrap();
     let apk = crate::android_app::write_release(release.path());

@@ -7,7 +7,7 @@ pub use policy::IntegrityPolicy;
 pub(super) use policy::{SIGNALS_ALLOWED, parse_signals};
 pub use release::{Release, ReleaseError};
 
-/// Configuration for the Android app, from [`super::settings::Settings::android`].
+/// Configuration for the Android app.
 #[derive(Clone, Debug, Default)]
 pub struct Android {
     /// The app that the public listener offers for download, if any.

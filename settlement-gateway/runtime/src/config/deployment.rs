@@ -1,7 +1,7 @@
 //! How a gateway is deployed: the settings that `doctor` and the backup job need.
 
+use super::Config;
 use super::webhooks::Webhooks;
-use super::{Config, Options};
 use hundi_engine::control::FullSync;
 use hundi_gateway_storage::journal::JournalLocation;
 use std::path::{Path, PathBuf};
@@ -40,21 +40,21 @@ pub struct Deployment {
 }
 
 impl Deployment {
-    pub fn new(config: &Config, options: &Options) -> Self {
-        let public = config.people.as_ref().map(|it| ("public_url", it.url.clone()));
-        let back_office = config.desk.url.clone().map(|url| ("backoffice_url", Some(url)));
+    pub fn new(config: &Config) -> Self {
+        let public = config.public.as_ref().map(|it| ("public_url", it.url.clone()));
+        let back_office = config.back_office.url.clone().map(|url| ("backoffice_url", Some(url)));
         let is_postgres = config.store != JournalLocation::Directory;
         Self {
             dir: config.home.dir().to_owned(),
             is_demo: config.access.demo,
             is_postgres,
-            mirror: options.mirror.clone().filter(|_| !is_postgres),
+            mirror: config.mirror.clone().filter(|_| !is_postgres),
             operations_file: config.operations_file.clone(),
-            backups: options.backups.clone(),
+            backups: config.backups.clone(),
             urls: public.into_iter().chain(back_office).collect(),
-            webhooks: options.webhooks.clone(),
-            full_sync: options.full_sync,
-            unset_limits: options.limits.unset_day_limits(),
+            webhooks: config.webhooks.clone(),
+            full_sync: config.full_sync,
+            unset_limits: config.limits.unset_day_limits(),
         }
     }
 

@@ -4,7 +4,6 @@
 //! Every default is a rupee figure, multiplied by the currency's scale if it has one. A setting for
 //! all currencies replaces the default, and a setting for one currency replaces both.
 
-use super::BackOffice;
 use hundi_gateway_storage::db::risk::StoredRule;
 use hundi_ledger::money::{Amount, Currency};
 use hundi_risk::card::Card;
@@ -31,18 +30,23 @@ const SCALES: [(&str, u32); 9] = [
 ];
 /// Per-payment limits of KYC tiers 0 to 2, in rupees. Tier 3 is unlimited.
 const TIER_MAX: [u64; 3] = [500, 10_000, 100_000];
+/// The amount above which staff need approval, in rupees.
+const SECOND_PERSON_ABOVE: u64 = 10_000;
 /// Minimum and maximum amount of a customer's voucher, in rupees.
 const VOUCHER_RANGE: [u64; 2] = [5, 1_000];
 
 /// The limit settings as the operator gave them.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct LimitSettings {
-    /// Whether the defaults follow [`SCALES`].
-    pub(super) is_local: bool,
-    /// Whether `second_person_above` was given, which fixes it even at its default number.
-    pub(super) has_threshold: bool,
-    /// Likewise for `limit_tiers`.
-    pub(super) has_tiers: bool,
+    /// Whether the defaults follow each currency's scale. Without a choice, the bank's age decides:
+    /// see [`hundi_gateway_storage::db::limit_defaults`].
+    pub is_local: Option<bool>,
+    /// The maker-checker threshold for all currencies, in major units.
+    pub(super) second_person_above: Option<u64>,
+    /// A lower threshold for tellers.
+    pub(super) teller_alone_up_to: Option<u64>,
+    /// Score-based offline limits for all currencies.
+    pub(super) tiers: Option<Tiers>,
     /// For an employee, and for an API key.
     pub(super) day_max: [DayLimit; 2],
     overrides: BTreeMap<Currency, Overrides>,
@@ -51,8 +55,8 @@ pub struct LimitSettings {
 /// The setting of a daily total.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub(super) enum DayLimit {
-    #[default]
     None,
+    #[default]
     Recommended,
     Major(u64),
 }
@@ -136,55 +140,30 @@ impl LimitSettings {
         named.filter(|(_, limit)| *limit == DayLimit::None).map(|(name, _)| name).collect()
     }
 
+    /// Computes the limits of every currency, with local or rupee defaults.
+    ///
+    /// # Errors
     /// Describes the first currency whose limits are out of order, counting its defaults.
-    pub(super) fn conflict(&self, shared: &BackOffice) -> Option<String> {
-        let table = self.resolve(shared);
-        self.overrides.keys().find_map(|&currency| {
-            let limits = table.of(currency);
-            let ([zero, one, two], [min, max]) = (limits.tier_max, limits.voucher_range(currency));
-            if zero > one || one > two {
-                return Some(format!("{currency} tiers of {zero}, {one} and {two}"));
-            }
-            let range = format!("{} to {}", show(min, currency), show(max, currency));
-            (min > max).then(|| format!("vouchers of {range}"))
-        })
-    }
-
-    /// Computes the limits of every currency. `shared` holds the settings for all currencies.
-    pub fn resolve(&self, shared: &BackOffice) -> LimitTable {
+    pub fn resolve(&self, is_local: bool) -> Result<LimitTable, String> {
         let scales: BTreeMap<Currency, u32> = SCALES
             .into_iter()
-            .filter(|(code, _)| self.is_local || *code == "INR")
+            .filter(|(code, _)| is_local || *code == "INR")
             .filter_map(|(code, scale)| Some((Currency::new(code).ok()?, scale)))
             .collect();
-        let own = scales.keys().chain(self.overrides.keys()).map(|currency| {
-            let own = self.overrides.get(currency).cloned().unwrap_or_default();
-            let scale = own.scale.or(scales.get(currency).copied());
-            (*currency, self.limits(shared, Overrides { scale, ..own }))
+        let own = scales.keys().chain(self.overrides.keys()).map(|&currency| {
+            let own = self.overrides.get(&currency).cloned().unwrap_or_default();
+            let scale = own.scale.or(scales.get(&currency).copied());
+            let limits = self.limits(Overrides { scale, ..own });
+            limits.conflict(currency).map_or(Ok((currency, limits)), Err)
         });
-        LimitTable {
-            is_local: self.is_local,
-            own: own.collect(),
-            shared: self.limits(shared, Overrides::default()),
-        }
+        let own = own.collect::<Result<_, _>>()?;
+        Ok(LimitTable { is_local, own, shared: self.limits(Overrides::default()) })
     }
 
-    fn limits(&self, shared: &BackOffice, own: Overrides) -> Limits {
-        let scale = own.scale;
-        // A `BackOffice` built in code sets no flags, so compare with the default too.
-        let default = BackOffice::default();
-        let threshold =
-            if self.has_threshold || shared.second_person_above != default.second_person_above {
-                shared.second_person_above
-            } else {
-                convert(default.second_person_above, scale)
-            };
-        let tiers = if self.has_tiers || shared.limit_tiers != default.limit_tiers {
-            shared.limit_tiers.clone()
-        } else {
-            default.limit_tiers.scaled(|it| convert_small(it, scale))
-        };
-        let second_person_above = own.second_person_above.unwrap_or(threshold);
+    fn limits(&self, own: Overrides) -> Limits {
+        let (scale, tiers) = (own.scale, own.tiers.or_else(|| self.tiers.clone()));
+        let chosen = own.second_person_above.or(self.second_person_above);
+        let second_person_above = chosen.unwrap_or(convert(SECOND_PERSON_ABOVE, scale));
         let mut scorecard = Card::usual();
         for input in [Input::Mean, Input::DayPaid] {
             for step in scorecard.steps.entry(input).or_default() {
@@ -202,8 +181,8 @@ impl LimitSettings {
             second_person_above,
             staff_day_max: self.day_max[0].resolve(second_person_above.saturating_mul(5)),
             api_key_day_max: self.day_max[1].resolve(second_person_above.saturating_mul(50)),
-            teller_alone_up_to: own.teller_alone_up_to.or(shared.teller_alone_up_to),
-            tiers: own.tiers.unwrap_or(tiers),
+            teller_alone_up_to: own.teller_alone_up_to.or(self.teller_alone_up_to),
+            tiers: tiers.unwrap_or_else(|| Tiers::default().scaled(|it| convert_small(it, scale))),
             scorecard,
             rules_above: own.rules_above,
         }
@@ -213,7 +192,7 @@ impl LimitSettings {
 /// The limits in force, by currency.
 #[derive(Debug)]
 pub struct LimitTable {
-    /// Whether the bank has chosen local defaults.
+    /// Whether the defaults are local amounts.
     pub is_local: bool,
     own: BTreeMap<Currency, Limits>,
     /// The limits of a currency that has none of its own.
@@ -250,6 +229,16 @@ pub struct Limits {
 }
 
 impl Limits {
+    /// Describes the amounts that are out of order, if any are.
+    fn conflict(&self, currency: Currency) -> Option<String> {
+        let ([zero, one, two], [min, max]) = (self.tier_max, self.voucher_range(currency));
+        if zero > one || one > two {
+            return Some(format!("{currency} tiers of {zero}, {one} and {two}"));
+        }
+        (min > max)
+            .then(|| format!("vouchers of {} to {}", show(min, currency), show(max, currency)))
+    }
+
     /// Returns the per-payment limit of a KYC tier, or `None` if it is unlimited.
     pub fn payment_max(&self, tier: u8) -> Option<u64> {
         self.tier_max.get(usize::from(tier)).copied()

@@ -1,7 +1,7 @@
 //! Settings: definitions, defaults and validation.
 //!
 //! Precedence, lowest first: the data directory's `gateway.toml`, the `--config` file, environment
-//! variables, flags. Every source yields strings, so each row of [`keys`] needs only one parser.
+//! variables, flags. Every source yields strings, so each row of [`KEYS`] needs only one parser.
 //! All invalid values are reported together.
 
 mod aliases;
@@ -9,9 +9,8 @@ mod sources;
 mod table;
 
 pub use sources::{ReadFileError, from_environment, from_file};
-pub use table::{KEYS, Key, keys};
+pub use table::{KEYS, Key};
 
-use super::Options;
 use super::android::{Android, IntegrityPolicy, Release, ReleaseError};
 use super::collector::{self, Collector};
 use super::compat::CompatApi;
@@ -67,7 +66,8 @@ pub struct Settings {
     pub access: Access,
     database: Option<Address>,
     database_options: postgres::Options,
-    mirror: Option<PathBuf>,
+    /// Synchronous copy of the embedded stores.
+    pub mirror: Option<PathBuf>,
     operations_file: Option<PathBuf>,
     listen: Vec<SocketAddr>,
     api: SocketAddr,
@@ -80,7 +80,8 @@ pub struct Settings {
     penalty: Penalty,
     late_seconds: u64,
     extend_idle_limits: bool,
-    webhooks: Webhooks,
+    /// What webhook requests trust and may reach.
+    pub webhooks: Webhooks,
     rails_file: Option<PathBuf>,
     compat: Vec<(CompatApi, SocketAddr)>,
     back_office: BackOffice,
@@ -189,7 +190,27 @@ impl fmt::Display for SettingsError {
     }
 }
 
+/// A file that the settings name cannot be used.
+#[derive(Debug, thiserror::Error)]
+pub enum LoadError {
+    /// The Android app's folder.
+    #[error(transparent)]
+    Release(#[from] ReleaseError),
+    /// The rails file.
+    #[error(transparent)]
+    Rails(#[from] RailsError),
+    /// The certificate authorities of webhook receivers.
+    #[error(transparent)]
+    Authorities(#[from] std::io::Error),
+}
+
 impl Settings {
+    /// Returns the settings of a demo: keys in files, free loopback ports and no mDNS.
+    pub fn demo() -> Self {
+        let listen = vec![SocketAddr::from(([127, 0, 0, 1], 0))];
+        Self { access: Access::demo(), listen, mdns: false, ..Self::default() }
+    }
+
     /// Parses and merges raw settings. Later values override earlier ones.
     ///
     /// # Errors
@@ -205,7 +226,15 @@ impl Settings {
     /// # Errors
     /// Lists every invalid value.
     pub fn merge(given: Vec<RawSetting>) -> Result<Self, SettingsError> {
-        let mut settings = Self::default();
+        Self::default().with(given)
+    }
+
+    /// Like [`Settings::merge`], on top of these settings.
+    ///
+    /// # Errors
+    /// Lists every invalid value.
+    pub fn with(self, given: Vec<RawSetting>) -> Result<Self, SettingsError> {
+        let mut settings = self;
         let mut wrong = Vec::new();
         for setting in &given {
             let allowed = match aliases::key(&setting.key) {
@@ -223,7 +252,7 @@ impl Settings {
                 Some(_) => continue,
                 None => format!(
                     "one of the keys {}",
-                    Vec::from_iter(keys().iter().map(|key| key.name)).join(", ")
+                    Vec::from_iter(KEYS.iter().map(|key| key.name)).join(", ")
                 ),
             };
             wrong.push(InvalidSetting { given: setting.clone(), allowed });
@@ -245,7 +274,7 @@ impl Settings {
             _ if let (Some(mirror), Some(_)) = (&self.mirror, &self.database) => {
                 ("mirror", mirror.display().to_string(), "none while store is a database")
             }
-            _ if let Some(conflict) = self.limits.conflict(&self.back_office) => {
+            _ if let Some(conflict) = self.limits_conflict() => {
                 (CURRENCY_LIMITS, conflict, "amounts in ascending order: set the others too")
             }
             _ if self.backups.dir.is_some() && self.backups.recipients.is_empty() => (
@@ -259,6 +288,13 @@ impl Settings {
         };
         let given = RawSetting { place: "combined settings".to_owned(), key: key.to_owned(), text };
         Err(SettingsError(vec![InvalidSetting { given, allowed: allowed.to_owned() }]))
+    }
+
+    /// Describes limits that are out of order. Without `limit_defaults`, either kind of default may
+    /// apply, and the gateway checks again once its database says which.
+    fn limits_conflict(&self) -> Option<String> {
+        let with = |usual| self.limits.resolve(self.limits.is_local.unwrap_or(usual)).err();
+        with(false).and(with(true))
     }
 
     /// Returns the journal's storage location.
@@ -296,38 +332,7 @@ impl Settings {
         self.operations_file.as_ref()
     }
 
-    /// Builds the Android configuration, which includes loading the app's files.
-    ///
-    /// # Errors
-    /// See [`ReleaseError`].
-    pub fn android(&self) -> Result<Android, ReleaseError> {
-        let release = self.android_app.as_deref().map(Release::read).transpose()?;
-        Ok(Android { release, integrity: self.integrity.clone() })
-    }
-
-    /// Builds the options for `build_with_options`, without [`Self::rails`].
-    ///
-    /// # Errors
-    /// See [`ReleaseError`].
-    pub fn options(&self) -> Result<Options, ReleaseError> {
-        Ok(Options {
-            android: self.android()?,
-            penalty: self.penalty,
-            late_seconds: Some(self.late_seconds),
-            keeps_short_halves: !self.extend_idle_limits,
-            webhooks: self.webhooks.clone(),
-            rails: Rails::default(),
-            full_sync: self.full_sync,
-            mirror: self.mirror.clone(),
-            unthrottled: false,
-            limits: self.limits.clone(),
-            backups: self.backups.clone(),
-            settings_files: self.rails_file.iter().chain(&self.webhooks.ca_file).cloned().collect(),
-            peer_names: self.peer_names.clone(),
-        })
-    }
-
-    /// Reads the payment provider configuration (rails file), for [`Options::rails`].
+    /// Reads the payment provider configuration (rails file).
     ///
     /// # Errors
     /// See [`Rails::read`].
@@ -335,36 +340,61 @@ impl Settings {
         self.rails_file.as_deref().map_or_else(|| Ok(Rails::default()), Rails::read)
     }
 
-    /// Builds the runtime configuration for the data directory `home`.
+    /// Like [`Settings::config`], and reads the files that the settings name.
+    ///
+    /// # Errors
+    /// See [`LoadError`].
+    pub fn load(self, home: Home) -> Result<Config, LoadError> {
+        let release = self.android_app.as_deref().map(Release::read).transpose()?;
+        let rails = self.rails()?;
+        self.webhooks.authorities()?;
+        let config = self.config(home);
+        Ok(Config { android: Android { release, ..config.android }, rails, ..config })
+    }
+
+    /// Builds the runtime configuration for the data directory `home`. It reads no file, so it has
+    /// no providers and no Android app.
     pub fn config(self, home: Home) -> Config {
         let store = self.store();
-        let Self { access, listen, api, monitoring, mdns, reach, peers, gatt_only, .. } = self;
-        let (back_office, tick, rescan, drain) =
-            (self.back_office, self.tick, self.rescan, self.drain);
-        let public_listener = self.public.map(|address| {
+        let public = self.public.map(|address| {
             let page = self.public_page.unwrap_or_else(default_wallet_dir);
             PublicListener { address, url: self.public_url, page }
         });
-        let adapter = |name: String| Some(name).filter(|name| !name.is_empty());
-        let bluetooth = self.ble.map(|name| Bluetooth { adapter: adapter(name), gatt_only });
+        let bluetooth = self.ble.map(|name| Bluetooth {
+            adapter: Some(name).filter(|name| !name.is_empty()),
+            gatt_only: self.gatt_only,
+        });
         Config {
             home,
-            access,
             store,
             operations_file: self.operations_file,
-            listen,
-            api,
-            monitoring,
-            people: public_listener,
-            earlier: self.compat,
-            desk: back_office,
-            mdns,
-            reach,
-            peers,
+            access: self.access,
+            listen: self.listen,
+            api: self.api,
+            monitoring: self.monitoring,
+            public,
+            compat: self.compat,
+            back_office: self.back_office,
+            mdns: self.mdns,
+            reach: self.reach,
+            peers: self.peers,
+            peer_names: self.peer_names,
             bluetooth,
-            tick,
-            rescan,
-            drain,
+            tick: self.tick,
+            rescan: self.rescan,
+            drain: self.drain,
+            android: Android { release: None, integrity: self.integrity },
+            penalty: self.penalty,
+            late_seconds: self.late_seconds,
+            extend_idle_limits: self.extend_idle_limits,
+            settings_files: self.rails_file.iter().chain(&self.webhooks.ca_file).cloned().collect(),
+            webhooks: self.webhooks,
+            rails: Rails::default(),
+            full_sync: self.full_sync,
+            mirror: self.mirror,
+            unthrottled: false,
+            limits: self.limits,
+            backups: self.backups,
         }
     }
 }

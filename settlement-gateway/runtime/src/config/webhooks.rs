@@ -24,6 +24,8 @@ static SYSTEM_AUTHORITIES: LazyLock<Option<Vec<CertificateDer<'static>>>> =
 pub struct Webhooks {
     /// A PEM file of certificate authorities, trusted in addition to the system's and Mozilla's.
     pub ca_file: Option<PathBuf>,
+    /// Internal networks that the bank's own webhooks may reach in addition to the public internet.
+    pub bank_networks: Vec<IpNet>,
     /// Internal networks that customers' webhooks and push subscriptions may reach.
     pub customer_networks: Vec<IpNet>,
 }

@@ -297,6 +297,7 @@ pub fn from_records(
         tasks::save(&*target.db, &open_tasks)?;
         target.append(known, &unit, recovery.as_ref())?;
         notes::close_days(&*target.db, &days)?;
+        db::limit_defaults::are_local(&*target.db, None)?;
         target.db.name(&rows)?;
         // An old accounts file may name customers who have since been erased, so reapply the
         // erasures from the journal.

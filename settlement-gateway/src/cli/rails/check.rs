@@ -222,5 +222,5 @@ fn load(
     let rails = file.map_or_else(|| settings.rails(), Rails::read).map_err(Failure::usage)?;
     let status = Client::find(&home).and_then(|it| it.get::<Value>("/v1/status"));
     let now = status.ok().and_then(|it| it["time"].as_u64()).unwrap_or(now);
-    Ok((rails, settings.config(home).desk.zone, now))
+    Ok((rails, settings.config(home).back_office.zone, now))
 }

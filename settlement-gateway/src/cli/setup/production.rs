@@ -232,9 +232,6 @@ fn settings(
             encrypted::make_identity(&offline.join(BACKUP_KEY)).map_err(Failure::usage)?,
         ),
         ("full_sync", "listed".into()),
-        ("limit_defaults", "local".into()),
-        ("staff_day_max", "recommended".into()),
-        ("api_key_day_max", "recommended".into()),
     ];
     let given = all.iter().map(|(key, text)| flag_setting("an option", key, text.clone()));
     Settings::gather(given.collect()).map_err(Failure::usage)?;

@@ -2,7 +2,7 @@
 
 use super::rows::{Columns, SqlStatement, Value, invalid_row};
 use super::sql::{self, ROW_TABLES};
-use super::{Database, Guest, Invitation};
+use super::{Database, Guest, Invitation, limit_defaults};
 use crate::journal::StoreError;
 use hundi_ledger::id::PublicKey;
 use std::collections::BTreeSet;
@@ -28,6 +28,7 @@ pub fn copy(
     devices: impl IntoIterator<Item = PublicKey>,
 ) -> Result<(), StoreError> {
     let devices: BTreeSet<[u8; 32]> = devices.into_iter().map(|it| it.0).collect();
+    limit_defaults::carry(from, to)?;
     copy_with(from, to, |device| devices.contains(device))
 }
 

@@ -26,7 +26,7 @@ fn trace_level_telemetry_contains_no_aliases_or_phone_numbers() {
         ("HUNDI_GATEWAY_PEOPLE_URL", &url),
         ("HUNDI_GATEWAY_COMPAT", &format!("payapp={compat}")),
     ];
-    let process = spawn_with(&dir, &["--people", &address], &settings);
+    let process = spawn_with(&dir, &["--public", &address], &settings);
     let (bank, public) = (connect(&dir), Api::new(url.clone(), String::new()));
     let phones = ["9876543210", "9876543211", "9876543212"];
     let [(payer, account), (payee, _)] =

@@ -23,7 +23,7 @@ fn at_two_gateways(front: Front, more: &str, test: impl FnOnce(&Bank, &[Gateway;
     let [dir, file] = ["bank", "rails.toml"].map(|it| parent.path().join(it));
     let core = start_core(&setup.clock);
     std::fs::write(&file, rail(&core, front) + more).unwrap();
-    setup.options.rails = Rails::read(&file).unwrap();
+    setup.rails = Rails::read(&file).unwrap();
     let (runtime, home) = (tokio::runtime::Runtime::new().unwrap(), init(&dir));
     let homes = [runtime.block_on(replica(&home)), Some(home)].into_iter().flatten();
     let running = Vec::from_iter(homes.map(|it| runtime.block_on(setup.clone().start(&it))));

@@ -4,7 +4,6 @@ use super::{agree, deed, member};
 use crate::client::Api;
 use crate::gateway::{Setup, audited, balance, open};
 use calamine::{Data, Reader, Xlsx};
-use hundi_gateway_runtime::config::BackOffice;
 use serde_json::{Value, json};
 use std::collections::BTreeMap;
 use std::io::Cursor;
@@ -83,8 +82,7 @@ fn have_a_day(tara: &Api, ravi: &Api, other: &Api, account: &str) {
 
 #[test]
 fn teller_operations_appear_in_journal_postings_and_audit_export() {
-    let desk = BackOffice { teller_alone_up_to: Some(5_000), ..BackOffice::default() };
-    Setup::with_desk(desk).run(|api, _| {
+    Setup::with_settings(&[("teller_alone_up_to", "5000")]).run(|api, _| {
         let ((mut asha, account), (shop, other)) = (open(api, "Asha", 11, 300_000, 5_000), open(api, "=Tea", 12, 1_000, 500));
         api.submit(&[asha.pay(&shop, 1_250).item]);
         let [tara, tom, ravi, audra] = [("tara", "teller"), ("tom", "teller"), ("ravi", "reviewer"), ("audra", "auditor")]

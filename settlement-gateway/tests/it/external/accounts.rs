@@ -6,8 +6,8 @@ use crate::desk::{agree, deed, member};
 use crate::events::text;
 use crate::gateway::{DAY, Setup, advance, audited, keep_in_directory, midday_zone, until};
 use crate::released::extract;
+use hundi_gateway_runtime::config::BackOffice;
 use hundi_gateway_runtime::config::rails::Rails;
-use hundi_gateway_runtime::config::{BackOffice, Options};
 use hundi_gateway_types::base::clock::Clock;
 use hundi_node::home::Home;
 use hundi_rails::Money;
@@ -249,13 +249,11 @@ async fn upgraded_bank_is_asked_to_move_earlier_balances() {
     clock.offset().unwrap().set_skew(stored_at + 60 - clock.now().cast_signed());
     behave(&providers.flutterwave, Normal, Normal);
     providers.vtpass.top_up(naira(80_000));
-    let mut options = Options::default();
-    options.rails = Rails::read(&providers.write_settings(dir, "")).unwrap();
+    let rails = Rails::read(&providers.write_settings(dir, "")).unwrap();
     keep_in_directory();
     let home = Home::open(&dir.join("bank")).unwrap();
-    let (gateway, _) = Setup { desk: BackOffice::default(), clock, options, ..Setup::default() }
-        .start(&home)
-        .await;
+    let (gateway, _) =
+        Setup { desk: BackOffice::default(), clock, rails, ..Setup::default() }.start(&home).await;
     let checked = gateway.with(move |staff| {
         staff.ok("/v1/resume", &json!({}));
         let all =

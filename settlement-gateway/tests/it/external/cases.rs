@@ -10,7 +10,6 @@ use crate::desk::{deed, member};
 use crate::events::text;
 use crate::gateway::{DAY, Setup, advance, audited, balance, init, midday_zone, replica, until};
 use calamine::{Reader, Xlsx};
-use hundi_gateway_runtime::config::Options;
 use hundi_gateway_runtime::config::rails::Rails;
 use hundi_gateway_types::base::clock::Clock;
 use hundi_kit::wait::wait_for;
@@ -290,10 +289,8 @@ async fn racing_reconciliations_book_and_report_once() {
     let (settings, clock) = (providers.write_settings(dir.path(), ""), Clock::movable());
     let mut gateways = Vec::new();
     for home in &homes {
-        let mut options = Options::default();
-        options.rails = Rails::read(&settings).unwrap();
-        gateways
-            .push(Setup { clock: clock.clone(), options, ..Setup::default() }.start(home).await);
+        let rails = Rails::read(&settings).unwrap();
+        gateways.push(Setup { clock: clock.clone(), rails, ..Setup::default() }.start(home).await);
     }
     let other = gateways[homes.len() - 1].0.with(Api::clone).await;
     let public = gateways[0].1.clone();

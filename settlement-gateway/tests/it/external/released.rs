@@ -5,8 +5,8 @@ use crate::counter::PASSWORD;
 use crate::events::text;
 use crate::gateway::{Setup, audited, balance, keep_in_directory, until};
 use crate::released::extract;
+use hundi_gateway_runtime::config::BackOffice;
 use hundi_gateway_runtime::config::rails::Rails;
-use hundi_gateway_runtime::config::{BackOffice, Options};
 use hundi_gateway_types::base::clock::Clock;
 use hundi_node::home::Home;
 use hundi_rails::simulator::Behaviour::Normal;
@@ -22,14 +22,11 @@ async fn payments_from_old_release_load_and_pending_one_completes() {
     let stored_at: i64 = std::fs::read_to_string(dir.join("time")).unwrap().trim().parse().unwrap();
     clock.offset().unwrap().set_skew(stored_at + 60 - clock.now().cast_signed());
     behave(&providers.flutterwave, Normal, Normal);
-    let mut options = Options::default();
-    options.rails = Rails::read(&providers.write_settings(dir, "")).unwrap();
+    let rails = Rails::read(&providers.write_settings(dir, "")).unwrap();
     keep_in_directory();
     let home = Home::open(&dir.join("bank")).unwrap();
     let (gateway, public) =
-        Setup { desk: BackOffice::default(), clock, options, ..Setup::default() }
-            .start(&home)
-            .await;
+        Setup { desk: BackOffice::default(), clock, rails, ..Setup::default() }.start(&home).await;
     let checked = gateway.with(move |bank| {
         bank.ok("/v1/resume", &json!({}));
         let login =

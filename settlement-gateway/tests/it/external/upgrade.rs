@@ -7,8 +7,8 @@ use crate::client::Api;
 use crate::events::text;
 use crate::gateway::{DAY, Setup, audited, balance, init, keep_in_directory, place, until};
 use crate::released::extract;
+use hundi_gateway_runtime::config::BackOffice;
 use hundi_gateway_runtime::config::rails::Rails;
-use hundi_gateway_runtime::config::{BackOffice, Options};
 use hundi_gateway_runtime::keys;
 use hundi_gateway_storage::journal::{AccountRow, JournalLocation, Unit};
 use hundi_gateway_types::base::clock::Clock;
@@ -95,13 +95,11 @@ async fn bank_from_format_6_upgrades_and_moves_its_balances() {
     providers.flutterwave.set_clock(move || stored_at - 60 * DAY);
     providers.flutterwave.top_up(naira(STORED_BALANCE.unsigned_abs()));
     providers.flutterwave.set_clock(move || stored_at + 60);
-    let mut options = Options::default();
-    options.rails = Rails::read(&providers.write_settings(dir, "")).unwrap();
+    let rails = Rails::read(&providers.write_settings(dir, "")).unwrap();
     keep_in_directory();
     let home = Home::open(&dir.join("bank")).unwrap();
-    let (gateway, _) = Setup { desk: BackOffice::default(), clock, options, ..Setup::default() }
-        .start(&home)
-        .await;
+    let (gateway, _) =
+        Setup { desk: BackOffice::default(), clock, rails, ..Setup::default() }.start(&home).await;
     gateway.with(move |staff| move_stored_balances(staff, &providers.flutterwave)).await;
     gateway.stop().await;
 }
@@ -138,9 +136,8 @@ async fn payments_settle_through_nostro_until_upgrade() {
         return;
     }
     write_format_6(&home).await;
-    let mut options = Options::default();
-    options.rails = Rails::read(&providers.write_settings(dir.path(), "")).unwrap();
-    let (gateway, public) = Setup { options, ..Setup::default() }.start(&home).await;
+    let rails = Rails::read(&providers.write_settings(dir.path(), "")).unwrap();
+    let (gateway, public) = Setup { rails, ..Setup::default() }.start(&home).await;
     let checked = gateway.with(move |staff| {
         let (amina, provider) =
             (Customer::open(staff, &public, 0, &["NGN"]), &providers.flutterwave);

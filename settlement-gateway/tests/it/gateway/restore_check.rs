@@ -4,7 +4,6 @@
 
 use super::Setup;
 use crate::client::Api;
-use hundi_gateway_runtime::config::Options;
 use hundi_gateway_runtime::config::settings::{RawSetting, Settings};
 use hundi_gateway_runtime::keys::certificates::Role;
 use hundi_gateway_runtime::keys::{self, Access};
@@ -105,11 +104,11 @@ impl Check {
     /// test opted out.
     pub fn begin(home: &Home, original: &mut Setup) -> Option<Self> {
         let scratch = (*IS_ENABLED && !IS_BYPASSED.get()).then(|| tempfile::tempdir().unwrap())?;
-        let mut setup = Setup { options: Options::default(), ..original.clone() };
-        // The copies must not reach the test's webhook receivers.
-        setup.desk.programs.webhook_networks.clear();
+        // The copies must not reach the test's providers or webhook receivers.
+        let mut setup = Setup { rails: Default::default(), ..original.clone() };
+        (setup.settings.webhooks, setup.settings.mirror) = Default::default();
         let check = Self { scratch, home: home.clone(), setup, is_finished: false };
-        original.options.mirror = Some(check.path("mirror"));
+        original.settings.mirror = Some(check.path("mirror"));
         Some(check)
     }
 
@@ -170,7 +169,7 @@ impl Check {
         };
         self.home = tokio::task::spawn_blocking(rotate).await.unwrap();
         let mut setup = Setup { clock: clock.clone(), ..self.setup.clone() };
-        setup.options.mirror = Some(self.path("mirror"));
+        setup.settings.mirror = Some(self.path("mirror"));
         setup.start_copy(&self.home).await.stop().await;
     }
 

@@ -30,9 +30,12 @@ fn command_status_and_metrics_agree_whether_running_or_stopped() {
     assert_eq!(running["passed"], json!(["books", "disks", "clock", "pool"]));
     assert_eq!(api.read("/v1/status")["findings"], running["findings"]);
     let metrics = String::from_utf8(api.download("/metrics")).unwrap();
-    assert!(metrics.contains("doctor_findings{check=\"staff\"} 3"), "{metrics}");
+    assert!(metrics.contains("doctor_findings{check=\"staff\"} 1"), "{metrics}");
     process.terminate().unwrap();
     assert_eq!(examine(&bank), running);
+
+    bank.set("staff_day_max = 'none'");
+    assert!(problems(&bank, "staff").contains("one employee can credit any total"));
 
     bank.shell("mv disk removed; rm bank/keys/bank");
     assert!(problems(&bank, "disks").ends_with("disk is missing"));

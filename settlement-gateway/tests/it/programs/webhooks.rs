@@ -4,7 +4,6 @@
 use crate::counter::customer;
 use crate::events::{all, text};
 use crate::gateway::{Setup, advance, init, until};
-use hundi_gateway_runtime::config::{BackOffice, Options};
 use hundi_transports::conformance::PATIENCE;
 use serde_json::{Value, json};
 use std::sync::Arc;
@@ -59,12 +58,11 @@ async fn busy_receiver() -> String {
 async fn webhook_delivery_honours_network_allowlist_custom_ca_and_retry_after() {
     for is_trusted in [true, false] {
         let (dir, url) = (tempfile::tempdir().unwrap(), busy_receiver().await);
-        let (mut desk, mut options) = (BackOffice::default(), Options::default());
-        desk.programs.webhook_networks = vec!["127.0.0.1/32".parse().unwrap()];
+        let mut setup = Setup::with_settings(&[("webhook_networks", "127.0.0.1")]);
         std::fs::write(dir.path().join("ca.pem"), CERTIFICATE).unwrap();
-        options.webhooks.ca_file = is_trusted.then(|| dir.path().join("ca.pem"));
+        setup.settings.webhooks.ca_file = is_trusted.then(|| dir.path().join("ca.pem"));
         let home = init(&dir.path().join("bank"));
-        let (gateway, public) = Setup { desk, options, ..Setup::default() }.start(&home).await;
+        let (gateway, public) = setup.start(&home).await;
         let tested = gateway.with(move |bank| {
             let (shop, account) = customer(bank, &public, "Shop", "98765 43210", 0);
             assert_eq!(shop.post("/v1/webhooks", &json!({ "url": url })).1["code"], "url");
@@ -96,9 +94,7 @@ async fn webhook_delivery_honours_network_allowlist_custom_ca_and_retry_after() 
 async fn new_event_does_not_wait_for_an_old_retry() {
     let (dir, status) = (tempfile::tempdir().unwrap(), Arc::new(AtomicU16::new(500)));
     let (port, received) = super::receiver(Arc::clone(&status)).await;
-    let mut desk = BackOffice::default();
-    desk.programs.webhook_networks = vec!["127.0.0.1/32".parse().unwrap()];
-    let (gateway, _) = Setup::with_desk(desk).start(&init(&dir.path().join("bank"))).await;
+    let (gateway, _) = Setup::with_receivers().start(&init(&dir.path().join("bank"))).await;
     let tested = gateway.with(move |bank| {
         let opened = bank.ok("/v1/accounts", &json!({ "name": "Asha", "currency": "INR" }));
         let fund = format!("/v1/accounts/{}/fund", text(&opened["account"]));

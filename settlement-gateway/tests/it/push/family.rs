@@ -4,7 +4,6 @@ use super::{AUTH, secret, service, subscription, wish};
 use crate::client::Api;
 use crate::events::{all, text};
 use crate::gateway::{DAY, Setup, advance, init, open, replica, until};
-use hundi_gateway_runtime::config::{ApiClientPolicy, BackOffice};
 use hundi_people::Person;
 use hundi_transports::conformance::PATIENCE;
 use serde_json::{Value, json};
@@ -55,10 +54,7 @@ impl Family {
 #[tokio::test(flavor = "multi_thread")]
 async fn a_guardian_is_notified_once_of_each_payment_refusal_and_request() {
     let (dir, (origin, pushed)) = (tempfile::tempdir().unwrap(), service().await);
-    let webhook_networks = vec!["127.0.0.1/32".parse().unwrap()];
-    let programs = ApiClientPolicy { webhook_networks, ..ApiClientPolicy::default() };
-    let settings = BackOffice { programs, ..BackOffice::default() };
-    let (gateway, public) = Setup::with_desk(settings).start(&init(&dir.path().join("bank"))).await;
+    let (gateway, public) = Setup::with_receivers().start(&init(&dir.path().join("bank"))).await;
     let test = move |bank: &Api| {
         let mut family = Family::new(bank, &public);
         wish(&public, &family.asha, &subscription(&format!("{origin}/asha")));

@@ -7,19 +7,16 @@ use crate::core_banking::{Front, link, rail, start_core, transfer};
 use crate::events::text;
 use crate::gateway::{Setup, init, open, until};
 use hundi_gateway_runtime::config::rails::Rails;
-use hundi_gateway_runtime::config::{ApiClientPolicy, BackOffice};
 use hundi_transports::conformance::PATIENCE;
 use serde_json::{Value, json};
 
 #[tokio::test(flavor = "multi_thread")]
 async fn transfer_from_savings_and_returned_transfer_are_not_pushed() {
     let (dir, (origin, pushed)) = (tempfile::tempdir().unwrap(), service().await);
-    let webhook_networks = vec!["127.0.0.1/32".parse().unwrap()];
-    let programs = ApiClientPolicy { webhook_networks, ..ApiClientPolicy::default() };
-    let mut setup = Setup::with_desk(BackOffice { programs, ..BackOffice::default() });
+    let mut setup = Setup::with_receivers();
     let (core, file) = (start_core(&setup.clock), dir.path().join("rails.toml"));
     std::fs::write(&file, rail(&core, Front::Fineract)).unwrap();
-    setup.options.rails = Rails::read(&file).unwrap();
+    setup.rails = Rails::read(&file).unwrap();
     let (gateway, public) = setup.start(&init(&dir.path().join("bank"))).await;
     let test = move |bank: &Api| {
         let (phone, account) = open(bank, "Ravi", 11, 10_000, 400);

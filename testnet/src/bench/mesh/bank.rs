@@ -34,8 +34,8 @@ impl Bank {
         let public = hundi_kit::own_address();
         let (origin, home) = (Meter::start(public)?, Home::open(&home)?);
         let (url, page) = (Some(format!("http://{}", origin.address)), dir.path().join("page"));
-        let people = Some(PublicListener { address: public, url, page });
-        let config = Config { people, ..Config::new(home.clone()) };
+        let listener = Some(PublicListener { address: public, url, page });
+        let config = Config { public: listener, ..Config::new(home.clone()) };
         let runtime = Runtime::new()?;
         let gateway = runtime.block_on(build_with_clock(config, Clock::movable()))?;
         runtime.spawn(gateway.run(pending()));

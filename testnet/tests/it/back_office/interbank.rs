@@ -24,7 +24,7 @@ struct Gateway {
 impl Gateway {
     fn start(node: Node, address: &str, members: &str) -> Self {
         configure_rails(&node.dir, members).unwrap();
-        Self { process: node.start(&["--test-clock", "0", "--people", address]).unwrap(), node }
+        Self { process: node.start(&["--test-clock", "0", "--public", address]).unwrap(), node }
     }
 
     fn print(&self, args: &[&str]) -> String {

@@ -3,7 +3,7 @@
 //! gateway code.
 
 use anyhow::{Context, Result};
-use hundi_gateway::app::build_with_options;
+use hundi_gateway::app::build_with_clock;
 use hundi_gateway_runtime::config::settings::{self, Settings};
 use hundi_gateway_types::base::clock::Clock;
 use hundi_kit::Program;
@@ -70,15 +70,15 @@ pub(super) fn serve_if_child() {
     let home = Home::open(Path::new(&dir)).unwrap();
     let given = settings::from_file(&home.dir().join("gateway.toml")).unwrap();
     let (settings, clock) = (Settings::gather(given).unwrap(), Clock::movable());
-    let (options, config) = (settings.options().unwrap(), settings.config(home));
+    let config = settings.load(home).unwrap();
     apply_clock_command(&clock);
     hundi_node::runtime::start().unwrap().block_on(async {
-        let application = build_with_options(config, clock.clone(), options).await.unwrap();
+        let application = build_with_clock(config, clock.clone()).await.unwrap();
         let endpoints = Endpoints {
             staff: format!("http://{}", application.address()),
             staff_token: application.token().to_owned(),
-            counter: application.people().unwrap().to_owned(),
-            app: format!("http://{}", application.earlier().next().unwrap().1),
+            counter: application.public_url().unwrap().to_owned(),
+            app: format!("http://{}", application.compat().next().unwrap().1),
         };
         println!("{REPLY}{}", serde_json::to_string(&endpoints).unwrap());
         let (stop, stopped) = tokio::sync::oneshot::channel();

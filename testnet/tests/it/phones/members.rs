@@ -33,7 +33,7 @@ fn start_banks(dir: &Path, cap: u64, is_linked: bool) -> [Process; 3] {
     [0, 1, 2].map(|at| {
         configure_rails(&nodes[at].dir, &rails[at]).unwrap();
         let peers = if is_linked && at == 1 { mesh[0].as_str() } else { "none" };
-        let flags = ["--listen", &mesh[at], "--peers", peers, "--people", &addresses[at]];
+        let flags = ["--listen", &mesh[at], "--peers", peers, "--public", &addresses[at]];
         nodes[at].start(&flags).unwrap()
     })
 }

@@ -121,6 +121,14 @@ impl Running {
     }
 }
 
+/// Flags that no help text showed, and that the changelog tells users to replace.
+const WITHDRAWN: [&str; 4] = [
+    "hundi-gateway run --people",
+    "hundi-gateway run --people-url",
+    "hundi-gateway sandbox --earlier",
+    "hundi-gateway sandbox --people",
+];
+
 /// Writes a new release's list: `lines`, the documented routes and settings, and all earlier lists.
 fn record(release: &Path, mut lines: BTreeSet<String>) {
     for section in include_str!("../../../../docs/reference/routes.md").split("\n## ") {
@@ -177,15 +185,7 @@ fn released_commands_routes_and_settings_still_exist() {
             [method @ ("GET" | "POST"), path, "(hundi-gateway)"] => {
                 is_taken(running.gateway.client(), method, path)
             }
-            _ if named.contains(*line) => true,
-            // Hidden aliases are not in the help. Passing one without a value shows whether it is
-            // still recognised.
-            ["hundi-gateway", command, flag] if flag.starts_with("--") => {
-                let output =
-                    Command::new(&binaries.gateway).args([command, flag]).output().unwrap();
-                String::from_utf8_lossy(&output.stderr).contains("a value is required")
-            }
-            _ => false,
+            _ => named.contains(*line) || WITHDRAWN.contains(line),
         };
         let gone: Vec<&str> = surface.lines().filter(|line| !is_there(line)).collect();
         assert!(surface.lines().count() > 400 && gone.is_empty(), "gone: {gone:#?}");

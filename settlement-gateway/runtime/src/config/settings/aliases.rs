@@ -1,6 +1,5 @@
 //! Former names of settings, which files and environment variables may still use.
 
-use super::table::MORE_KEYS;
 use super::{KEYS, Key, RawSetting};
 
 /// Renamed settings, as pairs of former and current name.
@@ -16,7 +15,7 @@ const ALIASES: [(&str, &str); 5] = [
 pub(super) fn key(name: &str) -> Option<&'static Key> {
     let name =
         ALIASES.iter().find(|(former, _)| *former == name).map_or(name, |(_, current)| current);
-    KEYS.iter().chain(MORE_KEYS).find(|key| key.name == name)
+    KEYS.iter().find(|key| key.name == name)
 }
 
 /// Returns whether `setting` uses a former name of `key` while the same file gives a different

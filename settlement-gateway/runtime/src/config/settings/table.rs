@@ -1,23 +1,20 @@
 //! Every setting's name, valid values and parser.
 
-use super::{STORE, Settings};
-use crate::config::BackOffice;
+use super::{CURRENCY_LIMITS, OUTBOUND_PROXY, STORE, Settings};
 use crate::config::android::{SIGNALS_ALLOWED, parse_signals};
 use crate::config::compat::CompatApi;
 use crate::config::export_columns::Column;
+use crate::config::limits::DayLimit;
+use hundi_engine::control::FullSync;
 use hundi_gateway_storage::journal::postgres::Address;
 use hundi_gateway_types::base::time_zone::Zone;
 use hundi_node_runtime::command_line::{parse_loopback, parse_reach};
 use hundi_node_runtime::telemetry::LogFormat;
-use hundi_risk::limit::Tiers;
+use hundi_rails::proxy;
 use hundi_service::origin::origin;
 use std::ops::RangeInclusive;
 use std::path::PathBuf;
 use std::time::Duration;
-
-mod later;
-
-pub(super) use later::MORE_KEYS;
 
 /// Definition of one setting.
 #[derive(Clone, Copy, Debug)]
@@ -29,9 +26,8 @@ pub struct Key {
     pub(super) set: fn(&mut Settings, &str) -> Option<()>,
 }
 
-/// Definitions of most settings; [`keys`] returns all. The array's length is part of the public
-/// API, so it must not change.
-pub const KEYS: [Key; 44] = [
+/// Every setting, in the order of docs/deploy/gateway.toml.
+pub const KEYS: &[Key] = &[
     Key {
         name: "profile",
         allowed: "bank, or demo for a bank whose secrets are in files",
@@ -45,11 +41,64 @@ pub const KEYS: [Key; 44] = [
         },
     },
     Key {
+        name: "pin_file",
+        allowed: "none, or the path of a file that only its owner can access",
+        set: |it, text| {
+            let path = (!text.is_empty()).then(|| PathBuf::from(text))?;
+            it.access.pin_file = Some(path).filter(|_| text != "none");
+            Some(())
+        },
+    },
+    Key {
         name: STORE,
         allowed: "directory, or postgres://USER@HOST/DATABASE, with sslmode=disable or with TLS",
         set: |it, text| {
             it.database = if text == "directory" { None } else { Some(Address::parse(text)?) };
             Some(())
+        },
+    },
+    Key {
+        name: "mirror",
+        allowed: "none, or the absolute path of a file on another disk",
+        set: |it, text| {
+            let is_file = text.starts_with('/') && !text.ends_with('/');
+            (is_file || text == "none").then(|| it.mirror = is_file.then(|| text.into()))
+        },
+    },
+    Key {
+        name: "operations_file",
+        allowed: "none, or the path of a file on another disk",
+        set: |it, text| {
+            let path = (!text.is_empty()).then(|| PathBuf::from(text))?;
+            it.operations_file = Some(path).filter(|_| text != "none");
+            Some(())
+        },
+    },
+    Key {
+        name: "backup_dir",
+        allowed: "none, or the absolute path of a folder on another disk",
+        set: |it, text| {
+            let is_path = text.starts_with('/');
+            (is_path || text == "none").then(|| it.backups.dir = is_path.then(|| text.into()))
+        },
+    },
+    Key {
+        name: "backup_recipients",
+        allowed: "none, or public keys from age-keygen, which begin with age1",
+        set: |it, text| parse_list(text, parse_recipient).map(|keys| it.backups.recipients = keys),
+    },
+    Key {
+        name: "backup_every_h",
+        allowed: "a whole number of hours from 1 to 168",
+        set: |it, text| {
+            parse_count(text, 168).map(|hours| it.backups.every_seconds = hours * 3_600)
+        },
+    },
+    Key {
+        name: "backup_keep_days",
+        allowed: "a whole number of days from 1 to 3650",
+        set: |it, text| {
+            parse_count(text, 3_650).map(|days| it.backups.keep_seconds = days * 86_400)
         },
     },
     Key {
@@ -65,24 +114,6 @@ pub const KEYS: [Key; 44] = [
         allowed: "a whole number of seconds from 1 to 600",
         set: |it, text| {
             parse_seconds(text, 1..=600).map(|value| it.database_options.timeout = value)
-        },
-    },
-    Key {
-        name: "operations_file",
-        allowed: "none, or the path of a file on another disk",
-        set: |it, text| {
-            let path = (!text.is_empty()).then(|| PathBuf::from(text))?;
-            it.operations_file = Some(path).filter(|_| text != "none");
-            Some(())
-        },
-    },
-    Key {
-        name: "pin_file",
-        allowed: "none, or the path of a file that only its owner can access",
-        set: |it, text| {
-            let path = (!text.is_empty()).then(|| PathBuf::from(text))?;
-            it.access.pin_file = Some(path).filter(|_| text != "none");
-            Some(())
         },
     },
     Key {
@@ -162,6 +193,19 @@ pub const KEYS: [Key; 44] = [
         set: |it, text| parse_percent(text, 1).map(|value| it.penalty.floor_percent = value),
     },
     Key {
+        name: "late_payment_days",
+        allowed: "90 to 3650",
+        set: |it, text| {
+            let days = text.parse::<u64>().ok().filter(|days| (90..=3_650).contains(days));
+            days.map(|days| it.late_seconds = days * 86_400)
+        },
+    },
+    Key {
+        name: "extend_idle_limits",
+        allowed: "true or false",
+        set: |it, text| text.parse().ok().map(|value| it.extend_idle_limits = value),
+    },
+    Key {
         name: "compat",
         allowed: "none; or payapp, switch, wallet or vendor, each optionally with =IP:PORT",
         set: |it, text| {
@@ -183,13 +227,29 @@ pub const KEYS: [Key; 44] = [
         set: |it, text| Zone::named(text).map(|value| it.back_office.zone = value),
     },
     Key {
+        name: "limit_defaults",
+        allowed: "default, local or rupee",
+        set: |it, text| {
+            it.limits.is_local = match text {
+                "default" => None,
+                "local" => Some(true),
+                "rupee" => Some(false),
+                _ => return None,
+            };
+            Some(())
+        },
+    },
+    Key {
+        name: CURRENCY_LIMITS,
+        allowed: "none, or entries as in IDR.voucher_max = 500000, for per_1000_inr, tier0_max, tier1_max, tier2_max, offline_payment_max, offline_limit_max, merchant_cover, voucher_min, voucher_max, second_person_above, teller_alone_up_to, limit_tiers or a fraud rule as in large_above; amounts are major units, whole except for vouchers",
+        set: |it, text| it.limits.add(text),
+    },
+    Key {
         name: "second_person_above",
         allowed: "default, or a whole number of major units, as in 10000",
         set: |it, text| {
-            let given = if text == "default" { None } else { Some(text.parse::<u64>().ok()?) };
-            it.limits.has_threshold = given.is_some();
-            it.back_office.second_person_above =
-                given.unwrap_or(BackOffice::default().second_person_above);
+            it.limits.second_person_above =
+                if text == "default" { None } else { Some(text.parse().ok()?) };
             Some(())
         },
     },
@@ -197,18 +257,26 @@ pub const KEYS: [Key; 44] = [
         name: "teller_alone_up_to",
         allowed: "same, or a whole number of major units, as in 5000",
         set: |it, text| {
-            it.back_office.teller_alone_up_to =
+            it.limits.teller_alone_up_to =
                 if text == "same" { None } else { Some(text.parse().ok()?) };
             Some(())
         },
     },
     Key {
+        name: "staff_day_max",
+        allowed: "none, recommended, or a whole number of major units",
+        set: |it, text| DayLimit::parse(text).map(|limit| it.limits.day_max[0] = limit),
+    },
+    Key {
+        name: "api_key_day_max",
+        allowed: "none, recommended, or a whole number of major units",
+        set: |it, text| DayLimit::parse(text).map(|limit| it.limits.day_max[1] = limit),
+    },
+    Key {
         name: "limit_tiers",
         allowed: "default, or two or more SCORE:LIMIT pairs, with ascending scores up to 1 and descending limits",
         set: |it, text| {
-            let given = if text == "default" { None } else { Some(text.parse::<Tiers>().ok()?) };
-            it.limits.has_tiers = given.is_some();
-            it.back_office.limit_tiers = given.unwrap_or_default();
+            it.limits.tiers = if text == "default" { None } else { Some(text.parse().ok()?) };
             Some(())
         },
     },
@@ -268,8 +336,46 @@ pub const KEYS: [Key; 44] = [
         name: "webhook_networks",
         allowed: "none, or networks as in 10.1.0.0/16",
         set: |it, text| {
-            parse_list(text, parse_network)
-                .map(|value| it.back_office.programs.webhook_networks = value)
+            parse_list(text, parse_network).map(|value| it.webhooks.bank_networks = value)
+        },
+    },
+    Key {
+        name: "customer_webhook_networks",
+        allowed: "none, or networks as in 10.1.0.0/16",
+        set: |it, text| {
+            parse_list(text, parse_network).map(|value| it.webhooks.customer_networks = value)
+        },
+    },
+    Key {
+        name: "webhook_ca_file",
+        allowed: "none, or the path of a PEM file",
+        set: |it, text| {
+            (!text.is_empty()).then(|| it.webhooks.ca_file = (text != "none").then(|| text.into()))
+        },
+    },
+    Key {
+        name: OUTBOUND_PROXY,
+        allowed: "none, or a URL as in http://USER:PASSWORD@proxy.example.org:3128",
+        set: |it, text| {
+            it.outbound_proxy = (text != "none").then(|| text.to_owned());
+            (text == "none" || proxy::parse(text, &[]).is_some()).then_some(())
+        },
+    },
+    Key {
+        name: "no_proxy",
+        allowed: "none, or host names as in core.bank.example or .bank.example",
+        set: |it, text| {
+            parse_list(text, |it| {
+                Some(it.to_owned()).filter(|it| !it.is_empty() && !it.contains([' ', '/']))
+            })
+            .map(|hosts| it.no_proxy = hosts)
+        },
+    },
+    Key {
+        name: "rails_file",
+        allowed: "none, or the path of a TOML file",
+        set: |it, text| {
+            (!text.is_empty()).then(|| it.rails_file = (text != "none").then(|| text.into()))
         },
     },
     Key {
@@ -294,6 +400,19 @@ pub const KEYS: [Key; 44] = [
             it.peer_names = names.into_iter().map(str::to_owned).collect();
             it.peers =
                 if rest.is_empty() { Vec::new() } else { parse_reach(&rest.join(",")).ok()? };
+            Some(())
+        },
+    },
+    Key {
+        name: "full_sync",
+        allowed: "listed, customers or anybody",
+        set: |it, text| {
+            it.full_sync = match text {
+                "listed" => FullSync::Listed,
+                "customers" => FullSync::Customers,
+                "anybody" => FullSync::Anybody,
+                _ => return None,
+            };
             Some(())
         },
     },
@@ -368,11 +487,6 @@ pub const KEYS: [Key; 44] = [
     },
 ];
 
-/// Returns all supported settings.
-pub fn keys() -> Vec<Key> {
-    [&KEYS[..], MORE_KEYS].concat()
-}
-
 fn parse_list<T>(text: &str, one: fn(&str) -> Option<T>) -> Option<Vec<T>> {
     if text == "none" {
         Some(Vec::new())
@@ -401,4 +515,13 @@ fn parse_network(text: &str) -> Option<ipnet::IpNet> {
 fn parse_seconds(text: &str, allowed: RangeInclusive<u64>) -> Option<Duration> {
     let seconds = text.parse().ok().filter(|seconds| allowed.contains(seconds))?;
     Some(Duration::from_secs(seconds))
+}
+
+#[expect(deprecated, reason = "Debian's `age` program cannot read the newer, post-quantum keys")]
+fn parse_recipient(text: &str) -> Option<String> {
+    text.parse::<age::x25519::Recipient>().ok().map(|it| it.to_string())
+}
+
+fn parse_count(text: &str, most: u64) -> Option<u64> {
+    text.parse().ok().filter(|it| (1..=most).contains(it))
 }

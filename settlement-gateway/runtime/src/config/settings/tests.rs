@@ -14,18 +14,18 @@ fn example() -> PathBuf {
 fn example_file_lists_every_setting_with_its_default() {
     let lines = from_file(&example()).unwrap();
     let mut named: Vec<&str> = lines.iter().map(|line| line.key.as_str()).collect();
-    let mut keys = Vec::from_iter(keys().iter().map(|key| key.name));
+    let mut keys = Vec::from_iter(KEYS.iter().map(|key| key.name));
     named.sort_unstable();
     keys.sort_unstable();
     assert_eq!(named, keys);
     // Check that every setter has an effect. One that did nothing would pass the comparison
     // with the defaults below.
-    for key in super::keys() {
+    for key in KEYS {
         let other = match key.name {
             "listen" | "api" | "monitoring" | "public" | "reach" | "peers" => "127.0.0.1:9",
             "webhook_networks" | "customer_webhook_networks" => "10.1.0.0/16, 10.2.0.1",
             "posting_columns" => "date,amount",
-            "limit_defaults" => "local",
+            "limit_defaults" => "rupee",
             "currency_limits" => "IDR.voucher_max = 500000",
             "limit_tiers" => "0.5:900, 1:50",
             "public_url" | "backoffice_url" | "origins" => "https://pay.example.org",
@@ -57,7 +57,7 @@ fn example_file_lists_every_setting_with_its_default() {
 #[test]
 fn example_file_documents_allowed_values() {
     let text = std::fs::read_to_string(example()).unwrap();
-    for key in super::keys() {
+    for key in KEYS {
         let at = text.find(&format!("\n{} = ", key.name)).unwrap();
         assert!(text[..at].ends_with(&format!("Allowed: {}.", key.allowed)), "{}", key.name);
     }

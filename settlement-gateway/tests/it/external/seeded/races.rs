@@ -5,7 +5,6 @@ use crate::external::books::{booking, debits, refresh, steps};
 use crate::external::{Customer, FUNDS, Providers, path, post_webhook, reference, withdrawal};
 use crate::gateway::{Setup, advance, audited, balance, init, replica, until};
 use crate::policy::new_key;
-use hundi_gateway_runtime::config::Options;
 use hundi_gateway_runtime::config::rails::Rails;
 use hundi_gateway_types::base::clock::Clock;
 use hundi_rails::Status;
@@ -106,13 +105,12 @@ async fn racing_requests_webhooks_and_workers_pay_once() {
         (tempfile::tempdir().unwrap(), Providers::start(), Clock::movable());
     let home = init(&dir.path().join("bank"));
     let replica = replica(&home).await;
-    let mut options = Options::default();
-    options.rails = Rails::read(&providers.write_settings(dir.path(), "")).unwrap();
+    let rails = Rails::read(&providers.write_settings(dir.path(), "")).unwrap();
     let homes = Vec::from_iter([home].into_iter().chain(replica));
     let mut gateways = Vec::new();
     for home in &homes {
         gateways.push(
-            Setup { clock: clock.clone(), options: options.clone(), ..Setup::default() }
+            Setup { clock: clock.clone(), rails: rails.clone(), ..Setup::default() }
                 .start(home)
                 .await,
         );

@@ -10,7 +10,7 @@ use crate::command_line::{connect, init, json, spawn_with, unused};
 use crate::events::text;
 use crate::external::{Customer, Providers};
 use crate::gateway::{midday_zone, set_midday_zone};
-use hundi_gateway::app::build_with_options;
+use hundi_gateway::app::build_with_clock;
 use hundi_gateway_runtime::config::settings::{self, Settings};
 use hundi_gateway_types::base::clock::Clock;
 use hundi_kit::files::write_stub_wallet;
@@ -227,10 +227,9 @@ pub fn serve_if_child() {
     let mut given = settings::from_file(&home.dir().join("gateway.toml")).unwrap();
     given.extend(settings::from_environment(std::env::vars()).0);
     let settings = Settings::gather(given).unwrap();
-    let mut options = settings.options().unwrap();
-    options.rails = settings.rails().unwrap();
+    let config = settings.load(home).unwrap();
     hundi_node::runtime::start().unwrap().block_on(async {
-        let application = build_with_options(settings.config(home), clock, options).await.unwrap();
+        let application = build_with_clock(config, clock).await.unwrap();
         application.run(std::future::pending()).await.unwrap();
     });
     std::process::exit(1);
