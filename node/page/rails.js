@@ -37,7 +37,7 @@ export async function loadExternal() {
 /** @param {string} currency The wallet's currency. */
 export async function refreshRails(currency) {
   /** @type {NonNullable<typeof offer>} */
-  const { rails } = await atCounter("/v1/rails").catch((error) => (error.status === 404 || error.code === "upgrade-pending" ? { rails: [] } : Promise.reject(error)));
+  const { rails } = await atCounter("/v1/rails").catch((error) => (error.status === 404 ? { rails: [] } : Promise.reject(error)));
   if (!offer && rails.every((it) => ["books", "clearing"].includes(it.provider))) return;
   offer = { currency, rails };
   await loadExternal();

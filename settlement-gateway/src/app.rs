@@ -21,6 +21,7 @@ use futures::future::BoxFuture;
 use hundi_gateway_external::external;
 use hundi_gateway_external::interbank;
 use hundi_gateway_external::interbank::Interbank;
+use hundi_gateway_operations::migrate;
 use hundi_gateway_operations::system::resume;
 use hundi_gateway_operations::system::sandbox::SandboxState;
 use hundi_gateway_runtime::bank::handle::{AskBankError, BankHandle};
@@ -275,9 +276,6 @@ async fn initialise(config: Config, clock: Clock) -> Result<Application, BuildEr
         withdraw(&home, *number)?;
     }
     prepared?;
-    // Enable the disk space checks only now: they reject writes when space is low, which would
-    // block the few writes that startup needs.
-    monitor.writes.watch(places);
     let token = home.announce_api(address)?;
     let sealing = sealing.ok_or(BuildError::NotABank(number))?;
     let access = Admission::new(&token);
@@ -322,6 +320,10 @@ async fn initialise(config: Config, clock: Clock) -> Result<Application, BuildEr
         shared.flush.set_written(0);
     }
     projection::start(&shared).await?;
+    migrate::run(&shared).await.map_err(|problem| BuildError::Migrate(problem.to_dto().detail))?;
+    // Enable the disk space checks only now: they reject writes when space is low, which would
+    // block the few writes that startup needs.
+    shared.monitor.writes.watch(places);
     let files = BankFiles::collect(&home, &config.settings_files, &shared.keys, mirror.as_deref());
     let (own, id) = (home.clone(), (network.id(), number));
     if let Err(problem) = shared.with_db(move |db| if_migrated(files.save(&own, id, db))).await {
@@ -344,7 +346,6 @@ async fn initialise(config: Config, clock: Clock) -> Result<Application, BuildEr
             "the journal is empty: if this bank already had customers, stop the gateway now and read docs/operating/recovery.md"
         );
     }
-    hundi_gateway_operations::system::upgrade::upgrade_if_safe(&shared).await;
     if let Err(problem) = external::rates::open_accounts(&shared).await {
         tracing::warn!(?problem, "the exchange accounts are not open yet");
     }

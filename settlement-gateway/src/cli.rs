@@ -267,9 +267,9 @@ enum Command {
     ///
     /// Gateways on the previous release can keep running.
     Migrate(run::SettingsArgs),
-    /// Activate the newest journal format.
+    /// Check that the books are in the newest journal format.
     ///
-    /// Run this once all gateways are on this release. It cannot be undone.
+    /// A gateway upgrades them by itself when it starts, or when a stopped bank resumes.
     Upgrade,
     /// Close a business day and all earlier days.
     ///

@@ -14,7 +14,7 @@ use hundi_gateway_operations::events::{feed, subjects, webhooks};
 use hundi_gateway_operations::reports::{
     audit, auditor_workbook, consents, general_ledger, journal, rail_statements, settlements, views,
 };
-use hundi_gateway_operations::system::{clock, crashes, doctor, restores, resume, status, upgrade};
+use hundi_gateway_operations::system::{clock, crashes, doctor, restores, resume, status};
 use hundi_gateway_payments::accounts::{
     balance_history, day_close, manage, receipts, tills, trial_balance,
 };
@@ -117,7 +117,7 @@ pub(crate) static ADMIN_COMMANDS: LazyLock<Vec<Command>> = LazyLock::new(|| {
                 restores::commands(),
                 resume::commands(),
                 status::commands(),
-                upgrade::commands(),
+                hundi_gateway_operations::migrate::commands(),
             ],
         ),
     ])

@@ -1,6 +1,4 @@
 //! Merchants' orders and payment links, and vouchers.
-//!
-//! Internal to `hundi-gateway`: only what that crate re-exports is stable.
 
 #![allow(missing_docs)]
 #![cfg_attr(test, allow(clippy::unwrap_used))]

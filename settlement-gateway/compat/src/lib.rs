@@ -4,8 +4,6 @@
 //! These apps do not use hundi's offline protocol. They log in, pay from the account, and upload
 //! their offline payments later. Some pay with tokens: bank-signed vouchers backed by escrowed
 //! funds (the cover).
-//!
-//! Internal to `hundi-gateway`: only what that crate re-exports is stable.
 
 #![allow(missing_docs)]
 #![cfg_attr(test, allow(clippy::unwrap_used))]

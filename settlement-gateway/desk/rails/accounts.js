@@ -96,7 +96,7 @@ function Bookings({ place }) {
 /** @param {{ place: Place }} props */
 export function AccountsTab({ place }) {
   /** @param {Accounts} list */
-  const draw = (list) => html`<div class="stack">${!list.is_active && html`<p class="note doubt">${say("rail-accounts-inactive")}</p>`}<${Upgrade} list=${list} />
+  const draw = (list) => html`<div class="stack"><${Upgrade} list=${list} />
     <div class="pair">${list.accounts.map((it) => html`<${AccountCard} key=${`${it.rail} ${it.currency}`} account=${it} />`)}</div></div>`;
   return html`<p class="soft">${say("about-rail-accounts")}</p>
     <p class="buttons"><${Action} label="rail-accounts-refresh" done="external-refreshed" path=${at(["rail-accounts", "refresh"])} /></p>

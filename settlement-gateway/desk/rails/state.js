@@ -18,7 +18,7 @@ import { useData } from "/desk/data.js";
  * @typedef {{ booked_since_minor: number, difference_minor: number, unexplained_minor: number }} Compared
  * @typedef {{ rail: string, currency: string, balance_minor: number, reading: Reading | null, error: string | null, low_balance_minor: number | null,
  *   is_low: boolean, opening_due_minor: number | null }} Account
- * @typedef {{ accounts: Account[], is_active: boolean, earlier_fees_minor: Record<string, number> }} Accounts
+ * @typedef {{ accounts: Account[], earlier_fees_minor: Record<string, number> }} Accounts
  */
 
 /**

@@ -1,7 +1,5 @@
 //! The bank's daily operations: customers, cash, maker-checker approval, reports, events and system
 //! administration.
-//!
-//! Internal to `hundi-gateway`: only what that crate re-exports is stable.
 
 #![allow(missing_docs)]
 #![cfg_attr(test, allow(clippy::unwrap_used))]
@@ -11,5 +9,6 @@ pub mod customers;
 pub mod deposits_withdrawals;
 pub mod dto;
 pub mod events;
+pub mod migrate;
 pub mod reports;
 pub mod system;

@@ -12,4 +12,3 @@ pub mod restores;
 pub mod resume;
 pub mod sandbox;
 pub mod status;
-pub mod upgrade;

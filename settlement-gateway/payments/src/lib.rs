@@ -1,7 +1,5 @@
 //! Accounts and the payments between them: online and offline payments, with their limits, risk rules,
 //! spending policies and mandates.
-//!
-//! Internal to `hundi-gateway`: only what that crate re-exports is stable.
 
 #![allow(missing_docs)]
 #![cfg_attr(test, allow(clippy::unwrap_used))]

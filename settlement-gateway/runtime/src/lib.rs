@@ -1,7 +1,5 @@
 //! A running bank without its business logic: keys, settings, telemetry, the threads that write the
 //! books, and backup and restore.
-//!
-//! Internal to `hundi-gateway`: only what that crate re-exports is stable.
 
 #![allow(missing_docs)]
 #![cfg_attr(test, allow(clippy::unwrap_used))]

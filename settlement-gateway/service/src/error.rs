@@ -302,9 +302,9 @@ impl From<HandleError> for Problem {
             HandleError::Enrol(_) => {
                 Self::input(advised("copy both keys from the output of `hundi id`"))
             }
-            HandleError::Operate(OperateError::Funds(Account::DueTo(bank))) => {
-                Self::conflict(format!("bank {bank} is owed less than that: `books` shows how much"))
-            }
+            HandleError::Operate(OperateError::Funds(Account::DueTo(bank))) => Self::conflict(
+                format!("bank {bank} is owed less than that: `books` shows how much"),
+            ),
             HandleError::Operate(OperateError::Funds(Account::GuaranteePool)) => {
                 Self::conflict(advised("run `operate provision` first, or reduce the amount"))
             }
@@ -347,10 +347,7 @@ impl From<HandleError> for Problem {
             )),
             HandleError::Clearing(ClearingError::Bank(_)) => Self::not_found(error),
             HandleError::Clearing(ClearingError::Decode(_)) => Self::input(error),
-            HandleError::FormatInactive => Self::unavailable(
-                "the bank is being upgraded, and holds cannot change until it finishes: try again later",
-            )
-            .with_code(ErrorCode::UpgradePending),
+            HandleError::FormatInactive => return HandleError::Stopped.into(),
             HandleError::Unsupported => Self::internal(error),
             HandleError::Hold(_)
             | HandleError::Operate(_)

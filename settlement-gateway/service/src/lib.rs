@@ -3,8 +3,6 @@
 //!
 //! Each domain module declares its endpoints as commands ([`command`]) at the top of its file. The
 //! logic is independent of the API that calls it.
-//!
-//! Internal to `hundi-gateway`: only what that crate re-exports is stable.
 
 #![allow(missing_docs)]
 #![cfg_attr(test, allow(clippy::unwrap_used))]

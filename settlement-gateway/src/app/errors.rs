@@ -54,6 +54,12 @@ pub enum BuildError {
     /// The bank's state cannot be loaded from the journal.
     #[error(transparent)]
     Load(#[from] LoadError),
+    /// Old books cannot be upgraded while an older gateway uses them.
+    #[error("{}", hundi_gateway_operations::migrate::OUTDATED_GATEWAYS)]
+    OutdatedGateways,
+    /// The upgrade of old books failed.
+    #[error("cannot upgrade the books ({0}): nothing is lost, and the next start carries on")]
+    Migrate(String),
     /// The monitoring listener cannot be bound.
     #[error("cannot listen on {address} ({error}): choose another --monitoring")]
     Monitoring {

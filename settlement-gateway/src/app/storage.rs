@@ -1,6 +1,7 @@
 //! Opens the gateway's stores at startup, and detects a restored journal.
 
 use super::BuildError;
+use hundi_gateway_operations::migrate;
 use hundi_gateway_runtime::bank::archiver::Loaded;
 use hundi_gateway_runtime::bank::high_water::{HighWater, load_checked};
 use hundi_gateway_runtime::bank::mark::Mark;
@@ -129,6 +130,9 @@ pub(super) async fn open_journal(
         clock.check_against(bank, server_time(&*journal, &*register)?);
         if place != JournalLocation::Directory && bank.events() == 0 && has_books(&dir, &network)? {
             return Err(BuildError::Beside(dir));
+        }
+        if migrate::is_blocked(bank, &*journal)? {
+            return Err(BuildError::OutdatedGateways);
         }
         // The customer database may lack accounts that the journal has, if only the journal was
         // restored from backup. Give those accounts placeholder names.

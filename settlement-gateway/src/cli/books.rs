@@ -344,11 +344,9 @@ pub(super) fn status(client: &Client) -> Result<Report, Failure> {
     let response: Response<FullStatus> = client.get("/v1/status")?;
     let FullStatus { base: status, mesh, protection, expiring_keys, .. } = &*response;
     let listen: Vec<String> = status.listen.iter().map(SocketAddr::to_string).collect();
-    // Ignore errors: a gateway on an earlier release lacks this route.
-    let upgrade: Option<Upgrade> = client.get("/v1/upgrade").ok();
-    let formats = upgrade.as_ref().map(|it| format!(", journal formats 1 to {}", it.supported));
-    let running = Some((&*response.version, &*response.build)).filter(|it| !it.0.is_empty());
-    let mut shown = version_line(running, &formats.unwrap_or_default());
+    let upgrade: Upgrade = client.get("/v1/upgrade")?;
+    let formats = format!(", journal formats 1 to {}", upgrade.supported);
+    let mut shown = version_line(Some((&*response.version, &*response.build)), &formats);
     shown += &format!(
         "bank      {}\nnetwork   {}\nepoch     {}\ndigest    {}\nlistening {}\nlinks     {}\nauthors   {}\n\
          accepted  {}\nsettled   {} entries: payments, refunds, limit requests and limit cancellations\n\
@@ -391,16 +389,12 @@ pub(super) fn status(client: &Client) -> Result<Report, Failure> {
             ),
         );
     }
-    match &tasks {
-        // A gateway on an earlier release lacks this route.
-        Ok(_) | Err(ClientError::Refused { status: 404, .. }) => {}
-        Err(error) => add("WARNING   ", &format!("cannot list restore tasks: {error}")),
+    if let Err(error) = &tasks {
+        add("WARNING   ", &format!("cannot list restore tasks: {error}"));
     }
-    if let Some(upgrade) = &upgrade {
-        add("format    ", &upgrade.format.to_string());
-        if let Some(advice) = super::upgrade::advice(upgrade).filter(|_| !status.stopped) {
-            add("UPGRADE   ", advice);
-        }
+    add("format    ", &upgrade.format.to_string());
+    if upgrade.is_pending && !status.stopped {
+        add("UPGRADE   ", "not finished: run `hundi-gateway upgrade`");
     }
     if status.clock_doubted {
         add(
@@ -436,7 +430,7 @@ pub(super) fn status(client: &Client) -> Result<Report, Failure> {
             &format!("holds without terms: {}. {FROZEN_ADVICE}", status.frozen_holds),
         );
     }
-    // Ignore errors: a gateway on an earlier release lacks this route.
+    // `status` must still answer if a list fails.
     let closed = client.get("/v1/closed-accounts").map_or(Vec::new(), |it: Accounts| it.accounts);
     for Account { name, account, .. } in closed {
         add("closed    ", &format!("{name} ({account}) received money after closing: pay it out"));

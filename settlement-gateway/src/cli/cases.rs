@@ -83,32 +83,26 @@ fn record(client: &Client, verb: &str, Finding { case, why }: &Finding) -> Resul
 
 fn report(client: &Client, details: &Response<CaseDetails>) -> Result<Report, Failure> {
     let (case, mut shown) = (&details.case, format_case(details));
-    // A gateway of an earlier release has no such route.
-    if let Ok(it) = client.get::<CaseLiability>(&format!("/v1/cases/{}/liability", case.case)) {
-        let [set_aside, owed] = [it.set_aside_minor, it.owed_minor].map(|it| money(case, it));
-        let notes = [
-            (
-                it.robbed,
-                "The customer was robbed, and loses no more than the device's limit.".to_owned(),
+    let it: CaseLiability = client.get(&format!("/v1/cases/{}/liability", case.case))?;
+    let [set_aside, owed] = [it.set_aside_minor, it.owed_minor].map(|it| money(case, it));
+    let notes = [
+        (
+            it.robbed,
+            "The customer was robbed, and loses no more than the device's limit.".to_owned(),
+        ),
+        (
+            it.set_aside_minor + it.owed_minor > 0,
+            format!(
+                "{set_aside} of the payer's money is set aside, and {owed} more is owed.\n`debts` lists these sales, including those that the bank has paid."
             ),
-            (
-                it.set_aside_minor + it.owed_minor > 0,
-                format!(
-                    "{set_aside} of the payer's money is set aside, and {owed} more is owed.\n`debts` lists these sales, including those that the bank has paid."
-                ),
-            ),
-            (
-                it.is_covered,
-                "No payee lacks money, so `case close` can close the case now.".to_owned(),
-            ),
-            (
-                it.blocks_limits,
-                "The customer gets no new offline limit without `case unblock`.".to_owned(),
-            ),
-        ];
-        shown
-            .extend(notes.into_iter().filter(|(applies, _)| *applies).map(|(_, note)| note + "\n"));
-    }
+        ),
+        (it.is_covered, "No payee lacks money, so `case close` can close the case now.".to_owned()),
+        (
+            it.blocks_limits,
+            "The customer gets no new offline limit without `case unblock`.".to_owned(),
+        ),
+    ];
+    shown.extend(notes.into_iter().filter(|(applies, _)| *applies).map(|(_, note)| note + "\n"));
     Ok(Report::answered(shown, details))
 }
 

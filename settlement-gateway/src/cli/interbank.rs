@@ -137,7 +137,7 @@ fn confirm(client: &Client, id: &str, amount: &str, line: &str) -> Result<Report
 
 /// Returns the lines of `status` about members and open settlements, and the same as JSON.
 pub(super) fn status(client: &Client) -> (String, Value) {
-    // Ignore errors: a gateway on an earlier release lacks these routes.
+    // `status` must still answer if a list fails.
     let fetch = |path: &str| client.get::<Value>(path).unwrap_or_default();
     let list = fetch("/v1/members?limit=100");
     let all = Vec::from_iter(each(&list["members"]));

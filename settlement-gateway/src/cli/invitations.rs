@@ -173,9 +173,8 @@ pub(super) fn confirm(client: &Client, digits: &[String]) -> Result<Report, Fail
     // extra phone has no deposit, but its account may already be funded.
     let balances: Account = client.get(&format!("/v1/accounts/{account}"))?;
     let is_empty = balances.balance_minor + balances.reserved_minor == 0;
-    // A gateway of an earlier release has no such route.
-    let block = client.get::<LimitBlock>(&format!("/v1/accounts/{account}/limit-block"));
-    let blocked = block.ok().and_then(|it| it.case).map(|case| {
+    let block: LimitBlock = client.get(&format!("/v1/accounts/{account}/limit-block"))?;
+    let blocked = block.case.map(|case| {
         format!("This customer has spent money twice. The limit starts after `case unblock` of\n{case}\n")
     });
     let shown = format!(

@@ -3,12 +3,9 @@
 use super::run::SettingsArgs;
 use anyhow::anyhow;
 use clap::{Subcommand, ValueEnum};
-use hundi_gateway_operations::dto::upgrade::Upgrade;
 use hundi_gateway_runtime::keys::certificates::{self, Certified, CertifyError, Request, Role};
 use hundi_gateway_runtime::keys::{self, KeysError, Rotated};
-use hundi_journal::event::AGEING_FORMAT;
 use hundi_ledger::record::certificate::{Certificate, ROLE_ISSUE, ROLE_SETTLE};
-use hundi_node::client::Client;
 use hundi_node::command_line::{Failure, Report};
 use hundi_node::home::Home;
 use serde_json::{Value, json};
@@ -140,13 +137,6 @@ fn retire(home: &Home, number: u16, sources: SettingsArgs) -> Result<Report, Fai
         ));
     }
     check_no_pending_retirement(home)?;
-    let upgrade = Client::find(home).ok().and_then(|it| it.get::<Upgrade>("/v1/upgrade").ok());
-    if upgrade.is_some_and(|it| it.format < AGEING_FORMAT) {
-        return Err(Failure::refused(anyhow!(
-            "this journal format cannot sign records again, so phones could not pay offline: \
-             update every gateway, and run `upgrade` first"
-        )));
-    }
     let retired = keys::retire(home, &settings.access, stolen.key, RESTART_WITHIN);
     if let Rotated::Requested(request, path) = retired.map_err(certify_failure)? {
         return Ok(request_report(&request, &path));

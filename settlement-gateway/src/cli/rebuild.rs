@@ -186,8 +186,6 @@ pub(super) fn rebuild(dir: &Path, mut args: RebuildArgs) -> Result<Report, Failu
     report.json["operations"] = json!(books.operations);
     report.json["stopped"] = json!(books.newer.is_some());
     report.json["complete"] = json!(report.exit == EXIT_OK && books.missing.is_empty());
-    // This JSON field is always empty. It remains for scripts written against earlier releases.
-    report.json["left_out"] = json!([]);
     Ok(report)
 }
 

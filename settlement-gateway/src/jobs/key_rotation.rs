@@ -5,7 +5,6 @@ use hundi_gateway_operations::system::resume;
 use hundi_gateway_service::Service;
 use hundi_gateway_service::error::Problem;
 use hundi_journal::bank::Bank;
-use hundi_journal::event::AGEING_FORMAT;
 use hundi_journal::output::Outputs;
 use hundi_ledger::id::PublicKey;
 use hundi_ledger::record::item::Item;
@@ -40,14 +39,11 @@ async fn is_halted(app: &Service) -> bool {
 
 async fn sign_all(app: &Service) -> Result<(), Problem> {
     let (keys, network) = (Arc::clone(&app.keys), app.network);
-    let state = app
-        .bank
-        .ask(move |bank| (bank.stale_records(&keys), bank.format(), bank.fault().is_some()));
+    let state = app.bank.ask(move |bank| (bank.stale_records(&keys), bank.fault().is_some()));
     let stale = match state.await? {
-        (None, ..) => return Ok(()),
-        (_, _, true) => return Err(Problem::unavailable("the bank is stopped")),
-        (Some(stale), AGEING_FORMAT.., _) => stale,
-        _ => return Err(Problem::unavailable("run `hundi-gateway upgrade`")),
+        (None, _) => return Ok(()),
+        (_, true) => return Err(Problem::unavailable("the bank is stopped")),
+        (Some(stale), false) => stale,
     };
     let devices = app.with_journal(move |journal| {
         let mut devices = BTreeSet::new();

@@ -296,7 +296,7 @@ pub trait JournalStore: Archive + Debug + Send + Sync {
         false
     }
 
-    /// Counts the database connections of older gateways that can read only journal format 1.
+    /// Counts the database connections of gateways that cannot read the current journal format.
     /// Returns 0 if the engine cannot tell, so the result is only a hint.
     ///
     /// # Errors

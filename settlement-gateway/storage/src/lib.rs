@@ -1,6 +1,4 @@
 //! Persistence: the journal, which decides who owns money, and the database for everything else.
-//!
-//! Internal to `hundi-gateway`: only what that crate re-exports is stable.
 
 #![allow(missing_docs)]
 #![cfg_attr(test, allow(clippy::unwrap_used))]

@@ -5,12 +5,16 @@ use crate::client::Api;
 use crate::command_line::{command, json};
 use crate::desk::{agree, deed, member};
 use crate::events::text;
-use crate::gateway::{DAY, Running, Setup, advance, audited, balance, keep_in_directory};
+use crate::gateway::{DAY, Running, Setup, advance, audited, balance, keep_in_directory, open};
+use crate::offline_orders::Sale;
 use crate::orders::Order;
 use crate::payapp::App;
 use hundi_gateway_runtime::config::BackOffice;
 use hundi_gateway_types::base::clock::Clock;
 use hundi_gateway_types::dto::holds::EscrowBalances;
+use hundi_ledger::id::Serial;
+use hundi_ledger::record::item::Item;
+use hundi_node::container;
 use hundi_node::home::Home;
 use serde_json::{Value, json};
 use std::fs;
@@ -46,15 +50,18 @@ async fn start(release: &Path, dir: &Path) -> (Running, Api, Value) {
 }
 
 async fn start_at(time: i64, dir: &Path) -> (Running, Api) {
+    let (gateway, people) = start_stopped(time, dir).await;
+    gateway.with(|bank| bank.ok("/v1/resume", &json!({}))).await;
+    (gateway, people)
+}
+
+async fn start_stopped(time: i64, dir: &Path) -> (Running, Api) {
     let clock = Clock::movable();
     clock.offset().unwrap().set_skew(time - clock.now().cast_signed());
     keep_in_directory();
-    let (gateway, people) =
-        Setup { desk: BackOffice::default(), compat: Some("payapp"), clock, ..Setup::default() }
-            .start(&Home::open(dir).unwrap())
-            .await;
-    gateway.with(|bank| bank.ok("/v1/resume", &json!({}))).await;
-    (gateway, people)
+    Setup { desk: BackOffice::default(), compat: Some("payapp"), clock, ..Setup::default() }
+        .start(&Home::open(dir).unwrap())
+        .await
 }
 
 /// Pays out each of the stored bank's escrow holds, and checks the results.
@@ -205,12 +212,17 @@ async fn journal_format_3_bank_keeps_aliases_and_policies() {
     gateway.stop().await;
 }
 
-#[tokio::test(flavor = "multi_thread")]
-#[ignore = "quick: needs xz"]
-async fn journal_format_4_bank_keeps_its_orders() {
+async fn start_format_4() -> (tempfile::TempDir, Running, Api) {
     const STORED_AT: i64 = 1_798_458_960;
     let unpacked = extract(&format_1().with_file_name("2026-12-28-format-4").join("orders.tar.xz"));
     let (gateway, people) = start_at(STORED_AT, &unpacked.path().join("bank")).await;
+    (unpacked, gateway, people)
+}
+
+#[tokio::test(flavor = "multi_thread")]
+#[ignore = "quick: needs xz"]
+async fn journal_format_4_bank_keeps_its_orders() {
+    let (_unpacked, gateway, people) = start_format_4().await;
     let checked = gateway.with(move |bank| {
         let [asha, shop] = ["98765 43210", "98765 43211"].map(|phone| {
             let login = json!({ "phone": phone, "password": "correct horse battery staple" });
@@ -235,5 +247,61 @@ async fn journal_format_4_bank_keeps_its_orders() {
         audited(bank);
     });
     checked.await;
+    gateway.stop().await;
+}
+
+#[tokio::test(flavor = "multi_thread")]
+#[ignore = "quick: needs xz"]
+async fn terminal_with_name_in_its_grant_is_still_paid() {
+    let (_unpacked, gateway, people) = start_format_4().await;
+    let checked = gateway.with(move |bank| {
+        let network = bank.read("/v1/status")["network"].as_str().unwrap().parse().unwrap();
+        let records = container::decode(&bank.download("/v1/records")).unwrap().items;
+        let named = records.iter().find_map(|it| match Item::decode(&network, it).unwrap() {
+            Item::Grant(it) if it.serial == Serial::ENROLMENT && it.is_named() => Some(it),
+            _ => None,
+        });
+        let login = json!({ "phone": "98765 43211", "password": "correct horse battery staple" });
+        let shop = people.with_token(text(&people.ok("/v1/logins", &login)["token"]));
+        let (mut sale, old) = (Sale::new(bank, &shop, "new"), named.unwrap());
+        assert!(sale.code.grant.as_ref().unwrap().is_card());
+        assert_ne!(sale.code.request.payee, old.author);
+        (sale.code.request.payee, sale.code.request.payee_sealing) =
+            (old.author, old.author_sealing);
+        let (mut payer, _) = open(bank, "Payer", 31, 5_000, 5_000);
+        assert_eq!(sale.show(&[&sale.sign(&mut payer, 1_000)]), "paid");
+        audited(bank);
+    });
+    checked.await;
+    gateway.stop().await;
+}
+
+/// The fixture is a copy, so its bank is stopped.
+#[tokio::test(flavor = "multi_thread")]
+#[ignore = "quick: needs xz"]
+async fn stopped_bank_takes_a_pause_and_upgrades_when_it_resumes() {
+    let unpacked = unpack(&format_1());
+    let stored: Value =
+        serde_json::from_slice(&fs::read(format_1().join("holds.json")).unwrap()).unwrap();
+    let (dir, time) = (unpacked.path().join("bank"), stored["time"].as_i64().unwrap());
+    let account = format!("/v1/accounts/{}", text(&stored["accounts"]["asha"]));
+    let (gateway, _) = start_stopped(time, &dir).await;
+    let pause = format!("{account}/pause");
+    let resumed = gateway.with(move |bank| {
+        bank.ok(&pause, &json!({}));
+        assert_eq!(bank.post("/v1/upgrade", &json!({})).1["code"], "stopped");
+        assert_eq!(bank.read("/v1/upgrade")["format"], 1);
+        bank.ok("/v1/resume", &json!({}));
+        assert_eq!(bank.read("/v1/upgrade")["is_pending"], false);
+    });
+    resumed.await;
+    gateway.stop().await;
+
+    // Only the journal can bring the pause back.
+    fs::remove_file(dir.join("register.sqlite")).unwrap();
+    let (gateway, _) = start_at(time, &dir).await;
+    let withdrawal = json!({ "amount_minor": 1 });
+    let refused = gateway.with(move |bank| bank.post(&format!("{account}/withdraw"), &withdrawal));
+    assert_eq!(refused.await.1["code"], "paused");
     gateway.stop().await;
 }

@@ -1,7 +1,5 @@
 //! Types that all of the gateway's crates share: the clock, bounds, ids and error codes in `base`, and
 //! the HTTP APIs' requests and responses in `dto`.
-//!
-//! Internal to `hundi-gateway`: only what that crate re-exports is stable.
 
 #![allow(missing_docs)]
 #![cfg_attr(test, allow(clippy::unwrap_used))]

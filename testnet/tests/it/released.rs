@@ -2,6 +2,7 @@
 //! flags, settings and routes still work. Each release has a directory in `testnet/released`; see
 //! docs/internals/how-to/keep-a-release.md.
 
+mod migration;
 pub(crate) mod surface;
 pub(crate) mod world;
 

@@ -195,7 +195,7 @@ export function ForeignCode(wallet) {
   const scheme = data?.scheme === "emv" ? undefined : data?.scheme_name ?? SCHEMES.find(([, pattern]) => pattern.test(code))?.[0];
   const named = say(scheme ? "ext-code" : "ext-code-emv", { scheme });
   if (!data?.is_payable) {
-    const isUnsupported = !own || data || error?.status === 404 || error?.code === "upgrade-pending";
+    const isUnsupported = !own || data || error?.status === 404;
     const why = isUnsupported ? say(data?.required_data?.length ? "ext-code-asks-data" : "ext-code-unsupported") : whyUnreachable(wallet) || (error ? explain(error) : say("feature-loading"));
     const canRetry = account && error && !isUnsupported && error.status !== 400 && error.status !== 409;
     return html`<section class="screen"><${Bar} title=${say("pay")} />

@@ -199,8 +199,7 @@ async fn post(
 fn is_conclusive(problem: &WalletError, earlier: Option<&Submission>, now: u64) -> bool {
     let is_client_error = (400..500).contains(&problem.status);
     let Some(earlier) = earlier else {
-        let is_unsent =
-            matches!(problem.code.as_deref(), Some("rail-unavailable" | "upgrade-pending"));
+        let is_unsent = problem.code.as_deref() == Some("rail-unavailable");
         return is_client_error || is_unsent;
     };
     match problem.status {

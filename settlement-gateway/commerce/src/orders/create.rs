@@ -9,7 +9,6 @@ use hundi_gateway_service::error::Problem;
 use hundi_gateway_service::idempotency::{IdempotencyScope, keyed};
 use hundi_gateway_service::posting::{holds, order_log};
 use hundi_gateway_service::safety::projection;
-use hundi_gateway_service::safety::recovery_records::{self, Feature};
 use hundi_gateway_service::signing::with_keys;
 use hundi_gateway_service::{Service, parse, validate};
 use hundi_gateway_storage::db::orders::{DETAILS, Details, KEYS, Order, State, derive_id, index};
@@ -70,7 +69,6 @@ pub(crate) async fn create(
 ) -> Result<Order, Problem> {
     let (amount_minor, details) = check(&body)?;
     check_currency(&body, currency)?;
-    recovery_records::require_format(app, Feature::Orders).await?;
     // Skip this check for an order from a payment link, whose till (point of sale) was checked when
     // the link was created.
     if let (Some(till), None) = (&body.till, payment_link) {

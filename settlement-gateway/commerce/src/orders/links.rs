@@ -12,7 +12,7 @@ use hundi_gateway_service::current_customer::AccessLevel::Authenticated;
 use hundi_gateway_service::current_customer::{Call, Command, Customer};
 use hundi_gateway_service::error::Problem;
 use hundi_gateway_service::idempotency::{IdempotencyScope, keyed};
-use hundi_gateway_service::safety::recovery_records::{self, Fact, Feature};
+use hundi_gateway_service::safety::recovery_records::{self, Fact};
 use hundi_gateway_storage::db::orders::{Details, derive_id};
 use hundi_gateway_storage::db::payment_links::{self, DEACTIVATED, LINKS, Link};
 use hundi_gateway_types::base::error_code::ErrorCode;
@@ -125,7 +125,6 @@ async fn build(
     if let Some(till) = &body.till {
         super::tills::require_active(app, *account, till).await?;
     }
-    recovery_records::require_format(app, Feature::Orders).await?;
     Ok(Link {
         id,
         account: account.0,

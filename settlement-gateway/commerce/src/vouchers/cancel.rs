@@ -10,7 +10,7 @@ use hundi_gateway_service::Service;
 use hundi_gateway_service::command::Call;
 use hundi_gateway_service::error::Problem;
 use hundi_gateway_service::posting::holds;
-use hundi_gateway_service::safety::recovery_records::{self, Fact, Feature};
+use hundi_gateway_service::safety::recovery_records::{self, Fact};
 use hundi_gateway_storage::db::customer_details;
 use hundi_gateway_storage::db::vouchers::{self, REDEMPTIONS, RedemptionLog, Sheet, id};
 use hundi_gateway_types::dto::vouchers::{RedemptionAttempt, Sheet as SheetResponse};
@@ -47,7 +47,6 @@ pub(super) async fn cancel(
     let is_funded = holds::find(app, sheet.escrow()).await?.is_some_and(|it| it.end.is_none());
     if is_funded && holds::bank_time(app).await? < sheet.until && !is_cancelled(app, &sheet).await?
     {
-        recovery_records::require_format(app, Feature::SheetCancellation).await?;
         recovery_records::record(app, Fact::SheetCancelled { reference: sheet.reference }).await?;
     }
     sheet_response(app, sheet).await

@@ -15,7 +15,6 @@ use hundi_gateway_service::error::Problem;
 use hundi_gateway_service::posting::instruction::Instruction;
 use hundi_gateway_service::posting::transfer::posting_error;
 use hundi_gateway_service::posting::{holds, lookup};
-use hundi_gateway_service::safety::recovery_records::Feature;
 use hundi_gateway_service::{Service, audit_log, random};
 use hundi_gateway_storage::db::feed::Notice;
 use hundi_gateway_storage::db::vouchers::{
@@ -77,9 +76,7 @@ async fn is_withheld(
             let detail = "a voucher cannot be redeemed by the customer who paid for it: unused money returns a week after it expires";
             return Err(Problem::conflict(detail).with_code(ErrorCode::VoucherOwn));
         }
-        if app.bank.ask(|bank| bank.format() >= Feature::SheetCancellation.min_format()).await? {
-            cancel::cancel(app, sheet.clone(), Actor::Account(to)).await?;
-        }
+        cancel::cancel(app, sheet.clone(), Actor::Account(to)).await?;
         return Ok(true);
     }
     Ok(channel != Channel::Offline && cancel::is_cancelled(app, sheet).await?)

@@ -7,7 +7,7 @@ pub mod history;
 pub mod readings;
 pub mod totals;
 
-use super::{books, rails};
+use super::rails;
 use history::History;
 use hundi_gateway_payments::accounts::trial_balance::{available_balance, saturating_i64};
 use hundi_gateway_runtime::config::rails::Rail;
@@ -114,9 +114,7 @@ async fn list(Call { app, .. }: Call) -> Result<RailAccounts, Problem> {
             });
         }
     }
-    let is_active = books::is_active(&app).await?;
-    let earlier_fees_minor = if is_active { earlier_fees(&app).await? } else { BTreeMap::new() };
-    Ok(RailAccounts { accounts, is_active, earlier_fees_minor })
+    Ok(RailAccounts { accounts, earlier_fees_minor: earlier_fees(&app).await? })
 }
 
 async fn refresh(call: Call) -> Result<RailAccounts, Problem> {

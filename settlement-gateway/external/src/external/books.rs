@@ -15,7 +15,7 @@ use hundi_gateway_service::error::Problem;
 use hundi_gateway_service::period::parse_day;
 use hundi_gateway_service::posting::versioned;
 use hundi_gateway_service::safety::projection;
-use hundi_gateway_service::safety::recovery_records::{Fact, Feature};
+use hundi_gateway_service::safety::recovery_records::Fact;
 use hundi_gateway_storage::db::external::State;
 use hundi_gateway_storage::db::external::bookings::{BOOKINGS, Booked, Booking, PaymentStep};
 use hundi_gateway_types::base::general_ledger::GeneralLedger;
@@ -34,11 +34,6 @@ pub(super) fn commands() -> Vec<Command> {
         .into_iter()
         .flatten()
         .collect()
-}
-
-/// Whether the journal's format has the general ledger accounts.
-pub(crate) async fn is_active(app: &Service) -> Result<bool, Problem> {
-    Ok(app.bank.ask(|bank| bank.format() >= Feature::ProviderAccounts.min_format()).await?)
 }
 
 /// Returns what a provider owes the bank according to the books, in minor units.

@@ -19,7 +19,6 @@ use hundi_gateway_service::posting::transfer::{
     Routed, RoutedPosting, ScreeningOptions, Target, Transfer, insufficient_funds,
 };
 use hundi_gateway_service::safety::durability;
-use hundi_gateway_service::safety::recovery_records::{Feature, require_format};
 use hundi_gateway_service::{Service, parse};
 use hundi_gateway_storage::db::external::{DETAILS, Details, QUOTES, Quote, State};
 use hundi_gateway_storage::db::holds::convert;
@@ -103,7 +102,6 @@ async fn record(
         let lacks_link = is_checkout && driver::details(app, &state).await?.checkout_url.is_none();
         return Ok(Some(state).filter(|_| lacks_link));
     }
-    require_format(app, Feature::ExternalPayments).await?;
     durability::check_writable(app)?;
     let quote = set_user(app, me, quote_id, id, Some(id)).await?;
     let posted = post(app, me, (id, quote_id), quote, body).await;

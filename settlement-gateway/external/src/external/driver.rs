@@ -327,12 +327,7 @@ async fn commit_with_costs(
         Status::Succeeded => settlement(app, next, actor, record).await?,
         Status::Failed if find_hold(app, next).await?.is_some() => {
             // This booking moves no money. It lets a later success at the provider be booked.
-            let booking = books::is_active(app).await?.then(|| books::outcome(next, None));
-            Vec::from_iter(
-                [Instruction::void(next.escrow(), actor).input]
-                    .into_iter()
-                    .chain(booking.transpose()?),
-            )
+            vec![Instruction::void(next.escrow(), actor).input, books::outcome(next, None)?]
         }
         _ => Vec::new(),
     };
@@ -343,7 +338,7 @@ async fn commit_with_costs(
 }
 
 /// Builds the postings for a successful external payment. The customer's money passes through the
-/// transit account. Before journal format 7, the fee stays there and the rest goes to `nostro`.
+/// transit account.
 pub(super) async fn settlement(
     app: &Service,
     state: &State,
@@ -351,28 +346,20 @@ pub(super) async fn settlement(
     record: Option<&Record>,
 ) -> Result<Vec<Input>, Problem> {
     let State { id, terms, .. } = state;
-    let booking =
-        books::is_active(app).await?.then(|| books::outcome(state, record)).transpose()?;
+    let booking = books::outcome(state, record)?;
     if terms.payee.is_some() {
         if !terms.is_converted() {
             return Ok(Vec::new());
         }
         let legs = exchange_legs(state)?.map(|it| Instruction::rail_settlement(it).input);
-        return Ok(legs.into_iter().chain(booking).collect());
+        return Ok(legs.into_iter().chain([booking]).collect());
     }
     let (currency, total) = (currency(&terms.currency)?, Amount::new(state.route().total_minor)?);
     let transit = open_house(app, House::Transit, currency).await?;
-    let operate = |kind, amount, reference| {
-        Instruction::rail_settlement(Operation { kind, currency, amount, reference }).input
-    };
-    let (kind, amount) = match terms.kind.is_inbound() {
-        true => (OperationKind::Fund(transit), total),
-        false => (OperationKind::Withdraw(transit), Amount::new(terms.cost_minor)?),
-    };
     // Disaster recovery may have restored this posting, in either format, without the payment's state.
     let reference = state.settlement_reference();
     let is_settled = lookup::find_posted(app, reference).await?.is_some();
-    let settle = (!is_settled).then(|| booking.unwrap_or_else(|| operate(kind, amount, reference)));
+    let settle = (!is_settled).then_some(booking);
     if !terms.kind.is_inbound() {
         let capture = Instruction::rail_capture(state.escrow(), total, actor).input;
         return Ok([capture].into_iter().chain(settle).collect());
@@ -381,11 +368,11 @@ pub(super) async fn settlement(
     if let Some(memo) = details.memo.or(Some(details.to_name)).filter(|it| !it.is_empty()) {
         app.with_db(move |db| save_memo(db, &key, &memo)).await?;
     }
-    let credit = OperationKind::Transfer { from: transit, to: CustomerId(terms.account) };
-    Ok(settle
-        .into_iter()
-        .chain([operate(credit, Amount::new(terms.amount_minor)?, id.0)])
-        .collect())
+    let kind = OperationKind::Transfer { from: transit, to: CustomerId(terms.account) };
+    let amount = Amount::new(terms.amount_minor)?;
+    let credit =
+        Instruction::rail_settlement(Operation { kind, currency, amount, reference: id.0 });
+    Ok(settle.into_iter().chain([credit.input]).collect())
 }
 
 /// Builds the two transfers, one per currency, of a currency exchange between accounts at this

@@ -109,7 +109,6 @@ pub(super) async fn resubmit_if_lost(app: &Service, state: &State) -> Result<(),
 fn credit(destination: Destination, Money { currency, minor }: Money) -> Option<Credit> {
     let (payee, code, refund_of) = match destination {
         Destination::BankAccount { account, .. } => (account, None, None),
-        // An earlier release ignores `refund_of`, and refuses the empty code.
         Destination::Merchant { scheme, id, code, .. } if scheme == REFUND_SCHEME => {
             (String::new(), Some(code), Some(id))
         }

@@ -11,7 +11,6 @@ use hundi_gateway_runtime::config::rails::{BOOKS, Rail};
 use hundi_gateway_service::current_customer::{Call, Customer, find_open_account};
 use hundi_gateway_service::error::Problem;
 use hundi_gateway_service::posting::toggles;
-use hundi_gateway_service::safety::recovery_records::{Feature, require_format};
 use hundi_gateway_service::{Service, random};
 use hundi_gateway_storage::db::external::{Bill, Details, QUOTES, Quote, Route, Terms};
 use hundi_gateway_types::base::error_code::ErrorCode;
@@ -317,7 +316,6 @@ fn not_offered(service: &str, currency: Currency) -> Problem {
 
 impl<'a> Query<'a> {
     async fn new(Call { app, by: me, .. }: &'a Call, body: &'a NewQuote) -> Result<Self, Problem> {
-        require_format(app, Feature::ExternalPayments).await?;
         app.cache.check_lookup_rate(&me.key)?;
         let (account, row) = me.account(body.account.as_deref())?;
         Ok(Self { app, me, body, account: *account, currency: row.currency })

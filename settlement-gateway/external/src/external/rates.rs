@@ -16,7 +16,6 @@ use hundi_gateway_service::command::{Call, Caller, Command, act, change, read_pa
 use hundi_gateway_service::error::Problem;
 use hundi_gateway_service::posting::toggles;
 use hundi_gateway_service::safety::projection::catch_up;
-use hundi_gateway_service::safety::recovery_records::Feature;
 use hundi_gateway_service::{Service, run_on_thread};
 use hundi_gateway_storage::db::rails::Component;
 use hundi_gateway_types::base::error_code::ErrorCode;
@@ -352,8 +351,7 @@ pub(crate) async fn describe(app: &Service, is_staff: bool) -> Result<ExchangeRa
 /// Opens the bank's own currency exchange accounts, so that staff can fund them before the first
 /// quote.
 pub async fn open_accounts(app: &Service) -> Result<(), Problem> {
-    let format = Feature::ExternalPayments.min_format();
-    if app.bank.ask(move |bank| bank.format() >= format && bank.fault().is_none()).await? {
+    if app.bank.ask(|bank| bank.fault().is_none()).await? {
         for currency in app.rails.exchange.iter().flat_map(|it| &it.currencies) {
             driver::open_house(app, House::Exchange, *currency).await?;
         }

@@ -22,7 +22,7 @@ use hundi_gateway_service::idempotency::{IdempotencyScope, keyed};
 use hundi_gateway_service::posting::instruction::Instruction;
 use hundi_gateway_service::posting::lookup;
 use hundi_gateway_service::posting::order_log::writable_time;
-use hundi_gateway_service::safety::recovery_records::{Fact, Feature, require_format};
+use hundi_gateway_service::safety::recovery_records::Fact;
 use hundi_gateway_service::safety::{durability, projection};
 use hundi_gateway_service::{Service, parse};
 use hundi_gateway_storage::db::external::bookings::Booked;
@@ -100,7 +100,6 @@ async fn refund_external(
         return Err(Problem::conflict(detail).with_code(ErrorCode::NotRefundable));
     }
     let attempt = move |instruction: Instruction, refund: Refund| async move {
-        require_format(app, Feature::ProviderAccounts).await?;
         match paid.terms.payee {
             Some(_) => Box::pin(convert_back(app, me, paid, instruction, refund)).await,
             None => Box::pin(send_back(app, paid, instruction, refund)).await,

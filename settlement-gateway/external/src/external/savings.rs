@@ -26,7 +26,6 @@ use hundi_gateway_service::posting::order_log::writable_time;
 use hundi_gateway_service::posting::transfer::insufficient_funds;
 use hundi_gateway_service::posting::{toggles, versioned};
 use hundi_gateway_service::safety::durability;
-use hundi_gateway_service::safety::recovery_records::{Feature, require_format};
 use hundi_gateway_service::{Service, amount};
 use hundi_gateway_storage::db::core_links::{CoreLink, Passbook, SWEEPS};
 use hundi_gateway_storage::db::customer_details;
@@ -217,7 +216,6 @@ async fn record(
         return Ok(None);
     }
     let (rail, core) = links::core(app)?;
-    require_format(app, Feature::CoreBanking).await?;
     let (link, passbook) = links::find(app, account).await?.ok_or_else(not_linked)?;
     let tariff = tariff(rail, currency, amount(minor)?.minor()).ok_or_else(not_linked)?;
     quotes::check_range(minor, currency, tariff.min_minor, tariff.max_minor)?;

@@ -6,7 +6,6 @@ use crate::external::rails::ExternalState;
 use hundi_gateway_service::Service;
 use hundi_gateway_service::error::Problem;
 use hundi_gateway_service::posting::order_log::writable_time;
-use hundi_gateway_service::safety::recovery_records::{Feature, require_format};
 use hundi_gateway_storage::db::external::queue::{self, Task, Webhook};
 use hundi_gateway_storage::db::external::{DETAILS, Details, State};
 use hundi_gateway_types::base::error_code::ErrorCode;
@@ -111,7 +110,6 @@ pub(super) async fn collect(app: &Service, name: &str, report: &Report) -> Resul
     if !is_valid || row.is_none_or(|it| it.currency.code() != amount.currency) {
         return Ok(());
     }
-    require_format(app, Feature::ExternalPayments).await?;
     let ((earlier, id), now_micros) = (collections(app, reference).await?, app.clock.micros());
     // Skip a payment that is already credited. It can be reported again under another rail name, if
     // the rail was renamed or shares a provider account.

@@ -14,7 +14,6 @@ use hundi_gateway_service::error::Problem;
 use hundi_gateway_service::posting::instruction::Instruction;
 use hundi_gateway_service::posting::order_log::writable_time;
 use hundi_gateway_service::posting::toggles;
-use hundi_gateway_service::safety::recovery_records::{Feature, require_format};
 use hundi_gateway_storage::db::payments::save_memo;
 use hundi_gateway_types::base::clock;
 use hundi_ledger::id::Hash;
@@ -94,7 +93,6 @@ async fn work(
     progress: &mut Progress,
     trigger: Trigger,
 ) -> Result<(), Failure> {
-    require_format(app, Feature::Interbank).await?;
     let Some(now) = writable_time(app).await? else {
         // The journal may be replaced before the bank resumes.
         (*progress, lock(&peer.status).latest) = Default::default();

@@ -7,7 +7,7 @@ use hundi_gateway_service::error::Problem;
 use hundi_gateway_service::idempotency::keyed::reference_used;
 use hundi_gateway_service::posting::toggles;
 use hundi_gateway_service::safety::projection;
-use hundi_gateway_service::safety::recovery_records::{Fact, Feature, record_all, require_format};
+use hundi_gateway_service::safety::recovery_records::{Fact, record_all};
 use hundi_gateway_service::{Service, amount, parse};
 use hundi_gateway_storage::db::rails::MEMBERSHIPS;
 use hundi_gateway_types::base::error_code::ErrorCode;
@@ -43,7 +43,6 @@ pub async fn run(app: Arc<Service>) {
 }
 
 async fn record(app: &Service) -> Result<(), Problem> {
-    require_format(app, Feature::Membership).await?;
     let (stored, banks) = (memberships(app).await?, app.domain::<Interbank>());
     let changed = banks.peers.iter().chain(&banks.unlisted).filter_map(|peer| {
         let (bank, is_listed) = (peer.member.bank.0, !peer.is_removed());
@@ -89,7 +88,6 @@ pub(super) async fn written_off(
 
 async fn write_off(call: Call, body: WriteOff) -> Result<Member, Problem> {
     let (app, other) = (&*call.app, BankNumber(parse(&call.at, "bank number")?));
-    require_format(app, Feature::Membership).await?;
     let peer = find(app, other).await?;
     // A member's windows would go on asking for the money.
     if !(body.reverse || peer.is_removed() && peer.is_suspended(app).await?) {

@@ -17,7 +17,6 @@ use hundi_gateway_external::external::savings::links;
 use hundi_gateway_service::command::{Call, Command, change};
 use hundi_gateway_service::error::Problem;
 use hundi_gateway_service::rbac::Principal;
-use hundi_gateway_service::safety::recovery_records::{Feature, require_format};
 use hundi_gateway_service::{Service, audit_log, random};
 use hundi_gateway_storage::db::member_imports::{KEYS, STAGES, Stage, Writes};
 use hundi_gateway_storage::db::{Invitation, InvitationId, invitations};
@@ -87,7 +86,6 @@ async fn import(
                  connect it, or name that column \"member number\" to import without links",
             )
         })?;
-        require_format(&app, Feature::CoreBanking).await?;
     }
     // On a task of its own, so that a rerun waits for the batch of a command that was killed.
     let task = tokio::spawn(async move {

@@ -11,7 +11,7 @@ use hundi_gateway_payments::risk::auto_limits::{self, load_limits};
 use hundi_gateway_service::auth::passwords;
 use hundi_gateway_service::current_customer::find_open_account;
 use hundi_gateway_service::error::Problem;
-use hundi_gateway_service::safety::recovery_records::{Fact, Feature, record, require_format};
+use hundi_gateway_service::safety::recovery_records::{Fact, record};
 use hundi_gateway_service::{Service, random};
 use hundi_gateway_storage::db::recovery_codes::{self, CoolingOff, RecoveryCode};
 use hundi_gateway_storage::db::{
@@ -62,7 +62,6 @@ pub async fn status(
     account: CustomerId,
     device: PublicKey,
 ) -> Result<RecoveryStatus, Problem> {
-    require_format(app, Feature::RecoveryCodes).await?;
     Ok(app.with_db(move |db| recovery_codes::of_device(db, &account, &device)).await?.into())
 }
 
@@ -72,7 +71,6 @@ pub async fn create(
     account: CustomerId,
     device: PublicKey,
 ) -> Result<RecoveryStatus, Problem> {
-    require_format(app, Feature::RecoveryCodes).await?;
     app.cache.check_update_rate(&device.to_string())?;
     let now = app.clock.now();
     let usable_from = app.with_db(move |db| {

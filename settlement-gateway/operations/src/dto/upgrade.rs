@@ -10,8 +10,7 @@ pub struct Upgrade {
     pub format: u16,
     /// The newest journal format version that this gateway supports.
     pub supported: u16,
-    /// Whether `hundi-gateway upgrade` still has to be run to migrate the journal. While the
-    /// journal is in format version 1, changes to funds in escrow, such as vouchers, fail with HTTP
-    /// 503.
+    /// Whether the books still have to be upgraded. A gateway does that when it starts, or when a
+    /// stopped bank resumes.
     pub is_pending: bool,
 }

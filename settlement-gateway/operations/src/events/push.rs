@@ -13,7 +13,7 @@ use hundi_gateway_service::{Service, secret};
 use hundi_gateway_storage::db::Database;
 use hundi_gateway_storage::db::external::bookings::BOOKINGS;
 use hundi_gateway_storage::db::feed::OCCURRENCES;
-use hundi_gateway_storage::db::push::{CHANGED, SENDER, SINGLETON_ID, Sender, WALLETS, Wallet};
+use hundi_gateway_storage::db::push::{SENDER, SINGLETON_ID, Sender, WALLETS, Wallet};
 use hundi_gateway_types::base::error_code::ErrorCode;
 use hundi_gateway_types::base::house::is_savings;
 use hundi_gateway_types::base::id::BookingId;
@@ -90,7 +90,6 @@ pub async fn update_subscription(
             app.with_db(move |db| SENDER.add(db, SINGLETON_ID, None, first)).await?
         }
     };
-    let change = secret()?;
     let keep = move |db: &dyn Database| {
         let (id, stored) = (&author.key.0, WALLETS.get(db, &author.key.0)?);
         let new = match action {
@@ -101,11 +100,7 @@ pub async fn update_subscription(
             SubscriptionAction::Unsubscribe => None,
         };
         if new != stored {
-            let mut together = vec![
-                WALLETS.forgetting(id),
-                CHANGED.forgetting(SINGLETON_ID),
-                CHANGED.adding(SINGLETON_ID, None, &change)?,
-            ];
+            let mut together = vec![WALLETS.forgetting(id)];
             together.extend(
                 new.as_ref().map(|it| WALLETS.adding(id, Some(account.0), it)).transpose()?,
             );

@@ -13,7 +13,7 @@ use hundi_gateway_service::error::Problem;
 use hundi_gateway_service::idempotency::IdempotencyScope;
 use hundi_gateway_service::posting::holds;
 use hundi_gateway_service::safety::projection::catch_up;
-use hundi_gateway_service::safety::recovery_records::{self, Fact, Feature};
+use hundi_gateway_service::safety::recovery_records::{self, Fact};
 use hundi_gateway_service::{Service, random, validate};
 use hundi_gateway_storage::db::consents::{self, Consent, ConsentScope};
 use hundi_gateway_storage::db::{Database, holders, mandates};
@@ -195,9 +195,6 @@ async fn create(
         );
         return Err(Problem::input(detail).with_code(ErrorCode::BadTerms));
     }
-    // Require journal format 3: an older gateway would ignore the record that withdraws this
-    // consent.
-    recovery_records::require_format(&app, Feature::Consents).await?;
     app.cache.check_lookup_rate(&me.key)?;
     let named = payees::resolve_payee(&app, &me, &body.with, &[]).await?;
     named.alias.iter().try_for_each(|it| single_use::require_reusable(it.terms()))?;

@@ -1,7 +1,7 @@
 //! Halt diagnosis and resumption. The bank stops signing records when its journal may be stale, for
 //! example after a restore from backup. This module reports the cause and lets an operator resume.
 
-use super::upgrade;
+use crate::migrate;
 use hundi_api::Done;
 use hundi_gateway_runtime::recovery::stale_journal::{self, known_until};
 use hundi_gateway_service::Service;
@@ -35,7 +35,6 @@ pub async fn install_certificates(app: &Service) {
 
 pub fn commands() -> Vec<Command> {
     vec![
-        // The body is optional because older clients send none.
         change(Admin, "/v1/resume", "Resume signing after investigating a fault", resume)
             .optional_body(describe_operation::<OptionalBody<Resume>, Body<Done>>)
             .requires_approval(),
@@ -99,6 +98,7 @@ pub(crate) async fn resume(
         let detail = wrong.unwrap_or_default() + &stale.detail;
         return Err(Problem::conflict(detail).with_code(ErrorCode::NewerBooks));
     }
+    migrate::require_unblocked(&app).await?;
     // Record a data loss only if there is evidence that the journal is stale.
     if stale.is_some() {
         let (went_on, events) = (app.clock.now(), app.bank.ask(|bank| bank.events()).await?);
@@ -111,6 +111,6 @@ pub(crate) async fn resume(
     }
     app.bank.handle(vec![Input::Resume]).await?;
     install_certificates(&app).await;
-    upgrade::upgrade_if_safe(&app).await;
+    migrate::run(&app).await?;
     Ok(Done {})
 }

@@ -10,7 +10,7 @@ use hundi_gateway_service::command::Call;
 use hundi_gateway_service::error::Problem;
 use hundi_gateway_service::paging::{Page, Paged, paged};
 use hundi_gateway_service::posting::instruction::Instruction;
-use hundi_gateway_service::safety::recovery_records::{self, Fact, Feature};
+use hundi_gateway_service::safety::recovery_records::{self, Fact};
 use hundi_gateway_service::{Service, account_ref, amount};
 use hundi_gateway_storage::db::cash_debts::{DEFERRED, DeferredCorrection};
 use hundi_gateway_types::base::error_code::ErrorCode;
@@ -79,7 +79,6 @@ pub(super) async fn defer(
     correction: DeferredCorrection,
     memo: Option<String>,
 ) -> Result<(), Problem> {
-    recovery_records::require_format(app, Feature::CashDebts).await?;
     recovery_records::record(app, Fact::CashCorrected(correction)).await?;
     let state = receipts::load(app, correction.of).await?;
     if state.amount_set_by(correction.request).is_none() {

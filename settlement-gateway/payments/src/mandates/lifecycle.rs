@@ -12,7 +12,6 @@ use hundi_gateway_service::current_customer::{Call, Command, Customer};
 use hundi_gateway_service::error::Problem;
 use hundi_gateway_service::idempotency::IdempotencyScope;
 use hundi_gateway_service::paging::{Page, Paged, paged};
-use hundi_gateway_service::safety::recovery_records::{Feature, require_format};
 use hundi_gateway_service::{Service, random};
 use hundi_gateway_storage::db::deadlines::{self, Deadline, Subject};
 use hundi_gateway_storage::db::mandate_log::Change;
@@ -180,7 +179,6 @@ pub(super) async fn draft(
     currency: Currency,
     policy: Policy,
 ) -> Result<Mandate, Problem> {
-    require_format(app, Feature::Mandates).await?;
     if app.with_db(move |db| mandates::person_accounts(db, &supervisor)).await?.contains(&spender) {
         return Err(Problem::input("both accounts belong to one person: choose somebody else")
             .with_code(ErrorCode::OwnAccount));

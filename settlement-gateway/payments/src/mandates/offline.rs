@@ -11,7 +11,7 @@ use hundi_gateway_service::current_customer::AccessLevel::Authenticated;
 use hundi_gateway_service::current_customer::{Call, Command};
 use hundi_gateway_service::error::Problem;
 use hundi_gateway_service::idempotency::IdempotencyScope;
-use hundi_gateway_service::safety::recovery_records::{self, Fact, Feature};
+use hundi_gateway_service::safety::recovery_records::{self, Fact};
 use hundi_gateway_service::{Service, random};
 use hundi_gateway_storage::db::InvitationId;
 use hundi_gateway_storage::db::delegate_keys::{DelegateKey, INVITATIONS, KEYS, KeyInvitation};
@@ -102,7 +102,6 @@ pub async fn redeem(
     let stored = || app.with_db(move |db| KEYS.get(db, &key.0));
     if !is_enrolled && !is_sealing_taken && stored().await?.is_none() {
         check_may_enrol(app, &mandate).await?;
-        recovery_records::require_format(app, Feature::Mandates).await?;
         recovery_records::record(app, Fact::DelegateKey(marker)).await?;
     }
     if stored().await? != Some(marker) || is_sealing_taken && !is_enrolled {

@@ -10,7 +10,7 @@ use hundi_gateway_service::command::{Call, Command, NoParams, change, find_page,
 use hundi_gateway_service::error::Problem;
 use hundi_gateway_service::paging::{Page, Paged, paged};
 use hundi_gateway_service::reach::Reach;
-use hundi_gateway_service::safety::recovery_records::{self, Fact, Feature};
+use hundi_gateway_service::safety::recovery_records::{self, Fact};
 use hundi_gateway_storage::db::mandate_log::Change;
 use hundi_gateway_storage::db::mandates::{self, Kind, Mandate};
 use hundi_gateway_types::base::account_number::AccountNumber;
@@ -124,7 +124,6 @@ async fn set_category(call: Call, body: SetMerchantCategory) -> Result<MerchantC
         .map_err(|why| Problem::input(why).with_code(ErrorCode::Category))?
         .and_then(Category::mcc);
     let (account, _) = manage::find_open(&call.app, &call.at).await?;
-    recovery_records::require_format(&call.app, Feature::Mandates).await?;
     recovery_records::record(&call.app, Fact::Category { account, mcc }).await?;
     category(call).await
 }

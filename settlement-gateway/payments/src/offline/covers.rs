@@ -20,7 +20,7 @@ use hundi_gateway_types::dto::integrations::ApiScope::Read;
 use hundi_gateway_types::dto::staff::Role::Reviewer;
 use hundi_journal::account::{Account, CustomerId};
 use hundi_journal::bank::{Bank, HandleError};
-use hundi_journal::cover::{Action, COVER_FORMAT};
+use hundi_journal::cover::Action;
 use hundi_ledger::cover::{CLAIMS_PER_REQUEST_MAX, CoverClaim, CoverTerms};
 use hundi_ledger::id::{AuthorId, PublicKey};
 use hundi_ledger::money::{Amount, Currency};
@@ -152,7 +152,7 @@ async fn merchant_ceiling(
 pub async fn renew(app: &Service, key: PublicKey) -> Result<Option<u64>, Problem> {
     let number = move |bank: &Bank| bank.covers().get(&key).map(|it| it.number);
     let state = app.bank.ask(move |bank| {
-        let is_running = bank.format() >= COVER_FORMAT && bank.fault().is_none();
+        let is_running = bank.fault().is_none();
         let owner = bank.authors().get(&key).map(|it| (it.customer, it.currency));
         (owner.filter(|_| is_running), number(bank))
     });

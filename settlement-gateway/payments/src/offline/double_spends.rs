@@ -21,7 +21,6 @@ use hundi_gateway_types::dto::cases::{
 use hundi_gateway_types::dto::integrations::ApiScope::Read;
 use hundi_gateway_types::dto::staff::Role::Reviewer;
 use hundi_journal::bank::{Bank, HandleError};
-use hundi_journal::cover::COVER_FORMAT;
 use hundi_journal::input::Input;
 use hundi_journal::loss::CloseCaseError;
 use hundi_journal::state::{Case as CaseState, EntryState, EntryStatus};
@@ -126,7 +125,7 @@ async fn close(Call { app, at: id, .. }: Call, body: CloseCase) -> Result<CaseDe
         let state = app.bank.ask(move |bank| {
             let account = bank.authors().get(&author.key).map(|it| it.customer);
             let owes = account.is_some_and(|it| bank.debts_of(it).next().is_some());
-            (bank.bank_time(clock), owes && bank.format() >= COVER_FORMAT)
+            (bank.bank_time(clock), owes)
         });
         let (bank_time, owes) = state.await?;
         let sooner = if owes {
@@ -181,9 +180,7 @@ fn render(bank: &Bank, author: &AuthorId) -> Option<CaseDetails> {
     let places = device.index.iter().filter(|((class, _), _)| *class == Class::Money);
     let open = bank.open_entries();
     let entries = places.flat_map(|(_, ids)| ids).filter_map(|id| Some((id, open.get(id)?)));
-    // Before journal format 9, late payments are decided only as debts, not by the review.
-    let timely = entries.filter(|(id, _)| bank.format() >= COVER_FORMAT || bank.debt(id).is_none());
-    let under = timely.filter(|(_, entry)| {
+    let under = entries.filter(|(_, entry)| {
         let is_open =
             matches!(entry.standing, EntryStatus::Contested | EntryStatus::Provisional { .. });
         is_open || case.lowest.contains_key(&entry.claim.serial)

@@ -11,7 +11,7 @@ use hundi_gateway_types::dto::integrations::ApiScope::Read;
 use hundi_gateway_types::dto::staff::Role::Reviewer;
 use hundi_journal::account::CustomerId;
 use hundi_journal::bank::Bank;
-use hundi_journal::cover::{Action, COVER_FORMAT};
+use hundi_journal::cover::Action;
 use hundi_journal::debt::HoldReason;
 use hundi_ledger::id::{AuthorId, PublicKey};
 
@@ -102,7 +102,7 @@ pub async fn join_accounts(app: &Service, account: CustomerId) {
         let unjoined = app.bank.ask(move |bank| {
             all.retain(|it| bank.customers().contains_key(it));
             let is_joined = all.iter().all(|it| bank.owner_accounts(account).any(|own| own == *it));
-            (bank.format() >= COVER_FORMAT && !is_joined).then_some(all)
+            (!is_joined).then_some(all)
         });
         match unjoined.await? {
             Some(all) => Ok(app.bank.act(|_| vec![Action::JoinAccounts(all)]).await??),

@@ -8,7 +8,7 @@ use crate::view::offline::{self, Entries};
 use borsh::{BorshDeserialize, BorshSerialize};
 use hundi_gateway_service::error::Problem;
 use hundi_gateway_service::safety::projection;
-use hundi_gateway_service::safety::recovery_records::{Fact, Feature};
+use hundi_gateway_service::safety::recovery_records::Fact;
 use hundi_gateway_service::{Service, signing};
 use hundi_gateway_storage::db::remittances::Remittance;
 use hundi_journal::bank::Bank;
@@ -178,8 +178,7 @@ impl Received {
         let (debtor, number) = (clearing.bank, clearing.number);
         let if_next = app.bank.ask(move |bank: &Bank| {
             let last = bank.correspondents().get(&debtor).map_or(0, |it| it.taken.last);
-            let is_active = bank.format() >= Feature::InterbankRefunds.min_format();
-            (is_active && number == last + 1).then(|| bank.past().clone())
+            (number == last + 1).then(|| bank.past().clone())
         });
         let Some(past) = if_next.await? else { return Ok(Vec::new()) };
         let lines = Cleared::decode(&app.network, record).into_iter();

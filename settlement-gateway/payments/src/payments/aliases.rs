@@ -17,7 +17,7 @@ use hundi_gateway_service::idempotency::{IdempotencyScope, keyed};
 use hundi_gateway_service::input::{Body, OptionalBody};
 use hundi_gateway_service::posting::holds;
 use hundi_gateway_service::safety::projection;
-use hundi_gateway_service::safety::recovery_records::{self, Fact, Feature};
+use hundi_gateway_service::safety::recovery_records::{self, Fact};
 use hundi_gateway_service::{Service, parse, random};
 use hundi_gateway_storage::db::aliases::{self, Alias, CHOSEN, CLAIMS, Claim, SPELLINGS, Terms};
 use hundi_gateway_types::base::alias_handle::Handle;
@@ -231,7 +231,6 @@ async fn claim_handle(
     terms: Terms,
     chosen: Option<&Handle>,
 ) -> Result<Claim, Problem> {
-    recovery_records::require_format(app, Feature::Aliases).await?;
     let owner = Some(terms.account);
     let text = match chosen {
         Some(handle) => {

@@ -206,7 +206,7 @@ pub async fn create_with<F: Future<Output = Attempt> + Send>(
     {
         // This request reserved an index among the payment's refunds. Free it only if nothing was
         // posted. A server error leaves that uncertain, so a retry must get the same index.
-        let early = [ErrorCode::UpgradePending, ErrorCode::RailUnavailable, ErrorCode::NotSaved];
+        let early = [ErrorCode::RailUnavailable, ErrorCode::NotSaved];
         if (!problem.is_server_error() || problem.has_any_code(&early))
             && lookup::find_posted(app, reference).await?.is_none()
         {

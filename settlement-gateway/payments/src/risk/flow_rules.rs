@@ -5,7 +5,6 @@ use hundi_gateway_service::Service;
 use hundi_gateway_service::access::MANAGE_FUNDS;
 use hundi_gateway_service::command::{Call, Command, change, find};
 use hundi_gateway_service::error::Problem;
-use hundi_gateway_service::safety::recovery_records::{Feature, require_format};
 use hundi_gateway_storage::db::{Database, notes, risk};
 use hundi_gateway_storage::journal::StoreError;
 use hundi_gateway_types::base::house::is_house;
@@ -56,7 +55,6 @@ async fn changed(app: &Service, update: ChangeFlowRule) -> Result<FlowRule, Prob
 }
 
 async fn set(Call { app, .. }: Call, body: ChangeFlowRule) -> Result<RiskSettings, Problem> {
-    require_format(&app, Feature::FlowRules).await?;
     // Another gateway may have changed the rule.
     app.state.invalidate_caches();
     let rule = changed(&app, body).await?;

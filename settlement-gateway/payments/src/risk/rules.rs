@@ -7,7 +7,6 @@ use hundi_gateway_runtime::config::limits::Limits;
 use hundi_gateway_service::access::MANAGE_FUNDS;
 use hundi_gateway_service::command::{Call, Command, change, find, read};
 use hundi_gateway_service::error::Problem;
-use hundi_gateway_service::safety::recovery_records::{Feature, require_format};
 use hundi_gateway_service::{Service, blocking};
 use hundi_gateway_storage::db::risk::{self, StoredRule};
 use hundi_gateway_types::dto::integrations::ApiScope::Read;
@@ -94,10 +93,6 @@ async fn set(Call { app, .. }: Call, body: ChangeRule) -> Result<RiskSettings, P
     let policy = Policy::current(&app).await?;
     let (changed, last) = (apply_change(&policy, body)?, app.bank.ask(|bank| bank.events()).await?);
     let rule = changed.rule;
-    if rule.is_large() {
-        // An older gateway would misread this rule as the `amount` rule, which exempts new payers.
-        require_format(&app, Feature::LargeRule).await?;
-    }
     let was_on = policy
         .enabled_rules()
         .find(|it| it.rule.name() == rule.name() && rule.action != Action::Off);

@@ -10,7 +10,6 @@ use hundi_gateway_storage::journal::{JournalStore, StoreError};
 use hundi_gateway_types::base::terminal_key;
 use hundi_journal::account::CustomerId;
 use hundi_journal::bank::Bank;
-use hundi_journal::event::CARDS_FORMAT;
 use hundi_journal::input::Keys;
 use hundi_ledger::id::{NetworkId, PublicKey};
 use hundi_ledger::record::grant::Grant;
@@ -64,9 +63,9 @@ impl Device {
 }
 
 /// Returns the bank's current time period (epoch) for signing name cards, or `None` if the bank is
-/// halted or the journal format predates cards.
+/// halted.
 fn signing_epoch(bank: &Bank) -> Option<u32> {
-    (bank.format() >= CARDS_FORMAT && bank.fault().is_none()).then(|| bank.epoch())
+    bank.fault().is_none().then(|| bank.epoch())
 }
 
 impl CardIssuer {
@@ -80,8 +79,7 @@ impl CardIssuer {
         Self { bank: bank.clone(), journal, db, keys }
     }
 
-    /// Returns whether name cards can be signed: the journal format supports them, and the bank is
-    /// not halted.
+    /// Returns whether name cards can be signed, which needs a bank that is not halted.
     pub(super) async fn can_sign(&self) -> Result<bool, CardError> {
         Ok(self.bank.ask(signing_epoch).await?.is_some())
     }
@@ -91,8 +89,8 @@ impl CardIssuer {
     /// outdated cards are omitted.
     pub async fn current(&self, keys: Vec<PublicKey>) -> Result<Cards, CardError> {
         let query = self.bank.ask(move |bank| {
-            let keys = keys.iter().filter(|_| bank.format() >= CARDS_FORMAT);
-            let devices: Vec<Device> = keys.filter_map(|key| Device::find(bank, key)).collect();
+            let devices: Vec<Device> =
+                keys.iter().filter_map(|key| Device::find(bank, key)).collect();
             (devices, bank.network().id(), signing_epoch(bank))
         });
         let (devices, network, epoch) = query.await?;

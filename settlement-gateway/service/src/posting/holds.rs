@@ -70,35 +70,24 @@ pub async fn find(app: &Service, pot: EscrowId) -> Result<Option<Hold>, Problem>
     let history = history(app, pot).await?;
     match history.hold() {
         Some(hold) => Ok(Some(hold)),
-        None => find_in_format_1(app, pot, history).await,
+        None => find_in_database(app, pot, history).await,
     }
 }
 
-/// Reads a hold created under journal format 1, which stored its terms only in the database. If it
-/// is still open and the journal has been upgraded, copies the terms into the journal.
-async fn find_in_format_1(
+/// Reads a hold whose terms are only in the database, as journal format 1 kept them. The migration
+/// copies those of open holds into the journal.
+async fn find_in_database(
     app: &Service,
     pot: EscrowId,
-    before: History,
+    history: History,
 ) -> Result<Option<Hold>, Problem> {
-    let Some(mut hold) = app.with_db(move |it| convert::load_legacy(it, pot, &before)).await?
-    else {
-        return Ok(None);
-    };
-    let (terms, voided_by) = (
-        hold.terms.clone(),
-        hold.end.filter(|(ending, _)| *ending == Ending::Voided).map(|(_, by)| by),
-    );
-    if hold.progress.balance.is_zero()
-        && (hold.end.is_some() || terms.deadline <= Some(bank_time(app).await?))
+    let mut hold = app.with_db(move |it| convert::load_legacy(it, pot, &history)).await?;
+    if let Some(hold) = hold.as_mut().filter(|it| it.progress.balance.is_zero())
+        && hold.terms.deadline <= Some(bank_time(app).await?)
     {
         hold.end.get_or_insert((Ending::Expired, Actor::Bank));
-        return Ok(Some(hold));
     }
-    match Instruction::adoption(terms.into(), voided_by).post(app).await? {
-        Ok(_) => Ok(history(app, pot).await?.hold()),
-        Err(_) => Ok(Some(hold)),
-    }
+    Ok(hold)
 }
 
 pub async fn history(app: &Service, pot: EscrowId) -> Result<History, Problem> {

@@ -366,7 +366,7 @@ impl Instruction {
 
     /// Migrates a hold from journal format 1, which stored its terms only in the database, by
     /// recording them in the journal.
-    pub(crate) fn adoption(terms: Box<HoldTerms>, voided_by: Option<Actor>) -> Self {
+    pub fn adoption(terms: Box<HoldTerms>, voided_by: Option<Actor>) -> Self {
         Self::unchecked(terms.reference, Input::Hold(HoldInput::Adopt { terms, voided_by }))
     }
 

@@ -3,7 +3,7 @@
 
 use crate::Service;
 use crate::error::Problem;
-use crate::safety::recovery_records::{self, Fact, Feature};
+use crate::safety::recovery_records::{self, Fact};
 use hundi_gateway_storage::db::rails::{Component, DISABLED};
 use hundi_gateway_types::base::interbank;
 use hundi_ledger::id::BankNumber;
@@ -40,6 +40,5 @@ pub async fn suspended_banks(app: &Service) -> Result<Vec<u16>, Problem> {
 }
 
 pub async fn set(app: &Service, component: Component, is_on: bool) -> Result<(), Problem> {
-    recovery_records::require_format(app, Feature::ExternalPayments).await?;
     recovery_records::record(app, Fact::Toggled { component, is_on }).await
 }

@@ -3,17 +3,13 @@
 //! contain no names, logins, free text or secrets, because the journal cannot be erased.
 
 mod apply;
-pub mod features;
-mod import;
 pub mod tills;
-
-pub use features::Feature;
-pub use import::import;
 
 use super::projection::catch_up;
 use crate::error::Problem;
 use crate::{Service, random};
 use borsh::{BorshDeserialize, BorshSerialize};
+use hundi_gateway_runtime::bank::handle::AskBankError;
 use hundi_gateway_storage::db::aliases::Claim;
 use hundi_gateway_storage::db::cash_debts::DeferredCorrection;
 use hundi_gateway_storage::db::compat::Token;
@@ -29,7 +25,6 @@ use hundi_gateway_storage::db::remittances::Remittance;
 use hundi_gateway_storage::db::revocations::Credential;
 use hundi_gateway_storage::db::{Database, external, orders, staff};
 use hundi_gateway_storage::journal::StoreError;
-use hundi_gateway_types::base::error_code::ErrorCode;
 use hundi_gateway_types::base::id::{AliasId, ExternalPaymentId, PaymentLinkId};
 use hundi_gateway_types::base::interbank;
 use hundi_gateway_types::dto::customer_details::Pause;
@@ -37,6 +32,7 @@ use hundi_gateway_types::dto::guardians::Allowance;
 use hundi_gateway_types::dto::kill_switches::{Group, PaymentFeature};
 use hundi_gateway_types::dto::staff::Role;
 use hundi_journal::account::CustomerId;
+use hundi_journal::bank::HandleError;
 use hundi_journal::event::{Change, Event};
 use hundi_journal::fact::Fact as StoredFact;
 use hundi_journal::input::Input;
@@ -396,8 +392,7 @@ impl Fact {
     }
 }
 
-/// Appends a recovery record to the journal, and waits until the database reflects it. If the
-/// journal is still in format 1, which cannot hold such records, only updates the database.
+/// Appends a recovery record to the journal, and waits until the database reflects it.
 pub async fn record(app: &Service, fact: Fact) -> Result<(), Problem> {
     record_all(app, vec![fact]).await
 }
@@ -408,18 +403,24 @@ pub async fn record_all(app: &Service, facts: Vec<Fact>) -> Result<(), Problem> 
         return Ok(());
     }
     let changes_access = facts.iter().any(Fact::changes_access);
-    let format = app.bank.ask(|bank| bank.format()).await?;
-    if format < Feature::RecoveryRecords.min_format() {
-        let apply = move |db: &dyn Database| {
-            facts.iter().try_for_each(|it| db.change(&it.statements(db)?).map(drop))
-        };
-        app.with_db(apply).await?;
-    } else if !app.monitor.writes.is_journal_writable() && facts.iter().all(Fact::changes_access) {
-        let dated = encode_all(app, facts, format).await?;
+    let can_defer = facts.iter().all(Fact::changes_access);
+    let dated = encode_all(app, facts).await?;
+    let mut is_deferred = can_defer && !app.monitor.writes.is_journal_writable();
+    if !is_deferred {
+        let notes = dated.iter().map(|(_, stored)| Input::Note(stored.clone()));
+        match app.bank.handle(notes.collect()).await {
+            // The oldest books take no record until they resume, which converts them.
+            Err(AskBankError::Refused(HandleError::Stopped | HandleError::FormatInactive))
+                if can_defer =>
+            {
+                is_deferred = true;
+            }
+            noted => drop(noted?),
+        }
+    }
+    if is_deferred {
         app.with_db(move |db| dated.iter().try_for_each(|it| defer(db, it))).await?;
     } else {
-        let dated = encode_all(app, facts, format).await?;
-        app.bank.handle(dated.into_iter().map(|(_, stored)| Input::Note(stored)).collect()).await?;
         catch_up(app).await?;
     }
     // `catch_up` clears this gateway's cached logins only if it applies the records itself. Another
@@ -430,16 +431,6 @@ pub async fn record_all(app: &Service, facts: Vec<Fact>) -> Result<(), Problem> 
     Ok(())
 }
 
-/// Fails until the journal format of `feature` is active. Call it before creating state that older
-/// gateways would ignore or misread.
-pub async fn require_format(app: &Service, feature: Feature) -> Result<(), Problem> {
-    if app.bank.ask(move |bank| bank.format() >= feature.min_format()).await? {
-        return Ok(());
-    }
-    let detail = "this feature is unavailable until the bank finishes its upgrade: try again later";
-    Err(Problem::unavailable(detail).with_code(ErrorCode::UpgradePending))
-}
-
 /// Revokes the credentials returned by `find`, which receives the current time.
 pub async fn revoke(
     app: &Service,
@@ -448,13 +439,9 @@ pub async fn revoke(
     record_all(app, Fact::for_revocations(&app.with_db_at(find).await?)).await
 }
 
-/// Encodes records for a journal in `format`. Timestamps each later than the one that it supersedes,
+/// Encodes records for the journal. Timestamps each later than the one that it supersedes,
 /// even if the clock was set back.
-async fn encode_all(
-    app: &Service,
-    facts: Vec<Fact>,
-    format: u16,
-) -> Result<Vec<(Fact, StoredFact)>, Problem> {
+async fn encode_all(app: &Service, facts: Vec<Fact>) -> Result<Vec<(Fact, StoredFact)>, Problem> {
     if facts.iter().any(|fact| fact.subject().is_some()) {
         catch_up(app).await?;
     }
@@ -464,7 +451,6 @@ async fn encode_all(
             let current = app.with_db(move |db| VERSIONS.get(db, &subject)).await?;
             at = at.max(current.map_or(0, |(current, _)| current.saturating_add(1)));
         }
-        debug_assert!(fact.min_format() <= format, "call `require_format` before {fact:?}");
         let stored = fact.encode(random()?, at);
         dated.push((fact, stored));
         at = at.saturating_add(1);
@@ -472,7 +458,7 @@ async fn encode_all(
     Ok(dated)
 }
 
-/// Applies a record to the database, and queues it in the outbox until the journal has space.
+/// Applies a record to the database, and queues it in the outbox until the journal takes it.
 fn defer(db: &dyn Database, (fact, stored): &(Fact, StoredFact)) -> Result<(), StoreError> {
     let mut statements = fact.statements(db)?;
     if let Some(subject) = fact.subject() {
@@ -483,8 +469,8 @@ fn defer(db: &dyn Database, (fact, stored): &(Fact, StoredFact)) -> Result<(), S
     db.change(&statements).map(drop)
 }
 
-/// Appends the records that were queued while the journal was full.
-pub(crate) async fn flush_outbox(app: &Service) -> Result<(), Problem> {
+/// Appends the records that were queued while the journal could not take them.
+pub async fn flush_outbox(app: &Service) -> Result<(), Problem> {
     for (key, bytes) in app.with_db(|db| OUTBOX.after(db, &[])).await? {
         let stored = StoredFact::try_from_slice(&bytes).map_err(Problem::internal)?;
         app.bank.handle(vec![Input::Note(stored)]).await?;
@@ -494,7 +480,7 @@ pub(crate) async fn flush_outbox(app: &Service) -> Result<(), Problem> {
 }
 
 /// Returns the opaque ID that represents a staff login in the journal, creating it if needed.
-pub(crate) async fn opaque_staff_id(app: &Service, login: &str) -> Result<[u8; 16], Problem> {
+pub async fn opaque_staff_id(app: &Service, login: &str) -> Result<[u8; 16], Problem> {
     let (login, new) = (login.to_owned(), random()?);
     app.with_db(move |db| staff::id_of(db, &login, new)).await
 }

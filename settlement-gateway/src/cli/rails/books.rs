@@ -170,9 +170,6 @@ fn accounts(client: &Client, refresh: bool) -> Result<Report, Failure> {
     for (currency, minor) in all["earlier_fees_minor"].as_object().into_iter().flatten() {
         lines += &format!("TO BOOK as earlier_fees: {}\n", signed(minor, &json!(currency)));
     }
-    if all["is_active"] == false && !lines.is_empty() {
-        lines += "Nothing is booked on these accounts before journal format 7: run `upgrade`.\n";
-    }
     Ok(report(lines, "No rail is configured: set rails_file.", all))
 }
 

@@ -11,7 +11,7 @@ pub(super) fn remedy(rail: &Value) -> String {
     step.map_or_else(String::new, |it| format!("{it} Then run `rail on {}`.", text(&rail["name"])))
 }
 
-/// Ignores errors: a gateway on an earlier release lacks some routes, and `status` must still work.
+/// Ignores errors, because `status` must still answer if a list fails.
 pub(in crate::cli) fn describe(client: &Client) -> String {
     let Ok(rails) = client.get::<Value>("/v1/rails") else { return String::new() };
     let [accounts, cases, rates] =

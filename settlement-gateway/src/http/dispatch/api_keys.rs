@@ -4,7 +4,6 @@ use hundi_gateway_operations::approvals::day_limits::{Actor, Share};
 use hundi_gateway_service::error::Problem;
 use hundi_gateway_service::idempotency::replay::KeyedRequest;
 use hundi_gateway_service::posting::lookup::find_posted;
-use hundi_gateway_service::safety::recovery_records::Feature;
 use hundi_gateway_service::{Service, reference};
 use hundi_gateway_storage::db::change_requests;
 use serde_json::Value;
@@ -18,9 +17,7 @@ pub(super) async fn shared_identity(
     body: &[u8],
 ) -> Result<Option<KeyedRequest>, Problem> {
     let earlier = own.fingerprint;
-    let keeps_own = app.bank.ask(|bank| bank.format()).await?
-        < Feature::SharedIdempotency.min_format()
-        || find_posted(app, earlier).await?.is_some()
+    let keeps_own = find_posted(app, earlier).await?.is_some()
         || app.with_db(move |db| change_requests::exists(db, &earlier)).await?;
     (!keeps_own).then(|| KeyedRequest::new("keys", path, header, body)).transpose()
 }

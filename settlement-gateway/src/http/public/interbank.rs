@@ -11,7 +11,6 @@ use hundi_gateway_external::interbank::link::Request;
 use hundi_gateway_external::interbank::{Peer, consolidation, exchange};
 use hundi_gateway_service::error::Problem;
 use hundi_gateway_service::safety::durability;
-use hundi_gateway_service::safety::recovery_records::{Feature, require_format};
 use hundi_gateway_service::{Service, blocking};
 use hundi_gateway_types::base::error_code::ErrorCode;
 use hundi_journal::bank::HandleError;
@@ -27,7 +26,6 @@ pub(super) async fn receive(
         .receive(&body)
         .map_err(|why| Problem::unauthorised(why).with_code(ErrorCode::BadSignature))?;
     let peer = app.domain::<Interbank>().peer(sender.bank)?;
-    require_format(app, Feature::Interbank).await?;
     let is_binding = !matches!(request, Request::Payee(_) | Request::Books { .. });
     let reply = Box::pin(answer(app, peer, request)).await?;
     // A halted bank's journal may be stale, and the member acts on what it is told.

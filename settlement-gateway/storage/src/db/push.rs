@@ -8,9 +8,6 @@ pub const WALLETS: Collection<Wallet> = Collection::of("push");
 /// The bank's Web Push signing key and delivery progress: a single record under [`SINGLETON_ID`],
 /// created on first use by a wallet.
 pub const SENDER: Collection<Sender> = Collection::of("push sender");
-/// A single value that changes whenever a subscription is added or removed. Only older releases
-/// read it.
-pub const CHANGED: Collection<String> = Collection::of("push change");
 pub const SINGLETON_ID: &[u8] = &[0];
 
 /// A wallet's Web Push subscription.

@@ -44,6 +44,7 @@ use hundi_ledger::id::{NetworkId, PublicKey};
 use hundi_ledger::replica::Key;
 use hundi_ledger::replica::key::subject_bytes;
 use std::fmt;
+use std::sync::LazyLock;
 use std::sync::atomic::{AtomicBool, Ordering};
 use std::sync::{Arc, Mutex, PoisonError};
 use std::time::{Duration, Instant};
@@ -60,10 +61,6 @@ const RETRY_DELAY: Duration = Duration::from_millis(50);
 /// prove nothing, as it can fit into an existing page on a full disk.
 const DISK_PROBE: &str =
     "SET LOCAL work_mem = '64kB'; SELECT count(*) FROM generate_series(1, 100000)";
-/// Counts connections from gateways limited to an earlier journal format.
-const OUTDATED: &str = "SELECT count(*) FROM pg_stat_activity \
-     WHERE datname = current_database() \
-     AND application_name ~ '^hundi-gateway( format=([2-9]|1[0-2]))?$'";
 const READ: &str = "SELECT first, events FROM journal WHERE first >= $1 ORDER BY first LIMIT $2";
 const CHUNK_START: &str = "SELECT max(first) FROM journal WHERE first <= $1";
 const HEAD: &str = "SELECT number FROM head WHERE name = 'journal'";
@@ -353,9 +350,17 @@ impl JournalStore for Postgres {
     }
 
     fn outdated_gateways(&self) -> Result<u64, StoreError> {
+        /// Counts the connections whose name states an earlier format. Format 1 stated none.
+        static OUTDATED: LazyLock<String> = LazyLock::new(|| {
+            let earlier = Vec::from_iter((1..format::SUPPORTED).map(|it| it.to_string())).join("|");
+            format!(
+                "SELECT count(*) FROM pg_stat_activity WHERE datname = current_database() \
+                 AND application_name ~ '^hundi-gateway( format=({earlier}))?$'"
+            )
+        });
         // PostgreSQL-compatible databases may lack `pg_stat_activity`.
-        let is_visible = self.with_retry(async |session| session.try_execute(OUTDATED).await)?;
-        if is_visible { self.query_number(OUTDATED) } else { Ok(0) }
+        let is_visible = self.with_retry(async |session| session.try_execute(&OUTDATED).await)?;
+        if is_visible { self.query_number(&OUTDATED) } else { Ok(0) }
     }
 
     fn require_format(&self, format: u16) -> Result<(), StoreError> {

@@ -6,17 +6,17 @@ use super::{
 };
 use crate::command_line::json;
 use crate::counter::customer;
-use crate::gateway::{balance, device, init, keep_in_directory, open, place, until};
+use crate::gateway::{balance, device, init, keep_in_directory, open, until};
 use crate::offline_orders::Sale;
 use hundi_gateway_runtime::keys;
-use hundi_gateway_storage::journal::{AccountRow, JournalLocation, Unit};
+use hundi_gateway_storage::journal::{AccountRow, Unit};
 use hundi_gateway_storage::paths::journal_dir;
 use hundi_journal::account::CustomerId;
 use hundi_journal::bank::{Bank, Profile};
 use hundi_journal::input::{GrantTerms, Input, Operation, OperationKind};
 use hundi_kit::wait::wait_for;
 use hundi_ledger::codec::Text;
-use hundi_ledger::id::{AuthorId, Serial};
+use hundi_ledger::id::Serial;
 use hundi_ledger::record::item::Item;
 use hundi_ledger::replica::Key;
 use hundi_node::container;
@@ -124,47 +124,6 @@ async fn erasure_deletes_grants_containing_names_and_keeps_journal_consistent() 
         assert!(!is_published(bank, "Asha"));
     })
     .await;
-}
-
-/// Needs a shared (PostgreSQL) journal, because only that waits for an explicit `upgrade`.
-#[tokio::test(flavor = "multi_thread")]
-async fn merchant_terminal_replaced_by_upgrade_still_receives_payments() {
-    let dir = tempfile::tempdir().unwrap();
-    let home = init(&dir.path().join("bank"));
-    if place(&home).await == JournalLocation::Directory {
-        return;
-    }
-    write_format_5(&home).await;
-    let terminal: AuthorId = run(&home, |bank, public, network| {
-        assert_eq!(bank.read("/v1/upgrade")["format"], 5);
-        let mut phone = Phone::connect(public, network, BINU);
-        let (mut payer, _) = open(bank, "Payer", 31, 5_000, 5_000);
-        let (shop, merchant) = customer(bank, public, "Ravi's Tea", "98765 43210", 0);
-        super::show_name(bank, &device(bank, BINU), 0, true);
-        let old = Sale::new(bank, &shop, "old");
-        assert!(!old.code.grant.as_ref().unwrap().is_card() && is_published(bank, "Ravi's Tea"));
-        phone.sync();
-        assert_eq!(phone.names(), [""; 0]);
-
-        bank.ok("/v1/upgrade", &json!({}));
-        phone.expect(&["Binu"]);
-        let new = Sale::new(bank, &shop, "new");
-        assert!(new.code.grant.as_ref().unwrap().is_card());
-        assert_ne!(old.code.request.payee, new.code.request.payee);
-        for sale in [&old, &new] {
-            assert_eq!(sale.show(&[&sale.sign(&mut payer, 1_000)]), "paid");
-        }
-        assert!(!phone.items.iter().any(|it| contains(&Item::encode(it), "Ravi")));
-        withdraw_all(bank, &merchant);
-        close_and_erase(bank, &merchant);
-        old.code.request.payee
-    })
-    .await;
-    let grant = Key::Grant(terminal, Serial::ENROLMENT);
-    assert_eq!(
-        with_storage(&home, move |(journal, _)| journal.record(&grant).unwrap()).await,
-        None
-    );
 }
 
 /// Erasure deletes a merchant terminal's grant if it contains a name, and nodes then refuse that

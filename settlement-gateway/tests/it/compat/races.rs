@@ -20,7 +20,6 @@ async fn at_two_gateways(
     }
     let bases = [0, homes.len() - 1].map(|at| gateways[at].earlier.clone().unwrap());
     let tested = gateways[0].with(move |staff| {
-        staff.ok("/v1/upgrade", &json!({}));
         let key = api_key(staff, ALL_SCOPES);
         test(staff, bases.map(|it| Legacy::new(&it).bearer(&key)));
         audited(staff);

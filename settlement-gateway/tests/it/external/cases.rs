@@ -295,7 +295,6 @@ async fn racing_reconciliations_book_and_report_once() {
     let other = gateways[homes.len() - 1].0.with(Api::clone).await;
     let public = gateways[0].1.clone();
     let tested = gateways[0].0.with(move |staff| {
-        staff.ok("/v1/upgrade", &json!({}));
         let (amina, provider) =
             (Customer::open(staff, &public, 0, &["NGN"]), &providers.flutterwave);
         let payout = amina.reaches(&amina.pay(&withdrawal(50_000), false), "succeeded");

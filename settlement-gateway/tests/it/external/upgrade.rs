@@ -1,23 +1,16 @@
 //! The upgrade to journal format 7: postings before it, and the move of the earlier balances.
 
-use super::books::{booking, debits, deposit, naira, refresh, steps};
-use super::{Customer, FUNDS, Providers, path, reference, withdrawal};
-use crate::cards::with_storage;
+use super::books::{booking, debits, naira, refresh, steps};
+use super::{Providers, path, reference};
 use crate::client::Api;
 use crate::events::text;
-use crate::gateway::{DAY, Setup, audited, balance, init, keep_in_directory, place, until};
+use crate::gateway::{DAY, Setup, audited, balance, keep_in_directory, until};
 use crate::released::extract;
 use hundi_gateway_runtime::config::BackOffice;
 use hundi_gateway_runtime::config::rails::Rails;
-use hundi_gateway_runtime::keys;
-use hundi_gateway_storage::journal::{AccountRow, JournalLocation, Unit};
 use hundi_gateway_types::base::clock::Clock;
-use hundi_journal::account::CustomerId;
-use hundi_journal::bank::{Bank, Profile};
-use hundi_journal::input::Input;
 use hundi_kit::wait::wait_for;
 use hundi_node::home::Home;
-use hundi_people::rupees;
 use hundi_rails::Status;
 use hundi_rails::simulator::Simulator;
 use serde_json::{Value, json};
@@ -101,63 +94,5 @@ async fn bank_from_format_6_upgrades_and_moves_its_balances() {
     let (gateway, _) =
         Setup { desk: BackOffice::default(), clock, rails, ..Setup::default() }.start(&home).await;
     gateway.with(move |staff| move_stored_balances(staff, &providers.flutterwave)).await;
-    gateway.stop().await;
-}
-
-/// Writes a journal in format 6 with one customer, so that a shared journal stays in that format.
-async fn write_format_6(home: &Home) {
-    let (network, loaded) = (home.network().unwrap(), keys::load(home).unwrap());
-    let certificates = loaded.certificates.into_iter();
-    let mut inputs: Vec<_> =
-        certificates.map(|record| Input::InstallCertificate { record }).collect();
-    let customer = CustomerId([1; 16]);
-    inputs.extend([Input::RaiseFormat { version: 6 }, Input::OpenCustomer { customer }]);
-    let mut bank = Bank::new(network, loaded.number, Profile::default()).unwrap();
-    let mut unit = Unit::default();
-    for input in inputs {
-        let outputs = bank.handle(crate::risk::now(), [1; 32], input, &loaded.keys).unwrap();
-        unit.events.extend(outputs.events);
-        unit.records.extend(outputs.records);
-    }
-    let rows = vec![(customer, AccountRow { name: "Asha".to_owned(), currency: rupees() })];
-    with_storage(home, move |(journal, db)| {
-        journal.begin(0).and_then(|_| journal.append(&unit)).unwrap();
-        db.name(&rows).unwrap();
-    })
-    .await;
-}
-
-/// Needs a shared (PostgreSQL) journal, because only that waits for an explicit `upgrade`.
-#[tokio::test(flavor = "multi_thread")]
-async fn payments_settle_through_nostro_until_upgrade() {
-    let (dir, providers) = (tempfile::tempdir().unwrap(), Providers::start());
-    let home = init(&dir.path().join("bank"));
-    if place(&home).await == JournalLocation::Directory {
-        return;
-    }
-    write_format_6(&home).await;
-    let rails = Rails::read(&providers.write_settings(dir.path(), "")).unwrap();
-    let (gateway, public) = Setup { rails, ..Setup::default() }.start(&home).await;
-    let checked = gateway.with(move |staff| {
-        let (amina, provider) =
-            (Customer::open(staff, &public, 0, &["NGN"]), &providers.flutterwave);
-        let payment = deposit(staff, provider, &amina);
-        assert_eq!(staff.read("/v1/upgrade")["format"], 6);
-        assert_eq!(debits(staff, "NGN", ACCOUNTS), [0, 0, -1_400]);
-        assert_eq!(debits(staff, "NGN", ["nostro"]), [FUNDS.cast_signed() + 101_400]);
-        let step = (format!("{}/steps", path(&payment)), json!({ "type": "reversal" }));
-        let top_up = ("/v1/rail-bookings".to_owned(), booking("vtpass", "top_up", 1, "T1"));
-        for (route, body) in [step, top_up] {
-            assert_eq!(staff.post(&route, &body).1["code"], "upgrade-pending");
-        }
-        assert_eq!(due(staff), [Value::Null, json!({})]);
-
-        staff.ok("/v1/upgrade", &json!({}));
-        amina.reaches(&amina.pay(&withdrawal(50_000), false), "succeeded");
-        assert_eq!(debits(staff, "NGN", ACCOUNTS), [-51_075, -1_075, -1_400]);
-        assert_eq!(due(staff), [json!(101_400 - 1_527), json!({ "NGN": 1_400 })]);
-        audited(staff);
-    });
-    checked.await;
     gateway.stop().await;
 }

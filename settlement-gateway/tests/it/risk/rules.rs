@@ -270,9 +270,6 @@ async fn large_and_unusual_amounts_add_up_per_payee() {
             [40_000, 40_000, 15_000].map(|it| pays(&asha, SHOP, it).is_null()),
             [true, false, true]
         );
-        // The prepared journal is in format 1, and a PostgreSQL journal is not upgraded
-        // automatically.
-        bank.ok("/v1/upgrade", &json!({}));
         let set = bank.ok("/v1/risk/large", &json!({ "action": "hold", "above": 10 }));
         assert_eq!([&set["large"]["action"], &set["rules"][1]["action"]], ["hold", "refuse"]);
         let pay = |minor: u64| {

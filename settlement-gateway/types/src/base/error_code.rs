@@ -599,8 +599,6 @@ pub enum ErrorCode {
     UndeliveredTestPayment,
     /// The request's `Content-Type` is not supported.
     UnsupportedMediaType,
-    /// The feature is unavailable until the bank upgrades its journal format.
-    UpgradePending,
     /// The webhook URL is malformed, or its address is not allowed.
     Url,
     /// A field of a compatibility API's request is not valid.

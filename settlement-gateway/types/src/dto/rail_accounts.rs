@@ -69,8 +69,6 @@ pub struct RailAccount {
 pub struct RailAccounts {
     /// One account for each rail and currency.
     pub accounts: Vec<RailAccount>,
-    /// Whether payments are booked on these accounts, which needs journal format 7.
-    pub is_active: bool,
     /// The amounts to book as `earlier_fees`, by currency, while that upgrade step is due.
     pub earlier_fees_minor: BTreeMap<String, u64>,
 }

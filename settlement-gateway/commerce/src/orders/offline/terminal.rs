@@ -5,8 +5,8 @@
 //! that it did not make. The code carries a bank-signed name record (card), so that payers can
 //! verify the merchant's name offline. A new bank key needs a new terminal.
 //!
-//! Before journal format 6, the name is in the terminal's enrolment grant instead. A grant never
-//! changes, so there a new name needs a new terminal too. Such terminals can still be paid.
+//! A terminal from before journal format 6 has the name in its enrolment grant. It can still be
+//! paid, but new codes name another.
 
 use hundi_gateway_payments::offline::cards;
 use hundi_gateway_runtime::bank::handle::AskBankError;
@@ -20,11 +20,9 @@ use hundi_gateway_storage::db::orders::offline::Terminal;
 use hundi_gateway_types::base::terminal_key;
 use hundi_gateway_types::dto::orders::OrderStatus;
 use hundi_journal::account::{Account, CustomerId};
-use hundi_journal::event::CARDS_FORMAT;
 use hundi_journal::input::Input;
 use hundi_ledger::codec::{self, List, Text};
 use hundi_ledger::id::{AuthorId, SealingKey, Serial};
-use hundi_ledger::limits::NAME_BYTES_MAX;
 use hundi_ledger::money::{Amount, Currency};
 use hundi_ledger::record::Signed;
 use hundi_ledger::record::grant::Grant;
@@ -57,10 +55,8 @@ async fn payment_code(app: &Service, order: &Order) -> Result<Option<String>, Pr
         return Ok(None);
     }
     let Some(row) = find_open_account(app, account).await? else { return Ok(None) };
-    let has_cards = app.bank.ask(|bank| bank.format() >= CARDS_FORMAT).await?;
-    let name = (!has_cards).then(|| shorten(row.name, NAME_BYTES_MAX));
-    let enrolment = match find(app, account, name.as_deref()).await? {
-        None => enrol(app, (account, row.currency), name.as_deref()).await?,
+    let enrolment = match find(app, account).await? {
+        None => enrol(app, (account, row.currency)).await?,
         found => found,
     };
     let Some(enrolment) = enrolment else { return Ok(None) };
@@ -97,13 +93,9 @@ fn shorten(mut text: String, bytes_max: usize) -> String {
     text
 }
 
-/// Finds the merchant's virtual terminal that was enrolled under the current bank key, with this
-/// name or none. Returns its signed enrolment grant.
-async fn find(
-    app: &Service,
-    account: CustomerId,
-    name: Option<&str>,
-) -> Result<Option<Signed<Grant>>, Problem> {
+/// Finds the merchant's virtual terminal that was enrolled under the current bank key, without
+/// a name. Returns its signed enrolment grant.
+async fn find(app: &Service, account: CustomerId) -> Result<Option<Signed<Grant>>, Problem> {
     let (keys, bank) =
         (app.bank.ask(move |bank| terminal_key::of_account(bank, &account)).await?, app.number);
     let records = app.with_journal(move |journal| {
@@ -112,8 +104,8 @@ async fn find(
     });
     Ok(records.await?.into_iter().flatten().find_map(|bytes| {
         let Ok(Item::Grant(grant)) = Item::decode(&app.network, &bytes) else { return None };
-        let is_current = grant.certificate == app.keys.issue_certificate
-            && grant.display_name.as_deref() == name;
+        let is_current =
+            grant.certificate == app.keys.issue_certificate && grant.display_name.is_none();
         is_current.then_some(grant)
     }))
 }
@@ -121,15 +113,14 @@ async fn find(
 async fn enrol(
     app: &Service,
     (customer, currency): (CustomerId, Currency),
-    name: Option<&str>,
 ) -> Result<Option<Signed<Grant>>, Problem> {
     // Derive the terminal's key deterministically, so that concurrent requests agree on it. The
     // epoch (a counter) rises after a restore from backup, so the bank never enrols the same key
-    // twice.
+    // twice. The empty name keeps the keys of existing terminals.
     let seed = codec::encode(&(
         app.network,
         customer,
-        name.unwrap_or_default(),
+        "",
         app.keys.issue_certificate,
         signing::epoch(app).await?,
     ));
@@ -142,10 +133,10 @@ async fn enrol(
         )
         .await?;
     }
-    let display_name = name.and_then(|name| Text::new(name).ok());
-    ensure_enrolled(app, Input::Enrol { customer, key, sealing, currency, display_name }).await?;
+    ensure_enrolled(app, Input::Enrol { customer, key, sealing, currency, display_name: None })
+        .await?;
     durability::flush(app, app.bank.ask(|bank| bank.events()).await?).await?;
-    find(app, customer, name).await
+    find(app, customer).await
 }
 
 /// Re-enrols merchants' virtual terminals that a restore from backup has lost, once a payment to

@@ -5,7 +5,7 @@
 
 use super::history::History;
 use super::{currencies, is_low, latest, opening_due};
-use crate::external::books::{self, movements};
+use crate::external::books::movements;
 use crate::external::rails;
 use crate::external::reconciliation::cases;
 use hundi_gateway_payments::accounts::trial_balance::saturating_i64;
@@ -130,7 +130,7 @@ async fn compare(
     (before, balances): (History, Vec<Balance>),
     mut readings: Readings,
 ) -> Result<Readings, Problem> {
-    let is_comparable = books::is_active(app).await? && writable_time(app).await?.is_some();
+    let is_comparable = writable_time(app).await?.is_some();
     let open = in_flight(app, &rail.name).await?;
     let after = History::load(app, &rail.name).await?;
     let reported = BTreeMap::from_iter(

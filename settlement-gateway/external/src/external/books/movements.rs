@@ -16,7 +16,6 @@ use hundi_gateway_service::paging::{Page, Paged, paged};
 use hundi_gateway_service::posting::order_log::writable_time;
 use hundi_gateway_service::posting::versioned;
 use hundi_gateway_service::safety::projection;
-use hundi_gateway_service::safety::recovery_records::{Feature, require_format};
 use hundi_gateway_service::{Service, account_ref};
 use hundi_gateway_storage::db::external::bookings::{
     ACCOUNT_BOOKINGS, BOOKINGS, Booking, RAIL_NAMES,
@@ -168,7 +167,6 @@ async fn owner(app: &Service, booking: &Booking, text: &str) -> Result<CustomerI
 
 /// Validates a request, and returns its booking and the value date that it states.
 async fn draft(app: &Service, body: NewRailBooking) -> Result<(Booking, Option<Date>), Problem> {
-    require_format(app, Feature::ProviderAccounts).await?;
     let reference = body.provider_reference.trim().to_owned();
     if body.amount_minor == 0 {
         return Err(Problem::input("the amount must not be zero").with_code(ErrorCode::Amount));
@@ -280,7 +278,7 @@ pub(in crate::external) async fn import(
     from: u64,
     until: u64,
 ) -> Result<Result<(), CallError>, Problem> {
-    if !super::is_active(app).await? || writable_time(app).await?.is_none() {
+    if writable_time(app).await?.is_none() {
         return Ok(Ok(()));
     }
     let movements = match rails::look_up(app, rail, move |it| it.movements(from, until)).await {

@@ -15,7 +15,6 @@ use hundi_gateway_service::error::Problem;
 use hundi_gateway_service::posting::order_log::writable_time;
 use hundi_gateway_service::posting::versioned;
 use hundi_gateway_service::safety::projection;
-use hundi_gateway_service::safety::recovery_records::{Feature, require_format};
 use hundi_gateway_storage::db::change_requests;
 use hundi_gateway_storage::db::external::State;
 use hundi_gateway_storage::db::external::bookings::{Booked, Booking};
@@ -244,7 +243,6 @@ impl<'a> History<'a> {
 
 async fn create(call: Call, body: NewExternalPaymentStep) -> Result<ExternalPayment, Problem> {
     let (app, request) = (&*call.app, call.reference_or(body.reference.clone())?.0);
-    require_format(app, Feature::ProviderAccounts).await?;
     let date = super::parse_value_date(app, body.value_date.as_deref())?;
     let state = external::find_for(app, &call.by, &call.at).await?;
     if state.is_from_member() {

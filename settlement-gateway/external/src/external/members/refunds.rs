@@ -7,7 +7,6 @@ use crate::interbank::Peer;
 use hundi_gateway_service::Service;
 use hundi_gateway_service::error::Problem;
 use hundi_gateway_service::posting::lookup;
-use hundi_gateway_service::safety::recovery_records::Feature;
 use hundi_gateway_storage::db::external::State;
 use hundi_gateway_types::base::id::ExternalPaymentId;
 use hundi_gateway_types::dto::external::Status;
@@ -23,7 +22,6 @@ pub(super) async fn resolve(
     [original, reference]: [&str; 2],
     (amount, currency): (Amount, Currency),
 ) -> Result<Option<(CustomerId, Refund)>, Problem> {
-    let is_active = app.bank.ask(|bank| bank.format() >= Feature::InterbankRefunds.min_format());
     let Some(transfer) = hundi_rails::payment_id(original) else { return Ok(None) };
     let is_refundable = |it: &State| {
         it.status == Status::Succeeded
@@ -33,7 +31,7 @@ pub(super) async fn resolve(
             && it.terms.currency == currency.code()
     };
     let paid = driver::load(app, ExternalPaymentId(transfer)).await?.filter(is_refundable);
-    let (Some(paid), true) = (paid, is_active.await?) else { return Ok(None) };
+    let Some(paid) = paid else { return Ok(None) };
     // The last reference is that of an unused fee.
     for part in 0..PARTS_MAX - 1 {
         let key = part_of(&transfer, part);

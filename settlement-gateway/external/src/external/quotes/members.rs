@@ -9,7 +9,6 @@ use crate::interbank::Peer;
 use crate::interbank::link::Credit;
 use hundi_gateway_payments::payments::{self, payment_codes};
 use hundi_gateway_service::error::Problem;
-use hundi_gateway_service::safety::recovery_records::{Feature, require_format};
 use hundi_gateway_service::{parse, validate};
 use hundi_gateway_types::base::account_number::AccountNumber;
 use hundi_gateway_types::base::error_code::ErrorCode;
@@ -40,7 +39,6 @@ pub(super) async fn plan<'a>(query: &Query<'a>) -> Result<Option<(Plan<'a>, Code
             (peers, Credit { payee, code: None, currency: currency.code(), minor, refund_of: None })
         }
     };
-    require_format(app, Feature::Interbank).await?;
     peers.retain(|it| {
         it.member.currencies.contains(&currency)
             && body.rail.as_ref().is_none_or(|name| *name == it.rail())

@@ -5,7 +5,7 @@ use hundi_exchange::Rates;
 use hundi_gateway_runtime::config::rails::Exchange;
 use hundi_gateway_service::Service;
 use hundi_gateway_service::error::Problem;
-use hundi_gateway_service::safety::recovery_records::{self, Fact, Feature};
+use hundi_gateway_service::safety::recovery_records::{self, Fact};
 use hundi_gateway_storage::db::collections::Collection;
 use hundi_gateway_storage::db::rails::{ACCEPTED_RATES, AcceptedRate};
 use std::collections::BTreeMap;
@@ -163,7 +163,6 @@ fn openings_at(row: &AcceptedRate, now: u64) -> ([&str; 2], u64) {
 }
 
 async fn can_journal(app: &Service) -> Result<bool, Problem> {
-    let format = Feature::ProviderAccounts.min_format();
-    let is_ready = app.bank.ask(move |bank| bank.format() >= format && bank.fault().is_none());
+    let is_ready = app.bank.ask(|bank| bank.fault().is_none());
     Ok(is_ready.await? && app.monitor.writes.is_journal_writable())
 }

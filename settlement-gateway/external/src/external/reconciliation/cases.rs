@@ -4,7 +4,6 @@
 //! version wins: racing gateways write the same finding.
 
 use super::wording;
-use crate::external::books;
 use hundi_gateway_service::command::{Call, Caller, Command, change, find_page, read};
 use hundi_gateway_service::error::Problem;
 use hundi_gateway_service::paging::{Page, Paged, paged};
@@ -225,7 +224,7 @@ async fn save_notes(app: &Service, noted: Noted) -> Result<Noted, Problem> {
 }
 
 async fn can_journal(app: &Service) -> Result<bool, Problem> {
-    Ok(books::is_active(app).await? && writable_time(app).await?.is_some())
+    Ok(writable_time(app).await?.is_some())
 }
 
 async fn save(app: &Service, case: Case) -> Result<(), Problem> {

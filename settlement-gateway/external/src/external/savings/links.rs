@@ -7,7 +7,7 @@ use hundi_gateway_service::command::{Call, Command, act, change, find as search,
 use hundi_gateway_service::current_customer::find_open_account;
 use hundi_gateway_service::error::Problem;
 use hundi_gateway_service::safety::projection;
-use hundi_gateway_service::safety::recovery_records::{Fact, Feature, record_all, require_format};
+use hundi_gateway_service::safety::recovery_records::{Fact, record_all};
 use hundi_gateway_service::{Service, account_ref, validate};
 use hundi_gateway_storage::db::core_links::{self, CoreLink, LINKS, PASSBOOKS, Passbook, SWEEPS};
 use hundi_gateway_types::base::account_number::AccountNumber;
@@ -166,7 +166,6 @@ pub async fn check(
 /// Links open accounts to savings accounts in one commit, or changes nothing. A link that exists is
 /// left as it is.
 pub async fn link_all(app: &Service, pairs: &[(CustomerId, CoreAccount)]) -> Result<(), Problem> {
-    require_format(app, Feature::CoreBanking).await?;
     let (rail, _turn) = (&core(app)?.0.name, app.domain::<Linking>().0.lock().await);
     let (mut facts, mut statements, mut seen) = (Vec::new(), Vec::new(), BTreeSet::new());
     for (account, savings) in pairs {

@@ -13,7 +13,6 @@ use hundi_gateway_service::error::Problem;
 use hundi_gateway_service::period::{DateRange, parse_day};
 use hundi_gateway_service::posting::order_log::writable_time;
 use hundi_gateway_service::safety::durability;
-use hundi_gateway_service::safety::recovery_records::{Feature, require_format};
 use hundi_gateway_storage::db::collections::Collection;
 use hundi_gateway_storage::db::notes;
 use hundi_gateway_types::base::redact::redact;
@@ -94,7 +93,6 @@ async fn set_error(app: &Service, entry: &Entry, error: Option<String>) -> Resul
 async fn add_day(app: &Service, rail: &Rail, head: Option<Stored>) -> Result<bool, Problem> {
     let (number, head) = head.map_or((0, None), |it| (it.number + 1, Some(it.day)));
     let Some(next) = days::next_closed(app, head.as_ref()).await? else { return Ok(false) };
-    require_format(app, Feature::CoreBanking).await?;
     let (date, settings) = (parse_day(&next.day)?, &app.rails.general_ledger);
     let computed = days::compute(app, head, DateRange { from: date, to: date }, true);
     let Some(mut day) = computed.await?.pop() else { return Ok(false) };

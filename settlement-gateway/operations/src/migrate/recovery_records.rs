@@ -1,11 +1,13 @@
-//! Migration to journal format 2: copies state that must survive a database restore, such as
-//! revocations and account closures, into the journal as recovery records.
+//! Copies the state that journal format 1 kept only in the customer database, such as pauses and
+//! account closures, into the journal as recovery records.
 
-use super::tills::till_facts;
-use super::{Access, Fact, opaque_staff_id};
-use crate::error::Problem;
-use crate::safety::projection::catch_up;
-use crate::{Service, parse};
+use hundi_gateway_service::error::Problem;
+use hundi_gateway_service::safety::projection::catch_up;
+use hundi_gateway_service::safety::recovery_records::tills::till_facts;
+use hundi_gateway_service::safety::recovery_records::{
+    Access, Fact, flush_outbox, opaque_staff_id,
+};
+use hundi_gateway_service::{Service, parse};
 use hundi_gateway_storage::db::guardians::{self, Link};
 use hundi_gateway_storage::db::projection::VERSIONS;
 use hundi_gateway_storage::db::{
@@ -23,7 +25,8 @@ const BATCH_MAX: usize = 1_000;
 /// Copies state that must survive a database restore into the journal. Repeating this is harmless,
 /// because record IDs are content hashes. Other gateways may keep running: imported records have
 /// timestamp zero, so any change that they record takes precedence.
-pub async fn import(app: &Service) -> Result<(), Problem> {
+pub(super) async fn import(app: &Service) -> Result<(), Problem> {
+    flush_outbox(app).await?;
     catch_up(app).await?;
     let mut facts = app.with_db(customer_facts).await?;
     for member in app.with_db(staff::all).await? {
