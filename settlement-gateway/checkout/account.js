@@ -2,7 +2,7 @@
 
 import { TOKEN, ask, useAction, useResource } from "/checkout/api.js";
 import { Icon, Problem, Title, plain } from "/checkout/parts.js";
-import { logOut, pay, pendingAttempt } from "/checkout/payment.js";
+import { dropLogin, logOut, pay, pendingAttempt } from "/checkout/payment.js";
 import { Questions, readAnswers } from "/checkout/questions.js";
 import { Recall } from "/checkout/recall.js";
 import { session } from "/checkout/storage.js";
@@ -19,7 +19,7 @@ const passkey = passkeys(ask, say);
 
 async function logIn(/** @type {string} */ order, /** @type {Promise<{ token: string }>} */ login) {
   const { token } = await login;
-  logOut(order);
+  dropLogin(order);
   session.setItem(TOKEN, token);
 }
 
@@ -58,7 +58,7 @@ function Confirm({ order, refresh, redraw, action: { run, isBusy, error } }) {
   const isManual = order.capture_method === "manual";
   const confirm = async () =>
     pay(order.id, { from, answers: readAnswers(order, form.current), place: order.asks_place ? await where() : undefined }).finally(refresh);
-  const leave = () => run(async () => logOut(order.id))().then(redraw);
+  const leave = () => run(() => logOut(order.id))().then(redraw);
   return html`<${Title} text=${say("confirm")} /><form ref=${form} onSubmit=${run(confirm)}>
     <fieldset class="methods" disabled=${Boolean(pending)}><legend class="unseen">${say("account")}</legend>
       ${accounts.map((it) => html`<label class="method">
@@ -95,7 +95,7 @@ export function TestPayers(/** @type {OrderProps} */ { order, refresh }) {
     await logIn(order.id, ask("/v1/logins", { phone, password }));
     const method = ["account", "wallet", "qr"].find((it) => order.payment_methods.includes(it));
     const answers = { name: "Test payer", note: "Test note" };
-    await pay(order.id, { payment_method: method, answers }).finally(() => logOut(order.id)).finally(refresh);
+    await pay(order.id, { payment_method: method, answers }).finally(() => dropLogin(order.id)).finally(refresh);
   };
   return html`<${Title} text=${say("test")} /><div class="methods">${data?.payers.map((it) => html`
     <button class="method" aria-disabled=${isBusy} onClick=${run(payAs(it.login, it.password))}>

@@ -16,9 +16,29 @@ let hasLostRace = false;
 /** @returns {Attempt | null} The request that was sent without a response, if any. */
 export const pendingAttempt = (/** @type {string} */ id) => JSON.parse(session.getItem(attemptKey(id)) || "null");
 
-export function logOut(/** @type {string} */ id) {
+/** Ends the session at the bank. If that fails, the token is kept for another attempt. */
+export async function logOut(/** @type {string} */ id) {
+  if (session.getItem(TOKEN)) {
+    await ask("/v1/logins/end", { everywhere: false }).catch((error) => {
+      if (error.status !== 401) throw error;
+    });
+  }
+  forgetLogin(id);
+}
+
+function forgetLogin(/** @type {string} */ id) {
   session.removeItem(attemptKey(id));
   session.removeItem(TOKEN);
+}
+
+/** Logs out where nobody could repeat a failed attempt. The browser forgets the token at once. */
+export function dropLogin(/** @type {string} */ id) {
+  const token = session.getItem(TOKEN);
+  forgetLogin(id);
+  if (!token) return;
+  const headers = { authorization: `Bearer ${token}`, "content-type": "application/json" };
+  // With `keepalive`, the request outlives a return to the shop.
+  fetch("/v1/logins/end", { method: "POST", headers, body: JSON.stringify({ everywhere: false }), keepalive: true }).catch(() => {});
 }
 
 /** Pays the order, or repeats the pending attempt. */
@@ -32,7 +52,7 @@ export async function pay(/** @type {string} */ id, body = {}) {
   hasLostRace = /^order-(paid|authorized|processing)$/.test(/** @type {import("./api.js").Refusal} */ (refused)?.code ?? "");
   if (refused) throw refused;
   saveProgress(id, { payment: done.payment });
-  logOut(id);
+  dropLogin(id);
 }
 
 /** Returns the order's wallet link, marked so that this browser recognises the payment of a wallet that opens it. */
@@ -59,7 +79,7 @@ export function usePayer(order) {
     if (payment && isCurrent(payment)) saveProgress(order.id, { payment });
     // Repeating the request succeeds only for the account that paid.
     if (pendingAttempt(order.id) && session.getItem(TOKEN)) pay(order.id).catch(() => {}).then(() => redraw({}));
-    else logOut(order.id);
+    else dropLogin(order.id);
   }, [order]);
   if (!order?.payment_prefix) return "unknown";
   const { payment, visit, hasHandedIn } = progress(order.id);

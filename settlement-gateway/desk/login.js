@@ -57,8 +57,12 @@ export function Login({ wasInside, inside }) {
 /** For whoever has a one-time link: somebody new, or somebody who has forgotten the password. */
 export function FirstPassword({ secret, inside }) {
   const [password, setPassword] = useState("");
+  // A link that staff have issued works only with a code from a second admin.
+  const [code, setCode] = useState(secret.startsWith("part-") ? "" : undefined);
   return html`<${Door} title=${say("first-password")} why=${say("first-password-why")} button=${say("first-password-button")}
-    send=${() => ask("/v1/passwords", { secret, password })} inside=${inside}>
+    send=${() => ask("/v1/passwords", { secret, password, link_code: code })} inside=${inside}>
+    ${code !== undefined && html`<label>${say("link-code")}<input id="link-code" inputmode="numeric" autocomplete="one-time-code" required value=${code} onInput=${(it) => setCode(it.target.value)} />
+      <span class="soft small">${say("link-code-hint")}</span></label>`}
     <${Password} kind="new-password" value=${password} change=${setPassword} hint=${say("password-hint", { count: PASSWORD_MIN })} />
   </${Door}>`;
 }

@@ -53,7 +53,7 @@ export function Again({ deed, changed }) {
 
 /** Whoever asked has seen what a colleague decided. A paper stays until it was handed over. */
 function Seen({ deed }) {
-  const hasPaper = Boolean(deed.answer?.url);
+  const hasPaper = Boolean(deed.answer?.url ?? deed.answer?.link_code);
   const see = () => ask(at(["deeds", deed.id, "seen"]), {}).then(forget, () => null);
   useEffect(() => { if (!hasPaper) see(); }, []);
   return hasPaper && html`<p class="buttons"><button onClick=${see}>${say("handed-over")}</button><span class="soft small">${say("handed-over-why")}</span></p>`;
@@ -85,10 +85,11 @@ function Handover({ deed }) {
   if (!["invitations", "staff", "staff-link", "holders", "holders-approve", "holders-link"].includes(kind) || deed.state !== "done") return null;
   // Whoever has such a link comes in with it, so the gateway shows it once and keeps it nowhere.
   if (kind === "holders" && !deed.answer.ends) return html`<p>${say("same-login", { name: owner?.name ?? "" })}</p>`;
+  if (deed.answer.link_code) return html`<p>${say("staff-code-how", { name: deed.second_name })}</p><p><${Exact} text=${deed.answer.link_code} copies /></p>`;
   if (!url) return html`<p class="soft">${say(kind.startsWith("holders") ? "gone-holders" : `gone-${kind}`)}</p>`;
   if (kind === "invitations") return html`<${Paper} invitation=${deed.answer} bank=${bank} url=${url} />`;
   if (kind.startsWith("holders")) return html`<${LinkPaper} name=${owner?.name} bank=${bank} ends=${deed.answer.ends} url=${url} />`;
-  return html`<p>${say("staff-link-how")}</p><p><${Exact} text=${url} copies /></p>`;
+  return html`<p>${say("staff-link-how", { name: deed.by_name })}</p><p><${Exact} text=${url} copies /></p>`;
 }
 
 export function Result({ deed: first, changed, again }) {

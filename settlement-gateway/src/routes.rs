@@ -184,6 +184,11 @@ pub(crate) fn wiring() -> Wiring {
         admin: &ADMIN_COMMANDS,
         customer: &CUSTOMER_COMMANDS,
         revoke_tokens: |app, sheet| Box::pin(tokens::before_stop(app, sheet)),
+        run_admin: |command, call, input, reason| {
+            Box::pin(hundi_gateway_operations::approvals::api_keys::execute(
+                command, call, input, reason,
+            ))
+        },
     }
 }
 

@@ -58,15 +58,16 @@ pub fn commands() -> Vec<Command> {
             cancel::cancel_by_staff,
         )
         .scopes(MANAGE_FUNDS)
-        .audited(),
+        .audited()
+        .with_approval_policy(|app, _, sheet, _| Box::pin(cancel::approval_policy(app, sheet))),
         act(
-            Support,
+            Reviewer,
             "/v1/vouchers/{id}/stop",
             "Stop a sheet and return unredeemed funds at once",
             cancel::void_by_staff,
         )
-        .scopes(MANAGE_FUNDS)
-        .audited(),
+        .audited()
+        .requires_approval(),
         // Printing and redeeming carry secret voucher codes, so they skip the change-request
         // workflow, which would copy the codes into the audit log.
         change(
@@ -403,7 +404,8 @@ async fn show(Call { app, at: number, .. }: Call) -> Result<SheetResponse, Probl
 }
 
 /// Voids a voucher batch (sheet) if it is still open, and returns unredeemed funds to the payer.
-async fn void(app: &Service, sheet: Sheet, actor: Actor) -> Result<SheetResponse, Problem> {
+/// Shops that have accepted its vouchers offline go unpaid.
+pub async fn void(app: &Service, sheet: Sheet, actor: Actor) -> Result<SheetResponse, Problem> {
     if let Some(hold) = holds::find(app, sheet.escrow()).await?.filter(|it| it.end.is_none()) {
         if sheet.is_cover {
             (app.wiring.revoke_tokens)(app, &sheet).await?;

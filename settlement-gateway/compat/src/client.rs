@@ -108,7 +108,7 @@ impl Client {
         self.keyed(input)?.map_or_else(random, |it| Ok(it.fingerprint))
     }
 
-    fn reason(&self) -> String {
+    pub(crate) fn reason(&self) -> String {
         match &self.identity {
             Identity::Bank(Some(key)) => format!("Key {}: {}", key.name, self.route),
             _ => self.route.clone(),
@@ -123,14 +123,15 @@ impl Client {
         let command = native::find(self.app.wiring.admin, is_change, path)?;
         self.check_access(command.access)?;
         let (app, at) = (Arc::clone(&self.app), at.to_owned());
-        let call = Call { app, by: Principal::Operator, at, number: None };
+        let by = match &self.identity {
+            Identity::Bank(Some(key)) => Principal::ApiKey(key.id.clone()),
+            _ => Principal::Operator,
+        };
+        let call = Call { app, by, at, number: None };
         let is_bodiless = is_change && command.input == InputKind::Query;
         let input = if is_bodiless { Vec::new() } else { input.into_bytes() };
-        native::decode(&if is_change {
-            audit_log::execute_logged(command, call, input, self.reason()).await?
-        } else {
-            command.execute(call, input).await?
-        })
+        let reason = is_change.then(|| self.reason());
+        native::decode(&(self.app.wiring.run_admin)(command, call, input, reason).await?)
     }
 
     /// Calls a GET endpoint of the admin API in process.

@@ -10,7 +10,7 @@ import { request, understand } from "/desk/kinds.js";
 import { Facts, Moment, Offer, Print, Title, given } from "/desk/parts.js";
 import { CASH, CashDebts } from "/desk/receipt.js";
 import { Result } from "/desk/result.js";
-import { onlyReads, savesAll, whoIsHere } from "/desk/role.js";
+import { onlyReads, whoIsHere } from "/desk/role.js";
 import { refine } from "/desk/route.js";
 import { Sending } from "/desk/send.js";
 import { called, useStaff } from "/desk/staff.js";
@@ -32,11 +32,8 @@ export function Difference({ till: { count: { difference_minor: minor, explained
 /** Whether a blind count covers all of the till's transactions. */
 const isCounted = (till) => till.blind_counts?.some((it) => it.transactions === till.cash.length);
 
-/** Formats one of a till's totals. Before the count, only reviewers and auditors see them, and never for their own till. */
-function total(till, name) {
-  const isShown = name === "float" || till.count || isCounted(till) || (savesAll() && till.teller !== whoIsHere().login);
-  return isShown ? money(till[`${name}_minor`], till.currency) : null;
-}
+/** Formats one of a till's totals. The gateway withholds them until the teller's blind count. */
+const total = (till, name) => (till[`${name}_minor`] === undefined ? null : money(till[`${name}_minor`], till.currency));
 
 const useCountDraft = (till) => useDraft(`till.${till.till}`, { counted_minor: "", why: "" });
 

@@ -102,7 +102,6 @@ pub fn admin_commands() -> Vec<Command> {
             .scopes(MANAGE_FUNDS)
             .without_change_request(),
         change(Admin, "/v1/external-payments/{id}/resolve", "Decide an unknown outcome", resolve)
-            .scopes(MANAGE_FUNDS)
             .audited()
             .requires_approval(),
     ];

@@ -1,6 +1,7 @@
-//! Maker-checker approval of changes by staff.
+//! Maker-checker approval of changes by staff, and the limits of API keys.
 
+pub mod api_keys;
 pub mod change_requests;
-pub mod day_limits;
+mod day_limits;
 pub(crate) mod maker_checker;
 mod outcomes;

@@ -35,8 +35,7 @@ pub fn commands() -> Vec<Command> {
         })
         .scopes(&[Read]),
         act(Admin, "/v1/upgrade", "Check that the books are upgraded", upgrade)
-            .scopes(MANAGE_FUNDS)
-            .requires_approval(),
+            .scopes(MANAGE_FUNDS),
     ]
 }
 

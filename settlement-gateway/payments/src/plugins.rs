@@ -40,7 +40,6 @@ pub fn commands() -> Vec<Command> {
             .scopes(MANAGE_FUNDS)
             .audited(),
         act(Admin, "/v1/plugins/{name}/off", "Switch a plugin off", |call| toggle(call, false))
-            .scopes(MANAGE_FUNDS)
             .audited()
             .requires_approval(),
         find_page("/v1/plugin-runs", "Read the plugin log", runs).scopes(&[Read]),

@@ -9,7 +9,7 @@ use crate::{Service, account_ref, reference, resources};
 use hundi_gateway_storage::db::change_requests::{ChangeRequest, add, find, record_outcome};
 use hundi_gateway_types::base::id::OperationId;
 use hundi_gateway_types::dto::change_requests::State;
-use serde_json::{Value, json};
+use serde_json::{Map, Value, json};
 use std::sync::Arc;
 
 /// The login shown in audit log entries for actions by a customer's device. No staff member can
@@ -112,26 +112,27 @@ pub fn check_reason_length(reason: &str) -> Result<(), Problem> {
     Ok(())
 }
 
-/// Splits an endpoint's result into its status, the redacted response to log, and any secret URL
-/// (an invitation or password reset link). That URL is a credential, so it is left out of the audit
-/// log.
-pub fn outcome(done: &Result<Vec<u8>, Problem>) -> (State, Value, Option<Value>) {
+/// Splits an endpoint's result into its status, the redacted response to log, and the fields of an
+/// invitation or password reset link. Those are credentials, so they are left out of the audit log.
+pub fn outcome(done: &Result<Vec<u8>, Problem>) -> (State, Value, Map<String, Value>) {
     match done {
         Ok(answer) => {
             let mut answer: Value = serde_json::from_slice(answer).unwrap_or_default();
             // Redact `secret` always, and `url` unless the response describes a webhook (it has a
             // `types` field). A webhook's URL is just a destination; other URLs grant access.
             let is_link = answer.get("types").is_none();
-            let link = answer.as_object_mut().and_then(|fields| {
+            let mut link = Map::new();
+            if let Some(fields) = answer.as_object_mut() {
                 fields.remove("secret");
-                is_link.then(|| fields.remove("url")).flatten()
-            });
+                let names = ["url", "link_code"].into_iter().filter(|_| is_link);
+                link.extend(names.filter_map(|name| fields.remove_entry(name)));
+            }
             (State::Done, answer, link)
         }
         Err(problem) => {
             // After a server error, the change may or may not have been applied.
             let state = if problem.is_server_error() { State::Unclear } else { State::Refused };
-            (state, serde_json::to_value(problem.to_response()).unwrap_or_default(), None)
+            (state, serde_json::to_value(problem.to_response()).unwrap_or_default(), Map::new())
         }
     }
 }

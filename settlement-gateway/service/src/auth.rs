@@ -3,6 +3,7 @@
 pub mod api_keys;
 pub mod bearer;
 pub mod customer_login;
+pub mod issuers;
 pub mod passkeys;
 pub mod passwords;
 pub mod staff;

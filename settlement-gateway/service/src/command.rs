@@ -46,6 +46,9 @@ pub trait Caller: Clone + Send + Sync + 'static {
         None
     }
 
+    /// Returns the ID of the API key that the caller has authenticated with, if any.
+    fn api_key_id(&self) -> Option<&str>;
+
     /// Returns whether the caller is a staff member, acting directly or through a change request.
     fn acts_for_staff(&self) -> bool {
         false
@@ -469,7 +472,7 @@ impl Command<CurrentCustomer> {
 }
 
 impl Command {
-    /// Always requires maker-checker approval.
+    /// Always requires maker-checker approval. Declare no `scopes`: an API key has no checker.
     pub fn requires_approval(self) -> Self {
         Self { requires_approval: true, ..self }
     }
@@ -481,7 +484,7 @@ impl Command {
     }
 
     /// Lets staff call this endpoint directly, outside the change request (audit and approval)
-    /// workflow.
+    /// workflow. They still need its role.
     pub fn without_change_request(self) -> Self {
         Self { is_direct: true, ..self }
     }

@@ -65,6 +65,10 @@ impl Caller for CurrentCustomer {
         Some(self)
     }
 
+    fn api_key_id(&self) -> Option<&str> {
+        self.api_key.as_ref().map(|(key, _)| key.id.as_str())
+    }
+
     fn authorise(&self, command: &Command) -> Result<(), Problem> {
         let is_api_client = command.role == AccessLevel::OwnerOrApiKey && self.api_key.is_some();
         if command.role == AccessLevel::Authenticated || self.is_owner || is_api_client {

@@ -11,7 +11,6 @@ use axum::http::Uri;
 use hundi_node_runtime::api::object::{Object, in_words};
 use hundi_node_runtime::api::openapi::{self, DescribeRequest, DescribeResponse, Schemas};
 use serde::de::DeserializeOwned;
-use std::marker::PhantomData;
 use utoipa::ToSchema;
 use utoipa::openapi::path::OperationBuilder;
 use utoipa::openapi::{RefOr, Schema};
@@ -25,8 +24,17 @@ impl<T: ToSchema> DescribeRequest for Body<T> {
     }
 }
 
-/// Marks a JSON request body as optional in OpenAPI.
-pub struct OptionalBody<T>(PhantomData<T>);
+/// A JSON body that may be left out. An empty body is read as `{}`, regardless of its content type.
+pub struct OptionalBody<T>(pub T);
+
+impl<S: Send + Sync, T: DeserializeOwned> FromRequest<S> for OptionalBody<T> {
+    type Rejection = Problem;
+
+    async fn from_request(request: Request, state: &S) -> Result<Self, Problem> {
+        let body = RawBody::from_request(request, state).await?;
+        Body::read(if body.trim_ascii().is_empty() { b"{}" } else { &body }).map(Self)
+    }
+}
 
 impl<T: ToSchema> DescribeRequest for OptionalBody<T> {
     fn describe(operation: OperationBuilder, schemas: &mut Schemas) -> OperationBuilder {

@@ -105,7 +105,16 @@ pub struct Wiring {
     pub customer: &'static [Command<CurrentCustomer>],
     /// Revokes the payment tokens that a voucher sheet backs, before the sheet is cancelled.
     pub revoke_tokens: SheetHook,
+    /// Runs an admin command within an API key's limits, and audit-logs it if there is a reason.
+    pub run_admin: AdminRunner,
 }
+
+pub type AdminRunner = fn(
+    &'static Command,
+    command::Call,
+    Vec<u8>,
+    Option<String>,
+) -> BoxFuture<'static, Result<Vec<u8>, Problem>>;
 
 pub type SheetHook = for<'a> fn(&'a Service, &'a Sheet) -> BoxFuture<'a, Result<(), Problem>>;
 

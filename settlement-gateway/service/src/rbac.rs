@@ -13,28 +13,32 @@ use hundi_ledger::money::Currency;
 /// An authenticated caller of the admin API.
 #[derive(Clone, Debug)]
 pub enum Principal {
-    /// The operator, identified by the token in the data directory, or one of the bank's API keys.
+    /// The operator, identified by the token in the data directory.
     Operator,
+    /// One of the bank's API keys, by its ID.
+    ApiKey(String),
     /// A staff member and their session's expiry time.
     Staff(Member, u64),
-    /// A staff change request being executed after passing the approval checks. Holds its
-    /// submitter's login name.
-    ChangeRequest(String),
+    /// A staff change request being executed after passing the approval checks. Holds the login
+    /// names of its submitter and, if it has one, its approver.
+    ChangeRequest { maker: String, checker: Option<String> },
 }
 
 impl Principal {
-    /// Returns the staff login name, or an empty string for the operator.
+    /// Returns the staff login name, or an empty string for the operator and API keys.
     pub fn login(&self) -> &str {
         match self {
-            Principal::Operator => "",
+            Principal::Operator | Principal::ApiKey(_) => "",
             Principal::Staff(member, _) => &member.login,
-            Principal::ChangeRequest(login) => login,
+            Principal::ChangeRequest { maker, .. } => maker,
         }
     }
 
     pub fn role(&self) -> Role {
         match self {
-            Principal::Operator | Principal::ChangeRequest(_) => Role::Admin,
+            Principal::Operator | Principal::ApiKey(_) | Principal::ChangeRequest { .. } => {
+                Role::Admin
+            }
             Principal::Staff(member, _) => member.role,
         }
     }
@@ -42,6 +46,15 @@ impl Principal {
     /// Returns whether this is a staff session, which is subject to maker-checker approval.
     pub fn is_staff(&self) -> bool {
         matches!(self, Principal::Staff(..))
+    }
+
+    /// Returns whether this is an API key, or a member of staff without a checker.
+    pub fn acts_alone(&self) -> bool {
+        match self {
+            Principal::Operator => false,
+            Principal::ApiKey(_) | Principal::Staff(..) => true,
+            Principal::ChangeRequest { maker, checker } => !maker.is_empty() && checker.is_none(),
+        }
     }
 
     /// Returns the identity for registering a passkey. Only staff sessions have one.
@@ -64,14 +77,22 @@ impl Caller for Principal {
         !self.login().is_empty()
     }
 
+    fn api_key_id(&self) -> Option<&str> {
+        let Principal::ApiKey(id) = self else { return None };
+        Some(id)
+    }
+
     fn authorise(&self, command: &Command) -> Result<(), Problem> {
         let refused =
             |detail: &str| Err(Problem::forbidden(detail).with_code(ErrorCode::NotAllowed));
         if self.role() == Role::Auditor && command.is_change {
             return refused("auditors have read-only access");
         }
-        if !self.is_staff() || command.is_direct {
+        if !self.is_staff() || command.is_direct && self.role() >= command.role {
             return Ok(());
+        }
+        if command.is_direct {
+            return refused(&format!("this requires the {} role", command.role.name()));
         }
         if command.is_change {
             return refused("submit this change through /v1/change-requests, with a reason");

@@ -7,6 +7,7 @@ use axum::RequestExt;
 use axum::extract::{DefaultBodyLimit, FromRequest, MatchedPath, Path, Request};
 use axum::http::{StatusCode, header};
 use axum::response::{IntoResponse, Response};
+use hundi_gateway_operations::approvals;
 use hundi_gateway_payments::accounts::reserves;
 use hundi_gateway_payments::payments::complaints;
 use hundi_gateway_service::access::Access;
@@ -17,7 +18,7 @@ use hundi_gateway_service::idempotency::IdempotencyScope::Creation;
 use hundi_gateway_service::idempotency::replay::{self, KeyedRequest};
 use hundi_gateway_service::input::RawBody;
 use hundi_gateway_service::rbac::Principal;
-use hundi_gateway_service::{Service, audit_log, idempotency, paging, resources};
+use hundi_gateway_service::{Service, idempotency, paging, resources};
 use hundi_gateway_types::base::id::OperationId;
 use hundi_gateway_types::dto::change_requests::REASON_HEADER;
 use hundi_gateway_types::dto::integrations::Key;
@@ -132,22 +133,7 @@ async fn run_admin_command(
         .and_then(|it| it.with_reference(command, &input))
         .unwrap_or(input);
     let app = Arc::clone(&call.app);
-    let work = Box::pin(async move {
-        let app = Arc::clone(&call.app);
-        let share = match api_key {
-            Some(key) => api_keys::reserve(&app, &key, &command.path_to(&call.at), &input).await?,
-            None => None,
-        };
-        let done = match reason {
-            Some(reason) => audit_log::execute_logged(command, call, input, reason).await,
-            None => command.execute(call, input).await,
-        };
-        if let Some(share) = share.filter(|_| done.as_ref().is_err_and(|it| !it.is_server_error()))
-        {
-            share.release(&app).await?;
-        }
-        done
-    });
+    let work = Box::pin(approvals::api_keys::execute(command, call, input, reason));
     // A grant has no ledger reference, so a retry under another key needs the first response.
     let work: replay::Work = match shared.filter(|_| command.path == "/v1/grants") {
         Some(it) => Box::pin(replay::once(

@@ -3,10 +3,11 @@
 //! Each web app has its own origin, and a passkey is valid only where it was registered.
 
 use axum::extract::{Path, State};
-use axum::http::StatusCode;
+use axum::http::{HeaderMap, StatusCode};
 use axum::{Extension, Json};
 use hundi_gateway_service::auth::passkeys::Passkeys;
 use hundi_gateway_service::auth::passwords;
+use hundi_gateway_service::auth::staff_login::revoke_sessions;
 use hundi_gateway_service::error::Problem;
 use hundi_gateway_service::input::{Body, QueryResult, query_params};
 use hundi_gateway_service::paging::{Page, Paged, paged};
@@ -20,6 +21,7 @@ use hundi_gateway_types::dto::extended::Extended;
 use hundi_gateway_types::dto::passkeys::{
     AddPasskey, Passkey, PasskeyChallenge, PasskeyLogin, PasskeySite,
 };
+use hundi_node::api::guard;
 use serde::Serialize;
 use serde::de::DeserializeOwned;
 use std::sync::Arc;
@@ -241,13 +243,18 @@ pub(crate) async fn remove<D: ListenerState>(
     State(listener): State<Arc<D>>,
     Extension(me): CurrentOwner,
     Path(id): Path<String>,
+    headers: HeaderMap,
 ) -> Result<Json<PasskeyList>, Problem> {
     let (id, user_key) = (parse(&id, "passkey")?, require_owner(me.clone())?.user_key);
-    let revoked = recovery_records::revoke(listener.app(), move |db, _| {
-        let own = passkeys::find(db, id)?.filter(|it| it.who == user_key);
-        Ok(own.iter().map(revocations::passkey).collect())
-    });
-    revoked.await?;
+    let app = listener.app();
+    let found = app.with_db(move |db| passkeys::find(db, id)).await?;
+    if let Some(own) = found.filter(|it| it.who == user_key) {
+        // Whoever has the passkey may be logged in with it, or log in until it is gone.
+        let current = guard::bearer(&headers).map(|it| blake3::hash(it.as_bytes()));
+        revoke_sessions(app, user_key.clone(), current).await?;
+        recovery_records::revoke(app, move |_, _| Ok(vec![revocations::passkey(&own)])).await?;
+        revoke_sessions(app, user_key, current).await?;
+    }
     render_all(&*listener, me).await.map(Json)
 }
 

@@ -33,6 +33,7 @@ pub mod holds;
 pub mod integrations;
 pub mod integrity;
 pub mod invitations;
+pub mod issued;
 pub mod kill_switches;
 pub mod limit_defaults;
 pub mod login_attempts;

@@ -2,6 +2,7 @@
 //! survive every kind of restore.
 
 mod aliases;
+mod issuers;
 mod offline_orders;
 mod orders;
 mod payment_links;
@@ -65,6 +66,7 @@ impl Site {
             ("HUNDI_GATEWAY_OPERATIONS_FILE", &*self.path("operations")),
             ("HUNDI_GATEWAY_PEOPLE_PAGE", &*self.path("page")),
             ("HUNDI_GATEWAY_WEBHOOK_NETWORKS", "127.0.0.1/32"),
+            ("HUNDI_GATEWAY_CUSTOMER_WEBHOOK_NETWORKS", "127.0.0.1/32"),
             ("HUNDI_GATEWAY_PEOPLE_URL", self.people.base()),
         ];
         self.process = Some(spawn_with(&self.dir(), &flags, &settings));

@@ -72,6 +72,7 @@ mod restored_holds;
 mod restores;
 mod risk;
 mod roles;
+mod safeguards;
 mod sandbox;
 mod scrape;
 mod settlements;

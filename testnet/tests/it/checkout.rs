@@ -112,10 +112,19 @@ fn reopening_checkout_tab_does_not_charge_customer_twice() {
     asha.press("Pay from your account").unwrap();
     survives("Log in to");
     log_in(&asha, "9876543211");
+    let token = || asha.run("return sessionStorage.getItem('checkout.token')").unwrap();
+    let is_revoked =
+        |token: &Value| call(&asha, text(token), "/v1/me", &Value::Null)["code"] == "no-login";
+    let first = token();
+    asha.press("Log out").unwrap();
+    asha.sees("Log in to").unwrap();
+    assert!(is_revoked(&first));
+    log_in(&asha, "9876543211");
     reopen(&asha);
     log_in(&asha, "9876543211");
     asha.reload().unwrap();
     check(&asha, "Confirm your payment");
+    let paying = token();
 
     // A second payer opens the same checkout, and her page stops receiving order updates.
     meera.go(&checkout).unwrap();
@@ -138,6 +147,7 @@ fn reopening_checkout_tab_does_not_charge_customer_twice() {
     asha.until(has_returned, "the shop's page").unwrap();
     asha.go(&checkout).unwrap();
     survives("You paid");
+    asha.until(|| Ok(is_revoked(&paying)), "the end of her session").unwrap();
 
     meera.write("#answer-name", "Kabir").unwrap();
     meera.press("Pay ₹70").unwrap();

@@ -1,7 +1,7 @@
 //! Browser test of passkeys with a virtual authenticator, in the customer portal and the back
 //! office. Also covers API keys.
 
-use crate::back_office::click_link;
+use crate::back_office::{click_link, log_in_staff};
 use crate::phones::save_screenshot;
 use hundi_testnet::harness::browser::{Driver, Window};
 use hundi_testnet::harness::test_bank::{Counter, PHONE};
@@ -105,5 +105,37 @@ fn customer_and_staff_log_in_with_passkeys() {
     meera.run("scrollTo(0, 0)").unwrap();
     meera.press("Log out").unwrap();
     meera.press("Log in with a passkey").unwrap();
+    meera.sees("Meera Iyer").unwrap();
+}
+
+#[test]
+#[ignore = "browser: needs chromium, page"]
+fn colleague_logs_in_with_the_checkers_link_and_the_makers_code() {
+    let (bank, driver) = (Counter::open().unwrap(), Driver::start().unwrap());
+    let [anil, usha] = ["anil", "usha"]
+        .map(|login| log_in_staff(bank.client(), &driver, (login, "admin"), (1280, 800), false));
+    let member = json!({ "login": "meera", "name": "Meera Iyer", "role": "support" });
+    let _added: Value = bank.client().post("/v1/staff", &member).unwrap();
+    anil.run("location.hash = '#/do/staff-link?login=meera'").unwrap();
+    anil.write("#field-why", "Forgotten").unwrap();
+    anil.press("Create reset link").unwrap();
+    anil.sees("Pending approval").unwrap();
+    let waiting: Value = bank.client().get("/v1/change-requests?state=waits").unwrap();
+    let request = waiting["deeds"][0]["id"].as_str().unwrap();
+    usha.run(&format!("location.hash = '#/deeds/{request}'")).unwrap();
+    usha.press("Approve").unwrap();
+    let shown = |window: &Window<'_>, words: &str, pattern: &str| {
+        window.sees(words).unwrap();
+        let found = window.run(&format!("return document.body.textContent.match({pattern})[0]"));
+        found.unwrap().as_str().unwrap().to_owned()
+    };
+    let link = shown(&usha, "never to ANIL", "/http[^ ]*#set=part-[0-9a-f]{64}/");
+    let code = shown(&anil, "never to USHA", "/([0-9]{4} ){3}[0-9]{4}/");
+
+    let meera = driver.open((1280, 800), false).unwrap();
+    meera.go(&link).unwrap();
+    meera.write("#link-code", &code).unwrap();
+    meera.write("input[type=password]", "correct horse battery").unwrap();
+    meera.press("Save and log in").unwrap();
     meera.sees("Meera Iyer").unwrap();
 }

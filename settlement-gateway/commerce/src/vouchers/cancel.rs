@@ -2,7 +2,8 @@
 //!
 //! An offline shop cannot learn of a cancellation, so a *cancelled* batch keeps its funds in escrow
 //! until its deadline, and still pays for vouchers accepted offline. *Voiding* refunds at once at
-//! such shops' expense: only staff can do that (`stop`), and the shops' unpaid claims are recorded.
+//! such shops' expense: that takes two members of staff (`stop`), and the shops' unpaid claims are
+//! recorded.
 
 use super::{find_sheet, sheet_response};
 use hundi_gateway_payments::risk::reviews::flag;
@@ -13,6 +14,7 @@ use hundi_gateway_service::posting::holds;
 use hundi_gateway_service::safety::recovery_records::{self, Fact};
 use hundi_gateway_storage::db::customer_details;
 use hundi_gateway_storage::db::vouchers::{self, REDEMPTIONS, RedemptionLog, Sheet, id};
+use hundi_gateway_types::dto::change_requests::ApprovalReason;
 use hundi_gateway_types::dto::vouchers::{RedemptionAttempt, Sheet as SheetResponse};
 use hundi_journal::account::CustomerId;
 use hundi_journal::hold::Actor;
@@ -50,6 +52,17 @@ pub(super) async fn cancel(
         recovery_records::record(app, Fact::SheetCancelled { reference: sheet.reference }).await?;
     }
     sheet_response(app, sheet).await
+}
+
+/// Requires approval for a cancellation that voids the batch.
+pub(super) async fn approval_policy(
+    app: &Service,
+    sheet: &str,
+) -> Result<Option<ApprovalReason>, Problem> {
+    match find_sheet(app, sheet).await {
+        Err(problem) if problem.is_server_error() => Err(problem),
+        found => Ok(found.is_ok_and(|it| it.is_cover).then_some(ApprovalReason::Always)),
+    }
 }
 
 pub(super) async fn cancel_by_staff(

@@ -198,8 +198,9 @@ async fn list(
     let (own, next) = sheet_responses(&app, own, &page.at_most(LISTED_MAX)?).await?;
     for (sheet, response) in own {
         // Anyone with a voucher's code can spend it, so hide the codes from API keys, which may be
-        // read-only.
-        let response = if me.api_key.is_some() {
+        // read-only. A printed one was issued as a compatibility API's token, which can be voided,
+        // so no shop may get it offline.
+        let response = if me.api_key.is_some() || sheet.printed.is_some() {
             response
         } else {
             with_code(&app, &me, &sheet, response).await?

@@ -5,21 +5,22 @@ use super::transactions::{self, Kind, Labels, Merchant, Transaction};
 use super::{DASHBOARD_ROWS, Party, currency};
 use crate::client::Client;
 use crate::native;
-use hundi_gateway_commerce::vouchers::redeem as redemption;
+use hundi_gateway_commerce::vouchers::{redeem as redemption, void};
+use hundi_gateway_service::access::MANAGE_FUNDS;
 use hundi_gateway_service::error::Problem;
 use hundi_gateway_service::idempotency::replay;
 use hundi_gateway_service::posting::lookup;
-use hundi_gateway_service::{Service, random};
+use hundi_gateway_service::{Service, audit_log, random};
 use hundi_gateway_storage::db::collections::Collection;
 use hundi_gateway_storage::db::vouchers;
 use hundi_gateway_types::base::error_code::ErrorCode;
 use hundi_gateway_types::dto::integrations::ApiScope;
 use hundi_gateway_types::dto::vouchers::{RedeemedVoucher, Sheet as SheetResponse};
 use hundi_journal::account::CustomerId;
-use hundi_journal::hold::EscrowId;
+use hundi_journal::hold::{Actor, EscrowId};
 use hundi_ledger::money::Currency;
 use serde::{Deserialize, Serialize};
-use serde_json::{Value, json};
+use serde_json::json;
 use std::sync::Arc;
 
 /// Stored offline tokens, keyed by creation time and voucher batch number. Erased with the user's
@@ -72,8 +73,12 @@ pub async fn create(
         redeemed: None,
     };
     let id = key(token.created, token.sheet);
-    let stored = client.app.with_db(move |db| TOKENS.add(db, &id, Some(account.0), token)).await?;
-    Ok((stored, secret.replace('-', "")))
+    let issued = find_sheet(&client.app, token.sheet).await?;
+    let stored = client.app.with_db_at(move |db, now| {
+        vouchers::mark_printed(db, &issued, now)?;
+        TOKENS.add(db, &id, Some(account.0), token)
+    });
+    Ok((stored.await?, secret.replace('-', "")))
 }
 
 async fn find_sheet(app: &Service, number: u32) -> Result<vouchers::Sheet, Problem> {
@@ -85,18 +90,24 @@ fn no_token() -> Problem {
     Problem::not_found("there is no such token").with_code(ErrorCode::NoVoucher)
 }
 
-/// Cancels a user's offline token and refunds its amount.
+/// Cancels a user's offline token and refunds its amount. Only a short code of it is known, which no
+/// shop can accept offline. The user's other vouchers are out of reach.
 pub async fn cancel(client: &Client, number: u32, user: &str) -> Result<(), Problem> {
-    client.require(&[ApiScope::PayOut])?;
+    client.require(MANAGE_FUNDS)?;
     let sheet = find_sheet(&client.app, number).await?;
     let user = Party::user(client, user, currency(&sheet.currency)?).await?;
-    if user.account.0 != sheet.account {
+    let id = key(sheet.made, number);
+    let is_token = client.app.with_db(move |db| TOKENS.get(db, &id)).await?.is_some();
+    if !is_token || user.account.0 != sheet.account {
         return Err(no_token());
     }
     if lookup::find_posted(&client.app, sheet.escrow().voucher(1)).await?.is_some() {
         return Err(Problem::conflict("this token was redeemed").with_code(ErrorCode::VoucherTaken));
     }
-    client.post("/v1/vouchers/{id}/stop", &number.to_string(), Value::Null).await.map(drop)
+    let (entry, path) = (random()?, format!("/v1/vouchers/{number}/stop"));
+    void(&client.app, sheet, Actor::Staff(Some(entry))).await?;
+    let (entry, fields) = ((entry, String::new()), json!({}));
+    audit_log::record_completed(&client.app, entry, &path, &fields, client.reason()).await
 }
 
 /// Returns the voucher sheet of a token that can be redeemed now, or else the error that redeeming

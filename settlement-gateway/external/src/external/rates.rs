@@ -45,7 +45,6 @@ pub(super) fn commands() -> Vec<Command> {
             .scopes(MANAGE_FUNDS)
             .audited(),
         change(Admin, "/v1/rates/accept", "Accept held exchange rates", accept)
-            .scopes(MANAGE_FUNDS)
             .audited()
             .requires_approval(),
     ]

@@ -11,8 +11,9 @@ use super::maker_checker::explain_day_limit;
 use super::maker_checker::{approval_reason, exceeds_daily_total, explain_approval};
 use super::outcomes;
 use crate::customers::invitations::default_currency;
-use hundi_gateway_payments::accounts::cash_slips;
+use hundi_gateway_payments::accounts::{cash_slips, tills};
 use hundi_gateway_service::audit_log::{check_reason_length, outcome, subject};
+use hundi_gateway_service::auth::issuers::Issuer;
 use hundi_gateway_service::command::{Call, Command, InputKind, act, change, find as search, read};
 use hundi_gateway_service::error::Problem;
 use hundi_gateway_service::paging::numeric_cursor;
@@ -222,11 +223,18 @@ async fn submit(
         (Some(waits), _) => explain_approval(waits),
         (None, Some(share)) if !share.reserve(&app).await? => explain_day_limit(),
         (None, share) => {
-            let done = execute(&app, &principal, stored).await?;
-            if let Some(share) = share.filter(|_| done.state == RequestState::Refused) {
+            let done = execute(&app, &principal, stored.clone()).await?;
+            if done.state != RequestState::Refused || !is_valid_body {
+                return Ok(done);
+            }
+            if let Some(share) = share {
                 share.release(&app).await?;
             }
-            return Ok(done);
+            // The attempt may have shown that it needs approval, as a till's first count does.
+            match approval_reason(&app, &principal, (&submission.path, &submission.body)).await? {
+                Some(waits) => explain_approval(waits),
+                None => return Ok(done),
+            }
         }
     };
     if stored.state != RequestState::Waits {
@@ -254,7 +262,12 @@ async fn execute(
 ) -> Result<ChangeRequestResponse, Problem> {
     let done = match app.find_change(&request.path) {
         Some((command, at)) => {
-            let by = Principal::ChangeRequest(request.who.clone());
+            // Whoever retries a colleague's interrupted request vouches for it.
+            let checker = Some(request.colleague.as_str())
+                .filter(|it| !it.is_empty())
+                .or(Some(principal.login()).filter(|it| *it != request.who))
+                .map(str::to_owned);
+            let by = Principal::ChangeRequest { maker: request.who.clone(), checker };
             let call = Call { app: Arc::clone(app), by, at, number: Some(OperationId(request.id)) };
             // An endpoint that takes no body would parse the stored JSON as a query string, so pass
             // it empty input instead.
@@ -272,8 +285,8 @@ async fn execute(
         (request.id, request.state, request.answer.clone(), request.decided);
     app.with_db(move |db| change_requests::record_outcome(db, &id, state, &answer, at)).await?;
     let mut rendered = render_one(app, principal, request).await?;
-    if let (Some(link), Some(Value::Object(fields))) = (link, &mut rendered.answer) {
-        fields.insert("url".to_owned(), link);
+    if let Some(Value::Object(fields)) = &mut rendered.answer {
+        fields.extend(link);
     }
     Ok(rendered)
 }
@@ -318,6 +331,9 @@ async fn decide(
     if !is_own {
         check_role(&app, &principal, &request)?;
     }
+    if body.agree && request.state == RequestState::Waits {
+        Issuer::Staff(request.who.clone()).check_not_revoked(&app).await?;
+    }
     let reason = body.reason.trim().to_owned();
     if !body.agree && reason.is_empty() {
         return Err(Problem::input("give a reason for declining").with_code(ErrorCode::NoReason));
@@ -336,7 +352,7 @@ async fn decide(
         }
         change_requests::find(db, &number)
     });
-    let rendered = match decision.await? {
+    let mut rendered = match decision.await? {
         Some(request) if body.agree => execute(&app, &principal, request).await?,
         Some(request) => render_one(&app, &principal, request).await?,
         None => {
@@ -346,7 +362,7 @@ async fn decide(
         }
     };
     if !is_own {
-        outcomes::record(&app, number, &rendered).await?;
+        outcomes::record(&app, number, &mut rendered).await?;
     }
     Ok(rendered)
 }
@@ -498,6 +514,9 @@ pub(crate) async fn render_all(
     let names = staff_names(app).await?;
     let mut rendered: Vec<ChangeRequestResponse> =
         requests.into_iter().map(|request| render(app, request, principal, &names)).collect();
+    for request in rendered.iter_mut().filter(|it| it.by != principal.login()) {
+        tills::conceal_in_request(app, principal, &request.path, &mut request.body).await?;
+    }
     let accounts = subject::accounts(app, rendered.iter().map(|it| (&*it.path, &it.body))).await?;
     // Amounts are normally shown in the account's currency. A request that names neither an account
     // nor a currency, such as inviting a new customer, uses the bank's default currency.

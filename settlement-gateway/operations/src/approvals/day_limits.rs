@@ -18,14 +18,14 @@ const TOTALS: Collection<u64> = Collection::of("daily total");
 
 /// The caller whose daily limit a request counts against.
 #[derive(Clone, Copy, Debug)]
-pub enum Actor<'a> {
+pub(super) enum Actor<'a> {
     Staff(&'a str),
     ApiKey(&'a str),
 }
 
 /// A request's share of a daily total.
 #[derive(Clone, Debug)]
-pub struct Share {
+pub(super) struct Share {
     key: String,
     minor: u64,
     max_minor: u64,
@@ -34,7 +34,7 @@ pub struct Share {
 
 impl Share {
     /// Returns `None` if the request moves no money, or the actor has no limit.
-    pub async fn of(
+    pub(super) async fn of(
         app: &Service,
         actor: Actor<'_>,
         path: &str,
@@ -77,7 +77,7 @@ impl Share {
     }
 
     /// Adds the share to its total. Returns false instead if that would exceed the limit.
-    pub async fn reserve(&self, app: &Service) -> Result<bool, Problem> {
+    pub(super) async fn reserve(&self, app: &Service) -> Result<bool, Problem> {
         let (share, old) =
             (self.clone(), app.state.config.zone.day(app.clock.now().saturating_sub(7 * 86_400)));
         app.with_db(move |db| {
@@ -88,7 +88,7 @@ impl Share {
     }
 
     /// Takes back the share of a request that was refused.
-    pub async fn release(self, app: &Service) -> Result<(), Problem> {
+    pub(super) async fn release(self, app: &Service) -> Result<(), Problem> {
         app.with_db(move |db| self.update(db, |total| total.checked_sub(self.minor)).map(drop))
             .await
     }
@@ -108,7 +108,7 @@ impl Share {
     }
 
     /// Returns the error for an API key that is over its limit.
-    pub fn refusal(&self) -> Problem {
+    pub(super) fn refusal(&self) -> Problem {
         let max = show(self.max_minor, self.currency);
         let detail = format!(
             "this API key may move {max} a day, and this would exceed it. This attempt posted nothing, but an earlier one may have: repeat it unchanged tomorrow, or have the operator raise `api_key_day_max`"

@@ -10,6 +10,7 @@ use crate::customers::invitations::default_currency;
 use hundi_gateway_payments::accounts::receipts;
 use hundi_gateway_service::Service;
 use hundi_gateway_service::audit_log::subject;
+use hundi_gateway_service::command::Command;
 use hundi_gateway_service::error::Problem;
 use hundi_gateway_service::rbac::{Principal, approval_threshold, approval_threshold_minor};
 use hundi_gateway_storage::db::change_requests::{self, ChangeRequest, ChangeRequestFilter};
@@ -61,6 +62,24 @@ pub(crate) async fn approval_reason(
     } else {
         None
     })
+}
+
+/// Returns whether a change needs a second person for what it does, whatever its amount and its
+/// maker's role.
+pub(super) async fn needs_second_person(
+    app: &Service,
+    principal: &Principal,
+    command: &Command,
+    (at, body): (&str, &Value),
+) -> Result<bool, Problem> {
+    if command.requires_approval
+        || grants_high_value_access(app, (command.grants_access)(at, body)).await?
+    {
+        return Ok(true);
+    }
+    let Some(judge) = command.approval_policy else { return Ok(false) };
+    let reason = judge(app, principal, at, body).await?;
+    Ok(matches!(reason, Some(ApprovalReason::Access | ApprovalReason::Always)))
 }
 
 /// Returns the largest amount in a request body, in minor units.

@@ -50,19 +50,27 @@ async fn cipher(app: &Service, salt: [u8; 16]) -> Result<Option<ChaCha20Poly1305
     .await
 }
 
-/// Stores an approver's decision for the request's submitter to read. Links that set a staff
-/// password are left out: the submitter could take over that login and approve their own changes.
+/// Returns the field of a request's secret that its submitter gets. Of a link that sets a staff
+/// password, that is only the code: the approver has the rest.
+fn secret_field(path: &str) -> &'static str {
+    if path.starts_with("/v1/staff") { "link_code" } else { "url" }
+}
+
+/// Stores an approver's decision for the request's submitter to read, and removes from the
+/// approver's `response` what only the submitter may see.
 pub(crate) async fn record(
     app: &Service,
     request: [u8; 16],
-    response: &ChangeRequestResponse,
+    response: &mut ChangeRequestResponse,
 ) -> Result<(), Problem> {
     let (salt, mut link) = (random()?, None);
-    let url = response.answer.as_ref().and_then(|answer| answer["url"].as_str());
-    if let Some(url) = url.filter(|_| !response.path.starts_with("/v1/staff")) {
-        link = cipher(app, salt)
-            .await?
-            .and_then(|it| it.encrypt(&Nonce::default(), url.as_bytes()).ok());
+    if let Some(Value::Object(answer)) = &mut response.answer {
+        if let Some(Value::String(secret)) = answer.get(secret_field(&response.path)) {
+            link = cipher(app, salt)
+                .await?
+                .and_then(|it| it.encrypt(&Nonce::default(), secret.as_bytes()).ok());
+        }
+        answer.remove("link_code");
     }
     let (index_key, unseen) =
         (maker_index_key(&response.by), UnseenOutcome { deed: request, salt, link });
@@ -100,7 +108,8 @@ pub(crate) async fn with_unseen_outcome(
         let url = cipher(app, unseen.salt)
             .await?
             .and_then(|it| it.decrypt(&Nonce::default(), &*link).ok());
-        answer.extend(url.map(|url| ("url".to_owned(), String::from_utf8_lossy(&url).into())));
+        let field = secret_field(&response.path).to_owned();
+        answer.extend(url.map(|url| (field, String::from_utf8_lossy(&url).into())));
     }
     Ok(ChangeRequestResponse { unseen: true, ..response })
 }

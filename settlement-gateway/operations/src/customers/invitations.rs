@@ -8,12 +8,14 @@ use futures::FutureExt;
 use hundi_gateway_payments::accounts::manage;
 use hundi_gateway_payments::offline::limits;
 use hundi_gateway_service::access::MANAGE_FUNDS;
+use hundi_gateway_service::auth::issuers;
 use hundi_gateway_service::command::{Call, Command, change, find};
 use hundi_gateway_service::error::Problem;
 use hundi_gateway_service::paging::{self, cut_or_not_found};
 use hundi_gateway_service::posting::instruction::Instruction;
 use hundi_gateway_service::{Service, amount, validate};
 use hundi_gateway_storage::db::created::{self, Subject};
+use hundi_gateway_storage::db::issued::Issued;
 use hundi_gateway_storage::db::{
     Database, INVITATION_SECONDS, Invitation, InvitationId, currency_bounds, invitations, risk,
 };
@@ -115,7 +117,7 @@ pub(super) fn new_link(base: &str) -> Result<(InvitationId, String), Problem> {
     Ok((InvitationId::of(&secret), format!("{base}/#join={}", BASE32_NOPAD.encode(&secret))))
 }
 
-async fn invite(Call { app, .. }: Call, body: Invite) -> Result<InvitationLink, Problem> {
+async fn invite(Call { app, by, .. }: Call, body: Invite) -> Result<InvitationLink, Problem> {
     let (id, url) = new_link(link_base(&app)?)?;
     let account = match &body.account {
         Some(account) => Some(manage::find_open(&app, account).await?),
@@ -167,6 +169,7 @@ async fn invite(Call { app, .. }: Call, body: Invite) -> Result<InvitationLink, 
         db.invite(&invitation)
     });
     saved.await?;
+    issuers::record(&app, &by, Issued::Invitation(id.0), now + INVITATION_SECONDS).await?;
     Ok(shown)
 }
 
@@ -261,7 +264,7 @@ async fn confirmation_policy(
 
 /// Confirms an invitation by the six-digit code on the invitee's phone, then posts its initial
 /// deposit and sets the phone's offline spending limit. Idempotent.
-async fn confirm(Call { app, .. }: Call, body: Confirm) -> Result<InvitationResponse, Problem> {
+async fn confirm(Call { app, by, .. }: Call, body: Confirm) -> Result<InvitationResponse, Problem> {
     let typed = plain_digits(&body.digits);
     let stored = app.with_db(move |db| invitations::with_digits(db, &typed)).await?;
     let (waiting, done): (Vec<_>, Vec<_>) = stored.iter().partition(|it| it.confirmed.is_none());
@@ -290,6 +293,10 @@ async fn confirm(Call { app, .. }: Call, body: Confirm) -> Result<InvitationResp
         return Err(Problem::conflict(detail));
     }
     let customer = invitation.customer();
+    // The phone may have joined since the approval policy looked for it.
+    if by.acts_alone() && app.with_db(move |db| reaches_savings(db, customer)).await? {
+        return Err(Problem::forbidden("a phone that reaches savings needs a second person"));
+    }
     if !invitation.fund.is_zero() {
         let operation = Operation {
             kind: OperationKind::Fund(customer),

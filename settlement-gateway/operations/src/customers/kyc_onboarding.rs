@@ -7,17 +7,20 @@ use super::details;
 use hundi_gateway_commerce::vouchers::cover;
 use hundi_gateway_payments::accounts::manage::find_open;
 use hundi_gateway_payments::offline::liability;
-use hundi_gateway_payments::policy::changes::suspend_delegations;
+use hundi_gateway_payments::policy::changes::stop_shared_access;
 use hundi_gateway_service::access::MANAGE_FUNDS;
 use hundi_gateway_service::account_ref;
+use hundi_gateway_service::auth::issuers;
 use hundi_gateway_service::auth::staff_login::{LINK_SECONDS, revoke_links};
 use hundi_gateway_service::command::{Call, Command, act, change, find as search};
 use hundi_gateway_service::error::Problem;
 use hundi_gateway_service::paging::cut_or_not_found;
+use hundi_gateway_service::rbac::Principal;
 use hundi_gateway_service::safety::recovery_records::{self, Access, Fact};
 use hundi_gateway_service::{Service, parse, random, secret, validate};
 use hundi_gateway_storage::db::created;
 use hundi_gateway_storage::db::holders::{self, Holder, Phone, State as HolderState};
+use hundi_gateway_storage::db::issued::Issued;
 use hundi_gateway_storage::db::{
     Database, collections, customer_details, guardians, if_migrated, logins, revocations,
 };
@@ -161,7 +164,7 @@ pub(crate) async fn find(app: &Service, id: &str) -> Result<Holder, Problem> {
 }
 
 /// Creates a login for an account's holder, or attaches the account to their existing login.
-async fn add(Call { app, .. }: Call, body: AddHolder) -> Result<HolderLink, Problem> {
+async fn add(Call { app, by, .. }: Call, body: AddHolder) -> Result<HolderLink, Problem> {
     let (customer, row) = find_open(&app, &body.account).await?;
     let invalid_contact = || {
         let example = Phone::example(app.state.config.phone_country);
@@ -252,7 +255,7 @@ async fn add(Call { app, .. }: Call, body: AddHolder) -> Result<HolderLink, Prob
             ends: None,
         });
     }
-    issue_password_link(&app, added).await
+    issue_password_link(&app, &by, added).await
 }
 
 /// Detaches an account from a login, which can then no longer pay from it.
@@ -279,7 +282,7 @@ async fn release(Call { app, at: id, .. }: Call, body: Release) -> Result<Holder
 }
 
 /// Approves an application: opens the account and issues a link for setting a password.
-async fn approve(Call { app, at: id, .. }: Call, body: Tier) -> Result<HolderLink, Problem> {
+async fn approve(Call { app, by, at: id, .. }: Call, body: Tier) -> Result<HolderLink, Problem> {
     let (holder, tier) = (find(&app, &id).await?, validate_tier(body.tier)?);
     let key = holder.key();
     let has_login = app.with_db_at(move |db, now| logins::is_invited(db, &key, now));
@@ -316,7 +319,7 @@ async fn approve(Call { app, at: id, .. }: Call, body: Tier) -> Result<HolderLin
         let (id, bank) = (customer.to_string(), app.state.bank_name.clone());
         return Ok(HolderLink { holder: id.clone(), account: id, bank, url: None, ends: None });
     }
-    issue_password_link(&app, holder).await
+    issue_password_link(&app, &by, holder).await
 }
 
 /// Declines an application and deletes it.
@@ -338,12 +341,12 @@ async fn decline(Call { app, at: id, .. }: Call) -> Result<Holders, Problem> {
 }
 
 /// Issues a password reset link for an active login.
-async fn link(Call { app, at: id, .. }: Call) -> Result<HolderLink, Problem> {
+async fn link(Call { app, by, at: id, .. }: Call) -> Result<HolderLink, Problem> {
     let holder = find(&app, &id).await?;
     if holder.state != HolderState::Active {
         return Err(Problem::conflict(format!("{} has no active login", holder.name)));
     }
-    issue_password_link(&app, holder).await
+    issue_password_link(&app, &by, holder).await
 }
 
 /// Sets a customer's KYC tier.
@@ -361,7 +364,7 @@ async fn revoke(Call { app, at: id, .. }: Call) -> Result<HolderResponse, Proble
     // spendable again when the customer gets a new login.
     for account in app.with_db(move |db| holders::accounts_of(db, &holder.id)).await? {
         cover::revoke_tokens(&app, account).await?;
-        suspend_delegations(&app, account).await?;
+        stop_shared_access(&app, account).await?;
     }
     let login = holder.clone();
     let ended = app.with_db_at(move |db, now| {
@@ -427,7 +430,11 @@ pub(crate) fn unlink_all_records(
     Ok(links.flat_map(|link| unlink_records(&link, at)).collect())
 }
 
-async fn issue_password_link(app: &Service, holder: Holder) -> Result<HolderLink, Problem> {
+async fn issue_password_link(
+    app: &Service,
+    by: &Principal,
+    holder: Holder,
+) -> Result<HolderLink, Problem> {
     let url = app.public_url.clone().ok_or_else(|| {
         Problem::conflict("customers cannot reach this gateway: start it with --public IP:PORT")
     })?;
@@ -439,6 +446,7 @@ async fn issue_password_link(app: &Service, holder: Holder) -> Result<HolderLink
         holders::accounts_of(db, &holder.id)
     });
     let account = given.await?.first().map(CustomerId::to_string).unwrap_or_default();
+    issuers::record(app, by, Issued::Link(*hash.as_bytes()), ends).await?;
     let holder = CustomerId(holder.id).to_string();
     let url = Some(format!("{url}/counter#set={secret}"));
     Ok(HolderLink { holder, account, bank: app.state.bank_name.clone(), url, ends: Some(ends) })

@@ -6,6 +6,7 @@ use data_encoding::BASE64;
 use hundi_gateway_payments::accounts::manage;
 use hundi_gateway_payments::payments::pay::owns_account;
 use hundi_gateway_service::auth::api_keys::{caller_key, forbid_staff};
+use hundi_gateway_service::auth::issuers::Issuer;
 use hundi_gateway_service::command::{
     Call, Caller, Command, NoParams, act, change, find_page, read,
 };
@@ -111,13 +112,17 @@ async fn add<By: Caller>(
         failing: None,
         secret: Some(format!("whsec_{}", BASE64.encode(&[random()?, random()?].concat()))),
     };
-    let api_key = by.customer().and_then(|me| Some(me.api_key.as_ref()?.0.id.clone()));
+    let api_key = by.api_key_id().map(str::to_owned);
     let new = StoredWebhook { hook, who, api_key: api_key.clone(), replays: 0, lease: None };
     let stored = app.with_db(move |db| integrations::add_webhook(db, id.0, new, WEBHOOKS_MAX));
     let mut stored = stored.await?.ok_or_else(|| {
         Problem::conflict(format!("you have {WEBHOOKS_MAX} webhooks: remove one first"))
             .with_code(ErrorCode::ManyWebhooks)
     })?;
+    if let Some(key) = &api_key {
+        let issuer = Issuer::ApiKey { id: parse(key, "key")?, owner: caller_key(&by) };
+        issuer.check_not_revoked(&app).await?;
+    }
     // A leaked API key must not reveal the secret of a webhook that it did not create.
     let secret =
         stored.hook.secret.take().filter(|_| api_key.is_none() || api_key == stored.api_key);

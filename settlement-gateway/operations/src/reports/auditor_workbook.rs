@@ -206,14 +206,18 @@ async fn tills_table(app: &Service, days: DateRange) -> Result<Table, Problem> {
     let mut rows = Vec::new();
     for till in tills::closed_in_period(app, days).await?.into_iter().rev() {
         let Some(count) = till.count else { continue };
-        let [float, cash_in, cash_out, counted] =
-            [till.float_minor, till.in_minor, till.out_minor, count.counted_minor]
-                .map(u64::cast_signed);
+        let [float, cash_in, cash_out, counted] = [
+            till.float_minor,
+            till.in_minor.unwrap_or(0),
+            till.out_minor.unwrap_or(0),
+            count.counted_minor,
+        ]
+        .map(u64::cast_signed);
         let sums = [
             float,
             cash_in,
             cash_out,
-            till.expected_minor,
+            till.expected_minor.unwrap_or(0),
             counted,
             count.difference_minor,
             count.explained.iter().map(|it| it.change_minor).sum(),

@@ -3,6 +3,8 @@
 //!
 //! The books track customer balances, not banknotes. Tills and their cash differences are therefore
 //! stored in the customer database, and merged into the journal report and the trial balance.
+//!
+//! Counts are blind: a teller learns a till's totals only once they have recorded what they counted.
 
 use super::receipts;
 use super::trial_balance::saturating_i64;
@@ -19,18 +21,20 @@ use hundi_gateway_storage::db::change_requests::{self, ChangeRequestFilter};
 use hundi_gateway_storage::db::{staff, tills};
 use hundi_gateway_types::base::error_code::ErrorCode;
 use hundi_gateway_types::dto::cash::{
-    BlindCount, CloseTill, Count, NewBlindCount, OpenTill, Till, TillReport, TillSheet, Tills,
+    BlindCount, Cash, CloseTill, Count, NewBlindCount, OpenTill, Till, TillReport, Tills,
 };
 use hundi_gateway_types::dto::change_requests::{ApprovalReason, State};
 use hundi_gateway_types::dto::integrations::ApiScope::Read;
-use hundi_gateway_types::dto::staff::Role::{Reviewer, Teller};
-use hundi_journal::account::CustomerId;
+use hundi_gateway_types::dto::staff::Role::{self, Reviewer, Support, Teller};
+use hundi_journal::account::{Account, CustomerId};
 use hundi_journal::input::{Operation, OperationKind};
 use hundi_service::money::parse_currency;
 use serde::Deserialize;
 use serde_json::Value;
 use std::cmp::Reverse;
 use utoipa::IntoParams;
+
+const CLOSE_PATH: &str = "/v1/tills/{id}/close";
 
 pub fn commands() -> Vec<Command> {
     vec![
@@ -40,7 +44,7 @@ pub fn commands() -> Vec<Command> {
         change(Teller, "/v1/tills/{id}/count", "Record a blind count of a till", count_blind)
             .scopes(MANAGE_FUNDS)
             .without_change_request(),
-        change(Teller, "/v1/tills/{id}/close", "Close a till and record any difference", close)
+        change(Teller, CLOSE_PATH, "Close a till and record any difference", close)
             .scopes(MANAGE_FUNDS)
             .with_approval_policy(|app, principal, at, body| {
                 approval_policy(app, principal, at, body).boxed()
@@ -52,22 +56,109 @@ fn parse_till_id(till: &Till) -> Result<[u8; 16], Problem> {
     Ok(parse::<CustomerId>(&till.till, "till")?.0)
 }
 
+/// A till with its cash transactions and blind counts.
+struct Sheet {
+    till: Till,
+    cash: Vec<Cash>,
+    blind_counts: Vec<BlindCount>,
+}
+
+impl Sheet {
+    fn expected_minor(&self) -> i64 {
+        self.till.expected_minor.unwrap_or_default()
+    }
+
+    fn difference_minor(&self, counted_minor: u64) -> i64 {
+        saturating_i64(i128::from(counted_minor) - i128::from(self.expected_minor()))
+    }
+
+    /// Whether `viewer` must not know the expected cash, because the teller has not counted since the
+    /// last transaction. Reviewers and auditors may know that of a colleague's till.
+    fn is_blind_for(&self, viewer: &Principal) -> bool {
+        let Till { teller, count, .. } = &self.till;
+        let is_current =
+            |it: &BlindCount| it.by == *teller && it.transactions == self.cash.len() as u64;
+        (teller == viewer.login() || matches!(viewer.role(), Support | Teller))
+            && count.is_none()
+            && !self.blind_counts.iter().any(is_current)
+    }
+
+    /// Returns what `viewer` may see. A colleague's count would give away the expected cash too.
+    fn shown_to(mut self, viewer: &Principal) -> TillReport {
+        if self.is_blind_for(viewer) {
+            self.till = Till { in_minor: None, out_minor: None, expected_minor: None, ..self.till };
+            self.blind_counts.retain(|it| it.by == self.till.teller);
+        }
+        TillReport { till: self.till, cash: self.cash, blind_counts: self.blind_counts }
+    }
+
+    /// Whether closing with this count needs approval if the maker has `role`.
+    fn differs_too_much(
+        &self,
+        app: &Service,
+        role: Role,
+        counted_minor: u64,
+    ) -> Result<bool, Problem> {
+        let currency = parse_currency(&self.till.currency).map_err(Problem::conflict)?;
+        let threshold = rbac::approval_threshold_minor(app, role, currency);
+        Ok(self.difference_minor(counted_minor).unsigned_abs() > threshold)
+    }
+
+    async fn record_count(
+        &self,
+        app: &Service,
+        by: &Principal,
+        counted_minor: u64,
+    ) -> Result<BlindCount, Problem> {
+        let id = parse_till_id(&self.till)?;
+        let count = BlindCount {
+            at: app.clock.now(),
+            by: by.login().to_owned(),
+            transactions: self.cash.len() as u64,
+            counted_minor,
+            difference_minor: self.difference_minor(counted_minor),
+        };
+        app.with_db(move |db| tills::add_blind_count(db, id, count)).await
+    }
+}
+
 /// Loads a till's cash transactions. An open till's totals are recomputed; a closed till keeps the
 /// totals from its closing count.
-async fn load_sheet(app: &Service, mut till: Till) -> Result<TillSheet, Problem> {
+async fn load_sheet(app: &Service, mut till: Till) -> Result<Sheet, Problem> {
     let of = parse_till_id(&till)?;
-    let references = app.with_db(move |db| tills::cash_references(db, &of)).await?;
+    let stored = app
+        .with_db(move |db| Ok((tills::cash_references(db, &of)?, tills::blind_counts(db, &of)?)));
+    let (references, blind_counts) = stored.await?;
     let mut cash = receipts::find_all(app, references).await?;
     cash.sort_by_key(|it| it.at);
     if till.count.is_none() {
-        let sum =
-            |is_in| cash.iter().filter(|it| it.is_in == is_in).map(|it| it.amount_minor).sum();
-        (till.in_minor, till.out_minor) = (sum(true), sum(false));
-        till.expected_minor = saturating_i64(
-            i128::from(till.float_minor + till.in_minor) - i128::from(till.out_minor),
-        );
+        let [cash_in, cash_out]: [u64; 2] = [true, false].map(|is_in| {
+            cash.iter().filter(|it| it.is_in == is_in).map(|it| it.amount_minor).sum()
+        });
+        let expected = i128::from(till.float_minor + cash_in) - i128::from(cash_out);
+        (till.in_minor, till.out_minor) = (Some(cash_in), Some(cash_out));
+        till.expected_minor = Some(saturating_i64(expected));
     }
-    Ok(TillSheet { till, cash })
+    Ok(Sheet { till, cash, blind_counts })
+}
+
+/// Removes the figures from a colleague's request to close a till that `viewer` has to count blind.
+pub async fn conceal_in_request(
+    app: &Service,
+    viewer: &Principal,
+    path: &str,
+    body: &mut Value,
+) -> Result<(), Problem> {
+    let Some(id) = hundi_service::routes::named(CLOSE_PATH, path) else { return Ok(()) };
+    let till = match find_till(app, id).await {
+        Err(problem) if problem.is_server_error() => return Err(problem),
+        Ok(till) if till.count.is_none() => till,
+        _ => return Ok(()),
+    };
+    if load_sheet(app, till).await?.is_blind_for(viewer) {
+        *body = Value::Object(serde_json::Map::new());
+    }
+    Ok(())
 }
 
 async fn find_till(app: &Service, id: &str) -> Result<Till, Problem> {
@@ -88,7 +179,7 @@ struct TillFilter {
 }
 
 async fn list(
-    Call { app, .. }: Call,
+    Call { app, by: viewer, .. }: Call,
     TillFilter { days, by }: TillFilter,
     page: Page,
 ) -> Result<Paged<Tills>, Problem> {
@@ -116,7 +207,10 @@ async fn list(
     };
     let mut tills = Vec::new();
     for till in found {
-        tills.push(if till.count.is_some() { till } else { load_sheet(&app, till).await?.till });
+        tills.push(match till.count {
+            Some(_) => till,
+            None => load_sheet(&app, till).await?.shown_to(&viewer).till,
+        });
     }
     Ok(paged(Tills { tills }, next))
 }
@@ -140,14 +234,8 @@ pub fn differences(till: &Till) -> Vec<(u64, &str, i64)> {
     [(count.at, count.deed.as_str(), count.difference_minor)].into_iter().chain(explained).collect()
 }
 
-async fn show_one(Call { app, at: id, .. }: Call) -> Result<TillReport, Problem> {
-    let sheet = load_sheet(&app, find_till(&app, &id).await?).await?;
-    let id = parse_till_id(&sheet.till)?;
-    Ok(TillReport {
-        till: sheet.till,
-        cash: sheet.cash,
-        blind_counts: app.with_db(move |db| tills::blind_counts(db, &id)).await?,
-    })
+async fn show_one(Call { app, by, at: id, .. }: Call) -> Result<TillReport, Problem> {
+    Ok(load_sheet(&app, find_till(&app, &id).await?).await?.shown_to(&by))
 }
 
 /// Records a teller's blind cash count (made without seeing the expected total) and returns the
@@ -156,7 +244,8 @@ async fn count_blind(
     Call { app, by, at: id, .. }: Call,
     body: NewBlindCount,
 ) -> Result<BlindCount, Problem> {
-    let TillSheet { till, cash } = load_sheet(&app, find_till(&app, &id).await?).await?;
+    let sheet = load_sheet(&app, find_till(&app, &id).await?).await?;
+    let till = &sheet.till;
     if till.teller != by.login() && by.role() < Reviewer {
         return Err(Problem::forbidden("this is a colleague's till: ask a reviewer to count it")
             .with_code(ErrorCode::Role));
@@ -164,18 +253,8 @@ async fn count_blind(
     if till.count.is_some() {
         return Err(Problem::conflict("this till is already closed"));
     }
-    check_no_pending_cash(&app, &till).await?;
-    let (id, counted_minor) = (parse_till_id(&till)?, amount(body.counted_minor)?.minor());
-    let count = BlindCount {
-        at: app.clock.now(),
-        by: by.login().to_owned(),
-        transactions: cash.len() as u64,
-        counted_minor,
-        difference_minor: saturating_i64(
-            i128::from(counted_minor) - i128::from(till.expected_minor),
-        ),
-    };
-    app.with_db(move |db| tills::add_blind_count(db, id, count)).await
+    check_no_pending_cash(&app, till).await?;
+    sheet.record_count(&app, &by, amount(body.counted_minor)?.minor()).await
 }
 
 async fn open(call: Call, body: OpenTill) -> Result<Till, Problem> {
@@ -190,9 +269,9 @@ async fn open(call: Call, body: OpenTill) -> Result<Till, Problem> {
         currency: parse_currency(&body.currency).map_err(Problem::input)?.code(),
         opened: app.clock.now(),
         float_minor,
-        in_minor: 0,
-        out_minor: 0,
-        expected_minor: saturating_i64(float_minor.into()),
+        in_minor: Some(0),
+        out_minor: Some(0),
+        expected_minor: Some(saturating_i64(float_minor.into())),
         count: None,
     };
     let opened = app.with_db(move |db| match tills::find(db, &new.till)? {
@@ -201,7 +280,8 @@ async fn open(call: Call, body: OpenTill) -> Result<Till, Problem> {
     });
     let opened = opened.await?;
     let other = || Problem::conflict("your till is already open: count and close it first");
-    record(&app, (opened.till == id).then_some(opened).ok_or_else(other)?).await
+    let till = record(&app, (opened.till == id).then_some(opened).ok_or_else(other)?).await?;
+    Ok(load_sheet(&app, till).await?.shown_to(&by).till)
 }
 
 /// Copies a till's opening or closing to the journal, so that it survives a database restore. Call
@@ -214,37 +294,53 @@ async fn record(app: &Service, till: Till) -> Result<Till, Problem> {
 
 /// Returns why closing a till needs a second person's approval, if it does: the caller ranks below
 /// reviewer and the till is someone else's, or counted and expected cash differ by more than their
-/// role's approval threshold.
+/// role's approval threshold. Before the blind count, the answer must not depend on the expected
+/// cash: [`close`] then records the count, and refuses a large difference.
 async fn approval_policy(
     app: &Service,
     principal: &Principal,
     id: &str,
     body: &Value,
 ) -> Result<Option<ApprovalReason>, Problem> {
-    let till = load_sheet(app, find_till(app, id).await?).await?.till;
-    if till.teller != principal.login() && principal.role() < Reviewer {
+    let sheet = load_sheet(app, find_till(app, id).await?).await?;
+    if sheet.till.teller != principal.login() && principal.role() < Reviewer {
         return Ok(Some(ApprovalReason::Role));
     }
-    let difference =
-        body["counted_minor"].as_i64().map_or(0, |counted| counted.abs_diff(till.expected_minor));
-    let currency = parse_currency(&till.currency).map_err(Problem::conflict)?;
-    Ok((difference > rbac::approval_threshold_minor(app, principal.role(), currency))
-        .then_some(ApprovalReason::Sum))
+    let counted = body["counted_minor"].as_u64().filter(|_| !sheet.is_blind_for(principal));
+    let Some(counted) = counted else { return Ok(None) };
+    Ok(sheet.differs_too_much(app, principal.role(), counted)?.then_some(ApprovalReason::Sum))
+}
+
+/// Returns the role of a member of staff who acts without a checker.
+async fn role_if_alone(app: &Service, by: &Principal) -> Result<Option<Role>, Problem> {
+    if !by.acts_alone() {
+        return Ok(None);
+    }
+    let maker = by.login().to_owned();
+    Ok(app.with_db(move |db| staff::find(db, &maker)).await?.map(|it| it.role))
 }
 
 async fn close(call: Call, body: CloseTill) -> Result<Till, Problem> {
     let (request, Call { app, by, at: id, .. }) = (call.reference_or(None)?.to_string(), call);
-    let till = load_sheet(&app, find_till(&app, &id).await?).await?.till;
-    if till.count.is_none() {
-        check_no_pending_cash(&app, &till).await?;
-        if body.expected_minor.is_some_and(|expected| expected != till.expected_minor) {
+    let sheet = load_sheet(&app, find_till(&app, &id).await?).await?;
+    if sheet.till.count.is_none() {
+        check_no_pending_cash(&app, &sheet.till).await?;
+        let counted_minor = amount(body.counted_minor)?.minor();
+        // The checks below tell the teller something about the expected cash.
+        if sheet.is_blind_for(&by) {
+            sheet.record_count(&app, &by, counted_minor).await?;
+        }
+        if body.expected_minor.is_some_and(|expected| expected != sheet.expected_minor()) {
             return Err(Problem::conflict(
                 "the till's expected balance has changed since the count: count it again",
             ));
         }
-        let counted_minor = amount(body.counted_minor)?.minor();
-        let difference_minor =
-            saturating_i64(i128::from(counted_minor) - i128::from(till.expected_minor));
+        if let Some(role) = role_if_alone(&app, &by).await?
+            && sheet.differs_too_much(&app, role, counted_minor)?
+        {
+            return Err(Problem::conflict("this difference needs approval: submit it again"));
+        }
+        let difference_minor = sheet.difference_minor(counted_minor);
         let count = Count {
             at: app.clock.now(),
             by: by.login().to_owned(),
@@ -253,7 +349,7 @@ async fn close(call: Call, body: CloseTill) -> Result<Till, Problem> {
             difference_minor,
             explained: Vec::new(),
         };
-        let closed = Till { count: Some(count), ..till };
+        let closed = Till { count: Some(count), ..sheet.till };
         app.with_db(move |db| tills::close(db, &closed)).await?;
     }
     let closed = record(&app, find_till(&app, &id).await?).await?;
@@ -313,8 +409,14 @@ pub async fn assign_to_till(
         }
         (None, _) => return Ok(()),
     };
-    if matches!(cash.kind, OperationKind::Withdraw(_)) {
-        check_sufficient_cash(app, till.clone(), cash.amount.minor()).await?;
+    if let OperationKind::Withdraw(account) = cash.kind {
+        // A withdrawal that the account cannot cover fails anyway. Comparing it with the till would
+        // let a teller try amounts until the answer changes.
+        let account = Account::Customer(account);
+        let balance = app.bank.ask(move |bank| bank.books().balance(account, currency)).await?;
+        if balance >= i128::from(cash.amount.minor()) {
+            check_sufficient_cash(app, till.clone(), cash.amount.minor()).await?;
+        }
     }
     recovery_records::record(
         app,
@@ -329,7 +431,7 @@ pub(crate) async fn check_sufficient_cash(
     till: Till,
     minor: u64,
 ) -> Result<(), Problem> {
-    let cash_minor = u64::try_from(load_sheet(app, till).await?.till.expected_minor).unwrap_or(0);
+    let cash_minor = u64::try_from(load_sheet(app, till).await?.expected_minor()).unwrap_or(0);
     if minor <= cash_minor {
         return Ok(());
     }

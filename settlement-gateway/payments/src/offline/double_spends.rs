@@ -6,7 +6,6 @@
 use super::settlement_status::party_name;
 use data_encoding::HEXLOWER;
 use hundi_gateway_runtime::bank::handle::AskBankError;
-use hundi_gateway_service::access::MANAGE_FUNDS;
 use hundi_gateway_service::command::{Call, Command, change, find, read};
 use hundi_gateway_service::error::Problem;
 use hundi_gateway_service::paging::{Page, cut_or_not_found};
@@ -37,7 +36,6 @@ pub fn commands() -> Vec<Command> {
             .scopes(&[Read]),
         read("/v1/cases/{id}", "Get a double-spend case with its payees", show).scopes(&[Read]),
         change(Reviewer, "/v1/cases/{id}/close", "Close a case, and charge the payer", close)
-            .scopes(MANAGE_FUNDS)
             .requires_approval(),
     ]
 }

@@ -7,7 +7,7 @@
 use crate::accounts::trial_balance::available_balance;
 use crate::accounts::{debts, manage};
 use crate::offline::{integrity, liability, limits, renewal, supervised};
-use crate::policy::changes::{suspend_compromised, suspend_delegations};
+use crate::policy::changes::{stop_shared_access, suspend_compromised};
 use crate::risk::auto_limits;
 use blake3::Hash;
 use hundi_gateway_service::access::MANAGE_FUNDS;
@@ -301,7 +301,7 @@ async fn revoke_access(app: &Service, author: PublicKey, but: Option<Hash>) -> R
     if let Some(owner) =
         app.bank.ask(move |bank| Some(bank.authors().get(&author)?.customer)).await?
     {
-        suspend_delegations(app, owner).await?;
+        stop_shared_access(app, owner).await?;
     }
     app.with_db_at(move |db, now| if_migrated(devices::stop(db, &author, now))).await
 }

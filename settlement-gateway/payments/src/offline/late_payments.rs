@@ -5,7 +5,6 @@ use super::double_spends::name_of;
 use crate::accounts::debts::outstanding_minor;
 use crate::dto::debts::{DECIDED_MAX, DecideDebts, PaymentDebt, PaymentDebts};
 use crate::view::offline::purchase;
-use hundi_gateway_service::access::MANAGE_FUNDS;
 use hundi_gateway_service::command::{Call, Command, change, find_page, read};
 use hundi_gateway_service::error::Problem;
 use hundi_gateway_service::paging::{Page, bad_cursor};
@@ -35,13 +34,11 @@ const SCANNED_MAX: u64 = 500_000;
 pub fn commands() -> Vec<Command> {
     let decides = |path, summary, decision| {
         change(Reviewer, path, summary, move |call, body| decide(call, body, decision))
-            .scopes(MANAGE_FUNDS)
             .audited()
             .requires_approval()
     };
     let resolves = |path, summary, resolution| {
         change(Reviewer, path, summary, move |call, body| resolve(call, body, resolution))
-            .scopes(MANAGE_FUNDS)
             .audited()
             .requires_approval()
     };

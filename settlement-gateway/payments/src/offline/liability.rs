@@ -2,7 +2,6 @@
 //! owner's other accounts.
 
 use crate::dto::covers::{CaseLiability, LimitBlock};
-use hundi_gateway_service::access::MANAGE_FUNDS;
 use hundi_gateway_service::command::{Call, Command, act, read};
 use hundi_gateway_service::error::Problem;
 use hundi_gateway_service::{Service, account_ref, parse_author};
@@ -17,10 +16,7 @@ use hundi_ledger::id::{AuthorId, PublicKey};
 
 pub fn commands() -> Vec<Command> {
     let finds = |path, summary, action: fn(PublicKey) -> Action| {
-        act(Reviewer, path, summary, move |call| record(call, action))
-            .scopes(MANAGE_FUNDS)
-            .audited()
-            .requires_approval()
+        act(Reviewer, path, summary, move |call| record(call, action)).audited().requires_approval()
     };
     vec![
         read("/v1/cases/{id}/liability", "Get what a double spender owes", show).scopes(&[Read]),

@@ -5,6 +5,7 @@ use hundi_gateway_service::Service;
 use hundi_gateway_service::error::Problem;
 use hundi_gateway_service::safety::projection;
 use hundi_gateway_service::safety::recovery_records::{self, Fact};
+use hundi_gateway_storage::db::consents;
 use hundi_gateway_storage::db::feed::Notice;
 use hundi_gateway_storage::db::mandate_log::{Change, Entry, Spend};
 use hundi_gateway_storage::db::mandates::{self, Kind, Mandate, derive_id};
@@ -96,16 +97,22 @@ pub(crate) async fn publish(
     Ok(())
 }
 
-/// Suspends the delegations (permissions for others to pay from the account) and invitations of a
-/// customer whose phone or login is compromised. A thief could otherwise appoint an accomplice, who
-/// would keep paying after the phone is blocked.
-pub async fn suspend_delegations(app: &Service, account: CustomerId) -> Result<(), Problem> {
-    let all =
-        app.with_db(move |db| mandates::of_accounts(db, &mandates::person_accounts(db, &account)?));
-    for mandate in all.await? {
+/// Suspends the delegations of a customer whose phone or login is compromised, and withdraws their
+/// consents to share statements. A thief could otherwise appoint an accomplice, who would keep
+/// paying or reading after the phone is blocked.
+pub async fn stop_shared_access(app: &Service, account: CustomerId) -> Result<(), Problem> {
+    let shared = app.with_db(move |db| {
+        let own = mandates::person_accounts(db, &account)?;
+        let mut given = consents::involving(db, &own)?;
+        given.retain(|it| it.granted_at.is_some() && own.contains(&CustomerId(it.owner)));
+        Ok((mandates::of_accounts(db, &own)?, given))
+    });
+    let (mandates, given) = shared.await?;
+    for mandate in mandates {
         suspend_compromised(app, &mandate).await?;
     }
-    Ok(())
+    let ended = given.iter().map(|it| Fact::ConsentEnded { id: it.id }).collect();
+    recovery_records::record_all(app, ended).await
 }
 
 /// Suspends one delegation after a device or login is compromised, until the account owner resumes

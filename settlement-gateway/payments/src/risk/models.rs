@@ -9,7 +9,6 @@ use hundi_gateway_service::command::{Call, Command, NoParams, change, file, read
 use hundi_gateway_service::error::Problem;
 use hundi_gateway_service::{Service, blocking, parse};
 use hundi_gateway_storage::db::risk;
-use hundi_gateway_types::base::error_code::ErrorCode;
 use hundi_gateway_types::dto::integrations::ApiScope::Read;
 use hundi_gateway_types::dto::risk::{Comparison, Model, RiskSettings, TierComparison, UseModel};
 use hundi_gateway_types::dto::staff::Role::Reviewer;
@@ -35,7 +34,6 @@ pub(super) fn commands() -> Vec<Command> {
             .scopes(&[Read])
             .requires_role(Reviewer),
         change(Reviewer, "/v1/risk/use", "Activate a scoring model", activate)
-            .scopes(MANAGE_FUNDS)
             .audited()
             .requires_approval(),
     ]
@@ -52,14 +50,7 @@ async fn export_training_data(Call { app, .. }: Call, _: NoParams) -> Result<Vec
     .await
 }
 
-async fn store_model(
-    Call { app, by, .. }: Call,
-    learned: TrainedScorecard,
-) -> Result<Model, Problem> {
-    if by.role() < Reviewer {
-        return Err(Problem::forbidden("storing a model requires the reviewer role")
-            .with_code(ErrorCode::NotAllowed));
-    }
+async fn store_model(Call { app, .. }: Call, learned: TrainedScorecard) -> Result<Model, Problem> {
     learned.card.check().map_err(Problem::input)?;
     app.with_db_at(move |db, now| risk::save_model(db, Model { model: 0, at: now, learned })).await
 }

@@ -3,7 +3,7 @@
 
 use super::rebuild::accounts::ExportedOperation;
 use crate::config::settings::Settings;
-use hundi_gateway_storage::db::change_requests::{self, ChangeRequest, ChangeRequestFilter};
+use hundi_gateway_storage::db::change_requests::{self, ChangeRequest};
 use hundi_gateway_storage::db::collections::Collection;
 use hundi_gateway_storage::db::{Database, if_migrated};
 use hundi_gateway_storage::journal::StoreError;
@@ -151,13 +151,8 @@ pub(super) fn checklist(bank: &Bank, settings: &Settings, lost: Lost) -> Vec<Tas
 /// Declines pending change requests and withdraws unused invitations. A database restored from
 /// backup may show them as open although they were declined or used since.
 pub(super) fn cancel_pending(db: &dyn Database, now: u64) -> Result<(), StoreError> {
-    let (most, state) = (i64::MAX as u64, State::Waits.name().to_owned());
-    let filter = ChangeRequestFilter { before: most, state, limit: most, ..Default::default() };
-    for ChangeRequest { id, .. } in change_requests::list(db, &filter)? {
-        let reason = "Declined by a restore from backup, which may have lost its decision";
-        change_requests::record_decision(db, &id, State::Declined, "", reason)?;
-        change_requests::record_outcome(db, &id, State::Declined, "", now)?;
-    }
+    let reason = "Declined by a restore from backup, which may have lost its decision";
+    change_requests::decline_pending(db, "", reason, now)?;
     let mut unused =
         db.invitations()?.into_iter().filter(|it| it.guest.is_none() && it.expires > now);
     unused.try_for_each(|invitation| db.withdraw(&invitation.id, now))

@@ -1,6 +1,7 @@
 //! API keys for the bank and its customers: scopes, limits, expiry, rotation and revocation. Only
 //! hashes of the secrets are stored.
 
+use super::issuers::Issuer;
 use crate::command::{Call, Caller, Command, NoParams, act, change, find_page};
 use crate::current_customer::Customer;
 use crate::error::Problem;
@@ -285,8 +286,11 @@ async fn rotate<By: Caller>(
 
 async fn revoke<By: Caller>(Call { app, by, at, .. }: Call<By>) -> Result<KeyResponse, Problem> {
     let (id, stored) = find_key(&app, &caller_key(&by), &at).await?;
+    let issuer = Issuer::ApiKey { id, owner: stored.who.clone() };
+    issuer.withdraw_all(&app).await?;
     recovery_records::record_all(&app, Fact::for_revocations(&[Credential::Key { id: id.0 }]))
         .await?;
+    issuer.withdraw_all(&app).await?;
     let key = Key { ends: app.clock.now(), old_ends: None, ..stored.key.clone() };
     Ok(render(StoredApiKey { key, ..stored }, None))
 }

@@ -8,8 +8,8 @@ use crate::error::Problem;
 use crate::rbac::Principal;
 use hundi_gateway_types::dto::integrations::Key;
 
-/// Identifies the admin API caller from a bearer token. An API key has the system operator's
-/// rights, limited to its scopes. Tokens are compared by hash, so timing does not leak them.
+/// Identifies the admin API caller from a bearer token. An API key is limited to its scopes.
+/// Tokens are compared by hash, so timing does not leak them.
 pub async fn authenticate_bearer(
     app: &Service,
     token: Option<&str>,
@@ -19,7 +19,8 @@ pub async fn authenticate_bearer(
         let found = app.with_db_at(move |db, now| api_keys::authenticate(db, &token, now)).await?;
         let (stored, _) =
             found.filter(|(it, _)| it.who.is_empty()).ok_or_else(api_keys::invalid_key)?;
-        return access.check(&stored.key).map(|()| (Principal::Operator, Some(stored.key)));
+        access.check(&stored.key)?;
+        return Ok((Principal::ApiKey(stored.key.id.clone()), Some(stored.key)));
     }
     let token = token.map(|it| blake3::hash(it.as_bytes()));
     if token.is_some_and(|token| token == app.admission.token) {

@@ -1,5 +1,6 @@
 //! Staff sessions, plus session revocation and password resets for both staff and customers.
 
+use super::issuers::Issuer;
 use super::passwords;
 use crate::Service;
 use crate::command::{Call, Command, read};
@@ -96,7 +97,7 @@ pub async fn reset_password(
 ) -> Result<String, Problem> {
     let secret = blake3::hash(secret.trim().as_bytes());
     let gone = || {
-        let detail = "this link was already used, is older than two days, or has been replaced: ask for a new one";
+        let detail = "this link was already used, is older than two days, or has been replaced or withdrawn: ask for a new one";
         Problem::not_found(detail).with_code(ErrorCode::NoLink)
     };
     let who = app.with_db_at(move |db, now| logins::reset_link_user(db, secret, now)).await?;
@@ -116,6 +117,9 @@ pub async fn reset_password(
         return Err(gone());
     }
     recovery_records::record_all(app, Fact::for_revocations(&[link])).await?;
+    if let Some(login) = who.strip_prefix("staff:") {
+        Issuer::Staff(login.to_owned()).withdraw_all(app).await?;
+    }
     passwords::reset_attempts(app, &who).await?;
     app.state.invalidate_caches();
     Ok(who[of.len()..].to_owned())
@@ -127,7 +131,7 @@ async fn current_user(Call { app, by, .. }: Call) -> Result<CurrentStaff, Proble
 
 pub fn describe_principal(app: &Service, principal: &Principal) -> CurrentStaff {
     let (name, ends) = match principal {
-        Principal::Operator | Principal::ChangeRequest(_) => {
+        Principal::Operator | Principal::ApiKey(_) | Principal::ChangeRequest { .. } => {
             ("the gateway's machine".to_owned(), None)
         }
         Principal::Staff(member, ends) => (member.name.clone(), Some(*ends)),

@@ -7,7 +7,6 @@
 use super::instruction::Instruction;
 use super::order_log::is_order;
 use super::transfer;
-use crate::access::MANAGE_FUNDS;
 use crate::command::{Call, Command, NoParams, act, find_page};
 use crate::error::Problem;
 use crate::paging::{Page, Paged, bad_cursor, paged};
@@ -39,7 +38,6 @@ pub fn commands() -> Vec<Command> {
         find_page("/v1/holds", "List holds for vouchers, tokens, bills and payments", list)
             .scopes(&[Read]),
         act(Admin, "/v1/holds/{account}/void", "Return a frozen hold's funds to its payers", void)
-            .scopes(MANAGE_FUNDS)
             .audited()
             .requires_approval(),
     ]

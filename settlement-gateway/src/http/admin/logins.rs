@@ -7,6 +7,7 @@ use axum::http::HeaderMap;
 use axum::{Extension, Json};
 use hundi_api::Done;
 use hundi_gateway_service::auth::passwords;
+use hundi_gateway_service::auth::staff::whole_secret;
 use hundi_gateway_service::auth::staff_login::{
     describe_principal, reset_password, revoke_sessions,
 };
@@ -81,7 +82,14 @@ pub(crate) async fn set_password(
     State(app): App,
     Body(body): Body<ChoosePassword>,
 ) -> Result<Json<Session>, Problem> {
-    let login = reset_password(&app, &body.secret, body.password, "staff:").await?;
+    let secret = whole_secret(&body.secret, body.link_code.as_deref())?;
+    let login = match reset_password(&app, &secret, body.password, "staff:").await {
+        Err(gone) if gone.to_dto().status == 404 && body.link_code.is_some() => {
+            let detail = format!("the code is wrong, or {}", gone.to_dto().detail);
+            return Err(Problem::not_found(detail).with_code(ErrorCode::NoLink));
+        }
+        login => login?,
+    };
     start_session(&app, active_member(&app, login).await?).await
 }
 

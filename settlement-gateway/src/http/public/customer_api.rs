@@ -83,7 +83,7 @@ pub(super) fn router(public: &Arc<PublicListener>) -> Router<Arc<PublicListener>
             passkeys::start_registration::<PublicListener>,
         )
         .post("/v1/passkeys/{id}/remove", "Remove a passkey", passkeys::remove::<PublicListener>)
-        .post("/v1/logins/end", "Log out of all sessions", logins::log_out)
+        .post("/v1/logins/end", "Log out of all sessions, or of this one", logins::log_out)
         .tag("Reports")
         .get("/v1/accounts/{id}/statements/{file}", "Download a statement", own_statement)
         .get("/v1/settlements/{day}/export", "Download a settlement report as CSV", settlement)

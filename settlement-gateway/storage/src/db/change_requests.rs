@@ -218,6 +218,24 @@ pub fn record_decision(
     Ok(db.change(&[(DECIDE, row)])? == [1])
 }
 
+/// Declines the pending requests of `maker`, or everybody's if that is empty.
+pub fn decline_pending(
+    db: &dyn Database,
+    maker: &str,
+    reason: &str,
+    now: u64,
+) -> Result<(), StoreError> {
+    let (most, state, maker) = (i64::MAX as u64, State::Waits.name().to_owned(), maker.to_owned());
+    let filter =
+        ChangeRequestFilter { before: most, state, maker, limit: most, ..Default::default() };
+    for ChangeRequest { id, .. } in list(db, &filter)? {
+        if record_decision(db, &id, State::Declined, "", reason)? {
+            record_outcome(db, &id, State::Declined, "", now)?;
+        }
+    }
+    Ok(())
+}
+
 /// Records the outcome of a change request.
 pub fn record_outcome(
     db: &dyn Database,

@@ -88,7 +88,7 @@ pub struct StoredWebhook {
     pub hook: Webhook,
     /// The owner, as `holder:<id>`; empty for the bank's own webhooks.
     pub who: String,
-    /// The customer's API key that created it, if any.
+    /// The API key that created it, if any. Revoking that key removes the webhook.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub api_key: Option<String>,
     /// Number of times a replay of deliveries has been requested.

@@ -19,8 +19,8 @@ const CASH: Collection<String> = Collection::of("till cash");
 /// Maps each posting that corrects a mistaken cash transaction (see [`correction_key`]) to the id
 /// of the staff change request behind it.
 const CORRECTED: Collection<[u8; 16]> = Collection::of("correction");
-/// Blind counts (cash counted before the expected total is shown), keyed by till and its number of
-/// transactions, and indexed by till.
+/// Blind counts (cash counted before the expected total is shown), keyed by till, its number of
+/// transactions and the counter's login, and indexed by till.
 const BLIND_COUNTS: Collection<BlindCount> = Collection::of("blind count");
 
 fn key(teller: &str, currency: &str) -> Vec<u8> {
@@ -77,24 +77,26 @@ pub fn close(db: &dyn Database, closed: &Till) -> Result<(), StoreError> {
     db.change(&statements).map(drop)
 }
 
-/// Stores a blind cash count, made before the expected total is shown. If the till was already
-/// counted after the same transactions, returns that count instead.
+/// Stores a blind cash count, made before the expected total is shown. If the same person has
+/// counted the till after the same transactions, returns that count instead.
 pub fn add_blind_count(
     db: &dyn Database,
     till: [u8; 16],
     count: BlindCount,
 ) -> Result<BlindCount, StoreError> {
-    BLIND_COUNTS.add(
-        db,
-        &[&till[..], &count.transactions.to_be_bytes()].concat(),
-        Some(till),
-        count,
-    )
+    let is_same = |it: &BlindCount| it.transactions == count.transactions && it.by == count.by;
+    if let Some(first) = blind_counts(db, &till)?.into_iter().find(is_same) {
+        return Ok(first);
+    }
+    let id = [&till[..], &count.transactions.to_be_bytes(), count.by.as_bytes()].concat();
+    BLIND_COUNTS.add(db, &id, Some(till), count)
 }
 
 /// Lists a till's blind counts, oldest first.
 pub fn blind_counts(db: &dyn Database, till: &[u8; 16]) -> Result<Vec<BlindCount>, StoreError> {
-    BLIND_COUNTS.about_after(db, till, &[])
+    let mut counts = BLIND_COUNTS.about(db, till)?;
+    counts.sort_by_key(|it| (it.transactions, it.at));
+    Ok(counts)
 }
 
 /// Returns a placeholder teller name for a till recovered from the journal. It is used if the real

@@ -44,9 +44,7 @@ fn payments_need_scoped_api_key_and_are_audit_logged() {
     anonymous.bearer("sandbox").post("/api/pay", &body).says(401, r#""success":false"#);
     let reader = anonymous.bearer(&api_key(&staff, &["read"]));
     reader.post("/api/pay", &body).says(403, "pay_out");
-    reader
-        .post("/api/plugins/risk_checker/toggle", &json!({ "enable": false }))
-        .says(403, "manage");
+    reader.post("/api/plugins/risk_checker/toggle", &json!({ "enable": true })).says(403, "manage");
     switch.post("/api/qr/demo/tng-boost", &json!({})).says(403, "Only the sandbox");
     for (more, status, error) in [
         (json!({ "user_id": null }), 400, "Missing required field: user_id"),
@@ -97,7 +95,12 @@ fn payments_need_scoped_api_key_and_are_audit_logged() {
     switch.post("/api/pay", &body).says(403, "Nothing was paid: resend it with `may_wait`");
     let denied = switch.get("/api/dashboard/logs?plugin=risk_checker&status=warning").is(200);
     assert_eq!(denied["pagination"]["total_count"], 1);
-    switch.post("/api/dashboard/plugins/risk_checker/toggle", &json!({ "enable": false })).is(200);
+    let toggle = |enable: bool| {
+        switch.post("/api/dashboard/plugins/risk_checker/toggle", &json!({ "enable": enable }))
+    };
+    // Switching a check off needs a second person.
+    assert_eq!([toggle(false).status, toggle(true).status], [403, 200]);
+    staff.ok("/v1/plugins/risk/off", &json!({}));
     assert_eq!(switch.get("/api/plugins").is(200)["plugins"]["risk_checker"]["enabled"], false);
     switch.post("/api/pay", &body).is(202);
     let summary = reader.get("/api/dashboard/overview").is(200)["summary"].take();
@@ -385,4 +388,18 @@ fn held_payment_waits_for_bank_review_across_restores() {
     assert_eq!(transaction(&switch, &lapsed)["status"], "failed");
     assert_eq!(balances(&staff), [10_000, 0]);
     audited(&staff);
+}
+
+#[test]
+fn cancelling_a_token_cannot_void_other_vouchers() {
+    let (site, anonymous) = start("switch", "");
+    let staff = site.staff();
+    let switch = anonymous.bearer(&api_key(&staff, ALL_SCOPES));
+    let siti = open(&staff, &switch, "siti", "MYR", 100);
+    let paper =
+        staff.ok("/v1/vouchers", &json!({ "account": siti, "count": 1, "each_minor": 500 }));
+    let token = format!("TOKEN_{}_", paper["sheet"]);
+    let cancel = json!({ "token_operation": "cancel", "token_id": token, "user_id": "siti" });
+    switch.post("/api/payoffline", &cancel).says(404, "Token not found");
+    assert_eq!(balance(&staff, &siti), 9_500);
 }

@@ -194,3 +194,13 @@ fn idempotency_key_replays_response_and_rejects_different_input() {
     }
     assert_eq!(balances(&vendor, &user), [790.0, 195.0]);
 }
+
+#[test]
+fn api_keys_daily_limit_covers_this_api() {
+    let (site, anonymous) = start("vendor", "api_key_day_max = 2000");
+    let vendor = anonymous.bearer(&api_key(&site.staff(), ALL_SCOPES));
+    let user = register(&vendor, "asha");
+    vendor.act(&format!("/home/approve/{user}")).says(200, "User approved successfully");
+    let add = || vendor.act(&format!("/api/wallets/add-money/{user}?amount=1500")).status;
+    assert_eq!([add(), add()], [200, 403]);
+}

@@ -118,6 +118,8 @@ fn sample_opens_links_and_invites_once() {
             assert_eq!(files(dir)[0].metadata().unwrap().permissions().mode() & 0o777, 0o600);
             let digits = join(staff, &bank.public, &secrets(dir)[0], 11).unwrap();
             let (path, body) = ("/v1/invitations/confirm", json!({ "digits": digits }));
+            let key = crate::safeguards::all_scopes(staff).0;
+            assert_eq!(key.post(path, &body).1["code"], "not-allowed", "nor does an API key");
             let asked = deed(&member(staff, "sita", "reviewer"), path, body.clone(), "She is here");
             assert_eq!(asked["state"], "waits", "one clerk alone gives no access to savings");
             assert_eq!(agree(&member(staff, "tara", "reviewer"), &asked).1["state"], "done");

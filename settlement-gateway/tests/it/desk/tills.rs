@@ -63,7 +63,7 @@ fn have_a_day(tara: &Api, ravi: &Api, other: &Api, account: &str) {
     assert_eq!(deed(tara, "/v1/operations", out(20_000), "cash")["state"], "done");
 
     let sums = ["in_minor", "out_minor", "expected_minor"];
-    assert_eq!(column(&tara.read("/v1/tills")["tills"], &sums), json!([[50_000, 20_000, 130_000]]));
+    assert_eq!(column(&ravi.read("/v1/tills")["tills"], &sums), json!([[50_000, 20_000, 130_000]]));
     let blind = |who: &Api, minor: u64| {
         who.post(&format!("/v1/tills/{}/count", id(&till)), &json!({ "counted_minor": minor })).1
     };

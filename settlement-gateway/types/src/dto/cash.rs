@@ -41,12 +41,16 @@ pub struct Till {
     pub opened: u64,
     /// The opening float, in minor units.
     pub float_minor: u64,
-    /// Total deposits after corrections, in minor units.
-    pub in_minor: u64,
-    /// Total withdrawals after corrections, in minor units.
-    pub out_minor: u64,
-    /// The cash that the till should contain, in minor units.
-    pub expected_minor: i64,
+    /// Total deposits after corrections, in minor units. Absent when `expected_minor` is.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub in_minor: Option<u64>,
+    /// Total withdrawals after corrections, in minor units. Absent when `expected_minor` is.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub out_minor: Option<u64>,
+    /// The cash that the till should contain, in minor units. Until the teller has recorded a blind
+    /// count, it is absent for the teller, and for all other tellers and support staff.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub expected_minor: Option<i64>,
     /// The closing count. Absent while the till is open.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub count: Option<Count>,
@@ -89,16 +93,6 @@ pub struct CountAdjustment {
 pub struct Tills {
     /// Open tills first, then closed tills, most recent first.
     pub tills: Vec<Till>,
-}
-
-/// A till with its cash transactions.
-#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
-pub struct TillSheet {
-    /// The till summary.
-    #[serde(flatten)]
-    pub till: Till,
-    /// The cash transactions, oldest first.
-    pub cash: Vec<Cash>,
 }
 
 /// A till with its cash transactions and blind counts.

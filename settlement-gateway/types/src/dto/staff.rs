@@ -78,6 +78,9 @@ pub struct LogIn {
 pub struct ChoosePassword {
     /// The token after `#set=` in the one-time link for setting a password.
     pub secret: String,
+    /// The code that goes with a link from a change request. The request's maker has it.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub link_code: Option<String>,
     /// The new password, at least 10 characters long.
     pub password: String,
 }
@@ -153,6 +156,10 @@ pub struct LoginLink {
     pub login: String,
     /// The back-office URL that prompts for a new password.
     pub url: String,
+    /// The code without which a link from a change request does not work. Only the request's maker
+    /// sees it, and only its checker sees `url`.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub link_code: Option<String>,
     /// When the link expires, in Unix seconds.
     pub ends: u64,
 }

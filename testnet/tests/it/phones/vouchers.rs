@@ -194,7 +194,11 @@ fn printed_vouchers_are_redeemed_in_offline_shops() {
         click_link(&meera, "Void sheet");
         meera.write("#field-why", "It was lost").unwrap();
         meera.press("Void sheet").unwrap();
-        meera.sees("Change request").unwrap();
+        meera.sees("Pending approval").unwrap();
+        let waiting: Value = bank.client().get("/v1/change-requests?state=waits").unwrap();
+        let request = waiting["deeds"][0]["id"].as_str().unwrap();
+        let approve = format!("/v1/change-requests/{request}/second");
+        bank.client().post::<Value>(&approve, &json!({ "agree": true })).unwrap();
         assert_eq!(
             [0, 1, 2].map(|at| balance(&bank, names[at]) - before[at]),
             [170_000, 160_000, 160_000]

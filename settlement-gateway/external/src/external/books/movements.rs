@@ -8,7 +8,6 @@ use crate::external::{accounts, driver, rails};
 use crate::interbank::Interbank;
 use futures::FutureExt;
 use futures::future::BoxFuture;
-use hundi_gateway_service::access::MANAGE_FUNDS;
 use hundi_gateway_service::command::{Call, Command, change, find_page};
 use hundi_gateway_service::current_customer::find_open_account;
 use hundi_gateway_service::error::Problem;
@@ -46,7 +45,6 @@ pub(super) fn commands() -> Vec<Command> {
         find_page("/v1/rail-bookings", "List top-ups, settlements and other bookings", list)
             .scopes(&[Read]),
         change(Reviewer, "/v1/rail-bookings", "Book a movement on a provider's account", create)
-            .scopes(MANAGE_FUNDS)
             .audited()
             .requires_approval()
             .with_precheck(precheck),

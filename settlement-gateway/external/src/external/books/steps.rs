@@ -8,7 +8,6 @@ use crate::external::{self, driver, machine, rails, reconciliation};
 use hundi_gateway_payments::accounts::trial_balance::{available_balance, saturating_i64};
 use hundi_gateway_runtime::bank::handle::AskBankError;
 use hundi_gateway_service::Service;
-use hundi_gateway_service::access::MANAGE_FUNDS;
 use hundi_gateway_service::command::{Call, Command, change};
 use hundi_gateway_service::current_customer::find_open_account;
 use hundi_gateway_service::error::Problem;
@@ -37,7 +36,6 @@ pub(super) fn commands() -> Vec<Command> {
             "Book a reversal, refund, chargeback or write-off",
             create,
         )
-        .scopes(MANAGE_FUNDS)
         .audited()
         .requires_approval(),
     ]

@@ -61,9 +61,9 @@ pub async fn till_facts(app: &Service, held: &Till) -> Result<Vec<Fact>, Problem
         currency,
         opened,
         float_minor,
-        in_minor,
-        out_minor,
-        expected_minor,
+        in_minor: in_minor.unwrap_or_default(),
+        out_minor: out_minor.unwrap_or_default(),
+        expected_minor: expected_minor.unwrap_or_default(),
         count,
     };
     facts.insert(0, Fact::Till(fact));
@@ -97,9 +97,9 @@ impl TillFact {
             currency,
             opened,
             float_minor,
-            in_minor,
-            out_minor,
-            expected_minor,
+            in_minor: Some(in_minor),
+            out_minor: Some(out_minor),
+            expected_minor: Some(expected_minor),
             count,
         };
         tills::restore_stmts(db, till)

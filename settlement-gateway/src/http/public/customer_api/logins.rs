@@ -13,7 +13,7 @@ use hundi_api::customer::{
     PhoneLogin,
 };
 use hundi_api::phone_wallet::SignedQuery;
-use hundi_gateway_payments::policy::changes::suspend_delegations;
+use hundi_gateway_payments::policy::changes::stop_shared_access;
 use hundi_gateway_service::auth::customer_login::{self, authenticate_password, lockout_key};
 use hundi_gateway_service::auth::passwords;
 use hundi_gateway_service::auth::staff_login::{
@@ -21,16 +21,17 @@ use hundi_gateway_service::auth::staff_login::{
 };
 use hundi_gateway_service::current_customer::{OWNER_PREFIX, QR_LOGIN_PREFIX, qr_session_hash};
 use hundi_gateway_service::error::Problem;
-use hundi_gateway_service::input::Body;
+use hundi_gateway_service::input::{Body, OptionalBody};
+use hundi_gateway_service::safety::recovery_records;
 use hundi_gateway_service::{secret, validate};
 use hundi_gateway_storage::db::holders::{self, Holder, Phone, State as HolderState};
-use hundi_gateway_storage::db::{customer_details, logins};
+use hundi_gateway_storage::db::{customer_details, logins, revocations};
 use hundi_gateway_types::base::error_code::ErrorCode;
 use hundi_gateway_types::dto::extended::{Expiry, Extended};
 use hundi_gateway_types::dto::passkeys::PasskeyLogin;
 use hundi_journal::account::CustomerId;
 use hundi_node::money::parse_currency;
-use serde::Serialize;
+use serde::{Deserialize, Serialize};
 use std::collections::BTreeMap;
 use utoipa::ToSchema;
 
@@ -178,16 +179,15 @@ pub(super) async fn set_password(
     Body(body): Body<NewPassword>,
 ) -> Result<Json<Session>, Problem> {
     let NewPassword { secret, password } = body;
-    // Suspend the customer's payment delegations before the password reset, so that an interrupted
-    // reset cannot skip it. Suspend them again afterwards, in case an old session resumed one
-    // meanwhile.
+    // Stop delegations and consents before the password reset, so that an interrupted reset cannot
+    // skip it. Stop them again afterwards, in case an old session added one meanwhile.
     let accounts = accounts_being_reset(&public.app, &secret).await?;
     for account in &accounts {
-        suspend_delegations(&public.app, *account).await?;
+        stop_shared_access(&public.app, *account).await?;
     }
     let holder = reset_password(&public.app, &secret, password, "holder:").await?;
     for account in &accounts {
-        suspend_delegations(&public.app, *account).await?;
+        stop_shared_access(&public.app, *account).await?;
     }
     let login = start_session(&public, format!("holder:{holder}"), OWNER_PREFIX).await?;
     let first: CustomerId = holder.parse().map_err(Problem::internal)?;
@@ -251,10 +251,24 @@ pub(super) async fn current_customer(
     Json(LoggedIn { holder: me.to_response(&public.app), customer, time_zone, limits })
 }
 
+/// A request to log out.
+#[derive(Debug, Deserialize, ToSchema)]
+#[serde(deny_unknown_fields)]
+pub(super) struct EndSessions {
+    /// Whether to revoke all the customer's sessions, which is the default, or only this one.
+    everywhere: Option<bool>,
+}
+
 pub(super) async fn log_out(
     State(public): PublicState,
     Extension(me): Authenticated,
+    OptionalBody(body): OptionalBody<EndSessions>,
 ) -> Result<Json<Done>, Problem> {
-    revoke_sessions(&public.app, me.key.clone(), None).await?;
+    if body.everywhere.unwrap_or(true) {
+        revoke_sessions(&public.app, me.key.clone(), None).await?;
+    } else {
+        let token = blake3::Hash::from_bytes(me.login);
+        recovery_records::revoke(&public.app, move |db, _| revocations::session(db, token)).await?;
+    }
     Ok(Json(Done {}))
 }
