@@ -9,8 +9,7 @@ pub use crate::refusal::HandleError;
 use crate::books::Books;
 use crate::books::account::CustomerId;
 use crate::books::transaction::Transaction;
-use crate::cover::COVER_FORMAT;
-use crate::debt::{DEBTS_FORMAT, LATE_SECONDS};
+use crate::debt::LATE_SECONDS;
 use crate::fact::REPUBLISHED;
 use crate::intake::prepare::ReceiptCache;
 use crate::limits::SHARED_SECRETS_MAX;
@@ -19,13 +18,12 @@ use crate::rebuild::debts::Debts;
 use crate::renewal::Penalty;
 use crate::state::apply::ApplyError;
 use crate::state::clearings::Correspondent;
-use crate::state::event::{Change, Event, FORMAT};
+use crate::state::event::{Change, Event};
 use crate::state::fault::Fault;
 use crate::state::{Author, Case, Customer, EntryState, GrantState, State};
 use alloc::collections::{BTreeMap, BTreeSet};
 use alloc::sync::Arc;
 use alloc::vec::Vec;
-use borsh::BorshDeserialize;
 use hundi_ledger::codec::{self, Text};
 use hundi_ledger::hash_map::DeterministicMap;
 use hundi_ledger::id::{BankNumber, Hash, PublicKey, SealingKey, Serial};
@@ -361,7 +359,7 @@ impl Bank {
     /// [`Bank::restore`] to avoid replaying all events.
     pub fn snapshot(&self) -> Vec<u8> {
         let mut bytes = Vec::new();
-        encode_state(&self.state, &mut bytes);
+        self.state.encode_to(&mut bytes);
         bytes
     }
 
@@ -384,27 +382,7 @@ impl Bank {
         snapshot: &[u8],
         past: EventHistory,
     ) -> Option<Self> {
-        let prefixed = (2..=FORMAT).find_map(|format| {
-            Some((format, snapshot.strip_prefix(snapshot_prefix(format).as_bytes())?))
-        });
-        // Unlike a record, a snapshot is never hashed, so its encoding need not be proved canonical.
-        let state: State = match prefixed {
-            Some((format, mut rest)) => {
-                let (debts, gaps) = match format {
-                    DEBTS_FORMAT.. => BorshDeserialize::deserialize(&mut rest).ok()?,
-                    _ => Default::default(),
-                };
-                let (covers, liability) = match format {
-                    COVER_FORMAT.. => BorshDeserialize::deserialize(&mut rest).ok()?,
-                    _ => Default::default(),
-                };
-                let (holds, state) = borsh::from_slice(rest).ok()?;
-                let mut state = State { holds, debts, gaps, covers, liability, ..state };
-                state.holds.format = format;
-                state
-            }
-            None => borsh::from_slice(snapshot).ok()?,
-        };
+        let state = State::decode(snapshot)?;
         network.bank(state.bank)?;
         if !state.has_recovered_checkpoints() {
             return None;
@@ -427,27 +405,6 @@ impl Image {
 
     /// Appends the image to `bytes`, in the format of [`Bank::snapshot`].
     pub fn encode_to(&self, bytes: &mut Vec<u8>) {
-        encode_state(&self.0, bytes);
+        self.0.encode_to(bytes);
     }
-}
-
-/// Returns the prefix that marks a snapshot's journal format. Older releases fail to decode it, and
-/// so cannot overlook that a newer format is active.
-fn snapshot_prefix(format: u16) -> alloc::string::String {
-    alloc::format!("hundi journal format {format}")
-}
-
-fn encode_state(state: &State, bytes: &mut Vec<u8>) {
-    // Writing to memory does not fail.
-    if state.holds.since.is_some() {
-        bytes.extend(snapshot_prefix(state.holds.format).bytes());
-        if state.has_debts_format() {
-            drop(borsh::to_writer(&mut *bytes, &(&state.debts, &state.gaps)));
-        }
-        if state.has_cover_format() {
-            drop(borsh::to_writer(&mut *bytes, &(&state.covers, &state.liability)));
-        }
-        drop(borsh::to_writer(&mut *bytes, &state.holds));
-    }
-    drop(borsh::to_writer(bytes, state));
 }

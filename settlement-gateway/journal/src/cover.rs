@@ -1,4 +1,4 @@
-//! Shop cover (journal format 9): the bank pays a covered device's unpaid sales at once, up to a
+//! Shop cover: the bank pays a covered device's unpaid sales at once, up to a
 //! ceiling, and takes over their [debts](crate::payout).
 //!
 //! The bank's worst case is the unused part of every ceiling, plus the payouts at risk, plus the
@@ -10,7 +10,6 @@ use crate::input::Keys;
 use crate::output::Outputs;
 use crate::payout::Resolution;
 use crate::refusal::HandleError;
-use crate::work::Work;
 use alloc::collections::BTreeMap;
 use alloc::vec::Vec;
 use borsh::{BorshDeserialize, BorshSerialize};
@@ -19,9 +18,6 @@ use hundi_ledger::codec::List;
 use hundi_ledger::cover::{CLAIMS_MAX, ClaimError, Cover, CoverClaim, CoverTerms, PAYERS_MAX};
 use hundi_ledger::id::{Hash, PublicKey};
 use hundi_ledger::money::{Amount, Currency};
-
-/// The first journal format with cover, and in which a double spend is its payer's debt.
-pub const COVER_FORMAT: u16 = 9;
 
 /// The bank's record of one device's cover. It outlives its terms, because the ceiling is
 /// cumulative.
@@ -61,7 +57,7 @@ impl ShopCover {
     }
 }
 
-/// A command of journal format 9, for [`Bank::act`].
+/// A command on cover or liability, for [`Bank::act`].
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum Action {
     /// Gives a device cover, or renews or changes it. A ceiling of zero withdraws it.
@@ -87,7 +83,7 @@ pub enum Action {
 /// The reason why an [`Action`] was rejected. The state is then unchanged.
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
 pub enum ActionError {
-    /// The bank is halted, the format is not active, or a device or account is unknown.
+    /// The bank is halted, or a device or account is unknown.
     #[error(transparent)]
     Handle(#[from] HandleError),
     /// The pool does not back the bank's worst case. Holds what it lacks, in minor units.
@@ -108,7 +104,7 @@ pub enum ActionError {
 pub type ClaimAnswers = Vec<Result<(), ClaimError>>;
 
 impl Bank {
-    /// Like [`Bank::decide`], for the commands of journal format 9.
+    /// Like [`Bank::decide`], for an [`Action`].
     ///
     /// # Errors
     /// See [`ActionError`].
@@ -119,9 +115,8 @@ impl Bank {
         action: Action,
         keys: &Keys,
     ) -> Result<Outputs, ActionError> {
-        self.require_cover_format()?;
-        let mut work = Work::new(self, now, entropy, keys);
-        let done = match action {
+        self.require_running()?;
+        self.transact(now, entropy, keys, |work| match action {
             Action::SetCover { device, terms, is_custom } => {
                 work.set_cover(device, terms, is_custom)
             }
@@ -129,16 +124,14 @@ impl Bank {
             Action::FindRobbed(key) => work.find_robbed(key),
             Action::ApproveLimits(key) => work.approve_limits(key),
             Action::JoinAccounts(accounts) => work.join_accounts(&accounts),
-        };
-        let outputs = work.finish();
-        done.map(|()| outputs)
+        })
     }
 
     /// Pays the claims of an authenticated `device`. `cover` is the signed record that it holds,
     /// which the bank honours even if a restore has lost it.
     ///
     /// # Errors
-    /// If the bank is halted, the format is not active or the device is unknown.
+    /// If the bank is halted or the device is unknown.
     pub fn claim(
         &mut self,
         now: u64,
@@ -147,20 +140,15 @@ impl Bank {
         claims: &[CoverClaim],
         keys: &Keys,
     ) -> Result<(Outputs, ClaimAnswers), HandleError> {
-        self.require_cover_format()?;
-        let mut work = Work::new(self, now, entropy, keys);
-        work.author(&device)?;
-        work.adopt_cover(device, cover);
-        let answers = claims.iter().map(|claim| work.claim(device, claim)).collect();
-        Ok((work.finish(), answers))
-    }
-
-    fn require_cover_format(&self) -> Result<(), HandleError> {
-        match self.fault() {
-            Some(_) => Err(HandleError::Stopped),
-            None if self.state.has_cover_format() => Ok(()),
-            None => Err(HandleError::FormatInactive),
-        }
+        self.require_running()?;
+        let mut answers = Vec::new();
+        let outputs = self.transact(now, entropy, keys, |work| {
+            work.author(&device)?;
+            work.adopt_cover(device, cover);
+            answers.extend(claims.iter().map(|claim| work.claim(device, claim)));
+            Ok::<_, HandleError>(())
+        })?;
+        Ok((outputs, answers))
     }
 
     /// Every device that has or had cover.

@@ -1,5 +1,5 @@
-//! Debts: signed offline payments that no reserve backs. They are late (journal format 8), or their
-//! payer has spent twice (format 9).
+//! Debts: signed offline payments that no reserve backs. They are late, or their payer has spent
+//! twice.
 //!
 //! A debt's entry has the outcome `Contested`, which every wallet release follows to a final one.
 //! That final outcome also ends the debt. Until then, each change stores the whole [`Debt`] in a
@@ -16,9 +16,6 @@ use borsh::{BorshDeserialize, BorshSerialize};
 use hundi_ledger::codec;
 use hundi_ledger::id::{AuthorId, Hash};
 use hundi_ledger::money::{Amount, Currency};
-
-/// The first journal format in which a late payment is a debt instead of being rejected.
-pub const DEBTS_FORMAT: u16 = 8;
 
 /// The default time after a claim deadline during which payments settle without staff: 90 days.
 pub const LATE_SECONDS: u64 = 90 * 24 * 3_600;
@@ -69,11 +66,11 @@ pub enum HoldReason {
     UnknownPayee,
     /// The entry refunds a payment that is itself held.
     OriginalHeld,
-    /// The payment came in time, and takes part in the review of a double spend (format 9).
+    /// The payment came in time, and takes part in the review of a double spend.
     Review,
-    /// The payment is dated after a loss report, or staff found its payer robbed (format 9).
+    /// The payment is dated after a loss report, or staff found its payer robbed.
     Stolen,
-    /// The payment was rejected, or lost in a restore, but its payee's cover has paid it (format 9).
+    /// The payment was rejected, or lost in a restore, but its payee's cover has paid it.
     Rejected,
 }
 
@@ -123,7 +120,7 @@ impl HoldReason {
         }
     }
 
-    /// Whether the payer's money is set aside while the debt is held, from journal format 9.
+    /// Whether the payer's money is set aside while the debt is held.
     pub fn is_double_spend(self) -> bool {
         matches!(self, Self::DoubleSpend | Self::Review)
     }

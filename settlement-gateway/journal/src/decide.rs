@@ -10,7 +10,9 @@ use crate::refusal::HandleError;
 use crate::renewal::RenewRequest;
 use crate::state::event::Event;
 use crate::work::Work;
+use alloc::boxed::Box;
 use alloc::vec::Vec;
+use core::convert::Infallible;
 
 impl Bank {
     /// Runs [`Bank::decide`] and then [`Bank::sign_checkpoints`], and merges their outputs. Suits
@@ -32,7 +34,8 @@ impl Bank {
 
     /// Processes `input` at time `now` (Unix seconds), updates the state, and returns the
     /// [`Outputs`] to store and publish. `entropy` is 32 fresh random bytes. Checkpoints are marked
-    /// as due but not signed.
+    /// as due but not signed. Like every decision, it first converts the books to the current
+    /// [format](crate::event::FORMAT), unless the bank is halted.
     ///
     /// # Errors
     /// Returns an error if the whole input is rejected. The state is then unchanged.
@@ -43,17 +46,20 @@ impl Bank {
         input: Input,
         keys: &Keys,
     ) -> Result<Outputs, HandleError> {
-        let answered = matches!(
-            input,
-            Input::Resume | Input::Restored { .. } | Input::Submit { .. } | Input::Note(_)
-        );
-        if self.state.fault.is_some() && !answered {
-            return Err(HandleError::Stopped);
+        let is_answered = match &input {
+            // A bank that is about to stop must not be converted first.
+            Input::Restored { since } => {
+                let events = [self.stop_as_restored(now, *since)].into();
+                return Ok(Outputs { events, ..Outputs::default() });
+            }
+            Input::Resume | Input::Submit { .. } => true,
+            Input::Note(_) => self.has_facts(),
+            _ => false,
+        };
+        if !is_answered {
+            self.require_running()?;
         }
-        let mut work = Work::new(self, now, entropy, keys);
-        let done = work.decide_input(input);
-        let outputs = work.finish();
-        done.map(|()| outputs)
+        self.transact(now, entropy, keys, |work| work.decide_input(input))
     }
 
     /// Processes a decoded submission. The outputs equal those of [`Bank::decide`] with
@@ -78,9 +84,35 @@ impl Bank {
         keys: &Keys,
         watch: &mut dyn FnMut(&Self, &mut Vec<Event>),
     ) -> Outputs {
+        let Ok(outputs) = self.transact(now, entropy, keys, |work| {
+            work.submit(submission, watch);
+            Ok::<_, Infallible>(())
+        });
+        outputs
+    }
+
+    /// Runs one decision, after [converting](crate::upgrade) older books. `rule` must record
+    /// nothing before it fails, and its failure undoes the conversion too.
+    pub(crate) fn transact<E>(
+        &mut self,
+        now: u64,
+        entropy: [u8; 32],
+        keys: &Keys,
+        rule: impl FnOnce(&mut Work<'_>) -> Result<(), E>,
+    ) -> Result<Outputs, E> {
+        let unconverted = self.is_upgrade_due().then(|| Box::new(self.clone()));
         let mut work = Work::new(self, now, entropy, keys);
-        work.submit(submission, watch);
-        work.finish()
+        work.upgrade();
+        let done = rule(&mut work);
+        let outputs = work.finish();
+        if let Some(unconverted) = unconverted.filter(|_| done.is_err()) {
+            *self = *unconverted;
+        }
+        done.map(|()| outputs)
+    }
+
+    pub(crate) fn require_running(&self) -> Result<(), HandleError> {
+        self.fault().map_or(Ok(()), |_| Err(HandleError::Stopped))
     }
 }
 
@@ -88,9 +120,7 @@ impl Work<'_> {
     fn decide_input(&mut self, input: Input) -> Result<(), HandleError> {
         match input {
             Input::InstallCertificate { record } => self.install_certificate(record)?,
-            Input::OpenCustomer { customer }
-                if self.bank.format() > 1 && EscrowId::of(&customer).is_some() =>
-            {
+            Input::OpenCustomer { customer } if EscrowId::of(&customer).is_some() => {
                 return Err(HoldError::Escrow.into());
             }
             Input::OpenCustomer { customer } => self.open_customer(customer),
@@ -116,7 +146,8 @@ impl Work<'_> {
                 self.expire_holds();
                 self.review_debts();
             }
-            Input::RaiseFormat { version } => self.raise_format(version)?,
+            // `Bank::decide` has done all that these ask for.
+            Input::Upgrade | Input::Restored { .. } => {}
             Input::Hold(input) => self.decide_hold(input)?,
             Input::Note(fact) => self.note_fact(fact)?,
             Input::Refund(refund) => self.refund_transfer(refund)?,
@@ -127,9 +158,6 @@ impl Work<'_> {
             Input::GiveClearings { to } => self.issue_clearings(to, |_| true)?,
             Input::TakeClearing { record, certificates } => {
                 self.import_clearing(record, &certificates)?;
-            }
-            Input::Restored { since } => {
-                self.out.events.push(self.bank.stop_as_restored(self.now, since));
             }
             Input::NameAgain { author, names, after } => {
                 self.reissue_checkpoint(author, &names, after)
@@ -146,12 +174,17 @@ impl Work<'_> {
     }
 
     pub(crate) fn finish(mut self) -> Outputs {
+        self.run_queued();
+        self.out
+    }
+
+    /// Does the work that the rules have queued so far.
+    pub(crate) fn run_queued(&mut self) {
         self.skip_gaps();
         self.close_reached();
         self.close_superseded();
         self.retry_pending();
         self.collect_debts();
         self.bank.state.evict_finished();
-        self.out
     }
 }

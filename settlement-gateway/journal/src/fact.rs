@@ -71,7 +71,7 @@ impl Fact {
 
     /// Wraps the fact so that [`Input::Note`](crate::input::Input::Note) posts `transfers` in the same
     /// event, in order, and all or none. They may use [general ledger accounts](crate::books::general).
-    /// Needs journal format 7 and a bank that is not halted.
+    /// Needs a bank that is not halted.
     #[must_use]
     pub fn with_transfers(self, transfers: &[Operation]) -> Self {
         let data = codec::encode(&(self.kind, &self.data, transfers));

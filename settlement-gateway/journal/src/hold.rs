@@ -3,13 +3,11 @@
 //!
 //! This module has a hold's state and how events change it. `rules/hold` decides those events from a [`HoldInput`].
 
-mod format1;
 mod history;
 mod input;
 mod pot;
 mod terms;
 
-pub use format1::{EscrowPostings, EscrowQuery, LegacyHoldStatus, Terms};
 pub use history::{Deposit, History};
 pub use input::{CoverRelease, HoldError, HoldInput};
 pub use pot::EscrowId;

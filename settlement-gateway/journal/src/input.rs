@@ -324,15 +324,13 @@ pub enum Input {
         /// The expected balance, in the operation's currency.
         holds: Amount,
     },
-    /// Permanently activate a journal format version. Idempotent.
-    RaiseFormat {
-        /// The format version.
-        version: u16,
-    },
+    /// Convert the books to the current [format](crate::event::FORMAT), as any other decision does
+    /// first, and do nothing else.
+    Upgrade,
     /// Open, capture or void a hold.
     Hold(HoldInput),
     /// Record a piece of security state, such as a key revocation, once per id. Accepted even while
-    /// the bank is halted.
+    /// the bank is halted, unless its books are still of format 1.
     Note(Fact),
     /// Refund part of a transfer, once per idempotency key.
     Refund(Refund),

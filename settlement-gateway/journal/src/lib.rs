@@ -45,6 +45,7 @@ mod rules;
 pub mod state;
 pub mod statement;
 pub mod tally;
+mod upgrade;
 pub mod verdict;
 mod work;
 

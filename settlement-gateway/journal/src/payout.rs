@@ -1,4 +1,4 @@
-//! Payouts (journal format 9): [debts](crate::debt) that the bank has taken over.
+//! Payouts: [debts](crate::debt) that the bank has taken over.
 //!
 //! The bank advances the unpaid part to the payer's account, from which the entry settles in the
 //! same call. The payer then owes the bank. Unlike debts, payouts do not follow from the entries,

@@ -110,8 +110,7 @@ impl Bank {
         self.rebuild_with(now, entropy, items, (accounts, &[]), keys)
     }
 
-    /// Like [`Bank::rebuild`], and also replays the exported events `replayed` in order. If there
-    /// are any, it activates the newest journal format.
+    /// Like [`Bank::rebuild`], and also replays the exported events `replayed` in order.
     pub fn rebuild_with(
         &mut self,
         now: u64,
@@ -121,6 +120,8 @@ impl Bank {
         keys: &Keys,
     ) -> Rebuilt {
         let mut work = Work::new(self, now, entropy, keys);
+        // Not `upgrade`: the open reviews may have been closed since, and must not take money yet.
+        work.raise_format();
         work.detect_restore();
         let (found, records) = work.sort(items);
         let payouts = replayed.iter().filter_map(|it| Payout::of(&it.change));
@@ -165,7 +166,7 @@ impl Bank {
         if self.authors().contains_key(&key) {
             return Vec::new();
         }
-        // A zero seed is safe: neither step uses randomness.
+        // A zero seed is safe: neither step uses randomness. The rebuild converts older books.
         let mut work = Work::new(self, now, [0; 32], keys);
         work.open_customer(customer);
         work.admit(customer, key, sealing, currency);
@@ -295,6 +296,7 @@ impl Rebuild<'_, '_> {
         let presumed_before = self.work.state().number;
         self.pay_in(&paid_in);
         let proofs: Vec<_> = logs.values().flat_map(|log| log.proofs.clone()).collect();
+        self.repeat_rejections(&logs);
         self.replay_logs(logs);
         self.work.set_time(self.until);
         for proof in proofs {

@@ -45,10 +45,7 @@ pub enum HandleError {
     /// The command on an escrow hold was rejected.
     #[error(transparent)]
     Hold(#[from] HoldError),
-    /// The input needs journal format 2. Retry after [`crate::input::Input::RaiseFormat`].
-    #[error("journal format 2 is not active yet")]
-    FormatInactive,
-    /// No journal format that this release supports can record the input.
+    /// The journal has no event that could record the input.
     #[error("the journal cannot record this")]
     Unsupported,
 }

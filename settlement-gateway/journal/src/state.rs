@@ -14,6 +14,7 @@ pub(crate) mod holds;
 pub(crate) mod liability;
 pub(crate) mod named;
 pub mod refunds;
+mod snapshot;
 mod suspended;
 pub(crate) mod time;
 pub(crate) mod told;
@@ -375,15 +376,13 @@ pub(crate) struct State {
     pub(crate) lost: BTreeSet<PublicKey>,
     /// The jump-resistant clock used for deadlines.
     pub(crate) time: BankTime,
-    /// Encoded separately as a snapshot prefix, so that format 1 snapshots stay valid.
+    /// Like the next four fields, encoded before the others: see `snapshot`.
     #[borsh(skip)]
     pub(crate) holds: holds::Holds,
-    /// Like `gaps`, encoded in the snapshot's prefix from format 8.
     #[borsh(skip)]
     pub(crate) debts: debts::OpenDebts,
     #[borsh(skip)]
     pub(crate) gaps: BTreeMap<PublicKey, gaps::Gap>,
-    /// Like `liability`, encoded in the snapshot's prefix from format 9.
     #[borsh(skip)]
     pub(crate) covers: covers::Covers,
     #[borsh(skip)]

@@ -63,7 +63,7 @@ pub async fn run(app: &Service) -> Result<(), Problem> {
         return Ok(());
     }
     if format < FORMAT {
-        app.bank.handle(vec![Input::RaiseFormat { version: FORMAT }]).await?;
+        app.bank.handle(vec![Input::Upgrade]).await?;
     }
     holds::adopt_funded(app).await?;
     let key = converted_key(app).await?;

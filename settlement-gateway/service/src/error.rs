@@ -347,7 +347,6 @@ impl From<HandleError> for Problem {
             )),
             HandleError::Clearing(ClearingError::Bank(_)) => Self::not_found(error),
             HandleError::Clearing(ClearingError::Decode(_)) => Self::input(error),
-            HandleError::FormatInactive => return HandleError::Stopped.into(),
             HandleError::Unsupported => Self::internal(error),
             HandleError::Hold(_)
             | HandleError::Operate(_)

@@ -27,7 +27,6 @@ use anyhow::{Context, Result};
 use hundi_engine::ask;
 use hundi_engine::{Command, Config};
 use hundi_journal::account::CustomerId;
-use hundi_journal::event::FORMAT;
 use hundi_journal::input::{Input, Operation, OperationKind};
 use hundi_ledger::id::BankNumber;
 use hundi_ledger::money::{Amount, Currency};
@@ -185,7 +184,6 @@ impl World {
         self.truth.books.push(ObservedJournal::new(self.network.id(), number));
         self.recorder.add_bank(self.seed, number);
         self.start_bank(bank);
-        self.send_to_bank(bank, Input::RaiseFormat { version: FORMAT });
         // Fund the bank's double-spend guarantee pool for all grants and covers, or the last ones issued would
         // get no guarantee.
         let grants = u64::from(self.scenario.nodes / 10).max(100);

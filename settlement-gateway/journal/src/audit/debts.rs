@@ -3,8 +3,8 @@
 use super::postings::change_of;
 use crate::books::account::{Account, CustomerId};
 use crate::books::transaction::Transaction;
-use crate::debt::{DEBTS_FORMAT, Debt};
-use crate::state::event::Change;
+use crate::debt::Debt;
+use crate::state::event::{Change, DEBTS_FORMAT};
 use alloc::collections::BTreeMap;
 use borsh::{BorshDeserialize, BorshSerialize};
 use hundi_ledger::id::{Hash, PublicKey};

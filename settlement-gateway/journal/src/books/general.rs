@@ -1,4 +1,4 @@
-//! General ledger accounts: the bank's own assets, income and expenses (journal format 7).
+//! General ledger accounts: the bank's own assets, income and expenses.
 //!
 //! Each is an [`Account::Customer`] with a reserved id. It is never opened
 //! as a customer, so no operation, hold or grant can use it, and its balance may have either sign.
@@ -6,9 +6,6 @@
 
 use super::account::{Account, CustomerId};
 use hundi_ledger::id::BankNumber;
-
-/// The first journal format with general ledger accounts.
-pub const GENERAL_LEDGER_FORMAT: u16 = 7;
 
 const PREFIX: [u8; 9] = *b"bank: gl:";
 const DUE_TO: u8 = 0xfe;

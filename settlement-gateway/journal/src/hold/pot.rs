@@ -96,3 +96,22 @@ fn joined(parts: &[&[u8]]) -> [u8; 16] {
     let mut bytes = parts.iter().copied().flatten();
     core::array::from_fn(|_| bytes.next().copied().unwrap_or_default())
 }
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn escrow_ids_round_trip_and_retries_share_capture_reference() {
+        let (first, second) = (EscrowId::new(&[7; 16], 0), EscrowId::new(&[7; 16], 1));
+        assert_eq!(EscrowId::of(&second.account()), Some(second));
+        assert_eq!(EscrowId::of_share(&second.share(63)), Some((second, 63)));
+        assert_eq!(
+            (EscrowId::of(&CustomerId([7; 16])), EscrowId::of_share(&first.sum())),
+            (None, None)
+        );
+        assert!(first.account() != second.account() && first.share(0) != second.share(0));
+        assert_eq!(first.sum(), second.sum());
+        assert_ne!(first.sum(), EscrowId::new(&[8; 16], 0).sum());
+    }
+}

@@ -6,7 +6,7 @@ use crate::books::account::Account;
 use crate::record::derive_id;
 use crate::state::GrantState;
 use crate::state::archived::ArchivedGrants;
-use crate::state::event::{AGEING_FORMAT, Change, Event};
+use crate::state::event::{Change, Event};
 use alloc::borrow::Cow;
 use alloc::boxed::Box;
 use alloc::collections::BTreeMap;
@@ -70,7 +70,7 @@ impl Bank {
         let author = self.state.authors.get(key)?;
         match author.grants.get(&serial) {
             Some(grant) => Some(Cow::Borrowed(grant)),
-            None if self.format() < AGEING_FORMAT || serial.0 > author.last_serial() => None,
+            None if serial.0 > author.last_serial() => None,
             None => self.past.archived_grant(&self.network.id(), key, serial).map(Cow::Owned),
         }
     }

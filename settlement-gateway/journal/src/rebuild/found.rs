@@ -149,11 +149,16 @@ impl Log {
         if entry.header().kind.class() != Class::Money {
             return None;
         }
-        let named = self.checkpoints.values().enumerate().find_map(|(at, checkpoint)| {
-            let outcome = checkpoint.outcome(sequence, &id)?;
+        let named = self.listed_outcome(sequence, &id);
+        named.or_else(|| chain.entries.contains(&id).then_some(Outcome::Settled))
+    }
+
+    /// An entry's outcome in the newest checkpoint that lists it.
+    pub(super) fn listed_outcome(&self, sequence: u32, id: &Hash) -> Option<Outcome> {
+        self.checkpoints.values().enumerate().find_map(|(at, checkpoint)| {
+            let outcome = checkpoint.outcome(sequence, id)?;
             // `Contested` in an older checkpoint is stale.
             (at == 0 || outcome != Outcome::Contested).then_some(outcome)
-        });
-        named.or_else(|| chain.entries.contains(&id).then_some(Outcome::Settled))
+        })
     }
 }

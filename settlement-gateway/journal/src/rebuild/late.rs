@@ -5,7 +5,6 @@ use super::Rebuild;
 use crate::books::account::Account;
 use crate::debt::Decision;
 use crate::state::EntryStatus;
-use crate::state::event::FORMAT;
 use alloc::collections::BTreeMap;
 use alloc::vec::Vec;
 use core::mem;
@@ -26,7 +25,6 @@ impl Rebuild<'_, '_> {
 
     pub(super) fn settle_from_account(&mut self, id: Hash) {
         let Some(debt) = self.work.new_debt(id) else { return };
-        self.require_debts_format();
         self.work.unpark_payout(&id);
         let account = Some(Account::Customer(debt.debtor));
         let from =
@@ -57,7 +55,6 @@ impl Rebuild<'_, '_> {
         let undecided = entries.filter(|it| it.standing == EntryStatus::Unopened);
         let in_order: BTreeMap<u64, Hash> = undecided.map(|it| (it.durable, it.claim.id)).collect();
         for id in in_order.into_values() {
-            self.require_debts_format();
             self.work.new_debt(id).iter().for_each(|debt| self.work.open_debt(debt));
         }
     }
@@ -84,11 +81,5 @@ impl Rebuild<'_, '_> {
             // A payee's advance stands for the instalments that it has just received again.
             self.reclaim_advances();
         }
-    }
-
-    /// Activates the newest format, in which payments are owed instead of rejected.
-    pub(super) fn require_debts_format(&mut self) {
-        // Cannot fail: this release supports the format.
-        let _raised = self.work.raise_format(FORMAT);
     }
 }

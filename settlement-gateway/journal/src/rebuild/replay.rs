@@ -8,7 +8,7 @@ use crate::hold::{Actor, Ending, EscrowId, Hold, HoldTerms, Movement, Purpose, e
 use crate::input::{Operation, is_part, part_of};
 use crate::payout::Payout;
 use crate::record::{Record, opening_id};
-use crate::state::event::{Change, FORMAT};
+use crate::state::event::Change;
 use crate::work::transfer::leg;
 use alloc::collections::BTreeMap;
 use alloc::vec;
@@ -57,7 +57,6 @@ impl Rebuild<'_, '_> {
                 return None;
             }
         }
-        self.work.raise_format(FORMAT).ok()?;
         record.accounts().for_each(|account| self.work.open_customer(account));
         self.post(change.clone(), transactions.clone())
     }

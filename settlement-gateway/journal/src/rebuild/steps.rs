@@ -34,6 +34,23 @@ enum StepKind {
 }
 
 impl Rebuild<'_, '_> {
+    /// Rejects the entries that the backup holds as contested, and that a checkpoint shows as
+    /// rejected. No exported record tells of these: a review's closing denied them, or came before
+    /// journal format 9, when it rejected whatever was unpaid.
+    pub(super) fn repeat_rejections(&mut self, logs: &BTreeMap<PublicKey, Log>) {
+        let rejected = self.work.state().entries.iter().filter_map(|(id, entry)| {
+            let header = &entry.header.header;
+            let said = logs.get(&header.author.key)?.listed_outcome(header.sequence(), id)?;
+            let is_open = entry.standing.outcome() == Some(Outcome::Contested);
+            (is_open && is_rejection(said)).then_some((*id, said, entry.standing))
+        });
+        let (unpaid, provisional): (Vec<_>, Vec<_>) =
+            rejected.partition(|(.., standing)| *standing == EntryStatus::Contested);
+        // The unpaid ones go first, or they would get what the others give back.
+        unpaid.into_iter().for_each(|(id, said, _)| self.work.reject_unpaid(id, said));
+        provisional.into_iter().for_each(|(id, said, _)| self.work.reverse_provisional(id, said));
+    }
+
     pub(super) fn replay_logs(&mut self, logs: BTreeMap<PublicKey, Log>) {
         let (mut steps, mut others) = (Vec::new(), Vec::new());
         for (key, log) in logs {
@@ -133,10 +150,6 @@ impl Rebuild<'_, '_> {
                 self.replay_entry(held, None);
                 self.work.bank.state.evict_finished();
             } else {
-                let is_new = self.work.entry(&held.entry.id()).is_none();
-                if is_new && kind == Kind::PAYMENT && in_time < self.until {
-                    self.require_debts_format();
-                }
                 self.rest.push(Item::Entry(held.entry.into_inner()).encode());
             }
         }
@@ -225,7 +238,7 @@ impl Rebuild<'_, '_> {
     }
 
     fn replay_outcome(&mut self, id: Hash, header: &Header, outcome: Outcome) {
-        if !matches!(outcome, Outcome::Settled | Outcome::Returned | Outcome::Contested) {
+        if is_rejection(outcome) {
             return self.work.decide_as(id, outcome);
         }
         if !self.work.open_entry(id) {
@@ -320,4 +333,8 @@ impl Rebuild<'_, '_> {
             self.work.record_returned(id, &held, back);
         }
     }
+}
+
+fn is_rejection(outcome: Outcome) -> bool {
+    !matches!(outcome, Outcome::Settled | Outcome::Returned | Outcome::Contested)
 }

@@ -1,4 +1,4 @@
-//! Archiving of ended grants (journal format 12), so that memory and snapshots do not grow with a
+//! Archiving of ended grants, so that memory and snapshots do not grow with a
 //! bank's age. It changes no decision: an entry, receipt or proof that names an archived grant reads
 //! it back. Nothing is archived unless the caller asks for it.
 
@@ -8,10 +8,10 @@ use crate::input::Keys;
 use crate::limits::ARCHIVED_TOGETHER;
 use crate::output::Outputs;
 use crate::state::archived::ArchivedGrants;
-use crate::state::event::AGEING_FORMAT;
 use crate::work::Work;
 use alloc::collections::{BTreeMap, BTreeSet};
 use alloc::vec::Vec;
+use core::convert::Infallible;
 use hundi_ledger::id::{AuthorId, Serial};
 use hundi_ledger::replica::Key;
 
@@ -39,7 +39,8 @@ impl Bank {
     pub fn plan_archive(&self, now: u64, max: usize) -> Option<ArchivePlan> {
         let (now, mut count) = (self.bank_time(now), 0);
         let mut plan = ArchivePlan { due: Vec::new(), grants: BTreeMap::new() };
-        for &(due, key) in self.to_archive.iter().take_while(|it| it.0 <= now && self.may_archive())
+        for &(due, key) in
+            self.to_archive.iter().take_while(|it| it.0 <= now && self.fault().is_none())
         {
             let author = self.state.author_id(key);
             plan.due.push((due, author));
@@ -62,13 +63,23 @@ impl Bank {
 
     /// Archives the planned grants, except any that have come into use since.
     pub fn archive_grants(&mut self, now: u64, plan: &ArchivePlan, keys: &Keys) -> Outputs {
-        if !self.may_archive() {
+        if self.fault().is_some() {
             return Outputs::default();
         }
-        let network = self.network.id();
-        let mut work = Work::new(self, now, [0; 32], keys);
+        // Nothing here needs to be unpredictable.
+        let Ok(outputs) = self.transact(now, self.journal_head().0, keys, |work| {
+            work.archive(plan);
+            Ok::<_, Infallible>(())
+        });
+        outputs
+    }
+}
+
+impl Work<'_> {
+    fn archive(&mut self, plan: &ArchivePlan) {
+        let network = self.bank.network.id();
         for (author, serials) in &plan.grants {
-            let mut grants = work.state().archivable(&author.key);
+            let mut grants = self.state().archivable(&author.key);
             grants.retain(|it| serials.contains(&it.grant.serial));
             // Policies are long, and an event's size is limited.
             let has_policy = grants.iter().any(|it| it.grant.policy.is_some());
@@ -76,17 +87,12 @@ impl Bank {
             for batch in
                 Vec::from_iter(batches.map(|it| ArchivedGrants::new(&network, author.key, it)))
             {
-                work.record_derived(GRANTS_ARCHIVED, &batch, Vec::new());
+                self.record_derived(GRANTS_ARCHIVED, &batch, Vec::new());
             }
         }
         for (due, author) in &plan.due {
-            work.bank.to_archive.remove(&(*due, author.key));
+            self.bank.to_archive.remove(&(*due, author.key));
         }
-        plan.due.iter().for_each(|(_, author)| work.bank.schedule_archiving(author.key));
-        work.out
-    }
-
-    fn may_archive(&self) -> bool {
-        self.format() >= AGEING_FORMAT && self.fault().is_none()
+        plan.due.iter().for_each(|(_, author)| self.bank.schedule_archiving(author.key));
     }
 }

@@ -9,6 +9,7 @@ use crate::state::event::Change;
 use crate::state::named::is_crowded;
 use crate::work::sign_draft;
 use alloc::vec::Vec;
+use core::convert::Infallible;
 use hundi_ledger::codec::List;
 use hundi_ledger::id::{NetworkId, PublicKey};
 use hundi_ledger::limits::{CARRY_WINDOW, NAMES_MAX};
@@ -64,7 +65,7 @@ impl Bank {
     }
 
     /// Records and publishes the signed checkpoints that are still current. Stale ones are dropped
-    /// and stay due.
+    /// and stay due. This decides nothing, and so leaves the books' format as it is.
     pub fn record_checkpoints(&mut self, now: u64, signed: Vec<SignedDraft>) -> Outputs {
         let mut outputs = Outputs::default();
         for draft in signed {
@@ -86,10 +87,16 @@ impl Bank {
 
     /// Drafts, signs and records all checkpoints that are due.
     pub fn sign_checkpoints(&mut self, now: u64, entropy: [u8; 32], keys: &Keys) -> Outputs {
+        let mut outputs = Outputs::default();
+        if self.is_upgrade_due() && self.checkpoint_due().is_some() {
+            let Ok(upgraded) = self.transact(now, entropy, keys, |_| Ok::<_, Infallible>(()));
+            outputs = upgraded;
+        }
         let mut drafts = self.draft_checkpoints(entropy, keys, usize::MAX);
         drafts.sort_by_key(|draft| draft.checkpoint.author.key);
         let signed = drafts.into_iter().map(|draft| draft.sign(keys)).collect();
-        self.record_checkpoints(now, signed)
+        outputs.append(self.record_checkpoints(now, signed));
+        outputs
     }
 
     fn is_current(&self, SignedDraft { checkpoint, after }: &SignedDraft) -> bool {

@@ -54,7 +54,7 @@ impl Work<'_> {
     /// The total that guarantees have paid for an account. A robbed customer is not charged for it.
     fn guarantee_claims(&self, debtor: CustomerId) -> impl Iterator<Item = (Currency, Amount)> {
         let state = self.state();
-        let applies = self.bank.guaranteed.contains(&debtor) && state.has_cover_format();
+        let applies = self.bank.guaranteed.contains(&debtor);
         let customer = applies.then(|| state.customers.get(&debtor)).flatten();
         let customer = customer.filter(|it| it.authors.is_disjoint(&state.liability.robbed));
         let all = customer.into_iter().flat_map(|it| &it.guaranteed);
@@ -62,12 +62,7 @@ impl Work<'_> {
     }
 
     /// Recovers `amount`, if any, of what the bank's guarantee has paid for a double spender.
-    pub(crate) fn recover_guarantee(
-        &mut self,
-        customer: CustomerId,
-        currency: Currency,
-        amount: Amount,
-    ) {
+    fn recover_guarantee(&mut self, customer: CustomerId, currency: Currency, amount: Amount) {
         let key = Key::Operation(self.draw_reference([]));
         let (from, to) = (Account::Customer(customer), Account::DoubleSpendReceivable(customer));
         if let Ok(transaction) = Transaction::transfer(key, currency, from, to, amount) {

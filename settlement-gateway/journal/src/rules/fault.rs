@@ -137,6 +137,7 @@ impl Work<'_> {
         self.detect_restore();
         if self.state().fault.is_some() {
             self.record(Change::Resumed, Vec::new());
+            self.upgrade();
             self.end_waiting();
         }
     }

@@ -33,8 +33,7 @@ impl Work<'_> {
         let request = decided.filter(|entry| entry.claim.kind == Kind::GRANT_REQUEST).last()?;
         let reached = author.tips.get(&Class::Money).map_or(Serial::ENROLMENT, |tip| tip.serial);
         let lapse = author.spendable().find(|it| it.grant.serial >= reached)?.grant.claim_until;
-        let is_stuck = state.has_debts_format()
-            && self.bank_time > u64::from(lapse) + DISCLOSURE_SECONDS
+        let is_stuck = self.bank_time > u64::from(lapse) + DISCLOSURE_SECONDS
             && author.grants.get(&request.claim.serial)?.grant.not_before > lapse;
         is_stuck.then_some(request.claim.id)
     }

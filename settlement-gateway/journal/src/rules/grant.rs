@@ -9,7 +9,7 @@ use crate::books::transaction::{Key, Transaction};
 use crate::input::GrantTerms;
 use crate::limits::DISCLOSURE_SECONDS;
 use crate::refusal::HandleError;
-use crate::state::event::{CARDS_FORMAT, Change};
+use crate::state::event::Change;
 use crate::state::{Author, EntryStatus, GrantState, Source};
 use crate::work::Work;
 use alloc::boxed::Box;
@@ -172,7 +172,8 @@ impl Work<'_> {
         source: Source,
         transactions: Vec<Transaction>,
     ) -> Result<(), IssueGrantError> {
-        if self.bank.format() >= CARDS_FORMAT && grant.is_named() {
+        // A name is signed as a card of its own, which only its owner passes on.
+        if grant.is_named() {
             grant.display_name = None;
         }
         let signed = sign(&self.bank.network.id(), grant, &*self.keys.issue)?.into_inner();

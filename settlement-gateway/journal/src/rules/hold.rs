@@ -22,7 +22,6 @@ use hundi_ledger::money::Amount;
 
 impl Work<'_> {
     pub(crate) fn decide_hold(&mut self, input: HoldInput) -> Result<(), HandleError> {
-        self.require_format_2()?;
         match input {
             HoldInput::Open { terms, actor } => self.open_hold(*terms, actor),
             HoldInput::Fund { pot, payer } => self.fund_share(pot, payer),

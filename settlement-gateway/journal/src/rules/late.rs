@@ -1,4 +1,4 @@
-//! Late payments (journal format 8). The claim deadline only releases a grant's reserve: a payment
+//! Late payments. The claim deadline only releases a grant's reserve: a payment
 //! that arrives later is collected from its payer's account, as money arrives there.
 
 use crate::limits::DEBTS_PER_ACCOUNT_MAX;

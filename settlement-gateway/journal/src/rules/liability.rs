@@ -1,4 +1,4 @@
-//! The staff's decisions on who bears a loss (journal format 9): the payer, or the bank.
+//! The staff's decisions on who bears a loss: the payer, or the bank.
 
 use crate::books::account::{Account, CustomerId};
 use crate::books::transaction::{Key, Side};

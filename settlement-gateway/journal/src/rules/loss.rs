@@ -7,10 +7,9 @@
 //!    payments, and those to the payer's related parties, wait as contested.
 //! 3. When all claim periods have ended, contested payments are shuffled and paid provisionally and
 //!    in full: first from all remaining reserves, then from the bank's double-spend guarantee.
-//! 4. When the review closes, the rest are charged to the payer's account (`review`). Before journal
-//!    format 9, they are rejected.
+//! 4. When the review closes, the rest are charged to the payer's account (`review`).
 //!
-//! From format 9, a contested payment is also a debt, for which the payer's money is set aside.
+//! A contested payment is also a debt, for which the payer's money is set aside.
 //! Amounts that payees refuse or forfeit before then go to the contested payments.
 
 mod review;
@@ -84,8 +83,8 @@ impl Work<'_> {
         }
     }
 
-    /// Opens debts for the payments that were contested without one: before journal format 9, or in
-    /// a rebuild.
+    /// Opens debts for the payments that were contested without one: in books of an earlier format,
+    /// or in a rebuild.
     pub(crate) fn open_review_debts(&mut self) {
         let waiting = self.state().cases.keys().flat_map(|key| self.waiting(key));
         let mut waiting = Vec::from_iter(waiting.filter(|id| self.bank.debt(id).is_none()));

@@ -85,9 +85,7 @@ impl Work<'_> {
                 (Account::Customer(payee), Account::Customer(payer))
             }
         };
-        if self.bank.format() > 1
-            && [debit, credit].iter().any(|it| EscrowId::of_ledger(it).is_some())
-        {
+        if [debit, credit].iter().any(|it| EscrowId::of_ledger(it).is_some()) {
             return Err(HoldError::Escrow.into());
         }
         if debit == credit {

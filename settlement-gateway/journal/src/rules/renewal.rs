@@ -13,7 +13,7 @@ use crate::limits::UNUSED_GRANTS_MAX;
 use crate::output::Outputs;
 use crate::past::Topic;
 use crate::refusal::HandleError;
-use crate::state::event::{AGEING_FORMAT, Change};
+use crate::state::event::Change;
 use crate::state::{Author, GrantState};
 use crate::work::Work;
 use alloc::vec::Vec;
@@ -386,12 +386,11 @@ impl Bank {
         request: &RenewRequest,
         keys: &Keys,
     ) -> Result<Outputs, HandleError> {
-        if self.fault().is_some() {
-            return Err(HandleError::Stopped);
-        }
-        let mut work = Work::new(self, now, entropy, keys);
-        work.renew(request);
-        Ok(work.finish())
+        self.require_running()?;
+        self.transact(now, entropy, keys, |work| {
+            work.renew(request);
+            Ok(())
+        })
     }
 }
 
@@ -427,7 +426,6 @@ impl Work<'_> {
         let extended = ordinary + IDLE_EXTENSION_SECONDS;
         let is_extended = *extends_idle
             && extended <= Grant::half_seconds(*LONG_HALF_DAYS.end())
-            && self.bank.format() >= AGEING_FORMAT
             && self.idle_request(key, now).is_some_and(|it| it.serial == GrantRequest::IDLE);
         for _ in 0..count {
             let author = self.state().authors.get(key);

@@ -1,4 +1,4 @@
-//! Signs records again under the current keys (journal format 12). Devices keep a bank's newest
+//! Signs records again under the current keys. Devices keep a bank's newest
 //! certificates only, and drop every record under one that is evicted or retired. Enrolments,
 //! freezes and idle devices' checkpoints would otherwise tie the bank to its first keys.
 
@@ -7,7 +7,7 @@ use crate::fact::REPUBLISHED;
 use crate::input::Keys;
 use crate::output::Outputs;
 use crate::refusal::HandleError;
-use crate::state::event::{AGEING_FORMAT, Change};
+use crate::state::event::Change;
 use crate::work::Work;
 use alloc::collections::BTreeSet;
 use alloc::vec::Vec;
@@ -98,48 +98,49 @@ impl Bank {
     /// what the journal confirms. A new checkpoint becomes due.
     ///
     /// # Errors
-    /// If the bank is halted, or its journal format is too old.
+    /// If the bank is halted.
     pub fn sign_again(
         &mut self,
         now: u64,
         records: Vec<Item>,
         keys: &Keys,
     ) -> Result<Outputs, HandleError> {
-        if self.fault().is_some() {
-            return Err(HandleError::Stopped);
-        }
-        if self.format() < AGEING_FORMAT {
-            return Err(HandleError::FormatInactive);
-        }
+        self.require_running()?;
         let Some(stale) = self.stale_records(keys) else { return Ok(Outputs::default()) };
-        // Together with a device's last grant, nodes drop all its other records.
-        let was_dropped =
-            records.iter().any(|it| matches!(it, Item::Grant(_)) && stale.is_void(it));
-        let mut work = Work::new(self, now, [0; 32], keys);
-        for item in records {
-            let (is_stale, is_void) = (stale.contains(&item), stale.is_void(&item));
-            let item = match item {
-                Item::Grant(old) if is_stale && work.bank.has_issued(&old) => {
-                    Item::Grant(work.grant_again(&old, is_void))
-                }
-                Item::Freeze(old) if is_stale && work.bank.has_frozen(&old) => {
-                    let freeze = Freeze { certificate: keys.issue_certificate, ..*old };
-                    Item::Freeze(work.sign(freeze, &*keys.issue))
-                }
-                Item::Freeze(ref it) if was_dropped && work.bank.has_frozen(it) => item,
-                Item::Proof(_) | Item::Checkpoint(_) if is_stale || was_dropped => item,
-                _ => continue,
-            };
-            work.record_derived(REPUBLISHED, &(Key::of(&item), item.id()), Vec::new());
-            if !matches!(item, Item::Checkpoint(_)) {
-                work.publish(&item);
-            }
-        }
-        Ok(work.out)
+        // Nothing here needs to be unpredictable.
+        self.transact(now, self.journal_head().0, keys, |work| {
+            work.sign_again(&stale, records);
+            Ok(())
+        })
     }
 }
 
 impl Work<'_> {
+    fn sign_again(&mut self, stale: &StaleRecords, records: Vec<Item>) {
+        // Together with a device's last grant, nodes drop all its other records.
+        let was_dropped =
+            records.iter().any(|it| matches!(it, Item::Grant(_)) && stale.is_void(it));
+        for item in records {
+            let (is_stale, is_void) = (stale.contains(&item), stale.is_void(&item));
+            let item = match item {
+                Item::Grant(old) if is_stale && self.bank.has_issued(&old) => {
+                    Item::Grant(self.grant_again(&old, is_void))
+                }
+                Item::Freeze(old) if is_stale && self.bank.has_frozen(&old) => {
+                    let freeze = Freeze { certificate: self.keys.issue_certificate, ..*old };
+                    Item::Freeze(self.sign(freeze, &*self.keys.issue))
+                }
+                Item::Freeze(ref it) if was_dropped && self.bank.has_frozen(it) => item,
+                Item::Proof(_) | Item::Checkpoint(_) if is_stale || was_dropped => item,
+                _ => continue,
+            };
+            self.record_derived(REPUBLISHED, &(Key::of(&item), item.id()), Vec::new());
+            if !matches!(item, Item::Checkpoint(_)) {
+                self.publish(&item);
+            }
+        }
+    }
+
     fn grant_again(&self, old: &Signed<Grant>, is_void: bool) -> Signed<Grant> {
         let mut grant = Grant { certificate: self.keys.issue_certificate, ..Grant::clone(old) };
         grant.display_name.take_if(|_| old.is_named());

@@ -1,11 +1,12 @@
 //! Covers, open payouts and their running totals, which journal format 9 adds.
 
 use crate::books::account::CustomerId;
-use crate::cover::{COVER_FORMAT, ShopCover};
+use crate::cover::ShopCover;
 use crate::fact::{self, Fact};
 use crate::payout::Payout;
 use crate::state::State;
 use crate::state::apply::ApplyError;
+use crate::state::event::COVER_FORMAT;
 use alloc::collections::{BTreeMap, BTreeSet};
 use alloc::vec::Vec;
 use borsh::{BorshDeserialize, BorshSerialize};
@@ -133,7 +134,7 @@ impl Covers {
 }
 
 impl State {
-    pub(crate) fn has_cover_format(&self) -> bool {
+    pub(super) fn has_cover_format(&self) -> bool {
         self.holds.format >= COVER_FORMAT
     }
 

@@ -1,10 +1,11 @@
 //! Open debts and their indexes, which journal format 8 adds.
 
 use crate::books::account::CustomerId;
-use crate::debt::{DEBTS_FORMAT, Debt, HoldReason};
+use crate::debt::{Debt, HoldReason};
 use crate::fact::{self, Fact};
 use crate::state::apply::ApplyError;
 use crate::state::archived::ArchivedGrants;
+use crate::state::event::DEBTS_FORMAT;
 use crate::state::{EntryState, EntryStatus, State};
 use alloc::collections::BTreeMap;
 use alloc::vec::Vec;
@@ -67,7 +68,7 @@ impl OpenDebts {
 }
 
 impl State {
-    pub(crate) fn has_debts_format(&self) -> bool {
+    pub(super) fn has_debts_format(&self) -> bool {
         self.holds.format >= DEBTS_FORMAT
     }
 

@@ -25,17 +25,14 @@ use hundi_ledger::record::entry::SignedHeader;
 use hundi_ledger::record::freeze::FreezeReason;
 use hundi_ledger::record::grant::Grant;
 
-/// The newest journal format that this release reads and writes.
+/// The journal format that this release writes. It reads every earlier one.
 pub const FORMAT: u16 = 13;
 
-/// The first journal format in which display names are signed as separate records
-/// ([`Grant::is_card`]) instead of inside grants. It adds no event, and only locks out older
-/// gateways, which such a record would halt.
-pub const CARDS_FORMAT: u16 = 6;
+/// The first journal format in which a late payment is a debt. Earlier ones rejected it.
+pub const DEBTS_FORMAT: u16 = 8;
 
-/// The first journal format that [archives grants](crate::archive), extends idle phones' halves, and
-/// [signs records again](crate::rotation) after a key rotation.
-pub const AGEING_FORMAT: u16 = 12;
+/// The first journal format with cover, and in which a double spend is its payer's debt.
+pub(crate) const COVER_FORMAT: u16 = 9;
 
 const CONTEXT: &str = "hundi v1 journal event";
 

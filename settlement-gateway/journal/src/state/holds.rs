@@ -108,7 +108,7 @@ impl State {
 }
 
 impl Bank {
-    /// The journal's active format.
+    /// The format of the newest events. Only reports and storage may depend on it.
     pub fn format(&self) -> u16 {
         self.state.holds.format.max(1)
     }

@@ -1,4 +1,4 @@
-//! Who answers for a device's payments (journal format 9): findings about devices, and the accounts
+//! Who answers for a device's payments: findings about devices, and the accounts
 //! that share an owner.
 
 use crate::bank::Bank;
@@ -63,7 +63,7 @@ impl Liability {
 impl State {
     /// See [`Bank::limit_blocker`].
     pub(crate) fn limit_blocker(&self, account: CustomerId) -> Option<PublicKey> {
-        if self.cases.is_empty() || !self.has_cover_format() {
+        if self.cases.is_empty() {
             return None;
         }
         let accounts = self.liability.accounts_of(account).filter_map(|it| self.customers.get(&it));
@@ -93,7 +93,7 @@ impl Bank {
 
     /// Whether a device is a [`Bank::limit_blocker`] for its owner's accounts.
     pub fn blocks_limits(&self, key: &PublicKey) -> bool {
-        self.state.has_cover_format() && self.state.blocks_limits(key)
+        self.state.blocks_limits(key)
     }
 
     /// Whether staff have found that a device's owner was robbed.

@@ -25,7 +25,7 @@ impl Work<'_> {
     /// accountable payer.
     pub(crate) fn may_be_owed(&self, header: &Header) -> bool {
         let grant = self.bank.find_grant(&header.author.key, header.serial);
-        self.state().has_debts_format() && grant.is_some_and(|it| it.is_shared())
+        grant.is_some_and(|it| it.is_shared())
     }
 
     /// Whether the period for late payments under an entry's grant is over.
@@ -44,20 +44,14 @@ impl Work<'_> {
         let follows = original.and_then(|it| it.held).map(|_| HoldReason::OriginalHeld);
         match payee {
             // A payment within one account moves nothing.
-            _ if Some(payee) == self.paid_from(entry)
-                && (author.proof.is_none() || state.has_cover_format()) =>
-            {
-                None
-            }
+            _ if Some(payee) == self.paid_from(entry) => None,
             _ if self.was_settled(&entry.claim.id, header) => None,
             _ if header.amount.is_zero() => follows,
             _ if state.liability.is_stolen(header) => Some(HoldReason::Stolen),
             // Reporting the phone lost afterwards must not save a cheat's money.
-            _ if author.proof.is_some() && state.has_cover_format() => {
-                Some(HoldReason::DoubleSpend)
-            }
+            _ if author.proof.is_some() => Some(HoldReason::DoubleSpend),
             _ if self.is_blocked(&header.author) => Some(HoldReason::Blocked),
-            _ if author.proof.is_some() || author.freeze.is_some() => Some(HoldReason::DoubleSpend),
+            _ if author.freeze.is_some() => Some(HoldReason::DoubleSpend),
             Account::Suspense(_) => Some(HoldReason::UnknownPayee),
             _ if self.bank.is_delegate(&header.author.key) => Some(HoldReason::Delegate),
             _ if self.is_overdue(header) => Some(HoldReason::Overdue),
@@ -101,8 +95,7 @@ impl Work<'_> {
         };
         let is_stolen = state.liability.is_stolen(header);
         let held = Some(if is_stolen { HoldReason::Stolen } else { HoldReason::Review });
-        (is_owed && state.has_cover_format() && self.may_be_owed(header))
-            .then_some(Debt { held, ..debt })
+        (is_owed && self.may_be_owed(header)).then_some(Debt { held, ..debt })
     }
 
     /// Settles a decrypted late entry from its payer's account, or opens a debt for it.
@@ -129,8 +122,7 @@ impl Work<'_> {
 
     /// The outcome of a debt that staff deny.
     pub(crate) fn denial(&self, id: &Hash) -> Outcome {
-        let is_forked = self.state().has_cover_format() && self.is_forked(id);
-        if is_forked { Outcome::RejectedUncovered } else { Outcome::RejectedLate }
+        if self.is_forked(id) { Outcome::RejectedUncovered } else { Outcome::RejectedLate }
     }
 
     fn is_forked(&self, id: &Hash) -> bool {
@@ -153,17 +145,14 @@ impl Work<'_> {
 
     /// An account's debts that can take money now, oldest first.
     pub(crate) fn collectable(&self, debtor: CustomerId) -> impl Iterator<Item = &Debt> {
-        let sets_aside = self.state().has_cover_format();
         self.state().debts.of(debtor).filter(move |debt| {
-            debt.held.is_none_or(|it| {
-                sets_aside && it.is_double_spend() && !debt.outstanding().is_zero()
-            })
+            debt.held.is_none_or(|it| it.is_double_spend() && !debt.outstanding().is_zero())
         })
     }
 
     /// The account that pays an entry's debt. A double spender gets no further credit.
     pub(crate) fn debited_account(&self, debt: &Debt) -> Option<Account> {
-        match self.state().has_cover_format() && self.is_forked(&debt.entry) {
+        match self.is_forked(&debt.entry) {
             true => Some(Account::Customer(debt.debtor)),
             false => self.paid_from(self.entry(&debt.entry)?),
         }

@@ -126,8 +126,8 @@ impl Work<'_> {
 
     /// An entry's payout as it was opened, unless it has been reversed.
     pub(crate) fn effective_payout(&self, entry: &Hash) -> Option<Payout> {
-        let first = self.state().has_cover_format().then(|| self.bank.first_payout(entry));
-        first.flatten().filter(|it| !(it.is_direct && self.has_record(reversal_id(entry))))
+        let first = self.bank.first_payout(entry);
+        first.filter(|it| !(it.is_direct && self.has_record(reversal_id(entry))))
     }
 
     /// The effective payout that credited an entry's payee directly.

@@ -63,8 +63,7 @@ impl Work<'_> {
     /// early does not release it, because others may still come.
     pub(crate) fn is_under_review(&self, key: &PublicKey, serial: Serial) -> bool {
         let state = self.state();
-        let is_early = || state.has_cover_format() && !self.claims_are_over(key);
-        state.cases.get(key).is_some_and(|case| case.closed.is_none() || is_early())
+        state.cases.get(key).is_some_and(|case| case.closed.is_none() || !self.claims_are_over(key))
             && self.bank.find_grant(key, serial).is_some_and(|it| it.is_shared())
     }
 

@@ -1,4 +1,4 @@
-//! Lost devices (journal format 9). A reserve still pays a shop that had not heard of the loss, but
+//! Lost devices. A reserve still pays a shop that had not heard of the loss, but
 //! the bank reimburses the customer for a payment that is dated after the report.
 
 use super::payouts::Postings;
@@ -27,9 +27,7 @@ impl Work<'_> {
     }
 
     pub(crate) fn note_loss(&mut self, key: PublicKey) {
-        if self.state().has_cover_format() {
-            self.record_finding(Finding::Lost(key, self.bank.date.unwrap_or(self.now)), None);
-        }
+        self.record_finding(Finding::Lost(key, self.bank.date.unwrap_or(self.now)), None);
     }
 
     /// Reimburses an entry that a reserve has just paid, if a thief signed it.

@@ -3,7 +3,7 @@
 use crate::books::Overdrawn;
 use crate::books::account::Account;
 use crate::books::transaction::{Key, Transaction};
-use crate::refusal::{HandleError, OperateError};
+use crate::refusal::OperateError;
 use crate::work::Work;
 use hundi_ledger::money::{Amount, Currency};
 
@@ -22,10 +22,6 @@ pub(crate) fn leg(
 }
 
 impl Work<'_> {
-    pub(crate) fn require_format_2(&self) -> Result<(), HandleError> {
-        self.bank.format_since().map(drop).ok_or(HandleError::FormatInactive)
-    }
-
     /// The transaction that was posted under a reference.
     pub(crate) fn operation(&self, reference: [u8; 16]) -> Option<Transaction> {
         self.bank.past.operation(&self.bank.network.id(), reference)

@@ -407,20 +407,19 @@ fn refused_payment_is_returned_once_payee_has_funds() {
 }
 
 #[test]
-fn submission_deadline_uses_bank_clock_and_rejection_is_final() {
+fn claim_deadline_uses_bank_clock_and_late_payment_settles_once() {
     let (mut world, payer, mut log, payee) = market();
     let in_time = log.pay(&payer, &payee, 10);
     let late = log.pay(&payer, &payee, 10);
     world.now = CLAIM_UNTIL - 1;
     assert!(settled(&world.submit_one(&in_time.item)), "whatever time the entry states");
-    world.now = CLAIM_UNTIL;
-    let verdict = world.submit_one(&late.item);
-    assert_eq!(outcome_of(&verdict), Some((Outcome::RejectedLate, false, false)));
-    world.handle(Input::Tick).unwrap();
-    assert_eq!((world.held(1), world.held(2)), (90, 10));
-    world.now = START;
-    let verdict = world.submit_one(&late.item);
-    assert_eq!(outcome_of(&verdict), Some((Outcome::RejectedLate, true, false)));
+    assert_eq!((world.held(1), world.balance_reserve(&payer, 1)), (0, 90));
+    for (now, is_duplicate) in [(CLAIM_UNTIL, false), (START, true)] {
+        world.now = now;
+        let verdict = world.submit_one(&late.item);
+        assert_eq!(outcome_of(&verdict), Some((Outcome::Settled, is_duplicate, false)));
+        assert_eq!((world.held(1), world.balance_reserve(&payer, 1), world.held(2)), (80, 0, 20));
+    }
     world.check();
 }
 

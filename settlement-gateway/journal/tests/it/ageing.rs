@@ -4,7 +4,7 @@ use crate::renewal::ask;
 use crate::world::*;
 use hundi_journal::audit::{Auditor, Finding};
 use hundi_journal::bank::{Bank, Profile};
-use hundi_journal::event::{AGEING_FORMAT, Change, Event};
+use hundi_journal::event::{Change, Event};
 use hundi_journal::input::{Input, OperationKind};
 use hundi_journal::renewal::{RenewRequest, RenewalSettings};
 use hundi_ledger::body::{GrantRequest, Plaintext};
@@ -14,9 +14,8 @@ use hundi_ledger::record::entry::Kind;
 use hundi_ledger::record::receipt::PayeeVerdict::{Accepted, RefusedRequest};
 use std::convert::Infallible;
 
-fn world_of_format(version: u16) -> (World, Wallet, Wallet) {
+fn village() -> (World, Wallet, Wallet) {
     let mut world = World::new();
-    world.handle(Input::RaiseFormat { version }).unwrap();
     let (payer, shop) = (world.enrol(customer(1), 1), world.enrol(customer(2), 2));
     world.fund(customer(1), 10_000);
     (world, payer, shop)
@@ -35,7 +34,7 @@ fn resident(bank: &Bank, wallet: &Wallet) -> Vec<u16> {
 
 /// Runs a refund, a refusal, retries and a double spend under old grants. Returns what was decided.
 fn old_business(is_archiving: bool) -> Vec<String> {
-    let (mut world, payer, shop) = world_of_format(AGEING_FORMAT - 1);
+    let (mut world, payer, shop) = village();
     let (mut log, mut forks, mut sales) = (Log::new(1), Vec::new(), Vec::new());
     for serial in 1..=14 {
         (log.serial, log.total) = (world.grant(&payer, 100 + serial, 0), 0);
@@ -47,8 +46,6 @@ fn old_business(is_archiving: bool) -> Vec<String> {
     let requests = Vec::from_iter((0..64).map(|_| ask(&mut log, &payer, 15, 0)));
     world.submit(&Vec::from_iter(sales.iter().chain(&requests).map(|it| &it.item[..])));
     world.tick_at(START + 63 * DAY);
-    assert!(world.bank.plan_archive(world.now, 100).is_none(), "older gateways may still run");
-    world.handle(Input::RaiseFormat { version: AGEING_FORMAT }).unwrap();
     let [fork, other] = [6, 7].map(|at| forks[at].pay(&payer, &shop, 50));
     let steps = [
         world.records.iter().map(|it| it.encode()).filter(|it| it[0] == 2).collect(),
@@ -79,7 +76,7 @@ fn archiving_changes_no_decision() {
 
 #[test]
 fn late_payment_under_archived_grant_becomes_a_debt() {
-    let (mut world, payer, shop) = world_of_format(AGEING_FORMAT);
+    let (mut world, payer, shop) = village();
     (0..12).for_each(|_| _ = world.grant(&payer, 100, 0));
     let late = Log::new(3).pay(&payer, &shop, 70);
     world.tick_at(START + 63 * DAY);
@@ -116,7 +113,7 @@ fn renew_after(
 
 #[test]
 fn idle_phone_adds_under_500_bytes_a_day() {
-    let (mut world, payer, shop) = world_of_format(AGEING_FORMAT);
+    let (mut world, payer, shop) = village();
     let (mut log, idle) = (Log::new(0), GrantRequest::IDLE);
     for _ in 0..4 {
         assert_eq!(renew_after(&mut world, &payer, &mut log, 54, idle), HALF_SECONDS, "too new");
@@ -148,7 +145,7 @@ fn idle_phone_adds_under_500_bytes_a_day() {
 
 #[test]
 fn resumed_audit_finds_repeats_of_a_closed_period() {
-    let (mut world, payer, shop) = world_of_format(AGEING_FORMAT);
+    let (mut world, payer, shop) = village();
     world.grant(&payer, 100, 0);
     let sale = Log::new(1).pay(&payer, &shop, 10);
     world.submit(&[&receipt(&shop, &sale, Accepted, 0), &sale.item]);

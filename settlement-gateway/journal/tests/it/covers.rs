@@ -1,4 +1,4 @@
-//! Journal format 9: a double spender pays, and cover pays the shops.
+//! A double spender pays, and cover pays the shops.
 
 use crate::debts::assert_rebuilds;
 use crate::laws::{self, Reached, Run};
@@ -6,8 +6,8 @@ use crate::tally::Beside;
 use crate::world::*;
 use hundi_journal::account::Account;
 use hundi_journal::bank::HandleError;
-use hundi_journal::cover::{Action, ActionError, COVER_FORMAT};
-use hundi_journal::debt::{DEBTS_FORMAT, Decision, HoldReason};
+use hundi_journal::cover::{Action, ActionError};
+use hundi_journal::debt::{Decision, HoldReason};
 use hundi_journal::input::{GrantTerms, Input, OperationKind};
 use hundi_journal::loss::CloseCaseError;
 use hundi_journal::payout::Resolution;
@@ -40,12 +40,7 @@ struct Market {
 impl Market {
     /// The cheat's account has `balance`. Nothing is submitted yet.
     fn new(balance: u64) -> Self {
-        Self::with_format(COVER_FORMAT, balance)
-    }
-
-    fn with_format(version: u16, balance: u64) -> Self {
         let mut world = World::new();
-        world.handle(Input::RaiseFormat { version }).unwrap();
         world.operate(OperationKind::Provision, POOL).unwrap();
         let (cheat, log) = world.payer(1, 100);
         if balance > 0 {
@@ -189,16 +184,6 @@ fn owners_other_account_pays_too() {
     it.close().unwrap();
     assert_eq!(it.balances(), [0, 100, 100, 100]);
     assert_eq!(it.world.bank.limit_blocker(customer(5)), None);
-}
-
-#[test]
-fn upgrade_turns_an_open_reviews_payments_into_debts() {
-    let mut it = Market::with_format(DEBTS_FORMAT, 500);
-    it.submit_all();
-    assert_eq!(it.balances(), [500, 100, 0, 0]);
-    it.world.handle(Input::RaiseFormat { version: COVER_FORMAT }).unwrap();
-    it.close().unwrap();
-    assert_eq!(it.balances(), [300, 100, 100, 100]);
 }
 
 #[test]
@@ -390,6 +375,28 @@ fn rebuild_from_any_backup_restores_payouts_and_debts() {
     crate::released::keep(&it.world);
 }
 
+/// Closing a review exports no record of what it denies.
+#[test]
+fn rebuild_from_any_backup_keeps_what_a_review_denied() {
+    for has_spare_grant in [false, true] {
+        let mut it = Market::new(500);
+        if has_spare_grant {
+            // Its reserve pays one of the denied sales provisionally.
+            it.world.grant(&it.cheat, 100, 0);
+        }
+        let mut backups = vec![0, it.world.events.len()];
+        it.submit_all();
+        backups.push(it.world.events.len());
+        it.world.tick_at(CLAIM_UNTIL);
+        backups.push(it.world.events.len());
+        let denied = vec![it.sales[1].id, it.sales[2].id];
+        it.world.handle(Input::CloseCase { author: it.cheat.key(), denied }).unwrap();
+        it.world.handle(Input::Bulletin).unwrap();
+        assert_eq!(it.balances(), [500, 100, 0, 0]);
+        assert_rebuilds(&it.world, &it.sales, backups);
+    }
+}
+
 #[test]
 fn replayed_payout_waits_for_its_missing_entry() {
     let (mut lost, mut it) = (Market::new(0), Market::new(0));
@@ -424,7 +431,6 @@ impl Unlinked {
     /// The bank, payer and shops before any payment.
     fn backup() -> (World, Wallet, Log, [Wallet; 3]) {
         let mut world = World::new();
-        world.handle(Input::RaiseFormat { version: COVER_FORMAT }).unwrap();
         world.operate(OperationKind::Provision, POOL).unwrap();
         let (payer, log) = world.payer(1, Self::LATER + 20);
         let shops = [2, 3, 4].map(|n| world.enrol(customer(n), n));
@@ -597,7 +603,6 @@ fn random_claims_are_paid_once_within_the_worst_case() {
     let actions = prop::collection::vec(any::<laws::Action>(), 80..140);
     let result = TestRunner::new_with_rng(config, rng).run(&actions, |actions| {
         let (mut run, mut reached, mut tally) = (Run::new(), Reached::new(), Beside::default());
-        run.world.handle(Input::RaiseFormat { version: COVER_FORMAT }).unwrap();
         let shops = [1, 3, 4].map(|n| Wallet::new(BANK, customer(n), n));
         shops.iter().for_each(|shop| run.world.cover(shop, 120, 90).unwrap());
         run.world.operate(OperationKind::Withdraw(customer(2)), 380).unwrap();

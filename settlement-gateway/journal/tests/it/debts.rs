@@ -1,10 +1,10 @@
-//! Late payments in journal format 8: settlement from the account, debts, and staff decisions.
+//! Late payments: settlement from the account, debts, and staff decisions.
 
 use crate::world::*;
 use hundi_journal::account::{Account, Party};
 use hundi_journal::audit::{Finding, audit};
 use hundi_journal::bank::{Bank, Profile};
-use hundi_journal::debt::{DEBTS_FORMAT, Debt, Decision, HoldReason, LATE_SECONDS};
+use hundi_journal::debt::{Debt, Decision, HoldReason, LATE_SECONDS};
 use hundi_journal::input::{GrantTerms, Input, Operation, OperationKind};
 use hundi_journal::output::{RetryReason, Verdict};
 use hundi_journal::rebuild::accounts::Accounts;
@@ -20,7 +20,6 @@ use hundi_ledger::record::receipt::PayeeVerdict::{Accepted, RefusedDeclined};
 /// Sets up a payer (1) and two shops (2, 3), each with a grant of 100.
 fn village() -> (World, [(Wallet, Log); 3]) {
     let mut world = World::new();
-    world.handle(Input::RaiseFormat { version: DEBTS_FORMAT }).unwrap();
     let people = [1, 2, 3].map(|n| world.payer(n, 100));
     (world, people)
 }
@@ -129,15 +128,15 @@ fn lost_phone_and_unknown_payee_go_to_staff() {
 }
 
 #[test]
-fn late_double_spend_outlasts_its_review_and_can_be_charged() {
+fn late_double_spend_is_held_until_its_review_closes() {
     let (mut world, [(payer, mut log), (tea, _), (rice, _)]) = village();
     let made = [log.clone().pay(&payer, &tea, 100), log.pay(&payer, &rice, 100)];
     world.fund(customer(1), 500);
     world.tick_at(CLAIM_UNTIL);
     world.submit(&[&made[0].item, &made[1].item]);
-    world.handle(Input::CloseCase { author: payer.key(), denied: Vec::new() }).unwrap();
     assert_eq!(world.hold_reason(&made[1]), Some(HoldReason::DoubleSpend));
-    world.decide_debt(&made[1], Decision::Charge);
+    assert_eq!(world.three(), [400, 200, 100]);
+    world.handle(Input::CloseCase { author: payer.key(), denied: Vec::new() }).unwrap();
     assert_eq!(world.three(), [400, 200, 200]);
 }
 
@@ -297,20 +296,6 @@ fn undecryptable_late_payment_waits_for_its_payees_receipt() {
     assert_eq!(world.submit_one(&made.item), Verdict::Later(RetryReason::EntryUnknown));
     world.submit(&[&made.item, &receipt(&shop, &made, Accepted, 0)]);
     assert_eq!(world.three(), [70, 130, 100]);
-}
-
-#[test]
-fn rejection_under_an_earlier_format_is_not_charged() {
-    let mut world = World::new();
-    let [(payer, mut log), (shop, _), _] = [1, 2, 3].map(|n| world.payer(n, 100));
-    let made = log.pay(&payer, &shop, 30);
-    world.tick_at(CLAIM_UNTIL);
-    for version in [DEBTS_FORMAT - 1, DEBTS_FORMAT] {
-        world.handle(Input::RaiseFormat { version }).unwrap();
-        world.submit_one(&made.item);
-        world.decide_debt(&made, Decision::Charge);
-        assert_eq!((world.outcome(&made), world.three()), (Some(Outcome::RejectedLate), [100; 3]));
-    }
 }
 
 #[test]

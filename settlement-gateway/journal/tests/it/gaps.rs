@@ -1,17 +1,16 @@
 //! Recovery of wallets that deleted undecided entries during a long outage.
 
+use crate::released::OldBooks;
 use crate::renewal::ask;
 use crate::world::*;
-use hundi_journal::debt::DEBTS_FORMAT;
 use hundi_journal::input::{Input, OperationKind};
 use hundi_ledger::record::entry::Kind;
 use hundi_ledger::record::receipt::PayeeVerdict::RefusedDeclined;
 
 /// Sets up a payer that made ten payments of 5, of which only the fourth arrived. At `back`, it
 /// gets grants 2 and 3, and asks for another.
-fn returned(version: u16, back: u64) -> (World, Wallet, Log, Vec<Made>) {
+fn returned(back: u64) -> (World, Wallet, Log, Vec<Made>) {
     let mut world = World::new();
-    world.handle(Input::RaiseFormat { version }).unwrap();
     let (payer, mut log) = world.payer(1, 100);
     let shop = world.enrol(customer(2), 2);
     let made: Vec<Made> = (0..10).map(|_| log.pay(&payer, &shop, 5)).collect();
@@ -32,7 +31,7 @@ fn positions(world: &World, payer: &Wallet) -> (u32, u32) {
 
 #[test]
 fn stuck_wallet_regains_its_allowance_and_skipped_payments_still_settle() {
-    let (mut world, payer, _, made) = returned(DEBTS_FORMAT, CLAIM_UNTIL + 8 * DAY);
+    let (mut world, payer, _, made) = returned(CLAIM_UNTIL + 8 * DAY);
     assert_eq!(positions(&world, &payer), (11, 0));
     assert_eq!(world.balance_reserve(&payer, 2), 100, "the gap may have spent this grant");
     let serial = world.grant(&payer, 100, 0);
@@ -49,7 +48,7 @@ fn stuck_wallet_regains_its_allowance_and_skipped_payments_still_settle() {
 
 #[test]
 fn frontier_passes_the_gap_when_the_carry_window_runs_out() {
-    let (mut world, payer, mut log, _) = returned(DEBTS_FORMAT, CLAIM_UNTIL + 8 * DAY);
+    let (mut world, payer, mut log, _) = returned(CLAIM_UNTIL + 8 * DAY);
     let later: Vec<Made> =
         (11..55).map(|_| log.write(&payer, Kind::APPROVAL, 0, None, None, None)).collect();
     world.submit(&later[..43].iter().map(|it| &it.item[..]).collect::<Vec<_>>());
@@ -60,21 +59,22 @@ fn frontier_passes_the_gap_when_the_carry_window_runs_out() {
 
 #[test]
 fn recent_gap_is_not_skipped() {
-    let (world, payer, ..) = returned(DEBTS_FORMAT, CLAIM_UNTIL + DAY);
+    let (world, payer, ..) = returned(CLAIM_UNTIL + DAY);
     assert_eq!(positions(&world, &payer), (0, 0));
 }
 
 #[test]
 fn upgrade_skips_existing_gaps() {
-    let (mut world, payer, ..) = returned(DEBTS_FORMAT - 1, CLAIM_UNTIL + 8 * DAY);
-    assert_eq!(positions(&world, &payer), (0, 0));
-    world.handle(Input::RaiseFormat { version: DEBTS_FORMAT }).unwrap();
+    let (mut world, payer) =
+        (OldBooks::read("format-7-gap").open(), Wallet::new(BANK, customer(1), 1));
+    assert_eq!(world.bank.authors()[&payer.key()].undecided_from(), 0);
+    world.handle(Input::Upgrade).unwrap();
     assert_eq!(positions(&world, &payer), (11, 0));
 }
 
 #[test]
 fn skipped_entry_beside_a_due_return_replays_to_the_same_state() {
-    let (mut world, _, _, made) = returned(DEBTS_FORMAT, CLAIM_UNTIL + 8 * DAY);
+    let (mut world, _, _, made) = returned(CLAIM_UNTIL + 8 * DAY);
     let shop = Wallet::new(BANK, customer(2), 2);
     world.operate(OperationKind::Withdraw(customer(2)), 5).unwrap();
     world.submit_one(&receipt(&shop, &made[3], RefusedDeclined, 0));

@@ -1,4 +1,4 @@
-//! Facts with transfers, and the general ledger accounts that only they reach (journal format 7).
+//! Facts with transfers, and the general ledger accounts that only they reach.
 
 use crate::signed::rogue;
 use crate::world::*;
@@ -18,10 +18,9 @@ fn provider() -> CustomerId {
     general::account([1; 7])
 }
 
-/// Creates a bank on journal format `version` whose customer 1 has 100.
-fn bank(version: u16) -> World {
+/// Creates a bank whose customer 1 has 100.
+fn bank() -> World {
     let mut world = World::new();
-    world.handle(Input::RaiseFormat { version }).unwrap();
     world.handle(Input::OpenCustomer { customer: customer(1) }).unwrap();
     world.fund(customer(1), 100);
     world
@@ -50,7 +49,7 @@ fn balances(bank: &Bank) -> [i128; 3] {
 
 #[test]
 fn fact_posts_all_transfers_in_order_or_none() {
-    let mut world = bank(7);
+    let mut world = bank();
     let escrow = EscrowId::new(&[1; 16], 0).account();
     let short = HandleError::from(OperateError::Funds(Account::Customer(customer(1))));
     let many = (0..).take(TRANSACTIONS_PER_EVENT_MAX + 1).map(|number| credit(number, 1));
@@ -74,10 +73,8 @@ fn fact_posts_all_transfers_in_order_or_none() {
 }
 
 #[test]
-fn transfers_need_format_7_and_a_running_bank() {
-    let mut world = bank(6);
-    assert_eq!(book(&mut world, 1, &[credit(1, 5)]), Err(HandleError::FormatInactive));
-    world.handle(Input::RaiseFormat { version: 7 }).unwrap();
+fn transfers_need_a_running_bank() {
+    let mut world = bank();
     let (payer, mut log) = world.payer(2, 100);
     let payee = world.enrol(customer(3), 3);
     world.submit_one(&log.pay(&payer, &payee, 10).item);
@@ -90,7 +87,7 @@ fn transfers_need_format_7_and_a_running_bank() {
 
 #[test]
 fn operations_cannot_reach_general_ledger_accounts() {
-    let mut world = bank(7);
+    let mut world = bank();
     book(&mut world, 1, &[credit(1, -50)]).unwrap();
     world.handle(Input::OpenCustomer { customer: provider() }).unwrap();
     for kind in [Fund(provider()), Withdraw(provider()), credit(2, 1).kind, credit(2, -1).kind] {
@@ -100,7 +97,7 @@ fn operations_cannot_reach_general_ledger_accounts() {
 
 #[test]
 fn rebuild_from_any_backup_restores_general_ledger() {
-    let mut world = bank(7);
+    let mut world = bank();
     book(&mut world, 1, &[credit(1, 50), credit(2, -120)]).unwrap();
     book(
         &mut world,

@@ -61,7 +61,7 @@ fn guarantee_pool_recovers_no_more_than_it_lost() {
     world.tick_at(CLAIM_UNTIL);
     close(&mut world, &payer, &[]);
     world.fund(customer(1), 20);
-    world.operate(OperationKind::Recover(customer(1)), 20).unwrap();
+    assert_eq!(world.held(1), 0, "the bank has collected it");
     world.operate(OperationKind::WriteOff(customer(1)), 30).unwrap();
     for (payee, made) in [(1, &made[1]), (2, &made[2])] {
         world.submit_one(&receipt(&payees[payee], made, RefusedContradiction, 0));

@@ -1,4 +1,4 @@
-//! Tests of escrow holds (journal format 2). `World::handle` also checks that a rejected command
+//! Tests of escrow holds. `World::handle` also checks that a rejected command
 //! changes nothing, and that a bank restored from a snapshot gives the same outputs.
 
 mod recovery;
@@ -20,20 +20,14 @@ use hundi_ledger::money::Currency;
 const HOUR: u64 = 3_600;
 const STAFF: Actor = Actor::Staff(None);
 
-/// Creates a bank on journal format 1 whose customers 1 to 3 have 1,000 each.
-fn old_bank() -> World {
+/// Creates a bank whose customers 1 to 3 have 1,000 each.
+fn bank() -> World {
     let mut world = World::new();
     world.handle(Input::Bulletin).unwrap();
     for n in 1..=3 {
         world.handle(Input::OpenCustomer { customer: customer(n) }).unwrap();
         world.fund(customer(n), 1_000);
     }
-    world
-}
-
-fn bank() -> World {
-    let mut world = old_bank();
-    world.handle(Input::RaiseFormat { version: 2 }).unwrap();
     world
 }
 
@@ -106,19 +100,13 @@ impl World {
 }
 
 #[test]
-fn holds_require_format_activation_which_is_idempotent() {
-    let mut world = old_bank();
-    assert_eq!(world.open_hold(sheet()), Err(HandleError::FormatInactive));
-    let mut raise =
-        |version| world.handle(Input::RaiseFormat { version }).map(|it| it.events.len());
-    assert_eq!([raise(14), raise(2), raise(2)], [Err(HandleError::Unsupported), Ok(1), Ok(0)]);
-    assert_eq!([raise(3), raise(3), raise(2)], [Ok(1), Ok(0), Ok(0)]);
-    assert_eq!([raise(4), raise(4), raise(3)], [Ok(1), Ok(0), Ok(0)]);
-    assert_eq!([raise(5), raise(5), raise(4)], [Ok(1), Ok(0), Ok(0)]);
-    assert_eq!([raise(6), raise(6), raise(5)], [Ok(1), Ok(0), Ok(0)]);
+fn plain_operations_cannot_touch_escrow() {
+    let mut world = bank();
     let escrow = world.open_hold(sheet()).unwrap().account();
     assert!(world.operate(OperationKind::Transfer { from: escrow, to: customer(2) }, 1).is_err());
     assert_eq!(world.operate(OperationKind::Withdraw(escrow), 1), Err(HoldError::Escrow.into()));
+    let opened = world.handle(Input::OpenCustomer { customer: escrow });
+    assert_eq!(opened, Err(HoldError::Escrow.into()));
 }
 
 #[test]

@@ -36,7 +36,8 @@ fn double_spend_after_deadline_does_not_harm_timely_payee() {
     world.submit_one(&made.item);
     world.tick_at(CLAIM_UNTIL);
     let verdict = world.submit_one(&late.item);
-    assert_eq!(outcome_of(&verdict), Some((Outcome::RejectedLate, false, true)));
+    assert_eq!(outcome_of(&verdict), Some((Outcome::Settled, false, true)));
+    assert_eq!(world.balance_reserve(&payer, 1), 60, "the payer has paid itself from its account");
     world.submit_one(&receipt(&payee, &made, Accepted, 0));
     assert_eq!(world.outcome(&made), Some(Outcome::Settled));
     world.tick_at(CLAIM_UNTIL + 7 * DAY);

@@ -6,7 +6,7 @@ use crate::tally::Beside;
 use crate::world::*;
 use hundi_journal::account::{Account, CustomerId};
 use hundi_journal::bank::Profile;
-use hundi_journal::debt::{DEBTS_FORMAT, Debt, Decision};
+use hundi_journal::debt::{Debt, Decision};
 use hundi_journal::event::Change;
 use hundi_journal::input::{GrantTerms, Input, OperationKind};
 use hundi_journal::output::Verdict;
@@ -387,10 +387,11 @@ impl Run {
             let author = self.wallets[CHEAT].key();
             let _ = self.world.handle(Input::CloseCase { author, denied: vec![] });
         }
-        self.world.fund(customer(2), 50);
-        for (_, _, b, c, _) in late {
+        // Write off first, because the bank collects its claim from any deposit.
+        for (_, _, b, c, _) in late.iter().take(2) {
             self.money(CHEAT, u64::from(*b), true, c % 2);
         }
+        self.world.fund(customer(2), 50);
     }
 
     fn belongs_to_the_cheat(&self, payee: usize) -> bool {
@@ -510,7 +511,7 @@ fn count(run: &Run, reached: &mut Reached) {
 }
 
 /// The scenarios that the random runs must cover.
-const WANTED: &str = "Settled, Contested, Returned, RejectedUncovered, RejectedLate, RejectedFrozen, \
+const WANTED: &str = "Settled, Contested, Returned, RejectedUncovered, RejectedFrozen, \
     RejectedUnopened, RejectedRefund, RejectedRefused, contradiction, \
     lower contradiction, provisional from rest, provisional from guarantee, \
     provisional from both, refund from balance, refund from grant, refund waiting, \
@@ -570,7 +571,6 @@ fn random_late_payments_are_paid_once_or_owed() {
     let actions = prop::collection::vec(any::<Action>(), 80..140);
     let result = TestRunner::new_with_rng(config, rng).run(&actions, |actions| {
         let (mut run, mut reached, mut tally) = (Run::new(), Reached::new(), Beside::default());
-        run.world.handle(Input::RaiseFormat { version: DEBTS_FORMAT }).unwrap();
         let (early, late) = actions.split_at(20);
         early.iter().for_each(|action| run.act(*action, &mut reached));
         run.world.tick_at(run.world.now + 8 * DAY);

@@ -55,7 +55,10 @@ fn payments_preceding_double_spend_are_paid_even_if_last() {
     world.tick_at(CLAIM_UNTIL);
     assert_eq!(world.outcome(&a), Some(Outcome::Contested), "somebody may still give money up");
     close(&mut world, &payer);
-    assert_eq!(world.outcome(&a), Some(Outcome::RejectedUncovered));
+    assert_eq!(
+        world.bank.debt(&a.id).map(|it| (it.held, it.outstanding())),
+        Some((None, amount(40)))
+    );
     assert_eq!((world.held(1), world.held(2), world.held(3), world.held(4)), (0, 60, 0, 40));
     world.check();
 }
@@ -176,7 +179,8 @@ fn double_spend_payout_excludes_related_aware_and_refusing_payees() {
     close(&mut world, &payer);
     assert_eq!(world.outcome(&first), Some(Outcome::Settled));
     assert_eq!(world.outcome(&to_own), Some(Outcome::RejectedUncovered));
-    assert_eq!(world.outcome(&to_linked), Some(Outcome::RejectedUncovered));
+    let owed = world.bank.debt(&to_linked.id).map(|it| it.outstanding());
+    assert_eq!((owed, world.held(3)), (Some(amount(10)), 0), "only the payer's own money pays it");
     assert_eq!(world.outcome(&to_knowing), Some(Outcome::RejectedFrozen));
     assert_eq!(world.outcome(&to_refusing), Some(Outcome::RejectedRefused));
     assert_eq!(world.outcome(&to_honest), Some(Outcome::Settled));
@@ -218,8 +222,8 @@ fn per_payee_payout_cap_spans_all_double_spenders_devices() {
     let payers = [world.enrol(customer(1), 1), world.enrol(customer(1), 11)];
     let payees = [world.enrol(customer(2), 2), world.enrol(customer(3), 3)];
     world.fund(customer(1), 200);
+    payers.iter().for_each(|payer| _ = world.grant(payer, 100, 100));
     for payer in &payers {
-        world.grant(payer, 100, 100);
         let log = Log::new(1);
         world.submit_one(&log.clone().pay(payer, &payees[0], 100).item);
         world.submit_one(&log.clone().pay(payer, &payees[1], 40).item);
@@ -513,7 +517,6 @@ fn refusal_after_review_returns_double_spend_payout_to_bank() {
         assert_eq!((world.held(3), world.balance(owed)), (60, -30));
         if recovered > 0 {
             world.fund(customer(1), recovered);
-            world.operate(OperationKind::Recover(customer(1)), recovered).unwrap();
         }
         if refunded > 0 {
             let refund = Log::new(0).refund(&payees[1], &payer, second.id, refunded, false);
@@ -521,11 +524,9 @@ fn refusal_after_review_returns_double_spend_payout_to_bank() {
         }
         world.submit_one(&receipt(&payees[1], &second, RefusedContradiction, 0));
         assert_eq!(world.outcome(&second), Some(Outcome::Returned));
-        let left = refunded.saturating_sub(30);
-        assert_eq!(world.balance(owed), -i128::from(left), "as far as the payee had it");
-        assert_eq!((world.held(1), world.held(3)), (30 + recovered + left, 0));
+        assert_eq!((world.balance(owed), world.held(1), world.held(3)), (0, 30 + recovered, 0));
         let guaranteed = world.bank.customers()[&customer(1)].guaranteed[&inr()];
-        assert_eq!((guaranteed.open, guaranteed.used), (amount(left), amount(left)));
+        assert_eq!((guaranteed.open, guaranteed.used), (amount(0), amount(0)));
         world.check();
     }
 }

@@ -36,4 +36,5 @@ mod table;
 mod tally;
 mod told;
 mod transfers;
+mod upgrade;
 mod world;

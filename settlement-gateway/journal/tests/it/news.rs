@@ -2,6 +2,7 @@
 
 use crate::laws::{Action, Reached, Run};
 use crate::world::*;
+use hundi_journal::debt::{Decision, LATE_SECONDS};
 use hundi_journal::input::Input;
 use hundi_journal::news::{Cursor, NoticeBatch, NoticeDelivery};
 use hundi_journal::past;
@@ -108,8 +109,9 @@ fn payee_is_notified_of_rejection_with_reason() {
     let above = log.clone().pay(&payer, &payee, 1_001);
     let late = log.pay(&payer, &payee, 100);
     let mut cursor = Cursor { told: world.bank.events(), ..Cursor::default() };
-    world.now = CLAIM_UNTIL + 1;
+    world.now = CLAIM_UNTIL + LATE_SECONDS + 1;
     world.submit_one(&late.item);
+    world.handle(Input::Note(Decision::Deny.fact(late.id, 1))).unwrap();
     assert_eq!(hear(&world, &payee, &mut cursor), [(late.id, Outcome::RejectedLate)]);
     world.check();
     let mut world = World::new();
@@ -135,9 +137,9 @@ fn payee_is_notified_of_contested_and_final_outcomes() {
     world.tick_at(CLAIM_UNTIL + 30 * DAY);
     assert_eq!(hear(&world, &payee, &mut cursor), [], "the review goes on");
     world.handle(Input::CloseCase { author: payer.key(), denied: vec![] }).unwrap();
-    let ended = world.outcome(&not).unwrap();
-    assert_ne!(ended, Outcome::Contested);
-    assert_eq!(hear(&world, &payee, &mut cursor), [(not.id, ended)]);
+    assert_eq!(hear(&world, &payee, &mut cursor), [], "the payer still owes 700");
+    world.fund(customer(1), 700);
+    assert_eq!(hear(&world, &payee, &mut cursor), [(not.id, Outcome::Settled)]);
     assert_eq!(cursor.encode().len(), 8, "nothing is open any more");
     world.check();
 }

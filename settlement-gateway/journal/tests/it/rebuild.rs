@@ -251,8 +251,10 @@ fn rebuild_restores_balances_after_random_activity() {
         kept.extend(run.world.records.iter().map(Item::encode));
         let (mut bank, rebuilt) = rebuild(&kept, &accounts(&run.world), run.world.now);
         prop_assert_eq!(rebuilt.missing, BTreeSet::new());
-        // Funds retained for a pending entry are released a week later.
-        let mut grants = run.world.bank.authors().values().flat_map(|it| it.grants.values());
+        // Funds retained for a pending entry are released a week later. A rebuild cannot tell whether
+        // such an entry came late, and retains them in any case.
+        let authors = run.world.bank.authors().values().chain(bank.authors().values());
+        let mut grants = authors.flat_map(|it| it.grants.values());
         if !grants.any(|it| it.claims_ended && !it.ended) {
             let differences = differences(&balances(&run.world.bank), &balances(&bank));
             prop_assert_eq!(differences, BTreeMap::new());
@@ -296,11 +298,13 @@ fn unrecovered_entries_are_reported_and_their_funds_stay_reserved() {
     let mut never_lost = little.world.bank.clone();
     wait(&mut never_lost, now, late);
     assert_eq!(differences(&balances(&never_lost), &balances(&bank)), BTreeMap::new());
-    // An entry that was never settled is rejected as late.
+    // An entry that was never settled is late, and so is paid from the account.
     let mut log = little.asha_log.clone();
     let next = log.pay(&little.asha, &little.stall, 17).item;
-    let verdict = submit(&mut bank, late, &[next]).remove(0);
-    assert_eq!(outcome_of(&verdict).unwrap().0, Outcome::RejectedLate);
+    let before = balances(&bank);
+    assert!(submit(&mut bank, late, &[next]).iter().all(settled));
+    let payer = Account::Customer(customer(1)).label();
+    assert_eq!(differences(&before, &balances(&bank)), BTreeMap::from([(payer, -17), (payee, 17)]));
 }
 
 #[test]

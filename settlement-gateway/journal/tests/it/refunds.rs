@@ -200,11 +200,12 @@ fn refund_to_other_bank_does_not_reduce_refundable_amount() {
 /// Sets up a shop that has spent its grant and then double-spends a refund, which the bank's
 /// guarantee could pay.
 fn refund_by_a_cheat() -> (World, Wallet, Made, Made) {
-    partial_refund_by_a_cheat(0, 30)
+    partial_refund_by_a_cheat(0, 0, 30)
 }
 
-/// Sets up a shop that refunds `before` honestly and then double-spends a refund of `sum`.
-fn partial_refund_by_a_cheat(before: u64, sum: u64) -> (World, Wallet, Made, Made) {
+/// Sets up a shop that refunds `before` honestly, withdraws some money, and then double-spends a
+/// refund of `sum`.
+fn partial_refund_by_a_cheat(before: u64, withdrawn: u64, sum: u64) -> (World, Wallet, Made, Made) {
     let mut world = World::with_profile(Profile { guarantee_per_payee_percent: 100 });
     world.operate(OperationKind::Provision, 1_000).unwrap();
     let (payer, mut log) = world.payer(1, 100);
@@ -218,6 +219,9 @@ fn partial_refund_by_a_cheat(before: u64, sum: u64) -> (World, Wallet, Made, Mad
         let first = shop_log.refund(&shop, &payer, original.id, before, false);
         assert!(settled(&world.submit_one(&first.item)));
     }
+    if withdrawn > 0 {
+        world.operate(OperationKind::Withdraw(customer(2)), withdrawn).unwrap();
+    }
     let elsewhere = shop_log.clone().pay(&shop, &third, 100);
     let refund = shop_log.refund(&shop, &payer, original.id, sum, true);
     world.submit(&[&elsewhere.item, &refund.item]);
@@ -228,14 +232,11 @@ fn partial_refund_by_a_cheat(before: u64, sum: u64) -> (World, Wallet, Made, Mad
 #[test]
 fn bank_does_not_cover_double_spent_refund_of_refused_payment() {
     for withdrawn in [0, 30] {
-        let (mut world, shop, original, refund) = refund_by_a_cheat();
-        if withdrawn > 0 {
-            world.operate(OperationKind::Withdraw(customer(2)), withdrawn).unwrap();
-        }
+        let (mut world, shop, original, refund) = partial_refund_by_a_cheat(0, withdrawn, 30);
         world.submit_one(&receipt(&shop, &original, RefusedDeclined, 0));
         world.tick_at(CLAIM_UNTIL);
         world.handle(Input::CloseCase { author: shop.key(), denied: vec![] }).unwrap();
-        assert_eq!(world.outcome(&refund), Some(Outcome::RejectedUncovered));
+        assert_eq!(world.outcome(&refund), Some(Outcome::RejectedRefund));
         if withdrawn > 0 {
             world.fund(customer(2), withdrawn);
         }
@@ -293,8 +294,14 @@ fn refund_of_contested_payment_is_rejected_immediately() {
         rejected(&world, &provisional);
         // Once the review has paid the merchant, the merchant can refund the payment.
         world.handle(Input::CloseCase { author: payer.key(), denied: vec![] }).unwrap();
+        let owed = Account::DoubleSpendReceivable(customer(1));
+        assert_eq!((world.balance(owed), world.held(2)), (-30, 30));
         assert!(settled(&world.submit_one(&refund().item)));
-        assert_eq!((world.held(1), world.held(2)), (30, 0));
+        assert_eq!(
+            (world.balance(owed), world.held(1), world.held(2)),
+            (0, 0, 0),
+            "the bank is repaid"
+        );
         world.check();
     }
 }
@@ -304,7 +311,7 @@ fn refund_of_contested_payment_is_rejected_immediately() {
 #[test]
 fn refused_payment_returns_in_full_despite_contested_partial_refund() {
     for (before, denied) in [(0, false), (0, true), (5, false), (5, true)] {
-        let (mut world, shop, original, refund) = partial_refund_by_a_cheat(before, 20);
+        let (mut world, shop, original, refund) = partial_refund_by_a_cheat(before, 0, 20);
         world.tick_at(CLAIM_UNTIL);
         assert_eq!(world.balance(Account::PendingIn(Party::Customer(customer(1)))), 20);
         world.submit_one(&receipt(&shop, &original, RefusedDeclined, 0));

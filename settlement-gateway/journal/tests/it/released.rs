@@ -52,10 +52,37 @@ pub fn keep(world: &World) {
     std::fs::write(path, borsh::to_vec(&all).unwrap()).unwrap();
 }
 
+const RELEASES: &str = concat!(env!("CARGO_MANIFEST_DIR"), "/../../testnet/released");
+
+/// Books that release 0.2.0 wrote in an earlier format, with the keys of [`World`]. No later
+/// release can write them again.
+pub struct OldBooks {
+    /// The time of the last event.
+    pub now: u64,
+    pub events: Vec<Event>,
+    /// The numbers of the events after which backups were taken.
+    pub backups: Vec<usize>,
+    /// The bank's signed records and the devices' entries, as peers hold them.
+    pub records: Vec<Vec<u8>>,
+}
+
+impl OldBooks {
+    pub fn read(name: &str) -> Self {
+        let bytes = std::fs::read(format!("{RELEASES}/2027-01-04-old-books/{name}")).unwrap();
+        let (now, events, backups, records): (_, Vec<Vec<u8>>, _, _) =
+            borsh::from_slice(&bytes).unwrap();
+        let events = events.iter().map(|it| Event::decode(it).unwrap()).collect();
+        Self { now, events, backups, records }
+    }
+
+    pub fn open(&self) -> World {
+        World::of(&self.events, self.now)
+    }
+}
+
 /// All journals of all releases.
 fn journals() -> Vec<Journal> {
-    let releases = Path::new(env!("CARGO_MANIFEST_DIR")).join("../../testnet/released");
-    let journals = std::fs::read_dir(releases).unwrap().flat_map(|release| {
+    let journals = std::fs::read_dir(RELEASES).unwrap().flat_map(|release| {
         let bytes = std::fs::read(release.unwrap().path().join("journals")).unwrap_or_default();
         if bytes.is_empty() { Vec::new() } else { borsh::from_slice(&bytes).unwrap() }
     });
@@ -82,6 +109,8 @@ fn journals_of_earlier_releases_replay_to_same_balances() {
             past.add(&network().id(), event);
         }
         let restored = Bank::restore(network(), profile, &journal.snapshot, past);
+        let is_shared = journal.snapshot.starts_with(b"hundi journal format 13");
+        assert!(restored.is_some() || !is_shared, "gateways of one format share snapshots");
         assert!(restored.is_none_or(|restored| restored.snapshot() == bank.snapshot()));
         journal.snapshot = bank.snapshot();
         assert_eq!(&Journal::of(&bank, profile, &events), journal);
@@ -97,8 +126,8 @@ fn event_and_outcome_tags_stay_compatible_with_previous_release() {
         decoded.map_or_else(|error| !error.to_string().contains("variant"), |_| true)
     };
     let changes: Vec<u8> = (0..=u8::MAX).filter(is_known).collect();
-    // Journal format 1 uses the event tags below 35. Higher tags are written only once format 2 is
-    // active.
+    // Journal format 1 uses the event tags below 35. Higher tags follow the event that converts
+    // the books.
     assert_eq!(changes, (0..41).collect::<Vec<u8>>());
     assert_eq!(borsh::to_vec(&Change::FormatRaised { version: 2 }).unwrap(), [35, 2, 0]);
     let outcomes: Vec<u8> =

@@ -155,7 +155,7 @@ fn victim_payout_from_credit_funded_grant_becomes_loan() {
 }
 
 /// An older release closed a double-spend review with payments still contested. Closing it again
-/// settles or rejects them.
+/// settles or charges them.
 #[test]
 fn reclosing_review_resolves_leftover_contested_payments() {
     let (mut world, payer, payees) = halves(0);
@@ -169,14 +169,14 @@ fn reclosing_review_resolves_leftover_contested_payments() {
     drop(bank.handle(UNTIL, [1; 32], close.clone(), &world.keys).unwrap());
     let mut outcomes = made.map(|made| bank.entry(&made.id).unwrap().standing.outcome());
     outcomes.sort();
-    let rejected = Some(Outcome::RejectedUncovered);
-    assert_eq!(outcomes, [Some(Outcome::Settled), Some(Outcome::Settled), rejected]);
+    assert_eq!(outcomes, [Outcome::Settled, Outcome::Settled, Outcome::Contested].map(Some));
+    assert_eq!(Vec::from_iter(bank.debts().map(|it| it.held)), [None]);
     let again = bank.handle(UNTIL, [2; 32], close, &world.keys).unwrap_err();
     assert_eq!(again, HandleError::CloseCase(CloseCaseError::NotOpen));
 }
 
-/// Reserves that were released or past their claim deadline before the double spend was detected do
-/// not pay its victims.
+/// A reserve that was past its claim deadline before the double spend was detected is not pooled.
+/// It returns to the account, which pays the victims as debts.
 #[test]
 fn grant_ended_before_double_spend_detection_is_released() {
     let (mut world, payer, payees) = halves(0);
@@ -185,10 +185,10 @@ fn grant_ended_before_double_spend_detection_is_released() {
         world.submit_one(&later(0).pay(&payer, payee, sum).item);
     }
     world.tick_at(CLAIM_UNTIL);
-    assert_eq!(held(&world, [1, 2, 3]), [50, 50, 0]);
+    assert_eq!((world.balance_reserve(&payer, 1), held(&world, [1, 2, 3])), (0, [40, 50, 0]));
     world.tick_at(UNTIL);
     close(&mut world, &payer).unwrap();
-    assert_eq!(held(&world, [1, 2, 3]), [50, 50, 0]);
+    assert_eq!(held(&world, [1, 2, 3]), [40, 50, 10]);
     world.check();
 }
 

@@ -4,7 +4,6 @@
 use crate::promise::Payee;
 use crate::world::*;
 use hundi_journal::bank::HandleError;
-use hundi_journal::event::AGEING_FORMAT;
 use hundi_journal::input::Input;
 use hundi_journal::operation::InstallError;
 use hundi_ledger::codec::List;
@@ -130,7 +129,6 @@ fn rotate(world: &mut World, wallets: &[&Wallet], number: u8) {
 #[test]
 fn enrolment_stays_valid_through_every_rotation() {
     let mut world = World::new();
-    world.handle(Input::RaiseFormat { version: AGEING_FORMAT }).unwrap();
     let shop = world.enrol(customer(1), 1);
     let (mut device, enrolled) =
         (Payee::new(Wallet::new(BANK, customer(9), 9)), world.records.len());
@@ -148,7 +146,6 @@ fn enrolment_stays_valid_through_every_rotation() {
 #[test]
 fn retired_key_cannot_backdate() {
     let mut world = World::new();
-    world.handle(Input::RaiseFormat { version: AGEING_FORMAT }).unwrap();
     let ((payer, mut log), (frozen, _)) = (world.payer(1, 100), world.payer(2, 100));
     world.handle(Input::Freeze { author: frozen.key(), reason: FreezeReason::Lost }).unwrap();
     let mut device = Payee::new(world.enrol(customer(3), 3));

@@ -338,7 +338,7 @@ fn covered_double_spend_victims_are_paid_in_any_order() {
 
 #[test]
 fn first_payee_wins_when_shortfall_exceeds_per_payee_cap() {
-    for (order, paid) in [([0, 1], [60, 0]), ([1, 0], [0, 80])] {
+    for (order, paid) in [([0, 1], [60, 40]), ([1, 0], [20, 80])] {
         let mut world = World::new();
         world.operate(OperationKind::Provision, 1_000).unwrap();
         let payer = world.enrol(customer(7), 7);
@@ -355,7 +355,9 @@ fn first_payee_wins_when_shortfall_exceeds_per_payee_cap() {
         }
         world.tick_at(CLAIM_UNTIL);
         world.handle(Input::CloseCase { author: payer.key(), denied: vec![] }).unwrap();
-        assert_eq!([world.held(1), world.held(2)], paid, "140 of 160, but 40 to one is above 30");
+        assert_eq!([world.held(1), world.held(2)], paid, "the other gets the reserve's rest");
+        let from_guarantee = world.balance(Account::DoubleSpendReceivable(customer(7)));
+        assert_eq!(from_guarantee, 0, "140 of 160, but 40 to one is above 30");
         world.check();
     }
 }

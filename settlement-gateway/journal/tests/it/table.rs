@@ -147,9 +147,8 @@ fn double_spend_payout_write_off_and_recovery_post_correctly() {
     assert_eq!(posted(&out), [(D, "pending_in", 80), (C, "customer", 80)]);
     let out = world.operate(OperationKind::WriteOff(customer(1)), 20).unwrap();
     assert_eq!(posted(&out), [(D, "guarantee_pool", 20), (C, "double_spend_receivable", 20)]);
-    world.fund(customer(1), 30);
-    let out = world.operate(OperationKind::Recover(customer(1)), 30).unwrap();
-    assert_eq!(posted(&out), [(D, "customer", 30), (C, "double_spend_receivable", 30)]);
+    let out = world.operate(OperationKind::Fund(customer(1)), 31).unwrap();
+    assert_eq!(posted(&out)[2..], [(D, "customer", 30), (C, "double_spend_receivable", 30)]);
     assert!(world.operate(OperationKind::Recover(customer(1)), 1).is_err(), "nothing is open");
     assert_eq!(world.balance(Account::DoubleSpendReceivable(customer(1))), 0);
     world.check();
@@ -172,15 +171,14 @@ fn display_names_are_not_stored_in_journal() {
         .unwrap();
     let needle = b"Asha Patil";
     let holds = |bytes: &[u8]| bytes.windows(needle.len()).any(|window| window == needle);
-    assert!(out.records.iter().any(|record| holds(record)), "the signed grant shows it");
+    assert!(!out.records.iter().any(|record| holds(record)));
     assert!(!out.events.iter().any(|event| holds(&event.encode())));
     world.check();
 }
 
 #[test]
-fn format_6_grants_omit_display_names_except_delegate_marker() {
+fn grants_omit_display_names_except_delegate_marker() {
     let mut world = World::new();
-    world.handle(Input::RaiseFormat { version: 6 }).unwrap();
     world.handle(Input::OpenCustomer { customer: customer(1) }).unwrap();
     world.fund(customer(1), 100);
     for (seed, name, kept) in [(1, "Asha", None), (2, DELEGATE_MARK, Some(DELEGATE_MARK))] {

@@ -5,7 +5,6 @@ use crate::world::*;
 use hundi_journal::account::Account;
 use hundi_journal::audit::{Finding, audit};
 use hundi_journal::bank::{Bank, Profile};
-use hundi_journal::debt::DEBTS_FORMAT;
 use hundi_journal::event::{Change, Event};
 use hundi_journal::input::{Input, Keys, Operation, OperationKind};
 use hundi_journal::output::{RetryReason, Verdict};
@@ -82,24 +81,26 @@ fn village(limit: u64) -> (World, Wallet, Log, [Wallet; 2], Restored) {
 /// Entries 0 and 2 were settled. Entry 1 was withheld, and the recovered checkpoint shows no
 /// outcome for it.
 #[test]
-fn withheld_payment_is_rejected_as_late_after_restore() {
+fn withheld_late_payment_leaves_the_earmarked_funds_after_restore() {
     let (mut world, payer, mut log, [payee, accomplice], mut restored) = village(100);
     let made = [&payee, &accomplice, &payee].map(|payee| log.pay(&payer, payee, 30));
     assert!(world.submit(&[&made[0].item, &made[2].item]).iter().all(settled));
     restored.meet(&world, &payer);
     restored.handle(CLAIM_UNTIL, Input::Tick);
     restored.submit(CLAIM_UNTIL, &[&made[1].item]);
-    assert_eq!(restored.outcome(&made[1]), Some(Outcome::RejectedLate));
+    assert_eq!(restored.held([1, 2, 3]), [10, 0, 30], "it is paid from the account");
     let others = restored.submit(CLAIM_UNTIL + 1, &[&made[0].item, &made[2].item]);
     assert!(others.iter().all(settled));
-    assert_eq!(restored.held([1, 2, 3]), [40, 60, 0]);
+    assert_eq!(restored.held([1, 2, 3]), [10, 60, 30]);
 }
 
-/// After a restore, a timely conflicting payment can use only funds that are not earmarked. The
+/// After a restore, a conflicting payment can use only funds that are not earmarked. The
 /// previously settled payment is still paid.
 #[test]
 fn conflicting_payment_cannot_take_funds_settled_before_restore() {
-    for (now, sum, got) in [(START, 40, 0), (START, 10, 10), (CLAIM_UNTIL, 10, 0)] {
+    for (now, sum, got) in
+        [(START, 40, 0), (START, 10, 10), (CLAIM_UNTIL, 10, 10), (CLAIM_UNTIL, 40, 10)]
+    {
         let (mut world, payer, log, [payee, accomplice], mut restored) = village(100);
         let honest = log.clone().pay(&payer, &payee, 90);
         let kept_back = log.clone().pay(&payer, &accomplice, sum);
@@ -367,7 +368,6 @@ fn payment_that_staff_paid_out_is_not_also_a_debt() {
     let made = log.pay(&payer, &payee, 30);
     world.submit_one(&made.item);
     restored.meet(&world, &payer);
-    restored.handle(START, Input::RaiseFormat { version: DEBTS_FORMAT });
     restored.handle(CLAIM_UNTIL, Input::Tick);
     let kind = OperationKind::PayOut { author: payer.key(), serial: Serial(1), to: customer(2) };
     let pay_out = Operation { kind, currency: inr(), amount: amount(30), reference: [9; 16] };
@@ -379,7 +379,6 @@ fn payment_that_staff_paid_out_is_not_also_a_debt() {
 #[test]
 fn late_payment_lost_in_a_restore_settles_again() {
     let (mut world, payer, mut log, [payee, _], _) = village(100);
-    world.handle(Input::RaiseFormat { version: DEBTS_FORMAT }).unwrap();
     world.tick_at(CLAIM_UNTIL);
     let (mut restored, made) = (Restored::of(&world), log.pay(&payer, &payee, 30));
     world.submit_one(&made.item);

@@ -265,8 +265,27 @@ impl World {
     }
 
     pub fn with_profile(profile: Profile) -> Self {
+        let mut world = Self::empty(profile);
+        for number in [1, 2] {
+            let record = certificate(BANK, number).encode();
+            world.handle(Input::InstallCertificate { record }).unwrap();
+        }
+        world
+    }
+
+    /// Opens a journal of stored events at time `now`.
+    pub fn of(events: &[Event], now: u64) -> Self {
+        let mut world = Self { now, ..Self::empty(Profile::default()) };
+        events.iter().for_each(|event| world.bank.apply(event).unwrap());
+        world.store(&Outputs { events: events.to_vec(), ..Outputs::default() });
+        // Operations' references and the entropy follow from this, and must be new.
+        world.calls = 1 << 32;
+        world
+    }
+
+    fn empty(profile: Profile) -> Self {
         let bank = || Bank::new(network(), BANK, profile).unwrap();
-        let mut world = Self {
+        Self {
             bank: bank(),
             keys: keys(BANK),
             now: START,
@@ -279,12 +298,7 @@ impl World {
             auditor: Auditor::new(network().id(), BANK),
             resumed: Auditor::new(network().id(), BANK),
             shares: shares(),
-        };
-        for number in [1, 2] {
-            let record = certificate(BANK, number).encode();
-            world.handle(Input::InstallCertificate { record }).unwrap();
         }
-        world
     }
 
     pub fn handle(&mut self, input: Input) -> Result<Rc<Outputs>, HandleError> {

@@ -410,9 +410,7 @@ pub async fn record_all(app: &Service, facts: Vec<Fact>) -> Result<(), Problem> 
         let notes = dated.iter().map(|(_, stored)| Input::Note(stored.clone()));
         match app.bank.handle(notes.collect()).await {
             // The oldest books take no record until they resume, which converts them.
-            Err(AskBankError::Refused(HandleError::Stopped | HandleError::FormatInactive))
-                if can_defer =>
-            {
+            Err(AskBankError::Refused(HandleError::Stopped)) if can_defer => {
                 is_deferred = true;
             }
             noted => drop(noted?),

@@ -13,16 +13,20 @@ use hundi_gateway_storage::journal::{AccountRow, Unit};
 use hundi_gateway_storage::paths::journal_dir;
 use hundi_journal::account::CustomerId;
 use hundi_journal::bank::{Bank, Profile};
+use hundi_journal::event::Change;
 use hundi_journal::input::{GrantTerms, Input, Operation, OperationKind};
 use hundi_kit::wait::wait_for;
 use hundi_ledger::codec::Text;
 use hundi_ledger::id::Serial;
+use hundi_ledger::record::grant::Grant;
 use hundi_ledger::record::item::Item;
+use hundi_ledger::record::sign;
 use hundi_ledger::replica::Key;
 use hundi_node::container;
 use hundi_node::home::Home;
 use hundi_people::{Person, amount, rupees};
 use serde_json::json;
+use std::collections::BTreeMap;
 use std::fs;
 
 /// For each test customer: the phone's key seed, the name in the grant, and the account name.
@@ -39,14 +43,13 @@ async fn write_format_5(home: &Home) {
     let certificates = loaded.certificates.into_iter();
     let mut inputs: Vec<_> =
         certificates.map(|record| Input::InstallCertificate { record }).collect();
-    inputs.push(Input::RaiseFormat { version: 5 });
-    let (currency, mut rows) = (rupees(), Vec::new());
+    let (currency, mut rows, mut names) = (rupees(), Vec::new(), BTreeMap::new());
     for (seed, granted, name) in CUSTOMERS {
         let phone = Person::new(network.id(), loaded.keys.sealing[0].public(), seed);
         let (customer, key, sealing) =
             (CustomerId([seed; 16]), phone.author.key, phone.sealing.public());
-        let (kind, display_name) = (OperationKind::Fund(customer), Text::new(granted).ok());
-        let terms = GrantTerms { display_name, ..GrantTerms::prefunded(amount(100)) };
+        let (kind, terms) = (OperationKind::Fund(customer), GrantTerms::prefunded(amount(100)));
+        names.insert(key, granted);
         inputs.extend([
             Input::OpenCustomer { customer },
             Input::Enrol { customer, key, sealing, currency, display_name: None },
@@ -60,10 +63,21 @@ async fn write_format_5(home: &Home) {
         ]);
         rows.push((customer, AccountRow { name: name.to_owned(), currency }));
     }
-    let mut bank = Bank::new(network, loaded.number, Profile::default()).unwrap();
+    let mut bank = Bank::new(network.clone(), loaded.number, Profile::default()).unwrap();
     let mut unit = Unit::default();
     for input in inputs {
-        let outputs = bank.handle(crate::risk::now(), [1; 32], input, &loaded.keys).unwrap();
+        let mut outputs = bank.handle(crate::risk::now(), [1; 32], input, &loaded.keys).unwrap();
+        // The core writes only the current format. These are the differences of format 5.
+        match outputs.events.first_mut().map(|event| &mut event.change) {
+            Some(Change::FormatRaised { version }) => *version = 5,
+            Some(Change::GrantIssued { grant, id, .. }) if grant.serial != Serial::ENROLMENT => {
+                let display_name = Text::new(names[&grant.author.key]).ok();
+                let named = Grant { display_name, ..Grant::clone(grant) };
+                let named = sign(&network.id(), named, &*loaded.keys.issue).unwrap().into_inner();
+                (*id, outputs.records[0]) = (named.id(), Item::Grant(named).encode());
+            }
+            _ => {}
+        }
         unit.events.extend(outputs.events);
         unit.records.extend(outputs.records);
     }

@@ -13,7 +13,6 @@ use hundi_gateway_storage::journal::embedded::Embedded;
 use hundi_gateway_storage::journal::{JournalStore, Unit};
 use hundi_journal::account::CustomerId;
 use hundi_journal::bank::{Bank, Profile};
-use hundi_journal::event::FORMAT;
 use hundi_journal::input::{GrantTerms, Input, Keys, Operation, OperationKind};
 use hundi_journal::limits::SHARED_SECRETS_MAX;
 use hundi_journal::prepare::Submission;
@@ -176,7 +175,6 @@ fn enrol(network: &Network, dir: &Path, phones: &[Person]) -> Result<Bank> {
     let journal = Embedded::open(dir, network.id())?;
     let keys = secrets().keys();
     append(&mut bank, &journal, &keys, secrets().founding(&network.id()).into())?;
-    append(&mut bank, &journal, &keys, vec![Input::RaiseFormat { version: FORMAT }])?;
     for (first, phones) in (0..).step_by(ENROLLED_AT_ONCE).zip(phones.chunks(ENROLLED_AT_ONCE)) {
         check_interrupted()?;
         let mut inputs = Vec::with_capacity(4 * phones.len());

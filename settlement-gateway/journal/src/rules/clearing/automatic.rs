@@ -6,7 +6,6 @@ use crate::books::account::Account;
 use crate::input::Keys;
 use crate::output::Outputs;
 use crate::refusal::HandleError;
-use crate::work::Work;
 use alloc::collections::{BTreeMap, BTreeSet};
 use hundi_ledger::id::{BankNumber, Hash};
 use hundi_ledger::money::Currency;
@@ -50,12 +49,10 @@ impl Bank {
         (to, entries): (BankNumber, &BTreeSet<Hash>),
         keys: &Keys,
     ) -> Result<Outputs, HandleError> {
-        if self.fault().is_some() {
-            return Err(HandleError::Stopped);
-        }
-        let mut work = Work::new(self, now, entropy, keys);
-        work.issue_clearings(to, |entry| entries.contains(entry))?;
-        Ok(work.finish())
+        self.require_running()?;
+        self.transact(now, entropy, keys, |work| {
+            work.issue_clearings(to, |entry| entries.contains(entry))
+        })
     }
 
     /// Releases the clearings of bank `from` to their payees, oldest first, while the money that is
@@ -70,11 +67,10 @@ impl Bank {
         (from, currency, cap_minor): (BankNumber, Currency, u64),
         keys: &Keys,
     ) -> Result<Outputs, HandleError> {
-        if self.fault().is_some() {
-            return Err(HandleError::Stopped);
-        }
-        let mut work = Work::new(self, now, entropy, keys);
-        work.match_incoming(from, currency, cap_minor);
-        Ok(work.finish())
+        self.require_running()?;
+        self.transact(now, entropy, keys, |work| {
+            work.match_incoming(from, currency, cap_minor);
+            Ok(())
+        })
     }
 }

@@ -11,11 +11,10 @@ use crate::payout::Payout;
 use crate::refusal::CloseCaseError;
 use crate::refusal::HandleError;
 use crate::state::event::Change;
-use crate::state::{Case, EntryStatus, GrantState, Source};
+use crate::state::{Case, EntryStatus, GrantState};
 use crate::work::Work;
 use alloc::vec::Vec;
 use hundi_ledger::id::{Hash, PublicKey, Serial};
-use hundi_ledger::money::Amount;
 use hundi_ledger::record::checkpoint::Outcome;
 
 impl Bank {
@@ -30,8 +29,7 @@ impl Bank {
     /// The debts that closing a review charges.
     fn held_for_review(&self, key: &PublicKey) -> Vec<Debt> {
         let mut debts = self.state.debts_signed_by(key);
-        let has_format = self.state.has_cover_format();
-        debts.retain(|it| has_format && it.held.is_some_and(HoldReason::is_double_spend));
+        debts.retain(|it| it.held.is_some_and(HoldReason::is_double_spend));
         debts
     }
 
@@ -47,7 +45,7 @@ impl Work<'_> {
     /// Closes a review. Rejects the `denied` entries, reallocates their funds to other contested
     /// payments, charges the rest to the payer, and releases the remaining reserves.
     ///
-    /// From journal format 9, it can close before the claim deadline if the payer's money covers
+    /// It can close before the claim deadline if the payer's money covers
     /// every debt. The reserves then stay until the deadline.
     pub(crate) fn close_case(
         &mut self,
@@ -89,13 +87,10 @@ impl Work<'_> {
         Ok(())
     }
 
-    /// Closes a review again while rebuilding the journal. The staff's decisions on its debts are
-    /// replayed separately.
+    /// Closes a review again while rebuilding the journal. It charges nothing: the staff's
+    /// decisions are replayed separately, and a debt without one stays held.
     pub(crate) fn close_case_again(&mut self, key: PublicKey) {
-        if !self.state().has_cover_format() {
-            // An error only means that the review is already closed or was never opened.
-            let _closed = self.close_case(key, &[]);
-        } else if self.state().cases.get(&key).is_some_and(|case| case.closed.is_none()) {
+        if self.state().cases.get(&key).is_some_and(|case| case.closed.is_none()) {
             self.end_review(key);
         }
     }
@@ -125,18 +120,15 @@ impl Work<'_> {
     }
 
     fn end_review(&mut self, key: PublicKey) {
-        let is_over = self.claims_until(&key).is_none();
-        let returned = if is_over { self.release_reserves(&key) } else { 0 };
-        self.record(Change::CaseClosed { author: key }, Vec::new());
-        if !self.state().has_cover_format() {
-            self.collect(&key, returned);
+        if self.claims_until(&key).is_none() {
+            self.release_reserves(&key);
         }
+        self.record(Change::CaseClosed { author: key }, Vec::new());
         self.notify(Notification::CaseClosed { author: key });
     }
 
-    /// Finalises what the reserves have paid, and releases the rest. Returns the minor units credited
-    /// to the payer's balance.
-    pub(super) fn release_reserves(&mut self, key: &PublicKey) -> u64 {
+    /// Finalises what the reserves have paid, and releases the rest.
+    pub(super) fn release_reserves(&mut self, key: &PublicKey) {
         self.reviewed(key, is_provisional).into_iter().for_each(|id| self.confirm(id));
         for id in self.waiting(key) {
             if self.bank.debt(&id).is_none() {
@@ -144,7 +136,7 @@ impl Work<'_> {
             }
         }
         self.late_payers.extend(self.state().authors.get(key).map(|it| it.customer));
-        self.left(key).into_iter().map(|it| self.return_rest(key, it)).sum()
+        self.left(key).into_iter().for_each(|it| self.return_rest(key, it));
     }
 
     /// Finalises a provisional payment and credits the payee.
@@ -178,26 +170,13 @@ impl Work<'_> {
         left.map(|grant| grant.grant.serial).collect()
     }
 
-    /// Releases the rest of a reserve. Returns the minor units credited to the payer's balance.
-    fn return_rest(&mut self, key: &PublicKey, serial: Serial) -> u64 {
-        let Some(grant) = self.state().grant(key, serial) else { return 0 };
-        let (released, source) = (self.free(key, grant), grant.source);
+    /// Releases the rest of a reserve.
+    fn return_rest(&mut self, key: &PublicKey, serial: Serial) {
+        let Some(grant) = self.state().grant(key, serial) else { return };
+        let released = self.free(key, grant);
         let transactions = self.release(key, serial, released);
         let change = Change::ClaimsEnded { author: *key, serial, released, ended: true };
         self.record(change, transactions);
-        if source == Source::Prefunded { released.minor() } else { 0 }
-    }
-
-    /// Recovers from a double spender what the bank paid on its behalf, up to the `returned` amount
-    /// just released from its reserves.
-    fn collect(&mut self, key: &PublicKey, returned: u64) {
-        let Some(author) = self.state().authors.get(key) else { return };
-        let (customer, currency) = (author.customer, author.currency);
-        let held = self.state().customers.get(&customer);
-        let held = held.and_then(|held| held.guaranteed.get(&currency)).copied();
-        let claim = held.unwrap_or_default().claim();
-        let Ok(amount) = Amount::new(claim.minor().min(returned)) else { return };
-        self.recover_guarantee(customer, currency, amount);
     }
 }
 

@@ -40,29 +40,21 @@ impl Work<'_> {
             ([None, Some(pot)], Some((onward, pots)))
                 if pots == [Some(pot), None] && transfer == pot.sum() =>
             {
-                self.require_format_2()?;
                 vec![first, onward]
             }
             _ => return Err(HoldError::Escrow.into()),
         };
-        let has_key = self.require_format_2().is_ok();
         for transaction in &transactions {
             if self.is_duplicate(transaction)? {
-                // Journal format 1 stores no refund idempotency keys, and relies on the caller's
-                // partial-refund index instead.
-                return if has_key { Err(OperateError::Reference.into()) } else { Ok(()) };
+                return Err(OperateError::Reference.into());
             }
         }
         self.check_funds(&transactions[0])?;
-        self.record(
-            if has_key { Change::RefundPosted { refund } } else { Change::Operated },
-            transactions,
-        );
+        self.record(Change::RefundPosted { refund }, transactions);
         Ok(())
     }
 
     pub(crate) fn exchange(&mut self, [sold, bought]: &[Operation; 2]) -> Result<(), HandleError> {
-        self.require_format_2()?;
         let transaction = |it: &Operation| -> Result<_, HandleError> {
             let OperationKind::Transfer { from, to } = it.kind else {
                 return Err(HandleError::Unsupported);

@@ -2,31 +2,21 @@
 //! events.
 
 use super::*;
+use crate::released::OldBooks;
 use hundi_journal::bank::{Bank, Profile};
 use hundi_journal::event::Event;
 use hundi_journal::rebuild::accounts::Accounts;
 use hundi_journal::record::Record;
 
-/// Creates a bank that issued a voucher batch under journal format 1, paid the first voucher to
-/// customer 2, and then activated format 2.
+/// Books of format 1, whose bank issued the voucher batch [`sheet`] and paid its first voucher to
+/// customer 2. The backup lacks that payment.
+fn old_books() -> OldBooks {
+    OldBooks::read("format-1-voucher-batch")
+}
+
 fn upgraded() -> World {
-    let (mut world, pot) = (old_bank(), sheet().pot());
-    world.handle(Input::OpenCustomer { customer: pot.account() }).unwrap();
-    for (from, to, minor, reference) in [
-        (customer(1), pot.account(), 300, pot.filling()),
-        (pot.account(), customer(2), 100, pot.voucher(1)),
-    ] {
-        let kind = OperationKind::Transfer { from, to };
-        world
-            .handle(Input::Operate(Operation {
-                kind,
-                currency: inr(),
-                amount: amount(minor),
-                reference,
-            }))
-            .unwrap();
-    }
-    world.handle(Input::RaiseFormat { version: 2 }).unwrap();
+    let mut world = old_books().open();
+    world.handle(Input::Upgrade).unwrap();
     world
 }
 
@@ -145,12 +135,9 @@ fn corrupted_or_truncated_recovery_record_fails_to_decode() {
 #[test]
 fn export_imported_after_hold_conversion_replays_voucher_redemptions() {
     let mut world = upgraded();
-    let mut bank = Bank::new(network(), BANK, Profile::default()).unwrap();
-    // The backup lacks the voucher redemption and the activation of journal format 2.
-    world.events[..world.events.len() - 2].iter().for_each(|event| bank.apply(event).unwrap());
-    for input in [Input::RaiseFormat { version: 2 }, Input::Hold(adopt(sheet()))] {
-        drop(bank.decide(START, [0; 32], input, &world.keys).unwrap());
-    }
+    let old = old_books();
+    let mut bank = World::of(&old.events[..old.backups[0]], START).bank;
+    drop(bank.decide(START, [0; 32], Input::Hold(adopt(sheet())), &world.keys).unwrap());
     world.hold(adopt(sheet())).unwrap();
     world.hold(HoldInput::Void { pot: sheet().pot(), actor: STAFF }).unwrap();
     rebuild(&mut bank, &world.events);

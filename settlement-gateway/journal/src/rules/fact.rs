@@ -1,36 +1,21 @@
-//! Activates a journal format version, and records facts with their general ledger postings.
+//! Records facts with their general ledger postings.
 
 use crate::books::account::{Account, CustomerId};
-use crate::books::general::{self, GENERAL_LEDGER_FORMAT};
+use crate::books::general;
 use crate::books::transaction::Transaction;
 use crate::debt::Decision;
 use crate::fact::{DATA_BYTES_MAX, Fact};
 use crate::input::{Operation, OperationKind};
 use crate::limits::TRANSACTIONS_PER_EVENT_MAX;
 use crate::refusal::{HandleError, OperateError};
-use crate::state::event::{Change, FORMAT};
+use crate::state::event::Change;
 use crate::work::Work;
 use crate::work::transfer::leg;
 use alloc::collections::BTreeMap;
 use alloc::vec::Vec;
 
 impl Work<'_> {
-    pub(crate) fn raise_format(&mut self, version: u16) -> Result<(), HandleError> {
-        if version > FORMAT {
-            return Err(HandleError::Unsupported);
-        }
-        if version > self.bank.format() {
-            self.record(Change::FormatRaised { version }, Vec::new());
-            // Wallets may have become stuck under the earlier format.
-            let open = self.bank.state.entries.values();
-            self.requesters.extend(open.map(|entry| entry.header.header.author.key));
-            self.open_review_debts();
-        }
-        Ok(())
-    }
-
     pub(crate) fn note_fact(&mut self, fact: Fact) -> Result<(), HandleError> {
-        self.require_format_2()?;
         let parts = fact
             .split()
             .filter(|(fact, _)| fact.data.len() <= DATA_BYTES_MAX && !fact.is_reserved());
@@ -54,9 +39,6 @@ impl Work<'_> {
     fn check_transfers(&self, transfers: &[Operation]) -> Result<Vec<Transaction>, HandleError> {
         if self.bank.fault().is_some() {
             return Err(HandleError::Stopped);
-        }
-        if self.bank.format() < GENERAL_LEDGER_FORMAT {
-            return Err(HandleError::FormatInactive);
         }
         if transfers.len() > TRANSACTIONS_PER_EVENT_MAX {
             return Err(HandleError::Unsupported);
