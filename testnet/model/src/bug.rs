@@ -22,15 +22,17 @@ pub enum Bug {
     AnswersFirst,
     /// The remaining reserves are released before the double-spend review closes.
     ReleasesUnderReview,
-    /// A double-spend review closes without giving the unpaid entries a final outcome.
+    /// A double-spend review closes without paying or charging the unpaid entries.
     LeavesWhoWaits,
     /// A gateway trusts its own clock even if the journal says that the claim deadline has passed.
     TrustsItsOwnClock,
+    /// A payer keeps the money in its account despite its debts.
+    CollectsNothing,
 }
 
 impl Bug {
     /// All bugs.
-    pub const ALL: [Self; 11] = [
+    pub const ALL: [Self; 12] = [
         Self::WritesWhatWasOvertaken,
         Self::KeepsConflictsToItself,
         Self::ForgetsVerdicts,
@@ -42,5 +44,6 @@ impl Bug {
         Self::ReleasesUnderReview,
         Self::LeavesWhoWaits,
         Self::TrustsItsOwnClock,
+        Self::CollectsNothing,
     ];
 }

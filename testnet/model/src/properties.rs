@@ -1,7 +1,7 @@
 //! Properties of the settlement model: invariants that must hold in every state, and cases that
 //! some state must reach, to rule out vacuous success.
 
-use crate::book::{Account, Case, Standing};
+use crate::book::{Account, Case, Grant, Standing};
 use crate::cast::{Author, Entry, Payee};
 use crate::rule::Request;
 use crate::world::{Bank, Gateway, Lost, Phase, World};
@@ -12,7 +12,7 @@ use stateright::Property;
 pub const SOLVENCY: &str = "I3: grants settle no more than their limits and one guarantee";
 /// I4: every currency sums to zero.
 pub const CONSERVATION: &str = "I4: every currency sums to zero";
-/// Invariant I5: each log entry is paid at most once.
+/// Invariant I5: each log entry is paid at most once. Only a debt is paid in parts.
 pub const EXACTLY_ONCE: &str = "I5: an entry moves its amount once, or nothing";
 /// No account that holds customer money is overdrawn.
 pub const COVERED: &str = "no account that holds money is overdrawn";
@@ -27,8 +27,10 @@ pub const NOTHING_RETURNS: &str = "nothing returns to the payer before claims or
 pub const STANDS: &str = "a final outcome stands for ever";
 /// No response is sent before its outcome is durable.
 pub const DURABLE_FIRST: &str = "what is answered is durable";
-/// After the claim deadline and review, every received entry has a final outcome, and no money is
-/// reserved or pending.
+/// A payer that owes something has no money in its account.
+pub const COLLECTED: &str = "a debtor's money is collected at once";
+/// After the claim deadline and review, every received entry has a final outcome or is its payer's
+/// debt, and no money is reserved or pending.
 pub const ALL_DECIDED: &str = "nothing is left open when claims and review are over";
 
 /// Returns all invariants and reachability checks.
@@ -55,7 +57,13 @@ pub fn laws() -> Vec<Property<Bank>> {
             Author::ALL.into_iter().all(|currency| balance(currency) == 0)
         }),
         Property::always(EXACTLY_ONCE, |_, world: &World| {
-            let once = |entry: Entry| [0, entry.amount()].contains(&world.book.moved(entry));
+            let once = |entry: Entry| match world.book.standing(entry) {
+                Standing::Settled | Standing::Provisional { .. } => {
+                    world.book.moved(entry) == entry.amount()
+                }
+                Standing::Owed => (0..entry.amount()).contains(&world.book.moved(entry)),
+                _ => world.book.moved(entry) == 0,
+            };
             Entry::ALL.into_iter().all(once)
         }),
         Property::always(COVERED, |_, world: &World| {
@@ -65,10 +73,12 @@ pub fn laws() -> Vec<Property<Bank>> {
             })
         }),
         Property::always(OWED_IS_PAID, |_, world: &World| {
-            let owed = Entry::ALL.into_iter().filter(|entry| entry.is_owed());
-            owed.map(|entry| world.book.standing(entry)).all(|standing| match standing {
+            let mut owed = Entry::ALL.into_iter().filter(|entry| entry.is_owed());
+            owed.all(|entry| match world.book.standing(entry) {
                 Standing::Absent | Standing::Settled => true,
-                Standing::Late => world.gateways.iter().any(|it| it.late),
+                Standing::Held | Standing::Owed => {
+                    entry.author() != Author::Honest && world.gateways.iter().any(|it| it.late)
+                }
                 Standing::Contested | Standing::Provisional { .. } | Standing::Uncovered => false,
             })
         }),
@@ -80,11 +90,19 @@ pub fn laws() -> Vec<Property<Bank>> {
         }),
         Property::always(NOTHING_RETURNS, |_, world: &World| {
             Author::ALL.into_iter().all(|author| {
-                let held = world.book.balance(author, Account::Payer) == 0;
-                // Reserves may be released if the double spend was detected only after the claim
-                // deadline.
-                let late = world.book.found_late(author) && world.book.claims_ended(author);
-                held || late || is_over(world, author)
+                let charged: i8 = author.entries().map(|entry| world.book.charged(entry)).sum();
+                let returned = world.book.balance(author, Account::Payer) + charged;
+                // A double spend that was found only after the claim deadline keeps no reserve.
+                let is_kept =
+                    world.book.lowest(author).is_some() && world.book.case(author) == Case::Open;
+                returned == 0 || world.book.has_ended(author, Grant::Spending) && !is_kept
+            })
+        }),
+        Property::always(COLLECTED, |_, World { book, .. }: &World| {
+            Author::ALL.into_iter().all(|author| {
+                let debts = book.debts(author).into_iter().map(|debt| book.outstanding(debt));
+                let owed = debts.sum::<i8>() + book.guarantee_claim(author);
+                owed == 0 || book.balance(author, Account::Payer) == 0
             })
         }),
         Property::always(STANDS, |_, world: &World| !world.book.overturned()),
@@ -99,7 +117,8 @@ pub fn laws() -> Vec<Property<Bank>> {
         }),
         Property::always(ALL_DECIDED, |_, world: &World| {
             Author::ALL.into_iter().filter(|author| is_over(world, *author)).all(|author| {
-                let open = |it: Standing| it != Standing::Absent && !it.is_final();
+                let open =
+                    |it: Standing| matches!(it, Standing::Contested | Standing::Provisional { .. });
                 let waits = [
                     Account::Reserve,
                     Account::Spare,
@@ -211,8 +230,20 @@ pub fn cases() -> Vec<Property<Bank>> {
                     Standing::Provisional { from_spare: 1, from_guarantee: 0 },
                 )
         }),
-        Property::sometimes("an entry comes too late", |_, world: &World| {
-            has_status(world, Honest, Standing::Late)
+        Property::sometimes("a late entry settles from its payer's account", |_, world: &World| {
+            has_status(world, Honest, Standing::Settled) && world.book.charged(Honest) > 0
+        }),
+        Property::sometimes("money is set aside for a late double spend", |_, world: &World| {
+            has_status(world, Whole, Standing::Held) && world.book.charged(Whole) > 0
+        }),
+        Property::sometimes("a charged debt is paid in part", |_, world: &World| {
+            has_status(world, Whole, Standing::Owed) && world.book.moved(Whole) > 0
+        }),
+        Property::sometimes("a review closes before claims are over", |_, world: &World| {
+            closed(world) && !ended(world)
+        }),
+        Property::sometimes("a late entry follows the closed review", |_, world: &World| {
+            closed(world) && has_status(world, Rest, Standing::Held)
         }),
         Property::sometimes(
             "a contradiction that came too late opens a case only",

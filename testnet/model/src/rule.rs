@@ -3,7 +3,7 @@
 //! Deciding writes nothing; it returns the steps of one atomic unit of work. A [`Bug`] makes it
 //! decide wrongly in one specific way.
 
-use crate::book::{Account, Book, Case, Standing, Step};
+use crate::book::{Account, Book, Case, Grant, Standing, Step};
 use crate::bug::Bug;
 use crate::cast::{Author, Entry};
 
@@ -24,7 +24,8 @@ pub enum Request {
     Submit(Entry),
     /// Processes the claim deadline, paying the unpaid double-spent entries in the given order.
     EndClaims(Draw),
-    /// Closes the double spender's review, confirming or reversing the provisional payments.
+    /// Closes the double spender's review, confirming or reversing the provisional payments, and
+    /// charging the debts.
     CloseCase {
         /// Whether the review found that the payees colluded, which reverses their payments.
         denied: bool,
@@ -57,7 +58,11 @@ impl View<'_> {
             }
             Request::CloseCase { .. } => {
                 let author = Author::Equivocator;
-                self.book.case(author) != Case::Open || !self.book.claims_ended(author)
+                let held = self.book.standing_so(author, waits_for_staff);
+                let is_set_aside = |debt: &Entry| self.book.outstanding(*debt) == 0;
+                let is_covered = !held.is_empty() && held.iter().all(is_set_aside);
+                let is_open = self.book.case(author) == Case::Open || !held.is_empty();
+                !(is_open && (self.book.claims_ended(author) || is_covered))
             }
         }
     }
@@ -73,10 +78,13 @@ impl View<'_> {
             Request::Submit(entry) => work.submit(entry),
             Request::EndClaims(draw) => {
                 for author in Author::ALL {
-                    work.end_claims(author, draw);
+                    Grant::ALL.into_iter().for_each(|grant| work.end_claims(author, grant, draw));
                 }
             }
             Request::CloseCase { denied } => work.close_case(Author::Equivocator, denied),
+        }
+        if !self.has(Bug::CollectsNothing) {
+            Author::ALL.into_iter().for_each(|author| work.collect(author));
         }
         work.steps
     }
@@ -84,6 +92,10 @@ impl View<'_> {
     fn has(&self, bug: Bug) -> bool {
         self.bug == Some(bug)
     }
+}
+
+fn waits_for_staff(standing: Standing) -> bool {
+    matches!(standing, Standing::Contested | Standing::Held)
 }
 
 /// A decision in progress: its steps so far, and the journal state after them.
@@ -107,17 +119,23 @@ impl Work<'_> {
 
     fn submit(&mut self, entry: Entry) {
         let author = entry.author();
-        let ended = self.book.claims_ended(author) && !self.view.has(Bug::TrustsItsOwnClock);
-        let late = self.view.late || ended;
+        let ended = self.book.has_ended(author, Grant::Spending);
+        let late = self.view.late || ended && !self.view.has(Bug::TrustsItsOwnClock);
+        if late {
+            // The unused grant is still open then, so nothing is drawn.
+            self.end_claims(author, Grant::Spending, Draw::Ascending);
+        }
         self.look_for_contradiction(entry, late);
         if late {
-            return self.record(Step::Stand(entry, Standing::Late));
+            let is_proven = self.book.case(author) != Case::None;
+            let debt = if is_proven { Standing::Held } else { Standing::Owed };
+            return self.record(Step::Stand(entry, debt));
         }
         let below = self.lowest(author).is_none_or(|lowest| entry.total() <= lowest);
         let left = if below { self.reserve(author) } else { self.unallocated_reserve(author) };
         if entry.amount() <= left {
             self.settle(entry);
-        } else if self.book.case(author) != Case::Open {
+        } else if self.book.case(author) == Case::None {
             self.record(Step::Stand(entry, Standing::Uncovered));
         } else if !(self.view.has(Bug::DrawsBeforeClaimsEnd) && self.pay_provisionally(entry)) {
             self.record(Step::Stand(entry, Standing::Contested));
@@ -134,7 +152,7 @@ impl Work<'_> {
         let held = self.book.lowest(author);
         let lower = Some(start).filter(|start| !late && held.is_none_or(|held| *start < held));
         if lower.is_some() || self.book.case(author) == Case::None {
-            self.record(Step::Contradicted(author, lower));
+            self.record(Step::Contradicted { author, start: lower, late: self.view.late });
         }
     }
 
@@ -178,24 +196,20 @@ impl Work<'_> {
         self.record(Step::Stand(entry, Standing::Settled));
     }
 
-    /// Processes the claim deadline. Releases the remaining reserved funds, unless a double-spend
-    /// review is open: then the unpaid entries are paid in the order given by `draw`, from the
-    /// reserved funds and then the bank's guarantee.
-    fn end_claims(&mut self, author: Author, draw: Draw) {
-        if self.book.claims_ended(author) {
+    /// Processes a grant's claim deadline, and releases its reserve unless a double spend was found
+    /// in time. After the last one, the unpaid entries are paid in the order given by `draw`, from
+    /// the reserved funds and then the bank's guarantee.
+    fn end_claims(&mut self, author: Author, grant: Grant, draw: Draw) {
+        if self.book.has_ended(author, grant) {
             return;
         }
-        self.record(Step::ClaimsEnded(author));
-        if self.book.case(author) != Case::Open {
-            return self.release(author);
+        self.record(Step::ClaimsEnded(author, grant));
+        let case = self.book.case(author);
+        if case == Case::None || self.book.found_late(author) {
+            self.release_from(author, grant.reserve());
         }
-        // The double spend was detected after the claim deadline. Keep the reserved funds only if a
-        // conflicting entry still arrived in time, at a gateway with a slower clock.
-        if self.book.found_late(author) {
-            self.release_from(author, Account::Spare);
-            if self.book.lowest(author).is_none() {
-                self.release_from(author, Account::Reserve);
-            }
+        if !self.book.claims_ended(author) {
+            return;
         }
         let mut waiting = self.waiting(author);
         if draw == Draw::Descending {
@@ -204,7 +218,7 @@ impl Work<'_> {
         for entry in waiting {
             let _paid = self.pay_provisionally(entry);
         }
-        if self.view.has(Bug::ReleasesUnderReview) {
+        if case == Case::Closed || self.view.has(Bug::ReleasesUnderReview) {
             self.release(author);
         }
     }
@@ -246,7 +260,8 @@ impl Work<'_> {
     }
 
     /// Closes a double-spend review. Reverses provisional payments if `denied`, pays unpaid entries
-    /// from the remaining funds, and finalises all outcomes.
+    /// from the remaining funds, and charges the rest to the payer. The reserves stay until claims
+    /// have ended.
     fn close_case(&mut self, author: Author, denied: bool) {
         let provisional = |it| matches!(it, Standing::Provisional { .. });
         for entry in self.book.standing_so(author, provisional) {
@@ -262,9 +277,10 @@ impl Work<'_> {
         if !self.view.has(Bug::LeavesWhoWaits) {
             // At most one entry is still unpaid, because the other was paid at the claim deadline.
             for entry in self.waiting(author) {
-                if !self.pay_provisionally(entry) {
-                    self.record(Step::Stand(entry, Standing::Uncovered));
-                }
+                let _paid = self.pay_provisionally(entry);
+            }
+            for entry in self.book.standing_so(author, waits_for_staff) {
+                self.record(Step::Stand(entry, Standing::Owed));
             }
         }
         for entry in self.book.standing_so(author, provisional) {
@@ -273,8 +289,33 @@ impl Work<'_> {
             self.post(author, Account::Credited(terms.payee), terms.amount, Some(entry));
             self.record(Step::Stand(entry, Standing::Settled));
         }
-        self.release(author);
+        if self.book.claims_ended(author) {
+            self.release(author);
+        }
         self.record(Step::CaseClosed(author));
+    }
+
+    /// Takes what a payer owes from its account: debts first, oldest first, and then the bank's
+    /// claim. The money for a debt that staff have not charged is only set aside.
+    fn collect(&mut self, author: Author) {
+        for entry in self.book.debts(author) {
+            let payee = entry.terms().payee;
+            let taken = self.book.balance(author, Account::Payer).min(self.book.outstanding(entry));
+            self.post(author, Account::Payer, -taken, Some(entry));
+            self.post(author, Account::SetAside(payee), taken, Some(entry));
+            if self.book.standing(entry) == Standing::Owed {
+                let set_aside = self.book.charged(entry) - self.book.moved(entry);
+                self.post(author, Account::SetAside(payee), -set_aside, Some(entry));
+                self.post(author, Account::Credited(payee), set_aside, Some(entry));
+                if self.book.outstanding(entry) == 0 {
+                    self.record(Step::Stand(entry, Standing::Settled));
+                }
+            }
+        }
+        let taken =
+            self.book.balance(author, Account::Payer).min(self.book.guarantee_claim(author));
+        self.post(author, Account::Payer, -taken, None);
+        self.post(author, Account::Receivable, taken, None);
     }
 
     fn release(&mut self, author: Author) {

@@ -8,7 +8,7 @@ use stateright::{Checker, HasDiscoveries, Model};
 use std::collections::BTreeSet;
 
 /// Each bug, with an invariant that it violates.
-const BREAKS: [(Bug, &str); 14] = [
+const BREAKS: [(Bug, &str); 15] = [
     (Bug::WritesWhatWasOvertaken, properties::SOLVENCY),
     (Bug::WritesWhatWasOvertaken, properties::EXACTLY_ONCE),
     (Bug::WritesWhatWasOvertaken, properties::COVERED),
@@ -23,6 +23,7 @@ const BREAKS: [(Bug, &str); 14] = [
     (Bug::ReleasesUnderReview, properties::NOTHING_RETURNS),
     (Bug::LeavesWhoWaits, properties::ALL_DECIDED),
     (Bug::TrustsItsOwnClock, properties::OWED_IS_PAID),
+    (Bug::CollectsNothing, properties::COLLECTED),
 ];
 
 #[test]

@@ -10,7 +10,7 @@ use hundi_journal::bank::Bank;
 use hundi_journal::input::Input;
 use hundi_journal::output::Verdict;
 use hundi_ledger::record::checkpoint::Outcome;
-use hundi_model::book::{Account, Book, Case, Standing};
+use hundi_model::book::{Account, Book, Case, Grant, Standing};
 use hundi_model::bug::Bug;
 use hundi_model::cast::{Author, Entry};
 use hundi_model::rule::{Draw, Request, View};
@@ -27,11 +27,14 @@ struct Snapshot {
     entries: Vec<(Standing, i8)>,
     balances: Vec<i8>,
     cases: Vec<(Case, Option<i8>)>,
-    grants: Vec<(bool, i8)>,
+    grants: Vec<([bool; 2], i8)>,
 }
 
 fn model_snapshot(book: &Book) -> Snapshot {
-    let settled = |author: Author| author.entries().map(|entry| book.moved(entry)).sum();
+    let grants = |author: Author| {
+        let paid = book.standing_so(author, |it| !it.is_debt()).into_iter();
+        (Grant::ALL.map(|it| book.has_ended(author, it)), paid.map(|it| book.moved(it)).sum())
+    };
     let standing = |entry| match book.standing(entry) {
         Standing::Provisional { from_guarantee, .. } => {
             Standing::Provisional { from_spare: 0, from_guarantee }
@@ -42,7 +45,7 @@ fn model_snapshot(book: &Book) -> Snapshot {
         entries: Entry::ALL.map(|entry| (standing(entry), book.moved(entry))).to_vec(),
         balances: accounts().map(|(currency, account)| book.balance(currency, account)).collect(),
         cases: Author::ALL.map(|author| (book.case(author), book.lowest(author))).to_vec(),
-        grants: Author::ALL.map(|author| (book.claims_ended(author), settled(author))).to_vec(),
+        grants: Author::ALL.map(grants).to_vec(),
     }
 }
 
@@ -52,7 +55,7 @@ fn journal_snapshot(stage: &Stage, bank: &Bank) -> Snapshot {
         entries: Entry::ALL.map(entry).to_vec(),
         balances: accounts().map(|(of, account)| stage.balance(bank, of, account)).collect(),
         cases: Author::ALL.map(|author| stage.case(bank, author)).to_vec(),
-        grants: Author::ALL.map(|author| stage.grant(bank, author)).to_vec(),
+        grants: Author::ALL.map(|author| stage.grants(bank, author)).to_vec(),
     }
 }
 
@@ -192,9 +195,10 @@ fn outcome_of(standing: Standing) -> Option<Outcome> {
     match standing {
         Standing::Absent => None,
         Standing::Settled => Some(Outcome::Settled),
-        Standing::Contested | Standing::Provisional { .. } => Some(Outcome::Contested),
+        Standing::Contested | Standing::Held | Standing::Owed | Standing::Provisional { .. } => {
+            Some(Outcome::Contested)
+        }
         Standing::Uncovered => Some(Outcome::RejectedUncovered),
-        Standing::Late => Some(Outcome::RejectedLate),
     }
 }
 
@@ -219,6 +223,7 @@ fn comparison_with_real_journal_detects_bugs_injected_into_model() {
         Bug::ReleasesUnderReview,
         Bug::LeavesWhoWaits,
         Bug::TrustsItsOwnClock,
+        Bug::CollectsNothing,
     ] {
         let walked = Walk { stage: Stage::new(), bug: Some(bug) }.explore();
         assert!(walked.is_err(), "{bug:?} makes no difference");

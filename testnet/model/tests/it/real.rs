@@ -3,6 +3,7 @@
 
 use hundi_journal::account::{Account as RealAccount, CustomerId, Party};
 use hundi_journal::bank::{Bank, HandleError, Profile};
+use hundi_journal::debt::HoldReason;
 use hundi_journal::input::{GrantTerms, Input, Keys, Operation, OperationKind};
 use hundi_journal::output::Outputs;
 use hundi_journal::state::EntryStatus as RealStanding;
@@ -25,6 +26,8 @@ pub struct Stage {
     network: Network,
     keys: Keys,
     payers: [Wallet; 2],
+    /// Each payee's wallets, by currency.
+    payees: [[Wallet; 2]; 2],
     /// Each signed entry, with its payer's log up to and including it.
     entries: Vec<(Log, Made)>,
 }
@@ -64,7 +67,9 @@ impl Stage {
         let network = hundi_people::network("model", START, 60, &[secrets()]);
         let payers = Author::ALL.map(|author| Wallet::payer(&network, author));
         let keys = secrets().keys();
-        let mut stage = Self { network, keys, payers, entries: Vec::new() };
+        let payees = [Payee::First, Payee::Second]
+            .map(|payee| Author::ALL.map(|currency| Wallet::payee(&network, payee, currency)));
+        let mut stage = Self { network, keys, payers, payees, entries: Vec::new() };
         for entry in Entry::ALL {
             let signed = stage.sign(entry);
             stage.entries.push(signed);
@@ -75,13 +80,13 @@ impl Stage {
     /// Signs one of the model's entries. Its predecessors must already be signed.
     fn sign(&mut self, entry: Entry) -> (Log, Made) {
         let terms = entry.terms();
-        let payee = Wallet::payee(&self.network, terms.payee, terms.author).person;
+        let payee = &self.payees[terms.payee as usize][terms.author as usize].person;
         let payer = &mut self.payers[terms.author as usize].person;
         payer.log = match terms.previous {
             Some(previous) => self.entries[previous as usize].0.clone(),
             None => Log::new(payer.author, Class::Money),
         };
-        let made = payer.pay(&payee, u64::try_from(terms.amount).unwrap());
+        let made = payer.pay(payee, u64::try_from(terms.amount).unwrap());
         (payer.log.clone(), made)
     }
 
@@ -112,10 +117,7 @@ impl Stage {
 
     fn setup_inputs(&self) -> Vec<Input> {
         let mut inputs = secrets().founding(&self.network.id()).to_vec();
-        let payees = [Payee::First, Payee::Second];
-        let payees = payees
-            .map(|payee| Author::ALL.map(|currency| Wallet::payee(&self.network, payee, currency)));
-        for wallet in self.payers.iter().chain(payees.iter().flatten()) {
+        for wallet in self.payers.iter().chain(self.payees.iter().flatten()) {
             inputs.push(Input::OpenCustomer { customer: wallet.customer });
             inputs.push(Input::Enrol {
                 customer: wallet.customer,
@@ -168,7 +170,12 @@ impl Stage {
     pub fn standing(&self, bank: &Bank, entry: Entry) -> Standing {
         match bank.entry(&self.id(entry)).map(|held| held.standing) {
             None => Standing::Absent,
-            Some(RealStanding::Contested) => Standing::Contested,
+            Some(RealStanding::Contested) => match bank.debt(&self.id(entry)).unwrap().held {
+                Some(HoldReason::Review) => Standing::Contested,
+                Some(HoldReason::DoubleSpend) => Standing::Held,
+                None => Standing::Owed,
+                other => panic!("the model knows no {other:?}"),
+            },
             Some(RealStanding::Provisional { from_guarantee, .. }) => Standing::Provisional {
                 // The amount paid from the unused grant is checked through the account balances
                 // instead.
@@ -178,7 +185,6 @@ impl Stage {
             Some(RealStanding::Decided(outcome)) => match outcome {
                 Outcome::Settled => Standing::Settled,
                 Outcome::RejectedUncovered => Standing::Uncovered,
-                Outcome::RejectedLate => Standing::Late,
                 other => panic!("the model knows no {other:?}"),
             },
             Some(other) => panic!("the model knows no {other:?}"),
@@ -187,8 +193,9 @@ impl Stage {
 
     /// Returns the amount that an entry has paid its payee.
     pub fn moved(&self, bank: &Bank, entry: Entry) -> i8 {
-        let paid = bank.entry(&self.id(entry)).map(|held| held.paid).unwrap_or_default();
-        i8::try_from(paid.minor()).unwrap()
+        let instalments = bank.debt(&self.id(entry)).map(|debt| debt.paid);
+        let paid = instalments.or(bank.entry(&self.id(entry)).map(|held| held.paid));
+        i8::try_from(paid.unwrap_or_default().minor()).unwrap()
     }
 
     /// Returns an account's balance in a payer's currency.
@@ -202,6 +209,9 @@ impl Stage {
             Account::Receivable => RealAccount::DoubleSpendReceivable(payer.customer),
             Account::Credited(payee) => RealAccount::Customer(customer_of(payee)),
             Account::Pending(payee) => RealAccount::PendingIn(Party::Customer(customer_of(payee))),
+            Account::SetAside(payee) => RealAccount::PendingIn(Party::Author(
+                self.payees[payee as usize][currency as usize].person.author,
+            )),
         };
         i8::try_from(bank.books().balance(real, payer.currency)).unwrap()
     }
@@ -214,11 +224,12 @@ impl Stage {
         (if case.closed.is_some() { Case::Closed } else { Case::Open }, lowest)
     }
 
-    /// Returns whether the claim deadline of a payer's grant has passed, and the amount settled
-    /// under it.
-    pub fn grant(&self, bank: &Bank, author: Author) -> (bool, i8) {
-        let grant = bank.grant(&self.key(author), SERIAL).unwrap();
-        (grant.claims_ended, i8::try_from(grant.settled.minor()).unwrap())
+    /// Returns whether the claim deadline of each of a payer's grants has passed, and the amount
+    /// settled under the first.
+    pub fn grants(&self, bank: &Bank, author: Author) -> ([bool; 2], i8) {
+        let grants = [SERIAL, SPARE].map(|serial| bank.grant(&self.key(author), serial));
+        let settled = grants[0].unwrap().settled.minor();
+        (grants.map(|it| it.is_none_or(|it| it.claims_ended)), i8::try_from(settled).unwrap())
     }
 }
 

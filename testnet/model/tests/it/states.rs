@@ -6,7 +6,7 @@ use std::time::Instant;
 
 /// Number of reachable states. If it changes, the model has changed: update
 /// `docs/internals/model.md`.
-const STATES: usize = 1_288_319;
+const STATES: usize = 3_073_779;
 
 #[test]
 #[ignore = "long: every reachable state"]
