@@ -3,6 +3,7 @@
 //! - [`arrows`]: allowed dependencies between crates.
 //! - [`layers`]: import order of the gateway's modules.
 //! - [`rules`]: no call cycles between the journal's rule modules.
+//! - [`formats`]: no deciding code reads the journal's format.
 //! - [`manifests`]: workspace inheritance in Cargo manifests.
 //! - [`rust`]: `no_std` and integer-only crates, file layout and length.
 //! - [`words`]: banned words and macros.
@@ -15,6 +16,7 @@
 pub mod arrows;
 pub mod documents;
 mod finding;
+pub mod formats;
 pub mod layers;
 pub mod lex;
 pub mod manifests;

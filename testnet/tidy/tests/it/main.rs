@@ -4,7 +4,9 @@
 use std::path::PathBuf;
 use std::process::Command;
 
-use hundi_tidy::{Finding, Tree, arrows, documents, layers, manifests, report, rules, rust, words};
+use hundi_tidy::{
+    Finding, Tree, arrows, documents, formats, layers, manifests, report, rules, rust, words,
+};
 
 fn root() -> PathBuf {
     PathBuf::from(env!("CARGO_MANIFEST_DIR")).join("../..").canonicalize().unwrap()
@@ -36,6 +38,11 @@ fn crate_dependencies_match_architecture_table() {
 #[test]
 fn journal_rules_have_no_call_cycles() {
     assert_no_findings(rules::check);
+}
+
+#[test]
+fn deciding_code_does_not_read_the_journal_format() {
+    assert_no_findings(formats::check);
 }
 
 #[test]
