@@ -289,7 +289,7 @@ async fn stopped_bank_takes_a_pause_and_upgrades_when_it_resumes() {
     let pause = format!("{account}/pause");
     let resumed = gateway.with(move |bank| {
         bank.ok(&pause, &json!({}));
-        assert_eq!(bank.post("/v1/upgrade", &json!({})).1["code"], "stopped");
+        assert_eq!(bank.post("/v1/upgrade", &json!({})).1["code"], "bank-stopped");
         assert_eq!(bank.read("/v1/upgrade")["format"], 1);
         bank.ok("/v1/resume", &json!({}));
         assert_eq!(bank.read("/v1/upgrade")["is_pending"], false);

@@ -8,14 +8,17 @@ use hundi_gateway_storage::journal::postgres::{self, Address, Postgres};
 use hundi_gateway_storage::journal::{JournalStore, restore_detection};
 use hundi_journal::event::{Change, FORMAT};
 use hundi_kit::Node;
-use hundi_kit::process::Starting;
+use hundi_kit::wait::wait_for;
+use hundi_node::client::Client;
 use hundi_node::home::Home;
 use hundi_testnet::town::postgres::Server;
+use rustix::process::Signal;
 use serde_json::{Value, json};
 use std::collections::BTreeMap;
 use std::fs;
 use std::path::{Path, PathBuf};
-use std::process::Command;
+use std::os::unix::process::ExitStatusExt;
+use std::process::{Command, Stdio};
 use tempfile::TempDir;
 
 const FLAGS: [&str; 3] = ["--no-mdns", "--listen=127.0.0.1:0", "--reach=none"];
@@ -169,7 +172,7 @@ fn kill_at_each_step(server: Option<&Server>) {
         let money = bank.open(|gateway| {
             let [shop, code] = [&stored["accounts"]["shop"], &stored["vouchers"][1]["code"]];
             let client =
-                hundi_node::client::Client::find(&Home::open(&gateway.dir).unwrap()).unwrap();
+                Client::find(&Home::open(&gateway.dir).unwrap()).unwrap();
             let taken: Value = client
                 .post("/v1/vouchers/take", &json!({ "account": shop, "code": code }))
                 .unwrap();
@@ -185,12 +188,17 @@ fn kill_at_each_step(server: Option<&Server>) {
         let bank = OldBank::copy(&dir.path().join("bank"), server);
         let mut command = bank.gateway.command(&[&["run"], &FLAGS[..]].concat());
         command.env("LD_PRELOAD", &library).env("KILL_AT", step.to_string());
-        let log = bank.gateway.dir.with_added_extension("log");
-        let Err(ended) = Starting::spawn(command, &bank.gateway.dir, &log).unwrap().finish() else {
+        let mut process = command.stdout(Stdio::null()).stderr(Stdio::null()).spawn().unwrap();
+        let ended = wait_for("an answer or the kill", || match process.try_wait().unwrap() {
+            None => bank.gateway.run(&["status"]).is_ok().then_some(None),
+            ended => Some(ended),
+        });
+        let Some(ended) = ended else {
+            process.kill().and_then(|()| process.wait()).unwrap();
             println!("killed at {} steps, {interrupted} of them inside the migration", step - 1);
             break;
         };
-        assert!(ended.to_string().contains("SIGKILL"), "{ended}");
+        assert_eq!(ended.signal(), Some(Signal::KILL.as_raw()), "{ended}");
         let reached = bank.migration_events();
         interrupted += usize::from(!reached.is_empty() && reached != expected.1);
         assert_eq!(outcome(&bank), expected, "step {step}");
