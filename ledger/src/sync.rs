@@ -272,10 +272,6 @@ pub struct Session {
     chosen: Option<OfferSelection>,
     listings: offer::Listings,
     alerts: PendingAlerts,
-    /// Whether the peers' high-priority state (bank records, freezes and double-spend proofs) was
-    /// found to differ.
-    has_head_differed: bool,
-    is_head_abandoned: bool,
     has_deferred_authors: bool,
 }
 
@@ -312,8 +308,6 @@ impl Session {
             chosen: None,
             listings: offer::Listings::default(),
             alerts: PendingAlerts::default(),
-            has_head_differed: false,
-            is_head_abandoned: false,
             has_deferred_authors: false,
             keys: Keys::new(handshake_hash),
             others_items_left: config.others_items_max,
@@ -478,9 +472,7 @@ impl Session {
     ) -> Vec<Out> {
         let mode = self.head_mode();
         let mut outs = Vec::new();
-        if self.peer_flags & FLAG_ALERTS != 0
-            && (mode == HeadMode::Alerts || self.terms.is_gateway || self.is_peer_router())
-        {
+        if mode == HeadMode::Alerts || self.terms.is_gateway || self.is_peer_router() {
             outs.push(Out::Send(Message::Flags(self.flags()).encode()));
         }
         let is_whole = self.is_comparable(replica)
@@ -493,14 +485,10 @@ impl Session {
         }
         self.stage = Stage::Running;
         let differs = values.head != self.head_digest(replica, self.peer_flags);
-        self.has_head_differed = differs;
         match mode {
             HeadMode::Alerts if differs || force => {
                 self.sender.begin(Stream::Head, INITIAL_HEAD_SYMBOLS);
                 self.alerts.compare(Range::ALL);
-            }
-            HeadMode::Live if differs && self.terms.has_sent_alerts => {
-                self.banks.extend(all_banks(replica));
             }
             _ if differs => self.sender.begin(Stream::Head, INITIAL_HEAD_SYMBOLS),
             _ => {}
@@ -541,10 +529,7 @@ impl Session {
         if let Some(theirs) = theirs.filter(|_| self.finished) {
             self.stage = Stage::Done;
             self.complete_offers();
-            let is_partial = self.whole(replica) != Some(Range::ALL);
-            let in_sync =
-                self.digest_matches(replica, theirs) && !(is_partial && self.has_missed_alerts());
-            outs.push(Out::Done { in_sync });
+            outs.push(Out::Done { in_sync: self.digest_matches(replica, theirs) });
         }
         Ok(outs)
     }
@@ -585,11 +570,7 @@ impl Session {
         if let Stream::Core(range) = stream {
             return self.queue_range(range);
         }
-        (self.has_head_differed, self.is_head_abandoned) = (true, true);
         self.banks.extend(all_banks(replica));
-        if self.head_mode() == HeadMode::Live {
-            self.queue_all_alerts(replica);
-        }
     }
 
     fn queue_range(&mut self, range: Range) {

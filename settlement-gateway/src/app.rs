@@ -184,8 +184,10 @@ async fn initialise(config: Config, clock: Clock) -> Result<Application, BuildEr
     };
     // Open the journal and the mesh node's store concurrently: each takes seconds for a large bank.
     let opening = open_journal(store, &home, &network, number, copies, clock.clone());
-    let controls =
-        vec![Control::Filter { bank: number, full_sync: config.full_sync }, Control::KeepOutbox];
+    let has_members = rails.members.iter().any(|it| it.bank != number);
+    let archives = config.archive_nodes.or(has_members.then(Vec::new));
+    let mut controls = vec![Control::Filter { bank: number }, Control::KeepOutbox];
+    controls.extend(archives.map(|authors| Control::Archives { authors }));
     let (opened, (daemon, listener, node)) = open_with_node(opening, node, controls).await?;
     // Reject a stale certificates file: the bank would sign with superseded keys.
     if !keys::certificates::includes(

@@ -21,7 +21,6 @@ pub(super) struct Alerts {
     elements: SortedMap<(u64, AuthorId), Hash>,
     /// Order-independent hash of all alerts and of the banks' own records.
     pub(super) sum: Accumulator,
-    version: u64,
 }
 
 impl Replica {
@@ -43,12 +42,6 @@ impl Replica {
     /// Returns the number of frozen or double-spending authors with an unexpired spending grant.
     pub fn alerts_len(&self) -> usize {
         self.alerts.elements.len()
-    }
-
-    /// Returns a counter that increases whenever an alert (a freeze or double-spend proof against
-    /// an author that can still spend) is added, changed or removed.
-    pub fn alerts_version(&self) -> u64 {
-        self.alerts.version
     }
 
     /// Returns when the last spending grant of a frozen or double-spending author expires, by the
@@ -86,6 +79,5 @@ impl Replica {
             None => self.alerts.elements.remove(&place),
         };
         self.alerts.sum.replace(old.as_ref(), new.as_ref());
-        self.alerts.version += u64::from(old != new);
     }
 }

@@ -5,15 +5,11 @@
 //! for a difference of any size. Alerts that expire last are sent first. Each grant directly
 //! precedes its freeze or proof, because a peer that stores only some authors may otherwise evict
 //! the grant before they arrive.
-//!
-//! Peers on an older release do not support this comparison. They get set-reconciliation symbols
-//! for the bank records and alerts instead, and every alert if those fail to decode.
 
 use super::message::{Bucket, Message, PER_MESSAGE_MAX};
 use super::range::{self, Differences};
-use super::{ITEMS_PER_TURN_MAX, Out, Session, SyncError, all_banks};
+use super::{ITEMS_PER_TURN_MAX, Out, Session, SyncError};
 use crate::id::AuthorId;
-use crate::record::item::Subject;
 use crate::replica::Replica;
 use crate::replica::range::Range;
 use crate::sorted::SortedSet;
@@ -77,17 +73,6 @@ impl Session {
             self.head_ask.extend(differences.differing.iter().map(|(tag, _)| *tag).take(room));
         }
         Ok(())
-    }
-
-    /// Queues every bank's records and every unexpired freeze and double-spend proof. This is the
-    /// fallback when set reconciliation of those records fails.
-    pub(super) fn queue_all_alerts(&mut self, replica: &Replica) {
-        for (_, bank) in all_banks(replica) {
-            self.queue_head(replica, &Subject::Bank(bank));
-        }
-        for (_, author, _) in replica.alerts_in(Range::ALL) {
-            self.alerts.queue(replica, *author);
-        }
     }
 
     /// Sends as many queued freezes and double-spend proofs as this turn allows, and returns the

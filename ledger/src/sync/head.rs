@@ -20,16 +20,8 @@ impl Session {
         &self,
         replica: &'a Replica,
     ) -> impl Iterator<Item = (Subject, Hash)> + use<'a> {
-        let mode = self.head_mode();
-        let has_evidence = match mode {
-            HeadMode::Evidence => true,
-            HeadMode::Live => !self.terms.has_sent_alerts,
-            HeadMode::Alerts => false,
-        };
+        let has_evidence = self.head_mode() == HeadMode::Evidence;
         let evidence = has_evidence.then(|| replica.evidence_elements()).into_iter().flatten();
-        let evidence = evidence.filter(move |(author, _)| {
-            mode == HeadMode::Evidence || replica.alert_until(author).is_some()
-        });
         let evidence = evidence.map(|(author, element)| (Subject::Author(*author), *element));
         replica.bank_elements().chain(evidence)
     }

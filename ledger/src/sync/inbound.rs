@@ -19,10 +19,6 @@ use crate::replica::{Key, Replica, Shelf};
 use crate::sorted::SortedMap;
 use alloc::vec::Vec;
 
-/// Number of symbols after which set reconciliation with a peer on an older release is given up,
-/// and the peer is sent every unexpired freeze and double-spend proof.
-const LIVE_HEAD_SYMBOLS_MAX: usize = 512;
-
 impl Session {
     pub(super) fn handle_message(
         &mut self,
@@ -91,8 +87,8 @@ impl Session {
             }
             // This peer may see only its own records, so hide the local cache: request everything
             // that the peer offers, and ignore its requests.
-            Message::Cache(tags) if self.filter().is_some() => self.ask_for_cached(tags.iter()),
-            Message::CacheAsk(_) if self.filter().is_some() => {}
+            Message::Cache(tags) if self.terms.filter.is_some() => self.ask_for_cached(tags.iter()),
+            Message::CacheAsk(_) if self.terms.filter.is_some() => {}
             Message::Cache(tags) => {
                 self.charge_work(replica.cached_len() as u64)?;
                 self.handle_cache_offer(&tags, replica);
@@ -156,10 +152,6 @@ impl Session {
                 return Ok(()); // Ignore set-reconciliation data that the peer sent before it learnt which authors this side syncs.
             }
             self.core_symbols_received = true;
-        } else if self.head_mode() == HeadMode::Live && self.terms.has_sent_alerts {
-            self.has_head_differed = true;
-            self.banks.extend(super::all_banks(replica));
-            return Ok(());
         }
         let whole = whole.unwrap_or_default();
         let mut looks = 0;
@@ -243,7 +235,6 @@ impl Session {
                     }
                 }
                 self.head_ask.extend(found.into_keys());
-                self.has_head_differed |= !self.head_ask.is_empty();
             }
         }
     }
@@ -262,11 +253,6 @@ impl Session {
         replica: &Replica,
         shelf: &dyn Shelf,
     ) -> Result<(), SyncError> {
-        let is_live_head = stream == Stream::Head && self.head_mode() == HeadMode::Live;
-        if is_live_head && next >= LIVE_HEAD_SYMBOLS_MAX {
-            self.queue_all_alerts(replica);
-            return self.charge_work(replica.alerts_len() as u64);
-        }
         let whole = self.whole(replica).filter(|whole| stream == Stream::Core(*whole));
         let Some((whole, Estimate { sketch, own })) = whole.zip(estimate) else {
             self.sender.extend_stream(stream, next, 0);
@@ -317,7 +303,7 @@ impl Session {
         // A peer that may see only its own records must identify any other author by a long prefix
         // of its id hash. With a short prefix, it could force a scan of all of a large bank's
         // authors.
-        let searched = match self.filter().filter(|_| range.bits() < OUTSIDE_BITS) {
+        let searched = match self.terms.filter.filter(|_| range.bits() < OUTSIDE_BITS) {
             Some(filter) => range.and(&filter.shown),
             None => Some(range),
         };

@@ -140,7 +140,7 @@ impl Session {
         }
         let is_chosen = self.chosen.is_some();
         let (authors, fresh) = match self.chosen.take() {
-            _ if self.filter().is_some() => Default::default(),
+            _ if self.terms.filter.is_some() => Default::default(),
             Some(chosen) => chosen,
             None => (Vec::new(), self.choose_cached(replica)),
         };

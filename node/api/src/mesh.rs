@@ -124,6 +124,10 @@ pub struct MeshHealth {
     /// Absent if it has none.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub village: Option<String>,
+    /// Whether this is an archive node: it holds all of a gateway's records, and gives each peer only
+    /// those that concern it.
+    #[serde(default)]
+    pub is_archive: bool,
 }
 
 /// Whether the current network costs money.

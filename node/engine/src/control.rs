@@ -19,8 +19,12 @@ pub enum Control {
     Filter {
         /// The gateway's bank.
         bank: BankNumber,
-        /// Which peers still receive all records.
-        full_sync: FullSync,
+    },
+    /// Names a gateway's archive nodes. No other [listed](LinkRole::Listed) peer then gets all
+    /// records. Without this, every listed peer does until another bank's certificate arrives.
+    Archives {
+        /// The key with which each archive node authenticates.
+        authors: Vec<AuthorId>,
     },
     /// Assigns a role to a link. Send it while the link is up or directly before its
     /// [`crate::Input::LinkUp`]. [`LinkRole::Uplink`] must be sent before.
@@ -72,10 +76,6 @@ pub enum Control {
         /// The devices of a customer whose personal data was erased.
         authors: Vec<AuthorId>,
     },
-    /// Makes this node use the sync protocol of older releases, for compatibility tests. That
-    /// protocol has no separate phase for freezes and double-spend proofs.
-    #[doc(hidden)]
-    EarlierRelease,
     /// Joins a village (a named group of nearby nodes), which limits the records that this node
     /// exchanges with nearby peers.
     Village {
@@ -146,21 +146,6 @@ pub enum Control {
     },
 }
 
-/// A gateway's policy for which peers may download all of its records, instead of only their own.
-/// Configured peers and other gateways always may. The policy does not apply to peers that ask for
-/// only a range of author ids.
-#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, BorshSerialize, BorshDeserialize)]
-pub enum FullSync {
-    /// Any peer that asks for all records, even one without an account.
-    Anybody,
-    /// Enrolled devices and registered village hubs that run an earlier release, which can only ask
-    /// for all records.
-    #[default]
-    Customers,
-    /// Only peers with [`LinkRole::Listed`], and other gateways.
-    Listed,
-}
-
 /// The role of a link's peer, as established by the driver.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, BorshSerialize, BorshDeserialize)]
 pub enum LinkRole {
@@ -201,12 +186,11 @@ pub struct MeshStatus {
     /// Number of other payers whose payments this device has yet to upload, because its mobile data
     /// budget is used up.
     pub payers_waiting: usize,
-    /// Number of peers that receive all of this gateway's records only because the [`FullSync`]
-    /// policy allows it.
-    pub full_sync_peers: usize,
-    /// Number of peers on an earlier release that ask for all records, but are sent only those that
-    /// concern them.
-    pub earlier_peers_filtered: usize,
+    /// The keys of the listed peers that may be archive nodes, but get no customer's records
+    /// because [`Control::Archives`] does not name them.
+    pub unnamed_archives: Vec<AuthorId>,
+    /// Whether this node is an archive node: a gateway has given it all of its records.
+    pub is_archive: bool,
     /// Connected peers that behave like village hubs but are not registered with the bank, each
     /// with its authenticated key.
     pub unknown_boxes: Vec<(LinkId, AuthorId)>,

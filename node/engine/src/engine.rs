@@ -22,7 +22,7 @@ use crate::error::LoadError;
 use crate::input::{Command, Input, Source};
 use crate::limit_counters::CapCounters;
 use crate::limits::PUBLISH_ITEMS_MAX;
-use crate::links::{Interbank, Links, Neighbours};
+use crate::links::{self, Interbank, Links, Neighbours};
 use crate::mailbox::Mailbox;
 use crate::mesh_state::MeshState;
 use crate::message::TAG_OFFER;
@@ -76,6 +76,7 @@ pub(crate) struct StoredComponents {
     notes: Notes,
     interbank: Interbank,
     neighbours: Neighbours,
+    is_archive: bool,
 }
 
 impl StoredComponents {
@@ -89,6 +90,7 @@ impl StoredComponents {
             notes: Notes::take(state)?,
             interbank: Interbank::take(state)?,
             neighbours: Neighbours::take(state)?,
+            is_archive: links::take_archive_row(state),
         })
     }
 }
@@ -109,6 +111,7 @@ impl Engine {
             notes,
             interbank,
             neighbours,
+            is_archive,
         } = components;
         retention.restore_tombstones(relay.replica_mut());
         relay.replica_mut().lapse_in_pages();
@@ -116,6 +119,7 @@ impl Engine {
         let mut links = Links::new(relay.replica().network(), own, &config, interbank);
         links.carrier.usage = mesh_state.usage;
         links.neighbours = neighbours;
+        links.is_archive = is_archive;
         let post = config.is_box.then_some(post);
         Self {
             config,

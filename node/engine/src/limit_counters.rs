@@ -8,7 +8,6 @@ use hundi_ledger::sorted::SortedMap;
 /// A resource limit beyond which work is dropped or deferred.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub(crate) enum Cap {
-    AlertSync,
     BoxLetters,
     BoxVillagers,
     CarryBudget,
@@ -31,7 +30,6 @@ impl Cap {
     /// Returns the limit's name in `status` output and metrics.
     fn name(self) -> &'static str {
         match self {
-            Cap::AlertSync => "alert_sync",
             Cap::BoxLetters => "box_letters",
             Cap::BoxVillagers => "box_villagers",
             Cap::CarryBudget => "carry_budget",

@@ -249,11 +249,6 @@ pub(crate) const RECEIPT_ESTIMATE_BYTES: u32 = 256;
 /// Minimum and maximum backoff before unchanged entries are offered to the bank again, in seconds.
 pub(crate) const CARRY_RETRY_S: (u32, u32) = (60, 6 * 3600);
 
-/// How long a gateway delays the next sync with a peer on an earlier release, in milliseconds: the
-/// delay per item that the peer last sent, and the maximum. Such a peer expects all records but
-/// gets only its own, so it never appears in sync and resends everything each time.
-pub(crate) const BACKLOG_PAUSE_MS: (u64, u64) = (2_000, 600_000);
-
 /// Maximum number of bank-signed name records that a wallet caches for peers who have not paid it
 /// yet. It allows for one per link.
 pub(crate) const HEARD_CARDS_MAX: usize = 64;
@@ -302,9 +297,6 @@ pub(crate) const INTERBANK_SWEEP_S: u32 = 3_600;
 /// Pause per message of a backlog for other banks, in milliseconds. It leaves half of a link's rate
 /// limit to new payments.
 pub(crate) const INTERBANK_PACE_MS: u64 = 4;
-/// How long a gateway keeps all authors after syncing with a full replica that cannot be told to
-/// delete any, in seconds. That peer would send them all again.
-pub(crate) const EVICTION_PAUSE_S: u32 = 24 * 3600;
 /// Maximum number of entries that wait for a grant from another bank, normally for one round trip.
 pub(crate) const AWAITING_GRANT_MAX: usize = 1024;
 

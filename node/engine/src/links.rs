@@ -4,6 +4,7 @@
 //! [`PeerMessage`], and the engine tells it which items to forward.
 
 mod access;
+mod archive;
 mod boundary;
 mod box_links;
 mod data_budget;
@@ -23,6 +24,7 @@ mod undelivered;
 mod uplink;
 
 pub(crate) use access::{entitles, is_late, newer_grants};
+pub(crate) use archive::take_archive_row;
 pub(crate) use data_budget::Usage;
 pub(crate) use interbank::{Interbank, has_open_entries};
 pub(crate) use link::Link;
@@ -31,7 +33,7 @@ pub use peer::Peer;
 pub(crate) use push::alert_grant;
 
 use crate::config::Config;
-use crate::control::{FullSync, LinkRole};
+use crate::control::LinkRole;
 use crate::input::{LinkId, LinkKind};
 use crate::key_proof;
 use crate::limit_counters::Cap;
@@ -107,9 +109,12 @@ pub(crate) struct Links {
     links: LinkTable,
     /// Logical clock for link eviction. It advances when a link opens or delivers a new item.
     activity_clock: u64,
-    /// This gateway's bank, and its policy for which peers may receive all records. `None` if the
-    /// node does not restrict what peers receive.
-    gateway: Option<(BankNumber, FullSync)>,
+    /// This node's bank, if the node is a gateway.
+    gateway: Option<BankNumber>,
+    /// The keys of this gateway's archive nodes, if they are named.
+    pub(crate) archives: Option<Vec<AuthorId>>,
+    /// Whether a gateway has given this node all of its records.
+    pub(crate) is_archive: bool,
     /// The id of this node's village (local replication group).
     village: [u8; 8],
     /// A role assigned in advance to the next link that opens.
@@ -123,7 +128,6 @@ pub(crate) struct Links {
     /// When this gateway's bank was last restored from a backup, in Unix seconds.
     pub(crate) restored_at: Option<u32>,
     pub(crate) carrier: Carrier,
-    pub(crate) is_earlier_release: bool,
 }
 
 impl Links {
@@ -142,6 +146,8 @@ impl Links {
             links: LinkTable::default(),
             activity_clock: 0,
             gateway: None,
+            archives: None,
+            is_archive: false,
             village: boundary::UNASSIGNED,
             expected: None,
             neighbours: Neighbours::default(),
@@ -150,7 +156,6 @@ impl Links {
             interbank,
             restored_at: None,
             carrier: Carrier::default(),
-            is_earlier_release: false,
         }
     }
 
@@ -199,7 +204,7 @@ impl Links {
         bytes: &[u8],
     ) -> Option<PeerMessage> {
         self.confirm_notification(step.now_ms, id, bytes);
-        let is_interbank = self.supports_interbank(replica);
+        let (is_interbank, filters) = (self.supports_interbank(replica), self.filters());
         let link = self.links.get_mut(&id)?;
         link.last_received_ms = step.now_ms;
         let (mesh, is_page) = (link.kind != LinkKind::Payment, link.is_web_wallet());
@@ -226,13 +231,12 @@ impl Links {
                 {
                     return (!was_proven).then_some(PeerMessage::Proved(prove.author));
                 }
-                Ok(Message::Watch(watched)) if is_gateway => {
+                Ok(Message::Watch(watched)) if mesh && filters => {
                     self.watch(step, replica, id, &watched);
                     return None;
                 }
                 Ok(Message::GatewayProof(proof))
-                    if (is_gateway || mesh && is_interbank)
-                        && self.accept_gateway_proof(step, replica, id, proof) =>
+                    if mesh && self.accept_gateway_proof(step, replica, id, proof) =>
                 {
                     return None;
                 }

@@ -77,11 +77,7 @@ impl Mailbox {
             return;
         }
         for page in context.wallet_links(|author| author == payee) {
-            context.links.send_if_supported(
-                context.step,
-                page,
-                &Message::Card { party: payer, sealed },
-            );
+            context.links.send_message(context.step, page, &Message::Card { party: payer, sealed });
         }
         if self.letters.is_waiting(&payer, &payee) {
             self.cards.put(context.step, (payer, payee), sealed);
@@ -143,7 +139,7 @@ impl Mailbox {
             };
             context.links.send_message(context.step, link, &offer);
             if let Some(sealed) = self.cards.get(&(*payer, villager)) {
-                context.links.send_if_supported(
+                context.links.send_message(
                     context.step,
                     link,
                     &Message::Card { party: *payer, sealed },

@@ -2,10 +2,8 @@
 //! are reserved for sync sessions.
 //!
 //! Mailbox messages, and the bundles that phones carry to the bank, pass only between a web wallet
-//! and a village hub, so older releases never receive them. Tags 23 to 26 go only to a peer that
-//! has announced support for syncing freezes and double-spend proofs separately, and tag 27 only to
-//! one that supports villages (local replication groups). Tag 28 goes only to a peer that supports
-//! routing between banks.
+//! and a village hub. Tag 27 goes only to a peer at which villages (local replication groups)
+//! apply, and tag 28 only to one that routes between banks.
 
 pub(crate) mod interbank;
 

@@ -386,10 +386,11 @@ impl Daemon {
     pub async fn mesh_health(&self) -> Result<MeshHealth, Stopped> {
         let now = self.clock.now_s();
         let query = self.ask(move |engine, _| {
-            (hundi_service::wallet::alerts(engine, now), engine.mesh_status(now).limits_reached)
+            (hundi_service::wallet::alerts(engine, now), engine.mesh_status(now))
         });
-        let (mut health, (alerts, of_engine)) = (MeshHealth::default(), query.await?);
+        let (mut health, (alerts, status)) = (MeshHealth::default(), query.await?);
         health.alerts = alerts;
+        health.is_archive = status.is_archive;
         health.village = self.village().0.as_ref().map(ToString::to_string);
         let own = [
             ("send_queue", &self.counters.send_queue),
@@ -398,7 +399,8 @@ impl Daemon {
             ("sockets", &crate::serve::SOCKETS_REFUSED),
         ];
         let own = own.map(|(name, count)| (name, count.load(Ordering::Relaxed)));
-        let all = of_engine.into_iter().chain(own).chain(self.transport.limits_reached());
+        let all =
+            status.limits_reached.into_iter().chain(own).chain(self.transport.limits_reached());
         for (name, count) in all.filter(|(_, count)| *count > 0) {
             *health.limits_reached.entry(name.to_owned()).or_default() += count;
         }

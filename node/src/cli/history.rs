@@ -1,7 +1,7 @@
 //! The `history` command: the device's and the account's payments in one list.
 
 use super::account::{TEXT_MAX, sanitise};
-use super::wallet::{daemon_time, is_earlier_daemon};
+use super::wallet::daemon_time;
 use hundi_api::Done;
 use hundi_api::cover::{CoveredHistory, CoveredPayment};
 use hundi_api::payment::{PaymentStatus, StatusReason};
@@ -22,10 +22,7 @@ pub(super) fn refresh(client: &Client) -> bool {
 
 /// Returns all payments that the daemon knows of.
 pub(super) fn list(client: &Client) -> Result<Response<CoveredHistory>, Failure> {
-    Ok(match client.get("/v1/wallet/payments") {
-        Err(error) if is_earlier_daemon(&error) => client.get("/v1/history")?,
-        result => result?,
-    })
+    Ok(client.get("/v1/wallet/payments")?)
 }
 
 /// Returns the total of the device's incoming money that waits for one of the `reasons`.

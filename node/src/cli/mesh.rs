@@ -3,7 +3,7 @@
 use anyhow::Context;
 use hundi_api::Version;
 use hundi_api::mesh::{Bluetooth, Imported, NodeStatus, Peer, Peers};
-use hundi_node::client::{Client, ClientError, Response};
+use hundi_node::client::{Client, Response};
 use hundi_node::command_line::{
     EXIT_REFUSED, Failure, Report, limits_reached, paragraph, version_line,
 };
@@ -39,12 +39,8 @@ pub(super) fn status(client: &Client) -> Result<Report, Failure> {
     let whole: Response<NodeStatus> = client.get("/v1/status")?;
     let (status, mesh) = (&whole.base, &whole.mesh);
     let listen: Vec<String> = status.listen.iter().map(ToString::to_string).collect();
-    let running = match client.get::<Version>("/v1/version") {
-        // Older daemons lack this route.
-        Err(ClientError::Refused { status: 404, .. }) => None,
-        found => Some(found?),
-    };
-    let mut shown = version_line(running.as_ref().map(|it| (&*it.version, &*it.build)), "");
+    let Version { version, build, .. } = client.get("/v1/version")?;
+    let mut shown = version_line(Some((&version, &build)), "");
     shown += &format!(
         "author    {}\nnetwork   {}\ndigest    {}\nlistening {}\nauthors   {}\nentries   {}\nlinks     {}\nproofs    {}\nfrozen    {}\n",
         status.author.as_deref().unwrap_or_default(),
@@ -69,6 +65,10 @@ pub(super) fn status(client: &Client) -> Result<Report, Failure> {
         }
     };
     shown.extend(mesh.village.iter().map(|name| paragraph("village   ", name)));
+    if mesh.is_archive {
+        shown +=
+            &paragraph("archive   ", "holds a bank's records, and shares them as its gateway does");
+    }
     shown += &(paragraph("alerts    ", &alerts) + &limits_reached(&mesh.limits_reached));
     shown += &match &status.bluetooth {
         None => String::new(),
@@ -83,26 +83,15 @@ pub(super) fn status(client: &Client) -> Result<Report, Failure> {
         );
     }
     let mut report = Report::answered(shown, &whole);
-    if let Some(Version { version, build, .. }) = running {
-        (report.json["version"], report.json["build"]) = (version.into(), build.into());
-    }
+    (report.json["version"], report.json["build"]) = (version.into(), build.into());
     Ok(report)
 }
 
 /// Writes `FILE`, and `FILE.2` and so on if one file cannot hold everything.
 pub(super) fn export(client: &Client, file: &Path) -> Result<Report, Failure> {
     let mut all = Vec::new();
-    let volumes = match client.patient().download("/v1/export/volumes", &mut all) {
-        // Older daemons lack the `/v1/export/volumes` route.
-        Err(ClientError::Refused { status: 404, .. }) => {
-            all = client.read("/v1/export")?;
-            vec![all.as_slice()]
-        }
-        downloaded => {
-            downloaded?;
-            split_volumes(&all).context("the export is truncated").map_err(Failure::lacks)?
-        }
-    };
+    client.patient().download("/v1/export/volumes", &mut all)?;
+    let volumes = split_volumes(&all).context("the export is truncated").map_err(Failure::lacks)?;
     let (mut files, mut count) = (Vec::new(), 0);
     for (number, volume) in (1..).zip(&volumes) {
         let contents = container::decode(volume).context("the export").map_err(Failure::lacks)?;

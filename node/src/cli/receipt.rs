@@ -1,7 +1,7 @@
 //! The `receipt` command: shows the bank's receipt for an online payment, or accepts a payer's.
 
 use super::account::{TEXT_MAX, sanitise};
-use super::wallet::{ONLINE_ID_DIGITS, is_earlier_daemon};
+use super::wallet::ONLINE_ID_DIGITS;
 use anyhow::anyhow;
 use hundi_api::Done;
 use hundi_api::app::RecordedReceipt;
@@ -51,14 +51,7 @@ fn accept(client: &Client, text: &str, request: Option<String>) -> Result<Report
             );
         }
     }
-    let recorded: RecordedReceipt = match client
-        .post("/v1/wallet/receipts", &json!({ "text": text }))
-    {
-        Err(error) if is_earlier_daemon(&error) => {
-            return Err(Failure::lacks(anyhow!("the daemon is of an earlier release: restart it")));
-        }
-        result => result?,
-    };
+    let recorded: RecordedReceipt = client.post("/v1/wallet/receipts", &json!({ "text": text }))?;
     if recorded.is_replay || client.dir().join(ACCEPTED).join(&receipt.payment).exists() {
         return refuse("you already accepted this receipt: nothing new was paid");
     }

@@ -7,7 +7,7 @@ use hundi_api::app::{NewPayment, NewRefund, PaymentResult, RoutePreference, Wall
 use hundi_api::mesh::DeviceTime;
 use hundi_api::payment::StatusReason;
 use hundi_api::wallet::{
-    self, Balance, History, Link, NewPaymentRequest, Paid, Pay, Payment, Refund, Request, Signed,
+    self, Balance, History, Link, NewPaymentRequest, Payment, Refund, Request, Signed,
 };
 use hundi_ledger::money::Currency;
 use hundi_ledger::request::PaymentRequest;
@@ -147,14 +147,8 @@ pub(super) fn pay(
 
 /// Returns the payment's ID, the duration of its Bluetooth search, and whether it existed before.
 fn submit(client: &Client, order: NewPayment) -> Result<(String, Option<u64>, bool), ClientError> {
-    let is_plain = order.route != RoutePreference::Online && order.key.is_none();
-    match client.post::<PaymentResult>("/v1/wallet/payments", &order) {
-        Err(error) if is_earlier_daemon(&error) && is_plain => {
-            let pay = Pay { uri: order.uri, amount_minor: order.amount_minor, ..Pay::default() };
-            client.post("/v1/payments", &pay).map(|it: Paid| (it.id, it.search_s, it.resumed))
-        }
-        result => result.map(|it| (it.payment.row.payment.id, it.search_s, it.resumed)),
-    }
+    let paid: PaymentResult = client.post("/v1/wallet/payments", &order)?;
+    Ok((paid.payment.row.payment.id, paid.search_s, paid.resumed))
 }
 
 struct RequestFacts {
@@ -313,14 +307,8 @@ pub(super) fn balance(client: &Client) -> Result<Report, Failure> {
     Ok(Report::answered(shown + &describe_expiry(client, &balance), &balance))
 }
 
-/// Whether an error comes from a daemon of an earlier release, which lacks the routes below
-/// `/v1/wallet`. It keeps running until its owner restarts it.
-pub(super) fn is_earlier_daemon(error: &ClientError) -> bool {
-    matches!(error, ClientError::Refused { status: 404, detail } if detail.starts_with("no such resource"))
-}
-
-/// Returns the daemon's corrected time, in Unix seconds. Falls back to the system clock, because a
-/// daemon of an earlier release does not report its time.
+/// Returns the daemon's corrected time, in Unix seconds. Falls back to the system clock if the
+/// daemon has stopped since, because the time only adorns an answer that it has already given.
 pub(super) fn daemon_time(client: &Client) -> u64 {
     client.get::<DeviceTime>("/v1/time").map_or_else(|_| Clock::system_ms() / 1_000, |it| it.time)
 }

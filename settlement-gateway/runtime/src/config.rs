@@ -13,7 +13,6 @@ pub mod webhooks;
 use crate::keys::Access;
 use compat::CompatApi;
 use export_columns::Column;
-use hundi_engine::control::FullSync;
 use hundi_gateway_storage::journal::JournalLocation;
 use hundi_gateway_types::base::time_zone::Zone;
 use hundi_journal::renewal::Penalty;
@@ -80,8 +79,9 @@ pub struct Config {
     pub webhooks: webhooks::Webhooks,
     /// External payment providers, currency exchange and payment plugins.
     pub rails: rails::Rails,
-    /// Which mesh peers may sync every customer's records, if they request no subset of them.
-    pub full_sync: FullSync,
+    /// The keys of the nodes in `peers` that get every customer's records. With `None`, all of them
+    /// do while the bank knows of no other.
+    pub archive_nodes: Option<Vec<hundi_ledger::id::AuthorId>>,
     /// Synchronous copy of the embedded stores, on another disk.
     pub mirror: Option<PathBuf>,
     /// Lifts the fixed rate limits and lockouts, which would stop a test suite. Ignored outside

@@ -7,16 +7,13 @@ use hundi_node::command_line::{limits_reached, paragraph};
 pub(super) fn describe(mesh: &Mesh) -> String {
     let warnings = [
         (
-            "full sync ",
-            mesh.full_sync_peers,
-            "peers that get every customer's records because of `full_sync`. Update them, \
-             then set `full_sync = \"listed\"`",
-        ),
-        (
-            "filtered  ",
-            mesh.earlier_peers_filtered,
-            "peers of an earlier release that get only their own records and alerts. If one is \
-             another gateway or an archive node, add its address to the `peers` setting",
+            "archives  ",
+            mesh.unnamed_archives.len() as u64,
+            &*format!(
+                "nodes in `peers` that get no customer's records. If one is your archive node, \
+                 add it to the `archive_nodes` setting: {}",
+                mesh.unnamed_archives.join(", ")
+            ),
         ),
         (
             "boxes     ",

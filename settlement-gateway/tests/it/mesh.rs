@@ -189,6 +189,54 @@ async fn dialled_peer_stays_connected_until_its_address_is_disallowed() {
     gateway.stop().await;
 }
 
+#[tokio::test(flavor = "multi_thread")]
+async fn listed_node_gets_all_records_only_as_an_archive_node() {
+    let parent = tempfile::tempdir().unwrap();
+    let dir = parent.path().join("bank");
+    command_line::init(&dir);
+    let signing = SecretKey::from_seed(&[53; 32]);
+    let author = AuthorId { bank: hundi_ledger::id::BankNumber(1), key: signing.public() };
+    let (archive, _listener, task) = Daemon::start(Config {
+        network: Home::open(&dir).unwrap().network().unwrap(),
+        store: parent.path().join("archive"),
+        keys: Some(engine::Keys { author, signing, sealing: SealingSecret::from_bytes(&[53; 32]) }),
+        listen: vec!["127.0.0.1:0".parse().unwrap()],
+        mdns: false,
+        bluetooth: None,
+        reach: None,
+        engine: engine::Config::default(),
+        free_bytes_min: 0,
+    })
+    .await
+    .unwrap();
+    let address = loop {
+        if let [address] = archive.listening().await.unwrap()[..] {
+            break address.to_string();
+        }
+        tokio::time::sleep(Duration::from_millis(20)).await;
+    };
+    let start = |named: &str| {
+        let settings = [("HUNDI_GATEWAY_ARCHIVE_NODES", named)];
+        spawn_with(&dir, &["--peers", &address, "--reach", &address], &settings)
+    };
+    let state =
+        |engine: &engine::Engine| (engine.mesh_status(0).is_archive, engine.status().authors);
+
+    tokio::task::block_in_place(|| {
+        let (process, api) = (start("none"), connect(&dir));
+        open(&api, "Asha", 51, 1_000, 900);
+        let unnamed = json!([author.to_string()]);
+        until(&api, "/v1/status", |it| it["mesh"]["unnamed_archives"] == unnamed);
+        assert_eq!(process.terminate().unwrap(), Some(0));
+    });
+    assert_eq!(archive.ask(move |engine, _| state(engine)).await.unwrap(), (false, 0));
+
+    let _process = tokio::task::block_in_place(|| start(&author.to_string()));
+    wait(&archive, move |engine, _| state(engine) == (true, 1)).await;
+    archive.stop().await;
+    task.await.unwrap().unwrap();
+}
+
 #[test]
 fn startup_compares_all_records_only_without_sync_cursor() {
     let parent = tempfile::tempdir().unwrap();

@@ -4,7 +4,7 @@
 use super::random::{Purpose, derive_rng};
 use super::scenario::Scenario;
 use super::world::World;
-use hundi_engine::control::{FullSync, LinkRole};
+use hundi_engine::control::LinkRole;
 use hundi_engine::{Control, LinkId};
 use hundi_ledger::id::BankNumber;
 use hundi_ledger::record::item::Item;
@@ -40,7 +40,7 @@ impl Replication {
 /// a phone.
 pub(super) fn control_at_start(gateway_of: Option<BankNumber>) -> Control {
     match gateway_of {
-        Some(bank) => Control::Filter { bank, full_sync: FullSync::default() },
+        Some(bank) => Control::Filter { bank },
         None => Control::Budget { bytes_per_day: Some(BUDGET_BYTES_PER_DAY) },
     }
 }

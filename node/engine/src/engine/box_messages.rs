@@ -36,7 +36,7 @@ impl Engine {
             && let Some(wallet) = &self.wallet
         {
             for message in wallet.pending_box_messages(self.relay.replica(), step) {
-                self.links.send_if_supported(step, link, &message);
+                self.links.send_message(step, link, &message);
             }
         }
         if let Some(villager) = self.web_wallet_at(link) {
@@ -151,9 +151,7 @@ impl Engine {
                 .wallet
                 .as_ref()
                 .map(|it| it.submission_messages(self.relay.replica(), step, id));
-            post.iter()
-                .flatten()
-                .for_each(|message| self.links.send_if_supported(step, link, message));
+            post.iter().flatten().for_each(|message| self.links.send_message(step, link, message));
         }
     }
 

@@ -19,7 +19,7 @@ impl Engine {
     /// group of nearby nodes) or neither.
     pub(super) fn update_retention(&mut self) {
         let village = self.links.has_village().then_some(Policy::Village);
-        let policy = self.links.filters().then_some(Policy::Gateway).or(village);
+        let policy = self.links.gateway_bank().map(|_| Policy::Gateway).or(village);
         let bank = self.links.gateway_bank().or(self.own_author().map(|own| own.bank));
         self.retention.set_policy(policy, bank);
     }

@@ -30,15 +30,16 @@ impl Engine {
     fn apply_control(&mut self, step: &mut Step<'_>, control: Control) {
         let replica = self.relay.replica();
         match control {
-            Control::Filter { bank, full_sync } => {
-                self.links.filter(bank, full_sync);
+            Control::Filter { bank } => {
+                self.links.serve_bank(bank);
                 self.update_retention();
             }
+            Control::Archives { authors } => self.links.archives = Some(authors),
             Control::Role { link, role } => self.links.set_role(step, replica, link, role),
             Control::Budget { bytes_per_day } => self.links.carrier.set_budget(bytes_per_day),
             Control::Charge { bytes } => self.links.carrier.charge(step.now(), bytes),
             Control::ProveGateway { link, certificate, signature } => {
-                self.links.prove_gateway(step, link, certificate, signature);
+                self.links.prove_gateway(step, replica, link, certificate, signature);
             }
             Control::Deliver { payee, entry } => {
                 self.links.route_payment(step, replica, payee, entry)
@@ -47,7 +48,6 @@ impl Engine {
             Control::ForgetNames { authors } => {
                 authors.into_iter().for_each(|author| self.relay.forget_names(step, author));
             }
-            Control::EarlierRelease => self.links.is_earlier_release = true,
             Control::Village { id } => {
                 self.links.set_village(step, id);
                 self.update_retention();
@@ -139,10 +139,10 @@ impl Engine {
         if self.links.has_village() { self.replica().village_digest() } else { self.digest() }
     }
 
-    /// Returns the links to other gateways that await [`Control::ProveGateway`], each with the
+    /// Returns the links to gateways and archive nodes that await [`Control::ProveGateway`], each with the
     /// challenge to sign.
     pub fn gateway_challenges(&self) -> Vec<(LinkId, Hash)> {
-        self.links.gateway_challenges()
+        self.links.gateway_challenges(self.replica())
     }
 
     /// Returns the most urgent reason to connect to the bank at `now` (Unix seconds), or `None` if
@@ -164,7 +164,7 @@ impl Engine {
     }
 
     /// Returns diagnostics at `now` (Unix seconds): the freezes and double-spend proofs held,
-    /// mobile data usage and, on a gateway, which peers receive all records.
+    /// mobile data usage and, on a gateway, which peers need attention.
     pub fn mesh_status(&self, now: u32) -> MeshStatus {
         let replica = self.replica();
         let mut status = MeshStatus {

@@ -163,9 +163,8 @@ impl Engine {
     /// the offline limit if due.
     fn session_done(&mut self, step: &mut Step<'_>, id: LinkId, in_sync: bool) {
         let (replica, was_met) = (self.relay.replica(), self.links.has_synced(id));
-        let own_bank = self.own_author().filter(|_| in_sync).map(|own| own.bank);
-        if let Some(bank) = own_bank.filter(|_| self.links.has_all_alerts(replica, id)) {
-            let alerts_as_of = Some(replica.bank_time(bank)).filter(|time| *time > 0);
+        if let Some(own) = self.own_author().filter(|_| in_sync) {
+            let alerts_as_of = Some(replica.bank_time(own.bank)).filter(|time| *time > 0);
             self.mesh_state.update(step, MeshState { alerts_as_of, ..self.mesh_state });
         }
         let compared = self.links.session_done(step, replica, id, in_sync);

@@ -180,9 +180,6 @@ impl Engine {
         if let Some(link) = source.link().filter(|_| !is_known && self.links.filters()) {
             let (replica, is_undecided) = (self.relay.replica(), status == Status::Stored);
             self.links.answer_submitted_entry(step, replica, link, (entry.header(), is_undecided));
-            if status.is_new() {
-                self.links.deliver_unaddressed(step, replica, link, &entry);
-            }
         }
         if !is_known {
             self.links.route_entry(step, self.relay.replica(), &entry, (status, source));

@@ -20,7 +20,7 @@ impl Engine {
         payee: AuthorId,
         offer: Offer,
     ) {
-        // A gateway of an earlier release replicates the payer's records instead.
+        // Any listed peer may address a payment, but only a gateway's records are stored.
         if self.links.is_router(id) {
             self.ingest_offer(step, id, &offer);
         }
@@ -45,16 +45,19 @@ impl Engine {
     /// needs them.
     pub(super) fn handle_evicted(&mut self, step: &mut Step<'_>, mut authors: Vec<AuthorId>) {
         let replica = self.relay.replica();
-        authors.retain(|author| match self.links.filters() {
+        authors.retain(|author| match self.links.gateway_bank().is_some() {
             true => self.links.is_idle(step, replica, *author),
             false => replica.knows(author) && !has_open_entries(replica, step, author),
         });
         self.delete_authors(step, authors);
     }
 
-    /// Updates the subscription to a new record's author, and ingests the entries that waited for
-    /// the record.
+    /// Updates the subscription to a new record's author, and resumes the entries and the gateway's
+    /// proof that waited for the record.
     pub(super) fn route_record(&mut self, step: &mut Step<'_>, key: Key, source: Source) {
+        if let (Key::Certificate(..), Some(id)) = (key, source.link()) {
+            self.links.retry_gateway_proof(step, self.relay.replica(), id);
+        }
         for (id, entry) in self.links.take_awaiting(&key) {
             let published = self.ingest_item(
                 step,

@@ -1,4 +1,4 @@
-//! Read access control at a gateway: which records each peer may receive.
+//! Read access control at a gateway or archive node: which records each peer may receive.
 //!
 //! Any peer gets certificates, bank heartbeats (bulletins), unexpired freezes and double-spend
 //! proofs, and the records of its own authenticated key. A peer can also *follow* (subscribe to)
@@ -7,7 +7,7 @@
 //! item is checked here.
 
 use super::{Link, Links, lacks_limit};
-use crate::control::{FullSync, LinkRole, MeshStatus};
+use crate::control::{LinkRole, MeshStatus};
 use crate::input::LinkId;
 use crate::limit_counters::Cap;
 use crate::limits::{
@@ -40,21 +40,16 @@ impl Link {
     pub(super) fn is_trusted(&self) -> bool {
         matches!(self.role, Some(LinkRole::Listed | LinkRole::Gateway(_)))
     }
-
-    /// Returns whether the peer runs an earlier release and replicates all authors.
-    pub(super) fn is_earlier_full_node(&self) -> bool {
-        self.peer.is_some_and(|peer| !peer.is_current && !peer.is_scoped)
-    }
 }
 
 impl Links {
-    pub(crate) fn filter(&mut self, bank: BankNumber, full_sync: FullSync) {
-        self.gateway = Some((bank, full_sync));
+    pub(crate) fn serve_bank(&mut self, bank: BankNumber) {
+        self.gateway = Some(bank);
     }
 
-    /// Returns whether this node is a gateway that filters what its peers receive.
+    /// Returns whether this node holds a whole bank's records, and so filters what peers receive.
     pub(crate) fn filters(&self) -> bool {
-        self.gateway.is_some()
+        self.gateway.is_some() || self.is_archive
     }
 
     pub(crate) fn set_role(
@@ -75,46 +70,26 @@ impl Links {
             link.role = Some(role);
         }
         link.next_sync_ms = step.now_ms;
-        self.note_trusted_peer(step, id);
+        self.note_trusted_peer(id);
         self.answer_watches(step, replica, id);
     }
 
     /// Returns the sync filter for a link, or `None` if its peer gets all records.
     pub(super) fn session_filter(&self, replica: &Replica, id: LinkId) -> Option<Filter> {
-        let (link, (_, full_sync)) = (self.links.get(&id)?, self.gateway?);
-        if self.is_other_bank(replica, link) {
-            return Some(Filter::new(replica, None));
-        }
-        if link.is_trusted() || link.initiator && !self.is_filtered(replica, id) {
-            return None;
-        }
-        let mut filter = Filter::new(replica, link.proven.as_ref());
-        filter.exempts_current = full_sync == FullSync::Anybody;
-        filter.exempts_earlier = self.exempts_earlier(replica, id, full_sync);
-        Some(filter)
+        let link = self.links.get(&id).filter(|_| self.is_filtered(replica, id))?;
+        Some(Filter::new(replica, link.proven.as_ref()))
     }
 
-    fn exempts_earlier(&self, replica: &Replica, id: LinkId, full_sync: FullSync) -> bool {
-        match full_sync {
-            FullSync::Anybody => true,
-            FullSync::Customers => {
-                let is_box = |link: &Link| link.role == Some(LinkRole::VillageBox);
-                self.honest_peer(replica, id).is_some() || self.links.get(&id).is_some_and(is_box)
-            }
-            FullSync::Listed => false,
-        }
-    }
-
+    /// Returns whether a link's peer gets only the records that concern it. All records pass only
+    /// between a bank's own gateways, and between them and their archive nodes.
     pub(super) fn is_filtered(&self, replica: &Replica, id: LinkId) -> bool {
-        let (Some(link), Some((_, full_sync))) = (self.links.get(&id), self.gateway) else {
-            return false;
+        let gets_all = |link: &Link| {
+            self.is_own_bank(link)
+                || link.mirrored_bank.is_some()
+                || link.is_uplink()
+                || link.is_gateway_proved && self.is_archive_peer(replica, link)
         };
-        let is_exempt = || match link.peer.filter(|peer| !peer.is_scoped) {
-            Some(peer) if peer.is_current => full_sync == FullSync::Anybody,
-            Some(_) => self.exempts_earlier(replica, id, full_sync),
-            None => false,
-        };
-        self.is_other_bank(replica, link) || !link.is_trusted() && !is_exempt()
+        self.filters() && self.links.get(&id).is_some_and(|link| !gets_all(link))
     }
 
     /// Returns whether a link's peer may receive an item.
@@ -129,9 +104,7 @@ impl Links {
             Key::Grant(..) => follow().is_some(),
             _ => follow() >= Some(Follow::Outcomes),
         };
-        // A listed peer that has yet to announce itself may be another bank's gateway.
-        let is_identified = link.peer.is_some() || !self.supports_interbank(replica);
-        !self.filters() || concerns() || is_identified && !self.is_filtered(replica, id)
+        !self.is_filtered(replica, id) || concerns()
     }
 
     /// Subscribes a link to an author, or raises the subscription's level. Returns the previous
@@ -161,9 +134,9 @@ impl Links {
         Ok(before)
     }
 
-    /// Returns this node's bank, if the node is a gateway that filters what its peers receive.
+    /// Returns this node's bank, if the node is a gateway.
     pub(crate) fn gateway_bank(&self) -> Option<BankNumber> {
-        self.gateway.map(|(bank, _)| bank)
+        self.gateway
     }
 
     /// Ends a link's subscriptions to authors whose entries it has not submitted for a day.
@@ -230,10 +203,10 @@ impl Links {
 
     pub(super) fn answer_watches(&mut self, step: &mut Step<'_>, replica: &Replica, id: LinkId) {
         let is_customer = self.honest_peer(replica, id).is_some();
-        let Some(link) = self.links.get_mut(&id).filter(|it| is_customer || it.role.is_some())
-        else {
-            return;
-        };
+        // An archive node's own list of peers says nothing about whom its bank trusts.
+        let is_gateway = self.gateway.is_some();
+        let is_allowed = |link: &&mut Link| is_customer || is_gateway && link.role.is_some();
+        let Some(link) = self.links.get_mut(&id).filter(is_allowed) else { return };
         for Watched { author, held } in core::mem::take(&mut link.watches) {
             self.report_for_renewal(step, replica, author);
             if self.follow(step, id, author, Follow::Grants) != Ok(None) {
@@ -271,20 +244,14 @@ impl Links {
     }
 
     pub(crate) fn count_peers(&self, replica: &Replica, status: &mut MeshStatus) {
-        let is_ordinary =
-            |link: &Link| link.peer.is_some_and(|peer| peer.is_scoped) && link.watches.is_empty();
-        let counts = |link: &Link| self.filters() && !link.is_trusted() && !is_ordinary(link);
-        for (id, link) in self.links.all().filter(|(_, link)| counts(link)) {
-            match self.is_filtered(replica, *id) {
-                true => status.earlier_peers_filtered += usize::from(link.is_earlier_full_node()),
-                false => status.full_sync_peers += 1,
-            }
-            // Hubs are recognised by their grant subscriptions. A hub on an earlier release sends
-            // none, so any such peer that syncs all records may be one.
-            let may_be_box = !link.watches.is_empty() || link.is_earlier_full_node();
-            let is_unknown =
-                |key: &AuthorId| may_be_box && link.role.is_none() && !replica.is_certified(key);
-            status.unknown_boxes.extend(link.proven.filter(is_unknown).map(|key| (*id, key)));
+        status.is_archive = self.is_archive;
+        for (id, link) in self.links.all().filter(|_| self.gateway.is_some()) {
+            let is_unnamed = link.may_be_archive() && !self.is_archive_peer(replica, link);
+            status.unnamed_archives.extend(link.proven.filter(|_| is_unnamed));
+            // Hubs are recognised by their grant subscriptions.
+            let may_be_box = !link.watches.is_empty() && link.role.is_none();
+            let unknown = link.proven.filter(|key| may_be_box && !replica.is_certified(key));
+            status.unknown_boxes.extend(unknown.map(|key| (*id, key)));
         }
     }
 }

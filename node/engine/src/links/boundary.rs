@@ -3,8 +3,8 @@
 //!
 //! Nodes of the same village sync the records of its members. Nodes of different villages exchange
 //! only freezes, double-spend proofs, pending payments and the records of those who wait for a limit
-//! (`neighbours.rs`), whose authors thereby join the other village. Two nodes without a village, or
-//! any node and an earlier release, sync everything.
+//! (`neighbours.rs`), whose authors thereby join the other village. Two nodes without a village sync
+//! everything.
 //!
 //! A responder that needs the initiator's village ignores the session's opening message and sends
 //! its own village id. The initiator replies with its id and opens the session again.
@@ -42,7 +42,7 @@ pub(super) enum Relation {
 /// The state of the exchange of village (local replication group) ids on one link.
 #[derive(Debug, Default)]
 pub(super) struct PeerVillage {
-    /// Whether the peer's release supports [`Message::Village`].
+    /// Whether villages apply at the peer, which then expects [`Message::Village`].
     is_supported: bool,
     id: Option<[u8; 8]>,
     /// Whether this node's current village id has been sent to the peer.
@@ -57,8 +57,8 @@ impl Links {
         self.village != UNASSIGNED
     }
 
-    /// Returns whether this node uses gossip. Gateways and nodes in a village (a local replication
-    /// group) do not, because gossip would bypass their record filters.
+    /// Returns whether this node uses gossip. Gateways, archive nodes and nodes in a village do
+    /// not, because gossip would bypass their record filters.
     pub(crate) fn gossips(&self) -> bool {
         !self.filters() && !self.has_village()
     }
@@ -74,11 +74,11 @@ impl Links {
 
     fn has_boundary(&self, link: &Link) -> bool {
         matches!(link.kind, LinkKind::Mesh | LinkKind::Gossip)
-            && !(self.filters() || self.is_earlier_release || link.is_uplink())
+            && !(self.filters() || link.is_uplink())
     }
 
     pub(super) fn relation(&self, link: &Link) -> Relation {
-        match link.village.id {
+        match link.village.id.filter(|_| !self.filters()) {
             Some(id) if id != self.village => Relation::Foreign,
             _ if !self.has_village() || !self.has_boundary(link) => Relation::Open,
             Some(_) => Relation::Same,
@@ -90,7 +90,7 @@ impl Links {
     /// Moves this node to a village (a local replication group), and restarts the affected sync
     /// sessions.
     pub(crate) fn set_village(&mut self, step: &mut Step<'_>, village: Option<[u8; 8]>) {
-        let village = village.filter(|_| !self.is_earlier_release).unwrap_or(UNASSIGNED);
+        let village = village.unwrap_or(UNASSIGNED);
         if core::mem::replace(&mut self.village, village) == village {
             return;
         }

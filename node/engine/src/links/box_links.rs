@@ -39,14 +39,6 @@ impl Links {
         self.links.get(&id).is_some_and(Link::is_box)
     }
 
-    /// Sends a mailbox message, unless the peer's release does not support it.
-    pub(crate) fn send_if_supported(&self, step: &mut Step<'_>, id: LinkId, message: &Message) {
-        let is_current = |link: &Link| link.peer.is_some_and(|peer| peer.is_current);
-        if !matches!(message, Message::Card { .. }) || self.links.get(&id).is_some_and(is_current) {
-            self.send_message(step, id, message);
-        }
-    }
-
     /// Returns whether a link's first sync session has ended.
     pub(crate) fn has_synced(&self, id: LinkId) -> bool {
         self.links.get(&id).is_some_and(|link| link.in_sync.is_some())

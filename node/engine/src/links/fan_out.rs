@@ -14,7 +14,6 @@ use crate::limits::CROWD_STRANGERS_MAX;
 use crate::output::{CloseReason, Output};
 use crate::step::Step;
 use alloc::vec::Vec;
-use core::cmp::Reverse;
 use hundi_ledger::id::AuthorId;
 use hundi_ledger::replica::{Key, Replica};
 use hundi_ledger::sorted::{SortedMap, SortedSet};
@@ -89,17 +88,6 @@ impl LinkTable {
             }
             Key::Receipt(..) | Key::Entry(..) => Vec::new(),
         }
-    }
-
-    /// Returns all normal links, and the `count` low-priority links that most recently connected or
-    /// delivered a new item.
-    pub(super) fn recent(&self, count: usize) -> Vec<LinkId> {
-        let mut crowd: Vec<_> =
-            self.crowd.iter().map(|(id, link)| (Reverse(link.last_useful), *id)).collect();
-        if crowd.len() > count {
-            crowd.select_nth_unstable(count);
-        }
-        self.front.keys().copied().chain(crowd.into_iter().take(count).map(|(_, id)| id)).collect()
     }
 
     /// Returns the links that subscribe to `author`.

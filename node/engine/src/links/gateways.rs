@@ -6,7 +6,7 @@
 use super::access::Follow;
 use super::interbank::authors_of;
 use super::{Link, Links};
-use crate::control::{FullSync, LinkRole};
+use crate::control::LinkRole;
 use crate::input::{LinkId, LinkKind};
 use crate::limits::OWN_PUSHES_MAX;
 use crate::message::{GatewayProof, Message};
@@ -16,31 +16,28 @@ use alloc::vec::Vec;
 use hundi_ledger::id::{AuthorId, Hash, Signature};
 use hundi_ledger::offer::Offer;
 use hundi_ledger::record::certificate::ROLE_SETTLE;
-use hundi_ledger::record::entry::{Entry, Kind};
 use hundi_ledger::record::item::Item;
 use hundi_ledger::replica::Replica;
 use hundi_ledger::sign;
 use hundi_ledger::sorted::SortedSet;
 
-impl Link {
-    /// Returns whether the peer is a gateway, or an archive node that can verify a gateway's proof.
-    fn expects_gateway_proof(&self) -> bool {
-        self.peer
-            .is_some_and(|peer| peer.is_gateway || peer.supports_interbank && self.is_trusted())
-    }
-}
-
 impl Links {
-    pub(crate) fn gateway_challenges(&self) -> Vec<(LinkId, Hash)> {
+    /// Returns whether the peer is a gateway, or one of this gateway's archive nodes.
+    fn expects_gateway_proof(&self, replica: &Replica, link: &Link) -> bool {
+        link.peer.is_some_and(|peer| peer.is_gateway) || self.is_archive_peer(replica, link)
+    }
+
+    pub(crate) fn gateway_challenges(&self, replica: &Replica) -> Vec<(LinkId, Hash)> {
         // Authenticate to another gateway only after the first sync session, which gives it the
         // certificate that it needs to verify the signature.
         let is_due = |link: &Link| {
-            link.expects_gateway_proof()
+            self.expects_gateway_proof(replica, link)
                 && link.kind != LinkKind::Bank
                 && link.in_sync.is_some()
                 && !link.is_gateway_proved
         };
-        let links = self.links.front.iter().filter(|(_, link)| self.filters() && is_due(link));
+        let links =
+            self.links.front.iter().filter(|(_, link)| self.gateway.is_some() && is_due(link));
         let challenge = |it: &Link| {
             key_proof::gateway_challenge(&self.network, &it.handshake_hash, it.initiator)
         };
@@ -50,12 +47,14 @@ impl Links {
     pub(crate) fn prove_gateway(
         &mut self,
         step: &mut Step<'_>,
+        replica: &Replica,
         id: LinkId,
         certificate: u16,
         signature: Signature,
     ) {
-        let (Some(link), Some((bank, _))) = (self.links.get_mut(&id), self.gateway) else { return };
-        if link.expects_gateway_proof() {
+        let is_due = self.links.get(&id).is_some_and(|it| self.expects_gateway_proof(replica, it));
+        let (Some(link), Some(bank)) = (self.links.get_mut(&id), self.gateway) else { return };
+        if is_due {
             // The peer may reveal more once it has the proof.
             link.next_sync_ms = step.now_ms;
             link.is_gateway_proved = true;
@@ -90,8 +89,7 @@ impl Links {
             key_proof::gateway_challenge(&self.network, &link.handshake_hash, !link.initiator);
         let is_valid = sign::verify(&key.key, &challenge, &signature).is_ok();
         if is_valid && self.gateway.is_none() {
-            link.interbank.mirrored_bank =
-                Some(bank).filter(|_| self.own.is_some_and(|own| own.bank == bank));
+            self.become_archive(step, id, bank);
         } else if is_valid {
             self.set_role(step, replica, id, LinkRole::Gateway(bank));
         }
@@ -99,7 +97,7 @@ impl Links {
     }
 
     /// Verifies a gateway's proof that arrived before its certificate.
-    pub(super) fn retry_gateway_proof(
+    pub(crate) fn retry_gateway_proof(
         &mut self,
         step: &mut Step<'_>,
         replica: &Replica,
@@ -185,36 +183,5 @@ impl Links {
             self.send_message(step, id, &Message::Offer(offer.clone()));
         }
         !links.is_empty()
-    }
-
-    /// Sends a payment from another bank to the connected customers, so that its payee can
-    /// recognise it. This applies only if it came from a gateway on an earlier release, which does
-    /// not name the payee.
-    pub(crate) fn deliver_unaddressed(
-        &mut self,
-        step: &mut Step<'_>,
-        replica: &Replica,
-        from: LinkId,
-        entry: &Entry,
-    ) {
-        let (header, Some((bank, full_sync))) = (entry.header(), self.gateway) else { return };
-        let is_earlier_gateway =
-            |link: &Link| link.is_trusted() && link.proven.is_none() && link.is_earlier_full_node();
-        if full_sync == FullSync::Listed
-            || header.author.bank == bank
-            || !matches!(header.kind, Kind::PAYMENT | Kind::REFUND)
-            || !self.links.get(&from).is_some_and(is_earlier_gateway)
-        {
-            return;
-        }
-        let bytes = Item::Entry(entry.clone()).encode();
-        let Some(offer) = offer::compose(replica, step, header, None, bytes) else { return };
-        let offer = Message::Offer(offer);
-        for id in &self.links.recent(self.links_max) {
-            let is_customer = self.honest_peer(replica, *id).is_some_and(|it| it.bank == bank);
-            if is_customer && self.is_filtered(replica, *id) {
-                self.send_message(step, *id, &offer);
-            }
-        }
     }
 }

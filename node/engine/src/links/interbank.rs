@@ -46,8 +46,6 @@ pub(super) struct InterbankLink {
     routes_sent: Option<Distances>,
     /// The peer's proof of a settlement key whose certificate has not arrived yet.
     pub(super) unverified_proof: Option<GatewayProof>,
-    /// On an archive node, its bank, once the peer has proved to be a gateway of that bank.
-    pub(super) mirrored_bank: Option<BankNumber>,
 }
 
 impl Interbank {
@@ -68,16 +66,11 @@ impl Link {
     pub(super) fn accepts_payments(&self) -> bool {
         !self.is_router() || self.interbank.routes_received.is_some()
     }
-
-    /// Returns whether the peer is a gateway or archive node of a release without routing.
-    fn is_earlier_replica(&self) -> bool {
-        self.is_trusted() && self.peer.is_some_and(|peer| !peer.supports_interbank)
-    }
 }
 
 impl Links {
     pub(super) fn supports_interbank(&self, replica: &Replica) -> bool {
-        !self.is_earlier_release && replica.trust().network().definition().banks.len() > 1
+        replica.trust().network().definition().banks.len() > 1
     }
 
     pub(crate) fn is_router(&self, id: LinkId) -> bool {
@@ -89,27 +82,16 @@ impl Links {
         self.gateway_bank().is_some_and(|bank| link.role == Some(LinkRole::Gateway(bank)))
     }
 
-    /// Returns whether the peer is a gateway that supports routing, and has not proved to be of
-    /// this gateway's bank.
-    pub(super) fn is_other_bank(&self, replica: &Replica, link: &Link) -> bool {
-        link.peer.is_some_and(|peer| peer.is_gateway && peer.supports_interbank)
-            && self.supports_interbank(replica)
-            && !self.is_own_bank(link)
-    }
-
     /// Returns whether this node is a gateway, and `bank` is another bank of its network.
     fn is_remote(&self, replica: &Replica, bank: BankNumber) -> bool {
         self.gateway_bank().is_some_and(|own| own != bank)
             && replica.trust().network().bank(bank).is_some()
     }
 
-    /// Takes note of a link's role and release, after either may have changed.
-    pub(super) fn note_trusted_peer(&mut self, step: &Step<'_>, id: LinkId) {
+    /// Takes note of a link's role and capabilities, after either may have changed.
+    pub(super) fn note_trusted_peer(&mut self, id: LinkId) {
         let Some(link) = self.links.get(&id).filter(|link| link.is_trusted()) else { return };
         self.interbank.routes.is_stale |= link.interbank.routes_sent.is_none();
-        if link.is_earlier_replica() {
-            self.interbank.sweep.earlier_replica_at = Some(step.now());
-        }
     }
 
     /// Handles a routing message. One from a peer that has not authenticated has no effect.
@@ -121,7 +103,7 @@ impl Links {
         message: InterbankMessage,
     ) -> Option<PeerMessage> {
         let link = self.links.get(&id)?;
-        let is_router = self.filters() && link.is_router();
+        let is_router = self.gateway.is_some() && link.is_router();
         match message {
             // Keep the routes even so, because the peer's proof may follow them.
             InterbankMessage::Routes(routes) => {
@@ -130,7 +112,7 @@ impl Links {
             }
             InterbankMessage::Evicted(authors) => {
                 let own = self.gateway_bank().filter(|_| self.is_own_bank(link));
-                let own = own.or(link.interbank.mirrored_bank)?;
+                let own = own.or(link.mirrored_bank)?;
                 let authors = authors.iter().copied().filter(|author| author.bank != own);
                 return Some(PeerMessage::Evicted(authors.collect()));
             }

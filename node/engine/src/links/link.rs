@@ -13,7 +13,7 @@ use crate::limits::SYNC_STALL_MS;
 use crate::message::Watched;
 use alloc::collections::BTreeSet;
 use alloc::vec::Vec;
-use hundi_ledger::id::AuthorId;
+use hundi_ledger::id::{AuthorId, BankNumber};
 use hundi_ledger::replica::Key;
 use hundi_ledger::sorted::{SortedMap, SortedSet};
 use hundi_ledger::sync::{PeerTraits, Session};
@@ -52,12 +52,6 @@ pub(crate) struct Link {
     pub(super) role: Option<LinkRole>,
     /// The capabilities that the peer announced in its last session.
     pub(super) peer: Option<PeerTraits>,
-    /// The version of this node's freezes and double-spend proofs when the last sync session ended.
-    /// While it is unchanged, they need not be sent again.
-    pub(super) alerts_sent: Option<u64>,
-    /// Whether this device must sync all records with the peer, because it is a gateway on an
-    /// earlier release that cannot send freezes separately.
-    pub(super) needs_whole_core: bool,
     pub(super) carrying: UploadState,
     pub(super) follows: SortedMap<AuthorId, Follow>,
     /// When the peer last uploaded an entry of each author, in Unix seconds. Lists only the authors
@@ -71,15 +65,11 @@ pub(crate) struct Link {
     pub(super) watches: Vec<Watched>,
     /// Whether this gateway has sent the proof of its settlement key on this link.
     pub(super) is_gateway_proved: bool,
+    /// On an archive node, its bank, once the peer has proved to be a gateway of that bank.
+    pub(super) mirrored_bank: Option<BankNumber>,
     pub(super) interbank: InterbankLink,
     /// When the bank was restored from a backup, as announced on this link, in Unix seconds.
     pub(super) restored_at: Option<u32>,
-    pub(super) session_began_ms: u64,
-    /// Items received in sync sessions since `session_began_ms`.
-    pub(super) backlog_items: u64,
-    /// The earliest time for the next sync session, in Unix milliseconds. It throttles peers on an
-    /// earlier release, which resend everything in each session.
-    pub(super) paused_until_ms: u64,
 }
 
 impl Link {
@@ -111,8 +101,6 @@ impl Link {
             parcel_ms: None,
             role: None,
             peer: None,
-            alerts_sent: None,
-            needs_whole_core: false,
             carrying: UploadState::default(),
             follows: SortedMap::new(),
             submitted_at: SortedMap::new(),
@@ -121,11 +109,9 @@ impl Link {
             skipped_entries: 0,
             watches: Vec::new(),
             is_gateway_proved: false,
+            mirrored_bank: None,
             interbank: InterbankLink::default(),
             restored_at: None,
-            session_began_ms: now_ms,
-            backlog_items: 0,
-            paused_until_ms: 0,
         }
     }
 
@@ -147,7 +133,7 @@ impl Link {
     pub(super) fn due_ms(&self) -> u64 {
         match self.session {
             Some(_) => self.last_received_ms.saturating_add(SYNC_STALL_MS),
-            None => self.next_sync_ms.max(self.paused_until_ms),
+            None => self.next_sync_ms,
         }
     }
 }

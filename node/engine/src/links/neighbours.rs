@@ -175,14 +175,14 @@ impl Links {
     pub(super) fn next_listed(&mut self, replica: &Replica, id: LinkId) -> Vec<AuthorId> {
         let Some(link) = self.links.get(&id).filter(|_| !self.filters()) else { return Vec::new() };
         let is_nearby = matches!(link.kind, LinkKind::Mesh | LinkKind::Gossip)
-            && !(link.is_scoped_to_self() || self.is_earlier_release || replica.is_scoped());
+            && !(link.is_scoped_to_self() || replica.is_scoped());
         let mut authors = SortedSet::new();
         match self.relation(link) {
             // Digests do not cover these authors, so every session asks a visitor for news.
             Relation::Foreign if is_nearby && self.has_village() => {
                 let payers = replica.undecided().map(|(author, _)| *author);
                 authors.extend(payers.filter(|it| !self.neighbours.imported.contains(it)));
-                // Their grants may have lapsed before they were met, or under an earlier release.
+                // Their grants may have lapsed before they were met.
                 let met = self.neighbours.authors().filter(|it| self.neighbours.is_local(it));
                 authors.extend(met.chain(self.own).filter(|it| !replica.is_member(it)));
                 authors.extend(self.neighbours.cut_off());

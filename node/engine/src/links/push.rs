@@ -69,7 +69,9 @@ impl Links {
         key: Key,
         is_own: bool,
     ) {
-        if !self.may_read(replica, id, &key) {
+        // An archive node's wallet still hands over its own entries and receipts.
+        let is_wallets = is_own && matches!(key, Key::Entry(..) | Key::Receipt(..));
+        if !is_wallets && !self.may_read(replica, id, &key) {
             return;
         }
         let is_upload = self.is_scoped_to_self(id);
@@ -112,7 +114,7 @@ impl Links {
         if own.is_empty() {
             return false;
         }
-        // A gateway of an earlier release takes only a few late entries in a session.
+        // A gateway takes only a few late entries in a session, unless it knows this device.
         let is_gateway = self.is_gateway(id);
         let carried = |key: &Key| match key {
             // Rely on syncing only for fully replicated entries. A peer verifies only a few cached

@@ -15,7 +15,7 @@ impl Links {
         let is_due = self.is_filtered(replica, id);
         if let Some(link) = self.links.get_mut(&id)
             && is_due
-            && link.peer.is_some_and(|peer| peer.is_current && !peer.is_gateway)
+            && link.peer.is_some_and(|peer| !peer.is_gateway)
             && link.restored_at.replace(at) != Some(at)
         {
             self.send_message(step, id, &Message::Restored { at });

@@ -4,8 +4,8 @@ use super::{Link, Links, PeerMessage};
 use crate::input::{LinkId, LinkKind};
 use crate::limit_counters::Cap;
 use crate::limits::{
-    BACKLOG_PAUSE_MS, CERTIFIED_SCANS_PER_MINUTE, OWN_PUSHES_MAX, STRANGER_SCANS_PER_MINUTE,
-    SYNC_BACKOFF_MAX, SYNC_FORCED_ONE_IN,
+    CERTIFIED_SCANS_PER_MINUTE, OWN_PUSHES_MAX, STRANGER_SCANS_PER_MINUTE, SYNC_BACKOFF_MAX,
+    SYNC_FORCED_ONE_IN,
 };
 use crate::message::{TAG_SYNC_OPEN, TAG_SYNC_OPEN_MORE};
 use crate::output::Event;
@@ -61,15 +61,6 @@ impl Links {
         link.notifications.start_session();
         link.carrying.chosen = None;
         link.skipped_entries = 0;
-        let backlog = core::mem::take(&mut link.backlog_items);
-        if is_filtered && link.is_earlier_full_node() && backlog > 0 {
-            let pause = backlog.saturating_mul(BACKLOG_PAUSE_MS.0).min(BACKLOG_PAUSE_MS.1);
-            link.paused_until_ms = link.session_began_ms.saturating_add(pause);
-        }
-        if is_filtered && link.paused_until_ms > step.now_ms {
-            return Vec::new();
-        }
-        link.session_began_ms = step.now_ms;
         let looks_max = link.scan_budget.left(step.now_ms, scans, core);
         if looks_max < core {
             step.limit_reached(Cap::SessionWork);
@@ -117,31 +108,19 @@ impl Links {
 
     fn terms(&self, replica: &Replica, id: LinkId) -> Terms {
         let mut terms = Terms::default();
-        terms.is_earlier_release = self.is_earlier_release;
-        let Some(link) = self.links.get(&id).filter(|_| !self.is_earlier_release) else {
-            return terms;
-        };
-        if link.is_uplink() && !link.needs_whole_core {
+        let Some(link) = self.links.get(&id) else { return terms };
+        if link.is_uplink() {
             terms.scope = replica.range_of(self.own.as_ref());
         }
         self.apply_boundary(replica, link, &mut terms);
         terms.filter = self.session_filter(replica, id);
-        terms.is_gateway = self.filters();
+        terms.is_gateway = self.gateway.is_some();
         terms.supports_interbank = self.supports_interbank(replica);
-        terms.filters_gateways = self.filters() && !self.is_own_bank(link);
         // Announce this node's sync capabilities, unless both ends are ordinary nodes that
         // replicate everything and have already exchanged them.
         terms.announces =
             self.filters() || link.peer.is_none_or(|peer| peer.is_scoped || peer.is_gateway);
-        terms.has_sent_alerts = link.alerts_sent == Some(replica.alerts_version());
         terms
-    }
-
-    /// Returns whether this node holds all of the peer's freezes and double-spend proofs. Call it
-    /// when a sync session has just succeeded.
-    pub(crate) fn has_all_alerts(&self, replica: &Replica, id: LinkId) -> bool {
-        let session = self.links.get(&id).and_then(|link| link.session.as_ref());
-        session.is_some_and(|session| session.has_all_alerts(replica))
     }
 
     pub(super) fn handle_session_message(
@@ -174,7 +153,6 @@ impl Links {
         if handled.is_ok() {
             link.peer = session.peer().or(link.peer);
         }
-        link.backlog_items += u64::from(bytes.first() == Some(&TAG_ITEM));
         match handled {
             Ok(outs) if !outs.is_empty() => return Some(PeerMessage::Session(outs)),
             Ok(_) => {
@@ -223,15 +201,9 @@ impl Links {
         let has_more_to_list = self.finish_listing(step, replica, id);
         let Some(link) = self.links.get_mut(&id) else { return same };
         let compared = link.session.as_ref().and_then(|session| session.whole(replica));
-        let is_partial = compared != Some(Range::ALL);
-        if is_partial && link.session.as_ref().is_some_and(Session::has_missed_alerts) {
-            step.limit_reached(Cap::AlertSync);
-            link.needs_whole_core = true;
-        }
         if link.session.as_ref().is_some_and(Session::has_deferred_authors) {
             step.limit_reached(Cap::SessionWork);
         }
-        link.alerts_sent = Some(replica.alerts_version());
         link.end_session();
         link.synced_value = in_sync.then(|| core_fingerprint(replica));
         link.in_sync = Some(in_sync);
@@ -245,7 +217,7 @@ impl Links {
         self.finish_upload(step, id);
         self.answer_watches(step, replica, id);
         self.retry_gateway_proof(step, replica, id);
-        self.note_trusted_peer(step, id);
+        self.note_trusted_peer(id);
         self.deliver_queued(step, replica, id);
         self.announce_restore(step, replica, id);
         self.expire_follows(step.now(), id);

@@ -56,13 +56,15 @@ impl Link {
 
     /// Returns whether sync sessions on this link cover only this device's own records.
     pub(super) fn is_scoped_to_self(&self) -> bool {
-        self.is_uplink() && !self.needs_whole_core || self.peer.is_some_and(|peer| peer.filters)
+        self.is_uplink() || self.peer.is_some_and(|peer| peer.filters)
     }
 }
 
 impl Links {
     pub(crate) fn is_scoped_to_self(&self, id: LinkId) -> bool {
-        !self.filters() && self.links.get(&id).is_some_and(Link::is_scoped_to_self)
+        // An archive node offers other authors' records only to its own bank.
+        let may_offer = |link: &&Link| !self.filters() || link.is_uplink();
+        self.links.get(&id).filter(may_offer).is_some_and(Link::is_scoped_to_self)
     }
 
     pub(crate) fn uplink_idle_since_ms(&self) -> Option<u64> {
@@ -74,7 +76,8 @@ impl Links {
     /// Only sessions with a gateway or a node of another village (local replication group) need
     /// one.
     pub(crate) fn needs_offers(&self, id: LinkId) -> bool {
-        let Some(link) = self.links.get(&id).filter(|_| !self.filters()) else { return false };
+        let link = self.links.get(&id).filter(|link| !self.filters() || link.is_uplink());
+        let Some(link) = link else { return false };
         link.session.as_ref().is_some_and(|session| {
             link.carrying.chosen.is_none()
                 && (session.is_filtered() || link.is_scoped_to_self() || self.is_foreign(id))
@@ -211,7 +214,8 @@ impl Links {
             |it: &Link| it.peer.is_some_and(|peer| peer.filters) && it.in_sync.is_some();
         let gateways = self.links.front.iter().filter(|(_, link)| is_gateway(link));
         let gateways: Vec<LinkId> = gateways.map(|(id, _)| *id).collect();
-        for id in gateways.into_iter().filter(|_| self.gateway.is_none()) {
+        let filters = self.filters();
+        for id in gateways.into_iter().filter(|_| !filters) {
             let Some(link) = self.links.front.get_mut(&id) else { continue };
             let (now, is_metered) = (step.now(), link.is_uplink() && self.carrier.is_metered());
             let neighbours = &mut self.neighbours;

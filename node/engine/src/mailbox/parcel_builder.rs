@@ -64,8 +64,8 @@ impl Mailbox {
         }
     }
 
-    /// Builds the bundle of items for a phone to carry to the bank. Local payers go first, because
-    /// a hub that has synced with a gateway may hold a whole bank's payments.
+    /// Builds the bundle of items for a phone to carry to the bank. Local payers go first. A hub
+    /// that is also an archive node packs no others, because it holds a whole bank's payments.
     fn pack(&self, context: &MailboxContext<'_, '_>, own: Option<&Wallet>) -> ParcelBuilder {
         let (replica, shelf) = (context.replica, &*context.step);
         let devices: SortedSet<AuthorId> =
@@ -107,6 +107,9 @@ impl Mailbox {
             for key in signed.iter().rev().take(owed + packing.unanswered) {
                 packing.add(shelf.item(key));
             }
+        }
+        if context.links.filters() {
+            return packing;
         }
         packing.room = packing.room.min(PARCEL_OTHERS_BYTES_MAX);
         replica.for_each_author(shelf, |id, author| {

@@ -1,11 +1,10 @@
 //! Tests that a shop receives the bank's whole list of frozen keys, however long the list is.
 
 use crate::bank::{START, author};
-use crate::world::{Over, World};
-use hundi_engine::control::FullSync;
-use hundi_engine::{Config, Control};
+use crate::world::World;
+use hundi_engine::Config;
 
-/// Number of frozen keys in these tests: more than an older release can decode in a sync session.
+/// Number of frozen keys in these tests: more than set reconciliation can decode.
 const FROZEN: u32 = 1_100;
 
 fn add_web_wallet(world: &mut World, seed: u8) -> usize {
@@ -14,7 +13,7 @@ fn add_web_wallet(world: &mut World, seed: u8) -> usize {
 
 fn bank_with_freezes(frozen: u32) -> (World, usize) {
     let mut world = World::new();
-    let gateway = world.add_filtering_gateway(1, FullSync::Customers);
+    let gateway = world.add_filtering_gateway(1);
     world.add_customers(gateway, 0..frozen, true);
     world.publish(gateway, world.records(1, 0));
     (world, gateway)
@@ -40,17 +39,6 @@ fn freeze_list_syncs_fully_once_then_incrementally() {
     world.crash(shop);
     let status = world.mesh_status(shop);
     assert_eq!((status.alerts, status.alerts_as_of), (FROZEN as usize + 1, Some(START + 100)));
-}
-
-#[test]
-#[ignore = "long: a large freeze list"]
-fn wallet_on_older_release_receives_every_freeze() {
-    let (mut world, gateway) = bank_with_freezes(FROZEN);
-    let shop = add_web_wallet(&mut world, 1);
-    world.control(shop, Control::EarlierRelease);
-    world.connect(shop, gateway, Over::Bank);
-    world.pass(5);
-    assert_eq!(world.mesh_status(shop).alerts, FROZEN as usize);
 }
 
 #[test]
@@ -86,18 +74,4 @@ fn freeze_reaches_connected_shop_and_expires_with_grant() {
         assert_eq!(world.mesh_status(device).alerts_as_of, Some(START + 100 + 9 * 86_400));
     }
     assert_eq!(world.known(newcomer), [author(2)].into());
-}
-
-#[test]
-fn partly_synced_freeze_list_is_not_reported_as_current() {
-    let mut world = World::new();
-    let gateway = world.add_gateway();
-    world.control(gateway, Control::EarlierRelease);
-    world.publish(gateway, vec![world.bank.bulletin(1, world.now())]);
-    world.add_customers(gateway, 0..FROZEN, true);
-    let shop = add_web_wallet(&mut world, 1);
-    world.call_bank(shop, gateway);
-    let status = world.mesh_status(shop);
-    assert_eq!(status.alerts_as_of, None);
-    assert!(status.limits_reached.iter().any(|(limit, _)| *limit == "alert_sync"), "{status:?}");
 }

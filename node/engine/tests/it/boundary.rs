@@ -2,7 +2,6 @@
 
 use crate::bank::{author, sealing};
 use crate::world::{Over, TAG_VILLAGE, World};
-use hundi_engine::control::FullSync;
 use hundi_engine::{Config, Control, Input};
 use hundi_ledger::record::checkpoint::Outcome;
 use hundi_ledger::record::grant::Grant;
@@ -71,7 +70,7 @@ fn local_peers_converge_without_leaking_records_to_outsider() {
 #[test]
 fn nearby_phone_relays_visitors_payment_to_bank() {
     let mut world = World::new();
-    let gateway = world.add_filtering_gateway(1, FullSync::Listed);
+    let gateway = world.add_filtering_gateway(1);
     world.publish(gateway, [records(&world, 1, 1_000), records(&world, 2, 0)].concat());
     let (traveller, shop) = (phone(&mut world, 1, 1_000, SITAPUR), phone(&mut world, 2, 0, RAMPUR));
     let (carrier, stranger) = (phone(&mut world, 3, 1_000, RAMPUR), phone(&mut world, 4, 1_000, 3));
@@ -124,21 +123,6 @@ fn freeze_spreads_between_villages() {
     world.run();
     world.meet(phones[2], phones[1], 5);
     assert!(phones.iter().all(|it| world.devices[*it].engine.replica().alerts_len() == 1));
-}
-
-#[test]
-fn older_release_syncs_all_records_regardless_of_village() {
-    for is_earlier_first in [true, false] {
-        let mut world = World::new();
-        let (earlier, current) =
-            (phone(&mut world, 1, 1_000, 0), phone(&mut world, 2, 1_000, RAMPUR));
-        world.control(earlier, Control::EarlierRelease);
-        world.publish(earlier, records(&world, 3, 1_000));
-        world.publish(current, records(&world, 4, 1_000));
-        let [one, other] = if is_earlier_first { [earlier, current] } else { [current, earlier] };
-        world.meet(one, other, 60);
-        world.assert_converged();
-    }
 }
 
 #[test]

@@ -145,9 +145,9 @@ pub struct Device {
     /// Number of messages that the engine has asked to send, including those held back until a
     /// write is durable.
     pub sends: usize,
-    /// Whether the device is a gateway that sends each peer only the records relevant to that peer.
-    pub filters: bool,
-    pub is_earlier_release: bool,
+    /// The capability flags that the device removes from its sync messages, to pose as another kind
+    /// of node.
+    pub withheld_flags: u8,
 }
 
 impl Device {
@@ -171,8 +171,7 @@ impl Device {
             recording: None,
             calls: 0,
             sends: 0,
-            filters: false,
-            is_earlier_release: false,
+            withheld_flags: 0,
         }
     }
 
@@ -196,8 +195,6 @@ impl Device {
     }
 
     pub fn control(&mut self, now_ms: u64, control: Control) {
-        self.filters |= matches!(control, Control::Filter { .. });
-        self.is_earlier_release |= control == Control::EarlierRelease;
         let outputs = self.engine.control(now_ms, [self.calls as u8; 32], control, &self.store);
         self.execute(now_ms, outputs);
     }

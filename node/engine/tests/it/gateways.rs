@@ -3,21 +3,21 @@
 
 use crate::bank::{ELSEWHERE, author};
 use crate::world::{Over, World};
-use hundi_engine::control::{FullSync, LinkRole};
+use hundi_engine::control::LinkRole;
 use hundi_engine::{Config, Control};
 use hundi_ledger::id::{BankNumber, Serial};
 use hundi_ledger::replica::Key;
 use hundi_ledger::sign::SecretKey;
 
-const OTHERS: usize = 20;
+pub const OTHERS: usize = 20;
 /// Seed of the key with which the mock bank signs checkpoints and authenticates its gateways.
 pub const SETTLE_SEED: u8 = 201;
 
 /// Creates a gateway that holds the records of the customer with key seed 1 and of `OTHERS` further
 /// customers, one of whom is frozen.
-fn gateway_with_customers(full_sync: FullSync) -> (World, usize) {
+pub fn gateway_with_customers() -> (World, usize) {
     let mut world = World::new();
-    let gateway = world.add_filtering_gateway(1, full_sync);
+    let gateway = world.add_filtering_gateway(1);
     world.add_customers(gateway, 0..1, true);
     world.add_customers(gateway, 1..OTHERS as u32, false);
     world.publish(gateway, world.records(1, 1_000));
@@ -25,40 +25,32 @@ fn gateway_with_customers(full_sync: FullSync) -> (World, usize) {
 }
 
 #[test]
-fn gateway_sends_other_customers_records_only_to_permitted_peers() {
-    use FullSync::{Anybody, Customers, Listed};
-    for (full_sync, is_customer, is_earlier, gets_all) in [
-        (Customers, false, false, false),
-        (Customers, false, true, false),
-        (Customers, true, false, false),
-        (Customers, true, true, true),
-        (Listed, true, true, false),
-        (Anybody, false, true, true),
-        (Anybody, false, false, true),
-    ] {
-        let case = format!("{full_sync:?}, customer {is_customer}, earlier {is_earlier}");
-        let (mut world, gateway) = gateway_with_customers(full_sync);
+fn gateway_sends_no_other_customers_records() {
+    for is_customer in [false, true] {
+        let (mut world, gateway) = gateway_with_customers();
         let peer = if is_customer { world.add(1, 0) } else { world.add_relay() };
-        if is_earlier {
-            world.control(peer, Control::EarlierRelease);
-        }
         world.connect(peer, gateway, Over::Gossip);
         world.pass(60);
-        // This new customer's records must not leak to a restricted peer through sync, pushes or
-        // gossip.
+        // This new customer's records must not leak through sync, pushes or gossip.
         world.add_customers(gateway, 100..101, false);
         world.pass(700);
-        let expected = if gets_all { OTHERS + 2 } else { 1 + usize::from(is_customer) };
-        assert_eq!(world.known(peer).len(), expected, "{case}");
-        let status = world.mesh_status(gateway);
-        assert_eq!(status.full_sync_peers, usize::from(gets_all), "{case}");
-        assert_eq!(status.earlier_peers_filtered, usize::from(is_earlier && !gets_all), "{case}");
+        assert_eq!(world.known(peer).len(), 1 + usize::from(is_customer));
     }
 }
 
 #[test]
+fn customer_that_announces_no_capabilities_is_filtered() {
+    let (mut world, gateway) = gateway_with_customers();
+    let customer = world.add(1, 0);
+    world.devices[customer].withheld_flags = u8::MAX;
+    world.connect(customer, gateway, Over::Link);
+    world.pass(700);
+    assert_eq!(world.known(customer).len(), 2, "itself and the frozen phone");
+}
+
+#[test]
 fn requesting_wide_author_range_does_not_bypass_access_control() {
-    let (mut world, gateway) = gateway_with_customers(FullSync::Customers);
+    let (mut world, gateway) = gateway_with_customers();
     let stranger = world.add_as(9, 0, Config { scope_bits: 1, ..Config::default() });
     world.connect(gateway, stranger, Over::Link);
     world.pass(60);
@@ -66,22 +58,10 @@ fn requesting_wide_author_range_does_not_bypass_access_control() {
 }
 
 #[test]
-fn configured_archive_node_receives_all_records() {
-    let (mut world, gateway) = gateway_with_customers(FullSync::Listed);
-    let archive = world.add_relay();
-    let link = world.connect(archive, gateway, Over::Gossip);
-    world.control(gateway, Control::Role { link, role: LinkRole::Listed });
-    world.pass(60);
-    world.add_customers(gateway, 100..101, false);
-    world.pass(60);
-    world.assert_converged();
-}
-
-#[test]
 fn second_gateway_must_authenticate_to_receive_all_records() {
     for is_genuine in [true, false] {
-        let (mut world, gateway) = gateway_with_customers(FullSync::Listed);
-        let second = world.add_filtering_gateway(1, FullSync::Listed);
+        let (mut world, gateway) = gateway_with_customers();
+        let second = world.add_filtering_gateway(1);
         world.connect(second, gateway, Over::Gossip);
         world.pass(5);
         assert_eq!(world.known(second).len(), 1);
@@ -101,8 +81,8 @@ fn second_gateway_must_authenticate_to_receive_all_records() {
 
 #[test]
 fn interbank_payment_reaches_only_its_payee() {
-    let (mut world, gateway) = gateway_with_customers(FullSync::Listed);
-    let other = world.add_filtering_gateway(2, FullSync::Listed);
+    let (mut world, gateway) = gateway_with_customers();
+    let other = world.add_filtering_gateway(2);
     world.publish(other, [world.records(ELSEWHERE, 0), world.records(2, 0)].concat());
     let link = world.connect(gateway, other, Over::Gossip);
     for (device, bank) in [(gateway, 2), (other, 1)] {
@@ -126,8 +106,8 @@ fn interbank_payment_reaches_only_its_payee() {
 
 #[test]
 fn interbank_payment_is_queued_until_recipient_connects() {
-    let (mut world, gateway) = gateway_with_customers(FullSync::Listed);
-    let other = world.add_filtering_gateway(2, FullSync::Listed);
+    let (mut world, gateway) = gateway_with_customers();
+    let other = world.add_filtering_gateway(2);
     world.publish(other, world.records(ELSEWHERE, 0));
     let (payer, payee) = (world.add(1, 1_000), world.add(ELSEWHERE, 0));
     let id = world.paid(payer, payee, 300);
@@ -150,7 +130,7 @@ fn interbank_payment_is_queued_until_recipient_connects() {
 
 #[test]
 fn gateway_sends_customer_grants_only_to_registered_hub() {
-    let (mut world, gateway) = gateway_with_customers(FullSync::Listed);
+    let (mut world, gateway) = gateway_with_customers();
     let config = Config { is_box: true, ..Config::default() };
     let village_box = world.add_with(Some(200), config, Default::default());
     world.publish(village_box, world.records(1, 0));
@@ -168,26 +148,8 @@ fn gateway_sends_customer_grants_only_to_registered_hub() {
 }
 
 #[test]
-fn gateway_fully_syncs_with_registered_hub_running_older_version() {
-    let (mut world, gateway) = gateway_with_customers(FullSync::Customers);
-    let config = Config { is_box: true, ..Config::default() };
-    let village_box = world.add_with(Some(200), config, Default::default());
-    world.control(village_box, Control::EarlierRelease);
-    let link = world.connect(village_box, gateway, Over::Gossip);
-    world.pass(60);
-    assert_eq!(world.known(village_box).len(), 1);
-    assert_eq!(world.mesh_status(gateway).unknown_boxes, [(link, author(200))]);
-
-    world.control(gateway, Control::Role { link, role: LinkRole::VillageBox });
-    world.pass(60);
-    world.assert_converged();
-    let status = world.mesh_status(gateway);
-    assert_eq!((status.full_sync_peers, status.unknown_boxes.len()), (1, 0));
-}
-
-#[test]
 fn new_device_gets_first_grant_through_neighbour() {
-    let (mut world, gateway) = gateway_with_customers(FullSync::Listed);
+    let (mut world, gateway) = gateway_with_customers();
     let (neighbour, newcomer) =
         (world.add(1, 1_000), world.add_with(Some(5), Config::default(), Default::default()));
     world.connect(newcomer, neighbour, Over::Link);

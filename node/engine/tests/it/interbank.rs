@@ -4,7 +4,6 @@ mod network;
 
 use crate::bank::{ELSEWHERE, author};
 use crate::world::Over;
-use hundi_engine::control::FullSync;
 use hundi_engine::{Control, Input};
 use hundi_ledger::codec::{self, List};
 use hundi_ledger::id::{BankNumber, Serial};
@@ -17,6 +16,8 @@ use hundi_ledger::sign::SecretKey;
 use hundi_ledger::sync::TAG_ITEM;
 use network::{MIDDLE, NORTH, PAYEE, PAYER, SOUTH, chain, unlinked};
 
+const FLAG_GATEWAY: u8 = 1 << 2;
+const FLAG_INTERBANK: u8 = 1 << 6;
 const HOUR_S: u64 = 3_600;
 const DAY_S: u64 = 24 * HOUR_S;
 const TAG_INTERBANK: u8 = 28;
@@ -222,7 +223,7 @@ fn visitor_gets_its_grants_through_another_bank() {
 #[test]
 fn second_gateway_routes_through_the_first() {
     let mut world = chain();
-    let second = world.add_filtering_gateway(2, FullSync::Listed);
+    let second = world.add_filtering_gateway(2);
     world.link_peers(second, SOUTH);
     let id = world.pay_at_stall(PAYER, PAYEE, 300);
     world.connect_uplink(PAYEE, second);
@@ -238,7 +239,8 @@ fn replicated_authors_are_deleted_from_gateways_and_archive() {
     let mut world = chain();
     world.add_customers(SOUTH, 0..300, false);
     world.pass(600);
-    let replicas = [world.add_filtering_gateway(2, FullSync::Listed), world.add(ELSEWHERE, 0)];
+    let replicas = [world.add_filtering_gateway(2), world.add(ELSEWHERE, 0)];
+    world.control(SOUTH, Control::Archives { authors: vec![author(ELSEWHERE)] });
     for replica in replicas {
         world.link_peers(SOUTH, replica);
         assert_eq!(world.known(replica).len(), 301);
@@ -250,28 +252,22 @@ fn replicated_authors_are_deleted_from_gateways_and_archive() {
 }
 
 #[test]
-fn gateway_of_earlier_release_is_replicated_and_routed_to() {
-    let mut world = unlinked();
-    world.crash(NORTH);
-    world.control(NORTH, Control::EarlierRelease);
-    world.link_peers(MIDDLE, NORTH);
-    world.link_peers(MIDDLE, SOUTH);
-    let id = world.pay_at_stall(PAYER, PAYEE, 300);
-    world.connect_uplink(PAYEE, SOUTH);
-    world.pass(5);
-    world.assert_entry_and_receipt_arrived(id);
-    world.decide(NORTH, 1, id, Outcome::Settled);
-    world.pass(60);
-    assert_eq!(world.word(PAYEE, &id), "settled");
-    world.cut_all();
-    world.pass(3 * HOUR_S);
-    assert_eq!(world.known(MIDDLE), world.known(NORTH));
+fn other_bank_gets_no_customers_whatever_it_announces() {
+    for withheld_flags in [FLAG_INTERBANK, FLAG_GATEWAY | FLAG_INTERBANK, u8::MAX] {
+        let mut world = unlinked();
+        world.devices[MIDDLE].withheld_flags = withheld_flags;
+        world.link_peers(NORTH, MIDDLE);
+        world.link_peers(MIDDLE, NORTH);
+        world.pass(700);
+        assert_eq!(world.known(MIDDLE), [].into(), "{withheld_flags}");
+    }
 }
 
 #[test]
 fn routing_messages_need_a_gateway_proof() {
     let mut world = unlinked();
     world.publish(PAYEE, world.records(1, 1_000));
+    world.control(SOUTH, Control::Archives { authors: vec![author(ELSEWHERE)] });
     let subscribe = codec::encode(&(
         TAG_INTERBANK,
         1_u8,

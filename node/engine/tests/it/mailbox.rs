@@ -385,6 +385,25 @@ fn acknowledgement_of_unknown_payment_is_ignored() {
     assert_eq!((paid, letters(&world)), (1, 2));
 }
 
+#[test]
+fn box_that_is_an_archive_node_packs_only_its_village() {
+    let mut world = village(2);
+    let gateway = world.add_filtering_gateway(1);
+    let (outsider, shop) = (world.add(7, LIMIT), world.add(8, 0));
+    [7, 8].into_iter().for_each(|seed| world.publish(gateway, world.records(seed, LIMIT)));
+    let id = world.pay_at_stall(outsider, shop, 100);
+    world.call_bank(shop, gateway);
+    world.link_peers(gateway, BOX);
+    world.pass(60);
+    assert!(world.stores(BOX, Key::Entry(author(7), id)));
+
+    world.paid(PAYER, PAYEE, 300);
+    visit_box(&mut world, PAYER);
+    let parcel = exchange_parcel(&mut world, PAYEE, Vec::new());
+    assert_eq!(world.history(PAYEE)[0].sum.minor(), 300);
+    assert_eq!(parcel.payments, 1);
+}
+
 /// Loads a hub's store that an earlier release saved. To save this release's store as a new
 /// fixture, set the environment variable `KEEP` to a directory.
 #[test]

@@ -5,6 +5,7 @@
 mod acceptance;
 mod alerts;
 mod archive;
+mod archive_node;
 mod bank;
 mod boundary;
 mod chaos;

@@ -6,7 +6,6 @@ use crate::boundary::{RAMPUR, SITAPUR, join, phone, records};
 use crate::mailbox::{exchange_parcel, visit_box};
 use crate::renewal::renewal_world;
 use crate::world::{Over, World};
-use hundi_engine::control::FullSync;
 use hundi_engine::parcel::ParcelSubjects;
 use hundi_engine::wallet::PaymentState;
 use hundi_engine::{Config, Control, Event, Input, ask};
@@ -45,7 +44,7 @@ fn enrol(world: &mut World, seed: u8, holders: &[usize]) {
 /// Returns a gateway, and one phone in each of `villages`, whose index is its key seed.
 fn district<const N: usize>(villages: [u8; N]) -> (World, usize, [usize; N]) {
     let mut world = World::new();
-    let gateway = world.add_filtering_gateway(1, FullSync::Listed);
+    let gateway = world.add_filtering_gateway(1);
     let phones = villages.map(|village| {
         let seed = world.devices.len() as u8;
         let config = Config { resident_authors: usize::from(seed % 2) * 100, ..Config::default() };
@@ -239,7 +238,7 @@ fn village_with_box() -> (World, usize, usize, [usize; 4]) {
     let config = Config { scope_bits: 64, ..Config::default() };
     let wallets =
         [1, 2, 3, 4].map(|seed| world.add_with(Some(seed), config.clone(), Default::default()));
-    let gateway = world.add_filtering_gateway(1, FullSync::Listed);
+    let gateway = world.add_filtering_gateway(1);
     wallets.iter().for_each(|it| enrol(&mut world, *it as u8, &[*it, gateway]));
     (world, hub, gateway, wallets)
 }
@@ -397,7 +396,7 @@ fn entries_deleted_by_an_earlier_release_are_rebuilt() {
 #[test]
 fn payee_uploads_all_contested_payments_during_a_session() {
     let mut world = World::new();
-    let gateway = world.add_filtering_gateway(1, FullSync::Listed);
+    let gateway = world.add_filtering_gateway(1);
     let (payer, shop) = (phone(&mut world, PAYER, 1_000, 0), phone(&mut world, 2, 0, 0));
     let ids: Vec<Hash> = (0..9).map(|_| world.pay_at_stall(payer, shop, 10)).collect();
     let mut log = Log::new(author(PAYER), Class::Money);

@@ -4,7 +4,6 @@
 use crate::bank::{START, amount, author, sealing};
 use crate::world::World;
 use hundi_engine::ask::{self, Ask};
-use hundi_engine::control::FullSync;
 use hundi_engine::output::PayError;
 use hundi_engine::wallet::Purpose;
 use hundi_engine::{Answer, Command};
@@ -374,7 +373,7 @@ fn idle_villager_renews_by_courier_only_near_expiry() {
 fn new_villager_replaces_ordinary_halves_at_once() {
     for has_longer_terms in [true, false] {
         let mut world = renewal_world();
-        let gateway = world.add_filtering_gateway(1, FullSync::default());
+        let gateway = world.add_filtering_gateway(1);
         world.call_bank(0, gateway);
         assert_eq!(grant_requests(&world), []);
         crate::boundary::join(&mut world, 0, 1);

@@ -5,7 +5,6 @@ use crate::bank::{ELSEWHERE, START, author};
 use crate::boundary::{RAMPUR, join, phone, records};
 use crate::world::{Over, World};
 use hundi_engine::Control;
-use hundi_engine::control::FullSync;
 use hundi_engine::limits::VILLAGERS_MAX;
 use hundi_ledger::record::checkpoint::Outcome;
 use hundi_ledger::replica::Key;
@@ -132,14 +131,11 @@ fn phone_keeps_old_receipt_while_cut_off_from_bank() {
 #[test]
 fn gateway_queues_receipt_for_bank_then_expires_it() {
     let (mut world, [carrier, _]) = market(RAMPUR);
-    let gateway = world.add_filtering_gateway(1, FullSync::Listed);
+    let gateway = world.add_filtering_gateway(1);
     world.publish(gateway, records(&world, SHOP, 0));
     let restart = |world: &mut World| {
         world.crash(gateway);
-        world.control(
-            gateway,
-            Control::Filter { bank: author(1).bank, full_sync: FullSync::Listed },
-        );
+        world.control(gateway, Control::Filter { bank: author(1).bank });
         world.control(gateway, Control::KeepOutbox);
         let device = &world.devices[gateway];
         let mut keys = device.engine.unsubmitted_keys(&device.store);
@@ -162,7 +158,7 @@ fn gateway_queues_receipt_for_bank_then_expires_it() {
 #[test]
 fn shop_stops_receiving_visiting_payers_grants_after_one_day() {
     let mut world = World::new();
-    let gateway = world.add_filtering_gateway(1, FullSync::Listed);
+    let gateway = world.add_filtering_gateway(1);
     world.publish(gateway, [records(&world, 1, 1_000), records(&world, SHOP, 0)].concat());
     let (visitor, shop) = (phone(&mut world, 1, 1_000, 9), phone(&mut world, SHOP, 0, RAMPUR));
     let id = world.pay_at_stall(visitor, shop, 100);
@@ -182,7 +178,7 @@ fn shop_stops_receiving_visiting_payers_grants_after_one_day() {
 fn deletion_of_expired_grants_resumes_after_restart() {
     const CUSTOMERS: usize = 600;
     let mut world = World::new();
-    let gateway = world.add_filtering_gateway(1, FullSync::Listed);
+    let gateway = world.add_filtering_gateway(1);
     world.add_customers(gateway, 0..CUSTOMERS as u32, false);
     let grants =
         |world: &World| world.devices[gateway].store.items.keys().filter_map(Key::author).count();

@@ -2,7 +2,7 @@
 
 use crate::bank::{author, sealing};
 use crate::world::{Over, World};
-use hundi_engine::control::{FullSync, UplinkDemand};
+use hundi_engine::control::UplinkDemand;
 use hundi_engine::limits::VILLAGERS_MAX;
 use hundi_engine::{Command, Control, ask};
 use hundi_ledger::id::{Hash, Serial};
@@ -21,7 +21,7 @@ const PAYERS: Range<u8> = 10..30;
 /// carrier) has synced with the shop.
 fn market() -> (World, [usize; 3], Vec<Hash>) {
     let mut world = World::new();
-    let gateway = world.add_filtering_gateway(1, FullSync::Listed);
+    let gateway = world.add_filtering_gateway(1);
     for seed in PAYERS.chain([CARRIER, SHOP]) {
         world.publish(gateway, world.records(seed, 1_000));
     }
@@ -49,7 +49,7 @@ fn demand(world: &World, device: usize) -> Option<UplinkDemand> {
 fn first_sync_cost_is_independent_of_bank_size() {
     let bytes = [10, 400].map(|customers| {
         let mut world = World::new();
-        let gateway = world.add_filtering_gateway(1, FullSync::Customers);
+        let gateway = world.add_filtering_gateway(1);
         world.add_customers(gateway, 0..customers, false);
         world.publish(gateway, world.records(1, 1_000));
         let phone = world.add(1, 0);
@@ -95,7 +95,7 @@ fn shop_promptly_acknowledges_notification_of_payment_it_already_holds() {
 /// settled, so the shop has not seen it or signed a receipt.
 fn settled_online() -> (World, [usize; 3], Hash) {
     let mut world = World::new();
-    let gateway = world.add_filtering_gateway(1, FullSync::Listed);
+    let gateway = world.add_filtering_gateway(1);
     world.publish(gateway, world.records(CARRIER, 1_000));
     let (payer, shop) = (world.add(CARRIER, 1_000), world.add(SHOP, 1_000));
     let id = world.paid(payer, shop, 100);
@@ -125,7 +125,7 @@ fn payer_delivers_payment_to_payee_even_after_settlement() {
 #[test]
 fn payment_lost_by_bank_is_uploaded_again() {
     let (mut world, [_, payer, _], id) = settled_online();
-    let restored = world.add_filtering_gateway(1, FullSync::Listed);
+    let restored = world.add_filtering_gateway(1);
     let lacking = world.bank.checkpoint_with(author(CARRIER), 2, Some((0, id)), &[], |it| {
         it.salt = marked_lacking(it.salt);
     });
@@ -141,7 +141,7 @@ fn payee_resubmits_payments_once_per_bank_backup_restore() {
         world.decide(shop, seed, *id, Outcome::Settled);
     }
     let mut submitted_after = |at: Option<u32>, is_bank: bool| {
-        let restored = world.add_filtering_gateway(1, FullSync::Listed);
+        let restored = world.add_filtering_gateway(1);
         world.publish(restored, world.devices[gateway].store.items.values().cloned().collect());
         at.into_iter().for_each(|at| world.control(restored, Control::Restored { at }));
         match is_bank {
@@ -162,7 +162,7 @@ fn payee_resubmits_payments_once_per_bank_backup_restore() {
 fn large_backlog_uploads_over_several_sessions() {
     const COUNT: u32 = 600;
     let mut world = World::new();
-    let (gateway, relay) = (world.add_filtering_gateway(1, FullSync::Listed), world.add_relay());
+    let (gateway, relay) = (world.add_filtering_gateway(1), world.add_relay());
     [gateway, relay].into_iter().for_each(|node| world.add_customers(node, 0..COUNT, false));
     let payment = |number: u32| {
         let seed = blake3::hash(&number.to_le_bytes()).into();
@@ -177,7 +177,7 @@ fn large_backlog_uploads_over_several_sessions() {
 #[test]
 fn already_uploaded_entries_do_not_consume_payer_quota() {
     let mut world = World::new();
-    let (gateway, carrier) = (world.add_filtering_gateway(1, FullSync::Listed), world.add_relay());
+    let (gateway, carrier) = (world.add_filtering_gateway(1), world.add_relay());
     let mut log = Log::new(author(3), Class::Money);
     let mut write = || world.write(3, &mut log, (Kind::PAYMENT, 1, 1), |_| vec![0; 3_900]);
     let (ids, entries): (Vec<Hash>, Vec<Vec<u8>>) = (0..8).map(|_| write()).unzip();
@@ -230,20 +230,6 @@ fn zero_data_budget_still_uploads_own_payments() {
     assert_eq!(world.reported_to_bank(gateway).len(), payments.len() + own.len());
 }
 
-#[test]
-fn upload_works_between_older_and_current_releases() {
-    for is_gateway_earlier in [true, false] {
-        let (mut world, [mut gateway, carrier, _], payments) = market();
-        if is_gateway_earlier {
-            gateway = world.add_gateway();
-            PAYERS.for_each(|seed| world.publish(gateway, world.records(seed, 1_000)));
-        }
-        world.control(if is_gateway_earlier { gateway } else { carrier }, Control::EarlierRelease);
-        world.call_bank(carrier, gateway);
-        assert_eq!(world.reported_to_bank(gateway), payments.into_iter().collect());
-    }
-}
-
 fn holds_grant(world: &World, device: usize, seed: u8, serial: u16) -> bool {
     world.devices[device].store.items.contains_key(&Key::Grant(author(seed), Serial(serial)))
 }
@@ -252,7 +238,7 @@ fn holds_grant(world: &World, device: usize, seed: u8, serial: u16) -> bool {
 fn phone_reveals_nearby_peers_only_to_its_own_bank() {
     for is_uplink in [true, false] {
         let mut world = World::new();
-        let gateway = world.add_filtering_gateway(1, FullSync::Listed);
+        let gateway = world.add_filtering_gateway(1);
         world
             .publish(gateway, [world.records(CARRIER, 1_000), world.records(SHOP, 1_000)].concat());
         let (phone, neighbour) = (world.add(CARRIER, 1_000), world.add(SHOP, 0));
@@ -275,7 +261,7 @@ fn phone_reveals_nearby_peers_only_to_its_own_bank() {
 #[ignore = "long: fills every subscription slot"]
 fn phone_tracking_many_authors_still_fetches_new_neighbours_grant() {
     let mut world = World::new();
-    let gateway = world.add_filtering_gateway(1, FullSync::Listed);
+    let gateway = world.add_filtering_gateway(1);
     world.publish(gateway, [world.records(CARRIER, 1_000), world.records(SHOP, 1_000)].concat());
     let (phone, neighbour) = (world.add(CARRIER, 1_000), world.add(SHOP, 0));
     world.add_customers(phone, 0..VILLAGERS_MAX as u32, false);
@@ -305,8 +291,7 @@ fn pending_payments_are_offered_to_bank_again_hourly() {
 fn replaying_old_entry_does_not_leak_unrelated_bank_checkpoint() {
     for is_named in [true, false] {
         let mut world = World::new();
-        let (gateway, carrier) =
-            (world.add_filtering_gateway(1, FullSync::Listed), world.add_relay());
+        let (gateway, carrier) = (world.add_filtering_gateway(1), world.add_relay());
         let mut log = Log::new(author(3), Class::Money);
         let (id, entry) = world.write(3, &mut log, (Kind::GRANT_REQUEST, 0, 0), |_| Vec::new());
         world.publish(carrier, [world.records(3, 0), vec![entry]].concat());

@@ -3,7 +3,7 @@
 use crate::bank::{Issuer, START, amount, author, keys, sealing};
 use crate::device::{Device, Leaves, Store};
 use hundi_engine::ask;
-use hundi_engine::control::{FullSync, LinkRole, MeshStatus};
+use hundi_engine::control::{LinkRole, MeshStatus};
 use hundi_engine::limits::{PUBLISH_ITEMS_MAX, RESIDENT_AUTHORS_MAX};
 use hundi_engine::output::{PayError, RefundError, RequestError};
 use hundi_engine::parcel::{Parcel, ParcelReceiver};
@@ -22,8 +22,11 @@ use hundi_ledger::sign::SecretKey;
 use std::collections::{BTreeMap, BTreeSet, VecDeque};
 use std::ops::Range;
 
-/// The highest message tag that every release supports.
-const TAG_KNOWN_LAST: u8 = 18;
+/// The tags of the sync messages that carry capability flags.
+const TAG_OPEN_MORE: u8 = 2;
+const TAG_FLAGS: u8 = 14;
+/// The byte that tells flags from a scope, which has the same tag.
+const FLAGS_FOLLOW: u8 = 0xfe;
 pub const TAG_VILLAGE: u8 = 27;
 
 #[derive(Clone, Copy, PartialEq, Eq)]
@@ -39,7 +42,6 @@ pub enum Over {
 struct Wire {
     ends: [usize; 2],
     gossip: bool,
-    is_post: bool,
 }
 
 enum InFlight {
@@ -150,11 +152,10 @@ impl World {
         self.add_relay_with(Config { intake: true, ..Config::default() })
     }
 
-    /// Adds a gateway that sends each peer only the records relevant to that peer. `full_sync`
-    /// selects which peers still get every record.
-    pub fn add_filtering_gateway(&mut self, bank: u16, full_sync: FullSync) -> usize {
+    /// Adds a gateway that sends each peer only the records relevant to that peer.
+    pub fn add_filtering_gateway(&mut self, bank: u16) -> usize {
         let gateway = self.add_gateway();
-        self.control(gateway, Control::Filter { bank: BankNumber(bank), full_sync });
+        self.control(gateway, Control::Filter { bank: BankNumber(bank) });
         self.publish(gateway, vec![self.bank.bulletin(1, self.now())]);
         gateway
     }
@@ -249,17 +250,14 @@ impl World {
     fn collect(&mut self, from: usize) {
         for leaves in std::mem::take(&mut self.devices[from].leaves) {
             match leaves {
-                Leaves::Frame { link, bytes } => {
+                Leaves::Frame { link, mut bytes } => {
                     let Some(wire) = self.wires.get(&link.0) else { continue };
                     let to = if wire.ends[0] == from { wire.ends[1] } else { wire.ends[0] };
-                    let (sender, receiver) = (&self.devices[from], &self.devices[to]);
-                    let is_known = receiver.filters
-                        || (sender.filters || bytes[0] == TAG_VILLAGE)
-                            && !receiver.is_earlier_release;
-                    assert!(
-                        wire.is_post || bytes[0] <= TAG_KNOWN_LAST || is_known,
-                        "an earlier release hears of it"
-                    );
+                    if let [TAG_OPEN_MORE, flags, ..] | [TAG_FLAGS, FLAGS_FOLLOW, flags] =
+                        &mut bytes[..]
+                    {
+                        *flags &= !self.devices[from].withheld_flags;
+                    }
                     self.in_flight.push_back(InFlight::Frame { to, link, bytes });
                 }
                 Leaves::Gossip { bytes } => self.gossip(from, bytes),
@@ -284,7 +282,7 @@ impl World {
     pub fn connect(&mut self, a: usize, b: usize, over: Over) -> LinkId {
         let number = self.number();
         let (link, gossip) = (LinkId(number), over == Over::Gossip);
-        self.wires.insert(number, Wire { ends: [a, b], gossip, is_post: over == Over::Post });
+        self.wires.insert(number, Wire { ends: [a, b], gossip });
         let handshake_hash = *blake3::hash(&number.to_le_bytes()).as_bytes();
         for (device, initiator) in [(a, true), (b, false)] {
             let kind = match over {

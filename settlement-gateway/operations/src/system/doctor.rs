@@ -100,8 +100,11 @@ pub async fn run(app: Arc<Service>) {
 
 async fn examine(app: &Service) -> Result<DoctorReport, Problem> {
     let (deployment, now) = (Arc::clone(&app.deployment), app.clock.now());
-    let (findings, is_stalled) =
+    let (mut findings, is_stalled) =
         run_on_thread(move |_| checks::of_machine(&deployment, now)).await?;
+    if !is_stalled {
+        findings.extend(unnamed_archives(app).await);
+    }
     let of_stores = match is_stalled || app.monitor.is_commit_stalled() {
         true => None,
         false => tokio::time::timeout(2 * STALL_TIMEOUT, of_stores(app)).await.ok(),
@@ -120,6 +123,17 @@ async fn examine(app: &Service) -> Result<DoctorReport, Problem> {
         .unwrap_or_else(PoisonError::into_inner)
         .clone_from(&report.findings);
     Ok(report)
+}
+
+/// Finds the listed nodes that look like archive nodes, but get no customer's records. A mesh node
+/// that does not answer is reported by the other checks.
+async fn unnamed_archives(app: &Service) -> Vec<Finding> {
+    let mesh = tokio::time::timeout(STALL_TIMEOUT, status::mesh(app)).await;
+    let finding = |key: String| {
+        let problem = format!("the node {key} is in `peers`, but gets no customer's records");
+        Finding::new("mesh", problem, "if it is your archive node, add it to `archive_nodes`")
+    };
+    mesh.into_iter().flatten().flat_map(|it| it.unnamed_archives).map(finding).collect()
 }
 
 async fn of_stores(app: &Service) -> Result<Vec<Finding>, Problem> {

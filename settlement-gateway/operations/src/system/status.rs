@@ -121,8 +121,7 @@ pub async fn mesh(app: &Service) -> Result<Mesh, Problem> {
     app.monitor.limits.add_to(&mut health.limits_reached);
     let mut mesh = Mesh::default();
     mesh.alerts = health.alerts.live;
-    mesh.full_sync_peers = status.full_sync_peers as u64;
-    mesh.earlier_peers_filtered = status.earlier_peers_filtered as u64;
+    mesh.unnamed_archives = status.unnamed_archives.iter().map(ToString::to_string).collect();
     mesh.unknown_boxes = status.unknown_boxes.len() as u64;
     mesh.limits_reached = health.limits_reached;
     Ok(mesh)

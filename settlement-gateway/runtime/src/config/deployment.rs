@@ -2,7 +2,6 @@
 
 use super::Config;
 use super::webhooks::Webhooks;
-use hundi_engine::control::FullSync;
 use hundi_gateway_storage::journal::JournalLocation;
 use std::path::{Path, PathBuf};
 
@@ -34,7 +33,6 @@ pub struct Deployment {
     /// The name and value of each setting for a URL that people open.
     pub urls: Vec<(&'static str, Option<String>)>,
     pub webhooks: Webhooks,
-    pub full_sync: FullSync,
     /// The daily limits that are not set.
     pub unset_limits: Vec<&'static str>,
 }
@@ -53,7 +51,6 @@ impl Deployment {
             backups: config.backups.clone(),
             urls: public.into_iter().chain(back_office).collect(),
             webhooks: config.webhooks.clone(),
-            full_sync: config.full_sync,
             unset_limits: config.limits.unset_day_limits(),
         }
     }

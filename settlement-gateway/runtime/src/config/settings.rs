@@ -20,7 +20,6 @@ use super::rails::{Rails, RailsError};
 use super::webhooks::Webhooks;
 use super::{BackOffice, Config, PublicListener};
 use crate::keys::Access;
-use hundi_engine::control::FullSync;
 use hundi_gateway_storage::journal::JournalLocation;
 use hundi_gateway_storage::journal::postgres::{self, Address};
 use hundi_journal::debt::LATE_SECONDS;
@@ -93,7 +92,7 @@ pub struct Settings {
     outbound_proxy: Option<String>,
     no_proxy: Vec<String>,
     backups: Backups,
-    full_sync: FullSync,
+    archive_nodes: Option<Vec<hundi_ledger::id::AuthorId>>,
     ble: Option<String>,
     gatt_only: bool,
     tick: Duration,
@@ -140,7 +139,7 @@ impl Default for Settings {
             outbound_proxy: None,
             no_proxy: Vec::new(),
             backups: Backups::default(),
-            full_sync: FullSync::default(),
+            archive_nodes: None,
             ble: None,
             gatt_only: false,
             tick: Duration::from_secs(5),
@@ -390,7 +389,7 @@ impl Settings {
             settings_files: self.rails_file.iter().chain(&self.webhooks.ca_file).cloned().collect(),
             webhooks: self.webhooks,
             rails: Rails::default(),
-            full_sync: self.full_sync,
+            archive_nodes: self.archive_nodes.clone(),
             mirror: self.mirror,
             unthrottled: false,
             limits: self.limits,

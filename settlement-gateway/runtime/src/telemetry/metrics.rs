@@ -100,10 +100,8 @@ const ALERTS: MetricSpec =
     MetricSpec("mesh_alerts", "Freezes and double-spend proofs that every shop must hold");
 const LIMITS: MetricSpec =
     MetricSpec("mesh_limits_reached", "Times that each mesh limit was reached");
-const PEERS: MetricSpec = MetricSpec(
-    "mesh_peers",
-    "Peers that need attention: `full_sync`, `earlier_filtered` or `unknown_box`",
-);
+const PEERS: MetricSpec =
+    MetricSpec("mesh_peers", "Peers that need attention: `unnamed_archive` or `unknown_box`");
 
 type OneLabel<V> = [(&'static str, V); 1];
 type TwoLabels<V> = [(&'static str, V); 2];
@@ -320,8 +318,7 @@ impl Metrics {
             counter.inner().fetch_max(*count, Ordering::Relaxed);
         }
         for (kind, count) in [
-            ("full_sync", mesh.full_sync_peers),
-            ("earlier_filtered", mesh.earlier_peers_filtered),
+            ("unnamed_archive", mesh.unnamed_archives.len() as u64),
             ("unknown_box", mesh.unknown_boxes),
         ] {
             self.peers.get_or_create(&[("kind", kind)]).set(clamped(count));

@@ -231,7 +231,6 @@ fn settings(
             "backup_recipients",
             encrypted::make_identity(&offline.join(BACKUP_KEY)).map_err(Failure::usage)?,
         ),
-        ("full_sync", "listed".into()),
     ];
     let given = all.iter().map(|(key, text)| flag_setting("an option", key, text.clone()));
     Settings::gather(given.collect()).map_err(Failure::usage)?;

@@ -171,11 +171,10 @@ pub struct Peers {
 pub struct Mesh {
     /// The number of frozen or double-spending devices whose limits have not lapsed.
     pub alerts: u64,
-    /// The number of connected peers that get all records only because of the `full_sync` setting.
-    pub full_sync_peers: u64,
-    /// The number of connected peers of an earlier release that expect all records but get only
-    /// those that concern them.
-    pub earlier_peers_filtered: u64,
+    /// The authors of the connected nodes in `peers` that are no gateways, and get no customer's
+    /// records because `archive_nodes` does not name them.
+    #[serde(default)]
+    pub unnamed_archives: Vec<String>,
     /// The number of connected peers that may be village hubs (boxes), but are not assigned to any
     /// account.
     pub unknown_boxes: u64,

@@ -3,7 +3,7 @@
 
 use crate::error::LoadError;
 use crate::input::{LinkId, Source};
-use crate::links::{Link, Links};
+use crate::links::Links;
 use crate::message::interbank::InterbankMessage;
 use crate::step::{Step, take_rows};
 use alloc::vec::Vec;
@@ -41,12 +41,7 @@ impl Links {
         if !self.is_remote(replica, payer_bank) || self.interbank.receipts.contains_key(&receipt) {
             return;
         }
-        // A gateway without routing sends all of its bank's internal receipts, which need not return.
-        let from = source.link().and_then(|id| self.links.get(&id));
-        let is_replicated = from.is_some_and(Link::is_earlier_replica)
-            && receipt.0.bank == payer_bank
-            && self.next_hop(payer_bank).is_none();
-        if !is_replicated && (status.is_new() || self.admit_request(step, source)) {
+        if status.is_new() || self.admit_request(step, source) {
             self.interbank.receipts.insert(receipt, payer_bank);
             step.write_row(row_key(receipt), Some(codec::encode(&(receipt, payer_bank))));
             self.send_receipt(step, replica, receipt);

@@ -33,8 +33,7 @@ impl Routes {
 }
 
 impl Links {
-    /// Returns the link on which to send items for `bank`. Returns `None` if there is no route, or
-    /// if it leads through a gateway that replicates everything anyway.
+    /// Returns the link on which to send items for `bank`. Returns `None` if there is no route.
     pub(in crate::links) fn next_hop(&self, bank: BankNumber) -> Option<LinkId> {
         self.interbank.routes.best.get(&bank).map(|(_, id)| *id).filter(|id| self.is_router(*id))
     }
@@ -50,7 +49,7 @@ impl Links {
         }
         let mut best = SortedMap::new();
         for (id, link) in &self.links.front {
-            for (bank, hops) in distances(replica, link) {
+            for (bank, hops) in distances(link) {
                 if hops <= ROUTE_HOPS_MAX && self.is_remote(replica, bank) {
                     let route = best.entry(bank).or_insert((hops, *id));
                     *route = (hops, *id).min(*route);
@@ -82,15 +81,10 @@ impl Links {
 }
 
 /// Returns the banks that a link leads to, each with its distance.
-fn distances(replica: &Replica, link: &Link) -> Vec<(BankNumber, u8)> {
+fn distances(link: &Link) -> Vec<(BankNumber, u8)> {
     let mut banks: Vec<_> = match &link.interbank.routes_received {
         Some(routes) if link.is_router() => {
             routes.iter().map(|(bank, hops)| (*bank, hops.saturating_add(1).max(2))).collect()
-        }
-        // A gateway without routing replicates all of its peers, so any bank may be behind it.
-        _ if link.is_earlier_replica() && link.proven.is_none() => {
-            let banks = replica.trust().network().definition().banks.iter();
-            banks.map(|bank| (bank.number, ROUTE_HOPS_MAX / 2)).collect()
         }
         _ => return Vec::new(),
     };

@@ -3,10 +3,8 @@
 
 use super::receipts::ReceiptId;
 use super::{Pause, authors_of, has_open_entries};
-use crate::limits::{
-    EVICTION_PAUSE_S, INTERBANK_PACE_MS, INTERBANK_SWEEP_S, RETENTION_PAGE_AUTHORS,
-};
-use crate::links::{Link, Links};
+use crate::limits::{INTERBANK_PACE_MS, INTERBANK_SWEEP_S, RETENTION_PAGE_AUTHORS};
+use crate::links::Links;
 use crate::message::interbank::{InterbankMessage, Interest};
 use crate::step::Step;
 use alloc::vec::Vec;
@@ -23,8 +21,6 @@ pub(super) struct Sweep {
     /// The pause until the next full pass.
     interval: Pause,
     passes: u32,
-    /// When a full replica without routing last synced, in Unix seconds.
-    pub(super) earlier_replica_at: Option<u32>,
 }
 
 /// One step of a sweep. Receipts follow entries, because a bank defers those whose entry it lacks.
@@ -39,16 +35,15 @@ enum Task {
 impl Sweep {
     /// Returns whether idle authors may be deleted. The first pass deletes none, because the peers
     /// are not known yet.
-    fn may_evict(&self, now: u32) -> bool {
+    fn may_evict(&self) -> bool {
         self.passes > 1
-            && self.earlier_replica_at.is_none_or(|at| at.abs_diff(now) > EVICTION_PAUSE_S)
     }
 }
 
 impl Links {
     /// Returns when [`Links::interbank_tick`] has work, or `None` if this node does not route.
     pub(crate) fn interbank_due_ms(&self, now_ms: u64, replica: &Replica) -> Option<u64> {
-        if !self.filters() || !self.supports_interbank(replica) {
+        if self.gateway.is_none() || !self.supports_interbank(replica) {
             return None;
         }
         let sweep = &self.interbank.sweep;
@@ -81,7 +76,7 @@ impl Links {
                 None => break,
             }
         }
-        self.announce_evictions(step, &idle);
+        self.announce_evictions(step, replica, &idle);
         let sent = (step.outputs_len() - before) as u64;
         self.interbank.sweep.pace = Pause::new(step.now_ms, sent * INTERBANK_PACE_MS);
         idle
@@ -97,7 +92,7 @@ impl Links {
             sweep.passes = sweep.passes.saturating_add(1);
             // Load every stored author only if the idle ones can be deleted.
             let is_remote = |author: &&AuthorId| Some(author.bank) != own;
-            let stored: Vec<&AuthorId> = match sweep.may_evict(step.now()) {
+            let stored: Vec<&AuthorId> = match sweep.may_evict() {
                 true => replica.authors().filter(is_remote).collect(),
                 false => replica.undecided().map(|(author, _)| author).filter(is_remote).collect(),
             };
@@ -144,7 +139,7 @@ impl Links {
 
     /// Returns whether this gateway stores another bank's `author` and may delete it.
     pub(crate) fn is_idle(&self, step: &Step<'_>, replica: &Replica, author: AuthorId) -> bool {
-        self.interbank.sweep.may_evict(step.now())
+        self.interbank.sweep.may_evict()
             && replica.knows(&author)
             && !self.is_kept(step, author)
             && replica.alert(&author).next().is_none()
@@ -155,14 +150,9 @@ impl Links {
 
     /// Tells this bank's other gateways and archive nodes to delete these authors too. Otherwise
     /// the next sync session would bring them back.
-    fn announce_evictions(&self, step: &mut Step<'_>, authors: &[AuthorId]) {
-        let is_mirror = |link: &Link| {
-            let peer = link.peer.filter(|peer| peer.supports_interbank && link.is_trusted());
-            peer.is_some_and(|peer| !peer.is_gateway || self.is_own_bank(link))
-        };
-        for (id, _) in
-            self.links.front.iter().filter(|(_, it)| !authors.is_empty() && is_mirror(it))
-        {
+    fn announce_evictions(&self, step: &mut Step<'_>, replica: &Replica, authors: &[AuthorId]) {
+        let mirrors = self.links.front.keys().filter(|id| !self.is_filtered(replica, **id));
+        for id in mirrors.filter(|_| !authors.is_empty()) {
             let authors = List::new(authors.to_vec()).unwrap_or_default();
             self.send_interbank(step, *id, InterbankMessage::Evicted(authors));
         }

@@ -3,7 +3,7 @@
 use crate::bank::{ELSEWHERE, author};
 use crate::gateways::SETTLE_SEED;
 use crate::world::{Over, World};
-use hundi_engine::control::{FullSync, LinkRole};
+use hundi_engine::control::LinkRole;
 use hundi_engine::{Control, LinkId};
 use hundi_ledger::codec::List;
 use hundi_ledger::id::{BankNumber, Hash};
@@ -27,7 +27,7 @@ pub fn unlinked() -> World {
     definition.banks = List::new([&definition.banks[..], &[third]].concat()).unwrap();
     world.bank.network = Network::new(definition).unwrap();
     for bank in 1..=3 {
-        let gateway = world.add_filtering_gateway(bank, FullSync::Listed);
+        let gateway = world.add_filtering_gateway(bank);
         world.publish(gateway, vec![world.bank.certificate_of(BankNumber(bank))]);
     }
     world.add_customers(NORTH, 0..10, false);
@@ -68,7 +68,7 @@ impl World {
     pub fn restart_gateway(&mut self, gateway: usize) {
         self.crash(gateway);
         let bank = BankNumber(gateway as u16 + 1);
-        self.control(gateway, Control::Filter { bank, full_sync: FullSync::Listed });
+        self.control(gateway, Control::Filter { bank });
     }
 
     /// Pays through the payer's gateway, which then addresses the payment to the payee.

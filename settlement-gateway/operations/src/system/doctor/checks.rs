@@ -3,7 +3,6 @@
 use super::tls;
 use crate::system::backups::LastBackup;
 use crate::system::protection;
-use hundi_engine::control::FullSync;
 use hundi_gateway_runtime::config::deployment::{Deployment, folder_of};
 use hundi_gateway_runtime::keys::{BANK_FILE, ROOT_FILE};
 use hundi_gateway_runtime::telemetry::stalls;
@@ -53,15 +52,6 @@ pub fn of_machine(bank: &Deployment, now: u64) -> (Vec<Finding>, bool) {
     }
     found.extend(keys(&bank.dir));
     found.extend(bank.urls.iter().filter_map(|(name, url)| tls::check(bank, name, url.as_deref())));
-    if bank.full_sync != FullSync::Listed {
-        let who = if bank.full_sync == FullSync::Anybody { "anybody" } else { "any customer" };
-        let fix = "set `full_sync = \"listed\"`, once `status` counts no earlier apps or boxes";
-        found.push(Finding::new(
-            "mesh",
-            format!("{who} can fetch every customer's offline limits"),
-            fix,
-        ));
-    }
     for name in &bank.unset_limits {
         let who = if name.starts_with("staff") { "employee" } else { "API key" };
         let problem = format!("one {who} can credit any total, by spreading it over accounts");

@@ -5,7 +5,6 @@ use crate::config::android::{SIGNALS_ALLOWED, parse_signals};
 use crate::config::compat::CompatApi;
 use crate::config::export_columns::Column;
 use crate::config::limits::DayLimit;
-use hundi_engine::control::FullSync;
 use hundi_gateway_storage::journal::postgres::Address;
 use hundi_gateway_types::base::time_zone::Zone;
 use hundi_node_runtime::command_line::{parse_loopback, parse_reach};
@@ -404,17 +403,25 @@ pub const KEYS: &[Key] = &[
         },
     },
     Key {
-        name: "full_sync",
-        allowed: "listed, customers or anybody",
+        name: "archive_nodes",
+        allowed: "auto, none, or authors as BANK-KEY, one or more",
         set: |it, text| {
-            it.full_sync = match text {
-                "listed" => FullSync::Listed,
-                "customers" => FullSync::Customers,
-                "anybody" => FullSync::Anybody,
-                _ => return None,
+            let authors =
+                || text.split(',').map(|it| it.trim().parse().ok()).collect::<Option<_>>();
+            it.archive_nodes = match text {
+                "auto" => None,
+                "none" => Some(Vec::new()),
+                _ => Some(authors()?),
             };
             Some(())
         },
+    },
+    // `setup` used to write `listed`, and the example file had `customers`. They differed only for
+    // peers from before 0.1.0.
+    Key {
+        name: "full_sync",
+        allowed: "listed or customers; for a node that needs all records, see peers and archive_nodes",
+        set: |_, text| matches!(text, "listed" | "customers").then_some(()),
     },
     Key {
         name: "ble",

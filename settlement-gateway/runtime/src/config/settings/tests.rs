@@ -32,7 +32,8 @@ fn example_file_lists_every_setting_with_its_default() {
             "time_zone" => "Asia/Kolkata",
             "compat" => "payapp",
             "integrity_warn" | "integrity_restrict" => "emulator, root",
-            "full_sync" => "listed",
+            "archive_nodes" => "none",
+            "full_sync" => continue,
             "late_payment_days" => "365",
             "mirror" | "backup_dir" => "/mnt/second/mirror",
             "backup_recipients" => "age1ql3z7hjy54pw3hyww5ayyfg7zqgvc7w3j2elw8zmrj2kg5sfn9aqmcac8p",
@@ -52,6 +53,18 @@ fn example_file_lists_every_setting_with_its_default() {
         assert_ne!(settings, Settings::default(), "{}", key.name);
     }
     assert_eq!(Settings::gather(lines), Ok(Settings::default()));
+}
+
+#[test]
+fn full_sync_opens_the_records_to_nobody() {
+    let gather = |value: &str| {
+        Settings::gather(
+            from_environment([("HUNDI_GATEWAY_FULL_SYNC".to_owned(), value.to_owned())]).0,
+        )
+    };
+    assert_eq!(gather("listed"), Ok(Settings::default()));
+    assert_eq!(gather("customers"), Ok(Settings::default()));
+    assert!(format!("{:?}", gather("anybody").unwrap_err()).contains("archive_nodes"));
 }
 
 #[test]
