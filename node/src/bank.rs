@@ -13,6 +13,7 @@ mod time_jumps;
 mod uplink;
 
 pub use client::{BankClient, Dialer, UNREACHABLE};
+pub use delegate_keys::DELEGATE_KEYS;
 pub use membership::Membership;
 pub use problem::RelayedProblem;
 

@@ -9,6 +9,7 @@ mod limit;
 mod mesh;
 mod page;
 mod receipt;
+mod resume;
 mod run;
 mod setup;
 mod village_box;
@@ -41,7 +42,7 @@ pub(crate) struct Args {
 
 /// Headings of the command list in `--help`.
 pub(crate) const GROUPS: &Groups = &[
-    ("Setup", &["join", "init", "run", "id"]),
+    ("Setup", &["join", "init", "run", "id", "resume"]),
     ("Payments", &["pay", "request", "receipt", "refund", "balance", "history", "account", "page"]),
     ("Offline limit and cover", &["limit", "close", "cover"]),
     ("Mesh", &["status", "peers", "data", "box", "export", "import"]),
@@ -75,6 +76,15 @@ enum Command {
     Run(run::RunArgs),
     /// Print the author ID and sealing key needed for enrolment.
     Id,
+    /// Let a wallet sign again after you have moved it.
+    ///
+    /// A wallet that was copied or restored from a backup signs nothing, because it could
+    /// contradict what its key has signed since. Without --moved, this only explains your choices.
+    Resume {
+        /// Confirm that the original has not run since this copy was made, and never will again.
+        #[arg(long)]
+        moved: bool,
+    },
     /// Create a payment request and print its link and QR code.
     #[command(after_help = r#"Examples:
   hundi request 12.50 --memo "two teas"
@@ -237,6 +247,7 @@ pub(crate) fn execute(args: Args) -> Result<Report, Failure> {
         Command::Init { .. } => Err(Failure::usage(HomeError::AlreadyInitialised(dir))),
         Command::Run(args) => run::run(&home, args),
         Command::Id => setup::id(&home),
+        Command::Resume { moved } => resume::resume(&home, moved),
         Command::Cover(args) => cover::execute(&home, &args),
         Command::Account { bank } => account::account(&home, bank.as_deref()),
         command => {
@@ -280,6 +291,7 @@ fn with_client(client: &Client, command: Command) -> Result<Report, Failure> {
         | Command::Join { .. }
         | Command::Run(_)
         | Command::Id
+        | Command::Resume { .. }
         | Command::Account { .. }
         | Command::Cover(_)
         | Command::Manual { .. } => {

@@ -130,7 +130,7 @@ class Cloning(Scenario):
         asha.kill()
         clone = Phone(self.world, "Clone", room="town", default_network=0)
         clone.proxy.set_enabled(False)
-        shutil.copytree(asha.dir, clone.dir, dirs_exist_ok=True)
+        shutil.copytree(asha.dir, clone.dir, dirs_exist_ok=True, ignore=shutil.ignore_patterns("original"))
         with self.assertRaises(Refused) as without_key:
             clone.start().call("/v1/balance")
         self.assertEqual(without_key.exception.code, "keystore")

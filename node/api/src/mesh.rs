@@ -37,6 +37,9 @@ pub struct Status {
     pub links: u64,
     /// Whether signing is permanently disabled because the key was used on another device.
     pub stopped: bool,
+    /// Whether signing is disabled because the wallet was copied or restored from a backup.
+    #[serde(default)]
+    pub copied: bool,
     /// Bluetooth status; null if Bluetooth is not enabled.
     #[serde(default)]
     pub bluetooth: Option<Bluetooth>,

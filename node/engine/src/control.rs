@@ -70,6 +70,10 @@ pub enum Control {
         /// The time of the restore, in Unix seconds. A wallet resubmits once for each value.
         at: u32,
     },
+    /// Tells the wallet that its store is a copy, such as a restored backup. It then signs no entries
+    /// or receipts, which could contradict those that the copy lacks, but still delivers the stored
+    /// ones. Send this before any link comes up.
+    Copied,
     /// Deletes the grants that contain these authors' names, and rejects such grants from now on. A
     /// grant is kept if peers need it to verify an unexpired freeze or double-spend proof.
     ForgetNames {

@@ -19,6 +19,12 @@ pub enum WalletUnavailable {
     /// A write to the store has failed ([`crate::Input::PersistFailed`]).
     #[error("the store has failed: check the disk and start the node again")]
     StoreFailed,
+    /// The store is a copy, which may lack what the key has signed since ([`crate::Control::Copied`]).
+    #[error(
+        "this wallet was copied or restored from a backup, so it signs nothing: its key may have \
+         signed more since. `hundi resume` says how to go on"
+    )]
+    Copied,
 }
 
 /// The reason that the wallet could not sign an entry.

@@ -46,6 +46,7 @@ pub(crate) use effect::WalletEffect;
 pub(crate) use names::named_grant;
 pub use query::{Balance, GrantView, PaymentAssurance, PaymentView};
 pub(crate) use receive::EntryRelevance;
+pub use record::LOG_KEY;
 
 use crate::input::LinkId;
 use crate::key_proof;
@@ -114,6 +115,8 @@ pub(crate) struct Wallet {
     network: NetworkId,
     keys: Keys,
     log: Log,
+    /// Whether the store is a copy, whose log may lack entries that the key has signed.
+    pub(crate) is_copy: bool,
     /// The history of every entry that this device signed or received, by entry id, except `archive`.
     records: SortedMap<Hash, Record>,
     archive: archive::Archive,
@@ -171,6 +174,7 @@ impl Wallet {
             network,
             keys,
             log,
+            is_copy: false,
             records: SortedMap::new(),
             archive: archive::Archive::default(),
             refunds: SortedMap::new(),
@@ -205,6 +209,11 @@ impl Wallet {
     /// Returns whether the wallet has permanently stopped signing.
     pub(crate) fn is_stopped(&self) -> bool {
         self.log.is_stopped()
+    }
+
+    /// Returns whether the wallet may sign entries and receipts.
+    fn may_sign(&self) -> bool {
+        !self.is_stopped() && !self.is_copy
     }
 
     /// Signs the proof that authenticates this device on a link. Returns `None` if the wallet has

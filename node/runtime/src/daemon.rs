@@ -14,6 +14,8 @@ mod persist;
 mod storage_adapter;
 mod uplinks;
 
+use crate::home::HomeError;
+use crate::restore_detection;
 use crate::store::{CommitError, IndexState, OpenError, ReadError, Store, StoreOptions};
 use crate::village::VillageName;
 use bluetooth::AdvertisedSession;
@@ -22,7 +24,7 @@ use futures::future::BoxFuture;
 use futures::{Sink, Stream};
 use hundi_api::mesh::MeshHealth;
 use hundi_engine::ask::Ask;
-use hundi_engine::output::Published;
+use hundi_engine::output::{Published, WalletUnavailable};
 use hundi_engine::{
     Answer, Command, Config as EngineConfig, Control, Engine, Event, Keys, LoadError,
 };
@@ -112,6 +114,9 @@ pub enum StartError {
     /// The store opened but could not be read.
     #[error(transparent)]
     Read(#[from] ReadError),
+    /// The marker that tells a wallet from its copies could not be read.
+    #[error(transparent)]
+    Marker(#[from] HomeError),
     /// The engine could not be loaded from the stored data.
     #[error("the store cannot be used: {0}")]
     Load(#[from] LoadError),
@@ -222,12 +227,18 @@ impl Daemon {
     async fn launch(
         config: Config,
         Platform { clock, radio, store }: Platform,
-        controls: Vec<Control>,
+        mut controls: Vec<Control>,
     ) -> StartResult {
         let (store, report) = Store::open(&config.store, store)?;
         tracing::info!(?report, "store open");
         if config.engine.intake && config.keys.is_none() {
             store.defer_index_syncs();
+        }
+        if config.keys.is_some() && restore_detection::is_copied_wallet(store.dir())? {
+            tracing::error!("{}", WalletUnavailable::Copied);
+            controls.insert(0, Control::Copied);
+        } else if config.keys.is_some() {
+            persist::mark_as_original(&store);
         }
         let store = Arc::new(store);
         let network_id = config.network.id();

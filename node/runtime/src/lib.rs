@@ -13,6 +13,7 @@ pub mod daemon;
 pub mod disk;
 pub mod help;
 pub mod home;
+pub mod restore_detection;
 pub mod serve;
 pub mod store;
 pub mod telemetry;

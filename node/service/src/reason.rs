@@ -2,7 +2,7 @@
 
 use crate::duration::in_words;
 use crate::money::{in_major_units, show};
-use hundi_engine::output::{PayError, SignError};
+use hundi_engine::output::{PayError, SignError, WalletUnavailable};
 use hundi_engine::wallet::{PaymentState, PaymentView, Purpose};
 use hundi_ledger::money::Amount;
 use hundi_ledger::record::checkpoint::Outcome;
@@ -12,6 +12,9 @@ use hundi_ledger::request::{ParseRequestError, PaymentRequest};
 
 /// The reason for a late payment that is the payer's debt. Earlier wallet pages look for its first word.
 const OWED: &str = "owed: it reached the bank late, and waits for funds or staff";
+
+/// The error code of a wallet that signs nothing, because it is a copy.
+pub(crate) const COPIED: &str = "copied";
 
 /// Explains a payment's state, or returns `None` if the state needs no explanation. `is_proven`
 /// says whether the payer is a proven double spender.
@@ -88,6 +91,7 @@ pub(crate) fn pay_error_code(error: &PayError) -> Option<&'static str> {
         PayError::Unsettled { .. } | PayError::TooManyUnsettled { .. } => "unsettled",
         PayError::Sign(SignError::NoGrant) => "no-limit",
         PayError::Barred | PayError::Sign(SignError::Stopped) => "stopped",
+        PayError::Sign(SignError::Unable(WalletUnavailable::Copied)) => COPIED,
         PayError::Policy => "not-allowed",
         PayError::Expired => "request-over",
         PayError::AmountMissing | PayError::AmountDiffers { .. } | PayError::ZeroAmount => "amount",

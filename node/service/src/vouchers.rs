@@ -2,6 +2,8 @@
 //! certificates. The page stores and submits the vouchers.
 
 use crate::Refusal;
+use crate::reason::COPIED;
+use hundi_engine::wallet::WalletUnavailable;
 use hundi_engine::{Engine, Keys};
 use hundi_ledger::id::AuthorId;
 use hundi_ledger::money::Currency;
@@ -52,6 +54,10 @@ pub fn answer(
 ) -> Result<Value, Refusal> {
     let VoucherRequest { text, currency, payee } =
         serde_json::from_value(body).map_err(Refusal::input)?;
+    // A copy may have forgotten that it signed this voucher over to another shop.
+    if what == "sign" && engine.is_copy() {
+        return Err(Refusal::conflict(WalletUnavailable::Copied).because(Some(COPIED)));
+    }
     let (replica, network, author) = (engine.replica(), engine.replica().network(), keys.author);
     let sign = |voucher: Signed<Voucher>, key: &SecretKey| {
         let payee: AuthorId = payee.unwrap_or_default().parse().map_err(Refusal::input)?;

@@ -22,7 +22,8 @@ const IMPORT_CHUNK: usize = hundi_engine::limits::PUBLISH_ITEMS_MAX;
 
 pub(super) async fn status(State(app): App) -> Result<Json<NodeStatus>, ApiError> {
     let listen = app.daemon.listening().await?;
-    let (status, frozen) = app.daemon.ask(|engine, _| (engine.status(), frozen(engine))).await?;
+    let query = app.daemon.ask(|engine, _| (engine.status(), frozen(engine), engine.is_copy()));
+    let (status, frozen, copied) = query.await?;
     let near = box_status(&app, &listen).await?;
     let status = Status {
         near,
@@ -39,6 +40,7 @@ pub(super) async fn status(State(app): App) -> Result<Json<NodeStatus>, ApiError
         bank_faults: status.faults as u64,
         links: status.links as u64,
         stopped: status.stopped,
+        copied,
         bluetooth: app.daemon.bluetooth().map(bluetooth),
     };
     Ok(Json(NodeStatus::new(status, app.daemon.mesh_health().await?)))

@@ -25,6 +25,8 @@ use std::sync::Arc;
 use tokio::sync::Mutex;
 use tokio::task::JoinHandle;
 
+/// The folder of a data directory that holds one more data directory for each delegate key.
+pub const DELEGATE_KEYS: &str = "delegate-keys";
 const SLOTS_MAX: usize = 32;
 const SLOT_DIGITS: usize = 16;
 const INDEX_CACHE_BYTES: u64 = 1 << 20;
@@ -97,7 +99,7 @@ impl DelegateKeys {
     }
 
     fn root(&self) -> PathBuf {
-        self.device.home.dir().join("delegate-keys")
+        self.device.home.dir().join(DELEGATE_KEYS)
     }
 
     fn slots(&self) -> Vec<String> {

@@ -81,6 +81,8 @@ pub(super) fn status(client: &Client) -> Result<Report, Failure> {
             "STOPPED   this key has signed elsewhere: make a new one with `init` in another \
              directory, and have your bank enrol it\n",
         );
+    } else if status.copied {
+        shown.push_str(super::resume::COPIED);
     }
     let mut report = Report::answered(shown, &whole);
     (report.json["version"], report.json["build"]) = (version.into(), build.into());

@@ -7,6 +7,7 @@ mod device;
 mod idle;
 mod keys;
 mod request_links;
+mod restored;
 mod store;
 mod store_model;
 mod unreadable;

@@ -16,11 +16,12 @@ pub mod location;
 pub mod lock_timer;
 pub mod postgres;
 pub mod replay;
-pub mod restore_detection;
 
 pub use location::open_mirrored;
 pub use location::{JournalAndDb, JournalLocation, open, open_with_db};
 pub use lock_timer::{LockPhase, LockTimes};
+
+pub use hundi_node_runtime::restore_detection;
 
 use borsh::{BorshDeserialize, BorshSerialize};
 use hundi_journal::account::CustomerId;

@@ -1,6 +1,7 @@
 //! The files of data directories. Each function fails on an I/O error.
 
 use anyhow::{Context, Result};
+use hundi_node_runtime::restore_detection;
 use std::fs;
 use std::os::unix::fs::DirBuilderExt;
 use std::path::Path;
@@ -44,7 +45,8 @@ pub fn make_dir(dir: &Path) -> Result<()> {
     made.with_context(|| format!("cannot create {}", dir.display()))
 }
 
-/// Copies a directory recursively, preserving file permissions.
+/// Copies a directory recursively, preserving file permissions. A wallet in it cannot tell that it
+/// is a copy, as after a disk image, because its store loses the marker.
 pub fn copy_dir(from: &Path, to: &Path) -> Result<()> {
     make_dir(to)?;
     let entries = fs::read_dir(from).with_context(|| format!("cannot read {}", from.display()))?;
@@ -53,7 +55,7 @@ pub fn copy_dir(from: &Path, to: &Path) -> Result<()> {
         let target = to.join(entry.file_name());
         if entry.file_type()?.is_dir() {
             copy_dir(&entry.path(), &target)?;
-        } else {
+        } else if !entry.path().ends_with(Path::new("store").join(restore_detection::FILE)) {
             let copied = fs::copy(entry.path(), &target);
             copied.with_context(|| format!("cannot copy {}", entry.path().display()))?;
         }

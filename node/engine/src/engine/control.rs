@@ -45,6 +45,7 @@ impl Engine {
                 self.links.route_payment(step, replica, payee, entry)
             }
             Control::Restored { at } => self.links.restored_at = Some(at),
+            Control::Copied => self.wallet.iter_mut().for_each(|wallet| wallet.is_copy = true),
             Control::ForgetNames { authors } => {
                 authors.into_iter().for_each(|author| self.relay.forget_names(step, author));
             }

@@ -53,6 +53,11 @@ impl Engine {
         self.wallet.as_ref().map(Wallet::author)
     }
 
+    /// Returns whether the wallet signs nothing, because of [`crate::Control::Copied`].
+    pub fn is_copy(&self) -> bool {
+        self.wallet.as_ref().is_some_and(|wallet| wallet.is_copy)
+    }
+
     /// Returns the wallet's currency, or `None` until its bank has enrolled it.
     pub fn currency(&self, shelf: &dyn Shelf) -> Option<Currency> {
         self.wallet.as_ref()?.currency(self.replica(), &self.view(shelf))

@@ -29,12 +29,15 @@ impl Engine {
     }
 
     /// Runs a user command on the wallet, then executes the effects that it queued. Fails with
-    /// `NoKeys` if there is no wallet.
+    /// `NoKeys` if there is no wallet, and with `Copied` if it is a copy.
     pub(super) fn try_with_wallet<T, E: From<WalletUnavailable>>(
         &mut self,
         step: &mut Step<'_>,
         act: impl FnOnce(&mut Wallet, &mut Step<'_>, &Replica) -> Result<T, E>,
     ) -> Result<T, E> {
+        if self.is_copy() {
+            return Err(WalletUnavailable::Copied.into());
+        }
         self.with_wallet(step, act).unwrap_or(Err(WalletUnavailable::NoKeys.into()))
     }
 

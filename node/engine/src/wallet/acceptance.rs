@@ -43,7 +43,7 @@ impl Wallet {
             None => Vec::from_iter(self.records.get(id)),
         };
         let is_paid = |part: &&Record| self.is_settled_by_other_bank(part) && !part.is_refused();
-        if self.is_stopped() || !parts.iter().all(is_paid) {
+        if !self.may_sign() || !parts.iter().all(is_paid) {
             return;
         }
         let unanswered = parts.into_iter().filter(|part| part.verdict.is_none() && !part.ended);

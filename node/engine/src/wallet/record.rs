@@ -284,4 +284,5 @@ pub(super) fn is_request_key(key: &[u8]) -> bool {
     key.starts_with(REQUEST_PREFIX)
 }
 
-pub(super) const LOG_KEY: &[u8] = b"log";
+/// Key of the state row that holds the wallet's log. It is written whenever an entry is signed.
+pub const LOG_KEY: &[u8] = b"log";

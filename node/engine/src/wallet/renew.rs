@@ -81,7 +81,7 @@ impl Wallet {
         // Do not renew while offline funds are being moved back to the account. A new grant would
         // reserve that money again before it could pay the order that it was released for.
         let waits = |record: &Record| asks(record) || record.is_pending_recall();
-        if barred || self.log.is_stopped() {
+        if barred || !self.may_sign() {
             return None;
         }
         let bank_time = replica.bank_time(me.bank);

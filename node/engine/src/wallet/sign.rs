@@ -2,7 +2,7 @@
 //! it is sent.
 
 use super::record::{LOG_KEY, Party, Record};
-use super::{PaymentState, Purpose, SignError, Wallet, WalletEffect};
+use super::{PaymentState, Purpose, SignError, Wallet, WalletEffect, WalletUnavailable};
 use crate::input::Source;
 use crate::output::Event;
 use crate::step::Step;
@@ -56,6 +56,9 @@ impl Wallet {
         step: &mut Step<'_>,
         draft: Draft<'_>,
     ) -> Result<Hash, SignError> {
+        if self.is_copy {
+            return Err(WalletUnavailable::Copied.into());
+        }
         let network = self.network;
         let now = step.now();
         let grant = draft.grant;

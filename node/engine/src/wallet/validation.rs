@@ -181,7 +181,7 @@ impl Wallet {
 
     /// Evaluates one pending payment on its own, ignoring any other parts.
     fn evaluate(&self, step: &Step<'_>, replica: &Replica, id: &Hash) -> Option<Judgement> {
-        let waiting = self.waiting.get(id).filter(|_| !self.log.is_stopped())?;
+        let waiting = self.waiting.get(id).filter(|_| self.may_sign())?;
         let author = waiting.entry.header().author;
         let decided = self.known_outcome(replica, step, &waiting.entry);
         let declined = Judgement::Refuse(PayeeVerdict::RefusedDeclined);
@@ -220,7 +220,7 @@ impl Wallet {
         judgement: Judgement,
         reply: Option<LinkId>,
     ) {
-        let Some(waiting) = self.waiting.get(id).filter(|_| !self.log.is_stopped()) else {
+        let Some(waiting) = self.waiting.get(id).filter(|_| self.may_sign()) else {
             return;
         };
         let author = waiting.entry.header().author;

@@ -327,3 +327,26 @@ fn conflicting_bank_checkpoints_are_stored_as_evidence() {
     world.crash(relay);
     assert_eq!(world.devices[relay].engine.status().faults, 1);
 }
+
+#[test]
+fn copied_wallet_signs_nothing_but_delivers_its_payments() {
+    use hundi_engine::wallet::WalletUnavailable::Copied;
+    let mut world = World::new();
+    let gateway = world.add_filtering_gateway(1);
+    let (original, other) = (world.add(1, 1_000), world.add(2, 1_000));
+    [1, 2].into_iter().for_each(|seed| world.publish(gateway, world.records(seed, 1_000)));
+    let received = world.pay_at_stall(other, original, 100);
+    let (sale, purchase) = (world.request(original, 70), world.request(other, 50));
+    let copy = world.add_copy(original);
+    world.control(copy, hundi_engine::Control::Copied);
+
+    assert_eq!(world.try_pay(copy, &purchase), Err(Copied.into()));
+    assert_eq!(world.try_refund(copy, received, None), Err(Copied.into()));
+    assert_eq!(world.try_request(copy, Some(5), false), Err(Copied.into()));
+    let unanswered = world.pay(other, &sale);
+    world.meet(other, copy, 60);
+    assert_eq!(world.view(other, &unanswered).verdict, None);
+    world.call_bank(copy, gateway);
+    assert_eq!(world.reported_to_bank(gateway), [received, unanswered].into());
+    assert!(!world.is_stopped(copy));
+}

@@ -2,7 +2,9 @@
 //! reports the latest durable batch number to the event loop. It compacts the store in between.
 
 use super::storage_adapter::STATE_SUBJECT;
+use crate::restore_detection;
 use crate::store::{CommitError, ReadError, Store, Write};
+use hundi_engine::wallet::LOG_KEY;
 use hundi_engine::{SUMMARIES_MARKER_KEY, is_outbox_key, is_summary_key};
 use std::collections::HashSet;
 use std::sync::Arc;
@@ -88,6 +90,7 @@ fn run(
             bytes += size(&more);
             writes.extend(more);
         }
+        let has_signed = writes.iter().any(is_log);
         if !can_wait(&writes) {
             commit(store, std::mem::take(&mut writes))?;
             written += bytes;
@@ -95,6 +98,23 @@ fn run(
         if outbox.blocking_send(Report::Durable(number)).is_err() {
             return Ok(());
         }
+        // This follows the report, so that it does not delay the payment. A copy writes its log too,
+        // when it stops for good.
+        if has_signed && restore_detection::is_copied_wallet(store.dir()).is_ok_and(|it| !it) {
+            mark_as_original(store);
+        }
+    }
+}
+
+fn is_log(write: &Write) -> bool {
+    matches!(write, Write::Put { subject, key, .. } if subject == STATE_SUBJECT && key == LOG_KEY)
+}
+
+/// Replaces a wallet's marker, so that a backup made until now is detected even if it is restored
+/// over the same files. A full disk must not keep payments from the bank, so a failure is only logged.
+pub(super) fn mark_as_original(store: &Store) {
+    if let Err(error) = restore_detection::mark(store.dir()) {
+        tracing::warn!(%error, "cannot mark the wallet as the original");
     }
 }
 

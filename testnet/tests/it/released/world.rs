@@ -88,7 +88,8 @@ impl World {
         }
         std::fs::write(release.join("world.json"), world.look(&[]).to_string()).unwrap();
         let mut tar = Command::new("tar");
-        tar.args(["--exclude=*.log", "-cJf"]).arg(release.join("world.tar.xz"));
+        tar.args(["--exclude=*.log", "--exclude=store/original", "-cJf"])
+            .arg(release.join("world.tar.xz"));
         tar.arg("-C").arg(world.dir.path()).args(["world/bank", "world/devices"]);
         assert!(tar.status().unwrap().success());
     }

@@ -1,20 +1,20 @@
-//! Restore detection: distinguishes the original journal directory from a restored copy. Copying
-//! preserves a file's contents but not its creation time, so the journal has a marker file that
-//! records its own creation time.
+//! Restore detection: distinguishes the original of a gateway's journal or a wallet's store from a
+//! restored copy. Copying preserves a file's contents but not its creation time, so the directory
+//! has a marker file that records its own creation time.
 //!
-//! Disk and machine images do preserve creation times. The operator must declare such a restore
-//! explicitly.
+//! Disk and machine images do preserve creation times. Their restores are not detected.
 
-use hundi_node_runtime::home::HomeError;
+use crate::home::HomeError;
 use std::fs::{self, File};
 use std::io::{self, ErrorKind, Write};
 use std::os::unix::fs::MetadataExt;
 use std::path::Path;
 use std::time::UNIX_EPOCH;
 
-const FILE: &str = "original";
+/// The name of the marker file.
+pub const FILE: &str = "original";
 
-/// Whether the journal in `dir` is a restored copy: its marker file is missing, or was not created
+/// Whether `dir` is a restored copy: its marker file is missing, or was not created
 /// at the time that it records.
 ///
 /// # Errors
@@ -28,7 +28,18 @@ pub fn is_copy(dir: &Path) -> Result<bool, HomeError> {
     }
 }
 
-/// Marks the journal in `dir` as the original rather than a restored copy. The marker file is
+/// Like [`is_copy`], for a wallet's store. One without a marker is new, or was last opened by
+/// release 0.2.0 or earlier, and counts as the original.
+///
+/// # Errors
+/// Fails if the marker cannot be read.
+pub fn is_copied_wallet(store: &Path) -> Result<bool, HomeError> {
+    let path = store.join(FILE);
+    let has_marker = path.try_exists().map_err(|error| HomeError::Io { path, error })?;
+    Ok(has_marker && is_copy(store)?)
+}
+
+/// Marks `dir` as the original rather than a restored copy. The marker file is
 /// recreated each time, so an older marker copied over it records the wrong creation time.
 ///
 /// # Errors
@@ -49,7 +60,7 @@ pub fn mark(dir: &Path) -> Result<(), HomeError> {
     write().map_err(|error| HomeError::Io { path: path.clone(), error })
 }
 
-/// Removes the marker file, so that the journal in `dir` is treated as a restored copy.
+/// Removes the marker file, so that `dir` is treated as a restored copy.
 ///
 /// # Errors
 /// Fails if the marker cannot be removed.
