@@ -22,8 +22,8 @@ pub mod websocket;
 /// The protocol engine, re-exported for programs that embed a node, such as the gateway.
 pub use hundi_engine as engine;
 pub use hundi_node_runtime::{
-    client, command_line, daemon, disk, help, home, restore_detection, serve, store, telemetry,
-    village,
+    client, command_line, daemon, disk, encryption, help, home, restore_detection, serve, store,
+    telemetry, village,
 };
 /// Re-export of the path parameter parser used by the wallet routes.
 pub use hundi_service::routes::named;

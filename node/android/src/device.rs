@@ -32,6 +32,8 @@ pub(crate) struct Device {
 impl Device {
     pub(crate) async fn start(node: &Node, home: Home) -> anyhow::Result<(Self, Listener)> {
         let (keys, network) = (node.key.load(&home)?, home.network()?);
+        // Loading the keys has shown that the data key is the right one to convert with.
+        let home = home.encrypted(Arc::new(node.key.clone()))?;
         let identity =
             api::Identity { author: keys.author, sealing: keys.sealing.public(), near: None };
         let anywhere = || vec![SocketAddr::from(([0; 4], 0))];
@@ -50,12 +52,14 @@ impl Device {
             },
             free_bytes_min: 0,
         };
-        let membership = Membership::open(home, keys, node.client.clone())?;
-        let platform = Platform {
-            clock: membership.clock(),
-            radio: Some(node.shared.radio.clone()),
-            store: StoreOptions { cache_bytes: INDEX_CACHE_BYTES, ..Platform::default().store },
+        let store = StoreOptions {
+            cache_bytes: INDEX_CACHE_BYTES,
+            cipher: home.cipher(),
+            ..StoreOptions::for_device()
         };
+        let membership = Membership::open(home, keys, node.client.clone())?;
+        let platform =
+            Platform { clock: membership.clock(), radio: Some(node.shared.radio.clone()), store };
         let (daemon, listener, task) = Daemon::start_on(config, platform).await?;
         let bank = BankLink::start(daemon.clone(), membership);
         let facts = node.facts();

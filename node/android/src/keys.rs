@@ -1,4 +1,4 @@
-//! Device keys at rest, encrypted with the data key that Android's Keystore wraps.
+//! The data key, which Android's Keystore wraps, and the device keys that it encrypts at rest.
 //!
 //! File format 1: a 24-byte nonce, then the XChaCha20-Poly1305 ciphertext of the signing seed, the
 //! X25519 (sealing) secret key and the bank number (little endian).
@@ -8,8 +8,10 @@ use chacha20poly1305::aead::{Aead, KeyInit};
 use hundi_ledger::id::{AuthorId, BankNumber};
 use hundi_ledger::seal::SealingSecret;
 use hundi_ledger::sign::SecretKey;
+use hundi_node::encryption::Cipher;
 use hundi_node::engine::Keys;
 use hundi_node::home::Home;
+use std::{fmt, io};
 use zeroize::Zeroizing;
 
 const FILE: &str = "keys.v1";
@@ -19,7 +21,28 @@ const FILE: &str = "keys.v1";
 #[error("Android's Keystore cannot unlock this wallet's keys: restart the phone")]
 pub(crate) struct Locked;
 
+#[derive(Clone)]
 pub(crate) struct DataKey(XChaCha20Poly1305);
+
+impl fmt::Debug for DataKey {
+    fn fmt(&self, out: &mut fmt::Formatter<'_>) -> fmt::Result {
+        out.write_str("DataKey")
+    }
+}
+
+impl Cipher for DataKey {
+    fn encrypt(&self, plain: &[u8]) -> io::Result<Vec<u8>> {
+        let mut nonce = [0; 24];
+        getrandom::fill(&mut nonce).map_err(io::Error::other)?;
+        let sealed = self.0.encrypt(&nonce.into(), plain).map_err(|_| io::Error::other(Locked))?;
+        Ok([&nonce[..], &sealed].concat())
+    }
+
+    fn decrypt(&self, encrypted: &[u8]) -> Option<Vec<u8>> {
+        let (nonce, sealed) = encrypted.split_first_chunk::<24>()?;
+        self.0.decrypt(nonce.into(), sealed).ok()
+    }
+}
 
 impl DataKey {
     pub(crate) fn new(bytes: &[u8]) -> Result<Self, Locked> {
@@ -35,19 +58,8 @@ impl DataKey {
     }
 
     pub(crate) fn load(&self, home: &Home) -> anyhow::Result<Keys> {
-        Ok(Self::parse(&self.decrypt(&std::fs::read(home.dir().join(FILE))?)?).ok_or(Locked)?)
-    }
-
-    pub(crate) fn encrypt(&self, plain: &[u8]) -> anyhow::Result<Vec<u8>> {
-        let mut nonce = [0; 24];
-        getrandom::fill(&mut nonce)?;
-        let sealed = self.0.encrypt(&nonce.into(), plain).map_err(|_| Locked)?;
-        Ok([&nonce[..], &sealed].concat())
-    }
-
-    pub(crate) fn decrypt(&self, file: &[u8]) -> Result<Zeroizing<Vec<u8>>, Locked> {
-        let (nonce, sealed) = file.split_first_chunk::<24>().ok_or(Locked)?;
-        self.0.decrypt(nonce.into(), sealed).map(Zeroizing::new).map_err(|_| Locked)
+        let plain = self.decrypt(&std::fs::read(home.dir().join(FILE))?).map(Zeroizing::new);
+        Ok(plain.and_then(|plain| Self::parse(&plain)).ok_or(Locked)?)
     }
 
     fn parse(plain: &[u8]) -> Option<Keys> {
@@ -62,6 +74,10 @@ impl DataKey {
 #[cfg(test)]
 mod tests {
     use super::*;
+    use hundi_node::store::{Store, StoreOptions, Write};
+    use std::fs;
+    use std::path::Path;
+    use std::sync::Arc;
 
     #[test]
     fn key_file_in_format_version_1_still_decrypts() {
@@ -73,6 +89,55 @@ mod tests {
         let key = SecretKey::from_seed(&[3; 32]).public();
         assert_eq!(keys.author, AuthorId { bank: BankNumber(5), key });
         assert_eq!(keys.sealing.public(), SealingSecret::from_bytes(&[4; 32]).public());
+    }
+
+    /// Whether any file below `path` contains `text`.
+    fn reveals(path: &Path, text: &str) -> bool {
+        match fs::read_dir(path) {
+            Ok(mut entries) => entries.any(|entry| reveals(&entry.unwrap().path(), text)),
+            Err(_) => String::from_utf8_lossy(&fs::read(path).unwrap()).contains(text),
+        }
+    }
+
+    #[test]
+    fn clear_directory_is_encrypted_whole_after_any_interruption() {
+        let key: Arc<dyn Cipher> = Arc::new(DataKey::new(&[1; 32]).unwrap());
+        let rows =
+            Vec::from_iter((0..300_u16).map(|at| (at.to_be_bytes().to_vec(), b"Ravi".to_vec())));
+        let put = |(key, value)| Write::Put { subject: b"state".to_vec(), key, value };
+        let open = |home: &Home| {
+            let options = StoreOptions { cipher: home.cipher(), ..StoreOptions::default() };
+            Store::open(&home.store(), options).unwrap().0
+        };
+        for interruption in ["none", "while copying", "while deleting"] {
+            let dir = tempfile::tempdir().unwrap();
+            let clear = Home::create(&dir.path().join("wallet")).unwrap();
+            open(&clear).commit(&Vec::from_iter(rows.iter().cloned().map(put))).unwrap();
+            clear.write_membership(b"Rampur").unwrap();
+            assert!(reveals(dir.path(), "Ravi") && reveals(dir.path(), "Rampur"));
+            let leftover = match interruption {
+                "while copying" => Some("store.enc.new"),
+                "while deleting" => {
+                    clear.clone().encrypted(key.clone()).map(|_| Some("store")).unwrap()
+                }
+                _ => None,
+            };
+            if let Some(folder) = leftover.map(|it| clear.dir().join(it).join("segments")) {
+                fs::create_dir_all(&folder).unwrap();
+                fs::write(folder.join("0000000000000001.segment"), "Ravi").unwrap();
+            }
+
+            let home = clear.encrypted(key.clone()).unwrap();
+            let store = open(&home);
+            assert_eq!(store.values(b"state").unwrap(), rows, "{interruption}");
+            assert_eq!(store.get(b"state", &[0, 7]).unwrap().unwrap(), b"Ravi");
+            assert_eq!(home.read_membership().unwrap().unwrap(), b"Rampur");
+            drop(store);
+            assert!(!reveals(dir.path(), "Ravi") && !reveals(dir.path(), "Rampur"));
+
+            let other = home.encrypted(Arc::new(DataKey::new(&[2; 32]).unwrap())).unwrap();
+            assert!(open(&other).values(b"state").is_err() && other.read_membership().is_err());
+        }
     }
 
     #[test]

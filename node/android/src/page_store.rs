@@ -5,6 +5,7 @@
 
 use crate::keys::DataKey;
 use anyhow::{Context, Result, ensure};
+use hundi_node::encryption::Cipher;
 use hundi_node::home::replace_private;
 use serde::Deserialize;
 use serde_json::Value;
@@ -60,8 +61,8 @@ pub(crate) fn records(root: &Path, key: &DataKey, table: &str) -> Result<Vec<Val
         // Skip temporary files left by interrupted writes, which have an extension.
         if path.extension().is_none() {
             match key.decrypt(&fs::read(path)?) {
-                Ok(json) => records.push(serde_json::from_slice(&json)?),
-                Err(_) => tracing::warn!(?dir, "skipped a damaged record"),
+                Some(json) => records.push(serde_json::from_slice(&json)?),
+                None => tracing::warn!(?dir, "skipped a damaged record"),
             }
         }
     }

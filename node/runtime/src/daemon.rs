@@ -95,13 +95,9 @@ pub struct Platform {
     pub store: StoreOptions,
 }
 
-/// A store takes up to two segments beyond twice its live bytes, and a device has little to store.
-const SEGMENT_BYTES: u64 = 4 << 20;
-
 impl Default for Platform {
     fn default() -> Self {
-        let store = StoreOptions { segment_bytes: SEGMENT_BYTES, ..StoreOptions::default() };
-        Self { clock: Clock::default(), radio: None, store }
+        Self { clock: Clock::default(), radio: None, store: StoreOptions::for_device() }
     }
 }
 

@@ -3,6 +3,7 @@
 //!
 //! The payment store, in a subdirectory, is managed by [`crate::store`].
 
+use crate::encryption::{self, Cipher};
 use getrandom::fill;
 use hundi_ledger::codec::DecodeError;
 use hundi_ledger::record::network::Network;
@@ -13,10 +14,14 @@ use std::io::{self, Error, ErrorKind, Write};
 use std::net::SocketAddr;
 use std::os::unix::fs::{DirBuilderExt, OpenOptionsExt, PermissionsExt};
 use std::path::{Path, PathBuf};
+use std::sync::Arc;
 use thiserror::Error;
 
 /// The file of a bearer token that outlives restarts.
 const PINNED_TOKEN: &str = "api.token.pinned";
+
+/// The file of a device's enrolment and settings for its bank.
+const MEMBERSHIP: &str = "bank.json";
 
 /// Error accessing a data directory.
 #[derive(Debug, Error)]
@@ -74,7 +79,7 @@ pub enum HomeError {
 }
 
 impl HomeError {
-    fn io(path: &Path) -> impl FnOnce(io::Error) -> Self + '_ {
+    pub(crate) fn io(path: &Path) -> impl FnOnce(io::Error) -> Self + '_ {
         |error| Self::Io { path: path.to_owned(), error }
     }
 }
@@ -92,6 +97,7 @@ pub struct ApiFile {
 #[derive(Clone, Debug)]
 pub struct Home {
     dir: PathBuf,
+    cipher: Option<Arc<dyn Cipher>>,
 }
 
 impl Home {
@@ -100,7 +106,7 @@ impl Home {
     /// # Errors
     /// Fails if it is not initialised, or other users can access it.
     pub fn open(dir: &Path) -> Result<Self, HomeError> {
-        let home = Self { dir: dir.to_owned() };
+        let home = Self { dir: dir.to_owned(), cipher: None };
         if !path_exists(&home.genesis_path())? {
             return Err(HomeError::NotInitialised(dir.to_owned()));
         }
@@ -113,7 +119,7 @@ impl Home {
     /// # Errors
     /// Fails if it is already initialised or cannot be created.
     pub fn create(dir: &Path) -> Result<Self, HomeError> {
-        let home = Self { dir: dir.to_owned() };
+        let home = Self { dir: dir.to_owned(), cipher: None };
         if path_exists(&home.genesis_path())? {
             let keys = path_exists(&home.dir.join("keys"))?;
             let (kept, gone) = (HomeError::AlreadyInitialised, HomeError::KeysMissing);
@@ -139,7 +145,7 @@ impl Home {
             return Err(HomeError::NotInitialised(dir.to_owned()));
         }
         check_mode(dir, 0o700)?;
-        Ok(Self { dir: dir.to_owned() })
+        Ok(Self { dir: dir.to_owned(), cipher: None })
     }
 
     /// Returns the data directory's path.
@@ -149,7 +155,59 @@ impl Home {
 
     /// Returns the path of the store's subdirectory.
     pub fn store(&self) -> PathBuf {
-        self.dir.join("store")
+        self.data_path("store")
+    }
+
+    /// Keeps the store and `bank.json` encrypted with `cipher`, and converts them if they are in the
+    /// clear. No daemon may be running in the directory.
+    ///
+    /// # Errors
+    /// Fails if the conversion does. It then loses nothing, and can be repeated.
+    pub fn encrypted(self, cipher: Arc<dyn Cipher>) -> Result<Self, HomeError> {
+        encryption::convert_store(&self.dir.join("store"), &cipher)?;
+        encryption::convert_file(&self.dir.join(MEMBERSHIP), &*cipher)?;
+        Ok(Self { cipher: Some(cipher), ..self })
+    }
+
+    /// Returns the cipher with which to open the store, if the directory is encrypted.
+    pub fn cipher(&self) -> Option<Arc<dyn Cipher>> {
+        self.cipher.clone()
+    }
+
+    fn data_path(&self, name: &str) -> PathBuf {
+        let path = self.dir.join(name);
+        if self.cipher.is_some() { encryption::encrypted_path(&path) } else { path }
+    }
+
+    /// Returns the path of `bank.json`, or of its encrypted form.
+    pub fn membership_path(&self) -> PathBuf {
+        self.data_path(MEMBERSHIP)
+    }
+
+    /// Reads `bank.json`. Returns `None` if there is none.
+    ///
+    /// # Errors
+    /// Fails if the file cannot be read or decrypted.
+    pub fn read_membership(&self) -> Result<Option<Vec<u8>>, HomeError> {
+        let path = self.membership_path();
+        match (fs::read(&path), &self.cipher) {
+            (Ok(bytes), None) => Ok(Some(bytes)),
+            (Ok(bytes), Some(cipher)) => {
+                cipher.decrypt(&bytes).map(Some).ok_or(HomeError::Damaged(path))
+            }
+            (Err(error), _) if error.kind() == ErrorKind::NotFound => Ok(None),
+            (Err(error), _) => Err(HomeError::Io { path, error }),
+        }
+    }
+
+    /// Atomically replaces `bank.json`.
+    ///
+    /// # Errors
+    /// Fails if the file cannot be written; the old file is then unchanged.
+    pub fn write_membership(&self, bytes: &[u8]) -> Result<(), HomeError> {
+        let path = self.membership_path();
+        let Some(cipher) = &self.cipher else { return replace_private(&path, bytes) };
+        replace_private(&path, &cipher.encrypt(bytes).map_err(HomeError::io(&path))?)
     }
 
     fn genesis_path(&self) -> PathBuf {

@@ -11,6 +11,7 @@ pub mod client;
 pub mod command_line;
 pub mod daemon;
 pub mod disk;
+pub mod encryption;
 pub mod help;
 pub mod home;
 pub mod restore_detection;

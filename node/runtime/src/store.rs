@@ -20,6 +20,8 @@ mod replay;
 mod salvage;
 mod segment;
 
+use crate::encryption::Cipher;
+use std::borrow::Cow;
 use std::collections::BTreeMap;
 use std::fmt;
 use std::fs::File;
@@ -41,6 +43,7 @@ use buffered::BufferedSled;
 use codec::{
     FRAME_CLOSING_BYTES, FRAME_OPENING_BYTES, FrameBuilder, Header, Kind, Record, record_bytes,
 };
+use error::Failure;
 use index::{Draft, IndexError, Item, Meta};
 use segment::Segment;
 
@@ -123,6 +126,17 @@ pub struct StoreOptions {
     pub used_percent_min: u8,
     /// Commit progress callback, for power-loss tests and benchmarks.
     pub observer: Option<Observer>,
+    /// Encrypts the values, but not their subjects and keys. A store must always be opened with the
+    /// same. What it adds to a value counts towards [`VALUE_BYTES_MAX`].
+    pub cipher: Option<Arc<dyn Cipher>>,
+}
+
+impl StoreOptions {
+    /// Returns the options for a device. A store takes up to two segments beyond twice its live
+    /// bytes, and a device has little to store.
+    pub fn for_device() -> Self {
+        Self { segment_bytes: 4 << 20, ..Self::default() }
+    }
 }
 
 impl Default for StoreOptions {
@@ -134,6 +148,7 @@ impl Default for StoreOptions {
             salvage: false,
             used_percent_min: 50,
             observer: None,
+            cipher: None,
         }
     }
 }
@@ -210,6 +225,7 @@ impl Store {
     /// [`CommitError::Read`] poisons the store: whether the batch was written is then unknown until
     /// the store is reopened.
     pub fn commit(&self, batch: &[Write]) -> Result<(), CommitError> {
+        let batch = &*self.encrypt(batch)?;
         let mut bytes = FRAME_OPENING_BYTES + FRAME_CLOSING_BYTES;
         for write in batch {
             let (_, subject, key, value) = write.parts();
@@ -234,6 +250,25 @@ impl Store {
             }
             Ok(())
         })
+    }
+
+    fn encrypt<'a>(&self, batch: &'a [Write]) -> Result<Cow<'a, [Write]>, CommitError> {
+        let Some(cipher) = &self.options.cipher else { return Ok(batch.into()) };
+        let mut batch = batch.to_vec();
+        for write in &mut batch {
+            if let Write::Put { value, .. } = write {
+                *value = cipher.encrypt(value).map_err(Failure::at("encrypt for", &self.dir))?;
+            }
+        }
+        Ok(batch.into())
+    }
+
+    /// Returns a record's value in the clear, or `None` if it does not decrypt.
+    fn value_of<'a>(&self, record: &Record<'a>) -> Option<Cow<'a, [u8]>> {
+        match &self.options.cipher {
+            Some(cipher) => cipher.decrypt(record.value).map(Cow::Owned),
+            None => Some(record.value.into()),
+        }
     }
 
     /// Lets commits sync only their segment, which halves their cost. They are as durable as before,
@@ -270,10 +305,10 @@ impl Store {
             let Some(segment) = self.segment(item.segment) else { continue };
             let bytes = segment.read(item.offset, index::item_bytes(subject, item) as usize)?;
             let record = bytes.as_ref().and_then(|bytes| read_item(&segment, subject, item, bytes));
-            let Some(record) = record else {
+            let Some(value) = record.and_then(|record| self.value_of(&record)) else {
                 return Err(ReadError::Corrupt { path: segment.path.clone(), offset: item.offset });
             };
-            return Ok(Some(record.value.to_vec()));
+            return Ok(Some(value.into_owned()));
         }
         Err(ReadError::IndexCorrupt { path: self.index.dir().to_path_buf() })
     }

@@ -154,6 +154,11 @@ impl DelegateKeys {
     }
 
     async fn open(&self, home: Home) -> anyhow::Result<Node> {
+        let cipher = self.device.home.cipher();
+        let home = match cipher.clone() {
+            Some(cipher) => home.encrypted(cipher)?,
+            None => home,
+        };
         let (salt, network) = (home.read_secret("author", "salt")?, home.network()?);
         let keys = self.derive(&salt);
         let identity = Identity { author: keys.author, sealing: keys.sealing.public(), near: None };
@@ -169,7 +174,8 @@ impl DelegateKeys {
             free_bytes_min: 0,
         };
         let membership = Membership::open(home, self.derive(&salt), self.device.client.clone())?;
-        let store = StoreOptions { cache_bytes: INDEX_CACHE_BYTES, ..Platform::default().store };
+        let store =
+            StoreOptions { cache_bytes: INDEX_CACHE_BYTES, cipher, ..StoreOptions::for_device() };
         let platform = Platform { clock: membership.clock(), radio: None, store };
         let (daemon, _, task) = Daemon::start_on(config, platform).await?;
         let bank = BankLink::start_with(daemon.clone(), membership, Arc::clone(&self.connectivity));

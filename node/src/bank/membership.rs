@@ -18,10 +18,8 @@ use hundi_service::online::{self, BankRequest};
 use serde::{Deserialize, Serialize};
 use serde_json::{Value, json};
 use std::collections::BTreeMap;
-use std::io::ErrorKind;
 use std::sync::{Mutex, PoisonError};
 
-const FILE: &str = "bank.json";
 /// Maximum round-trip time of a usable clock sync, in milliseconds. A slower one spans a sleep or a
 /// clock change.
 const ROUND_TRIP_MS_MAX: u64 = 30_000;
@@ -47,12 +45,8 @@ pub(super) struct Stored {
 
 impl Stored {
     fn read(home: &Home) -> Result<Option<Self>, HomeError> {
-        let path = home.dir().join(FILE);
-        match std::fs::read(&path) {
-            Ok(bytes) => serde_json::from_slice(&bytes).map_err(|_| HomeError::Damaged(path)),
-            Err(error) if error.kind() == ErrorKind::NotFound => Ok(None),
-            Err(error) => Err(HomeError::Io { path, error }),
-        }
+        let Some(bytes) = home.read_membership()? else { return Ok(None) };
+        serde_json::from_slice(&bytes).map_err(|_| HomeError::Damaged(home.membership_path()))
     }
 }
 
@@ -139,8 +133,8 @@ impl Membership {
         change(&mut changed);
         let bytes = json!(changed).to_string();
         // Compare with the file rather than with memory, because the stored origin may differ.
-        if std::fs::read(self.home.dir().join(FILE)).ok().as_deref() != Some(bytes.as_bytes()) {
-            self.home.replace(FILE, bytes.as_bytes()).map_err(Refusal::conflict)?;
+        if self.home.read_membership().ok().flatten().as_deref() != Some(bytes.as_bytes()) {
+            self.home.write_membership(bytes.as_bytes()).map_err(Refusal::conflict)?;
         }
         self.clock.set_ahead_ms(changed.clock_ahead_ms);
         *stored = changed;

@@ -96,7 +96,8 @@ class FullDisk(AppCase):
         # A wrong offset must be corrected, and so stored, before the link opens.
         ravi.kill()
         file = ravi.dir / "no_backup/node/wallet/bank.json"
-        file.write_text(json.dumps(json.loads(file.read_text()) | {"clock_ahead_ms": 3_600_000}))
+        enrolment = {"origin": "", "joined": True}
+        file.write_text(json.dumps({"enrolment": enrolment, "clock_ahead_ms": 3_600_000, "boxes": [], "vouchers": {}}))
         ravi.start().launch().await_problems("wifi-off")
         with contextlib.suppress(OSError):
             (ravi.dir / "videos").write_bytes(bytes(64 << 20))

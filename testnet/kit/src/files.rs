@@ -49,13 +49,14 @@ pub fn make_dir(dir: &Path) -> Result<()> {
 /// is a copy, as after a disk image, because its store loses the marker.
 pub fn copy_dir(from: &Path, to: &Path) -> Result<()> {
     make_dir(to)?;
+    let is_store = from.file_stem().is_some_and(|name| name == "store");
     let entries = fs::read_dir(from).with_context(|| format!("cannot read {}", from.display()))?;
     for entry in entries {
         let entry = entry?;
         let target = to.join(entry.file_name());
         if entry.file_type()?.is_dir() {
             copy_dir(&entry.path(), &target)?;
-        } else if !entry.path().ends_with(Path::new("store").join(restore_detection::FILE)) {
+        } else if !is_store || entry.file_name() != restore_detection::FILE {
             let copied = fs::copy(entry.path(), &target);
             copied.with_context(|| format!("cannot copy {}", entry.path().display()))?;
         }

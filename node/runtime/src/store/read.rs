@@ -35,8 +35,8 @@ impl Store {
             let Some(item) = items.next() else { return Ok(()) };
             let record =
                 found.and_then(|(segment, bytes)| read_item(segment, subject, &item, bytes));
-            let value = match record {
-                Some(record) => Some(record.value.to_vec()),
+            let value = match record.and_then(|record| self.value_of(&record)) {
+                Some(value) => Some(value.into_owned()),
                 // The record was moved, changed or damaged since the index was read; look it up
                 // again.
                 None => self.get(subject, &item.key)?,
@@ -105,8 +105,9 @@ impl Store {
         read_locations(&places, segment, |&(id, offset, _), found| {
             let record = found
                 .and_then(|(segment, bytes)| Record::decode(&segment.header.key, offset, bytes));
-            match (record, segments.get(&id)) {
-                (Some(record), _) => visit(record.subject, record.key, record.value),
+            let opened = record.and_then(|it| Some((it.subject, it.key, self.value_of(&it)?)));
+            match (opened, segments.get(&id)) {
+                (Some((subject, key, value)), _) => visit(subject, key, &value),
                 (None, None) => {
                     return Err(ReadError::IndexCorrupt { path: self.index.dir().to_path_buf() });
                 }

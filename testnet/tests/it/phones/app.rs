@@ -31,6 +31,14 @@ fn invite(bank: &Counter, name: &str) -> String {
     admin(bank, "/v1/invitations", &invitation)["url"].as_str().unwrap().to_owned()
 }
 
+/// Stores a stopped app's clock offset, in the clear file that the app converts when it starts.
+fn store_clock_offset(bank: &Counter, name: &str, ahead_ms: i64) {
+    let enrolment = json!({ "origin": "", "joined": true });
+    let stored =
+        json!({ "enrolment": enrolment, "clock_ahead_ms": ahead_ms, "boxes": [], "vouchers": {} });
+    std::fs::write(bank.dir().join(name).join("wallet/bank.json"), stored.to_string()).unwrap();
+}
+
 impl Phone {
     fn start(settings: Value) -> Self {
         let phone = Self { app: Arc::default(), settings };
@@ -271,10 +279,7 @@ fn app_recovers_from_keystore_failure_and_wrong_clock() {
         assert_eq!(phone.call("/v1/join", json!({}))["refused"]["code"], "keystore");
     }
     // Store a clock offset of 40 days, to simulate a system clock that was changed by that much.
-    let file = bank.dir().join("Asha/wallet/bank.json");
-    let mut stored: Value = serde_json::from_slice(&std::fs::read(&file).unwrap()).unwrap();
-    stored["clock_ahead_ms"] = json!(-40 * 86_400_000_i64);
-    std::fs::write(&file, stored.to_string()).unwrap();
+    store_clock_offset(&bank, "Asha", -40 * 86_400_000);
     let asha = Phone::start(settings);
     assert_eq!(asha.account()["name"], "Asha");
     assert_eq!(asha.get("/v1/phone")["clock_ahead_s"], 0);
@@ -388,7 +393,7 @@ fn app_refuses_to_spend_voucher_twice_even_after_crash() {
     let claim = asha.post("/v1/vouchers/sign", to(&ravi));
 
     // Simulate a crash while the store was opening its index.
-    let (settings, marker) = (asha.kill(), bank.dir().join("Asha/wallet/store/index.opening"));
+    let (settings, marker) = (asha.kill(), bank.dir().join("Asha/wallet/store.enc/index.opening"));
     std::fs::write(&marker, "").unwrap();
     let asha = Phone::start(settings);
     assert!(!marker.exists());

@@ -313,10 +313,8 @@ fn shop_timestamps_sale_with_own_clock() {
     let mut bank = Counter::open().unwrap();
     let [asha, ravi] = ["Asha", "Ravi"].map(|name| Phone::joined(&bank, name));
     bank.close().unwrap();
-    let (settings, file) = (asha.kill(), bank.dir().join("Asha/wallet/bank.json"));
-    let mut stored: Value = serde_json::from_slice(&std::fs::read(&file).unwrap()).unwrap();
-    stored["clock_ahead_ms"] = json!(-3_600_000);
-    std::fs::write(&file, stored.to_string()).unwrap();
+    let settings = asha.kill();
+    super::store_clock_offset(&bank, "Asha", -3_600_000);
     let asha = Phone::start(settings);
     let sale = ravi.post("/v1/requests", json!({ "amount_minor": PRICE, "expires_s": 86_400 }));
     let received = pay_from_limit(&asha, &ravi, json!({ "uri": sale["uri"] }), "it is paid");
