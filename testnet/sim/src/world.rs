@@ -357,6 +357,7 @@ impl World {
         }
         self.compare_load_paths(node);
         self.check_payments_survived(node);
+        self.record_surviving_refusals(node);
         self.input(node, Input::Tick);
         if let Some(bank) = self.hosted_by(node) {
             self.start_bank(bank);

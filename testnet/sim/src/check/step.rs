@@ -202,6 +202,18 @@ impl World {
         }
     }
 
+    /// Records a restarted payee's refusals. A crash can keep one on disk but lose its event, and
+    /// the wallet still sends the receipt.
+    pub(in super::super) fn record_surviving_refusals(&mut self, node: u32) {
+        let device = &self.nodes[node as usize].device;
+        let Some(engine) = &device.engine else { return };
+        let unanswered = |known: &ObservedPayment| known.payee == Some(node) && !known.refused;
+        for (id, known) in self.truth.payments.iter_mut().filter(|(_, it)| unanswered(it)) {
+            let verdict = engine.payment(id, &device.disk).and_then(|view| view.verdict);
+            known.refused = verdict.is_some_and(|it| it != PayeeVerdict::Accepted);
+        }
+    }
+
     /// Checks that the engine's fast start from stored summaries gives the same state as loading
     /// every item. Runs on one restart in four, because a full load verifies every stored item.
     pub(in super::super) fn compare_load_paths(&mut self, node: u32) {

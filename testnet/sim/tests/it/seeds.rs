@@ -383,7 +383,7 @@ fn bank_need_not_notify_payee_missing_from_restored_backup() {
         "adversaries": ["refund-launderer", "false-total", "forker"],
         "ways": { "standing": 7, "cash": 20 },
     });
-    assert_no_violation(43_357_556_849_020, parts);
+    assert_no_violation(51, parts);
 }
 
 /// Regression: the invariant checker expected payment of an entry that the bank could not decrypt,
@@ -606,7 +606,7 @@ fn successor_of_a_cloned_phone_may_lack_a_limit() {
         ],
         "ways": { "away_days": 16, "cut_off": "village", "short": 2, "standing": 1, "cash": 14 },
     });
-    assert_no_violation(108_757_112_559_860, parts);
+    assert_no_violation(21, parts);
 }
 
 /// Regression: a claim under cover waited for ever for entries that a double spender withheld after
@@ -625,4 +625,24 @@ fn cover_pays_a_sale_that_a_restore_left_unlinked() {
         "ways": { "away_days": 17, "cut_off": "village", "standing": 7, "cash": 5 },
     });
     assert_no_violation(177_185_387_965_677, parts);
+}
+
+/// Regression: a payee stored its refusal and crashed before reporting it, and the invariant checker
+/// did not expect the payment to return.
+#[test]
+#[ignore = "long: a simulated absence"]
+fn refusal_stored_just_before_a_crash_returns_the_payment() {
+    let parts = json!({
+        "nodes": 12, "gateways": 2, "banks": 2, "minutes": 45, "visits": true,
+        "radio": [27, 1, 50, 29, 51, 5],
+        "faults": {
+            "crash": 12, "slow-disk": 2, "read-errors": 2, "night": 1, "jam": 1, "new-phone": 2,
+            "bank-restored": 1,
+        },
+        "ways": {
+            "away": 2, "away_days": 87, "cut_off": "phones", "standing": 5, "cash": 16,
+            "terms": { "payments": 60, "days": 30 },
+        },
+    });
+    assert_no_violation(24, parts);
 }
