@@ -2,7 +2,7 @@
 //! the audit. Each other test tampers with the recording and expects a violation of the matching
 //! invariant.
 
-use hundi_auditor::facts::{Account, Facts, Posting, Stop};
+use hundi_auditor::facts::{Account, BankFacts, Facts, Posting, Stop};
 use hundi_auditor::run::{Invariant, judge};
 use hundi_sim::scenario::{Fixed, Scenario};
 use hundi_sim::witnessed;
@@ -212,7 +212,8 @@ fn invalid_bank_records_are_detected() {
 }
 
 /// Records a village that is cut off for `days`, while half of its people empty their accounts.
-fn absence(days: u32) -> Facts {
+/// Takes the first seed whose bank did what the test needs.
+fn absence(days: u32, is_suitable: impl Fn(&BankFacts) -> bool) -> Facts {
     let parts = json!({
         "nodes": 6, "gateways": 1, "banks": 1, "minutes": 15, "payments_per_hour": 30,
         "expiry_minutes": 1_440, "claim_minutes": 10_080, "radio": { "villages": 1 },
@@ -220,14 +221,17 @@ fn absence(days: u32) -> Facts {
         "ways": { "cut_off": "village", "away_days": days, "short": 3, "standing": 3 },
     });
     let fixed = Fixed { parts: Some(parts), ..Fixed::default() };
-    let (run, facts) = witnessed(SEED, &Scenario::of(SEED, &fixed).unwrap(), None).unwrap();
-    assert_eq!((run.violation, facts.visits.len()), (None, 6));
-    facts
+    let record = |seed| {
+        let (run, facts) = witnessed(seed, &Scenario::of(seed, &fixed).unwrap(), None).unwrap();
+        assert_eq!((run.violation, facts.visits.len()), (None, 6), "seed {seed}");
+        facts
+    };
+    (1..=20).map(record).find(|facts| is_suitable(&facts.banks[0])).unwrap()
 }
 
 #[test]
 fn mishandled_debt_or_missing_allowance_is_detected() {
-    let facts = absence(45);
+    let facts = absence(45, |bank| !bank.debts[0].open.is_empty());
     let detects = |invariant, words, change: &dyn Fn(&mut Facts)| {
         assert_violation_in(facts.clone(), invariant, words, change);
     };
@@ -271,7 +275,7 @@ fn mishandled_debt_or_missing_allowance_is_detected() {
 #[test]
 #[ignore = "long: a village that is cut off for over a year"]
 fn overdue_payment_decided_without_staff_is_detected() {
-    let facts = absence(400);
+    let facts = absence(400, |bank| bank.answers.iter().any(|it| it.outcome == LATE));
     for words in ["without the staff", "outcome 17"] {
         assert_violation_in(facts.clone(), Invariant::LossRule, words, |it| {
             it.banks[0].rulings.clear()
