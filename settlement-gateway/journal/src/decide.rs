@@ -12,7 +12,6 @@ use crate::state::event::Event;
 use crate::work::Work;
 use alloc::boxed::Box;
 use alloc::vec::Vec;
-use core::convert::Infallible;
 
 impl Bank {
     /// Runs [`Bank::decide`] and then [`Bank::sign_checkpoints`], and merges their outputs. Suits
@@ -46,20 +45,26 @@ impl Bank {
         input: Input,
         keys: &Keys,
     ) -> Result<Outputs, HandleError> {
-        let is_answered = match &input {
-            // A bank that is about to stop must not be converted first.
-            Input::Restored { since } => {
-                let events = [self.stop_as_restored(now, *since)].into();
-                return Ok(Outputs { events, ..Outputs::default() });
-            }
-            Input::Resume | Input::Submit { .. } => true,
+        let is_answered = match input {
+            Input::Resume | Input::Restored { .. } | Input::Submit { .. } => true,
             Input::Note(_) => self.has_facts(),
             _ => false,
         };
         if !is_answered {
             self.require_running()?;
         }
-        self.transact(now, entropy, keys, |work| work.decide_input(input))
+        // A gateway sends these before it knows whether its books were rolled back.
+        let converts = match input {
+            Input::Restored { .. } | Input::Submit { .. } => false,
+            Input::InstallCertificate { .. } => self.events() == 0,
+            _ => true,
+        };
+        self.run(now, entropy, keys, |work| {
+            if converts {
+                work.upgrade();
+            }
+            work.decide_input(input)
+        })
     }
 
     /// Processes a decoded submission. The outputs equal those of [`Bank::decide`] with
@@ -84,16 +89,28 @@ impl Bank {
         keys: &Keys,
         watch: &mut dyn FnMut(&Self, &mut Vec<Event>),
     ) -> Outputs {
-        let Ok(outputs) = self.transact(now, entropy, keys, |work| {
-            work.submit(submission, watch);
-            Ok::<_, Infallible>(())
-        });
-        outputs
+        let mut work = Work::new(self, now, entropy, keys);
+        work.submit(submission, watch);
+        work.finish()
     }
 
-    /// Runs one decision, after [converting](crate::upgrade) older books. `rule` must record
-    /// nothing before it fails, and its failure undoes the conversion too.
+    /// Runs one decision, after [converting](crate::upgrade) older books.
     pub(crate) fn transact<E>(
+        &mut self,
+        now: u64,
+        entropy: [u8; 32],
+        keys: &Keys,
+        rule: impl FnOnce(&mut Work<'_>) -> Result<(), E>,
+    ) -> Result<Outputs, E> {
+        self.run(now, entropy, keys, |work| {
+            work.upgrade();
+            rule(work)
+        })
+    }
+
+    /// Runs `rule`, which may fail only before it has recorded anything but a conversion. Its
+    /// failure undoes that.
+    fn run<E>(
         &mut self,
         now: u64,
         entropy: [u8; 32],
@@ -102,7 +119,6 @@ impl Bank {
     ) -> Result<Outputs, E> {
         let unconverted = self.is_upgrade_due().then(|| Box::new(self.clone()));
         let mut work = Work::new(self, now, entropy, keys);
-        work.upgrade();
         let done = rule(&mut work);
         let outputs = work.finish();
         if let Some(unconverted) = unconverted.filter(|_| done.is_err()) {
@@ -146,8 +162,10 @@ impl Work<'_> {
                 self.expire_holds();
                 self.review_debts();
             }
-            // `Bank::decide` has done all that these ask for.
-            Input::Upgrade | Input::Restored { .. } => {}
+            Input::Upgrade => self.upgrade(),
+            Input::Restored { since } => {
+                self.out.events.push(self.bank.stop_as_restored(self.now, since));
+            }
             Input::Hold(input) => self.decide_hold(input)?,
             Input::Note(fact) => self.note_fact(fact)?,
             Input::Refund(refund) => self.refund_transfer(refund)?,

@@ -70,6 +70,7 @@ impl Work<'_> {
         let mut answers: Vec<Option<Answer>> = Vec::new();
         answers.resize_with(count, || None);
         let mut batch = sort(submission.pieces, &mut answers);
+        let has_only_records = batch.records.len() == count;
         let mut records = batch.records.into_iter();
         while let Some((at, record)) = records.next() {
             let verdict = self.process_record(*record);
@@ -82,6 +83,10 @@ impl Work<'_> {
                 });
                 return;
             }
+        }
+        // Not earlier: books that the records show to be rolled back stay unconverted.
+        if !has_only_records {
+            self.upgrade();
         }
         // Process receipts first, so that they apply to entries in the same batch. Acceptances and
         // most refusals are processed together with their entries.

@@ -140,6 +140,7 @@ impl Work<'_> {
         // submitted.
         let duplicate = known.proof.is_some();
         if !duplicate {
+            self.upgrade();
             for (header, claim) in proof.headers().into_iter().zip(proof.claims()) {
                 if self.entry(&claim.id).is_none() {
                     self.record(Change::HeaderReceived { header }, Vec::new());

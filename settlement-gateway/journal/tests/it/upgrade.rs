@@ -55,7 +55,8 @@ fn every_entry_point_converts_old_books_first() {
         |bank, now, seed, keys| bank.decide(now, seed, Input::Upgrade, keys).unwrap(),
         |bank, now, seed, keys| bank.decide(now, seed, pause(), keys).unwrap(),
         |bank, now, seed, keys| {
-            bank.submit(now, seed, Submission::decode(&network().id(), &[]), keys)
+            let entry = OldBooks::read("format-8-open-case").records.pop().unwrap();
+            bank.submit(now, seed, Submission::decode(&network().id(), &[entry]), keys)
         },
         |bank, now, seed, keys| bank.act(now, seed, Action::ApproveLimits(payer()), keys).unwrap(),
         |bank, now, seed, keys| bank.claim(now, seed, (payer(), &[]), &[], keys).unwrap().0,
@@ -117,6 +118,19 @@ fn stopped_bank_records_pauses_and_is_converted_when_it_resumes() {
     assert_eq!((world.bank.format(), balances(&world)), (8, [500, 100, 0, 0]));
     assert_eq!(changes(&world.handle(Input::Resume).unwrap())[..2], [&Change::Resumed, &RAISED]);
     assert_eq!(balances(&world), [300, 100, 0, 0]);
+}
+
+/// These are a gateway's first inputs, by which it finds out that its books were rolled back.
+#[test]
+fn certificates_and_the_banks_own_records_stop_old_books_unconverted() {
+    let old = OldBooks::read("format-7-closed-case");
+    let mut world = World::of(&old.events[..*old.backups.last().unwrap()], old.now);
+    let record = certificate(BANK, 1).encode();
+    world.handle(Input::InstallCertificate { record }).unwrap();
+    world.submit_one(&old.records[0]);
+    assert_eq!((world.bank.format(), world.bank.fault()), (7, None));
+    world.handle(Input::Submit { items: old.records }).unwrap();
+    assert_eq!((world.bank.format(), world.bank.fault().is_some()), (7, true));
 }
 
 #[test]
