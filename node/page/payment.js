@@ -98,7 +98,7 @@ export function sureness(payment) {
   if (side === "out" && payment.status_reason === "redemption") return { marks: "◔", sure: true, text: say("voucher-reserved") };
   if (state === "settled") return { marks: "●●●", sure: true, text: say(payment.claim_status === "paid" ? "guaranteed-paid" : `settled-${side}`) };
   if (isGuaranteed(payment)) return { marks: "●●○", sure: true, guaranteed: true, text: say(payment.claim_status === "due" ? "guaranteed-due" : "guaranteed", { day: date(payment.present_by) }) };
-  if (state === "held") return { marks: "◔", text: say(payment.review ? "review-held" : payment.hold ? "held" : "authorized", { day: date(payment.held_until) }) };
+  if (state === "held" && payment.held_until) return { marks: "◔", text: say(payment.review ? "review-held" : payment.hold ? "held" : "authorized", { day: date(payment.held_until) }) };
   if (isOwed(payment)) return { marks: "◔", owed: true, text: say(`owed-${side}`, { name: called(payment) }) };
   // An earlier gateway's list does not say whether a payment is owed or was spent twice.
   if (state === "contested" && !payment.id) return { marks: "!", disputed: true, text: say("contested-listed") };
@@ -111,7 +111,7 @@ export function sureness(payment) {
     const text = say(`received-${side}`, { name: called(payment) });
     return { marks, sure: true, text: !by ? text : side === "in" ? `${text} ${say("carried")}` : say("carried") };
   }
-  if (state === "signed" || state === "delivered") return { marks: "◔", text: say(`waits-${side}`) };
+  if (["signed", "delivered", "held"].includes(state)) return { marks: "◔", text: say(`waits-${side}`) };
   return { marks: "✕", text: say("nothing"), ended: true };
 }
 

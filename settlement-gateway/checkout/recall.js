@@ -7,7 +7,7 @@ import { html, useEffect } from "/page/vendor/preact.js";
 import { money } from "/page/words.js";
 
 /**
- * @typedef {{ author: string, account: string, label?: string, kind?: string, joined?: number, frozen?: string, currency: string,
+ * @typedef {{ id: string, account: string, label?: string, kind?: string, created_at: number | null, frozen?: string, currency: string,
  *   offline_minor: number }} Device
  */
 
@@ -16,14 +16,14 @@ const POLL_MS = 3000;
 const day = (/** @type {number} */ seconds) =>
   new Date(seconds * 1000).toLocaleDateString(document.documentElement.lang, { day: "numeric", month: "long" });
 
-function nameOf(/** @type {Device} */ { label, kind, joined }, /** @type {boolean} */ isOnly) {
+function nameOf(/** @type {Device} */ { label, kind, created_at: joined }, /** @type {boolean} */ isOnly) {
   const name = say(kind === "computer" ? "recall-computer" : "recall-phone");
   return label ?? (isOnly || !joined ? name : say("recall-added", { name, day: day(joined) }));
 }
 
 /** @param {{ device: Device, name: string, minor: number }} props */
 function Phone({ device, name, minor }) {
-  const path = `/v1/devices/${device.author}/recall`;
+  const path = `/v1/devices/${device.id}/recall`;
   /** @type {{ data?: { status: string, back_by: number }, refresh: () => Promise<void> }} */
   const { data: recall, refresh } = useResource(path, () => POLL_MS);
   const { run, isBusy, error } = useAction();
@@ -46,5 +46,5 @@ export function Recall({ account, minor, reload }) {
   useEffect(() => {
     if (data) reload();
   }, [data]);
-  return devices.map((it) => html`<${Phone} key=${it.author} device=${it} name=${nameOf(it, devices.length === 1)} minor=${minor} />`);
+  return devices.map((it) => html`<${Phone} key=${it.id} device=${it} name=${nameOf(it, devices.length === 1)} minor=${minor} />`);
 }

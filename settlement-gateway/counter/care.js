@@ -40,7 +40,7 @@ export function Guardian({ guarded, currency }) {
 export function Wards() {
   const wards = useData("/v1/wards").data?.wards ?? [];
   return wards.length > 0 && html`<section><h2>${say("wards")}</h2><ul class="list">
-    ${wards.map((it) => html`<li key=${it.ward}><a href="#/ward/${it.ward}"><b>${it.name}</b><span class="sum">${it.accounts.map((own) => money(own.balance_minor, own.currency)).join(" · ")}</span></a></li>`)}</ul></section>`;
+    ${wards.map((it) => html`<li key=${it.id}><a href="#/ward/${it.id}"><b>${it.name}</b><span class="sum">${it.accounts.map((own) => money(own.balance_minor, own.currency)).join(" · ")}</span></a></li>`)}</ul></section>`;
 }
 
 /** A bound as it was typed: a whole number, or none. */
@@ -64,8 +64,8 @@ function Allowance({ ward, changed }) {
     try {
       // What this does not change stays as it is by now, whoever has changed that since it was shown.
       const { wards } = await ask("/v1/wards");
-      const now = wards.find((it) => it.ward === ward.ward)?.allowance;
-      const after = await ask(`/v1/wards/${ward.ward}/allowance`, { ...now, ...part });
+      const now = wards.find((it) => it.id === ward.id)?.allowance;
+      const after = await ask(`/v1/wards/${ward.id}/allowance`, { ...now, ...part });
       forget();
       changed(after);
       const left = Object.entries(typed).filter(([name]) => name in wrong);
@@ -104,8 +104,8 @@ function Allowance({ ward, changed }) {
 
 export function Ward({ id }) {
   const found = useData("/v1/wards");
-  const ward = found.data?.wards.find((it) => it.ward === id);
-  const changed = (after) => found.keep({ wards: found.data.wards.map((it) => (it.ward === id ? after : it)) });
+  const ward = found.data?.wards.find((it) => it.id === id);
+  const changed = (after) => found.keep({ wards: found.data.wards.map((it) => (it.id === id ? after : it)) });
   if (!ward) return html`<${Screen} title=${say("wards")}>${given(found, () => html`<p>${say("ward-none")}</p>`)}</${Screen}>`;
   return html`<${Screen} title=${ward.name}><dl>${ward.accounts.map((it, _, { length }) => html`<div><dt>${length > 1 ? it.name : say("held")}</dt><dd>${money(it.balance_minor, it.currency)}</dd></div>
       ${it.offline_minor > 0 && html`<div><dt>${say("ward-phone")}</dt><dd>${money(it.offline_minor, it.currency)}</dd></div>`}`)}</dl>

@@ -14,11 +14,11 @@ const RECALL_POLL_MS = 3000;
 export function nameOf(device, all) {
   const called = ({ label, kind }) => label ?? say(`device-${kind ?? "other"}`);
   const isOne = all.filter((it) => called(it) === called(device)).length === 1;
-  return isOne ? called(device) : `${called(device)} · ${device.author.slice(-4)}`;
+  return isOne ? called(device) : `${called(device)} · ${device.id.slice(-4)}`;
 }
 
 /** What the bank knows of a device, in a few words each. */
-function factsOf({ joined, frozen, frozen_at: at, offline_minor: minor, currency, back_by: back }) {
+function factsOf({ created_at: joined, frozen, frozen_at: at, offline_minor: minor, currency, back_by: back }) {
   const sum = money(minor, currency);
   if (!frozen) return [joined && say("device-since", { day: date(joined) }), minor > 0 && say("device-aside", { sum })];
   return [say(`device-${frozen}`), at && date(at), minor > 0 && back && say("device-back", { sum, day: date(back) })];
@@ -26,7 +26,7 @@ function factsOf({ joined, frozen, frozen_at: at, offline_minor: minor, currency
 
 /** Offers to recall a device's offline money, or shows the state of its recall. */
 function Recall({ device, name }) {
-  const path = `/v1/devices/${device.author}/recall`;
+  const path = `/v1/devices/${device.id}/recall`;
   const { data: recall } = useData(path);
   const [problem, setProblem] = useState();
   const isPending = recall?.status === "pending";
@@ -49,7 +49,7 @@ function Sure({ device, name, stopped, keep }) {
     if (state.isBusy) return;
     setState({ isBusy: true });
     try {
-      stopped(await ask(`/v1/devices/${device.author}/freeze`, {}));
+      stopped(await ask(`/v1/devices/${device.id}/freeze`, {}));
     } catch (refused) {
       setState({ problem: told(refused) });
     }
@@ -70,7 +70,7 @@ export function Devices({ author }) {
     setLost(undefined);
   };
   if (lost) return html`<${Sure} key="sure" device=${lost} name=${nameOf(lost, all)} stopped=${keep} keep=${() => setLost(undefined)} />`;
-  const named = all.find((it) => it.author === author);
+  const named = all.find((it) => it.id === author);
   if (named) {
     const save = async (label) => {
       keep(await ask(`/v1/devices/${author}/label`, { label }));
@@ -78,7 +78,7 @@ export function Devices({ author }) {
     };
     return html`<${Screen} key="name" title=${nameOf(named, all)} back="#/devices"><${Named} label=${say("device-name")} hint=${say("device-name-hint")} name=${named.label ?? ""} save=${save} /></${Screen}>`;
   }
-  const line = (device) => html`<li key=${device.author}><div><span><a href="#/devices/${device.author}"><b>${nameOf(device, all)}</b></a>
+  const line = (device) => html`<li key=${device.id}><div><span><a href="#/devices/${device.id}"><b>${nameOf(device, all)}</b></a>
       <small>${factsOf(device).filter(Boolean).join(" · ")}</small></span>
     ${!device.frozen && html`<button aria-label=${say("device-stop-one", { name: nameOf(device, all) })} onClick=${() => setLost(device)}>${say("device-stop")}</button>`}</div>
     ${!device.frozen && html`<${Recall} device=${device} name=${nameOf(device, all)} />`}</li>`;

@@ -12,7 +12,7 @@ import { clock, money, say, told } from "/counter/words.js";
 /**
  * @import { Terms } from "/counter/external.js"
  * @typedef {{ account: string, name: string, currency: string, balance_minor: number }} Account
- * @typedef {Terms & { id: string, expires: number, markup_basis_points: number }} Quote
+ * @typedef {Terms & { id: string, expires_at: number, markup_basis_points: number }} Quote
  * @typedef {ReturnType<typeof useDeed>} Submission
  * @typedef {{ get: (request: object, isRenewal?: boolean) => void, clear: () => void, isBusy?: boolean, problem?: string }} Quoting
  */
@@ -43,7 +43,7 @@ function useQuoting({ change }) {
     try {
       const quote = await ask("/v1/quotes", request);
       // If this device's clock is wrong, no countdown is shown and only the bank judges the expiry.
-      const life = quote.expires - Date.now() / 1000;
+      const life = quote.expires_at - Date.now() / 1000;
       change({ request, quote, isRenewal, hasCountdown: life > 0 && life <= COUNTDOWN_MAX_SECONDS });
       setState({});
     } catch (caught) {
@@ -94,12 +94,12 @@ function Confirmation({ submission, quoting }) {
   const renew = () => quoting.get(request, true);
   const isRefusedAsExpired = submission.code === "quote-expired";
   useEffect(() => { if (isRefusedAsExpired) renew(); }, [isRefusedAsExpired]);
-  const seconds = Math.ceil(quote.expires - now / 1000);
+  const seconds = Math.ceil(quote.expires_at - now / 1000);
   const isExpired = hasCountdown && seconds <= 0 && !submission.isBusy;
   const isBusy = submission.isBusy || quoting.isBusy || isRefusedAsExpired;
   const execute = () => isBusy || submission.send("/v1/external-payments", { quote: quote.id });
   const sum = money(quote.total_minor, quote.currency);
-  const expiry = hasCountdown ? say("exchange-seconds", { count: Math.max(seconds, 0) }) : say("exchange-until", { time: clock(quote.expires) });
+  const expiry = hasCountdown ? say("exchange-seconds", { count: Math.max(seconds, 0) }) : say("exchange-until", { time: clock(quote.expires_at) });
   return html`<${Screen} title=${say("exchange-check")}>${isRenewal && html`<p class="note" role="status">${say("exchange-renewed")}</p>`}
     <div class="compact"><${Deal} ...${deal(quote)} /></div>
     <${Facts} facts=${{

@@ -9,7 +9,7 @@ import { change, clock, date, day, money, say, told } from "/counter/words.js";
 /**
  * @typedef {{ type: string, currency: string, amount_minor: number, fee_minor: number, total_minor: number, receive_currency: string,
  *   receive_minor: number, rate: string | null, to_name: string, to_detail: string }} Terms
- * @typedef {Terms & { id: string, status: string, created: number, memo: string | null, planned_rail: string,
+ * @typedef {Terms & { id: string, status: string, created_at: number, memo: string | null, planned_rail: string,
  *   actual_rail: string, steps?: Step[], owed_minor?: number, refund_of?: string, savings?: boolean, reason?: string | null }} Payment
  * @typedef {{ id: string, type: string, created_at: number, amount_minor: number }} Step
  * @typedef {{ type: string, external_payment: string, payment_type: string, payment_created_at: number }} StepLine
@@ -91,7 +91,7 @@ async function loadSince(month) {
   for (let count = 0, after = ""; count < PAGES_MAX; count++) {
     const { payments, next } = await ask(`/v1/external-payments?limit=100${after}`);
     all.push(...payments);
-    if (!next || payments.at(-1)?.created < since) break;
+    if (!next || payments.at(-1)?.created_at < since) break;
     after = `&after=${next}`;
   }
   return all;
@@ -161,7 +161,7 @@ function debtParts({ steps = [], owed_minor: owed = 0, currency }) {
 
 /** @param {{ payment: Payment, held: number, refund: unknown }} props */
 function Details({ payment, held, refund }) {
-  const { status, currency, created } = payment;
+  const { status, currency, created_at: created } = payment;
   /** @type {{ name: string, title: string }[]} */
   const rails = useData("/v1/rails").data?.rails ?? [];
   const title = (/** @type {string} */ name) => localTitle(rails.find((it) => it.name === name)?.title ?? name);

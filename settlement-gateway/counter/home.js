@@ -39,7 +39,7 @@ function Account({ account, name, isOnly, paysNothing, most, currency, balance_m
 }
 
 const Asked = ({ title, requests }) => requests.length > 0 && html`<section><h2>${title}</h2><ul class="list">
-  ${requests.map((it) => html`<li key=${it.id}><a href="#/request/${it.id}"><span><b>${it.name}</b>${(it.memo || it.state in ANSWERS) && html`<small>${[it.state in ANSWERS && say(ANSWERS[it.state]), it.memo].filter(Boolean).join(" · ")}</small>`}</span>
+  ${requests.map((it) => html`<li key=${it.id}><a href="#/request/${it.id}"><span><b>${it.name}</b>${(it.memo || it.status in ANSWERS) && html`<small>${[it.status in ANSWERS && say(ANSWERS[it.status]), it.memo].filter(Boolean).join(" · ")}</small>`}</span>
     <span class="sum">${money(it.amount_minor, it.currency)}</span></a></li>`)}</ul></section>`;
 
 export function Home({ me: first }) {
@@ -50,9 +50,9 @@ export function Home({ me: first }) {
   const savings = useData(rails?.rails.some((it) => it.tariffs.some(({ service }) => service === "savings")) && "/v1/savings").data;
   const heading = useHeading(me.name);
   const all = requests.data?.requests ?? [];
-  const open = all.filter((it) => it.state === "open");
+  const open = all.filter((it) => it.status === "open");
   // Whoever has asked wants to know what came of it.
-  const answered = all.filter((it) => !it.incoming && it.state in ANSWERS && it.at * 1000 > Date.now() - ANSWERED_MS);
+  const answered = all.filter((it) => !it.incoming && it.status in ANSWERS && it.created_at * 1000 > Date.now() - ANSWERED_MS);
   const isStopped = guardian.data?.guardian?.allowance.is_stopped;
   // No sum is shown before it is clear what of it can be paid.
   const known = { data: guardian.data && accounts.data?.accounts, problem: accounts.problem ?? guardian.problem };

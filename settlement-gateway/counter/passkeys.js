@@ -18,7 +18,7 @@ export function Passkeys() {
   const remove = ({ id }) => change(ask(`/v1/passkeys/${id}/remove`, {}));
   return html`<${Screen} title=${say("passkeys")} back="#/me"><p class="soft">${say("passkeys-why")}</p><form onSubmit=${submit}>
     ${given({ data, problem: !data && problem && told(problem) }, (it) => it.passkeys.length > 0 && html`<ul class="list">${it.passkeys.map((key) => html`<li key=${key.id}><div>
-      <span><b>${key.name}</b><small>${key.used ? say("passkey-used", { day: date(key.used) }) : say("passkey-added", { day: date(key.added) })}</small></span>
+      <span><b>${key.name}</b><small>${key.used ? say("passkey-used", { day: date(key.used) }) : say("passkey-added", { day: date(key.created_at) })}</small></span>
       <button type="button" class="quiet" aria-label=${say("passkey-remove-one", { name: key.name })} onClick=${() => remove(key)}>${say("passkey-remove")}</button></div></li>`)}</ul>`)}
     <${Field} id="name" label=${say("passkey-name")} hint=${say("passkey-name-hint")} autocomplete="off" required value=${name} change=${setName} /><${Problem} text=${data && problem && told(problem)} />
     <div class="actions"><${Do} isBusy=${isBusy}>${say("passkey-add")}</${Do}></div></form></${Screen}>`;

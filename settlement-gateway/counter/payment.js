@@ -58,7 +58,7 @@ const Returned = ({ payment: { currency, amount_minor: amount, returned_minor: r
   returned > 0 && html`<p class="soft middle">${say(returned === amount ? "returned-all" : "returned", { sum: money(returned, currency) })}</p>`;
 
 function Known({ payment, accounts, deed }) {
-  const { at, from, to, to_name: payee, currency, amount_minor: amount, returned_minor: returned, memo } = payment;
+  const { created_at: at, from, to, to_name: payee, currency, amount_minor: amount, returned_minor: returned, memo } = payment;
   const isReceived = accounts.some((it) => it.account === to);
   // A converted payment comes from the bank's exchange account, whose name is not the payer's.
   const payer = useData(isReceived && !payment.is_refundable && `/v1/payees/${from}`);

@@ -43,7 +43,7 @@ export function Programs() {
     <small>${rights.map((it) => say(it === "refund" && isOrdersOnly ? "key-orders-only" : `right-${it}`)).join(" · ")}</small>
     ${accounts && html`<small>${say("key-only", { accounts: accounts.map(numberOf).join(", ") })}</small>`}`;
   if (made) return html`<${Secret} made=${made} scope=${scope(made)} done=${() => setState({})} />`;
-  const key = ({ id, name, used, ends, old_ends: old, ...rest }) => html`<li key=${id}><div><span><b>${name}</b>${scope(rest)}
+  const key = ({ id, name, used, expires_at: ends, old_ends: old, ...rest }) => html`<li key=${id}><div><span><b>${name}</b>${scope(rest)}
     <small>${ends * 1000 <= Date.now() ? say("key-over") : say("key-ends", { day: date(ends) })} ${used ? say("key-used", { day: date(used) }) : say("key-unused")}${old * 1000 > Date.now() && ` ${say("key-old", { day: date(old) })}`}</small>
     <span>${act("key-rotate", name, `/v1/keys/${id}/rotate`)}${act("key-end", name, `/v1/keys/${id}/end`)}</span></span></div></li>`;
   const hook = ({ id, url, failing }) => html`<li key=${id}><div><span><b>${url}</b>

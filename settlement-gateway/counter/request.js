@@ -11,7 +11,7 @@ import { day, money, say, told } from "/counter/words.js";
 
 function Open({ request, deed }) {
   const [problem, setProblem] = useState("");
-  const { id, incoming, name, is_shop: isShop, currency, amount_minor: minor, memo, expires, hold } = request;
+  const { id, incoming, name, is_shop: isShop, currency, amount_minor: minor, memo, expires_at: expires, hold } = request;
   const path = `/v1/requests/${id}`;
   const end = async (how) => {
     setProblem("");
@@ -41,8 +41,8 @@ export function Request({ id }) {
   const latest = useRef();
   latest.current = found.data?.requests.find((it) => it.id === id) ?? latest.current;
   const request = latest.current;
-  if (request && (request.state === "open" || deed.form.sent || deed.done)) return html`<${Open} request=${request} deed=${deed} />`;
+  if (request && (request.status === "open" || deed.form.sent || deed.done)) return html`<${Open} request=${request} deed=${deed} />`;
   const { incoming, name, is_shop: isShop, currency, amount_minor: minor, memo } = request ?? {};
   const deal = request && html`<${Deal} ...${{ how: say(incoming ? "asks-you" : "you-asked"), name, isShop, minor, currency, memo }} />`;
-  return html`<${Screen} title=${say("request")}>${given(found, () => html`${deal}<p class="middle">${say(request?.hold ? "share-held" : request ? `request-${request.state}${!request.incoming && request.state === "declined" ? "-own" : ""}` : "request-none", { day: request && day(request.expires) })}</p>`)}</${Screen}>`;
+  return html`<${Screen} title=${say("request")}>${given(found, () => html`${deal}<p class="middle">${say(request?.hold ? "share-held" : request ? `request-${request.status}${!request.incoming && request.status === "declined" ? "-own" : ""}` : "request-none", { day: request && day(request.expires_at) })}</p>`)}</${Screen}>`;
 }

@@ -61,10 +61,10 @@ function useAlike({ name = "", phone = "", self }) {
   const accounts = [...useAccounts(name), ...useAccounts(begins), ...useAccounts(ends)];
   const applied = useData(at(["holders"])).data?.holders ?? [];
   const [exact, ending] = [useHolder(end && typed), useHolder(end)];
-  const isOther = (it) => ![it.holder, it.account, ...(it.accounts ?? [])].some((id) => id && self.includes(id));
+  const isOther = (it) => ![it.id, ...(it.accounts ?? [])].some((id) => id && self.includes(id));
   const names = [...accounts, ...applied].filter((it) => isOther(it) && name && isNameAlike(name, it.name));
-  const taken = (exact ?? []).filter((it) => isOther(it) && it.state === "active");
-  const isTaken = (it) => taken.some(({ holder }) => holder === it.holder);
+  const taken = (exact ?? []).filter((it) => isOther(it) && it.status === "active");
+  const isTaken = (it) => taken.some(({ id }) => id === it.id);
   const near = applied.filter((it) => end && isPhoneAlike(typed, it.phone));
   const phones = [...(exact ?? []), ...(ending ?? []), ...near].filter((it) => isOther(it) && !isTaken(it));
   const list = (found, show) => [...new Set(found.map(show))].join(", ");

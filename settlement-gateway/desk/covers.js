@@ -8,8 +8,8 @@ import { money, say } from "/desk/words.js";
 
 /** @typedef {{ robbed: boolean, blocks_limits: boolean, is_covered: boolean, set_aside_minor: number, owed_minor: number }} Liability */
 
-/** @param {{ device: { author: string, account: string, currency: string, frozen: string | null } }} props */
-export function DeviceCover({ device: { author, account, currency, frozen } }) {
+/** @param {{ device: { id: string, account: string, currency: string, frozen: string | null } }} props */
+export function DeviceCover({ device: { id: author, account, currency, frozen } }) {
   /** @type {{ id: string, ceiling_minor: number, per_payer_minor: number, used_minor: number, accept_until: number, present_by: number }[]} */
   const covers = useData(at(["covers"], { account })).data?.covers ?? [];
   const cover = covers.find((it) => it.id === author);

@@ -40,7 +40,7 @@ export function Details({ owner, me }) {
   const [deed, setDeed] = useState(null);
   const done = (it) => {
     open(false);
-    setDeed(it.state === "done" ? null : it);
+    setDeed(it.status === "done" ? null : it);
   };
   const shown = (name, text) => (name === "born" ? birthday(text) : html`<span class="written">${text}</span>${name === "main_number" && html` <span class="soft small">${say("main-number-note")}</span>`}`);
   const facts = (known) => html`<div class="narrow"><${Facts} of=${[

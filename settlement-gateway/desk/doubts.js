@@ -24,7 +24,7 @@ function compare(kind, name, minor, { owner, last, held }) {
     return owner && minor > Math.max(holds, held ?? 0) && ["cover", holds];
   }
   if (PAID.includes(kind) && owner && minor > owner.balance_minor) return ["balance", owner.balance_minor];
-  const done = last.filter((it) => it.state === "done").map(understand);
+  const done = last.filter((it) => it.status === "done").map(understand);
   const most = Math.max(0, ...done.filter((it) => it.kind === kind).map(({ parts }) => parts[name] ?? 0));
   if (most) return minor >= most * FAR && ["last", most];
   // Where nothing like it was done before, the account says what is usual.

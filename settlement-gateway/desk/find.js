@@ -47,9 +47,9 @@ export function useMoved(text) {
   const number = text.replace(/[\s-]/g, "").toLowerCase();
   const digits = /^[0-9a-f]+$/.test(number) ? number.length : 0;
   const paid = useData(digits === MOVED ? at(["operations", number]) : null).data;
-  const deed = useData(digits === MOVED ? at(["deeds", number]) : null).data;
+  const deed = useData(digits === MOVED ? at(["change-requests", number]) : null).data;
   const [, slip] = text.trim().match(SLIP) ?? [];
-  const bySlip = useData(slip ? at(["deeds"], { slip, limit: OFFERED }) : null).data?.deeds.filter(hasMoved) ?? [];
+  const bySlip = useData(slip ? at(["change-requests"], { slip, limit: OFFERED }) : null).data?.deeds.filter(hasMoved) ?? [];
   // Of what the bank has not heard of yet the payment's page says so.
   if (paid || digits === 2 * MOVED) return [{ place: ["payments", number], what: say("payment"), sum: paid && money(paid.amount_minor, paid.currency), whom: paid?.to_name }];
   return (deed ? [deed] : bySlip).map((it) => {

@@ -38,8 +38,8 @@ export function earlier({ standing, frozen, currency, grants }) {
 const LIMITS = ["limits", "invitations-confirm"];
 
 /** The device whose limit a deed has set, with what holds of that; otherwise nothing. */
-export function useLimited(kind, { state, answer }) {
-  const isSet = state === "done" && LIMITS.includes(kind);
+export function useLimited(kind, { status, answer }) {
+  const isSet = status === "done" && LIMITS.includes(kind);
   const device = useData(isSet && !answer.standing && answer.author ? at(["grants", answer.author]) : null).data ?? answer;
   return isSet && device.standing && device;
 }

@@ -13,7 +13,7 @@ import { Facts, Moment, Offer, short } from "/desk/parts.js";
 import { say } from "/desk/words.js";
 
 /** Somebody who has applied, or nothing once that is decided. */
-const useApplicant = (holder) => useData(holder ? at(["holders"]) : null).data?.holders.find((it) => it.holder === holder);
+const useApplicant = (holder) => useData(holder ? at(["holders"]) : null).data?.holders.find((it) => it.id === holder);
 
 /** What somebody is called. Whoever was taken has an account of the same number. */
 export function HolderName({ holder, links }) {
@@ -38,7 +38,7 @@ export function Doubts({ kind, parts, owner }) {
   if (kind === "holders-guard") return html`<${Guardian} phone=${parts.phone} />`;
   if (kind === "limits" || kind === "invitations") return owner && html`<${GuardianOf} owner=${owner} />`;
   if (kind === "holders") return owner && html`<${Alike} phone=${parts.phone} self=${[owner.account]} />`;
-  return applicant && html`<${Alike} name=${applicant.name} phone=${applicant.phone} self=${[applicant.holder]} />`;
+  return applicant && html`<${Alike} name=${applicant.name} phone=${applicant.phone} self=${[applicant.id]} />`;
 }
 
 /** Whoever logs in by an account, with nothing in it if nobody does; nothing at all until that is known. */
@@ -57,10 +57,10 @@ export function LooksAfter({ owner }) {
 /** Gives a customer a guardian, or ends that. */
 export function GuardianDeeds({ owner }) {
   const login = useLogin(owner);
-  const { holder, state, guardian, wards } = login ?? {};
+  const { id: holder, status, guardian, wards } = login ?? {};
   if (guardian) return html`<${Offer} kind="holders-unguard" holder=${holder} />`;
   if (!login || owner.closed || wards) return null;
-  return state === "active" ? html`<${Offer} kind="holders-guard" holder=${holder} />` : html`<span class="soft small">${say("guard-needs-login")}</span>`;
+  return status === "active" ? html`<${Offer} kind="holders-guard" holder=${holder} />` : html`<span class="soft small">${say("guard-needs-login")}</span>`;
 }
 
 /** Whether a customer logs in online, and what can be done about it. */
@@ -68,14 +68,14 @@ export function Login({ owner }) {
   const login = useLogin(owner);
   const known = useData(at(["accounts", owner.account, "details"])).data;
   if (!login) return html`<li class="card"><h2>${say("online")}</h2><p class="soft">${say("loading")}</p></li>`;
-  const { holder, phone, tier, state, pays_from: paysFrom } = login;
+  const { id: holder, phone, tier, status, pays_from: paysFrom } = login;
   const offer = (kind, about) => html`<${Offer} kind=${kind} holder=${holder} ...${about} />`;
   return html`<li class="card"><h2>${say("online")}</h2>
-    <p>${say(`online-${state ?? "none"}`)}</p>
+    <p>${say(`online-${status ?? "none"}`)}</p>
     ${holder && html`<${Facts} of=${[[say("field-phone"), phone || say("phone-unknown")], [say("field-tier"), html`<${Tier} tier=${tier} currency=${owner.currency} />`],
       [say("pays-from"), paysFrom && html`<${Moment} at=${paysFrom} />`]]} />`}
     ${!holder && !owner.closed && html`<p class="buttons"><${Offer} kind="holders" account=${owner.account} phone=${known?.phone} email=${known?.email} /></p>`}
-    ${state === "active" && html`<p class="buttons">${offer("holders-link")}${offer("holders-tier", { tier })}${offer("holders-end")}${login.accounts?.length > 1 && offer("holders-release", { account: owner.account })}
+    ${status === "active" && html`<p class="buttons">${offer("holders-link")}${offer("holders-tier", { tier })}${offer("holders-end")}${login.accounts?.length > 1 && offer("holders-release", { account: owner.account })}
       ${paysFrom && offer("holders-admit")}</p>`}
   </li>`;
 }

@@ -59,7 +59,7 @@ export function understand({ path, body, answer }) {
 }
 
 /** Whether a deed has moved what it names, or still may. */
-export const hasMoved = ({ state }) => state !== "refused" && state !== "declined";
+export const hasMoved = ({ status }) => status !== "refused" && status !== "declined";
 
 /** Adds the total of a sheet of vouchers, for display. */
 export const withTotal = (parts) => (parts.count && parts.each_minor ? { ...parts, total_minor: parts.count * parts.each_minor } : parts);

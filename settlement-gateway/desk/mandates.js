@@ -12,7 +12,7 @@ import { money, say } from "/desk/words.js";
  * @typedef {object} Mandate
  * @property {"delegation" | "minor"} kind
  * @property {"supervisor" | "spender"} role The side that this customer is on.
- * @property {string} state
+ * @property {string} status
  * @property {{account: string}} supervisor
  * @property {{account: string}} spender
  * @property {string} currency
@@ -30,7 +30,7 @@ export function Mandates({ account }) {
   const columns = [
     { name: say("customer"), kind: "main", show: (it) => html`<${Customer} account=${otherParty(it)} />` },
     { name: say("mandate-relation"), show: (it) => say(`mandate-${it.kind}-${it.role}`) },
-    { name: say("state"), show: (it) => say(`mandate-is-${it.state}`) },
+    { name: say("state"), show: (it) => say(`mandate-is-${it.status}`) },
     { name: say("mandate-spent"), kind: "sum", show: (it) => money(it.spent_today_minor, it.currency) },
   ];
   /** @param {{mandates: Mandate[]}} list */

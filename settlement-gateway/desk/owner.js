@@ -11,7 +11,7 @@ export function useOwner({ account, author, holder }, every) {
   const device = useData(!account && author ? at(["grants", author]) : null);
   // Whoever has only applied has no account yet.
   const applied = useData(holder && !account ? at(["holders"]) : null).data?.holders;
-  const number = account ?? device.data?.account ?? (applied?.every((it) => it.holder !== holder) ? holder : undefined);
+  const number = account ?? device.data?.account ?? (applied?.every((it) => it.id !== holder) ? holder : undefined);
   const asked = useData(number ? at(["accounts", number]) : null, every);
   return { ...asked, problem: asked.problem ?? device.problem, isStranger: device.problem?.status >= 400 };
 }

@@ -43,7 +43,7 @@ export function Paper({ invitation, bank, url }) {
       <h2>${invitation.name}</h2><p>${bank}</p>
       <${Code} text=${url} name=${say("paper-code")} />
       ${steps()}
-      ${until(invitation.expires)}
+      ${until(invitation.expires_at ?? invitation.expires)}
       ${inAll("paper-keep")}
       <p class="small"><${Exact} text=${url} /></p>
     </article>`;

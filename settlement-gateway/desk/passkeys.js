@@ -19,7 +19,7 @@ export function Passkeys() {
   const remove = ({ id }) => change(ask(`/v1/passkeys/${id}/remove`, {}));
   const columns = [
     { name: say("field-name"), kind: "main", show: (it) => it.name },
-    { name: say("passkey-added"), kind: "named", show: (it) => html`<${Moment} at=${it.added} />` },
+    { name: say("passkey-added"), kind: "named", show: (it) => html`<${Moment} at=${it.created_at} />` },
     { name: say("passkey-used"), kind: "named", show: (it) => it.used && html`<${Moment} at=${it.used} />` },
     { name: say("can-do"), kind: "wide", show: (it) => html`<button type="button" aria-label=${say("passkey-remove-one", { name: it.name })} onClick=${() => remove(it)}>${say("passkey-remove")}</button>` },
   ];

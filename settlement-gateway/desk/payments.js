@@ -38,14 +38,14 @@ export function Payments({ owner, place }) {
   useEffect(() => { if (amount !== (place.query.amount ?? "")) look({}); }, [amount]);
   const { minor, wrong } = read(amount, currency);
   const times = day && { from: begins(day), to: begins(addDays(day, 1)) - 1 };
-  const asked = useData(wrong ? null : at(["accounts", account, "payments"], { amount_minor: minor, ...times, before, limit: LIMIT }), EVERY_MS);
+  const asked = useData(wrong ? null : at(["accounts", account, "payments"], { amount_minor: minor, ...times, after: before, limit: LIMIT }), EVERY_MS);
   const whom = ({ direction, other, other_name: name, kind, by_bank: byBank }) => html`<span class="soft">${say(`way-${direction}`)}</span> ${name ?? say(other ? "other-bank" : "not-known-yet")}
     ${kind === "refund" && html` <span class="soft">· ${say("refund")}</span>`}${byBank && html` <span class="soft">· ${say("line-by-bank")}</span>`}`;
   // The payee has never had what returns of a held payment.
   const hasReturned = (it) => it.direction === "in" && reviewed(it.review);
   const external = useExternalStatuses(account);
   const columns = [
-    { name: say("when"), show: (it) => html`<${Moment} at=${it.at} />` },
+    { name: say("when"), show: (it) => html`<${Moment} at=${it.created_at} />` },
     { name: say("with-whom"), kind: "main", show: (it) => (hasReturned(it) ? say("returned-by-bank") : whom(it)) },
     { name: say("field-amount_minor"), kind: "sum", show: (it) => `${it.direction === "out" ? "− " : "+ "}${money(it.amount_minor, currency)}` },
     { name: say("note"), kind: "wide", show: (it) => it.memo },

@@ -15,7 +15,7 @@ const LOOKED_AT = 50;
 const SHOWN = 5;
 
 /** Earlier deeds about a customer or a device, or of all if it is about nobody. */
-export const useLast = (about) => useData(at(["deeds"], { about, limit: LOOKED_AT })).data?.deeds ?? [];
+export const useLast = (about) => useData(at(["change-requests"], { about, limit: LOOKED_AT })).data?.deeds ?? [];
 
 /** What an account holds, as pairs. */
 export const holdings = (owner) => [
@@ -33,7 +33,7 @@ export function Purse({ owner, last, device }) {
     const { kind, parts } = understand(deed);
     const minor = parts.amount_minor ?? parts.corrected_minor ?? parts.limit_minor ?? withTotal(parts).total_minor;
     return html`<li><a href=${to(["deeds", deed.id])}>${deedName(kind, deed.path)}</a> <span class="sum">${minor !== undefined && money(minor, owner.currency)}</span>
-      <span class="soft small"><${Moment} at=${deed.at} /> · ${say(`state-${deed.state}`)}</span></li>`;
+      <span class="soft small"><${Moment} at=${deed.created_at} /> · ${say(`state-${deed.status}`)}</span></li>`;
   };
   const limit = device?.standing && money(device.standing.limit_minor, owner.currency);
   return html`<aside class="card purse" aria-label=${owner.name}>

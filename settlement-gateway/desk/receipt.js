@@ -26,7 +26,7 @@ export function Booked({ id }) {
   const cash = useCash(id);
   if (!cash) return short(id);
   const first = cash.corrections?.[0].was_minor ?? cash.amount_minor;
-  return html`<a href=${to(["deeds", id])}>${say(cash.is_in ? "deed-accounts-fund" : "deed-withdraw")} ${money(first, cash.currency)}</a>${cash.slip && `, ${say("slip-number", cash)}`}, <${Moment} at=${cash.at} />`;
+  return html`<a href=${to(["deeds", id])}>${say(cash.is_in ? "deed-accounts-fund" : "deed-withdraw")} ${money(first, cash.currency)}</a>${cash.slip && `, ${say("slip-number", cash)}`}, <${Moment} at=${cash.created_at} />`;
 }
 
 /** Debts left by corrections, each with a link to its transaction. */
@@ -45,7 +45,7 @@ export function Receipt({ id, clerk }) {
     <p class="buttons"><${Print} main text=${say("print-receipt")} /><${Do} href=${to(["do", "accounts-correct"], { account, of: id })}>${say("deed-accounts-correct")}</${Do}></p>
     <article class="paper receipt"><p>${whoIsHere().bank}</p><h2>${inAll(cash.is_in ? "paper-in" : "paper-out")}</h2><p class="much">${sum(cash.amount_minor)}</p>
       ${corrections.length > 0 && html`<p>${inAll("paper-corrected")}: <s>${sum(corrections[0].was_minor)}</s></p>`}
-      <${Facts} of=${[[say("customer"), cash.name], [say("account-number"), cash.number], [say("when"), moment(cash.at)], [say("field-slip"), cash.slip], [say("teller"), clerk],
+      <${Facts} of=${[[say("customer"), cash.name], [say("account-number"), cash.number], [say("when"), moment(cash.created_at)], [say("field-slip"), cash.slip], [say("teller"), clerk],
         [say("reference"), html`<code>${id.match(/.{4}/g).join(" ")}</code>`]]} />
       <p class="signed small"><span>${say("teller")}</span><span>${say("customer")}</span></p></article>`;
 }

@@ -21,7 +21,7 @@ export function Refusals({ owner: { account, name, currency } }) {
   const payments = useData(at(["accounts", account, "payments"], { limit: LOOKED_AT })).data?.payments ?? [];
   const byPhone = payments.filter((it) => it.direction === "out" && it.standing.startsWith("rejected")).map((it) => {
     const people = { payer: name, payee: it.other_name ?? say("the-payee") };
-    return { ...it, currency, to: it.other_name, code: it.standing, says: `${told("where", it.standing, people)} ${told("tell-payer", it.standing, people)}` };
+    return { ...it, at: it.created_at, currency, to: it.other_name, code: it.standing, says: `${told("where", it.standing, people)} ${told("tell-payer", it.standing, people)}` };
   });
   const inOthers = ({ code }) => onPhones(`counter-${code}`).slice(1).map(({ language, text }) => html`<br /><span class="soft" lang=${language}>“${text}”</span>`);
   const columns = [

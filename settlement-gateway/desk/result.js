@@ -40,7 +40,7 @@ export function Again({ deed, changed }) {
     setBusy(true);
     setProblem("");
     try {
-      const answer = await ask(at(["deeds", deed.id, "again"]), {});
+      const answer = await ask(at(["change-requests", deed.id, "again"]), {});
       forget();
       changed(answer);
     } catch (refused) {
@@ -54,7 +54,7 @@ export function Again({ deed, changed }) {
 /** Whoever asked has seen what a colleague decided. A paper stays until it was handed over. */
 function Seen({ deed }) {
   const hasPaper = Boolean(deed.answer?.url ?? deed.answer?.link_code);
-  const see = () => ask(at(["deeds", deed.id, "seen"]), {}).then(forget, () => null);
+  const see = () => ask(at(["change-requests", deed.id, "seen"]), {}).then(forget, () => null);
   useEffect(() => { if (!hasPaper) see(); }, []);
   return hasPaper && html`<p class="buttons"><button onClick=${see}>${say("handed-over")}</button><span class="soft small">${say("handed-over-why")}</span></p>`;
 }
@@ -73,27 +73,29 @@ export function Answer({ deed }) {
 function Handover({ deed }) {
   const { data: owner } = useOwner({ account: deed.answer?.holder });
   const { url, bank } = deed.answer ?? {};
+  // The audit log keeps each answer as it was given, and those of 0.1.0 lack `id` and `expires_at`.
+  const ends = deed.answer?.expires_at ?? deed.answer?.ends;
   const { kind, parts } = understand(deed);
-  if (deed.state === "done" && (kind in CASH || kind === "accounts-correct")) return html`<${Receipt} id=${parts.of ?? deed.id} clerk=${deed.by && deed.by_name} />`;
-  if (deed.state === "done" && kind.startsWith("tills")) return html`<p class="buttons"><${Do} main href=${to(["tills", deed.answer.till])}>${say("the-till")}</${Do}></p>`;
-  if (kind.startsWith("clearings") && deed.state === "done") {
+  if (deed.status === "done" && (kind in CASH || kind === "accounts-correct")) return html`<${Receipt} id=${parts.of ?? deed.id} clerk=${deed.by && deed.by_name} />`;
+  if (deed.status === "done" && kind.startsWith("tills")) return html`<p class="buttons"><${Do} main href=${to(["tills", deed.answer.id ?? deed.answer.till])}>${say("the-till")}</${Do}></p>`;
+  if (kind.startsWith("clearings") && deed.status === "done") {
     return html`<${Cleared} clearings=${deed.answer.clearings} />${kind === "clearings" && html`<p class="buttons"><${SaveFor} main bank=${parts.bank} /></p>`}`;
   }
-  if (kind === "vouchers" && deed.state === "done") return html`<p><a href=${to(["vouchers", deed.answer.sheet])}>${say("sheet-number", deed.answer)}</a></p><${PrintSheet} ...${deed.answer} />`;
-  if (kind === "entries-take" && deed.state === "done") return html`<${Handed} ...${deed.answer} />`;
-  if (kind === "accounts-export" && deed.state === "done") return html`<p class="buttons"><${SaveAccounts} /></p>`;
-  if (!["invitations", "staff", "staff-link", "holders", "holders-approve", "holders-link"].includes(kind) || deed.state !== "done") return null;
+  if (kind === "vouchers" && deed.status === "done") return html`<p><a href=${to(["vouchers", deed.answer.sheet])}>${say("sheet-number", deed.answer)}</a></p><${PrintSheet} ...${deed.answer} />`;
+  if (kind === "entries-take" && deed.status === "done") return html`<${Handed} ...${deed.answer} />`;
+  if (kind === "accounts-export" && deed.status === "done") return html`<p class="buttons"><${SaveAccounts} /></p>`;
+  if (!["invitations", "staff", "staff-link", "holders", "holders-approve", "holders-link"].includes(kind) || deed.status !== "done") return null;
   // Whoever has such a link comes in with it, so the gateway shows it once and keeps it nowhere.
-  if (kind === "holders" && !deed.answer.ends) return html`<p>${say("same-login", { name: owner?.name ?? "" })}</p>`;
+  if (kind === "holders" && !ends) return html`<p>${say("same-login", { name: owner?.name ?? "" })}</p>`;
   if (deed.answer.link_code) return html`<p>${say("staff-code-how", { name: deed.second_name })}</p><p><${Exact} text=${deed.answer.link_code} copies /></p>`;
   if (!url) return html`<p class="soft">${say(kind.startsWith("holders") ? "gone-holders" : `gone-${kind}`)}</p>`;
   if (kind === "invitations") return html`<${Paper} invitation=${deed.answer} bank=${bank} url=${url} />`;
-  if (kind.startsWith("holders")) return html`<${LinkPaper} name=${owner?.name} bank=${bank} ends=${deed.answer.ends} url=${url} />`;
+  if (kind.startsWith("holders")) return html`<${LinkPaper} name=${owner?.name} bank=${bank} ends=${ends} url=${url} />`;
   return html`<p>${say("staff-link-how", { name: deed.by_name })}</p><p><${Exact} text=${url} copies /></p>`;
 }
 
 export function Result({ deed: first, changed, again }) {
-  const deed = useData(first.state === "waits" ? at(["deeds", first.id]) : null, WAITS_MS).data ?? first;
+  const deed = useData(first.status === "waits" ? at(["change-requests", first.id]) : null, WAITS_MS).data ?? first;
   const { kind, parts } = understand(deed);
   const outcome = useRef();
   // The form is gone: whoever uses the keyboard or a screen reader goes on here.
@@ -104,15 +106,15 @@ export function Result({ deed: first, changed, again }) {
   const isBound = limited && limited.standing.guardian;
   const isApplication = kind === "holders-approve" || kind === "holders-decline";
   return html`<section class="result">
-      <p class="seal ${isBound ? "bound" : deed.state}" aria-hidden="true">${isBound ? "!" : MARKS[deed.state]}</p>
-      <div><h2 ref=${outcome} tabindex="-1">${say(isBound ? "result-bound" : `result-${deed.state}`)}</h2>${limited && html`<${Holds} device=${limited} />`}
+      <p class="seal ${isBound ? "bound" : deed.status}" aria-hidden="true">${isBound ? "!" : MARKS[deed.status]}</p>
+      <div><h2 ref=${outcome} tabindex="-1">${say(isBound ? "result-bound" : `result-${deed.status}`)}</h2>${limited && html`<${Holds} device=${limited} />`}
         <${Parts} kind=${kind} parts=${{ account: owner?.account, ...parts }} owner=${owner} usual=${deed.currency} /><p class="soft">${deed.reason}</p>
-        ${deed.state === "waits" && html`<p>${say("waits-here")}</p>`}
-        ${deed.second_name && html`<p>${say(deed.state === "declined" ? "declined-by" : "agreed-by", { name: deed.second_name })}${deed.second_reason && `: ${deed.second_reason}`}</p>`}
-        ${deed.state === "refused" && html`<${Problem} text=${deed.problem?.detail} />`}
-        ${owner && deed.state === "done" && html`<p>${say("balance-now")} <b class="sum">${money(owner.balance_minor, owner.currency)}</b></p>`}</div>
+        ${deed.status === "waits" && html`<p>${say("waits-here")}</p>`}
+        ${deed.second_name && html`<p>${say(deed.status === "declined" ? "declined-by" : "agreed-by", { name: deed.second_name })}${deed.second_reason && `: ${deed.second_reason}`}</p>`}
+        ${deed.status === "refused" && html`<${Problem} text=${deed.problem?.detail} />`}
+        ${owner && deed.status === "done" && html`<p>${say("balance-now")} <b class="sum">${money(owner.balance_minor, owner.currency)}</b></p>`}</div>
     </section>
-    ${deed.state === "unclear" && html`<${Again} deed=${deed} changed=${changed} />`}
+    ${deed.status === "unclear" && html`<${Again} deed=${deed} changed=${changed} />`}
     <${Answer} deed=${deed} />
     <p class="buttons">
       ${kind === "freezes" && owner && html`<${Do} main href=${to(["do", "invitations"], { account: owner.account })}>${say("new-phone")}</${Do}>`}

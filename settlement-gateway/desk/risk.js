@@ -37,13 +37,13 @@ export function ReviewList({ account }) {
     const kind = `reviews-${matter === "held" ? { clear: "release", confirm: "refuse" }[verb] : verb}`;
     return html`<${Offer} kind=${kind} review=${id} account=${account} />`;
   };
-  const state = ({ matter, state, until }) => html`${say(`${matter === "held" ? "held" : "mark"}-is-${state}`)} ${state === "open" && until && html`<${Moment} at=${until} />`}`;
+  const state = ({ matter, status, expires_at: until }) => html`${say(`${matter === "held" ? "held" : "mark"}-is-${status}`)} ${status === "open" && until && html`<${Moment} at=${until} />`}`;
   const columns = [
     ...(account ? [] : [{ name: say("customer"), kind: "main", show: (it) => html`<a href=${to(["customers", it.account, "risk"])}>${it.name}</a>` }]),
-    { name: say("opened"), show: (it) => html`<${Moment} at=${it.at} />` },
+    { name: say("opened"), show: (it) => html`<${Moment} at=${it.created_at} />` },
     { name: say("field-review"), kind: "wide", show: (it) => html`<${What} ...${it} /><br /><span class="soft">${why(it)}</span>` },
     { name: say("state"), kind: "wide", show: state },
-    { name: say("can-do"), kind: "wide", show: (it) => html`<span class="buttons">${(it.state === "open" || (it.state === "confirmed" && it.matter !== "held")) && answer(it, "clear")}${it.state === "open" && answer(it, "confirm")}</span>` },
+    { name: say("can-do"), kind: "wide", show: (it) => html`<span class="buttons">${(it.status === "open" || (it.status === "confirmed" && it.matter !== "held")) && answer(it, "clear")}${it.status === "open" && answer(it, "confirm")}</span>` },
   ];
   return given(useData(at(["reviews"], { account }), EVERY_MS), ({ reviews }) => html`<${Table} label=${say("payment-reviews")} rows=${reviews} columns=${columns} empty=${say(account ? "no-marks" : "nothing-to-review")} />`);
 }

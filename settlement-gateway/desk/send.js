@@ -21,7 +21,7 @@ function useWaits(request) {
   useEffect(() => {
     let isWanted = true;
     const hear = ({ waits }) => isWanted && setWaits(waits);
-    const timer = setTimeout(() => ask(at(["deeds", "check"]), request).then(hear, hear), PAUSE_MS);
+    const timer = setTimeout(() => ask(at(["change-requests", "check"]), request).then(hear, hear), PAUSE_MS);
     return () => {
       isWanted = false;
       clearTimeout(timer);
@@ -39,7 +39,7 @@ export function Sending({ kind, reasons = kind, draft, asks, write = () => asks,
   const [typed, type, clear] = draft;
   const [problem, setProblem] = useState("");
   const [wrong, setWrong] = useState("");
-  const { send, refused, isBusy, isUnclear } = useSending(draft, (sent) => ask(at(["deeds"]), sent));
+  const { send, refused, isBusy, isUnclear } = useSending(draft, (sent) => ask(at(["change-requests"]), sent));
   const waits = useWaits(asks);
   const threshold = useLimits(currency)?.currencies[currency]?.[me.role === "teller" ? "teller_alone_up_to_minor" : "second_person_above_minor"];
   const compose = () => {
@@ -50,7 +50,7 @@ export function Sending({ kind, reasons = kind, draft, asks, write = () => asks,
     return written && reason && { ...written, reason };
   };
   const hear = (deed) => {
-    if (deed.state === "refused") {
+    if (deed.status === "refused") {
       type({ sent: undefined });
       setProblem(deed.problem?.detail);
     } else {

@@ -20,11 +20,11 @@ const NUMBER = /^[\p{L}\p{N}\-/.]{1,40}$/u;
  */
 export function useTwin({ slip = "", account, minor, self }) {
   const number = slip.trim();
-  const asked = useData(NUMBER.test(number) ? at(["deeds"], { slip: number }) : null).data?.deeds ?? [];
-  const isTwin = (it) => it.at > now() - ANEW_S || (it.account === account && it.body.amount_minor === minor);
+  const asked = useData(NUMBER.test(number) ? at(["change-requests"], { slip: number }) : null).data?.deeds ?? [];
+  const isTwin = (it) => it.created_at > now() - ANEW_S || (it.account === account && it.body.amount_minor === minor);
   const twin = asked.filter((it) => it.id !== self && hasMoved(it)).find(isTwin);
   // What was corrected to nothing is booked anew, for the right customer.
-  const cash = useData(twin?.state === "done" ? at(["cash", twin.id]) : null).data;
+  const cash = useData(twin?.status === "done" ? at(["cash", twin.id]) : null).data;
   return cash?.amount_minor === 0 ? undefined : twin;
 }
 
@@ -32,7 +32,7 @@ export function useTwin({ slip = "", account, minor, self }) {
 export function Twin({ deed, children }) {
   const sum = money(deed.body.amount_minor, deed.currency);
   return html`<div class="note doubt"><p role="status">${say("same-slip", { slip: deed.body.slip })}</p>
-    <p><a href=${to(["deeds", deed.id])}>${deedName(understand(deed).kind, deed.path)}</a> <b class="sum">${sum}</b>, ${deed.name}, ${deed.by_name}, <${Moment} at=${deed.at} /></p>
+    <p><a href=${to(["deeds", deed.id])}>${deedName(understand(deed).kind, deed.path)}</a> <b class="sum">${sum}</b>, ${deed.name}, ${deed.by_name}, <${Moment} at=${deed.created_at} /></p>
     ${children}</div>`;
 }
 

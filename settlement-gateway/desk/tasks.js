@@ -32,7 +32,7 @@ export function useCases(every) {
 }
 
 /** For how many whole days a deed has waited. */
-export const daysOld = ({ state, at }) => (state === "waits" ? Math.floor((now() - at) / OLD_S) : 0);
+export const daysOld = ({ status, created_at: at }) => (status === "waits" ? Math.floor((now() - at) / OLD_S) : 0);
 
 /** Whether a customer asks for another limit. */
 export const asks = ({ asked_minor: asked, frozen }) => typeof asked === "number" && !frozen;
@@ -42,8 +42,8 @@ export const isGuest = (invitation) => invitation.joined && !invitation.confirme
 
 /** Each task with how many there are, unknown until it was asked, and where they are done. */
 export function useTasks(me) {
-  const deeds = useData(at(["deeds"], { state: "waits", limit: MOST }), EVERY_MS);
-  const unclear = useData(at(["deeds"], { state: "unclear", limit: MOST }), EVERY_MS);
+  const deeds = useData(at(["change-requests"], { state: "waits", limit: MOST }), EVERY_MS);
+  const unclear = useData(at(["change-requests"], { state: "unclear", limit: MOST }), EVERY_MS);
   const holders = useData(at(["holders"]), EVERY_MS);
   const guests = useData(at(["invitations"], { unconfirmed: true }), EVERY_MS);
   const limits = useData(at(["limits"], { limit: MOST }), EVERY_MS);
@@ -51,7 +51,7 @@ export function useTasks(me) {
   const looked = useData(at(["reviews"]), EVERY_MS).data?.reviews;
   const debts = useData(at(["debts"], { status: "held", limit: MOST }), EVERY_MS).data?.debts;
   const closed = useData(at(["closed-accounts"]), EVERY_MS).data?.accounts;
-  const unseen = useData(at(["deeds"], { unseen: true }), EVERY_MS).data?.deeds;
+  const unseen = useData(at(["change-requests"], { unseen: true }), EVERY_MS).data?.deeds;
   const calls = useData(at(["calls"]), EVERY_MS).data?.calls;
   const tills = useData(at(["tills"], { by: me.login }), TILLS_MS).data?.tills;
   const hooks = useData(savesAll() ? at(["webhooks"]) : null, TILLS_MS).data?.webhooks ?? [];
@@ -65,7 +65,7 @@ export function useTasks(me) {
     { name: "unseen", screen: "deeds", href: unseen?.length === 1 ? to(["deeds", unseen[0].id]) : to(["deeds"], { unseen: true }), count: unseen?.length },
     { name: "old", href: to(["deeds"], { state: "waits" }), count: deeds.data?.deeds.filter(daysOld).length },
     { name: "calls", screen: "calls", href: to(["calls"]), count: calls?.filter((it) => it.answer_by <= today()).length },
-    { name: "till", screen: "tills", href: to(["tills"]), count: tills?.filter((it) => dateOf(it.opened) < today()).length },
+    { name: "till", screen: "tills", href: to(["tills"]), count: tills?.filter((it) => dateOf(it.created_at) < today()).length },
     { name: "applications", screen: "applications", href: to(["applications"]), count: holders.data?.holders.length },
     { name: "guests", screen: "invitations", href: to(["invitations"]), count: guests.data?.invitations.filter(isGuest).length },
     { name: "deeds", screen: "deeds", href: to(["deeds"], { state: "waits" }), count: deeds.data?.deeds.filter((it) => it.yours).length },

@@ -119,7 +119,7 @@ pub(crate) fn of_account(account: &Account, since: u64) -> Vec<Notice> {
 
 /// Returns notices for the payment requests made since the Unix time `since`.
 pub(crate) fn of_requests(requests: &Requests, since: u64) -> Vec<Notice> {
-    let notices = requests.requests.iter().filter(|it| it.at >= since).filter_map(|it| {
+    let notices = requests.requests.iter().filter(|it| it.created_at >= since).filter_map(|it| {
         let sum = format_amount(it.amount_minor, &it.currency)?;
         Some(Notice { id: it.id.clone(), kind: Kind::Requested, sum, name: Some(it.name.clone()) })
     });

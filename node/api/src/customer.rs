@@ -10,7 +10,7 @@ mod devices;
 use alloc::string::String;
 use alloc::vec::Vec;
 pub use contacts::{Contact, Contacts, ForgetContact, SaveContact};
-pub use devices::{Device, Devices, Label};
+pub use devices::{Device, DeviceStatus, Devices, Label};
 use serde::{Deserialize, Serialize};
 
 /// Logs in with a phone number and a password.
@@ -65,6 +65,8 @@ pub struct Login {
     /// Token to send with every request, as `Authorization: Bearer TOKEN`.
     pub token: String,
     /// Expiry time, in Unix seconds.
+    pub expires_at: u64,
+    /// The same as `expires_at`.
     pub ends: u64,
     /// The logged-in customer.
     pub holder: Holder,
@@ -114,7 +116,13 @@ pub struct Applied {
 #[cfg_attr(feature = "describe", schema(as = OwnAccount))]
 pub struct Account {
     /// Account ID, usable as a payment address.
+    pub id: String,
+    /// The same as `id`.
     pub account: String,
+    /// Whether the account is open.
+    pub status: AccountStatus,
+    /// When the account was opened, in Unix seconds. Null if that was not recorded.
+    pub created_at: Option<u64>,
     /// Short account number for reading aloud, also usable as a payment address.
     #[serde(default)]
     pub number: String,
@@ -128,6 +136,26 @@ pub struct Account {
     pub offline_minor: u64,
     /// Incoming amount not yet credited.
     pub pending_minor: u64,
+}
+
+/// Whether an account is open.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[cfg_attr(feature = "describe", derive(utoipa::ToSchema))]
+#[serde(rename_all = "snake_case")]
+pub enum AccountStatus {
+    /// The account is in use.
+    Open,
+    /// The account was closed.
+    Closed,
+}
+
+/// The status of an object that is deleted when it ends.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[cfg_attr(feature = "describe", derive(utoipa::ToSchema))]
+#[serde(rename_all = "snake_case")]
+pub enum ActiveStatus {
+    /// The object is in effect.
+    Active,
 }
 
 /// The caller's accounts.
@@ -193,17 +221,6 @@ pub struct Accept {
     /// The payer's location, for banks that compare it with the shop's. It is not stored.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub place: Option<Place>,
-}
-
-/// Refunds a received payment.
-#[derive(Clone, Debug, Serialize, Deserialize)]
-#[cfg_attr(feature = "describe", derive(utoipa::ToSchema))]
-#[serde(deny_unknown_fields)]
-#[cfg_attr(feature = "describe", schema(as = GiveBack))]
-pub struct RefundPayment {
-    /// Amount in minor units. Defaults to everything not yet refunded.
-    #[serde(default)]
-    pub amount_minor: Option<u64>,
 }
 
 /// An online payment.
@@ -357,10 +374,16 @@ pub struct Request {
     /// Note from the requester.
     pub memo: String,
     /// Creation time, in Unix seconds.
+    pub created_at: u64,
+    /// The same as `created_at`.
     pub at: u64,
     /// Expiry time, in Unix seconds.
+    pub expires_at: u64,
+    /// The same as `expires_at`.
     pub expires: u64,
     /// Current state of the request.
+    pub status: MoneyRequestState,
+    /// The same as `status`.
     pub state: MoneyRequestState,
     /// Present for a share of a split payment. The bank holds the funds until all shares are paid.
     #[serde(default, skip_serializing_if = "Option::is_none")]

@@ -231,14 +231,18 @@ fn render(
         if state == State::Redeemed { sheet.count.into() } else { hold.progress.redeemed.len() };
     let row = db.account(&CustomerId(sheet.account))?;
     Ok(SheetResponse {
+        id: sheet.sheet.to_string(),
         sheet: sheet.sheet,
+        status: state,
         state,
         account: CustomerId(sheet.account).to_string(),
         name: row.map(|it| it.name).unwrap_or_default(),
         currency: sheet.currency,
         count: sheet.count,
         each_minor: sheet.each_minor,
+        created_at: sheet.made,
         at: sheet.made,
+        expires_at: sheet.until,
         until: sheet.until,
         by: sheet.by,
         printed: sheet.printed,

@@ -147,7 +147,7 @@ pub async fn recent_payments(
     is_out: bool,
     most: usize,
     is_known: impl Fn(&Payment) -> bool,
-) -> Result<Vec<list::Row>, Problem> {
+) -> Result<Vec<Payment>, Problem> {
     let (mut found, mut before) = (Vec::new(), None);
     loop {
         let wanted = PaymentFilter::by_direction(
@@ -159,11 +159,11 @@ pub async fn recent_payments(
         let part =
             list::list_for_owner(app, (app_account.account, app_account.currency), wanted).await?;
         for payment in part.payments {
-            let sheet = payment.base.voucher;
+            let sheet = payment.voucher;
             if sheet.is_some() && app.with_db(move |db| is_cover(db, sheet)).await? {
                 continue;
             }
-            if found.len() == most || is_known(&payment.base) {
+            if found.len() == most || is_known(&payment) {
                 return Ok(found);
             }
             found.push(payment);

@@ -17,10 +17,10 @@ import { change, money, say } from "/desk/words.js";
  * @import { Column, Place } from "/desk/rails/state.js"
  * @typedef {{ type: string, created_at: number, amount_minor: number }} Step
  * @typedef {{ rail: string, reference: string, failure: string | null }} Attempt
- * @typedef {{ id: string, type: string, status: string, reason: string | null, created: number, updated: number, account: string,
+ * @typedef {{ id: string, type: string, status: string, reason: string | null, created_at: number, updated: number, account: string,
  *   currency: string, amount_minor: number, fee_minor: number, total_minor: number, receive_currency: string, receive_minor: number,
  *   rate: string | null, to_name: string, to_detail: string, memo: string | null, planned_rail: string, actual_rail: string,
- *   attempts: Attempt[], expires: number | null, provider_message?: string, steps?: Step[], owed_minor?: number,
+ *   attempts: Attempt[], expires_at: number | null, provider_message?: string, steps?: Step[], owed_minor?: number,
  *   charge_minor?: number, commission_minor?: number, savings?: boolean }} Payment
  */
 
@@ -72,7 +72,7 @@ function PaymentTable({ label, payments, empty, isPart, isOfCustomer }) {
   const customer = isOfCustomer ? [] : [{ name: say("customer"), show: (it) => html`<${Customer} account=${it.account} />` }];
   /** @type {Column<Payment>[]} */
   const columns = [
-    { name: say("when"), show: (it) => html`<${Moment} at=${it.created} />` },
+    { name: say("when"), show: (it) => html`<${Moment} at=${it.created_at} />` },
     { name: say("what"), kind: "main", show: (it) => html`<b>${typeName(it)}</b> ${it.savings ? it.to_detail && `…${it.to_detail}` : it.to_name}` },
     ...customer,
     { name: say("field-amount_minor"), kind: "sum", show: (it) => money(it.amount_minor, it.currency) },
@@ -166,9 +166,9 @@ function Body({ payment }) {
       [say("external-planned-rail"), payment.planned_rail],
       [say("external-actual-rail"), payment.actual_rail],
       providerMessage(payment),
-      [say("external-created"), html`<${Moment} at=${payment.created} />`],
+      [say("external-created"), html`<${Moment} at=${payment.created_at} />`],
       [say("external-updated"), html`<${Moment} at=${payment.updated} />`],
-      [say("held-until"), status === "pending" && payment.expires && html`<${Moment} at=${payment.expires} />`],
+      [say("held-until"), status === "pending" && payment.expires_at && html`<${Moment} at=${payment.expires_at} />`],
       [say("payment-id"), html`<${Exact} text=${id} copies />`],
     ]} />
     ${hasEnded && html`<${Steps} payment=${payment} />`}

@@ -17,16 +17,16 @@ export function Applications() {
   const phone = useSettled(text.trim());
   const asked = useData(at(["holders"], { phone }), EVERY_MS);
   const nobody = digitsOf(phone).length < END_DIGITS ? "whole-phone" : "nobody-by-phone";
-  const offers = ({ holder }) => html`<span class="buttons"><${Offer} kind="holders-approve" holder=${holder} /><${Offer} kind="holders-decline" holder=${holder} /></span>`;
+  const offers = ({ id: holder }) => html`<span class="buttons"><${Offer} kind="holders-approve" holder=${holder} /><${Offer} kind="holders-decline" holder=${holder} /></span>`;
   const columns = [
     { name: say("field-name"), kind: "main", show: (it) => it.name },
     { name: say("field-phone"), show: (it) => html`<span class="sum">${it.phone}</span>` },
-    { name: say("state"), show: (it) => html`${say(`holder-${it.state}`)} <${Moment} at=${it.since} />` },
-    { name: say("can-do"), kind: "wide", show: (it) => it.state === "applied" && offers(it) },
+    { name: say("state"), show: (it) => html`${say(`holder-${it.status}`)} <${Moment} at=${it.created_at} />` },
+    { name: say("can-do"), kind: "wide", show: (it) => it.status === "applied" && offers(it) },
   ];
   return html`<${Title} text=${say("screen-applications")} /><p class="soft">${say("about-applications")}</p>
     <${Filter}><label>${say("find-phone")}<input type="search" inputmode="tel" autocomplete="off" placeholder="+91 98765 43210" value=${text}
       onInput=${(it) => setText(it.target.value)} /></label></${Filter}>
-    ${given(asked, ({ holders }) => html`<${Table} label=${say("screen-applications")} rows=${holders.map((it) => ({ ...it, id: it.holder }))} columns=${columns}
+    ${given(asked, ({ holders }) => html`<${Table} label=${say("screen-applications")} rows=${holders} columns=${columns}
       href=${(it) => it.accounts.length > 0 && to(["customers", it.accounts[0], "devices"])} empty=${say(phone ? nobody : "no-applications")} />`)}`;
 }

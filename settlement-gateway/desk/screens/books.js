@@ -64,12 +64,12 @@ const NO_EXPIRY = 2 ** 32 - 1;
 
 /** Shares of bills that wait for the others. */
 function Held() {
-  const isExternal = (it) => it.hold?.expires === NO_EXPIRY;
+  const isExternal = (it) => it.hold?.expires_at === NO_EXPIRY;
   const columns = [
     { name: say("held-for"), kind: "main", show: (it) => it.hold?.to_name ?? say("held-frozen") },
     { name: say("held-sum"), kind: "sum", show: (it) => money(it.held_minor, it.currency) },
     { name: say("held-all"), kind: "sum", show: (it) => it.hold && money(it.hold.amount_minor, it.currency) },
-    { name: say("held-until"), kind: "named", show: (it) => isExternal(it) ? say("held-until-answer") : it.hold ? html`<${Moment} at=${it.hold.expires} />` : html`<${Offer} kind="holds-void" hold=${it.account} />` },
+    { name: say("held-until"), kind: "named", show: (it) => isExternal(it) ? say("held-until-answer") : it.hold ? html`<${Moment} at=${it.hold.expires_at} />` : html`<${Offer} kind="holds-void" hold=${it.id} />` },
   ];
   return html`<p class="soft">${say("about-held")}</p>
     ${given(useData(at(["holds"])), ({ holds }) => html`<${Table} label=${say("books-held")} rows=${holds} columns=${columns} href=${(it) => isExternal(it) && to(["payments", it.hold.reference])} empty=${say("nothing-held")} />`)}`;

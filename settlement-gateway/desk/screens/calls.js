@@ -63,7 +63,7 @@ export function Calls({ place }) {
   const { all } = place.query;
   const [asked, staff] = [useData(at(["calls"], { all }), EVERY_MS), useStaff()];
   const columns = [
-    { name: say("when"), show: (it) => html`<${Moment} at=${it.said.at} />` },
+    { name: say("when"), show: (it) => html`<${Moment} at=${it.created_at} />` },
     { name: say("customer"), kind: "main", show: (it) => html`<b>${it.name}</b> <span class="soft">${kindOf(it)}</span>` },
     { name: say("field-call-text"), kind: "wide", show: (it) => html`<span class="clip">${it.said.text}</span>` },
     { name: say("who"), show: (it) => called(staff, it.said.by) },

@@ -26,7 +26,7 @@ const EVERY_MS = 10_000;
 
 export function Deed({ place, me }) {
   const [, id] = place.path;
-  const asked = useData(at(["deeds", id]), EVERY_MS);
+  const asked = useData(at(["change-requests", id]), EVERY_MS);
   // The answer to whoever had it done may have a link that is never shown again.
   const [answered, setAnswered] = useState(null);
   const deed = answered ?? asked.data;
@@ -40,12 +40,12 @@ const Said = ({ text, who, at }) => html`<blockquote>${text && html`<p>${text}</
 function Whole({ deed, me, changed }) {
   const { kind, parts } = understand(deed);
   const { data: owner } = useOwner(parts);
-  const last = useLast(parts.account ?? parts.author ?? parts.holder).filter((it) => it.id !== deed.id && it.at <= deed.at);
+  const last = useLast(parts.account ?? parts.author ?? parts.holder).filter((it) => it.id !== deed.id && it.created_at <= deed.created_at);
   const device = useData(kind === "limits" ? at(["grants", parts.author]) : null).data;
   const context = { owner, last, held: device?.standing?.limit_minor };
-  const doubted = deed.state === "waits" && doubt(kind, sumsOf(parts), deed.currency ?? parts.currency, context);
+  const doubted = deed.status === "waits" && doubt(kind, sumsOf(parts), deed.currency ?? parts.currency, context);
   const twin = useTwin({ slip: parts.slip, account: deed.account, minor: parts.amount_minor, self: deed.id });
-  const decision = deed.state === "waits" && (deed.yours
+  const decision = deed.status === "waits" && (deed.yours
     ? html`<${Decision} deed=${deed} changed=${changed} />`
     : html`<p class="note">${say(deed.by === me.login ? "own-waits" : "other-waits")}</p>${deed.by === me.login && html`<${TakeBack} deed=${deed} changed=${changed} />`}`);
   // A review is judged by its evidence, so that comes first.
@@ -55,16 +55,16 @@ function Whole({ deed, me, changed }) {
       ${kind === "tills-close" && deed.answer && html`<p><${Difference} till=${deed.answer} /></p>`}
       ${(parts.program ?? parts.webhook) && programOf(deed) && html`<p><b>${programOf(deed)}</b></p>`}
       ${doubted && html`<p class="note doubt">${doubted.text}</p>`}
-      ${deed.state === "waits" && twin && html`<${Twin} deed=${twin} />`}
-      ${deed.state === "waits" && html`<${Doubts} kind=${kind} parts=${parts} owner=${owner} />`}
-      ${deed.state === "waits" && html`<${RailNote} kind=${kind} parts=${parts} isForApprover />`}
-      ${deed.state === "waits" && parts.core_name && owner && html`<${HolderNames} name=${parts.core_name} owner=${owner} />`}
-      ${deed.state === "waits" && html`<${SavingsNote} kind=${kind} account=${parts.account} />`}
-      ${deed.state === "waits" && kind === "rates-accept" && html`<${AcceptanceWarning} rates=${parts.rates} />`}
-      <${Said} text=${deed.reason || say("no-reason")} who=${deed.by ? deed.by_name : say("the-machine")} at=${deed.at} />
-      ${deed.second_name && html`<${Said} text=${deed.second_reason} who=${say(deed.second === deed.by ? "taken-back-by" : deed.state === "declined" ? "declined-by" : "agreed-by", { name: deed.second_name })} at=${deed.decided} />`}
+      ${deed.status === "waits" && twin && html`<${Twin} deed=${twin} />`}
+      ${deed.status === "waits" && html`<${Doubts} kind=${kind} parts=${parts} owner=${owner} />`}
+      ${deed.status === "waits" && html`<${RailNote} kind=${kind} parts=${parts} isForApprover />`}
+      ${deed.status === "waits" && parts.core_name && owner && html`<${HolderNames} name=${parts.core_name} owner=${owner} />`}
+      ${deed.status === "waits" && html`<${SavingsNote} kind=${kind} account=${parts.account} />`}
+      ${deed.status === "waits" && kind === "rates-accept" && html`<${AcceptanceWarning} rates=${parts.rates} />`}
+      <${Said} text=${deed.reason || say("no-reason")} who=${deed.by ? deed.by_name : say("the-machine")} at=${deed.created_at} />
+      ${deed.second_name && html`<${Said} text=${deed.second_reason} who=${say(deed.second === deed.by ? "taken-back-by" : deed.status === "declined" ? "declined-by" : "agreed-by", { name: deed.second_name })} at=${deed.decided} />`}
       <${Problem} text=${deed.problem?.detail} />
-      ${deed.state === "unclear" && html`<p>${say("unclear-why")}</p><${Again} deed=${deed} changed=${changed} />`}
+      ${deed.status === "unclear" && html`<p>${say("unclear-why")}</p><${Again} deed=${deed} changed=${changed} />`}
       ${!isReview && decision}
       <${Answer} deed=${deed} />
     </div>
@@ -79,7 +79,7 @@ function TakeBack({ deed, changed }) {
   const [problem, setProblem] = useState("");
   const take = async () => {
     try {
-      changed(await ask(at(["deeds", deed.id, "second"]), { agree: false, reason: say("taken-back") }));
+      changed(await ask(at(["change-requests", deed.id, "second"]), { agree: false, reason: say("taken-back") }));
       forget();
     } catch (refused) {
       setProblem(refused.message);
@@ -104,7 +104,7 @@ function Decision({ deed, changed }) {
     isBusy.current = true;
     setProblem("");
     try {
-      changed(await ask(at(["deeds", deed.id, "second"]), { agree, reason: typed.why.trim() }));
+      changed(await ask(at(["change-requests", deed.id, "second"]), { agree, reason: typed.why.trim() }));
       done();
       forget();
     } catch (refused) {

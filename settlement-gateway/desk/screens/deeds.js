@@ -39,15 +39,15 @@ function Short({ deed, about }) {
 }
 
 /** Its state, and for how long it has waited. */
-export const Age = ({ deed }) => html`<${State} of=${deed.state} />${daysOld(deed) > 0 && html` <span class="wrong sum">${sayMany("waited", daysOld(deed))}</span>`}`;
+export const Age = ({ deed }) => html`<${State} of=${deed.status} />${daysOld(deed) > 0 && html` <span class="wrong sum">${sayMany("waited", daysOld(deed))}</span>`}`;
 
 export function DeedList({ about, place }) {
   const { state, by, from, to: last, before, unseen } = place.query;
-  const asked = useData(at(["deeds"], { state, with: by, about, from, to: last, before, unseen, limit: LIMIT }), EVERY_MS);
+  const asked = useData(at(["change-requests"], { state, with: by, about, from, to: last, after: before, unseen, limit: LIMIT }), EVERY_MS);
   const staff = useStaff();
   const look = (query) => refine(place.path, { state, by, from, to: last, ...query });
   const columns = [
-    { name: say("when"), show: (it) => html`<${Moment} at=${it.at} />` },
+    { name: say("when"), show: (it) => html`<${Moment} at=${it.created_at} />` },
     { name: say("what"), kind: "main", show: (it) => html`<${Short} deed=${it} about=${about} />` },
     { name: say("who"), show: (it) => html`${it.by ? it.by_name : say("the-machine")}${it.second_name && html`<span class="soft"> ${say("and-second", { name: it.second_name })}</span>`}` },
     { name: say("why-column"), kind: "wide", show: (it) => html`<span class="clip">${it.reason || html`<span class="soft">${say("no-reason")}</span>`}</span>` },

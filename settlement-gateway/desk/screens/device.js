@@ -22,7 +22,7 @@ export function Device({ place }) {
 }
 
 function Known({ device, owner }) {
-  const { author, currency } = device;
+  const { id: author, currency } = device;
   const sum = (minor) => money(minor, currency);
   // What lost books had settled stays when claims are over: it is paid out to whom it belongs.
   const isStuck = (it) => it.reserved_minor > 0 && it.ended && device.frozen !== "contradiction";

@@ -12,14 +12,14 @@ import { money, say } from "/desk/words.js";
 
 const [LIMIT, EVERY_MS] = [200, 5_000];
 
-const isOpen = (it) => !it.joined && it.expires > now();
+const isOpen = (it) => !it.joined && it.expires_at > now();
 
 /** How far a guest has come. */
 function Stage({ of }) {
   if (of.frozen) return html`<span class="wrong">${say("guest-stopped")}</span>`;
   if (of.confirmed) return html`${say("guest-confirmed")} <${Moment} at=${of.confirmed} />`;
   if (of.joined) return html`<b class="due">${say("guest-joined")} <${Moment} at=${of.joined} /></b>`;
-  return html`${say(isOpen(of) ? "paper-open" : "paper-ended")} <${Moment} at=${of.expires} />`;
+  return html`${say(isOpen(of) ? "paper-open" : "paper-ended")} <${Moment} at=${of.expires_at} />`;
 }
 
 export function Invitations({ me, place }) {
@@ -28,7 +28,7 @@ export function Invitations({ me, place }) {
   const withGuests = (page) => [...page, ...guests.filter((guest) => !page.some((it) => it.id === guest.id))];
   // Who waits comes first.
   const rank = (it) => (isGuest(it) ? 0 : isOpen(it) ? 1 : 2);
-  const sorted = (all) => all.map((it, id) => ({ ...it, id })).sort((a, b) => rank(a) - rank(b) || b.expires - a.expires);
+  const sorted = (all) => all.map((it, id) => ({ ...it, id })).sort((a, b) => rank(a) - rank(b) || b.expires_at - a.expires_at);
   const columns = [
     { name: say("field-name"), kind: "main", show: (it) => it.name },
     { name: say("field-limit_minor"), kind: "sum", show: (it) => (it.by_score ? say("by-score") : money(it.limit_minor, it.currency)) },

@@ -73,7 +73,7 @@ export function Journal({ place }) {
   const [min, max] = [least, most].map((it) => (it ? sumOf(it, currency ?? "INR") : undefined));
   const wrong = from > last ? say("days-turned") : (min === null || max === null) && say("no-sum");
   const [days, wanted] = [from === last ? from : `${from}_${last}`, { hour, kind, by, account, currency, min_minor: min, max_minor: max }];
-  const asked = useData(wrong ? null : at(["journal"], { days, ...wanted, before }));
+  const asked = useData(wrong ? null : at(["journal"], { days, ...wanted, after: before }));
   const first = (day) => `${day.slice(0, 7)}-01`;
   const lastMonth = addDays(first(today()), -1);
   const spans = [[say("today"), today(), today()], [month(today()), first(today()), today()], [month(lastMonth), first(lastMonth), lastMonth]];

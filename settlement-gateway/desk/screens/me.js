@@ -19,7 +19,7 @@ export function Me({ me, left }) {
     <${Facts} of=${[
       [say("login"), me.login],
       [say("field-role"), html`${say(`role-${me.role}`)} <span class="soft">${say(`role-${me.role}-why`)}</span>`],
-      [say("logged-in-until"), me.ends && html`<${Moment} at=${me.ends} />`],
+      [say("logged-in-until"), me.expires_at && html`<${Moment} at=${me.expires_at} />`],
     ]} />
     <${Problem} text=${problem} />
     <p class="buttons"><button class="do" onClick=${() => end(false)}>${say("log-out")}</button><button onClick=${() => end(true)}>${say("log-out-everywhere")}</button>

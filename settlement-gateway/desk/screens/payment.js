@@ -31,7 +31,7 @@ function Online({ place }) {
   const paid = asked.data;
   const payer = useOwner({ account: paid?.from }).data;
   // What the staff has moved has the number of its deed.
-  const moved = useData(at(["deeds", place.path[1]]));
+  const moved = useData(at(["change-requests", place.path[1]]));
   const unpaid = reviewed(paid?.review?.state);
   const isKnown = payer && (moved.data || moved.problem);
   const sum = paid && money(paid.amount_minor, paid.currency);
@@ -47,7 +47,7 @@ function Online({ place }) {
       <${Facts} of=${[
         [say("from"), html`<${Customer} account=${paid.from} />`],
         [say("to"), html`<${Customer} account=${paid.to} />`],
-        [say("when"), html`<${Moment} at=${paid.at} />`],
+        [say("when"), html`<${Moment} at=${paid.created_at} />`],
         [say("field-memo"), paid.memo],
         [say("refunded"), paid.returned_minor > 0 && money(paid.returned_minor, paid.currency)],
         [say("why-held"), paid.review?.reasons.join("; ")],
@@ -91,7 +91,7 @@ function Cleared({ paid }) {
     <${Facts} of=${[
       [say("from"), paid.from],
       [say("to"), paid.to.length === ONLINE ? html`<${Customer} account=${paid.to} />` : say("the-payee")],
-      [say("when"), html`<${Moment} at=${paid.at} />`],
+      [say("when"), html`<${Moment} at=${paid.created_at} />`],
       ...wholeFacts(paid),
       [say("refunded"), paid.returned_minor > 0 && sum(paid.returned_minor)],
       [say("original"), paid.refund_of && html`<a href=${to(["payments", paid.refund_of])}>${say("the-original")}</a>`],
@@ -125,7 +125,7 @@ function Answer({ entry, whole, debt, payout, device, payer, payee, caller }) {
     <${Facts} of=${[
       [say("from"), payer ? html`<${Customer} account=${payer.account} />` : names.payer],
       [say("to"), payee ? html`<${Customer} account=${payee.account} />` : names.payee],
-      [say("signed"), html`<${Moment} at=${entry.time} />`],
+      [say("signed"), html`<${Moment} at=${entry.created_at} />`],
       ...wholeFacts(whole),
       [say("claims-until"), isOpen(standing) && until && html`<${Moment} at=${until} />`],
       [say("refunded"), entry.refunded_minor > 0 && money(entry.refunded_minor, device.currency)],

@@ -29,7 +29,7 @@ export function Programs() {
     { name: say("field-name"), kind: "main", show: (it) => html`<b>${it.name}</b> <span class="soft">${short(it.id)}</span>` }, whose(),
     { name: say("key-may"), kind: "named", show: (it) => it.rights.map((right) => say(`right-${right}`)).join(", ") },
     { name: say("key-used"), kind: "named", show: (it) => (it.used ? html`<${Moment} at=${it.used} />` : say("key-unused")) },
-    { name: say("key-ends"), kind: "named", show: (it) => (it.ends <= now() ? html`<span class="wrong">${say("key-ended")}</span>` : longDay(it.ends)) },
+    { name: say("key-ends"), kind: "named", show: (it) => (it.expires_at <= now() ? html`<span class="wrong">${say("key-ended")}</span>` : longDay(it.expires_at)) },
     { name: say("can-do"), kind: "wide", show: (it) => html`<${Offer} kind="keys-end" program=${it.id} />` },
   ];
   const table = (name, asked, columns) => html`<section><h2>${say(`programs-${name}`)}</h2>

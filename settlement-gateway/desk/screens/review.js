@@ -29,7 +29,7 @@ function Whole({ review, liability, me }) {
   const draft = useDraft(`review.${author}`, { denied: [], why: "" });
   const [typed, type] = draft;
   const [deed, setDeed] = useState(null);
-  const waiting = useData(at(["deeds"], { state: "waits", about: author })).data?.deeds.find((it) => understand(it).kind === "cases-close");
+  const waiting = useData(at(["change-requests"], { state: "waits", about: author })).data?.deeds.find((it) => understand(it).kind === "cases-close");
   const choose = (entry, isDenied) => type({ denied: isDenied ? [...typed.denied, entry] : typed.denied.filter((it) => it !== entry) });
   const canClose = isDue(review) && !waiting && !deed;
   const asks = request("cases-close", { author, denied: typed.denied });

@@ -30,13 +30,13 @@ export function Reviews({ place }) {
   const rank = (it) => (isDue(it) ? 0 : it.closed ? 2 : 1);
   const columns = [
     { name: say("customer"), kind: "main", show: (it) => it.name ?? short(it.author) },
-    { name: say("opened"), show: (it) => html`<${Moment} at=${it.opened} />` },
+    { name: say("opened"), show: (it) => html`<${Moment} at=${it.created_at} />` },
     { name: say("state"), kind: "wide", show: (it) => html`<${Stage} of=${it} />` },
   ];
   return html`<${Title} text=${say("screen-reviews")} />
     <h2>${say("payment-reviews")}</h2><${ReviewList} />
     <h2>${say("device-reviews")}</h2><p class="soft">${say("about-reviews")}</p><${BankTime} />
-    ${given(asked, ({ cases }) => html`<${Table} label=${say("screen-reviews")} rows=${[...cases].sort((a, b) => rank(a) - rank(b) || b.opened - a.opened)} columns=${columns}
+    ${given(asked, ({ cases }) => html`<${Table} label=${say("screen-reviews")} rows=${[...cases].sort((a, b) => rank(a) - rank(b) || b.created_at - a.created_at)} columns=${columns}
       href=${(it) => to(["reviews", it.author])} empty=${say("no-reviews")} />`)}
     <${DebtList} place=${place} />`;
 }

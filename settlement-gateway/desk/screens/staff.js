@@ -13,9 +13,9 @@ export function Staff({ me }) {
     { name: say("field-name"), kind: "main", show: (it) => it.name },
     { name: say("login"), show: (it) => it.login },
     { name: say("field-role"), show: (it) => say(`role-${it.role}`) },
-    { name: say("state"), show: (it) => say(`staff-${it.state}`) },
+    { name: say("state"), show: (it) => say(`staff-${it.status}`) },
     { name: say("seen"), show: (it) => it.seen && html`<${Moment} at=${it.seen} />` },
-    { name: say("can-do"), kind: "wide", show: (it) => it.state !== "ended" && html`<span class="buttons"><${Offer} kind="staff-link" login=${it.login} />
+    { name: say("can-do"), kind: "wide", show: (it) => it.status !== "ended" && html`<span class="buttons"><${Offer} kind="staff-link" login=${it.login} />
       ${it.login !== me.login && html`<${Offer} kind="staff-end" login=${it.login} />`}</span>` },
   ];
   return html`<${Title} text=${say("screen-staff")}><p class="buttons"><${Offer} main kind="staff" /></p></${Title}>

@@ -20,7 +20,7 @@ export function Off() {
 }
 
 export function Switches() {
-  const state = ({ id: way, off }) => (off.length === 0 ? html`<span class="sure">● ${say("switch-on")}</span>` : off.map(({ group, notice, since }) => html`<p>
+  const state = ({ id: way, off }) => (off.length === 0 ? html`<span class="sure">● ${say("switch-on")}</span>` : off.map(({ group, notice, created_at: since }) => html`<p>
     <span class="wrong">✕ ${forWhom(group)}</span> ${say("since")} <${Moment} at=${since} />: “${notice}” <${Do} href=${to(["do", "switches-on"], { way, group })}>${say("deed-switches-on")}</${Do}></p>`));
   const columns = [
     { name: say("field-way"), kind: "main", show: ({ id }) => html`<b>${say(`way-${id}`)}</b><br /><span class="soft small">${say(`way-${id}-why`)}</span>` },

@@ -35,7 +35,7 @@ const isCounted = (till) => till.blind_counts?.some((it) => it.transactions === 
 /** Formats one of a till's totals. The gateway withholds them until the teller's blind count. */
 const total = (till, name) => (till[`${name}_minor`] === undefined ? null : money(till[`${name}_minor`], till.currency));
 
-const useCountDraft = (till) => useDraft(`till.${till.till}`, { counted_minor: "", why: "" });
+const useCountDraft = (till) => useDraft(`till.${till.id}`, { counted_minor: "", why: "" });
 
 const Sums = ({ till }) => html`<div class="across"><${Facts} of=${[
   ...["float", "in", "out", "expected"].map((name) => [say(`till-${name}`), total(till, name)]),
@@ -50,7 +50,7 @@ function BlindCount({ till }) {
     event.preventDefault();
     const counted = typed.counted_minor.trim() ? sumOf(typed.counted_minor, till.currency) : null;
     if (counted === null) return setWrong(say("type-count"));
-    return ask(at(["tills", till.till, "count"]), { counted_minor: counted }).then(() => forget(), (it) => setWrong(it.message));
+    return ask(at(["tills", till.id, "count"]), { counted_minor: counted }).then(() => forget(), (it) => setWrong(it.message));
   };
   return html`<section class="card narrow unprinted"><h2>${say("deed-tills-close")}</h2>
     <p class="soft">${say("about-tills-close")} ${say("about-blind-count")}</p>
@@ -68,7 +68,7 @@ function Counting({ till, me, done }) {
   const [wrong, setWrong] = useState({});
   const counted = typed.counted_minor.trim() ? sumOf(typed.counted_minor, currency) : null;
   const difference = counted === null ? 0 : counted - till.expected_minor;
-  const asks = request("tills-close", { till: till.till, counted_minor: counted ?? undefined, expected_minor: till.expected_minor });
+  const asks = request("tills-close", { till: till.id, counted_minor: counted ?? undefined, expected_minor: till.expected_minor });
   const write = () => {
     const found = counted === null ? { sum: say("type-count") } : difference !== 0 && typed.looked !== difference ? { looked: say("count-again-first") } : null;
     setWrong(found ?? {});
@@ -86,7 +86,7 @@ function Counting({ till, me, done }) {
 
 function Counted({ till, staff }) {
   const { at: time, by, deed } = till.count;
-  const reason = useData(at(["deeds", deed])).data?.reason;
+  const reason = useData(at(["change-requests", deed])).data?.reason;
   return html`<div class="note"><p><${Difference} till=${till} /> ${reason}</p>
     <p class="soft"><a href=${to(["deeds", deed])}>${say("counted-by", { name: called(staff, by) })}</a>, <${Moment} at=${time} /></p></div>`;
 }
@@ -94,11 +94,11 @@ function Counted({ till, staff }) {
 export function Till({ place, me }) {
   const [asked, staff] = [useData(at(["tills", place.path[1]]), EVERY_MS), useStaff()];
   const [deed, setDeed] = useState(null);
-  const waiting = useData(asked.data && !asked.data.count ? at(["deeds"], { state: "waits", by: asked.data.teller }) : null, EVERY_MS).data?.deeds ?? [];
-  const waits = waiting.filter((it) => it.at >= asked.data.opened && [...Object.keys(CASH), "accounts-correct"].includes(understand(it).kind));
+  const waiting = useData(asked.data && !asked.data.count ? at(["change-requests"], { state: "waits", by: asked.data.teller }) : null, EVERY_MS).data?.deeds ?? [];
+  const waits = waiting.filter((it) => it.created_at >= asked.data.created_at && [...Object.keys(CASH), "accounts-correct"].includes(understand(it).kind));
   const what = ({ name, corrections }) => html`${name}${corrections && html` <span class="soft">· ${say("corrected-from", { sum: money(corrections[0].was_minor, asked.data.currency) })}</span>`}`;
   const columns = [
-    { name: say("when"), show: (it) => html`<${Moment} at=${it.at} />` },
+    { name: say("when"), show: (it) => html`<${Moment} at=${it.created_at} />` },
     { name: say("customer"), kind: "main", show: what },
     { name: say("account-number"), show: (it) => html`<span class="sum">${it.number}</span>` },
     { name: say("slip"), kind: "named", show: (it) => it.slip },
@@ -113,9 +113,9 @@ export function Till({ place, me }) {
     ${till.count && html`<p class="buttons"><${Print} text=${say("print-till")} /></p><p class="signed small printed"><span>${say("teller")}</span><span>${say("role-reviewer")}</span></p>`}
     ${waits.map((it) => html`<p class="note doubt">${say("till-waits")} <a href=${to(["deeds", it.id])}>${it.name}</a></p>`)}
     ${!till.count && deed && html`<${Result} deed=${deed} changed=${setDeed} />`}
-    ${!till.count && !deed && waits.length === 0 && !onlyReads() && html`<${isCounted(till) ? Counting : BlindCount} till=${till} me=${me} done=${(it) => setDeed(it.state === "done" ? null : it)} />`}`;
+    ${!till.count && !deed && waits.length === 0 && !onlyReads() && html`<${isCounted(till) ? Counting : BlindCount} till=${till} me=${me} done=${(it) => setDeed(it.status === "done" ? null : it)} />`}`;
   const till = asked.data;
-  return html`<${Title} text=${till ? say("till-of", { name: called(staff, till.teller) }) : say("the-till")}>${till && html`<p class="soft">${whoIsHere().bank}, ${longDay(till.opened)}</p>`}</${Title}>${given(asked, whole)}`;
+  return html`<${Title} text=${till ? say("till-of", { name: called(staff, till.teller) }) : say("the-till")}>${till && html`<p class="soft">${whoIsHere().bank}, ${longDay(till.created_at)}</p>`}</${Title}>${given(asked, whole)}`;
 }
 
 export function Tills({ place, me }) {
@@ -124,7 +124,7 @@ export function Tills({ place, me }) {
   const [asked, staff] = [useData(at(["tills"], { days }), EVERY_MS), useStaff()];
   const sum = (name) => ({ name: say(`till-${name}`), kind: "sum", show: (it) => total(it, name) });
   const columns = [
-    { name: say("till-opened"), show: (it) => html`<${Moment} at=${it.opened} />` },
+    { name: say("till-opened"), show: (it) => html`<${Moment} at=${it.created_at} />` },
     { name: say("teller"), kind: "main", show: (it) => called(staff, it.teller) },
     ...["expected", "float", "in", "out"].map(sum),
     { name: say("state"), kind: "wide", show: (it) => (it.count ? html`<${Difference} till=${it} />` : say("day-open")) },
@@ -132,9 +132,9 @@ export function Tills({ place, me }) {
   const debts = useData(at(["cash-debts"]), EVERY_MS).data?.debts;
   const own = asked.data?.tills.filter((it) => it.teller === me.login && !it.count);
   const mine = (till) => html`<section class="card"><h2>${say("your-till")}</h2><${Sums} till=${till} /><p class="soft">${say("your-till-how")}</p>
-    <p class="buttons"><a class="button do" href=${to(["tills", till.till])}>${say("see-and-count")}</a></p></section>`;
+    <p class="buttons"><a class="button do" href=${to(["tills", till.id])}>${say("see-and-count")}</a></p></section>`;
   return html`<${Title} text=${say("screen-tills")}>${own && html`<p class="buttons"><${Offer} kind="tills" main=${own.length === 0} /></p>`}</${Title}>
     ${own?.map(mine)}<${CashDebts} debts=${debts} />
     <${Filter}><${Choose} label=${say("period")} value=${days} options=${months.map((it) => [it, month(`${it}-01`)])} change=${(days) => refine(place.path, { days })} /></${Filter}>
-    ${given(asked, ({ tills }) => html`<${Table} label=${say("screen-tills")} rows=${tills.map((it) => ({ ...it, id: it.till }))} columns=${columns} href=${(it) => to(["tills", it.till])} empty=${say("no-tills")} />`)}`;
+    ${given(asked, ({ tills }) => html`<${Table} label=${say("screen-tills")} rows=${tills} columns=${columns} href=${(it) => to(["tills", it.id])} empty=${say("no-tills")} />`)}`;
 }

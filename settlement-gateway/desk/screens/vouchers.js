@@ -15,8 +15,8 @@ import { money, say } from "/desk/words.js";
 const EVERY_MS = 10_000;
 
 const what = ({ count, each_minor: minor, currency }) => say("sheet-of", { count, sum: money(minor, currency) });
-const isFunded = (sheet) => sheet.state === "open" || (sheet.state !== "redeemed" && sheet.returned_minor === 0);
-const State = ({ state, until }) => html`${say(`sheet-${state}`)} ${["open", "ended"].includes(state) && html`<${Moment} at=${until - 1} />`}`;
+const isFunded = (sheet) => sheet.status === "open" || (sheet.status !== "redeemed" && sheet.returned_minor === 0);
+const State = ({ status, expires_at: until }) => html`${say(`sheet-${status}`)} ${["open", "ended"].includes(status) && html`<${Moment} at=${until - 1} />`}`;
 
 function List({ account }) {
   const columns = [
@@ -26,7 +26,7 @@ function List({ account }) {
     { name: say("redeemed"), kind: "sum", show: (it) => it.redeemed },
     { name: say("state"), kind: "wide", show: (it) => html`<${State} ...${it} />` },
   ];
-  return given(useData(at(["vouchers"], { account }), EVERY_MS), ({ sheets }) => html`<${Table} label=${say("screen-vouchers")} rows=${sheets.map((it) => ({ ...it, id: it.sheet }))}
+  return given(useData(at(["vouchers"], { account }), EVERY_MS), ({ sheets }) => html`<${Table} label=${say("screen-vouchers")} rows=${sheets}
     columns=${columns} href=${(it) => to(["vouchers", it.sheet])} empty=${say("no-sheets")} />`);
 }
 
@@ -62,7 +62,7 @@ export const VouchersOf = ({ owner }) => html`${!owner.closed && html`<p class="
   <${List} account=${owner.account} />${!owner.closed && !onlyReads() && html`<${Take} owner=${owner} />`}`;
 
 /** Saves the file to print. Only who has issued a sheet gets it. */
-export function PrintSheet({ sheet, by, state }) {
+export function PrintSheet({ sheet, by, status }) {
   const [{ isBusy, problem, isSaved }, setState] = useState({});
   const save = async (pdf) => {
     if (isBusy) return;
@@ -76,7 +76,7 @@ export function PrintSheet({ sheet, by, state }) {
     }
   };
   const button = (language, kind) => html`<button type="button" class=${kind} aria-disabled=${Boolean(isBusy)} onClick=${() => save(language)}>${say(`print-sheet-${language}`)}</button>`;
-  return state === "open" && by === whoIsHere().login && html`<p class="buttons">${button("en", "do")}${button("hi")}</p>
+  return status === "open" && by === whoIsHere().login && html`<p class="buttons">${button("en", "do")}${button("hi")}</p>
     <${Problem} text=${problem} /><p class="soft" role="status">${say(isSaved ? "sheet-saved" : "sheet-once")}</p>`;
 }
 
@@ -97,8 +97,8 @@ export function Sheet({ place }) {
       [say("sheet-printed"), sheet.printed && html`<${Moment} at=${sheet.printed} />`],
       [say("sheet-bound"), sheet.bound_to && html`<a href=${to(["devices", sheet.bound_to])}>${say("device")}</a>`],
     ]} />${!sheet.printed && html`<${PrintSheet} ...${sheet} />`}
-    ${sheet.state === "stopped" && isFunded(sheet) && html`<p class="soft">${say("sheet-still-pays")}</p>`}
-    ${isFunded(sheet) && html`<p class="buttons">${sheet.state === "open" && html`<${Offer} kind="vouchers-cancel" sheet=${sheet.sheet} />`}
+    ${sheet.status === "stopped" && isFunded(sheet) && html`<p class="soft">${say("sheet-still-pays")}</p>`}
+    ${isFunded(sheet) && html`<p class="buttons">${sheet.status === "open" && html`<${Offer} kind="vouchers-cancel" sheet=${sheet.sheet} />`}
       <${Offer} kind="vouchers-stop" sheet=${sheet.sheet} /></p>`}
     <${Table} label=${say("screen-vouchers")} rows=${sheet.vouchers.map((it) => ({ ...it, id: it.number }))} columns=${columns} />`)}`;
 }

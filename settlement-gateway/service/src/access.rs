@@ -1,9 +1,9 @@
 //! The access policy of a route: the scopes that an API key needs, and the rate limit that applies.
 
 use crate::error::Problem;
+use hundi_gateway_storage::db::integrations::Key;
 use hundi_gateway_types::base::error_code::ErrorCode;
 use hundi_gateway_types::dto::integrations::ApiScope::{self, Manage, PayOut, TakePayments};
-use hundi_gateway_types::dto::integrations::Key;
 
 /// The scopes for admin writes that give access to customers' funds, such as control over logins,
 /// phone numbers, limits or invitations.

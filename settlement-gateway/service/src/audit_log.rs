@@ -5,7 +5,7 @@ pub mod subject;
 
 use crate::command::{Call, Command};
 use crate::error::Problem;
-use crate::{Service, account_ref, reference, resources};
+use crate::{Service, account_ref, reference};
 use hundi_gateway_storage::db::change_requests::{ChangeRequest, add, find, record_outcome};
 use hundi_gateway_types::base::id::OperationId;
 use hundi_gateway_types::dto::change_requests::State;
@@ -37,7 +37,6 @@ pub async fn execute_logged(
     account_ref::normalise(&app, &mut path, &mut fields).await?;
     let should_record = insert_entry(&app, (number, String::new()), path, &fields, reason).await?;
     let done = command.execute(Call { number: Some(OperationId(number)), ..call }, input).await;
-    let done = resources::complete(&app, command, None, done).await;
     if should_record {
         let (state, stored, _) = outcome(&done);
         let write = app.with_db_at(move |db, now| {

@@ -10,7 +10,6 @@ use crate::idempotency::IdempotencyScope;
 use crate::input::{self, Body, QueryResult, RawBody};
 use crate::paging::{Page, Paged, paged};
 use crate::rbac::Principal;
-use crate::resources::Locations;
 use crate::{Service, reference};
 use futures::future::BoxFuture;
 use futures::{FutureExt, TryFutureExt};
@@ -25,7 +24,7 @@ use hundi_service::routes::named;
 use serde::de::DeserializeOwned;
 use serde::{Deserialize, Serialize};
 use serde_json::Value;
-use std::sync::{Arc, OnceLock};
+use std::sync::Arc;
 use utoipa::openapi::path::OperationBuilder;
 use utoipa::{IntoParams, ToSchema};
 
@@ -133,8 +132,6 @@ pub struct Command<By: Caller = Principal> {
     pub approval_policy: Option<ApprovalPolicy>,
     /// Refuses a change request that is bound to fail, before it waits for approval.
     pub precheck: Option<Precheck>,
-    /// The objects in the response that gain standard fields. Found on first use.
-    pub(crate) resources: OnceLock<Locations>,
     accepts_body: fn(&[u8]) -> bool,
     run: Handler<By>,
 }
@@ -388,7 +385,6 @@ impl<By: Caller> Command<By> {
             is_retryable: true,
             is_for_reviewers: |_| false,
             grants_access: |_, _| None,
-            resources: OnceLock::new(),
             accepts_body: |_| true,
             run,
         }

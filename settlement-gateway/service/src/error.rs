@@ -9,7 +9,6 @@ use hundi_gateway_storage::journal::StoreError;
 use hundi_gateway_types::base::error_code::ErrorCode;
 use hundi_gateway_types::base::format::show_moment;
 use hundi_gateway_types::dto;
-use hundi_gateway_types::dto::{ProblemBody, ProblemExtensions};
 use hundi_journal::account::{Account, CustomerId};
 use hundi_journal::bank::HandleError;
 use hundi_journal::clearing::ClearingError;
@@ -203,6 +202,8 @@ impl Problem {
             missing: self.missing.iter().map(|name| (*name).to_owned()).collect(),
             rules: self.rules.iter().map(|name| (*name).to_owned()).collect(),
             request_id: current_request_id(),
+            retryable: None,
+            params: None,
         }
     }
 }
@@ -368,9 +369,8 @@ fn current_request_id() -> Option<String> {
 
 impl IntoResponse for Problem {
     fn into_response(self) -> Response {
-        let (base, retryable) = (self.to_response(), self.is_retryable());
-        let body =
-            ProblemBody { base, extra: ProblemExtensions { retryable, params: self.params } };
+        let (base, retryable) = (self.to_response(), Some(self.is_retryable()));
+        let body = dto::Problem { retryable, params: self.params, ..base };
         let mut response = (self.status, Json(body)).into_response();
         let kind = HeaderValue::from_static("application/problem+json");
         response.headers_mut().insert(header::CONTENT_TYPE, kind);

@@ -24,7 +24,6 @@ pub mod period;
 pub mod posting;
 pub mod rbac;
 pub mod reach;
-pub mod resources;
 pub mod safety;
 pub mod signing;
 pub mod state;

@@ -7,14 +7,14 @@ use hundi_gateway_storage::db::Database;
 use hundi_gateway_storage::journal::StoreError;
 use hundi_gateway_types::base::bounds::DB_PAGE_ROWS;
 use hundi_gateway_types::base::error_code::ErrorCode;
-use hundi_gateway_types::dto::extended::Extended;
 use hundi_node_runtime::api::pagination::Pagination;
 use serde::de::{DeserializeOwned, Error};
 use serde::{Deserialize, Deserializer, Serialize};
+use std::borrow::Cow;
 use std::ops::Range;
-use utoipa::openapi::path::OperationBuilder;
-use utoipa::openapi::{Deprecated, RefOr};
-use utoipa::{IntoParams, ToSchema};
+use utoipa::openapi::schema::{ObjectBuilder, SchemaType, Type};
+use utoipa::openapi::{RefOr, Schema};
+use utoipa::{IntoParams, PartialSchema, ToSchema};
 
 const BAD_CURSOR: &str =
     "unknown cursor: pass the previous page's `next` as `after`, or start at the first page";
@@ -35,17 +35,43 @@ pub struct Page {
 }
 
 /// A list with the cursor of its next page.
-pub type Paged<List> = Extended<List, Next>;
-
-#[derive(Serialize, ToSchema)]
-pub struct Next {
-    /// Pass it as `after` for the next page. Absent on the last page.
+#[derive(Serialize)]
+pub struct Paged<List> {
+    #[serde(flatten)]
+    list: List,
     #[serde(skip_serializing_if = "Option::is_none")]
     next: Option<String>,
 }
 
-pub fn paged<List>(base: List, next: Option<String>) -> Paged<List> {
-    Extended { base, extra: Next { next } }
+/// The list's own schema with `next`, under the list's name, so that generated clients have one type
+/// for a list and its pages.
+impl<List: ToSchema> PartialSchema for Paged<List> {
+    fn schema() -> RefOr<Schema> {
+        let mut schema = List::schema();
+        if let RefOr::T(Schema::Object(list)) = &mut schema {
+            let next = ObjectBuilder::new()
+                .schema_type(SchemaType::from_iter([Type::String, Type::Null]))
+                .description(Some(
+                    "Pass it as `after` for the next page. Absent on the last page.",
+                ));
+            list.properties.insert("next".to_owned(), next.into());
+        }
+        schema
+    }
+}
+
+impl<List: ToSchema> ToSchema for Paged<List> {
+    fn name() -> Cow<'static, str> {
+        List::name()
+    }
+
+    fn schemas(schemas: &mut Vec<(String, RefOr<Schema>)>) {
+        List::schemas(schemas);
+    }
+}
+
+pub fn paged<List>(list: List, next: Option<String>) -> Paged<List> {
+    Paged { list, next }
 }
 
 pub fn bad_cursor() -> Problem {
@@ -215,19 +241,4 @@ pub fn numeric_cursor<'de, D: Deserializer<'de>>(input: D) -> Result<Option<u64>
         .parse()
         .map(Some)
         .map_err(|_| Error::custom(BAD_CURSOR))
-}
-
-/// Documents a `before` parameter as `after`, which must be its serde alias, and deprecates the old
-/// name.
-pub fn deprecate_before(operation: OperationBuilder) -> OperationBuilder {
-    let mut operation = operation.build();
-    let before = operation.parameters.iter_mut().flatten().find_map(|it| match it {
-        RefOr::T(parameter) if parameter.name == "before" => Some(parameter),
-        _ => None,
-    });
-    let Some(before) = before else { return operation.into() };
-    let mut after = before.clone();
-    after.name = "after".to_owned();
-    before.deprecated = Some(Deprecated::True);
-    OperationBuilder::from(operation).parameter(after)
 }

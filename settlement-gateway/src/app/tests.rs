@@ -96,7 +96,7 @@ async fn known_and_unknown_users_cause_equal_authentication_work() {
         let found = staff.routes.clone().oneshot(request).await.unwrap();
         let found = to_bytes(found.into_body(), usize::MAX).await.unwrap();
         let found: Value = serde_json::from_slice(&found).unwrap();
-        let holder = found["holders"][0]["holder"].as_str().unwrap();
+        let holder = found["holders"][0]["id"].as_str().unwrap();
         let path = format!("/v1/holders/{holder}/approve");
         let taken = staff.ok(&path, json!({ "tier": 1 })).await;
         if has_password {

@@ -16,7 +16,7 @@ use hundi_gateway_types::dto::accounts::{
     OperationKind, OperationRequest, OperationResponse, PastBalance, Rename, Statement,
     StatementLine,
 };
-use hundi_gateway_types::dto::cash::{CashReceipt, CorrectCash};
+use hundi_gateway_types::dto::cash::{Cash, CorrectCash};
 use hundi_ledger::money::Currency;
 use hundi_node::client::{Client, Response};
 use hundi_node::command_line::{Failure, Report};
@@ -295,7 +295,7 @@ pub(super) fn execute(client: &Client, command: AccountCommand) -> Result<Report
             let currency = currency_of(client, &account)?;
             let corrected_minor = parse_amount(&amount, currency).map_err(Failure::usage)?.minor();
             let body = CorrectCash { of, corrected_minor, memo, reference: None };
-            let receipt: Response<CashReceipt> =
+            let receipt: Response<Cash> =
                 why.attach_to(client).post(&format!("/v1/accounts/{account}/correct"), &body)?;
             let mut shown = format!("corrected to {}\n", show(corrected_minor, currency));
             if receipt.owed_minor > 0 {
@@ -448,7 +448,7 @@ fn page_query(
 ) -> String {
     let from = from.map_or(String::new(), |from| format!("&from={}", from.first));
     let to = to.map_or(String::new(), |to| format!("&to={}", to.last));
-    let before = before.map_or(String::new(), |event| format!("&before={event}"));
+    let before = before.map_or(String::new(), |event| format!("&after={event}"));
     format!("limit={limit}{from}{to}{before}")
 }
 

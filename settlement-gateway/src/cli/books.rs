@@ -18,10 +18,9 @@ use hundi_gateway_storage::journal::{self, JournalLocation, StoreError};
 use hundi_gateway_storage::paths::journal_dir;
 use hundi_gateway_types::base::format::show_moment;
 use hundi_gateway_types::dto::accounts::{Account, Accounts};
-use hundi_gateway_types::dto::books::RecentAudit;
-use hundi_gateway_types::dto::books::{Audit, Books, BooksReport, TrialLine};
+use hundi_gateway_types::dto::books::{Audit, Books, TrialLine};
 use hundi_gateway_types::dto::entries::SubmitResponse;
-use hundi_gateway_types::dto::status::{Fault, FaultRecord, FullStatus, Resume, Status};
+use hundi_gateway_types::dto::status::{Fault, FaultRecord, Resume, Status};
 use hundi_ledger::money::Currency;
 use hundi_node::client::{Client, ClientError, Response};
 use hundi_node::command_line::{
@@ -30,7 +29,6 @@ use hundi_node::command_line::{
 use hundi_node::container;
 use hundi_node::home::{Home, HomeError};
 use hundi_node::money::{parse_currency, show};
-use serde::Deserialize;
 use serde_json::json;
 use std::collections::BTreeMap;
 use std::net::SocketAddr;
@@ -69,23 +67,20 @@ const PROGRESS_NOTICE_DELAY: Duration = Duration::from_secs(3);
 /// Audits the books and reports the findings.
 pub(super) fn audit(home: &Home, args: SettingsArgs, resume: bool) -> Result<Report, Failure> {
     let (settings, _) = args.load_settings(home, Vec::new())?;
-    let recent = with_progress_notice("audit", || match resume {
+    let audit: Audit = with_progress_notice("audit", || match resume {
         true if home.find_api().is_err() => Err(Failure::lacks(anyhow!(
             "--resume needs a running gateway: start it, or leave the option out"
         ))),
         true => Ok(Client::find(home)?.patient().get("/v1/audit/recent")?),
-        false => {
-            run_audit(home, &settings.store()).map(|base| RecentAudit { base, resumed_after: 0 })
-        }
+        false => run_audit(home, &settings.store()),
     })?;
-    let audit = &recent.base;
     let mut shown = format!(
         "events       {}\ntransactions {}\nentries      {}\nsettled      {} payments and refunds: the entries that moved money\n\
          journal hash {}\n",
         audit.events, audit.transactions, audit.entries, audit.settled, audit.head,
     );
-    if recent.resumed_after > 0 {
-        shown += &format!("resumed      after event {}\n", recent.resumed_after);
+    if audit.resumed_after > 0 {
+        shown += &format!("resumed      after event {}\n", audit.resumed_after);
     } else if resume {
         shown += "resumed      no: there was no usable state of a closed month\n";
     }
@@ -97,8 +92,7 @@ pub(super) fn audit(home: &Home, args: SettingsArgs, resume: bool) -> Result<Rep
     } else {
         "audit FAILED\n"
     };
-    let mut report =
-        if resume { Report::answered(shown, &recent) } else { Report::answered(shown, audit) };
+    let mut report = Report::answered(shown, &audit);
     if !audit.ok {
         report.exit = EXIT_REFUSED;
     }
@@ -166,32 +160,19 @@ fn audit_journal(home: &Home, place: &JournalLocation) -> Result<Audit, Failure>
     Ok(audited.told())
 }
 
-/// The response of `GET /v1/books`.
-#[derive(Deserialize)]
-struct BooksResponse {
-    #[serde(flatten)]
-    books: Books,
-    /// Earlier releases send none.
-    lines: Option<BTreeMap<String, Vec<TrialLine>>>,
-}
-
 pub(super) fn books(
     client: &Client,
     at: Option<TimeSpan>,
     is_by_account: bool,
 ) -> Result<Report, Failure> {
-    let response: BooksResponse = match at {
+    let report: Books = match at {
         Some(at) => client.patient().get(&format!("/v1/books?at={}", at.last))?,
         None => client.get("/v1/books")?,
     };
-    let mut report = BooksReport::from(response.books);
-    if let Some(lines) = response.lines {
-        report.lines = lines;
-    }
     let mut shown = trial_balance(&report.lines, (!is_by_account).then_some(&report))?;
     shown += &match at {
         Some(at) => format!("as at        {}\n", show_moment(at.last)),
-        None => format!("journal hash {}\n", report.books.head.as_deref().unwrap_or("-")),
+        None => format!("journal hash {}\n", report.head.as_deref().unwrap_or("-")),
     };
     Ok(Report::answered(shown, &report))
 }
@@ -211,7 +192,7 @@ pub(super) fn consolidated(client: &Client, at: Option<TimeSpan>) -> Result<Repo
 /// Formats each currency's accounts, or else the totals by kind from the report `by_kind`.
 fn trial_balance(
     currencies: &BTreeMap<String, Vec<TrialLine>>,
-    by_kind: Option<&BooksReport>,
+    by_kind: Option<&Books>,
 ) -> Result<String, Failure> {
     let (mut shown, is_by_account) = (String::new(), by_kind.is_none());
     let (name_width, width) = if is_by_account { (34, 23) } else { (24, 24) };
@@ -341,8 +322,8 @@ pub(super) fn submit(client: &Client, file: &Path) -> Result<Report, Failure> {
 const CLOCK_SKEW_SECONDS_MAX: u64 = 60;
 
 pub(super) fn status(client: &Client) -> Result<Report, Failure> {
-    let response: Response<FullStatus> = client.get("/v1/status")?;
-    let FullStatus { base: status, mesh, protection, expiring_keys, .. } = &*response;
+    let response: Response<Status> = client.get("/v1/status")?;
+    let status @ Status { mesh, protection, expiring_keys, .. } = &*response;
     let listen: Vec<String> = status.listen.iter().map(SocketAddr::to_string).collect();
     let upgrade: Upgrade = client.get("/v1/upgrade")?;
     let formats = format!(", journal formats 1 to {}", upgrade.supported);

@@ -83,7 +83,7 @@ fn record(client: &Client, verb: &str, Finding { case, why }: &Finding) -> Resul
 
 fn report(client: &Client, details: &Response<CaseDetails>) -> Result<Report, Failure> {
     let (case, mut shown) = (&details.case, format_case(details));
-    let it: CaseLiability = client.get(&format!("/v1/cases/{}/liability", case.case))?;
+    let it: CaseLiability = client.get(&format!("/v1/cases/{}/liability", case.id))?;
     let [set_aside, owed] = [it.set_aside_minor, it.owed_minor].map(|it| money(case, it));
     let notes = [
         (
@@ -117,7 +117,7 @@ fn format_summary(case: &Case) -> String {
         (None, Some(until)) => format!("open; claims until {}", show_moment(until)),
         (None, None) => "open".to_owned(),
     };
-    format!("{}  {state}\n", case.case)
+    format!("{}  {state}\n", case.id)
 }
 
 fn format_case(CaseDetails { case, payees, .. }: &CaseDetails) -> String {
@@ -150,7 +150,7 @@ mod tests {
             "provisional": true, "outcome": "contested",
         });
         let case = json!({
-            "case": "1-ab", "author": "1-ab", "currency": "INR", "opened": 0, "claim_until": 1_797_552_000,
+            "id": "1-ab", "status": "open", "author": "1-ab", "currency": "INR", "created_at": 0, "claim_until": 1_797_552_000,
             "serials": [1], "payees": [payee],
         });
         assert_eq!(

@@ -116,7 +116,7 @@ pub(super) fn execute(home: &Home, args: &EventsArgs, json: bool) -> Result<Repo
 fn deliver_batch(part: &Events, pipe: Option<&str>) -> Result<Option<Failure>, Failure> {
     let mut lines = Vec::new();
     for event in &part.events {
-        serde_json::to_writer(&mut lines, &event.linked()).map_err(Failure::lacks)?;
+        serde_json::to_writer(&mut lines, event).map_err(Failure::lacks)?;
         lines.push(b'\n');
     }
     let Some(pipe) = pipe.filter(|_| !lines.is_empty()) else {

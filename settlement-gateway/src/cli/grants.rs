@@ -125,7 +125,7 @@ pub(super) fn render(client: &Client, device: &Response<Device>) -> Result<Repor
     let currency = parse_currency(&device.currency).map_err(Failure::lacks)?;
     let mut shown = format!(
         "author  {}\naccount {}\nfrozen  {}\nproven  {}\n",
-        device.author,
+        device.id,
         device.account,
         device.frozen.as_deref().unwrap_or("no"),
         if device.proven { "yes: it double-spent" } else { "no" },

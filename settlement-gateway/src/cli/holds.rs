@@ -61,7 +61,7 @@ pub(super) fn execute(client: &Client, command: HoldCommand) -> Result<Report, F
 }
 
 fn line(
-    EscrowBalance { account, currency, held_minor, hold, deposits }: &EscrowBalance,
+    EscrowBalance { id: account, currency, held_minor, hold, deposits, .. }: &EscrowBalance,
 ) -> Result<String, Failure> {
     let currency = parse_currency(currency).map_err(Failure::lacks)?;
     let state = hold.as_ref().map_or("FROZEN".to_owned(), |it| match u32::try_from(it.expires) {

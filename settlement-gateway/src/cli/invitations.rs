@@ -92,8 +92,8 @@ pub(super) fn invite(client: &Client, args: &InviteArgs) -> Result<Report, Failu
     // Show the expiry in the bank's time zone. Fall back to UTC rather than fail, because the
     // invitation already exists.
     let zone = client.get::<CurrentStaff>("/v1/me").ok().and_then(|me| Zone::named(&me.time_zone));
-    let until =
-        zone.map_or_else(|| show_moment(invitation.expires), |it| it.moment(invitation.expires));
+    let until = zone
+        .map_or_else(|| show_moment(invitation.expires_at), |it| it.moment(invitation.expires_at));
     let no_code = |error| Failure::lacks(anyhow!("cannot make a code for {url}: {error}"));
     let mut shown = format!("{}\n", qr::for_reader(url, client.dir()).map_err(no_code)?);
     shown += &format!(
@@ -143,8 +143,8 @@ pub(super) fn list(client: &Client, withdraw: Option<&str>) -> Result<Report, Fa
             (_, Some(at)) => format!("confirmed {}", show_moment(at)),
             (Some(at), None) => format!("joined {}: `confirm` its six digits", show_moment(at)),
             (None, None) => {
-                let until = if row.expires > now { "valid until" } else { "expired" };
-                format!("unused; {until} {}", show_moment(row.expires))
+                let until = if row.expires_at > now { "valid until" } else { "expired" };
+                format!("unused; {until} {}", show_moment(row.expires_at))
             }
         };
         let (limit, fund) = (format_limit(row, currency), show(row.fund_minor, currency));

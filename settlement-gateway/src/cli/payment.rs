@@ -3,7 +3,7 @@
 use super::wallet_text::wallet_refusal_text;
 use hundi_api::customer::{Payment, PaymentReviewState};
 use hundi_api::payment::{self as model, PaymentStatus, StatusReason};
-use hundi_gateway_payments::dto::payments::Payment as ListedPayment;
+use hundi_gateway_payments::dto::payments::Payments;
 use hundi_gateway_types::base::format::show_moment;
 use hundi_gateway_types::base::payment_id::PaymentId;
 use hundi_gateway_types::dto::accounts::Account;
@@ -39,7 +39,7 @@ pub(super) fn show(client: &Client, id: &str) -> Result<Report, Failure> {
         "{}  {}\nsigned   {}\nfrom     {}\n",
         show_money(entry.sum_minor, currency),
         entry.standing.replace('_', " "),
-        show_moment(entry.time),
+        show_moment(entry.created_at),
         describe_device(client, &entry.author),
     );
     if let Some(payee) = &entry.payee {
@@ -75,20 +75,6 @@ struct Booked {
     whole: Option<model::Payment>,
     total_returned_minor: Option<u64>,
     refund_of: Option<String>,
-}
-
-/// The response to `GET /v1/accounts/ID/payments`.
-#[derive(Deserialize)]
-pub(super) struct Page {
-    payments: Vec<Row>,
-    next: Option<u64>,
-}
-
-#[derive(Deserialize)]
-struct Row {
-    #[serde(flatten)]
-    line: ListedPayment,
-    status: PaymentStatus,
 }
 
 /// Says what has become of a whole payment, unless its one line says it all.
@@ -155,10 +141,10 @@ fn booked_report(client: &Client, booked: &Response<Booked>) -> Result<Report, F
 }
 
 /// Formats an account's sent and received payments.
-pub(super) fn list(page: &Response<Page>, currency: Currency) -> Result<Report, Failure> {
+pub(super) fn list(page: &Response<Payments>, currency: Currency) -> Result<Report, Failure> {
     let mut shown = String::new();
-    for Row { line, status } in &page.payments {
-        let at = show_moment(line.at);
+    for line in &page.payments {
+        let at = show_moment(line.created_at);
         let direction = if line.direction == "out" { "to" } else { "from" };
         let other = line.other_name.as_ref().or(line.other.as_ref());
         let other = other.map_or(String::new(), |other| format!("  {direction} {other}"));
@@ -167,10 +153,12 @@ pub(super) fn list(page: &Response<Page>, currency: Currency) -> Result<Report, 
             && line.review.is_some_and(|it| it != PaymentReviewState::Released);
         let (kind, other) =
             if is_release { ("returned by the bank", "") } else { (&*line.kind, &*other) };
-        let state = match status {
+        let state = match line.status {
             PaymentStatus::Succeeded => "settled".to_owned(),
             // An entry's standing says more.
-            _ if line.standing != "settled" => line.standing.replace('_', " "),
+            _ if line.standing != "settled" && line.whole.method != model::Method::Rail => {
+                line.standing.replace('_', " ")
+            }
             other => word(other),
         };
         shown += &format!("{at}  {amount:>14}  {state}  {kind}{other}\n  {}\n", line.id);

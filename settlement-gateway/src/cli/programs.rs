@@ -94,7 +94,8 @@ pub(super) fn key(client: &Client, command: ApiKeyCommand) -> Result<Report, Fai
     let key: Key = match command {
         ApiKeyCommand::Add { name, may, days, why } => {
             let expires_s = Some(u64::from(days) * 86_400);
-            why.attach_to(client).post("/v1/keys", &AddKey { name, rights: may, expires_s })?
+            why.attach_to(client)
+                .post("/v1/keys", &AddKey { name, rights: may, expires_s, ..AddKey::default() })?
         }
         ApiKeyCommand::Rotate { id, overlap_hours, why } => {
             let overlap_s = Some(u64::from(overlap_hours) * 3_600);
@@ -161,7 +162,7 @@ fn show_key(key: &Key) -> String {
         ("number", Some(key.id.clone())),
         ("customer", key.account.clone()),
         ("scopes", Some(scopes.collect::<Vec<_>>().join(", "))),
-        ("expires", Some(show_moment(key.ends))),
+        ("expires", Some(show_moment(key.expires_at))),
         ("old until", key.old_ends.map(show_moment)),
         ("last used", Some(key.used.map_or("never".to_owned(), show_moment))),
     ];

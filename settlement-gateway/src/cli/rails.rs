@@ -315,7 +315,7 @@ pub(super) fn external(client: &Client, command: ExternalCommand) -> Result<Repo
     let mut rows = vec![
         ("Payment", format!("{} ({})", text(&payment["id"]), payment_type(&payment))),
         ("Status", words(&payment["status"]) + &cause(&payment["reason"])),
-        ("Created", moment(&payment["created"])),
+        ("Created", moment(&payment["created_at"])),
         ("Account", text(&payment["account"]).to_owned()),
         ("Amount", format!("{}, fee {}", amount("amount_minor"), amount("fee_minor"))),
         ("Converted", converted.unwrap_or_default()),

@@ -10,7 +10,7 @@ use anyhow::anyhow;
 use clap::{Args, Subcommand};
 use hundi_gateway_payments::dto::limits::{Limits, SetLimit};
 use hundi_gateway_types::dto::grants::Device;
-use hundi_gateway_types::dto::risk::{Risk, RiskSettings, SetPlace, TrialCount};
+use hundi_gateway_types::dto::risk::{Policy, Risk, SetPlace, TrialCount};
 use hundi_ledger::money::Currency;
 use hundi_node::client::{Client, Response};
 use hundi_node::command_line::{Failure, Report, paragraph};
@@ -325,15 +325,14 @@ fn follow(client: &Client, accounts: &[String]) -> Result<Report, Failure> {
     Ok(Report::new(shown, json!({ "devices": changed })))
 }
 
-fn rules(settings: &Response<RiskSettings>) -> Report {
+fn rules(settings: &Response<Policy>) -> Report {
     let line = |name: &str, action: Action, text: &str| {
         paragraph(&format!("{name:14}{:8}", json!(action).as_str().unwrap_or_default()), text)
     };
     let of_payer = settings
-        .policy
         .rules
         .iter()
-        .chain(&settings.large)
+        .chain([&settings.large])
         .map(|it| line(it.rule.name(), it.rule.action, &it.text));
     let of_flows =
         settings.flow_rules.iter().map(|it| line(it.rule.rule.name(), it.rule.action, &it.text));

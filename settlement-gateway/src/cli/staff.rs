@@ -67,7 +67,7 @@ fn path_segment(login: &str) -> String {
 }
 
 fn link(link: &Response<LoginLink>) -> Result<Report, Failure> {
-    let until = show_moment(link.ends);
+    let until = show_moment(link.expires_at);
     let shown =
         format!("{}\none-time link, valid until {until}: deliver it personally\n", link.url);
     Ok(Report::answered(shown, link))
@@ -76,7 +76,7 @@ fn link(link: &Response<LoginLink>) -> Result<Report, Failure> {
 fn list(staff: &Response<Staff>) -> Result<Report, Failure> {
     let mut shown = format!("the back office is at {}\n", staff.url);
     for member in &staff.staff {
-        let state = match member.state {
+        let state = match member.status {
             MemberState::Active => "",
             MemberState::Invited => "  (no password yet)",
             MemberState::Ended => "  (revoked)",

@@ -6,7 +6,7 @@ use super::account_arg;
 use super::why::AuditReason;
 use clap::Args;
 use hundi_gateway_types::dto::accounts::Account;
-use hundi_gateway_types::dto::villages::{SetVillageWithName, Village};
+use hundi_gateway_types::dto::villages::{SetVillage, Village};
 use hundi_journal::renewal::OfflineAllowance;
 use hundi_node::client::Client;
 use hundi_node::command_line::{Failure, Report};
@@ -53,12 +53,12 @@ pub(super) fn execute(client: &Client, args: &VillageArgs) -> Result<Report, Fai
         let mut settings: Value = client.get(&path)?;
         let read = |settings: &Value| Village::deserialize(settings).map_err(Failure::lacks);
         if sets_terms || moves || args.near.is_some() {
-            let (current, mut set) = (read(&settings)?, SetVillageWithName::default());
+            let (current, mut set) = (read(&settings)?, SetVillage::default());
             set.village = moves.then(|| args.name.iter().map(ToString::to_string).collect());
             if !args.leave {
                 // Outside a village, the ordinary terms are left to the gateway, which replaces
                 // them if the account joins one.
-                let is_villager = current.near.is_some() || settings["village"].is_string();
+                let is_villager = current.near.is_some() || current.village.is_some();
                 let kept = |value, ordinary| (is_villager || value != ordinary).then_some(value);
                 let ordinary = OfflineAllowance::default();
                 set.near = args.near.clone().or(current.near);
@@ -67,10 +67,8 @@ pub(super) fn execute(client: &Client, args: &VillageArgs) -> Result<Report, Fai
             }
             settings = args.why.attach_to(client).post(&path, &set)?;
         }
-        let Village { near, payments, days } = read(&settings)?;
-        let village = settings["village"]
-            .as_str()
-            .map_or("no village".to_owned(), |it| format!("village {it}"));
+        let Village { village, near, payments, days } = read(&settings)?;
+        let village = village.map_or("no village".to_owned(), |it| format!("village {it}"));
         let near = near.map_or("no box".to_owned(), |name| format!("box {name}"));
         shown += &format!("{name}\n  {near}, {payments} payments, {days} days\n  {village}\n");
         all.insert(account, settings);

@@ -105,11 +105,10 @@ pub(crate) fn router(shared: Arc<Service>) -> Router {
     let all = entries.merge(guarded).merge(logins).behind(|all| all.route_layer(in_flight_layer));
     all.merge(monitored)
         .merge(health)
-        .amend_schemas(hundi_gateway_service::resources::describe)
         .amend_guarded(|is_change, path, operation| {
             auth::ACCESS.describe(is_change, path, operation)
         })
-        .finish::<hundi_gateway_types::dto::ProblemBody>("hundi admin API", API_DESCRIPTION)
+        .finish::<hundi_gateway_types::dto::Problem>("hundi admin API", API_DESCRIPTION)
         .merge(backoffice::routes())
         .merge(super::explorer::routes())
         .merge(event_stream::routes(&shared, event_stream::ListenerKind::Admin))

@@ -18,14 +18,13 @@ use hundi_gateway_service::idempotency::IdempotencyScope::Creation;
 use hundi_gateway_service::idempotency::replay::{self, KeyedRequest};
 use hundi_gateway_service::input::RawBody;
 use hundi_gateway_service::rbac::Principal;
-use hundi_gateway_service::{Service, idempotency, paging, resources};
+use hundi_gateway_service::{Service, idempotency};
+use hundi_gateway_storage::db::integrations::Key;
 use hundi_gateway_types::base::id::OperationId;
 use hundi_gateway_types::dto::change_requests::REASON_HEADER;
-use hundi_gateway_types::dto::integrations::Key;
 use hundi_node::api::openapi::{File, Routes, Schemas};
 use std::collections::HashMap;
 use std::sync::Arc;
-use utoipa::openapi::Deprecated;
 use utoipa::openapi::path::Operation;
 
 mod api_keys;
@@ -64,8 +63,7 @@ impl AccessTable {
         }
     }
 
-    /// Returns the policy of the route that the request matched. An unlisted route, such as a
-    /// deprecated alias, refuses API keys.
+    /// Returns the policy of the route that the request matched. An unlisted route refuses API keys.
     pub(crate) fn of(&self, request: &Request) -> Access {
         let routes = if request.method().is_safe() { &self.reads } else { &self.writes };
         let path = request.extensions().get::<MatchedPath>();
@@ -227,13 +225,9 @@ where
     By: Caller,
     F: Future<Output = Result<Reply, Problem>> + Send + 'static,
 {
-    let current = commands.iter().map(|it| (it, it.path.to_owned()));
-    let former = commands.iter().filter_map(|it| Some((it, deprecated_path(it.path)?)));
-    current.chain(former).fold(Routes::guarded(), |all, (command, path)| {
-        let deprecated = (path != command.path).then_some(Deprecated::True);
+    commands.iter().fold(Routes::guarded(), |all, command| {
         let describe = move |operation, schemas: &mut Schemas| {
-            let operation = (command.describe)(operation, schemas).deprecated(deprecated);
-            let operation = paging::deprecate_before(operation);
+            let operation = (command.describe)(operation, schemas);
             match command.idempotency.or(By::IDEMPOTENCY).filter(|_| command.is_change) {
                 Some(scope) => idempotency::describe(operation, scope != Creation),
                 None => operation,
@@ -242,33 +236,20 @@ where
         let app = Arc::clone(app);
         all.tag(command.tag).raw(
             command.is_change,
-            &path,
+            command.path,
             command.summary,
             describe,
             move |mut request, _| {
                 let app = Arc::clone(&app);
                 async move {
-                    match authorise_call(command, Arc::clone(&app), &mut request).await {
-                        Ok(call) => {
-                            let viewer =
-                                call.by.customer().and_then(|me| Some(me.accounts.first()?.0));
-                            let done = answer(command, call, request).await;
-                            let is_pending = done.as_ref().is_ok_and(|it| it.is_pending);
-                            let body = done.map(|it| it.body);
-                            let body = resources::complete(&app, command, viewer, body).await;
-                            respond(command, body.map(|body| Reply { body, is_pending }))
-                        }
+                    match authorise_call(command, app, &mut request).await {
+                        Ok(call) => respond(command, answer(command, call, request).await),
                         Err(error) => error,
                     }
                 }
             },
         )
     })
-}
-
-/// Returns a route's deprecated alias path, if any.
-fn deprecated_path(path: &str) -> Option<String> {
-    path.strip_prefix("/v1/change-requests").map(|rest| format!("/v1/deeds{rest}"))
 }
 
 /// Checks that the caller may use this endpoint, and builds the handler's context from the caller

@@ -5,6 +5,7 @@
 use axum::extract::{Path, State};
 use axum::http::{HeaderMap, StatusCode};
 use axum::{Extension, Json};
+use hundi_api::customer::ActiveStatus;
 use hundi_gateway_service::auth::passkeys::Passkeys;
 use hundi_gateway_service::auth::passwords;
 use hundi_gateway_service::auth::staff_login::revoke_sessions;
@@ -17,15 +18,13 @@ use hundi_gateway_service::{Service, parse, secret, validate};
 use hundi_gateway_storage::db::passkeys::{self, Passkey as StoredPasskey};
 use hundi_gateway_storage::db::revocations;
 use hundi_gateway_types::base::error_code::ErrorCode;
-use hundi_gateway_types::dto::extended::Extended;
 use hundi_gateway_types::dto::passkeys::{
-    AddPasskey, Passkey, PasskeyChallenge, PasskeyLogin, PasskeySite,
+    AddPasskey, Passkey, PasskeyChallenge, PasskeyLogin, PasskeySite, Passkeys as PasskeyList,
 };
 use hundi_node::api::guard;
 use serde::Serialize;
 use serde::de::DeserializeOwned;
 use std::sync::Arc;
-use utoipa::ToSchema;
 use webauthn_rs::prelude::{
     DiscoverableAuthentication, Passkey as Credential, PasskeyRegistration, Uuid,
 };
@@ -121,24 +120,6 @@ pub(crate) async fn log_in(
     Ok(user_key)
 }
 
-/// The caller's passkeys.
-#[derive(Serialize, ToSchema)]
-#[schema(as = Passkeys)]
-pub(crate) struct PasskeyList {
-    /// The passkeys, oldest first.
-    passkeys: Vec<ListedPasskey>,
-}
-
-type ListedPasskey = Extended<Passkey, Registration>;
-
-#[derive(Serialize, ToSchema)]
-struct Registration {
-    /// Always `active`: a removed passkey is not listed.
-    status: &'static str,
-    /// When the passkey was registered, in Unix seconds.
-    created_at: u64,
-}
-
 /// Lists the caller's passkeys.
 pub(crate) async fn list<D: ListenerState>(
     State(listener): State<Arc<D>>,
@@ -146,7 +127,7 @@ pub(crate) async fn list<D: ListenerState>(
     page: QueryResult<Page>,
 ) -> Result<Json<Paged<PasskeyList>>, Problem> {
     let (page, mut list) = (query_params(page)?, render_all(&*listener, me).await?);
-    let next = page.cut(&mut list.passkeys, |it| it.base.id.clone())?;
+    let next = page.cut(&mut list.passkeys, |it| it.id.clone())?;
     Ok(Json(paged(list, next)))
 }
 
@@ -156,14 +137,13 @@ async fn render_all(
 ) -> Result<PasskeyList, Problem> {
     listener.passkeys().verifier()?;
     let stored = load_passkeys(listener.app(), require_owner(me)?.user_key).await?;
-    let render = |stored: StoredPasskey| Extended {
-        base: Passkey {
-            id: stored.id.to_string(),
-            name: stored.name,
-            added: stored.added,
-            used: Some(stored.used).filter(|used| *used > 0),
-        },
-        extra: Registration { status: "active", created_at: stored.added },
+    let render = |stored: StoredPasskey| Passkey {
+        id: stored.id.to_string(),
+        name: stored.name,
+        added: stored.added,
+        used: Some(stored.used).filter(|used| *used > 0),
+        status: ActiveStatus::Active,
+        created_at: stored.added,
     };
     Ok(PasskeyList { passkeys: stored.into_iter().map(render).collect() })
 }

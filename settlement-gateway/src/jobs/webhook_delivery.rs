@@ -13,10 +13,10 @@ use hundi_gateway_operations::events::feed::{self, EVENTS_MAX, EventFilter, REST
 use hundi_gateway_service::error::Problem;
 use hundi_gateway_service::webhook_client::{self, RETRY_AFTER_MAX};
 use hundi_gateway_service::{Service, parse, secret};
+use hundi_gateway_storage::db::feed::Event;
 use hundi_gateway_storage::db::holders;
 use hundi_gateway_storage::db::integrations::{StoredWebhook, WEBHOOKS};
 use hundi_gateway_types::base::rescan::{RowId, ScanCursor};
-use hundi_gateway_types::dto::events::Event;
 use hundi_gateway_types::dto::integrations::WebhookFailure;
 use hundi_journal::account::CustomerId;
 use schedule::Schedule;

@@ -95,24 +95,24 @@ fn access_to_large_balance_needs_second_approver() {
         let [sam, rita, rob] = [("sam", "support"), ("rita", "reviewer"), ("rob", "reviewer")]
             .map(|(login, role)| member(bank, login, role));
         let state = |who: &Api, path: &str, body: Value| {
-            deed(who, path, body, "lost phone")["state"].clone()
+            deed(who, path, body, "lost phone")["status"].clone()
         };
         let link = |account: &str| format!("/v1/holders/{account}/link");
         assert_eq!(state(&rita, &link(&poor), json!({})), "done");
         let waits = deed(&rita, &link(&rich), json!({}), "forgotten");
-        assert_eq!(waits["state"], "waits");
+        assert_eq!(waits["status"], "waits");
         assert!(
             waits["problem"]["detail"].as_str().unwrap().contains("online payment access"),
             "{waits}"
         );
-        assert_eq!(agree(&rob, &waits).1["state"], "done");
+        assert_eq!(agree(&rob, &waits).1["status"], "done");
         // Re-approving a customer also issues a login link, so it needs a second approver too. A
         // percent-encoded path cannot bypass the check.
         assert_eq!(state(&rita, &format!("/v1/holders/{rich}/approve"), json!({})), "waits");
         let (first, rest) = rich.split_at(1);
         let path = format!("/v1/holders/%{:x}{rest}/link", first.as_bytes()[0]);
         let other = json!({ "path": path, "body": {}, "reason": "forgotten" });
-        assert_eq!(rita.post("/v1/deeds", &other).0, 400);
+        assert_eq!(rita.post("/v1/change-requests", &other).0, 400);
         let paper = |account: &str| json!({ "account": account, "limit_minor": 0 });
         assert_eq!(
             state(&sam, "/v1/invitations", paper(&poor)),

@@ -136,7 +136,7 @@ fn back_office_exports_and_imports_clearing_files() {
     assert_eq!(due(&meera), lakshmi);
 
     let given = deed(&meera, "/v1/clearings/2", json!({}), "end of the day");
-    assert_eq!((&given["state"], due(&here)["dues"].clone()), (&json!("done"), owed(2_000, 0)));
+    assert_eq!((&given["status"], due(&here)["dues"].clone()), (&json!("done"), owed(2_000, 0)));
     let clerk = member(&here, "anil", "reviewer");
     assert_eq!(clerk.get("/v1/clearings/2").0, 403);
     let file = meera.download("/v1/clearings/2");
@@ -159,7 +159,7 @@ fn back_office_exports_and_imports_clearing_files() {
 
     // Resuming the bank after a fault needs two staff members.
     let waits = deed(&meera, "/v1/resume", json!({}), "the newest books");
-    assert_eq!(waits["state"], "waits");
-    assert_eq!(agree(&member(&here, "usha", "admin"), &waits).1["state"], "done");
+    assert_eq!(waits["status"], "waits");
+    assert_eq!(agree(&member(&here, "usha", "admin"), &waits).1["status"], "done");
     audited(&here);
 }

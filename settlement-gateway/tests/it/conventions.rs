@@ -73,7 +73,7 @@ fn stored_response_serves_concurrent_retries_and_expires() {
 }
 
 #[test]
-fn extended_responses_keep_their_schema_names() {
+fn responses_keep_their_schema_names() {
     at_a_bank(|bank, _| {
         let api = bank.read("/v1/openapi.json");
         for (path, name, added) in [

@@ -26,8 +26,8 @@ pub fn customer(bank: &Api, people: &Api, name: &str, phone: &str, fund: u64) ->
     people.ok("/v1/customers", &json!({ "name": name, "phone": phone, "currency": "INR" }));
     let applied = bank.read("/v1/holders");
     let applied = applied["holders"].as_array().unwrap().last().unwrap().clone();
-    assert_eq!((&applied["name"], &applied["state"]), (&json!(name), &json!("applied")));
-    let path = format!("/v1/holders/{}/approve", applied["holder"].as_str().unwrap());
+    assert_eq!((&applied["name"], &applied["status"]), (&json!(name), &json!("applied")));
+    let path = format!("/v1/holders/{}/approve", applied["id"].as_str().unwrap());
     let taken = bank.ok(&path, &json!({ "tier": 1 }));
     let secret = taken["url"].as_str().unwrap().split_once("#set=").unwrap().1.to_owned();
     let account = taken["account"].as_str().unwrap().to_owned();
@@ -109,7 +109,7 @@ fn customers_pay_by_phone_number_refund_and_request_money() {
         assert_eq!(balance(bank, &to), 700);
         assert_eq!(answer(&ravi, &request, "withdraw").1["code"], "request-over");
         let (_, second) = ravi.move_by("s", "/v1/requests", &ask);
-        assert_eq!(answer(&ravi, &second, "withdraw").1["state"], "withdrawn");
+        assert_eq!(answer(&ravi, &second, "withdraw").1["status"], "withdrawn");
         assert_eq!(answer(&asha, &second, "accept").1["code"], "request-over");
 
         let own = &asha.read("/v1/accounts")["accounts"][0];
@@ -210,15 +210,15 @@ fn invalid_payments_unauthorised_reads_and_password_guessing_are_rejected() {
         }
         assert_eq!([0; 2].map(|_| guess("098765-43211").1["code"].clone()), ["no-login", "locked"]);
         // A password reset link from the bank unlocks the login.
-        let ravis = bank.read("/v1/holders?phone=98765%2043211")["holders"][0]["holder"].clone();
+        let ravis = bank.read("/v1/holders?phone=98765%2043211")["holders"][0]["id"].clone();
         let link = bank.ok(&format!("/v1/holders/{}/link", ravis.as_str().unwrap()), &json!({}));
         let secret = link["url"].as_str().unwrap().split_once("#set=").unwrap().1;
         people.ok("/v1/passwords", &json!({ "secret": secret, "password": PASSWORD }));
         let again = json!({ "phone": "98765 43211", "password": PASSWORD });
         assert_eq!(people.post("/v1/logins", &again).0, 200);
         let holder = bank.read("/v1/holders?phone=98765%2043210")["holders"][0].clone();
-        let path = format!("/v1/holders/{}/end", holder["holder"].as_str().unwrap());
-        assert_eq!(bank.ok(&path, &json!({}))["state"], "ended");
+        let path = format!("/v1/holders/{}/end", holder["id"].as_str().unwrap());
+        assert_eq!(bank.ok(&path, &json!({}))["status"], "ended");
         assert_eq!(log_in(PASSWORD).0, 401);
         // After the revocation, staff can assign the phone number and the account to another login.
         let add = |phone: &str| {

@@ -28,7 +28,7 @@ fn concurrent_deposits_to_many_accounts_stop_at_the_employees_limit() {
             ([(); 8].map(|()| account(bank)), &json!({ "amount_minor": 1_000_000 }));
         let overdraft =
             json!({ "kind": "withdraw", "account": accounts[0].0, "amount_minor": 900_000 });
-        assert_eq!(deed(maker, "/v1/operations", overdraft, "Cash")["state"], "refused");
+        assert_eq!(deed(maker, "/v1/operations", overdraft, "Cash")["status"], "refused");
         let all = std::thread::scope(|scope| {
             accounts
                 .each_ref()
@@ -40,7 +40,7 @@ fn concurrent_deposits_to_many_accounts_stop_at_the_employees_limit() {
         let check = json!({ "path": account(bank).1, "body": body });
         assert_eq!(maker.ok("/v1/change-requests/check", &check)["waits"], "parts");
         assert!(reviewer.ok("/v1/change-requests/check", &check)["waits"].is_null());
-        agree(&reviewer, all.iter().find(|it| it["state"] == "waits").unwrap());
+        agree(&reviewer, all.iter().find(|it| it["status"] == "waits").unwrap());
         assert_eq!(total(), 6_000_000);
     });
 }

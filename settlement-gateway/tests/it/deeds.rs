@@ -19,7 +19,7 @@ async fn operator_commands_are_available_as_change_requests() {
         // Link two related accounts.
         let link = format!("/v1/accounts/{account}/links");
         let linked = deed(&sita, &link, json!({ "account": other }), "one family");
-        assert_eq!((&linked["state"], &linked["name"]), (&json!("done"), &json!("Asha")));
+        assert_eq!((&linked["status"], &linked["name"]), (&json!("done"), &json!("Asha")));
         assert_eq!(sita.read(&format!("/v1/accounts/{other}"))["links"], json!([account]));
 
         // A bearer grant takes money out of the account, so above the threshold it needs a second
@@ -30,13 +30,13 @@ async fn operator_commands_are_available_as_change_requests() {
             deed(&sita, "/v1/grants", body, "a wedding")
         };
         let first = voucher(600_000);
-        assert_eq!((&first["state"], &first["answer"]["serial"]), (&json!("done"), &json!(2)));
-        assert_eq!(voucher(600_001)["state"], "waits", "12,000.01 in all");
+        assert_eq!((&first["status"], &first["answer"]["serial"]), (&json!("done"), &json!(2)));
+        assert_eq!(voucher(600_001)["status"], "waits", "12,000.01 in all");
         assert_eq!(sita.read("/v1/promises")["currencies"]["INR"], 605_500);
 
         // Exporting all customer names needs a reason and an admin's approval.
         let export = deed(&clerk, "/v1/accounts/export", json!({}), "end of the day");
-        assert_eq!(export["state"], "waits");
+        assert_eq!(export["status"], "waits");
         let (_, agreed) = agree(&anil, &export);
         assert_eq!(agreed["answer"], json!({ "accounts": 2 }), "{agreed}");
 

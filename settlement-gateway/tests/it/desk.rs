@@ -31,11 +31,11 @@ pub fn member(api: &Api, login: &str, role: &str) -> Api {
 }
 
 pub(crate) fn deed(api: &Api, path: &str, body: Value, reason: &str) -> Value {
-    api.ok("/v1/deeds", &json!({ "path": path, "body": body, "reason": reason }))
+    api.ok("/v1/change-requests", &json!({ "path": path, "body": body, "reason": reason }))
 }
 
 pub(crate) fn agree(api: &Api, deed: &Value) -> (u16, Value) {
-    let path = format!("/v1/deeds/{}/second", deed["id"].as_str().unwrap());
+    let path = format!("/v1/change-requests/{}/second", deed["id"].as_str().unwrap());
     api.post(&path, &json!({ "agree": true }))
 }
 
@@ -75,7 +75,7 @@ async fn staff_log_in_and_out_and_wrong_passwords_lock_login() {
         let back = open.ok("/v1/passwords", &chosen);
         let back = api.with_token(back["token"].as_str().unwrap());
         let staff = api.ok("/v1/staff/meera/end", &json!({}));
-        assert_eq!(staff["staff"][0]["state"], "ended");
+        assert_eq!(staff["staff"][0]["status"], "ended");
         assert_eq!(back.get("/v1/me").0, 401);
         assert_eq!(api.post("/v1/staff/meera/link", &json!({})).0, 409);
     });
@@ -97,14 +97,14 @@ async fn change_requests_need_reason_and_large_ones_need_second_approver() {
         // Staff can change data only through a change request, which must give a reason.
         assert_eq!(ravi.post(&fund, &json!({ "amount_minor": 1 })).0, 403);
         let unsaid = json!({ "path": fund, "body": { "amount_minor": 1 }, "reason": " " });
-        assert_eq!(ravi.post("/v1/deeds", &unsaid).1["code"], "no-reason");
+        assert_eq!(ravi.post("/v1/change-requests", &unsaid).1["code"], "no-reason");
         assert_eq!(meera.get("/v1/accounts/export").0, 403, "everybody's names");
         assert_eq!(ravi.get("/v1/backup").0, 403, "and what logins are checked by");
 
         // A small amount needs no second approver, and a double click has no further effect.
         let small = json!({ "amount_minor": 500 });
         let first = deed(&ravi, &fund, small.clone(), "slip 118");
-        assert_eq!((&first["state"], &first["name"]), (&json!("done"), &json!("Asha")), "{first}");
+        assert_eq!((&first["status"], &first["name"]), (&json!("done"), &json!("Asha")), "{first}");
         assert_eq!(deed(&ravi, &fund, small.clone(), "slip 118")["id"], first["id"]);
         assert_eq!(balance(api, &account), 5_500);
         // The statement line refers to the change request.
@@ -114,14 +114,14 @@ async fn change_requests_need_reason_and_large_ones_need_second_approver() {
         // A request beyond the staff member's role waits for approval, and a refused request
         // reports its cause.
         let proposed = deed(&meera, &fund, small, "slip 119");
-        assert_eq!(proposed["state"], "waits");
+        assert_eq!(proposed["status"], "waits");
         assert_eq!(agree(&meera, &proposed).1["code"], "own-deed");
-        assert_eq!(agree(&sita, &proposed).1["state"], "done");
+        assert_eq!(agree(&sita, &proposed).1["status"], "done");
         assert_eq!(agree(&ravi, &proposed).0, 409, "somebody was quicker");
         assert_eq!(balance(api, &account), 6_000);
         let withdraw = json!({ "kind": "withdraw", "account": account, "amount_minor": 900_000 });
         let refused = deed(&ravi, "/v1/operations", withdraw, "slip 120");
-        assert_eq!(refused["state"], "refused");
+        assert_eq!(refused["status"], "refused");
         assert!(
             refused["problem"]["detail"].as_str().unwrap().contains("reduce the amount"),
             "{refused}"
@@ -129,26 +129,29 @@ async fn change_requests_need_reason_and_large_ones_need_second_approver() {
 
         // 10,000.01 needs a second approver, who cannot be the requester.
         let large = deed(&ravi, &fund, json!({ "amount_minor": 1_000_001 }), "sale of land");
-        assert_eq!(large["state"], "waits");
+        assert_eq!(large["status"], "waits");
         assert_eq!(agree(&ravi, &large).0, 403);
         assert_eq!(agree(&meera, &large).1["code"], "role");
-        let path = format!("/v1/deeds/{}/second", large["id"].as_str().unwrap());
+        let path = format!("/v1/change-requests/{}/second", large["id"].as_str().unwrap());
         assert_eq!(sita.post(&path, &json!({ "agree": false })).1["code"], "no-reason");
         let declined = sita.ok(&path, &json!({ "agree": false, "reason": "no slip" }));
-        assert_eq!((&declined["state"], &declined["second"]), (&json!("declined"), &json!("sita")));
+        assert_eq!(
+            (&declined["status"], &declined["second"]),
+            (&json!("declined"), &json!("sita"))
+        );
         assert_eq!(balance(api, &account), 6_000);
 
         // A refused request can be retried once its cause is fixed, even within the same minute.
         let take = json!({ "kind": "withdraw", "account": account, "amount_minor": 6_100 });
-        assert_eq!(deed(&ravi, "/v1/operations", take.clone(), "all")["state"], "refused");
+        assert_eq!(deed(&ravi, "/v1/operations", take.clone(), "all")["status"], "refused");
         api.ok(&fund, &json!({ "amount_minor": 100 }));
-        assert_eq!(deed(&ravi, "/v1/operations", take.clone(), "all")["state"], "done");
+        assert_eq!(deed(&ravi, "/v1/operations", take.clone(), "all")["status"], "done");
         assert_eq!(balance(api, &account), 0);
         // The requester can withdraw a mistaken change request.
         let mine = deed(&meera, &fund, json!({ "amount_minor": 7 }), "slip 121");
-        let path = format!("/v1/deeds/{}/second", mine["id"].as_str().unwrap());
+        let path = format!("/v1/change-requests/{}/second", mine["id"].as_str().unwrap());
         let back = meera.ok(&path, &json!({ "agree": false, "reason": "wrong customer" }));
-        assert_eq!(back["state"], "declined");
+        assert_eq!(back["status"], "declined");
 
         // Adding staff needs two admins or the operator's token. The password link is not stored.
         let anil = member(api, "anil", "admin");
@@ -156,13 +159,13 @@ async fn change_requests_need_reason_and_large_ones_need_second_approver() {
         assert!(!anil.download("/v1/records").is_empty());
         let added = json!({ "login": "eve", "name": "Eve", "role": "admin" });
         let waits = deed(&anil, "/v1/staff", added, "new branch");
-        assert_eq!(waits["state"], "waits");
+        assert_eq!(waits["status"], "waits");
         let (_, done) = agree(&member(api, "usha", "admin"), &waits);
         assert!(done["answer"]["url"].as_str().unwrap().contains("#set="), "{done}");
-        let kept = sita.read(&format!("/v1/deeds/{}", waits["id"].as_str().unwrap()));
-        assert_eq!((&kept["state"], &kept["answer"]["url"]), (&json!("done"), &Value::Null));
+        let kept = sita.read(&format!("/v1/change-requests/{}", waits["id"].as_str().unwrap()));
+        assert_eq!((&kept["status"], &kept["answer"]["url"]), (&json!("done"), &Value::Null));
 
-        let of_ravi = sita.read(&format!("/v1/deeds?by=ravi&about={account}"));
+        let of_ravi = sita.read(&format!("/v1/change-requests?by=ravi&about={account}"));
         assert_eq!(of_ravi["deeds"].as_array().unwrap().len(), 4, "{of_ravi}");
         audited(api);
     });
@@ -182,19 +185,19 @@ async fn splitting_large_amount_does_not_avoid_second_approver() {
             let path = format!("/v1/accounts/{account}/fund");
             deed(who, &path, json!({ "amount_minor": minor }), slip)
         };
-        assert_eq!(fund(&eve, &asha, 600_000, "1")["state"], "done");
+        assert_eq!(fund(&eve, &asha, 600_000, "1")["status"], "done");
         let second = fund(&eve, &asha, 400_001, "2");
-        assert_eq!(second["state"], "waits", "10,000.01 in all");
-        assert_eq!(fund(&eve, &asha, 400_000, "3")["state"], "done");
-        assert_eq!(fund(&sita, &asha, 600_000, "4")["state"], "done", "her first one today");
+        assert_eq!(second["status"], "waits", "10,000.01 in all");
+        assert_eq!(fund(&eve, &asha, 400_000, "3")["status"], "done");
+        assert_eq!(fund(&sita, &asha, 600_000, "4")["status"], "done", "her first one today");
         // Amounts that a colleague has approved do not count towards the daily total.
-        assert_eq!(agree(&sita, &second).1["state"], "done");
+        assert_eq!(agree(&sita, &second).1["status"], "done");
 
         // Concurrent transfers to a staff member's own account add up towards the threshold.
         let transfer = |minor: u64| {
             let body =
                 json!({ "kind": "transfer", "account": asha, "to": own, "amount_minor": minor });
-            deed(&sita, "/v1/operations", body, "a loan")["state"].clone()
+            deed(&sita, "/v1/operations", body, "a loan")["status"].clone()
         };
         let states: Vec<Value> = thread::scope(|scope| {
             let transfer = &transfer;
@@ -212,14 +215,14 @@ async fn splitting_large_amount_does_not_avoid_second_approver() {
             let (_, from) = open(api, &format!("Customer {key}"), key, 700_000, 5);
             let body =
                 json!({ "kind": "transfer", "account": from, "to": to, "amount_minor": 600_000 });
-            deed(&ravi, "/v1/operations", body, "a loan")["state"].clone()
+            deed(&ravi, "/v1/operations", body, "a loan")["status"].clone()
         });
         assert_eq!(states, ["done", "waits"]);
         let states = [&asha, &own].map(|account| {
             let body = json!({
                 "kind": "provision", "account": account, "currency": "INR", "amount_minor": 600_000,
             });
-            deed(&ravi, "/v1/operations", body, "guarantees")["state"].clone()
+            deed(&ravi, "/v1/operations", body, "guarantees")["status"].clone()
         });
         assert_eq!(states, ["done", "waits"]);
         audited(api);
@@ -378,10 +381,10 @@ async fn cash_slip_number_appears_on_statement_and_is_searchable() {
         let fund = format!("/v1/accounts/{account}/fund");
         let cash = json!({ "amount_minor": 500, "slip": "2026/118", "memo": "sale of rice" });
         let paid = deed(&ravi, &fund, cash, "cash at the counter");
-        assert_eq!(paid["state"], "done", "{paid}");
+        assert_eq!(paid["status"], "done", "{paid}");
         let out =
             json!({ "kind": "withdraw", "account": account, "amount_minor": 100, "slip": "7" });
-        assert_eq!(deed(&ravi, "/v1/operations", out, "card checked")["state"], "done");
+        assert_eq!(deed(&ravi, "/v1/operations", out, "card checked")["status"], "done");
         let odd = json!({ "amount_minor": 1, "slip": "7%" });
         assert_eq!(deed(&ravi, &fund, odd, "cash")["problem"]["code"], "slip");
 
@@ -400,11 +403,11 @@ async fn cash_slip_number_appears_on_statement_and_is_searchable() {
             assert!(file.contains("Slip 7"), "{file}");
         }
 
-        let found = ravi.read("/v1/deeds?slip=2026/118");
+        let found = ravi.read("/v1/change-requests?slip=2026/118");
         assert_eq!(found["deeds"].as_array().unwrap().len(), 1, "{found}");
         assert_eq!(found["deeds"][0]["id"], paid["id"]);
-        assert_eq!(ravi.read("/v1/deeds?slip=118")["deeds"], json!([]), "another slip");
-        assert_eq!(ravi.get("/v1/deeds?slip=%25").1["code"], "slip");
+        assert_eq!(ravi.read("/v1/change-requests?slip=118")["deeds"], json!([]), "another slip");
+        assert_eq!(ravi.get("/v1/change-requests?slip=%25").1["code"], "slip");
         audited(api);
     });
     asked.await;

@@ -50,7 +50,7 @@ fn owner_can_freeze_stolen_phone_but_thief_cannot_freeze_devices() {
         assert_eq!(asha.post(&path("label"), &json!({ "label": "a\nb" })).0, 400);
 
         // Another customer's device is reported as not found, even to the owner's guardian.
-        let holder = bank.read("/v1/holders?phone=98765%2043210")["holders"][0]["holder"].clone();
+        let holder = bank.read("/v1/holders?phone=98765%2043210")["holders"][0]["id"].clone();
         let guard = format!("/v1/holders/{}/guard", holder.as_str().unwrap());
         bank.ok(&guard, &json!({ "phone": "98765 43211" }));
         assert_eq!(ravi.read("/v1/devices"), json!({ "devices": [] }));

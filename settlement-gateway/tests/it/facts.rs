@@ -387,7 +387,7 @@ fn revoked_staff_logins_and_api_keys_stay_revoked_after_restore() {
         assert_eq!(logins.map(|login| log_in(login, PASSWORD)), [401, 200, 401, 200]);
         assert!(is_lost || log_in("changed", NEW_PASSWORD) == 200);
         assert_eq!(demoted.read("/v1/me")["role"], "auditor");
-        assert_eq!(bank.read("/v1/staff")["staff"][2]["state"], "ended");
+        assert_eq!(bank.read("/v1/staff")["staff"][2]["status"], "ended");
         assert_eq!(choose(&door, &replaced).0, 404);
         let status = |key: &Value| bank.with_token(text(&key["secret"])).get("/v1/switches").0;
         assert_eq!(keys.each_ref().map(status), [401, 401, 401, 200]);
@@ -404,7 +404,7 @@ fn teller_tills_and_cash_counts_survive_restore() {
     let tara = member(&bank, "tara.rao", "teller");
     let done = |who: &Api, path: &str, body: Value| {
         let done = deed(who, path, body, "cash");
-        assert_eq!(done["state"], "done", "{done}");
+        assert_eq!(done["status"], "done", "{done}");
         text(&done["id"]).to_owned()
     };
     let open = |who: &Api, float: u64| {

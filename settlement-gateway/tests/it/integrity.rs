@@ -47,7 +47,7 @@ impl Bank {
 
     /// Returns the logged reports, oldest first.
     fn log(&self, phone: &Person) -> Vec<Value> {
-        let log = self.admin.read(&format!("/v1/deeds?about={}", phone.author));
+        let log = self.admin.read(&format!("/v1/change-requests?about={}", phone.author));
         let entries = log["deeds"].as_array().unwrap().iter().rev();
         entries.filter(|it| it["path"] == PATH).cloned().collect()
     }

@@ -175,12 +175,12 @@ async fn dialled_peer_stays_connected_until_its_address_is_disallowed() {
             let [sita, anil] = [("sita", "reviewer"), ("anil", "admin")]
                 .map(|(login, role)| member(api, login, role));
             let dial = |who: &Api| deed(who, "/v1/dial", json!({ "address": address }), "a branch");
-            assert_eq!(dial(&sita)["state"], "waits");
-            assert_eq!(dial(&anil)["state"], "done");
+            assert_eq!(dial(&sita)["status"], "waits");
+            assert_eq!(dial(&anil)["status"], "done");
             until(api, "/v1/peers", |it| it["peers"] != json!([]));
             // An empty list of permitted addresses disconnects every peer.
             let none = deed(&anil, "/v1/reach", json!({ "reach": [] }), "moving house");
-            assert_eq!(none["state"], "done", "{none}");
+            assert_eq!(none["status"], "done", "{none}");
             until(api, "/v1/peers", |it| it["peers"] == json!([]));
         })
         .await;

@@ -319,7 +319,7 @@ fn rebuild_withdraws_open_invitations_and_defers_unpostable_operations() {
     let status = api.read("/v1/status");
     assert_eq!((&status["stopped"], &status["newer"]), (&json!(false), &Value::Null));
     let invitations = api.read("/v1/invitations");
-    let is_usable = |it: &Value| it["expires"].as_u64() > status["time"].as_u64();
+    let is_usable = |it: &Value| it["expires_at"].as_u64() > status["time"].as_u64();
     assert!(!invitations["invitations"].as_array().unwrap().iter().any(is_usable), "{invitations}");
     assert_eq!(api.read("/v1/restore-tasks")["tasks"][2]["kind"], "operation");
     api.ok(

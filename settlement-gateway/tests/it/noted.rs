@@ -23,10 +23,10 @@ fn audit_log_lists_operator_commands_with_their_reasons() {
     run(dir, &["staff", "add", "meera", "--name", "Meera", "--role", "admin"]);
     // A direct API call without a reason is not recorded.
     api.ok(&format!("/v1/accounts/{account}/fund"), &json!({ "amount_minor": 1 }));
-    let listed = api.read("/v1/deeds?by=-");
+    let listed = api.read("/v1/change-requests?by=-");
     let listed = listed["deeds"].as_array().unwrap().iter().rev();
     let told =
-        listed.map(|it| json!([it["path"], it["name"], it["reason"], it["state"], it["by_name"]]));
+        listed.map(|it| json!([it["path"], it["name"], it["reason"], it["status"], it["by_name"]]));
     let machine = "the gateway's machine";
     let expected = [
         json!(["/v1/accounts", null, "", "done", machine]),
@@ -37,12 +37,12 @@ fn audit_log_lists_operator_commands_with_their_reasons() {
     assert_eq!(told.collect::<Vec<_>>(), expected);
     // The deposit's reference identifies its change request, and no password link is stored in the
     // log.
-    let paid = api.read(&format!("/v1/deeds/{reference}"));
+    let paid = api.read(&format!("/v1/change-requests/{reference}"));
     assert_eq!(
         (&paid["body"]["amount_minor"], &paid["answer"]["balance_minor"]),
         (&json!(50_000), &json!(50_000))
     );
-    let staff = api.read("/v1/deeds?by=-&limit=1");
+    let staff = api.read("/v1/change-requests?by=-&limit=1");
     assert_eq!(
         (&staff["deeds"][0]["answer"]["login"], &staff["deeds"][0]["answer"]["url"]),
         (&json!("meera"), &Value::Null)
@@ -50,7 +50,7 @@ fn audit_log_lists_operator_commands_with_their_reasons() {
     let author = format!("1-{}", "ab".repeat(32));
     let freeze = ["freeze", &author, "--reason", "lost", "--note", "lost at the market"];
     assert_eq!(command(dir, &freeze).output().unwrap().status.code(), Some(2), "nobody's device");
-    let last = &api.read("/v1/deeds?by=-&limit=1")["deeds"][0];
+    let last = &api.read("/v1/change-requests?by=-&limit=1")["deeds"][0];
     assert_eq!(
         (&last["reason"], &last["body"]["reason"]),
         (&json!("lost at the market"), &json!("lost"))

@@ -104,7 +104,7 @@ async fn sweep_and_top_up_rules_apply_and_survive_restart() {
         // Revoking a login deletes its sweep rules, so the account's next owner does not inherit
         // them.
         let holder = bank.read(&format!("/v1/holders?account={purse}"))["holders"][0].clone();
-        bank.ok(&format!("/v1/holders/{}/end", holder["holder"].as_str().unwrap()), &json!({}));
+        bank.ok(&format!("/v1/holders/{}/end", holder["id"].as_str().unwrap()), &json!({}));
         bank.ok(&path, &json!({ "amount_minor": 1 }));
         thread::sleep(std::time::Duration::from_secs(2));
         assert_eq!(balance(bank, &purse), 60_001);

@@ -103,7 +103,7 @@ fn reports_show_real_parties_and_count_holds_only_when_paid() {
                     &format!("{}/{verb}", held(bank, &asha, &shop, minor)),
                     json!({}),
                     "Checked"
-                )["state"],
+                )["status"],
                 "done"
             );
         }

@@ -81,7 +81,7 @@ pub fn new_key() -> String {
 /// Posts an empty request, and returns the error code or else the new state.
 pub fn act(api: &Api, path: &str) -> String {
     let answer = api.post(path, &json!({})).1;
-    text(answer.get("code").unwrap_or(&answer["state"])).to_owned()
+    text(answer.get("code").unwrap_or(&answer["status"])).to_owned()
 }
 
 pub fn caps(payment: u64, day: u64) -> Value {

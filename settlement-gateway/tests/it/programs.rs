@@ -79,19 +79,17 @@ fn api_key_is_limited_to_scopes_and_owner_until_revoked() {
         let (main, _) = with_key(bank, &["read", "take_payments", "manage"]);
         main.ok(&format!("/v1/accounts/{from}/fund"), &json!({ "amount_minor": 5 }));
         let out = json!({ "kind": "withdraw", "account": from, "amount_minor": 1 });
-        let refused = [main.post("/v1/operations", &out), main.post("/v1/staff", &json!({})), main.post("/v1/deeds", &json!({})), main.get("/v1/backup")];
+        let refused = [main.post("/v1/operations", &out), main.post("/v1/staff", &json!({})), main.post("/v1/change-requests", &json!({})), main.get("/v1/backup")];
         assert_eq!((refused.map(|it| it.0), balance(&main, &from)), ([403; 4], 907));
-        for path in ["/v1/deeds", "/v1/change-requests"] {
-            assert_eq!((main.get(path).0, bank.get(path).0), (403, 200), "{path}");
-        }
+        assert_eq!([&main, bank].map(|it| it.get("/v1/change-requests").0), [403, 200]);
         for path in [format!("/v1/holders/{from}/link"), format!("/v1/accounts/{from}/details"), format!("/v1/accounts/{from}/correct")] {
             assert_eq!(main.post(&path, &json!({})).1["code"], "no-right");
         }
-        let deeds = bank.read("/v1/deeds");
+        let deeds = bank.read("/v1/change-requests");
         assert_eq!(deeds["deeds"][0]["reason"], "Key till");
         assert!(![deeds, bank.read("/v1/keys")].iter().any(|it| it.to_string().contains("key-")));
         let asked = json!({ "path": "/v1/keys", "body": { "name": "mine", "rights": rights }, "reason": "why not" });
-        assert_eq!(member(bank, "meera", "admin").ok("/v1/deeds", &asked)["state"], "refused");
+        assert_eq!(member(bank, "meera", "admin").ok("/v1/change-requests", &asked)["status"], "refused");
     });
 }
 
@@ -189,7 +187,7 @@ async fn webhooks_are_signed_and_redelivered_after_receiver_outage() {
         pay("b");
         status.store(200, Ordering::SeqCst);
         let asked = json!({ "path": format!("/v1/webhooks/{id}/replay"), "body": {}, "reason": "the shop is back" });
-        assert_eq!(member(bank, "meera", "reviewer").ok("/v1/deeds", &asked)["state"], "done");
+        assert_eq!(member(bank, "meera", "reviewer").ok("/v1/change-requests", &asked)["status"], "done");
         let next = || told.recv_timeout(PATIENCE).unwrap();
         let mut got = vec![next(), next()];
         pay("c");
@@ -211,7 +209,7 @@ async fn webhooks_are_signed_and_redelivered_after_receiver_outage() {
         let [again, _, _] = [next(), next(), next()];
         assert_eq!(again.0["webhook-id"], headers["webhook-id"]);
         assert_ne!(again.0["webhook-id"], got[0].0["webhook-id"]);
-        assert!(![bank.read("/v1/webhooks"), bank.read("/v1/deeds")].iter().any(|it| it.to_string().contains("whsec_")));
+        assert!(![bank.read("/v1/webhooks"), bank.read("/v1/change-requests")].iter().any(|it| it.to_string().contains("whsec_")));
         shop.ok(&format!("/v1/webhooks/{id}/remove"), &json!({}));
         assert_eq!(shop.read("/v1/webhooks"), json!({ "webhooks": [] }));
     });

@@ -11,7 +11,6 @@ use crate::orders::Order;
 use crate::payapp::App;
 use hundi_gateway_runtime::config::BackOffice;
 use hundi_gateway_types::base::clock::Clock;
-use hundi_gateway_types::dto::holds::EscrowBalances;
 use hundi_ledger::id::Serial;
 use hundi_ledger::record::item::Item;
 use hundi_node::container;
@@ -70,9 +69,17 @@ async fn every_hold_pays(release: &Path, dir: &Path) {
     let app = App::at(gateway.earlier.as_ref().unwrap());
     let paid = gateway.with(move |bank| {
         assert_eq!(bank.read("/v1/upgrade")["is_pending"], false);
-        // The public type leaves out the fields that earlier releases did not have.
-        let holds: EscrowBalances = serde_json::from_value(bank.read("/v1/holds")).unwrap();
-        assert_eq!(json!(holds), stored["holds"]);
+        // The fixtures list the holds without the standard fields, and call their `id` `account`.
+        let mut holds = bank.read("/v1/holds");
+        for balance in holds["holds"].as_array_mut().unwrap() {
+            let fields = balance.as_object_mut().unwrap();
+            let id = fields.remove("id").unwrap();
+            fields.insert("account".to_owned(), id);
+            let is_new = |name: &str| ["id", "status", "created_at", "expires_at"].contains(&name);
+            fields.retain(|name, _| !is_new(name));
+            balance["hold"].as_object_mut().unwrap().retain(|name, _| !is_new(name));
+        }
+        assert_eq!(holds, stored["holds"]);
 
         let take = |at: usize, code: &str| {
             let voucher = json!({ "account": stored["accounts"]["shop"], "code": stored["vouchers"][at][code] });
@@ -167,7 +174,7 @@ async fn frozen_holds_never_expire_and_need_two_admins_to_void() {
         let [one, other] = ["meera", "sita"].map(|login| member(bank, login, "admin"));
         for hold in bank.read("/v1/holds")["holds"].as_array().unwrap() {
             let (path, payer) = (
-                format!("/v1/holds/{}/void", text(&hold["account"])),
+                format!("/v1/holds/{}/void", text(&hold["id"])),
                 text(&hold["deposits"][0]["account"]),
             );
             let asked = deed(&one, &path, json!({}), "no backup has it");

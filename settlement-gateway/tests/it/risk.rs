@@ -185,7 +185,7 @@ async fn offline_limit_grows_with_history_and_falls_after_dispute() {
         let (shop, _) = open(bank, "Ravi", 12, 100, 100);
         bank.submit(&[phone.pay_under(newest(&device), &shop, 150_000).item]);
         until(bank, &format!("/v1/grants/{}", phone.author), |it| halves(it).last() == Some(&json!(25_000)));
-        assert_eq!(close(bank, &dispute, "clear").1["state"], "cleared");
+        assert_eq!(close(bank, &dispute, "clear").1["status"], "cleared");
         assert_eq!(limit(bank, &phone), 3_000);
     })
     .await;
@@ -283,7 +283,10 @@ fn confirmed_fraud_flag_leaves_review_queue_but_lowers_limit() {
             assert_eq!(report(path, note)["code"], "reference-used");
         }
         let id = text(&flag["id"]);
-        assert_eq!(bank.ok(&format!("/v1/reviews/{id}/confirm"), &json!({}))["state"], "confirmed");
+        assert_eq!(
+            bank.ok(&format!("/v1/reviews/{id}/confirm"), &json!({}))["status"],
+            "confirmed"
+        );
         assert_eq!((limit(bank, &phone), &bank.read("/v1/reviews")["reviews"]), (100, &json!([])));
     });
 }

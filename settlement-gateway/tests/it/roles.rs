@@ -12,7 +12,7 @@ use std::time::{SystemTime, UNIX_EPOCH};
 /// Returns the admin API path of the customer who logs in with this phone number.
 fn holder(bank: &Api, phone: &str) -> String {
     let found = bank.read(&format!("/v1/holders?phone={}", phone.replace(' ', "%20")));
-    format!("/v1/holders/{}", found["holders"][0]["holder"].as_str().unwrap())
+    format!("/v1/holders/{}", found["holders"][0]["id"].as_str().unwrap())
 }
 
 fn pay(who: &Api, key: &str, to: &str, minor: u64) -> (u16, Value) {
@@ -205,7 +205,7 @@ fn payments_made_before_guardianship_count_towards_daily_limit() {
             "kind": "transfer", "account": purse, "to": shop, "amount_minor": 7_000,
         });
         let deed = json!({ "path": "/v1/operations", "body": moved, "reason": "a correction" });
-        assert_eq!(bank.ok("/v1/deeds", &deed)["state"], "done");
+        assert_eq!(bank.ok("/v1/change-requests", &deed)["status"], "done");
         assert_eq!(pay(&tara, "a", &shop, 6_000).0, 200);
 
         guard(100);

@@ -26,7 +26,7 @@ fn busy_till(bank: &Api, teller: &Api) -> String {
     let till =
         deed(teller, "/v1/tills", json!({ "currency": "INR", "float_minor": 100_000 }), "Morning");
     let fund = format!("/v1/accounts/{}/fund", text(&account["account"]));
-    assert_eq!(deed(teller, &fund, json!({ "amount_minor": 23_400 }), "Cash")["state"], "done");
+    assert_eq!(deed(teller, &fund, json!({ "amount_minor": 23_400 }), "Cash")["status"], "done");
     format!("/v1/tills/{}", text(&till["id"]))
 }
 
@@ -43,7 +43,7 @@ fn expected_cash_is_withheld_until_the_teller_has_counted() {
             // A reviewer's count and attempt to close hold the figure too.
             ravi.ok(&count, &json!({ "counted_minor": 123_400 }));
             let surplus = json!({ "counted_minor": 9_000_000, "expected_minor": 123_400 });
-            assert_eq!(deed(&ravi, &close, surplus, "Spot check")["state"], "waits");
+            assert_eq!(deed(&ravi, &close, surplus, "Spot check")["status"], "waits");
             let knows = |who: &Api| {
                 let paths = [
                     till.clone(),
@@ -84,7 +84,7 @@ fn guessing_the_expected_cash_counts_as_the_blind_count() {
             });
             assert_eq!(refusals, ["funds"; 2]);
             let asked = deed(&teller, &format!("{till}/close"), guess.clone(), "Evening");
-            assert_eq!([&asked["state"], &reread(bank, &asked)["state"]], [state; 2]);
+            assert_eq!([&asked["status"], &reread(bank, &asked)["status"]], [state; 2]);
             let sheet = bank.read(&till);
             assert_eq!(sheet["blind_counts"][0]["counted_minor"], guess["counted_minor"]);
             assert!(sheet["count"].is_null());
@@ -145,13 +145,13 @@ fn voiding_vouchers_needs_a_second_person() {
             let sheet = json!({ "account": account, "count": 2, "each_minor": 500 });
             let path = format!("/v1/vouchers/{}", bank.ok("/v1/vouchers", &sheet)["sheet"]);
             assert_eq!(
-                deed(maker, &format!("{path}/cancel"), json!({}), "Stolen")["state"],
+                deed(maker, &format!("{path}/cancel"), json!({}), "Stolen")["status"],
                 "done"
             );
             let asked = deed(maker, &format!("{path}/stop"), json!({}), "Stolen");
             assert_eq!([maker, &sam].map(|it| agree(it, &asked).0), [403; 2]);
             assert_eq!(balance(bank, &account), 0);
-            assert_eq!(agree(&rani, &asked).1["state"], "done");
+            assert_eq!(agree(&rani, &asked).1["status"], "done");
             assert_eq!(balance(bank, &account), 1_000);
         }
     });
@@ -198,10 +198,10 @@ fn password_reset_declines_what_the_old_login_asked_for() {
             "/v1/me/password",
             &json!({ "old": PASSWORD, "password": "another horse battery" }),
         );
-        assert_eq!(reread(&usha, &asked)["state"], "waits", "a routine change keeps it");
+        assert_eq!(reread(&usha, &asked)["status"], "waits", "a routine change keeps it");
         member(bank, "anil", "admin");
         assert_eq!(agree(&usha, &asked).0, 409);
-        assert_eq!(reread(&usha, &asked)["state"], "declined");
+        assert_eq!(reread(&usha, &asked)["status"], "declined");
     });
 }
 

@@ -105,9 +105,9 @@ fn large_voucher_batch_needs_approval_and_only_issuer_prints() {
             json!({ "account": from, "count": 150, "each_minor": 10_000 }),
             "Relief",
         );
-        assert_eq!(asked["state"], "waits");
+        assert_eq!(asked["status"], "waits");
         let done = agree(&sunil, &asked).1;
-        assert!(done["state"] == "done" && !done.to_string().contains("VOUCHER"), "{done}");
+        assert!(done["status"] == "done" && !done.to_string().contains("VOUCHER"), "{done}");
         let print = format!("/v1/vouchers/{}/print", done["answer"]["sheet"]);
         assert_eq!([&sunil, bank].map(|it| it.post(&print, &json!({})).0), [403; 2]);
         assert!(text(&meera.ok(&print, &json!({ "pdf": "hi" }))["pdf"]).starts_with("JVBERi"));

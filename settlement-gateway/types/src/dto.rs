@@ -1,8 +1,7 @@
 //! Request and response types of the HTTP API, shared by the server, the CLI, tests and API
 //! clients. Unless stated otherwise, amounts are integer minor units and times are Unix seconds.
 //!
-//! Fields are only ever added. Requests with unknown fields are rejected, which catches
-//! misspellings.
+//! Requests with unknown fields are rejected, which catches misspellings.
 
 pub mod accounts;
 pub mod aliases;
@@ -16,7 +15,6 @@ pub mod customer_details;
 pub mod days;
 pub mod entries;
 pub mod events;
-pub mod extended;
 pub mod external;
 pub mod grants;
 pub mod guardians;
@@ -70,19 +68,13 @@ pub struct Problem {
     /// The request's ID in the gateway's log.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub request_id: Option<String>,
-}
-
-/// The JSON body of an error response: the standard problem fields and their extensions.
-pub type ProblemBody = extended::Extended<Problem, ProblemExtensions>;
-
-#[derive(Serialize, ToSchema)]
-pub struct ProblemExtensions {
-    /// Whether to send the same request again, with the same `Idempotency-Key`, after any `Retry-After`.
-    /// Absent only in the audit log.
-    #[schema(required = false)]
-    pub retryable: bool,
+    /// Whether to send the same request again, with the same `Idempotency-Key`, after any
+    /// `Retry-After`. Absent only in the audit log.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    #[schema(nullable = false)]
+    pub retryable: Option<bool>,
     /// Values from which a client can build its own message for `code`.
-    #[serde(skip_serializing_if = "Option::is_none")]
+    #[serde(default, skip_serializing_if = "Option::is_none")]
     #[schema(value_type = Object, required = false)]
     pub params: Option<Box<serde_json::Value>>,
 }

@@ -401,7 +401,7 @@ fn staff_see_changes_made_by_cli_and_correct_deposit() {
         &["staff", "end", "sita"],
     ];
     commands.iter().for_each(|command| desk.command(command));
-    let deeds: Value = desk.client().get("/v1/deeds?by=-").unwrap();
+    let deeds: Value = desk.client().get("/v1/change-requests?by=-").unwrap();
     let deeds = deeds["deeds"].as_array().unwrap();
     assert_eq!(deeds.len(), commands.len(), "{deeds:#?}");
 

@@ -25,7 +25,7 @@ fn text(value: &Value) -> &str {
 fn customer(bank: &Counter, window: &Window<'_>, name: &str, phone: &str) -> String {
     call(window, "", "/v1/customers", &json!({ "name": name, "phone": phone, "currency": "INR" }));
     let applied: Value = bank.client().get("/v1/holders").unwrap();
-    let path = format!("/v1/holders/{}/approve", text(&applied["holders"][0]["holder"]));
+    let path = format!("/v1/holders/{}/approve", text(&applied["holders"][0]["id"]));
     let approved: Value = bank.client().post(&path, &json!({ "tier": 1 })).unwrap();
     let path = format!("/v1/accounts/{}/fund", text(&approved["account"]));
     let _funded: Value = bank.client().post(&path, &json!({ "amount_minor": 100_000 })).unwrap();

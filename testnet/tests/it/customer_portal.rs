@@ -21,7 +21,7 @@ fn customer_paying_shop_in_web_portal_is_charged_once() {
     asha.sees("The bank has it").unwrap();
 
     let applied: Value = bank.client().get("/v1/holders").unwrap();
-    let holder = applied["holders"][0]["holder"].as_str().unwrap().to_owned();
+    let holder = applied["holders"][0]["id"].as_str().unwrap().to_owned();
     let path = format!("/v1/holders/{holder}/approve");
     let taken: Value = bank.client().post(&path, &json!({ "tier": 1 })).unwrap();
     let fund = format!("/v1/accounts/{}/fund", taken["account"].as_str().unwrap());

@@ -10,8 +10,8 @@ const OPENAPI: &str = "/v1/openapi.json";
 const INTRODUCTION: &str = "# HTTP routes
 
 Each API describes its parameters and schemas at `/v1/openapi.json`. This page is generated from there with
-`REGENERATE=1 cargo test --workspace routes::`. It omits `/v1/deeds`, the deprecated alias of `/v1/change-requests`,
-and the routes that only wallets and the sandbox use, such as `/v1/join`.
+`REGENERATE=1 cargo test --workspace routes::`. It omits the routes that only wallets and the sandbox use, such as
+`/v1/join`.
 
 An [API key](integrations.md#api-keys) needs all of a route's scopes. *No keys* marks a route that refuses API keys, and
 *open* one that needs no token.
@@ -36,11 +36,8 @@ fn section(title: &str, description: &Value, has_scopes: bool) -> String {
         for (method, operation) in operations.as_object().unwrap() {
             let tag = operation["tags"][0].as_str().unwrap_or_else(|| panic!("{path} has no tag"));
             let (method, summary) = (method.to_uppercase(), operation["summary"].as_str().unwrap());
-            if operation["deprecated"] != true {
-                let scopes = if has_scopes { scopes(operation) + "|" } else { String::new() };
-                *rows.entry(tag).or_default() +=
-                    &format!("|`{method} {path}`|{summary}|{scopes}\n");
-            }
+            let scopes = if has_scopes { scopes(operation) + "|" } else { String::new() };
+            *rows.entry(tag).or_default() += &format!("|`{method} {path}`|{summary}|{scopes}\n");
         }
     }
     let head = if has_scopes {

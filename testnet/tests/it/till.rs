@@ -87,7 +87,7 @@ fn admin_exports_and_imports_interbank_clearing_file() {
     window.write("#field-why", "Books were restored").unwrap();
     window.press("Import file").unwrap();
     window.sees("Done").unwrap();
-    let deeds: Value = desk.client().get("/v1/deeds?by=meera").unwrap();
+    let deeds: Value = desk.client().get("/v1/change-requests?by=meera").unwrap();
     assert_eq!(deeds["deeds"][0]["path"], json!("/v1/clearings/take"), "{deeds}");
 
     let dark = desk.log_in(&driver, "ravi", "admin", true);

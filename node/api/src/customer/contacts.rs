@@ -1,5 +1,6 @@
 //! Contact types: a customer's saved payees.
 
+use super::ActiveStatus;
 use alloc::string::String;
 use alloc::vec::Vec;
 use serde::{Deserialize, Serialize};
@@ -8,6 +9,12 @@ use serde::{Deserialize, Serialize};
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[cfg_attr(feature = "describe", derive(utoipa::ToSchema))]
 pub struct Contact {
+    /// The contact's ID, which equals its `account`.
+    pub id: String,
+    /// Always `active`.
+    pub status: ActiveStatus,
+    /// When the contact was saved, in Unix seconds. Null if it was saved on a phone.
+    pub created_at: Option<u64>,
     /// The contact's account.
     pub account: String,
     /// Name chosen by the customer. It can identify the other party of a payment or money request.

@@ -10,7 +10,13 @@ use serde::{Deserialize, Serialize};
 #[cfg_attr(feature = "describe", schema(as = OwnDevice))]
 pub struct Device {
     /// The device's author ID.
+    pub id: String,
+    /// The same as `id`.
     pub author: String,
+    /// Whether the device is frozen.
+    pub status: DeviceStatus,
+    /// Enrolment time in Unix seconds. Null if that was not recorded.
+    pub created_at: Option<u64>,
     /// The account that it pays from.
     pub account: String,
     /// Label set by the owner, if any.
@@ -19,7 +25,7 @@ pub struct Device {
     /// `android`, `iphone` or `computer`, if the bank knows.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub kind: Option<String>,
-    /// Enrolment time in Unix seconds, if known.
+    /// The same as `created_at`.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub joined: Option<u64>,
     /// Reason for the freeze, if frozen: `lost`, `decision` (by the bank) or `contradiction`
@@ -36,6 +42,17 @@ pub struct Device {
     /// For a frozen device, the latest time by which its unspent reserve returns to the account.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub back_by: Option<u64>,
+}
+
+/// Whether a device may pay.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[cfg_attr(feature = "describe", derive(utoipa::ToSchema))]
+#[serde(rename_all = "snake_case")]
+pub enum DeviceStatus {
+    /// The device may pay.
+    Active,
+    /// The bank has blocked the device.
+    Frozen,
 }
 
 /// The caller's devices.

@@ -35,11 +35,6 @@ const TOKEN: &str = "token";
 pub struct Schemas(BTreeMap<String, RefOr<Schema>>);
 
 impl Schemas {
-    /// Returns the schema of this name.
-    pub fn get(&self, name: &str) -> Option<&RefOr<Schema>> {
-        self.0.get(name)
-    }
-
     /// Registers the schemas of `T` and its nested types, and returns a `$ref` to `T`.
     fn refer<T: ToSchema>(&mut self) -> RefOr<Schema> {
         let mut found = vec![(T::name().into_owned(), T::schema())];
@@ -459,14 +454,6 @@ impl<S: Clone + Send + Sync + 'static> Routes<S> {
         let Self { router, edits, .. } = others;
         self.router = self.router.merge(router);
         self.edit(move |document| document.merge(Document::build(edits)))
-    }
-
-    /// Lets `amend` change each schema. Call it after the last merge.
-    #[must_use]
-    pub fn amend_schemas(self, amend: fn(&str, &mut RefOr<Schema>)) -> Self {
-        self.edit(move |document| {
-            document.schemas.0.iter_mut().for_each(|(name, schema)| amend(name, schema));
-        })
     }
 
     /// Lets `amend` change each operation that requires a token. It receives whether the method is

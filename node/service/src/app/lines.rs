@@ -53,6 +53,8 @@ pub(super) fn time(line: &Value) -> u64 {
 pub(super) fn state(line: &Value) -> &'static str {
     match line["standing"].as_str() {
         _ if line["held_until"].is_u64() => "held",
+        // The bank holds the money until its provider has paid it out.
+        Some("submitted") if line["method"] == "rail" && line["direction"] == "out" => "held",
         Some("settled") => "settled",
         Some("contested") => "contested",
         Some("submitted" | "provisional" | "header_only") => "delivered",

@@ -68,7 +68,7 @@ pub async fn pay(call: Call, body: PayOrder) -> Result<OrderResponse, Problem> {
         PaymentOutcome::Paid(_) if order.state.live_payment().is_none() => {
             return Err(status_error(order.status(), "your money was returned"));
         }
-        PaymentOutcome::Paid(paid) => (Some(paid.base.id), None),
+        PaymentOutcome::Paid(paid) => (Some(paid.line.id), None),
         PaymentOutcome::Pending { approval } => (None, Some(approval)),
     };
     Ok(OrderResponse {

@@ -46,8 +46,8 @@ pub async fn refund_payment(call: Call, body: NewRefund) -> Result<PaymentDetail
     let (key, Call { app, by: me, at: id, .. }) = (call.reference_or(None)?, call);
     let refund = offline::refunds::create(&app, &me, key, order, body).await?;
     let mut paid = detail::find(&app, Some(&me), &id).await?;
-    paid.base.refund = Some(refund.id);
-    paid.extra.refund_id = Some(refund.refund_id);
+    paid.line.refund = Some(refund.id);
+    paid.refund_id = Some(refund.refund_id);
     Ok(paid)
 }
 

@@ -113,8 +113,8 @@ async fn refund_external(
         return Err(problem.with_params(json!({ "refund": refund.id })));
     }
     let mut shown = detail::find(app, Some(me), &credit.to_string()).await?;
-    shown.base.refund = Some(refund.id);
-    shown.extra.refund_id = Some(refund.refund_id);
+    shown.line.refund = Some(refund.id);
+    shown.refund_id = Some(refund.refund_id);
     Ok(shown)
 }
 

@@ -19,7 +19,6 @@ use hundi_gateway_service::error::Problem;
 use hundi_gateway_service::paging::numeric_cursor;
 use hundi_gateway_service::period::parse_day;
 use hundi_gateway_service::rbac::Principal;
-use hundi_gateway_service::resources;
 use hundi_gateway_service::{Service, account_ref, parse};
 use hundi_gateway_storage::db::change_requests::{self, ChangeRequestFilter};
 use hundi_gateway_storage::db::{Database, staff};
@@ -224,7 +223,7 @@ async fn submit(
         (None, Some(share)) if !share.reserve(&app).await? => explain_day_limit(),
         (None, share) => {
             let done = execute(&app, &principal, stored.clone()).await?;
-            if done.state != RequestState::Refused || !is_valid_body {
+            if done.status != RequestState::Refused || !is_valid_body {
                 return Ok(done);
             }
             if let Some(share) = share {
@@ -273,8 +272,7 @@ async fn execute(
             // it empty input instead.
             let is_body = command.input != InputKind::Query;
             let input = if is_body { request.body.clone().into_bytes() } else { Vec::new() };
-            let done = command.execute(call, input).await;
-            resources::complete(app, command, None, done).await
+            command.execute(call, input).await
         }
         None => Err(Problem::not_found("this gateway does not support the requested change")),
     };
@@ -433,8 +431,8 @@ pub(crate) struct ChangeRequestQuery {
     #[serde(default)]
     unseen: bool,
     /// Pagination cursor: the `next` value of the previous page.
-    #[serde(alias = "after", default, deserialize_with = "numeric_cursor")]
-    before: Option<u64>,
+    #[serde(default, deserialize_with = "numeric_cursor")]
+    after: Option<u64>,
     /// Maximum number of results, from 1 to 200 (the default).
     limit: Option<u64>,
 }
@@ -443,8 +441,7 @@ async fn list(
     Call { app, by: principal, .. }: Call,
     query: ChangeRequestQuery,
 ) -> Result<ChangeRequests, Problem> {
-    let ChangeRequestQuery { state, about, slip, by, with, from, to, unseen, before, limit } =
-        query;
+    let ChangeRequestQuery { state, about, slip, by, with, from, to, unseen, after, limit } = query;
     if unseen {
         let found = outcomes::list_unseen(&app, &principal).await?;
         let requests = render_all(&app, &principal, found).await?.into_iter();
@@ -470,7 +467,7 @@ async fn list(
         slip.map(|slip| cash_slips::parse_slip(&slip).map(|slip| format!("\"slip\":\"{slip}\"")));
     let about = slip.transpose()?.unwrap_or(about);
     let filter = ChangeRequestFilter {
-        before: before.into_iter().chain(until).fold(i64::MAX as u64, u64::min),
+        before: after.into_iter().chain(until).fold(i64::MAX as u64, u64::min),
         since,
         state: state.map_or(String::new(), |state| state.name().to_owned()),
         maker: by.unwrap_or_default(),
@@ -572,7 +569,7 @@ fn render(
         yours,
         unseen: false,
         id: CustomerId(request.id).to_string(),
-        at: request.asked / 1_000_000,
+        created_at: request.asked / 1_000_000,
         by_name: name(&request.who),
         by: request.who,
         account: None,
@@ -581,7 +578,7 @@ fn render(
         path: request.path,
         body: serde_json::from_str(&request.body).unwrap_or_default(),
         reason: request.reason,
-        state: request.state,
+        status: request.state,
         second_name: second.as_deref().map(name),
         second_reason: Some(request.colleague_reason).filter(|reason| !reason.is_empty()),
         second,

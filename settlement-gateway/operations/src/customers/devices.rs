@@ -3,7 +3,7 @@
 
 use super::corrections;
 use blake3::Hash;
-use hundi_api::customer::{Device, Devices, Label};
+use hundi_api::customer::{Device, DeviceStatus, Devices, Label};
 use hundi_api::phone_wallet;
 use hundi_gateway_payments::accounts::trial_balance::available_balance;
 use hundi_gateway_payments::dto::recalls::{DeviceRecall, NewDeviceRecall};
@@ -63,7 +63,10 @@ async fn render(app: &Service, me: &Customer) -> Result<Devices, Problem> {
             for (key, device) in account_devices(bank, None, customer, currency) {
                 let freeze = bank.authors().get(&key).and_then(|known| known.freeze);
                 let device = Device {
+                    id: device.author.clone(),
                     author: device.author,
+                    status: freeze.map_or(DeviceStatus::Active, |_| DeviceStatus::Frozen),
+                    created_at: None,
                     account: customer.to_string(),
                     label: None,
                     kind: None,
@@ -83,9 +86,11 @@ async fn render(app: &Service, me: &Customer) -> Result<Devices, Problem> {
     let known = app.with_db(move |db| {
         let known = |(key, device): (PublicKey, Device)| {
             let noted = db.device(&key)?;
+            let created_at = noted.as_ref().map(|noted| noted.joined);
             Ok(Device {
                 label: devices::label_of(db, &key)?,
-                joined: noted.as_ref().map(|noted| noted.joined),
+                created_at,
+                joined: created_at,
                 kind: noted.map(|noted| noted.kind).filter(|kind| !kind.is_empty()),
                 // The time of a freeze for double spending takes precedence over a later loss
                 // report.

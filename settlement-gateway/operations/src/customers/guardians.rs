@@ -2,6 +2,7 @@
 //! Guardianship is checked on every request, so removing it revokes access immediately.
 
 use super::accounts;
+use hundi_api::customer::ActiveStatus;
 use hundi_gateway_payments::payments::kyc_limits::{RemainingDailyLimit, remaining_today};
 use hundi_gateway_service::auth::customer_login::load_open_accounts;
 use hundi_gateway_service::command::{change, read, read_page};
@@ -71,8 +72,12 @@ fn load_ward(db: &dyn Database, link: Link) -> Result<Option<WardRecord>, StoreE
 
 async fn render(app: &Service, record: WardRecord) -> Result<Ward, Problem> {
     let WardRecord { link, holder, accounts } = record;
+    let id = CustomerId(holder.id).to_string();
     Ok(Ward {
-        ward: CustomerId(holder.id).to_string(),
+        ward: id.clone(),
+        id,
+        status: ActiveStatus::Active,
+        created_at: app.with_db(move |db| guardians::linked_at(db, &holder.id)).await?,
         name: holder.name,
         accounts: accounts::render(app, accounts).await?,
         allowance: link.allowance,

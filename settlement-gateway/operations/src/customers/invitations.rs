@@ -20,10 +20,10 @@ use hundi_gateway_storage::db::{
     Database, INVITATION_SECONDS, Invitation, InvitationId, currency_bounds, invitations, risk,
 };
 use hundi_gateway_types::dto::change_requests::ApprovalReason;
-use hundi_gateway_types::dto::extended::Extended;
 use hundi_gateway_types::dto::integrations::ApiScope::Read;
 use hundi_gateway_types::dto::invitations::{
-    Confirm, Invitation as InvitationTerms, Invite, WithdrawInvitation,
+    Confirm, Invitation as InvitationResponse, InvitationLink, InvitationStatus, Invitations,
+    Invite, WithdrawInvitation,
 };
 use hundi_gateway_types::dto::staff::Role::Support;
 use hundi_journal::input::{Operation, OperationKind};
@@ -33,11 +33,9 @@ use hundi_ledger::money::Currency;
 use hundi_node_runtime::api::pagination::Pagination;
 use hundi_service::money::{parse_currency, plain_digit};
 use serde::Deserialize;
-use serde::Serialize;
 use serde_json::Value;
 use std::collections::{BTreeMap, BTreeSet};
 use utoipa::IntoParams;
-use utoipa::ToSchema;
 
 pub fn commands() -> Vec<Command> {
     vec![
@@ -58,39 +56,6 @@ pub fn commands() -> Vec<Command> {
         .scopes(MANAGE_FUNDS)
         .with_approval_policy(|app, _, _, body| confirmation_policy(app, body).boxed()),
     ]
-}
-
-type InvitationResponse = Extended<InvitationTerms, Identity>;
-
-#[derive(Serialize, ToSchema)]
-struct Identity {
-    /// The invitation's ID. It does not reveal the link.
-    id: String,
-    /// When the invitation was issued, in Unix seconds. Null if that was not recorded.
-    created_at: Option<u64>,
-}
-
-/// A new invitation, with the link to give to the invitee.
-#[derive(Serialize, ToSchema)]
-#[schema(as = Invited)]
-struct InvitationLink {
-    /// The invitation's terms and status.
-    #[serde(flatten)]
-    invitation: InvitationResponse,
-    /// The bank's name.
-    bank: Option<String>,
-    /// The link to open on the invitee's phone. It is returned only once.
-    url: String,
-}
-
-/// A page of invitations.
-#[derive(Serialize, ToSchema)]
-struct Invitations {
-    /// The invitations on this page.
-    invitations: Vec<InvitationResponse>,
-    /// The cursor of the next page, if there is one.
-    #[serde(skip_serializing_if = "Option::is_none")]
-    next: Option<String>,
 }
 
 /// Returns whether an invitation gives access to money: it includes a deposit, or adds a phone to
@@ -354,20 +319,26 @@ fn render(
     let guest = invitation.guest.as_ref();
     let author = guest.map(|guest| AuthorId { bank: app.number, key: guest.author });
     let account = invitation.account.or(guest.map(|_| invitation.customer()));
-    let base = InvitationTerms {
+    InvitationResponse {
+        id: HEXLOWER.encode(&invitation.id.0),
+        status: match guest {
+            _ if invitation.confirmed.is_some() => InvitationStatus::Confirmed,
+            Some(_) => InvitationStatus::Accepted,
+            None if invitation.expires <= app.clock.now() => InvitationStatus::Expired,
+            None => InvitationStatus::Open,
+        },
+        created_at: context.created.get(&invitation.id).copied(),
         name: invitation.name.clone(),
         currency: invitation.currency.code(),
         limit_minor: invitation.limit.minor(),
         by_score: context.by_score.contains(&invitation.id.0),
         fund_minor: invitation.fund.minor(),
         show_name: invitation.shows_name,
-        expires: invitation.expires,
+        expires_at: invitation.expires,
         account: account.map(|it| it.to_string()),
         author: author.map(|author| author.to_string()),
         frozen: guest.is_some_and(|guest| context.frozen.contains(&guest.author)),
         joined: guest.map(|guest| guest.joined),
         confirmed: invitation.confirmed,
-    };
-    let created_at = context.created.get(&invitation.id).copied();
-    Extended { base, extra: Identity { id: HEXLOWER.encode(&invitation.id.0), created_at } }
+    }
 }

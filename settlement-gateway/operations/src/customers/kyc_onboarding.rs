@@ -142,12 +142,12 @@ pub(crate) fn render(
         pays_from: holders::pays_from(db, &holder.id, now)?,
         guardian: guardian.transpose()?,
         wards: wards.collect::<Result<_, _>>()?,
-        holder: CustomerId(holder.id).to_string(),
+        id: CustomerId(holder.id).to_string(),
         name: holder.name,
         phone: holder.phone.as_str().to_owned(),
         tier: holder.tier,
-        state: holder.state.name().to_owned(),
-        since: holder.since,
+        status: holder.state.name().to_owned(),
+        created_at: holder.since,
         accounts: accounts.iter().map(CustomerId::to_string).collect(),
     })
 }
@@ -252,7 +252,7 @@ async fn add(Call { app, by, .. }: Call, body: AddHolder) -> Result<HolderLink, 
             account,
             bank: app.state.bank_name.clone(),
             url: None,
-            ends: None,
+            expires_at: None,
         });
     }
     issue_password_link(&app, &by, added).await
@@ -317,7 +317,13 @@ async fn approve(Call { app, by, at: id, .. }: Call, body: Tier) -> Result<Holde
         // Issue no password link. Without a public URL, applications come only from a legacy
         // compatibility API, whose users need no password.
         let (id, bank) = (customer.to_string(), app.state.bank_name.clone());
-        return Ok(HolderLink { holder: id.clone(), account: id, bank, url: None, ends: None });
+        return Ok(HolderLink {
+            holder: id.clone(),
+            account: id,
+            bank,
+            url: None,
+            expires_at: None,
+        });
     }
     issue_password_link(&app, &by, holder).await
 }
@@ -382,7 +388,7 @@ async fn revoke(Call { app, at: id, .. }: Call) -> Result<HolderResponse, Proble
                 with_phone,
             ))?;
         }
-        Ok(HolderResponse { state: "ended".to_owned(), ..response })
+        Ok(HolderResponse { status: "ended".to_owned(), ..response })
     });
     let ended = ended.await?;
     revoke_login(&app, login).await?;
@@ -449,5 +455,11 @@ async fn issue_password_link(
     issuers::record(app, by, Issued::Link(*hash.as_bytes()), ends).await?;
     let holder = CustomerId(holder.id).to_string();
     let url = Some(format!("{url}/counter#set={secret}"));
-    Ok(HolderLink { holder, account, bank: app.state.bank_name.clone(), url, ends: Some(ends) })
+    Ok(HolderLink {
+        holder,
+        account,
+        bank: app.state.bank_name.clone(),
+        url,
+        expires_at: Some(ends),
+    })
 }

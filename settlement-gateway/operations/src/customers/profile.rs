@@ -90,5 +90,5 @@ async fn list_switches(Call { app, by: me, .. }: Call) -> Result<Switches, Probl
             }
         }
     }
-    Ok(Switches { off })
+    Ok(Switches { off: off.into_iter().map(Into::into).collect() })
 }

@@ -2,7 +2,7 @@
 //! matching.
 
 use hundi_gateway_payments::accounts::debts;
-use hundi_gateway_payments::accounts::manage::{devices, render};
+use hundi_gateway_payments::accounts::manage::{add_life_cycle, devices, render};
 use hundi_gateway_service::Service;
 use hundi_gateway_service::account_ref;
 use hundi_gateway_service::command::{Call, Command, find};
@@ -106,7 +106,9 @@ async fn list(Call { app, .. }: Call, filter: AccountFilter) -> Result<Accounts,
             closed: closed.get(&customer).copied(),
             ..account
         };
-        Ok(shown.into_iter().map(noted).collect::<Vec<_>>())
+        let mut accounts = Vec::from_iter(shown.into_iter().map(noted));
+        add_life_cycle(db, &mut accounts)?;
+        Ok(accounts)
     });
     Ok(Accounts { accounts: noted.await?, next })
 }

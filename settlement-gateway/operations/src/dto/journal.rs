@@ -1,6 +1,5 @@
 //! The journal report: one human-readable line per money movement.
 
-use hundi_gateway_types::dto::extended::Extended;
 use serde::{Deserialize, Serialize};
 use utoipa::ToSchema;
 
@@ -90,44 +89,24 @@ pub struct Line {
     /// the time of recovery, not the original time.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub recovered: bool,
+    /// The external payment or provider's booking to which the line belongs.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub external: Option<JournalExternal>,
 }
 
 /// The external payment or provider's booking behind a journal line.
-#[derive(Debug, Serialize, ToSchema)]
-pub(crate) struct JournalExternal {
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
+pub struct JournalExternal {
     /// What the line is, in English, such as `Payout - Provider's charge` or `Top-up`.
-    pub(crate) title: String,
+    pub title: String,
     /// The external payment's ID, which all of its lines share.
-    pub(crate) payment: Option<String>,
+    pub payment: Option<String>,
     /// The name of the payment's customer.
-    pub(crate) name: Option<String>,
+    pub name: Option<String>,
     /// The rail's name. Null for a payment within this bank.
-    pub(crate) rail: Option<String>,
+    pub rail: Option<String>,
     /// The reference on the provider's statement.
-    pub(crate) provider_reference: Option<String>,
-}
-
-/// The fields of a journal line that its public type lacks.
-#[derive(Debug, Serialize, ToSchema)]
-pub(crate) struct LineCause {
-    /// The external payment or provider's booking to which the line belongs.
-    #[serde(skip_serializing_if = "Option::is_none")]
-    pub(crate) external: Option<JournalExternal>,
-}
-
-pub(crate) type ReportLine = Extended<Line, LineCause>;
-
-/// A page of the journal report.
-#[derive(Debug, Serialize, ToSchema)]
-#[schema(as = Journal)]
-pub(crate) struct JournalReport {
-    /// The lines on this page, newest first.
-    pub(crate) lines: Vec<ReportLine>,
-    /// The totals of all matching lines, across all pages.
-    pub(crate) totals: Vec<Total>,
-    /// The cursor for older results, if there may be any. Pass it as `after`.
-    #[serde(skip_serializing_if = "Option::is_none")]
-    pub(crate) next: Option<u64>,
+    pub provider_reference: Option<String>,
 }
 
 /// The total of all journal lines of one kind and currency.

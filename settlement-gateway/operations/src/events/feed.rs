@@ -14,12 +14,13 @@ use cursor::{Cursor, StartPosition};
 use hundi_gateway_service::command::{Call, Caller, Command, find};
 use hundi_gateway_service::error::Problem;
 use hundi_gateway_service::{Service, blocking, current_customer};
+use hundi_gateway_storage::db::feed::Event;
 use hundi_gateway_storage::db::{Database, feed};
 use hundi_gateway_storage::journal::{JournalStore, StoreError};
 use hundi_gateway_types::base::bounds::DB_PAGE_ROWS;
 use hundi_gateway_types::base::error_code::ErrorCode;
 use hundi_gateway_types::base::payment_id::PaymentId;
-use hundi_gateway_types::dto::events::{Event, Events};
+use hundi_gateway_types::dto::events::Events;
 use hundi_gateway_types::dto::integrations::ApiScope::Read;
 use hundi_journal::account::CustomerId;
 use hundi_journal::past::Topic;
@@ -193,7 +194,7 @@ async fn list<By: Caller>(
     let (filter, after) =
         query.to_filter(by.customer().map(current_customer::Customer::all_accounts))?;
     let EventPage { events, next, more } = read(&app, filter, after, limit).await?;
-    Ok(Events { events, next: next.to_string(), more })
+    Ok(Events { events: events.iter().map(Event::linked).collect(), next: next.to_string(), more })
 }
 
 /// One page of the event feed.

@@ -20,7 +20,9 @@ use hundi_gateway_storage::db::integrations::{self, StoredWebhook, WEBHOOKS};
 use hundi_gateway_storage::db::revocations::Credential;
 use hundi_gateway_types::base::error_code::ErrorCode;
 use hundi_gateway_types::dto::integrations::ApiScope::{Manage, Read};
-use hundi_gateway_types::dto::integrations::{AddWebhook, Replay, Webhook, Webhooks};
+use hundi_gateway_types::dto::integrations::{
+    AddWebhook, Replay, Webhook, WebhookStatus, Webhooks,
+};
 use hundi_journal::account::CustomerId;
 use hundi_service::pasted::pasted;
 
@@ -48,10 +50,6 @@ pub fn commands<By: Caller>(role: By::Role) -> Vec<Command<By>> {
 
 /// Maximum number of webhooks per customer.
 const WEBHOOKS_MAX: usize = 10;
-
-fn without_secret(stored: StoredWebhook) -> Webhook {
-    Webhook { secret: None, ..stored.hook }
-}
 
 /// Whether the caller may use a webhook. The bank may use all, and an API key that is limited to
 /// accounts only those of its accounts.
@@ -81,11 +79,11 @@ async fn list<By: Caller>(
         stored.sort_by_key(|it| it.hook.made);
         page.cut(&mut stored, id)?
     };
-    Ok(paged(Webhooks { webhooks: stored.into_iter().map(without_secret).collect() }, next))
+    Ok(paged(Webhooks { webhooks: stored.into_iter().map(|it| it.hook.into()).collect() }, next))
 }
 
 async fn show<By: Caller>(Call { app, by, at, .. }: Call<By>) -> Result<Webhook, Problem> {
-    Ok(without_secret(find_webhook(&app, &by, &at).await?.1))
+    Ok(find_webhook(&app, &by, &at).await?.1.hook.into())
 }
 
 async fn add<By: Caller>(
@@ -102,7 +100,7 @@ async fn add<By: Caller>(
         (None, Some(account)) => Some(manage::find(&app, account).await?.0),
         (None, None) => None,
     };
-    let hook = Webhook {
+    let hook = integrations::Webhook {
         id: id.to_string(),
         url,
         account: account.map(|it| it.to_string()),
@@ -131,7 +129,7 @@ async fn add<By: Caller>(
         return Ok(Webhook { secret, ..replay(call, Replay { after: None }).await? });
     }
     app.state.dirty_webhooks.mark(parse::<CustomerId>(&stored.hook.id, "webhook")?.0);
-    Ok(Webhook { secret, ..stored.hook })
+    Ok(Webhook { secret, ..stored.hook.into() })
 }
 
 /// Looks up a webhook by id. Another customer's webhook is reported as not found.
@@ -167,7 +165,7 @@ async fn replay<By: Caller>(
         let current = app.with_db(move |db| WEBHOOKS.swap(db, &id, &stored, &new)).await?;
         if let Some(current) = current.filter(|it| it.replays >= replays) {
             app.state.dirty_webhooks.mark(id);
-            return Ok(without_secret(current));
+            return Ok(current.hook.into());
         }
     }
 }
@@ -177,5 +175,5 @@ async fn remove<By: Caller>(Call { app, by, at, .. }: Call<By>) -> Result<Webhoo
     recovery_records::record_all(&app, Fact::for_revocations(&[Credential::Webhook { id }]))
         .await?;
     app.state.dirty_webhooks.mark(id);
-    Ok(without_secret(stored))
+    Ok(Webhook { status: WebhookStatus::Removed, ..stored.hook.into() })
 }

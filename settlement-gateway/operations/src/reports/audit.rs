@@ -5,7 +5,7 @@ use hundi_gateway_runtime::recovery::verify;
 use hundi_gateway_service::command::{Call, Command, read};
 use hundi_gateway_service::error::Problem;
 use hundi_gateway_service::{Service, blocking};
-use hundi_gateway_types::dto::books::{Audit, RecentAudit};
+use hundi_gateway_types::dto::books::Audit;
 use hundi_gateway_types::dto::integrations::ApiScope::Read;
 use std::sync::Arc;
 use tokio::sync::Mutex;
@@ -48,11 +48,11 @@ impl AuditLock {
     }
 }
 
-async fn audit(Call { app, .. }: Call) -> Result<RecentAudit, Problem> {
-    Ok(RecentAudit { base: run_audit(&app).await?, resumed_after: 0 })
+async fn audit(Call { app, .. }: Call) -> Result<Audit, Problem> {
+    run_audit(&app).await
 }
 
-async fn audit_recent(Call { app, .. }: Call) -> Result<RecentAudit, Problem> {
+async fn audit_recent(Call { app, .. }: Call) -> Result<Audit, Problem> {
     let (journal, bank, dir) =
         (Arc::clone(&app.journal), (app.network, app.number), app.deployment.dir.clone());
     let (past, head) = app.bank.ask(|bank| (bank.past().clone(), bank.journal_head())).await?;
@@ -61,7 +61,7 @@ async fn audit_recent(Call { app, .. }: Call) -> Result<RecentAudit, Problem> {
         audited.unwrap_or_else(|error| (verify::unreadable(&error, bank.0, bank.1), 0))
     };
     let (outcome, resumed_after) = app.domain::<AuditLock>().try_run(work).await?;
-    Ok(RecentAudit { base: outcome.told(), resumed_after })
+    Ok(Audit { resumed_after, ..outcome.told() })
 }
 
 pub(crate) async fn run_audit(app: &Service) -> Result<Audit, Problem> {

@@ -15,7 +15,7 @@ use hundi_gateway_service::period::DateRange;
 use hundi_gateway_service::{Service, blocking};
 use hundi_gateway_storage::db::{change_requests, notes, staff};
 use hundi_gateway_types::base::time_zone::Zone;
-use hundi_gateway_types::dto::books::{BooksReport, TrialLine};
+use hundi_gateway_types::dto::books::{Books, TrialLine};
 use hundi_gateway_types::dto::change_requests::ChangeRequest;
 use hundi_gateway_types::dto::rail_cases::RailCase;
 use hundi_gateway_types::dto::staff::Role::Reviewer;
@@ -96,7 +96,7 @@ async fn summary(app: &Service, days: DateRange, by: &str) -> Result<Table, Prob
     Ok(Table { name: "Audit", columns: vec!["What", "Result"], rows })
 }
 
-fn trial_balance(opening: &BooksReport, closing: &BooksReport) -> Table {
+fn trial_balance(opening: &Books, closing: &Books) -> Table {
     let mut rows = Vec::new();
     for (currency, end) in &closing.lines {
         let ends = [opening.lines.get(currency).map_or(&[][..], Vec::as_slice), end.as_slice()];
@@ -174,14 +174,14 @@ fn change_requests_table<'d>(
             sum,
             text(&minor.and(currency).map(|it| it.code())),
             request.reason.as_str().into(),
-            request.state.name().into(),
+            request.status.name().into(),
             text(&request.problem.as_ref().map(|it| it.detail.clone())),
             text(&request.second_name),
             text(&request.second_reason),
             request.id.as_str().into(),
             format!("{} {}", request.path, request.body).into(),
         ];
-        date_time_cells(zone, request.at).into_iter().chain(cells).collect()
+        date_time_cells(zone, request.created_at).into_iter().chain(cells).collect()
     };
     let columns = vec![
         "Date",
@@ -206,18 +206,14 @@ async fn tills_table(app: &Service, days: DateRange) -> Result<Table, Problem> {
     let mut rows = Vec::new();
     for till in tills::closed_in_period(app, days).await?.into_iter().rev() {
         let Some(count) = till.count else { continue };
-        let [float, cash_in, cash_out, counted] = [
-            till.float_minor,
-            till.in_minor.unwrap_or(0),
-            till.out_minor.unwrap_or(0),
-            count.counted_minor,
-        ]
-        .map(u64::cast_signed);
+        let [float, cash_in, cash_out, counted] =
+            [till.float_minor, till.in_minor, till.out_minor, count.counted_minor]
+                .map(u64::cast_signed);
         let sums = [
             float,
             cash_in,
             cash_out,
-            till.expected_minor.unwrap_or(0),
+            till.expected_minor,
             counted,
             count.difference_minor,
             count.explained.iter().map(|it| it.change_minor).sum(),

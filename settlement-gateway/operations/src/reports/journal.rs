@@ -6,7 +6,7 @@ mod external;
 pub(crate) mod files;
 mod row;
 
-use crate::dto::journal::{JournalReport, Kind, Line, LineCause, Party, ReportLine, Total};
+use crate::dto::journal::{Journal, Kind, Line, Party, Total};
 use hundi_gateway_payments::accounts::device_owners::DeviceOwners;
 use hundi_gateway_payments::accounts::recovered::RecoveryHistory;
 use hundi_gateway_service::command::{Call, Command, file, find};
@@ -80,8 +80,8 @@ pub(crate) struct JournalFilter {
     /// Maximum amount, in minor units.
     max_minor: Option<u64>,
     /// Pagination cursor: `next` from the previous page. Ignored by exports.
-    #[serde(alias = "after", default, deserialize_with = "numeric_cursor")]
-    before: Option<u64>,
+    #[serde(default, deserialize_with = "numeric_cursor")]
+    after: Option<u64>,
     /// Maximum number of lines to return. Defaults to 100.
     limit: Option<usize>,
 }
@@ -165,7 +165,7 @@ struct JournalPage {
     totals: BTreeMap<(String, Kind), (u64, i64)>,
 }
 
-async fn list(Call { app, .. }: Call, filter: JournalFilter) -> Result<JournalReport, Problem> {
+async fn list(Call { app, .. }: Call, filter: JournalFilter) -> Result<Journal, Problem> {
     let today = app.state.config.zone.day(app.clock.now());
     let days = filter
         .days
@@ -174,7 +174,7 @@ async fn list(Call { app, .. }: Call, filter: JournalFilter) -> Result<JournalRe
         .transpose()?
         .unwrap_or(DateRange { from: today, to: today });
     let (before, limit, kind) =
-        (filter.before.unwrap_or(u64::MAX), filter.limit.unwrap_or(LINES_DEFAULT), filter.kind);
+        (filter.after.unwrap_or(u64::MAX), filter.limit.unwrap_or(LINES_DEFAULT), filter.kind);
     if !(1..=LINES_MAX).contains(&limit) {
         return Err(Problem::input(format!(
             "`limit` must be 1 to {LINES_MAX} lines: use `after` to get more, or export a file"
@@ -199,7 +199,7 @@ async fn list(Call { app, .. }: Call, filter: JournalFilter) -> Result<JournalRe
         let mut renderer = LineRenderer { db: register, names: BTreeMap::new() };
         rows.iter().rev().map(|(_, row)| renderer.line(row)).collect()
     });
-    Ok(JournalReport { lines: lines.await?, totals: totals.into_iter().map(total).collect(), next })
+    Ok(Journal { lines: lines.await?, totals: totals.into_iter().map(total).collect(), next })
 }
 
 /// Turns rows into report lines, adding names, memos and slip numbers from the customer database.
@@ -237,7 +237,7 @@ impl LineRenderer<'_> {
         })
     }
 
-    fn line(&mut self, row: &Row) -> Result<ReportLine, StoreError> {
+    fn line(&mut self, row: &Row) -> Result<Line, StoreError> {
         let (db, [from, to]) = (self.db, row.ends());
         let (mut slip, mut note) = (None, None);
         // A booking has no memo, unless it is a payee's refund.
@@ -261,7 +261,7 @@ impl LineRenderer<'_> {
         } else if let Some((request, _)) = &row.change_request {
             note = change_requests::find(db, request)?.map(|request| request.reason);
         }
-        let base = Line {
+        Ok(Line {
             at: row.at,
             kind: row.kind,
             id: row.id.clone(),
@@ -274,7 +274,7 @@ impl LineRenderer<'_> {
             slip,
             note,
             recovered: row.recovered,
-        };
-        Ok(ReportLine { base, extra: LineCause { external: self.external(row)? } })
+            external: self.external(row)?,
+        })
     }
 }

@@ -4,8 +4,8 @@
 use hundi_gateway_service::Service;
 use hundi_gateway_service::error::Problem;
 use hundi_gateway_storage::db::feed::Notice;
+use hundi_gateway_storage::db::integrations::Key;
 use hundi_gateway_storage::db::integrations::{KEY_WARNINGS, KEYS, StoredApiKey};
-use hundi_gateway_types::dto::integrations::Key;
 use hundi_gateway_types::dto::status::ExpiringKey;
 use hundi_journal::account::CustomerId;
 use std::sync::{Arc, Mutex, PoisonError};

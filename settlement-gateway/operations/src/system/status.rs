@@ -14,7 +14,7 @@ use hundi_gateway_service::posting::holds;
 use hundi_gateway_types::base::clock::is_suspect;
 use hundi_gateway_types::dto::integrations::ApiScope::Read;
 use hundi_gateway_types::dto::staff::Role::Admin;
-use hundi_gateway_types::dto::status::{Fault, FaultRecord, FullStatus, Mesh, Peers, Status};
+use hundi_gateway_types::dto::status::{Fault, FaultRecord, Mesh, Peers, Status};
 use hundi_journal::bank::Bank;
 use hundi_ledger::id::{AuthorId, Hash};
 use hundi_ledger::record::item::{Item, Subject};
@@ -42,7 +42,7 @@ pub fn commands() -> Vec<Command> {
 /// journal. A sample is enough to identify the signing key.
 const FAULT_ROWS_MAX: usize = 50;
 
-async fn status(Call { app, .. }: Call) -> Result<FullStatus, Problem> {
+async fn status(Call { app, .. }: Call) -> Result<Status, Problem> {
     let listen = app.daemon.listening().await?;
     let (status, frozen) =
         app.daemon.ask(|engine, _| (engine.status(), frozen_authors(engine))).await?;
@@ -60,7 +60,8 @@ async fn status(Call { app, .. }: Call) -> Result<FullStatus, Problem> {
     let (due, fault, clock_doubted, bank_time) = query.await?;
     let HealthSnapshot { epoch, events, stopped, counts, .. } = app.monitor.snapshot();
     let refused = app.monitor.unwritable_stores().into_iter();
-    let base = Status {
+    let deployment = std::sync::Arc::clone(&app.deployment);
+    Ok(Status {
         network: app.network.to_string(),
         bank: app.number.0,
         author: status.author.map(|author| author.to_string()),
@@ -93,15 +94,14 @@ async fn status(Call { app, .. }: Call) -> Result<FullStatus, Problem> {
         rejected: counts.rejected,
         contested: counts.contested,
         returned: counts.returned,
-    };
-    let deployment = std::sync::Arc::clone(&app.deployment);
-    let protection = app.with_db(move |db| protection::describe(&deployment, db)).await?;
-    let mut status = FullStatus::new(base, mesh(&app).await?, protection);
-    status.findings = super::doctor::latest(&app);
-    status.expiring_keys = super::expiring_keys::of_bank(&app).await?;
-    status.keys_changed = have_keys_changed(&app);
-    (status.version, status.build) = (version::VERSION.to_owned(), version::BUILD.to_owned());
-    Ok(status)
+        mesh: mesh(&app).await?,
+        protection: app.with_db(move |db| protection::describe(&deployment, db)).await?,
+        expiring_keys: super::expiring_keys::of_bank(&app).await?,
+        keys_changed: have_keys_changed(&app),
+        findings: super::doctor::latest(&app),
+        version: version::VERSION.to_owned(),
+        build: version::BUILD.to_owned(),
+    })
 }
 
 /// The certificates file as the gateway found it at its start.

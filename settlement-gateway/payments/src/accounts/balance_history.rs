@@ -16,7 +16,7 @@ use hundi_gateway_types::base::bounds::STATEMENT_LINES_MAX;
 use hundi_gateway_types::dto::accounts::{
     ExportSummary, PastBalance, Statement as StatementResponse, StatementLine,
 };
-use hundi_gateway_types::dto::books::{Books as BooksResponse, BooksReport};
+use hundi_gateway_types::dto::books::Books as BooksResponse;
 use hundi_gateway_types::dto::integrations::ApiScope::Read;
 use hundi_gateway_types::dto::staff::Role::Admin;
 use hundi_journal::books::Books;
@@ -27,7 +27,6 @@ use hundi_journal::statement::{Line, Statement};
 use hundi_journal::transaction::Key;
 use hundi_ledger::id::Hash;
 use serde::Deserialize;
-use std::collections::BTreeMap;
 use utoipa::IntoParams;
 
 pub fn commands() -> Vec<Command> {
@@ -50,7 +49,7 @@ pub struct AsOfQuery {
 }
 
 /// Computes the trial balance as of `at` by replaying the journal.
-pub async fn books_at(app: &Service, at: u64) -> Result<BooksReport, Problem> {
+pub async fn books_at(app: &Service, at: u64) -> Result<BooksResponse, Problem> {
     RecoveryHistory::load(app).await?.check_no_gap(at, &app.state.config.zone)?;
     let (mut books, mut events, mut broken) = (Books::default(), 0, None);
     let read = move |journal: &dyn hundi_gateway_storage::journal::JournalStore| {
@@ -70,7 +69,7 @@ pub async fn books_at(app: &Service, at: u64) -> Result<BooksReport, Problem> {
         let detail = format!("event {events} cannot be posted ({error}): run the audit");
         return Err(Problem::internal(detail));
     }
-    let books = BooksResponse { currencies: BTreeMap::new(), events, head: None, at: Some(at) };
+    let books = BooksResponse { events, at: Some(at), ..BooksResponse::default() };
     report(app, balances, books).await
 }
 
@@ -119,8 +118,8 @@ pub(crate) struct StatementQuery {
     /// Latest time to include, in Unix seconds.
     to: Option<u64>,
     /// Pagination cursor: `next` from the previous page.
-    #[serde(alias = "after", default, deserialize_with = "numeric_cursor")]
-    before: Option<u64>,
+    #[serde(default, deserialize_with = "numeric_cursor")]
+    after: Option<u64>,
     /// Page size, in lines.
     limit: Option<usize>,
 }
@@ -147,7 +146,7 @@ async fn statement(
     Call { app, at: account, .. }: Call,
     part: StatementQuery,
 ) -> Result<StatementResponse, Problem> {
-    let StatementQuery { from, to, before, limit } = part;
+    let StatementQuery { from, to, after, limit } = part;
     let limit = limit.unwrap_or(STATEMENT_LINES_MAX);
     if !(1..=STATEMENT_LINES_MAX).contains(&limit) {
         let detail =
@@ -159,7 +158,7 @@ async fn statement(
     }
     let (customer, row) = find(&app, &account).await?;
     let (from, to, currency) = (from.unwrap_or(0), to.unwrap_or(u64::MAX), row.currency);
-    let before = before.unwrap_or(u64::MAX);
+    let before = after.unwrap_or(u64::MAX);
     let network = app.network;
     let read = move |statement: Statement, past: EventHistory| {
         let lines = statement.filter(|line| line.currency == currency);

@@ -14,7 +14,7 @@ use hundi_gateway_service::safety::recovery_records::{self, Fact};
 use hundi_gateway_service::{Service, account_ref, amount};
 use hundi_gateway_storage::db::cash_debts::{DEFERRED, DeferredCorrection};
 use hundi_gateway_types::base::error_code::ErrorCode;
-use hundi_gateway_types::dto::cash::CashReceipt;
+use hundi_gateway_types::dto::cash::Cash;
 use hundi_journal::account::{Account, CustomerId};
 use hundi_journal::input::{Operation, OperationKind};
 use serde::{Deserialize, Serialize};
@@ -43,7 +43,7 @@ pub(super) struct DebtFilter {
 /// Corrected cash transactions on which customers still owe money.
 #[derive(Serialize, ToSchema)]
 pub(super) struct CashDebts {
-    debts: Vec<CashReceipt>,
+    debts: Vec<Cash>,
 }
 
 pub(super) async fn list(
@@ -56,7 +56,7 @@ pub(super) async fn list(
         None => None,
     };
     let mut debts = outstanding(&app, account).await?;
-    let next = page.cut(&mut debts, |it| it.cash.id.clone())?;
+    let next = page.cut(&mut debts, |it| it.id.clone())?;
     Ok(paged(CashDebts { debts }, next))
 }
 
@@ -64,13 +64,13 @@ pub(super) async fn list(
 pub(super) async fn outstanding(
     app: &Service,
     account: Option<CustomerId>,
-) -> Result<Vec<CashReceipt>, Problem> {
+) -> Result<Vec<Cash>, Problem> {
     let deferred = app.with_db(move |db| {
         account.map_or_else(|| DEFERRED.all(db), |it| DEFERRED.about(db, &it.0))
     });
     let references: BTreeSet<_> = deferred.await?.iter().map(|it| it.of).collect();
     let states = receipts::load_all(app, Vec::from_iter(references)).await?;
-    Ok(states.into_iter().map(CashState::into_receipt).filter(|it| it.owed_minor > 0).collect())
+    Ok(states.into_iter().map(|it| it.cash).filter(|it| it.owed_minor > 0).collect())
 }
 
 /// Records a cash correction as a debt, and debits as much of it as the account's balance allows.

@@ -16,9 +16,8 @@ use hundi_gateway_storage::db::{Database, complaints};
 use hundi_gateway_storage::journal::{JournalStore, StoreError};
 use hundi_gateway_types::base::time_zone::{self, Zone};
 use hundi_gateway_types::dto::days::{Day, Days};
-use hundi_gateway_types::dto::extended::Extended;
 use hundi_gateway_types::dto::integrations::ApiScope::{Manage, Read};
-use hundi_gateway_types::dto::rail_cases::{OpenRailCase, OpenRailCases, Unreconciled};
+use hundi_gateway_types::dto::rail_cases::{OpenRailCase, OpenRailCases};
 use hundi_gateway_types::dto::staff::Role::Reviewer;
 use hundi_journal::past::Topic;
 use hundi_ledger::id::{Hash, NetworkId};
@@ -263,7 +262,7 @@ async fn show_all(app: &Arc<Service>, Period { from, to }: Period) -> Result<Day
     let mut days = load_days(app, &zone, from, to).await?;
     days.iter_mut().for_each(|day| day.hours.clear());
     let (time_zone, today) = (zone.name().to_owned(), today.to_string());
-    Ok(Days { time_zone, today, days })
+    Ok(Days { time_zone, today, days, open_rail_cases: None })
 }
 
 async fn show(Call { app, at: date, .. }: Call) -> Result<Day, Problem> {
@@ -275,7 +274,7 @@ async fn show(Call { app, at: date, .. }: Call) -> Result<Day, Problem> {
 }
 
 /// Names all open rail cases, because a day's differences are found only after it has ended.
-async fn unreconciled(app: &Service) -> Result<Unreconciled, Problem> {
+async fn unreconciled(app: &Service) -> Result<Option<OpenRailCases>, Problem> {
     let open = projection::with_db(app, cases::open).await?;
     let count = open.len();
     let named = open.into_iter().take(CASES_MAX).map(|it| OpenRailCase {
@@ -285,15 +284,11 @@ async fn unreconciled(app: &Service) -> Result<Unreconciled, Problem> {
         payment: it.payment.map(|payment| payment.id.to_string()),
         rail: it.rail,
     });
-    let open_rail_cases = (count > 0).then(|| OpenRailCases { count, cases: named.collect() });
-    Ok(Unreconciled { open_rail_cases })
+    Ok((count > 0).then(|| OpenRailCases { count, cases: named.collect() }))
 }
 
-/// Runs the end-of-day close for the given date and all earlier days that are still open. The response
-/// extends the list's, because both share one OpenAPI schema.
-async fn close(
-    Call { app, by, at: date, .. }: Call,
-) -> Result<Extended<Paged<Days>, Unreconciled>, Problem> {
+/// Runs the end-of-day close for the given date and all earlier days that are still open.
+async fn close(Call { app, by, at: date, .. }: Call) -> Result<Days, Problem> {
     let (zone, last) = calendar(&app).await?;
     let to = match &*date {
         "yesterday" => zone.day(app.clock.now()).yesterday().map_err(Problem::internal)?,
@@ -333,12 +328,12 @@ async fn close(
     });
     let closed: Result<Vec<ClosedDay>, serde_json::Error> = closed.collect();
     let closed = closed.map_err(Problem::conflict)?;
-    let extra = unreconciled(&app).await?;
+    let open_rail_cases = unreconciled(&app).await?;
     let close = move |db: &dyn Database| notes::close_days(db, &closed);
     app.with_db(close).await?;
     let from = from.min(to).max(to.saturating_sub((DAYS_MAX - 1).days()));
     let period = Period { from: Some(from.to_string()), to: Some(to.to_string()) };
-    Ok(Extended { base: paged(show_all(&app, period).await?, None), extra })
+    Ok(Days { open_rail_cases, ..show_all(&app, period).await? })
 }
 
 #[cfg(test)]

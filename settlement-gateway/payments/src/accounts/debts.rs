@@ -39,9 +39,9 @@ pub async fn list(app: &Service, account: CustomerId) -> Result<Vec<Debt>, Probl
     let mut all: Vec<Debt> = external.await?;
     for receipt in cash_debts::outstanding(app, Some(account)).await? {
         all.push(Debt {
-            id: receipt.cash.id,
+            id: receipt.id,
             kind: "cash_correction",
-            created_at: receipt.cash.at,
+            created_at: receipt.created_at,
             owed_minor: receipt.owed_minor,
             step: None,
         });
@@ -150,7 +150,7 @@ pub async fn totals(app: &Service) -> Result<BTreeMap<String, u64>, Problem> {
     let steps = external.into_iter().filter_map(|it| it.step);
     let all = steps
         .map(|it| (CustomerId(it.account).to_string(), it.after.owed_minor))
-        .chain(cash.into_iter().map(|it| (it.cash.account, it.owed_minor)))
+        .chain(cash.into_iter().map(|it| (it.account, it.owed_minor)))
         .chain(late);
     let mut totals = BTreeMap::<String, u64>::new();
     for (account, owed_minor) in all {

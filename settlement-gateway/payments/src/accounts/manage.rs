@@ -4,13 +4,15 @@
 use super::balance_history::{AsOfQuery, balance_at};
 use super::debts;
 use super::trial_balance::available_balance;
+use hundi_api::customer::AccountStatus;
 use hundi_gateway_service::command::{Call, Command, NoParams, change, find as search, find_page};
 use hundi_gateway_service::error::Problem;
 use hundi_gateway_service::paging::{Page, bad_cursor};
 use hundi_gateway_service::validate::name;
 use hundi_gateway_service::{Service, account_ref};
-use hundi_gateway_storage::db::{created, holders, if_migrated, notes};
-use hundi_gateway_storage::journal::AccountRow;
+use hundi_gateway_storage::db::created::{self, Subject};
+use hundi_gateway_storage::db::{Database, holders, if_migrated, notes};
+use hundi_gateway_storage::journal::{AccountRow, StoreError};
 use hundi_gateway_types::base::account_number::AccountNumber;
 use hundi_gateway_types::base::format::show_moment;
 use hundi_gateway_types::base::terminal_key;
@@ -65,8 +67,10 @@ async fn open(call: Call, body: OpenAccount) -> Result<OpenedAccount, Problem> {
         let detail = "this reference was used for another account: choose another reference";
         return Err(Problem::conflict(detail));
     }
+    let (id, subject) = (customer.to_string(), Subject::Account(customer.to_string()));
+    let created_at = app.with_db(move |db| created::find(db, &subject)).await?;
     app.bank.handle(vec![Input::OpenCustomer { customer }]).await?;
-    Ok(OpenedAccount { account: customer.to_string() })
+    Ok(OpenedAccount { account: id.clone(), id, status: AccountStatus::Open, created_at })
 }
 
 /// Marks two customers as related parties. If one double-spends, the bank does not compensate the
@@ -125,7 +129,21 @@ async fn closed_with_money(
         let shown = app.bank.ask(move |bank| row.map(|row| render(bank, &customer, &row))).await?;
         accounts.extend(shown.map(|shown| Account { closed: Some(closed), ..shown }));
     }
-    Ok(Accounts { accounts, next })
+    app.with_db(move |db| {
+        add_life_cycle(db, &mut accounts)?;
+        Ok(Accounts { accounts, next })
+    })
+    .await
+}
+
+/// Sets the `status` and `created_at` of accounts from [`render`], once their `closed` is set.
+pub fn add_life_cycle(db: &dyn Database, accounts: &mut [Account]) -> Result<(), StoreError> {
+    let subjects = Vec::from_iter(accounts.iter().map(|it| Subject::Account(it.id.clone())));
+    for (account, created_at) in accounts.iter_mut().zip(created::find_all(db, &subjects)?) {
+        account.status = account.closed.map_or(AccountStatus::Open, |_| AccountStatus::Closed);
+        account.created_at = created_at;
+    }
+    Ok(())
 }
 
 pub async fn show_account(
@@ -139,11 +157,14 @@ pub async fn show_account(
         let labels = notes::labels(db, &devices.iter().map(|it| it.key).collect::<Vec<_>>())?;
         let labels =
             devices.iter().filter_map(|it| Some((it.to_string(), labels.get(&it.key)?.clone())));
-        let closed = notes::closed(db, &customer)?;
-        let phone = if_migrated(holders::phones(db, &[customer]))?.remove(&customer);
-        Ok((closed, labels.collect(), notes::shop_verified_at(db, &customer)?, phone))
+        shown.labels = labels.collect();
+        shown.closed = notes::closed(db, &customer)?;
+        shown.phone = if_migrated(holders::phones(db, &[customer]))?.remove(&customer);
+        shown.shop = notes::shop_verified_at(db, &customer)?;
+        add_life_cycle(db, std::slice::from_mut(&mut shown))?;
+        Ok(shown)
     });
-    (shown.closed, shown.labels, shown.shop, shown.phone) = noted.await?;
+    let mut shown = noted.await?;
     shown.owes_minor += debts::owed_minor(app, customer).await?;
     Ok(shown)
 }
@@ -155,6 +176,7 @@ pub fn devices(bank: &Bank, customer: &CustomerId) -> Vec<AuthorId> {
     keys.map(|key| AuthorId { bank: bank.number(), key: *key }).collect()
 }
 
+/// Describes an account as far as the journal knows it.
 pub fn render(bank: &Bank, customer: &CustomerId, row: &AccountRow) -> Account {
     let devices = devices(bank, customer);
     let currency = row.currency;
@@ -171,7 +193,10 @@ pub fn render(bank: &Bank, customer: &CustomerId, row: &AccountRow) -> Account {
     let owed: i128 = owed.iter().map(|account| bank.books().balance(*account, currency)).sum();
     let owes = u64::try_from(-owed).unwrap_or(0);
     Account {
+        id: customer.to_string(),
         account: customer.to_string(),
+        status: AccountStatus::Open,
+        created_at: None,
         number: AccountNumber::from_account(customer).to_string(),
         details: None,
         name: row.name.clone(),

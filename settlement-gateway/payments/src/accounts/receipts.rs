@@ -21,7 +21,7 @@ use hundi_gateway_storage::journal::StoreError;
 use hundi_gateway_types::base::account_number::AccountNumber;
 use hundi_gateway_types::base::house::is_settlement;
 use hundi_gateway_types::base::payment_id::PaymentId;
-use hundi_gateway_types::dto::cash::{Cash, CashReceipt, CorrectCash, Correction};
+use hundi_gateway_types::dto::cash::{Cash, CashStatus, CorrectCash, Correction};
 use hundi_gateway_types::dto::change_requests::ApprovalReason;
 use hundi_gateway_types::dto::integrations::ApiScope::{PayOut, Read, Refund, TakePayments};
 use hundi_gateway_types::dto::staff::Role::{Reviewer, Teller};
@@ -65,16 +65,6 @@ pub(super) struct CashState {
 }
 
 impl CashState {
-    pub(super) fn into_receipt(self) -> CashReceipt {
-        let (posted, right) = (self.posted_minor, self.cash.amount_minor);
-        let owed_minor = if self.cash.is_in {
-            posted.saturating_sub(right)
-        } else {
-            right.saturating_sub(posted)
-        };
-        CashReceipt::new(self.cash, owed_minor)
-    }
-
     /// Returns the amount to which `request` corrected the transaction, if it did.
     pub(super) fn amount_set_by(&self, request: [u8; 16]) -> Option<u64> {
         let (request, all) = (Some(CustomerId(request).to_string()), &self.cash.corrections);
@@ -185,17 +175,24 @@ fn render(
         });
         amount_minor = it.corrected_minor;
     }
+    let is_in = matches!(first.kind, OperationKind::Fund(_));
     let cash = Cash {
         id: PaymentId(first.reference).to_string(),
-        at,
+        status: if corrections.is_empty() { CashStatus::Posted } else { CashStatus::Corrected },
+        created_at: at,
         account: account.to_string(),
         number: AccountNumber::from_account(&account).to_string(),
         name: db.account(&account)?.map(|row| row.name).unwrap_or_default(),
-        is_in: matches!(first.kind, OperationKind::Fund(_)),
+        is_in,
         currency: first.currency.code(),
         amount_minor,
         slip: slips::number(db, &first.reference)?,
         corrections,
+        owed_minor: if is_in {
+            posted_minor.saturating_sub(amount_minor)
+        } else {
+            amount_minor.saturating_sub(posted_minor)
+        },
     };
     let (postings, deferred_by) = (later.len(), deferred.last().map(|it| it.request));
     Ok(Some(CashState { cash, account, original: first, posted_minor, postings, deferred_by }))
@@ -210,8 +207,8 @@ async fn find_by_id(app: &Service, id: &str) -> Result<CashState, Problem> {
     load(app, parse::<PaymentId>(id, "reference")?.0).await
 }
 
-async fn show_one(Call { app, at: id, .. }: Call) -> Result<CashReceipt, Problem> {
-    Ok(find_by_id(&app, &id).await?.into_receipt())
+async fn show_one(Call { app, at: id, .. }: Call) -> Result<Cash, Problem> {
+    Ok(find_by_id(&app, &id).await?.cash)
 }
 
 /// Returns why a cash correction needs a second person's approval, if it does: the caller ranks
@@ -240,7 +237,7 @@ async fn approval_policy(
         .then_some(ApprovalReason::Sum))
 }
 
-async fn correct(call: Call, body: CorrectCash) -> Result<CashReceipt, Problem> {
+async fn correct(call: Call, body: CorrectCash) -> Result<Cash, Problem> {
     let (request, Call { app, at: account, .. }) = (call.reference_or(body.reference)?.0, call);
     let (customer, row) = manage::find(&app, &account).await?;
     let state = find_by_id(&app, &body.of).await?;
@@ -252,7 +249,7 @@ async fn correct(call: Call, body: CorrectCash) -> Result<CashReceipt, Problem> 
         )));
     }
     match state.amount_set_by(request) {
-        Some(minor) if minor == body.corrected_minor => return Ok(state.into_receipt()),
+        Some(minor) if minor == body.corrected_minor => return Ok(state.cash),
         Some(_) => return Err(keyed::reference_used("a correction to another amount")),
         None => {}
     }
@@ -297,7 +294,7 @@ async fn correct(call: Call, body: CorrectCash) -> Result<CashReceipt, Problem> 
         )
         .await?;
     }
-    Ok(load(&app, of).await?.into_receipt())
+    Ok(load(&app, of).await?.cash)
 }
 
 /// Posts a cash correction that a staff member requested.

@@ -18,10 +18,12 @@ use hundi_gateway_service::rbac::{self, Principal};
 use hundi_gateway_service::safety::recovery_records::{self, Fact};
 use hundi_gateway_service::{Service, amount, parse};
 use hundi_gateway_storage::db::change_requests::{self, ChangeRequestFilter};
+use hundi_gateway_storage::db::tills::Till;
 use hundi_gateway_storage::db::{staff, tills};
 use hundi_gateway_types::base::error_code::ErrorCode;
 use hundi_gateway_types::dto::cash::{
-    BlindCount, Cash, CloseTill, Count, NewBlindCount, OpenTill, Till, TillReport, Tills,
+    BlindCount, Cash, CloseTill, Count, NewBlindCount, OpenTill, Till as TillResponse, TillSheet,
+    Tills,
 };
 use hundi_gateway_types::dto::change_requests::{ApprovalReason, State};
 use hundi_gateway_types::dto::integrations::ApiScope::Read;
@@ -64,12 +66,8 @@ struct Sheet {
 }
 
 impl Sheet {
-    fn expected_minor(&self) -> i64 {
-        self.till.expected_minor.unwrap_or_default()
-    }
-
     fn difference_minor(&self, counted_minor: u64) -> i64 {
-        saturating_i64(i128::from(counted_minor) - i128::from(self.expected_minor()))
+        saturating_i64(i128::from(counted_minor) - i128::from(self.till.expected_minor))
     }
 
     /// Whether `viewer` must not know the expected cash, because the teller has not counted since the
@@ -84,12 +82,14 @@ impl Sheet {
     }
 
     /// Returns what `viewer` may see. A colleague's count would give away the expected cash too.
-    fn shown_to(mut self, viewer: &Principal) -> TillReport {
-        if self.is_blind_for(viewer) {
-            self.till = Till { in_minor: None, out_minor: None, expected_minor: None, ..self.till };
-            self.blind_counts.retain(|it| it.by == self.till.teller);
+    fn shown_to(self, viewer: &Principal) -> TillSheet {
+        let is_blind = self.is_blind_for(viewer);
+        let (mut till, mut blind_counts) = (TillResponse::from(self.till), self.blind_counts);
+        if is_blind {
+            till = TillResponse { in_minor: None, out_minor: None, expected_minor: None, ..till };
+            blind_counts.retain(|it| it.by == till.teller);
         }
-        TillReport { till: self.till, cash: self.cash, blind_counts: self.blind_counts }
+        TillSheet { till, cash: self.cash, blind_counts }
     }
 
     /// Whether closing with this count needs approval if the maker has `role`.
@@ -130,14 +130,14 @@ async fn load_sheet(app: &Service, mut till: Till) -> Result<Sheet, Problem> {
         .with_db(move |db| Ok((tills::cash_references(db, &of)?, tills::blind_counts(db, &of)?)));
     let (references, blind_counts) = stored.await?;
     let mut cash = receipts::find_all(app, references).await?;
-    cash.sort_by_key(|it| it.at);
+    cash.sort_by_key(|it| it.created_at);
     if till.count.is_none() {
         let [cash_in, cash_out]: [u64; 2] = [true, false].map(|is_in| {
             cash.iter().filter(|it| it.is_in == is_in).map(|it| it.amount_minor).sum()
         });
         let expected = i128::from(till.float_minor + cash_in) - i128::from(cash_out);
-        (till.in_minor, till.out_minor) = (Some(cash_in), Some(cash_out));
-        till.expected_minor = Some(saturating_i64(expected));
+        (till.in_minor, till.out_minor) = (cash_in, cash_out);
+        till.expected_minor = saturating_i64(expected);
     }
     Ok(Sheet { till, cash, blind_counts })
 }
@@ -208,7 +208,7 @@ async fn list(
     let mut tills = Vec::new();
     for till in found {
         tills.push(match till.count {
-            Some(_) => till,
+            Some(_) => till.into(),
             None => load_sheet(&app, till).await?.shown_to(&viewer).till,
         });
     }
@@ -234,7 +234,7 @@ pub fn differences(till: &Till) -> Vec<(u64, &str, i64)> {
     [(count.at, count.deed.as_str(), count.difference_minor)].into_iter().chain(explained).collect()
 }
 
-async fn show_one(Call { app, by, at: id, .. }: Call) -> Result<TillReport, Problem> {
+async fn show_one(Call { app, by, at: id, .. }: Call) -> Result<TillSheet, Problem> {
     Ok(load_sheet(&app, find_till(&app, &id).await?).await?.shown_to(&by))
 }
 
@@ -257,7 +257,7 @@ async fn count_blind(
     sheet.record_count(&app, &by, amount(body.counted_minor)?.minor()).await
 }
 
-async fn open(call: Call, body: OpenTill) -> Result<Till, Problem> {
+async fn open(call: Call, body: OpenTill) -> Result<TillResponse, Problem> {
     let (id, Call { app, by, .. }) = (call.reference_or(body.reference)?.to_string(), call);
     if by.login().is_empty() {
         return Err(Problem::conflict("a till needs a staff login: open it in the back office"));
@@ -269,9 +269,9 @@ async fn open(call: Call, body: OpenTill) -> Result<Till, Problem> {
         currency: parse_currency(&body.currency).map_err(Problem::input)?.code(),
         opened: app.clock.now(),
         float_minor,
-        in_minor: Some(0),
-        out_minor: Some(0),
-        expected_minor: Some(saturating_i64(float_minor.into())),
+        in_minor: 0,
+        out_minor: 0,
+        expected_minor: saturating_i64(float_minor.into()),
         count: None,
     };
     let opened = app.with_db(move |db| match tills::find(db, &new.till)? {
@@ -320,7 +320,7 @@ async fn role_if_alone(app: &Service, by: &Principal) -> Result<Option<Role>, Pr
     Ok(app.with_db(move |db| staff::find(db, &maker)).await?.map(|it| it.role))
 }
 
-async fn close(call: Call, body: CloseTill) -> Result<Till, Problem> {
+async fn close(call: Call, body: CloseTill) -> Result<TillResponse, Problem> {
     let (request, Call { app, by, at: id, .. }) = (call.reference_or(None)?.to_string(), call);
     let sheet = load_sheet(&app, find_till(&app, &id).await?).await?;
     if sheet.till.count.is_none() {
@@ -330,7 +330,7 @@ async fn close(call: Call, body: CloseTill) -> Result<Till, Problem> {
         if sheet.is_blind_for(&by) {
             sheet.record_count(&app, &by, counted_minor).await?;
         }
-        if body.expected_minor.is_some_and(|expected| expected != sheet.expected_minor()) {
+        if body.expected_minor.is_some_and(|expected| expected != sheet.till.expected_minor) {
             return Err(Problem::conflict(
                 "the till's expected balance has changed since the count: count it again",
             ));
@@ -354,7 +354,7 @@ async fn close(call: Call, body: CloseTill) -> Result<Till, Problem> {
     }
     let closed = record(&app, find_till(&app, &id).await?).await?;
     let is_own = closed.count.as_ref().is_some_and(|count| count.deed == request);
-    is_own.then_some(closed).ok_or_else(|| Problem::conflict("this till is already closed"))
+    is_own.then(|| closed.into()).ok_or_else(|| Problem::conflict("this till is already closed"))
 }
 
 /// Fails if the teller has cash transactions awaiting approval: that cash may be in the till
@@ -431,7 +431,7 @@ pub(crate) async fn check_sufficient_cash(
     till: Till,
     minor: u64,
 ) -> Result<(), Problem> {
-    let cash_minor = u64::try_from(load_sheet(app, till).await?.expected_minor()).unwrap_or(0);
+    let cash_minor = u64::try_from(load_sheet(app, till).await?.till.expected_minor).unwrap_or(0);
     if minor <= cash_minor {
         return Ok(());
     }

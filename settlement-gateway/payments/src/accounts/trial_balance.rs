@@ -11,7 +11,7 @@ use hundi_gateway_storage::db::external::bookings::RAIL_NAMES;
 use hundi_gateway_storage::db::tills;
 use hundi_gateway_types::base::chart;
 use hundi_gateway_types::base::general_ledger::GeneralLedger;
-use hundi_gateway_types::dto::books::{Books, BooksReport, TrialBalance, TrialLine};
+use hundi_gateway_types::dto::books::{Books, TrialBalance, TrialLine};
 use hundi_gateway_types::dto::integrations::ApiScope::Read;
 use hundi_gateway_types::dto::staff::Role::Admin;
 use hundi_journal::account::Account;
@@ -37,18 +37,18 @@ pub fn commands() -> Vec<Command> {
     ]
 }
 
-async fn books(Call { app, .. }: Call, query: AsOfQuery) -> Result<BooksReport, Problem> {
+async fn books(Call { app, .. }: Call, query: AsOfQuery) -> Result<Books, Problem> {
     load(&app, query.at).await
 }
 
 /// Returns the trial balance, now or as of the Unix time `at`.
-pub async fn load(app: &Service, at: Option<u64>) -> Result<BooksReport, Problem> {
+pub async fn load(app: &Service, at: Option<u64>) -> Result<Books, Problem> {
     if let Some(at) = at {
         return books_at(app, at).await;
     }
     let now = |bank: &Bank| (add_up(bank.books()), bank.events(), bank.journal_head().to_string());
     let (balances, events, head) = app.bank.ask(now).await?;
-    let books = Books { currencies: BTreeMap::new(), events, head: Some(head), at: None };
+    let books = Books { events, head: Some(head), ..Books::default() };
     report(app, balances, books).await
 }
 
@@ -71,7 +71,7 @@ pub(super) async fn report(
     app: &Service,
     mut balances: Balances,
     mut books: Books,
-) -> Result<BooksReport, Problem> {
+) -> Result<Books, Problem> {
     if balances.keys().any(|(_, kind, _)| *kind == GeneralLedger::Provider.name()) {
         // A rail's name is stored with its first booking.
         projection::catch_up(app).await?;
@@ -94,10 +94,9 @@ pub(super) async fn report(
         let name = account.map_or_else(|| kind.to_owned(), |it| chart::name(&it, currency, &rails));
         named.entry(currency.code()).or_default().insert(name, saturating_i64(minor));
     }
-    let lines = named.into_iter().map(|(code, it)| (code, TrialLine::list(it))).collect();
-    let mut report = BooksReport::from(books);
-    report.lines = lines;
-    Ok(report)
+    books.lines = named.into_iter().map(|(code, it)| (code, TrialLine::list(it))).collect();
+    books.columns = books.currencies.iter().map(|(code, it)| (code.clone(), it.into())).collect();
+    Ok(books)
 }
 
 /// Builds each currency's trial balance, with one total for each kind of account.

@@ -1,10 +1,14 @@
 //! Payment history of an account.
 
+use hundi_api::payment::{self as model, PaymentStatus};
+use hundi_gateway_types::dto::bookings::StepLine;
+use hundi_gateway_types::dto::mandates::Via;
+use hundi_ledger::record::clearing::ClearedPayment;
 use serde::{Deserialize, Serialize};
 use utoipa::ToSchema;
 
 /// A page of an account's sent and received payments, newest first.
-#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
+#[derive(Debug, Serialize, Deserialize, ToSchema)]
 pub struct Payments {
     /// The account ID.
     pub account: String,
@@ -17,21 +21,29 @@ pub struct Payments {
 }
 
 /// A payment or a refund.
-#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
+#[derive(Debug, Serialize, Deserialize, ToSchema)]
 pub struct Payment {
     /// The payment ID. Offline payments have an entry ID, for `GET /v1/entries/ID`. Online payments
     /// have a 32-digit reference, for `GET /v1/operations/ID`. Payments from another bank have that
     /// bank's number and the clearing batch number.
     pub id: String,
     /// When the payment reached the bank, in Unix seconds.
+    pub created_at: u64,
+    /// The same as `created_at`.
     pub at: u64,
+    /// The status of this line. That of the whole payment is `payment_status`.
+    pub status: PaymentStatus,
+    /// The whole payment that this line is a part of.
+    #[serde(flatten)]
+    #[schema(inline)]
+    pub whole: model::Payment,
     /// `out` if the customer is the payer, `in` if the customer is the payee.
     pub direction: String,
     /// `payment` or `refund`.
     pub kind: String,
     /// The amount, in minor units.
     pub amount_minor: u64,
-    /// The settlement status, such as `submitted`, `settled` or `returned`. The values are those of
+    /// The settlement stage, such as `submitted`, `settled` or `returned`. The values are those of
     /// `GET /v1/entries/ID`.
     pub standing: String,
     /// The counterparty's device, once known.
@@ -67,4 +79,19 @@ pub struct Payment {
     /// The number of the voucher batch (sheet), if this payment funds, redeems or refunds vouchers.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub voucher: Option<u32>,
+    /// For a refund, its ID, the same for both parties.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub refund_id: Option<String>,
+    /// While the payment authorizes an order: the time at which the money returns to the payer.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub capture_before: Option<u64>,
+    /// The delegate who made the payment for the owner.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub via: Option<Via>,
+    /// The step, if this line reverses or reinstates an external payment, or collects its debt.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub step: Option<StepLine>,
+    /// For an offline payment from another bank, its entry, because `id` is that of the clearing.
+    #[serde(skip)]
+    pub cleared: Option<ClearedPayment>,
 }

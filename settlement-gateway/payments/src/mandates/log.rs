@@ -30,8 +30,9 @@ pub(super) fn commands() -> Vec<Command> {
 #[serde(deny_unknown_fields)]
 struct LogFilter {
     /// Pagination cursor: the `next` value of the previous page.
-    #[serde(alias = "after", default, deserialize_with = "numeric_cursor")]
-    before: Option<u64>,
+    // Wallets and generated clients of 0.2.0 send `before`.
+    #[serde(alias = "before", default, deserialize_with = "numeric_cursor")]
+    after: Option<u64>,
     /// Only entries at or after this time, in Unix seconds.
     since: Option<u64>,
     /// The page size, up to 200, which is the default.
@@ -70,7 +71,7 @@ async fn page(
     let size = paging::size(filter.limit, PAGE_ENTRIES)?;
     let (mandate, _) = find_own(&app, &me, kind, &id).await?;
     app.with_db(move |db| {
-        let mut found = mandate_log::page(db, &mandate, filter.before)?;
+        let mut found = mandate_log::page(db, &mandate, filter.after)?;
         found.retain(|it| Some(it.at()) >= filter.since);
         let next = found.get(size - 1).map(|it| it.at_micros);
         // The cursor is a time, so entries of the same microsecond stay on one page.

@@ -41,7 +41,7 @@ impl PaymentOutcome {
     /// Whether the payment awaits an approval or a review.
     pub fn is_pending(&self) -> bool {
         let Self::Paid(paid) = self else { return true };
-        paid.base.review.as_ref().is_some_and(|it| it.state == PaymentReviewState::Held)
+        paid.line.review.as_ref().is_some_and(|it| it.state == PaymentReviewState::Held)
     }
 }
 
@@ -99,7 +99,7 @@ async fn pay_or_ask(
             // Check that this delegate made the payment: the account owner or another delegate may
             // already have paid the same single-use QR code.
             let is_own =
-                paid.extra.via.as_ref().is_some_and(|it| it.delegation == mandate.id.to_string());
+                paid.via.as_ref().is_some_and(|it| it.delegation == mandate.id.to_string());
             if mandate.kind == Kind::Delegation && !is_own {
                 return Err(already_paid());
             }

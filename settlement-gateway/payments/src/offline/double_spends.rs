@@ -15,7 +15,7 @@ use hundi_gateway_storage::journal::StoreError;
 use hundi_gateway_types::base::bounds::CLOCK_DRIFT_SECONDS_MAX;
 use hundi_gateway_types::base::format;
 use hundi_gateway_types::dto::cases::{
-    Case, CaseDetails, CaseExplanations, Cases, CloseCase, Evidence, Payee,
+    Case, CaseDetails, CaseExplanations, CaseStatus, Cases, CloseCase, Evidence, Payee,
 };
 use hundi_gateway_types::dto::integrations::ApiScope::Read;
 use hundi_gateway_types::dto::staff::Role::Reviewer;
@@ -160,11 +160,12 @@ fn summary(bank: &Bank, author: &AuthorId, case: &CaseState) -> Case {
     let grants = device.into_iter().flat_map(|device| device.grants.range(Serial(1)..));
     let until = grants.map(|(_, grant)| grant.grant.claim_until);
     Case {
-        case: author.to_string(),
+        id: author.to_string(),
+        status: case.closed.map_or(CaseStatus::Open, |_| CaseStatus::Closed),
         author: author.to_string(),
         account: device.map(|device| device.customer.to_string()),
         currency: device.map(|device| device.currency.code()),
-        opened: case.opened,
+        created_at: case.opened,
         closed: case.closed,
         claim_until: until.max().map(u64::from),
         serials: case.lowest.keys().map(|serial| serial.0).collect(),

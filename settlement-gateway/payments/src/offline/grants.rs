@@ -10,6 +10,7 @@ use crate::offline::{integrity, liability, limits, renewal, supervised};
 use crate::policy::changes::{stop_shared_access, suspend_compromised};
 use crate::risk::auto_limits;
 use blake3::Hash;
+use hundi_api::customer::DeviceStatus;
 use hundi_gateway_service::access::MANAGE_FUNDS;
 use hundi_gateway_service::auth::staff_login::revoke_owner_sessions;
 use hundi_gateway_service::command::{Call, Command, change, read};
@@ -187,10 +188,12 @@ async fn show(Call { app, at: author, .. }: Call) -> Result<Device, Problem> {
     Ok(shown)
 }
 
-pub(crate) fn render(bank: &Bank, id: &AuthorId) -> Option<Device> {
+fn render(bank: &Bank, id: &AuthorId) -> Option<Device> {
     let author = bank.authors().get(&id.key)?;
     Some(Device {
-        author: id.to_string(),
+        id: id.to_string(),
+        status: author.freeze.map_or(DeviceStatus::Active, |_| DeviceStatus::Frozen),
+        created_at: None,
         account: author.customer.to_string(),
         sealing_key: author.sealing.to_string(),
         currency: author.currency.code(),
@@ -319,6 +322,7 @@ pub(crate) async fn show_author(app: &Service, id: AuthorId) -> Result<Device, P
     let missing =
         || Problem::not_found(format!("{id} is not enrolled: `grant issue` enrols a device"));
     let mut shown = shown.ok_or_else(missing)?;
+    shown.created_at = app.with_db(move |db| db.device(&id.key)).await?.map(|it| it.joined);
     let standing = auto_limits::load_limits(app, Some(vec![id.key])).await?;
     let Some((_, held)) = standing.first().copied() else { return Ok(shown) };
     let lookup = app.bank.ask(move |bank| {

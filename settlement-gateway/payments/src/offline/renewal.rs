@@ -4,13 +4,13 @@
 use super::{integrity, liability};
 use hundi_gateway_runtime::bank::handle::AskBankError;
 use hundi_gateway_service::Service;
+use hundi_gateway_storage::db::villages::Village;
 use hundi_gateway_storage::db::{
     Database, guardians, holders, if_migrated, kill_switches, recovery_codes, villages,
 };
 use hundi_gateway_storage::journal::StoreError;
 use hundi_gateway_types::base::display_name::truncate_name;
 use hundi_gateway_types::dto::guardians::Allowance;
-use hundi_gateway_types::dto::villages::Village;
 use hundi_journal::account::CustomerId;
 use hundi_journal::bank::Bank;
 use hundi_journal::renewal::{OfflineAllowance, RenewRequest, RenewalSettings};

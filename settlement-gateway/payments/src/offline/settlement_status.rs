@@ -3,6 +3,7 @@
 
 use crate::view::offline;
 use data_encoding::HEXLOWER;
+use hundi_api::payment::PaymentStatus;
 use hundi_gateway_service::command::{Call, Command, read};
 use hundi_gateway_service::error::Problem;
 use hundi_gateway_service::parse;
@@ -73,6 +74,7 @@ fn render(id: &Hash, entry: &EntryState) -> Entry {
         Some(EntryContent::Refund { payee, original, .. }) => (Some(payee), Some(original)),
         None => (None, None),
     };
+    let standing = standing_name(&entry.standing);
     Entry {
         id: id.to_string(),
         author: header.author.to_string(),
@@ -80,8 +82,13 @@ fn render(id: &Hash, entry: &EntryState) -> Entry {
         serial: header.serial.0,
         amount_minor: header.amount.minor(),
         sum_minor: offline::amount_minor(entry),
-        time: u64::from(header.time),
-        standing: standing_name(&entry.standing).to_owned(),
+        created_at: u64::from(header.time),
+        status: match standing {
+            "settled" => PaymentStatus::Succeeded,
+            "header_only" | "submitted" | "contested" | "provisional" => PaymentStatus::Pending,
+            _ => PaymentStatus::Failed,
+        },
+        standing: standing.to_owned(),
         outcome: entry.standing.outcome().map(|it| format::outcome(it).to_owned()),
         payee: payee.map(|payee| payee.to_string()),
         original: original.map(|original| original.to_string()),

@@ -8,10 +8,9 @@ use crate::accounts::manage::{find, find_open};
 use hundi_gateway_service::command::{self, Call, Command, change, read};
 use hundi_gateway_service::error::Problem;
 use hundi_gateway_storage::db::villages;
-use hundi_gateway_types::dto::extended::Extended;
 use hundi_gateway_types::dto::integrations::ApiScope::{Manage, Read};
 use hundi_gateway_types::dto::staff::Role::Reviewer;
-use hundi_gateway_types::dto::villages::{Residence, SetVillageWithName, Village};
+use hundi_gateway_types::dto::villages::{SetVillage, Village};
 use hundi_journal::renewal::OfflineAllowance;
 use hundi_node_runtime::village::VillageName;
 use hundi_service::village_box::BoxName;
@@ -31,21 +30,19 @@ pub fn commands() -> Vec<Command> {
     ]
 }
 
-type Settings = Extended<Village, Residence>;
+fn render(village: Option<String>, stored: villages::Village) -> Village {
+    Village { village, near: stored.near, payments: stored.payments, days: stored.days }
+}
 
-async fn show(Call { app, at: account, .. }: Call) -> Result<Settings, Problem> {
+async fn show(Call { app, at: account, .. }: Call) -> Result<Village, Problem> {
     let (customer, _) = find(&app, &account).await?;
     app.with_db(move |db| {
-        let extra = Residence { village: villages::name_of(db, &customer)? };
-        Ok(Extended { base: villages::for_account(db, &customer)?, extra })
+        Ok(render(villages::name_of(db, &customer)?, villages::for_account(db, &customer)?))
     })
     .await
 }
 
-async fn set(
-    Call { app, at: account, .. }: Call,
-    body: SetVillageWithName,
-) -> Result<Settings, Problem> {
+async fn set(Call { app, at: account, .. }: Call, body: SetVillage) -> Result<Village, Problem> {
     let parse =
         |text: String| (!text.trim().is_empty()).then(|| text.parse::<VillageName>()).transpose();
     let moves_to = body.village.map(parse).transpose().map_err(Problem::input)?;
@@ -56,16 +53,16 @@ async fn set(
     let (customer, _) = find_open(&app, &account).await?;
     app.with_db(move |db| {
         moves_to.map_or(Ok(()), |name| villages::set_name(db, &customer, name.as_ref()))?;
-        let extra = Residence { village: villages::name_of(db, &customer)? };
-        let is_villager = extra.village.is_some() || near.is_some();
+        let village = villages::name_of(db, &customer)?;
+        let is_villager = village.is_some() || near.is_some();
         let usual =
             if is_villager { OfflineAllowance::VILLAGE } else { OfflineAllowance::default() };
-        let village = Village {
+        let settings = villages::Village {
             near: near.map(|name| name.to_string()),
             payments: payments.unwrap_or(usual.payments),
             days: days.unwrap_or(usual.days),
         };
-        Ok(Extended { base: villages::set(db, &customer, &village)?, extra })
+        Ok(render(village, villages::set(db, &customer, &settings)?))
     })
     .await
 }

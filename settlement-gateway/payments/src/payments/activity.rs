@@ -14,7 +14,6 @@ use hundi_api::phone_wallet::Line;
 use hundi_gateway_service::Service;
 use hundi_gateway_service::error::Problem;
 use hundi_gateway_types::dto::bookings::StepLine;
-use hundi_gateway_types::dto::extended::Extended;
 use hundi_gateway_types::dto::mandates::Via;
 use hundi_journal::account::CustomerId;
 use hundi_journal::bank::Bank;
@@ -155,9 +154,11 @@ impl MovementSnapshot {
     }
 }
 
-/// The fields of a line beyond those of [`Line`], which cannot gain any.
-#[derive(Debug, Default, Serialize)]
-pub struct Labels {
+/// A debit or credit, with the payment that it belongs to.
+#[derive(Debug, Serialize)]
+pub struct Movement {
+    #[serde(flatten)]
+    line: Line,
     #[serde(skip_serializing_if = "Option::is_none")]
     payment_id: Option<String>,
     #[serde(skip_serializing_if = "Option::is_none")]
@@ -177,7 +178,7 @@ pub struct Labels {
 pub async fn list_movements(
     app: &Service,
     snapshot: MovementSnapshot,
-) -> Result<Vec<Extended<Line, Labels>>, Problem> {
+) -> Result<Vec<Movement>, Problem> {
     let own = snapshot.customer;
     let lines = app.with_journal(move |journal| {
         let lines = snapshot.lines();
@@ -190,19 +191,25 @@ pub async fn list_movements(
     let others = names::resolve(app, (own, Reader::Customer), parties).await?;
     let delegates = via::find(app, sources.iter().map(Source::reference).collect()).await?;
     let mut payments = views.into_iter().zip(others).zip(delegates);
-    let label = |(mut base, source): (Line, Option<Source>)| {
+    let label = |(mut line, source): (Line, Option<Source>)| {
         let Some(((view, other), via)) = source.and_then(|_| payments.next()) else {
-            return Extended { base, extra: Labels::default() };
+            return Movement {
+                line,
+                payment_id: None,
+                status: None,
+                is_refund: false,
+                via: None,
+                step: None,
+            };
         };
-        (base.counterparty, base.name) = (other.device.map(|it| it.to_string()), other.name);
-        if base.what == "payment" && view.refund_of.is_some() {
-            "refund".clone_into(&mut base.what);
+        (line.counterparty, line.name) = (other.device.map(|it| it.to_string()), other.name);
+        if line.what == "payment" && view.refund_of.is_some() {
+            "refund".clone_into(&mut line.what);
         }
         let (payment_id, status) = (view.payment.payment_id, view.payment.payment_status);
         let (payment_id, status, is_refund) =
             (Some(payment_id), Some(status), view.refund_of.is_some());
-        let extra = Labels { payment_id, status, is_refund, via, step: view.step };
-        Extended { base, extra }
+        Movement { line, payment_id, status, is_refund, via, step: view.step }
     };
     Ok(lines.into_iter().map(label).collect())
 }

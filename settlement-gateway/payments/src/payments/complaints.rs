@@ -9,10 +9,11 @@ use hundi_gateway_service::idempotency::keyed;
 use hundi_gateway_service::paging::{Page, Paged, paged};
 use hundi_gateway_service::period::parse_day;
 use hundi_gateway_service::{Service, parse, reference, validate};
+use hundi_gateway_storage::db::complaints::Call as ComplaintRecord;
 use hundi_gateway_storage::db::{self, complaints, customer_details};
 use hundi_gateway_storage::journal::StoreError;
 use hundi_gateway_types::dto::complaints::{
-    AnswerCall, Call as ComplaintRecord, Calls, LogSupportCall, Refusal, Refusals, StaffNote,
+    AnswerCall, Call as ComplaintResponse, Calls, LogSupportCall, Refusal, Refusals, StaffNote,
 };
 use hundi_gateway_types::dto::integrations::ApiScope::{Manage, Read};
 use hundi_gateway_types::dto::staff::Role::Support;
@@ -190,7 +191,7 @@ async fn list(
             let row = call.account.parse().ok().map(|it| db.account(&it)).transpose()?;
             call.name = row.flatten().map(|row| row.name).unwrap_or_default();
         }
-        Ok(paged(Calls { calls }, next))
+        Ok(paged(Calls { calls: calls.into_iter().map(Into::into).collect() }, next))
     });
     named.await
 }
@@ -203,7 +204,7 @@ fn build_note(call: &Call, text: &str) -> Result<StaffNote, Problem> {
     Ok(StaffNote { at: call.app.clock.now(), by: call.by.login().to_owned(), text })
 }
 
-async fn record_complaint(call: Call, body: LogSupportCall) -> Result<ComplaintRecord, Problem> {
+async fn record_complaint(call: Call, body: LogSupportCall) -> Result<ComplaintResponse, Problem> {
     let (note, Call { app, at: account, .. }) = (build_note(&call, &body.text)?, call);
     let (account, _) = manage::find(&app, &account).await?;
     let id = CustomerId(reference(body.reference)?).to_string();
@@ -227,7 +228,7 @@ async fn record_complaint(call: Call, body: LogSupportCall) -> Result<ComplaintR
         before => Ok(before),
     });
     match stored.await? {
-        Some(it) if it.account == asked.0 && it.said.text == asked.1 => Ok(it),
+        Some(it) if it.account == asked.0 && it.said.text == asked.1 => Ok(it.into()),
         Some(_) => Err(keyed::reference_used("another call")),
         None => Err(Problem::input("the due date is in the past: choose today or later")),
     }
@@ -235,13 +236,13 @@ async fn record_complaint(call: Call, body: LogSupportCall) -> Result<ComplaintR
 
 /// Records the bank's answer to a customer's support call or complaint. An existing answer cannot
 /// be changed.
-async fn record_answer(call: Call, body: AnswerCall) -> Result<ComplaintRecord, Problem> {
+async fn record_answer(call: Call, body: AnswerCall) -> Result<ComplaintResponse, Problem> {
     let (answer, Call { app, at: id, .. }) = (build_note(&call, &body.text)?, call);
     let id = parse::<CustomerId>(&id, "call")?.to_string();
     let complaint = app.with_db(move |db| complaints::find(db, &id)).await?;
     let complaint = complaint.ok_or_else(|| Problem::not_found("there is no such call"))?;
     match &complaint.answer {
-        Some(first) if first.text == answer.text => return Ok(complaint),
+        Some(first) if first.text == answer.text => return Ok(complaint.into()),
         Some(_) => {
             return Err(Problem::conflict("this call was already answered: record a new call"));
         }
@@ -254,5 +255,5 @@ async fn record_answer(call: Call, body: AnswerCall) -> Result<ComplaintRecord, 
         parse(&complaint.account, "account")?,
         ComplaintRecord { answer: Some(answer), ..complaint },
     );
-    app.with_db(move |db| complaints::save(db, &account, &answered).map(|()| answered)).await
+    app.with_db(move |db| complaints::save(db, &account, &answered).map(|()| answered.into())).await
 }

@@ -3,7 +3,7 @@
 
 use super::aliases::single_use;
 use super::payees::{self, ResolvedPayee};
-use hundi_api::customer::{Contact, Contacts, ForgetContact, SaveContact};
+use hundi_api::customer::{ActiveStatus, Contact, Contacts, ForgetContact, SaveContact};
 use hundi_api::phone_wallet::Contact as StoredContact;
 use hundi_gateway_service::account_ref;
 use hundi_gateway_service::command::{change, read_page};
@@ -143,22 +143,31 @@ pub(crate) async fn find(
     Ok(found.first().copied())
 }
 
-fn render(mut resolved: Vec<ResolvedContact>) -> Contacts {
+async fn render(app: &Service, me: &Customer) -> Result<Contacts, Problem> {
+    let mut resolved = load_contacts(app, me).await?;
     let is_of_phone = |it: &ResolvedContact| it.stored.author.parse::<AuthorId>().is_ok();
     let on_phones = resolved.iter().filter(|it| is_of_phone(it)).map(|it| it.payee);
     let on_phones: BTreeSet<ContactPayee> = on_phones.collect();
     // If a payee was saved both online and on a phone, the name from the phone wins.
     resolved.retain(|it| is_of_phone(it) || !on_phones.contains(&it.payee));
-    let contact =
-        |it: ResolvedContact| Contact { account: it.payee.to_string(), name: it.stored.name };
-    let mut contacts: Vec<Contact> = resolved.into_iter().map(contact).collect();
     // A payee with two phones may have been saved twice.
-    contacts.dedup();
-    Contacts { contacts }
+    resolved
+        .dedup_by(|one, other| one.payee == other.payee && one.stored.name == other.stored.name);
+    let subjects =
+        Vec::from_iter(resolved.iter().map(|it| Subject::Contact(it.own, it.payee.to_string())));
+    let times = app.with_db(move |db| created::find_all(db, &subjects)).await?;
+    let contact = |(it, created_at): (ResolvedContact, _)| Contact {
+        id: it.payee.to_string(),
+        status: ActiveStatus::Active,
+        created_at,
+        account: it.payee.to_string(),
+        name: it.stored.name,
+    };
+    Ok(Contacts { contacts: resolved.into_iter().zip(times).map(contact).collect() })
 }
 
 async fn list(Call { app, by: me, .. }: Call) -> Result<Contacts, Problem> {
-    load_contacts(&app, &me).await.map(render)
+    render(&app, &me).await
 }
 
 async fn save_contact(
@@ -230,5 +239,5 @@ async fn write(
         })
     });
     change.await?;
-    load_contacts(app, me).await.map(render)
+    render(app, me).await
 }

@@ -18,7 +18,6 @@ use hundi_gateway_storage::db::{external, orders, remittances};
 use hundi_gateway_types::base::house::is_house;
 use hundi_gateway_types::base::payment_id::PaymentId;
 use hundi_gateway_types::dto::bookings::StepLine;
-use hundi_gateway_types::dto::extended::Extended;
 use hundi_gateway_types::dto::integrations::ApiScope::Read;
 use hundi_gateway_types::dto::mandates::Via;
 use hundi_journal::account::CustomerId;
@@ -38,15 +37,18 @@ pub fn admin_commands() -> Vec<Command> {
     vec![read("/v1/operations/{id}", "Get an online payment", show).scopes(&[Read])]
 }
 
-pub type PaymentDetail = Extended<Payment, Details>;
-
+/// A payment or refund, with the whole payment that it is a part of.
 #[derive(Debug, Serialize, ToSchema)]
-pub struct Details {
+#[schema(as = OnlinePayment)]
+pub struct PaymentDetail {
+    #[serde(flatten)]
+    #[schema(inline)]
+    pub line: Payment,
     /// The status of this entry or transfer. That of the whole payment is `payment_status`.
     pub status: PaymentStatus,
     #[serde(flatten)]
     #[schema(inline)]
-    pub payment: model::Payment,
+    pub whole: model::Payment,
     /// For a payment in parts, the sum of `returned_minor` over all of them.
     #[serde(skip_serializing_if = "Option::is_none")]
     total_returned_minor: Option<u64>,
@@ -79,11 +81,11 @@ pub struct Details {
     created_at: u64,
 }
 
-fn render(base: Payment, view: View) -> PaymentDetail {
+fn render(line: Payment, view: View) -> PaymentDetail {
     let View { payment, status, refund_of, refund_id, capture_before, step, .. } = view;
-    let extra = Details {
+    PaymentDetail {
         status,
-        payment,
+        whole: payment,
         total_returned_minor: None,
         refund_id,
         refund_of,
@@ -93,23 +95,23 @@ fn render(base: Payment, view: View) -> PaymentDetail {
         order: None,
         capture_before,
         step,
-        created_at: base.at,
-    };
-    Extended { base, extra }
+        created_at: line.at,
+        line,
+    }
 }
 
 /// Builds the detailed response for an ordinary payment that was just made, without reading
 /// storage. A retry may find that its review has ended.
-pub(crate) fn of_new(base: Payment) -> PaymentDetail {
-    let state = base.review.as_ref().map_or(PaymentReviewState::Released, |it| it.state);
+pub(crate) fn of_new(line: Payment) -> PaymentDetail {
+    let state = line.review.as_ref().map_or(PaymentReviewState::Released, |it| it.state);
     let leg = Leg::new(
-        base.id.clone(),
-        base.amount_minor,
+        line.id.clone(),
+        line.amount_minor,
         view::hold_reason(state, StatusReason::Review),
     );
     let view =
-        View::new(&base.id, model::Payment::new(base.id.clone(), Method::Account, vec![leg]));
-    render(base, view)
+        View::new(&line.id, model::Payment::new(line.id.clone(), Method::Account, vec![leg]));
+    render(line, view)
 }
 
 async fn show<By: Caller>(Call { app, by, at, .. }: Call<By>) -> Result<PaymentDetail, Problem> {
@@ -145,9 +147,9 @@ pub(crate) async fn online(
         Some(transfer) => of_transfer(app, payment, transfer).await?,
         None => of_new(payment),
     };
-    paid.extra.via = via::find(app, vec![Some(reference)]).await?.pop().flatten();
-    if let Some(review) = &mut paid.base.review
-        && reader.is_some_and(|me| !pay::owns_account(me, &paid.base.from))
+    paid.via = via::find(app, vec![Some(reference)]).await?.pop().flatten();
+    if let Some(review) = &mut paid.line.review
+        && reader.is_some_and(|me| !pay::owns_account(me, &paid.line.from))
     {
         // Hide the fraud review's reasons from the payee and from a delegate: they describe the
         // account owner's other payments.
@@ -158,14 +160,14 @@ pub(crate) async fn online(
 
 async fn of_transfer(
     app: &Service,
-    base: Payment,
+    line: Payment,
     transfer: Transfer,
 ) -> Result<PaymentDetail, Problem> {
     let Transfer { reference, from, to, .. } = transfer;
-    let mut paid = render(base, view::load(app, Source::Transfer(transfer)).await?);
+    let mut paid = render(line, view::load(app, Source::Transfer(transfer)).await?);
     if is_house(&from) {
         let state = app.with_db(move |db| external::of_posting(db, &reference)).await?;
-        paid.extra.is_refundable = Some(state.is_some_and(|it| {
+        paid.is_refundable = Some(state.is_some_and(|it| {
             let tariff = app.rails.refund_tariff(&it.route().rail, &it.terms.currency, 1);
             it.refundable_credit().is_some() && (it.terms.payee.is_some() || tariff.is_some())
         }));
@@ -175,7 +177,7 @@ async fn of_transfer(
     let escrow = [from, to].into_iter().find(|it| EscrowId::of(it).is_some());
     if let Some(key) = escrow.map(|it| it.0).or(is_part(&reference).then_some(reference)) {
         let attempt = app.with_db(move |db| orders::attempt(db, &key)).await?;
-        paid.extra.order = attempt.map(|it| it.order.to_string());
+        paid.order = attempt.map(|it| it.order.to_string());
     }
     Ok(paid)
 }
@@ -201,7 +203,7 @@ async fn offline(
     let (header, device) = (&entry.header.header, entry.opened.map(|it| it.payee()));
     let event = entry.durable;
     let received_at = app.with_journal(move |journal| Ok(journal.event(event)?.map(|it| it.at)));
-    let base = Payment {
+    let line = Payment {
         id: id.to_string(),
         at: received_at.await?.unwrap_or(header.time.into()),
         from: from.map_or_else(|| header.author.to_string(), |it| it.to_string()),
@@ -218,9 +220,9 @@ async fn offline(
     let (standing, source) = (standing_name(&entry.standing), Source::Entry(entry.into()));
     let via = via::find(app, vec![source.reference()]).await?.pop().flatten();
     let order = app.with_db(move |db| orders::attempt(db, &id.0)).await?;
-    let mut paid = with_total_returned(app, render(base, view::load(app, source).await?)).await?;
-    (paid.extra.standing, paid.extra.via) = (Some(standing), via);
-    paid.extra.order = order.map(|it| it.order.to_string());
+    let mut paid = with_total_returned(app, render(line, view::load(app, source).await?)).await?;
+    (paid.standing, paid.via) = (Some(standing), via);
+    paid.order = order.map(|it| it.order.to_string());
     Ok(paid)
 }
 
@@ -242,7 +244,7 @@ async fn cleared(
     if !own.map_or(reader.is_none(), |it| may_read(reader, &it)) {
         return Err(lookup::no_payment());
     }
-    let base = Payment {
+    let line = Payment {
         id: id.to_string(),
         at: taken.at,
         from: names::of_bank(&app.genesis, cleared.debtor),
@@ -258,8 +260,8 @@ async fn cleared(
     };
     let view = view::load(app, Source::Cleared(cleared)).await?;
     let standing = view::cleared::standing(&view);
-    let mut paid = with_total_returned(app, render(base, view)).await?;
-    paid.extra.standing = Some(standing);
+    let mut paid = with_total_returned(app, render(line, view)).await?;
+    paid.standing = Some(standing);
     Ok(paid)
 }
 
@@ -280,14 +282,14 @@ async fn with_total_returned(
     mut paid: PaymentDetail,
 ) -> Result<PaymentDetail, Problem> {
     let mut parts =
-        Vec::from_iter(paid.extra.payment.legs.iter().filter_map(|it| it.id.parse::<Hash>().ok()));
+        Vec::from_iter(paid.whole.legs.iter().filter_map(|it| it.id.parse::<Hash>().ok()));
     parts.dedup();
     if parts.len() > 1 {
         let mut total = 0;
         for part in parts {
             total += returned_minor(app, part).await?;
         }
-        paid.extra.total_returned_minor = Some(total);
+        paid.total_returned_minor = Some(total);
     }
     Ok(paid)
 }

@@ -5,13 +5,12 @@ mod history;
 
 use super::payment_codes;
 use crate::accounts::manage::find;
-use crate::dto::payments::Payment as Line;
+use crate::dto::payments::{Payment, Payments};
 use crate::offline::settlement_status::standing_name;
 use crate::policy::via;
 use crate::view::names::{self, Counterparty, Reader};
 use crate::view::{self, Source, Transfer, View, cleared};
 use history::Item;
-use hundi_api::payment::{Payment, PaymentStatus};
 use hundi_gateway_service::Service;
 use hundi_gateway_service::command::{Call, Command, find as search};
 use hundi_gateway_service::error::Problem;
@@ -22,19 +21,14 @@ use hundi_gateway_storage::db::holds::convert;
 use hundi_gateway_storage::db::{change_requests, if_migrated, payments};
 use hundi_gateway_types::base::bounds::STATEMENT_LINES_MAX;
 use hundi_gateway_types::base::payment_id::PaymentId;
-use hundi_gateway_types::dto::bookings::StepLine;
-use hundi_gateway_types::dto::extended::Extended;
 use hundi_gateway_types::dto::integrations::ApiScope::Read;
-use hundi_gateway_types::dto::mandates::Via;
 use hundi_journal::account::CustomerId;
 use hundi_journal::hold::{Hold, Purpose};
 use hundi_journal::input::is_part;
 use hundi_journal::state::EntryContent;
 use hundi_ledger::money::Currency;
-use hundi_ledger::record::clearing::ClearedPayment;
-use hundi_risk::DAY;
-use serde::{Deserialize, Serialize};
-use utoipa::{IntoParams, ToSchema};
+use serde::Deserialize;
+use utoipa::IntoParams;
 
 pub fn commands() -> Vec<Command> {
     vec![search("/v1/accounts/{id}/payments", "List an account's payments", list).scopes(&[Read])]
@@ -44,47 +38,9 @@ pub fn commands() -> Vec<Command> {
 /// payments may have arrived while the wanted one was waiting to settle.
 const RECENT_SEARCH_MAX: usize = 200;
 
-/// A page of an account's sent and received payments, newest first.
-#[derive(Debug, Serialize, ToSchema)]
-#[schema(as = Payments)]
-pub struct Page {
-    account: String,
-    currency: String,
-    pub payments: Vec<Row>,
-    /// The cursor for older results, if there may be any. Pass it as `after`.
-    pub next: Option<u64>,
-}
-
-pub type Row = Extended<Line, Labels>;
-
-#[derive(Debug, Serialize, ToSchema)]
-pub struct Labels {
-    /// The status of this line. That of the whole payment is `payment_status`.
-    pub status: PaymentStatus,
-    #[serde(flatten)]
-    #[schema(inline)]
-    pub payment: Payment,
-    /// For a refund, its ID, the same for both parties.
-    #[serde(skip_serializing_if = "Option::is_none")]
-    refund_id: Option<String>,
-    /// While the payment authorizes an order: the time at which the money returns to the payer.
-    #[serde(skip_serializing_if = "Option::is_none")]
-    capture_before: Option<u64>,
-    #[serde(skip_serializing_if = "Option::is_none")]
-    via: Option<Via>,
-    /// The step, if this line reverses or reinstates an external payment, or collects its debt.
-    #[serde(skip_serializing_if = "Option::is_none")]
-    step: Option<StepLine>,
-    /// When the payment reached the bank, in Unix seconds.
-    created_at: u64,
-    /// For an offline payment from another bank, its entry, because `id` is that of the clearing.
-    #[serde(skip)]
-    pub cleared: Option<ClearedPayment>,
-}
-
 /// Returns the ID of a row's entry or transfer.
-pub fn line_id(row: &Row) -> String {
-    row.extra.cleared.map_or_else(|| row.base.id.clone(), |it| it.entry.to_string())
+pub fn line_id(row: &Payment) -> String {
+    row.cleared.map_or_else(|| row.id.clone(), |it| it.entry.to_string())
 }
 
 /// Filter and pagination parameters for an account's payments.
@@ -98,8 +54,9 @@ pub struct PaymentFilter {
     /// Only payments that reached the bank at or before this time, in Unix seconds.
     to: Option<u64>,
     /// Pagination cursor: the `next` value of the previous page.
-    #[serde(alias = "after", default, deserialize_with = "numeric_cursor")]
-    before: Option<u64>,
+    // Wallets and generated clients of 0.2.0 send `before`.
+    #[serde(alias = "before", default, deserialize_with = "numeric_cursor")]
+    after: Option<u64>,
     /// Maximum number of payments to return.
     limit: Option<usize>,
     /// Only outgoing (`true`) or only incoming (`false`) payments.
@@ -114,15 +71,15 @@ pub struct PaymentFilter {
 
 impl PaymentFilter {
     /// Selects one page of refunds, which may be short or empty although more follow.
-    pub(crate) fn refunds(before: Option<u64>, limit: usize) -> Self {
-        Self { before, limit: Some(limit), only_refunds: true, ..Self::default() }
+    pub(crate) fn refunds(after: Option<u64>, limit: usize) -> Self {
+        Self { after, limit: Some(limit), only_refunds: true, ..Self::default() }
     }
 
     /// Selects one page of outgoing or incoming payments since the time `from`.
-    pub fn by_direction(is_out: bool, from: u64, before: Option<u64>, limit: usize) -> Self {
+    pub fn by_direction(is_out: bool, from: u64, after: Option<u64>, limit: usize) -> Self {
         Self {
             from: Some(from),
-            before,
+            after,
             limit: Some(limit),
             is_out: Some(is_out),
             ..Self::default()
@@ -130,7 +87,10 @@ impl PaymentFilter {
     }
 }
 
-async fn list(Call { app, at: account, .. }: Call, wanted: PaymentFilter) -> Result<Page, Problem> {
+async fn list(
+    Call { app, at: account, .. }: Call,
+    wanted: PaymentFilter,
+) -> Result<Payments, Problem> {
     let (customer, row) = find(&app, &account).await?;
     load_page(&app, (customer, row.currency), Reader::Staff, wanted).await
 }
@@ -140,7 +100,7 @@ pub async fn list_for_owner(
     app: &Service,
     account: (CustomerId, Currency),
     wanted: PaymentFilter,
-) -> Result<Page, Problem> {
+) -> Result<Payments, Problem> {
     load_page(app, account, Reader::Customer, wanted).await
 }
 
@@ -150,10 +110,10 @@ pub async fn list_for_phone(
     app: &Service,
     account: (CustomerId, Currency),
     wanted: PaymentFilter,
-) -> Result<Page, Problem> {
+) -> Result<Payments, Problem> {
     let mut page =
         list_for_owner(app, account, PaymentFilter { only_credited: true, ..wanted }).await?;
-    page.payments.iter_mut().for_each(|row| row.base.id = line_id(row));
+    page.payments.iter_mut().for_each(|row| row.id = line_id(row));
     Ok(page)
 }
 
@@ -164,17 +124,17 @@ pub async fn find_recent(
     account: (CustomerId, Currency),
     event: u64,
     id: &str,
-) -> Result<Option<Line>, Problem> {
+) -> Result<Option<Payment>, Problem> {
     // The payment is usually the newest, so try a page of one first.
     for limit in [1, RECENT_SEARCH_MAX] {
         let wanted = PaymentFilter {
-            before: Some(event + 1),
+            after: Some(event + 1),
             limit: Some(limit),
             ..PaymentFilter::default()
         };
         let rows = list_for_owner(app, account, wanted).await?.payments;
-        if let Some(found) = rows.into_iter().find(|it| it.base.id == id) {
-            return Ok(Some(found.base));
+        if let Some(found) = rows.into_iter().find(|it| it.id == id) {
+            return Ok(Some(found));
         }
     }
     Ok(None)
@@ -185,7 +145,7 @@ async fn load_page(
     (account, currency): (CustomerId, Currency),
     reader: Reader,
     wanted: PaymentFilter,
-) -> Result<Page, Problem> {
+) -> Result<Payments, Problem> {
     let limit = wanted.limit.unwrap_or(STATEMENT_LINES_MAX);
     if !(1..=STATEMENT_LINES_MAX).contains(&limit) {
         let detail = format!("the page size must be from 1 to {STATEMENT_LINES_MAX} payments");
@@ -204,15 +164,9 @@ async fn load_page(
     {
         let (memo, by_bank) = notes;
         let memo = view.step.as_ref().map(|it| lookup::step_memo(app, it)).or(memo);
-        let base = Line { memo, by_bank, ..render(&item, &view, other, app.clock.now()) };
-        let View { payment, status, refund_id, capture_before, step, .. } = view;
-        let cleared = if let Source::Cleared(it) = item.source { Some(it.payment) } else { None };
-        let created_at = item.at;
-        let extra =
-            Labels { status, payment, refund_id, capture_before, via, step, created_at, cleared };
-        payments.push(Extended { base, extra });
+        payments.push(Payment { memo, by_bank, via, ..render(&item, view, other) });
     }
-    Ok(Page { account: account.to_string(), currency: currency.code(), payments, next })
+    Ok(Payments { account: account.to_string(), currency: currency.code(), payments, next })
 }
 
 /// Returns each line's memo, and whether staff made it. The memos of offline payments are encrypted.
@@ -235,7 +189,7 @@ async fn transfer_notes(
     .await
 }
 
-fn render(item: &Item, view: &View, other: Counterparty, now: u64) -> Line {
+fn render(item: &Item, view: View, other: Counterparty) -> Payment {
     let (id, standing, request) = match &item.source {
         Source::Entry(entry) => {
             let request = match entry.opened {
@@ -249,12 +203,15 @@ fn render(item: &Item, view: &View, other: Counterparty, now: u64) -> Line {
         }
         Source::Cleared(cleared::Cleared { debtor, number, .. })
         | Source::Clearing { debtor, number, .. } => {
-            (cleared::clearing_id(*debtor, *number), cleared::standing(view), None)
+            (cleared::clearing_id(*debtor, *number), cleared::standing(&view), None)
         }
     };
-    let mut line = Line {
+    let mut line = Payment {
         id,
+        created_at: item.at,
         at: item.at,
+        status: view.status,
+        whole: view.payment,
         direction: if item.is_out { "out" } else { "in" }.to_owned(),
         kind: if view.refund_id.is_some() { "refund" } else { "payment" }.to_owned(),
         amount_minor: item.source.amount_minor(),
@@ -265,30 +222,37 @@ fn render(item: &Item, view: &View, other: Counterparty, now: u64) -> Line {
         memo: None,
         by_bank: false,
         request: request.map(|it| it.to_string()),
-        refund_of: view.refund_of.clone(),
+        refund_of: view.refund_of,
         hold: None,
         held_until: None,
         review: None,
         voucher: None,
+        refund_id: view.refund_id,
+        capture_before: view.capture_before,
+        via: None,
+        step: view.step,
+        cleared: if let Source::Cleared(it) = &item.source { Some(it.payment) } else { None },
     };
     if let Some(hold) = &view.hold {
-        add_hold(&mut line, hold, view, now);
+        add_hold(&mut line, hold);
     }
     line
 }
 
-fn add_hold(line: &mut Line, hold: &Hold, view: &View, now: u64) {
+fn add_hold(line: &mut Payment, hold: &Hold) {
     let (terms, is_external) = (&hold.terms, hold.terms.purpose == convert::EXTERNAL);
     match terms.purpose {
         Purpose::Shares { .. } => line.hold = Some(PaymentId(terms.reference).to_string()),
-        // A pending external payment or an uncaptured order payment is not under review, so it gets
-        // only `held_until`.
-        _ if is_external && hold.end.is_none() || view.capture_before.is_some() => {}
+        // A pending external payment or an uncaptured order payment is not under review.
+        _ if is_external && hold.end.is_none() || line.capture_before.is_some() => {}
         Purpose::Payment { .. } => line.review = reads_as_held(hold).then(|| review_state(hold)),
         Purpose::Sheet(_) | Purpose::Cover { .. } => line.voucher = terms.number(),
     }
-    // An external payment has no deadline, so report one a day ahead: older wallets show a payment
-    // without a deadline as completed.
-    let is_held = line.direction == "out" && hold.end.is_none() && line.voucher.is_none();
-    line.held_until = terms.deadline.or(is_external.then_some(now + DAY)).filter(|_| is_held);
+    if line.direction == "out" && hold.end.is_none() && line.voucher.is_none() {
+        line.held_until = terms.deadline;
+        // An external payment has no deadline: it waits for its provider.
+        if is_external {
+            "submitted".clone_into(&mut line.standing);
+        }
+    }
 }

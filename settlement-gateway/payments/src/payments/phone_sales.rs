@@ -3,8 +3,8 @@
 //! The journal shows this for offline payments and single-use QR codes. For vouchers and for
 //! reusable codes that were paid online, only the database does.
 
-use super::list::Row;
 use super::payment_codes;
+use crate::dto::payments::Payment;
 use crate::view::cleared::Cleared;
 use hundi_gateway_service::Service;
 use hundi_gateway_service::error::Problem;
@@ -57,11 +57,11 @@ pub async fn record_code(
 pub async fn taken_elsewhere(
     app: &Service,
     (account, phone): (CustomerId, PublicKey),
-    payments: &[Row],
+    payments: &[Payment],
 ) -> Result<BTreeMap<String, &'static str>, Problem> {
-    let escrow = |it: &Row| EscrowId::of(&it.base.other_account.as_ref()?.parse().ok()?);
-    let sales = payments.iter().filter(|it| it.base.direction == "in" && it.base.kind == "payment");
-    let sales = Vec::from_iter(sales.map(|it| (it.base.id.clone(), escrow(it), it.extra.cleared)));
+    let escrow = |it: &Payment| EscrowId::of(&it.other_account.as_ref()?.parse().ok()?);
+    let sales = payments.iter().filter(|it| it.direction == "in" && it.kind == "payment");
+    let sales = Vec::from_iter(sales.map(|it| (it.id.clone(), escrow(it), it.cleared)));
     let mut labels = BTreeMap::new();
     if sales.is_empty() {
         return Ok(labels);

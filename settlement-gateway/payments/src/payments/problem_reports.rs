@@ -6,8 +6,9 @@ use hundi_gateway_service::current_customer::{Call, Command};
 use hundi_gateway_service::error::Problem;
 use hundi_gateway_service::validate;
 use hundi_gateway_storage::db::complaints;
+use hundi_gateway_storage::db::complaints::Call as Complaint;
 use hundi_gateway_types::base::error_code::ErrorCode;
-use hundi_gateway_types::dto::complaints::{Call as Complaint, StaffNote};
+use hundi_gateway_types::dto::complaints::StaffNote;
 use serde::{Deserialize, Serialize};
 use utoipa::ToSchema;
 

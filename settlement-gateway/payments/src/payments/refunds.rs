@@ -114,16 +114,14 @@ pub async fn refund_payment(call: Call, body: NewRefund) -> Result<PaymentDetail
         let detail = "this payment was made offline: refund it on the device that received it, or through its order";
         return Err(Problem::conflict(detail).with_code(ErrorCode::OfflinePayment));
     }
-    if me.reach.refund_orders_only
-        && detail::find(&app, Some(&me), &id).await?.extra.order.is_none()
-    {
+    if me.reach.refund_orders_only && detail::find(&app, Some(&me), &id).await?.order.is_none() {
         let detail = "this API key can refund only orders: log in to refund other payments";
         return Err(Problem::forbidden(detail).with_code(ErrorCode::NoRight));
     }
     let refund = create(&app, &me, key, parse(&id, "payment")?, body, None).await?;
     let mut paid = detail::find(&app, Some(&me), &refund.refund_of.unwrap_or(id)).await?;
-    paid.base.refund = Some(refund.id);
-    paid.extra.refund_id = Some(refund.refund_id);
+    paid.line.refund = Some(refund.id);
+    paid.refund_id = Some(refund.refund_id);
     Ok(paid)
 }
 

@@ -274,8 +274,11 @@ async fn render_for_side(
         currency: request.currency,
         amount_minor: request.amount,
         memo: request.memo,
+        created_at: request.made,
         at: request.made,
+        expires_at: request.expires,
         expires: request.expires,
+        status: state,
         state,
         hold: None,
     })

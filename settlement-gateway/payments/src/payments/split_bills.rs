@@ -25,8 +25,7 @@ use hundi_gateway_storage::db;
 use hundi_gateway_types::base::error_code::ErrorCode;
 use hundi_gateway_types::base::payment_id::PaymentId;
 use hundi_gateway_types::dto::aliases::AliasScope;
-use hundi_gateway_types::dto::extended::dated;
-use hundi_gateway_types::dto::holds::{DatedHold as HoldResponse, OpenHold, RequestedShare};
+use hundi_gateway_types::dto::holds::{Hold as HoldResponse, OpenHold, RequestedShare};
 use hundi_gateway_types::dto::integrations::ApiScope::{PayOut, Read};
 use hundi_journal::account::CustomerId;
 use hundi_journal::bank::HandleError;
@@ -70,9 +69,7 @@ fn is_party(me: &Customer, hold: &Hold) -> bool {
 }
 
 async fn render_bill(app: &Service, me: &Customer, hold: Hold) -> Result<HoldResponse, Problem> {
-    let (own, opened_at) =
-        (me.accounts.iter().map(|(own, _)| *own).collect(), hold.terms.opened_at);
-    Ok(dated(holds::render(app, hold, own).await?, opened_at))
+    holds::render(app, hold, me.accounts.iter().map(|(own, _)| *own).collect()).await
 }
 
 /// Finds a split bill's latest escrow hold. A cancelled or expired bill can be reopened under the
@@ -344,16 +341,20 @@ async fn render_share(app: &Service, hold: Hold, number: usize) -> Result<Reques
     let bill = holds::render(app, hold, Vec::new()).await?;
     let share = bill.shares.get(number).ok_or_else(missing)?;
     let paid = bill.shares.iter().filter(|it| it.is_paid).count();
-    let is_in = share.is_paid && bill.state == MoneyRequestState::Open;
+    let is_in = share.is_paid && bill.status == MoneyRequestState::Open;
+    let status = if is_in { MoneyRequestState::Paid } else { bill.status };
     Ok(Request {
         id: PaymentId(pot.share(number)).to_string(),
         incoming: true,
         is_shop: is_shop(app, payee).await?,
         amount_minor: share.amount_minor,
         memo: String::new(),
+        created_at: at,
         at,
-        expires: bill.expires,
-        state: if is_in { MoneyRequestState::Paid } else { bill.state },
+        expires_at: bill.expires_at,
+        expires: bill.expires_at,
+        status,
+        state: status,
         hold: Some(SplitProgress { reference: bill.reference, paid, shares: bill.shares.len() }),
         name: bill.to_name,
         currency: bill.currency,

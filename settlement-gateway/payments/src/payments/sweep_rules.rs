@@ -1,6 +1,7 @@
 //! Sweep rule endpoints: customers set up automatic transfers between their own accounts.
 
 use super::sweeps::{RuleCycle, find_cycle};
+use hundi_api::customer::ActiveStatus;
 use hundi_gateway_service::Service;
 use hundi_gateway_service::command::{change, read_page};
 use hundi_gateway_service::current_customer::AccessLevel::Authenticated;
@@ -8,9 +9,12 @@ use hundi_gateway_service::current_customer::{Call, Command, Customer};
 use hundi_gateway_service::error::Problem;
 use hundi_gateway_storage::db::created::{self, Subject};
 use hundi_gateway_storage::db::sweep_rules;
+use hundi_gateway_storage::db::sweep_rules::Rule;
 use hundi_gateway_types::base::error_code::ErrorCode;
 use hundi_gateway_types::dto::integrations::ApiScope::Read;
-use hundi_gateway_types::dto::sweep_rules::{RemoveRule, Rule, Rules, SetRule, SweepTrigger};
+use hundi_gateway_types::dto::sweep_rules::{
+    RemoveRule, Rule as RuleResponse, Rules, SetRule, SweepTrigger,
+};
 use hundi_ledger::money::Amount;
 use std::collections::BTreeSet;
 
@@ -42,7 +46,27 @@ fn holder(me: &Customer) -> Result<[u8; 16], Problem> {
 async fn list(Call { app, by: me, .. }: Call) -> Result<Rules, Problem> {
     let Ok(holder) = holder(&me) else { return Ok(Rules { rules: Vec::new() }) };
     let rules = app.with_db(move |db| sweep_rules::for_holder(db, &holder)).await?;
-    Ok(Rules { rules: own_rules_filter(&me)(rules) })
+    render(&app, own_rules_filter(&me)(rules)).await
+}
+
+async fn render(app: &Service, rules: Vec<Rule>) -> Result<Rules, Problem> {
+    let subjects =
+        Vec::from_iter(rules.iter().map(|it| Subject::Rule(it.account.clone(), it.when)));
+    let times = app.with_db(move |db| created::find_all(db, &subjects)).await?;
+    let rule = |(Rule { account, when, currency, limit_minor, other }, created_at)| RuleResponse {
+        id: match when {
+            SweepTrigger::Above => format!("{account}-above"),
+            SweepTrigger::Below => format!("{account}-below"),
+        },
+        status: ActiveStatus::Active,
+        created_at,
+        account,
+        when,
+        currency,
+        limit_minor,
+        other,
+    };
+    Ok(Rules { rules: rules.into_iter().zip(times).map(rule).collect() })
 }
 
 /// Returns a filter that drops rules on accounts that are closed or no longer belong to the
@@ -123,5 +147,5 @@ async fn write(
         app.with_db(move |db| sweep_rules::change(db, &holder, |rules| change(own(rules))));
     let rules = changed.await??;
     app.state.dirty_rules.mark(holder);
-    Ok(Rules { rules })
+    render(app, rules).await
 }

@@ -9,7 +9,9 @@ use hundi_gateway_storage::db::{Database, notes, risk};
 use hundi_gateway_storage::journal::StoreError;
 use hundi_gateway_types::base::house::is_house;
 use hundi_gateway_types::dto::integrations::ApiScope::Read;
-use hundi_gateway_types::dto::risk::{ChangeFlowRule, RiskSettings, SetFlowRule, TrialCount};
+use hundi_gateway_types::dto::risk::{
+    ChangeFlowRule, Policy as PolicyResponse, SetFlowRule, TrialCount,
+};
 use hundi_gateway_types::dto::staff::Role::Reviewer;
 use hundi_journal::account::CustomerId;
 use hundi_risk::flows::{Credit, FlowKind, FlowRule, Incoming};
@@ -54,7 +56,7 @@ async fn changed(app: &Service, update: ChangeFlowRule) -> Result<FlowRule, Prob
     rule.check().map(|()| rule).map_err(Problem::input)
 }
 
-async fn set(Call { app, .. }: Call, body: ChangeFlowRule) -> Result<RiskSettings, Problem> {
+async fn set(Call { app, .. }: Call, body: ChangeFlowRule) -> Result<PolicyResponse, Problem> {
     // Another gateway may have changed the rule.
     app.state.invalidate_caches();
     let rule = changed(&app, body).await?;

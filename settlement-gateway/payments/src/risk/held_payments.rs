@@ -15,10 +15,11 @@ use hundi_gateway_service::posting::transfer::{Target, Transfer, insufficient_fu
 use hundi_gateway_service::{Service, parse};
 use hundi_gateway_storage::db::feed::Notice;
 use hundi_gateway_storage::db::holds::convert;
+use hundi_gateway_storage::db::risk::Review;
 use hundi_gateway_storage::db::{payments, risk};
 use hundi_gateway_types::base::error_code::ErrorCode;
 use hundi_gateway_types::base::payment_id::PaymentId;
-use hundi_gateway_types::dto::risk::{Review, ReviewCause, ReviewedPayment, State};
+use hundi_gateway_types::dto::risk::{ReviewCause, ReviewedPayment, State};
 use hundi_journal::account::Account;
 use hundi_journal::hold::{Actor, EscrowId, Hold, HoldTerms};
 use hundi_risk::DAY;

@@ -10,7 +10,9 @@ use hundi_gateway_service::error::Problem;
 use hundi_gateway_service::{Service, blocking, parse};
 use hundi_gateway_storage::db::risk;
 use hundi_gateway_types::dto::integrations::ApiScope::Read;
-use hundi_gateway_types::dto::risk::{Comparison, Model, RiskSettings, TierComparison, UseModel};
+use hundi_gateway_types::dto::risk::{
+    Comparison, Model, Policy as PolicyResponse, TierComparison, UseModel,
+};
 use hundi_gateway_types::dto::staff::Role::Reviewer;
 use hundi_risk::card::Card;
 use hundi_risk::cases::{self, Case};
@@ -96,7 +98,7 @@ async fn compare(Call { app, at: model, .. }: Call) -> Result<Comparison, Proble
 async fn activate(
     Call { app, .. }: Call,
     UseModel { model }: UseModel,
-) -> Result<RiskSettings, Problem> {
+) -> Result<PolicyResponse, Problem> {
     load_scorecard(&app, model).await?;
     app.with_db(move |db| risk::use_model(db, model)).await?;
     app.state.invalidate_caches();

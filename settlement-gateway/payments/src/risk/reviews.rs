@@ -11,12 +11,13 @@ use hundi_gateway_service::paging::{Page, Paged, paged};
 use hundi_gateway_service::posting::lookup;
 use hundi_gateway_service::rbac::{self, Principal};
 use hundi_gateway_service::{Service, parse, validate};
+use hundi_gateway_storage::db::risk::Review;
 use hundi_gateway_storage::db::{customer_details, risk};
 use hundi_gateway_storage::journal::StoreError;
 use hundi_gateway_types::dto::change_requests::ApprovalReason;
 use hundi_gateway_types::dto::integrations::ApiScope::{Manage, Read};
 use hundi_gateway_types::dto::risk::{
-    FlagRequest, Review, ReviewCause, ReviewedPayment, Reviews, State,
+    FlagRequest, Review as ReviewResponse, ReviewCause, ReviewedPayment, Reviews, State,
 };
 use hundi_gateway_types::dto::staff::Role::{Reviewer, Support};
 use hundi_journal::account::CustomerId;
@@ -146,7 +147,7 @@ async fn list(
     if account.is_some() {
         next = page.cut(&mut reviews, |it| it.id.clone())?;
     }
-    Ok(paged(Reviews { reviews }, next))
+    Ok(paged(Reviews { reviews: reviews.into_iter().map(Into::into).collect() }, next))
 }
 
 /// Prepares reviews for a response: updates the state of held payments and adds account names.
@@ -196,15 +197,15 @@ async fn load_review(app: &Service, id: &str) -> Result<Review, Problem> {
     })
 }
 
-async fn show(Call { app, at: id, .. }: Call) -> Result<Review, Problem> {
-    load_review(&app, &id).await
+async fn show(Call { app, at: id, .. }: Call) -> Result<ReviewResponse, Problem> {
+    load_review(&app, &id).await.map(Into::into)
 }
 
 async fn open_review(
     call: Call,
     body: FlagRequest,
     matter: ReviewCause,
-) -> Result<Review, Problem> {
+) -> Result<ReviewResponse, Problem> {
     let (id, Call { app, at: account, .. }) =
         (call.reference_or(body.reference)?.to_string(), call);
     let note = Some(validate::line(&body.note, "note", NOTE_CHARS_MAX)?);
@@ -235,7 +236,7 @@ async fn open_review(
     });
     let id = stored.await?.ok_or_else(|| keyed::reference_used("another review"))?;
     refresh_limits(&app, account).await?;
-    load_review(&app, &id).await
+    load_review(&app, &id).await.map(Into::into)
 }
 
 /// Flags an account for fraud that the gateway detected itself. Idempotent by `id`.
@@ -312,7 +313,7 @@ async fn release_approval_policy(
 pub async fn close(
     Call { app, at: id, number, .. }: Call,
     state: State,
-) -> Result<Review, Problem> {
+) -> Result<ReviewResponse, Problem> {
     let review = load_review(&app, &id).await?;
     if review.matter == ReviewCause::Held {
         held_payments::decide(
@@ -330,7 +331,7 @@ pub async fn close(
     }
     let review = load_review(&app, &id).await?;
     match review.state {
-        _ if review.state == state => Ok(review),
+        _ if review.state == state => Ok(review.into()),
         State::Open => Err(Problem::unavailable("this payment is still held: try again")),
         State::Cleared => Err(Problem::conflict(
             "this payment has already been released: only the payee can refund it",

@@ -11,8 +11,8 @@ use hundi_gateway_service::{Service, blocking};
 use hundi_gateway_storage::db::risk::{self, StoredRule};
 use hundi_gateway_types::dto::integrations::ApiScope::Read;
 use hundi_gateway_types::dto::risk::{
-    ChangeLargeRule, ChangeRule, Policy as PolicyResponse, ReviewCause, RiskSettings, SetRule,
-    State, Trial, TrialCount,
+    ChangeLargeRule, ChangeRule, Policy as PolicyResponse, ReviewCause, SetRule, State, Trial,
+    TrialCount,
 };
 use hundi_gateway_types::dto::staff::Role::Reviewer;
 use hundi_journal::account::CustomerId;
@@ -51,13 +51,13 @@ fn render_rule(app: &Service, in_use: &[Currency], stored: StoredRule) -> SetRul
     SetRule { text: format!("{condition}, above {}", amounts.join(", ")), rule }
 }
 
-pub(super) async fn show(app: &Service) -> Result<RiskSettings, Problem> {
+pub(super) async fn show(app: &Service) -> Result<PolicyResponse, Problem> {
     let policy = Policy::current(app).await?;
     let in_use = currency_limits::in_use(app).await?;
     let limits = currency_limits::representative(app, &in_use);
-    let large = Some(render_rule(app, &in_use, policy.rule(Rule::LARGE)));
+    let large = render_rule(app, &in_use, policy.rule(Rule::LARGE));
     let flow_rules = FlowKind::ALL.iter().map(|it| policy.flow_rule(*it).into()).collect();
-    let policy = PolicyResponse {
+    Ok(PolicyResponse {
         model: policy.model,
         card: policy.card(limits).clone(),
         tiers: limits.tiers.to_string(),
@@ -65,10 +65,9 @@ pub(super) async fn show(app: &Service) -> Result<RiskSettings, Problem> {
             .map(|kind| render_rule(app, &in_use, policy.rule(Rule::usual(kind))))
             .into(),
         models: app.with_db(risk::models).await?,
-    };
-    let mut settings = RiskSettings::new(policy, large);
-    settings.flow_rules = flow_rules;
-    Ok(settings)
+        large,
+        flow_rules,
+    })
 }
 
 fn apply_change(policy: &Policy, update: ChangeRule) -> Result<StoredRule, Problem> {
@@ -87,7 +86,7 @@ fn apply_change(policy: &Policy, update: ChangeRule) -> Result<StoredRule, Probl
     Ok(StoredRule { rule, has_default_amount, ..stored })
 }
 
-async fn set(Call { app, .. }: Call, body: ChangeRule) -> Result<RiskSettings, Problem> {
+async fn set(Call { app, .. }: Call, body: ChangeRule) -> Result<PolicyResponse, Problem> {
     // Invalidate the cached policy first: another gateway may have changed it.
     app.state.invalidate_caches();
     let policy = Policy::current(&app).await?;
@@ -105,7 +104,7 @@ async fn set(Call { app, .. }: Call, body: ChangeRule) -> Result<RiskSettings, P
 async fn set_large(
     call: Call,
     ChangeLargeRule { action, above }: ChangeLargeRule,
-) -> Result<RiskSettings, Problem> {
+) -> Result<PolicyResponse, Problem> {
     let Rule { rule, threshold, until, .. } = Rule::LARGE;
     set(call, ChangeRule { rule, action, threshold: Some(threshold), until, above }).await
 }

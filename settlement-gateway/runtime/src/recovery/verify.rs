@@ -55,6 +55,7 @@ impl AuditOutcome {
             erased: self.report.erased,
             sums,
             head: self.report.head.to_string(),
+            resumed_after: 0,
         }
     }
 }

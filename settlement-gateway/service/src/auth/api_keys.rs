@@ -11,16 +11,17 @@ use crate::safety::recovery_records::{self, Fact};
 use crate::{Service, parse, random, secret, validate};
 use hundi_gateway_storage::db::Database;
 use hundi_gateway_storage::db::created::{self, Subject};
-use hundi_gateway_storage::db::integrations::{self, KEYS, StoredApiKey, parse_holder_id};
+use hundi_gateway_storage::db::integrations::{
+    self, KEYS, Key, KeyLimits, StoredApiKey, parse_holder_id,
+};
 use hundi_gateway_storage::db::revocations::{Credential, fingerprint};
 use hundi_gateway_storage::journal::StoreError;
 use hundi_gateway_types::base::error_code::ErrorCode;
-use hundi_gateway_types::dto::extended::Extended;
 use hundi_gateway_types::dto::integrations::ApiScope::{Manage, Read, Refund, TakePayments};
-use hundi_gateway_types::dto::integrations::{Key, KeyLimits, NewKey, RotateKey};
+use hundi_gateway_types::dto::integrations::{
+    AddKey, Key as KeyResponse, KeyStatus, Keys, RotateKey,
+};
 use hundi_journal::account::CustomerId;
-use serde::Serialize;
-use utoipa::ToSchema;
 
 /// Returns the API key endpoints, which all require `role`.
 pub fn commands<By: Caller>(role: By::Role) -> Vec<Command<By>> {
@@ -49,19 +50,27 @@ const NAME_CHARS_MAX: usize = 200;
 /// Minimum interval between updates of a key's last-used timestamp.
 const LAST_USED_INTERVAL_SECONDS: u64 = 60;
 
-type KeyResponse = Extended<Key, KeyLimits>;
-
-/// A list of API keys.
-#[derive(Serialize, ToSchema)]
-#[schema(as = ProgramKeys)]
-struct KeyList {
-    /// The keys, oldest first.
-    keys: Vec<KeyResponse>,
-}
-
-fn render(stored: StoredApiKey, secret: Option<String>) -> KeyResponse {
-    let (key, extra) = stored.into_parts();
-    Extended { base: Key { secret, ..key }, extra }
+/// Builds the response for a key, without its secret.
+fn render(db: &dyn Database, stored: StoredApiKey, now: u64) -> Result<KeyResponse, StoreError> {
+    let (key, limits) = stored.into_parts();
+    // Rotating a key resets `made` and sets `old_ends`.
+    let original = key.old_ends.is_none().then_some(key.made);
+    Ok(KeyResponse {
+        status: if key.ends <= now { KeyStatus::Expired } else { KeyStatus::Active },
+        created_at: created::find(db, &Subject::ApiKey(key.id.clone()))?.or(original),
+        id: key.id,
+        name: key.name,
+        account: key.account,
+        rights: key.rights,
+        made: key.made,
+        expires_at: key.ends,
+        ends: key.ends,
+        old_ends: key.old_ends,
+        used: key.used,
+        secret: None,
+        accounts: limits.accounts,
+        refund_orders_only: limits.refund_orders_only,
+    })
 }
 
 /// Returns the 401 error for an unknown, expired or revoked API key.
@@ -111,31 +120,31 @@ pub fn forbid_staff(by: &impl Caller, command: &str) -> Result<(), Problem> {
 }
 
 /// Lists one customer's API keys, or all keys if `who` is empty (the bank).
-async fn visible_keys(app: &Service, who: String) -> Result<KeyList, Problem> {
-    let stored = app.with_db(move |db| integrations::visible_to(db, &KEYS, &who));
-    let mut keys: Vec<_> = stored.await?.into_iter().map(|it| render(it, None)).collect();
-    keys.sort_by_key(|it| it.base.made);
-    Ok(KeyList { keys })
+async fn visible_keys(app: &Service, who: String) -> Result<Vec<StoredApiKey>, Problem> {
+    let mut keys = app.with_db(move |db| integrations::visible_to(db, &KEYS, &who)).await?;
+    keys.sort_by_key(|it| it.key.made);
+    Ok(keys)
 }
 
 async fn list<By: Caller>(
     Call { app, by, .. }: Call<By>,
     _: NoParams,
     page: Page,
-) -> Result<Paged<KeyList>, Problem> {
-    let (who, id) = (caller_key(&by), |it: &KeyResponse| it.base.id.clone());
-    let mut keys: Vec<KeyResponse> = Vec::new();
+) -> Result<Paged<Keys>, Problem> {
+    let (who, id) = (caller_key(&by), |it: &StoredApiKey| it.key.id.clone());
+    let mut keys: Vec<StoredApiKey> = Vec::new();
     let next = if who.is_empty() && !page.is_default() {
         let cut = page.cut_with_stored(&app, &mut keys, id, |db, after, limit| {
-            let stored = integrations::all_after(db, &KEYS, after, limit)?;
-            Ok(stored.into_iter().map(|it| render(it, None)).collect())
+            integrations::all_after(db, &KEYS, after, limit)
         });
         cut.await?
     } else {
-        keys = visible_keys(&app, who).await?.keys;
+        keys = visible_keys(&app, who).await?;
         page.cut(&mut keys, id)?
     };
-    Ok(paged(KeyList { keys }, next))
+    let keys =
+        app.with_db_at(move |db, now| keys.into_iter().map(|it| render(db, it, now)).collect());
+    Ok(paged(Keys { keys: keys.await? }, next))
 }
 
 fn bounded_duration(
@@ -149,7 +158,7 @@ fn bounded_duration(
 }
 
 /// Validates the limits of a new key. `owner` is `None` for the bank's own key.
-fn parse_limits(owner: Option<&Customer>, body: &NewKey) -> Result<KeyLimits, Problem> {
+fn parse_limits(owner: Option<&Customer>, body: &AddKey) -> Result<KeyLimits, Problem> {
     let mut limits = KeyLimits { accounts: None, refund_orders_only: body.refund_orders_only };
     let Some(owner) = owner else {
         if body.accounts.is_some() || body.refund_orders_only {
@@ -175,7 +184,7 @@ fn parse_limits(owner: Option<&Customer>, body: &NewKey) -> Result<KeyLimits, Pr
 
 async fn add<By: Caller>(
     Call { app, by, .. }: Call<By>,
-    mut body: NewKey,
+    mut body: AddKey,
 ) -> Result<KeyResponse, Problem> {
     forbid_staff(&by, "api-key add")?;
     body.rights.sort();
@@ -188,7 +197,7 @@ async fn add<By: Caller>(
     }
     let limits = parse_limits(by.customer(), &body)?;
     let (who, id, made) = (caller_key(&by), CustomerId(random()?), app.clock.now());
-    if !who.is_empty() && visible_keys(&app, who.clone()).await?.keys.len() >= KEYS_MAX {
+    if !who.is_empty() && visible_keys(&app, who.clone()).await?.len() >= KEYS_MAX {
         return Err(Problem::conflict(format!("you have {KEYS_MAX} keys: revoke one first")));
     }
     let first = |me: &Customer| me.account(None).map(|(account, _)| account.to_string());
@@ -201,16 +210,16 @@ async fn add<By: Caller>(
         ends: made + bounded_duration(body.expires_s, LIFETIME, "expires_s")?,
         old_ends: None,
         used: None,
-        secret: None,
     };
     let token = format!("{PREFIX}{id}-{}", secret()?);
     let stored = StoredApiKey::new(key, who, limits, &token);
-    let stored = app.with_db(move |db| {
+    let added = app.with_db(move |db| {
         let owner = parse_holder_id(&stored.who);
         created::record(db, &Subject::ApiKey(id.to_string()), owner, made)?;
-        KEYS.add(db, &id.0, owner, stored)
+        let shown = render(db, stored.clone(), made)?;
+        KEYS.add(db, &id.0, owner, stored).map(|_| shown)
     });
-    Ok(render(stored.await?, Some(token)))
+    Ok(KeyResponse { secret: Some(token), ..added.await? })
 }
 
 /// Creates an API key with a fixed, public secret for the sandbox's demo merchant, so that example
@@ -226,7 +235,6 @@ pub async fn add_sandbox_key(app: &Service, merchant: &Customer) -> Result<Strin
         ends: made + LIFETIME.1,
         old_ends: None,
         used: None,
-        secret: None,
     };
     let (token, who) = (format!("{PREFIX}{id}-sandbox"), merchant.key.clone());
     let stored = StoredApiKey::new(key, who, KeyLimits::default(), &token);
@@ -275,11 +283,14 @@ async fn rotate<By: Caller>(
             Fact::SecretRetired { key: id.0, fingerprint: fingerprint(hash), ends }
         });
         let retired = retired.collect();
-        let current = app.with_db(move |db| KEYS.swap(db, &id.0, &stored, &new)).await?;
-        if let Some(current) = current.filter(|it| it.hash == it.hash_of(&token)) {
+        let swapped = app.with_db(move |db| {
+            Ok((render(db, new.clone(), made)?, KEYS.swap(db, &id.0, &stored, &new)?))
+        });
+        let (shown, current) = swapped.await?;
+        if current.is_some_and(|it| it.hash == it.hash_of(&token)) {
             app.state.invalidate_caches();
             recovery_records::record_all(&app, retired).await?;
-            return Ok(render(current, Some(token)));
+            return Ok(KeyResponse { secret: Some(token), ..shown });
         }
     }
 }
@@ -287,10 +298,11 @@ async fn rotate<By: Caller>(
 async fn revoke<By: Caller>(Call { app, by, at, .. }: Call<By>) -> Result<KeyResponse, Problem> {
     let (id, stored) = find_key(&app, &caller_key(&by), &at).await?;
     let issuer = Issuer::ApiKey { id, owner: stored.who.clone() };
+    let shown = app.with_db_at(move |db, now| render(db, stored, now)).await?;
     issuer.withdraw_all(&app).await?;
     recovery_records::record_all(&app, Fact::for_revocations(&[Credential::Key { id: id.0 }]))
         .await?;
     issuer.withdraw_all(&app).await?;
-    let key = Key { ends: app.clock.now(), old_ends: None, ..stored.key.clone() };
-    Ok(render(StoredApiKey { key, ..stored }, None))
+    let (status, ends) = (KeyStatus::Revoked, app.clock.now());
+    Ok(KeyResponse { status, expires_at: ends, ends, old_ends: None, ..shown })
 }

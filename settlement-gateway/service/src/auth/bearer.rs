@@ -6,7 +6,7 @@ use crate::Service;
 use crate::access::Access;
 use crate::error::Problem;
 use crate::rbac::Principal;
-use hundi_gateway_types::dto::integrations::Key;
+use hundi_gateway_storage::db::integrations::Key;
 
 /// Identifies the admin API caller from a bearer token. An API key is limited to its scopes.
 /// Tokens are compared by hash, so timing does not leak them.

@@ -60,13 +60,13 @@ async fn show_all(app: &Service) -> Result<Staff, Problem> {
 }
 
 fn render(member: Member, has_password: bool, seen: Option<u64>) -> MemberResponse {
-    let Member { login, name, role, ended, .. } = member;
-    let state = match (ended, has_password) {
+    let Member { login, name, role, since, ended } = member;
+    let status = match (ended, has_password) {
         (0, true) => MemberState::Active,
         (0, false) => MemberState::Invited,
         _ => MemberState::Ended,
     };
-    MemberResponse { login, name, role, state, seen }
+    MemberResponse { id: login.clone(), created_at: since, login, name, role, status, seen }
 }
 
 /// Adds a staff member or updates their name and role, and issues a link to set a password.
@@ -145,7 +145,12 @@ async fn issue_reset_link(
     let ends = at + LINK_SECONDS;
     app.with_db(move |db| logins::add_reset_link(db, &user_key, hash, (at, ends))).await?;
     issuers::record(app, by, Issued::Link(*hash.as_bytes()), ends).await?;
-    Ok(LoginLink { login, url: format!("{}#set={secret}", app.state.url), link_code, ends })
+    Ok(LoginLink {
+        login,
+        url: format!("{}#set={secret}", app.state.url),
+        link_code,
+        expires_at: ends,
+    })
 }
 
 /// Returns 16 random digits in groups of four: too many to guess in a link's lifetime.

@@ -130,7 +130,7 @@ async fn current_user(Call { app, by, .. }: Call) -> Result<CurrentStaff, Proble
 }
 
 pub fn describe_principal(app: &Service, principal: &Principal) -> CurrentStaff {
-    let (name, ends) = match principal {
+    let (name, expires_at) = match principal {
         Principal::Operator | Principal::ApiKey(_) | Principal::ChangeRequest { .. } => {
             ("the gateway's machine".to_owned(), None)
         }
@@ -141,7 +141,7 @@ pub fn describe_principal(app: &Service, principal: &Principal) -> CurrentStaff 
         login: principal.login().to_owned(),
         name,
         role: principal.role(),
-        ends,
+        expires_at,
         bank: app.state.bank_name.clone(),
         time_zone: rules.zone.name().to_owned(),
         second_person_above: rbac::approval_threshold(&app.state.limits.shared, principal.role()),

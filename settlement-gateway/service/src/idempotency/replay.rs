@@ -20,7 +20,7 @@ use hundi_gateway_storage::journal::StoreError;
 use hundi_gateway_types::base::error_code::ErrorCode;
 use hundi_journal::account::CustomerId;
 use serde::{Deserialize, Serialize};
-use serde_json::Value;
+use serde_json::{Map, Value};
 use std::collections::BTreeMap;
 use std::sync::Arc;
 use std::time::Duration;
@@ -128,7 +128,8 @@ async fn run(app: &Service, request: KeyedRequest, work: Work) -> Result<Vec<u8>
             ));
         }
         let sealed = BASE64.decode(stored.as_bytes()).map_err(Problem::internal)?;
-        return cipher.decrypt(&Nonce::default(), &*sealed).map_err(Problem::internal);
+        let response = cipher.decrypt(&Nonce::default(), &*sealed).map_err(Problem::internal)?;
+        return Ok(migrated(&response).unwrap_or(response));
     }
     let done = work.await;
     let sealed = done.as_deref().ok().and_then(|it| cipher.encrypt(&Nonce::default(), it).ok());
@@ -137,7 +138,7 @@ async fn run(app: &Service, request: KeyedRequest, work: Work) -> Result<Vec<u8>
     let text = |pointer: &str| Some(json.pointer(pointer)?.as_str()?.to_owned());
     let finished = Attempt {
         response: sealed.map(|it| BASE64.encode(&it)),
-        subject: ["/account", "/holder", "/accounts/0"].into_iter().find_map(text),
+        subject: ["/account", "/holder", "/accounts/0", "/id"].into_iter().find_map(text),
         object: text("/id"),
         ..attempt.clone()
     };
@@ -148,6 +149,15 @@ async fn run(app: &Service, request: KeyedRequest, work: Work) -> Result<Vec<u8>
     // Return the outcome to the client even if caching it failed.
     let _logged = stored.await;
     done
+}
+
+/// Completes an API key or webhook that 0.2.0 stored without the standard fields that it sent.
+fn migrated(response: &[u8]) -> Option<Vec<u8>> {
+    let mut fields: Map<String, Value> = serde_json::from_slice(response).ok()?;
+    let made = fields.get("made").filter(|_| !fields.contains_key("status"))?.clone();
+    fields.extend(fields.get("ends").cloned().map(|ends| ("expires_at".to_owned(), ends)));
+    fields.extend([("status".to_owned(), "active".into()), ("created_at".to_owned(), made)]);
+    serde_json::to_vec(&fields).ok()
 }
 
 /// Returns the stored result for this idempotency key if the request has finished. Otherwise locks
@@ -238,4 +248,22 @@ pub(crate) fn erase(db: &dyn Database, accounts: &[CustomerId]) -> Result<(), St
         }
     }
     Ok(())
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use hundi_gateway_types::dto::integrations::{Key, KeyStatus};
+    use serde_json::json;
+
+    #[test]
+    fn key_stored_without_standard_fields_is_replayed_with_them() {
+        let stored =
+            json!({ "id": "1", "name": "Till", "rights": [], "made": 5, "ends": 9, "secret": "s" });
+        let replayed = migrated(stored.to_string().as_bytes()).unwrap();
+        let key: Key = serde_json::from_slice(&replayed).unwrap();
+        assert_eq!((key.status, key.created_at, key.expires_at), (KeyStatus::Active, Some(5), 9));
+        assert_eq!(key.secret.as_deref(), Some("s"));
+        assert_eq!(migrated(&replayed), None);
+    }
 }

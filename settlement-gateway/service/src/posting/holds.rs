@@ -17,21 +17,18 @@ use hundi_gateway_storage::db::holds::{self, convert};
 use hundi_gateway_storage::journal::StoreError;
 use hundi_gateway_types::base::error_code::ErrorCode;
 use hundi_gateway_types::base::payment_id::PaymentId;
-use hundi_gateway_types::dto::extended::dated;
 use hundi_gateway_types::dto::holds::{
-    DatedHold, Deposit, EscrowBalance, Hold as HoldResponse, Share, VoidedHold,
+    Deposit, EscrowBalance, EscrowBalances, EscrowStatus, Hold as HoldResponse, Share, VoidedHold,
 };
 use hundi_gateway_types::dto::integrations::ApiScope::Read;
 use hundi_gateway_types::dto::staff::Role::Admin;
 use hundi_journal::account::CustomerId;
 use hundi_journal::hold::{Actor, Ending, EscrowId, History, Hold, Purpose};
 use hundi_journal::input::Input;
-use serde::Serialize;
 use std::collections::BTreeMap;
 use std::ops::Bound;
 use std::sync::Arc;
 use std::time::Duration;
-use utoipa::ToSchema;
 
 pub fn commands() -> Vec<Command> {
     vec![
@@ -173,15 +170,20 @@ fn response(
             request: is_requested.then(|| PaymentId(row.escrow().share(number)).to_string()),
         }
     };
+    let (reference, status) = (PaymentId(row.reference).to_string(), state(hold));
     Ok(HoldResponse {
-        reference: PaymentId(row.reference).to_string(),
+        id: reference.clone(),
+        created_at: hold.terms.opened_at,
+        reference,
         attempt: row.attempt,
-        state: state(hold),
+        status,
+        state: status,
         to_name: holds::counterparty_name(db, &CustomerId(row.to), &CustomerId(row.to))?
             .unwrap_or_default(),
         to_device: row.to_device.clone(),
         currency: row.currency.clone(),
         amount_minor: row.shares.iter().map(|it| it.minor).sum(),
+        expires_at: row.until,
         expires: row.until,
         shares: row.shares.iter().enumerate().map(share).collect(),
     })
@@ -202,55 +204,11 @@ pub async fn frozen(app: &Service) -> Result<Vec<EscrowId>, Problem> {
     app.with_db(move |db| holds::frozen(db, (&past, &network), pots)).await
 }
 
-/// A page of the funds that the bank holds in escrow.
-#[derive(Serialize, ToSchema)]
-struct Holdings {
-    /// The escrow accounts that have a balance.
-    holds: Vec<Holding>,
-}
-
-/// The escrow account of a hold.
-#[derive(Serialize, ToSchema)]
-struct Holding {
-    /// The escrow account's ID in the ledger.
-    id: String,
-    /// `held`, or `frozen` if the hold's terms were lost.
-    status: &'static str,
-    /// When the hold was opened, in Unix seconds. Null if it is frozen.
-    created_at: Option<u64>,
-    /// The same as `id`.
-    #[schema(deprecated)]
-    account: String,
-    /// The currency code, such as `INR`.
-    currency: String,
-    /// The balance in escrow, in minor units.
-    held_minor: u64,
-    /// The hold's payee, payers and deadline. Null if it is frozen.
-    hold: Option<DatedHold>,
-    /// Each payer's money in escrow. Listed only if the hold is frozen.
-    #[serde(skip_serializing_if = "Vec::is_empty")]
-    deposits: Vec<Deposit>,
-}
-
-impl Holding {
-    fn new(balance: EscrowBalance, created_at: Option<u64>) -> Self {
-        let EscrowBalance { account, currency, held_minor, hold, deposits } = balance;
-        let status = if hold.is_some() { "held" } else { "frozen" };
-        let hold = hold.zip(created_at).map(|(hold, at)| dated(hold, at));
-        Self {
-            id: account.clone(),
-            status,
-            created_at,
-            account,
-            currency,
-            held_minor,
-            hold,
-            deposits,
-        }
-    }
-}
-
-async fn list(Call { app, .. }: Call, _: NoParams, page: Page) -> Result<Paged<Holdings>, Problem> {
+async fn list(
+    Call { app, .. }: Call,
+    _: NoParams,
+    page: Page,
+) -> Result<Paged<EscrowBalances>, Problem> {
     let size = page.size()?;
     let pot = |text: &str| text.parse().ok().as_ref().and_then(EscrowId::of).ok_or_else(bad_cursor);
     let after = page.after.as_deref().map(pot).transpose()?;
@@ -272,25 +230,23 @@ async fn list(Call { app, .. }: Call, _: NoParams, page: Page) -> Result<Paged<H
         }
         match hold {
             Some(hold) => open.push(hold),
-            None => {
-                let frozen = frozen_holding(pot, &history(&app, pot).await?);
-                holds.extend(frozen.map(|it| Holding::new(it, None)));
-            }
+            None => holds.extend(frozen_holding(pot, &history(&app, pot).await?)),
         }
     }
     app.with_db(move |db| {
         for hold in open.iter().filter(|it| !it.progress.balance.is_zero()) {
-            let balance = EscrowBalance {
-                account: hold.terms.pot().account().to_string(),
+            holds.push(EscrowBalance {
+                id: hold.terms.pot().account().to_string(),
+                status: EscrowStatus::Held,
+                created_at: Some(hold.terms.opened_at),
                 currency: hold.terms.currency.code(),
                 held_minor: hold.progress.balance.minor(),
                 hold: Some(response(db, hold, &convert::row(hold, bank), &[])?),
                 deposits: Vec::new(),
-            };
-            holds.push(Holding::new(balance, Some(hold.terms.opened_at)));
+            });
         }
-        holds.sort_by(|one: &Holding, other| one.id.cmp(&other.id));
-        Ok(paged(Holdings { holds }, next))
+        holds.sort_by(|one: &EscrowBalance, other| one.id.cmp(&other.id));
+        Ok(paged(EscrowBalances { holds }, next))
     })
     .await
 }
@@ -298,7 +254,9 @@ async fn list(Call { app, .. }: Call, _: NoParams, page: Page) -> Result<Paged<H
 fn frozen_holding(pot: EscrowId, history: &History) -> Option<EscrowBalance> {
     let deposits = history.deposits();
     Some(EscrowBalance {
-        account: pot.account().to_string(),
+        id: pot.account().to_string(),
+        status: EscrowStatus::Frozen,
+        created_at: None,
         currency: deposits.first()?.currency.code(),
         held_minor: deposits.iter().map(|it| it.amount.minor()).sum(),
         hold: None,

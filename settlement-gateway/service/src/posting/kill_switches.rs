@@ -6,10 +6,11 @@ use crate::error::Problem;
 use crate::safety::recovery_records::{self, Fact};
 use crate::{Service, validate};
 use hundi_gateway_storage::db::kill_switches;
+use hundi_gateway_storage::db::kill_switches::Switch;
 use hundi_gateway_types::base::error_code::ErrorCode;
 use hundi_gateway_types::dto::integrations::ApiScope::{Manage, Read};
 use hundi_gateway_types::dto::kill_switches::{
-    Group, PaymentFeature, Switch, SwitchOff, SwitchOn, Switches,
+    Group, PaymentFeature, SwitchOff, SwitchOn, Switches,
 };
 use hundi_gateway_types::dto::staff::Role::Reviewer;
 use hundi_journal::account::CustomerId;
@@ -37,7 +38,8 @@ pub fn commands() -> Vec<Command> {
 const NOTICE_CHARS_MAX: usize = 600;
 
 async fn list(app: &Service) -> Result<Switches, Problem> {
-    Ok(Switches { off: app.with_db(kill_switches::all).await? })
+    let off = app.with_db(kill_switches::all).await?;
+    Ok(Switches { off: off.into_iter().map(Into::into).collect() })
 }
 
 async fn switch_off(Call { app, .. }: Call, body: SwitchOff) -> Result<Switches, Problem> {
@@ -76,7 +78,7 @@ pub async fn blocking_account(
     let mut off = match app.cache.switches.get(&()) {
         Some((cached_generation, off)) if cached_generation == changes => off,
         _ => {
-            let off = list(app).await?.off;
+            let off = app.with_db(kill_switches::all).await?;
             app.cache.switches.insert((), (changes, off.clone()));
             off
         }

@@ -69,7 +69,7 @@ fn render(review: &Review) -> Result<String, Failure> {
         ReviewCause::Dispute => "a dispute",
         ReviewCause::Flag => "a fraud flag",
     };
-    let state = match (review.state, review.until) {
+    let state = match (review.status, review.expires_at) {
         (State::Open, Some(until)) => {
             format!("pending; returned automatically on {}", show_moment(until))
         }
@@ -81,7 +81,7 @@ fn render(review: &Review) -> Result<String, Failure> {
         (State::Lapsed, _) => "expired without a decision: the money was returned".to_owned(),
     };
     let mut shown =
-        paragraph("", &format!("{}: {matter}, {}", review.name, show_moment(review.at)));
+        paragraph("", &format!("{}: {matter}, {}", review.name, show_moment(review.created_at)));
     shown += &format!("  review   {}\n  account  {}\n", review.id, review.account);
     if let Some(payment) = &review.payment {
         let sum =

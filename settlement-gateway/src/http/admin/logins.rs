@@ -19,7 +19,6 @@ use hundi_gateway_service::{Service, secret};
 use hundi_gateway_storage::db::staff::{self, Member};
 use hundi_gateway_storage::db::{Database, logins, revocations};
 use hundi_gateway_types::base::error_code::ErrorCode;
-use hundi_gateway_types::dto::extended::{Expiry, Extended};
 use hundi_gateway_types::dto::passkeys::PasskeyLogin;
 use hundi_gateway_types::dto::staff::{ChangePassword, ChoosePassword, LogIn, LogOut, LoggedIn};
 use hundi_node::api::guard;
@@ -27,12 +26,10 @@ use hundi_node::api::guard;
 /// Lifetime of a staff session, in seconds: one long working day.
 const SESSION_SECONDS: u64 = 12 * 3_600;
 
-type Session = Extended<LoggedIn, Expiry>;
-
 pub(crate) async fn log_in(
     State(app): App,
     Body(body): Body<LogIn>,
-) -> Result<Json<Session>, Problem> {
+) -> Result<Json<LoggedIn>, Problem> {
     let login = body.login.trim().to_lowercase();
     let key = staff_user_key(&login);
     passwords::record_attempt(&app, &key, app.clock.now()).await?;
@@ -54,7 +51,7 @@ pub(crate) async fn log_in(
 pub(crate) async fn by_passkey(
     State(app): App,
     Body(body): Body<PasskeyLogin>,
-) -> Result<Json<Session>, Problem> {
+) -> Result<Json<LoggedIn>, Problem> {
     let user_key = passkeys::log_in(&*app, body, "staff:").await?;
     start_session(&app, active_member(&app, user_key["staff:".len()..].to_owned()).await?).await
 }
@@ -67,21 +64,20 @@ async fn active_member(app: &Service, login: String) -> Result<Member, Problem> 
     member.filter(|member| member.ended == 0).ok_or_else(ended)
 }
 
-async fn start_session(app: &Service, member: Member) -> Result<Json<Session>, Problem> {
+async fn start_session(app: &Service, member: Member) -> Result<Json<LoggedIn>, Problem> {
     let token = secret()?;
     let (user_key, hash, began) =
         (staff_user_key(&member.login), blake3::hash(token.as_bytes()), app.clock.now());
     let ends = began + SESSION_SECONDS;
     let store_session = move |db: &dyn Database| logins::log_in(db, &user_key, hash, (began, ends));
     app.with_db(store_session).await?;
-    let base = LoggedIn { token, me: describe_principal(app, &Principal::Staff(member, ends)) };
-    Ok(Json(Extended { base, extra: Expiry { expires_at: ends } }))
+    Ok(Json(LoggedIn { token, me: describe_principal(app, &Principal::Staff(member, ends)) }))
 }
 
 pub(crate) async fn set_password(
     State(app): App,
     Body(body): Body<ChoosePassword>,
-) -> Result<Json<Session>, Problem> {
+) -> Result<Json<LoggedIn>, Problem> {
     let secret = whole_secret(&body.secret, body.link_code.as_deref())?;
     let login = match reset_password(&app, &secret, body.password, "staff:").await {
         Err(gone) if gone.to_dto().status == 404 && body.link_code.is_some() => {

@@ -26,7 +26,7 @@ use hundi_gateway_compat::auth::{self, JWT};
 use hundi_gateway_compat::offline_payments::{self, Batch, ReportedPayment};
 use hundi_gateway_compat::tokens::{self, SpendReport, TokenOutcome};
 use hundi_gateway_compat::{AppAccount, import, legacy_sessions, profile, summary};
-use hundi_gateway_payments::payments::list::Row;
+use hundi_gateway_payments::dto::payments::Payment;
 use hundi_gateway_service::auth::customer_login::{self, authenticate_token};
 use hundi_gateway_service::current_customer::CurrentCustomer;
 use hundi_gateway_service::error::Problem;
@@ -36,7 +36,6 @@ use hundi_gateway_storage::db::compat::Token;
 use hundi_gateway_storage::db::holders::Holder;
 use hundi_gateway_types::base::decimal;
 use hundi_gateway_types::base::error_code::ErrorCode;
-use hundi_gateway_types::dto::extended::Extended;
 use hundi_gateway_types::dto::risk::Risk;
 use hundi_journal::account::CustomerId;
 use hundi_ledger::money::Currency;
@@ -626,19 +625,19 @@ fn payment_id(text: &str) -> String {
 }
 
 /// Lists payments in payapp's form. One in parts is a single item, unless their statuses differ.
-fn list_json(rows: &[Row], currency: Currency) -> Vec<Value> {
-    let told = |Extended { base, extra }: &Row| {
-        let whole = &extra.payment;
-        let is_merged = base.kind == "payment"
-            && base.other.is_some()
-            && whole.legs.iter().all(|it| it.status == extra.status)
-            && rows.iter().any(|it| it.base.id == whole.payment_id);
-        if is_merged && base.id != whole.payment_id {
+fn list_json(rows: &[Payment], currency: Currency) -> Vec<Value> {
+    let told = |row: &Payment| {
+        let whole = &row.whole;
+        let is_merged = row.kind == "payment"
+            && row.other.is_some()
+            && whole.legs.iter().all(|it| it.status == row.status)
+            && rows.iter().any(|it| it.id == whole.payment_id);
+        if is_merged && row.id != whole.payment_id {
             return None;
         }
         // Held money that has returned to its payer was never a payment.
-        let is_returned = base.review.is_some_and(|it| it != PaymentReviewState::Released);
-        let status = match (extra.status, whole.status_reason) {
+        let is_returned = row.review.is_some_and(|it| it != PaymentReviewState::Released);
+        let status = match (row.status, whole.status_reason) {
             (PaymentStatus::Pending, Some(StatusReason::Review | StatusReason::DoubleSpend)) => {
                 "fraud_flagged"
             }
@@ -646,8 +645,8 @@ fn list_json(rows: &[Row], currency: Currency) -> Vec<Value> {
             (PaymentStatus::Succeeded, _) if !is_returned => "settled",
             _ => "failed",
         };
-        let amount = major(if is_merged { whole.total_minor } else { base.amount_minor }, currency);
-        Some(item(payment_id(&base.id), status, amount, base.other_name.as_deref(), base.at))
+        let amount = major(if is_merged { whole.total_minor } else { row.amount_minor }, currency);
+        Some(item(payment_id(&row.id), status, amount, row.other_name.as_deref(), row.created_at))
     };
     rows.iter().filter_map(told).collect()
 }

@@ -231,7 +231,7 @@ async fn flagged(client: Client) -> Result<Json<Value>, Problem> {
             "transactionId": transaction_id(it), "userId": uuid(&it.user.0), "vendorId": it.vendor,
             "amount": amount(it.minor)?, "status": "FLAGGED", "version": 0,
             "paymentMode": if it.is_offline { "OFFLINE" } else { "ONLINE" },
-            "transactionDate": time(it.review.at),
+            "transactionDate": time(it.review.created_at),
             "reasons": it.review.rules.iter().map(|rule| &*rule.text).collect::<Value>(),
         }))
     };

@@ -18,6 +18,7 @@ use hundi_gateway_operations::events::family::{self, FamilyQuery, FamilyView};
 use hundi_gateway_operations::events::push::{self, SubscriptionAction};
 use hundi_gateway_payments::accounts::debts;
 use hundi_gateway_payments::accounts::trial_balance::available_balance;
+use hundi_gateway_payments::dto::payments::Payments;
 use hundi_gateway_payments::offline::grants::freeze_lost;
 use hundi_gateway_payments::offline::{covers, integrity, limits, recalls, supervised};
 use hundi_gateway_payments::payments::activity::{MovementSnapshot, list_movements};
@@ -29,11 +30,11 @@ use hundi_gateway_service::error::Problem;
 use hundi_gateway_service::input::{Body, query};
 use hundi_gateway_service::posting::{kill_switches, post, toggles};
 use hundi_gateway_service::{parse, validate};
+use hundi_gateway_storage::db::kill_switches::Switch;
 use hundi_gateway_storage::db::recovery_codes::{cooling_off, cooling_off_of};
 use hundi_gateway_storage::db::{Database, customer_details, invitations, villages};
 use hundi_gateway_storage::journal::{AccountRow, StoreError};
 use hundi_gateway_types::base::error_code::ErrorCode;
-use hundi_gateway_types::dto::kill_switches::Switch;
 use hundi_gateway_types::dto::risk::LimitResponse;
 use hundi_gateway_types::dto::vouchers::ClaimResponses;
 use hundi_journal::account::{Account as JournalAccount, CustomerId};
@@ -169,7 +170,7 @@ fn is_savings_line(line: &Value) -> bool {
 #[derive(Serialize)]
 pub(super) struct PhonePayments {
     #[serde(flatten)]
-    page: list::Page,
+    page: Payments,
     /// For accounts with several phones: the IDs of incoming payments that this phone did not
     /// receive, each mapped to `other` (another phone did) or `none` (no phone did).
     #[serde(skip_serializing_if = "BTreeMap::is_empty")]

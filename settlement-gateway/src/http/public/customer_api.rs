@@ -25,7 +25,6 @@ use hundi_gateway_service::auth::passkeys::Passkeys;
 use hundi_gateway_service::error::Problem;
 use hundi_gateway_service::input::{QueryResult, query_params};
 use hundi_gateway_service::{Service, current_customer};
-use hundi_gateway_types::dto::ProblemBody;
 use hundi_gateway_types::dto::integrations::ApiScope::Read;
 use hundi_node::api::guard;
 use hundi_node::api::openapi::Routes;
@@ -98,9 +97,8 @@ pub(super) fn router(public: &Arc<PublicListener>) -> Router<Arc<PublicListener>
         crate::http::middleware::reject_if_store_stalled,
     );
     let all = open.behind(|all| all.route_layer(stall_guard)).merge(guarded);
-    all.amend_schemas(hundi_gateway_service::resources::describe)
-        .amend_guarded(|is_change, path, operation| ACCESS.describe(is_change, path, operation))
-        .finish::<ProblemBody>("hundi customer API", API_DESCRIPTION)
+    all.amend_guarded(|is_change, path, operation| ACCESS.describe(is_change, path, operation))
+        .finish::<hundi_gateway_types::dto::Problem>("hundi customer API", API_DESCRIPTION)
         .merge(crate::http::explorer::routes())
         .merge(pages::routes("/counter", &pages::CUSTOMER_PORTAL))
 }

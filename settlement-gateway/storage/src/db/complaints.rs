@@ -4,8 +4,9 @@
 use super::collections::Collection;
 use super::{Database, if_migrated};
 use crate::journal::StoreError;
-use hundi_gateway_types::dto::complaints::{Call, Refusal};
+use hundi_gateway_types::dto::complaints::{self as dto, CallStatus, Refusal, StaffNote};
 use hundi_journal::account::CustomerId;
+use serde::{Deserialize, Serialize};
 
 /// Retention period of declined payment attempts, in seconds.
 pub const RETENTION_SECONDS: u64 = 90 * 86_400;
@@ -16,6 +17,49 @@ const REFUSALS: Collection<Refusal> = Collection::of("refusal");
 /// seconds.
 const WAITING: Collection<Call> = Collection::of("call");
 const ANSWERED: Collection<Call> = Collection::of("answered call");
+
+/// A support call or complaint, as stored.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub struct Call {
+    /// The ID of the logged support call or complaint.
+    pub id: String,
+    /// The customer's account.
+    pub account: String,
+    /// The customer's name.
+    #[serde(default, skip_serializing_if = "String::is_empty")]
+    pub name: String,
+    /// True for a complaint, false for an ordinary support call.
+    pub is_complaint: bool,
+    /// The customer's question or complaint, as recorded by staff.
+    pub said: StaffNote,
+    /// The due date for a reply, if one is needed.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub answer_by: Option<String>,
+    /// The reply given to the customer.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub answer: Option<StaffNote>,
+}
+
+impl From<Call> for dto::Call {
+    fn from(it: Call) -> Self {
+        let status = match (&it.answer, &it.answer_by) {
+            (Some(_), _) => CallStatus::Answered,
+            (None, Some(_)) => CallStatus::Open,
+            (None, None) => CallStatus::Closed,
+        };
+        Self {
+            id: it.id,
+            status,
+            created_at: it.said.at,
+            account: it.account,
+            name: it.name,
+            is_complaint: it.is_complaint,
+            said: it.said,
+            answer_by: it.answer_by,
+            answer: it.answer,
+        }
+    }
+}
 
 fn key(at: u64, attempt: &[u8; 16]) -> Vec<u8> {
     [&at.to_be_bytes()[..], attempt].concat()

@@ -2,13 +2,12 @@
 //! were recorded has none.
 
 use super::collections::Collection;
-use super::{Database, InvitationId, guardians, if_migrated, staff};
+use super::{Database, InvitationId, if_migrated};
 use crate::journal::{AccountRow, StoreError};
 use data_encoding::HEXLOWER;
 use hundi_gateway_types::base::bounds::DB_PAGE_ROWS;
 use hundi_gateway_types::dto::sweep_rules::SweepTrigger;
 use hundi_journal::account::CustomerId;
-use hundi_ledger::id::AuthorId;
 use std::collections::BTreeMap;
 
 /// Unix times by [`Subject::key`], indexed by the account or customer whose erasure deletes them.
@@ -20,12 +19,9 @@ pub enum Subject {
     ApiKey(String),
     /// The account that saved the contact, and its payee.
     Contact(CustomerId, String),
-    Device(String),
     Invitation(InvitationId),
     /// The account that a sweep rule watches, and its trigger.
     Rule(String, SweepTrigger),
-    Staff(String),
-    Ward(String),
 }
 
 impl Subject {
@@ -37,8 +33,6 @@ impl Subject {
             Self::Invitation(id) => format!("invitation {}", HEXLOWER.encode(&id.0)),
             Self::Rule(account, SweepTrigger::Above) => format!("rule {account} above"),
             Self::Rule(account, SweepTrigger::Below) => format!("rule {account} below"),
-            // Their own rows hold the time.
-            Self::Device(_) | Self::Staff(_) | Self::Ward(_) => String::new(),
         };
         key.into_bytes()
     }
@@ -72,26 +66,17 @@ pub fn name_account(
     db.name(&[(account, row)])
 }
 
+/// Returns a subject's creation time.
+pub fn find(db: &dyn Database, subject: &Subject) -> Result<Option<u64>, StoreError> {
+    TIMES.get(db, &subject.key())
+}
+
 /// Returns the creation time of each subject.
 pub fn find_all(db: &dyn Database, subjects: &[Subject]) -> Result<Vec<Option<u64>>, StoreError> {
-    // For a long list, one scan is cheaper than a query for each subject.
-    let scanned = (subjects.len() > DB_PAGE_ROWS).then(|| TIMES.rest(db, &[])).transpose()?;
-    let scanned: Option<BTreeMap<Vec<u8>, u64>> = scanned.map(BTreeMap::from_iter);
-    let mut times = Vec::with_capacity(subjects.len());
-    for subject in subjects {
-        times.push(match (subject, &scanned) {
-            (Subject::Device(id), _) => match id.parse::<AuthorId>() {
-                Ok(device) => db.device(&device.key)?.map(|it| it.joined),
-                Err(_) => None,
-            },
-            (Subject::Staff(login), _) => staff::find(db, login)?.map(|it| it.since),
-            (Subject::Ward(id), _) => match id.parse() {
-                Ok(CustomerId(ward)) => guardians::linked_at(db, &ward)?,
-                Err(_) => None,
-            },
-            (_, Some(scanned)) => scanned.get(&subject.key()).copied(),
-            (_, None) => TIMES.get(db, &subject.key())?,
-        });
+    if subjects.len() <= DB_PAGE_ROWS {
+        return subjects.iter().map(|it| find(db, it)).collect();
     }
-    Ok(times)
+    // For a long list, one scan is cheaper than a query for each subject.
+    let scanned = BTreeMap::from_iter(TIMES.rest(db, &[])?);
+    Ok(subjects.iter().map(|it| scanned.get(&it.key()).copied()).collect())
 }

@@ -6,7 +6,7 @@ use super::collections::Collection;
 use super::rows::{SqlStatement, Value, select_one};
 use super::{Database, if_migrated};
 use crate::journal::StoreError;
-use hundi_gateway_types::dto::events::Event;
+use hundi_gateway_types::dto::events::{self as dto, Posting};
 use hundi_journal::account::CustomerId;
 use serde::{Deserialize, Serialize};
 
@@ -31,6 +31,73 @@ const DELETE: &str = "DELETE FROM drawer WHERE kind = $1 AND id = $2 \
 const DELETE_FROM: &str = "DELETE FROM drawer WHERE kind IN ('event', 'own event', 'event occurrence') AND id >= $1 \
      AND EXISTS (SELECT id FROM drawer WHERE kind = 'feed' AND body = $2)";
 const HEAD_TEXT: &str = "SELECT body FROM drawer WHERE kind = 'feed'";
+
+/// An event of the feed, as stored.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub struct Event {
+    /// The position in the feed. Sequence numbers increase but may have gaps.
+    pub sequence: u64,
+    /// The cursor for resuming after this event. It also serves as a deduplication key.
+    pub cursor: String,
+    /// The event type, such as `payment.settled`. Clients should ignore unknown types.
+    #[serde(rename = "type")]
+    pub kind: String,
+    /// The ID of the affected resource.
+    pub id: String,
+    /// The schema version of this event type, currently 1.
+    pub version: u8,
+    /// When the event occurred, in Unix seconds.
+    pub at: u64,
+    /// The affected accounts. Customers see only their own.
+    pub accounts: Vec<String>,
+    /// Whether the event occurred earlier and was re-entered during recovery of lost journal data.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub recovered: bool,
+    /// The event's ledger postings. Only included on request, and never for customers.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub postings: Vec<Posting>,
+}
+
+impl Event {
+    /// Returns the event as clients get it. Its `url` is computed, so that old events have one too.
+    pub fn linked(&self) -> dto::Event {
+        let Self { sequence, cursor, kind, id, version, at, accounts, recovered, postings } =
+            self.clone();
+        dto::Event {
+            sequence,
+            cursor,
+            kind,
+            id,
+            version,
+            created_at: at,
+            at,
+            accounts,
+            recovered,
+            postings,
+            url: self.url(),
+        }
+    }
+
+    fn url(&self) -> Option<String> {
+        let Self { id, sequence, .. } = self;
+        let resource = match self.kind.split_once('.').filter(|_| !id.is_empty())? {
+            ("voucher", "again") => "redemption",
+            ("share" | "rule" | "voucher", _) => "payment",
+            ("limit" | "review", _) => "device",
+            ("external_payment", _) => "external-payment",
+            ("interbank_settlement", _) => "interbank-settlement",
+            // No API key may read keys.
+            ("key", _) => return None,
+            ("digest", _) => "family/digest",
+            ("clearing" | "books", _) if id.len() != 32 => {
+                return Some(format!("/v1/transactions/{id}?sequence={sequence}"));
+            }
+            ("cash" | "clearing" | "books", _) => "transaction",
+            (resource, _) => resource,
+        };
+        Some(format!("/v1/{resource}s/{id}"))
+    }
+}
 
 /// The event feed's latest position. Sequence numbers up to here are final: no event will be
 /// inserted before it.

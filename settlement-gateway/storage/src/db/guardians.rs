@@ -112,7 +112,7 @@ pub fn find_by_ward(db: &dyn Database, ward: &[u8; 16]) -> Result<Option<Link>, 
 }
 
 /// Returns the time at which a ward's guardian was assigned.
-pub(crate) fn linked_at(db: &dyn Database, ward: &[u8; 16]) -> Result<Option<u64>, StoreError> {
+pub fn linked_at(db: &dyn Database, ward: &[u8; 16]) -> Result<Option<u64>, StoreError> {
     const SINCE: &str = "SELECT since FROM guardian WHERE ward = $1";
     select_one(db, &(SINCE, vec![(*ward).into()]), |mut row| row.number())
 }

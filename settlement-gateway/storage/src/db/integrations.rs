@@ -3,7 +3,9 @@
 use super::collections::Collection;
 use super::{Database, if_migrated};
 use crate::journal::StoreError;
-use hundi_gateway_types::dto::integrations::{ApiScope, Key, KeyLimits, Webhook};
+use hundi_gateway_types::dto::integrations::{
+    self as dto, ApiScope, WebhookFailure, WebhookStatus,
+};
 use hundi_journal::account::CustomerId;
 use serde::de::DeserializeOwned;
 use serde::{Deserialize, Serialize};
@@ -16,6 +18,42 @@ pub const WEBHOOKS: Collection<StoredWebhook> = Collection::of("webhook");
 /// IDs of new webhooks, keyed by a hash of their settings, so that concurrent identical requests
 /// create only one. The ID itself is random, because removing a webhook revokes its ID permanently.
 const NEW_WEBHOOKS: Collection<[u8; 16]> = Collection::of("new webhook");
+
+/// An API key's settings, as stored.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub struct Key {
+    /// The key ID.
+    pub id: String,
+    /// The name of the API client that uses the key.
+    pub name: String,
+    /// The customer who owns the key, identified by the ID of their first account. Absent for the
+    /// bank's own keys.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub account: Option<String>,
+    /// The key's scopes.
+    pub rights: Vec<ApiScope>,
+    /// When the current secret was created, in Unix seconds.
+    pub made: u64,
+    /// When the key expires, in Unix seconds.
+    pub ends: u64,
+    /// When the previous secret expires after a rotation, in Unix seconds.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub old_ends: Option<u64>,
+    /// When the key was last used, in Unix seconds, accurate to the minute.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub used: Option<u64>,
+}
+
+/// The limits of a customer's API key within its scopes.
+#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+pub struct KeyLimits {
+    /// The IDs of the only accounts that the key can use. Absent if it can use all of its owner's.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub accounts: Option<Vec<String>>,
+    /// Whether the key can refund orders, but no other payments.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub refund_orders_only: bool,
+}
 
 /// A stored API key. Only hashes of its secrets are stored.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
@@ -77,6 +115,53 @@ impl StoredApiKey {
         match self.limited {
             Some(LimitedRights { rights, limits }) => (Key { rights, ..self.key }, limits),
             None => (self.key, KeyLimits::default()),
+        }
+    }
+}
+
+/// A webhook's settings and progress, as stored.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub struct Webhook {
+    /// The webhook ID.
+    pub id: String,
+    /// The URL to which events are posted.
+    pub url: String,
+    /// The account whose events are delivered. Absent for all accounts.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub account: Option<String>,
+    /// The event types delivered. Empty for all types.
+    pub types: Vec<String>,
+    /// When the webhook was created, in Unix seconds.
+    pub made: u64,
+    /// The cursor up to which all events have been delivered.
+    pub after: String,
+    /// The failure details, while deliveries are failing.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub failing: Option<WebhookFailure>,
+    /// The secret that signs deliveries.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub secret: Option<String>,
+}
+
+/// Leaves out the secret.
+impl From<Webhook> for dto::Webhook {
+    fn from(it: Webhook) -> Self {
+        let status = match &it.failing {
+            None => WebhookStatus::Active,
+            Some(WebhookFailure { next_try: Some(_), .. }) => WebhookStatus::Failing,
+            Some(_) => WebhookStatus::Parked,
+        };
+        Self {
+            id: it.id,
+            status,
+            url: it.url,
+            account: it.account,
+            types: it.types,
+            created_at: it.made,
+            made: it.made,
+            after: it.after,
+            failing: it.failing,
+            secret: None,
         }
     }
 }

@@ -4,8 +4,10 @@ use super::collections::Collection;
 use super::rows::SqlStatement;
 use super::{Database, customer_details, holders, if_migrated, notes, villages};
 use crate::journal::StoreError;
-use hundi_gateway_types::dto::kill_switches::{Group, PaymentFeature, Switch};
+use hundi_api::customer::ActiveStatus;
+use hundi_gateway_types::dto::kill_switches::{self as dto, Group, PaymentFeature};
 use hundi_journal::account::CustomerId;
+use serde::{Deserialize, Serialize};
 use serde_json::{Value, json};
 
 /// Active kill switches, keyed by payment type and customer group. Read as raw JSON, because newer
@@ -18,6 +20,34 @@ pub const DEVICE_TIER: u8 = 2;
 /// Fallback message that tells customers about a disabled payment type. A kill switch recovered
 /// from the journal gets it, because the journal does not store the text that staff wrote.
 const DEFAULT_NOTICE: &str = "Ask your bank.";
+
+/// An active kill switch, as stored.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub struct Switch {
+    /// The disabled feature.
+    pub way: PaymentFeature,
+    /// The affected customers.
+    pub group: Group,
+    /// The message shown to customers.
+    pub notice: String,
+    /// When the feature was disabled, in Unix seconds.
+    pub since: u64,
+}
+
+impl From<Switch> for dto::Switch {
+    fn from(it: Switch) -> Self {
+        let names = [json!(it.way), json!(it.group)];
+        Self {
+            id: Vec::from_iter(names.iter().filter_map(Value::as_str)).join("-"),
+            status: ActiveStatus::Active,
+            way: it.way,
+            group: it.group,
+            notice: it.notice,
+            created_at: it.since,
+            since: it.since,
+        }
+    }
+}
 
 fn key(way: PaymentFeature, group: Group) -> Vec<u8> {
     json!([way, group]).to_string().into_bytes()

@@ -6,12 +6,12 @@ use super::rows::SqlStatement;
 use super::{Database, InvitationId};
 use crate::journal::StoreError;
 use hundi_gateway_types::base::bounds::DB_PAGE_ROWS;
-use hundi_gateway_types::dto::risk::{Model, Review, ReviewCause, State};
+use hundi_gateway_types::dto::risk::{self as dto, Model, ReviewCause, ReviewedPayment, State};
 use hundi_journal::account::CustomerId;
 use hundi_risk::card::Card;
 use hundi_risk::flows::FlowRule;
 use hundi_risk::place::Place;
-use hundi_risk::rules::{Action, Rule};
+use hundi_risk::rules::{Action, Rule, RuleMatch};
 use serde::de::DeserializeOwned;
 use serde::{Deserialize, Serialize};
 use serde_json::{Value, json};
@@ -73,6 +73,52 @@ pub struct OpenReview {
     pub id: String,
     /// For a held payment, the time at which the money returns to the payer.
     pub until: Option<u64>,
+}
+
+/// A held payment, dispute or fraud flag, as stored.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub struct Review {
+    /// The review ID. For a held payment, it equals the payment ID.
+    pub id: String,
+    /// The cause of the review.
+    pub matter: ReviewCause,
+    /// The review's current state.
+    pub state: State,
+    /// The account under review.
+    pub account: String,
+    /// The customer's name.
+    #[serde(default)]
+    pub name: String,
+    /// When the review was opened, in Unix seconds.
+    pub at: u64,
+    /// The payment under review, if any.
+    pub payment: Option<ReviewedPayment>,
+    /// The fraud rules that the payment triggered.
+    pub rules: Vec<RuleMatch>,
+    /// The note entered by staff.
+    pub note: Option<String>,
+    /// When a held payment is refunded automatically, in Unix seconds.
+    pub until: Option<u64>,
+    /// When the review was closed, in Unix seconds.
+    pub closed: Option<u64>,
+}
+
+impl From<Review> for dto::Review {
+    fn from(it: Review) -> Self {
+        Self {
+            id: it.id,
+            matter: it.matter,
+            status: it.state,
+            account: it.account,
+            name: it.name,
+            created_at: it.at,
+            payment: it.payment,
+            rules: it.rules,
+            note: it.note,
+            expires_at: it.until,
+            closed: it.closed,
+        }
+    }
 }
 
 /// Builds the statements that replace a record, or delete it if `new` is `None`.

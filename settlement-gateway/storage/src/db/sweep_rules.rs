@@ -9,7 +9,8 @@ use super::rows::{Value, invalid_row, select_all, select_one};
 use super::sql::{RowTable, Table};
 use crate::journal::StoreError;
 use hundi_gateway_types::base::bounds::DB_PAGE_ROWS;
-use hundi_gateway_types::dto::sweep_rules::Rule;
+use hundi_gateway_types::dto::sweep_rules::SweepTrigger;
+use serde::{Deserialize, Serialize};
 
 pub const TABLE: RowTable = RowTable {
     table: Table {
@@ -32,6 +33,21 @@ pub(super) const DELETE: &str = "DELETE FROM own_rules WHERE holder = $1";
 
 /// JSON encoding of an empty rule list.
 const NONE: &str = "[]";
+
+/// A sweep rule, as stored.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub struct Rule {
+    /// The account whose balance is monitored.
+    pub account: String,
+    /// Whether the rule triggers above or below the threshold.
+    pub when: SweepTrigger,
+    /// The currency of both accounts.
+    pub currency: String,
+    /// The balance threshold, in minor units.
+    pub limit_minor: u64,
+    /// The account that receives the excess or funds the top-up.
+    pub other: String,
+}
 
 fn read(text: &str) -> Result<Vec<Rule>, StoreError> {
     serde_json::from_str(text).map_err(|_| invalid_row(OF))

@@ -4,10 +4,11 @@ use super::Database;
 use super::collections::Collection;
 use super::rows::SqlStatement;
 use crate::journal::StoreError;
-use hundi_gateway_types::dto::cash::{BlindCount, CountAdjustment, Till};
+use hundi_gateway_types::dto::cash::{self as dto, BlindCount, Count, CountAdjustment, TillStatus};
 use hundi_journal::account::CustomerId;
 use hundi_journal::input::Operation;
 use hundi_ledger::codec;
+use serde::{Deserialize, Serialize};
 use std::collections::BTreeMap;
 
 /// Open tills, at most one per teller and currency. Their totals are computed from the journal.
@@ -22,6 +23,47 @@ const CORRECTED: Collection<[u8; 16]> = Collection::of("correction");
 /// Blind counts (cash counted before the expected total is shown), keyed by till, its number of
 /// transactions and the counter's login, and indexed by till.
 const BLIND_COUNTS: Collection<BlindCount> = Collection::of("blind count");
+
+/// A teller's till, as stored.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub struct Till {
+    /// The till ID.
+    pub till: String,
+    /// The teller's login.
+    pub teller: String,
+    /// The currency code, such as `INR`.
+    pub currency: String,
+    /// When the till was opened, in Unix seconds.
+    pub opened: u64,
+    /// The opening float, in minor units.
+    pub float_minor: u64,
+    /// Total deposits after corrections, in minor units.
+    pub in_minor: u64,
+    /// Total withdrawals after corrections, in minor units.
+    pub out_minor: u64,
+    /// The cash that the till should contain, in minor units.
+    pub expected_minor: i64,
+    /// The closing count. Absent while the till is open.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub count: Option<Count>,
+}
+
+impl From<Till> for dto::Till {
+    fn from(it: Till) -> Self {
+        Self {
+            id: it.till,
+            status: if it.count.is_some() { TillStatus::Closed } else { TillStatus::Open },
+            created_at: it.opened,
+            teller: it.teller,
+            currency: it.currency,
+            float_minor: it.float_minor,
+            in_minor: Some(it.in_minor),
+            out_minor: Some(it.out_minor),
+            expected_minor: Some(it.expected_minor),
+            count: it.count,
+        }
+    }
+}
 
 fn key(teller: &str, currency: &str) -> Vec<u8> {
     format!("{teller} {currency}").into_bytes()

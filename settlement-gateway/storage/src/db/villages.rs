@@ -5,10 +5,10 @@ use super::Database;
 use super::collections::Collection;
 use crate::journal::StoreError;
 use hundi_gateway_types::base::bounds::DB_PAGE_ROWS;
-use hundi_gateway_types::dto::villages::Village;
 use hundi_journal::account::CustomerId;
 use hundi_journal::renewal::OfflineAllowance;
 use hundi_node_runtime::village::VillageName;
+use serde::{Deserialize, Serialize};
 use std::collections::BTreeSet;
 
 const VILLAGES: Collection<Village> = Collection::of("village");
@@ -21,6 +21,19 @@ const RESIDENTS: Collection<String> = Collection::of("village resident");
 pub(crate) fn default_settings() -> Village {
     let OfflineAllowance { payments, days } = OfflineAllowance::default();
     Village { near: None, payments, days }
+}
+
+/// An account's box and offline allowance, as stored.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub struct Village {
+    /// The name of the computer (box) that collects the village's offline payments, if any. The
+    /// bank passes the name to the account's phones.
+    #[serde(rename = "box")]
+    pub near: Option<String>,
+    /// The maximum number of unsettled offline payments per phone.
+    pub payments: u8,
+    /// The number of days for which a phone may pay offline before the bank must renew its limit.
+    pub days: u8,
 }
 
 pub fn for_account(db: &dyn Database, account: &CustomerId) -> Result<Village, StoreError> {

@@ -1,6 +1,5 @@
 //! Rules for every list and object in the OpenAPI documents, including future ones.
 
-use crate::events::text;
 use crate::gateway::at_a_bank;
 use serde_json::{Map, Value};
 use std::collections::BTreeSet;
@@ -38,8 +37,15 @@ const OLD_NAMES: [(&str, &str); 3] = [
     ("created_at", "added at created joined made opened since time"),
     ("expires_at", "ends expires expiry until"),
 ];
-/// Fields that have one of those names, but mean something else.
-const OTHER_MEANINGS: [&str; 3] = ["ConsentResponse.since", "Device.standing", "Invitation.joined"];
+/// Fields that have one of those names, but mean something else or say more.
+const OTHER_MEANINGS: &str = "ConsentResponse.since Device.standing Entry.standing \
+    Invitation.joined OnlinePayment.standing Payment.standing ProgramKey.made";
+/// Second names of standard fields, which wallets and generated clients of 0.2.0 need. Add none.
+const SECOND_NAMES: &str = "ExternalPayment.created ExternalPayment.expires Hold.expires Hold.state \
+    Mandate.state MoneyRequest.at MoneyRequest.expires MoneyRequest.state OnlinePayment.at \
+    OwnDevice.joined Passkey.added Payment.at PaymentAlias.state PaymentApproval.state \
+    PostedTransaction.at ProgramKey.ends Quote.expires Switch.since VoucherRedemption.at \
+    VoucherSheet.at VoucherSheet.state VoucherSheet.until Webhook.made";
 
 fn has(names: &str, name: &str) -> bool {
     names.split(' ').any(|it| it == name)
@@ -105,7 +111,7 @@ fn faults(document: &Value) -> Vec<String> {
         let parameter = |name: &str| parameters.iter().find(|it| it["name"] == name);
         if parameter("limit").is_none()
             || parameter("after").is_none()
-            || parameter("before").is_some_and(|it| it["deprecated"] != true)
+            || parameter("before").is_some()
             || !fields(document, response(operation)).contains_key("next")
         {
             faults.push(format!("{} must page by `limit`, `after` and `next`", list.path));
@@ -131,15 +137,15 @@ fn faults(document: &Value) -> Vec<String> {
         let fields = fields(document, &schemas[name]);
         let missing = STANDARD.iter().filter(|it| !fields.contains_key(**it));
         faults.extend(missing.map(|it| format!("{name} lacks `{it}`")));
-        for (field, schema) in &fields {
+        for field in fields.keys() {
             let Some((new, _)) = OLD_NAMES.iter().find(|(_, old)| has(old, field)) else {
                 continue;
             };
             // An `Invited` is an `Invitation` with its link.
             let place = format!("{}.{field}", name.replace("Invited", "Invitation"));
-            let is_replaced = fields.contains_key(*new) && schema["deprecated"] == true;
-            if !is_replaced && !OTHER_MEANINGS.contains(&place.as_str()) {
-                faults.push(format!("{place} must be deprecated in favour of `{new}`"));
+            let is_replaced = fields.contains_key(*new) && has(SECOND_NAMES, &place);
+            if !is_replaced && !has(OTHER_MEANINGS, &place) {
+                faults.push(format!("{place} must be called `{new}`"));
             }
         }
     }
@@ -153,14 +159,10 @@ fn lists_page_and_objects_have_the_standard_fields() {
             let mut document = api.read("/v1/openapi.json");
             assert_eq!(faults(&document), [""; 0]);
 
-            // Generated clients keep the type of a deprecated field, and `status` shares it.
-            let request = &mut document["components"]["schemas"]["MoneyRequest"]["properties"];
-            for field in ["state", "status"] {
-                assert_eq!(text(&request[field]["$ref"]), "#/components/schemas/Answered");
-            }
             // The rules notice a missing field.
+            let request = &mut document["components"]["schemas"]["MoneyRequest"]["properties"];
             request.as_object_mut().unwrap().remove("expires_at");
-            let expected = "MoneyRequest.expires must be deprecated in favour of `expires_at`";
+            let expected = "MoneyRequest.expires must be called `expires_at`";
             assert_eq!(faults(&document), [expected]);
         }
     });

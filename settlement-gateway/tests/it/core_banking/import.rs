@@ -121,8 +121,8 @@ fn sample_opens_links_and_invites_once() {
             let key = crate::safeguards::all_scopes(staff).0;
             assert_eq!(key.post(path, &body).1["code"], "not-allowed", "nor does an API key");
             let asked = deed(&member(staff, "sita", "reviewer"), path, body.clone(), "She is here");
-            assert_eq!(asked["state"], "waits", "one clerk alone gives no access to savings");
-            assert_eq!(agree(&member(staff, "tara", "reviewer"), &asked).1["state"], "done");
+            assert_eq!(asked["status"], "waits", "one clerk alone gives no access to savings");
+            assert_eq!(agree(&member(staff, "tara", "reviewer"), &asked).1["status"], "done");
             let joined = staff.ok(path, &body);
             assert_eq!(joined["account"], read("savings")["account"]);
             assert_eq!(joined["limit_minor"], 50_000);
@@ -276,7 +276,7 @@ fn replaced_invitation_keeps_its_terms_unless_the_row_has_a_limit() {
         import(&bank.dir, sheet, &[], [3, 0, 0, 0, 3]);
         let open = || {
             let all = bank.staff.read("/v1/invitations")["invitations"].clone();
-            let is_open = |it: &&Value| it["expires"].as_u64().unwrap() > bank.clock.now();
+            let is_open = |it: &&Value| it["expires_at"].as_u64().unwrap() > bank.clock.now();
             let terms = |it: &Value| {
                 let terms = json!([it["limit_minor"], it["by_score"] == true, it["show_name"]]);
                 (text(&it["name"]).to_owned(), terms)
@@ -306,7 +306,7 @@ fn killed_import_resumes_with_one_invitation_each() {
         import(dir, &csv, &[], [0, 0, 250, 0, 0]);
 
         let all = bank.staff.read("/v1/invitations");
-        let is_open = |it: &&Value| it["expires"].as_u64().unwrap() > bank.clock.now();
+        let is_open = |it: &&Value| it["expires_at"].as_u64().unwrap() > bank.clock.now();
         let open = Vec::from_iter(all["invitations"].as_array().unwrap().iter().filter(is_open));
         let accounts = BTreeSet::from_iter(open.iter().map(|it| text(&it["account"])));
         assert_eq!([open.len(), accounts.len(), secrets(dir).len()], [250; 3]);

@@ -28,14 +28,14 @@ fn link_needs_a_second_person_and_the_cores_name() {
         let key = bank.staff.with_token(text(&bank.staff.ok("/v1/keys", &rights)["secret"]));
         assert_eq!([&maker, &key].map(|it| it.post(&at("link-savings"), &body).0), [403; 2]);
         let asked = deed(&maker, &at("link-savings"), body, "Passbook seen");
-        assert_eq!([&asked["state"], &refusal()], ["waits", "not-linked"]);
+        assert_eq!([&asked["status"], &refusal()], ["waits", "not-linked"]);
         assert_ne!(agree(&maker, &asked).0, 200);
-        assert_eq!(agree(&checker, &asked).1["state"], "done");
+        assert_eq!(agree(&checker, &asked).1["status"], "done");
         assert_eq!(maker.read(&at("savings"))["core_number"], "100001");
         assert_eq!(amina.api.read("/v1/savings")["links"][0]["number_ending"], "0001");
 
         let asked = deed(&maker, &at("unlink-savings"), json!({}), "Asked by her");
-        assert_eq!(asked["state"], "waits");
+        assert_eq!(asked["status"], "waits");
         agree(&checker, &asked);
         assert_eq!(refusal(), "not-linked");
         assert_eq!(amina.api.read("/v1/savings")["links"], json!([]));

@@ -80,9 +80,9 @@ fn shared_bill_refunds_on_decline_and_settles_when_fully_paid() {
         assert_eq!([&held["held_minor"], &held["hold"]["to_name"]], [&json!(200), &json!("Asha")]);
         // The escrow account is not listed and cannot be paid directly.
         assert_eq!(bank.read("/v1/accounts")["accounts"].as_array().unwrap().len(), 3);
-        let to_pot = json!({ "to": held["account"], "amount_minor": 1 });
+        let to_pot = json!({ "to": held["id"], "amount_minor": 1 });
         assert_eq!(meena.move_by("pot", "/v1/payments", &to_pot).1["code"], "no-payee");
-        let as_pot = json!({ "name": "Pot", "currency": "INR", "reference": held["account"] });
+        let as_pot = json!({ "name": "Pot", "currency": "INR", "reference": held["id"] });
         assert_eq!(bank.post("/v1/accounts", &as_pot).0, 400);
 
         let (stranger, _) = customer(bank, &people, "Dev", "+91 98765 43214", 0);

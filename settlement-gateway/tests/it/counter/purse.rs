@@ -86,7 +86,7 @@ fn returned_offline_funds_may_arrive_separately_and_guardian_limits_apply() {
         let (ravi, to) = customer(bank, &people, "Ravi", "+91 98765 43211", 0);
         // An offline payment that its payee has not yet submitted to the bank.
         let late = device.pay(&open(bank, "Meera", 12, 100, 100).0, 500);
-        let ward = bank.read("/v1/holders?phone=98765%2040011")["holders"][0]["holder"].clone();
+        let ward = bank.read("/v1/holders?phone=98765%2040011")["holders"][0]["id"].clone();
         let ward = ward.as_str().unwrap();
         bank.ok(&format!("/v1/holders/{ward}/guard"), &json!({ "phone": "98765 43211" }));
         let allow = |bounds: Value| ravi.ok(&format!("/v1/wards/{ward}/allowance"), &bounds);

@@ -37,7 +37,7 @@ fn responses_do_not_reveal_who_is_customer() {
         assert_eq!(same(phones.map(guess)).1["code"], "no-login");
         // A used password reset link is indistinguishable from one that never existed.
         let holder = bank.read("/v1/holders?phone=98765%2043210")["holders"][0].clone();
-        let path = format!("/v1/holders/{}/link", holder["holder"].as_str().unwrap());
+        let path = format!("/v1/holders/{}/link", holder["id"].as_str().unwrap());
         let link = bank.ok(&path, &json!({}));
         let secret = link["url"].as_str().unwrap().split_once("#set=").unwrap().1;
         let choose = |secret: &str| {

@@ -14,7 +14,7 @@ fn each_verification_tier_enforces_and_reports_its_payment_limit() {
         let (asha, from) = customer(bank, &people, "Asha", "+91 98765 43210", 100_000_000);
         let (ravi, to) = customer(bank, &people, "Ravi", "+91 98765 43211", 0);
         let holder = bank.read("/v1/holders?phone=98765%2043210")["holders"][0].clone();
-        let tier = format!("/v1/holders/{}/tier", holder["holder"].as_str().unwrap());
+        let tier = format!("/v1/holders/{}/tier", holder["id"].as_str().unwrap());
         let pay = |minor: u64| {
             let body = json!({ "to": to, "amount_minor": minor });
             asha.move_by(&minor.to_string(), "/v1/payments", &body)

@@ -28,12 +28,12 @@ fn account_number_works_in_routes_and_approval_totals() {
         let (rita, digits) = (member(bank, "rita", "reviewer"), number.replace(' ', ""));
         let fund = |it: &str| {
             deed(&rita, &format!("/v1/accounts/{it}/fund"), json!({ "amount_minor": 400_000 }), it)
-                ["state"]
+                ["status"]
                 .clone()
         };
         assert_eq!([fund(&number), fund(&id), fund(&digits)], ["done", "done", "waits"]);
         let cash = json!({ "kind": "withdraw", "account": number, "amount_minor": 400_000 });
-        assert_eq!(deed(&rita, "/v1/operations", cash, "Cash")["state"], "waits");
+        assert_eq!(deed(&rita, "/v1/operations", cash, "Cash")["status"], "waits");
 
         for (api, path) in [
             (bank, "/v1/accounts/@"),

@@ -38,7 +38,7 @@ fn cut_off(register: &dyn Database, deed: &Value) {
 }
 
 fn again(who: &Api, deed: &Value) -> (u16, Value) {
-    who.post(&format!("/v1/deeds/{}/again", deed["id"].as_str().unwrap()), &json!({}))
+    who.post(&format!("/v1/change-requests/{}/again", deed["id"].as_str().unwrap()), &json!({}))
 }
 
 #[tokio::test(flavor = "multi_thread")]
@@ -60,25 +60,25 @@ async fn resuming_interrupted_change_request_needs_sufficient_role() {
         ];
         assert_eq!(balance(api, &account), 5_500);
         for (least, deed) in &deeds {
-            assert_eq!(again(&staff[0], deed).1["state"], "done", "it is, and nothing happens");
+            assert_eq!(again(&staff[0], deed).1["status"], "done", "it is, and nothing happens");
             for (role, who) in ROLES.iter().zip(&staff) {
                 cut_off(&*register, deed);
                 let (status, answer) = again(who, deed);
                 let place = |role: &str| ROLES.iter().position(|it| *it == role);
                 if place(role) >= place(least) {
                     assert_eq!(
-                        (status, &answer["state"]),
+                        (status, &answer["status"]),
                         (200, &json!("done")),
                         "{role}: {answer}"
                     );
                     continue;
                 }
                 assert_eq!((status, &answer["code"]), (403, &json!("role")), "{role}: {least}");
-                let path = format!("/v1/deeds/{}", deed["id"].as_str().unwrap());
-                assert_eq!(who.read(&path)["state"], "unclear");
+                let path = format!("/v1/change-requests/{}", deed["id"].as_str().unwrap());
+                assert_eq!(who.read(&path)["status"], "unclear");
             }
             cut_off(&*register, deed);
-            assert_eq!(again(api, deed).1["state"], "done", "whoever has the machine");
+            assert_eq!(again(api, deed).1["status"], "done", "whoever has the machine");
         }
         assert_eq!(balance(api, &account), 5_500, "money moves once");
 
@@ -88,7 +88,7 @@ async fn resuming_interrupted_change_request_needs_sufficient_role() {
             "account": account, "author": device.author.to_string(), "limit_minor": 10,
         });
         let grant = deed(api, "/v1/grants", grant, "a second one");
-        assert_eq!(grant["state"], "done", "{grant}");
+        assert_eq!(grant["status"], "done", "{grant}");
         cut_off(&*register, &grant);
         assert_eq!(again(&staff[0], &grant).1["code"], "role");
         let (status, refused) = again(&staff[2], &grant);

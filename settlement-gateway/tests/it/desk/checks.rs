@@ -27,38 +27,29 @@ async fn dry_run_reports_whether_change_request_needs_approval() {
             (&clerk, "/v1/invitations", json!({ "name": "Ravi", "fund_minor": 1 }), json!("role")),
         ];
         for (who, path, body, waits) in cases {
-            let checked = who.ok("/v1/deeds/check", &json!({ "path": path, "body": body }));
+            let checked =
+                who.ok("/v1/change-requests/check", &json!({ "path": path, "body": body }));
             assert_eq!(checked["waits"], waits, "{path} {body}");
         }
         // A dry run neither executes nor stores a change request.
-        assert_eq!(api.read("/v1/deeds")["deeds"], json!([]));
+        assert_eq!(api.read("/v1/change-requests")["deeds"], json!([]));
 
         // Amounts split over several requests add up towards the approval threshold.
-        assert_eq!(deed(&sita, &fund, sum(600_000), "slip 1")["state"], "done");
+        assert_eq!(deed(&sita, &fund, sum(600_000), "slip 1")["status"], "done");
         let rest = json!({ "path": fund, "body": sum(600_000) });
-        assert_eq!(sita.ok("/v1/deeds/check", &rest)["waits"], "parts");
-        assert_eq!(anil.ok("/v1/deeds/check", &rest)["waits"], Value::Null);
+        assert_eq!(sita.ok("/v1/change-requests/check", &rest)["waits"], "parts");
+        assert_eq!(anil.ok("/v1/change-requests/check", &rest)["waits"], Value::Null);
 
         let waits = deed(&sita, &fund, sum(600_000), "slip 2");
-        let path = format!("/v1/deeds/{}", waits["id"].as_str().unwrap());
+        let path = format!("/v1/change-requests/{}", waits["id"].as_str().unwrap());
         let yours = [&sita, &clerk, &anil].map(|who| who.read(&path)["yours"].clone());
         assert_eq!(yours, [json!(false), json!(false), json!(true)]);
         assert_eq!(agree(&anil, &waits).1["yours"], false, "it is done");
 
-        // `/v1/deeds` is a deprecated alias of `/v1/change-requests`.
-        let id = waits["id"].as_str().unwrap();
-        assert_eq!(anil.read(&format!("/v1/change-requests/{id}")), anil.read(&path));
-        for (new, body) in [
-            ("/v1/change-requests/check".to_owned(), rest),
-            (format!("/v1/change-requests/{id}/second"), json!({})),
-            (format!("/v1/change-requests/{id}/again"), json!({})),
-            (format!("/v1/change-requests/{id}/seen"), json!({})),
-        ] {
-            let old = new.replace("change-requests", "deeds");
-            let [new, old] = [new, old].map(|path| sita.post(&path, &body));
-            assert_eq!((new.0, &new.1["detail"]), (old.0, &old.1["detail"]));
-        }
-        assert_eq!(api.post("/v1/deeds/check", &json!({ "path": "/v1/x", "body": {} })).0, 400);
+        assert_eq!(
+            api.post("/v1/change-requests/check", &json!({ "path": "/v1/x", "body": {} })).0,
+            400
+        );
     });
     asked.await;
     gateway.stop().await;

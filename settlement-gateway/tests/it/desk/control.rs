@@ -27,7 +27,7 @@ fn disabled_features_and_paused_accounts_refuse_with_recorded_reason() {
         assert_eq!(pay(&asha, "a", &to), paid, "whoever repeats gets the first answer");
         assert_eq!(bank.post("/v1/switches/on", &json!({ "way": "online", "group": "tier1" })).0, 409);
         on("online", "everybody");
-        assert_eq!(bank.read("/v1/deeds?by=-")["deeds"][0]["path"], "/v1/switches/on");
+        assert_eq!(bank.read("/v1/change-requests?by=-")["deeds"][0]["path"], "/v1/switches/on");
         assert_eq!(pay(&shop, "b", &from)["code"], "switched-off");
         assert_eq!(on("online", "shops"), json!({ "off": [] }));
 
@@ -104,9 +104,9 @@ fn staff_fetch_own_invitations_change_passwords_and_report_crashes() {
         );
         let url = agree(&ravi, &invited).1["answer"]["url"].clone();
         let id = invited["id"].as_str().unwrap();
-        let paper = |who: &Api| who.read(&format!("/v1/deeds/{id}"))["answer"]["url"].clone();
-        let unseen = |who: &Api| column(&who.read("/v1/deeds?unseen=true")["deeds"], &["id"]);
-        ravi.ok(&format!("/v1/deeds/{id}/seen"), &json!({}));
+        let paper = |who: &Api| who.read(&format!("/v1/change-requests/{id}"))["answer"]["url"].clone();
+        let unseen = |who: &Api| column(&who.read("/v1/change-requests?unseen=true")["deeds"], &["id"]);
+        ravi.ok(&format!("/v1/change-requests/{id}/seen"), &json!({}));
         assert!(
             url.is_string()
                 && paper(&sita) == url
@@ -114,7 +114,7 @@ fn staff_fetch_own_invitations_change_passwords_and_report_crashes() {
                 && paper(bank).is_null()
         );
         assert_eq!([unseen(&sita), unseen(&ravi)], [json!([[id]]), json!([])]);
-        sita.ok(&format!("/v1/deeds/{id}/seen"), &json!({}));
+        sita.ok(&format!("/v1/change-requests/{id}/seen"), &json!({}));
         assert_eq!((paper(&sita), unseen(&sita)), (Value::Null, json!([])));
 
         let log_in = |password: &str| {

@@ -15,7 +15,7 @@ fn declined_applicant_may_apply_again() {
     Setup::default().run(|bank, people| {
         let clerk = member(bank, "meera", "support");
         let decline = |holder: &Value| {
-            let path = format!("/v1/holders/{}/decline", holder["holder"].as_str().unwrap());
+            let path = format!("/v1/holders/{}/decline", holder["id"].as_str().unwrap());
             deed(&clerk, &path, json!({}), "nobody knows her")
         };
         let apply = || {
@@ -28,7 +28,7 @@ fn declined_applicant_may_apply_again() {
         let eve = apply();
         let declined = decline(&eve);
         assert_eq!(
-            (&declined["state"], &declined["answer"]["holders"]),
+            (&declined["status"], &declined["answer"]["holders"]),
             (&json!("done"), &json!([]))
         );
         // The declined application is deleted, so every route that refers to it fails.
@@ -39,7 +39,7 @@ fn declined_applicant_may_apply_again() {
             "/v1/holders/{id}/unguard",
             "/v1/holders/{id}/end",
         ] {
-            let path = route.replace("{id}", eve["holder"].as_str().unwrap());
+            let path = route.replace("{id}", eve["id"].as_str().unwrap());
             assert_eq!(bank.post(&path, &json!({})).0, 404, "{route}");
         }
         apply();
@@ -47,7 +47,7 @@ fn declined_applicant_may_apply_again() {
         customer(bank, &people, "Asha", "+91 98765 43211", 0);
         let asha = bank.read("/v1/holders?phone=98765%2043211")["holders"][0].clone();
         let refused = decline(&asha);
-        assert_eq!(refused["state"], "refused");
+        assert_eq!(refused["status"], "refused");
         assert_eq!(refused["problem"]["detail"], "Asha is already a customer");
         audited(bank);
     });
@@ -81,7 +81,7 @@ fn withdrawn_invitation_cannot_be_used_to_join() {
         let invite = |name: &str| {
             let body = json!({ "name": name, "limit_minor": 500 });
             let invited = deed(&clerk, "/v1/invitations", body, "she has a phone");
-            assert_eq!(invited["state"], "done", "{invited}");
+            assert_eq!(invited["status"], "done", "{invited}");
             invited["answer"].clone()
         };
         let withdraw = |name: &str, why: &str| {
@@ -89,17 +89,17 @@ fn withdrawn_invitation_cannot_be_used_to_join() {
         };
         let (lost, kept) = (invite("Asha"), invite("Ravi"));
         let withdrawn = withdraw("Asha", "the paper is lost");
-        assert_eq!(withdrawn["state"], "done", "{withdrawn}");
+        assert_eq!(withdrawn["status"], "done", "{withdrawn}");
         assert_eq!(join(bank, &people, &lost, 11).1["code"], "invitation-over");
         let (status, _, digits) = join(bank, &people, &kept, 12);
         assert_eq!(status, 200, "somebody else's");
         let confirm = |digits: &str| {
             deed(&clerk, "/v1/invitations/confirm", json!({ "digits": digits }), "she is here")
         };
-        assert_eq!(confirm("000 000")["state"], "refused");
+        assert_eq!(confirm("000 000")["status"], "refused");
         let confirmed = confirm(&digits);
         assert_eq!(
-            (&confirmed["state"], &confirmed["answer"]["name"]),
+            (&confirmed["status"], &confirmed["answer"]["name"]),
             (&json!("done"), &json!("Ravi"))
         );
 
@@ -107,7 +107,7 @@ fn withdrawn_invitation_cannot_be_used_to_join() {
         // joined.
         for name in ["Asha", "Ravi", "Eve"] {
             let nothing = withdraw(name, "once more");
-            assert_eq!(nothing["state"], "refused", "{nothing}");
+            assert_eq!(nothing["status"], "refused", "{nothing}");
         }
         assert_eq!(bank.post("/v1/invitations/withdraw", &json!({ "name": "Asha" })).0, 404);
         let all = bank.read("/v1/invitations")["invitations"].clone();

@@ -34,7 +34,7 @@ fn customers_with_same_name_are_distinguished_merged_and_erased() {
         let details = |account: &str| format!("/v1/accounts/{account}/details");
         let set = |account: &str, body: Value| deed(&sita, &details(account), body, "Lakshmi Devi said so");
         set(&b, json!({ "address": "Old Market,\nRampur", "born": "12.03.1980", "document": "Voter ID XK 771" }));
-        assert_eq!(set(&c, json!({ "phone": "098765 55555", "main_number": "CIF-0042" }))["state"], "done");
+        assert_eq!(set(&c, json!({ "phone": "098765 55555", "main_number": "CIF-0042" }))["status"], "done");
         // The bank uses the phone number for call-backs, so changing it needs a reviewer.
         let waits = set(&c, json!({ "phone": "98765 55556" }));
         assert_eq!(agree(&member(bank, "gita", "support"), &waits).1["code"], "role");
@@ -67,7 +67,7 @@ fn customers_with_same_name_are_distinguished_merged_and_erased() {
 
         // Merge the first two customers, who are the same person.
         let merge = deed(&ravi, &format!("/v1/accounts/{a}/merge"), json!({ "other": b }), "one person");
-        assert_eq!(agree(&meera, &merge).1["state"], "done");
+        assert_eq!(agree(&meera, &merge).1["status"], "done");
         assert_eq!((second.get("/v1/me").0, bank.read(&details(&a))), (401, bank.read(&details(&b))));
         assert_eq!(bank.read(&details(&a))["notes"], "Before the merge also: +919876543211");
         assert_eq!(column(&first.read("/v1/accounts")["accounts"], &["account", "balance_minor"]), json!([[a, 10_000], [b, 9_995]]));
@@ -82,8 +82,8 @@ fn customers_with_same_name_are_distinguished_merged_and_erased() {
             bank.ok(&format!("/v1/accounts/{account}/close"), &json!({}));
         }
         let books = bank.read("/v1/books")["currencies"].clone();
-        assert_eq!(agree(&meera, &deed(&ravi, &erase, json!({}), "Lakshmi Devi asked for it")).1["state"], "done");
-        let left = [&a, &b].map(|it| [format!("/v1/accounts/{it}"), details(it), format!("/v1/deeds?about={it}"), format!("/v1/calls?account={it}")]);
+        assert_eq!(agree(&meera, &deed(&ravi, &erase, json!({}), "Lakshmi Devi asked for it")).1["status"], "done");
+        let left = [&a, &b].map(|it| [format!("/v1/accounts/{it}"), details(it), format!("/v1/change-requests?about={it}"), format!("/v1/calls?account={it}")]);
         let mut left = json!(left.concat().iter().map(|path| bank.read(path)).collect::<Vec<_>>()).to_string();
         left += &bank.read(&format!("/v1/accounts/{d}/payments")).to_string();
         for word in ["Lakshmi", "Rampur", "1980-", "12.03.", "XK 771", "+9198765", "example.org", "Gita"] {

@@ -27,40 +27,43 @@ fn have_a_day(tara: &Api, ravi: &Api, other: &Api, account: &str) {
     assert_eq!(deed(tara, &fund, cash.clone(), "early")["problem"]["code"], "no-till");
     let float = json!({ "currency": "INR", "float_minor": 100_000 });
     let till = deed(tara, "/v1/tills", float.clone(), "morning");
-    assert_eq!(deed(tara, "/v1/tills", float, "once more")["state"], "refused");
+    assert_eq!(deed(tara, "/v1/tills", float, "once more")["status"], "refused");
     let out = |minor: u64| json!({ "kind": "withdraw", "account": account, "amount_minor": minor });
     assert_eq!(deed(tara, "/v1/operations", out(100_001), "cash")["problem"]["code"], "till-empty");
     let wrong = deed(tara, &fund, cash, "cash");
-    assert_eq!(wrong["state"], "done", "{wrong}");
+    assert_eq!(wrong["status"], "done", "{wrong}");
 
     // A teller may move at most 5,000 alone, and another teller cannot approve more.
     let more = deed(tara, "/v1/operations", out(20_000), "too early");
-    assert_eq!((&more["state"], &agree(other, &more).1["code"]), (&json!("waits"), &json!("role")));
+    assert_eq!(
+        (&more["status"], &agree(other, &more).1["code"]),
+        (&json!("waits"), &json!("role"))
+    );
     let (sheet, close) =
         (format!("/v1/tills/{}", id(&till)), format!("/v1/tills/{}/close", id(&till)));
     let counted = json!({ "counted_minor": 129_000 });
     assert_eq!(deed(tara, &close, counted.clone(), "noon")["problem"]["code"], "cash-waits");
     tara.ok(
-        &format!("/v1/deeds/{}/second", id(&more)),
+        &format!("/v1/change-requests/{}/second", id(&more)),
         &json!({ "agree": false, "reason": "taken back" }),
     );
 
     // The corrected amount replaces the wrong one in the teller's approval limit too.
     let right = |minor: u64| json!({ "of": id(&wrong), "corrected_minor": minor });
     let waits = |who: &Api, minor| {
-        who.ok("/v1/deeds/check", &json!({ "path": correct, "body": right(minor) }))["waits"]
+        who.ok("/v1/change-requests/check", &json!({ "path": correct, "body": right(minor) }))["waits"]
             .clone()
     };
     assert_eq!([waits(other, 50_000), waits(tara, 500_001)], ["role", "sum"]);
     let corrected = deed(tara, &correct, right(50_000), "a zero too many");
     assert_eq!(corrected["answer"]["amount_minor"], 50_000, "{corrected}");
-    assert_eq!(deed(tara, &correct, right(50_000), "twice")["state"], "refused");
+    assert_eq!(deed(tara, &correct, right(50_000), "twice")["status"], "refused");
     let receipt = tara.read(&format!("/v1/cash/{}", id(&wrong)));
     assert_eq!(
         column(&receipt["corrections"], &["was_minor", "deed"]),
         json!([[500_000, id(&corrected)]])
     );
-    assert_eq!(deed(tara, "/v1/operations", out(20_000), "cash")["state"], "done");
+    assert_eq!(deed(tara, "/v1/operations", out(20_000), "cash")["status"], "done");
 
     let sums = ["in_minor", "out_minor", "expected_minor"];
     assert_eq!(column(&ravi.read("/v1/tills")["tills"], &sums), json!([[50_000, 20_000, 130_000]]));
@@ -72,10 +75,10 @@ fn have_a_day(tara: &Api, ravi: &Api, other: &Api, account: &str) {
     assert_eq!((&first["difference_minor"], &blind(tara, 130_000)), (&json!(1_000), &first));
     assert_eq!(ravi.read(&sheet)["blind_counts"], json!([first]));
     let check = json!({ "path": close, "body": { "counted_minor": 630_001 } });
-    assert_eq!(tara.ok("/v1/deeds/check", &check)["waits"], "sum");
+    assert_eq!(tara.ok("/v1/change-requests/check", &check)["waits"], "sum");
     let count = deed(tara, &close, counted.clone(), "wrong change");
     assert_eq!(count["answer"]["count"]["difference_minor"], -1_000, "{count}");
-    assert_eq!(deed(ravi, &close, counted, "again")["state"], "refused");
+    assert_eq!(deed(ravi, &close, counted, "again")["status"], "refused");
     assert_eq!(column(&ravi.read(&sheet)["cash"], &["amount_minor"]).as_array().unwrap().len(), 2);
     assert_eq!(waits(tara, 49_000), "role", "the till is counted");
 }
@@ -90,7 +93,7 @@ fn teller_operations_appear_in_journal_postings_and_audit_export() {
         have_a_day(&tara, &ravi, &tom, &account);
         let moved = json!({ "kind": "transfer", "account": account, "to": other, "amount_minor": 700, "memo": "rent" });
         let moved = deed(&tara, "/v1/operations", moved, "asked for");
-        assert_eq!(agree(&ravi, &moved).1["state"], "done");
+        assert_eq!(agree(&ravi, &moved).1["status"], "done");
         assert_eq!(balance(api, &account), 324_300);
 
         let today = api.read("/v1/days")["today"].as_str().unwrap().to_owned();
@@ -112,7 +115,7 @@ fn teller_operations_appear_in_journal_postings_and_audit_export() {
         assert_eq!((&difference["lines"][0]["note"], &difference["totals"][0]["sum_minor"]), (&json!("wrong change"), &json!(-1_000)));
         let (mut parts, mut before) = (Vec::new(), json!(u64::MAX));
         while before.is_u64() {
-            let part = audra.read(&format!("/v1/journal?limit=3&before={before}"));
+            let part = audra.read(&format!("/v1/journal?limit=3&after={before}"));
             parts.extend(part["lines"].as_array().unwrap().clone());
             before = part["next"].clone();
         }
@@ -141,10 +144,10 @@ fn teller_operations_appear_in_journal_postings_and_audit_export() {
 
         // The auditor role can read all of this but change nothing.
         let asked = json!({ "path": format!("/v1/accounts/{account}/fund"), "body": { "amount_minor": 1 }, "reason": "x" });
-        assert_eq!([audra.post("/v1/deeds", &asked).0, agree(&audra, &moved).0, audra.get("/v1/accounts/export").0], [403; 3]);
-        let count = |query: String| audra.read(&format!("/v1/deeds?by=tara&{query}"))["deeds"].as_array().unwrap().len();
+        assert_eq!([audra.post("/v1/change-requests", &asked).0, agree(&audra, &moved).0, audra.get("/v1/accounts/export").0], [403; 3]);
+        let count = |query: String| audra.read(&format!("/v1/change-requests?by=tara&{query}"))["deeds"].as_array().unwrap().len();
         assert_eq!([count(format!("from={today}&to={today}")), count("to=2020-01-01".to_owned())], [12, 0]);
-        let agreed = |how: &str| column(&audra.read(&format!("/v1/deeds?{how}=ravi"))["deeds"], &["by"]).to_string().contains("tara");
+        let agreed = |how: &str| column(&audra.read(&format!("/v1/change-requests?{how}=ravi"))["deeds"], &["by"]).to_string().contains("tara");
         assert_eq!([agreed("by"), agreed("with")], [false, true]);
         let mut file = Xlsx::new(Cursor::new(audra.download(&format!("/v1/audit/{today}.xlsx")))).unwrap();
         assert_eq!(file.sheet_names(), ["Audit", "Trial balance", "Journal", "Deeds", "Tills", "Staff changes", "Staff"]);
@@ -159,9 +162,9 @@ fn teller_operations_appear_in_journal_postings_and_audit_export() {
 
         // The missing 10 was never deposited, so a correction after the cash count reverses the
         // discrepancy.
-        let of = &api.read("/v1/deeds?slip=118&state=done")["deeds"][0]["id"];
+        let of = &api.read("/v1/change-requests?slip=118&state=done")["deeds"][0]["id"];
         let late = json!({ "of": of, "corrected_minor": 49_000 });
-        assert_eq!(deed(&ravi, &format!("/v1/accounts/{account}/correct"), late, "found")["state"], "done");
+        assert_eq!(deed(&ravi, &format!("/v1/accounts/{account}/correct"), late, "found")["status"], "done");
         assert_eq!(column(&ravi.read("/v1/journal?kind=difference")["totals"], &["count", "sum_minor"]), json!([[2, 0]]));
     });
 }

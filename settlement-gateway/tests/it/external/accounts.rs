@@ -75,8 +75,8 @@ fn lasting_difference_is_a_case_until_booked() {
         for (minor, reference, left) in [(55_000, "T1", -5_000), (-5_000, "T1-fix", 0)] {
             let body = booking("top_up", minor, reference);
             let request = deed(&meera, "/v1/rail-bookings", body, "Provider's statement");
-            assert_eq!(request["state"], "waits");
-            assert_eq!(agree(&ravi, &request).1["state"], "done");
+            assert_eq!(request["status"], "waits");
+            assert_eq!(agree(&ravi, &request).1["status"], "done");
             assert_eq!(open_cases(staff).is_empty(), left == 0);
             assert_eq!(refreshed(staff, "vtpass")["reading"]["difference_minor"], left);
         }

@@ -84,9 +84,9 @@ fn assert_outcome(body: &Value, (status, reply): &(u16, Value), refusal: Option<
 /// Makes a change request, and asserts that it waits for a second person.
 fn approve([maker, checker]: &[Api; 2], path: &str, body: Value) {
     let request = deed(maker, path, body, "Provider's statement");
-    assert_eq!(request["state"], "waits");
+    assert_eq!(request["status"], "waits");
     assert_eq!(agree(maker, &request).1["code"], "own-deed");
-    assert_eq!(agree(checker, &request).1["state"], "done");
+    assert_eq!(agree(checker, &request).1["status"], "done");
 }
 
 #[test]
@@ -277,7 +277,7 @@ fn staff_step_that_repeats_providers_refund_is_refused_or_a_case() {
         let request = deed(&maker, &route, body.clone(), "Refunded in the dashboard");
         assert!(provider.refund(reference(&payment), 30_000));
         refresh(staff, &payment);
-        assert_ne!(agree(&checker, &request).1["state"], "done");
+        assert_ne!(agree(&checker, &request).1["status"], "done");
         assert_eq!(steps(&refresh(staff, &payment)), ["refund -30000"]);
         assert!(bank.differences().is_empty());
 
@@ -338,7 +338,7 @@ fn bad_booking_is_refused_before_approval() {
             let mut body = booking("vtpass", "charge", 50, "C1");
             body[field] = json!(value);
             let request = json!({ "path": "/v1/rail-bookings", "body": body, "reason": "Fee" });
-            assert_outcome(&body, &maker.post("/v1/deeds", &request), Some(refusal));
+            assert_outcome(&body, &maker.post("/v1/change-requests", &request), Some(refusal));
         }
     });
 }

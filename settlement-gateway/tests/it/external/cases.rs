@@ -179,7 +179,7 @@ fn case_closes_with_reason_and_reopens_on_change() {
         assert_eq!(bank.staff.post(&close, &json!({ "reason": " " })).0, 400);
         assert_eq!(bank.staff.get(&format!("/v1/rail-cases/{}", "1".repeat(32))).0, 404);
         let reviewer = member(&bank.staff, "rita", "reviewer");
-        assert_eq!(deed(&reviewer, &close, json!({}), "Repaid in cash")["state"], "done");
+        assert_eq!(deed(&reviewer, &close, json!({}), "Repaid in cash")["status"], "done");
         let closed = bank.staff.ok(&close, &json!({ "reason": "Once more" }));
         assert_eq!(
             ["status", "closed_by", "reason"].map(|it| text(&closed[it])),

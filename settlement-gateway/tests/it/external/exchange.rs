@@ -101,15 +101,15 @@ fn bad_rates_are_not_used_and_large_moves_need_approval() {
         let request = || {
             let rates = meera.read("/v1/rates")["held"]["rates"].clone();
             let request = deed(&meera, "/v1/rates/accept", json!({ "rates": rates }), "Devalued");
-            assert_eq!(request["state"], "waits");
+            assert_eq!(request["status"], "waits");
             request
         };
         let outdated = request();
         publish("40");
-        assert_eq!(agree(&ravi, &outdated).1["state"], "refused");
+        assert_eq!(agree(&ravi, &outdated).1["status"], "refused");
         let current = request();
         assert_eq!(siti.refusal(&body), "stale-rates");
-        assert_eq!(agree(&ravi, &current).1["state"], "done");
+        assert_eq!(agree(&ravi, &current).1["status"], "done");
         assert_eq!(siti.quote(&body)["receive_minor"], 3_900);
         let rates = bank.staff.read("/v1/rates")["rates"].clone();
         let is_stated =

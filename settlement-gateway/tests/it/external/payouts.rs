@@ -212,7 +212,8 @@ fn fallback_to_other_provider_needs_consent_and_definite_failure() {
         assert_eq!(bank.providers.instant.payments().len(), 2);
         let lines = amina.api.read(&format!("/v1/accounts/{}/payments", amina.accounts[0]));
         let lines = lines["payments"].as_array().unwrap();
-        assert!(lines[0]["held_until"].is_u64(), "older wallets must not show it as paid");
+        let pending = ["status", "standing", "held_until"].map(|it| &lines[0][it]);
+        assert_eq!(json!(pending), json!(["pending", "submitted", null]));
         assert!(lines.iter().all(|it| it["direction"] == "out" || it["refund_of"].is_string()));
     });
 }

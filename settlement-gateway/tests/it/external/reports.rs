@@ -39,7 +39,7 @@ fn have_a_day(bank: &Bank) -> [Value; 2] {
         ("/v1/rail-bookings".to_owned(), top_up),
     ] {
         let (_, agreed) = agree(&ravi, &deed(&rita, &path, body, "See statement"));
-        assert_eq!(agreed["state"], "done", "{agreed}");
+        assert_eq!(agreed["status"], "done", "{agreed}");
     }
     bank.staff.ok(&format!("/v1/accounts/{account}/fund"), &json!({ "amount_minor": REPAID }));
     until(&bank.staff, "/v1/receivables", |it| {

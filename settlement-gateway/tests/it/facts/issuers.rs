@@ -42,7 +42,7 @@ fn revocation_stops_what_the_credential_set_up_also_after_restore() {
         (act(&rotated.0, &reset(&d)), rotated.0.ok("/v1/invitations", &guest));
     let large = json!({ "amount_minor": 2_000_000 });
     let pending = deed(&ravi, &format!("/v1/accounts/{a}/fund"), large, "Cash");
-    assert_eq!(pending["state"], "waits");
+    assert_eq!(pending["status"], "waits");
     site.back_up();
 
     act(&bank, &format!("{}/end", leaked.1));
@@ -61,7 +61,7 @@ fn revocation_stops_what_the_credential_set_up_also_after_restore() {
         let joined = invitations.each_ref().map(|it| join(bank, &people, it, 21).1["code"].take());
         assert_eq!(joined, ["invitation-over"; 2]);
         assert_eq!(
-            bank.read(&format!("/v1/change-requests/{}", id(&pending)))["state"],
+            bank.read(&format!("/v1/change-requests/{}", id(&pending)))["status"],
             "declined"
         );
     });

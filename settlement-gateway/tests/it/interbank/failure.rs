@@ -34,7 +34,7 @@ fn removed_member_stays_suspended_and_its_debt_is_written_off() {
         assert_eq!([0; 2].map(|_| ours.staff.move_by("once", path, &body(7_000)).0), [200; 2]);
         assert_eq!([ours.gain(), ours.position("written_off_minor")], [7_000; 2]);
         let asked = deed(&member(&ours.staff, "meera", "admin"), path, body(6_000), "Board");
-        assert_eq!(agree(&member(&ours.staff, "arjun", "admin"), &asked).1["state"], "done");
+        assert_eq!(agree(&member(&ours.staff, "arjun", "admin"), &asked).1["status"], "done");
         assert_eq!([ours.gain(), ours.position("due_from_minor")], [13_000, 0]);
 
         let terms = ["20", "--bank", "1", "--currency", "INR"];

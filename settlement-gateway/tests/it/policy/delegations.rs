@@ -267,7 +267,7 @@ fn delegated_payments_count_towards_the_delegates_own_allowance() {
         let (ward, account) = customer(&bank.staff, &bank.public, "Ravi", "+91 98765 43210", 1_000);
         let (guardian, _) = customer(&bank.staff, &bank.public, "Meera", "+91 98765 43211", 0);
         let holders = bank.staff.read("/v1/holders?phone=98765%2043210");
-        let holder = text(&holders["holders"][0]["holder"]);
+        let holder = text(&holders["holders"][0]["id"]);
         bank.staff.ok(&format!("/v1/holders/{holder}/guard"), &json!({ "phone": "98765 43211" }));
         guardian.ok(&format!("/v1/wards/{holder}/allowance"), &json!({ "day_max": 5 }));
         let id = link("delegations", &owner.api, (&ward, &account), &caps(1_000, 5_000));

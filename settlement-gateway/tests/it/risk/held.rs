@@ -84,11 +84,11 @@ fn held_payment_is_released_once_and_can_be_refunded() {
         );
         let release = format!("/v1/reviews/{}/clear", text(&held["id"]));
         assert_eq!(
-            deed(&member(bank, "sunil", "support"), &release, json!({}), "She confirms it")["state"],
+            deed(&member(bank, "sunil", "support"), &release, json!({}), "She confirms it")["status"],
             "waits"
         );
         let done = deed(&member(bank, "meera", "reviewer"), &release, json!({}), "She confirms it");
-        assert_eq!([&done["state"], &done["account"]], [&json!("done"), &json!(two.accounts[0])]);
+        assert_eq!([&done["status"], &done["account"]], [&json!("done"), &json!(two.accounts[0])]);
         assert_eq!(
             [close(bank, &held, "clear").0, close(bank, &held, "confirm").0, two.pay("a", false).0],
             [200, 409, 200]
@@ -138,7 +138,7 @@ fn held_payment_is_refunded_when_declined_withdrawn_or_expired() {
     at_a_bank(|bank, people| {
         let two = Two::new(bank, &people);
         let [refused, withdrawn] = ["a", "b"].map(|key| two.pay(key, true).1);
-        assert_eq!(close(bank, &refused, "confirm").1["state"], "confirmed");
+        assert_eq!(close(bank, &refused, "confirm").1["status"], "confirmed");
         assert_eq!(
             (two.pay("a", true).1["code"].clone(), close(bank, &refused, "clear").0),
             (json!("declined"), 409)
@@ -168,7 +168,7 @@ fn held_payment_is_refunded_when_declined_withdrawn_or_expired() {
             .unwrap();
         assert_eq!((two.balances(bank), close(bank, forgotten, "clear").0), ([10_000, 0], 409));
         assert_eq!(
-            bank.read(&format!("/v1/reviews/{}", text(&forgotten["id"])))["state"],
+            bank.read(&format!("/v1/reviews/{}", text(&forgotten["id"])))["status"],
             "lapsed"
         );
         assert_eq!(two.asha.move_by("c", "/v1/payments", &body).1["code"], "not-released");
@@ -216,7 +216,7 @@ fn held_payment_does_not_bypass_account_safeguards() {
         on_payer("fund", json!({ "amount_minor": 1_990_000 }));
         let holder = bank.read(&format!("/v1/holders?account={}", two.accounts[0]));
         bank.ok(
-            &format!("/v1/holders/{}/tier", text(&holder["holders"][0]["holder"])),
+            &format!("/v1/holders/{}/tier", text(&holder["holders"][0]["id"])),
             &json!({ "tier": 2 }),
         );
         let all = json!({ "to": two.accounts[1], "amount_minor": 2_000_000, "may_wait": true });
@@ -240,7 +240,7 @@ fn held_payment_does_not_bypass_account_safeguards() {
             json!({}),
             "she called",
         );
-        assert_eq!((&asked["state"], two.balances(bank)), (&json!("waits"), [0, 0]));
+        assert_eq!((&asked["status"], two.balances(bank)), (&json!("waits"), [0, 0]));
         assert_eq!(
             (crate::desk::agree(&sita, &asked).0, two.balances(bank)),
             (200, [0, 2_000_000])

@@ -70,7 +70,7 @@ fn scorecard_is_trained_compared_activated_and_reverted() {
             "/v1/risk/use",
             json!({ "model": 1 }),
             "It is better"
-        )["state"],
+        )["status"],
         "waits"
     );
     for (model, minor) in [("1", 60_000), ("0", 30_000)] {

@@ -5,6 +5,7 @@
 
 use super::customer_details::Details;
 use clap::ValueEnum;
+use hundi_api::customer::AccountStatus;
 use serde::{Deserialize, Serialize};
 use std::collections::BTreeMap;
 use utoipa::ToSchema;
@@ -26,7 +27,13 @@ pub struct OpenAccount {
 #[schema(as = Opened)]
 pub struct OpenedAccount {
     /// The account ID.
+    pub id: String,
+    /// The same as `id`, under the name that requests use.
     pub account: String,
+    /// Whether the account is open.
+    pub status: AccountStatus,
+    /// When the account was opened, in Unix seconds. Null if that was not recorded.
+    pub created_at: Option<u64>,
 }
 
 /// A request to deposit money into an account.
@@ -132,7 +139,13 @@ pub struct OperationResponse {
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
 pub struct Account {
     /// The account ID.
+    pub id: String,
+    /// The same as `id`, under the name that requests use.
     pub account: String,
+    /// Whether the account is open.
+    pub status: AccountStatus,
+    /// When the account was opened, in Unix seconds. Null if that was not recorded.
+    pub created_at: Option<u64>,
     /// The customer-facing account number: twelve digits, the last of which is a check digit.
     #[serde(default)]
     pub number: String,

@@ -80,6 +80,7 @@ pub struct PaymentAlias {
     /// The name of the only customer who may use the alias.
     pub payer_name: Option<String>,
     pub status: AliasState,
+    /// The same as `status`.
     pub state: AliasState,
     /// The time from which the alias can no longer be paid.
     pub expires_at: Option<u64>,

@@ -169,7 +169,7 @@ pub struct ExternalPaymentStep {
 }
 
 /// The step of an external payment that caused a line of an account, or a debt.
-#[derive(Debug, Serialize, ToSchema)]
+#[derive(Debug, Serialize, Deserialize, ToSchema)]
 pub struct StepLine {
     /// The step's ID.
     pub id: String,

@@ -1,12 +1,11 @@
 //! Trial balances and journal audit results.
 
-use super::extended::extend_schema;
 use serde::{Deserialize, Serialize};
 use std::collections::BTreeMap;
 use utoipa::ToSchema;
 
 /// The bank's trial balances, now or at a past time.
-#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
+#[derive(Clone, Debug, Default, Serialize, Deserialize, ToSchema)]
 pub struct Books {
     /// The trial balance of each currency.
     pub currencies: BTreeMap<String, TrialBalance>,
@@ -18,6 +17,11 @@ pub struct Books {
     /// The requested past time, in Unix seconds.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub at: Option<u64>,
+    /// The same balances in debit and credit columns, by currency.
+    pub columns: BTreeMap<String, TrialColumns>,
+    /// The balances by currency, ordered by class. Each provider, house account and other bank has
+    /// its own lines. Only these include the tills' differences.
+    pub lines: BTreeMap<String, Vec<TrialLine>>,
 }
 
 /// The trial balance of one currency.
@@ -35,38 +39,6 @@ pub struct TrialBalance {
     /// The amounts owed by other banks, by bank number, in minor units.
     #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
     pub due_from: BTreeMap<String, i64>,
-}
-
-/// The trial balances, both signed and in debit and credit columns.
-#[derive(Clone, Debug, Serialize)]
-pub struct BooksReport {
-    /// The signed balances: credits are positive.
-    #[serde(flatten)]
-    pub books: Books,
-    /// The trial balances in debit and credit columns, by currency.
-    pub columns: BTreeMap<String, TrialColumns>,
-    /// The trial balances in full, by currency.
-    pub lines: BTreeMap<String, Vec<TrialLine>>,
-}
-
-extend_schema!(BooksReport, Books, {
-    /// The same balances in debit and credit columns, by currency.
-    columns: BTreeMap<String, TrialColumns>,
-    /// The balances by currency, ordered by class. Each provider, house account and other bank has
-    /// its own lines. Only these include the tills' differences.
-    lines: BTreeMap<String, Vec<TrialLine>>,
-});
-
-impl From<Books> for BooksReport {
-    fn from(books: Books) -> Self {
-        let columns = books.currencies.iter().map(|(code, it)| (code.clone(), it.into())).collect();
-        let lines = books
-            .currencies
-            .iter()
-            .map(|(code, it)| (code.clone(), TrialLine::list(it.accounts.clone())))
-            .collect();
-        Self { books, columns, lines }
-    }
 }
 
 /// An account in a trial balance. Neither amount is negative.
@@ -123,7 +95,7 @@ impl TrialLine {
 }
 
 /// One currency's trial balance in debit and credit columns.
-#[derive(Clone, Debug, Default, Serialize, ToSchema)]
+#[derive(Clone, Debug, Default, Serialize, Deserialize, ToSchema)]
 pub struct TrialColumns {
     /// The balance of each kind of ledger account.
     pub accounts: BTreeMap<String, DebitCredit>,
@@ -148,26 +120,13 @@ impl From<&TrialBalance> for TrialColumns {
 }
 
 /// A row of a trial balance. Neither amount is negative.
-#[derive(Clone, Copy, Debug, Default, Serialize, ToSchema)]
+#[derive(Clone, Copy, Debug, Default, Serialize, Deserialize, ToSchema)]
 pub struct DebitCredit {
     /// The debit balance, in minor units.
     pub debit_minor: i64,
     /// The credit balance, in minor units.
     pub credit_minor: i64,
 }
-
-/// The result of an audit that resumed from an earlier one. Its counts cover the whole journal.
-#[derive(Debug, Serialize, Deserialize)]
-pub struct RecentAudit {
-    #[serde(flatten)]
-    pub base: Audit,
-    pub resumed_after: u64,
-}
-
-super::extended::extend_schema!(RecentAudit, Audit, {
-    /// The number of events that an earlier audit had checked, and that were not read again.
-    resumed_after: u64,
-});
 
 /// The result of a journal audit.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
@@ -192,4 +151,7 @@ pub struct Audit {
     pub sums: BTreeMap<String, String>,
     /// The latest hash in the journal's hash chain.
     pub head: String,
+    /// The number of events that an earlier audit had checked, and that were not read again. The
+    /// other counts cover the whole journal.
+    pub resumed_after: u64,
 }

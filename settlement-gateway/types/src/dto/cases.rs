@@ -20,7 +20,9 @@ pub struct Cases {
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
 pub struct Case {
     /// The case ID, which equals the ID of the device that double-spent.
-    pub case: String,
+    pub id: String,
+    /// Whether the case is open.
+    pub status: CaseStatus,
     /// The ID of the device that signed conflicting offline payments.
     pub author: String,
     /// The device's account.
@@ -28,7 +30,7 @@ pub struct Case {
     /// The account's currency.
     pub currency: Option<String>,
     /// When the case was opened, in Unix seconds.
-    pub opened: u64,
+    pub created_at: u64,
     /// When the case was closed, in Unix seconds.
     pub closed: Option<u64>,
     /// The deadline for payees to submit payments received from this device, in Unix seconds. The
@@ -39,6 +41,16 @@ pub struct Case {
     /// The customer's name.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub name: Option<String>,
+}
+
+/// Whether a double-spend case is open.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
+#[serde(rename_all = "snake_case")]
+pub enum CaseStatus {
+    /// Payees may still be paid.
+    Open,
+    /// Staff have closed the case.
+    Closed,
 }
 
 /// A double-spend case with its evidence and affected payees.

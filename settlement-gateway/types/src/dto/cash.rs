@@ -1,6 +1,5 @@
 //! Cash: tills, receipts and corrections.
 
-use super::extended::extend_schema;
 use serde::{Deserialize, Serialize};
 use utoipa::ToSchema;
 
@@ -32,13 +31,15 @@ pub struct CloseTill {
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
 pub struct Till {
     /// The till ID.
-    pub till: String,
+    pub id: String,
+    /// Whether the till is open.
+    pub status: TillStatus,
     /// The teller's login.
     pub teller: String,
     /// The currency code, such as `INR`.
     pub currency: String,
     /// When the till was opened, in Unix seconds.
-    pub opened: u64,
+    pub created_at: u64,
     /// The opening float, in minor units.
     pub float_minor: u64,
     /// Total deposits after corrections, in minor units. Absent when `expected_minor` is.
@@ -54,6 +55,17 @@ pub struct Till {
     /// The closing count. Absent while the till is open.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub count: Option<Count>,
+}
+
+/// Whether a teller's till is open.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
+#[serde(rename_all = "snake_case")]
+#[schema(as = TellerTillStatus)]
+pub enum TillStatus {
+    /// The till takes and pays cash.
+    Open,
+    /// The till was counted and closed.
+    Closed,
 }
 
 /// A till's closing cash count.
@@ -96,13 +108,12 @@ pub struct Tills {
 }
 
 /// A till with its cash transactions and blind counts.
-#[derive(Serialize, ToSchema)]
-#[schema(as = TillSheet)]
-pub struct TillReport {
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
+pub struct TillSheet {
+    /// The till summary.
     #[serde(flatten)]
     pub till: Till,
     /// The cash transactions, oldest first.
-    #[schema(value_type = Vec<CashReceipt>)]
     pub cash: Vec<Cash>,
     /// The blind counts, oldest first.
     pub blind_counts: Vec<BlindCount>,
@@ -137,8 +148,10 @@ pub struct Cash {
     /// The transaction's reference. If staff posted it in the back office, this is also the ID of
     /// its audit-logged change request.
     pub id: String,
+    /// Whether the amount was corrected.
+    pub status: CashStatus,
     /// The posting time, in Unix seconds.
-    pub at: u64,
+    pub created_at: u64,
     /// The customer's account.
     pub account: String,
     /// The customer-facing account number.
@@ -157,30 +170,19 @@ pub struct Cash {
     /// Corrections to the amount, oldest first.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub corrections: Vec<Correction>,
-}
-
-/// A cash transaction, with the amount that the customer still owes after a correction.
-#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
-pub struct CashReceipt {
-    /// The transaction.
-    #[serde(flatten)]
-    pub cash: Cash,
     /// The amount still to collect because the balance did not cover a correction, in minor units.
-    #[serde(default)]
     pub owed_minor: u64,
 }
 
-impl CashReceipt {
-    pub fn new(cash: Cash, owed_minor: u64) -> Self {
-        Self { cash, owed_minor }
-    }
+/// Whether a cash transaction was corrected.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
+#[serde(rename_all = "snake_case")]
+pub enum CashStatus {
+    /// The amount is as first posted.
+    Posted,
+    /// The amount was corrected.
+    Corrected,
 }
-
-extend_schema!(CashReceipt, Cash, {
-    /// The uncollected part of a correction, in minor units. Absent in a till's list.
-    #[schema(required = false)]
-    owed_minor: u64,
-});
 
 /// A correction to a cash transaction.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, ToSchema)]

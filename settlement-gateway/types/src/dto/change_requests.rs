@@ -1,7 +1,7 @@
 //! Change requests: staff actions with a reason, for maker-checker approval and the audit log.
 
+use super::Problem;
 use super::staff::UnknownVariant;
-use super::{Problem, ProblemBody};
 use serde::{Deserialize, Serialize};
 use serde_json::Value;
 use std::str::FromStr;
@@ -122,7 +122,7 @@ pub struct ChangeRequest {
     /// The change request ID, also used as the reference of any resulting posting.
     pub id: String,
     /// When the request was submitted, in Unix seconds.
-    pub at: u64,
+    pub created_at: u64,
     /// The requester's login.
     pub by: String,
     /// The requester's name.
@@ -144,7 +144,7 @@ pub struct ChangeRequest {
     /// The requester's reason for the change.
     pub reason: String,
     /// The request's current state.
-    pub state: State,
+    pub status: State,
     /// Whether the request awaits the caller's approval.
     #[serde(default)]
     pub yours: bool,
@@ -169,7 +169,6 @@ pub struct ChangeRequest {
     pub answer: Option<Value>,
     /// The error, if the gateway rejected the change.
     #[serde(skip_serializing_if = "Option::is_none")]
-    #[schema(value_type = Option<ProblemBody>)]
     pub problem: Option<Problem>,
 }
 

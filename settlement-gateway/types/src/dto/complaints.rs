@@ -73,6 +73,10 @@ pub struct StaffNote {
 pub struct Call {
     /// The ID of the logged support call or complaint.
     pub id: String,
+    /// Whether a reply is due.
+    pub status: CallStatus,
+    /// When the call or complaint was logged, in Unix seconds.
+    pub created_at: u64,
     /// The customer's account.
     pub account: String,
     /// The customer's name.
@@ -88,6 +92,18 @@ pub struct Call {
     /// The reply given to the customer.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub answer: Option<StaffNote>,
+}
+
+/// Whether a support call or complaint awaits a reply.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
+#[serde(rename_all = "snake_case")]
+pub enum CallStatus {
+    /// A reply is due.
+    Open,
+    /// The bank has replied.
+    Answered,
+    /// No reply was needed.
+    Closed,
 }
 
 /// A list of support calls and complaints.

@@ -1,5 +1,6 @@
 //! Daily and hourly transaction totals, in the bank's time zone.
 
+use super::rail_cases::OpenRailCases;
 use serde::{Deserialize, Serialize};
 use std::collections::BTreeMap;
 use utoipa::ToSchema;
@@ -101,4 +102,7 @@ pub struct Days {
     pub today: String,
     /// The daily reports, oldest first.
     pub days: Vec<Day>,
+    /// The rail cases that were open when the day was closed. Absent if there were none, and in lists.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub open_rail_cases: Option<OpenRailCases>,
 }

@@ -3,6 +3,7 @@
 //! An entry is a signed record in a device's payment log: a payment, a refund or a limit request.
 //! An item is any signed protocol record, such as an entry or a payee's receipt.
 
+use hundi_api::payment::PaymentStatus;
 use serde::{Deserialize, Serialize};
 use std::collections::BTreeMap;
 use utoipa::ToSchema;
@@ -84,8 +85,10 @@ pub struct Entry {
     /// The amount that the payment or refund transfers to the payee, in minor units.
     pub sum_minor: u64,
     /// The signing time by the device's clock, in Unix seconds.
-    pub time: u64,
-    /// The settlement status. While pending: `header_only` (known only from a double-spend proof),
+    pub created_at: u64,
+    /// Whether the entry has settled. `standing` says more.
+    pub status: PaymentStatus,
+    /// The settlement stage. While pending: `header_only` (known only from a double-spend proof),
     /// `submitted`, `contested` (unpaid because of a double spend) or `provisional` (paid, but
     /// reversible until the double-spend case closes). Then `settled`, `returned`, or `rejected_`
     /// followed by the reason.

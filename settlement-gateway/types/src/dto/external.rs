@@ -187,6 +187,7 @@ pub struct Quote {
     pub status: &'static str,
     pub created_at: u64,
     pub expires_at: u64,
+    /// The same as `expires_at`.
     pub expires: u64,
     #[serde(flatten)]
     pub terms: Terms,
@@ -241,6 +242,7 @@ pub struct ExternalPayment {
     pub status: Status,
     pub reason: Option<Reason>,
     pub created_at: u64,
+    /// The same as `created_at`.
     pub created: u64,
     pub updated: u64,
     #[serde(flatten)]
@@ -256,6 +258,7 @@ pub struct ExternalPayment {
     pub checkout_url: Option<String>,
     /// The time until which a deposit can be paid.
     pub expires_at: Option<u64>,
+    /// The same as `expires_at`.
     pub expires: Option<u64>,
     /// The provider's latest explanation. For staff only.
     #[serde(skip_serializing_if = "Option::is_none")]

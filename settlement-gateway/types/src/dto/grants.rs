@@ -4,6 +4,7 @@
 
 use super::guardians::Allowance;
 use clap::ValueEnum;
+use hundi_api::customer::DeviceStatus;
 use serde::{Deserialize, Serialize};
 use std::collections::BTreeMap;
 use std::num::NonZeroU8;
@@ -57,7 +58,11 @@ pub struct IssuedGrant {
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
 pub struct Device {
     /// The device ID: its bank number and public key.
-    pub author: String,
+    pub id: String,
+    /// Whether the device is frozen.
+    pub status: DeviceStatus,
+    /// When the device was enrolled, in Unix seconds. Null if that was not recorded.
+    pub created_at: Option<u64>,
     /// The device's account.
     pub account: String,
     /// The device's public encryption key.

@@ -1,7 +1,7 @@
 //! Guardians: customers who supervise the spending of wards, such as children or elderly parents.
 
 use borsh::{BorshDeserialize, BorshSerialize};
-use hundi_api::customer::Account;
+use hundi_api::customer::{Account, ActiveStatus};
 use serde::{Deserialize, Serialize};
 use utoipa::ToSchema;
 
@@ -54,7 +54,13 @@ pub struct GuardianResponse {
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
 pub struct Ward {
     /// The ward's ID, as used in URL paths.
+    pub id: String,
+    /// The same as `id`.
     pub ward: String,
+    /// Always `active`.
+    pub status: ActiveStatus,
+    /// When the guardian was assigned, in Unix seconds.
+    pub created_at: Option<u64>,
     /// The ward's name.
     pub name: String,
     /// The ward's accounts, as the ward sees them.

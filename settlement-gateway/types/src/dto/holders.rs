@@ -53,14 +53,14 @@ pub struct HolderLink {
     pub url: Option<String>,
     /// When the link expires, in Unix seconds.
     #[serde(default, skip_serializing_if = "Option::is_none")]
-    pub ends: Option<u64>,
+    pub expires_at: Option<u64>,
 }
 
 /// An account holder: a customer with a login.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
 pub struct Holder {
     /// The holder's ID, as used in URL paths.
-    pub holder: String,
+    pub id: String,
     /// The customer's name.
     pub name: String,
     /// The phone number; empty if the customer logs in by e-mail address only.
@@ -68,9 +68,9 @@ pub struct Holder {
     /// The KYC tier, from 0 to 3.
     pub tier: u8,
     /// The login's state: `applied`, `active` or `ended` (revoked).
-    pub state: String,
+    pub status: String,
     /// When the login was created, in Unix seconds.
-    pub since: u64,
+    pub created_at: u64,
     /// The IDs of the holder's accounts.
     pub accounts: Vec<String>,
     /// When a new customer may start paying online, in Unix seconds. Absent if they already can.

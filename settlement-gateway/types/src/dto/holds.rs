@@ -3,7 +3,6 @@
 //!
 //! A hold is frozen if its terms (payee, payers and deadline) were lost from the database.
 
-use super::extended::{Created, Extended};
 use hundi_api::customer::MoneyRequestState;
 use serde::{Deserialize, Serialize};
 use utoipa::ToSchema;
@@ -42,12 +41,18 @@ pub struct RequestedShare {
 /// The latest attempt to collect a split payment.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
 pub struct Hold {
+    /// The hold's ID, which equals its `reference`.
+    pub id: String,
+    /// When this attempt was opened, in Unix seconds.
+    pub created_at: u64,
     /// The caller-chosen ID of the split payment: 32 hexadecimal digits.
     pub reference: String,
     /// The number of this attempt to collect the split payment, starting at 0.
     pub attempt: u8,
     /// The hold's state: `paid` once the payee is credited. With `declined`, `withdrawn` or
     /// `expired`, all shares are refunded.
+    pub status: MoneyRequestState,
+    /// The same as `status`.
     pub state: MoneyRequestState,
     /// The payee's name.
     pub to_name: String,
@@ -59,12 +64,12 @@ pub struct Hold {
     /// The total of the split bill, including any share that the payee bears, in minor units.
     pub amount_minor: u64,
     /// The deadline for paying the shares, in Unix seconds.
+    pub expires_at: u64,
+    /// The same as `expires_at`.
     pub expires: u64,
     /// Each payer's share and its status.
     pub shares: Vec<Share>,
 }
-
-pub type DatedHold = Extended<Hold, Created>;
 
 /// One payer's share of a split payment.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
@@ -95,7 +100,11 @@ pub struct EscrowBalances {
 #[schema(as = Holding)]
 pub struct EscrowBalance {
     /// The escrow account's ID in the ledger.
-    pub account: String,
+    pub id: String,
+    /// Whether the hold's terms are known.
+    pub status: EscrowStatus,
+    /// When the hold was opened, in Unix seconds. Null if it is frozen.
+    pub created_at: Option<u64>,
     /// The currency code, such as `INR`.
     pub currency: String,
     /// The balance in escrow, in minor units.
@@ -106,6 +115,16 @@ pub struct EscrowBalance {
     /// Each payer's money in escrow. Listed only if the hold is frozen because its terms were lost.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub deposits: Vec<Deposit>,
+}
+
+/// Whether the funds in an escrow account can move.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
+#[serde(rename_all = "snake_case")]
+pub enum EscrowStatus {
+    /// The funds move as the hold's terms say.
+    Held,
+    /// The hold's terms were lost.
+    Frozen,
 }
 
 /// The money that one payer has paid into escrow.

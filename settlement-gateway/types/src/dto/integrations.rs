@@ -36,23 +36,9 @@ pub enum ApiScope {
 }
 
 /// A request to create an API key.
-#[derive(Clone, Debug, Serialize, Deserialize, ToSchema)]
+#[derive(Clone, Debug, Default, Serialize, Deserialize, ToSchema)]
 #[serde(deny_unknown_fields)]
 pub struct AddKey {
-    /// The name of the API client that will use the key.
-    pub name: String,
-    /// The key's scopes. At least one is required.
-    pub rights: Vec<ApiScope>,
-    /// The key's lifetime, in seconds. Defaults to one year; at most five years.
-    pub expires_s: Option<u64>,
-}
-
-/// A request to create an API key.
-// Repeats the fields of `AddKey`, which is public and cannot gain any.
-#[derive(Debug, Deserialize, ToSchema)]
-#[serde(deny_unknown_fields)]
-#[schema(as = AddKey)]
-pub struct NewKey {
     /// The name of the API client that will use the key.
     pub name: String,
     /// The key's scopes. At least one is required.
@@ -63,17 +49,6 @@ pub struct NewKey {
     pub accounts: Option<Vec<String>>,
     /// Lets a customer's key refund orders, but no other payments.
     #[serde(default)]
-    pub refund_orders_only: bool,
-}
-
-/// The limits of a customer's API key within its scopes.
-#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
-pub struct KeyLimits {
-    /// The IDs of the only accounts that the key can use. Absent if it can use all of its owner's.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
-    pub accounts: Option<Vec<String>>,
-    /// Whether the key can refund orders, but no other payments.
-    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub refund_orders_only: bool,
 }
 
@@ -92,6 +67,10 @@ pub struct RotateKey {
 pub struct Key {
     /// The key ID.
     pub id: String,
+    /// Whether the key works.
+    pub status: KeyStatus,
+    /// When the key was created, in Unix seconds. Null if that was not recorded.
+    pub created_at: Option<u64>,
     /// The name of the API client that uses the key.
     pub name: String,
     /// The customer who owns the key, identified by the ID of their first account. Absent for the
@@ -103,6 +82,8 @@ pub struct Key {
     /// When the current secret was created, in Unix seconds.
     pub made: u64,
     /// When the key expires, in Unix seconds.
+    pub expires_at: u64,
+    /// The same as `expires_at`.
     pub ends: u64,
     /// When the previous secret expires after a rotation, in Unix seconds.
     #[serde(default, skip_serializing_if = "Option::is_none")]
@@ -113,6 +94,24 @@ pub struct Key {
     /// The secret to send as a bearer token. It is returned only once.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub secret: Option<String>,
+    /// The IDs of the only accounts that the key can use. Absent if it can use all of its owner's.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub accounts: Option<Vec<String>>,
+    /// Whether the key can refund orders, but no other payments.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub refund_orders_only: bool,
+}
+
+/// Whether an API key works.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
+#[serde(rename_all = "snake_case")]
+pub enum KeyStatus {
+    /// The key is accepted.
+    Active,
+    /// The key has expired.
+    Expired,
+    /// This request revoked the key.
+    Revoked,
 }
 
 /// A list of API keys.
@@ -153,6 +152,8 @@ pub struct Replay {
 pub struct Webhook {
     /// The webhook ID.
     pub id: String,
+    /// Whether events are being delivered.
+    pub status: WebhookStatus,
     /// The URL to which events are posted.
     pub url: String,
     /// The account whose events are delivered. Absent for all accounts.
@@ -161,6 +162,8 @@ pub struct Webhook {
     /// The event types delivered. Empty for all types.
     pub types: Vec<String>,
     /// When the webhook was created, in Unix seconds.
+    pub created_at: u64,
+    /// The same as `created_at`.
     pub made: u64,
     /// The cursor up to which all events have been delivered.
     pub after: String,
@@ -170,6 +173,20 @@ pub struct Webhook {
     /// The secret that signs deliveries. It is returned only on creation.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub secret: Option<String>,
+}
+
+/// Whether a webhook's events are being delivered.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
+#[serde(rename_all = "snake_case")]
+pub enum WebhookStatus {
+    /// The last delivery succeeded.
+    Active,
+    /// Deliveries fail, and are retried.
+    Failing,
+    /// Deliveries have stopped until a replay.
+    Parked,
+    /// This request removed the webhook.
+    Removed,
 }
 
 /// An ongoing webhook delivery failure.

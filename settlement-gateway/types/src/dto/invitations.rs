@@ -35,6 +35,12 @@ fn default_true() -> bool {
 /// An invitation and its enrolment status.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
 pub struct Invitation {
+    /// The invitation's ID. It does not reveal the link.
+    pub id: String,
+    /// How far the enrolment is.
+    pub status: InvitationStatus,
+    /// When the invitation was issued, in Unix seconds. Null if that was not recorded.
+    pub created_at: Option<u64>,
     /// The invitee's name.
     pub name: String,
     /// The account's currency.
@@ -49,7 +55,7 @@ pub struct Invitation {
     /// Whether counterparties see the customer's name.
     pub show_name: bool,
     /// When the invitation expires, in Unix seconds.
-    pub expires: u64,
+    pub expires_at: u64,
     /// The account ID, once the account exists.
     pub account: Option<String>,
     /// The device ID of the phone that accepted the invitation.
@@ -61,6 +67,20 @@ pub struct Invitation {
     /// When staff checked the six-digit code on the enrolled phone to confirm that it is the
     /// invitee's, in Unix seconds.
     pub confirmed: Option<u64>,
+}
+
+/// How far an enrolment by invitation is.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
+#[serde(rename_all = "snake_case")]
+pub enum InvitationStatus {
+    /// No phone has accepted the invitation yet.
+    Open,
+    /// A phone has accepted it, and waits for staff to confirm its code.
+    Accepted,
+    /// Staff have confirmed the phone.
+    Confirmed,
+    /// No phone accepted it in time.
+    Expired,
 }
 
 /// A new invitation, with the link to give to the invitee.

@@ -1,6 +1,7 @@
 //! Kill switches, with which staff disable a kind of payment for a group of customers.
 
 use borsh::{BorshDeserialize, BorshSerialize};
+use hundi_api::customer::ActiveStatus;
 use serde::{Deserialize, Serialize};
 use utoipa::ToSchema;
 
@@ -112,6 +113,10 @@ pub struct SwitchOn {
 /// An active kill switch.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
 pub struct Switch {
+    /// The feature and the group, such as `online-everybody`.
+    pub id: String,
+    /// Always `active`.
+    pub status: ActiveStatus,
     /// The disabled feature.
     pub way: PaymentFeature,
     /// The affected customers.
@@ -119,6 +124,8 @@ pub struct Switch {
     /// The message shown to customers.
     pub notice: String,
     /// When the feature was disabled, in Unix seconds.
+    pub created_at: u64,
+    /// The same as `created_at`.
     pub since: u64,
 }
 

@@ -200,7 +200,7 @@ pub struct ApprovalResponse {
 }
 
 /// The parties to a delegated payment: "Paid by `owner_name` via `delegate_name`".
-#[derive(Clone, Debug, Serialize, ToSchema)]
+#[derive(Clone, Debug, Serialize, Deserialize, ToSchema)]
 pub struct Via {
     pub delegation: String,
     pub owner_name: String,

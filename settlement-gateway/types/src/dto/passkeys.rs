@@ -1,5 +1,6 @@
 //! Passkeys (WebAuthn): passwordless login to the customer portal and the back office.
 
+use hundi_api::customer::ActiveStatus;
 use serde::{Deserialize, Serialize};
 use serde_json::Value;
 use utoipa::ToSchema;
@@ -53,9 +54,13 @@ pub struct AddPasskey {
 pub struct Passkey {
     /// The passkey ID, as used in URL paths.
     pub id: String,
+    /// Always `active`: a removed passkey is not listed.
+    pub status: ActiveStatus,
     /// The owner's label for the passkey.
     pub name: String,
     /// When the passkey was registered, in Unix seconds.
+    pub created_at: u64,
+    /// The same as `created_at`.
     pub added: u64,
     /// When the passkey was last used to log in, in Unix seconds.
     #[serde(default, skip_serializing_if = "Option::is_none")]

@@ -192,16 +192,8 @@ pub struct CloseRailCase {
     pub reason: Option<String>,
 }
 
-/// What closing a day adds to its response.
-#[derive(Debug, Serialize, ToSchema)]
-pub struct Unreconciled {
-    /// The rail cases that were open when the day was closed. Absent if there were none, and in lists.
-    #[serde(skip_serializing_if = "Option::is_none")]
-    pub open_rail_cases: Option<OpenRailCases>,
-}
-
 /// The open rail cases.
-#[derive(Debug, Serialize, ToSchema)]
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
 pub struct OpenRailCases {
     /// Their number.
     pub count: usize,
@@ -210,7 +202,7 @@ pub struct OpenRailCases {
 }
 
 /// A summary of an open rail case, without personal data.
-#[derive(Debug, Serialize, ToSchema)]
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
 pub struct OpenRailCase {
     /// The case's ID.
     pub id: String,

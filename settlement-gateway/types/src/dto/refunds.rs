@@ -8,15 +8,6 @@ use utoipa::ToSchema;
 /// A merchant's own keys and values, which the payer never sees.
 pub type Metadata = BTreeMap<String, String>;
 
-/// Maps an entry's settlement state (`standing`) to the `status` of `GET /v1/entries/ID`.
-pub fn of_standing(standing: &str) -> PaymentStatus {
-    match standing {
-        "settled" => PaymentStatus::Succeeded,
-        "header_only" | "submitted" | "contested" | "provisional" => PaymentStatus::Pending,
-        _ => PaymentStatus::Failed,
-    }
-}
-
 /// A request to refund all or part of a payment.
 #[derive(Clone, Debug, Default, Deserialize, ToSchema)]
 #[serde(deny_unknown_fields)]

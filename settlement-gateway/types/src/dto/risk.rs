@@ -3,7 +3,6 @@
 //! A scorecard is a scoring model that adds up points for each of an account's risk factors
 //! (inputs).
 
-use super::extended::extend_schema;
 use hundi_risk::card::Card;
 use hundi_risk::facts::Input;
 use hundi_risk::flows::{FlowKind, FlowRule};
@@ -126,34 +125,11 @@ pub struct Policy {
     pub rules: Vec<SetRule>,
     /// All trained models.
     pub models: Vec<Model>,
-}
-
-/// The risk policy, with the rule for large payments.
-#[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
-pub struct RiskSettings {
-    /// The scoring model, limit tiers and other rules.
-    #[serde(flatten)]
-    pub policy: Policy,
-    /// The fraud rule for large payments, which matches by amount alone. Absent if the gateway runs
-    /// an older release.
-    pub large: Option<SetRule>,
+    /// The fraud rule for large payments, which matches by amount alone.
+    pub large: SetRule,
     /// The rules about payees, incoming money and devices.
-    #[serde(default)]
     pub flow_rules: Vec<SetFlowRule>,
 }
-
-impl RiskSettings {
-    pub fn new(policy: Policy, large: Option<SetRule>) -> Self {
-        Self { policy, large, flow_rules: Vec::new() }
-    }
-}
-
-extend_schema!(RiskSettings, Policy, {
-    /// The rule that matches by amount alone.
-    large: Option<SetRule>,
-    /// The rules about payees, incoming money and devices.
-    flow_rules: Vec<SetFlowRule>,
-});
 
 /// A flow rule as configured.
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize, ToSchema)]
@@ -365,14 +341,14 @@ pub struct Review {
     /// The cause of the review.
     pub matter: ReviewCause,
     /// The review's current state.
-    pub state: State,
+    pub status: State,
     /// The account under review.
     pub account: String,
     /// The customer's name.
     #[serde(default)]
     pub name: String,
     /// When the review was opened, in Unix seconds.
-    pub at: u64,
+    pub created_at: u64,
     /// The payment under review, if any.
     pub payment: Option<ReviewedPayment>,
     /// The fraud rules that the payment triggered.
@@ -380,7 +356,7 @@ pub struct Review {
     /// The note entered by staff.
     pub note: Option<String>,
     /// When a held payment is refunded automatically, in Unix seconds.
-    pub until: Option<u64>,
+    pub expires_at: Option<u64>,
     /// When the review was closed, in Unix seconds.
     pub closed: Option<u64>,
 }

@@ -108,7 +108,7 @@ pub struct CurrentStaff {
     /// When the session expires, in Unix seconds. Absent for the operator's token, which is valid
     /// while the gateway runs.
     #[serde(skip_serializing_if = "Option::is_none")]
-    pub ends: Option<u64>,
+    pub expires_at: Option<u64>,
     /// The bank's name.
     pub bank: String,
     /// The bank's time zone, such as `Asia/Kolkata`.
@@ -161,7 +161,7 @@ pub struct LoginLink {
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub link_code: Option<String>,
     /// When the link expires, in Unix seconds.
-    pub ends: u64,
+    pub expires_at: u64,
 }
 
 /// The state of a staff member's login.
@@ -180,6 +180,10 @@ pub enum MemberState {
 /// A member of staff.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
 pub struct Member {
+    /// The member's ID, which equals the login name.
+    pub id: String,
+    /// When the member was added, in Unix seconds.
+    pub created_at: u64,
     /// The login name.
     pub login: String,
     /// The display name.
@@ -187,7 +191,7 @@ pub struct Member {
     /// The role, which determines permissions.
     pub role: Role,
     /// The state of the member's login.
-    pub state: MemberState,
+    pub status: MemberState,
     /// When the member's most recent active session began, in Unix seconds.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub seen: Option<u64>,

@@ -11,7 +11,7 @@ use std::net::SocketAddr;
 use utoipa::ToSchema;
 
 /// The status of the gateway's mesh node and settlement engine.
-#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
+#[derive(Clone, Debug, Serialize, Deserialize, ToSchema)]
 pub struct Status {
     /// The ID of the payment network that this bank belongs to.
     pub network: String,
@@ -81,7 +81,7 @@ pub struct Status {
     pub clock_doubted: bool,
     /// The time against which settlement deadlines are checked, in Unix seconds. After downtime or
     /// a clock jump it lags the system clock and catches up gradually, so that payees still have
-    /// time to submit payments. 0 if the gateway's release is too old to report it.
+    /// time to submit payments.
     #[serde(default)]
     pub bank_time: u64,
     /// The sequence number of the latest bulletin, a signed status message that the bank
@@ -103,6 +103,20 @@ pub struct Status {
     pub contested: u64,
     /// The number of offline payments whose money was returned to the payer.
     pub returned: u64,
+    /// What the gateway shares with its peers, and the limits that it has reached.
+    pub mesh: Mesh,
+    /// Protection of the books against the loss of their disk or database host.
+    pub protection: Protection,
+    /// The bank's API keys that expire soon.
+    pub expiring_keys: Vec<ExpiringKey>,
+    /// Whether a key was rotated or retired since this gateway started, so that it must restart.
+    pub keys_changed: bool,
+    /// What `doctor` found at its last run, which is every minute.
+    pub findings: Vec<Finding>,
+    /// The gateway's release, such as `0.2.0`.
+    pub version: String,
+    /// The commit of an optimised build, or `debug`.
+    pub build: String,
 }
 
 /// Evidence of a stale journal: it was restored from a backup and lacks later activity.
@@ -181,68 +195,6 @@ pub struct Mesh {
     /// How often each limit was reached since the start, by name. Zero counts are omitted.
     pub limits_reached: BTreeMap<String, u64>,
 }
-
-/// [`Status`], extended with peer-to-peer (mesh) statistics and the journal's protection against
-/// data loss.
-#[derive(Debug, Serialize, Deserialize)]
-pub struct FullStatus {
-    /// The status fields that every gateway release reports.
-    #[serde(flatten)]
-    pub base: Status,
-    /// Peer-to-peer (mesh) statistics. Empty if the gateway runs an earlier release.
-    #[serde(default)]
-    pub mesh: Mesh,
-    /// The journal's protection against data loss. Empty if the gateway runs an earlier release.
-    #[serde(default)]
-    pub protection: Protection,
-    /// The bank's API keys that expire soon.
-    #[serde(default)]
-    pub expiring_keys: Vec<ExpiringKey>,
-    /// Whether a key was rotated or retired since this gateway started, so that it must restart.
-    #[serde(default)]
-    pub keys_changed: bool,
-    /// What `doctor` found at its last run, which is every minute.
-    #[serde(default)]
-    pub findings: Vec<Finding>,
-    /// The gateway's release, such as `0.2.0`. Earlier releases omit it.
-    #[serde(default)]
-    pub version: String,
-    /// The commit of an optimised build, or `debug`.
-    #[serde(default)]
-    pub build: String,
-}
-
-impl FullStatus {
-    pub fn new(base: Status, mesh: Mesh, protection: Protection) -> Self {
-        Self {
-            base,
-            mesh,
-            protection,
-            expiring_keys: Vec::new(),
-            keys_changed: false,
-            findings: Vec::new(),
-            version: String::new(),
-            build: String::new(),
-        }
-    }
-}
-
-super::extended::extend_schema!(FullStatus, Status, {
-    /// What the gateway shares with its peers, and the limits that it has reached.
-    mesh: Mesh,
-    /// Protection of the books against the loss of their disk or database host.
-    protection: Protection,
-    /// The bank's API keys that expire soon.
-    expiring_keys: Vec<ExpiringKey>,
-    /// Whether a key was rotated or retired since this gateway started, so that it must restart.
-    keys_changed: bool,
-    /// What `doctor` found at its last run, which is every minute.
-    findings: Vec<Finding>,
-    /// The gateway's release, such as `0.2.0`. Earlier releases omit it.
-    version: String,
-    /// The commit of an optimised build, or `debug`.
-    build: String,
-});
 
 /// Something that makes the bank unsafe.
 #[derive(Clone, Debug, Serialize, Deserialize, ToSchema)]

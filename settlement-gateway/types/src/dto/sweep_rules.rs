@@ -1,5 +1,6 @@
 //! Sweep rules: automatic transfers between a customer's own accounts.
 
+use hundi_api::customer::ActiveStatus;
 use serde::{Deserialize, Serialize};
 use utoipa::ToSchema;
 
@@ -41,6 +42,12 @@ pub struct RemoveRule {
 /// An active sweep rule.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
 pub struct Rule {
+    /// The monitored account and the trigger, joined by a hyphen.
+    pub id: String,
+    /// Always `active`.
+    pub status: ActiveStatus,
+    /// When the rule was first set, in Unix seconds. Null if that was not recorded.
+    pub created_at: Option<u64>,
     /// The account whose balance is monitored.
     pub account: String,
     /// Whether the rule triggers above or below the threshold.

@@ -7,23 +7,6 @@
 use serde::{Deserialize, Serialize};
 use utoipa::ToSchema;
 
-/// A request to configure an account in a village without internet: which local computer collects
-/// its payments, and how often and how long its phones may pay offline. Omitted fields take the
-/// bank's defaults.
-#[derive(Clone, Debug, Default, Serialize, Deserialize, ToSchema)]
-#[serde(deny_unknown_fields)]
-pub struct SetVillage {
-    /// The name of the computer that collects the village's offline payments, as printed by `hundi
-    /// box`.
-    #[serde(rename = "box")]
-    pub near: Option<String>,
-    /// The maximum number of unsettled offline payments per phone, from 10 to 60.
-    pub payments: Option<u8>,
-    /// The number of days for which a phone may pay offline before the bank must renew its limit,
-    /// from 3 to 30.
-    pub days: Option<u8>,
-}
-
 /// The settings of an account in a village without internet. The payment count and validity period
 /// apply to offline limits issued from now on.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
@@ -36,13 +19,15 @@ pub struct Village {
     pub payments: u8,
     /// The number of days for which a phone may pay offline before the bank must renew its limit.
     pub days: u8,
+    /// The village's name. Absent if the account has none.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub village: Option<String>,
 }
 
 /// A request to set an account's village, its box and its offline allowance.
 #[derive(Clone, Debug, Default, Serialize, Deserialize, ToSchema)]
 #[serde(deny_unknown_fields)]
-#[schema(as = SetVillage)]
-pub struct SetVillageWithName {
+pub struct SetVillage {
     /// The village's name. Phones exchange records by radio only within their village. If omitted,
     /// the account stays in its village; an empty name takes it out.
     #[serde(skip_serializing_if = "Option::is_none")]
@@ -57,14 +42,6 @@ pub struct SetVillageWithName {
     /// The number of days for which a phone may pay offline before the bank must renew its limit,
     /// from 3 to 30. The default is 10 with a village or a box, and otherwise 3.
     pub days: Option<u8>,
-}
-
-/// The village that an account belongs to.
-#[derive(Clone, Debug, Serialize, ToSchema)]
-pub struct Residence {
-    /// The village's name. Absent if the account has none.
-    #[serde(skip_serializing_if = "Option::is_none")]
-    pub village: Option<String>,
 }
 
 /// A page of villages, by name.

@@ -68,9 +68,13 @@ pub enum State {
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
 #[schema(as = VoucherSheet)]
 pub struct Sheet {
+    /// The batch's ID: its number as text.
+    pub id: String,
     /// The batch (sheet) number, printed on each voucher.
     pub sheet: u32,
     /// The voucher batch's current state.
+    pub status: State,
+    /// The same as `status`.
     pub state: State,
     /// The funding account.
     pub account: String,
@@ -83,8 +87,12 @@ pub struct Sheet {
     /// The value of each voucher, in minor units.
     pub each_minor: u64,
     /// When the vouchers were issued, in Unix seconds.
+    pub created_at: u64,
+    /// The same as `created_at`.
     pub at: u64,
     /// When the vouchers expire, in Unix seconds.
+    pub expires_at: u64,
+    /// The same as `expires_at`.
     pub until: u64,
     /// The issuing staff member's login; empty if issued from the CLI, null if by the customer.
     pub by: Option<String>,

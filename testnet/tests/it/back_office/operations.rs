@@ -67,7 +67,7 @@ fn teller_reconciles_cash_drawer_and_auditor_exports_journal() {
     tara.press("Record count").unwrap();
     tara.sees("₹4,510.00 short.").unwrap();
     save_screenshot(&tara, "desk-count");
-    let wrong: Value = desk.client().get("/v1/deeds?slip=118").unwrap();
+    let wrong: Value = desk.client().get("/v1/change-requests?slip=118").unwrap();
     tara.run(&format!(
         "document.querySelector('a[href$=\"{}\"]').click()",
         wrong["deeds"][0]["id"].as_str().unwrap()
@@ -151,9 +151,9 @@ fn staff_merge_duplicate_customers_and_disable_online_payments() {
     meera.press("Merge customers").unwrap();
     meera.sees("Pending approval").unwrap();
     // The staff member who requested the merge sees its approval without reloading the page.
-    let waiting: Value = bank.client().get("/v1/deeds?state=waits").unwrap();
+    let waiting: Value = bank.client().get("/v1/change-requests?state=waits").unwrap();
     post(
-        &format!("/v1/deeds/{}/second", waiting["deeds"][0]["id"].as_str().unwrap()),
+        &format!("/v1/change-requests/{}/second", waiting["deeds"][0]["id"].as_str().unwrap()),
         json!({ "agree": true }),
     );
     meera.sees("Done").unwrap();

@@ -121,8 +121,15 @@ impl Running {
     }
 }
 
-/// Flags that no help text showed, and that the changelog tells users to replace.
-const WITHDRAWN: [&str; 4] = [
+/// Hidden flags and deprecated routes, which the changelog tells users to replace.
+const WITHDRAWN: &[&str] = &[
+    "GET /v1/deeds (hundi-gateway)",
+    "GET /v1/deeds/X (hundi-gateway)",
+    "POST /v1/deeds (hundi-gateway)",
+    "POST /v1/deeds/X/again (hundi-gateway)",
+    "POST /v1/deeds/X/second (hundi-gateway)",
+    "POST /v1/deeds/X/seen (hundi-gateway)",
+    "POST /v1/deeds/check (hundi-gateway)",
     "hundi-gateway run --people",
     "hundi-gateway run --people-url",
     "hundi-gateway sandbox --earlier",
@@ -178,6 +185,7 @@ fn released_commands_routes_and_settings_still_exist() {
             surface.lines().filter_map(|line| line.strip_prefix("setting ")).collect();
         let unknown = unknown(&running.bank, &settings);
         let is_there = |line: &&str| match line.split(' ').collect::<Vec<_>>()[..] {
+            _ if WITHDRAWN.contains(line) => true,
             ["setting", name] => !unknown.contains(&name),
             [method @ ("GET" | "POST"), path, "(hundi)"] => {
                 is_taken(running.device.client(), method, path)
@@ -185,7 +193,7 @@ fn released_commands_routes_and_settings_still_exist() {
             [method @ ("GET" | "POST"), path, "(hundi-gateway)"] => {
                 is_taken(running.gateway.client(), method, path)
             }
-            _ => named.contains(*line) || WITHDRAWN.contains(line),
+            _ => named.contains(*line),
         };
         let gone: Vec<&str> = surface.lines().filter(|line| !is_there(line)).collect();
         assert!(surface.lines().count() > 400 && gone.is_empty(), "gone: {gone:#?}");

@@ -90,7 +90,7 @@ pub(super) fn create_customer(
         let list: Value = admin.get("/v1/holders")?;
         let mut holders = list["holders"].as_array().into_iter().flatten();
         let holder = holders.find(|it| it["name"] == name).context("an application is missing")?;
-        let path = format!("/v1/holders/{}/approve", string_field(holder, "holder")?);
+        let path = format!("/v1/holders/{}/approve", string_field(holder, "id")?);
         let approved: Value = admin.post(&path, &json!({ "tier": 3 }))?;
         let (account, fund) =
             (string_field(&approved, "account")?, json!({ "amount_minor": OPENING_MINOR }));

@@ -102,7 +102,7 @@ fn statement(cluster: &Cluster<'_>, gateway: usize, payer: &Customer) -> Result<
         }
         match &page["next"] {
             Value::Null => return Ok(statement),
-            next => cursor = format!("&before={next}"),
+            next => cursor = format!("&after={next}"),
         }
     }
 }

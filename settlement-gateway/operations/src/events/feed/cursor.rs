@@ -1,9 +1,9 @@
 //! Feed cursors: positions in the event feed, and their validation after a restore from backup.
 
 use hundi_gateway_service::error::Problem;
+use hundi_gateway_storage::db::feed::Event;
 use hundi_gateway_storage::journal::{JournalStore, StoreError};
 use hundi_gateway_types::base::error_code::ErrorCode;
-use hundi_gateway_types::dto::events::Event;
 use hundi_journal::event::Event as JournalEvent;
 use hundi_service::pasted::{pasted, quoted};
 use std::fmt;

@@ -7,7 +7,7 @@ use super::{EventFilter, head, read};
 use crate::events::feed::Feed;
 use hundi_gateway_service::Service;
 use hundi_gateway_service::error::Problem;
-use hundi_gateway_types::dto::events::Event;
+use hundi_gateway_storage::db::feed::Event;
 use hundi_journal::account::CustomerId;
 use hundi_node_runtime::serve::{open_files, socket_place};
 use std::collections::BTreeMap;

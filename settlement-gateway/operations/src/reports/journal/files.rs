@@ -2,7 +2,7 @@
 
 use super::row::{OPERATOR_LOGIN, Row, Side};
 use super::{JournalFilter, LineRenderer, fold_rows};
-use crate::dto::journal::{Kind, Line, Party, ReportLine};
+use crate::dto::journal::{Kind, Line, Party};
 use hundi_gateway_runtime::config::export_columns::Column;
 use hundi_gateway_service::command::Call;
 use hundi_gateway_service::error::Problem;
@@ -99,7 +99,7 @@ pub(crate) async fn table(
     let rows = app.with_db(move |register| {
         let mut renderer = LineRenderer { db: register, names: BTreeMap::new() };
         let cells = |row: Row| {
-            let ReportLine { base: line, extra } = renderer.line(&row)?;
+            let line = renderer.line(&row)?;
             let (day, time) =
                 (Cell::Day(zone.day(line.at).to_string()), Cell::Time(zone.time(line.at)));
             let (sum, note) = (Cell::Sum(row.signed(), line.currency.clone()), note(&line));
@@ -122,7 +122,7 @@ pub(crate) async fn table(
             let by =
                 line.by.map(|by| if by == OPERATOR_LOGIN { "a command".to_owned() } else { by });
             let rest = [by, line.slip, Some(note), Some(line.id), line.deed];
-            let external = extra
+            let external = line
                 .external
                 .map(|it| [Some(it.title), it.rail, it.provider_reference, it.payment]);
             let rest = rest.into_iter().chain(external.unwrap_or_default());
@@ -171,8 +171,8 @@ pub(super) async fn journal(
 }
 
 /// Describes a transaction in the posting file.
-fn text(ReportLine { base: line, extra }: &ReportLine) -> String {
-    let external = extra.external.as_ref();
+fn text(line: &Line) -> String {
+    let external = line.external.as_ref();
     let parties = [&line.from, &line.to].into_iter();
     let parties = parties.filter(|it| external.is_none() || it.book != "house");
     let mut names: Vec<&str> = parties.filter_map(|it| it.name.as_deref()).collect();
@@ -217,11 +217,11 @@ pub(super) async fn postings(
             (LineRenderer { db: register, names: BTreeMap::new() }, DetailsIndex::read(register)?);
         let mut rows = Vec::new();
         for row in found {
-            let described = renderer.line(&row)?;
-            let (description, line) = (text(&described), described.base);
+            let line = renderer.line(&row)?;
+            let description = text(&line);
             // All transactions of an external payment have its ID as their reference.
-            let payment = described.extra.external.and_then(|it| it.payment);
-            let reference = payment.as_ref().unwrap_or(&line.id);
+            let payment = line.external.as_ref().and_then(|it| it.payment.as_ref());
+            let reference = payment.unwrap_or(&line.id);
             for side in &row.sides {
                 let name = side
                     .owner

@@ -30,8 +30,9 @@ pub(super) struct LinesQuery {
     category: Option<String>,
     tag: Option<String>,
     /// Pagination cursor: `next` from the previous page.
-    #[serde(alias = "after")]
-    before: Option<String>,
+    // Wallets and generated clients of 0.2.0 send `before`.
+    #[serde(alias = "before")]
+    after: Option<String>,
     /// Page size, up to 500. Defaults to 50.
     limit: Option<usize>,
 }
@@ -71,7 +72,7 @@ pub(super) async fn list(
         .filter(|it| (1..=PAGE_MAX).contains(it))
         .ok_or_else(bad_page)?;
     let before =
-        query.before.as_deref().map(|it| parse_cursor(it).ok_or_else(bad_page)).transpose()?;
+        query.after.as_deref().map(|it| parse_cursor(it).ok_or_else(bad_page)).transpose()?;
     let view = View::load(&app, &me, &at, query.period.as_deref()).await?;
     let matching = matching(&view, &query);
     let mut rest = matching.into_iter().rev().filter(|it| before.is_none_or(|before| *it < before));

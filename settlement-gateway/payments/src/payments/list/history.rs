@@ -48,7 +48,7 @@ pub(super) async fn read(
 ) -> Result<(Vec<Item>, Option<u64>), Problem> {
     let PaymentFilter { amount_minor, is_out, only_refunds, only_credited, .. } = wanted;
     let (from, to) = (wanted.from.unwrap_or(0), wanted.to.unwrap_or(u64::MAX));
-    let before = wanted.before.unwrap_or(u64::MAX);
+    let before = wanted.after.unwrap_or(u64::MAX);
     let snapshot = move |bank: &Bank| {
         let is_waiting = !only_credited && cleared::pending_minor(bank, account, currency) > 0;
         let debtors = bank.correspondents().iter().filter(|_| is_waiting);

@@ -13,7 +13,6 @@ use hundi_gateway_storage::db::orders::offline;
 use hundi_gateway_storage::db::payments;
 use hundi_gateway_types::base::error_code::ErrorCode;
 use hundi_gateway_types::base::payment_id::PaymentId;
-use hundi_gateway_types::dto::extended::Extended;
 use hundi_gateway_types::dto::refunds::{Metadata, Refund, Refunds};
 use hundi_journal::event::Change;
 use hundi_journal::input::{Operation, PARTS_MAX, is_part, part_of};
@@ -58,7 +57,7 @@ pub(super) async fn list_for_payment(
     _: NoParams,
     page: Page,
 ) -> Result<Refunds, Problem> {
-    let id = detail::find(&app, Some(&by), &at).await?.base.id;
+    let id = detail::find(&app, Some(&by), &at).await?.line.id;
     let mut refunds = match id.parse::<Hash>() {
         Ok(id) => {
             let ids =
@@ -99,29 +98,28 @@ pub(super) async fn show<By: Caller>(call: command::Call<By>) -> Result<Refund, 
 pub async fn find(app: &Service, reader: Option<&Customer>, id: &str) -> Result<Refund, Problem> {
     let missing = || Problem::not_found("there is no such refund").with_code(ErrorCode::NoRefund);
     let found = detail::find(app, reader, id).await;
-    let Extended { base, extra } =
-        found.map_err(|error| if error.is_not_found() { missing() } else { error })?;
-    let (notes, is_release) = match base.id.parse() {
+    let found = found.map_err(|error| if error.is_not_found() { missing() } else { error })?;
+    let (notes, is_release) = match found.line.id.parse() {
         Ok(PaymentId(reference)) if is_part(&reference) => {
             (notes(app, reference).await?, is_release(app, reference).await?)
         }
-        _ if extra.refund_of.is_some() => (Notes::default(), false),
+        _ if found.refund_of.is_some() => (Notes::default(), false),
         _ => return Err(missing()),
     };
-    let is_maker = reader.is_some_and(|me| pay::owns_account(me, &base.from));
+    let is_maker = reader.is_some_and(|me| pay::owns_account(me, &found.line.from));
     Ok(Refund {
-        refund_id: extra.refund_id.unwrap_or_else(|| base.id.clone()),
-        payment_id: Some(extra.payment.payment_id).filter(|it| *it != base.id),
-        id: base.id,
-        status: extra.status,
+        refund_id: found.refund_id.unwrap_or_else(|| found.line.id.clone()),
+        payment_id: Some(found.whole.payment_id).filter(|it| *it != found.line.id),
+        id: found.line.id,
+        status: found.status,
         is_release,
-        refund_of: extra.refund_of,
-        order: extra.order.or(notes.order),
-        amount_minor: base.amount_minor,
-        currency: base.currency,
+        refund_of: found.refund_of,
+        order: found.order.or(notes.order),
+        amount_minor: found.line.amount_minor,
+        currency: found.line.currency,
         reason: notes.reason,
         metadata: if is_maker { notes.metadata } else { Metadata::new() },
-        created_at: base.at,
+        created_at: found.line.at,
     })
 }
 

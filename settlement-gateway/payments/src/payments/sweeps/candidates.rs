@@ -3,11 +3,11 @@
 
 use hundi_gateway_service::Service;
 use hundi_gateway_service::error::Problem;
+use hundi_gateway_storage::db::sweep_rules::Rule;
 use hundi_gateway_storage::db::{Database, sweep_rules};
 use hundi_gateway_storage::journal::{JournalStore, StoreError};
 use hundi_gateway_types::base::bounds::DB_PAGE_ROWS;
 use hundi_gateway_types::base::rescan::{RowId, ScanCursor};
-use hundi_gateway_types::dto::sweep_rules::Rule;
 use hundi_journal::account::{Account, CustomerId};
 use std::collections::{BTreeMap, BTreeSet};
 use std::mem;

@@ -6,9 +6,10 @@ use crate::error::Problem;
 use crate::{Service, parse};
 use borsh::{BorshDeserialize, BorshSerialize};
 use hundi_gateway_storage::db::rows::SqlStatement;
+use hundi_gateway_storage::db::tills::Till;
 use hundi_gateway_storage::db::{Database, staff, tills};
 use hundi_gateway_storage::journal::StoreError;
-use hundi_gateway_types::dto::cash::{Count, Till};
+use hundi_gateway_types::dto::cash::Count;
 use hundi_journal::account::CustomerId;
 
 /// A snapshot of a teller's till, taken when it is opened or when its cash is counted at closing.
@@ -61,9 +62,9 @@ pub async fn till_facts(app: &Service, held: &Till) -> Result<Vec<Fact>, Problem
         currency,
         opened,
         float_minor,
-        in_minor: in_minor.unwrap_or_default(),
-        out_minor: out_minor.unwrap_or_default(),
-        expected_minor: expected_minor.unwrap_or_default(),
+        in_minor,
+        out_minor,
+        expected_minor,
         count,
     };
     facts.insert(0, Fact::Till(fact));
@@ -97,9 +98,9 @@ impl TillFact {
             currency,
             opened,
             float_minor,
-            in_minor: Some(in_minor),
-            out_minor: Some(out_minor),
-            expected_minor: Some(expected_minor),
+            in_minor,
+            out_minor,
+            expected_minor,
             count,
         };
         tills::restore_stmts(db, till)

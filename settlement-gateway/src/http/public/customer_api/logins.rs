@@ -27,7 +27,6 @@ use hundi_gateway_service::{secret, validate};
 use hundi_gateway_storage::db::holders::{self, Holder, Phone, State as HolderState};
 use hundi_gateway_storage::db::{customer_details, logins, revocations};
 use hundi_gateway_types::base::error_code::ErrorCode;
-use hundi_gateway_types::dto::extended::{Expiry, Extended};
 use hundi_gateway_types::dto::passkeys::PasskeyLogin;
 use hundi_journal::account::CustomerId;
 use hundi_node::money::parse_currency;
@@ -41,8 +40,6 @@ const SESSION_SECONDS: u64 = 30 * 24 * 3_600;
 const QR_SESSION_SECONDS: u64 = 12 * 3_600;
 /// Maximum number of pending account applications. More are rejected until staff catch up.
 const PENDING_APPLICATIONS_MAX: u64 = 1_000;
-
-type Session = Extended<Login, Expiry>;
 
 /// The payload that a device signs to log in, so that signatures for other requests cannot be
 /// reused as logins.
@@ -94,7 +91,7 @@ pub(super) async fn apply(
 pub(super) async fn by_phone(
     State(public): PublicState,
     Body(body): Body<PhoneLogin>,
-) -> Result<Json<Session>, Problem> {
+) -> Result<Json<Login>, Problem> {
     let holder = authenticate_password(&public.app, body.phone, body.password).await?;
     start_session(&public, holder.key(), OWNER_PREFIX).await
 }
@@ -102,7 +99,7 @@ pub(super) async fn by_phone(
 pub(super) async fn by_device(
     State(public): PublicState,
     Body(body): Body<DeviceLogin>,
-) -> Result<Json<Session>, Problem> {
+) -> Result<Json<Login>, Problem> {
     let DeviceLogin { author, at, signature } = body;
     let signed_query = SignedQuery { author, at, about: Some(LOGIN_SUBJECT.to_owned()), signature };
     let login = start_session(&public, device_owner_key(&public, &signed_query).await?, "").await?;
@@ -169,7 +166,7 @@ pub(crate) async fn by_code(
 pub(super) async fn by_passkey(
     State(public): PublicState,
     Body(body): Body<PasskeyLogin>,
-) -> Result<Json<Session>, Problem> {
+) -> Result<Json<Login>, Problem> {
     let key = passkeys::log_in(&*public, body, "holder:").await?;
     start_session(&public, key, OWNER_PREFIX).await
 }
@@ -177,7 +174,7 @@ pub(super) async fn by_passkey(
 pub(super) async fn set_password(
     State(public): PublicState,
     Body(body): Body<NewPassword>,
-) -> Result<Json<Session>, Problem> {
+) -> Result<Json<Login>, Problem> {
     let NewPassword { secret, password } = body;
     // Stop delegations and consents before the password reset, so that an interrupted reset cannot
     // skip it. Stop them again afterwards, in case an old session added one meanwhile.
@@ -192,7 +189,7 @@ pub(super) async fn set_password(
     let login = start_session(&public, format!("holder:{holder}"), OWNER_PREFIX).await?;
     let first: CustomerId = holder.parse().map_err(Problem::internal)?;
     let stored = public.app.with_db(move |db| customer_details::for_account(db, &first)).await?;
-    for name in login.base.holder.phone.iter().chain([&stored.email]).filter(|it| !it.is_empty()) {
+    for name in login.holder.phone.iter().chain([&stored.email]).filter(|it| !it.is_empty()) {
         passwords::reset_attempts(&public.app, &lockout_key(name)).await?;
     }
     Ok(login)
@@ -202,12 +199,11 @@ async fn start_session(
     public: &PublicListener,
     key: String,
     kind: &str,
-) -> Result<Json<Session>, Problem> {
+) -> Result<Json<Login>, Problem> {
     let token = format!("{kind}{}", secret()?);
     let ends = public.app.clock.now() + SESSION_SECONDS;
     let customer = customer_login::start_session(&public.app, key, &token, ends).await?;
-    let base = Login { token, ends, holder: customer.to_response(&public.app) };
-    Ok(Json(Extended { base, extra: Expiry { expires_at: ends } }))
+    Ok(Json(Login { token, expires_at: ends, ends, holder: customer.to_response(&public.app) }))
 }
 
 /// The logged-in customer and the bank's time zone.

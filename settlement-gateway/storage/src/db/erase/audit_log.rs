@@ -144,7 +144,9 @@ fn invitations(
     invited.retain(|it| accounts.contains(&it.customer()));
     found.retain(|request| {
         let response = parse(&request.answer);
-        invited.iter().any(|it| response["expires"] == it.expires && response["name"] == *it.name)
+        // Responses that 0.1.0 stored have only `expires`.
+        let expiry = response.get("expires_at").unwrap_or(&response["expires"]);
+        invited.iter().any(|it| *expiry == it.expires && response["name"] == *it.name)
     });
     Ok(found)
 }
@@ -161,7 +163,10 @@ fn edit(json: &mut String, change: impl FnOnce(&mut Value)) {
 }
 
 fn is_about(value: &Value, ids: &[String]) -> bool {
-    ids.iter().any(|id| value["account"] == *id || value["holder"] == *id)
+    // An account holder's own record has a KYC tier, and names its subject as `id`.
+    let holder =
+        &value[if value["tier"].is_u64() && value["id"].is_string() { "id" } else { "holder" }];
+    ids.iter().any(|id| value["account"] == *id || *holder == *id)
 }
 
 fn redact_own(request: &mut ChangeRequest) {
@@ -260,6 +265,9 @@ mod tests {
         let mut list = json!([{ "holder": own, "name": "Ram" }, ramesh]);
         redact_shared(&mut list, std::slice::from_ref(&own), &ram);
         assert_eq!(list, json!([{ "holder": own }, ramesh]));
+        let mut holder = json!({ "holders": [{ "id": own, "tier": 1, "name": "Ram" }] });
+        redact_shared(&mut holder, std::slice::from_ref(&own), &ram);
+        assert_eq!(holder, json!({ "holders": [{ "id": own, "tier": 1 }] }));
     }
 
     #[test]
