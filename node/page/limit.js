@@ -33,7 +33,6 @@ export function Limit({ own, balance, account, payments, list, cover, isNear, go
   const last = payments.find((it) => it.asked_minor > 0);
   const stopped = own?.frozen || balance.barred;
   const [told, setTold] = useState();
-  // A gateway of an earlier release gives no reasons.
   useEffect(() => { if (own?.online && !stopped) ask("/v1/account/limit", {}).then(setTold, () => {}); }, [own?.online]);
   const wish = async () => {
     try {

@@ -98,7 +98,6 @@ export function NewVoucher({ balance, balance: { currency }, account, go }) {
       await keep(sheet);
       sheet.vouchers ? go("Voucher", { sheet }) : go("Vouchers");
     } catch (refused) {
-      // An older gateway sends no range, and always has the one in "refused-voucher-sum".
       const range = refused.code === "voucher-sum" && refused.params;
       const problem = range ? say("voucher-range", { min: money(range.min_minor, range.currency), max: money(range.max_minor, range.currency) }) : refusal(refused);
       setState({ problem: refused.status === 0 ? say("voucher-silent") : problem });

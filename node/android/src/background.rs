@@ -42,7 +42,7 @@ pub(crate) struct Background {
 #[derive(Default)]
 struct Polls {
     started: Option<Instant>,
-    /// When the bank last rejected a crash report, in Unix seconds. Older gateways reject them all.
+    /// When the bank last rejected a crash report, in Unix seconds.
     refused: Option<u32>,
     /// When the bank last said which app it offers, in Unix seconds.
     update_checked: Option<u32>,

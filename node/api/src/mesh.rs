@@ -72,7 +72,7 @@ pub struct NodeStatus {
     /// The status fields that all releases provide.
     #[serde(flatten)]
     pub base: Status,
-    /// State of the freeze list and resource limits; empty if the daemon is an older release.
+    /// State of the freeze list and resource limits.
     #[serde(default)]
     pub mesh: MeshHealth,
 }

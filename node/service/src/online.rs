@@ -111,8 +111,6 @@ mod tests {
         assert_eq!(control_for("/v1/account", &json!({})), suspended(vec![]));
         assert_eq!(control_for("/v1/account", &json!({ "suspended_banks": "2" })), None);
         assert_eq!(control_for("/v1/account/limit", &json!({})), None);
-        // Earlier releases read the response into this type, which lacks the field.
-        hundi_api::phone_wallet::Account::deserialize(&response).unwrap();
     }
 
     #[test]

@@ -214,8 +214,7 @@ fn bank_with_worker_script(script: &str) -> (Counter, TempDir) {
 }
 
 /// Each payer has ₹50: two offline spending grants of ₹20, and ₹10 in the account. While paying
-/// ₹30, every request and response is lost once. The payment of ₹29 gets an older gateway's
-/// response, and the payment of ₹50 has no faults.
+/// ₹30, every request and response is lost once. The payment of ₹50 has no faults.
 #[test]
 #[ignore = "browser: needs chromium, page"]
 fn payment_combining_offline_funds_and_account_balance_is_charged_once() {
@@ -224,7 +223,6 @@ fn payment_combining_offline_funds_and_account_balance_is_charged_once() {
         const cut = (step) => { if (!cuts.has(step) && cuts.add(step)) throw new TypeError('lost'); };
         globalThis.fetch = async (path, request) => {
             const { amount_minor, entries } = path === '/v1/payments' ? JSON.parse(request.body) : {};
-            if (amount_minor === 2900 && entries) return Response.json({ detail: 'unknown field' }, { status: 422 });
             if (amount_minor !== 3000) return reach(path, request);
             cut(entries ? 'order with entries' : 'order');
             const answer = await reach(path, request);
@@ -235,7 +233,7 @@ fn payment_combining_offline_funds_and_account_balance_is_charged_once() {
     let driver = Driver::start().unwrap();
     let ravi = bank.welcome(&driver, "Ravi's Tea", false).unwrap();
     let code = bank.dir().join("code.png");
-    for (name, sum, left) in [("Asha", 30, 20), ("Meera", 29, 21), ("Kiran", 50, 0)] {
+    for (name, sum, left) in [("Asha", 30, 20), ("Kiran", 50, 0)] {
         let invitation = json!({ "name": name, "limit_minor": 4_000, "fund_minor": 5_000 });
         let invited: Value = bank.client().post("/v1/invitations", &invitation).unwrap();
         let payer = driver.open(PHONE, false).unwrap();
@@ -257,7 +255,7 @@ fn payment_combining_offline_funds_and_account_balance_is_charged_once() {
         assert_eq!(payer.run("return document.querySelectorAll('.list li').length").unwrap(), 1);
         assert_eq!(total_balance(&bank, name), left * 100);
     }
-    assert_eq!(total_balance(&bank, "Ravi's Tea"), 510_900);
+    assert_eq!(total_balance(&bank, "Ravi's Tea"), 508_000);
 }
 
 /// Drops the bank's first response to each of two payments: one for a shop's sale, and one for its

@@ -72,21 +72,6 @@ fn expired_receipt_and_inactive_author_stay_deleted_after_restart() {
 }
 
 #[test]
-fn stored_retention_state_is_safe_for_older_releases() {
-    let [without, within] = [0, RAMPUR].map(|village| {
-        let (mut world, [carrier, _]) = market(village);
-        let mut keys = BTreeSet::new();
-        for _ in 0..5 {
-            pass_days(&mut world, 1, carrier, true);
-            keys.extend(world.devices[carrier].store.state.keys().cloned());
-        }
-        keys
-    });
-    let added = Vec::from_iter(within.difference(&without));
-    assert!(added.len() > 1 && added.iter().all(|key| key.starts_with(b"author/~")), "{added:?}");
-}
-
-#[test]
 fn only_village_members_expire_receipts_using_bank_time() {
     let (mut world, [carrier, _]) = market(0);
     pass_days(&mut world, 5, carrier, true);

@@ -140,7 +140,7 @@ pub(super) async fn recall(host: &Host, minor: u64) -> Result<Vec<String>, Walle
 }
 
 /// Waits until the link has brought the account to `minor`, or has had the time to.
-pub(super) async fn await_balance(host: &Host, minor: u64) -> Result<(), WalletError> {
+async fn await_balance(host: &Host, minor: u64) -> Result<(), WalletError> {
     for _ in 0..LINK_PAUSES {
         if shortfall(host, minor).await? == 0 {
             break;

@@ -175,9 +175,7 @@ async fn post(
             Err(problem) => problem,
             response => return response,
         };
-        // A gateway of an earlier release does not know `entries`, and gives that error no code.
-        let is_earlier = has_entries && problem.status == 422 && problem.code.is_none();
-        let lacks_funds = is_earlier || problem.code.as_deref() == Some("funds");
+        let lacks_funds = problem.code.as_deref() == Some("funds");
         // A delegate pays with the owner's money.
         if !lacks_funds || tries == RECALL_TRIES || !order["delegation"].is_null() {
             return Err(problem);
@@ -187,10 +185,7 @@ async fn post(
             host.pause(funds::PAUSE_MS).await;
         }
         tries += 1;
-        order["entries"] = match is_earlier {
-            true => funds::await_balance(host, *minor).await.map(|()| Value::Null)?,
-            false => funds::recall(host, *minor).await?.into(),
-        };
+        order["entries"] = funds::recall(host, *minor).await?.into();
     }
 }
 
@@ -205,8 +200,7 @@ fn is_conclusive(problem: &WalletError, earlier: Option<&Submission>, now: u64) 
     match problem.status {
         // "Log in" and "try later" say nothing about the earlier attempt.
         401 | 429 => false,
-        // A gateway of an earlier release knows no shares or external payments, not even those that
-        // another gateway has taken.
+        // Nor does a missing share, quote or route, which may have gone since the earlier attempt.
         404 => !EXTERNAL_PATHS.contains(&&*earlier.path) && earlier.held_until <= Some(now),
         _ => is_client_error,
     }
