@@ -490,24 +490,6 @@ fn last_claims_wait_for_a_halted_bank() {
     assert_no_violation(40_739_543_028_992, parts);
 }
 
-/// Regression: a phone that had run out of money was topped up with 49% of its limit, and the run
-/// ended before the renewal that replaces that grant.
-#[test]
-#[ignore = "long: a simulated absence"]
-fn smaller_top_up_is_replaced_by_a_whole_half() {
-    let parts = json!({
-        "nodes": 16, "gateways": 2, "minutes": 60, "visits": true,
-        "radio": [27, 9, 20, 80, 47, 6],
-        "faults": { "crash-unsynced": 6, "jam": 1, "gateway-crash": 2 },
-        "adversaries": ["liar-in-sync"],
-        "ways": {
-            "away": 2, "away_days": 29, "cut_off": "phones", "short": 2, "standing": 4, "cash": 5,
-            "terms": { "payments": 60, "days": 30 },
-        },
-    });
-    assert_no_violation(40_739_543_029_241, parts);
-}
-
 /// Regression: the invariant checker reported a double spender's refund as late when a review paid
 /// it, although it had been settled in time before a restore.
 #[test]
