@@ -131,7 +131,7 @@ root=$work/hundi-gateway
 install -d "$root/usr/lib/systemd/system" "$root/usr/lib/sysusers.d" "$root/usr/share/hundi-gateway"
 sed 's,/usr/local/bin/,/usr/bin/,' docs/deploy/hundi-gateway.service >"$root/usr/lib/systemd/system/hundi-gateway.service"
 echo 'u hundi-gateway - "hundi settlement gateway" /var/lib/hundi-gateway' >"$root/usr/lib/sysusers.d/hundi-gateway.conf"
-install -m 644 docs/deploy/{alerts.yml,gateway.toml,pgbackrest.conf,postgresql-archive.conf,purge-erased.sql,Caddyfile,nginx.conf} "$root/usr/share/hundi-gateway"
+install -m 644 docs/deploy/{alerts.yml,gateway.toml,pgbackrest.conf,postgresql-archive.conf,Caddyfile,nginx.conf} "$root/usr/share/hundi-gateway"
 install -D -m 755 docs/deploy/hundi-bank.sh "$root/usr/sbin/hundi-bank"
 # The gateway looks for its page beside itself.
 cp -r "$wallet" "$root/usr/share/hundi-gateway/page"

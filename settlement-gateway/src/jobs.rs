@@ -17,7 +17,7 @@ use hundi_gateway_external::{external, interbank};
 use hundi_gateway_operations::{events, reports, system};
 use hundi_gateway_payments::payments::sweeps;
 use hundi_gateway_payments::{accounts, risk};
-use hundi_gateway_service::safety::projection;
+use hundi_gateway_service::safety::{erasure, projection};
 use hundi_gateway_service::{Service, posting};
 use std::sync::Arc;
 use tokio::task::JoinSet;
@@ -26,6 +26,7 @@ use tokio::task::JoinSet;
 pub(crate) fn spawn_all(jobs: &mut JoinSet<()>, app: &Arc<Service>) {
     jobs.spawn(write_probe::run(Arc::clone(app)));
     jobs.spawn(projection::run(Arc::clone(app)));
+    jobs.spawn(erasure::run_purges(Arc::clone(app)));
     jobs.spawn(system::archive::run(Arc::clone(app)));
     jobs.spawn(system::expiring_keys::run(Arc::clone(app)));
     jobs.spawn(key_rotation::run(Arc::clone(app)));

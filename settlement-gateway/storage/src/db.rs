@@ -213,13 +213,22 @@ pub trait Database: Rows + Debug + Send + Sync {
     }
 
     /// Removes deleted rows from the backend's files, after a customer's erasure. Returns false if
-    /// the call must be retried. The default does nothing, because a database server purges rows
-    /// itself.
+    /// the call must be retried. A backend that cannot do this quickly implements
+    /// [`Database::purge_erased`] instead.
     ///
     /// # Errors
     /// See [`StoreError`].
     fn purge_deleted(&self) -> Result<bool, StoreError> {
         Ok(true)
+    }
+
+    /// Rewrites the backend's files if a customer has been erased since the last rewrite. This can
+    /// take long, but holds up no other call. It gives up once `is_wanted` returns false.
+    ///
+    /// # Errors
+    /// See [`StoreError`].
+    fn purge_erased(&self, _is_wanted: &dyn Fn() -> bool) -> Result<(), StoreError> {
+        Ok(())
     }
 }
 

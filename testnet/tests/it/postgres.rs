@@ -4,6 +4,7 @@
 
 mod compatible_databases;
 mod engine;
+mod erasure;
 mod gateways;
 mod pgbackrest;
 mod proxy;

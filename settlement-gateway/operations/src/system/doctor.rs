@@ -9,6 +9,7 @@ use hundi_gateway_runtime::recovery::files::BankFiles;
 use hundi_gateway_runtime::telemetry::stalls::STALL_TIMEOUT;
 use hundi_gateway_service::command::{Call, Command, read};
 use hundi_gateway_service::error::Problem;
+use hundi_gateway_service::safety::erasure;
 use hundi_gateway_service::{Service, run_on_thread};
 use hundi_gateway_types::base::format::show_moment;
 use hundi_gateway_types::dto::staff::Role::Admin;
@@ -148,6 +149,10 @@ async fn of_stores(app: &Service) -> Result<Vec<Finding>, Problem> {
             checks::DISK_FIX,
         ));
     }
+    findings.extend(erasure::purge_failure(app).map(|why| {
+        let fix = "make the gateway's user the owner of the database and its tables, leave room for a copy of the largest, and end any long transaction";
+        Finding::new("disks", format!("erased customers may still be in PostgreSQL's files: {why}"), fix)
+    }));
     if status::have_keys_changed(app) {
         let dir = app.deployment.dir.clone();
         if let Err(problem) = app.with_db(move |db| BankFiles::save_pending(&dir, db)).await {

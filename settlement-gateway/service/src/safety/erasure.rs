@@ -1,9 +1,9 @@
 //! Erasure of customers' personal data from the database, and of their names from the journal's
 //! records.
 
-use crate::Service;
 use crate::error::Problem;
 use crate::idempotency::replay;
+use crate::{Service, run_on_thread};
 use hundi_engine::Control;
 use hundi_gateway_runtime::recovery::named_grants;
 use hundi_gateway_storage::db::erase::{self, ErasureTarget};
@@ -11,6 +11,22 @@ use hundi_journal::account::CustomerId;
 use hundi_journal::transaction::Key;
 use hundi_ledger::id::{AuthorId, PublicKey, Serial};
 use std::sync::atomic::Ordering;
+use std::sync::{Arc, Mutex, PoisonError};
+use std::time::{Duration, Instant};
+use tokio::sync::Notify;
+
+/// The interval between looks for erasures that another gateway, or a failure, has left unpurged.
+const PURGE_CHECK_EVERY: Duration = Duration::from_secs(300);
+/// A purge copies the whole customer database, so the job rests this many times as long as it took.
+/// Erasures made meanwhile share the next one.
+const PURGE_REST_FACTOR: u32 = 20;
+
+/// The state of the job that purges a database server's files.
+#[derive(Debug, Default)]
+struct Purges {
+    is_due: Notify,
+    failure: Mutex<Option<String>>,
+}
 
 /// Completes erasures that are in the journal but not yet applied to the database, as after a crash
 /// or restore.
@@ -50,6 +66,7 @@ pub async fn erase_accounts(app: &Service, accounts: Vec<CustomerId>) -> Result<
     app.with_db_at(move |db, now| erase::erase(db, &all, now)).await?;
     app.state.invalidate_caches();
     purge(app).await;
+    app.domain::<Purges>().is_due.notify_one();
     Ok(())
 }
 
@@ -68,6 +85,28 @@ async fn purge(app: &Service) {
     if !matches!(app.with_db(|db| db.purge_deleted()).await, Ok(true)) {
         app.state.is_purge_due.store(true, Ordering::SeqCst);
     }
+}
+
+/// Removes erased customers from a database server's files, until shutdown.
+pub async fn run_purges(app: Arc<Service>) {
+    let state = app.domain::<Purges>();
+    while app.journal.is_shared() {
+        let (db, begun) = (Arc::clone(&app.db), Instant::now());
+        let done = run_on_thread(move |is_wanted| db.purge_erased(is_wanted)).await;
+        let failure =
+            done.map_or_else(|it| Some(it.to_dto().detail), |it| it.err().map(|it| it.to_string()));
+        failure
+            .iter()
+            .for_each(|error| tracing::warn!(error, "cannot purge erased data; will retry"));
+        *state.failure.lock().unwrap_or_else(PoisonError::into_inner) = failure;
+        tokio::time::sleep(begun.elapsed() * PURGE_REST_FACTOR).await;
+        _ = tokio::time::timeout(PURGE_CHECK_EVERY, state.is_due.notified()).await;
+    }
+}
+
+/// Returns why this gateway's last purge failed, if it did.
+pub fn purge_failure(app: &Service) -> Option<String> {
+    app.domain::<Purges>().failure.lock().unwrap_or_else(PoisonError::into_inner).clone()
 }
 
 /// Tells the peer-to-peer node to reject unexpired spending grants that contain an erased

@@ -6,7 +6,7 @@ mod audit_log;
 use super::collections::{self, Collection};
 use super::delegate_keys::KEYS;
 use super::rails::PLUGIN_LOG;
-use super::rows::SqlStatement;
+use super::rows::{SqlStatement, Value, select_all};
 use super::{
     Database, cards, complaints, customer_details, devices, holders, logins, mandates, notes,
     orders, payments,
@@ -15,6 +15,7 @@ use crate::journal::{AccountRow, StoreError};
 use hundi_gateway_types::base::house::House;
 use hundi_journal::account::CustomerId;
 use hundi_journal::hold::EscrowId;
+use hundi_ledger::codec;
 use hundi_ledger::id::PublicKey;
 use std::collections::BTreeSet;
 
@@ -41,6 +42,29 @@ pub struct ErasureTarget {
 
 /// Accounts whose erasure is recorded in the journal but not yet complete in this database.
 pub const DUE: Collection<[u8; 16]> = Collection::of("erasure due");
+
+/// Erased accounts whose deleted rows have left a database server's files. An erasure that is repeated,
+/// as after a restore, deletes the mark with the account's other records.
+const PURGED: Collection<bool> = Collection::of("erasure purged");
+/// Selects the accounts with the encoded name `$1` that are in neither of the two collections above.
+/// The name is followed by a currency of three bytes.
+const UNPURGED: &str = "SELECT customer FROM account WHERE substr(shown, 1, length(shown) - 3) = $1 \
+     AND NOT EXISTS (SELECT 1 FROM drawer WHERE kind IN ('erasure due', 'erasure purged') AND id = customer)";
+
+/// Lists the completed erasures that no purge has covered, whichever release made them.
+pub(crate) fn unpurged(db: &dyn Database) -> Result<Vec<CustomerId>, StoreError> {
+    let name = Value::Bytes(codec::encode(&ERASED.to_owned()));
+    super::if_migrated(select_all(db, &(UNPURGED, vec![name]), |mut row| {
+        row.bytes().map(CustomerId)
+    }))
+}
+
+pub(crate) fn mark_purged(db: &dyn Database, accounts: &[CustomerId]) -> Result<(), StoreError> {
+    accounts.chunks(super::BATCH_SIZE).try_for_each(|part| {
+        let marks = part.iter().map(|it| PURGED.adding(&it.0, Some(it.0), &true));
+        db.change(&marks.collect::<Result<Vec<_>, _>>()?).map(drop)
+    })
+}
 
 pub fn is_erased(db: &dyn Database, account: &CustomerId) -> Result<bool, StoreError> {
     Ok(db.account(account)?.is_some_and(|row| row.name == ERASED))

@@ -17,6 +17,7 @@ mod cursors;
 mod db;
 mod event_index;
 pub mod foreign;
+mod purge;
 mod rows;
 mod schema;
 mod snapshots;

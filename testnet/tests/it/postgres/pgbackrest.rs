@@ -181,38 +181,3 @@ fn lost_database_is_recovered_from_backup_without_losing_money() {
         assert_eq!(get(&gateway, "/v1/audit")["ok"], true);
     }
 }
-
-#[test]
-#[ignore = "postgres: needs postgres, pgbackrest"]
-fn shipped_script_purges_erased_name_from_database_files() {
-    let drill = Drill::new();
-    let gateway = drill.gateways[0].start(&[]).unwrap();
-    let open = |name| post(&gateway, "/v1/accounts", json!({ "name": name, "currency": "INR" }));
-    let [_, leaving] = ["Asha", "Zarina Qureshi"].map(open);
-    let psql = |args: &[&str]| {
-        let output = Command::new("psql").arg(url(drill.server.dir())).args(args).output().unwrap();
-        assert!(output.status.success(), "{output:?}");
-    };
-    let is_stored = || {
-        Command::new("grep")
-            .arg("-rqi")
-            .arg("zarina")
-            .arg(drill.server.dir().join("data/base"))
-            .status()
-            .unwrap()
-            .success()
-    };
-    psql(&["-c", "ANALYZE"]);
-    for step in ["close", "erase"] {
-        post(
-            &gateway,
-            &format!("/v1/accounts/{}/{step}", leaving["account"].as_str().unwrap()),
-            json!({}),
-        );
-    }
-    drop(gateway);
-    psql(&["-c", "VACUUM", "-c", "CHECKPOINT"]);
-    assert!(is_stored());
-    psql(&["-f", concat!(env!("CARGO_MANIFEST_DIR"), "/../docs/deploy/purge-erased.sql")]);
-    assert!(!is_stored());
-}

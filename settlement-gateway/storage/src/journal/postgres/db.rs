@@ -3,6 +3,7 @@
 
 use super::Postgres;
 use super::connection::{BEGIN, PgError};
+use super::purge::HOLD_OFF_SWAPS;
 use crate::db::Database;
 use crate::db::rows::{Columns, PAGE_ROWS, Rows, SqlStatement, Value, VisitPage};
 use crate::journal::StoreError;
@@ -73,6 +74,7 @@ impl Rows for Postgres {
             self.handle.block_on(session.within(client.batch_execute(sql))).map_err(failed)
         };
         let fetch = format!("FETCH {PAGE_ROWS} FROM pages");
+        self.handle.block_on(session.try_execute(HOLD_OFF_SWAPS)).map_err(failed)?;
         run(SNAPSHOT)?;
         for (at, query) in queries.iter().enumerate() {
             run(&format!("DECLARE pages NO SCROLL CURSOR FOR {query}"))?;
@@ -90,4 +92,8 @@ impl Rows for Postgres {
     }
 }
 
-impl Database for Postgres {}
+impl Database for Postgres {
+    fn purge_erased(&self, is_wanted: &dyn Fn() -> bool) -> Result<(), StoreError> {
+        self.purge(is_wanted)
+    }
+}
