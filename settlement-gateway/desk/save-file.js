@@ -23,4 +23,4 @@ export function SaveFile({ path, name, text, main }) {
 
 /** Everybody's accounts. Whoever takes them has said why. */
 export const SaveAccounts = () =>
-  html`<${SaveFile} main path=${at(["accounts", "export"])} name="accounts-${today()}.json" text=${say("save-accounts")} />`;
+  html`<${SaveFile} main path=${at(["backup", "accounts"])} name="accounts-${today()}.age" text=${say("save-accounts")} />`;

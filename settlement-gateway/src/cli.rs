@@ -2,6 +2,7 @@
 
 pub(crate) mod account_arg;
 mod accounts;
+mod backup;
 mod books;
 mod cases;
 mod clearings;
@@ -332,7 +333,7 @@ enum Command {
     /// The gateway can keep running. The bank's keys are not included.
     #[command(after_help = "Example:
   hundi-gateway backup /mnt/second/hundi/before-upgrade.backup")]
-    Backup(rebuild::BackupArgs),
+    Backup(backup::BackupArgs),
     /// Restore the bank from its mirror or database.
     ///
     /// Recovers every acknowledged change, audits the books and resumes. With PostgreSQL, recover
@@ -411,19 +412,19 @@ pub(crate) fn execute(args: Args) -> Result<Report, Failure> {
         Command::Events(args) => events::execute(&home, &args, json),
         Command::Migrate(args) => books::migrate(&home, args),
         Command::Audit { resume, args } => books::audit(&home, args, resume),
-        Command::Backup(args) => rebuild::backup(&home, args),
+        Command::Backup(args) => backup::backup(&home, args),
         Command::Doctor(args) => doctor::execute(&home, args),
         Command::Restored(args) => rebuild::restored(&home, args),
-        command => with_client(&Client::find_started(&home)?, command),
+        command => with_client(&home, &Client::find_started(&home)?, command),
     }
 }
 
-fn with_client(client: &Client, command: Command) -> Result<Report, Failure> {
+fn with_client(home: &Home, client: &Client, command: Command) -> Result<Report, Failure> {
     // Most operator requests are audit-logged only if they have a reason header, so send an empty
     // one by default. Commands with `--reason` override it.
     let client = &why::with_reason(client, None);
     match command {
-        Command::Account(command) => accounts::execute(client, command),
+        Command::Account(command) => accounts::execute(home, client, command),
         Command::AdvanceClock { duration } => clock::advance(client, duration),
         Command::Import(args) => import::execute(client, &args),
         Command::Staff(command) => staff::execute(client, command),

@@ -2,6 +2,7 @@
 //! are stored in an HSM in production and in files for a demo. The root key has its own file, so
 //! that it can stay offline.
 
+pub(crate) mod age_recipient;
 pub mod certificates;
 pub mod hsm;
 pub(crate) mod restored;
@@ -306,6 +307,18 @@ struct HsmFile {
 }
 
 impl HsmFile {
+    /// Returns `None` for a bank without an HSM.
+    fn read(home: &Home) -> Result<Option<Self>, HomeError> {
+        let path = home.dir().join(HSM_FILE);
+        if !path.exists() {
+            return Ok(None);
+        }
+        let text =
+            std::fs::read(&path).map_err(|error| HomeError::Io { path: path.clone(), error })?;
+        let text = pasted::text_of(&text).unwrap_or_default();
+        serde_json::from_str(&text).map(Some).map_err(|_| HomeError::Damaged(path))
+    }
+
     fn write(&self, home: &Home) -> Result<(), HomeError> {
         let json = serde_json::to_vec_pretty(self);
         home.replace(HSM_FILE, &json.map_err(|_| HomeError::Damaged(HSM_FILE.into()))?)
@@ -320,19 +333,14 @@ enum Keyring {
 
 impl Keyring {
     fn open(home: &Home, access: &Access) -> Result<Self, KeysError> {
-        let path = home.dir().join(HSM_FILE);
-        if !path.exists() {
+        let Some(file) = HsmFile::read(home)? else {
             let file = home.dir().join("keys").join(BANK_FILE);
             // A missing key file is reported later, when it is first read.
             if !access.demo && file.exists() {
                 return Err(KeysError::KeyFile(file));
             }
             return Ok(Self::File(home.clone()));
-        }
-        let text =
-            std::fs::read(&path).map_err(|error| HomeError::Io { path: path.clone(), error })?;
-        let text = pasted::text_of(&text).unwrap_or_default();
-        let file: HsmFile = serde_json::from_str(&text).map_err(|_| HomeError::Damaged(path))?;
+        };
         let hsm = Hsm::open(file.place.clone(), access.pin_file.as_deref())?;
         Ok(Self::Hsm { hsm: Arc::new(hsm), file })
     }

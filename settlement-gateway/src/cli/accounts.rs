@@ -5,7 +5,7 @@ use super::books::show_signed;
 use super::grants::parse_author;
 use super::moment::{TimeSpan, parse_moment};
 use super::why::AuditReason;
-use super::{payment, with_retry_advice};
+use super::{backup, payment, with_retry_advice};
 use anyhow::anyhow;
 use clap::{Args, Subcommand};
 use data_encoding::HEXLOWER;
@@ -20,7 +20,7 @@ use hundi_gateway_types::dto::cash::{Cash, CorrectCash};
 use hundi_ledger::money::Currency;
 use hundi_node::client::{Client, Response};
 use hundi_node::command_line::{Failure, Report};
-use hundi_node::home::replace_private;
+use hundi_node::home::{Home, replace_private};
 use hundi_node::money::{parse_amount, parse_currency, show};
 use hundi_node::pasted::quoted;
 use serde::Serialize;
@@ -132,11 +132,9 @@ pub(crate) enum AccountCommand {
     },
     /// Export the account data that `rebuild` needs.
     ///
-    /// The file lists device owners, deposits and withdrawals. It contains customer names.
-    Export {
-        /// Output file.
-        file: PathBuf,
-    },
+    /// The file lists device owners, deposits and withdrawals. It contains customer names, so it is
+    /// encrypted like a backup.
+    Export(backup::ExportArgs),
     /// Save a customer statement as PDF, XLSX, CSV or camt.053.
     Save {
         /// The account's ID or 12-digit number.
@@ -262,7 +260,11 @@ pub(super) fn operate(client: &Client, args: &OperateArgs) -> Result<Report, Fai
     Ok(Report::answered(format!("{}\n", show(amount.minor(), currency)), &operated))
 }
 
-pub(super) fn execute(client: &Client, command: AccountCommand) -> Result<Report, Failure> {
+pub(super) fn execute(
+    home: &Home,
+    client: &Client,
+    command: AccountCommand,
+) -> Result<Report, Failure> {
     match command {
         AccountCommand::Link { account, other, why } => {
             let client = &why.attach_to(client);
@@ -335,15 +337,7 @@ pub(super) fn execute(client: &Client, command: AccountCommand) -> Result<Report
             let part = format!("/payments?{}{amount}", page_query(from, to, before, limit));
             payment::list(&get_subresource(client, &account, &part)?, currency)
         }
-        AccountCommand::Export { file } => {
-            let bytes = client.patient().read("/v1/accounts/export")?;
-            replace_private(&file, &bytes).map_err(Failure::lacks)?;
-            let shown = format!(
-                "wrote {}: store it separately from copies of the journal\n",
-                file.display()
-            );
-            Ok(Report::new(shown, json!({ "file": file, "bytes": bytes.len() })))
-        }
+        AccountCommand::Export(args) => backup::export(home, client, args),
         AccountCommand::Save { account, file } => {
             get(client, &account)?;
             let name = file.file_name().and_then(|name| name.to_str()).unwrap_or_default();

@@ -1,21 +1,17 @@
-//! Disaster recovery commands: `backup`, `rebuild` and `restored`.
+//! Disaster recovery commands: `rebuild` and `restored`.
 
 use super::holds::FROZEN_ADVICE;
 use super::run::SettingsArgs;
-use anyhow::{Context, anyhow};
+use anyhow::Context;
 use clap::Args;
-use hundi_gateway_operations::system::backups::LastBackup;
-use hundi_gateway_runtime::recovery::encrypted;
 use hundi_gateway_runtime::recovery::rebuild::accounts::{AccountsError, AccountsFile};
 use hundi_gateway_runtime::recovery::rebuild::{
     RebuildError, RebuildReport, Run, from_backup, from_journal, from_records, gaps,
 };
-use hundi_gateway_types::base::clock::Clock;
 use hundi_gateway_types::base::format::show_moment;
 use hundi_journal::account::CustomerId;
 use hundi_journal::rebuild::Missing;
 use hundi_ledger::money::Currency;
-use hundi_node::client::{Client, ClientError};
 use hundi_node::command_line::{
     EXIT_LACKS, EXIT_OK, EXIT_REFUSED, EXIT_USAGE, Failure, Report, paragraph,
 };
@@ -24,11 +20,7 @@ use hundi_node::home::Home;
 use hundi_node::money::show;
 use serde_json::{Value, json};
 use std::collections::BTreeSet;
-use std::fs::{self, OpenOptions};
-use std::io::{self, ErrorKind};
-use std::os::unix::fs::OpenOptionsExt;
 use std::path::{Path, PathBuf};
-use tempfile::NamedTempFile;
 
 /// Arguments of `rebuild`.
 #[derive(Debug, Args)]
@@ -55,7 +47,8 @@ pub(crate) struct RebuildArgs {
     /// the journal unchanged.
     #[arg(long, value_name = "FILE", conflicts_with_all = ["files", "accounts", "operations", "from_journal", "from_backup", "dry_run"])]
     register: Option<PathBuf>,
-    /// The secret `age` key of an encrypted backup, such as backup-key.txt from `setup`.
+    /// A secret key of `backup_recipients`, such as backup-key.txt from `setup`. A scheduled backup
+    /// needs it; the bank's keys open any other.
     #[arg(long, value_name = "FILE")]
     identity: Option<PathBuf>,
     /// Report the result and any missing data without changing anything.
@@ -65,27 +58,9 @@ pub(crate) struct RebuildArgs {
     sources: SettingsArgs,
 }
 
-/// If `backup` is encrypted, points it at a decrypted copy in `dir`, which the result deletes.
-fn decrypt(
-    backup: Option<&mut PathBuf>,
-    identity: Option<&Path>,
-    dir: &Path,
-) -> anyhow::Result<Option<NamedTempFile>> {
-    let Some(backup) = backup.filter(|it| encrypted::is_encrypted(it)) else { return Ok(None) };
-    let identity = identity.context("the backup is encrypted: name its key with --identity")?;
-    let plain = NamedTempFile::with_prefix_in(
-        "decrypted-",
-        Home::open(dir).or_else(|_| Home::create(dir))?.dir(),
-    )?;
-    encrypted::decrypt(backup, identity, plain.path())
-        .with_context(|| format!("cannot decrypt {}", backup.display()))?;
-    plain.path().clone_into(backup);
-    Ok(Some(plain))
-}
-
 pub(super) fn rebuild(dir: &Path, mut args: RebuildArgs) -> Result<Report, Failure> {
-    let backup = args.from_backup.as_mut().or(args.register.as_mut());
-    let _plain = decrypt(backup, args.identity.as_deref(), dir).map_err(Failure::usage)?;
+    let source = args.from_backup.as_mut().or(args.register.as_mut()).or(args.accounts.as_mut());
+    let _plain = super::backup::decrypt(source, args.identity.as_deref(), dir, &args.sources)?;
     let home = &super::restore::open_or_unpack(dir, args.from_backup.as_deref(), args.dry_run)?;
     let (settings, _) = args.sources.load_settings(home, Vec::new())?;
     let run = if args.dry_run { Run::Dry } else { Run::Real };
@@ -198,52 +173,6 @@ fn parse_file<T>(
         .and_then(|bytes| Ok(read(&bytes)?))
         .with_context(|| format!("cannot read {}", file.display()))
         .map_err(Failure::usage)
-}
-
-/// Arguments of `backup`.
-#[derive(Debug, Args)]
-pub(crate) struct BackupArgs {
-    /// Output file. An existing file is replaced only once the backup is complete.
-    file: PathBuf,
-    #[command(flatten)]
-    sources: SettingsArgs,
-}
-
-pub(super) fn backup(home: &Home, args: BackupArgs) -> Result<Report, Failure> {
-    let BackupArgs { file, sources } = args;
-    if file.is_dir() {
-        return Err(Failure::usage(anyhow!("{} is a folder: name a file in it", file.display())));
-    }
-    let mut part = file.clone().into_os_string();
-    part.push(".part");
-    let part = PathBuf::from(part);
-    let failed =
-        |error: io::Error| Failure::lacks(anyhow!("cannot write {} ({error})", part.display()));
-    let fresh = || match fs::remove_file(&part) {
-        Err(error) if error.kind() != ErrorKind::NotFound => Err(error),
-        _ => OpenOptions::new().write(true).create_new(true).mode(0o600).open(&part),
-    };
-    let mut written = fresh().map_err(failed)?;
-    let downloaded =
-        Client::find(home).and_then(|client| client.patient().download("/v1/backup", &mut written));
-    match downloaded {
-        // No gateway is running, so read the journal directly.
-        Err(ClientError::Home(_) | ClientError::Unreachable { .. }) => {
-            let (settings, _) = sources.load_settings(home, Vec::new())?;
-            hundi_gateway_runtime::recovery::rebuild::backup(home, &settings, &part)
-                .map_err(failure)?;
-        }
-        downloaded => downloaded.inspect_err(|_| drop(fs::remove_file(&part)))?,
-    }
-    let size =
-        written.sync_all().and_then(|()| fs::rename(&part, &file)).and_then(|()| file.metadata());
-    let bytes = size.map_err(failed)?.len();
-    LastBackup::record_manual(home.dir(), Clock::system().now());
-    let shown = format!(
-        "backed up the journal and customer database to {}. It contains no keys: back those up separately\n",
-        file.display()
-    );
-    Ok(Report::new(&shown, json!({ "file": file, "bytes": bytes })))
 }
 
 pub(super) fn restored(home: &Home, args: SettingsArgs) -> Result<Report, Failure> {

@@ -64,9 +64,7 @@ pub(super) fn open_or_unpack(
 
 pub(super) fn execute(dir: &Path, args: RestoreArgs) -> Result<Report, Failure> {
     if args.file.as_deref().is_some_and(encrypted::is_encrypted) {
-        return Err(Failure::usage(anyhow!(
-            "this is a backup: use `rebuild --from-backup FILE --identity KEY`"
-        )));
+        return Err(Failure::usage(anyhow!("this is a backup: use `rebuild --from-backup FILE`")));
     }
     let home = &open_or_unpack(dir, args.file.as_deref(), args.dry_run)?;
     let (settings, _) = args.sources.load_settings(home, Vec::new())?;

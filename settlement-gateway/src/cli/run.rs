@@ -76,7 +76,7 @@ pub(crate) struct RunArgs {
 }
 
 /// Settings flags shared by all commands that open the bank's keys or journal.
-#[derive(Debug, Args)]
+#[derive(Clone, Debug, Args)]
 pub(crate) struct SettingsArgs {
     /// Settings file (see docs/deploy/gateway.toml). Precedence, highest first: flags, environment,
     /// this file, gateway.toml in the data directory.

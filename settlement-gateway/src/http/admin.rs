@@ -59,6 +59,7 @@ pub(crate) fn router(shared: Arc<Service>) -> Router {
         .get("/v1/accounts/{id}/statements/{file}", "Download a statement", statements::download)
         .tag("System")
         .get("/v1/backup", "Download a backup of the journal and database", backup::backup)
+        .get("/v1/backup/accounts", "Download the accounts file, encrypted", backup::accounts)
         .tag("Authentication")
         .post("/v1/logins/end", "Log out", logins::log_out)
         .post("/v1/me/password", "Change your password", logins::change_password)

@@ -146,7 +146,7 @@ fn command_line_initialises_runs_and_audits_bank() {
     // A daily export overwrites the same file.
     let accounts = parent.path().join("accounts.json");
     let exported = || {
-        json(&dir, &["account", "export", accounts.to_str().unwrap()]);
+        json(&dir, &["account", "export", "--plain", accounts.to_str().unwrap()]);
         assert_eq!(accounts.metadata().unwrap().permissions().mode() & 0o777, 0o600);
         std::fs::read_to_string(&accounts).unwrap()
     };

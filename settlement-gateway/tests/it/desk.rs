@@ -99,6 +99,7 @@ async fn change_requests_need_reason_and_large_ones_need_second_approver() {
         let unsaid = json!({ "path": fund, "body": { "amount_minor": 1 }, "reason": " " });
         assert_eq!(ravi.post("/v1/change-requests", &unsaid).1["code"], "no-reason");
         assert_eq!(meera.get("/v1/accounts/export").0, 403, "everybody's names");
+        assert_eq!(meera.get("/v1/backup/accounts").0, 403, "even encrypted");
         assert_eq!(ravi.get("/v1/backup").0, 403, "and what logins are checked by");
 
         // A small amount needs no second approver, and a double click has no further effect.

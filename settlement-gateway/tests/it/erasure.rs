@@ -58,9 +58,13 @@ impl Bank {
                 }
             }
         }
-        for path in ["/v1/backup", "/v1/accounts/export"] {
-            files.push((path.into(), self.admin.download(path)));
-        }
+        let [backup, export] =
+            ["/v1/backup", "/v1/accounts/export"].map(|it| self.admin.download(it));
+        files.push((
+            "backup".into(),
+            crate::gateway::decrypted(&self.parent.path().join("bank"), &backup),
+        ));
+        files.push(("export".into(), export));
         let text = |bytes: Vec<u8>| String::from_utf8_lossy(&bytes).to_ascii_lowercase();
         files.into_iter().map(|(path, bytes)| (path, text(bytes))).collect()
     }

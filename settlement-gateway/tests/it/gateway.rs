@@ -9,6 +9,7 @@ use hundi_gateway_runtime::config::rails::Rails;
 use hundi_gateway_runtime::config::settings::{RawSetting, Settings};
 use hundi_gateway_runtime::config::{BackOffice, Config, PublicListener};
 use hundi_gateway_runtime::keys::{self, Membership};
+use hundi_gateway_runtime::recovery::encrypted;
 use hundi_gateway_storage::journal::JournalLocation;
 use hundi_gateway_storage::journal::postgres::{self, Address, Postgres};
 use hundi_gateway_types::base::clock::Clock;
@@ -334,6 +335,15 @@ pub fn open(api: &Api, name: &str, seed: u8, fund: u64, limit: u64) -> (Person, 
     );
     assert_eq!(granted["serial"], 1);
     (device, account)
+}
+
+/// Decrypts a backup with the keys of the bank in `dir`.
+pub fn decrypted(dir: &Path, backup: &[u8]) -> Vec<u8> {
+    let [from, to] = [(); 2].map(|()| tempfile::NamedTempFile::new().unwrap());
+    std::fs::write(&from, backup).unwrap();
+    let bank = (&Home::open(dir).unwrap(), &keys::Access::demo());
+    encrypted::decrypt(from.path(), None, bank, to.path()).unwrap();
+    std::fs::read(to).unwrap()
 }
 
 pub const DAY: u64 = 86_400;

@@ -298,12 +298,16 @@ async fn customer_erasure_permanently_removes_integrity_report() {
 #[tokio::test(flavor = "multi_thread")]
 async fn backup_contains_integrity_report() {
     keep_in_directory();
-    let test = |bank: &Bank| {
-        bank.join_rooted(0);
-        let backup = bank.admin.download("/v1/backup");
-        assert!(String::from_utf8_lossy(&backup).contains(r#""model":"Pixel 6""#));
-    };
-    run(STRICT, test).await;
+    let dir = tempfile::tempdir().unwrap();
+    let home = init(&dir.path().join("bank"));
+    let (gateway, public) = Setup::with_settings(STRICT).start(&home).await;
+    let backup = gateway.with(|admin| {
+        Bank { admin: admin.clone(), public }.join_rooted(0);
+        admin.download("/v1/backup")
+    });
+    let backup = crate::gateway::decrypted(home.dir(), &backup.await);
+    assert!(String::from_utf8_lossy(&backup).contains(r#""model":"Pixel 6""#));
+    gateway.stop().await;
 }
 
 /// Needs PostgreSQL, so it only has an effect in the suite `postgres-api`.

@@ -1,6 +1,7 @@
 //! Command-line tests of the mirror (a live backup on a second disk) and `restore`. The full-disk
 //! case is in `testnet/tests/it/full_disk.rs`.
 
+mod by_hand;
 mod complete;
 mod doctor;
 mod rotation;

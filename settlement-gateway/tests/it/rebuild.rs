@@ -185,7 +185,7 @@ fn rebuild_keeps_closed_days_and_does_not_recount_payments() {
     assert_eq!((had(&today, "currencies"), &today["recovered"]), ([2, 30, 1_100], &Value::Null));
     let file = parent.path().join("accounts.json");
     let export = || {
-        json(&dir, &["account", "export", file.to_str().unwrap()]);
+        json(&dir, &["account", "export", "--plain", file.to_str().unwrap()]);
         serde_json::from_slice::<Value>(&std::fs::read(&file).unwrap()).unwrap()
     };
     let mut accounts = export();

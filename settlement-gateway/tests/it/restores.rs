@@ -298,7 +298,10 @@ fn documented_recovery_procedures_work_after_failed_attempts() {
             };
             write(&["backup"], "backup");
             let recipient = encrypted::make_identity(&bank.path("backup-key.txt")).unwrap();
-            let plain = fs::File::open(bank.path("backup")).unwrap();
+            let by_hand = fs::read(bank.path("backup")).unwrap();
+            fs::write(bank.path("plain"), crate::gateway::decrypted(&bank.bank(), &by_hand))
+                .unwrap();
+            let plain = fs::File::open(bank.path("plain")).unwrap();
             encrypted::encrypt(plain, &[recipient], &bank.path("backup.age")).unwrap();
             write(&["records"], "village.hundi");
             write(&["records"], "port.hundi");
@@ -423,7 +426,7 @@ fn live_backup_restores_to_halted_bank() {
     let backup = || json(&dir, &["backup", file.to_str().unwrap()]);
     backup();
     let api = connect(&dir);
-    assert!(api.download("/v1/backup").starts_with(b"SQLite"));
+    assert!(api.download("/v1/backup").starts_with(b"age-encryption.org"));
     until(&api, "/v1/status", |status| status["checkpoint_due"].is_null());
     bank.pay_in(7);
     let events = api.read("/v1/status")["events"].clone();

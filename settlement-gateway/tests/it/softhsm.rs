@@ -95,6 +95,25 @@ impl Scene {
 
 #[test]
 #[ignore = "hsm: needs softhsm"]
+fn backup_by_hand_opens_in_an_empty_directory_with_the_hsm() {
+    let (scene, names) = (Scene::new(), ["running", "stopped"]);
+    scene.init(&[]);
+    let (process, [running, stopped]) = (scene.start(), names.map(|it| scene.path(it)));
+    scene.json(&scene.dir, &["account", "open", "Asha", "--currency", "INR"]);
+    assert_eq!(scene.json(&scene.dir, &["backup", &running])["encrypted"], true);
+    assert_eq!(process.terminate().unwrap(), Some(0));
+    assert_eq!(scene.json(&scene.dir, &["backup", &stopped])["encrypted"], true);
+    for file in [&running, &stopped] {
+        std::fs::remove_dir_all(&scene.dir).unwrap();
+        scene.write_pin("4321");
+        scene.fails(&["rebuild", "--from-backup", file], 2, "rejected the PIN");
+        scene.write_pin("1234");
+        assert_eq!(scene.json(&scene.dir, &["rebuild", "--from-backup", file])["stopped"], true);
+    }
+}
+
+#[test]
+#[ignore = "hsm: needs softhsm"]
 fn hsm_bank_stores_no_online_keys_on_disk() {
     let scene = Scene::new();
     assert_eq!(scene.init(&[])["demo"], false);

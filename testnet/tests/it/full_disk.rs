@@ -58,7 +58,7 @@ fn gateway_reports_full_disk_serves_reads_and_recovers() {
     assert_eq!(balance(&world), 2_000, "questions are answered");
     let mut backup = Vec::new();
     client.download("/v1/backup", &mut backup).unwrap();
-    assert!(backup.starts_with(b"SQLite format 3"), "it can still be backed up");
+    assert!(backup.starts_with(b"age-encryption.org"), "it can still be backed up");
     assert_eq!(world.gateway.process().ended().unwrap(), None);
 
     disk.make_room().unwrap();

@@ -2,7 +2,7 @@
 
 use hundi_gateway_runtime::config::deployment::Deployment;
 use hundi_gateway_runtime::keys;
-use hundi_gateway_runtime::recovery::backup::Backup;
+use hundi_gateway_runtime::recovery::backup::{Backup, temp_paths};
 use hundi_gateway_runtime::recovery::encrypted;
 use hundi_gateway_runtime::recovery::restore::remove_folder;
 use hundi_gateway_service::error::Problem;
@@ -93,12 +93,6 @@ pub async fn write(app: &Service, dir: &Path) -> Result<File, Problem> {
     // The open handle stays readable after the file is unlinked.
     clear().await;
     written
-}
-
-/// Returns the paths of the temporary SQLite files. The names are fixed, so that the next backup
-/// removes any files left by a crash.
-fn temp_paths(dir: &Path) -> [PathBuf; 3] {
-    ["", "-wal", "-shm"].map(|end| dir.join(format!("backup.part{end}")))
 }
 
 /// Makes the scheduled backups until shutdown.

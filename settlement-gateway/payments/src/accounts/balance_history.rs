@@ -214,9 +214,13 @@ async fn log_export(Call { app, .. }: Call) -> Result<ExportSummary, Problem> {
 
 const LATER_THAN_ANY_DAY: &str = "9999-99";
 
+async fn export(Call { app, .. }: Call) -> Result<AccountsFile, Problem> {
+    accounts_file(&app).await
+}
+
 /// Exports the data that disaster recovery cannot get back from customers' devices: device
 /// ownership, operations such as cash deposits, and end-of-day totals.
-async fn export(Call { app, .. }: Call) -> Result<AccountsFile, Problem> {
+pub async fn accounts_file(app: &Service) -> Result<AccountsFile, Problem> {
     let (accounts, events) = app.bank.ask(|bank| (Accounts::of(bank), bank.events())).await?;
     let number = app.number;
     let read_db =

@@ -2,6 +2,7 @@
 
 use super::Config;
 use super::webhooks::Webhooks;
+use crate::keys::Access;
 use hundi_gateway_storage::journal::JournalLocation;
 use std::path::{Path, PathBuf};
 
@@ -25,7 +26,7 @@ impl Default for Backups {
 #[derive(Clone, Debug)]
 pub struct Deployment {
     pub dir: PathBuf,
-    pub is_demo: bool,
+    pub access: Access,
     pub is_postgres: bool,
     pub mirror: Option<PathBuf>,
     pub operations_file: Option<PathBuf>,
@@ -44,7 +45,7 @@ impl Deployment {
         let is_postgres = config.store != JournalLocation::Directory;
         Self {
             dir: config.home.dir().to_owned(),
-            is_demo: config.access.demo,
+            access: config.access.clone(),
             is_postgres,
             mirror: config.mirror.clone().filter(|_| !is_postgres),
             operations_file: config.operations_file.clone(),

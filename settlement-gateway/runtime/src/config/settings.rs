@@ -91,7 +91,8 @@ pub struct Settings {
     peer_names: Vec<String>,
     outbound_proxy: Option<String>,
     no_proxy: Vec<String>,
-    backups: Backups,
+    /// The schedule of backups, and the keys to which all of them are encrypted.
+    pub backups: Backups,
     archive_nodes: Option<Vec<hundi_ledger::id::AuthorId>>,
     ble: Option<String>,
     gatt_only: bool,

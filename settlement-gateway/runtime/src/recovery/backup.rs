@@ -16,7 +16,7 @@ use hundi_ledger::codec;
 use hundi_ledger::id::{BankNumber, NetworkId, PublicKey};
 use std::fs;
 use std::io::Read;
-use std::path::Path;
+use std::path::{Path, PathBuf};
 
 const TABLES: [&str; 4] = [
     "CREATE TABLE backup (version BIGINT NOT NULL, network BYTEA NOT NULL, bank BIGINT NOT NULL, events BIGINT NOT NULL)",
@@ -137,6 +137,12 @@ impl Backup {
         }
         Ok(())
     }
+}
+
+/// Returns the paths of an unencrypted backup that is being written in `dir`. The names are fixed, so
+/// that the next backup removes any files left by a crash.
+pub fn temp_paths(dir: &Path) -> [PathBuf; 3] {
+    ["", "-wal", "-shm"].map(|end| dir.join(format!("backup.part{end}")))
 }
 
 /// Copies a backup to `into`, opens it, and checks that it is complete and belongs to this bank.

@@ -1,20 +1,25 @@
-//! Backups in the `age` format: encrypting, test-restoring, and decrypting.
+//! Backups and exports in the `age` format: encrypting, test-restoring, and decrypting.
+//!
+//! Every file opens with the keys of `backup_recipients`. One made by hand also opens with the
+//! bank's sealing key, so that it is encrypted even if no recipient is set.
 
 #![expect(deprecated, reason = "Debian's `age` program cannot read the newer, post-quantum keys")]
 
 use super::{backup, verify};
 use crate::bank::archiver::load;
+use crate::keys::Access;
+use crate::keys::age_recipient::{BankIdentity, BankRecipient};
 use age::secrecy::ExposeSecret;
 use age::x25519::{Identity, Recipient};
-use age::{Decryptor, Encryptor};
+use age::{DecryptError, Decryptor, Encryptor};
 use hundi_gateway_storage::journal::JournalStore;
 use hundi_gateway_storage::journal::embedded::Embedded;
-use hundi_ledger::id::BankNumber;
+use hundi_ledger::id::{BankNumber, SealingKey};
 use hundi_ledger::record::network::Network;
-use hundi_node_runtime::home::replace_private;
+use hundi_node_runtime::home::{Home, replace_private};
 use hundi_service::pasted;
 use std::fs::{self, File};
-use std::io::{self, BufReader, Error, Read};
+use std::io::{self, BufRead, BufReader, Error, Read, Write};
 use std::path::Path;
 use std::sync::Arc;
 
@@ -49,16 +54,32 @@ pub fn is_encrypted(path: &Path) -> bool {
     File::open(path).and_then(|mut it| it.read_exact(&mut first)).is_ok() && first == *HEADER
 }
 
-/// Decrypts `from` with a key of the file `identity`.
-pub fn decrypt(from: &Path, identity: &Path, to: &Path) -> io::Result<()> {
-    decrypt_with(from, &read_identities(identity)?, to)
+/// Whether an encrypted file opens without the bank's keys.
+pub fn has_recipients(path: &Path) -> io::Result<bool> {
+    let lines = BufReader::new(File::open(path)?).lines().map_while(Result::ok);
+    Ok(lines.take_while(|it| !it.starts_with("---")).any(|it| it.starts_with("-> X25519 ")))
 }
 
-fn decrypt_with(from: &Path, keys: &[Identity], to: &Path) -> io::Result<()> {
+/// Decrypts `from` with a key of the file `identity`, or else with the bank's keys.
+pub fn decrypt(
+    from: &Path,
+    identity: Option<&Path>,
+    (home, access): (&Home, &Access),
+    to: &Path,
+) -> io::Result<()> {
+    let (own, bank) = (identity.map(read_identities).transpose()?, BankIdentity { home, access });
+    let keys = own.iter().flatten().map(|it| it as &dyn age::Identity);
+    decrypt_with(from, &Vec::from_iter(keys.chain([&bank as _])), to)
+}
+
+fn decrypt_with(from: &Path, keys: &[&dyn age::Identity], to: &Path) -> io::Result<()> {
     let damaged = || Error::other(backup::BackupError::Unfinished);
     let file = Decryptor::new_buffered(BufReader::new(File::open(from)?)).map_err(|_| damaged())?;
-    let plain = file.decrypt(keys.iter().map(|it| it as _));
-    let mut plain = plain.map_err(|_| Error::other("it was encrypted to another key"))?;
+    let mut plain = file.decrypt(keys.iter().copied()).map_err(|error| match error {
+        DecryptError::NoMatchingKeys => Error::other("it was encrypted to another key"),
+        DecryptError::Io(error) => error,
+        _ => damaged(),
+    })?;
     let copied = io::copy(&mut plain, &mut File::create(to)?);
     copied.map(drop).map_err(|error| if error.raw_os_error().is_some() { error } else { damaged() })
 }
@@ -67,16 +88,51 @@ fn decrypt_with(from: &Path, keys: &[Identity], to: &Path) -> io::Result<()> {
 /// file without holding the bank's key.
 pub struct TestKey(Identity);
 
-/// Encrypts `plain` to `recipients`, and syncs the result.
-pub fn encrypt(mut plain: File, recipients: &[String], to: &Path) -> io::Result<TestKey> {
-    let key = Identity::generate();
-    let all = recipients.iter().map(|it| it.parse::<Recipient>()).chain([Ok(key.to_public())]);
-    let all = all.collect::<Result<Vec<_>, _>>().map_err(Error::other)?;
-    let encryptor =
-        Encryptor::with_recipients(all.iter().map(|it| it as _)).map_err(Error::other)?;
-    let mut output = encryptor.wrap_output(File::create(to)?)?;
-    io::copy(&mut plain, &mut output)?;
-    output.finish()?.sync_all().map(|()| TestKey(key))
+/// Encrypts a scheduled backup to `recipients`, and syncs the result.
+pub fn encrypt(plain: File, recipients: &[String], to: &Path) -> io::Result<TestKey> {
+    let (key, mut readers, file) =
+        (Identity::generate(), Readers::listed(recipients)?, File::create(to)?);
+    readers.0.push(Box::new(key.to_public()));
+    readers.encrypt(plain, &file)?;
+    file.sync_all().map(|()| TestKey(key))
+}
+
+/// The public keys to which a file is encrypted.
+pub struct Readers(Vec<Box<dyn age::Recipient + Send>>);
+
+impl Readers {
+    /// Returns the readers of a file made by hand: `recipients`, and the sealing key `in_use` or
+    /// else the bank's newest. A bank that has lost its keys can still write to its recipients.
+    pub fn by_hand(
+        (home, access): (&Home, &Access),
+        in_use: Option<SealingKey>,
+        recipients: &[String],
+    ) -> io::Result<Self> {
+        let mut readers = Self::listed(recipients)?;
+        match BankRecipient::new(home, access, in_use) {
+            Ok(bank) => readers.0.push(Box::new(bank)),
+            Err(_) if !recipients.is_empty() => {}
+            Err(error) => {
+                return Err(Error::other(format!(
+                    "there is no key to encrypt to, so set `backup_recipients`: {error}"
+                )));
+            }
+        }
+        Ok(readers)
+    }
+
+    fn listed(recipients: &[String]) -> io::Result<Self> {
+        let parse = |it: &String| Ok(Box::new(it.parse::<Recipient>().map_err(Error::other)?) as _);
+        recipients.iter().map(parse).collect::<io::Result<_>>().map(Self)
+    }
+
+    /// Encrypts all of `plain` into `to`.
+    pub fn encrypt(&self, mut plain: impl Read, to: impl Write) -> io::Result<()> {
+        let all = self.0.iter().map(|it| &**it as &dyn age::Recipient);
+        let mut output = Encryptor::with_recipients(all).map_err(Error::other)?.wrap_output(to)?;
+        io::copy(&mut plain, &mut output)?;
+        output.finish()?.flush()
+    }
 }
 
 /// Restores an encrypted backup into the empty folder `scratch`, and audits it.
@@ -87,7 +143,7 @@ pub fn test_restore(
     is_wanted: &dyn Fn() -> bool,
 ) -> io::Result<()> {
     let plain = scratch.join("backup");
-    decrypt_with(file, &[key.0], &plain)?;
+    decrypt_with(file, &[&key.0], &plain)?;
     backup::unpack(&plain, scratch, (network.id(), number)).map_err(Error::other)?;
     let journal = Embedded::open(&scratch.join("journal"), network.id()).map_err(Error::other)?;
     let journal: Arc<dyn JournalStore> = Arc::new(journal);

@@ -417,17 +417,26 @@ pub fn mark_restored(home: &Home, settings: &Settings) -> Result<(), RebuildErro
     target.append(known, &Unit { events, ..Unit::default() }, None)
 }
 
-/// Writes a backup while no gateway is using the journal. Returns the number of its last event.
+/// Writes an unencrypted backup in `dir` while no gateway is using the journal. Opens and unlinks it,
+/// so that only the file handle remains.
 ///
 /// # Errors
 /// See [`RebuildError`].
-pub fn backup(home: &Home, settings: &Settings, file: &Path) -> Result<u64, RebuildError> {
+pub fn backup(home: &Home, settings: &Settings, dir: &Path) -> Result<fs::File, RebuildError> {
     let target = Target::open(home, settings, keys::number(home)?, Run::Dry)?;
     let (journal, of) = (&*target.journal, (target.network.id(), target.number));
-    let last = Backup::begin(file, journal)?.catch_up(journal)?.finish(of, journal, &*target.db)?;
-    let synced = fs::File::open(file).and_then(|file| file.sync_all());
-    synced.map_err(|error| HomeError::Io { path: file.to_owned(), error })?;
-    Ok(last)
+    let paths = backup::temp_paths(dir);
+    // The files usually do not exist.
+    let clear = || paths.iter().for_each(|it| drop(fs::remove_file(it)));
+    let write = || {
+        Backup::begin(&paths[0], journal)?.catch_up(journal)?.finish(of, journal, &*target.db)?;
+        Ok(fs::File::open(&paths[0])
+            .map_err(|error| HomeError::Io { path: paths[0].clone(), error })?)
+    };
+    clear();
+    let written = write();
+    clear();
+    written
 }
 
 /// Restores a backup into a directory that has keys but no journal, and leaves payment processing

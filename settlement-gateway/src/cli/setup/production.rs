@@ -146,7 +146,7 @@ pub(crate) fn execute(dir: &Path, args: SetupArgs) -> Result<Report, Failure> {
     add(
         "KEEP OFFLINE ",
         format!(
-            "{} has the root keys, and the only key to the backups. Copy it to a second drive, unplug both, and lock them away",
+            "{} has the root keys, and the only key to the scheduled backups. Copy it to a second drive, unplug both, and lock them away",
             offline.display()
         ),
     );

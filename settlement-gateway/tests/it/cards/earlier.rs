@@ -115,7 +115,8 @@ async fn erasure_deletes_grants_containing_names_and_keeps_journal_consistent() 
     let [backup, export] = ["backup", "export"].map(|it| dir.path().join(it));
     with_storage(&home, drop).await;
     json(home.dir(), &["backup", backup.to_str().unwrap()]);
-    assert!(["Asha", "Chitra"].iter().all(|it| !contains(&fs::read(&backup).unwrap(), it)));
+    let plain = crate::gateway::decrypted(home.dir(), &fs::read(&backup).unwrap());
+    assert_eq!(["Asha", "Binu", "Chitra"].map(|it| contains(&plain, it)), [false, true, false]);
     fs::remove_dir_all(journal_dir(&home)).unwrap();
     json(home.dir(), &["rebuild", "--from-backup", backup.to_str().unwrap()]);
     container::write_file(&export, old_records.iter().map(Vec::as_slice)).unwrap();

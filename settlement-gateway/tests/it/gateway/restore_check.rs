@@ -50,11 +50,12 @@ const REPLACEABLE: [&str; 9] = [
 
 /// API paths left out of the comparison, because they describe the process, its mesh node or the
 /// restore itself.
-const EXEMPT_PATHS: [&str; 9] = [
+const EXEMPT_PATHS: [&str; 10] = [
     "/v1/doctor",
     "/v1/status",
     "/v1/peers",
     "/v1/backup",
+    "/v1/backup/accounts",
     "/v1/audit",
     "/v1/records",
     "/health",

@@ -67,7 +67,14 @@ fn backups(bank: &Deployment, now: u64) -> Vec<Finding> {
         Some(_) => "check `backup_dir`, and start or restart the gateway: it then makes a backup",
         None => "set `backup_dir`, and `backup_recipients` to a key from `age-keygen`",
     };
-    match LastBackup::read(&bank.dir).or_else(|| LastBackup::find(bank)) {
+    let last = LastBackup::read(&bank.dir).or_else(|| LastBackup::find(bank));
+    if last.is_some() && bank.backups.recipients.is_empty() {
+        add(
+            "only the bank's keys open a backup made by hand, so it is lost with them",
+            "set `backup_recipients` to a key from `age-keygen`, and back up again",
+        );
+    }
+    match last {
         // The check `mirror` covers the database's own backups.
         _ if bank.is_postgres && bank.backups.dir.is_none() => {}
         None if bank.backups.dir.as_deref().is_some_and(Path::is_dir) => add(
@@ -87,7 +94,7 @@ fn backups(bank: &Deployment, now: u64) -> Vec<Finding> {
             add(&format!("{} is missing", file.display()), fix)
         }
         Some(_) if bank.backups.dir.is_none() => {
-            add("backups are not scheduled, encrypted or test-restored", fix)
+            add("backups are not scheduled or test-restored", fix)
         }
         Some(_) => {}
     }

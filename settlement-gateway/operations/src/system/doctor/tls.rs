@@ -33,7 +33,7 @@ pub(super) fn check(bank: &Deployment, name: &str, url: Option<&str>) -> Option<
             "add a TLS proxy, and set its URL. See docs/operating/start.md",
         ));
     };
-    let uri = url.parse::<Uri>().ok().filter(|_| !bank.is_demo)?;
+    let uri = url.parse::<Uri>().ok().filter(|_| !bank.access.demo)?;
     handshake(bank, &uri, Ahead(WEEK_SECONDS)).err()?;
     Some(match handshake(bank, &uri, Ahead(0)) {
         Ok(()) => Finding::new(
