@@ -149,8 +149,8 @@ impl Work<'_> {
                 self.operate(&operation)?;
             }
             Input::IssueGrant { author, terms } => self.issue_grant(author, terms)?,
-            Input::Renew { author, standing, is_here, name } => {
-                self.renew(&RenewRequest { name, ..RenewRequest::new(author, standing, is_here) });
+            Input::Renew { author, standing, is_here } => {
+                self.renew(&RenewRequest::new(author, standing, is_here));
             }
             Input::Freeze { author, reason } => self.freeze_by_decision(author, reason)?,
             Input::Submit { items } => {

@@ -77,9 +77,6 @@ pub struct GrantTerms {
     pub bearer: bool,
     /// Restrictions on payees and spending categories, if any.
     pub policy: Option<Policy>,
-    /// The owner's verified name, if the owner wants it shown. It goes into the signed grant but
-    /// not into the journal.
-    pub display_name: Option<Text<NAME_BYTES_MAX>>,
 }
 
 impl GrantTerms {
@@ -99,7 +96,6 @@ impl GrantTerms {
             penalty_floor_percent: Penalty::default().floor_percent,
             bearer: false,
             policy: None,
-            display_name: None,
         }
     }
 }
@@ -234,7 +230,7 @@ pub enum Input {
         sealing: SealingKey,
         /// The only currency in which the device can pay.
         currency: Currency,
-        /// The verified name if the owner wants it shown.
+        /// The mark of a delegate's key. Any other name is left out: names are signed as cards.
         display_name: Option<Text<NAME_BYTES_MAX>>,
     },
     /// Move money between accounts.
@@ -255,8 +251,6 @@ pub enum Input {
         standing: RenewalSettings,
         /// Whether the device has just authenticated.
         is_here: bool,
-        /// The display name to put in the grants, if any.
-        name: Option<Text<NAME_BYTES_MAX>>,
     },
     /// Freeze a device key, so that payees refuse its payments.
     Freeze {

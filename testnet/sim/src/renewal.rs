@@ -60,7 +60,7 @@ impl World {
         let held = self.hosts[bank as usize].bank.as_ref();
         let due = held.map(|bank| bank.renewal(&author, &standing, is_here, now));
         if matches!(due, Some(Renewal::Due(_))) {
-            self.send_to_bank(bank, Input::Renew { author, standing, is_here, name: None });
+            self.send_to_bank(bank, Input::Renew { author, standing, is_here });
             self.check_exposure(bank, author);
         }
         true

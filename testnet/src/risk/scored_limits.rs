@@ -259,7 +259,7 @@ impl BankDriver {
                 ..RenewalSettings::default()
             },
         );
-        self.handle(Input::Renew { author, standing, is_here: true, name: None })?;
+        self.handle(Input::Renew { author, standing, is_here: true })?;
         let grants = self.bank.authors().get(&author).context("it was enrolled")?.grants.values();
         who.grants = grants
             .map(|it| &it.grant)

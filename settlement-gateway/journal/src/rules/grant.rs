@@ -150,7 +150,7 @@ impl Work<'_> {
             penalty_percent: if gap.is_some() { 0 } else { terms.penalty_percent },
             penalty_floor_percent: terms.penalty_floor_percent,
             policy: terms.policy,
-            display_name: terms.display_name,
+            display_name: None,
         };
         let from = match terms.source {
             Source::Prefunded => Account::Customer(customer),

@@ -20,10 +20,9 @@ use alloc::vec::Vec;
 use borsh::{BorshDeserialize, BorshSerialize};
 use core::ops::RangeInclusive;
 use hundi_ledger::body::{GrantRequest, Plaintext};
-use hundi_ledger::codec::Text;
 use hundi_ledger::id::{PublicKey, Serial};
 use hundi_ledger::limits::{
-    HALF_ENTRIES_MAX, HALF_PAYMENTS_MAX, IDLE_EXTENSION_SECONDS, LONG_HALF_DAYS, NAME_BYTES_MAX,
+    HALF_ENTRIES_MAX, HALF_PAYMENTS_MAX, IDLE_EXTENSION_SECONDS, LONG_HALF_DAYS,
 };
 use hundi_ledger::money::Amount;
 use hundi_ledger::record::entry::{Class, Kind};
@@ -62,7 +61,7 @@ pub struct RenewalSettings {
     /// The device's log sequence number when the limit last changed. Requests with a lower one are
     /// stale.
     pub since: u32,
-    /// Whether grants include the account's name, which counterparties can then read.
+    /// Whether the device gets a card with the account's name, which counterparties can then read.
     pub is_named: bool,
     /// How long the device may pay offline. Configured per account, and not serialised with this
     /// struct.
@@ -189,8 +188,6 @@ pub struct RenewRequest {
     pub standing: RenewalSettings,
     /// Whether the device has just authenticated.
     pub is_here: bool,
-    /// The display name to put in the grants, if any.
-    pub name: Option<Text<NAME_BYTES_MAX>>,
     /// The largest offline payment, all parts together.
     pub payment_max: Amount,
     /// Whether an idle device may get [extended](IDLE_EXTENSION_SECONDS) halves.
@@ -198,16 +195,9 @@ pub struct RenewRequest {
 }
 
 impl RenewRequest {
-    /// Creates a request without a name or a maximum.
+    /// Creates a request without a maximum.
     pub fn new(author: PublicKey, standing: RenewalSettings, is_here: bool) -> Self {
-        Self {
-            author,
-            standing,
-            is_here,
-            name: None,
-            payment_max: Amount::MAX,
-            extends_idle: false,
-        }
+        Self { author, standing, is_here, payment_max: Amount::MAX, extends_idle: false }
     }
 }
 
@@ -418,8 +408,7 @@ impl Work<'_> {
 
     /// Issues the grants that are due to a device.
     pub(crate) fn renew(&mut self, request: &RenewRequest) {
-        let RenewRequest { author: key, standing, is_here, name, payment_max, extends_idle } =
-            request;
+        let RenewRequest { author: key, standing, is_here, payment_max, extends_idle } = request;
         let now = self.now_u32();
         let Renewal::Due(count) = self.bank.renewal(key, standing, *is_here, now) else { return };
         let ordinary = Grant::half_seconds(standing.stretch.days);
@@ -433,7 +422,6 @@ impl Work<'_> {
                 author.map(|it| self.bank.capped_half(it, standing.in_force(), *payment_max, now));
             let Some(limit) = limit.filter(|limit| !limit.is_zero()) else { return };
             let terms = GrantTerms {
-                display_name: name.clone(),
                 cap: limit.min(*payment_max),
                 expiry_seconds: if is_extended { extended } else { ordinary },
                 ..standing.stretch.terms(limit, self.bank.penalty)

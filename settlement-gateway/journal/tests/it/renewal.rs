@@ -31,7 +31,7 @@ fn phone(world: &mut World, n: u8, money: u64, limit: u64) -> (Wallet, Log) {
 
 fn renew(world: &mut World, wallet: &Wallet, limit: u64, is_here: bool) {
     let standing = standing(limit);
-    world.handle(Input::Renew { author: wallet.key(), standing, is_here, name: None }).unwrap();
+    world.handle(Input::Renew { author: wallet.key(), standing, is_here }).unwrap();
 }
 
 /// Returns the serial number and limit of each spendable grant.
@@ -176,7 +176,7 @@ fn wallet_that_never_requests_renewal_keeps_offline_limit() {
     world.fund(customer(1), 100_000);
     let standing = RenewalSettings { limit: amount(1_000), ..RenewalSettings::default() };
     let look = |world: &mut World, is_here| {
-        world.handle(Input::Renew { author: payer.key(), standing, is_here, name: None }).unwrap();
+        world.handle(Input::Renew { author: payer.key(), standing, is_here }).unwrap();
     };
     look(&mut world, false);
     let mut log = Log::new(0);
@@ -381,9 +381,7 @@ fn bank_can_reinstate_cancelled_offline_limit() {
         assert_eq!(live(&world, &payer), []);
         let mut set = standing(1_000);
         set.allow(amount(1_000), world.bank.authors()[&payer.key()].undecided_from());
-        world
-            .handle(Input::Renew { author: payer.key(), standing: set, is_here: true, name: None })
-            .unwrap();
+        world.handle(Input::Renew { author: payer.key(), standing: set, is_here: true }).unwrap();
         assert_eq!(live(&world, &payer), [(serial + 1, 500), (serial + 2, 500)]);
     }
     world.check();
@@ -502,9 +500,7 @@ fn renewal_is_deferred_while_clock_is_behind() {
 
 fn renew_with(world: &mut World, wallet: &Wallet, stretch: OfflineAllowance) {
     let standing = RenewalSettings { stretch, ..standing(1_000) };
-    world
-        .handle(Input::Renew { author: wallet.key(), standing, is_here: true, name: None })
-        .unwrap();
+    world.handle(Input::Renew { author: wallet.key(), standing, is_here: true }).unwrap();
 }
 
 #[test]
@@ -519,7 +515,7 @@ fn village_allowance_has_no_penalty_unless_bank_chose_one() {
         world.fund(customer(1), 5_000);
         let standing =
             RenewalSettings { stretch: OfflineAllowance { payments, days: 10 }, ..standing(1_000) };
-        let input = Input::Renew { author: payer.key(), standing, is_here: true, name: None };
+        let input = Input::Renew { author: payer.key(), standing, is_here: true };
         assert!(world.bank.handle(world.now, [1; 32], input, &keys(BANK)).is_ok());
         let grant = &world.bank.grant(&payer.key(), Serial(2)).unwrap().grant;
         assert_eq!((grant.unsettled_max, grant.offline_cap(20).minor()), terms);

@@ -185,10 +185,7 @@ fn grants_omit_display_names_except_delegate_marker() {
         let wallet = Wallet::new(BANK, customer(1), seed);
         let (key, sealing) = (wallet.key(), wallet.sealing.public());
         let display_name = hundi_ledger::codec::Text::new(name).ok();
-        let terms = GrantTerms {
-            display_name: display_name.clone(),
-            ..GrantTerms::prefunded(hundi_people::amount(1))
-        };
+        let terms = GrantTerms::prefunded(hundi_people::amount(1));
         let enrol =
             Input::Enrol { customer: customer(1), key, sealing, currency: inr(), display_name };
         for (input, kept) in [(enrol, kept), (Input::IssueGrant { author: key, terms }, None)] {

@@ -9,7 +9,6 @@ use hundi_gateway_storage::db::{
     Database, guardians, holders, if_migrated, kill_switches, recovery_codes, villages,
 };
 use hundi_gateway_storage::journal::StoreError;
-use hundi_gateway_types::base::display_name::truncate_name;
 use hundi_gateway_types::dto::guardians::Allowance;
 use hundi_journal::account::CustomerId;
 use hundi_journal::bank::Bank;
@@ -19,9 +18,7 @@ use hundi_ledger::money::{Amount, Currency};
 use hundi_service::money::decimals;
 use std::sync::Arc;
 
-/// Builds the command that tops up a device's offline spending limit. It includes the account
-/// holder's name if the settings say to show it to payees; newer journal formats ignore that, and
-/// sign names separately.
+/// Builds the command that tops up a device's offline spending limit.
 ///
 /// The KYC tier, the bank's maximums and any guardian's spending limits cap the amount. An account pause,
 /// a kill switch or a failed device integrity check reduces it to zero. During a cooling-off period,
@@ -37,11 +34,10 @@ pub async fn build_renewal(
         let granted = known.grants.values().map(|it| it.grant.limit.minor());
         Some((known.customer, known.currency, granted.fold(0, u64::saturating_add)))
     };
-    let (mut name, mut payment_max, mut extends_idle) = (None, Amount::MAX, false);
+    let (mut payment_max, mut extends_idle) = (Amount::MAX, false);
     if let Some((customer, currency, granted)) = app.bank.ask(of).await? {
         let (db, now) = (Arc::clone(&app.db), app.clock.now());
         let read = tokio::task::spawn_blocking(move || {
-            let row = if standing.is_named { db.account(&customer) } else { Ok(None) };
             let guardian = match kill_switches::stops_limits(&*db, &customer) {
                 Ok(false) => if_migrated(guardians::allowance_for(&*db, &customer)),
                 stops => {
@@ -50,12 +46,10 @@ pub async fn build_renewal(
             };
             let cooling_off = recovery_codes::cooling_off_of(&*db, &author, now);
             let village = villages::for_account(&*db, &customer);
-            (row, guardian, village, kyc_tier(&*db, &customer), cooling_off)
+            (guardian, village, kyc_tier(&*db, &customer), cooling_off)
         });
-        let (row, guardian, village, tier, cooling_off) =
+        let (guardian, village, tier, cooling_off) =
             read.await.map_err(|_| AskBankError::Stopping)?;
-        // The name is optional, so a failed lookup does not block the renewal.
-        name = row.ok().flatten().map(|row| truncate_name(&row.name));
         if let Ok(Village { payments, days, .. }) = village {
             standing.stretch = OfflineAllowance { payments, days };
         }
@@ -87,7 +81,7 @@ pub async fn build_renewal(
         standing.limit = Amount::ZERO;
     }
     let mut request = RenewRequest::new(author, standing, is_here);
-    (request.name, request.payment_max, request.extends_idle) = (name, payment_max, extends_idle);
+    (request.payment_max, request.extends_idle) = (payment_max, extends_idle);
     Ok(request)
 }
 

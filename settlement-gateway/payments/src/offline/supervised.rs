@@ -18,7 +18,6 @@ use hundi_gateway_storage::db::mandate_spending::{self, Debit};
 use hundi_gateway_storage::db::mandates::{self, Kind, Mandate, OFFLINE_STOPS};
 use hundi_gateway_storage::db::{Database, holders};
 use hundi_gateway_storage::journal::StoreError;
-use hundi_gateway_types::base::display_name::via_name;
 use hundi_gateway_types::base::error_code::ErrorCode;
 use hundi_gateway_types::base::id::MandateId;
 use hundi_journal::account::CustomerId;
@@ -158,18 +157,6 @@ async fn renew(
     }
     let total =
         amount(unspent(author, now.saturating_add(EXPIRY_MARGIN_SECONDS)).saturating_add(top_up))?;
-    if mandate.kind == Kind::Delegation {
-        let (owner, delegate) = (mandate.supervisor, mandate.spender);
-        renewal.name = Some(
-            app.with_db(move |db| {
-                Ok(via_name(
-                    &mandates::party(db, owner)?.name,
-                    &mandates::party(db, delegate)?.name,
-                ))
-            })
-            .await?,
-        );
-    }
     // Reserve the top-up against the daily spending cap, so that concurrent online payments cannot
     // use the same allowance.
     let (id, attempt) = (mandate.id, random()?);

@@ -50,7 +50,7 @@ pub(super) fn enrol(dir: &Path, home: &Path, count: u32, customers: u32) -> Resu
         let field = |name| join[name].as_str().context("a join request has keys");
         let author: AuthorId = field("author")?.parse()?;
         inputs.extend(customers::enrolment(number, author.key, field("sealing_key")?.parse()?));
-        inputs.push(Input::Renew { author: author.key, standing, is_here: true, name: None });
+        inputs.push(Input::Renew { author: author.key, standing, is_here: true });
         limits.push((author.key, standing));
         device.call(CallKind::Joined { confirmed: true }, &[])?;
         devices.push(device);
