@@ -135,6 +135,19 @@ fn api_key_cannot_stand_in_for_a_second_person() {
 }
 
 #[test]
+fn attaching_a_phones_account_to_a_rich_login_needs_a_second_person() {
+    at_a_bank(|bank, people| {
+        customer(bank, &people, "Asha", "98765 43210", 1_000_001);
+        let (_, account) = open(bank, "Asha", 11, 1, 1);
+        let attach = json!({ "account": account, "phone": "+91 98765 43210", "tier": 1, "same_person": true });
+        assert_eq!(all_scopes(bank).0.post("/v1/holders", &attach).1["code"], "not-allowed");
+        let asked = deed(&member(bank, "ravi", "reviewer"), "/v1/holders", attach, "Her second");
+        assert_eq!(asked["status"], "waits");
+        assert_eq!(agree(&member(bank, "rani", "reviewer"), &asked).1["status"], "done");
+    });
+}
+
+#[test]
 fn voiding_vouchers_needs_a_second_person() {
     at_a_bank(|bank, people| {
         let (_, account) = customer(bank, &people, "Relief", "98765 43210", 1_000);

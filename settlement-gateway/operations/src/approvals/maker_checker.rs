@@ -5,7 +5,7 @@
 //! that the maker has moved on an account that day without approval, so splitting a large amount
 //! does not avoid it.
 
-use crate::customers::access::{reachable_accounts, reaches_savings};
+use crate::customers::access::is_high_value;
 use crate::customers::invitations::default_currency;
 use hundi_gateway_payments::accounts::receipts;
 use hundi_gateway_service::Service;
@@ -14,10 +14,8 @@ use hundi_gateway_service::command::Command;
 use hundi_gateway_service::error::Problem;
 use hundi_gateway_service::rbac::{Principal, approval_threshold, approval_threshold_minor};
 use hundi_gateway_storage::db::change_requests::{self, ChangeRequest, ChangeRequestFilter};
-use hundi_gateway_storage::journal::StoreError;
 use hundi_gateway_types::dto::change_requests::{ApprovalReason, State};
-use hundi_gateway_types::dto::staff::Role;
-use hundi_journal::account::{Account, CustomerId};
+use hundi_journal::account::CustomerId;
 use hundi_ledger::money::Currency;
 use hundi_service::money::parse_currency;
 use hundi_service::pasted;
@@ -282,23 +280,7 @@ async fn grants_high_value_access(app: &Service, opened: Option<String>) -> Resu
     let Some(Ok(opened)) = opened.map(|it| pasted::parse::<CustomerId>(&it)) else {
         return Ok(false);
     };
-    let rows = app.with_db(move |db| {
-        let row = |customer| Ok(db.account(&customer)?.map(|row| (customer, row.currency)));
-        let rows = reachable_accounts(db, opened)?.into_iter().map(row);
-        Ok((rows.collect::<Result<Vec<_>, StoreError>>()?, reaches_savings(db, opened)?))
-    });
-    // The balance of linked savings is unknown, so it counts as high.
-    let (rows, false) = rows.await? else { return Ok(true) };
-    let balances = app.bank.ask(move |bank| {
-        let held = |(customer, currency)| {
-            (bank.books().balance(Account::Customer(customer), currency), currency)
-        };
-        rows.into_iter().flatten().map(held).collect::<Vec<_>>()
-    });
-    let balances = balances.await?;
-    Ok(balances.into_iter().any(|(held, currency)| {
-        held > i128::from(approval_threshold_minor(app, Role::Reviewer, currency))
-    }))
+    is_high_value(app, opened).await
 }
 
 /// Returns whether a change request was, or may have been, executed without a checker's approval.

@@ -88,6 +88,7 @@ async fn invite(Call { app, by, .. }: Call, body: Invite) -> Result<InvitationLi
         Some(account) => Some(manage::find_open(&app, account).await?),
         None => None,
     };
+    account.iter().try_for_each(|(customer, _)| manage::check_not_house(customer))?;
     let currency = match (&account, &body.currency) {
         (Some((_, row)), _) => row.currency,
         (None, Some(currency)) => parse_currency(currency).map_err(Problem::input)?,

@@ -3,9 +3,10 @@
 //! A holder is a person who has, or has applied for, a login. Recovery records (`Fact`) are copies
 //! of database changes in the journal, which let those changes survive a database restore.
 
+use super::access::is_high_value;
 use super::details;
 use hundi_gateway_commerce::vouchers::cover;
-use hundi_gateway_payments::accounts::manage::find_open;
+use hundi_gateway_payments::accounts::manage::{check_not_house, find_open};
 use hundi_gateway_payments::offline::liability;
 use hundi_gateway_payments::policy::changes::stop_shared_access;
 use hundi_gateway_service::access::MANAGE_FUNDS;
@@ -26,6 +27,7 @@ use hundi_gateway_storage::db::{
 };
 use hundi_gateway_storage::journal::{AccountRow, StoreError};
 use hundi_gateway_types::base::error_code::ErrorCode;
+use hundi_gateway_types::dto::change_requests::ApprovalReason;
 use hundi_gateway_types::dto::customer_details::{Details, SetDetails};
 use hundi_gateway_types::dto::guardians::Allowance;
 use hundi_gateway_types::dto::holders::{
@@ -47,7 +49,8 @@ pub fn commands() -> Vec<Command> {
         change(Reviewer, "/v1/holders", "Create a login for an account holder", add)
             .scopes(MANAGE_FUNDS)
             .not_retryable()
-            .grants_access(account_from_body),
+            .grants_access(account_from_body)
+            .with_approval_policy(|app, _, _, body| Box::pin(attachment_policy(app, body))),
         // Not safe to retry: each approval can issue a new link for setting the password.
         change(Reviewer, "/v1/holders/{id}/approve", "Approve an account application", approve)
             .scopes(MANAGE_FUNDS)
@@ -72,6 +75,22 @@ pub fn commands() -> Vec<Command> {
 /// Extracts the account ID from a request body.
 pub(crate) fn account_from_body(_: &str, body: &Value) -> Option<String> {
     body.get("account").and_then(Value::as_str).map(str::to_owned)
+}
+
+/// Requires approval for attaching an account to a high-value login: the account's phones can then
+/// pay from the login's other accounts.
+async fn attachment_policy(app: &Service, body: &Value) -> Result<Option<ApprovalReason>, Problem> {
+    let phone = body["phone"].as_str().filter(|_| body["same_person"] == true);
+    let country = app.state.config.phone_country;
+    let Some(phone) = phone.and_then(|it| Phone::parse_in_country(it.trim(), country)) else {
+        return Ok(None);
+    };
+    let first = app.with_db(move |db| match holders::by_phone(db, phone.as_str())? {
+        Some(holder) => Ok(holders::accounts_of(db, &holder.id)?.first().copied()),
+        None => Ok(None),
+    });
+    let Some(account) = first.await? else { return Ok(None) };
+    Ok(is_high_value(app, account).await?.then_some(ApprovalReason::Access))
 }
 
 /// Returns the account holder's ID from the path parameter.
@@ -166,6 +185,7 @@ pub(crate) async fn find(app: &Service, id: &str) -> Result<Holder, Problem> {
 /// Creates a login for an account's holder, or attaches the account to their existing login.
 async fn add(Call { app, by, .. }: Call, body: AddHolder) -> Result<HolderLink, Problem> {
     let (customer, row) = find_open(&app, &body.account).await?;
+    check_not_house(&customer)?;
     let invalid_contact = || {
         let example = Phone::example(app.state.config.phone_country);
         Problem::input(format!(

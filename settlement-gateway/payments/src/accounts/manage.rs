@@ -14,7 +14,9 @@ use hundi_gateway_storage::db::created::{self, Subject};
 use hundi_gateway_storage::db::{Database, holders, if_migrated, notes};
 use hundi_gateway_storage::journal::{AccountRow, StoreError};
 use hundi_gateway_types::base::account_number::AccountNumber;
+use hundi_gateway_types::base::error_code::ErrorCode;
 use hundi_gateway_types::base::format::show_moment;
+use hundi_gateway_types::base::house::is_house;
 use hundi_gateway_types::base::terminal_key;
 use hundi_gateway_types::dto::accounts::{
     Account, AccountView, Accounts, LinkAccounts, LinkedAccounts, OpenAccount, OpenedAccount,
@@ -242,6 +244,15 @@ pub async fn find_open(app: &Service, account: &str) -> Result<(CustomerId, Acco
             show_moment(at)
         ))),
     }
+}
+
+/// Fails for one of the bank's own accounts, from which no login or phone may pay.
+pub fn check_not_house(account: &CustomerId) -> Result<(), Problem> {
+    if !is_house(account) {
+        return Ok(());
+    }
+    let detail = "this is the bank's own account: it can have no login or phone";
+    Err(Problem::conflict(detail).with_code(ErrorCode::HouseAccount))
 }
 
 /// Looks up an account by ID or number, whether open or closed.

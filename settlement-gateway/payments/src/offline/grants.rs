@@ -139,6 +139,7 @@ pub async fn enrol(
     author: AuthorId,
     sealing: Option<&str>,
 ) -> Result<Vec<Input>, Problem> {
+    manage::check_not_house(&customer)?;
     supervised::check_not_delegate_key(app, author.key).await?;
     let sealing: Option<SealingKey> =
         sealing.map(|text| parse(text, "sealing key (as `hundi id` prints it)")).transpose()?;

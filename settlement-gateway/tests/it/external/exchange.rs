@@ -52,6 +52,18 @@ fn exchange_uses_quoted_rate_and_posts_both_legs_atomically() {
         let house = bank.staff.read("/v1/rates")["accounts"][4]["account"].clone();
         let close = format!("/v1/accounts/{}/close", text(&house));
         assert_eq!(bank.staff.post(&close, &json!({})).1["code"], "house-account");
+        let phone = crate::gateway::device(&bank.staff, 11);
+        let (author, sealing) = (phone.author.to_string(), phone.sealing.public().to_string());
+        for (path, body) in [
+            ("/v1/holders", json!({ "account": house, "phone": "+91 98765 00000", "tier": 1 })),
+            ("/v1/invitations", json!({ "account": house, "limit_minor": 0 })),
+            (
+                "/v1/grants",
+                json!({ "account": house, "author": author, "sealing_key": sealing, "limit_minor": 0 }),
+            ),
+        ] {
+            assert_eq!(bank.staff.post(path, &body).1["code"], "house-account", "{path}");
+        }
         let gift = json!({ "from": siti.accounts[1], "to": house, "amount_minor": 1 });
         assert_eq!(siti.api.move_by("gift", "/v1/payments", &gift).1["code"], "house-account");
     });

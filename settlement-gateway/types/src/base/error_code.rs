@@ -182,7 +182,7 @@ pub enum ErrorCode {
     HasGuardian,
     /// The payment is under review. The payee has not received it.
     Held,
-    /// The account is the bank's own, and cannot be paid, refunded or closed.
+    /// The account is the bank's own, and cannot be paid, refunded, closed or given a login or phone.
     HouseAccount,
     /// A request with this `Idempotency-Key` is still running. Retry with the same key.
     InProgress,

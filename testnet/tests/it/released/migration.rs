@@ -16,8 +16,8 @@ use rustix::process::Signal;
 use serde_json::{Value, json};
 use std::collections::BTreeMap;
 use std::fs;
-use std::path::{Path, PathBuf};
 use std::os::unix::process::ExitStatusExt;
+use std::path::{Path, PathBuf};
 use std::process::{Command, Stdio};
 use tempfile::TempDir;
 
@@ -171,8 +171,7 @@ fn kill_at_each_step(server: Option<&Server>) {
     let outcome = |bank: &OldBank| {
         let money = bank.open(|gateway| {
             let [shop, code] = [&stored["accounts"]["shop"], &stored["vouchers"][1]["code"]];
-            let client =
-                Client::find(&Home::open(&gateway.dir).unwrap()).unwrap();
+            let client = Client::find(&Home::open(&gateway.dir).unwrap()).unwrap();
             let taken: Value = client
                 .post("/v1/vouchers/take", &json!({ "account": shop, "code": code }))
                 .unwrap();
