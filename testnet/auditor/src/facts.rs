@@ -181,11 +181,8 @@ pub struct BankFacts {
     pub draws: Vec<Draw>,
     /// Keys that were reported lost or that the bank decided to freeze.
     pub silenced: Vec<Stop>,
-    /// How long after a claim deadline payments settle without staff. `None` if the bank's journal
-    /// format rejects all late payments.
-    pub late_seconds: Option<u32>,
-    /// Whether the bank's journal format makes a double spend its payer's debt.
-    pub charges_cheats: bool,
+    /// How long after a claim deadline payments settle without staff.
+    pub late_seconds: u32,
     /// The debts that the bank took over.
     pub payouts: Vec<Payout>,
     /// The staff's decisions on held debts.

@@ -349,10 +349,7 @@ impl<'a> Replay<'a, '_, '_> {
         let Some(grant) = decision.grant else {
             return Expectation::Unpaid("the bank signed no grant of that serial");
         };
-        let is_debt = decision.is_late()
-            && self.bank.late_seconds.is_some()
-            && grant.flags == 0
-            && header.spent_total <= grant.limit;
+        let is_debt = decision.is_late() && grant.flags == 0 && header.spent_total <= grant.limit;
         if decision.arrival.clock_s > grant.claim_until && !is_debt {
             return Expectation::Unpaid("reached the bank after claim-until");
         }

@@ -49,8 +49,7 @@ pub(crate) fn check(known: &DecodedFacts<'_>, bank: &Bank<'_>) -> Vec<Broken> {
 fn is_cheats_debt(bank: &Bank<'_>, decision: &Decision<'_>) -> bool {
     let (header, payee) =
         (&decision.entry.header, decision.payee().and_then(|it| bank.facts.customer(it)));
-    bank.facts.charges_cheats
-        && decision.due == Expectation::Contested
+    decision.due == Expectation::Contested
         && decision.grant.is_some_and(|it| it.flags == 0 && header.spent_total <= it.limit)
         && payee.is_some_and(|it| Some(it) != bank.facts.customer(header.author))
 }
@@ -64,8 +63,8 @@ pub(super) fn is_denied(bank: &Bank<'_>, decision: &Decision<'_>) -> bool {
 /// Returns whether an entry arrived after the period for late payments, or from a barred key.
 fn needs_staff(bank: &Bank<'_>, decision: &Decision<'_>) -> bool {
     let (author, arrival) = (decision.entry.header.author, decision.arrival);
-    let period = decision.grant.zip(bank.facts.late_seconds);
-    period.is_some_and(|(grant, late)| arrival.clock_s > grant.claim_until.saturating_add(late))
+    let until = decision.grant.map(|it| it.claim_until.saturating_add(bank.facts.late_seconds));
+    until.is_some_and(|until| arrival.clock_s > until)
         || bank.intake.receipts.is_silenced(&author, arrival.step)
         || bank.intake.contradicted.get(&author).is_some_and(|it| it.step <= arrival.step)
 }
@@ -73,10 +72,8 @@ fn needs_staff(bank: &Bank<'_>, decision: &Decision<'_>) -> bool {
 /// Returns whether a bank may leave an entry to its staff. A refund may wait with its original.
 fn may_be_held(bank: &Bank<'_>, decision: &Decision<'_>) -> bool {
     let payee = decision.payee().filter(|payee| payee.bank == bank.facts.number);
-    let found = bank.intake.contradicted.get(&decision.entry.header.author);
     needs_staff(bank, decision)
-        || found
-            .is_some_and(|it| bank.facts.charges_cheats || it.clock_s <= decision.arrival.clock_s)
+        || bank.intake.contradicted.contains_key(&decision.entry.header.author)
         || payee.is_some_and(|payee| bank.facts.customer(payee).is_none())
         || decision.entry.header.kind == crate::records::REFUND
 }
@@ -86,14 +83,12 @@ fn wrongly_charged(bank: &Bank<'_>, decision: &Decision<'_>) -> Option<&'static 
     let (id, grant, payee) = (decision.entry.id, decision.grant?, decision.payee()?);
     let paid = bank.books.paid(&id);
     if !paid.is_charged {
-        let is_debt = bank.facts.late_seconds.is_some() && decision.is_late();
-        return (is_debt && paid.peak > 0)
+        return (decision.is_late() && paid.peak > 0)
             .then_some("came late, and was not paid by its payer's account");
     }
-    let is_cheats =
-        bank.facts.charges_cheats && bank.intake.contradicted.contains_key(&grant.author);
+    let is_cheats = bank.intake.contradicted.contains_key(&grant.author);
     let is_early = paid.clock_s < grant.claim_until;
-    if bank.facts.late_seconds.is_none() || is_early && !is_cheats {
+    if is_early && !is_cheats {
         return Some("charged to an account while its reserve was due");
     }
     if bank.facts.customer(payee) == bank.facts.customer(grant.author) {

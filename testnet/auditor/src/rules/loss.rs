@@ -90,7 +90,7 @@ fn wrongly_paid(bank: &Bank<'_>, decision: &Decision<'_>) -> Option<Broken> {
         }
         // A debt may be paid in instalments. `late` checks that the rest is owed.
         Expectation::Owed => return None,
-        _ if bank.facts.charges_cheats && bank.books.paid(&decision.entry.id).is_charged => {
+        _ if bank.books.paid(&decision.entry.id).is_charged => {
             return None;
         }
         _ if (1..i128::from(decision.payable_max())).contains(&moved) => {
@@ -136,14 +136,15 @@ fn unfounded(bank: &Bank<'_>, decision: &Decision<'_>, answer: &Answer) -> Optio
         16 if grant.flags == 0 && decision.due == Expectation::Contested => {
             answer.clock_s >= grant.claim_until || is_denied(bank, decision)
         }
-        17 if bank.facts.late_seconds.is_some() && grant.flags == 0 => is_denied(bank, decision),
+        17 if grant.flags == 0 => is_denied(bank, decision),
         17 => decision.arrival.clock_s >= grant.claim_until,
         18 => told(&|told| told.knew_freeze),
         19 if decision.plaintext.is_some() => false,
         19 if decision.due == Expectation::Unpaid("its body says nothing") => true,
         19 => {
-            let late = bank.facts.late_seconds.filter(|_| decision.is_late());
-            answer.clock_s >= grant.claim_until.saturating_add(late.unwrap_or(DECRYPTION_GRACE_S))
+            let wait =
+                if decision.is_late() { bank.facts.late_seconds } else { DECRYPTION_GRACE_S };
+            answer.clock_s >= grant.claim_until.saturating_add(wait)
         }
         20 => decision.entry.header.kind == REFUND,
         21 => told(&|told| told.verdict != 0),

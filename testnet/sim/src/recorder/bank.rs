@@ -89,8 +89,7 @@ impl Recorder {
         let facts = BankFacts {
             number: number.0,
             honest: true,
-            late_seconds: Some(seconds(LATE_SECONDS)),
-            charges_cheats: true,
+            late_seconds: seconds(LATE_SECONDS),
             sealing_secrets: vec![bank(seed, number).seeds[3]],
             ..BankFacts::default()
         };

@@ -283,6 +283,6 @@ fn overdue_payment_decided_without_staff_is_detected() {
     }
     // Staff may not deny a payment that came within the period for late payments.
     assert_violation_in(facts, Invariant::LossRule, "outcome 17", |it| {
-        it.banks[0].late_seconds = Some(u32::MAX)
+        it.banks[0].late_seconds = u32::MAX
     });
 }

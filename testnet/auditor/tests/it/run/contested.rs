@@ -200,21 +200,6 @@ fn audit_accepts_either_payment_outcome_where_specification_is_silent() {
         }
         assert_passes(&world.facts());
     }
-    // The entry arrives exactly at the claim deadline.
-    for paid in [false, true] {
-        let (mut world, mut people) = three_customers();
-        let [payer, first, _] = &mut people;
-        let made = world.pay(payer, first, 100);
-        world.accept(first, &made, 100);
-        world.clock_s = CLAIM_UNTIL;
-        world.arrive(&made.bytes);
-        if paid {
-            world.settle(&made, payer, first, 100);
-        } else {
-            world.answer(&made, Some(17), 0, true);
-        }
-        assert_passes(&world.facts());
-    }
 }
 
 /// Reserved funds that were released when the payer closed its grant, before the double spend was

@@ -2,10 +2,10 @@
 //! authors cannot be framed (I7).
 
 use super::builders;
-use super::world::{CLAIM_UNTIL, settled_scenario, three_customers};
+use super::world::{CLAIM_UNTIL, LATE_SECONDS, settled_scenario, three_customers};
 use super::{assert_passes, assert_violates};
-use hundi_auditor::facts::Stop;
-use hundi_auditor::run::Invariant::{ExactlyOnce, NoFraming, NoHonestLoss};
+use hundi_auditor::facts::{Ruling, Stop};
+use hundi_auditor::run::Invariant::{ExactlyOnce, LossRule, NoFraming, NoHonestLoss};
 use hundi_auditor::run::judge;
 
 #[test]
@@ -39,7 +39,7 @@ fn bank_owes_honest_payee_even_if_payer_exceeded_limit() {
 }
 
 #[test]
-fn bank_need_not_pay_late_or_refused_payment() {
+fn bank_need_not_pay_refused_payment_or_overdue_one_that_staff_deny() {
     let (mut world, mut people) = three_customers();
     let [payer, first, second] = &mut people;
     let refused = world.pay(payer, first, 100);
@@ -48,9 +48,12 @@ fn bank_need_not_pay_late_or_refused_payment() {
     world.answer(&refused, Some(21), 0, true);
     let late = world.pay(payer, second, 50);
     world.accept(second, &late, 50);
-    world.clock_s = CLAIM_UNTIL + 1;
+    world.clock_s = CLAIM_UNTIL + LATE_SECONDS + 1;
     world.arrive(&late.bytes);
     world.answer(&late, Some(17), 0, true);
+    assert_violates(&world.facts(), LossRule, "outcome 17");
+    let step = world.tick();
+    world.bank().rulings.push(Ruling { entry: late.id, step, charged: false });
     assert_passes(&world.facts());
 }
 

@@ -8,12 +8,39 @@ use hundi_auditor::facts::{Account, Arrival};
 use hundi_auditor::run::Invariant::{ExactlyOnce, LossRule};
 
 #[test]
-fn paying_entry_that_missed_claim_deadline_is_reported() {
-    let (mut world, mut people) = three_customers();
-    let [payer, first, _] = &mut people;
+fn late_payment_must_come_from_its_payers_account() {
+    for clock_s in [CLAIM_UNTIL, CLAIM_UNTIL + 1] {
+        let late = || {
+            let (mut world, [mut payer, payee, _]) = three_customers();
+            let made = world.pay(&mut payer, &payee, 100);
+            world.clock_s = clock_s;
+            world.arrive(&made.bytes);
+            (world, made, payer, payee)
+        };
+        let (mut world, made, payer, payee) = late();
+        world.charge(&made, &payer, &payee, 100);
+        assert_passes(&world.facts());
+        let (mut world, made, payer, payee) = late();
+        world.settle(&made, &payer, &payee, 100);
+        assert_violates(&world.facts(), LossRule, "not paid by its payer's account");
+        let (mut world, made, ..) = late();
+        world.answer(&made, Some(17), 0, true);
+        assert_violates(&world.facts(), LossRule, "outcome 17");
+    }
+}
+
+#[test]
+fn paying_bearer_entry_that_missed_claim_deadline_is_reported() {
+    let mut world = World::new();
+    let [payer, first] = &mut [11, 12].map(|number| world.person(number));
+    world.grant(payer, &Terms { flags: 1, ..terms(1, 1_000, 0) });
     let made = world.pay(payer, first, 100);
     world.clock_s = CLAIM_UNTIL + 1;
-    world.deliver_and_settle(&made, payer, first, 100);
+    world.arrive(&made.bytes);
+    world.answer(&made, Some(17), 0, true);
+    assert_passes(&world.facts());
+    world.bank().answers.pop();
+    world.settle(&made, payer, first, 100);
     assert_violates(&world.facts(), LossRule, "reached the bank after claim-until");
 }
 

@@ -13,6 +13,7 @@ use hundi_auditor::sync;
 use std::collections::BTreeMap;
 
 pub(crate) const CLAIM_UNTIL: u32 = 10_000;
+pub(crate) const LATE_SECONDS: u32 = 365 * 24 * 3600;
 
 /// A test customer, with its keys and the current end of its log.
 #[derive(Clone)]
@@ -52,6 +53,7 @@ impl World {
             number: 1,
             honest: true,
             sealing_secrets: vec![secret],
+            late_seconds: LATE_SECONDS,
             ..BankFacts::default()
         };
         let mut facts = Facts { network: definition, liveness: true, ..Facts::default() };
@@ -201,6 +203,20 @@ impl World {
         ];
         self.post(Some(made.id), &moved);
         self.answer(made, Some(0), amount, true);
+    }
+
+    /// Funds the payer's account, pays an entry from it, and records the outcome as settled.
+    pub(crate) fn charge(
+        &mut self,
+        made: &SignedEntry,
+        payer: &Person,
+        payee: &Person,
+        amount: i64,
+    ) {
+        let (from, to) = (Account::Customer(payer.customer), Account::Customer(payee.customer));
+        self.post(None, &[(Account::Nostro, -amount), (from, amount)]);
+        self.post(Some(made.id), &[(from, -amount), (to, amount)]);
+        self.answer(made, Some(0), amount as u64, true);
     }
 
     pub(crate) fn answer(
