@@ -31,6 +31,7 @@ use crate::past::Topic;
 use crate::payout::Payout;
 use crate::record::Record;
 use crate::state::event::{Change, Event};
+use crate::state::told::is_rejection;
 use crate::work::Work;
 use accounts::Accounts;
 use alloc::collections::{BTreeMap, BTreeSet};
@@ -296,7 +297,10 @@ impl Rebuild<'_, '_> {
         let presumed_before = self.work.state().number;
         self.pay_in(&paid_in);
         let proofs: Vec<_> = logs.values().flat_map(|log| log.proofs.clone()).collect();
-        self.repeat_rejections(&logs);
+        self.work.repeat_rejections(|_, id, header| {
+            let listed = logs.get(&header.author.key)?.listed_outcome(header.sequence(), id);
+            listed.filter(|it| is_rejection(*it))
+        });
         self.replay_logs(logs);
         self.work.set_time(self.until);
         for proof in proofs {

@@ -142,14 +142,19 @@ impl Log {
         chain
     }
 
-    /// The entry's outcome in the newest checkpoint that lists it. An unlisted entry counts as
-    /// settled if it is in `chain`.
-    pub(super) fn checkpointed_outcome(&self, entry: &Entry, chain: &Chain) -> Option<Outcome> {
+    /// The entry's outcome in the newest checkpoint that lists it. An unlisted entry keeps the
+    /// `rejection` that the journal has recovered before, or counts as settled if it is in `chain`.
+    pub(super) fn checkpointed_outcome(
+        &self,
+        entry: &Entry,
+        rejection: Option<Outcome>,
+        chain: &Chain,
+    ) -> Option<Outcome> {
         let (id, sequence) = (entry.id(), entry.header().sequence());
         if entry.header().kind.class() != Class::Money {
             return None;
         }
-        let named = self.listed_outcome(sequence, &id);
+        let named = self.listed_outcome(sequence, &id).or(rejection);
         named.or_else(|| chain.entries.contains(&id).then_some(Outcome::Settled))
     }
 

@@ -5,8 +5,10 @@ use super::found::{Log, RecoveredEntry};
 use super::{Missing, Rebuild};
 use crate::books::account::Account;
 use crate::books::transaction::{Key, Transaction};
+use crate::limits::DISCLOSURE_SECONDS;
 use crate::rules::returns::unrefunded_amount;
 use crate::state::event::Change;
+use crate::state::told::is_rejection;
 use crate::state::{EntryContent, EntryStatus, Source};
 use alloc::boxed::Box;
 use alloc::collections::BTreeMap;
@@ -34,23 +36,6 @@ enum StepKind {
 }
 
 impl Rebuild<'_, '_> {
-    /// Rejects the entries that the backup holds as contested, and that a checkpoint shows as
-    /// rejected. No exported record tells of these: a review's closing denied them, or came before
-    /// journal format 9, when it rejected whatever was unpaid.
-    pub(super) fn repeat_rejections(&mut self, logs: &BTreeMap<PublicKey, Log>) {
-        let rejected = self.work.state().entries.iter().filter_map(|(id, entry)| {
-            let header = &entry.header.header;
-            let said = logs.get(&header.author.key)?.listed_outcome(header.sequence(), id)?;
-            let is_open = entry.standing.outcome() == Some(Outcome::Contested);
-            (is_open && is_rejection(said)).then_some((*id, said, entry.standing))
-        });
-        let (unpaid, provisional): (Vec<_>, Vec<_>) =
-            rejected.partition(|(.., standing)| *standing == EntryStatus::Contested);
-        // The unpaid ones go first, or they would get what the others give back.
-        unpaid.into_iter().for_each(|(id, said, _)| self.work.reject_unpaid(id, said));
-        provisional.into_iter().for_each(|(id, said, _)| self.work.reverse_provisional(id, said));
-    }
-
     pub(super) fn replay_logs(&mut self, logs: BTreeMap<PublicKey, Log>) {
         let (mut steps, mut others) = (Vec::new(), Vec::new());
         for (key, log) in logs {
@@ -107,7 +92,8 @@ impl Rebuild<'_, '_> {
                     self.missing.insert(Missing::Grant(author, serial));
                     continue;
                 };
-                let said = log.checkpointed_outcome(&held.entry, &chain);
+                let rejection = self.work.lost_rejection(&held.entry.id(), header);
+                let said = log.checkpointed_outcome(&held.entry, rejection, &chain);
                 if said.is_none() && !log.checkpoints.is_empty() {
                     let in_time = until.saturating_sub(1).min(self.until);
                     self.unsaid.push((in_time, held));
@@ -141,11 +127,15 @@ impl Rebuild<'_, '_> {
 
     /// Replays entries that no checkpoint covers. Refunds and undecryptable payments may have been
     /// pending, so they count as on time. Any other entry would have had an outcome immediately, so
-    /// it is treated as a new submission.
+    /// it is treated as a new submission. So is a refund whose wait would be over: replayed on
+    /// time, it would be rejected before its original could follow.
     pub(super) fn replay_unlisted(&mut self) {
         for (in_time, held) in mem::take(&mut self.unsaid) {
             let kind = held.entry.header().kind;
-            if kind == Kind::REFUND || kind == Kind::PAYMENT && !self.work.opens(&held.entry) {
+            let may_wait = self.until <= in_time.saturating_add(DISCLOSURE_SECONDS);
+            if kind == Kind::REFUND && may_wait
+                || kind == Kind::PAYMENT && !self.work.opens(&held.entry)
+            {
                 self.work.set_time(in_time);
                 self.replay_entry(held, None);
                 self.work.bank.state.evict_finished();
@@ -333,8 +323,4 @@ impl Rebuild<'_, '_> {
             self.work.record_returned(id, &held, back);
         }
     }
-}
-
-fn is_rejection(outcome: Outcome) -> bool {
-    !matches!(outcome, Outcome::Settled | Outcome::Returned | Outcome::Contested)
 }

@@ -138,6 +138,7 @@ impl Work<'_> {
         if self.state().fault.is_some() {
             self.record(Change::Resumed, Vec::new());
             self.upgrade();
+            self.repeat_rejections(Self::lost_rejection);
             self.end_waiting();
         }
     }

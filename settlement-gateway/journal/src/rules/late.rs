@@ -21,6 +21,9 @@ impl Work<'_> {
         if !self.bank.find_grant(&key, serial)?.claims_ended {
             self.end_claims(key, serial);
         }
+        if self.lost_rejection(&entry.id(), header).is_some() {
+            return None;
+        }
         let author = self.state().authors.get(&key)?;
         if header.sequence() > author.carry_to
             && self.state().debts.of(author.customer).nth(DEBTS_PER_ACCOUNT_MAX - 1).is_some()

@@ -8,6 +8,7 @@ use crate::intake::prepare::Decryption;
 use crate::output::Notification;
 use crate::rules::refund::Check;
 use crate::state::event::Change;
+use crate::state::told::RecoveredStatus;
 use crate::state::{EntryContent, EntryStatus};
 use crate::work::Work;
 use crate::work::reading::retained_content;
@@ -38,6 +39,7 @@ impl Work<'_> {
             && author.is_next(&claim)
             && !grant.claims_ended
             && grant.missing.is_zero()
+            && self.recovered_status(&id, header) == RecoveredStatus::Nothing
             && self.bank_time < u64::from(grant.grant.claim_until)
             && header.spent_total <= grant.grant.limit
             && !state.waiting_receipts.contains_key(&id)
@@ -93,6 +95,9 @@ impl Work<'_> {
             self.requesters.extend(asked.is_some().then_some(key));
             self.out.notifications.extend(asked);
             return;
+        }
+        if let Some(rejected) = self.lost_rejection(&id, &header) {
+            return self.reject_by_header(id, rejected);
         }
         let known = matches!(header.kind, Kind::PAYMENT | Kind::REFUND);
         if !known || bearer && header.kind != Kind::PAYMENT {

@@ -1,6 +1,7 @@
 //! Re-settlement of entries lost in a restore from backup. A recovered checkpoint identifies them,
 //! by listing them or through the hash chain from its last settled entry. Their amounts stay
 //! earmarked in the grant's reserve, so conflicting or withheld entries cannot take the funds.
+//! An entry that it lists as rejected is rejected again.
 
 use crate::state::told::RecoveredStatus;
 use crate::state::{EntryContent, EntryStatus};
@@ -82,6 +83,28 @@ impl Work<'_> {
             if back.as_ref().is_none_or(|back| self.state().books.check(back).is_ok()) {
                 self.record_returned(id, &entry, back);
             }
+        } else if returned && self.bank.debt(&id).is_some() {
+            self.reject_unpaid(id, Outcome::RejectedRefused);
         }
+    }
+
+    /// Rejects the open entries for which `rejection` finds one in a checkpoint. Nothing else may
+    /// tell of it: a review's closing denied them, or came before journal format 9, when it
+    /// rejected whatever was unpaid.
+    pub(crate) fn repeat_rejections(
+        &mut self,
+        rejection: impl Fn(&Self, &Hash, &Header) -> Option<Outcome>,
+    ) {
+        let open = self.state().entries.iter().filter(|(_, it)| {
+            !matches!(it.standing, EntryStatus::HeaderOnly | EntryStatus::Decided(_))
+        });
+        let rejected = open.filter_map(|(id, entry)| {
+            Some((*id, rejection(self, id, &entry.header.header)?, entry.standing))
+        });
+        let (provisional, unpaid): (Vec<_>, Vec<_>) =
+            rejected.partition(|(.., it)| matches!(it, EntryStatus::Provisional { .. }));
+        // The unpaid ones go first, or they would get what the others give back.
+        unpaid.into_iter().for_each(|(id, said, _)| self.reject_unpaid(id, said));
+        provisional.into_iter().for_each(|(id, said, _)| self.reverse_provisional(id, said));
     }
 }

@@ -231,6 +231,7 @@ impl State {
         let claim = Claim::of(header, *id);
         author.advance_tip(claim);
         self.reduce_missing(&header.author.key, &claim, header.amount);
+        self.prune_recovered(&header.author.key);
         Ok(())
     }
 
@@ -382,6 +383,7 @@ impl State {
             author.name(sequence, *id, named);
             if named.is_some() {
                 self.fill_gap(&key, sequence);
+                self.prune_recovered(&key);
             }
         }
         self.advance(&key, class);

@@ -10,14 +10,15 @@ use core::cmp::Reverse;
 use hundi_ledger::id::{Hash, PublicKey};
 use hundi_ledger::limits::NAMES_DECIDED;
 use hundi_ledger::money::Amount;
-use hundi_ledger::record::checkpoint::{Checkpoint, Frontier, Outcome};
+use hundi_ledger::record::checkpoint::{Checkpoint, Frontier, Name, Outcome, tag};
 use hundi_ledger::record::proof::Claim;
 
-/// Maximum recovered checkpoints stored per author. Online nodes have the newest; offline phones
-/// may have older ones.
+/// Maximum recovered checkpoints stored per author, unless more are needed to list every unpaid
+/// entry. Online nodes have the newest; offline phones may have older ones.
 const RECORDS_PER_AUTHOR_MAX: usize = 4;
 
-/// Recovered checkpoints of authors whose entries are missing from the journal, newest first.
+/// Recovered checkpoints of authors whose entries or outcomes are missing from the journal, newest
+/// first.
 ///
 /// Encoded last in a snapshot and omitted if empty, so that older releases can read such snapshots.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
@@ -50,6 +51,30 @@ impl RecoveredStatus {
     pub(crate) fn is_settled(self) -> bool {
         self != RecoveredStatus::Outcome(Outcome::Contested) && self.is_paid()
     }
+
+    /// The rejection that a checkpoint states, if any.
+    pub(crate) fn rejection(self) -> Option<Outcome> {
+        let RecoveredStatus::Outcome(outcome) = self else { return None };
+        is_rejection(outcome).then_some(outcome)
+    }
+}
+
+pub(crate) fn is_rejection(outcome: Outcome) -> bool {
+    !matches!(outcome, Outcome::Settled | Outcome::Returned | Outcome::Contested)
+}
+
+/// Whether `records[at]` lists a rejection or return that no other does. Tags have different salts,
+/// so this counts the outcomes at each sequence number.
+fn is_sole_evidence(records: &[Checkpoint], at: usize) -> bool {
+    let count = |record: &Checkpoint, name: &Name| {
+        let all = record.names.iter();
+        all.filter(|it| (it.sequence, it.outcome) == (name.sequence, name.outcome)).count()
+    };
+    let names = records[at].names.iter();
+    names.filter(|it| !matches!(it.outcome, Outcome::Settled | Outcome::Contested)).any(|name| {
+        let own = count(&records[at], name);
+        records.iter().filter(|it| count(it, name) >= own).count() == 1
+    })
 }
 
 impl RecoveredCheckpoints {
@@ -67,14 +92,25 @@ impl RecoveredCheckpoints {
             // Drop the checkpoint closest to its successor, as the most redundant. A large gap
             // marks a restore.
             let gaps = records.windows(2).map(|pair| pair[0].number.abs_diff(pair[1].number));
-            let least = gaps.enumerate().min_by_key(|(_, gap)| *gap);
-            records.remove(least.map_or(0, |(at, _)| at + 1));
+            let spare = (1..).zip(gaps).filter(|(at, _)| !is_sole_evidence(records, *at));
+            if let Some((at, _)) = spare.min_by_key(|(_, gap)| *gap) {
+                records.remove(at);
+            }
         }
+    }
+
+    /// An entry's outcome in the newest checkpoint that lists it.
+    fn listed(&self, author: &PublicKey, sequence: u32, id: &Hash) -> Option<Outcome> {
+        self.0.get(author)?.iter().find_map(|record| record.outcome(sequence, id))
     }
 
     /// Looks up an entry in the newest checkpoint that covers it.
     pub(crate) fn of(&self, author: &PublicKey, sequence: u32, id: &Hash) -> RecoveredStatus {
         let Some(records) = self.0.get(author) else { return RecoveredStatus::Nothing };
+        // A restored bank's frontier can be a rejected entry that it does not list.
+        if let Some(rejected) = self.listed(author, sequence, id).filter(|it| is_rejection(*it)) {
+            return RecoveredStatus::Outcome(rejected);
+        }
         let itself = Some(Frontier { sequence, hash: *id });
         let said = records.iter().find_map(|record| {
             let settled = (record.frontier == itself).then_some(Outcome::Settled);
@@ -122,14 +158,51 @@ impl Author {
     fn has_missing_amount(&self) -> bool {
         self.grants.values().any(|grant| !grant.missing.is_zero())
     }
+
+    /// Whether a checkpoint lists a final outcome that the journal's own list lacks.
+    fn lacks_outcome_of(&self, record: &Checkpoint) -> bool {
+        record.names.iter().filter(|name| name.outcome != Outcome::Contested).any(|name| {
+            let place = (name.sequence, Hash([0; 32]))..=(name.sequence, Hash([0xff; 32]));
+            !self.named.range(place).any(|((_, id), named)| {
+                named.outcome == name.outcome && tag(&record.salt, id) == name.tag
+            })
+        })
+    }
 }
 
 impl State {
-    /// Stores a recovered checkpoint if settled entries of its author are missing.
+    /// Stores a recovered checkpoint if settled amounts or listed outcomes are missing.
     pub(crate) fn store_recovered(&mut self, record: &Checkpoint) {
-        if self.has_missing_entries(&record.author.key) {
+        let author = self.authors.get(&record.author.key);
+        if author.is_some_and(|it| it.has_missing_amount() || it.lacks_outcome_of(record)) {
             self.recovered.add(record);
         }
+    }
+
+    /// Drops an author's recovered checkpoints once the journal has caught up with them.
+    pub(crate) fn prune_recovered(&mut self, key: &PublicKey) {
+        let Some(records) = self.recovered.0.get_mut(key) else { return };
+        if let Some(author) = self.authors.get(key).filter(|it| !it.has_missing_amount()) {
+            records.retain(|record| author.lacks_outcome_of(record));
+        }
+        if records.is_empty() {
+            self.recovered.0.remove(key);
+        }
+    }
+
+    /// What recovered checkpoints say of an entry. An unlisted one can count as settled only while
+    /// an amount is missing.
+    pub(crate) fn recovered_status(
+        &self,
+        author: &PublicKey,
+        sequence: u32,
+        id: &Hash,
+    ) -> RecoveredStatus {
+        if self.has_missing_entries(author) {
+            return self.recovered.of(author, sequence, id);
+        }
+        let listed = self.recovered.listed(author, sequence, id);
+        listed.map_or(RecoveredStatus::Nothing, RecoveredStatus::Outcome)
     }
 
     /// Whether every author with missing entries has a recovered checkpoint. Snapshots of older
@@ -152,9 +225,6 @@ impl State {
         }
         if let Ok(grant) = self.grant_mut(author, claim.serial) {
             grant.missing = grant.missing.sub(paid).unwrap_or_default();
-        }
-        if !self.has_missing_entries(author) {
-            self.recovered.0.remove(author);
         }
     }
 }

@@ -12,11 +12,17 @@ use hundi_ledger::record::entry::{Class, Header};
 
 impl Work<'_> {
     pub(crate) fn recovered_status(&self, id: &Hash, header: &Header) -> RecoveredStatus {
-        let told = &self.state().recovered;
-        if told.is_empty() || header.kind.class() != Class::Money {
+        let state = self.state();
+        if state.recovered.is_empty() || header.kind.class() != Class::Money {
             return RecoveredStatus::Nothing;
         }
-        told.of(&header.author.key, header.sequence(), id)
+        state.recovered_status(&header.author.key, header.sequence(), id)
+    }
+
+    /// The entry's rejection in a lost part of the journal. It is final, unless another bank has
+    /// been told of the payment.
+    pub(crate) fn lost_rejection(&self, id: &Hash, header: &Header) -> Option<Outcome> {
+        self.recovered_status(id, header).rejection().filter(|_| !self.is_cleared(id))
     }
 
     /// Whether the entry was reported to another bank in a clearing batch but is missing from the

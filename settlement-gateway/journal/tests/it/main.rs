@@ -11,6 +11,7 @@ mod clearing;
 mod covers;
 mod debts;
 mod due;
+mod final_outcomes;
 mod gaps;
 mod general_ledger;
 mod given_up;

@@ -233,6 +233,24 @@ fn rebuild_from_backup_of_any_age_restores_balances() {
     }
 }
 
+/// The balances, with reserves that are past their deadline counted to their sources. A pending
+/// entry keeps its amount there for a week, and a rebuild cannot tell whether it came in time.
+fn once_released(bank: &Bank) -> Balances {
+    let mut balances = balances(bank);
+    for author in bank.authors().values() {
+        for it in author.grants.values().filter(|it| it.claims_ended && !it.ended) {
+            let reserve = Account::Reserve(it.grant.author, it.grant.serial);
+            let retained = balances.remove(&(reserve, author.currency)).unwrap_or(0);
+            let source = match it.source {
+                Source::Prefunded => Account::Customer(author.customer),
+                Source::Credit => Account::CreditCommitted,
+            };
+            *balances.entry((source, author.currency)).or_default() += retained;
+        }
+    }
+    balances
+}
+
 /// Rebuilds the journal after random honest activity, and compares the balances.
 #[test]
 #[ignore = "long: hundreds of random books"]
@@ -251,14 +269,8 @@ fn rebuild_restores_balances_after_random_activity() {
         kept.extend(run.world.records.iter().map(Item::encode));
         let (mut bank, rebuilt) = rebuild(&kept, &accounts(&run.world), run.world.now);
         prop_assert_eq!(rebuilt.missing, BTreeSet::new());
-        // Funds retained for a pending entry are released a week later. A rebuild cannot tell whether
-        // such an entry came late, and retains them in any case.
-        let authors = run.world.bank.authors().values().chain(bank.authors().values());
-        let mut grants = authors.flat_map(|it| it.grants.values());
-        if !grants.any(|it| it.claims_ended && !it.ended) {
-            let differences = differences(&balances(&run.world.bank), &balances(&bank));
-            prop_assert_eq!(differences, BTreeMap::new());
-        }
+        let at_once = differences(&once_released(&run.world.bank), &once_released(&bank));
+        prop_assert_eq!(at_once, BTreeMap::new());
         let (now, later) = (run.world.now, run.world.now + 16 * DAY);
         run.world.tick_at(later);
         wait(&mut bank, now, later);

@@ -13,6 +13,7 @@ use hundi_journal::input::{Input, Keys, Operation, OperationKind};
 use hundi_journal::output::Outputs;
 use hundi_journal::past;
 use hundi_journal::prepare::Submission;
+use hundi_journal::rebuild::Missing;
 use hundi_journal::rebuild::accounts::Accounts;
 use hundi_journal::renewal::{RenewRequest, RenewalSettings};
 use hundi_ledger::id::{Hash, PublicKey};
@@ -28,7 +29,7 @@ fn payer() -> PublicKey {
     Wallet::new(BANK, customer(1), 1).key()
 }
 
-fn balances(world: &World) -> [u64; 4] {
+pub fn balances(world: &World) -> [u64; 4] {
     world.check();
     [1, 2, 3, 4].map(|n| world.held(n))
 }
@@ -155,21 +156,28 @@ fn rejection_under_an_earlier_format_is_not_charged() {
     assert_eq!((self::outcomes(&world.events), balances(&world)), (outcomes, [580, 20, 0, 0]));
 }
 
-fn outcomes(events: &[Event]) -> BTreeMap<Hash, Option<Outcome>> {
+pub fn outcomes(events: &[Event]) -> BTreeMap<Hash, Option<Outcome>> {
     let entries = past::entries(&network().id(), events).into_iter();
     entries.map(|(id, entry)| (id, entry.standing.outcome())).collect()
 }
 
-/// Rebuilds `world` from `records` and the accounts file of the `lost` bank.
+/// Like [`rebuild_from`], and asserts that nothing is missing.
 fn rebuild(world: &mut World, lost: &World, records: &[Vec<u8>]) {
+    assert_eq!(rebuild_from(world, lost, records), BTreeSet::new());
+}
+
+/// Rebuilds `world` from `records` and the accounts file of the `lost` bank.
+pub fn rebuild_from(world: &mut World, lost: &World, records: &[Vec<u8>]) -> BTreeSet<Missing> {
+    let mut missing = BTreeSet::new();
     let posted = lost.events.iter().flat_map(|event| &event.transactions);
     let operations = posted.filter_map(Operation::of).collect();
     let accounts = Accounts { operations, ..Accounts::of(&lost.bank) };
     let Ok(()) = world.call(|bank, now, entropy, keys| {
         let rebuilt = bank.rebuild(now, entropy, records, &accounts, keys);
-        assert_eq!(rebuilt.missing, BTreeSet::new());
+        missing = rebuilt.missing;
         Ok::<_, Infallible>(rebuilt.outputs)
     });
+    missing
 }
 
 /// Asserts that a rebuild on top of each backup ends with the lost books' outcomes and balances,
