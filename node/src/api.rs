@@ -12,7 +12,7 @@ mod wallet;
 pub use embedded::Embedded;
 pub use hundi_node_runtime::api::{object, openapi, pagination};
 
-use crate::bank::{BankLink, RelayedProblem};
+use crate::bank::BankLink;
 use crate::daemon::{Daemon, Stopped};
 use crate::phone_listener::{self, BoxName};
 use crate::serve;
@@ -166,7 +166,7 @@ fn router(shared: Arc<ApiState>) -> Router {
         "Exchange a login code for a session",
         page::create_session,
     );
-    let all = guarded.merge(login).finish::<ErrorBody>("hundi device API", ABOUT);
+    let all = guarded.merge(login).finish::<Problem>("hundi device API", ABOUT);
     // The page's static files need no authentication; all private data comes from the routes above.
     all.merge(page::files()).layer(middleware::from_fn(guard::read_whole)).with_state(shared)
 }
@@ -204,27 +204,8 @@ impl<T: ToSchema> DescribeRequest for Body<T> {
     }
 }
 
-/// An error response (RFC 9457, `application/problem+json`).
-#[derive(ToSchema)]
-#[schema(as = Problem)]
-#[allow(dead_code, reason = "it only describes `RelayedProblem`")]
-struct ErrorBody {
-    /// A short name of the kind of problem.
-    title: String,
-    /// The HTTP status.
-    status: u16,
-    /// The cause, the affected item and the next step.
-    detail: String,
-    /// Stable error code.
-    code: Option<String>,
-    /// Whether to send the same request again. Absent means no.
-    retryable: Option<bool>,
-    /// For some of the bank's codes, the values from which to build a message.
-    params: Option<serde_json::Value>,
-}
-
 /// An error response, serialised as `application/problem+json` (RFC 9457).
-pub(crate) struct ApiError(RelayedProblem);
+pub(crate) struct ApiError(Problem);
 
 impl ApiError {
     pub(crate) fn new(status: StatusCode, detail: impl Into<String>) -> Self {
@@ -233,7 +214,7 @@ impl ApiError {
 
     /// Sets the error code and marks the request as safe to retry.
     fn retryable(mut self, code: &str) -> Self {
-        (self.0.problem.code, self.0.retryable) = (Some(code.to_owned()), Some(true));
+        (self.0.code, self.0.retryable) = (Some(code.to_owned()), Some(true));
         self
     }
 
@@ -257,13 +238,7 @@ impl From<Refusal> for ApiError {
 
 impl From<Problem> for ApiError {
     fn from(problem: Problem) -> Self {
-        Self(problem.into())
-    }
-}
-
-impl From<RelayedProblem> for ApiError {
-    fn from(relayed: RelayedProblem) -> Self {
-        Self(relayed)
+        Self(problem)
     }
 }
 
@@ -275,7 +250,7 @@ impl From<Stopped> for ApiError {
 
 impl IntoResponse for ApiError {
     fn into_response(mut self) -> Response {
-        let problem = &mut self.0.problem;
+        let problem = &mut self.0;
         let status = StatusCode::from_u16(problem.status).unwrap_or(StatusCode::CONFLICT);
         (problem.status, problem.title) =
             (status.as_u16(), status.canonical_reason().unwrap_or("refused").to_owned());

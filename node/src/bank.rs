@@ -7,7 +7,6 @@ mod cover;
 mod data_plan;
 mod delegate_keys;
 mod membership;
-mod problem;
 mod recall;
 mod time_jumps;
 mod uplink;
@@ -15,7 +14,6 @@ mod uplink;
 pub use client::{BankClient, Dialer, UNREACHABLE};
 pub use delegate_keys::DELEGATE_KEYS;
 pub use membership::Membership;
-pub use problem::RelayedProblem;
 
 use crate::daemon::{Daemon, Remote, Stopped};
 use data_encoding::BASE64;
@@ -166,7 +164,7 @@ impl BankLink {
         Ok(data)
     }
 
-    pub(crate) fn set_data_plan(&self, change: &DataPlanChange) -> Result<(), RelayedProblem> {
+    pub(crate) fn set_data_plan(&self, change: &DataPlanChange) -> Result<(), Problem> {
         self.membership.update(|stored| stored.data_plan.apply(change))?;
         let slept_connected = self.connectivity.state().sleeps_connected();
         self.connectivity.update(|state| state.plan = self.membership.stored().data_plan);
@@ -234,7 +232,7 @@ impl BankLink {
     }
 
     /// Handles a wallet route that requires the device to have joined a bank.
-    pub(crate) async fn handle(&self, route: &str, body: Value) -> Result<Value, RelayedProblem> {
+    pub(crate) async fn handle(&self, route: &str, body: Value) -> Result<Value, Problem> {
         if let Some(action) = route.strip_prefix(vouchers::PATH).map(str::to_owned) {
             let (now, is_signing) = (self.daemon.clock().now_s(), action == "sign");
             let answer = self
@@ -284,13 +282,13 @@ impl BankLink {
         route: &str,
         body: &Value,
         timeout: Duration,
-    ) -> Result<Value, RelayedProblem> {
+    ) -> Result<Value, Problem> {
         let response = tokio::time::timeout(timeout, self.request(route, body)).await;
-        response.unwrap_or_else(|_| Err(self.membership.client.unreachable("timed out").into()))
+        response.unwrap_or_else(|_| Err(self.membership.client.unreachable("timed out")))
     }
 
     /// Sends an online operation to the bank, and tells the engine what it needs of the response.
-    pub(crate) async fn request(&self, route: &str, body: &Value) -> Result<Value, RelayedProblem> {
+    pub(crate) async fn request(&self, route: &str, body: &Value) -> Result<Value, Problem> {
         let response = self.membership.request(route, body).await?;
         for control in online::controls_for(route, &response) {
             // If the daemon has stopped, it asks the bank again after its next start.
@@ -301,7 +299,7 @@ impl BankLink {
 
     /// Fetches the account's village (local replication group) and the suspended banks, using the
     /// account query with the smallest response.
-    async fn refresh_account(&self) -> Result<(), RelayedProblem> {
+    async fn refresh_account(&self) -> Result<(), Problem> {
         let body = json!({ "about": format!("credits_since={}", u32::MAX) });
         self.request("/v1/account", &body).await.map(drop)
     }

@@ -7,7 +7,8 @@ use crate::keys::DataKey;
 use crate::nfc::Tag;
 use crate::node::{Node, Settings, system_s, unavailable};
 use crate::platform::Facts;
-use hundi_node::bank::{RelayedProblem, UNREACHABLE};
+use hundi_api::Problem;
+use hundi_node::bank::UNREACHABLE;
 use hundi_service::Refusal;
 use hundi_transport_ble::hosted::Host;
 use serde_json::{Value, json};
@@ -74,8 +75,8 @@ impl App {
             Ok(answer) => json!({ "id": message["id"], "answer": answer }),
             Err(mut refused) => {
                 // The web UI interprets status 0 as "no response, outcome unknown".
-                if refused.problem.code.as_deref() == Some(UNREACHABLE) {
-                    refused.problem.status = 0;
+                if refused.code.as_deref() == Some(UNREACHABLE) {
+                    refused.status = 0;
                 }
                 json!({ "id": message["id"], "refused": refused })
             }
@@ -83,7 +84,7 @@ impl App {
         response.to_string()
     }
 
-    fn dispatch(&self, message: &Value) -> Result<Value, RelayedProblem> {
+    fn dispatch(&self, message: &Value) -> Result<Value, Problem> {
         let failure = lock(&self.failure).clone();
         let not_started = || Refusal { status: 503, ..Refusal::conflict("the node is starting") };
         let (runtime, node) =

@@ -10,7 +10,6 @@ use crate::schedule::Schedule;
 use crate::{background, page_store, rounds, self_test};
 use hundi_api::Problem;
 use hundi_api::phone_wallet::Phone;
-use hundi_node::bank::RelayedProblem;
 use hundi_node::bank::{BankClient, Dialer};
 use hundi_node::daemon::{Adapter, Clock};
 use hundi_node::disk;
@@ -164,7 +163,7 @@ impl Node {
         self: &Arc<Self>,
         path: &str,
         body: Option<Value>,
-    ) -> Result<Value, RelayedProblem> {
+    ) -> Result<Value, Problem> {
         match (path, body) {
             ("/app/platform", Some(body)) => {
                 let facts = serde_json::from_value(body).map_err(Refusal::input)?;

@@ -1,10 +1,12 @@
 //! Types of the routes below `/v1/wallet`, which carry a whole wallet app: one balance, one
 //! history, payments by either route, and events.
 
+use crate::Problem;
 use crate::codes::VerifiedReceipt;
 use crate::cover::CoveredPayment;
 use crate::routing::AccountFunds;
 use crate::wallet::Balance;
+use alloc::boxed::Box;
 use alloc::string::String;
 use alloc::vec::Vec;
 use serde::{Deserialize, Serialize};
@@ -393,4 +395,17 @@ pub struct WalletError {
     /// Whether to send the same request again.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub retryable: Option<bool>,
+}
+
+impl From<WalletError> for Problem {
+    fn from(WalletError { status, detail, code, params, retryable }: WalletError) -> Self {
+        Self {
+            title: "refused".into(),
+            status,
+            detail,
+            code,
+            retryable,
+            params: params.map(Box::new),
+        }
+    }
 }

@@ -20,6 +20,7 @@ pub mod phone_wallet;
 pub mod routing;
 pub mod wallet;
 
+use alloc::boxed::Box;
 use alloc::string::String;
 use serde::de::DeserializeOwned;
 use serde::{Deserialize, Serialize};
@@ -48,6 +49,12 @@ pub struct Problem {
     /// Stable error code, for clients that translate the message.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub code: Option<String>,
+    /// Whether to send the same request again. Absent means no.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub retryable: Option<bool>,
+    /// For some of the bank's codes, the values from which to build a message.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub params: Option<Box<serde_json::Value>>,
 }
 
 /// The software that a device runs (`GET /v1/version`).

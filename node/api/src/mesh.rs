@@ -46,6 +46,9 @@ pub struct Status {
     /// Village box status; absent unless the node runs as a box.
     #[serde(default, rename = "box", skip_serializing_if = "Option::is_none")]
     pub near: Option<BoxStatus>,
+    /// State of the freeze list, and the resource limits that the node has reached.
+    #[serde(default)]
+    pub mesh: MeshHealth,
 }
 
 /// How up to date a device's list of frozen and double-spending devices is (`GET /v1/alerts`).
@@ -65,55 +68,6 @@ pub struct DeviceTime {
     /// The current time, corrected to the bank's clock, in Unix seconds.
     pub time: u64,
 }
-
-/// [`Status`], plus the state of the freeze list and the resource limits that the node has reached.
-#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
-pub struct NodeStatus {
-    /// The status fields that all releases provide.
-    #[serde(flatten)]
-    pub base: Status,
-    /// State of the freeze list and resource limits.
-    #[serde(default)]
-    pub mesh: MeshHealth,
-}
-
-impl NodeStatus {
-    /// Combines the base status with the mesh health.
-    pub fn new(base: Status, mesh: MeshHealth) -> Self {
-        Self { base, mesh }
-    }
-}
-
-/// Implemented by hand so that the schema is named `Status` and is a plain object. Generated
-/// clients depend on both.
-#[cfg(feature = "describe")]
-const _: () = {
-    use utoipa::openapi::{RefOr, Schema};
-    use utoipa::{PartialSchema, ToSchema};
-
-    impl PartialSchema for NodeStatus {
-        fn schema() -> RefOr<Schema> {
-            let mut schema = Status::schema();
-            if let RefOr::T(Schema::Object(object)) = &mut schema {
-                let mesh = utoipa::openapi::Ref::from_schema_name(MeshHealth::name());
-                object.properties.insert("mesh".into(), mesh.into());
-            }
-            schema
-        }
-    }
-
-    impl ToSchema for NodeStatus {
-        fn name() -> alloc::borrow::Cow<'static, str> {
-            Status::name()
-        }
-
-        fn schemas(schemas: &mut Vec<(String, RefOr<Schema>)>) {
-            Status::schemas(schemas);
-            schemas.push((MeshHealth::name().into(), MeshHealth::schema()));
-            MeshHealth::schemas(schemas);
-        }
-    }
-};
 
 /// A node's freezes and double-spend proofs, and the resource limits that it has reached.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]

@@ -57,7 +57,14 @@ impl Device<'_> {
                 ControlFlow::Break(Ok(answer)) => return answer,
                 ControlFlow::Break(Err(WalletError { status, detail, code, .. })) => {
                     let title = "refused".to_owned();
-                    self.reply.refused = Some(Problem { title, status, detail, code });
+                    self.reply.refused = Some(Problem {
+                        title,
+                        status,
+                        detail,
+                        code,
+                        retryable: None,
+                        params: None,
+                    });
                     return Value::Null;
                 }
             };

@@ -47,7 +47,8 @@ pub struct Refusal {
 
 impl From<Refusal> for hundi_api::Problem {
     fn from(Refusal { status, detail, code }: Refusal) -> Self {
-        Self { title: "refused".to_owned(), status, detail, code: code.map(str::to_owned) }
+        let (title, code) = ("refused".to_owned(), code.map(str::to_owned));
+        Self { title, status, detail, code, retryable: None, params: None }
     }
 }
 

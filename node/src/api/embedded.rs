@@ -1,7 +1,6 @@
 //! The device API without a socket or token, for a program that embeds the daemon.
 
 use super::{ApiState, BODY_BYTES_MAX, Device, device_routes};
-use crate::bank::RelayedProblem;
 use axum::Router;
 use axum::body::{Body, to_bytes};
 use axum::http::{Request, header};
@@ -33,7 +32,7 @@ impl Embedded {
     ///
     /// # Errors
     /// Returns the same errors as the HTTP API.
-    pub async fn relay(&self, path: &str, body: Option<Value>) -> Result<Value, RelayedProblem> {
+    pub async fn relay(&self, path: &str, body: Option<Value>) -> Result<Value, Problem> {
         let request = match body {
             Some(body) => Request::post(path)
                 .header(header::CONTENT_TYPE, "application/json")

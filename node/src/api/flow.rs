@@ -3,11 +3,13 @@
 use super::bank::not_joined;
 use super::openapi::{DescribeRequest, Schemas};
 use super::{ApiError, ApiState};
-use crate::bank::RelayedProblem;
+use crate::bank::UNREACHABLE;
 use crate::daemon::{Daemon, SEARCH_S, Stopped};
 use axum::extract::FromRequestParts;
 use axum::http::StatusCode;
 use axum::http::request::Parts;
+use hundi_api::Problem;
+use hundi_api::app::WalletError;
 use hundi_ledger::request::PaymentRequest;
 use hundi_service::flow::{Effect, Flow, Host, Outcome, Task};
 use hundi_service::routes::DeviceView;
@@ -55,7 +57,7 @@ pub(super) async fn run<A: Send + 'static>(
                 ControlFlow::Continue(effect) => {
                     outcome = perform(&app, effect).await.map_err(interrupted)?
                 }
-                ControlFlow::Break(result) => return Ok(result.map_err(RelayedProblem::from)?),
+                ControlFlow::Break(result) => return Ok(result.map_err(Problem::from)?),
             }
         }
     });
@@ -99,7 +101,7 @@ async fn perform(app: &ApiState, effect: Effect) -> Result<Outcome, Stopped> {
                 (Some(bank), None) => bank.request(route, &body).await,
                 (Some(bank), Some(timeout)) => bank.request_within(route, &body, timeout).await,
             };
-            return Ok(Outcome::Response(response.map_err(Into::into)));
+            return Ok(Outcome::Response(response.map_err(wallet_error)));
         }
         Effect::Pause(ms) => tokio::time::sleep(Duration::from_millis(ms)).await,
     }
@@ -115,4 +117,10 @@ async fn dial_hints(daemon: &Daemon, request: &PaymentRequest) {
             tracing::debug!(%error, "failed to dial the payee");
         }
     }
+}
+
+/// Passes on the bank's error. If the bank was not reached, the request can be repeated.
+fn wallet_error(Problem { status, detail, code, retryable, params, .. }: Problem) -> WalletError {
+    let retryable = retryable.or((code.as_deref() == Some(UNREACHABLE)).then_some(true));
+    WalletError { status, detail, code, params: params.map(|it| *it), retryable }
 }

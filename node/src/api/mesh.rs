@@ -7,9 +7,7 @@ use axum::Json;
 use axum::body::Bytes;
 use axum::extract::State;
 use hundi_api::Done;
-use hundi_api::mesh::{
-    Bluetooth, BoxStatus, Dial, Imported, NodeStatus, Peer, Peers, Reach, Status,
-};
+use hundi_api::mesh::{Bluetooth, BoxStatus, Dial, Imported, Peer, Peers, Reach, Status};
 use hundi_engine::ask;
 use hundi_engine::output::Published;
 use hundi_ledger::id::AuthorId;
@@ -20,12 +18,12 @@ use std::time::UNIX_EPOCH;
 /// Maximum number of imported items passed to the engine in one command.
 const IMPORT_CHUNK: usize = hundi_engine::limits::PUBLISH_ITEMS_MAX;
 
-pub(super) async fn status(State(app): App) -> Result<Json<NodeStatus>, ApiError> {
+pub(super) async fn status(State(app): App) -> Result<Json<Status>, ApiError> {
     let listen = app.daemon.listening().await?;
     let query = app.daemon.ask(|engine, _| (engine.status(), frozen(engine), engine.is_copy()));
     let (status, frozen, copied) = query.await?;
     let near = box_status(&app, &listen).await?;
-    let status = Status {
+    Ok(Json(Status {
         near,
         network: app.network.to_string(),
         author: Some(app.identity.author.to_string()),
@@ -42,8 +40,8 @@ pub(super) async fn status(State(app): App) -> Result<Json<NodeStatus>, ApiError
         stopped: status.stopped,
         copied,
         bluetooth: app.daemon.bluetooth().map(bluetooth),
-    };
-    Ok(Json(NodeStatus::new(status, app.daemon.mesh_health().await?)))
+        mesh: app.daemon.mesh_health().await?,
+    }))
 }
 
 async fn box_status(app: &ApiState, listens: &[SocketAddr]) -> Result<Option<BoxStatus>, ApiError> {

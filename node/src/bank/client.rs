@@ -3,7 +3,6 @@
 
 mod happy_eyeballs;
 
-use super::RelayedProblem;
 use axum::body::{Body, Bytes, to_bytes};
 use axum::http::{Request, StatusCode, Uri, header};
 use futures::future::BoxFuture;
@@ -132,13 +131,12 @@ impl BankClient {
     pub(super) async fn relay<T: DeserializeOwned>(
         &self,
         request: BankRequest,
-    ) -> Result<T, RelayedProblem> {
+    ) -> Result<T, Problem> {
         let BankRequest { path, mut headers, body } = request;
         headers.extend(body.as_ref().map(|_| ("content-type", "application/json".to_owned())));
         let body = body.map(|json| json.to_string().into_bytes());
         let response = self.send_bytes(&path, headers, body).await?;
-        serde_json::from_slice(&response)
-            .map_err(|_| self.unreachable("another server answered").into())
+        serde_json::from_slice(&response).map_err(|_| self.unreachable("another server answered"))
     }
 
     pub(super) async fn send_bytes(
@@ -146,7 +144,7 @@ impl BankClient {
         path: &str,
         headers: BTreeMap<&str, String>,
         body: Option<Vec<u8>>,
-    ) -> Result<Bytes, RelayedProblem> {
+    ) -> Result<Bytes, Problem> {
         let request = if body.is_some() { Request::post(path) } else { Request::get(path) }
             .header(header::HOST, self.origin.split_once("://").unwrap_or_default().1)
             .header(header::USER_AGENT, format!("hundi/{} ({SYSTEM})", env!("CARGO_PKG_VERSION")));
@@ -157,7 +155,7 @@ impl BankClient {
             return Ok(body);
         }
         // An error page from a proxy does not tell whether the bank executed the request.
-        Err(serde_json::from_slice(&body).unwrap_or_else(|_| self.unreachable(status).into()))
+        Err(serde_json::from_slice(&body).unwrap_or_else(|_| self.unreachable(status)))
     }
 
     async fn exchange(&self, request: Request<Body>) -> anyhow::Result<(StatusCode, Bytes)> {

@@ -1,6 +1,7 @@
 //! Renews the device's cover and sends its claims, whenever the engine says that either is due.
 
-use super::{BankLink, POLL_INTERVAL, RelayedProblem};
+use super::{BankLink, POLL_INTERVAL};
+use hundi_api::Problem;
 use hundi_service::cover::{ROUTE, request};
 use serde_json::{Value, json};
 use std::sync::Weak;
@@ -10,7 +11,7 @@ use std::time::{Duration, Instant};
 const RETRY_INTERVAL: Duration = Duration::from_secs(60);
 
 /// Fetches the cover and sends the next claims, whether or not that is due.
-pub(super) async fn exchange(link: &BankLink) -> Result<Value, RelayedProblem> {
+pub(super) async fn exchange(link: &BankLink) -> Result<Value, Problem> {
     let next = link.query(|_, engine, _| request(engine)).await?;
     link.request(ROUTE, &json!({ "about": next.about })).await
 }
@@ -28,7 +29,7 @@ pub(super) async fn poll(weak: Weak<BankLink>) {
                 .is_none_or(|(sent, at)| *sent != next.about || at.elapsed() >= RETRY_INTERVAL)
         {
             if let Err(refused) = exchange(&link).await {
-                tracing::debug!(detail = refused.problem.detail, "cannot renew or claim cover");
+                tracing::debug!(detail = refused.detail, "cannot renew or claim cover");
             }
             last = Some((next.about, Instant::now()));
         }

@@ -2,7 +2,6 @@
 //! change them.
 
 use super::BankClient;
-use super::RelayedProblem;
 use super::data_plan::DataPlan;
 use super::time_jumps::Setting;
 use crate::daemon::Clock;
@@ -243,13 +242,13 @@ impl Membership {
     }
 
     /// Sends one of the wallet's online operations to the bank.
-    pub(super) async fn request(&self, route: &str, body: &Value) -> Result<Value, RelayedProblem> {
+    pub(super) async fn request(&self, route: &str, body: &Value) -> Result<Value, Problem> {
         let request = || online::request(route, body, |about| self.sign(about));
         let offset = self.stored().clock_ahead_ms;
         let mut response: Result<Value, _> = self.client.relay(request()?).await;
         // A signature may be rejected as expired if the system clock has just changed: resync and
         // retry once.
-        if response.as_ref().is_err_and(|it| it.problem.status == 401)
+        if response.as_ref().is_err_and(|it| it.status == 401)
             && self.sync_clock().await.is_ok()
             && self.stored().clock_ahead_ms != offset
         {

@@ -1,8 +1,9 @@
 //! Recalls that the owner has requested at the bank: the device returns its unspent offline money
 //! by paying itself. The bank announces them in the list of payment requests.
 
-use super::{BankLink, POLL_INTERVAL, RelayedProblem};
+use super::{BankLink, POLL_INTERVAL};
 use crate::daemon::{Daemon, Stopped};
+use hundi_api::Problem;
 use hundi_service::app::requested_recall;
 use serde_json::Value;
 use std::sync::{PoisonError, Weak};
@@ -14,7 +15,7 @@ pub(super) const REQUESTS: &str = "/v1/account/requests";
 const CHECK_INTERVAL: Duration = Duration::from_secs(15 * 60);
 
 /// Fetches the account's payment requests, and carries out any recall that comes with them.
-pub(super) async fn fetch_requests(link: &BankLink, body: &Value) -> Result<Value, RelayedProblem> {
+pub(super) async fn fetch_requests(link: &BankLink, body: &Value) -> Result<Value, Problem> {
     *link.recall_checked.lock().unwrap_or_else(PoisonError::into_inner) = Some(Instant::now());
     let mut response = link.request(REQUESTS, body).await?;
     if let Some(grants) = response.as_object_mut().and_then(|it| it.remove("recall_grants")) {
@@ -42,7 +43,7 @@ pub(super) async fn poll(weak: Weak<BankLink>) {
         if is_due(&link)
             && let Err(refused) = fetch_requests(&link, &Value::Null).await
         {
-            tracing::debug!(detail = refused.problem.detail, "cannot check for a recall");
+            tracing::debug!(detail = refused.detail, "cannot check for a recall");
         }
         drop(link);
         tokio::time::sleep(POLL_INTERVAL).await;

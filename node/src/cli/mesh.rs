@@ -2,7 +2,7 @@
 
 use anyhow::Context;
 use hundi_api::Version;
-use hundi_api::mesh::{Bluetooth, Imported, NodeStatus, Peer, Peers};
+use hundi_api::mesh::{Bluetooth, Imported, Peer, Peers, Status};
 use hundi_node::client::{Client, Response};
 use hundi_node::command_line::{
     EXIT_REFUSED, Failure, Report, limits_reached, paragraph, version_line,
@@ -36,8 +36,8 @@ pub(super) fn peers(client: &Client) -> Result<Report, Failure> {
 }
 
 pub(super) fn status(client: &Client) -> Result<Report, Failure> {
-    let whole: Response<NodeStatus> = client.get("/v1/status")?;
-    let (status, mesh) = (&whole.base, &whole.mesh);
+    let status: Response<Status> = client.get("/v1/status")?;
+    let mesh = &status.mesh;
     let listen: Vec<String> = status.listen.iter().map(ToString::to_string).collect();
     let Version { version, build, .. } = client.get("/v1/version")?;
     let mut shown = version_line(Some((&version, &build)), "");
@@ -84,7 +84,7 @@ pub(super) fn status(client: &Client) -> Result<Report, Failure> {
     } else if status.copied {
         shown.push_str(super::resume::COPIED);
     }
-    let mut report = Report::answered(shown, &whole);
+    let mut report = Report::answered(shown, &status);
     (report.json["version"], report.json["build"]) = (version.into(), build.into());
     Ok(report)
 }
