@@ -8,7 +8,6 @@ use hundi_engine::Control;
 use hundi_engine::limits::VILLAGERS_MAX;
 use hundi_ledger::record::checkpoint::Outcome;
 use hundi_ledger::replica::Key;
-use std::collections::BTreeSet;
 
 const DAY: u64 = 86_400;
 const SHOP: u8 = 2;
