@@ -80,10 +80,10 @@ pub fn paragraph(label: &str, text: &str) -> String {
     shown + "\n"
 }
 
-/// Formats the `status` command's line about the running daemon's version, followed by `details`.
-/// Releases before 0.2.0 report none. Warns if the command itself is of another build.
-pub fn version_line(running: Option<(&str, &str)>, details: &str) -> String {
-    let running = running.map_or("0.1.0".to_owned(), |(it, build)| format!("{it} ({build})"));
+/// Formats the `status` command's line about the running program's version and build, with a hint
+/// if this command is of another.
+pub fn version_line(version: &str, build: &str, details: &str) -> String {
+    let running = format!("{version} ({build})");
     let mut text = format!("{running}{details}");
     if running != VERSION {
         text += &format!(". This command is {VERSION}: a restart may finish an update");

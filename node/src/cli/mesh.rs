@@ -40,7 +40,7 @@ pub(super) fn status(client: &Client) -> Result<Report, Failure> {
     let mesh = &status.mesh;
     let listen: Vec<String> = status.listen.iter().map(ToString::to_string).collect();
     let Version { version, build, .. } = client.get("/v1/version")?;
-    let mut shown = version_line(Some((&version, &build)), "");
+    let mut shown = version_line(&version, &build, "");
     shown += &format!(
         "author    {}\nnetwork   {}\ndigest    {}\nlistening {}\nauthors   {}\nentries   {}\nlinks     {}\nproofs    {}\nfrozen    {}\n",
         status.author.as_deref().unwrap_or_default(),

@@ -327,7 +327,7 @@ pub(super) fn status(client: &Client) -> Result<Report, Failure> {
     let listen: Vec<String> = status.listen.iter().map(SocketAddr::to_string).collect();
     let upgrade: Upgrade = client.get("/v1/upgrade")?;
     let formats = format!(", journal formats 1 to {}", upgrade.supported);
-    let mut shown = version_line(Some((&*response.version, &*response.build)), &formats);
+    let mut shown = version_line(&response.version, &response.build, &formats);
     shown += &format!(
         "bank      {}\nnetwork   {}\nepoch     {}\ndigest    {}\nlistening {}\nlinks     {}\nauthors   {}\n\
          accepted  {}\nsettled   {} entries: payments, refunds, limit requests and limit cancellations\n\
