@@ -1,9 +1,10 @@
 //! Local API response types, limited to the fields that tests read.
 
-pub use hundi_api::mesh::{Imported, Status};
+pub use hundi_api::mesh::Imported;
 pub use hundi_api::wallet::{Balance, History, Payment as Row, Request, Signed};
 use serde::Deserialize;
 use std::collections::BTreeMap;
+use std::net::SocketAddr;
 
 /// A device's public keys, as printed by `hundi init`.
 #[derive(Clone, Debug, Deserialize)]
@@ -12,6 +13,33 @@ pub struct Identity {
     pub author: String,
     /// The device's X25519 public key, to which payment details are encrypted.
     pub sealing_key: String,
+}
+
+/// The fields that `GET /v1/status` has at both a device and a gateway.
+#[derive(Clone, Debug, Deserialize)]
+pub struct Status {
+    /// The network's id.
+    pub network: String,
+    /// Digest of the replicated records.
+    pub digest: String,
+    /// The peer-to-peer listen addresses.
+    pub listen: Vec<SocketAddr>,
+    /// Number of authors in the replica.
+    pub authors: u64,
+    /// Number of log entries that await their bank's decision.
+    pub entries: u64,
+    /// Number of items that are carried best effort.
+    pub cached: u64,
+    /// The authors against whom the node holds a double-spend proof.
+    pub proofs: Vec<String>,
+    /// The authors that their bank has frozen.
+    pub frozen: Vec<String>,
+    /// Number of conflicting bank records seen.
+    pub bank_faults: u64,
+    /// Number of open links.
+    pub links: u64,
+    /// Whether the node has stopped signing.
+    pub stopped: bool,
 }
 
 /// The settlement counters in a gateway's `GET /v1/status` response.
