@@ -80,6 +80,10 @@ fn render(client: &Client, balance: &Balance, currency: Currency) -> String {
 
 /// Describes when the offline limit expires, or what to do if there is none.
 pub(super) fn describe_expiry(client: &Client, balance: &Balance) -> String {
+    let status = client.get("/v1/status").ok();
+    if let Some(why) = status.as_ref().and_then(super::resume::why_not_signing) {
+        return why.to_owned();
+    }
     match balance.expiry.map(|expiry| expiry.saturating_sub(daemon_time(client))) {
         None if balance.barred => {
             "this device is stopped: it was reported lost, or your bank has stopped it. Ask the \

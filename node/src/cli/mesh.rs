@@ -76,14 +76,7 @@ pub(super) fn status(client: &Client) -> Result<Report, Failure> {
         Some(Bluetooth::On { adapter, .. }) => format!("bluetooth on {adapter}\n"),
         Some(Bluetooth::Off { reason }) => format!("bluetooth off {reason}\n"),
     };
-    if status.stopped {
-        shown.push_str(
-            "STOPPED   this key has signed elsewhere: make a new one with `init` in another \
-             directory, and have your bank enrol it\n",
-        );
-    } else if status.copied {
-        shown.push_str(super::resume::COPIED);
-    }
+    shown.extend(super::resume::why_not_signing(&status));
     let mut report = Report::answered(shown, &status);
     (report.json["version"], report.json["build"]) = (version.into(), build.into());
     Ok(report)

@@ -10,9 +10,18 @@ use hundi_node::restore_detection::{is_copied_wallet, mark};
 use serde_json::json;
 use std::fs;
 
-/// The line with which `status` and `balance` report a copied wallet.
-pub(super) const COPIED: &str = "COPIED    this wallet was copied or restored, and signs nothing: \
-                                 run `hundi resume`\n";
+/// Returns the lines with which `status`, `balance` and `limit` say why a wallet signs nothing.
+pub(super) fn why_not_signing(status: &Status) -> Option<&'static str> {
+    if status.stopped {
+        return Some(
+            "STOPPED   this key has signed elsewhere, so it signs nothing here. Have your bank\n          \
+             stop this device as lost, and set up a new one in another directory\n",
+        );
+    }
+    let copied =
+        "COPIED    this wallet was copied or restored, and signs nothing: run `hundi resume`\n";
+    status.copied.then_some(copied)
+}
 
 const CHOICES: &str = "this wallet was copied or restored from a backup, so it signs nothing.
 
@@ -24,7 +33,8 @@ this copy lacks, and signing again would freeze you as a double spender. Keep
 this wallet running until it has reached your bank, which then has the payments
 that it holds. Have the bank stop this device as lost, and set up a new one
 with `hundi join` or `hundi init` in another directory. Your account and its
-money stay yours.";
+money stay yours. What was reserved for this device returns within two weeks
+(longer in a village).";
 
 pub(super) fn resume(home: &Home, is_moved: bool) -> Result<Report, Failure> {
     let delegates = fs::read_dir(home.dir().join(DELEGATE_KEYS)).into_iter().flatten().flatten();
@@ -45,6 +55,7 @@ pub(super) fn resume(home: &Home, is_moved: bool) -> Result<Report, Failure> {
         return Err(Failure::usage(anyhow!("this device is running: stop `hundi run` first")));
     }
     copies.iter().try_for_each(|store| mark(store))?;
-    let text = "this wallet signs again: start it with `hundi run`\n";
+    let text = "this wallet now counts as the original: start it with `hundi run`. It signs again\n\
+                unless `hundi status` says STOPPED\n";
     Ok(Report::new(text, json!({ "resumed": true })))
 }

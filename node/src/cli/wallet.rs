@@ -5,7 +5,6 @@ use super::limit::describe_expiry;
 use hundi_api::Done;
 use hundi_api::app::{NewPayment, NewRefund, PaymentResult, RoutePreference, WalletBalance};
 use hundi_api::mesh::DeviceTime;
-use hundi_api::mesh::Status;
 use hundi_api::payment::StatusReason;
 use hundi_api::wallet::{
     self, Balance, History, Link, NewPaymentRequest, Payment, Refund, Request, Signed,
@@ -305,11 +304,7 @@ pub(super) fn balance(client: &Client) -> Result<Report, Failure> {
     let shown = String::from_iter(rows.map(|(name, minor)| {
         format!("{name:<24}{:>16} {currency}\n", money::show_number(minor, currency))
     }));
-    let advice = match client.get::<Status>("/v1/status")?.copied {
-        true => super::resume::COPIED.to_owned(),
-        false => describe_expiry(client, &balance),
-    };
-    Ok(Report::answered(shown + &advice, &balance))
+    Ok(Report::answered(shown + &describe_expiry(client, &balance), &balance))
 }
 
 /// Returns the daemon's corrected time, in Unix seconds. Falls back to the system clock if the

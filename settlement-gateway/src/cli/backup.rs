@@ -137,11 +137,14 @@ pub(super) fn decrypt(
     let Some(file) = file.filter(|it| encrypted::is_encrypted(it)) else { return Ok(None) };
     let home = Home::open(dir).or_else(|_| Home::create(dir)).map_err(Failure::usage)?;
     let (settings, _) = sources.clone().load_settings(&home, Vec::new())?;
-    let plain = NamedTempFile::with_prefix_in("decrypted-", dir).map_err(Failure::lacks)?;
+    // Later errors name this file.
+    let prefix = format!("{}.decrypted-", file.file_name().unwrap_or_default().display());
+    let plain = NamedTempFile::with_prefix_in(prefix, dir).map_err(Failure::lacks)?;
     encrypted::decrypt(file, identity, (&home, &settings.access), plain.path()).map_err(
         |error| {
-            let has_other_key =
-                identity.is_none() && encrypted::has_recipients(file).unwrap_or(false);
+            let has_other_key = identity.is_none()
+                && error.kind() != std::io::ErrorKind::InvalidData
+                && encrypted::has_recipients(file).unwrap_or(false);
             let advice = if has_other_key {
                 ". Name a key of `backup_recipients` with --identity"
             } else {

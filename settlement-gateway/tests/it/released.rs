@@ -307,8 +307,7 @@ async fn stopped_bank_takes_a_pause_and_upgrades_when_it_resumes() {
     // Only the journal can bring the pause back.
     fs::remove_file(dir.join("register.sqlite")).unwrap();
     let (gateway, _) = start_at(time, &dir).await;
-    let withdrawal = json!({ "amount_minor": 1 });
-    let refused = gateway.with(move |bank| bank.post(&format!("{account}/withdraw"), &withdrawal));
-    assert_eq!(refused.await.1["code"], "paused");
+    let details = gateway.with(move |bank| bank.read(&format!("{account}/details"))).await;
+    assert_eq!(details["paused"]["by"], "bank");
     gateway.stop().await;
 }

@@ -99,7 +99,10 @@ impl BankIdentity<'_> {
     ) -> Result<Option<Box<dyn Sealer>>, KeysError> {
         let (place, pin_file) = named.map(|it| (it.place, it.pin_file)).unzip();
         let Some(place) = HsmFile::read(self.home)?.map(|it| it.place).or(place) else {
-            let all = Keyring::File(self.home.clone()).sealers()?;
+            let all = Keyring::File(self.home.clone()).sealers().map_err(|error| match error {
+                KeysError::Home(HomeError::NotInitialised(dir)) => KeysError::Missing(dir),
+                error => error,
+            })?;
             return Ok(all.into_iter().find(|it| it.public() == key));
         };
         let pin_file = self.access.pin_file.clone().or(pin_file.flatten());

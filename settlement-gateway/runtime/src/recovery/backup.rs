@@ -52,7 +52,9 @@ pub enum BackupError {
     #[error("the backup is from a later release (version {0}): use that release")]
     Newer(u64),
     /// The backup belongs to another bank or network.
-    #[error("the backup belongs to bank {0} or to another network, and does not match these keys")]
+    #[error(
+        "the backup belongs to bank {0} or to another network, and does not match these keys and `genesis`. If you ran `init` here, start again in an empty directory"
+    )]
     OtherBank(BankNumber),
     /// Reading the backup's tables or writing the restored journal failed.
     #[error(transparent)]

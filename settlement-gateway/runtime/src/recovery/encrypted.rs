@@ -73,7 +73,8 @@ pub fn decrypt(
 }
 
 fn decrypt_with(from: &Path, keys: &[&dyn age::Identity], to: &Path) -> io::Result<()> {
-    let damaged = || Error::other(backup::BackupError::Unfinished);
+    let damaged =
+        || Error::new(io::ErrorKind::InvalidData, "it is truncated or damaged: use another one");
     let file = Decryptor::new_buffered(BufReader::new(File::open(from)?)).map_err(|_| damaged())?;
     let mut plain = file.decrypt(keys.iter().copied()).map_err(|error| match error {
         DecryptError::NoMatchingKeys => Error::other("it was encrypted to another key"),

@@ -28,8 +28,8 @@ pub fn copy(
     devices: impl IntoIterator<Item = PublicKey>,
 ) -> Result<(), StoreError> {
     let devices: BTreeSet<[u8; 32]> = devices.into_iter().map(|it| it.0).collect();
-    limit_defaults::carry(from, to)?;
-    copy_with(from, to, |device| devices.contains(device))
+    copy_with(from, to, |device| devices.contains(device))?;
+    limit_defaults::carry(from, to)
 }
 
 /// Like [`copy`], with all devices.

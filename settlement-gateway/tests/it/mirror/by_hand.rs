@@ -50,6 +50,10 @@ fn every_copy_is_encrypted_and_restores_with_the_banks_keys_alone() {
         assert!(shows_name(&bank.start().1.download("/v1/accounts")), "{file}");
     }
     fails(&Bank::new().dir, &["rebuild", "--from-backup", &running], 2, "the sealing key");
+    let empty = bank.path("empty");
+    fails(empty.as_ref(), &["rebuild", "--from-backup", &running], 2, "a key file is missing");
+    bank.shell("truncate -s -20 export");
+    fails(&bank.dir, &["rebuild", "--accounts", &export], 2, "it is truncated or damaged");
 }
 
 #[test]
