@@ -153,15 +153,15 @@ impl BankLink {
     pub(crate) async fn data_use(&self) -> Result<DataUse, Stopped> {
         let (state, now) = (self.connectivity.state(), self.daemon.clock().now_s());
         let status = self.daemon.ask(move |engine, _| engine.mesh_status(now)).await?;
-        let mut data = DataUse::default();
-        data.budget_bytes_per_day = state.plan.budget(self.daemon.is_box());
-        data.used_today_bytes = status.carried_bytes;
-        data.payers_waiting = status.payers_waiting as u64;
-        data.metered = state.plan.metered;
-        data.is_metered = state.is_metered();
-        data.is_resting = self.is_resting();
-        data.stay_connected = state.plan.stay_connected;
-        Ok(data)
+        Ok(DataUse {
+            budget_bytes_per_day: state.plan.budget(self.daemon.is_box()),
+            used_today_bytes: status.carried_bytes,
+            payers_waiting: status.payers_waiting as u64,
+            metered: state.plan.metered,
+            is_metered: state.is_metered(),
+            is_resting: self.is_resting(),
+            stay_connected: state.plan.stay_connected,
+        })
     }
 
     pub(crate) fn set_data_plan(&self, change: &DataPlanChange) -> Result<(), Problem> {

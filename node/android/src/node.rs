@@ -225,9 +225,9 @@ impl Node {
                 let is_sale = request.get("standing") != Some(&json!(true));
                 let is_visible = device.has_radio() && !self.shared.radio.is_advertising_broken();
                 request.insert("ble".to_owned(), json!(is_sale && is_visible));
-                device.api.relay(path, Some(request.into())).await
+                device.api.call(path, Some(request.into())).await
             }
-            (_, body) => self.joined_device().await?.api.relay(path, body).await,
+            (_, body) => self.joined_device().await?.api.call(path, body).await,
         }
     }
 

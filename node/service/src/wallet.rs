@@ -133,10 +133,8 @@ pub(crate) fn covered_pages(
 ) -> CoveredHistory {
     let firsts = engine.history_in(pages, shelf).into_iter();
     let firsts = firsts.filter(|it| first_part(it) == it.id);
-    let mut history = CoveredHistory::default();
-    history.payments =
-        firsts.map(|it| covered_row(engine, shelf, &merge_parts(engine, shelf, it))).collect();
-    history
+    let rows = firsts.map(|it| covered_row(engine, shelf, &merge_parts(engine, shelf, it)));
+    CoveredHistory { payments: rows.collect(), next: None }
 }
 
 /// Counts the unsettled log entries that this device relays for others, as neither payer nor payee.

@@ -51,9 +51,7 @@ pub(super) fn not_joined() -> Refusal {
 }
 
 async fn time(State(app): App) -> Json<DeviceTime> {
-    let mut now = DeviceTime::default();
-    now.time = app.daemon.clock().now_s().into();
-    Json(now)
+    Json(DeviceTime { time: app.daemon.clock().now_s().into() })
 }
 
 async fn data_use(State(app): App) -> Result<Json<DataUse>, ApiError> {

@@ -25,14 +25,6 @@ impl Embedded {
     /// # Errors
     /// Returns the same errors as the HTTP API.
     pub async fn call(&self, path: &str, body: Option<Value>) -> Result<Value, Problem> {
-        Ok(self.relay(path, body).await?)
-    }
-
-    /// Like [`Self::call`], but keeps the details of the bank's errors.
-    ///
-    /// # Errors
-    /// Returns the same errors as the HTTP API.
-    pub async fn relay(&self, path: &str, body: Option<Value>) -> Result<Value, Problem> {
         let request = match body {
             Some(body) => Request::post(path)
                 .header(header::CONTENT_TYPE, "application/json")

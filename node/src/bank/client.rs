@@ -125,13 +125,6 @@ impl BankClient {
     /// # Errors
     /// The bank's error, or [`UNREACHABLE`].
     pub async fn send<T: DeserializeOwned>(&self, request: BankRequest) -> Result<T, Problem> {
-        Ok(self.relay(request).await?)
-    }
-
-    pub(super) async fn relay<T: DeserializeOwned>(
-        &self,
-        request: BankRequest,
-    ) -> Result<T, Problem> {
         let BankRequest { path, mut headers, body } = request;
         headers.extend(body.as_ref().map(|_| ("content-type", "application/json".to_owned())));
         let body = body.map(|json| json.to_string().into_bytes());

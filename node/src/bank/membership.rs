@@ -245,14 +245,14 @@ impl Membership {
     pub(super) async fn request(&self, route: &str, body: &Value) -> Result<Value, Problem> {
         let request = || online::request(route, body, |about| self.sign(about));
         let offset = self.stored().clock_ahead_ms;
-        let mut response: Result<Value, _> = self.client.relay(request()?).await;
+        let mut response: Result<Value, _> = self.client.send(request()?).await;
         // A signature may be rejected as expired if the system clock has just changed: resync and
         // retry once.
         if response.as_ref().is_err_and(|it| it.status == 401)
             && self.sync_clock().await.is_ok()
             && self.stored().clock_ahead_ms != offset
         {
-            response = self.client.relay(request()?).await;
+            response = self.client.send(request()?).await;
         }
         if let (Ok(account), "/v1/account") = (&response, route) {
             let village = account["village"].as_str().map(str::to_owned);

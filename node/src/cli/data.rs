@@ -23,14 +23,15 @@ pub(super) struct DataArgs {
 }
 
 pub(super) fn execute(client: &Client, args: &DataArgs) -> Result<Report, Failure> {
-    let mut change = DataPlanChange::default();
-    change.budget_bytes_per_day = args.budget;
-    change.stay_connected = args.stay_connected.as_deref().map(|it| it == "yes");
-    change.metered = args.metered.as_deref().map(|when| match when {
-        "yes" => Metered::Yes,
-        "no" => Metered::No,
-        _ => Metered::Auto,
-    });
+    let change = DataPlanChange {
+        budget_bytes_per_day: args.budget,
+        stay_connected: args.stay_connected.as_deref().map(|it| it == "yes"),
+        metered: args.metered.as_deref().map(|when| match when {
+            "yes" => Metered::Yes,
+            "no" => Metered::No,
+            _ => Metered::Auto,
+        }),
+    };
     let data: Response<DataUse> = match change == DataPlanChange::default() {
         true => client.get(PATH)?,
         false => client.post(PATH, &change)?,

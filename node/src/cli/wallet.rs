@@ -237,9 +237,8 @@ pub(super) fn refund(
     let sum = money::show(sum, currency);
     let shown = |id: &str| format!("refunded {sum}\n{id}\n{rest}");
     if is_online {
-        let mut refund = NewRefund::default();
-        refund.key = Some(format!("refund/{payment}/{before}/{}", minor.unwrap_or(left)));
-        (refund.payment, refund.amount_minor) = (original.id, minor);
+        let key = Some(format!("refund/{payment}/{before}/{}", minor.unwrap_or(left)));
+        let refund = NewRefund { key, payment: original.id, amount_minor: minor };
         let made: Response<PaymentResult> = client.post("/v1/wallet/refunds", &refund)?;
         let row = &made.payment.row.payment;
         let shown = match (made.resumed, row.state.as_str()) {

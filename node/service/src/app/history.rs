@@ -66,15 +66,13 @@ pub(super) fn events(device: &DeviceView<'_>, query: ListQuery) -> Result<Wallet
             let all = || account_rows(device, lines::mentioning(device.engine, ""));
             account.get_or_insert_with(all).iter().find(|it| has_part(it, id)).cloned()
         });
-        let mut event = WalletEvent::default();
-        event.id = payment.as_ref().map_or(*id, |it| &it.row.payment.id).to_owned();
+        let id = payment.as_ref().map_or(*id, |it| &it.row.payment.id).to_owned();
         // Limit requests, closes and recalls are nobody's payments.
         let is_wanted = payment.as_ref().is_none_or(|it| {
             it.row.whole.is_some() && query.source.is_none_or(|source| source == it.source)
         });
-        if is_wanted && seen.insert(event.id.clone()) {
-            event.payment = payment;
-            page.events.push(event);
+        if is_wanted && seen.insert(id.clone()) {
+            page.events.push(WalletEvent { id, payment });
         }
     }
     page.events.reverse();

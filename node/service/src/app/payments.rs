@@ -312,8 +312,10 @@ fn to_submission(
     }
     let missing =
         || Refusal::conflict("this request has no amount: name one").because(Some("amount"));
-    let mut it = Submission::default();
-    it.amount_minor = body.amount_minor.or(asked.amount_minor).ok_or_else(missing)?;
+    let mut it = Submission {
+        amount_minor: body.amount_minor.or(asked.amount_minor).ok_or_else(missing)?,
+        ..Submission::default()
+    };
     // A sale has one key for good, and a standing code one for each purchase.
     it.key = key.map_or(asked.request.clone(), |key| bank_key(device, &key));
     it.path = "/v1/payments".to_owned();
@@ -430,9 +432,9 @@ pub(super) async fn refund(host: Host, body: NewRefund) -> Result<PaymentResult,
     let is_external = original.row.whole.is_some_and(|it| it.method == Method::Rail);
     let text = key.text.clone();
     let submission = host.read(move |device| {
-        let mut it = Submission::default();
-        it.path = format!("/v1/payments/{}/refunds", paid.id);
-        it.order = json!({ "amount_minor": amount_minor });
+        let path = format!("/v1/payments/{}/refunds", paid.id);
+        let order = json!({ "amount_minor": amount_minor });
+        let mut it = Submission { path, order, ..Submission::default() };
         let mut unanswered = submissions::list(device.engine).submissions.into_iter();
         // The owner may be repeating a refund that has no answer, under another key.
         if let Some(earlier) =

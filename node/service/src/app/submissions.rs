@@ -27,10 +27,10 @@ const EXTERNAL_PATHS: [&str; 2] = ["/v1/external-payments", "/v1/savings/transfe
 
 /// Lists the unanswered submissions, oldest first (`GET /v1/wallet/submissions`).
 pub(super) fn list(engine: &Engine) -> Submissions {
-    let mut all = Submissions::default();
-    all.submissions = engine.notes().below(PREFIX).filter_map(decode).collect();
-    all.submissions.order_by(|it| it.time);
-    all
+    let mut submissions: Vec<Submission> =
+        engine.notes().below(PREFIX).filter_map(decode).collect();
+    submissions.order_by(|it| it.time);
+    Submissions { submissions }
 }
 
 pub(super) fn get(engine: &Engine, key: &str) -> Option<Submission> {

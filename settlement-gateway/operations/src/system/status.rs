@@ -119,12 +119,12 @@ pub async fn mesh(app: &Service) -> Result<Mesh, Problem> {
     let now = u32::try_from(app.clock.now()).unwrap_or(u32::MAX);
     let status = app.daemon.ask(move |engine, _| engine.mesh_status(now)).await?;
     app.monitor.limits.add_to(&mut health.limits_reached);
-    let mut mesh = Mesh::default();
-    mesh.alerts = health.alerts.live;
-    mesh.unnamed_archives = status.unnamed_archives.iter().map(ToString::to_string).collect();
-    mesh.unknown_boxes = status.unknown_boxes.len() as u64;
-    mesh.limits_reached = health.limits_reached;
-    Ok(mesh)
+    Ok(Mesh {
+        alerts: health.alerts.live,
+        unnamed_archives: status.unnamed_archives.iter().map(ToString::to_string).collect(),
+        unknown_boxes: status.unknown_boxes.len() as u64,
+        limits_reached: health.limits_reached,
+    })
 }
 
 /// Lists the bank-signed records whose absence from the journal caused the halt. Each record's

@@ -228,10 +228,11 @@ pub async fn exchange(
             bank.claim(now, entropy, (key, &cover), &claims, keys)
         });
         for (payment, answer) in ids.into_iter().zip(answers.await?) {
-            let mut shown = ClaimAnswer::default();
-            shown.payment = payment;
-            shown.code = answer.map_or_else(|it| it.code(), |()| "paid").to_owned();
-            shown.detail = answer.err().map(|it| it.to_string());
+            let shown = ClaimAnswer {
+                payment,
+                code: answer.map_or_else(|it| it.code(), |()| "paid").to_owned(),
+                detail: answer.err().map(|it| it.to_string()),
+            };
             response.claims.push(shown);
         }
     }

@@ -110,9 +110,10 @@ async fn backtest(Call { app, .. }: Call, update: ChangeFlowRule) -> Result<Flow
     });
     let (histories, credits, people) = indexed.await?;
     let counted = rules::count_matches(app, histories, move |payer, limits, attempt| {
-        let mut incoming = Incoming::default();
-        incoming.payer = credits.get(&payer.0).map_or(&[], |it| it);
-        incoming.payee = people.get(&attempt.payment.to).map_or(&[], |it| &credits[it]);
+        let incoming = Incoming {
+            payer: credits.get(&payer.0).map_or(&[], |it| it),
+            payee: people.get(&attempt.payment.to).map_or(&[], |it| &credits[it]),
+        };
         limits.flow_rule(rule).met(attempt, incoming).is_some()
     });
     Ok(FlowTrial { rule: rule.into(), online: counted.await?[0] })

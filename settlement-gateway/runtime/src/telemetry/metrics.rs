@@ -428,8 +428,7 @@ mod tests {
             has_rates_error: false,
         });
         let limits_reached = [("links".to_owned(), 1)].into();
-        let mut mesh = Mesh::default();
-        mesh.limits_reached = limits_reached;
+        let mesh = Mesh { limits_reached, ..Mesh::default() };
         metrics.set_mesh(&mesh);
         let text = metrics.render(&readings).unwrap();
         assert!(text.ends_with("# EOF\n"), "{text}");
