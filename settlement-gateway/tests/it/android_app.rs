@@ -84,6 +84,8 @@ async fn app_metadata_is_served_and_download_is_resumable() {
         assert_eq!(resume("if-none-match", etag), 304);
     });
     test.await;
+    // The `restores` suite starts the bank again.
+    write_release(dir.path());
     gateway.stop().await;
 }
 
