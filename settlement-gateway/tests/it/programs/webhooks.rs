@@ -128,8 +128,10 @@ async fn new_event_does_not_wait_for_an_old_retry() {
             assert_eq!(serde_json::from_slice::<Value>(&body).unwrap()["cursor"], event["cursor"]);
         }
         until(bank, &path, |it| it["failing"].is_null());
+        received
     });
-    tested.await;
+    // The restore check's copy delivers `books.restored`.
+    let _receiver = tested.await;
     gateway.stop().await;
 }
 
