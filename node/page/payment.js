@@ -100,7 +100,7 @@ export function sureness(payment) {
   if (isGuaranteed(payment)) return { marks: "●●○", sure: true, guaranteed: true, text: say(payment.claim_status === "due" ? "guaranteed-due" : "guaranteed", { day: date(payment.present_by) }) };
   if (state === "held" && payment.held_until) return { marks: "◔", text: say(payment.review ? "review-held" : payment.hold ? "held" : "authorized", { day: date(payment.held_until) }) };
   if (isOwed(payment)) return { marks: "◔", owed: true, text: say(`owed-${side}`, { name: called(payment) }) };
-  // An earlier gateway's list does not say whether a payment is owed or was spent twice.
+  // A line that an earlier release stored does not say whether a payment is owed or was spent twice.
   if (state === "contested" && !payment.id) return { marks: "!", disputed: true, text: say("contested-listed") };
   if (state === "contested" || unsure) return { marks: "!", disputed: true, text: say("contested") };
   // A lost phone can still sign such a refund after it has left the list of stopped phones. The bank rejects it.

@@ -20,7 +20,7 @@ export function mostOf({ me, guarded, currency }) {
   const isShut = isStopped || me.pays_from * 1000 > Date.now();
   const today = isShut ? 0 : left.find((it) => it.currency === currency)?.amount_minor ?? Infinity;
   const bounds = [once, day].filter((it) => it != null).map((it) => minorOf(it, currency));
-  // A login's response, and an older gateway, state only the primary account's limit.
+  // A login's response states only the primary account's limit.
   const tier = me.limits ? me.limits[currency]?.payment_max_minor : me.payment_max && minorOf(me.payment_max, currency);
   return { today, once: Math.min(today, tier ?? Infinity, ...bounds), day: isShut || day == null ? undefined : minorOf(day, currency) };
 }

@@ -70,9 +70,8 @@ pub(super) fn show(client: &Client, id: &str) -> Result<Report, Failure> {
 struct Booked {
     #[serde(flatten)]
     line: Payment,
-    /// A gateway of an earlier release sends none.
     #[serde(flatten)]
-    whole: Option<model::Payment>,
+    whole: model::Payment,
     total_returned_minor: Option<u64>,
     refund_of: Option<String>,
 }
@@ -84,7 +83,7 @@ fn describe_whole(booked: &Booked, currency: Currency) -> String {
     if returned > 0 {
         shown += &format!("returned {}\n", sum(returned));
     }
-    let Some(whole) = &booked.whole else { return shown };
+    let whole = &booked.whole;
     if let Some(minor) = whole.covered_minor {
         shown += &format!("covered  {} by the shop's cover\n", sum(minor));
     }
@@ -112,11 +111,9 @@ fn word(value: impl Serialize) -> String {
 fn booked_report(client: &Client, booked: &Response<Booked>) -> Result<Report, Failure> {
     let paid = &booked.line;
     let currency = parse_currency(&paid.currency).map_err(Failure::lacks)?;
-    let state = match booked.whole.as_ref().filter(|it| it.paid_minor == 0 || it.pending_minor > 0)
-    {
-        Some(model::Payment { status_reason: Some(reason), .. }) => describe_reason(*reason),
-        _ => "settled".to_owned(),
-    };
+    let whole = &booked.whole;
+    let unpaid = whole.status_reason.filter(|_| whole.paid_minor == 0 || whole.pending_minor > 0);
+    let state = unpaid.map_or_else(|| "settled".to_owned(), describe_reason);
     let (way, payer) = match paid.id.parse::<Hash>() {
         Ok(_) => ("offline", paid.from.clone()),
         Err(_) => {

@@ -250,8 +250,8 @@ fn account_row(line: &Value, currency: &str, returned_minor: u64) -> WalletPayme
     WalletPayment::new(row, Some(details))
 }
 
-/// Returns the bank's model of a line's payment. One that the bank has yet to list, or that an
-/// earlier gateway lists, has only its state to go by.
+/// Returns the bank's model of a line's payment. One that the bank has yet to list, or that was
+/// stored by an earlier release, has only its state to go by.
 fn whole(line: &Value) -> payment::Payment {
     serde_json::from_value(line.clone()).unwrap_or_else(|_| {
         let reason = match lines::state(line) {

@@ -26,7 +26,7 @@ const PAGE: usize = 200;
 pub(super) const REREAD_S: u64 = 7 * 86_400;
 /// Interval at which the undecided lines are read again, in seconds.
 const REREAD_INTERVAL_S: u32 = 30;
-/// Length of the ID of a clearing. Only an older gateway or journal lists one as a line.
+/// Length of the ID of a clearing. Only an older journal has one as a line.
 const CLEARING_ID_LENGTH: usize = 12;
 const ENTRY_ID_LENGTH: usize = 64;
 /// "saving:", which begins the ID of a transfer from or to savings.

@@ -157,10 +157,12 @@ impl MovementSnapshot {
 /// A debit or credit, with the payment that it belongs to.
 #[derive(Debug, Serialize)]
 pub struct Movement {
+    /// The amount and the other party.
     #[serde(flatten)]
-    line: Line,
+    pub line: Line,
+    /// The payment's ID.
     #[serde(skip_serializing_if = "Option::is_none")]
-    payment_id: Option<String>,
+    pub payment_id: Option<String>,
     #[serde(skip_serializing_if = "Option::is_none")]
     status: Option<PaymentStatus>,
     /// Whether it is a refund. `what` says so only for an offline one.
@@ -171,7 +173,7 @@ pub struct Movement {
     via: Option<Via>,
     /// The step of an external payment that the line is.
     #[serde(skip_serializing_if = "Option::is_none")]
-    step: Option<StepLine>,
+    pub step: Option<StepLine>,
 }
 
 /// Lists an account's debits and credits, newest first.

@@ -10,7 +10,8 @@ use axum::extract::State;
 use axum::http::{HeaderMap, StatusCode};
 use hundi_api::Done;
 use hundi_api::cover::CoverResponse;
-use hundi_api::phone_wallet::{Account, Contact, Contacts, PushStatus, SignedQuery};
+use hundi_api::customer::Requests;
+use hundi_api::phone_wallet::{Contact, Contacts, Device, PushStatus, SignedQuery};
 use hundi_gateway_commerce::vouchers::redeem;
 use hundi_gateway_operations::customers::devices;
 use hundi_gateway_operations::customers::recovery_codes::{self, RecoveryStatus};
@@ -18,10 +19,11 @@ use hundi_gateway_operations::events::family::{self, FamilyQuery, FamilyView};
 use hundi_gateway_operations::events::push::{self, SubscriptionAction};
 use hundi_gateway_payments::accounts::debts;
 use hundi_gateway_payments::accounts::trial_balance::available_balance;
+use hundi_gateway_payments::dto::debts::LateTotals;
 use hundi_gateway_payments::dto::payments::Payments;
 use hundi_gateway_payments::offline::grants::freeze_lost;
 use hundi_gateway_payments::offline::{covers, integrity, limits, recalls, supervised};
-use hundi_gateway_payments::payments::activity::{MovementSnapshot, list_movements};
+use hundi_gateway_payments::payments::activity::{Movement, MovementSnapshot, list_movements};
 use hundi_gateway_payments::payments::contacts::CONTACTS_MAX;
 use hundi_gateway_payments::payments::{list, payment_codes, phone_sales, requests};
 use hundi_gateway_payments::risk;
@@ -35,6 +37,7 @@ use hundi_gateway_storage::db::recovery_codes::{cooling_off, cooling_off_of};
 use hundi_gateway_storage::db::{Database, customer_details, invitations, villages};
 use hundi_gateway_storage::journal::{AccountRow, StoreError};
 use hundi_gateway_types::base::error_code::ErrorCode;
+use hundi_gateway_types::dto::bookings::Debt;
 use hundi_gateway_types::dto::risk::LimitResponse;
 use hundi_gateway_types::dto::vouchers::ClaimResponses;
 use hundi_journal::account::{Account as JournalAccount, CustomerId};
@@ -139,31 +142,76 @@ pub(super) async fn authenticate_upload(
     Ok(authenticate_device(public, &signed_query.ok_or_else(unauthorised)?).await?.1)
 }
 
+/// The response to `/v1/account`, of which [`hundi_api::phone_wallet::Account`] is the stable part.
+#[derive(Serialize)]
+pub(super) struct Account {
+    account: String,
+    name: String,
+    currency: String,
+    balance_minor: u64,
+    devices: Vec<Device>,
+    lines: Vec<Movement>,
+    #[serde(skip_serializing_if = "Option::is_none")]
+    village: Option<String>,
+    #[serde(rename = "box", skip_serializing_if = "Option::is_none")]
+    near: Option<String>,
+    #[serde(skip_serializing_if = "BTreeMap::is_empty")]
+    off: BTreeMap<String, String>,
+    pace: usize,
+    #[serde(skip_serializing_if = "std::ops::Not::not")]
+    asks_place: bool,
+    #[serde(skip_serializing_if = "Option::is_none")]
+    cooling_off: Option<CoolingOff>,
+    #[serde(skip_serializing_if = "Option::is_none")]
+    interbank_pending_minor: Option<u64>,
+    #[serde(flatten)]
+    late: LateTotals,
+    #[serde(skip_serializing_if = "Vec::is_empty")]
+    debts: Vec<Debt>,
+    #[serde(flatten)]
+    selling: SellingTerms,
+}
+
+#[derive(Serialize)]
+struct CoolingOff {
+    until: u64,
+    /// Whether the period is that of the device that asks.
+    is_this: bool,
+}
+
+/// The conditions under which a device accepts offline payments.
+#[derive(Serialize)]
+struct SellingTerms {
+    #[serde(skip_serializing_if = "Option::is_none")]
+    cover_number: Option<u64>,
+    /// The banks whose customers' payments it should decline.
+    #[serde(skip_serializing_if = "Vec::is_empty")]
+    suspended_banks: Vec<u16>,
+}
+
 /// Returns the device's account. If the request's `about` field is `credits_since=TIME`, lists only
 /// the online payments and deposits received since then, which keeps background polls small.
 pub(super) async fn account(
     State(public): PublicState,
     Body(signed_query): Body<SignedQuery>,
-) -> Result<Json<Value>, Problem> {
+) -> Result<Json<Account>, Problem> {
     let (author, customer) = authenticate_device(&public, &signed_query).await?;
     let about = signed_query.about.as_deref().unwrap_or_default();
-    let since = about.strip_prefix("credits_since=").and_then(|time| time.parse::<i64>().ok());
+    let since = about.strip_prefix("credits_since=").and_then(|time| time.parse::<u64>().ok());
     let mut response = account_response(&public, author, customer).await?;
-    if let Some((since, lines)) = since.zip(response["lines"].as_array_mut()) {
-        lines.retain(|line| {
-            line["what"] == "counter"
-                && line["change_minor"].as_i64() >= Some(0)
-                && line["at"].as_i64() >= Some(since)
-                && !is_savings_line(line)
+    if let Some(since) = since {
+        response.lines.retain(|it| {
+            (it.line.what == "counter" && it.line.change_minor >= 0 && it.line.at >= since)
+                && !is_savings_line(it)
         });
     }
     Ok(response)
 }
 
 /// Whether a line is the customer's own money, which an app must not announce as received.
-fn is_savings_line(line: &Value) -> bool {
-    let ids = [&line["payment_id"], &line["step"]["external_payment"]];
-    ids.into_iter().filter_map(Value::as_str).any(push::is_savings_id)
+fn is_savings_line(line: &Movement) -> bool {
+    let external = line.step.iter().map(|it| &it.external_payment);
+    line.payment_id.iter().chain(external).any(|it| push::is_savings_id(it))
 }
 
 /// An account's payments, as one of its phones sees them.
@@ -191,21 +239,28 @@ pub(super) async fn payments(
     Ok(Json(PhonePayments { page, elsewhere }))
 }
 
+#[derive(Serialize)]
+pub(super) struct PhoneRequests {
+    #[serde(flatten)]
+    payable: Requests,
+    #[serde(skip_serializing_if = "Vec::is_empty")]
+    recall_grants: Vec<u16>,
+    #[serde(flatten)]
+    selling: SellingTerms,
+}
+
 /// Lists the pending payment requests addressed to the account. During a recall, `recall_grants`
 /// lists the grants whose unspent money the device should return.
 pub(super) async fn requests(
     State(public): PublicState,
     Body(signed_query): Body<SignedQuery>,
-) -> Result<Json<Value>, Problem> {
+) -> Result<Json<PhoneRequests>, Problem> {
     let (author, customer) = authenticate_device(&public, &signed_query).await?;
-    let payable = requests::list_payable(&public.app, customer).await?;
-    let (mut response, grants) =
-        (json!(payable), recalls::requested_grants(&public.app, author.key).await?);
-    if !grants.is_empty() {
-        response["recall_grants"] = json!(grants);
-    }
-    add_selling_terms(&public, author, &mut response).await?;
-    Ok(Json(response))
+    Ok(Json(PhoneRequests {
+        payable: requests::list_payable(&public.app, customer).await?,
+        recall_grants: recalls::requested_grants(&public.app, author.key).await?,
+        selling: selling_terms(&public, author).await?,
+    }))
 }
 
 /// Renews the device's cover, and pays the claims in the request's `about` field.
@@ -218,21 +273,11 @@ pub(super) async fn cover(
     covers::exchange(&public.app, author.key, query.map_err(Problem::input)?).await.map(Json)
 }
 
-/// Adds the number of the device's cover, and the banks whose customers' offline payments it should
-/// decline, if there are any.
-async fn add_selling_terms(
-    public: &PublicListener,
-    device: AuthorId,
-    response: &mut Value,
-) -> Result<(), Problem> {
-    if let Some(number) = covers::renew(&public.app, device.key).await? {
-        response["cover_number"] = json!(number);
-    }
-    let banks = toggles::suspended_banks(&public.app).await?;
-    if !banks.is_empty() {
-        response["suspended_banks"] = json!(banks);
-    }
-    Ok(())
+async fn selling_terms(public: &PublicListener, device: AuthorId) -> Result<SellingTerms, Problem> {
+    Ok(SellingTerms {
+        cover_number: covers::renew(&public.app, device.key).await?,
+        suspended_banks: toggles::suspended_banks(&public.app).await?,
+    })
 }
 
 /// Returns the customer's spending supervision arrangements (mandates), payment approvals and
@@ -308,7 +353,7 @@ async fn load_account(
 pub(super) async fn report_lost(
     State(public): PublicState,
     Body(signed_query): Body<SignedQuery>,
-) -> Result<Json<Value>, Problem> {
+) -> Result<Json<Account>, Problem> {
     let (author, customer) = authenticate_device(&public, &signed_query).await?;
     let about = signed_query.about.as_deref().unwrap_or_default();
     let lost: AuthorId = parse(about, "author")?;
@@ -429,7 +474,7 @@ async fn account_response(
     public: &PublicListener,
     author: AuthorId,
     customer: CustomerId,
-) -> Result<Json<Value>, Problem> {
+) -> Result<Json<Account>, Problem> {
     let app = &public.app;
     let row = load_account(public, customer).await?;
     let currency = row.currency;
@@ -471,40 +516,24 @@ async fn account_response(
     let off = off.chain(paused.map(|_| ("paused".to_owned(), String::new()))).collect();
     let pace = public.wallet_sockets.connected().div_ceil(FULL_RATE_WALLETS_MAX).max(1);
     let asks_place = risk::needs_location(app, None).await?;
-    let mut response = serde_json::to_value(Account {
+    let period = app.with_db_at(move |db, now| cooling_off(db, &customer, now)).await?;
+    Ok(Json(Account {
         account,
         name,
         currency,
         balance_minor,
         devices,
-        lines: Vec::new(),
+        lines,
+        village,
         near,
         off,
         pace,
         asks_place,
-    })
-    .map_err(Problem::internal)?;
-    if let Some(village) = village {
-        response["village"] = json!(village);
-    }
-    response["lines"] = json!(lines);
-    if let Some(period) = app.with_db_at(move |db, now| cooling_off(db, &customer, now)).await? {
-        let is_this = period.device == author.key.0;
-        response["cooling_off"] = json!({ "until": period.until, "is_this": is_this });
-    }
-    if pending_minor > 0 {
-        response["interbank_pending_minor"] = json!(pending_minor);
-    }
-    let late = debts::late_totals(app, customer).await?;
-    if let Some(minor) = late.late_owed_minor {
-        response["late_owed_minor"] = json!(minor);
-    }
-    if let Some(minor) = late.late_due_minor {
-        response["late_due_minor"] = json!(minor);
-    }
-    if !owed.is_empty() {
-        response["debts"] = json!(owed);
-    }
-    add_selling_terms(public, author, &mut response).await?;
-    Ok(Json(response))
+        cooling_off: period
+            .map(|it| CoolingOff { until: it.until, is_this: it.device == author.key.0 }),
+        interbank_pending_minor: Some(pending_minor).filter(|it| *it > 0),
+        late: debts::late_totals(app, customer).await?,
+        debts: owed,
+        selling: selling_terms(public, author).await?,
+    }))
 }
